@@ -24,20 +24,20 @@ func pingOptions() sim.Options {
 // pings measures ping to answer with the shard on a follower and on the leader, and
 // of one process of other libraries.
 func pings(ctx context.Context, t *table, bin string) error {
-	for where, target := range map[string]string{"follower": "p50 <= 55 ms", "leader": ""} {
+	for where, how := range map[string]string{"leader": "", "follower": ", owner of the shard a follower"} {
 		c, err := newCluster(ctx, stock(bin, "ping"), pingOptions())
 		if err != nil {
 			return err
 		}
 		if err = c.moveTo(where); err == nil {
-			err = c.pings(ctx, t, "three nodes of botnode, owner on the/a "+where, target)
+			err = c.pings(ctx, t.of(ours, how))
 		}
 		c.close()
 		if err != nil {
 			return err
 		}
 	}
-	return beside(ctx, libraries, pingOptions(), func(c *cluster, who string) error { return c.pings(ctx, t, who, "") })
+	return beside(ctx, t, libraries, pingOptions(), func(c *cluster, t column) error { return c.pings(ctx, t) })
 }
 
 // moveTo moves the only shard to the leader or to a follower.
@@ -54,7 +54,7 @@ func (c *cluster) moveTo(where string) error {
 	return c.post(c.nodes[0], "/v1/shards/0/move", `{"to":"`+to+`"}`)
 }
 
-func (c *cluster) pings(ctx context.Context, t *table, who, target string) error {
+func (c *cluster) pings(ctx context.Context, t column) error {
 	load := sim.Load{Kind: "ping", Rate: 200, Seconds: warmUp.Seconds()}
 	if err := c.sim.RunLoad(ctx, load); err != nil {
 		return err
@@ -67,13 +67,12 @@ func (c *cluster) pings(ctx context.Context, t *table, who, target string) error
 	late, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if err := c.sim.Ledger().WaitAnswered(late); err != nil {
-		return fmt.Errorf("%s: pings without an answer: %w", who, err)
+		return fmt.Errorf("%s: pings without an answer: %w", t.who, err)
 	}
 	cpu = c.cpu() - cpu
 	s := c.sim.Ledger().SummarySince(begun)
-	t.add("ping to answer at 200/s, 50 ms on the way included: "+who, target, "p50 %.1f ms, p99 %.1f ms, max %.1f ms (%d pings)",
-		s.P50MS, s.P99MS, s.MaxMS, s.AnsweredOnce)
-	t.add("CPU a ping: "+who, "", "%.0f us", float64(cpu.Microseconds())/float64(s.AnsweredOnce))
+	t.add("ping to answer at 200/s, 50 ms on the way included", "p50 <= 55 ms", "p50 %.0f, p99 %.0f, max %.0f ms", s.P50MS, s.P99MS, s.MaxMS)
+	t.add("CPU a ping", "", "%.0f us", float64(cpu.Microseconds())/float64(s.AnsweredOnce))
 	return nil
 }
 
@@ -90,19 +89,10 @@ func commands(ctx context.Context, t *table) error {
 		Shards: 1, Guilds: 1, GlobalLimit: -1, NoRouteLimits: true,
 		Latency: 100 * time.Millisecond, LatencyMax: 250 * time.Millisecond,
 	}
-	c, err := newCluster(ctx, benchBot(0, "hello"), o)
-	if err != nil {
-		return err
-	}
-	err = c.commands(ctx, t, "three nodes of botnode")
-	c.close()
-	if err != nil {
-		return err
-	}
-	return beside(ctx, libraries[:1], o, func(c *cluster, who string) error { return c.commands(ctx, t, who) })
+	return compare(ctx, t, benchBot(0, "hello"), libraries[:1], o, func(c *cluster, t column) error { return c.commands(ctx, t) })
 }
 
-func (c *cluster) commands(ctx context.Context, t *table, who string) error {
+func (c *cluster) commands(ctx context.Context, t column) error {
 	load := sim.Load{Kind: "interaction", Rate: 5, Seconds: warmUp.Seconds(), Users: 40, Interact: &sim.Interact{Name: "hello"}}
 	if err := c.sim.RunLoad(ctx, load); err != nil {
 		return err
@@ -119,10 +109,10 @@ func (c *cluster) commands(ctx context.Context, t *table, who string) error {
 	_ = led.Wait(late, func() bool { return led.Summary().Interactions.Unanswered == 0 })
 	s := led.SummarySince(begun).Interactions
 	if s.Sent == s.Unanswered {
-		return fmt.Errorf("%s answered none of %d commands", who, s.Sent)
+		return fmt.Errorf("%s answered none of %d commands", t.who, s.Sent)
 	}
-	t.add(fmt.Sprintf("command to first answer at %d/s in one guild, 50 to 125 ms on the way included: %s", commandRate, who), "",
-		"p50 %.0f ms, p99 %.0f ms, max %.0f ms", s.P50MS, s.P99MS, s.MaxMS)
-	t.add("commands answered within 3 s: "+who, "all", "%d of %d, %d never", s.In3s, s.Sent, s.Unanswered)
+	t.add(fmt.Sprintf("command to first answer at %d/s in one guild, 50 to 125 ms on the way included", commandRate), "",
+		"p50 %.0f, p99 %.0f, max %.0f ms", s.P50MS, s.P99MS, s.MaxMS)
+	t.add("commands answered within 3 s", "all", "%d of %d, %d never", s.In3s, s.Sent, s.Unanswered)
 	return nil
 }

@@ -15,10 +15,13 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
+// botBinary is test/bench/bot as somebody has built it, "" to have it built.
+var botBinary string
+
 // benchBot is the program of test/bench/bot with a number of handlers.
 func benchBot(handlers int, work string) program {
 	return program{
-		pkg: "./test/bench/bot", env: []string{"BENCH_HANDLERS=" + strconv.Itoa(handlers), "BENCH_WORK=" + work},
+		bin: botBinary, pkg: "./test/bench/bot", env: []string{"BENCH_HANDLERS=" + strconv.Itoa(handlers), "BENCH_WORK=" + work},
 	}
 }
 
@@ -137,8 +140,8 @@ func memory(ctx context.Context, t *table, bin string, members int) error {
 	if got := node.cached("members"); got < members-members/100 {
 		return fmt.Errorf("%d members are cached, want %d", got, members)
 	}
-	t.add(fmt.Sprintf("resident memory of a node with %d members in %d guilds", members, members/smallGuild), "",
-		"%.0f MB, at most %.0f MB while they came in (%.0f s)", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6, took.Seconds())
+	what := fmt.Sprintf("%d members in %d guilds: ", members, members/smallGuild)
+	t.add(what+residentMemory, "400 MB", "%.0f MB, at most %.0f (%.0f s)", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6, took.Seconds())
 	return nil
 }
 

@@ -62,6 +62,15 @@ type proc struct {
 	cmd                 *exec.Cmd
 }
 
+// restart waits until the process has ended, and starts its program again.
+func (p *proc) restart() (begun time.Time, err error) {
+	_ = p.cmd.Wait() // it was ended, which is no failure
+	old := p.cmd
+	p.cmd = exec.Command(old.Path, old.Args[1:]...)
+	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = old.Dir, old.Env, old.Stdout, old.Stderr, old.SysProcAttr
+	return time.Now(), p.cmd.Start()
+}
+
 // newCluster builds the binary, starts the simulator and the nodes, and waits
 // until all shards are ready.
 func newCluster(ctx context.Context, p program, o sim.Options) (*cluster, error) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -69,6 +70,7 @@ func alone(ctx context.Context, l library, o sim.Options) (c *cluster, err error
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	cmd.Env = append(os.Environ(), "API="+strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN="+c.sim.Token())
+	cmd.Env = append(cmd.Env, "SHARD_TOTAL="+strconv.Itoa(max(1, o.Shards)))
 	if o.Presences > 0 { // without this intent Discord doesn't send the members
 		cmd.Env = append(cmd.Env, fmt.Sprint("INTENTS=", int(discord.IntentsAll)))
 	}
@@ -77,25 +79,27 @@ func alone(ctx context.Context, l library, o sim.Options) (c *cluster, err error
 		return nil, err
 	}
 	c.nodes = []*proc{{id: l.name, cmd: cmd}}
-	err = c.until(ctx, time.Minute, func() bool {
-		live := c.sim.LiveSessions()
-		for _, s := range live {
-			if s.Pending > 0 {
-				return false
-			}
-		}
-		return len(live) == max(1, o.Shards)
-	})
-	if err != nil {
+	if err := c.until(ctx, time.Minute, func() bool { return c.heard(max(1, o.Shards)) }); err != nil {
 		return nil, fmt.Errorf("%s doesn't connect: %w", l.name, err)
 	}
 	return c, nil
 }
 
+// heard reports whether a client has a session for each shard and was sent all guilds.
+func (c *cluster) heard(shards int) bool {
+	live := c.sim.LiveSessions()
+	for _, s := range live {
+		if s.Pending > 0 {
+			return false
+		}
+	}
+	return len(live) == shards
+}
+
 // beside measures one unreplicated process of each library: a shared machine's
 // figures change from hour to hour, but not so much the ratio of two of the same
 // minutes.
-func beside(ctx context.Context, list []library, o sim.Options, measure func(c *cluster, who string) error) error {
+func beside(ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
 	for _, l := range list {
 		c, err := alone(ctx, l, o)
 		if errors.Is(err, errMissing) {
@@ -105,7 +109,7 @@ func beside(ctx context.Context, list []library, o sim.Options, measure func(c *
 		if err != nil {
 			return err
 		}
-		err = measure(c, "one unreplicated process of "+l.name)
+		err = measure(c, t.of(l.name, ""))
 		c.close()
 		if err != nil {
 			return err
@@ -114,9 +118,26 @@ func beside(ctx context.Context, list []library, o sim.Options, measure func(c *
 	return nil
 }
 
-// foreign measures discord.js under the load of the cluster run.
+// compare measures a cluster of botnode, and then each library.
+func compare(ctx context.Context, t *table, p program, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
+	c, err := newCluster(ctx, p, o)
+	if err != nil {
+		return err
+	}
+	err = measure(c, t.of(ours, ""))
+	c.close()
+	if err != nil {
+		return err
+	}
+	return beside(ctx, t, list, o, measure)
+}
+
+// foreign measures the other libraries under the load of the cluster run, and when they are idle.
 func foreign(ctx context.Context, t *table, events int) error {
-	return beside(ctx, libraries[:1], firehoseOptions(), func(c *cluster, who string) error {
+	return beside(ctx, t, libraries, firehoseOptions(), func(c *cluster, t column) error {
+		if err := c.idle(ctx, t); err != nil {
+			return err
+		}
 		// As for the cluster: the first, shorter run warms the process up.
 		if err := c.floodClient(ctx, events/2); err != nil {
 			return err
@@ -126,8 +147,8 @@ func foreign(ctx context.Context, t *table, events int) error {
 			return err
 		}
 		took, used := time.Since(begun), c.cpu()-cpu
-		t.add("events/s, "+who, "", "%.0f", float64(events)/took.Seconds())
-		t.add("CPU an event, "+who, "", "%.1f us", float64(used.Microseconds())/float64(events))
+		t.add(eventRate+oneHandler, "", "%.0f", float64(events)/took.Seconds())
+		t.add(eventCPU+oneHandler, "", "%.1f us", float64(used.Microseconds())/float64(events))
 		return nil
 	})
 }

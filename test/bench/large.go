@@ -6,13 +6,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
 	"slices"
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -36,22 +33,28 @@ func sizes(ctx context.Context, t *table, bin string) error {
 	return nil
 }
 
-// peers measures discord.js in one process with one connection. Unless its user asks for more, it is
-// sent the members of small guilds alone.
+// peers measures the other libraries. Unless its user asks for more, a bot is sent the members of small
+// guilds alone.
 func (s size) peers(ctx context.Context, t *table) error {
-	if s.members > 50 {
+	if s.members > smallGuild {
 		return nil
 	}
-	return beside(ctx, libraries[:1], s.world(1), func(c *cluster, who string) error {
+	return beside(ctx, t, libraries, s.world(1), func(c *cluster, t column) error {
 		if err := c.answered(ctx, 1); err != nil {
 			return err
 		}
 		took, p := time.Since(c.begun), c.nodes[0]
-		t.add(s.String()+"resident memory of "+who, "", "%.0f MB, at most %.0f MB; all guilds had come after %.1f s",
-			float64(p.settled(ctx))/1e6, float64(p.peak())/1e6, took.Seconds())
+		t.add(s.String()+startTime, "", "%.1f s", took.Seconds())
+		t.add(s.String()+residentMemory, "", "%.0f MB, at most %.0f", float64(p.settled(ctx))/1e6, float64(p.peak())/1e6)
 		return nil
 	})
 }
+
+// What is measured of a bot with many guilds.
+const (
+	residentMemory = "resident memory of a process"
+	startTime      = "from a new start until it has taken all events"
+)
 
 // world is a Discord with these guilds.
 func (s size) world(shards int) sim.Options {
@@ -78,7 +81,7 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 	}
 	what := s.String()
 	node := c.nodes[0]
-	t.add(what+"resident memory of a node", "", "%.0f MB, at most %.0f MB while they came in", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
+	t.add(what+residentMemory, "", "%.0f MB, at most %.0f", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
 	for _, path := range []string{"/v1/status", "/metrics"} {
 		t.add(what+"GET "+path, "", "%.1f ms", float64(node.answers(path).Microseconds())/1000)
 	}
@@ -86,7 +89,8 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 	if err != nil {
 		return err
 	}
-	t.add(what+"from the start of a node that was ended to its last event", "", "%.1f s, then %.0f MB", took.Seconds(), float64(node.settled(ctx))/1e6)
+	t.add(what+startTime, "", "%.1f s", took.Seconds())
+	t.add(what+"resident memory after that", "", "%.0f MB", float64(node.settled(ctx))/1e6)
 	return nil
 }
 
@@ -109,68 +113,10 @@ func (c *cluster) again(ctx context.Context, p *proc) (time.Duration, error) {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return 0, err
 	}
-	_ = p.cmd.Wait()
-	old := p.cmd
-	p.cmd = exec.Command(old.Path, old.Args[1:]...)
-	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = old.Env, os.Stderr, os.Stderr, old.SysProcAttr
-	begun := time.Now()
-	if err := p.cmd.Start(); err != nil {
+	begun, err := p.restart()
+	if err != nil {
 		return 0, err
 	}
-	err := c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp() })
+	err = c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp() })
 	return time.Since(begun), err
 }
-
-// crowd is the members of the guild whose arrival the others are to survive.
-const crowd = 50_000
-
-// arrival measures how long pings of other guilds wait once a very large guild has come. On its own
-// shard they stand behind it in the connection.
-func arrival(ctx context.Context, t *table, bin string) error {
-	o := pingOptions()
-	o.Latency, o.Shards, o.MaxConcurrency, o.Presences = -1, 2, 2, crowd // Discord names those who are online
-	c, err := newCluster(ctx, stock(bin, "ping"), o)
-	if err != nil {
-		return err
-	}
-	defer c.close()
-	load := sim.Load{Kind: "ping", Rate: 100, Seconds: warmUp.Seconds()}
-	if err := c.sim.RunLoad(ctx, load); err != nil {
-		return err
-	}
-	load.Seconds = 5
-	for _, comes := range []bool{false, true, false, true, false, true} {
-		what, large := "nothing else happens", sim.ID(0)
-		running := c.sim.StartLoad(load)
-		if comes {
-			what = fmt.Sprintf("a guild of %d members comes", crowd)
-			large = c.sim.AddGuild(crowd)
-		}
-		begun := time.Now() // making the guild holds up the simulator itself
-		if err := running.Wait(); err != nil {
-			return err
-		}
-		late, cancel := context.WithTimeout(ctx, time.Minute)
-		err := c.sim.Ledger().WaitAnswered(late)
-		cancel()
-		if err != nil {
-			return err
-		}
-		slowest := make([]time.Duration, o.Shards)
-		for _, p := range c.sim.Ledger().Pings() {
-			if p.At.After(begun) && p.Guild != large {
-				of := shardOf(p.Guild, o.Shards) ^ shardOf(large, o.Shards)
-				slowest[of] = max(slowest[of], p.Answered.Sub(p.At))
-			}
-		}
-		t.add("slowest answer on its shard / on another one while "+what, "", "%d / %d ms", slowest[0].Milliseconds(), slowest[1].Milliseconds())
-		if large != 0 {
-			if err := c.sim.RemoveGuild(large); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func shardOf(guild sim.ID, shards int) int { return discord.ShardOf(discord.Snowflake(guild), shards) }

@@ -10,7 +10,7 @@
 //
 // A bot of its own (test/bench/bot) shows what handlers and their store cost.
 //
-//	go run ./test/bench [-only cluster,foreign,pings,commands,idle,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy] [-events 400000]
+//	go run ./test/bench [-only cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy] [-events 400000]
 //
 // Figures of a shared machine are noisy: compare ratios, and quote medians of
 // several runs.
@@ -24,38 +24,17 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
-	"text/tabwriter"
 )
-
-// row is one line of the result.
-type row struct{ what, figure, target string }
-
-// table collects rows and prints them at the end.
-type table struct{ rows []row }
-
-func (t *table) add(what, target, format string, args ...any) {
-	r := row{what: what, figure: fmt.Sprintf(format, args...), target: target}
-	t.rows = append(t.rows, r)
-	fmt.Fprintf(os.Stderr, "  %s: %s\n", r.what, r.figure)
-}
-
-func (t *table) print() {
-	w := tabwriter.NewWriter(os.Stdout, 0, 4, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "measured\tfigure\ttarget")
-	for _, r := range t.rows {
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", r.what, r.figure, r.target)
-	}
-	_ = w.Flush()
-}
 
 func main() { os.Exit(run()) }
 
 func run() int {
-	only := flag.String("only", "cluster,foreign,pings,commands,idle,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy", "what to measure")
+	only := flag.String("only", "cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy", "what to measure")
 	events := flag.Int("events", 400_000, "events of the throughput run")
 	members := flag.Int("members", 1_000_000, "cached members of the memory, snapshot and cache runs")
 	bin := flag.String("bin", "", "a botnode binary to measure instead of building one")
-	builtin := flag.String("builtin", "", "measure the throughput of this built-in bot only: none or ping")
+	builtin := flag.String("builtin", "", "measure the throughput of this bot only: none, ping or raw")
+	flag.StringVar(&botBinary, "bot", "", "a binary of test/bench/bot to measure instead of building one")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes of the cluster runs speak TLS to each other")
 	beside := flag.String("beside", "", "another REST proxy to measure beside the node's: a program that reads BIND_IP, PORT and TARGET from its environment")
 	flag.Parse() //nolint:revive // run is main, but for the exit code
@@ -73,6 +52,8 @@ func run() int {
 		{"pings", func(ctx context.Context, t *table) error { return pings(ctx, t, *bin) }},
 		{"commands", commands},
 		{"idle", func(ctx context.Context, t *table) error { return idle(ctx, t, *bin) }},
+		{"deaths", func(ctx context.Context, t *table) error { return deaths(ctx, t, *bin) }},
+		{"disk", func(ctx context.Context, t *table) error { return writes(ctx, t, *bin) }},
 		{"handlers", func(ctx context.Context, t *table) error { return handlers(ctx, t, *events/4) }},
 		{"kv", func(ctx context.Context, t *table) error { return kv(ctx, t, *events/4) }},
 		{"timers", timers},
@@ -94,6 +75,6 @@ func run() int {
 			code = 1
 		}
 	}
-	t.print()
+	t.print(os.Stdout)
 	return code
 }

@@ -10,19 +10,32 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// throughput sends events as fast as the sockets take them, without and with a
-// handler that looks at each.
+// throughput sends events as fast as the sockets take them, to bots that do more and more with each.
 func throughput(ctx context.Context, t *table, bin, only string, events int) error {
-	for _, mode := range []struct{ builtin, name string }{{"none", "no handler"}, {"ping", "one handler an event"}} {
-		if only != "" && only != mode.builtin {
+	for _, mode := range []struct {
+		bot, name string
+		runs      program
+	}{
+		{"none", ", no handler", stock(bin, "none")},
+		{"ping", ", one handler whose filter wants none", stock(bin, "ping")},
+		{"raw", oneHandler, benchBot(1, "raw")},
+	} {
+		if only != "" && only != mode.bot {
 			continue
 		}
-		if err := firehose(ctx, t, bin, mode.builtin, mode.name, events); err != nil {
+		if err := firehose(ctx, t, mode.runs, mode.name, events); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// What the same load costs botnode and others.
+const (
+	eventRate  = "events/s of 1.1 KB"
+	eventCPU   = "CPU an event of 1.1 KB"
+	oneHandler = ", one handler that looks at each"
+)
 
 // firehoseOptions are the simulated Discord of every throughput run.
 func firehoseOptions() sim.Options {
@@ -32,8 +45,8 @@ func firehoseOptions() sim.Options {
 	}
 }
 
-func firehose(ctx context.Context, t *table, bin, builtin, name string, events int) error {
-	c, err := newCluster(ctx, stock(bin, builtin), firehoseOptions())
+func firehose(ctx context.Context, t *table, p program, name string, events int) error {
+	c, err := newCluster(ctx, p, firehoseOptions())
 	if err != nil {
 		return err
 	}
@@ -48,12 +61,11 @@ func firehose(ctx context.Context, t *table, bin, builtin, name string, events i
 		return err
 	}
 	took, used := time.Since(begun), c.cpu()-cpu
-	t.add("events/s through three nodes, "+name, ">= 25,000", "%.0f (%d events of 1.1 KB in %.1f s, simulator on the same cores)",
-		float64(events)/took.Seconds(), events, took.Seconds())
-	t.add("CPU an event, three nodes together, "+name, "<= 24 us", "%.1f us", float64(used.Microseconds())/float64(events))
-	t.add("bytes to disk an event and node, "+name, "", "%.0f", float64(c.nodes[1].written()-disk)/float64(events))
+	t.add(eventRate+name, ">= 25,000", "%.0f", float64(events)/took.Seconds())
+	t.add(eventCPU+name, "<= 24 us", "%.1f us", float64(used.Microseconds())/float64(events))
+	t.add("bytes to disk an event and node"+name, "", "%.0f", float64(c.nodes[1].written()-disk)/float64(events))
 	for _, p := range c.nodes[:1] {
-		t.add("resident memory of a node after it, "+name, "", "%.0f MB", float64(p.rss())/1e6)
+		t.add("resident memory of a node after these events"+name, "", "%.0f MB", float64(p.rss())/1e6)
 	}
 	return nil
 }
@@ -94,13 +106,20 @@ func idle(ctx context.Context, t *table, bin string) error {
 		return err
 	}
 	defer c.close()
+	if err := c.idle(ctx, t.of(ours, "")); err != nil {
+		return err
+	}
+	t.add("resident memory of an idle node", "<= 50 MB", "%.0f MB", float64(c.nodes[0].rss())/1e6)
+	return nil
+}
+
+func (c *cluster) idle(ctx context.Context, t column) error {
 	before, begun := c.cpu(), time.Now()
 	select {
 	case <-time.After(10 * time.Second):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	t.add("idle CPU, three nodes together", "", "%.1f %% of a core", 100*(c.cpu()-before).Seconds()/time.Since(begun).Seconds())
-	t.add("resident memory of an idle node", "<= 50 MB", "%.0f MB", float64(c.nodes[0].rss())/1e6)
+	t.add("idle CPU", "<= 3 %", "%.1f %% of a core", 100*(c.cpu()-before).Seconds()/time.Since(begun).Seconds())
 	return nil
 }

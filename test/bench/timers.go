@@ -33,13 +33,13 @@ func timers(ctx context.Context, t *table) error {
 	}
 	defer c.close()
 	node := c.nodes[1]
-	if err := c.pings(ctx, t, "no timers", ""); err != nil {
+	if err := c.pings(ctx, t.of(ours, ", no timers")); err != nil {
 		return err
 	}
 	if err := c.setTimers(ctx, atOnce, 8*time.Second); err != nil {
 		return err
 	}
-	if err := c.pings(ctx, t, "ten thousand timers in one of the ten seconds", ""); err != nil {
+	if err := c.pings(ctx, t.of(ours, ", ten thousand timers in one of the ten seconds")); err != nil {
 		return err
 	}
 	if err := c.until(ctx, time.Minute, func() bool { return c.timers() == 0 && c.status(node).Bots[0].Unacked == 0 }); err != nil {
@@ -56,7 +56,7 @@ func timers(ctx context.Context, t *table) error {
 	}
 	t.add("a million timers far ahead: resident memory of a node", "", "%.0f MB; %.0f MB without", float64(node.settled(ctx))/1e6, float64(memory)/1e6)
 	t.add("a million timers far ahead: a snapshot", "", "%.1f MB; %.1f MB without", float64(node.snapshot())/1e6, float64(size)/1e6)
-	return c.pings(ctx, t, "a million timers far ahead", "")
+	return c.pings(ctx, t.of(ours, ", a million timers far ahead"))
 }
 
 // setTimers has handlers set timers, and waits until they are.

@@ -3,6 +3,7 @@
 // handlers it has, BENCH_WORK what each does with a message:
 //
 //	none   nothing
+//	raw    the same, with Discord's JSON in place of disgo's type
 //	write  one write of 100 bytes, to a key of its own
 //	read   100 reads, each of a key that is there
 //
@@ -19,6 +20,7 @@ import (
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
+	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode"
 )
@@ -46,13 +48,18 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 		})
 		return b, nil
 	}
+	if work == "raw" {
+		b := botnode.New()
+		botnode.OnRaw(b, "bench", "MESSAGE_CREATE", lookRaw)
+		return b, nil
+	}
 	n, err := strconv.Atoi(handlers)
 	if err != nil {
 		return nil, fmt.Errorf("BENCH_HANDLERS: %w", err)
 	}
 	do := map[string]func(*botnode.Context, gateway.EventMessageCreate) error{"none": look, "write": write, "read": read}[work]
 	if do == nil {
-		return nil, fmt.Errorf("BENCH_WORK: %q is none, write, read or hello", work)
+		return nil, fmt.Errorf("BENCH_WORK: %q is none, raw, write, read or hello", work)
 	}
 	b := botnode.New()
 	for i := range n {
@@ -64,6 +71,14 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 // look is what a handler does that has no use for a message.
 func look(_ *botnode.Context, e gateway.EventMessageCreate) error {
 	if e.Content == "" {
+		return errors.New("a message without content")
+	}
+	return nil
+}
+
+// lookRaw is look without decoding.
+func lookRaw(c *botnode.Context) error {
+	if gjson.GetBytes(c.Raw(), "content").Str == "" {
 		return errors.New("a message without content")
 	}
 	return nil

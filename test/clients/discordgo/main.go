@@ -1,8 +1,8 @@
 // Command discordgo is a discordgo bot, as its users write them: it answers
 // "!ping X" with "pong X", "!file X" with a file, and a slash command. API is the
 // base URL without version, TOKEN the token or client key, SHARD_TOTAL the number of
-// shards. With TAG the bot answers only what begins with it, so that several may
-// live in one guild.
+// shards, INTENTS its intents if it wants others than for pings. With TAG the bot answers
+// only what begins with it, so that several may live in one guild.
 //
 // What happens goes to standard output, a line each: see ../doc.go.
 package main
@@ -63,6 +63,9 @@ func (b *bot) open(shard, shards int) (*discordgo.Session, error) {
 	}
 	s.ShardID, s.ShardCount = shard, shards
 	s.Identify.Intents = discordgo.IntentsGuilds | discordgo.IntentsGuildMessages | discordgo.IntentMessageContent
+	if n, err := strconv.Atoi(os.Getenv("INTENTS")); err == nil {
+		s.Identify.Intents = discordgo.Intent(n)
+	}
 	s.AddHandler(func(*discordgo.Session, *discordgo.Ready) { fmt.Println("identified") })
 	s.AddHandler(func(*discordgo.Session, *discordgo.Resumed) { fmt.Println("resumed") })
 	s.AddHandler(func(*discordgo.Session, *discordgo.Disconnect) { fmt.Println("disconnected") })

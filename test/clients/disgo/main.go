@@ -1,7 +1,8 @@
 // Command disgo is a disgo bot, as its users write them: it answers "!ping X"
 // with "pong X", "!file X" with a file, and a slash command. API is the base URL
-// without version, TOKEN the token or client key; it has one shard. With TAG the
-// bot answers only what begins with it, so that several may live in one guild.
+// without version, TOKEN the token or client key, SHARD_TOTAL the number of shards. With INTENTS it has
+// these instead of those for pings, and all caches. With TAG the bot answers only what begins with it, so
+// that several may live in one guild.
 //
 // What happens goes to standard output, a line each: see ../doc.go.
 package main
@@ -12,16 +13,19 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/disgoorg/disgo"
 	"github.com/disgoorg/disgo/bot"
+	"github.com/disgoorg/disgo/cache"
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/events"
 	"github.com/disgoorg/disgo/gateway"
 	"github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/disgo/sharding"
 	"github.com/disgoorg/snowflake/v2"
 )
 
@@ -29,11 +33,25 @@ func main() { os.Exit(run()) }
 
 func run() int {
 	p := &pinger{tag: os.Getenv("TAG"), guilds: map[snowflake.ID]bool{}}
+	shards, _ := strconv.Atoi(os.Getenv("SHARD_TOTAL"))
+	intents, caches := gateway.IntentGuilds|gateway.IntentGuildMessages|gateway.IntentMessageContent, cache.FlagsNone
+	if n, err := strconv.ParseInt(os.Getenv("INTENTS"), 10, 64); err == nil {
+		intents, caches = gateway.Intents(n), cache.FlagsAll
+	}
+	// The gateway's address comes from the API (Get Gateway).
+	connect, open := bot.WithGatewayConfigOpts(gateway.WithIntents(intents)), (*bot.Client).OpenGateway
+	if shards > 1 {
+		open = (*bot.Client).OpenShardManager
+		connect = bot.WithShardManagerConfigOpts(
+			sharding.WithShardCount(shards), sharding.WithAutoScaling(false),
+			sharding.WithGatewayConfigOpts(gateway.WithIntents(intents)),
+		)
+	}
 	client, err := disgo.New(os.Getenv("TOKEN"),
 		bot.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))),
 		bot.WithRestClientConfigOpts(rest.WithURL(os.Getenv("API")+"/v10")),
-		// The gateway's address comes from the API (Get Gateway).
-		bot.WithGatewayConfigOpts(gateway.WithIntents(gateway.IntentGuilds, gateway.IntentGuildMessages, gateway.IntentMessageContent)),
+		bot.WithCacheConfigOpts(cache.WithCaches(caches)),
+		connect,
 		bot.WithEventManagerConfigOpts(bot.WithAsyncEventsEnabled()),
 		bot.WithEventListenerFunc(func(*events.Ready) { fmt.Println("identified") }),
 		bot.WithEventListenerFunc(func(*events.Resumed) { fmt.Println("resumed") }),
@@ -42,7 +60,7 @@ func run() int {
 		bot.WithEventListenerFunc(p.onCommand),
 	)
 	if err == nil {
-		err = p.open(client)
+		err = p.open(client, open)
 	}
 	if err != nil {
 		fmt.Println("error", err)
@@ -66,10 +84,10 @@ type pinger struct {
 }
 
 // open connects and makes the command known.
-func (p *pinger) open(client *bot.Client) error {
+func (p *pinger) open(client *bot.Client, open func(*bot.Client, context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := client.OpenGateway(ctx); err != nil {
+	if err := open(client, ctx); err != nil {
 		return err
 	}
 	err := persist("command", func() error {

@@ -1,0 +1,92 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+)
+
+// ours is the column of what is measured of botnode.
+const ours = "botnode"
+
+// row is one line of the result: what was measured of whom.
+type row struct {
+	what, aim string
+	of        map[string]string
+}
+
+// table collects figures and prints them at the end.
+type table struct {
+	rows []*row
+	who  []string // the columns, botnode's first
+}
+
+// column is where the figures of one program go.
+type column struct {
+	t        *table
+	who, how string
+}
+
+// of returns the column of a program. What is measured of it in several ways has a row for each: how
+// is added to its name.
+func (t *table) of(who, how string) column { return column{t: t, who: who, how: how} }
+
+// add notes a figure of botnode alone.
+func (t *table) add(what, aim, format string, args ...any) {
+	t.of(ours, "").add(what, aim, format, args...)
+}
+
+func (c column) add(what, aim, format string, args ...any) {
+	t := c.t
+	what += c.how
+	i := slices.IndexFunc(t.rows, func(r *row) bool { return r.what == what && r.of[c.who] == "" })
+	if i < 0 {
+		i = len(t.rows)
+		t.rows = append(t.rows, &row{what: what, of: map[string]string{}})
+	}
+	if r := t.rows[i]; aim != "" {
+		r.aim = aim
+	}
+	t.rows[i].of[c.who] = fmt.Sprintf(format, args...)
+	if !slices.Contains(t.who, c.who) {
+		t.who = append(t.who, c.who)
+	}
+	fmt.Fprintf(os.Stderr, "  %s, %s: %s\n", what, c.who, t.rows[i].of[c.who])
+}
+
+// print writes what was measured of several programs as one table, and the rest as another.
+func (t *table) print(to io.Writer) {
+	var compared, alone []*row
+	for _, r := range t.rows {
+		if len(r.of) > 1 || r.of[ours] == "" {
+			compared = append(compared, r)
+		} else {
+			alone = append(alone, r)
+		}
+	}
+	who := slices.Insert(slices.DeleteFunc(slices.Clone(t.who), func(who string) bool { return who == ours }), 0, ours)
+	lines(to, "three nodes of botnode, or one process of another library", who, compared)
+	lines(to, "botnode", []string{ours}, alone)
+}
+
+func lines(to io.Writer, title string, who []string, rows []*row) {
+	if len(rows) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(to, 0, 4, 2, ' ', 0)
+	_, _ = fmt.Fprintf(w, "%s\t%s\taim\n", title, strings.Join(who, "\t"))
+	for _, r := range rows {
+		_, _ = fmt.Fprint(w, r.what)
+		for _, name := range who {
+			_, _ = fmt.Fprintf(w, "\t%s", r.of[name])
+		}
+		_, _ = fmt.Fprintf(w, "\t%s\n", r.aim)
+	}
+	_ = w.Flush()
+	_, _ = fmt.Fprintln(to)
+}
