@@ -107,13 +107,11 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 // reset lets go of the event, whose slices would keep a whole batch alive, and
 // of a scratch buffer that one huge object made large.
 func (c *applier) reset() {
-	const roomy = 64 << 10
 	c.ev.clear()
-	if cap(c.buf) > roomy {
-		c.buf = nil
-	}
-	if cap(c.hashed) > roomy {
-		c.hashed = nil
+	for _, b := range [...]*[]byte{&c.buf, &c.hashed, &c.packed} {
+		if cap(*b) > roomy {
+			*b = nil
+		}
 	}
 }
 

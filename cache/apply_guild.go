@@ -73,6 +73,11 @@ func (h home) encode() string {
 	return string(b[:])
 }
 
+// decodeHome is the inverse of encode.
+func decodeHome(b []byte) home {
+	return home{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), b[8] == 1}
+}
+
 // guildCreate takes a guild as it is now. All lists replace what is cached but
 // the members': that one is partial (developers/events/gateway-events.mdx,
 // "Guild Create"), so members that it doesn't name become unverified.

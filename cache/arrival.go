@@ -132,5 +132,5 @@ func (c *writer) dropSome(kind Kind, guild uint64, most int) (more bool) {
 // keeps reports whether anything of a kind is cached, or would be.
 func (c *Cache) keeps(kind Kind) bool {
 	t := &c.tables[kind]
-	return t.policy.Mode != Off || t.recs.n > 0
+	return t.policy.Mode != Off || t.recs.len() > 0
 }

@@ -79,7 +79,7 @@ func (c *Cache) Stats() []KindStats {
 	stats := make([]KindStats, kindCount)
 	for i := range c.tables {
 		t := &c.tables[i]
-		stats[i] = KindStats{Kind: t.kind, Count: t.recs.n, Bytes: t.bytes, Policy: t.policy, Evicted: t.evicted, Sweeping: t.sweep.active}
+		stats[i] = KindStats{Kind: t.kind, Count: t.recs.len(), Bytes: t.bytes, Policy: t.policy, Evicted: t.evicted, Sweeping: t.sweep.active}
 	}
 	return stats
 }

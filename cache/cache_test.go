@@ -215,8 +215,8 @@ func TestTwoRequestsVerifyApart(t *testing.T) {
 	}{{"-a", 0}, {"-b", 0}, {"-a", 1}, {"-b", 1}, {"-a", 2}, {"-b", 2}, {"-a", 3}} {
 		chunk(step.nonce, step.index)
 	}
-	if c.stores.unverified.n != 0 {
-		t.Errorf("all members were named, and %d are unverified", c.stores.unverified.n)
+	if c.stores.unverified.len() != 0 {
+		t.Errorf("all members were named, and %d are unverified", c.stores.unverified.len())
 	}
 	c.Apply(0, 1, "GUILD_CREATE", []byte(`{"id":"100","members":[]}`))
 	for _, step := range []struct {

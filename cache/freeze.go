@@ -1,7 +1,5 @@
 package cache
 
-import "sync/atomic"
-
 // Freeze returns the cache as it is now, to read only: it never changes, and
 // needs no lock. It takes microseconds whatever the size, as Capture does, and
 // readers of the live cache may call it at the same time as each other; only
@@ -25,14 +23,3 @@ func (s *stores) freeze() stores {
 func (x *index) freeze() index {
 	return index{channels: x.channels.capture(), places: x.places.capture(), talks: x.talks.capture(), shards: x.shards.capture()}
 }
-
-// capture returns a copy that no later write to t changes. Several may be taken
-// at once, so the epoch, which alone is written, is written atomically; the copy
-// has none of its own, since nobody writes to it.
-func (t *tree[V]) capture() tree[V] {
-	atomic.AddUint64(&t.epoch, 1)
-	return t.still()
-}
-
-// still returns a copy that is good until the next write to t.
-func (t *tree[V]) still() tree[V] { return tree[V]{root: t.root, n: t.n} }

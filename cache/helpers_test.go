@@ -60,11 +60,11 @@ func check(t fataler, c *Cache) {
 			}
 			return true
 		})
-		if n != tb.recs.n || bytes != tb.bytes {
-			t.Fatalf("%v: %d objects of %d bytes, counted %d of %d", tb.kind, n, bytes, tb.recs.n, tb.bytes)
+		if n != tb.recs.len() || bytes != tb.bytes {
+			t.Fatalf("%v: %d objects of %d bytes, counted %d of %d", tb.kind, n, bytes, tb.recs.len(), tb.bytes)
 		}
-		if tb.order.n != ordered {
-			t.Fatalf("%v: %d in the order, want %d", tb.kind, tb.order.n, ordered)
+		if tb.order.len() != ordered {
+			t.Fatalf("%v: %d in the order, want %d", tb.kind, tb.order.len(), ordered)
 		}
 		if !tb.sweep.active && (tb.policy.exceeded(n, bytes) || tb.policy.Mode == Off && n > 0) {
 			t.Fatalf("%v: %d objects of %d bytes under %+v", tb.kind, n, bytes, tb.policy)
@@ -106,7 +106,7 @@ func indexOf(c *Cache) index {
 	return x
 }
 
-func sameTree[V comparable](t fataler, name string, got, want *tree[V]) {
+func sameTree[V stored](t fataler, name string, got, want *tree[V]) {
 	t.Helper()
 	gk, gv := pairs(got)
 	wk, wv := pairs(want)

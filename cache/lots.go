@@ -3,7 +3,8 @@ package cache
 import (
 	"runtime"
 	"slices"
-	"unsafe"
+
+	"github.com/botnode/botnode/internal/packed"
 )
 
 // lotBytes is about how much text a lot has.
@@ -18,9 +19,10 @@ type lot struct {
 	texts []byte
 	ends  []int // where each text ends
 
-	ready chan struct{} // closed once there are:
-	recs  []rec
-	sum   Digest
+	ready  chan struct{} // closed once there are:
+	recs   []rec
+	stored []byte // the texts of recs
+	sum    Digest
 }
 
 // text returns the JSON of the i-th object. It is good until the lot is used again.
@@ -29,7 +31,7 @@ func (l *lot) text(i int) string {
 	if i > 0 {
 		from = l.ends[i-1]
 	}
-	return unsafe.String(unsafe.SliceData(l.texts[from:]), l.ends[i]-from)
+	return borrow(l.texts[from:l.ends[i]])
 }
 
 // pack makes records of the texts.
@@ -39,7 +41,9 @@ func (l *lot) pack() {
 	var buf []byte
 	for i, k := range l.keys {
 		text := l.text(i)
-		l.recs = append(l.recs, record(l.kind, text, l.seqs[i]))
+		from := len(l.stored)
+		l.stored = pack(l.stored, l.kind, text)
+		l.recs = append(l.recs, rec{text: packed.Text(borrow(l.stored[from:])), seq: l.seqs[i]})
 		h, buf = hash(buf, uint8(l.kind), k, text)
 		l.sum.add(h)
 	}
@@ -53,10 +57,9 @@ type objects struct {
 	packing []*lot // in order
 	idle    []*lot // for their memory
 
-	kind     Kind         // what is being entered
-	recs     builder[rec] // of that kind
-	channels []key        // {channel or thread, guild}
-	members  []key        // {user, guild}; sorted once all are there, and cut off as their users come
+	kind     Kind  // what is being entered
+	channels []key // {channel or thread, guild}
+	members  []key // {user, guild}; sorted once all are there, and cut off as their users come
 }
 
 // room returns the lot that an object of a kind belongs to.
@@ -86,7 +89,7 @@ func (o *objects) pass(most int) error {
 		if err := o.enter(l); err != nil {
 			return err
 		}
-		o.idle = append(o.idle, &lot{keys: l.keys[:0], seqs: l.seqs[:0], texts: l.texts[:0], ends: l.ends[:0], recs: l.recs[:0]})
+		o.idle = append(o.idle, &lot{keys: l.keys[:0], seqs: l.seqs[:0], texts: l.texts[:0], ends: l.ends[:0], recs: l.recs[:0], stored: l.stored[:0]})
 	}
 	return nil
 }
@@ -101,7 +104,7 @@ func (o *objects) enter(l *lot) error {
 		if len(text) < len("{}") || text[0] != '{' || l.kind == Users && !o.member(k.a) {
 			return errEntry
 		}
-		o.recs.add(k, l.recs[i])
+		t.recs.add(k, l.recs[i])
 		t.bytes += int64(len(text)) + overhead
 		switch l.kind {
 		case Channels, Threads:
@@ -127,26 +130,21 @@ func (o *objects) member(user uint64) bool {
 // until ends the kinds before one.
 func (o *objects) until(kind Kind) error {
 	for ; o.kind < kind; o.kind++ {
-		o.c.tables[o.kind].recs = o.recs.tree()
-		o.recs = builder[rec]{}
 		switch o.kind {
 		case Threads: // which come after the channels
 			slices.SortFunc(o.channels, key.compare)
-			var index builder[uint64]
 			for i, k := range o.channels {
 				if i > 0 && o.channels[i-1].a == k.a {
 					return errEntry // a channel is in one guild, and no thread
 				}
-				index.add(key{k.a, 0}, k.b)
+				o.c.index.channels.add(key{k.a, 0}, k.b)
 			}
-			o.c.index.channels, o.channels = index.tree(), nil
+			o.channels = nil
 		case Members:
 			slices.SortFunc(o.members, key.compare)
-			var index builder[struct{}]
 			for _, k := range o.members {
-				index.add(k, struct{}{})
+				o.c.index.places.add(k, struct{}{})
 			}
-			o.c.index.places = index.tree()
 		}
 	}
 	return nil

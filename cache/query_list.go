@@ -145,5 +145,5 @@ func (c *Cache) Count(kind Kind) (n int, kept bool) {
 		return 0, false
 	}
 	t := &c.tables[kind]
-	return t.recs.n, t.policy.Mode != Off
+	return t.recs.len(), t.policy.Mode != Off
 }

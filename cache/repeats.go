@@ -21,34 +21,47 @@ type repeats struct {
 
 type repeat struct {
 	k    key
-	seq  uint64 // the write that stored the object: a later one voids the slot
 	kind Kind
-	obj  []byte
+	obj  []byte // empty in a slot that is free
 }
 
-// slot returns where the object of k is remembered, or nil for a kind that
-// isn't. What an object's event leaves out (skip) must follow from its kind.
+// slot returns where the object of k belongs.
 func (r *repeats) slot(kind Kind, k key) *repeat {
-	if kind != Members && kind != Users {
-		return nil
+	return &r.slots[(k.a*0x9e3779b97f4a7c15^k.b+uint64(kind))*0xbf58476d1ce4e5b9>>52]
+}
+
+// find returns what is remembered of an object, or nil.
+func (r *repeats) find(kind Kind, k key) *repeat {
+	if r.slots != nil {
+		if s := r.slot(kind, k); s.k == k && s.kind == kind && len(s.obj) > 0 {
+			return s
+		}
+	}
+	return nil
+}
+
+// covered reports whether an object is cached, and known to cover obj.
+func (r *repeats) covered(kind Kind, k key, obj []byte) bool {
+	s := r.find(kind, k)
+	return s != nil && bytes.Equal(s.obj, obj)
+}
+
+// remember notes that a cached object covers obj. Only members and users are remembered: events
+// always leave out the same fields of these.
+func (r *repeats) remember(kind Kind, k key, obj []byte) {
+	if kind != Members && kind != Users || len(obj) > repeatMost {
+		return
 	}
 	if r.slots == nil {
 		r.slots = make([]repeat, repeatSlots)
 	}
-	h := (k.a*0x9e3779b97f4a7c15 ^ k.b + uint64(kind)) * 0xbf58476d1ce4e5b9
-	return &r.slots[h>>52]
+	s := r.slot(kind, k)
+	s.kind, s.k, s.obj = kind, k, append(s.obj[:0], obj...)
 }
 
-// covered reports whether the object that was written as old is known to cover
-// obj.
-func (r *repeat) covered(kind Kind, k key, old rec, obj []byte) bool {
-	return r != nil && r.seq == old.seq && r.k == k && r.kind == kind && bytes.Equal(r.obj, obj)
-}
-
-// remember notes that the object written at seq covers obj.
-func (r *repeat) remember(kind Kind, k key, seq uint64, obj []byte) {
-	if r == nil || len(obj) > repeatMost {
-		return
+// forget must be called when an object is changed or dropped.
+func (r *repeats) forget(kind Kind, k key) {
+	if s := r.find(kind, k); s != nil {
+		s.obj = s.obj[:0]
 	}
-	r.kind, r.k, r.seq, r.obj = kind, k, seq, append(r.obj[:0], obj...)
 }

@@ -40,7 +40,7 @@ func Read(r io.Reader, p Policies) (*Cache, error) {
 		t := &rd.c.tables[i]
 		t.policy = p[i]
 		t.reorder()
-		if !t.sweep.active && (t.policy.Mode == Off && t.recs.n > 0 || t.exceeds()) {
+		if !t.sweep.active && (t.policy.Mode == Off && t.recs.len() > 0 || t.exceeds()) {
 			rd.c.by.setSweep(t, sweep{active: true})
 		}
 	}
@@ -164,8 +164,7 @@ func (r *reader) value(buf []byte, size int) ([]byte, error) {
 func (c *writer) restore(tag uint8, k key, val string) bool {
 	switch {
 	case tag == tagHome && len(val) == 9 && val[8] <= 1:
-		b := []byte(val)
-		h := home{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), val[8] == 1}
+		h := decodeHome(raw(val))
 		c.stores.homes.set(k, h)
 		c.index.joins(h)
 	case tag == tagSelf && k == key{} && val != "":

@@ -8,7 +8,7 @@ func (c *Cache) GuildsSeenBy(shard, total int) int {
 }
 
 // GuildsIn returns how many guilds the bot is in.
-func (c *Cache) GuildsIn() int { return c.stores.homes.n }
+func (c *Cache) GuildsIn() int { return c.stores.homes.len() }
 
 // joins counts a guild for the shard that sees it.
 func (x *index) joins(h home) {

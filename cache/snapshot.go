@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"io"
 	"sync"
-	"unsafe"
 )
 
 // magic begins every snapshot; its last byte is the format's version.
@@ -43,7 +42,7 @@ func (v *view) entries(yield func(tag uint8, k key, val string, seq uint64) bool
 	for kind := range v.recs {
 		v.recs[kind].ascend(key{}, func(k key, r rec) bool {
 			buf = r.text.Append(buf[:0])
-			return yield(uint8(kind), k, unsafe.String(unsafe.SliceData(buf), len(buf)), r.seq)
+			return yield(uint8(kind), k, borrow(buf), r.seq)
 		})
 	}
 	v.stores.homes.ascend(key{}, func(k key, h home) bool { return yield(tagHome, k, h.encode(), 0) })

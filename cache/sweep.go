@@ -39,18 +39,18 @@ func (c *writer) setPolicy(t *table, p Policy) {
 		return
 	}
 	if p.Mode != Bounded || old.Mode != Bounded {
-		t.order = tree[uint64]{epoch: t.order.epoch}
+		t.order = tree[uint64]{}
 	}
 	s := t.sweep
 	switch {
-	case t.recs.n == 0:
+	case t.recs.len() == 0:
 		s = sweep{}
 	case p.Mode == Off, p.Mode == Bounded && old.Mode != Bounded, p.Filter != nil && p.Filter.String() != old.Filter.String(),
 		s.active && !s.walked && (p.Mode == Bounded || p.Filter != nil):
 		// The last: a walk that built the order, or looked for what the filter
 		// doesn't keep, isn't over, and what it was for still has to be done.
 		s = sweep{active: true}
-	case p.exceeded(t.recs.n, t.bytes):
+	case p.exceeded(t.recs.len(), t.bytes):
 		s = sweep{active: true, walked: true}
 	default:
 		s = sweep{}
@@ -100,20 +100,21 @@ func (c *writer) sweepStep(t *table, most int) int {
 // walk is the first half of a sweep.
 func (c *writer) walk(t *table, s *sweep, most int) int {
 	type object struct {
-		k key
-		r rec
+		k    key
+		seq  uint64
+		json []byte
 	}
 	var objects []object
 	t.recs.ascend(s.at, func(k key, r rec) bool {
-		objects = append(objects, object{k, r})
+		objects = append(objects, object{k, r.seq, r.json()})
 		return len(objects) < most
 	})
 	for _, o := range objects {
 		switch {
-		case t.policy.Mode == Off || !c.admits(t, o.k, o.r.json()):
+		case t.policy.Mode == Off || !c.admits(t, o.k, o.json):
 			c.discard(t, o.k)
 		case t.policy.Mode == Bounded:
-			t.order.set(key{o.r.seq, o.k.a}, o.k.b)
+			t.order.set(key{o.seq, o.k.a}, o.k.b)
 		}
 	}
 	s.walked = len(objects) < most
@@ -134,7 +135,7 @@ func (k key) next() key {
 
 // exceeds reports whether the kind has more than its policy allows and something
 // can be done about it.
-func (t *table) exceeds() bool { return t.policy.exceeded(t.recs.n, t.bytes) && t.order.n > 0 }
+func (t *table) exceeds() bool { return t.policy.exceeded(t.recs.len(), t.bytes) && t.order.len() > 0 }
 
 // discard drops an object because of the policy.
 func (c *writer) discard(t *table, k key) {

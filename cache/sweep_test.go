@@ -73,8 +73,8 @@ func TestSweepInSteps(t *testing.T) {
 			}
 			steps := sweepAll(t, c, 7)
 			s := c.Stats()[Members]
-			if s.Count != tt.left || s.Evicted != uint64(300-tt.left) || c.tables[Users].recs.n != tt.left {
-				t.Errorf("%d members and %d users are left, %d evicted, want %d", s.Count, c.tables[Users].recs.n, s.Evicted, tt.left)
+			if s.Count != tt.left || s.Evicted != uint64(300-tt.left) || c.tables[Users].recs.len() != tt.left {
+				t.Errorf("%d members and %d users are left, %d evicted, want %d", s.Count, c.tables[Users].recs.len(), s.Evicted, tt.left)
 			}
 			if tt.left < 300 && steps < (300-tt.left)/7 {
 				t.Errorf("%d steps: too much was done in one", steps)
@@ -173,7 +173,7 @@ func TestFilteredWrites(t *testing.T) {
 	} {
 		c.Apply(0, 1, ev.name, []byte(ev.d))
 		check(t, c)
-		if c.tables[Messages].recs.n+c.tables[Members].recs.n != []int{1, 1, 1, 2, 2, 2}[i] {
+		if c.tables[Messages].recs.len()+c.tables[Members].recs.len() != []int{1, 1, 1, 2, 2, 2}[i] {
 			t.Errorf("after %s: %+v", ev.d, c.Stats())
 		}
 	}
@@ -184,7 +184,7 @@ func TestFilteredWrites(t *testing.T) {
 	}
 	c.Apply(0, 1, "GUILD_MEMBER_UPDATE", []byte(`{"guild_id":"1","user":{"id":"20"},"roles":[]}`))
 	check(t, c)
-	if _, ok := c.Member(1, 20); ok || c.tables[Users].recs.n != 0 {
+	if _, ok := c.Member(1, 20); ok || c.tables[Users].recs.len() != 0 {
 		t.Error("a member that the filter refuses now is kept")
 	}
 }

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"slices"
-	"unsafe"
 
 	"github.com/botnode/botnode/internal/packed"
 )
@@ -12,14 +11,14 @@ import (
 // bounds must not.
 const overhead = 64
 
-// rec is a stored object. Nobody can write to its text: queries and captures share it with the
-// live cache.
+// rec is a stored object. Its text is a part of its tree, and is good only until the next write
+// to that tree.
 type rec struct {
 	text packed.Text
 	seq  uint64 // the write that stored it, in the order of all writes
 }
 
-// json returns the object. The result must not be written.
+// json returns the object, in memory of its own.
 func (r rec) json() []byte { return raw(r.text.String()) }
 
 // is reports whether the object is a certain text.
@@ -27,15 +26,15 @@ func (r rec) is(text []byte) bool {
 	return r.text.Len() == len(text) && r.text.String() == string(text)
 }
 
-// dense are the kinds of which a bot has many. They are kept packed.
-var dense = [kindCount]bool{Guilds: true, Members: true, Users: true, Channels: true, Roles: true, Emojis: true}
+// dense are the kinds of which a bot has many, in few shapes. They are kept packed.
+var dense = [kindCount]bool{Guilds: true, Members: true, Users: true, Channels: true, Threads: true, Roles: true, Emojis: true}
 
-// record returns an object as it is stored, in memory of its own.
-func record(kind Kind, text string, seq uint64) rec {
+// pack appends the text of an object as it is stored.
+func pack(dst []byte, kind Kind, text string) []byte {
 	if dense[kind] {
-		return rec{text: packed.Pack(raw(text)), seq: seq}
+		return packed.Pack(dst, raw(text))
 	}
-	return rec{text: packed.Text(raw(text)), seq: seq}
+	return append(dst, text...)
 }
 
 // table holds the objects of a kind.
@@ -49,15 +48,6 @@ type table struct {
 	bytes   int64
 	evicted uint64
 	sweep   sweep
-}
-
-// raw shows a string's bytes without a copy. The result must not be written:
-// its capacity is its length, so an append copies.
-func raw(s string) []byte {
-	if s == "" {
-		return []byte{}
-	}
-	return unsafe.Slice(unsafe.StringData(s), len(s))
 }
 
 // write puts or replaces a record in the table's trees and byte count.
@@ -106,17 +96,15 @@ func (t *table) reorder() {
 		at key
 		id uint64
 	}
-	writes := make([]write, 0, t.recs.n)
+	writes := make([]write, 0, t.recs.len())
 	t.recs.ascend(key{}, func(k key, r rec) bool {
 		writes = append(writes, write{key{r.seq, k.a}, k.b})
 		return true
 	})
 	slices.SortFunc(writes, func(a, b write) int { return a.at.compare(b.at) })
-	var order builder[uint64]
 	for i, w := range writes {
 		if i+1 == len(writes) || writes[i+1].at != w.at { // a damaged snapshot may repeat one
-			order.add(w.at, w.id)
+			t.order.add(w.at, w.id)
 		}
 	}
-	t.order = order.tree()
 }

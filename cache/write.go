@@ -1,9 +1,8 @@
 package cache
 
 import (
-	"unsafe"
-
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/packed"
 )
 
 // noFields leaves no field of a patch out.
@@ -24,6 +23,7 @@ type writer struct {
 	*Cache
 	buf     []byte // for Merge
 	hashed  []byte // for hash
+	packed  []byte // for pack
 	seen    []byte // the user of the member that is being stored, for filters
 	repeats repeats
 }
@@ -39,10 +39,13 @@ func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte)
 		return false
 	}
 	if t.policy.Mode == Off {
-		if t.recs.n > 0 {
+		if t.recs.len() > 0 {
 			c.discard(t, k) // the sweep hasn't come to it yet
 		}
 		return false
+	}
+	if m != replace && c.repeats.covered(kind, k, obj) {
+		return true
 	}
 	old, had := t.recs.get(k)
 	if !had && m == amend {
@@ -50,13 +53,9 @@ func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte)
 	}
 	var base []byte
 	if had && m != replace {
-		seen := c.repeats.slot(kind, k)
-		if seen.covered(kind, k, old, obj) {
-			return true
-		}
 		base = old.json()
 		if jsonscan.Covers(base, obj, skip) {
-			seen.remember(kind, k, old.seq, obj)
+			c.repeats.remember(kind, k, obj)
 			return true
 		}
 	}
@@ -69,7 +68,7 @@ func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte)
 	case !c.admits(t, k, c.buf):
 		c.discard(t, k)
 	case !had || !old.is(c.buf):
-		c.put(t, k, unsafe.String(unsafe.SliceData(c.buf), len(c.buf)))
+		c.put(t, k, borrow(c.buf))
 	}
 	return had
 }
@@ -77,9 +76,11 @@ func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte)
 // put writes an object, keeps digest and index current, and evicts. It keeps no part of val.
 func (c *writer) put(t *table, k key, val string) {
 	c.seq++
-	old, had := t.write(k, record(t.kind, val, c.seq))
+	c.packed = pack(c.packed[:0], t.kind, val)
+	old, had := t.write(k, rec{text: packed.Text(borrow(c.packed)), seq: c.seq})
 	was := ""
 	if had {
+		c.repeats.forget(t.kind, k)
 		was = old.text.String()
 		c.unhash(uint8(t.kind), k, was)
 	}
@@ -100,6 +101,7 @@ func (c *writer) drop(kind Kind, k key) {
 	if !had {
 		return
 	}
+	c.repeats.forget(kind, k)
 	was := old.text.String()
 	c.unhash(uint8(kind), k, was)
 	c.unlink(kind, k, was)
@@ -181,7 +183,7 @@ func (c *Cache) placed(user uint64) bool {
 
 // verified notes that a member is there, or gone for good.
 func (c *writer) verified(k key) {
-	if c.stores.unverified.n == 0 {
+	if c.stores.unverified.len() == 0 {
 		return
 	}
 	if _, had := c.stores.unverified.remove(k); had {

@@ -64,8 +64,8 @@ func (p *packer) cut(kind byte) {
 	p.places = append(binary.LittleEndian.AppendUint16(p.places, uint16(min(len(p.literal), maxShape))), kind)
 }
 
-// Pack returns a text in its shorter form, if it has one.
-func Pack(text []byte) Text {
+// Pack appends the bytes of a Text to dst: those of its shorter form, if it has one.
+func Pack(dst, text []byte) []byte {
 	p, _ := packers.Get().(*packer)
 	defer packers.Put(p)
 	p.literal, p.places, p.values = p.literal[:0], p.places[:0], p.values[:0]
@@ -75,7 +75,7 @@ func Pack(text []byte) Text {
 		case c == '"':
 			end := closing(text, i+1)
 			if end < 0 {
-				return plain(text) // no JSON
+				return plain(dst, text) // no JSON
 			}
 			if end+1 < len(text) && text[end+1] == ':' { // a key
 				i = end + 2
@@ -103,17 +103,16 @@ func Pack(text []byte) Text {
 	p.literal = append(p.literal, text[from:]...)
 	n, ok := p.shape()
 	if !ok {
-		return plain(text)
+		return plain(dst, text)
 	}
-	out := append(p.literal[:0], mark)
+	out := append(dst, mark)
 	out = binary.AppendUvarint(out, n)
 	out = binary.AppendUvarint(out, uint64(len(text)))
 	out = append(out, p.values...)
-	p.literal = out
-	if len(out)*100 > len(text)*(100-worth) {
-		return plain(text)
+	if (len(out)-len(dst))*100 > len(text)*(100-worth) {
+		return plain(dst, text)
 	}
-	return Text(out)
+	return out
 }
 
 // closing returns the place of the quote that ends a string, -1 for none.
@@ -168,6 +167,7 @@ func (p *packer) shape() (n uint64, ok bool) {
 	size := len(p.literal)
 	name := append(p.literal, p.places...)
 	name = binary.LittleEndian.AppendUint16(name, uint16(len(p.places)))
+	p.literal = name[:size]
 	s := &shapes
 	s.Lock()
 	defer s.Unlock()
@@ -210,13 +210,13 @@ func parts(literal, places []byte) (out []part) {
 	return append(out, part{text: text[from:]})
 }
 
-// plain returns a text as it is. One that looks packed is packed whole.
-func plain(text []byte) Text {
+// plain appends a text as it is. One that looks packed is packed whole.
+func plain(dst, text []byte) []byte {
 	if len(text) == 0 || text[0] != mark {
-		return Text(text)
+		return append(dst, text...)
 	}
-	out := binary.AppendUvarint([]byte{mark, 0}, uint64(len(text)))
-	return Text(append(binary.AppendUvarint(out, uint64(len(text))), text...))
+	out := binary.AppendUvarint(append(dst, mark, 0), uint64(len(text)))
+	return append(binary.AppendUvarint(out, uint64(len(text))), text...)
 }
 
 // packed reports whether the text is in its shorter form.
@@ -244,11 +244,8 @@ func (t Text) Len() int {
 	return size
 }
 
-// String returns the text as it was.
+// String returns the text as it was, in memory of its own.
 func (t Text) String() string {
-	if !t.packed() {
-		return string(t)
-	}
 	out := t.Append(make([]byte, 0, t.Len()))
 	return unsafe.String(unsafe.SliceData(out), len(out)) // nobody else has the bytes
 }

@@ -28,8 +28,8 @@ func TestTexts(t *testing.T) {
 		"what stands for a value":  {`{"a":"\u0001\u0002"}`, false},
 		"a shape that is too long": {`{"` + strings.Repeat("k", maxShape) + `":"123456789012345678"}`, false},
 	} {
-		_ = Pack([]byte(tt.text))
-		p := Pack([]byte(tt.text))
+		_ = pack([]byte(tt.text))
+		p := pack([]byte(tt.text))
 		if got := p.String(); got != tt.text || p.Len() != len(tt.text) {
 			t.Errorf("%s: %q became %q, of length %d", name, tt.text, got, p.Len())
 		}
@@ -44,7 +44,7 @@ func TestOneTextMakesNoShape(t *testing.T) {
 	text := []byte(`{"` + rand.Text() + `":"0123456789abcdef0123456789abcdef"}`)
 	for _, want := range []int{0, 1, 1} {
 		before := len(shapes.of)
-		p := Pack(text)
+		p := pack(text)
 		if made := len(shapes.of) - before; made > want || p.packed() != (want > 0) {
 			t.Errorf("%d shapes are made, and the text is packed: %v", made, p.packed())
 		}
@@ -57,7 +57,7 @@ func FuzzPack(f *testing.F) {
 	f.Add([]byte("\"\x02\":\"0\"")) // a key that looks like a value's place
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for range 2 { // the first time of a shape its text stays as it is
-			if p := Pack(text); p.String() != string(text) || p.Len() != len(text) {
+			if p := pack(text); p.String() != string(text) || p.Len() != len(text) {
 				t.Errorf("%q became %q", text, p.String())
 			}
 		}
@@ -67,14 +67,17 @@ func FuzzPack(f *testing.F) {
 func BenchmarkPack(b *testing.B) {
 	text := []byte(member)
 	for b.Loop() {
-		_ = Pack(text)
+		_ = pack(text)
 	}
 }
 
 func BenchmarkString(b *testing.B) {
-	_ = Pack([]byte(member))
-	p := Pack([]byte(member))
+	_ = pack([]byte(member))
+	p := pack([]byte(member))
 	for b.Loop() {
 		_ = p.String()
 	}
 }
+
+// pack packs a text behind something else, as callers do.
+func pack(text []byte) Text { return Text(Pack([]byte("before"), text)[len("before"):]) }
