@@ -22,7 +22,9 @@ type Sliced struct {
 // The slices of an event are, for each known member in order: its place in
 // fields (a byte), the distance from the end of the one before and its length
 // (uvarints).
-func Slice(d []byte) Sliced {
+//
+// Who knows the members of d already passes them, and saves most of the work.
+func Slice(d []byte, members ...jsonscan.Field) Sliced {
 	var s Sliced
 	out, end := make([]byte, 0, 64), 0
 	add := func(f uint8, val []byte) {
@@ -32,7 +34,7 @@ func Slice(d []byte) Sliced {
 		out = binary.AppendUvarint(out, uint64(len(val)))
 		end = at + len(val)
 	}
-	err := jsonscan.Fields(d, func(name, val []byte) bool {
+	look := func(name, val []byte) bool {
 		f, ok := fieldOf[string(name)]
 		if !ok {
 			return true
@@ -55,8 +57,11 @@ func Slice(d []byte) Sliced {
 		}
 		add(f, val)
 		return true
-	})
-	if err == nil {
+	}
+	for _, m := range members {
+		look(m.In(d))
+	}
+	if len(members) > 0 || jsonscan.Fields(d, look) == nil {
 		s.Slices = out
 	}
 	return s

@@ -121,7 +121,7 @@ func BenchmarkParseFrame(b *testing.B) {
 	b.SetBytes(int64(len(msg)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := parseFrame(msg); err != nil {
+		if _, err := parseFrame(msg, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -284,7 +284,7 @@ func (c *Conn) perform(o Output, in Input, f *frame) {
 	switch o.Do {
 	case DoDispatch:
 		c.opts.Sink.Dispatch(Dispatch{
-			Seq: f.seq, Type: in.Type, Data: c.rx.arena.copy(f.data), Deep: f.deep,
+			Seq: f.seq, Type: in.Type, Data: c.rx.arena.copy(f.data), Deep: f.deep, Fields: f.fields,
 		})
 	case DoHello:
 		c.opts.Sink.Hello(o.Duration)

@@ -26,11 +26,12 @@ var ErrMalformed = errors.New("malformed frame")
 
 // frame is a payload whose envelope was read. Its slices belong to the reader.
 type frame struct {
-	in   Input
-	op   discord.Opcode
-	seq  int64
-	data []byte
-	deep bool
+	in     Input
+	op     discord.Opcode
+	seq    int64
+	data   []byte
+	deep   bool
+	fields []jsonscan.Field // of data, if they are known
 }
 
 // null stands for a d that is absent, so that every event has JSON.
@@ -38,17 +39,21 @@ var null = []byte("null")
 
 // parseFrame reads one decoded message. An error means that the stream cannot be
 // trusted any more: a frame without a readable sequence number would be a hole
-// that nobody sees.
-func parseFrame(msg []byte) (frame, error) {
-	env, err := jsonscan.Envelope(msg)
-	if err != nil {
-		return frame{}, fmt.Errorf("%w: %w", ErrMalformed, err)
+// that nobody sees. It uses the memory of fields.
+func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
+	var f frame
+	env, fields, usual := jsonscan.Frame(msg, fields)
+	if !usual {
+		var err error
+		if env, err = jsonscan.Envelope(msg); err != nil {
+			return frame{}, fmt.Errorf("%w: %w", ErrMalformed, err)
+		}
+		if f.deep, err = validate(msg); err != nil {
+			return frame{}, err
+		}
+		fields = nil
 	}
-	deep, err := validate(msg)
-	if err != nil {
-		return frame{}, err
-	}
-	f := frame{op: discord.Opcode(env.Op), seq: env.Seq, data: env.Data, deep: deep}
+	f.op, f.seq, f.data, f.fields = discord.Opcode(env.Op), env.Seq, env.Data, fields
 	if f.data == nil {
 		f.data = null
 	}

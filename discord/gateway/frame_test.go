@@ -57,7 +57,7 @@ func TestParseFrame(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			f, err := parseFrame([]byte(tt.in))
+			f, err := parseFrame([]byte(tt.in), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -92,7 +92,7 @@ func TestParseFrameRefuses(t *testing.T) {
 		"two payloads":        `{"op":11}{"op":11}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if f, err := parseFrame([]byte(in)); !errors.Is(err, ErrMalformed) {
+			if f, err := parseFrame([]byte(in), nil); !errors.Is(err, ErrMalformed) {
 				t.Errorf("got %+v, %v", f, err)
 			}
 		})
@@ -134,7 +134,7 @@ func FuzzParseFrame(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, msg []byte) {
-		fr, err := parseFrame(msg)
+		fr, err := parseFrame(msg, nil)
 		if err != nil {
 			if !errors.Is(err, ErrMalformed) {
 				t.Fatalf("error of another kind: %v", err)

@@ -211,7 +211,11 @@ func (z *zstdStream) inflate(p []byte) ([]byte, error) {
 	z.src.Reset(p)
 	z.out = recycle(z.out)
 	for z.src.Len() > 0 {
-		z.out = slices.Grow(z.out, zstdBlock+1)
+		if cap(z.out)-len(z.out) <= zstdBlock {
+			// By append's small steps a message of megabytes would be copied five times.
+			more := min(3*len(z.out), z.limit-len(z.out)) + zstdBlock + 1
+			z.out = append(make([]byte, 0, len(z.out)+more), z.out...)
+		}
 		n, err := z.r.Read(z.out[len(z.out):cap(z.out)])
 		z.out = z.out[:len(z.out)+n]
 		if err != nil {

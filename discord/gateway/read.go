@@ -72,16 +72,17 @@ func (r *receiver) whole(src io.Reader) ([]byte, error) {
 
 // read serves the reader until the connection ends, and says why it did.
 func (c *Conn) read() Closure {
+	var f frame
 	for {
 		msg, err := c.rx.next()
 		if err != nil {
 			return readClosure(err)
 		}
-		f, err := parseFrame(msg)
-		if err != nil {
+		if f, err = parseFrame(msg, f.fields); err != nil {
 			return Closure{Cause: CauseMalformed, Err: err}
 		}
 		c.apply(f.in, &f)
+		f.data = nil // or a quiet connection would keep a large message
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // InputKind says what an Input is.
@@ -109,6 +110,8 @@ type Dispatch struct {
 	// Deep says that Data nests deeper than MaxDepth. It is JSON, but no
 	// recursive reader may be let near it: store it, give it no effect.
 	Deep bool
+	// Fields are the members of Data, good during the call; empty where they aren't known.
+	Fields []jsonscan.Field
 }
 
 // Sink receives the reports of a Conn, one after another, on the reader's

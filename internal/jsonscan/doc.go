@@ -5,7 +5,7 @@
 // input. A caller that keeps one must copy it, or a small value pins its frame.
 //
 // The scanner is total: on any input it ends, never panics, never recurses and
-// reports truncation. It refuses to validate: it checks the structure of the
+// reports truncation. Only Frame validates: all else checks the structure of the
 // one level that it walks and only balances brackets and quotes below. The
 // owner of a session validates a frame once, before it proposes it; after that
 // the bytes are trusted to be JSON but not to have any shape.

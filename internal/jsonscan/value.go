@@ -26,6 +26,13 @@ func digits(b []byte) (uint64, bool) {
 		return 0, false
 	}
 	var n uint64
+	for ; len(b) >= word; b = b[word:] { // twice at most, which can't overflow
+		eight, ok := eightDigits(b)
+		if !ok {
+			return 0, false
+		}
+		n = n*1e8 + eight
+	}
 	for _, c := range b {
 		d := uint64(c - '0')
 		if d > 9 || n > math.MaxUint64/10 || n*10 > math.MaxUint64-d {

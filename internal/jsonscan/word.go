@@ -42,3 +42,13 @@ func quoteIndex(b []byte, i int) int {
 	}
 	return -1
 }
+
+// eightDigits reads the decimal number in the first word of b. Neighbours are joined three times: into
+// numbers of two digits, of four, and of eight.
+func eightDigits(b []byte) (n uint64, ok bool) {
+	x := binary.LittleEndian.Uint64(b) ^ '0'*ones
+	ok = (x|(x+(0x80-10)*ones))&highs == 0
+	x = (x*10 + x>>8) & 0x00ff00ff00ff00ff
+	x = (x*100 + x>>16) & 0x0000ffff0000ffff
+	return (x*10000 + x>>32) & 0xffffffff, ok
+}

@@ -1,0 +1,69 @@
+package jsonscan
+
+import "bytes"
+
+// Field is where a member stands in its object: the name, without quotes or escapes, is
+// obj[Name:Value-2], and the value obj[Value:End].
+type Field struct{ Name, Value, End int }
+
+// In returns the member's name and value.
+func (f Field) In(obj []byte) (name, val []byte) {
+	return obj[f.Name : f.Value-len(`":`)], obj[f.Value:f.End]
+}
+
+// maxFields bounds the members that Frame lists. A guild has about 70.
+const maxFields = 256
+
+// Frame validates a gateway frame, slices its envelope and lists the members of its d, all in one pass.
+// The list uses the memory of fields.
+//
+// It knows only frames as Discord writes them: without white space, without escapes in the names that
+// it reads, and nested less than 70 levels. For any other it answers false, which says nothing about it.
+func Frame(frame []byte, fields []Field) (env Env, _ []Field, ok bool) {
+	env, fields = Env{Op: -1}, fields[:0]
+	end := compactObject(frame, func(name, value int) (end int) {
+		key := frame[name : value-len(`":`)]
+		if string(key) == "d" {
+			end, fields = compactFields(frame[value:], fields[:0])
+		} else {
+			end = compactValue(frame[value:], 0)
+		}
+		if end < 0 || env.set(key, frame[value:value+end]) != nil {
+			return -1
+		}
+		return value + end
+	})
+	return env, fields, end == len(frame)
+}
+
+// compactFields is compactValue for the start of b, and lists the members of an object.
+func compactFields(b []byte, fields []Field) (end int, _ []Field) {
+	if !bytes.HasPrefix(b, []byte(`{"`)) {
+		return compactValue(b, 0), fields
+	}
+	end = compactObject(b, func(name, value int) int {
+		if len(fields) == maxFields {
+			return -1
+		}
+		end := compactValue(b, value)
+		fields = append(fields, Field{name, value, end})
+		return end
+	})
+	return end, fields
+}
+
+// compactObject walks an object that has members. It tells member where a name and its value begin, and
+// is told where the value ends.
+func compactObject(b []byte, member func(name, value int) (end int)) int {
+	for i, before := 0, byte('{'); at(b, i) == before; before = ',' {
+		name := i + len(`,"`)
+		end := plainRun(b, name)
+		if at(b, i+1) != '"' || at(b, end) != '"' || at(b, end+1) != ':' {
+			return -1
+		}
+		if i = member(name, end+len(`":`)); at(b, i) == '}' {
+			return i + 1
+		}
+	}
+	return -1
+}
