@@ -130,7 +130,7 @@ type Options struct {
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that is sent the snapshot goes
 	// on with it, so it must reach back to the beginning of the transfer.
 	TrailingBytes int64
-	// CacheBytes is how much of the newest log is kept in memory (default 32 MiB).
+	// CacheBytes is how much of the newest log is kept in memory (default 4 MiB).
 	CacheBytes int64
 	// MaxEntryBytes bounds one entry (default 64 MiB). Where followers forward entries to the leader, it must be what
 	// they can forward (see forward.Overhead): else a follower would try for ever to bring the leader an entry that
@@ -178,7 +178,7 @@ func (o Options) withDefaults() Options {
 	o.StoreTimeout = cmp.Or(o.StoreTimeout, 5*time.Second)
 	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 256<<20)
 	o.TrailingBytes = cmp.Or(o.TrailingBytes, 128<<20)
-	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 4<<20)
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
 	o.drain = cmp.Or(o.drain, drainMost)
