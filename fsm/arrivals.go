@@ -33,10 +33,11 @@ const releaseBytes = 1 << 20
 func (b *Bot) hold(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
-		a = &arrival{guild: e.Guild}
-		if e.Guild == 0 || !s.since(rulesArrivals) || !b.begins(a, sh, e) {
+		first := arrival{guild: e.Guild} // not on the heap: nearly all events end here
+		if e.Guild == 0 || !s.since(rulesArrivals) || !b.begins(&first, sh, e) {
 			return false
 		}
+		a = new(first)
 		b.arrivals.add(a)
 		s.changes.Sweep = true
 	}

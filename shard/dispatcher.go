@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -140,7 +141,7 @@ type dispatcher struct {
 	repeats []repeat
 	grace   time.Duration   // handlerGrace, but in tests
 	upTo    uint64          // the index that the lanes were last rebuilt at
-	work    chan *execution // taken by idle workers
+	work    chan *execution // taken by idle workers; closed at the end
 	workers sync.WaitGroup
 	idle    atomic.Int32 // workers that wait for work
 
@@ -208,7 +209,7 @@ func (d *dispatcher) run() {
 }
 
 func (d *dispatcher) wait() time.Duration {
-	wait, now := time.Second, d.m.now()
+	wait, now := pause.ToTick(time.Second), d.m.now()
 	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins before that
 		wait = min(wait, at-now)
 	}
@@ -221,6 +222,7 @@ func (d *dispatcher) wait() time.Duration {
 // shutdown cancels what runs and waits for it, but not for ever: a handler
 // that ignores its context must not keep the process.
 func (d *dispatcher) shutdown() {
+	close(d.work)
 	for _, x := range d.running {
 		x.cancel(errStopping)
 	}
@@ -323,18 +325,14 @@ func (d *dispatcher) execute(x *execution) {
 }
 
 func (d *dispatcher) worker(x *execution) {
-	for {
+	for x != nil {
 		x.run()
 		if d.idle.Add(1) > maxIdle {
 			d.idle.Add(-1)
 			return
 		}
-		select {
-		case x = <-d.work:
-			d.idle.Add(-1)
-		case <-d.m.ctx.Done():
-			return
-		}
+		x = <-d.work
+		d.idle.Add(-1)
 	}
 }
 

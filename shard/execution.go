@@ -286,10 +286,11 @@ func (x *execution) once() (out Outcome, err error) {
 	name := x.turn.Handler
 	t := &attempt{handler: name, since: time.Now()}
 	x.current.Store(t)
-	watchdog := time.AfterFunc(x.timeout()+x.d.grace, func() { x.abandon(t) })
+	timeout := x.timeout()
+	watchdog := time.AfterFunc(timeout+x.d.grace, func() { x.abandon(t) })
 	defer watchdog.Stop()
-	ctx, cancel := context.WithTimeout(x.ctx, x.timeout())
-	defer cancel()
+	ctx := &lazyDeadline{parent: x.ctx, at: t.since.Add(timeout)}
+	defer ctx.end()
 	out, panicked := x.protect(ctx)
 	if !x.current.CompareAndSwap(t, nil) {
 		return out, errDeadline // abandoned

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -175,7 +176,7 @@ func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving bool) 
 }
 
 func (l *leaderLoop) run() {
-	tick := time.NewTicker(planEvery)
+	tick := time.NewTimer(planEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -185,7 +186,7 @@ func (l *leaderLoop) run() {
 		case <-tick.C:
 		}
 		if l.plan() {
-			tick.Reset(planEvery)
+			tick.Reset(pause.ToTick(planEvery))
 		} else {
 			tick.Stop() // until this node leads, which wakes the loop
 		}

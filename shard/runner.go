@@ -12,12 +12,13 @@ import (
 
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // bufferBytes is how much a shard may have read and not committed before it
 // stops reading from its socket.
-const bufferBytes = 8 << 20
+const bufferBytes = 4 * fsm.MaxBatch
 
 // runner carries out one Owner's actions. Its goroutine is the only one that
 // touches the Owner.
@@ -161,7 +162,7 @@ func (r *runner) drain() {
 
 func (r *runner) schedule(timer *time.Timer) {
 	now := r.m.now()
-	wait := time.Second
+	wait := pause.ToTick(time.Second)
 	if at, ok := r.owner.Deadline(now); ok {
 		wait = min(wait, max(at-now, 0))
 	}
@@ -187,6 +188,10 @@ func (r *runner) refresh() {
 }
 
 func (r *runner) step(in protocol.Input) {
+	if m, ok := in.(mark); ok {
+		close(m.reached)
+		return
+	}
 	before := r.owner.Phase()
 	for _, a := range r.owner.Step(r.m.now(), in) {
 		r.perform(a)

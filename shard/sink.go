@@ -24,6 +24,35 @@ type sink struct {
 	next *atomic.Bool  // the session isn't the shard's yet
 
 	token [sha256.Size]byte // hash of the one that the connection shows
+
+	unmarked int           // bytes of the events that were pushed since the last mark
+	reached  chan struct{} // that of the last mark
+}
+
+// markBytes is how much of a connection's events lies between two marks.
+const markBytes = 256 << 10
+
+// mark stands among a runner's events. Its owner never sees it.
+type mark struct {
+	protocol.Input
+	reached chan struct{} // closed when the runner has taken all before it
+}
+
+// pace keeps a connection from being more than two marks ahead of its runner. The queue between them
+// counts events, of which each may have megabytes when a session begins.
+func (s *sink) pace(bytes int) {
+	if s.unmarked += bytes; s.unmarked < markBytes {
+		return
+	}
+	if s.reached != nil {
+		select {
+		case <-s.reached:
+		case <-s.gone:
+		case <-s.r.ctx.Done():
+		}
+	}
+	s.unmarked, s.reached = 0, make(chan struct{})
+	s.push(mark{reached: s.reached})
 }
 
 func (s *sink) push(in protocol.Input) {
@@ -93,7 +122,7 @@ func (s *sink) Dispatch(d gateway.Dispatch) {
 	}
 	e := fsm.Event{S: d.Seq, Type: d.Type, Deep: d.Deep, Raw: d.Data}
 	if !d.Deep {
-		found := cache.Slice(d.Data)
+		found := cache.Slice(d.Data, d.Fields...)
 		e.Slices = found.Slices
 		e.Guild, e.Lane = protocol.PlaceOf(d.Type, found.Guild, found.ID, found.Channel)
 		if s, ok := s.r.bot.Handlers.(Skipper); ok {
@@ -101,4 +130,5 @@ func (s *sink) Dispatch(d gateway.Dispatch) {
 		}
 	}
 	s.push(protocol.EventRead{Conn: s.conn, At: at, Event: e})
+	s.pace(len(d.Data))
 }

@@ -18,9 +18,11 @@ const (
 	enough = 0.03
 	// idle is how much free memory a quiet program keeps from the system, in percent of what it uses: a
 	// burst leaves more, and the runtime returns that only after further collections, minutes apart.
-	idle = 25
+	idle = 10
 	// least and most are the bounds of the setting, in percent of what lives: most is Go's default.
-	least, most = 20, 100
+	least, most = 10, 100
+	// slack is how much free memory isn't worth a collection, however small the heap is.
+	slack = 16 << 20
 )
 
 // Tune sets the collector's percentage by what collections cost, until ctx ends. It leaves the
@@ -42,11 +44,12 @@ func Tune(ctx context.Context) {
 			return
 		}
 		now := spent()
-		if next := adjust(percent, (now-used)/period.Seconds()); next != percent {
+		objects, free := heap()
+		if next := max(adjust(percent, (now-used)/period.Seconds()), floor(objects)); next != percent {
 			debug.SetGCPercent(next)
 			percent = next
 		}
-		if percent == least && now-used < enough/2*period.Seconds() && tooMuch(heap()) {
+		if percent == floor(objects) && now-used < enough/2*period.Seconds() && tooMuch(objects, free) {
 			debug.FreeOSMemory()
 			now = spent() // which is worth it, and no reason to collect less
 		}
@@ -55,7 +58,10 @@ func Tune(ctx context.Context) {
 }
 
 // tooMuch reports whether so much memory is free that it is worth a collection to return it.
-func tooMuch(objects, free uint64) bool { return free > objects*idle/100 && free > 32<<20 }
+func tooMuch(objects, free uint64) bool { return free > objects*idle/100 && free > 2*slack }
+
+// floor returns the lowest percentage for a heap with so many bytes of objects.
+func floor(objects uint64) int { return max(least, int(most*slack/max(objects, slack))) }
 
 // heap returns how much memory has objects, and how much is free and not returned to the system. What
 // is free between objects can't be returned.
@@ -72,7 +78,7 @@ func heap() (objects, free uint64) {
 func adjust(percent int, share float64) int {
 	switch {
 	case share > enough:
-		return min(percent*2, most)
+		return min(percent*3, most)
 	case share < enough/8:
 		return max(percent/2, least)
 	case share < enough/2:

@@ -29,6 +29,14 @@ func TestAdjust(t *testing.T) {
 	}
 }
 
+func TestSmallHeapsKeepSomeSlack(t *testing.T) {
+	for objects, want := range map[uint64]int{0: most, slack: most, 4 * slack: 25, 100 * slack: least} {
+		if got := floor(objects); got != want {
+			t.Errorf("floor(%d) = %d, want %d", objects, got, want)
+		}
+	}
+}
+
 func TestSpent(t *testing.T) {
 	before := spent()
 	for range 50 {
@@ -39,8 +47,9 @@ func TestSpent(t *testing.T) {
 	}
 }
 
-// A program that sets the percentage itself keeps it, and a quiet one gets the least.
+// A program that sets the percentage itself keeps it, and a large and quiet one gets the least.
 func TestTune(t *testing.T) {
+	defer runtime.KeepAlive(make([]byte, 10*slack))
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(most))
 	synctest.Test(t, func(t *testing.T) {

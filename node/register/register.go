@@ -74,7 +74,7 @@ func (r *Registrar) Follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(look):
+		case <-pause.Tick(look):
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 
 // sweepObjects is how many cached objects one command looks at: a few milliseconds of each
 // node's time.
-const sweepObjects = 1000
+const sweepObjects = 400
 
 // planSweep has the next step taken of what a bot's caches do in steps.
 func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {

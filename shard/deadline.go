@@ -1,0 +1,44 @@
+package shard
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// lazyDeadline is context.WithDeadline, but makes its timer only once somebody looks at it. Most runs of
+// most handlers return without having done that.
+type lazyDeadline struct {
+	parent context.Context //nolint:containedctx // it is one
+	at     time.Time
+
+	mu     sync.Mutex      // guards what follows
+	made   context.Context //nolint:containedctx // it is one
+	cancel context.CancelFunc
+	ended  bool
+}
+
+func (c *lazyDeadline) context() context.Context {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.made == nil {
+		if c.made, c.cancel = context.WithDeadline(c.parent, c.at); c.ended {
+			c.cancel()
+		}
+	}
+	return c.made
+}
+
+// end cancels the context.
+func (c *lazyDeadline) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended = true; c.cancel != nil {
+		c.cancel()
+	}
+}
+
+func (c *lazyDeadline) Deadline() (time.Time, bool) { return c.context().Deadline() }
+func (c *lazyDeadline) Done() <-chan struct{}       { return c.context().Done() }
+func (c *lazyDeadline) Err() error                  { return c.context().Err() }
+func (c *lazyDeadline) Value(key any) any           { return c.context().Value(key) }
