@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -30,54 +31,56 @@ func (c *cluster) arrival(ctx context.Context, t column) error {
 	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 100, Seconds: warmUp.Seconds()}); err != nil {
 		return err
 	}
-	var quiet, same, other []float64
+	var quiet, same, other, gone []float64
 	for range arrivals {
-		a, b, err := c.slowest(ctx, false)
-		if err != nil {
-			return err
+		var large sim.ID
+		var took [3][2]float64
+		for i, happen := range []func() error{
+			func() error { return nil },
+			func() error { large = c.sim.AddGuild(crowd); return nil },
+			func() error { return c.sim.RemoveGuild(large) },
+		} {
+			pings, err := c.pingsAfter(ctx, happen)
+			if err != nil {
+				return err
+			}
+			took[i] = slowest(pings, large)
 		}
-		quiet = append(quiet, max(a, b))
-		if a, b, err = c.slowest(ctx, true); err != nil {
-			return err
-		}
-		same, other = append(same, a), append(other, b)
+		quiet, gone = append(quiet, max(took[0][0], took[0][1])), append(gone, max(took[2][0], took[2][1]))
+		same, other = append(same, took[1][0]), append(other, took[1][1])
 	}
-	what := fmt.Sprintf("slowest answer in five seconds in which a guild of %d members comes", crowd)
+	what := fmt.Sprintf("slowest answer while a guild of %d members comes", crowd)
 	t.add(what+", on its shard", "", "%.0f ms", median(same))
 	t.add(what+", on another", "quiet + 20 ms", "%.0f ms", median(other))
-	t.add("slowest answer in five quiet seconds", "", "%.0f ms", median(quiet))
+	t.add("slowest answer while that guild is removed", "", "%.0f ms", median(gone))
+	t.add("slowest answer while nothing else happens", "", "%.0f ms", median(quiet))
 	return nil
 }
 
-// slowest returns how many milliseconds the slowest ping of five seconds took to be answered, on the
-// shard of a guild that comes if it does, and on the other one.
-func (c *cluster) slowest(ctx context.Context, comes bool) (same, other float64, err error) {
-	running, large := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 100, Seconds: 5}), sim.ID(0)
-	if comes {
-		large = c.sim.AddGuild(crowd)
+// pingsAfter returns the pings of the seconds after something has happened, once they have their answers.
+func (c *cluster) pingsAfter(ctx context.Context, happen func() error) ([]sim.Ping, error) {
+	if err := happen(); err != nil {
+		return nil, err
 	}
-	begun := time.Now() // making the guild holds up the simulator itself
-	if err := running.Wait(); err != nil {
-		return 0, 0, err
+	begun := time.Now() // making a guild holds up the simulator itself
+	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 100, Seconds: 3}); err != nil {
+		return nil, err
 	}
 	late, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := c.sim.Ledger().WaitAnswered(late); err != nil {
-		return 0, 0, err
-	}
-	for _, p := range c.sim.Ledger().Pings() {
-		switch took := ms(p.Answered.Sub(p.At)); {
-		case p.At.Before(begun) || p.Guild == large:
-		case shardOf(p.Guild) == shardOf(large):
-			same = max(same, took)
-		default:
-			other = max(other, took)
+	err := c.sim.Ledger().WaitAnswered(late)
+	return slices.DeleteFunc(c.sim.Ledger().Pings(), func(p sim.Ping) bool { return p.At.Before(begun) }), err
+}
+
+// slowest returns the milliseconds of the slowest answer to other guilds than a large one: on its shard,
+// and on the other.
+func slowest(pings []sim.Ping, large sim.ID) (took [2]float64) {
+	for _, p := range pings {
+		if i := shardOf(p.Guild) ^ shardOf(large); p.Guild != large {
+			took[i] = max(took[i], ms(p.Answered.Sub(p.At)))
 		}
 	}
-	if comes {
-		err = c.sim.RemoveGuild(large)
-	}
-	return same, other, err
+	return took
 }
 
 // shardOf returns the shard of a guild, of two.

@@ -13,9 +13,10 @@ import (
 
 const (
 	deathRounds = 5
-	deathLoad   = 4 * time.Second
+	// deathLoad is longer than the five seconds that Discord wants between two new sessions.
+	deathLoad = 6 * time.Second
 	// tooLate is when an answer that isn't there is taken for lost.
-	tooLate = 5 * time.Second
+	tooLate = 2 * time.Second
 )
 
 // deaths measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader,
@@ -31,7 +32,7 @@ func (c *cluster) deaths(ctx context.Context, t column) error {
 	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: warmUp.Seconds()}); err != nil {
 		return err
 	}
-	var silences []float64
+	var silences, slowest []float64
 	sent, lost := 0, 0
 	for range deathRounds {
 		victim, err := c.owner()
@@ -42,9 +43,11 @@ func (c *cluster) deaths(ctx context.Context, t column) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", t.who, err)
 		}
+		slowest = append(slowest, ms(r.slowest))
 		silences, sent, lost = append(silences, ms(r.silence)), sent+r.sent, lost+r.lost
 	}
-	t.add("kill -9, Discord 50 ms away: silence", "230 ms", "%.0f ms, at most %.0f", median(silences), slices.Max(silences))
+	t.add("kill -9, Discord 50 ms away: silence", "", "%.0f ms, at most %.0f", median(silences), slices.Max(silences))
+	t.add("kill -9, Discord 50 ms away: slowest answer", "230 ms", "%.0f ms, at most %.0f", median(slowest), slices.Max(slowest))
 	t.add("kill -9, Discord 50 ms away: messages without an answer", "0", "%d of %d", lost, sent)
 	return nil
 }
@@ -64,6 +67,7 @@ func (c *cluster) owner() (*proc, error) {
 // death is what users have seen of one.
 type death struct {
 	silence    time.Duration // the longest time between two answers
+	slowest    time.Duration // from a message to its answer
 	sent, lost int
 }
 
@@ -86,24 +90,24 @@ func (c *cluster) death(ctx context.Context, victim *proc) (d death, err error) 
 	if err := running.Wait(); err != nil {
 		return d, err
 	}
+	ended := time.Now()
 	late, cancel := context.WithTimeout(ctx, tooLate)
 	defer cancel()
 	_ = led.WaitAnswered(late) // what has no answer then is counted
 	var answers []time.Time
 	for _, p := range led.Pings() {
-		switch {
-		case p.At.Before(begun):
-		case p.Answered.IsZero():
-			d.lost++
-			fallthrough
-		default:
-			d.sent++
-			answers = append(answers, p.Answered)
+		if p.At.Before(begun) {
+			continue
 		}
+		if d.sent++; p.Answered.IsZero() {
+			d.lost++
+			continue
+		}
+		answers, d.slowest = append(answers, p.Answered), max(d.slowest, p.Answered.Sub(p.At))
 	}
 	missed = led.Summary().Undeliverable - missed
 	d.sent, d.lost = d.sent+missed, d.lost+missed
-	answers = slices.DeleteFunc(answers, time.Time.IsZero)
+	answers = append(answers, ended) // a silence may last beyond the load
 	slices.SortFunc(answers, time.Time.Compare)
 	for i := 1; i < len(answers); i++ {
 		d.silence = max(d.silence, answers[i].Sub(answers[i-1]))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,6 +26,9 @@ type library struct{ name, dir string }
 // libraries are those that botnode is measured beside; the first is the one for
 // what is measured of one alone.
 var libraries = []library{{"discord.js", "discordjs"}, {"discordgo", "discordgo"}, {"disgo", "disgo"}}
+
+// peers names those of the libraries that are measured in this run.
+var peers string
 
 // errMissing says that a library can't be run here.
 var errMissing = errors.New("no Node.js here")
@@ -50,8 +54,8 @@ func (l library) program(ctx context.Context, dir string) (*exec.Cmd, error) {
 
 // alone starts a simulated Discord and one process of a library's bot, and waits
 // until it has heard of every guild.
-func alone(ctx context.Context, l library, o sim.Options) (c *cluster, err error) {
-	c = &cluster{sim: sim.New(o)}
+func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error) {
+	c := &cluster{sim: sim.New(o)}
 	defer func() {
 		if err != nil {
 			c.close()
@@ -87,7 +91,7 @@ func alone(ctx context.Context, l library, o sim.Options) (c *cluster, err error
 
 // heard reports whether a client has a session for each shard and was sent all guilds.
 func (c *cluster) heard(shards int) bool {
-	live := c.sim.LiveSessions()
+	live := slices.DeleteFunc(c.sim.LiveSessions(), func(s sim.SessionState) bool { return !s.Connected })
 	for _, s := range live {
 		if s.Pending > 0 {
 			return false
@@ -101,6 +105,9 @@ func (c *cluster) heard(shards int) bool {
 // minutes.
 func beside(ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
 	for _, l := range list {
+		if !named(peers, l.name) {
+			continue
+		}
 		c, err := alone(ctx, l, o)
 		if errors.Is(err, errMissing) {
 			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l.name, err)

@@ -28,6 +28,9 @@ import (
 
 func main() { os.Exit(run()) }
 
+// named reports whether a list with commas has a name.
+func named(list, name string) bool { return strings.Contains(","+list+",", ","+name+",") }
+
 func run() int {
 	only := flag.String("only", "cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy", "what to measure")
 	events := flag.Int("events", 400_000, "events of the throughput run")
@@ -35,6 +38,7 @@ func run() int {
 	bin := flag.String("bin", "", "a botnode binary to measure instead of building one")
 	builtin := flag.String("builtin", "", "measure the throughput of this bot only: none, ping or raw")
 	flag.StringVar(&botBinary, "bot", "", "a binary of test/bench/bot to measure instead of building one")
+	flag.StringVar(&peers, "peers", "discord.js,discordgo,disgo", "the libraries to measure beside botnode")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes of the cluster runs speak TLS to each other")
 	beside := flag.String("beside", "", "another REST proxy to measure beside the node's: a program that reads BIND_IP, PORT and TARGET from its environment")
 	flag.Parse() //nolint:revive // run is main, but for the exit code
@@ -66,7 +70,7 @@ func run() int {
 	}
 	code := 0
 	for _, s := range steps {
-		if !strings.Contains(","+*only+",", ","+s.name+",") {
+		if !named(*only, s.name) {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, s.name)
