@@ -126,15 +126,19 @@ func (c *applier) guildUpdate(e *event) {
 // guildDelete tells an outage, which keeps everything, from the bot's removal,
 // which leaves nothing behind.
 func (c *applier) guildDelete(e *event) {
-	outage, isBool := jsonscan.Bool(e.unavailable)
-	removed := e.unavailable == nil || jsonscan.IsNull(e.unavailable) || isBool && !outage
 	switch {
 	case e.id == 0:
-	case removed:
+	case e.removed():
 		c.removeGuild(e.id)
 	default:
 		c.setHome(e.id, home{uint32(e.shard), uint32(e.total), true})
 	}
+}
+
+// removed reports whether a GUILD_DELETE says that the bot has left.
+func (e *event) removed() bool {
+	outage, isBool := jsonscan.Bool(e.unavailable)
+	return e.unavailable == nil || jsonscan.IsNull(e.unavailable) || isBool && !outage
 }
 
 // removeGuild forgets a guild and everything in it.

@@ -3,10 +3,11 @@ package cache
 import (
 	"slices"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Arrival is how far a GUILD_CREATE has been taken that is taken in steps; zero while none is. Its
+// Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is taken in steps, or zero. Its
 // numbers are part of the replicated state.
 type Arrival struct {
 	Stage uint8 // an arrivalStage
@@ -22,6 +23,7 @@ const (
 	arrivalMembers
 	arrivalPresences
 	arrivalRest
+	arrivalRemoval // of a GUILD_DELETE
 )
 
 // longArrival is the size of the lists of people from which on a guild is taken in steps. As much
@@ -84,6 +86,43 @@ func (a *Arrival) Go(of *Cache, d, slices []byte, most int) (done bool) {
 		*a = Arrival{Stage: a.Stage + 1}
 	}
 	return false
+}
+
+// BeginRemoval reports whether a GUILD_DELETE removes so many people that Remove has to do it in steps.
+// Meanwhile the guild is there and unavailable.
+func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) bool {
+	c := of.by
+	defer c.reset()
+	e := &c.ev
+	h, in := c.stores.homes.get(key{uint64(guild), 0})
+	if !in || !e.scan(d) || e.id != uint64(guild) || !e.removed() {
+		return false
+	}
+	size := 0
+	for _, kind := range [...]Kind{Members, Presences} {
+		c.tables[kind].recs.group(e.id, func(_ uint64, r rec) bool {
+			size += r.text.Len() + overhead
+			return size < longArrival
+		})
+	}
+	if size < longArrival {
+		return false
+	}
+	h.unavailable = true
+	c.setHome(e.id, h)
+	a.Stage = arrivalRemoval
+	return true
+}
+
+// Remove drops some of a guild's people. Once it returns true none is left, and the caller applies the
+// GUILD_DELETE.
+func (a *Arrival) Remove(of *Cache, guild discord.Snowflake, most int) (done bool) {
+	defer of.by.reset()
+	if of.by.dropSome(Presences, uint64(guild), most) || of.by.dropSome(Members, uint64(guild), most) {
+		return false
+	}
+	*a = Arrival{}
+	return true
 }
 
 // withoutPeople returns a GUILD_CREATE without its long lists, so that nobody has to look for

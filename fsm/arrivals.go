@@ -10,7 +10,8 @@ import (
 
 // arrival is a guild that comes with so many people that it is taken in steps, one a Sweep. Taken
 // at once it would hold up the events of all other guilds for some tenths of a second. Its own
-// events wait here meanwhile, the GUILD_CREATE first, so nobody is shown half of it.
+// events wait here meanwhile, the GUILD_CREATE first, so nobody is shown half of it. Such a guild
+// is removed in the same way, behind its GUILD_DELETE.
 type arrival struct {
 	guild         discord.Snowflake
 	cache.Arrival // of the first event
@@ -34,7 +35,7 @@ func (b *Bot) hold(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
 		first := arrival{guild: e.Guild} // not on the heap: nearly all events end here
-		if e.Guild == 0 || !s.since(rulesArrivals) || !b.begins(&first, sh, e) {
+		if e.Guild == 0 || !s.since(rulesArrivals) || !b.begins(s, &first, sh, e) {
 			return false
 		}
 		a = new(first)
@@ -80,7 +81,10 @@ func (b *Bot) wait(a *arrival, h *held) {
 }
 
 // begins reports whether an event has to be taken in steps.
-func (b *Bot) begins(a *arrival, sh *Shard, e *Event) bool {
+func (b *Bot) begins(s *State, a *arrival, sh *Shard, e *Event) bool {
+	if e.Type == discord.EventGuildDelete {
+		return !e.Deep && s.since(rulesDepartures) && a.BeginRemoval(b.cache, e.Guild, e.Raw)
+	}
 	return !e.Deep && a.Begin(b.cache, int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw, e.Slices)
 }
 
@@ -112,12 +116,17 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 		in.runner = h.Runner // whose program has these handlers
 	}
 	switch {
+	case a.Stage != 0 && h.Type == discord.EventGuildDelete:
+		if !a.Remove(b.cache, a.guild, most) {
+			return false
+		}
+		b.take(s, sh, in, e)
 	case a.Stage != 0:
 		if !a.Go(b.cache, h.Raw, h.slices, most) {
 			return false
 		}
 		b.enter(s, sh, in, e, h.Handlers, nil)
-	case b.begins(a, sh, e): // the guild has come once more
+	case b.begins(s, a, sh, e): // the guild comes once more, or goes
 		return false
 	case h.Type == discord.EventInteractionCreate, h.Type == discord.EventReady:
 		b.show(s, sh, e)

@@ -16,7 +16,7 @@ import (
 // handlers are shown of it are in the end as if it had been taken at once.
 func TestStepsChangeNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		once, steps := newTown(rulesArrivals-1), newTown(rulesArrivals)
+		once, steps := newTown(rulesArrivals-1), newTown(rapid.Uint64Range(rulesArrivals, KnownRules).Draw(t, "rules"))
 		h := &townsfolk{t: t, c: 1}
 		for range rapid.IntRange(3, 25).Draw(t, "happenings") {
 			for _, c := range h.next() {

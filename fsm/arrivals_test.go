@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -82,6 +83,29 @@ func TestGuildThatComesAgain(t *testing.T) {
 	}
 }
 
+// TestGuildGoesInSteps, where all nodes know how. Its handlers hear of it once nothing is left.
+func TestGuildGoesInSteps(t *testing.T) {
+	for rules, left := range map[uint64]int{rulesDepartures - 1: 0, rulesDepartures: crowdOf} {
+		b := setup(t)
+		b.must(events(1, 1, crowded(2, 40)), &Rules{N: rules})
+		b.must(events(1, 2, Event{S: 3, Type: discord.EventGuildDelete, Guild: 40, Lane: 40, Raw: []byte(`{"id":"40"}`)}))
+		members := func() int { n, _ := b.bot().Cache().Count(cache.Members); return n }
+		for ; b.bot().Sweeping(); left -= 1000 {
+			if away, _ := b.bot().Cache().Home(40); !away || members() != left || len(b.pending()) > 0 {
+				t.Fatalf("rules %d: %d members, want %d; unavailable: %v; %d events", rules, members(), left, away, len(b.pending()))
+			}
+			b.must(&Sweep{Bot: testBot, Step: b.bot().Sweeps, Most: 1000})
+			if err := b.Restore(bytes.NewReader(b.snapshot())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p := b.pending()
+		if _, in := b.bot().Cache().Home(40); in || left > 0 || members() > 0 || len(p) != 1 || len(p[0].Before) == 0 {
+			t.Errorf("rules %d: there: %v, %d members, %d not removed in steps, events %v", rules, in, members(), left, p)
+		}
+	}
+}
+
 // TestOlderRulesTakeAGuildAtOnce, as nodes of an older version do.
 func TestOlderRulesTakeAGuildAtOnce(t *testing.T) {
 	b := setup(t)
@@ -120,5 +144,19 @@ func BenchmarkLargestGuild(b *testing.B) {
 			}
 			b.ReportMetric(float64(longest.Microseconds())/1000, "ms/longest")
 		})
+	}
+}
+
+func TestLargeCommandsUnpack(t *testing.T) {
+	noise := make([]byte, 3*MaxBatch+1)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // which never fails
+	for _, c := range []struct {
+		cmd  []byte
+		most int
+	}{{crowded(2, 40).Raw, MaxBatch}, {noise, len(noise) + 4}, {slices.Concat(noise, make([]byte, MaxBatch-1)), len(noise) + 1000}} {
+		entry := EncodeBatch([][]byte{c.cmd})
+		if got, err := SplitBatch(entry); err != nil || len(got) != 1 || !bytes.Equal(got[0], c.cmd) || len(entry) > c.most {
+			t.Errorf("%d bytes in an entry of %d come back as %d commands: %v", len(c.cmd), len(entry), len(got), err)
+		}
 	}
 }

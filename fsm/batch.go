@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -40,6 +41,11 @@ type packBuffers struct{ raw, packed []byte }
 
 // EncodeBatch packs commands into one log entry.
 func EncodeBatch(cmds [][]byte) []byte {
+	if len(cmds) == 1 && len(cmds[0]) > 2*MaxBatch {
+		if entry, ok := encodeLarge(cmds[0]); ok {
+			return entry
+		}
+	}
 	bufs := packing.Get().(*packBuffers)
 	defer packing.Put(bufs)
 	size := 1
@@ -68,6 +74,18 @@ func EncodeBatch(cmds [][]byte) []byte {
 	}
 	dst[0] = packS2
 	return bytes.Clone(dst[:1+len(packed)])
+}
+
+// encodeLarge compresses a command of megabytes in pieces, which needs no buffer of its size. It reports
+// false if that saves nothing.
+func encodeLarge(cmd []byte) (entry []byte, ok bool) {
+	blocks := [][]byte{s2.Encode(nil, binary.AppendUvarint(nil, uint64(len(cmd))))}
+	buf := make([]byte, s2.MaxEncodedLen(MaxBatch))
+	for piece := range slices.Chunk(cmd, MaxBatch) {
+		blocks = append(blocks, bytes.Clone(s2.Encode(buf, piece)))
+	}
+	entry, err := s2.ConcatBlocks([]byte{packS2}, blocks...)
+	return entry, err == nil && len(entry) < len(cmd)
 }
 
 // SplitBatch unpacks an entry into its commands, which refer to one buffer

@@ -5,7 +5,7 @@ import "fmt"
 // KnownRules is the newest number of rules that this version has the effects
 // of. A node that meets a newer one in a log or a snapshot stops: see
 // NewerRulesError.
-const KnownRules = 5
+const KnownRules = 6
 
 // rulesOf lists the kinds of command that came with a later number of rules. A
 // node of an older version would stop at one that it doesn't know. So none
@@ -34,6 +34,8 @@ const (
 
 	rulesArrivals      = 5 // a guild of very many members is taken in steps
 	rulesSessionNumber = 5 // Events and Lost may name a session's number
+
+	rulesDepartures = 6 // a guild of very many members is removed in steps
 )
 
 // since reports whether effects that came with a number of rules are in force.

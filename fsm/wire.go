@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
+	"slices"
 
 	"github.com/botnode/botnode/discord"
 )
@@ -23,7 +25,6 @@ type writer struct{ b []byte }
 func (w *writer) byte(v byte)      { w.b = append(w.b, v) }
 func (w *writer) uint(v uint64)    { w.b = binary.AppendUvarint(w.b, v) }
 func (w *writer) int(v int64)      { w.b = binary.AppendVarint(w.b, v) }
-func (w *writer) bytes(v []byte)   { w.uint(uint64(len(v))); w.b = append(w.b, v...) }
 func (w *writer) string(v string)  { w.uint(uint64(len(v))); w.b = append(w.b, v...) }
 func (w *writer) ref(v NodeRef)    { w.string(v.ID); w.uint(v.Inc) }
 func (w *writer) shard(v ShardKey) { w.uint(uint64(v.Layout)); w.uint(uint64(v.Index)) }
@@ -32,6 +33,18 @@ func (w *writer) strings(v []string) {
 	for _, s := range v {
 		w.string(s)
 	}
+}
+
+// bytes copies in pieces. A copy can't be interrupted, so a garbage collection that begins during one of
+// many megabytes stops the whole process until it is over.
+func (w *writer) bytes(v []byte) {
+	w.uint(uint64(len(v)))
+	w.b = slices.Grow(w.b, len(v))
+	for ; len(v) > MaxBatch; v = v[MaxBatch:] {
+		w.b = append(w.b, v[:MaxBatch]...)
+		runtime.Gosched()
+	}
+	w.b = append(w.b, v...)
 }
 
 func (w *writer) bool(v bool) {

@@ -9,8 +9,11 @@ const chunkSize = 32 << 10
 // its last slice.
 type arena struct{ free []byte }
 
-// copy returns a copy of b that nothing else will write to.
+// copy returns a part of a message in memory that nothing else will write to.
 func (a *arena) copy(b []byte) []byte {
+	if len(b) > keepCapacity {
+		return b // a buffer of that size isn't used again
+	}
 	if len(b) > chunkSize/4 {
 		return append(make([]byte, 0, len(b)), b...)
 	}
