@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,8 +24,24 @@ import (
 // firstBuild names the commit from which on versions are to work together.
 const firstBuild = "testdata/first-build"
 
-// older builds the stock program as it was at firstBuild.
+// olderProgram is built once: two tests would unpack its source over each other.
+var olderProgram struct {
+	sync.Mutex
+	path string
+}
+
+// older returns the stock program as it was at firstBuild.
 func older(t *testing.T) string {
+	t.Helper()
+	olderProgram.Lock()
+	defer olderProgram.Unlock()
+	if olderProgram.path == "" {
+		olderProgram.path = buildOlder(t)
+	}
+	return olderProgram.path
+}
+
+func buildOlder(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(firstBuild)
 	must(t, err)
@@ -140,6 +157,7 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 // TestAnnouncementsDuringAnUpgrade: a new program announces while a node is of the first version,
 // which has no announcements, and after it.
 func TestAnnouncementsDuringAnUpgrade(t *testing.T) {
+	parallel(t)
 	old, present := older(t), program(t, "./test/integration/testbot")
 	c := newCluster(t, fewGuilds(1))
 	c.bin = old
