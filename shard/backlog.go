@@ -8,7 +8,6 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -87,13 +86,15 @@ type backlogSeen struct {
 
 // watchBacklog logs how the backlogs of the bots grow of which this node has a shard.
 func (m *Manager) watchBacklog() {
+	tick := time.NewTicker(backlogLook)
+	defer tick.Stop()
 	seen := make(map[string]*backlogSeen)
 	for name := range m.bots {
 		seen[name] = new(backlogSeen)
 	}
 	for {
 		select {
-		case <-pause.Tick(backlogLook):
+		case <-tick.C:
 		case <-m.paused:
 		case <-m.ctx.Done():
 			return

@@ -38,7 +38,14 @@ func (c *lazyDeadline) end() {
 	}
 }
 
+// Deadline implements context.Context.
 func (c *lazyDeadline) Deadline() (time.Time, bool) { return c.context().Deadline() }
-func (c *lazyDeadline) Done() <-chan struct{}       { return c.context().Done() }
-func (c *lazyDeadline) Err() error                  { return c.context().Err() }
-func (c *lazyDeadline) Value(key any) any           { return c.context().Value(key) }
+
+// Done implements context.Context.
+func (c *lazyDeadline) Done() <-chan struct{} { return c.context().Done() }
+
+// Err implements context.Context.
+func (c *lazyDeadline) Err() error { return c.context().Err() }
+
+// Value implements context.Context.
+func (c *lazyDeadline) Value(key any) any { return c.context().Value(key) }

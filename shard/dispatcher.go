@@ -12,7 +12,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -141,7 +140,7 @@ type dispatcher struct {
 	repeats []repeat
 	grace   time.Duration   // handlerGrace, but in tests
 	upTo    uint64          // the index that the lanes were last rebuilt at
-	work    chan *execution // taken by idle workers; closed at the end
+	work    chan *execution // taken by idle workers
 	workers sync.WaitGroup
 	idle    atomic.Int32 // workers that wait for work
 
@@ -209,7 +208,7 @@ func (d *dispatcher) run() {
 }
 
 func (d *dispatcher) wait() time.Duration {
-	wait, now := pause.ToTick(time.Second), d.m.now()
+	wait, now := time.Second, d.m.now()
 	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins before that
 		wait = min(wait, at-now)
 	}
@@ -222,7 +221,6 @@ func (d *dispatcher) wait() time.Duration {
 // shutdown cancels what runs and waits for it, but not for ever: a handler
 // that ignores its context must not keep the process.
 func (d *dispatcher) shutdown() {
-	close(d.work)
 	for _, x := range d.running {
 		x.cancel(errStopping)
 	}
@@ -325,14 +323,18 @@ func (d *dispatcher) execute(x *execution) {
 }
 
 func (d *dispatcher) worker(x *execution) {
-	for x != nil {
+	for {
 		x.run()
 		if d.idle.Add(1) > maxIdle {
 			d.idle.Add(-1)
 			return
 		}
-		x = <-d.work
-		d.idle.Add(-1)
+		select {
+		case x = <-d.work:
+			d.idle.Add(-1)
+		case <-d.m.ctx.Done():
+			return
+		}
 	}
 }
 

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -60,7 +60,7 @@ func (m *Manager) freshLoop() {
 			wait /= 10
 		}
 		select {
-		case <-pause.Tick(wait):
+		case <-time.After(wait):
 		case <-m.lead.changed:
 		case <-m.ctx.Done():
 			return

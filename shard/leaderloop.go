@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -176,7 +175,7 @@ func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving bool) 
 }
 
 func (l *leaderLoop) run() {
-	tick := time.NewTimer(planEvery)
+	tick := time.NewTicker(planEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -186,7 +185,7 @@ func (l *leaderLoop) run() {
 		case <-tick.C:
 		}
 		if l.plan() {
-			tick.Reset(pause.ToTick(planEvery))
+			tick.Reset(planEvery)
 		} else {
 			tick.Stop() // until this node leads, which wakes the loop
 		}

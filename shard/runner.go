@@ -12,13 +12,12 @@ import (
 
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // bufferBytes is how much a shard may have read and not committed before it
 // stops reading from its socket.
-const bufferBytes = 4 * fsm.MaxBatch
+const bufferBytes = 8 << 20
 
 // runner carries out one Owner's actions. Its goroutine is the only one that
 // touches the Owner.
@@ -162,7 +161,7 @@ func (r *runner) drain() {
 
 func (r *runner) schedule(timer *time.Timer) {
 	now := r.m.now()
-	wait := pause.ToTick(time.Second)
+	wait := time.Second
 	if at, ok := r.owner.Deadline(now); ok {
 		wait = min(wait, max(at-now, 0))
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 	"github.com/botnode/botnode/shard/silence"
 )
@@ -101,11 +100,13 @@ const listenEvery = time.Second
 
 // listen looks once a minute for kinds of events that a shard of this node lacks.
 func (m *Manager) listen() {
+	tick := time.NewTicker(listenEvery)
+	defer tick.Stop()
 	for last := int64(0); ; {
 		select {
 		case <-m.ctx.Done():
 			return
-		case <-pause.Tick(listenEvery):
+		case <-tick.C:
 		}
 		if now := minuteOf(m.o.Clock()); now != last {
 			last = now

@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 )
 
 // Waits of the verification of members. Discord answers a request for a whole
@@ -44,9 +43,11 @@ type verifier struct {
 // verifyMembers runs a connection's verifier until ctx or the connection ends.
 func (r *runner) verifyMembers(ctx context.Context, c *gateway.Conn) {
 	v := &verifier{r: r, conn: c}
+	tick := time.NewTicker(verifyEvery)
+	defer tick.Stop()
 	for {
 		select {
-		case now := <-pause.Tick(verifyEvery):
+		case now := <-tick.C:
 			if err := v.step(ctx, now); err != nil {
 				return // the connection is over
 			}

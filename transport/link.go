@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"github.com/botnode/botnode/internal/pause"
 )
 
 // LinkState is what is known of a watched peer.
@@ -248,6 +246,8 @@ var errSilent = errors.New("nothing heard on the link")
 // answers on another connection meanwhile and not on this one, the network was
 // gone, and this connection waits for the kernel to send again: it is given up.
 func (l *link) monitor(ctx context.Context, c *clientConn) error {
+	tick := time.NewTicker(l.t.timing.ping)
+	defer tick.Stop()
 	// Silence is counted in ticks, not by the clock: a pause of this process
 	// must not look like a pause of the peer.
 	var heard uint64
@@ -264,7 +264,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 			// What came with that answer is heard of by the next tick.
 			probe, answers = nil, answer && l.state == Lost
 			continue
-		case <-pause.Tick(l.t.timing.ping):
+		case <-tick.C:
 		}
 		if n := c.heard.Load(); n != heard {
 			heard, silent, answers = n, 0, false

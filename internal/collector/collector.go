@@ -18,7 +18,7 @@ const (
 	enough = 0.03
 	// idle is how much free memory a quiet program keeps from the system, in percent of what it uses: a
 	// burst leaves more, and the runtime returns that only after further collections, minutes apart.
-	idle = 10
+	idle = 15
 	// least and most are the bounds of the setting, in percent of what lives: most is Go's default.
 	least, most = 10, 100
 	// slack is how much free memory isn't worth a collection, however small the heap is.

@@ -61,9 +61,10 @@ func compactName(b []byte, i int) int {
 func compactString(b []byte, i int) int {
 	for i++; ; {
 		i = plainRun(b, i)
-		if c := at(b, i); c == '"' {
+		if at(b, i) == '"' {
 			return i + 1
-		} else if c != '\\' {
+		}
+		if at(b, i) != '\\' {
 			return -1
 		}
 		var char [4]byte

@@ -45,23 +45,15 @@ func Try(ctx context.Context, period time.Duration, f func() error) (err error) 
 	return err
 }
 
-// ToTick returns how long it is until the clock shows the next multiple of a period. Loops that wait so
-// wake their process together, and to wake it takes longer than most of them need for their work.
-func ToTick(period time.Duration) time.Duration {
-	now := time.Now()
-	return period - now.Sub(now.Truncate(period))
-}
-
-// Tick returns a channel that delivers once, after ToTick.
-func Tick(period time.Duration) <-chan time.Time { return time.After(ToTick(period)) }
-
-// Every calls f at each tick of a period until ctx ends. The first one may come at once.
+// Every calls f every so often until ctx ends.
 func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
+	tick := time.NewTicker(period)
+	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-Tick(period):
+		case now := <-tick.C:
 			f(now)
 		}
 	}

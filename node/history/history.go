@@ -15,7 +15,6 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/watch"
@@ -126,6 +125,8 @@ func (h *History) gaps() (out []admin.Happening) {
 func (h *History) Record(ctx context.Context) {
 	h.Own.Started(h.Version)
 	changes := h.Raft.Leadership()
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
 	for {
 		select {
 		case c, ok := <-changes:
@@ -135,7 +136,7 @@ func (h *History) Record(ctx context.Context) {
 			if c.Leader.Known {
 				h.Own.Leads(c.Leader.ID, c.Leader.Term)
 			}
-		case <-pause.Tick(time.Second):
+		case <-tick.C:
 			read := make(map[string]uint64)
 			for ref, s := range h.Manager.Status() {
 				read[ref.Bot] += s.Read

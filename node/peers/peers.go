@@ -104,6 +104,8 @@ func (p *Peers) Call(ctx context.Context, id string, m transport.Method, msg []b
 // Follow keeps a link to every other node of the cluster, and gossip
 // going with those that it doesn't know yet.
 func (p *Peers) Follow(ctx context.Context) {
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
 	for {
 		p.watchPeers()
 		select {
@@ -111,7 +113,7 @@ func (p *Peers) Follow(ctx context.Context) {
 			return
 		case <-p.members.Load().Changed():
 		case <-p.look:
-		case <-pause.Tick(200 * time.Millisecond):
+		case <-tick.C:
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (r *Registrar) Follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-pause.Tick(look):
+		case <-time.After(look):
 		}
 	}
 }
