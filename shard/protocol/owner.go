@@ -74,6 +74,8 @@ type conn struct {
 	since    Time   // when RESUME or IDENTIFY was written
 	late     bool   // Late was said
 	readying bool   // READY was read and is not applied yet
+	probed   Time   // when the CatchUp in flight was asked for, or 0
+	readTo   Time   // all that Discord had sent by then was read
 }
 
 // Owner is a node's side of the protocol for one shard. It lives as long as

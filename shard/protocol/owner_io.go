@@ -157,8 +157,11 @@ func (Released) action()  {}
 
 func (Tick) step(*Owner, Time) {}
 
-// A shard without a successor has no use for it.
-func (CaughtUp) step(*Owner, Time) {}
+func (in CaughtUp) step(o *Owner, _ Time) {
+	if in.Conn == o.conn.id {
+		o.conn.answered()
+	}
+}
 
 func (Restart) step(o *Owner, now Time) {
 	if o.stopped {

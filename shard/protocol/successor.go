@@ -35,10 +35,10 @@ type successor struct {
 
 // echo is what says that both connections have brought all that was on its way.
 type echo struct {
-	asked    Time   // when both were asked, 0 for not yet
-	old, new uint64 // the connections that haven't answered; 0 once they have
-	next     Time   // when they are asked again
-	wait     Time   // that grows, since a connection has few heartbeats to spare
+	asked Time   // when both were asked, 0 for not yet
+	old   uint64 // the shard's connection of that time; 0 once it has answered
+	next  Time   // when they are asked again
+	wait  Time   // that grows, since a connection has few heartbeats to spare
 }
 
 const (
@@ -157,7 +157,10 @@ func (o *Owner) forSuccessor(now Time, in Input) bool {
 			n.retryAt = now + refusedWait
 		}
 	case CaughtUp:
-		n.caughtUp(in.Conn)
+		if in.Conn != n.id {
+			return false
+		}
+		n.answered()
 	default:
 		return false
 	}
@@ -291,7 +294,7 @@ func (o *Owner) listen(now Time) {
 	case e.old != 0 && e.old != o.conn.id:
 		e.asked, e.old = 0, 0 // that connection is gone
 	}
-	if e.asked > 0 && e.old == 0 && e.new == 0 {
+	if e.asked > 0 && o.echoed(now) {
 		n.overlap.Heard(e.asked)
 		e.asked = 0
 	}
@@ -299,20 +302,18 @@ func (o *Owner) listen(now Time) {
 		return
 	}
 	e.wait = max(o.Timing.Apart, e.wait*3/2)
-	e.asked, e.next, e.old, e.new = now, now+e.wait, o.conn.id, n.id
-	o.do(CatchUp{Conn: n.id})
-	if o.conn.phase == Live {
-		o.do(CatchUp{Conn: o.conn.id})
-	}
+	e.asked, e.next, e.old = now, now+e.wait, o.conn.id
+	o.echoed(now)
 }
 
-func (n *successor) caughtUp(conn uint64) {
-	switch conn {
-	case n.echo.old:
-		n.echo.old = 0
-	case n.echo.new:
-		n.echo.new = 0
+// echoed reports whether both connections have caught up, and asks those that haven't.
+func (o *Owner) echoed(now Time) bool {
+	e := &o.next.echo
+	next := o.caughtUp(&o.next.conn, e.asked, now)
+	if e.old != 0 && o.conn.phase == Live && o.caughtUp(&o.conn, e.asked, now) {
+		e.old = 0
 	}
+	return next && e.old == 0
 }
 
 // ended reports whether Discord has ended the session that is on record.
@@ -397,21 +398,6 @@ func (o *Owner) inherit(now Time) {
 	o.conn.since, o.failures, o.refusals = now, 0, refusals{}
 	o.next = successor{}
 	o.trim(o.view.C)
-}
-
-// settle clears the list of events that the new session was still expected to repeat: Discord
-// hasn't sent them in time.
-func (o *Owner) settle(now Time) {
-	if at, waits := o.settleAt(); waits && now >= at && o.flight == nil && len(o.buf) == 0 {
-		o.settled = now
-		o.flight = o.propose(&fsm.Settle{Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.view.SID})
-	}
-}
-
-// settleAt returns from when on nothing more comes of what the session owes.
-func (o *Owner) settleAt() (at Time, waits bool) {
-	c := &o.conn
-	return max(c.since+2*o.Timing.Apart, o.settled+o.Timing.Ask), o.view.Owes > 0 && o.Mine() && c.phase == Live && c.sid == o.view.SID
 }
 
 // successorAt returns when the successor wants a Tick.

@@ -187,8 +187,14 @@ func TestWhatIsOwedIsSettled(t *testing.T) {
 	b.want(b.read(11), "Events(10..11)")
 	b.apply(func(v *View) { v.C, v.Owes = 11, 1 })
 	b.want(b.pass(9*time.Second), "")
-	b.want(b.pass(2*time.Second), "Settle")
-	b.want(b.answer(fsm.Result{C: 11}), "")
+	b.now += 2 * time.Second
+	b.want(b.step(Tick{}), "CatchUp")
+	b.now += time.Minute
+	b.want(b.step(Tick{}), "") // what is owed may be unread, however late it is
+	b.want(b.read(12), "Events(11..12)")
+	b.want(b.step(CaughtUp{Conn: b.conn()}), "")
+	b.want(b.commit(12), "Settle")
+	b.want(b.answer(fsm.Result{C: 12}), "")
 	b.want(b.apply(func(v *View) { v.Owes = 0 }), "")
 	b.want(b.pass(5*time.Second), "")
 }
