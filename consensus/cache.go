@@ -71,9 +71,11 @@ func (c *logCache) add(e *raft.Log) {
 	c.bytes += logCost(e)
 }
 
+// evict drops an entry once the newer ones fill the cache. An entry larger than the cache thus stays until it
+// was sent and applied.
 func (c *logCache) evict() {
 	drop := 0
-	for drop < len(c.logs)-1 && c.bytes > c.max {
+	for drop < len(c.logs)-1 && c.bytes-logCost(c.logs[drop]) >= c.max {
 		c.bytes -= logCost(c.logs[drop])
 		c.logs[drop] = nil // the slice's head stays reachable until the next growth
 		drop++

@@ -96,8 +96,19 @@ func checkBound(t *rapid.T, c *logCache) {
 	if sum != c.bytes {
 		t.Fatalf("bytes = %d, sum = %d", c.bytes, sum)
 	}
-	if len(c.logs) > 1 && c.bytes > c.max {
+	if len(c.logs) > 1 && c.bytes-logCost(c.logs[0]) >= c.max {
 		t.Fatalf("%d bytes cached, limit %d", c.bytes, c.max)
+	}
+}
+
+// A large entry is read for each follower, and again for the term before the next one.
+func TestLargeEntryStaysCachedBehindSmallOnes(t *testing.T) {
+	t.Parallel()
+	inner := raft.NewInmemStore()
+	cache := newLogCache(inner, 1000)
+	err := cache.StoreLogs([]*raft.Log{{Index: 1, Data: make([]byte, 5000)}, {Index: 2}, {Index: 3}})
+	if err = errors.Join(err, inner.DeleteRange(1, 3), cache.GetLog(1, new(raft.Log))); err != nil {
+		t.Fatal(err)
 	}
 }
 
