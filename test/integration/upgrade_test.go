@@ -24,6 +24,9 @@ import (
 // firstBuild names the commit from which on versions are to work together.
 const firstBuild = "testdata/first-build"
 
+// firstRules are the newest that it knows. Its own leader brings them into force, within a second.
+const firstRules = 2
+
 // olderProgram is built once: two tests would unpack its source over each other.
 var olderProgram struct {
 	sync.Mutex
@@ -86,7 +89,6 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 	c.bin = old
 	c.Three()
 	c.bin = present
-	before := max(1, c.rulesAt("joe"))
 	r := c.While(func() {
 		for _, id := range []string{"robert", "mike", "anna", "joe"} {
 			if code := c.Term(id); code != 0 {
@@ -95,7 +97,7 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 			c.Launch(c.nodes[id], present)
 			c.WaitServing(id)
 			c.WaitReady()
-			if n := c.rulesAt(id); id != "joe" && n > before {
+			if n := c.rulesAt(id); id != "joe" && n > firstRules {
 				t.Errorf("rules %d are in force while a node of the older version is there", n)
 			}
 			if id == "robert" {
@@ -119,9 +121,6 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 	c.SameDigests()
 	t.Logf("an upgrade of four nodes: longest silence %s", r.worst)
 
-	if before == fsm.KnownRules {
-		return // the older program knows all that this one does
-	}
 	c.Launch(c.New("paul", "--builtin", "ping"), old)
 	c.WaitServing("paul")
 	r2 := c.CLI("paul", "join", c.nodes["robert"].cluster)
