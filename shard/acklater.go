@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"time"
+
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -23,11 +25,38 @@ func (d *dispatcher) acknowledgeLater(e protocol.EntryKey, generation uint64, cm
 		return
 	}
 	b := fsm.Encode(generation, cmd)
+	d.riding.Add(1)
 	r.SubmitRider(b, func(_ []byte, err error) {
+		if d.riding.Add(-1) == 0 && d.m.ctx.Err() != nil {
+			d.mail.poke()
+		}
 		if err != nil {
 			d.mail.push(dispatchInput{repeat: &repeat{entry: e, cmd: b, at: d.m.now() + d.m.o.Timing.Retry}})
 		}
 	})
+}
+
+// awaited reports whether a lane waits for an entry's acknowledgement: this node's behind an entry that had
+// another runner before, or that of the node to which the shard has moved.
+func (m *Manager) awaited(e *fsm.Entry) bool {
+	r := m.known(fsm.ShardRef{Bot: e.Bot, Shard: e.Shard})
+	return e.Attempts > 0 || e.Alone || r == nil || !r.status.Load().Mine
+}
+
+// ackGrace is how long a node that stops waits for its last acknowledgements.
+const ackGrace = 500 * time.Millisecond
+
+// flushAcks commits what is held back when the node stops, or those handlers would run again.
+func (d *dispatcher) flushAcks() {
+	limit := time.After(ackGrace)
+	for d.riding.Load() > 0 && d.m.Fresh() {
+		d.m.hurry()
+		select {
+		case <-d.mail.wake:
+		case <-limit:
+			return
+		}
+	}
 }
 
 // hurry sends what is held back: after a change of owners, lanes of another

@@ -143,6 +143,7 @@ type dispatcher struct {
 	work    chan *execution // taken by idle workers
 	workers sync.WaitGroup
 	idle    atomic.Int32 // workers that wait for work
+	riding  atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
 	mu          sync.Mutex // guards what follows
 	left, inUse int
@@ -187,6 +188,7 @@ func (d *dispatcher) run() {
 		select {
 		case <-d.m.ctx.Done():
 			d.shutdown()
+			d.flushAcks()
 			return
 		case <-d.mail.wake:
 		case <-timer.C:

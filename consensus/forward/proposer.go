@@ -35,7 +35,7 @@ type Options struct {
 	MaxInFlight int
 	// QueueBytes bounds what waits to be sent (default 8 MiB).
 	QueueBytes int
-	// Linger is how long a rider waits for a batch to ride in (default 4 ms).
+	// Linger is how long a rider waits for a batch to ride in (default 15 ms).
 	Linger time.Duration
 	// CallTimeout bounds one batch (default 5 s); then its outcome is unknown.
 	CallTimeout time.Duration
@@ -87,7 +87,7 @@ func New(o Options) *Proposer {
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4)
 	o.QueueBytes = cmp.Or(o.QueueBytes, 8<<20)
 	o.CallTimeout = cmp.Or(o.CallTimeout, 5*time.Second)
-	o.Linger = cmp.Or(o.Linger, 4*time.Millisecond)
+	o.Linger = cmp.Or(o.Linger, 15*time.Millisecond)
 	o.HoldTimeout = cmp.Or(o.HoldTimeout, time.Second)
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
