@@ -55,7 +55,7 @@ func (c *Changes) note(cmd Command) {
 		c.touch(cmd.Bot, cmd.Shard)
 		c.Events = append(c.Events, cmd)
 		return
-	case *Done, *Fail, *Dead, *KVWrite, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient:
+	case *Done, *Fail, *Dead, *KVWrite, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true

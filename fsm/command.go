@@ -1,6 +1,10 @@
 package fsm
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/botnode/botnode/internal/bigbuf"
+)
 
 // Kind is the first byte of a command.
 type Kind uint8
@@ -34,6 +38,7 @@ const (
 	KindReady      Kind = 23
 	KindEvents     Kind = 24
 	KindLost       Kind = 25
+	KindPart       Kind = 27
 	KindDone       Kind = 30
 	KindFail       Kind = 31
 	KindDead       Kind = 32
@@ -114,6 +119,7 @@ var table = map[Kind]func() Command{
 	KindReady:      func() Command { return new(Ready) },
 	KindEvents:     func() Command { return new(Events) },
 	KindLost:       func() Command { return new(Lost) },
+	KindPart:       func() Command { return new(Part) },
 	KindDone:       func() Command { return new(Done) },
 	KindFail:       func() Command { return new(Fail) },
 	KindDead:       func() Command { return new(Dead) },
@@ -174,7 +180,7 @@ func (e *NewerRulesError) Error() string {
 
 // Encode returns the bytes of cmd, made under the given generation.
 func Encode(generation uint64, cmd Command) []byte {
-	w := writer{b: make([]byte, 0, sizeHint(cmd))}
+	w := writer{b: bigbuf.Grow(nil, sizeHint(cmd))}
 	w.byte(byte(cmd.Kind()))
 	w.uint(generation)
 	cmd.encode(&w)
@@ -190,6 +196,8 @@ func sizeHint(cmd Command) int {
 		for i := range c.Evs {
 			size += len(c.Evs[i].Raw) + len(c.Evs[i].Slices) + 32
 		}
+	case *Part:
+		size += len(c.Data)
 	case *Ready:
 		size += len(c.Raw)
 	case *Import:

@@ -94,6 +94,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.kv.digest)
 		sum.add(b.interactions.digest)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
+		sum.add(b.parts.digest())
 		sum.add(cacheDigest(b.cache.Digest()))
 	}
 	return sum
@@ -126,6 +127,7 @@ func (s *State) Recompute() Digest {
 			return true
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))
+		sum.add(b.parts.digest())
 		sum.add(cacheDigest(b.cache.Recompute()))
 	}
 	return sum

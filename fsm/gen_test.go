@@ -77,6 +77,10 @@ func (g *gen) command(s *State) Command {
 	case 1:
 		return g.session(b, sh)
 	case 2, 3, 4:
+		if g.n("part", 0, 5) == 0 {
+			c := &Events{Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), SID: sh.SID, Prev: sh.C, Evs: []Event{message(sh.C+1, 40)}}
+			return rapid.SampledFrom(cut(s.Generation, c)).Draw(g.t, "which")
+		}
 		return g.events(b, sh)
 	case 5:
 		if g.n("succession", 0, 1) == 0 {

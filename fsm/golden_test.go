@@ -89,6 +89,7 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard0, To: ShardKey{Layout: 4, Index: 2}, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "wss://b", S: 7, Intents: 513, At: 1700000000000, Unsure: true,
 			Owed: []Owed{{Print: 300, Times: 1}, {Print: 1 << 63, Times: 2}},
 		},
+		KindPart:   &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
 		KindSettle: &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},
 		KindDone: &Done{
 			Bot: testBot, Shard: shard1, Pos: 1, Handler: "ping", Runner: joe, Reads: reads, Writes: writes,

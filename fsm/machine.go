@@ -204,7 +204,7 @@ func (s *State) judge(c parsed) Result {
 // applied. The journal copies what it takes of Events.
 func keeps(cmd Command) bool {
 	switch cmd := cmd.(type) {
-	case *Events, *Fail, *Permit, *Clear, *Grant, *Up, *Down, *Disconnect, *Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
+	case *Events, *Part, *Fail, *Permit, *Clear, *Grant, *Up, *Down, *Disconnect, *Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

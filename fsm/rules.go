@@ -17,6 +17,7 @@ var rulesOf = map[Kind]uint64{
 	KindBeginClient: 5,
 	KindSuccession:  5, KindSucceed: 5, KindSettle: 5,
 	KindFire: 5,
+	KindPart: 6,
 }
 
 // Effects that came with a later number of rules, on commands that were there before.

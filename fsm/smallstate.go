@@ -130,12 +130,7 @@ func (b *Bot) decodeChores(r *reader) {
 }
 
 func (b *Bot) sortedShards() []*Shard {
-	keys := sortedKeys(b.shards, func(x, y ShardKey) int {
-		if x.less(y) {
-			return -1
-		}
-		return 1
-	})
+	keys := sortedKeys(b.shards, ShardKey.compare)
 	out := make([]*Shard, 0, len(keys))
 	for _, k := range keys {
 		out = append(out, b.shards[k])

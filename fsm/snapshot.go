@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -25,9 +26,10 @@ const (
 	sectionDead     byte = 4
 	sectionKV       byte = 5
 	sectionCache    byte = 6
-	// sectionInteractions is there only if there are any, and so is sectionArrivals.
+	// The next three are left out where they would be empty.
 	sectionInteractions byte = 7
 	sectionArrivals     byte = 8
+	sectionParts        byte = 9
 	sectionEnd          byte = 0xff
 )
 
@@ -61,6 +63,7 @@ type botCapture struct {
 
 	interactions *notedTree
 	arrivals     []arrival
+	parts        parts
 }
 
 // capture costs little time: trees and caches are captured by reference.
@@ -79,6 +82,7 @@ func (s *State) capture(index uint64) *Capture {
 
 			interactions: b.interactions.order.Copy(),
 			arrivals:     b.arrivals.now(),
+			parts:        maps.Clone(b.parts),
 		}
 		for _, sh := range b.sortedShards() {
 			bc.pending = append(bc.pending, sh.pending.Copy())

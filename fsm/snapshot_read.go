@@ -127,6 +127,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.each(l.chunk, l.s.loadInteraction)
 	case sectionArrivals:
 		l.each(l.chunk, l.s.loadHeld)
+	case sectionParts:
+		l.each(l.chunk, l.s.loadParts)
 	case sectionCache:
 		l.caches()
 	case sectionEnd:

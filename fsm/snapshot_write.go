@@ -82,6 +82,7 @@ func (b *botCapture) write(w *sectionWriter) {
 		}
 		w.end()
 	}
+	b.parts.write(w)
 	w.section(sectionCache)
 	w.chunk([]byte(b.name))
 	if _, err := b.cache.WriteTo(chunkWriter{w}); err != nil && w.err == nil {

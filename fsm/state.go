@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -34,11 +35,8 @@ type ShardKey struct {
 // String returns index/layout.
 func (k ShardKey) String() string { return fmt.Sprintf("%d/%d", k.Index, k.Layout) }
 
-func (k ShardKey) less(o ShardKey) bool {
-	if k.Layout != o.Layout {
-		return k.Layout < o.Layout
-	}
-	return k.Index < o.Index
+func (k ShardKey) compare(o ShardKey) int {
+	return cmp.Or(cmp.Compare(k.Layout, o.Layout), cmp.Compare(k.Index, o.Index))
 }
 
 // Node is what the cluster agrees on about one of its nodes.
@@ -156,6 +154,8 @@ type Bot struct {
 	Sweeps uint64
 	// Layout is the shard count in force, 0 until it is known.
 	Layout uint32
+	// parts are the large commands that have begun to come.
+	parts parts
 	// interests says which event types the journal takes, and the handlers of
 	// owners that registered no program.
 	interests handlerTable
@@ -245,6 +245,7 @@ func NewState() *State {
 func newBot(name string) *Bot {
 	b := &Bot{
 		Name:      name,
+		parts:     make(parts),
 		interests: make(handlerTable),
 		permits:   make(map[uint32]permit),
 		shards:    make(map[ShardKey]*Shard),

@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"runtime"
-	"slices"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/bigbuf"
 )
 
 // ErrMalformed is returned for bytes that are not an entry, a command, a
@@ -35,16 +34,9 @@ func (w *writer) strings(v []string) {
 	}
 }
 
-// bytes copies in pieces. A copy can't be interrupted, so a garbage collection that begins during one of
-// many megabytes stops the whole process until it is over.
 func (w *writer) bytes(v []byte) {
 	w.uint(uint64(len(v)))
-	w.b = slices.Grow(w.b, len(v))
-	for ; len(v) > MaxBatch; v = v[MaxBatch:] {
-		w.b = append(w.b, v[:MaxBatch]...)
-		runtime.Gosched()
-	}
-	w.b = append(w.b, v...)
+	w.b = bigbuf.Append(w.b, v)
 }
 
 func (w *writer) bool(v bool) {

@@ -228,6 +228,9 @@ func (x *execution) handle() (plain bool, err error) {
 func (x *execution) pass(out *Outcome) {
 	done := x.done(out)
 	x.d.acknowledgeLater(protocol.EntryKey{Bot: done.Bot, Pos: done.Pos}, x.generation, done)
+	if x.d.m.awaited(x.turn.Entry) {
+		x.d.m.hurry()
+	}
 }
 
 // named puts the name of the function that failed before an error, if the handler has many.
@@ -343,22 +346,11 @@ func (x *execution) measure(t *attempt, result string) {
 
 // commit proposes until the outcome is known.
 func (x *execution) commit(cmd fsm.Command) (fsm.Result, error) {
-	type answer struct {
-		res fsm.Result
-		err error
-	}
 	b := fsm.Encode(x.generation, cmd)
 	for {
-		ch := make(chan answer, 1)
-		x.d.m.submit(b, func(r fsm.Result, err error) { ch <- answer{r, err} })
-		var got answer
-		select {
-		case got = <-ch:
-		case <-x.d.m.ctx.Done(): // not x.ctx: that also ends when this very command is applied here
-			return fsm.Result{}, errStopping
-		}
-		if got.err == nil || errors.Is(got.err, ErrTooLarge) {
-			return got.res, got.err
+		// Not bounded by x.ctx: that also ends when this very command is applied here.
+		if res, err := x.d.m.await(b); err == nil || errors.Is(err, ErrTooLarge) || errors.Is(err, errStopping) {
+			return res, err
 		}
 		select {
 		case <-time.After(x.d.m.o.Timing.Retry):

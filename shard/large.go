@@ -1,10 +1,45 @@
 package shard
 
 import (
+	"errors"
+
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
 )
+
+// errPartsLost says that a late part of another command has replaced those that were committed. As after
+// any error, the owner proposes the command again.
+var errPartsLost = errors.New("the command's parts were replaced")
+
+// submit proposes one of the owner's commands. A large event goes in parts, between which the commands of
+// other shards pass.
+func (r *runner) submit(generation uint64, cmd fsm.Command, done func(fsm.Result, error)) {
+	encoded := fsm.Encode(generation, cmd)
+	events, split := cmd.(*fsm.Events)
+	if split = split && len(encoded) >= fsm.PartsFrom && len(encoded) <= fsm.MaxCommand; split {
+		r.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindPart) })
+	}
+	if !split {
+		r.m.submit(encoded, done)
+		return
+	}
+	r.wg.Go(func() { done(r.commitParts(generation, events, encoded)) })
+}
+
+// commitParts commits one part after the other, and returns the command's outcome.
+func (r *runner) commitParts(generation uint64, events *fsm.Events, encoded []byte) (res fsm.Result, err error) {
+	for part := range fsm.Parts(events, encoded) {
+		res, err = r.m.await(fsm.Encode(generation, part))
+		if err == nil && res.Code == fsm.Conflict {
+			err = errPartsLost
+		}
+		if err != nil || res.Code != fsm.OK && res.Code != fsm.Old || res.C >= part.Last {
+			break
+		}
+	}
+	return res, err
+}
 
 // tooLarge reports a command that no log takes.
 func (r *runner) tooLarge(cmd fsm.Command, err error) {

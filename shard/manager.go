@@ -340,6 +340,22 @@ func (m *Manager) submit(cmd []byte, done func(fsm.Result, error)) {
 	})
 }
 
+// await is submit, and waits for the outcome or the manager's end.
+func (m *Manager) await(cmd []byte) (fsm.Result, error) {
+	var res fsm.Result
+	answered := make(chan error, 1)
+	m.submit(cmd, func(r fsm.Result, err error) {
+		res = r
+		answered <- err
+	})
+	select {
+	case err := <-answered:
+		return res, err
+	case <-m.ctx.Done():
+		return fsm.Result{}, errStopping
+	}
+}
+
 // leadSubmit is submit for decisions of this node as the leader of term. It is
 // called on goroutines of the manager only.
 func (m *Manager) leadSubmit(term uint64, cmd []byte, done func(fsm.Result, error)) {
@@ -355,7 +371,10 @@ func (m *Manager) leadSubmit(term uint64, cmd []byte, done func(fsm.Result, erro
 }
 
 // Killed records the confirmed death of a node's process.
-func (m *Manager) Killed(ref fsm.NodeRef) { m.lead.death(ref, true) }
+func (m *Manager) Killed(ref fsm.NodeRef) {
+	m.lead.death(ref, true)
+	m.dialOrphans(ref)
+}
 
 // Alive takes Killed back: the process has answered since.
 func (m *Manager) Alive(ref fsm.NodeRef) { m.lead.death(ref, false) }

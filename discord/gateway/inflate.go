@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/botnode/botnode/internal/bigbuf"
 )
 
 // Compression is the transport compression of a connection
@@ -167,7 +168,7 @@ func (z *zlibStream) grow(start int) error {
 	if room <= 0 {
 		return ErrTooBig
 	}
-	z.out = slices.Grow(z.out, min(room, len(z.out)))
+	z.out = bigbuf.Grow(z.out, min(room, len(z.out)))
 	return nil
 }
 
@@ -214,7 +215,7 @@ func (z *zstdStream) inflate(p []byte) ([]byte, error) {
 		if cap(z.out)-len(z.out) <= zstdBlock {
 			// By append's small steps a message of megabytes would be copied five times.
 			more := min(3*len(z.out), z.limit-len(z.out)) + zstdBlock + 1
-			z.out = append(make([]byte, 0, len(z.out)+more), z.out...)
+			z.out = bigbuf.Grow(z.out, more)
 		}
 		n, err := z.r.Read(z.out[len(z.out):cap(z.out)])
 		z.out = z.out[:len(z.out)+n]

@@ -3,11 +3,11 @@ package gateway
 import (
 	"errors"
 	"io"
-	"slices"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/bigbuf"
 )
 
 // receiver reads gateway messages into buffers that it reuses.
@@ -54,7 +54,7 @@ func (r *receiver) whole(src io.Reader) ([]byte, error) {
 	r.buf = recycle(r.buf)
 	for {
 		if len(r.buf) == cap(r.buf) {
-			r.buf = slices.Grow(r.buf, max(4096, len(r.buf)))
+			r.buf = bigbuf.Grow(r.buf, max(4096, len(r.buf)))
 		}
 		n, err := src.Read(r.buf[len(r.buf):cap(r.buf)])
 		r.buf = r.buf[:len(r.buf)+n]

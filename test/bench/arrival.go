@@ -16,7 +16,7 @@ const (
 	// crowd is the members of the guild whose arrival the others are to survive.
 	crowd = 50_000
 	// arrivals is how often it comes, in turns with a time in which nothing does.
-	arrivals = 3
+	arrivals = 7
 )
 
 // arrival measures how long pings of other guilds wait once a very large guild has come. On its own

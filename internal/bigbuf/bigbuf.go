@@ -1,0 +1,40 @@
+// Package bigbuf grows buffers of many megabytes without stalling the process.
+//
+// The runtime can't interrupt a goroutine that clears or copies memory, and a collection that begins
+// meanwhile stops all others until it is done. For 25 MB of fresh memory that takes a tenth of a second.
+package bigbuf
+
+import (
+	"runtime"
+	"slices"
+	"strings"
+	"unsafe"
+)
+
+// step is how much is cleared or copied at once.
+const step = 256 << 10
+
+// Grow is slices.Grow, but leaves the room in a large buffer uncleared: write to it before reading it.
+func Grow(b []byte, n int) []byte {
+	size := len(b) + n
+	if size <= cap(b) || size <= 4*step {
+		return slices.Grow(b, n)
+	}
+	size = max(size, cap(b)+cap(b)/4)
+	var room strings.Builder // the standard library's only way to uncleared memory
+	room.Grow(size)
+	room.WriteByte(0) // an empty string needn't point to it
+	return Append(unsafe.Slice(unsafe.StringData(room.String()), size)[:0], b)
+}
+
+// Append is append, and lets other goroutines run while it copies.
+func Append(b, more []byte) []byte {
+	if len(more) > step {
+		b = Grow(b, len(more))
+	}
+	for ; len(more) > step; more = more[step:] {
+		b = append(b, more[:step]...)
+		runtime.Gosched()
+	}
+	return append(b, more...)
+}

@@ -1,0 +1,33 @@
+package shard
+
+import (
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// maxEarlyDials bounds the connections that a node opens for shards which it may never get.
+const maxEarlyDials = 16
+
+// dialOrphans connects up to HELLO for the shards of a dead leader. That takes two or three round trips to
+// Discord, in which the next leader is elected and grants them. Nodes that don't get a shard hang up.
+func (m *Manager) dialOrphans(dead fsm.NodeRef) {
+	if leader, known := m.o.Cluster.Leader(); known && leader != dead.ID || !m.started.Load() || m.leaving.Load() {
+		return
+	}
+	epochs := make(map[fsm.ShardRef]uint64)
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		for _, name := range s.BotNames() {
+			for _, sh := range s.Bot(name).Shards() {
+				if sh.Owner == dead && sh.SID != "" && len(epochs) < maxEarlyDials {
+					epochs[fsm.ShardRef{Bot: name, Shard: sh.Key}] = sh.Epoch + 1
+				}
+			}
+		}
+	})
+	for ref, epoch := range epochs {
+		if r := m.runner(ref); r != nil {
+			r.mail.push(protocol.HandedOver{Epoch: epoch}) // a dead process has no connection to wait for
+			r.mail.push(protocol.Announced{Epoch: epoch})
+		}
+	}
+}
