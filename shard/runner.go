@@ -17,7 +17,7 @@ import (
 
 // bufferBytes is how much a shard may have read and not committed before it
 // stops reading from its socket.
-const bufferBytes = 8 << 20
+const bufferBytes = 4 * fsm.MaxBatch
 
 // runner carries out one Owner's actions. Its goroutine is the only one that
 // touches the Owner.

@@ -50,7 +50,7 @@ func (c *cluster) arrival(ctx context.Context, t column) error {
 		same, other = append(same, took[1][0]), append(other, took[1][1])
 	}
 	what := fmt.Sprintf("slowest answer while a guild of %d members comes", crowd)
-	t.add(what+", on its shard", "", "%.0f ms", median(same))
+	t.add(what+", on its shard", "quiet + 20 ms", "%.0f ms", median(same))
 	t.add(what+", on another", "quiet + 20 ms", "%.0f ms", median(other))
 	t.add("slowest answer while that guild is removed", "", "%.0f ms", median(gone))
 	t.add("slowest answer while nothing else happens", "", "%.0f ms", median(quiet))

@@ -110,6 +110,9 @@ func kv(ctx context.Context, t *table, events int) error {
 // (events/gateway.mdx, large_threshold).
 const smallGuild = 50
 
+// Bytes of a membership in the cache of twilight, a library in Rust, as its users report them. It isn't run here.
+const twilightLeast, twilightMost = 250, 350
+
 // memory measures a node without and with members in its cache. It is one node:
 // each node of a cluster has the same.
 func memory(ctx context.Context, t *table, bin string, members int) error {
@@ -122,27 +125,12 @@ func memory(ctx context.Context, t *table, bin string, members int) error {
 	t.add("resident memory of a node with two guilds", "<= 50 MB", "%.0f MB", float64(idle.nodes[0].rss())/1e6)
 	idle.close()
 
-	const shards = 16 // with fewer the bot would begin to grow
-	full, err := newCluster(ctx, p, sim.Options{
-		Guilds: members / smallGuild, Members: smallGuild, Channels: 1, Presences: 1, Shards: shards, MaxConcurrency: shards,
-		MaxGuildsPerShard: members, KeepSent: 1, GlobalLimit: -1,
-	})
-	if err != nil {
+	s := size{guilds: members / smallGuild, members: smallGuild, channels: 1, shards: 16, memory: "400 MB, then 250"}
+	if err := s.measure(ctx, t, bin); err != nil {
 		return err
 	}
-	defer full.close()
-	begun := time.Now()
-	if err := full.until(ctx, 4*time.Minute, full.caughtUp); err != nil {
-		return fmt.Errorf("members not cached in time: %w", err)
-	}
-	took := time.Since(begun)
-	node := full.nodes[0]
-	if got := node.cached("members"); got < members-members/100 {
-		return fmt.Errorf("%d members are cached, want %d", got, members)
-	}
-	what := fmt.Sprintf("%d members in %d guilds: ", members, members/smallGuild)
-	t.add(what+residentMemory, "400 MB", "%.0f MB, at most %.0f (%.0f s)", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6, took.Seconds())
-	return nil
+	t.of("twilight (published)", "").add(s.String()+residentMemory, "", "%d to %d MB of cache", members*twilightLeast/1e6, members*twilightMost/1e6)
+	return s.peers(ctx, t)
 }
 
 // cached returns how many objects of a kind a node's metrics say it caches.
@@ -171,7 +159,7 @@ func (c *cluster) caughtUp() bool {
 	}
 	live := c.sim.LiveSessions()
 	for _, s := range live {
-		if s.Pending > 0 || seq[int(s.Shard[0])] < s.Seq {
+		if s.Pending > 0 || s.Seq < 2 || seq[int(s.Shard[0])] < s.Seq {
 			return false
 		}
 	}

@@ -49,7 +49,7 @@ func writes(ctx context.Context, t *table, bin string) error {
 		return err
 	}
 	pings := load.Rate * load.Seconds * float64(len(c.nodes))
-	t.add("written to disk for an answered ping, a node, at 100 a second", "2 KB", "%.1f KB in %.1f writes",
+	t.of(ours, "").add("written to disk for an answered ping, a node, at 100 a second", "2 KB", "%.1f KB in %.1f writes",
 		float64(after.bytes-2*between.bytes+before.bytes)/pings/1000, float64(after.count-2*between.count+before.count)/pings)
 	return nil
 }

@@ -83,7 +83,7 @@ func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error
 		return nil, err
 	}
 	c.nodes = []*proc{{id: l.name, cmd: cmd}}
-	if err := c.until(ctx, time.Minute, func() bool { return c.heard(max(1, o.Shards)) }); err != nil {
+	if err := c.until(ctx, 4*time.Minute, func() bool { return c.heard(max(1, o.Shards)) }); err != nil {
 		return nil, fmt.Errorf("%s doesn't connect: %w", l.name, err)
 	}
 	return c, nil
@@ -93,7 +93,7 @@ func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error
 func (c *cluster) heard(shards int) bool {
 	live := slices.DeleteFunc(c.sim.LiveSessions(), func(s sim.SessionState) bool { return !s.Connected })
 	for _, s := range live {
-		if s.Pending > 0 {
+		if s.Pending > 0 || s.Seq < 2 { // before READY no guild is pending yet
 			return false
 		}
 	}
@@ -154,8 +154,11 @@ func foreign(ctx context.Context, t *table, events int) error {
 			return err
 		}
 		took, used := time.Since(begun), c.cpu()-cpu
-		t.add(eventRate+oneHandler, "", "%.0f", float64(events)/took.Seconds())
-		t.add(eventCPU+oneHandler, "", "%.1f us", float64(used.Microseconds())/float64(events))
+		// A library decodes each event whoever listens, so its one bot stands beside all of ours.
+		for _, name := range []string{noHandler, oneFilter, oneHandler} {
+			t.add(eventRate+name, "", "%.0f", float64(events)/took.Seconds())
+			t.add(eventCPU+name, "", "%.1f us", float64(used.Microseconds())/float64(events))
+		}
 		return nil
 	})
 }

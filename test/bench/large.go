@@ -17,12 +17,19 @@ import (
 const manyShards = 64
 
 // size is a bot of guilds that are all alike.
-type size struct{ guilds, members, channels int }
+type size struct {
+	guilds, members, channels, shards int
+	memory, start, answer             string // aims
+}
 
 // sizes measures what a node needs for bots of several sizes, and how soon one that was ended has
 // caught up.
 func sizes(ctx context.Context, t *table, bin string) error {
-	for _, s := range []size{{1_000, 100, 10}, {10_000, 100, 10}, {100_000, 10, 5}} {
+	for _, s := range []size{
+		{guilds: 1_000, members: 100, channels: 10, shards: manyShards},
+		{guilds: 10_000, members: 100, channels: 10, shards: manyShards},
+		{guilds: 100_000, members: 10, channels: 5, shards: 100, memory: "400 MB", start: "3 s", answer: "2 ms"},
+	} {
 		if err := s.measure(ctx, t, bin); err != nil {
 			return fmt.Errorf("%d guilds: %w", s.guilds, err)
 		}
@@ -39,8 +46,8 @@ func (s size) peers(ctx context.Context, t *table) error {
 	if s.members > smallGuild {
 		return nil
 	}
-	return beside(ctx, t, libraries, s.world(1), func(c *cluster, t column) error {
-		if err := c.answered(ctx, 1); err != nil {
+	return beside(ctx, t, libraries, s.world(), func(c *cluster, t column) error {
+		if err := c.answered(ctx, s.shards); err != nil {
 			return err
 		}
 		took, p := time.Since(c.begun), c.nodes[0]
@@ -57,9 +64,9 @@ const (
 )
 
 // world is a Discord with these guilds.
-func (s size) world(shards int) sim.Options {
+func (s size) world() sim.Options {
 	return sim.Options{
-		Guilds: s.guilds, Members: s.members, Channels: s.channels, VoiceChannels: -1, Presences: 1, Shards: shards, MaxConcurrency: shards,
+		Guilds: s.guilds, Members: s.members, Channels: s.channels, VoiceChannels: -1, Presences: 1, Shards: s.shards, MaxConcurrency: s.shards,
 		MaxGuildsPerShard: s.guilds, KeepSent: 1, GlobalLimit: -1,
 	}
 }
@@ -71,7 +78,7 @@ func (s size) String() string {
 func (s size) measure(ctx context.Context, t *table, bin string) error {
 	p := stock(bin, "none")
 	p.nodes = 1
-	c, err := newCluster(ctx, p, s.world(manyShards))
+	c, err := newCluster(ctx, p, s.world())
 	if err != nil {
 		return err
 	}
@@ -81,15 +88,18 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 	}
 	what := s.String()
 	node := c.nodes[0]
-	t.add(what+residentMemory, "", "%.0f MB, at most %.0f", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
+	if got, want := node.cached("members"), s.guilds*s.members; got < want-want/100 {
+		return fmt.Errorf("%d members are cached, want %d", got, want)
+	}
+	t.add(what+residentMemory, s.memory, "%.0f MB, at most %.0f", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
 	for _, path := range []string{"/v1/status", "/metrics"} {
-		t.add(what+"GET "+path, "", "%.1f ms", float64(node.answers(path).Microseconds())/1000)
+		t.of(ours, "").add(what+"GET "+path, s.answer, "%.1f ms", float64(node.answers(path).Microseconds())/1000)
 	}
 	took, err := c.again(ctx, node)
 	if err != nil {
 		return err
 	}
-	t.add(what+startTime, "", "%.1f s", took.Seconds())
+	t.add(what+startTime, s.start, "%.1f s", took.Seconds())
 	t.add(what+"resident memory after that", "", "%.0f MB", float64(node.settled(ctx))/1e6)
 	return nil
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +18,7 @@ const ours = "botnode"
 // row is one line of the result: what was measured of whom.
 type row struct {
 	what, aim string
+	headline  bool // it stands in the first table even if no peer has the like
 	of        map[string]string
 }
 
@@ -30,6 +32,7 @@ type table struct {
 type column struct {
 	t        *table
 	who, how string
+	aside    bool
 }
 
 // of returns the column of a program. What is measured of it in several ways has a row for each: how
@@ -38,7 +41,7 @@ func (t *table) of(who, how string) column { return column{t: t, who: who, how: 
 
 // add notes a figure of botnode alone.
 func (t *table) add(what, aim, format string, args ...any) {
-	t.of(ours, "").add(what, aim, format, args...)
+	column{t: t, who: ours, aside: true}.add(what, aim, format, args...)
 }
 
 func (c column) add(what, aim, format string, args ...any) {
@@ -50,7 +53,7 @@ func (c column) add(what, aim, format string, args ...any) {
 		t.rows = append(t.rows, &row{what: what, of: map[string]string{}})
 	}
 	if r := t.rows[i]; aim != "" {
-		r.aim = aim
+		r.aim, r.headline = aim, !c.aside
 	}
 	t.rows[i].of[c.who] = fmt.Sprintf(format, args...)
 	if !slices.Contains(t.who, c.who) {
@@ -63,7 +66,7 @@ func (c column) add(what, aim, format string, args ...any) {
 func (t *table) print(to io.Writer) {
 	var compared, alone []*row
 	for _, r := range t.rows {
-		if len(r.of) > 1 || r.of[ours] == "" {
+		if r.headline || len(r.of) > 1 || r.of[ours] == "" {
 			compared = append(compared, r)
 		} else {
 			alone = append(alone, r)
@@ -83,7 +86,7 @@ func lines(to io.Writer, title string, who []string, rows []*row) {
 	for _, r := range rows {
 		_, _ = fmt.Fprint(w, r.what)
 		for _, name := range who {
-			_, _ = fmt.Fprintf(w, "\t%s", r.of[name])
+			_, _ = fmt.Fprintf(w, "\t%s", cmp.Or(r.of[name], "-"))
 		}
 		_, _ = fmt.Fprintf(w, "\t%s\n", r.aim)
 	}

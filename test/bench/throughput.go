@@ -13,17 +13,17 @@ import (
 // throughput sends events as fast as the sockets take them, to bots that do more and more with each.
 func throughput(ctx context.Context, t *table, bin, only string, events int) error {
 	for _, mode := range []struct {
-		bot, name string
-		runs      program
+		bot, name, aim string
+		runs           program
 	}{
-		{"none", ", no handler", stock(bin, "none")},
-		{"ping", ", one handler whose filter wants none", stock(bin, "ping")},
-		{"raw", oneHandler, benchBot(1, "raw")},
+		{"none", noHandler, "15 us", stock(bin, "none")},
+		{"ping", oneFilter, "1.0 of discord.js, then 0.6", stock(bin, "ping")},
+		{"raw", oneHandler, "1.0 of discord.js, then 0.6", benchBot(1, "raw")},
 	} {
 		if only != "" && only != mode.bot {
 			continue
 		}
-		if err := firehose(ctx, t, mode.runs, mode.name, events); err != nil {
+		if err := firehose(ctx, t, mode.runs, mode.name, mode.aim, events); err != nil {
 			return err
 		}
 	}
@@ -34,6 +34,8 @@ func throughput(ctx context.Context, t *table, bin, only string, events int) err
 const (
 	eventRate  = "events/s of 1.1 KB"
 	eventCPU   = "CPU an event of 1.1 KB"
+	noHandler  = ", no handler"
+	oneFilter  = ", one handler whose filter wants none"
 	oneHandler = ", one handler that looks at each"
 )
 
@@ -45,7 +47,7 @@ func firehoseOptions() sim.Options {
 	}
 }
 
-func firehose(ctx context.Context, t *table, p program, name string, events int) error {
+func firehose(ctx context.Context, t *table, p program, name, aim string, events int) error {
 	c, err := newCluster(ctx, p, firehoseOptions())
 	if err != nil {
 		return err
@@ -62,7 +64,7 @@ func firehose(ctx context.Context, t *table, p program, name string, events int)
 	}
 	took, used := time.Since(begun), c.cpu()-cpu
 	t.add(eventRate+name, ">= 25,000", "%.0f", float64(events)/took.Seconds())
-	t.add(eventCPU+name, "<= 24 us", "%.1f us", float64(used.Microseconds())/float64(events))
+	t.add(eventCPU+name, aim, "%.1f us", float64(used.Microseconds())/float64(events))
 	t.add("bytes to disk an event and node"+name, "", "%.0f", float64(c.nodes[1].written()-disk)/float64(events))
 	for _, p := range c.nodes[:1] {
 		t.add("resident memory of a node after these events"+name, "", "%.0f MB", float64(p.rss())/1e6)
