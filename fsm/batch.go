@@ -19,7 +19,7 @@ const (
 // Sizes of a batch, in bytes.
 const (
 	// MaxBatch is the size at which a batch is closed. A single command may
-	// be larger: an event is never split.
+	// be larger: see PartsFrom.
 	MaxBatch = 256 << 10
 	// maxEntry bounds what an entry may unpack to: a full batch, and behind it
 	// one event that is far larger than any that Discord sends.

@@ -26,8 +26,7 @@ func (m *Manager) dialOrphans(dead fsm.NodeRef) {
 	})
 	for ref, epoch := range epochs {
 		if r := m.runner(ref); r != nil {
-			r.mail.push(protocol.HandedOver{Epoch: epoch}) // a dead process has no connection to wait for
-			r.mail.push(protocol.Announced{Epoch: epoch})
+			r.mail.push(protocol.Orphaned{Epoch: epoch})
 		}
 	}
 }

@@ -55,12 +55,13 @@ type Proposer struct {
 	o       Options
 	session uint64
 
-	mu     sync.Mutex
-	queue  []command
-	queued int // bytes in queue
-	riders []command
-	due    bool        // the riders have waited long enough
-	linger *time.Timer // sets due
+	mu      sync.Mutex
+	queue   []command
+	queued  int // bytes in queue
+	riders  []command
+	due     bool        // the riders have waited long enough
+	overdue bool        // and the last batch had no room for them
+	linger  *time.Timer // sets due
 	// space is closed and replaced when the queue shrinks.
 	space  chan struct{}
 	closed bool
@@ -191,6 +192,9 @@ func (p *Proposer) fits(cmd []byte) error {
 func (p *Proposer) takeBatch() []command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.overdue && len(p.riders) > 0 {
+		return p.board(nil, 0)
+	}
 	n, size := 0, 0
 	for n < len(p.queue) && (n == 0 || size+len(p.queue[n].bytes) <= p.o.MaxBatchBytes) {
 		size += len(p.queue[n].bytes)

@@ -53,6 +53,7 @@ func (p *Proposer) poke() {
 // board adds riders to a batch of so many bytes. If the batch is empty, they go only once they have waited for Linger.
 // The lock is held.
 func (p *Proposer) board(batch []command, size int) []command {
+	p.overdue = false
 	if len(p.riders) == 0 || (len(batch) == 0 && !p.due) {
 		return batch
 	}
@@ -61,6 +62,7 @@ func (p *Proposer) board(batch []command, size int) []command {
 		size += len(p.riders[n].bytes)
 		n++
 	}
+	p.overdue = p.due && n == 0
 	batch = append(batch, p.riders[:n]...)
 	clear(p.riders[:n])
 	p.riders = p.riders[n:]

@@ -80,6 +80,7 @@ type Machine struct {
 	closure  Closure       // meaningful in Closing and Closed
 	reported bool          // Closed was reported
 	catchUp  catchUp
+	inFlight int // heartbeats whose answers may still be read
 }
 
 // catchUp is how far a wish for a CaughtUp has come.
@@ -87,7 +88,7 @@ type catchUp uint8
 
 const (
 	caughtUp   catchUp = iota // nobody waits for one
-	beatBefore                // an earlier heartbeat has to be answered first
+	beatBefore                // earlier heartbeats have to be answered first
 	beatSent                  // the next answer is the one
 )
 
@@ -217,7 +218,7 @@ func (m *Machine) stepOpen(in Input) {
 	case InAck:
 		m.ack()
 	case InCatchUp:
-		if m.catchUp = beatBefore; m.ackDue == never {
+		if m.catchUp = beatBefore; m.inFlight == 0 {
 			m.catchUp = beatSent
 			m.beat()
 		}
@@ -296,6 +297,10 @@ func (m *Machine) tick() {
 }
 
 func (m *Machine) beat() {
+	if m.at.reading()-m.sent > m.interval/2 {
+		m.inFlight = 0 // there was time to read their answers
+	}
+	m.inFlight++
 	m.sent = m.at.reading()
 	if m.ackDue == never && m.interval > 0 {
 		m.ackDue = m.sent + m.interval
@@ -304,16 +309,16 @@ func (m *Machine) beat() {
 }
 
 func (m *Machine) ack() {
-	if m.ackDue == never {
-		return // nobody asked, or it is the second answer to one
+	m.inFlight = max(m.inFlight-1, 0)
+	if m.ackDue != never { // else nobody asked, or an earlier answer has done
+		m.ackDue = never
+		m.emit(Output{Do: DoLatency, Duration: m.at.reading() - m.sent})
 	}
-	m.ackDue = never
-	m.emit(Output{Do: DoLatency, Duration: m.at.reading() - m.sent})
-	switch m.catchUp {
-	case beatBefore:
+	switch {
+	case m.catchUp == beatBefore && m.inFlight == 0:
 		m.catchUp = beatSent
 		m.beat()
-	case beatSent:
+	case m.catchUp == beatSent:
 		m.catchUp = caughtUp
 		m.emit(Output{Do: DoCaughtUp})
 	}

@@ -98,6 +98,7 @@ type Owner struct {
 	granted    Time   // when a planned Grant was seen, while its hand-over is awaited
 	released   uint64 // the epoch for which the old owner said that it has dropped
 	prepare    uint64 // the epoch that a planned move has announced
+	guess      bool   // prepare comes from Orphaned: no leader has announced it
 	prepareEnd Time
 
 	buf      []bufEvent // read events above the committed sequence
@@ -346,6 +347,11 @@ func (o *Owner) repeat(now Time) {
 
 // closed takes the end of the connection, and what it means for the session.
 func (o *Owner) closed(now Time, v discord.Verdict) {
+	if o.guess && o.conn.epoch > o.view.Epoch {
+		o.prepare = 0 // a guess is worth one attempt, which doesn't count as a failure
+		o.reset()
+		return
+	}
 	o.unreached()
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
 		o.doubt = now

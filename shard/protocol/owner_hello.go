@@ -17,7 +17,7 @@ func (o *Owner) decideHello(now Time) {
 	if o.view.SID == o.lostSID || o.doubtful() {
 		return
 	}
-	if o.prepare == o.view.Epoch && o.released != o.view.Epoch {
+	if o.prepare == o.view.Epoch && o.released != o.view.Epoch && !o.guess {
 		// The old owner's connection may still read: give it a moment to go.
 		if o.granted == 0 {
 			o.granted = max(now, 1)

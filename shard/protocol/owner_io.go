@@ -63,6 +63,8 @@ type (
 	CaughtUp struct{ Conn uint64 }
 	// Announced tells a planned target that it will get the shard under Epoch.
 	Announced struct{ Epoch uint64 }
+	// Orphaned says that the shard's owner is dead, and that this node may get it under Epoch.
+	Orphaned struct{ Epoch uint64 }
 	// TriedAgain tells an owner that dials in vain that another node has its HELLO.
 	TriedAgain struct{ Epoch uint64 }
 	// HandedOver tells a planned target that the old owner has dropped its
@@ -213,7 +215,7 @@ func (in Connected) step(o *Owner, _ Time) {
 		return
 	}
 	o.conn.phase, o.dialled = Hello, 0
-	if o.conn.epoch > o.view.Epoch {
+	if o.conn.epoch > o.view.Epoch && !o.guess {
 		o.do(Prepared{Epoch: o.conn.epoch})
 	}
 }
@@ -297,7 +299,7 @@ func (in Closed) step(o *Owner, now Time) {
 
 func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {
-		o.prepare, o.prepareEnd, o.granted = in.Epoch, now+o.Timing.Prepare, 0
+		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, false
 		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
 			// It was made for another announcement, perhaps of a leader that didn't
 			// know of a restore yet. A connection up to HELLO does for any.
@@ -306,6 +308,12 @@ func (in Announced) step(o *Owner, now Time) {
 		if o.conn.phase >= Hello && o.conn.epoch == in.Epoch {
 			o.do(Prepared(in)) // the announcement was repeated
 		}
+	}
+}
+
+func (in Orphaned) step(o *Owner, now Time) {
+	if in.Epoch > o.view.Epoch && o.conn.phase == Idle {
+		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, true
 	}
 }
 
