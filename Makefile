@@ -25,11 +25,12 @@ test quick: export GOGC ?= 400
 test:
 	@$(MAKE) --no-print-directory -k -j2 test-processes test-packages
 
+# `make lint` vets.
 test-processes:
-	go test -timeout 24m -p 1 -parallel 4 $(PROCESSES)
+	go test -vet=off -timeout 24m -p 1 -parallel 4 $(PROCESSES)
 
 test-packages:
-	go test -timeout 24m -parallel 4 $$(go list ./... | grep -vxF "$$(go list $(PROCESSES))")
+	go test -vet=off -timeout 24m -parallel 4 $$(go list ./... | grep -vxF "$$(go list $(PROCESSES))")
 
 test-race:
 	tools/race $(CORE)

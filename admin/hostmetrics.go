@@ -77,7 +77,7 @@ func (hostCollector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (read hostCollector) Collect(ch chan<- prometheus.Metric) {
 	h := read()
-	sendAll(ch, hostMetrics, &h)
+	sendAll(newScrape(ch), hostMetrics, &h)
 }
 
 // timestamp is a time as Prometheus has it.

@@ -67,33 +67,48 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.NewInvalidMetric(prometheus.NewDesc(prefix+"info", "The node's status.", nil, nil), err)
 		return
 	}
-	sendAll(ch, nodeMetrics, &st)
+	to := newScrape(ch)
+	sendAll(to, nodeMetrics, &st)
 	for _, b := range st.Bots {
-		sendAll(ch, botMetrics, &b, b.Name)
+		sendAll(to, botMetrics, &b, b.Name)
 		var caches []cache.KindStats
 		_, _ = c.b.Replica.Bot(b.Name, func(bot *fsm.Bot) { caches = bot.Cache().Stats() }) // a bot that is gone has none
 		for _, k := range caches {
-			sendAll(ch, cacheMetrics, &k, b.Name, k.Kind.String())
+			sendAll(to, cacheMetrics, &k, b.Name, k.Kind.String())
 		}
 	}
 	for _, sh := range st.Shards {
 		if sh.Owner == st.ID {
-			sendAll(ch, shardMetrics, &sh, sh.Bot, strconv.Itoa(sh.ID))
+			sendAll(to, shardMetrics, &sh, sh.Bot, strconv.Itoa(sh.ID))
 		}
 	}
 }
 
+// scrape is one reading of the metrics.
+type scrape struct {
+	ch    chan<- prometheus.Metric
+	descs map[string]*prometheus.Desc // by name: all shards share them
+}
+
+func newScrape(ch chan<- prometheus.Metric) scrape {
+	return scrape{ch: ch, descs: make(map[string]*prometheus.Desc)}
+}
+
 // sendAll sends all samples of a table. first are the values of the labels that each row
 // begins with.
-func sendAll[T any](ch chan<- prometheus.Metric, table []metric[T], from T, first ...string) {
+func sendAll[T any](to scrape, table []metric[T], from T, first ...string) {
 	for _, m := range table {
-		desc := prometheus.NewDesc(prefix+m.name, m.help, m.labels, nil)
+		desc := to.descs[m.name]
+		if desc == nil {
+			desc = prometheus.NewDesc(prefix+m.name, m.help, m.labels, nil)
+			to.descs[m.name] = desc
+		}
 		m.read(from, func(v float64, labels ...string) {
 			s, err := prometheus.NewConstMetric(desc, m.kind, v, append(slices.Clip(first), labels...)...)
 			if err != nil {
 				s = prometheus.NewInvalidMetric(desc, err)
 			}
-			ch <- s
+			to.ch <- s
 		})
 	}
 }

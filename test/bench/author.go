@@ -159,7 +159,7 @@ func (c *cluster) caughtUp() bool {
 	}
 	live := c.sim.LiveSessions()
 	for _, s := range live {
-		if s.Pending > 0 || s.Seq < 2 || seq[int(s.Shard[0])] < s.Seq {
+		if s.Pending > 0 || s.Seq == 0 || seq[int(s.Shard[0])] < s.Seq {
 			return false
 		}
 	}

@@ -93,7 +93,7 @@ func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error
 func (c *cluster) heard(shards int) bool {
 	live := slices.DeleteFunc(c.sim.LiveSessions(), func(s sim.SessionState) bool { return !s.Connected })
 	for _, s := range live {
-		if s.Pending > 0 || s.Seq < 2 { // before READY no guild is pending yet
+		if s.Pending > 0 || s.Seq == 0 { // before READY no guild is pending yet
 			return false
 		}
 	}
