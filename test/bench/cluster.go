@@ -193,7 +193,7 @@ type status struct {
 }
 
 func (c *cluster) status(p *proc) (st status) {
-	c.get(p, "/v1/status", &st)
+	c.get(p, "/v1/status?shards=all", &st)
 	return st
 }
 
