@@ -22,9 +22,12 @@ func (c *lazyDeadline) context() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.made == nil {
-		if c.made, c.cancel = context.WithDeadline(c.parent, c.at); c.ended {
+		parent := c.parent
+		if c.ended { // it stays cancelled, even if the deadline has passed since
+			parent, c.cancel = context.WithCancel(parent)
 			c.cancel()
 		}
+		c.made, c.cancel = context.WithDeadline(parent, c.at)
 	}
 	return c.made
 }

@@ -156,6 +156,7 @@ func (s *Sim) Kill(id string, down Time) {
 		if m != n && m.alive && s.chance(0.6) {
 			s.on(m, s.between(time.Millisecond, 100*time.Millisecond), func() {
 				m.killed[ref] = true
+				m.dialOrphans(ref)
 				if m.lead != nil {
 					m.lead.Killed(ref)
 					m.planSoon(0)

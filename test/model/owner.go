@@ -30,6 +30,15 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 }
 
 // input gives an owner an input, after the applied state if that has changed.
+// dialOrphans connects early for the shards of a dead process.
+func (n *node) dialOrphans(dead fsm.NodeRef) {
+	for k := range n.owners {
+		if v, ok := n.shardView(k); ok && v.Owner == dead && v.SID != "" {
+			n.input(k, protocol.Orphaned{Epoch: v.Epoch + 1})
+		}
+	}
+}
+
 func (n *node) input(k int, in protocol.Input) { n.step(n.owners[k], in) }
 
 func (n *node) step(b *ownerBox, in protocol.Input) {
