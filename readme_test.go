@@ -26,7 +26,7 @@ func TestNewApplication(t *testing.T) {
 }
 `
 
-// The program in README.md compiles as it stands there, the test below it passes, and an
+// The program in README.md compiles as it stands there, its test in handlers.md passes, and an
 // application that was just made will do: all are laid over a folder of this module that
 // doesn't exist.
 func TestProgramInREADME(t *testing.T) {
@@ -35,9 +35,15 @@ func TestProgramInREADME(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks := goBlocks(string(text))
+	manual, err := os.ReadFile("docs/handlers.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, tests, _ := strings.Cut(string(manual), "\n## Tests\n")
+	tests, _, _ = strings.Cut(tests, "\n## ")
+	blocks := goBlocks(string(text) + tests)
 	if len(blocks) != 2 {
-		t.Fatalf("README.md has %d blocks of Go, want a program and its test", len(blocks))
+		t.Fatalf("%d blocks of Go, want a program and its test", len(blocks))
 	}
 	for i, block := range blocks {
 		if formatted, err := format.Source([]byte(block)); err != nil || string(formatted) != block {
@@ -45,8 +51,8 @@ func TestProgramInREADME(t *testing.T) {
 		}
 	}
 	for _, missing := range []string{"`main_test.go`", "`package main`", "`testing`", "`github.com/botnode/botnode/botnodetest`"} {
-		if !strings.Contains(string(text), missing) {
-			t.Errorf("README.md doesn't say that the test needs %s", missing)
+		if !strings.Contains(tests, missing) {
+			t.Errorf("handlers.md doesn't say that the test needs %s", missing)
 		}
 	}
 	const head = "package main\n\nimport (\n\"testing\"\n\n\"github.com/botnode/botnode/botnodetest\"\n)\n"
@@ -78,7 +84,7 @@ func TestProgramInREADME(t *testing.T) {
 	}
 	out, err := exec.CommandContext(t.Context(), program, "-test.v").CombinedOutput()
 	if err != nil || strings.Count(string(out), "--- PASS: ") != 2 {
-		t.Errorf("the test in README.md: %v\n%s", err, out)
+		t.Errorf("the test in handlers.md: %v\n%s", err, out)
 	}
 }
 

@@ -139,7 +139,7 @@ func (c *cluster) start(ctx context.Context, what program) error {
 		}
 	}
 	// A node that has just joined does nothing before a leader has answered it.
-	return c.until(ctx, 60*time.Second, func() bool {
+	err := c.until(ctx, 60*time.Second, func() bool {
 		for _, p := range c.nodes {
 			if st := c.status(p); st.Health != "ok" || len(st.Nodes) != len(ids) || st.Stale {
 				return false
@@ -147,7 +147,17 @@ func (c *cluster) start(ctx context.Context, what program) error {
 		}
 		return true
 	})
+	if err != nil || setting == "" {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, what.bin, "config", "set", "--http", "http://"+c.nodes[0].http, setting).CombinedOutput(); err != nil {
+		return fmt.Errorf("-set %s: %w: %s", setting, err, out)
+	}
+	return nil
 }
+
+// setting is a KEY=VALUE of the bot's configuration that every cluster gets, or "".
+var setting string
 
 // joinToken has the first node make a join token, and returns the file with it.
 func (c *cluster) joinToken(ctx context.Context, bin string) (string, error) {

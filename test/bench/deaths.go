@@ -29,7 +29,7 @@ func deaths(ctx context.Context, t *table, bin string) error {
 }
 
 func (c *cluster) deaths(ctx context.Context, t column) error {
-	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: warmUp.Seconds()}); err != nil {
+	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: deathLoad.Seconds()}); err != nil {
 		return err
 	}
 	var silences, slowest []float64

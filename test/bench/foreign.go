@@ -33,6 +33,9 @@ var peers string
 // errMissing says that a library can't be run here.
 var errMissing = errors.New("no Node.js here")
 
+// errSlow says that a library hasn't taken its guilds in time. That is a result, and ends no run.
+var errSlow = errors.New("it hasn't taken all guilds within 4 minutes")
+
 // program gets a library and returns its bot, built into dir if it is in Go.
 func (l library) program(ctx context.Context, dir string) (*exec.Cmd, error) {
 	from := filepath.Join("test/clients", l.dir) // relative to the repository's root
@@ -84,6 +87,9 @@ func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error
 	}
 	c.nodes = []*proc{{id: l.name, cmd: cmd}}
 	if err := c.until(ctx, 4*time.Minute, func() bool { return c.heard(max(1, o.Shards)) }); err != nil {
+		if ctx.Err() == nil && len(c.sim.LiveSessions()) > 0 {
+			return nil, errSlow
+		}
 		return nil, fmt.Errorf("%s doesn't connect: %w", l.name, err)
 	}
 	return c, nil
@@ -109,7 +115,7 @@ func beside(ctx context.Context, t *table, list []library, o sim.Options, measur
 			continue
 		}
 		c, err := alone(ctx, l, o)
-		if errors.Is(err, errMissing) {
+		if errors.Is(err, errMissing) || errors.Is(err, errSlow) {
 			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l.name, err)
 			continue
 		}

@@ -28,17 +28,21 @@ import (
 
 func main() { os.Exit(run()) }
 
+// parts are the names of all that can be measured.
+const parts = "cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
+
 // named reports whether a list with commas has a name.
 func named(list, name string) bool { return strings.Contains(","+list+",", ","+name+",") }
 
 func run() int {
-	only := flag.String("only", "cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy", "what to measure")
+	only := flag.String("only", parts, "what to measure")
 	events := flag.Int("events", 400_000, "events of the throughput run")
 	members := flag.Int("members", 1_000_000, "cached members of the memory, snapshot and cache runs")
 	bin := flag.String("bin", "", "a botnode binary to measure instead of building one")
 	builtin := flag.String("builtin", "", "measure the throughput of this bot only: none, ping or raw")
 	flag.StringVar(&botBinary, "bot", "", "a binary of test/bench/bot to measure instead of building one")
 	flag.StringVar(&peers, "peers", "discord.js,discordgo,disgo", "the libraries to measure beside botnode")
+	flag.StringVar(&setting, "set", "", "KEY=VALUE of the bot's configuration, as for botnode config set")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes of the cluster runs speak TLS to each other")
 	beside := flag.String("beside", "", "another REST proxy to measure beside the node's: a program that reads BIND_IP, PORT and TARGET from its environment")
 	flag.Parse() //nolint:revive // run is main, but for the exit code
@@ -67,6 +71,12 @@ func run() int {
 		{"cache", func(_ context.Context, t *table) error { return caches(t, *members) }},
 		{"snapshot", func(_ context.Context, t *table) error { return snapshots(t, *members) }},
 		{"proxy", func(ctx context.Context, t *table) error { return proxyREST(ctx, t, *bin, *beside) }},
+	}
+	for name := range strings.SplitSeq(*only, ",") {
+		if !named(parts, name) {
+			fmt.Fprintf(os.Stderr, "bench: -only: there is no %q; choose of %s\n", name, parts)
+			return 2
+		}
 	}
 	code := 0
 	for _, s := range steps {

@@ -8,6 +8,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -90,7 +91,13 @@ func (b *bot) commandName() string {
 
 func (b *bot) register(s *discordgo.Session) error {
 	return persist("command", func() error {
-		_, err := s.ApplicationCommandCreate(s.State.User.ID, "", &discordgo.ApplicationCommand{
+		s.State.RLock()
+		user := s.State.User
+		s.State.RUnlock()
+		if user == nil { // Open returns without READY if Discord refuses the first IDENTIFY
+			return errors.New("no session yet")
+		}
+		_, err := s.ApplicationCommandCreate(user.ID, "", &discordgo.ApplicationCommand{
 			Name: b.commandName(), Description: "Answers pong",
 		})
 		return err

@@ -85,7 +85,7 @@ type pinger struct {
 
 // open connects and makes the command known.
 func (p *pinger) open(client *bot.Client, open func(*bot.Client, context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	if err := open(client, ctx); err != nil {
 		return err
