@@ -297,28 +297,6 @@ func (in Closed) step(o *Owner, now Time) {
 	}
 }
 
-func (in Announced) step(o *Owner, now Time) {
-	if in.Epoch > o.view.Epoch {
-		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, false
-		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
-			// It was made for another announcement, perhaps of a leader that didn't
-			// know of a restore yet. A connection up to HELLO does for any.
-			c.epoch = in.Epoch
-		}
-		if o.conn.phase >= Hello && o.conn.epoch == in.Epoch {
-			o.do(Prepared(in)) // the announcement was repeated
-		}
-	}
-}
-
-func (in Orphaned) step(o *Owner, now Time) {
-	if in.Epoch > o.view.Epoch && o.conn.phase == Idle {
-		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, true
-	}
-}
-
-func (in HandedOver) step(o *Owner, _ Time) { o.released = max(o.released, in.Epoch) }
-
 func (in Answered) step(o *Owner, now Time) {
 	switch {
 	case o.clear != nil && in.ID == o.clear.id:
