@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -47,7 +48,12 @@ func (s size) peers(ctx context.Context, t *table) error {
 		return nil
 	}
 	return beside(ctx, t, libraries, s.world(), func(c *cluster, t column) error {
-		if err := c.answered(ctx, s.shards); err != nil {
+		err := c.answered(ctx, s.shards)
+		if errors.Is(err, context.DeadlineExceeded) { // its connections hold what it hasn't taken yet
+			t.add(s.String()+startTime, "", "over %.0f s", time.Since(c.begun).Seconds())
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		took, p := time.Since(c.begun), c.nodes[0]
