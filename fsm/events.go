@@ -148,7 +148,7 @@ func (c *Events) apply(s *State) Result {
 		// read before its RESUME and committed after it.
 		b.gap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
-	b.dropParts(sh.Key)
+	b.parts.drop(sh.Key, b.shards)
 	in := intake{at: c.At, sid: sh.session(s), handlers: s.handlersOf(sh.Owner, b)}
 	for i := range c.Evs {
 		e := &c.Evs[i]

@@ -116,11 +116,11 @@ func (c *Part) applyWhole(s *State) Result {
 // to it, so a capture can share them.
 type parts map[ShardKey]Part
 
-// dropParts forgets what nobody will complete: the parts of a shard that has gone on without them, and
+// drop forgets what nobody will complete: the parts of a shard that has gone on without them, and
 // those of owners that were replaced.
-func (b *Bot) dropParts(of ShardKey) {
-	maps.DeleteFunc(b.parts, func(k ShardKey, p Part) bool {
-		sh := b.shards[k]
+func (all parts) drop(of ShardKey, shards map[ShardKey]*Shard) {
+	maps.DeleteFunc(all, func(k ShardKey, p Part) bool {
+		sh := shards[k]
 		return k == of || sh == nil || !sh.inForce(p.Epoch)
 	})
 }

@@ -27,6 +27,8 @@ func partCases() []guardCase {
 	whole := func(data []byte, size uint64) *Part {
 		return &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Last: 2, Size: size, Data: data}
 	}
+	moved := []Command{p[0], p[1], &Grant{Bot: testBot, Shard: shard0, Epoch: 1, To: mike, Adopt: true}}
+	anew := cut(1, events(2, 1, message(2, 40)))
 	down := Encode(1, &Down{Node: joe})
 	return []guardCase{
 		{name: "a first part", cmd: p[0], holds: has(1, p[0].end())},
@@ -39,6 +41,8 @@ func partCases() []guardCase {
 		{name: "parts of another generation", before: []Command{stale[0], stale[1]}, cmd: stale[2], code: StaleGeneration},
 		{name: "events drop parts", before: []Command{p[0]}, cmd: events(1, 1, message(2, 40)), holds: has(2, 0)},
 		{name: "a part of another owner", cmd: cut(1, events(0, 1, message(2, 40)))[0], code: Fenced},
+		{name: "a dead owner's last part", before: moved, cmd: p[2], code: Fenced, holds: has(1, p[1].end())},
+		{name: "the next owner's parts", before: append(moved[:3:3], anew[0], anew[1]), cmd: anew[2], holds: has(2, 0)},
 		{name: "a part of no shard", cmd: &Part{Bot: testBot, Shard: ShardKey{Layout: 9}}, code: Refused},
 		{name: "a part beyond the end", cmd: whole(down, 1), code: Refused},
 		{name: "a part of too much", cmd: whole(down, MaxCommand+1), code: Refused},

@@ -46,7 +46,7 @@ func (hoarder) Handle(context.Context, shard.Delivery) shard.Outcome {
 func (hoarder) Policy(string) shard.HandlerPolicy { return shard.HandlerPolicy{Attempts: 1} }
 
 // TestTooLargeForTheLog: what a leader takes any node can propose, and what none takes is
-// refused, on every node alike, instead of being proposed for ever. A handler whose
+// refused at once, on every node alike, instead of being proposed for ever. A handler whose
 // writes are too many fails, and its shard goes on.
 func TestTooLargeForTheLog(t *testing.T) {
 	t.Parallel()
@@ -85,7 +85,11 @@ func TestTooLargeForTheLog(t *testing.T) {
 		"more than unpacks":         {write(bytes.Repeat([]byte("x"), 65<<20)), true},
 	} {
 		for _, id := range l.Living() {
+			begun := time.Now()
 			res, err := l.Node(id).ProposeRaw(ctx, c.cmd)
+			if took := time.Since(begun); c.large && took > 10*time.Second {
+				t.Errorf("%s, at %s: refused after %v", what, id, took)
+			}
 			if errors.Is(err, consensus.ErrTooLarge) != c.large || (err != nil) != c.large || ctx.Err() != nil {
 				t.Fatalf("%s, at %s: %v %v", what, id, res, err)
 			}
