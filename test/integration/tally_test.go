@@ -28,6 +28,9 @@ const (
 	// tallyRate is messages a second. They come in bursts of a tenth of a second,
 	// so that handlers of many guilds want the same keys at a time.
 	tallyRate = 200
+	// sumKeys spreads the 20 Increments of a second. Nodes that compete for one key, with a request
+	// between read and commit, manage about 10: the others would queue up and outlive four runners.
+	sumKeys = 5
 	// tallyDied is the exit code of a tallybot that ended as it was told.
 	tallyDied = 7
 )
@@ -196,6 +199,7 @@ func TestCountersAreExactUnderKills(t *testing.T) {
 	const shards = 6
 	c := botsOn(t, program(t, "./test/integration/tallybot"), shards)
 	w, done, stalls := tally.New(), make(chan error, 1), testproc.WatchStalls()
+	w.SumKeys = sumKeys
 	go func() { done <- sayTally(t.Context(), w, c.sim, rand.New(rand.NewPCG(seed, 1)), messages) }()
 	kills, deaths := c.killing(rand.New(rand.NewPCG(seed, 2)), done)
 	more, blamed := c.acknowledged()

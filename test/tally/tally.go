@@ -21,8 +21,9 @@ import (
 type Want struct {
 	// Guilds counts the messages, and Updates those that update the shared value.
 	Guilds, Updates map[string]int
-	// Sum is what is added to one key, by number.
-	Sum int
+	// Sums is what Increment adds to each of its keys. SumKeys says over how many it is spread.
+	Sums    map[string]int
+	SumKeys int
 	// Races are the messages of each race for a key, and Racers their number.
 	Races  map[string][]string
 	Racers int
@@ -43,7 +44,10 @@ type Chatter struct{ Count, Sum int }
 
 // New is what no message comes to.
 func New() *Want {
-	return &Want{Guilds: map[string]int{}, Updates: map[string]int{}, Races: map[string][]string{}, Answers: map[string]bool{}}
+	return &Want{
+		Guilds: map[string]int{}, Updates: map[string]int{}, Sums: map[string]int{}, SumKeys: 1,
+		Races: map[string][]string{}, Answers: map[string]bool{},
+	}
 }
 
 // Add notes what message i to a guild comes to, and returns its text. Of each
@@ -57,9 +61,10 @@ func (w *Want) Add(i int, guild string, deadly bool) string {
 		words = append(words, "update")
 		w.Updates[guild]++
 	}
-	if i%10 == 1 {
-		words = append(words, "sum")
-		w.Sum += i
+	if i%10 == 1 { // two of a burst for one key
+		key := strconv.Itoa(i / 20 % w.SumKeys)
+		words = append(words, "sum="+key)
+		w.Sums[key] += i
 	}
 	if i%5 == 2 { // four of a burst for one key
 		race := strconv.Itoa(i / 20)
@@ -108,10 +113,13 @@ func (w *Want) Store(items []admin.KVItem) error {
 	}
 	want := map[string]string{}
 	for key, n := range map[string]int{
-		"total": Sum(w.Guilds), "sum": w.Sum, "won": len(w.Races), "late": w.Racers - len(w.Races),
+		"total": Sum(w.Guilds), "won": len(w.Races), "late": w.Racers - len(w.Races),
 		"calm": w.Pairs, "stubborn": w.Pairs, "mortal": w.Deaths,
 	} {
 		number(want, key, n)
+	}
+	for key, n := range w.Sums {
+		number(want, "sum/"+key, n)
 	}
 	for g, n := range w.Guilds {
 		number(want, "guild/"+g, n)

@@ -135,8 +135,8 @@ func count(c *botnode.Context, m message) error {
 			return err
 		}
 	}
-	if m.has("sum") {
-		if _, err := kv.Increment("sum", int64(m.n)); err != nil {
+	if key, ok := m.after("sum="); ok {
+		if _, err := kv.Increment("sum/"+key, int64(m.n)); err != nil {
 			return err
 		}
 	}
