@@ -235,7 +235,7 @@ func (c *Layout) apply(s *State) Result {
 		key := ShardKey{Layout: c.Total, Index: k}
 		sh := b.shards[key]
 		if sh == nil {
-			sh = &Shard{Key: key, pending: new(pendingTree)}
+			sh = &Shard{Key: key, pending: newTree[uint64, *Entry]()}
 			b.shards[key] = sh
 		}
 		if anew {

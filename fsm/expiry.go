@@ -3,12 +3,8 @@ package fsm
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
 )
-
-// dueIndex orders keys by the time at which they go, or at which their timers fire.
-type dueIndex = btree.BTreeG[due]
 
 // due is a key's time and the key, whose bytes are the item's.
 type due struct {
@@ -17,8 +13,6 @@ type due struct {
 }
 
 func (d due) before(o due) bool { return d.at < o.at || d.at == o.at && d.key < o.key }
-
-func newDueIndex() *dueIndex { return btree.NewBTreeGOptions(due.before, btree.Options{NoLocks: true}) }
 
 // MaxExpire bounds the keys that one Expire removes: a store of which much
 // expires at once must not hold up what waits behind it.

@@ -126,7 +126,7 @@ func (b *Bot) gone(sh *Shard, e *Event) bool {
 func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	sh := b.shards[to]
 	if sh == nil {
-		sh = &Shard{Key: to, pending: new(pendingTree)}
+		sh = &Shard{Key: to, pending: newTree[uint64, *Entry]()}
 		b.shards[to] = sh
 	}
 	sh.Epoch++

@@ -3,8 +3,6 @@ package fsm
 import (
 	"crypto/sha256"
 
-	"github.com/tidwall/btree"
-
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
@@ -42,20 +40,20 @@ type noted struct {
 	token tokenHash
 }
 
-type notedTree = btree.Map[uint64, noted]
+type notedTree = tree[uint64, noted]
 
 // interactions remembers the interactions of a bot that has clients of the proxy:
 // they answer without showing a key, and perhaps to a node that has never seen
 // them. Each is kept for as long as its token is good, as far as there is room.
 type interactions struct {
-	order   *notedTree // in the order in which they came
-	next    uint64     // the number of the next one in order
+	order   notedTree // in the order in which they came
+	next    uint64    // the number of the next one in order
 	byToken map[tokenHash]uint64
 	digest  Digest
 }
 
 func newInteractions() interactions {
-	return interactions{order: new(notedTree), byToken: make(map[tokenHash]uint64)}
+	return interactions{order: newTree[uint64, noted](), byToken: make(map[tokenHash]uint64)}
 }
 
 // noteInteraction remembers the interaction of an INTERACTION_CREATE, and

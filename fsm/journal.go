@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/botnode/botnode/discord"
 )
 
@@ -55,7 +53,7 @@ func (e *Entry) Weight() int64 { return e.weight() }
 
 func (e *Entry) weight() int64 { return int64(len(e.Raw) + len(e.Before) + entryOverhead) }
 
-type pendingTree = btree.Map[uint64, *Entry]
+type pendingTree = tree[uint64, *Entry]
 
 // DeadLetter is an entry that was given up, with what an operator needs to
 // know of it.
@@ -67,11 +65,11 @@ type DeadLetter struct {
 // journal holds the entries of a bot: those that handlers still want, without
 // bound, and the newest of all, bounded in bytes, for readers that follow.
 type journal struct {
-	retained *btree.Map[uint64, *Entry] // by position
-	bytes    int64                      // sum of the retained entries' weights
-	pending  int                        // entries in the shards' pending trees
-	pbytes   int64                      // sum of their weights
-	dead     *btree.Map[uint64, *DeadLetter]
+	retained tree[uint64, *Entry] // by position
+	bytes    int64                // sum of the retained entries' weights
+	pending  int                  // entries in the shards' pending trees
+	pbytes   int64                // sum of their weights
+	dead     tree[uint64, *DeadLetter]
 	digest   Digest // of the pending entries and the dead letters
 	scratch  writer // for digests
 	tally    tally  // of the same, for the bound of the backlog
@@ -80,7 +78,7 @@ type journal struct {
 
 func newJournal() journal {
 	return journal{
-		retained: new(btree.Map[uint64, *Entry]), dead: new(btree.Map[uint64, *DeadLetter]),
+		retained: newTree[uint64, *Entry](), dead: newTree[uint64, *DeadLetter](),
 		tally: tally{handlers: make(map[string]load)}, fired: make(fired),
 	}
 }

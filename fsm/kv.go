@@ -3,8 +3,6 @@ package fsm
 import (
 	"math"
 	"strconv"
-
-	"github.com/tidwall/btree"
 )
 
 // Limits of the key-value store, in bytes.
@@ -24,12 +22,12 @@ type KVItem struct {
 
 // kv is a bot's replicated key-value store.
 type kv struct {
-	items  *btree.Map[string, KVItem]
+	items  tree[string, KVItem]
 	rev    uint64 // the version given last
 	bytes  int64
 	recent []kvRequest // the newest requests that were judged, for repeats
 	digest Digest
-	expiry *dueIndex // of the items that expire; follows from them, as timers does
+	expiry dueIndex // of the items that expire; follows from them, as timers does
 	timers timerIndexes
 }
 
@@ -58,7 +56,7 @@ func (r kvRequest) result() Result {
 const maxRecent = 1024
 
 func newKVStore() kv {
-	return kv{items: new(btree.Map[string, KVItem]), expiry: newDueIndex(), timers: timerIndexes{of: make(map[string]*dueIndex)}}
+	return kv{items: newTree[string, KVItem](), expiry: newDueIndex(), timers: timerIndexes{of: make(map[string]dueIndex)}}
 }
 
 // allowed answers OK if all of the changes can be made.

@@ -239,7 +239,7 @@ func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
 	case epoch != 0:
 		return nil, Result{Code: Fenced}
 	}
-	return &Shard{Key: k, Parked: true, pending: new(pendingTree)}, Result{}
+	return &Shard{Key: k, Parked: true, pending: newTree[uint64, *Entry]()}, Result{}
 }
 
 // know makes a shard the bot's, and its layout the one in force.

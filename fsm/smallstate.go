@@ -190,7 +190,7 @@ func (b *Bot) decodeSmall(r *reader) {
 		b.permits[key] = permit{PermitHolder: p, Held: r.bool()}
 	}
 	for range r.count(17) {
-		sh := &Shard{pending: new(pendingTree)}
+		sh := &Shard{pending: newTree[uint64, *Entry]()}
 		sh.decode(r)
 		b.shards[sh.Key] = sh
 	}

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/botnode/botnode/cache"
 )
 
@@ -55,13 +53,13 @@ type Capture struct {
 
 type botCapture struct {
 	name     string
-	pending  []*pendingTree // by shard
-	retained *pendingTree
-	dead     *btree.Map[uint64, *DeadLetter]
-	items    *btree.Map[string, KVItem]
+	pending  []pendingTree // by shard
+	retained pendingTree
+	dead     tree[uint64, *DeadLetter]
+	items    tree[string, KVItem]
 	cache    *cache.Capture
 
-	interactions *notedTree
+	interactions notedTree
 	arrivals     []arrival
 	parts        parts
 }

@@ -131,7 +131,7 @@ func (w *sectionWriter) item(encode func(*writer)) bool {
 	return w.chunk(w.buf.b)
 }
 
-func (w *sectionWriter) entries(id byte, tree *pendingTree) {
+func (w *sectionWriter) entries(id byte, tree pendingTree) {
 	w.section(id)
 	tree.Scan(func(_ uint64, e *Entry) bool { return w.item(e.encode) })
 	w.end()

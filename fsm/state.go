@@ -80,7 +80,7 @@ type Shard struct {
 	Owes uint64
 
 	owed    map[uint64]uint32 // these, by print
-	pending *pendingTree      // entries with handlers left, by position
+	pending pendingTree       // entries with handlers left, by position
 }
 
 // Why says for what reason a shard changed its owner.

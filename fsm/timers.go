@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
 
 	"github.com/botnode/botnode/discord"
@@ -51,7 +50,7 @@ type Timer struct {
 
 // timerIndexes have the timers of each function, by its name. They follow from the items.
 type timerIndexes struct {
-	of    map[string]*dueIndex
+	of    map[string]dueIndex
 	count int
 }
 
@@ -208,11 +207,16 @@ func firedBody(function, id string, item KVItem) []byte {
 func (kv *kv) Timers(function string, from Timer) iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
 		// The next timer of each function, the first one first.
-		next := btree.NewBTreeGOptions(func(x, y timersFrom) bool { return x.before(y.due) }, btree.Options{NoLocks: true})
-		for name, idx := range kv.timers.of {
-			rest := idx.Iter()
-			if (function == "" || name == function) && rest.Seek(due{from.Due, TimerKey(from.Function, from.ID)}) {
-				next.Set(timersFrom{rest.Item(), &rest})
+		next := newDueIndex()
+		seek := func(name string, from due) {
+			kv.timers.of[name].Ascend(from, func(d due) bool {
+				next.Set(d)
+				return false
+			})
+		}
+		for name := range kv.timers.of {
+			if function == "" || name == function {
+				seek(name, due{from.Due, TimerKey(from.Function, from.ID)})
 			}
 		}
 		for {
@@ -220,12 +224,11 @@ func (kv *kv) Timers(function string, from Timer) iter.Seq[Timer] {
 			if !ok {
 				return
 			}
-			if t, _ := kv.timer(first.key); !yield(t) {
+			t, _ := kv.timer(first.key)
+			if !yield(t) {
 				return
 			}
-			if first.rest.Next() {
-				next.Set(timersFrom{first.rest.Item(), first.rest})
-			}
+			seek(t.Function, due{first.at, first.key + "\x00"}) // the least that comes after it
 		}
 	}
 }
@@ -257,12 +260,6 @@ const ownPrefix = "botnode/time"
 
 // behindTimers is where the keys begin that come after all timers.
 const behindTimers = "botnode/timer0"
-
-// timersFrom are the timers of a function from one on.
-type timersFrom struct {
-	due
-	rest *btree.IterG[due]
-}
 
 // Timer returns a timer that hasn't fired.
 func (kv *kv) Timer(function, id string) (Timer, bool) { return kv.timer(TimerKey(function, id)) }

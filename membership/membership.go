@@ -89,12 +89,21 @@ type Membership struct {
 	said    seldom.Log[string]
 
 	mu      sync.Mutex // guards the fields below; never held while calling memberlist
-	ml      *memberlist.Memberlist
+	ml      gossip
 	self    Meta
 	encoded []byte // of self
 	table   *table
 	checked map[pair]bool // being checked, or reported
 	closed  bool
+}
+
+// gossip is what is used of a memberlist.Memberlist. A field of that type would have every package
+// that imports this one compile the library's generic B-tree again.
+type gossip interface {
+	Join(addrs []string) (int, error)
+	UpdateNode(timeout time.Duration) error
+	Leave(timeout time.Duration) error
+	Shutdown() error
 }
 
 // pair identifies two incarnations of one id.
@@ -176,7 +185,7 @@ func (m *Membership) config() *memberlist.Config {
 }
 
 // running returns memberlist, or nil.
-func (m *Membership) running() *memberlist.Memberlist {
+func (m *Membership) running() gossip {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {

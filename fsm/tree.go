@@ -1,0 +1,51 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+)
+
+// tree is an ordered map that is copied in one step.
+//
+// It is an interface for the compiler's sake. Go compiles the methods of a generic type again in each
+// package that can reach it through fields or inlined functions: for these trees, a second in every
+// package of every bot.
+type tree[K cmp.Ordered, V any] interface {
+	Len() int
+	Get(key K) (V, bool)
+	Min() (K, V, bool)
+	Values() []V
+	Scan(yield func(K, V) bool)
+	Ascend(from K, yield func(K, V) bool)
+
+	Set(key K, value V) (old V, had bool)
+	// Load is Set, and faster for a key above all others.
+	Load(key K, value V) (old V, had bool)
+	Delete(key K) (old V, had bool)
+	PopMin() (K, V, bool)
+
+	// Copy returns a tree that no later write to this one changes.
+	Copy() tree[K, V]
+}
+
+type mapTree[K cmp.Ordered, V any] struct{ *btree.Map[K, V] }
+
+func newTree[K cmp.Ordered, V any]() tree[K, V] { return mapTree[K, V]{new(btree.Map[K, V])} }
+
+func (t mapTree[K, V]) Copy() tree[K, V] { return mapTree[K, V]{t.Map.Copy()} }
+
+// dueIndex orders keys by the time at which they go, or at which their timers fire. It is an
+// interface for the same reason as tree.
+type dueIndex interface {
+	Len() int
+	Min() (due, bool)
+	Ascend(from due, yield func(due) bool)
+
+	Set(d due) (old due, had bool)
+	Delete(d due) (old due, had bool)
+	PopMin() (due, bool)
+}
+
+//go:noinline
+func newDueIndex() dueIndex { return btree.NewBTreeGOptions(due.before, btree.Options{NoLocks: true}) }
