@@ -406,6 +406,8 @@ func TestRestoreThatWasCommitted(t *testing.T) {
 			}
 			if more {
 				c.propose(l, "b 2")
+			} else {
+				c.Partition(l) // on a busy machine an election would append an entry, too
 			}
 			if err := l.markRestore(mark); err != nil {
 				t.Fatal(err)
