@@ -22,7 +22,9 @@ PROCESSES = ./test/integration ./test/chaos
 # time. The nodes that are run as processes collect theirs as they do in production.
 test quick: export GOGC ?= 400
 
+# What both halves need is compiled first, or each would compile it at the same time.
 test:
+	go build . ./discord/sim
 	@$(MAKE) --no-print-directory -k -j2 test-processes test-packages
 
 # `make lint` vets.

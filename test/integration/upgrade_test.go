@@ -62,7 +62,8 @@ func buildOlder(t *testing.T) string {
 	if out, err := archive.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	path, err := testproc.Build(ctx, src, "./cmd/botnode", dir)
+	// No cache has these packages. Without inlining and what debuggers read, they take a quarter less time.
+	path, err := testproc.Build(ctx, src, "./cmd/botnode", dir, "-gcflags=./...=-dwarf=false -l")
 	must(t, err)
 	return path
 }
