@@ -19,14 +19,27 @@ const remainderPatience = 3 * time.Second
 // remaining voters must be up: otherwise the cluster would stop at once, and for good if one
 // that is down never comes back.
 func (g *Gate) Remainder(ctx context.Context, id string) (refused, hint string) {
+	needed, ok := awaitMajority(ctx, func() (int, []string) { return g.missing(ctx, id) })
+	if ok {
+		return "", ""
+	}
+	return fmt.Sprintf("without %s no majority would be left: %s would be needed", id, strings.Join(needed, ", ")),
+		"start what is down, join what has lost its disk, or `botnode node remove` it first if it is gone for good"
+}
+
+// awaitMajority asks who is missing until a majority is there. If it never is, it returns those missing in the
+// best round: a node that was slow to answer once isn't the one that the operator has to start.
+func awaitMajority(ctx context.Context, ask func() (voters int, missing []string)) (needed []string, ok bool) {
 	for begun := time.Now(); ; {
-		voters, missing := g.missing(ctx, id)
+		voters, missing := ask()
 		if voters-len(missing) > voters/2 {
-			return "", ""
+			return nil, true
+		}
+		if needed == nil || len(missing) <= len(needed) {
+			needed = missing
 		}
 		if time.Since(begun) > remainderPatience || pause.For(ctx, 100*time.Millisecond) != nil {
-			return fmt.Sprintf("without %s no majority would be left: %s would be needed", id, strings.Join(missing, ", ")),
-				"start what is down, join what has lost its disk, or `botnode node remove` it first if it is gone for good"
+			return needed, false
 		}
 	}
 }
