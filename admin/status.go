@@ -57,7 +57,7 @@ type Node struct {
 	Alive         bool    `json:"alive"`
 	Status        string  `json:"status"` // alive, suspect, dead, left
 	AppliedIndex  uint64  `json:"applied_index"`
-	LastContactMS int64   `json:"last_contact_ms"` // -1 where unknown
+	LastContactMS int64   `json:"last_contact_ms"` // 0 if the node answered for this status, else -1
 	Draining      bool    `json:"draining"`
 	Version       string  `json:"version"`
 	UptimeS       int64   `json:"uptime_s"`
@@ -118,8 +118,7 @@ type BotTimers struct {
 	Stuck []string `json:"stuck,omitempty"`
 }
 
-// Backlog is what a bot's events take of each node's memory that handlers have not
-// finished or have given up.
+// Backlog is the memory that a bot's unfinished events and dead letters use on each node.
 type Backlog struct {
 	Bytes     int64 `json:"bytes"`
 	DeadBytes int64 `json:"dead_bytes"` // the dead letters' part of Bytes

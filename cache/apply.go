@@ -11,8 +11,8 @@ type effect struct {
 }
 
 // effects is the table of docs/design/cache.md; nothing writes to it. Events
-// that it doesn't name change nothing that is cached. All nodes must change an effect at the
-// same entry, so another one needs new rules: see rules.go.
+// that it doesn't name change nothing that is cached. Adding or changing an effect needs a new
+// number of rules, so that all nodes switch at the same entry of the log: see rules.go.
 var effects = map[string]effect{
 	"READY":       {apply: (*applier).ready},
 	"USER_UPDATE": {apply: (*applier).userUpdate},
@@ -90,7 +90,7 @@ func (c *Cache) Apply(shard, total int, name string, d []byte) {
 }
 
 // ApplySliced is Apply with what Slice found in d, which saves looking through
-// it. Slices that can't be of d are as good as none.
+// it. If the slices don't fit d, d is scanned instead.
 func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	eff, ok := effects[name]
 	if !ok {

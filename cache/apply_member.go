@@ -15,13 +15,13 @@ import (
 // dropped: they left while no session was watching.
 const VerifyNonce = "botnode-verify"
 
-// member writes a member and its user: all that GUILD_MEMBER_UPDATE does. user is
-// the user's object, member the member's, wherever they stand in the event.
+// member writes a member and its user, given the object of each. GUILD_MEMBER_UPDATE shares it with
+// the other events that carry a member: the effect of one event is changed in the table in apply.go.
 func (c *applier) member(guild uint64, user, member []byte, m manner) {
 	c.memberOf(guild, idOf(user), user, member, m)
 }
 
-// memberOf is member for who knows the user's id; 0 is none.
+// memberOf is member for callers that have the user's id. It does nothing for 0.
 func (c *applier) memberOf(guild, id uint64, user, member []byte, m manner) {
 	if id == 0 {
 		return
@@ -31,8 +31,7 @@ func (c *applier) memberOf(guild, id uint64, user, member []byte, m manner) {
 	c.seen = user
 	c.store(Members, k, member, m, skipMember)
 	c.seen = nil
-	// A user is kept as long as a cached member refers to it, so one that is
-	// cached is referred to.
+	// Update a cached user; add a new one only if a cached member refers to it.
 	uk := key{id, 0}
 	if !c.store(Users, uk, user, amend, skipUser) && c.placed(id) {
 		c.store(Users, uk, user, overlay, skipUser)
@@ -42,7 +41,7 @@ func (c *applier) memberOf(guild, id uint64, user, member []byte, m manner) {
 // user changes a user that is cached.
 func (c *applier) user(user []byte, m manner) { c.userOf(idOf(user), user, m) }
 
-// userOf is user for who knows the id; 0 is none.
+// userOf is user for callers that have the id. It does nothing for 0.
 func (c *applier) userOf(id uint64, user []byte, m manner) {
 	if id != 0 {
 		c.store(Users, key{id, 0}, user, m, skipUser)

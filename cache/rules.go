@@ -2,9 +2,9 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// Effects are those that some events have on every node from a later version on. Who
-// applies events says before each which are in force; a new cache has none of them. A new one gets
-// a field here and its number in fsm/rules.go, and is put into force in fsm/events.go.
+// Effects switch on what later rules have added. The caller sets them with Follow before each event; a
+// new cache has none. A new effect gets a field here and the next number in fsm/rules.go (raise
+// KnownRules), and is switched on in fsm/events.go.
 type Effects struct {
 	// Threads: a channel event about a thread changes the thread. Without it the
 	// thread becomes a channel.

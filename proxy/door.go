@@ -2,19 +2,16 @@ package proxy
 
 import "sync"
 
-// The most connections of clients in all, of those nobody knows yet, and of the
-// latter from one address.
+// Limits of connections: in all, without a session, and without a session from one address.
 const (
 	maxConns          = 20_000
 	maxUnknown        = 1024
 	maxUnknownPerAddr = 128
 )
 
-// door bounds the connections that have no session yet. When there is no room, the
-// one that has been waiting for longest makes it: a client that means it sends
-// its IDENTIFY at once. The address that has too many loses one, or the one that
-// has most: so nobody keeps others out by holding places. Those whose IDENTIFY or
-// RESUME is being looked at keep theirs.
+// door bounds the connections. At maxConns it refuses new ones. When too many have no session, it
+// closes the oldest of these, since a real client sends its IDENTIFY at once. It picks from the address
+// that is over its limit, or else from the one with the most, so that nobody can keep others out.
 type door struct {
 	mu      sync.Mutex // guards what follows, and the seats
 	all     int
@@ -29,7 +26,7 @@ type seat struct {
 	addr  string
 	order uint64 // the lowest has waited for longest
 	known bool   // it counts as unknown no more
-	busy  bool   // its client has sent what it came for
+	busy  bool   // its IDENTIFY or RESUME is being handled, so it isn't evicted
 	end   func() // ends the connection; nil until there is one
 }
 

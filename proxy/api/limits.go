@@ -9,6 +9,6 @@ func Limits() [][3]string {
 		{"a request's body", fmt.Sprintf("%d MiB; a message without files %d MiB", maxBody>>20, maxMessage>>20), "Request entity too large"},
 		{"requests under way, waiting included", fmt.Sprintf("%d; of a key %d", maxRequests, maxRequestsOfAKey), "too many requests under way"},
 		{"bodies that are held for repeats", fmt.Sprintf("%d MiB", maxBuffered>>20), "too many requests under way"},
-		{"`Botnode-Idempotency-Key`", fmt.Sprintf("%d characters", maxIdempotency), "Botnode-Idempotency-Key has 1 to"},
+		{"`Botnode-Idempotency-Key`", fmt.Sprintf("%d bytes", maxIdempotency), "Botnode-Idempotency-Key has 1 to"},
 	}
 }

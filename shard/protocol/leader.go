@@ -70,7 +70,7 @@ type Leader struct {
 	// granted, but no longer than until AwaitUntil.
 	Await      []string
 	AwaitUntil Time
-	// Crowded is the number of guilds from which on a shard is to have fewer.
+	// Crowded is the number of guilds at which a shard is too full.
 	Crowded int
 	// MaxBacklog is that of the Manager's Options.
 	MaxBacklog int64
@@ -173,8 +173,8 @@ func (l *Leader) propose(now Time, s *fsm.State, key string, cmd fsm.Command) {
 }
 
 // Plan compares the applied state with what it should be. It is
-// level-triggered: call it after every change, and several times per Fresh or
-// it takes itself for one that stood still. The returned slice is valid until
+// level-triggered: call it after every change, and several times per Fresh.
+// A longer gap counts as a pause of the leader. The returned slice is valid until
 // the next call.
 func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	clear(l.out)
@@ -273,47 +273,6 @@ func shardTask(what string, b *fsm.Bot, sh fsm.Shard) string {
 	return fmt.Sprintf("%s %s %v %d", what, b.Name, sh.Key, sh.Epoch)
 }
 
-// grant gives a shard without a living owner to a node, with all its entries.
-func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef) {
-	from, why := sh.Owner, fsm.WhyFailover
-	if from.None() {
-		from = sh.From
-	}
-	if from.None() || sh.Epoch == 0 {
-		why = fsm.WhyNormal
-	}
-	l.propose(now, s, shardTask("grant", b, sh), &fsm.Grant{
-		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: to, Adopt: true, Why: why, From: from,
-	})
-}
-
-// adoptStrays gives the owner those entries of its shard whose runner is gone
-// or has had its time to drain since a planned move. It reports whether it is
-// about to.
-func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
-	e := sh.Oldest()
-	if e == nil || e.Runner == sh.Owner {
-		return false
-	}
-	id := shardID{b.Name, sh.Key}
-	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
-		m := l.moves[id]
-		if m == nil {
-			// The move was another leader's: its time begins here.
-			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
-			return false
-		}
-		if m.phase != draining || now < m.since+l.Timing.Drain {
-			return false
-		}
-	}
-	delete(l.moves, id)
-	l.propose(now, s, shardTask("adopt", b, sh), &fsm.Grant{
-		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
-	})
-	return true
-}
-
 // permitKey is an identify key of a bot.
 type permitKey struct {
 	bot string
@@ -328,8 +287,8 @@ func IdentifyKey(b *fsm.Bot, k fsm.ShardKey) uint32 {
 // wantedKey returns the identify key of the session that a shard's owner is to begin next.
 func wantedKey(b *fsm.Bot, sh *fsm.Shard) uint32 { return IdentifyKey(b, WantedShard(b, sh)) }
 
-// WantedShard returns the shard of the session that a shard's owner is to begin next: its own,
-// but for one beside it.
+// WantedShard returns the shard of the session that a shard's owner is to begin next: the
+// successor if the shard has a session and a successor, else the shard itself.
 func WantedShard(b *fsm.Bot, sh *fsm.Shard) fsm.ShardKey {
 	if to := b.Successor(sh.Key); sh.SID != "" && to != (fsm.ShardKey{}) {
 		return to

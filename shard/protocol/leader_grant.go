@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// settled is how long a node has to have been up for its fall to be the first.
+// settled is the uptime after which a node's count of failures starts again.
 const settled = 5 * time.Minute
 
 // maxFalls bounds how often the damping time of a fail-back is doubled.
@@ -49,7 +49,7 @@ func (l *Leader) count(s *fsm.State) {
 func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	where, err := fsm.ParsePlacement(b.Config.Placement)
 	if err != nil {
-		where = fsm.Placement{} // checked before it is proposed: what a newer version takes, say
+		where = fsm.Placement{} // perhaps a newer version's syntax: use the default
 	}
 	var shards []fsm.Shard
 	for _, sh := range b.Shards() {
@@ -73,7 +73,7 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 		if l.isStranded(b, sh) {
 			placed[i].Node = ""
 			if sh.Pin == sh.Owner.ID || l.avoided[sh.Pin] {
-				placed[i].Pin = "" // what could not be honoured ends
+				placed[i].Pin = "" // ignore a pin to the stranded owner or to an avoided node
 			}
 		}
 		if m := l.moves[shardID{b.Name, sh.Key}]; m != nil && m.to.ID != "" {
@@ -152,7 +152,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	case !from.target:
 		after = 0
 	case sh.SID == "", b.Next != 0:
-		return // let it get its session where it is, and those that take its guilds over
+		return // no move without a session, or while the bot is getting more shards
 	case where.Group(to.ref.ID) < where.Group(from.ref.ID):
 		why, after = fsm.WhyTakeover, l.failbackAfter(b, to.ref.ID)
 	}
@@ -170,4 +170,45 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	if active < most {
 		l.start(now, b, sh, to.ref, why, rescue)
 	}
+}
+
+// grant gives a shard without a living owner to a node, with all its entries.
+func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef) {
+	from, why := sh.Owner, fsm.WhyFailover
+	if from.None() {
+		from = sh.From
+	}
+	if from.None() || sh.Epoch == 0 {
+		why = fsm.WhyNormal
+	}
+	l.propose(now, s, shardTask("grant", b, sh), &fsm.Grant{
+		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: to, Adopt: true, Why: why, From: from,
+	})
+}
+
+// adoptStrays gives the owner those entries of its shard whose runner is gone
+// or has had its time to drain since a planned move. It reports whether it is
+// about to.
+func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
+	e := sh.Oldest()
+	if e == nil || e.Runner == sh.Owner {
+		return false
+	}
+	id := shardID{b.Name, sh.Key}
+	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
+		m := l.moves[id]
+		if m == nil {
+			// The move was another leader's: its time begins here.
+			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
+			return false
+		}
+		if m.phase != draining || now < m.since+l.Timing.Drain {
+			return false
+		}
+	}
+	delete(l.moves, id)
+	l.propose(now, s, shardTask("adopt", b, sh), &fsm.Grant{
+		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
+	})
+	return true
 }

@@ -10,7 +10,7 @@ import (
 // (events/gateway.mdx, "Sharding").
 const MaxGuilds = 2500
 
-// Crowded is the number from which on a shard should get fewer.
+// Crowded is the number of guilds at which a shard is too full.
 const Crowded = MaxGuilds * 8 / 10
 
 // growth is what a leader knows of a bot's need for shards.

@@ -104,8 +104,8 @@ func (p *placing) put(i int, id string) {
 	p.load[id]++
 }
 
-// pinned places what is pinned to a target with room, where it is already
-// before where it is not.
+// pinned places what is pinned to a target with room. Shards that are already
+// on their node go first.
 func (p *placing) pinned() {
 	for _, there := range []bool{true, false} {
 		for i, sh := range p.shards {

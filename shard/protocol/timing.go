@@ -29,7 +29,7 @@ type Timing struct {
 	// Ready is how long a connection whose heartbeats are answered waits for READY. In an outage
 	// READY is late, and another IDENTIFY costs a start of the day's and the place in the queue.
 	Ready time.Duration
-	// Late is for how long READY is awaited before the owner says so.
+	// Late is how long the owner waits for READY before it reports it as late.
 	Late time.Duration
 	// Pause is the longest wait between two session starts of a bot that gets no sessions.
 	Pause time.Duration
