@@ -52,12 +52,12 @@ func subscribe(i *botnode.Interaction) error {
 	case !added:
 		return i.RespondEphemeral("This channel has tips already.")
 	}
-	return i.Reply("A tip comes here every morning.")
+	return i.Announce("A tip comes here every morning.") // once the key is committed
 }
 
 func unsubscribe(i *botnode.Interaction) error {
 	i.KV().Delete(subscribers + i.Channel().ID().String())
-	return i.Reply("No more tips here.")
+	return i.Announce("No more tips here.")
 }
 
 // post writes the next tip into all channels that have subscribed. Those that it

@@ -59,7 +59,7 @@ func choose(i *botnode.Interaction) error {
 	if err := i.KV().Put(board(*i.GuildID()), []byte(i.Channel().ID().String())); err != nil {
 		return err
 	}
-	return i.Reply("Messages with enough stars are shown here.")
+	return i.Announce("Messages with enough stars are shown here.")
 }
 
 // board is the key of the channel that is a guild's board.
