@@ -89,6 +89,7 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 		l.Kill("joe")
 		must(t, l.Restart(ctx, "joe"))
 	}
+	must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
 	again()
 	problem(ctx, t, l, "intents_differ", "message_content", "Message Content Intent", "`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
 	until(ctx, t, "the log has it, too", func() bool { return lines("code", "intents_differ") == 1 })
