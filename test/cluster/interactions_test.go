@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -190,9 +191,9 @@ func TestCommandsAreRegisteredOnce(t *testing.T) {
 	}
 	t.Logf("bulk overwrites after three starts and a leader's death: %d", len(puts(s)))
 
-	// A new version of the program, one node after the other.
+	// A new version of the program, one node after the other. The dead one is first: until then none is healthy.
 	version, _ := noted(anyNode(nodes))
-	for _, id := range []string{"joe", "mike", "robert"} {
+	for _, id := range append([]string{dead}, slices.Sorted(maps.Keys(nodes))...) {
 		b := commandBot()
 		b.CommandsIn(snowflake.ID(s.GuildIDs()[0]))
 		if n := nodes[id]; n != nil {
