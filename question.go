@@ -87,6 +87,8 @@ type asked struct {
 	Channel  snowflake.ID `json:"channel"`
 	// ID tells the question from others to the same user, if it is answered by a click.
 	ID string `json:"id,omitempty"`
+	// After is the position in the journal of the event that has asked. Only a later one can answer.
+	After uint64 `json:"after,omitempty"`
 }
 
 const (
@@ -122,7 +124,7 @@ func (c *Context) ask(name string, q Question, value any, send func(announcement
 	if q.Anyone {
 		q.User = 0
 	}
-	open := asked{Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel}
+	open := asked{Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos}
 	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, 10*time.Minute)
 	if len(open.Clicks) > 0 {
 		open.ID = key + "/" + c.Key()
@@ -240,6 +242,9 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 		q, err := valueOf[asked](open)
 		if err != nil {
 			return err
+		}
+		if c.entry.Pos <= q.After {
+			continue
 		}
 		if click == "" && len(q.Clicks) == 0 || slices.Contains(q.Clicks, click) && c.asks(a.Click, q.ID) {
 			c.kv.Delete(key)

@@ -109,6 +109,30 @@ func TestAnyoneMayAnswer(t *testing.T) {
 	tb.SayAs(users[0], 0, "4").ExpectNone()
 }
 
+// TestEarlierMessagesAreNoAnswers, not even the one that has caused the question, however late they are looked at.
+func TestEarlierMessagesAreNoAnswers(t *testing.T) {
+	t.Parallel()
+	shown := make(chan struct{})
+	tb := botnodetest.Start(t, func() *botnode.Bot {
+		b := quiz()
+		b.OrderHandlers(botnode.Unordered, "quiz")
+		botnode.On(b, "holds-up-the-channel", func(c *botnode.Context, _ gateway.EventMessageCreate) error {
+			select {
+			case <-shown:
+			case <-c.Done():
+			}
+			return nil
+		})
+		return b
+	})
+	tb.Say("first")
+	tb.Say("4")
+	asked := tb.Say("quiz").Expect("2 and 2?")
+	close(shown)
+	asked.ExpectNone()
+	tb.Say("4").Expect("Yes, user1.")
+}
+
 // TestMiddlewareIsAroundAnswers, once, and around the commands that are registered after them.
 func TestMiddlewareIsAroundAnswers(t *testing.T) {
 	t.Parallel()
