@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"fmt"
-
-	"github.com/botnode/botnode/discord"
-)
+import "github.com/botnode/botnode/discord"
 
 // OpenClient opens a session of a client of the proxy.
 //
@@ -69,10 +65,10 @@ func (c *OpenClient) apply(s *State) Result {
 		return Result{Code: Conflict, Msg: "events may have been lost meanwhile, or a session has ended; open another one"}
 	}
 	if !b.clients.makeRoom(s, &cs) {
-		return refused(fmt.Sprintf("the key has %d sessions in use, the most; close some, or use another key", MaxKeySessions))
+		return refused("the key has 2500 sessions in use, the most; close some, or use another key")
 	}
 	if len(b.clients.sessions) >= MaxClientSessions {
-		return refused(fmt.Sprintf("the bot has %d client sessions; those that are unused end by themselves", MaxClientSessions))
+		return refused("the bot has 10000 client sessions; those that are unused end by themselves")
 	}
 	cs.Attach, cs.Seq, cs.Through = 1, 0, 0
 	cs.First = b.LastPos

@@ -240,7 +240,7 @@ func (c *conn) handle(f frame) {
 		discord.OpRequestSoundboardSounds, discord.OpRequestChannelInfo:
 		switch {
 		case c.phase == opening:
-			c.held = append(c.held, f) // a client may send maxSends of them
+			c.held = append(c.held, f) // a client may send 120 of them
 			return
 		case c.sess == nil:
 			c.end(closing(discord.CloseNotAuthenticated, "IDENTIFY or RESUME comes first"))

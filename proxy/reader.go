@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
@@ -48,11 +47,11 @@ func (c *conn) read() {
 		case err != nil:
 			in.end = readEnding(err)
 		case !count.another(time.Now()):
-			in.end = closing(discord.CloseRateLimited, fmt.Sprintf("more than %d payloads in %d seconds", maxSends, sendWindow/time.Second))
+			in.end = closing(discord.CloseRateLimited, "more than 120 payloads in 60 seconds")
 		default:
 			f, err := parseFrame(p)
 			if err != nil {
-				in.end = closing(discord.CloseDecodeError, fmt.Sprintf("a payload is a JSON object with op and d, of %d bytes at most", maxFrame))
+				in.end = closing(discord.CloseDecodeError, "a payload is a JSON object with op and d, of 4096 bytes at most")
 			}
 			f.d = append([]byte(nil), f.d...) // buf is read into again
 			in.frame = f
