@@ -12,17 +12,17 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// The timer functions that send what handlers announce. Every program has them.
+// The timer functions that send announcements. Every program has them.
 const (
 	announcer = "botnode.announce" // into channels
 	answerer  = "botnode.answer"   // to interactions, which can't wait for a channel's limit
 )
 
-// announcement is a message that is sent once the writes that it tells of have committed.
+// announcement is a message that is sent after the handler's writes have committed.
 type announcement struct {
 	Channel snowflake.ID      `json:"channel,omitempty"`
 	Message dgo.MessageCreate `json:"message"`
-	// Of an interaction that the message answers; Edit: it was deferred.
+	// These are set if the message answers an interaction. Edit means that it was deferred.
 	Interaction snowflake.ID `json:"interaction,omitempty"`
 	Application snowflake.ID `json:"application,omitempty"`
 	Token       string       `json:"token,omitempty"`
@@ -35,9 +35,9 @@ type announcement struct {
 var errFiles = errors.New("botnode: a message with files can't be announced: send it with REST")
 
 // Announce sends a message to the channel of the event once the handler's writes have
-// committed, and only if they do. So it tells what is stored: a Reply before the commit may tell
-// what another run of the handler replaces. The message is stored with the writes, and sent until
-// Discord has it, once, whichever nodes die.
+// committed, and only if they do. So the message matches the store, whereas a Reply may report
+// a value that a later run of the handler replaces. The message is stored with the writes, retried
+// until Discord has it, and shown once, whichever nodes die.
 //
 // As long as a node of the cluster runs a version of botnode without announcements, the message is
 // sent at once, as by Reply.
@@ -92,7 +92,7 @@ func (i *Interaction) announceAnswer(a announcement) error {
 	return err
 }
 
-// announceRetries go on for some twenty minutes.
+// announceRetries last about twenty minutes.
 const announceRetries = 20
 
 // registerAnnouncer registers the functions that send announcements.
@@ -108,7 +108,7 @@ func (b *Bot) registerAnnouncer() {
 	OnTimer(b, answerer, send, Retries(announceRetries, time.Second), InOrder(Unordered))
 }
 
-// deliver sends what was announced, and returns the message's id if somebody wants to know it.
+// deliver sends an announcement. It returns the message's id, or 0 for an answer whose id isn't needed.
 func (c *Context) deliver(a *announcement) (message snowflake.ID, err error) {
 	client, err := c.REST()
 	if err != nil {
@@ -146,7 +146,7 @@ func (c *Context) answer(client disgorest.Rest, a *announcement) (message snowfl
 	return m.ID, nil
 }
 
-// final marks what Discord refuses for good, such as a message to a channel that is gone.
+// final marks errors that no retry cures, such as a message to a deleted channel.
 func final(err error) error {
 	var refused *disgorest.Error
 	if errors.As(err, &refused) && refused.Response != nil {

@@ -6,13 +6,12 @@
 // committed on a majority; whichever node dies, another resumes its shards'
 // sessions and runs the handlers that were not done.
 //
-// What handlers may rely on: messages of one channel come in order, and nobody waits
-// for longer than a second for another event ([Order]); a handler runs
-// at least once for each event, and more than once only after a death, an
-// error or a conflict; what it writes to the replicated store through [KV]
-// takes effect exactly once; messages that it sends through [Context.Reply]
-// or [Context.REST] appear once within Discord's nonce window.
-// docs/guarantees.md has the whole of it.
+// Handlers can rely on the following (docs/guarantees.md has the details):
+//
+//   - Messages of one channel arrive in order, but none waits longer than a second for another ([Order]).
+//   - A handler runs at least once for each event. It runs again only after a death, an error or a conflict.
+//   - Writes to the replicated store through [KV] take effect exactly once.
+//   - Messages sent through [Context.Reply] or [Context.REST] appear once within Discord's nonce window.
 package botnode
 
 import (
@@ -37,27 +36,26 @@ const Version = "0.1.0"
 // Bot is a program's handlers. It is the same on every node. Register
 // everything before Main; a Bot is not safe for concurrent use before that.
 type Bot struct {
-	// Intents is what the gateway is asked for. Zero is DefaultIntents: all that need no
-	// approval, and those that the handlers need.
+	// Intents are the gateway intents to ask for. Zero means DefaultIntents: all unprivileged
+	// ones, and the privileged ones that the handlers need.
 	Intents discord.Intents
-	// Order is that in which handlers get their events, unless they have one of
-	// their own. Zero is UsualOrder.
+	// Order is the order of events for handlers without the option InOrder. Zero is UsualOrder.
 	Order Order
 
 	handlers   map[string]*handler // by name
 	types      map[string][]string // event type -> names of its handlers
-	middleware []Middleware        // of the handlers to come
+	middleware []Middleware        // wraps the handlers that are registered next
 	starts     []func(*Task, Start) error
 	stops      []func(*Task, Stop) error
 	leaders    []leaderJob
 	schedules  []protocol.Schedule
-	settings   any                                     // a pointer to the program's own, or nil
-	commands   []*cobra.Command                        // the program's own
-	router     *routes.Table[func(*Interaction) error] // of interactions; nil without them
+	settings   any                                     // a pointer to the program's settings, or nil
+	commands   []*cobra.Command                        // the program's additions to the command line
+	router     *routes.Table[func(*Interaction) error] // routes interactions; nil if the bot handles none
 	guilds     []snowflake.ID                          // where the commands are registered; nil for globally
 	unrouted   func(*Interaction) error
-	questions  map[string]func(*Context, []byte, Answer) error // that OnAnswer has registered, by name
-	rt         atomic.Pointer[runtime]                         // that runs the bot; nil before it is attached to a node
+	questions  map[string]func(*Context, []byte, Answer) error // the functions of OnAnswer, by name
+	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
 }
 
 // New returns a bot without handlers.
@@ -67,8 +65,7 @@ func New() *Bot {
 	return b
 }
 
-// ErrNotRunning is returned by what a Bot does outside of handlers, before its
-// node has started.
+// ErrNotRunning is returned by a Bot's methods that need a node, before the node has started.
 var ErrNotRunning = errors.New("botnode: the bot's node has not started")
 
 // running returns the node that runs the bot, and the bot's name on it.
@@ -92,8 +89,8 @@ func (b *Bot) Cache() *Cache {
 	}}
 }
 
-// Now returns the time by which the cluster's timers, schedules and expiring keys go. It is
-// that of the machine, unless a test has put it forward.
+// Now returns the time that timers, schedules and expiring keys use. It is the machine's time,
+// unless a test has advanced the clock.
 func (b *Bot) Now() time.Time {
 	if rt := b.rt.Load(); rt != nil {
 		return rt.now()
@@ -107,4 +104,33 @@ func (b *Bot) Shards() (n int) {
 		_, _ = nd.Bot(rt.name, func(bot *fsm.Bot) { n = int(bot.Layout) })
 	}
 	return n
+}
+
+// asHandlersNeed is a placeholder bit for the privileged intents that the bot's handlers need.
+// It is never sent to Discord.
+const asHandlersNeed discord.Intents = 1 << 63
+
+// DefaultIntents is what a Bot without Intents asks for: all unprivileged intents, and the privileged
+// ones that its handlers need. Handlers of messages need MessageContent, handlers of members who join
+// or leave need GuildMembers, and handlers of presences need GuildPresences.
+func DefaultIntents() discord.Intents { return discord.IntentsDefault | asHandlersNeed }
+
+// intents returns what the gateway is asked for.
+func (b *Bot) intents() discord.Intents {
+	want := b.Intents
+	if want == 0 {
+		want = DefaultIntents()
+	}
+	if want&asHandlersNeed != 0 {
+		want = want&^asHandlersNeed | b.privileged()
+	}
+	return want
+}
+
+// privileged returns the privileged intents that the bot's handlers need.
+func (b *Bot) privileged() (out discord.Intents) {
+	for event := range b.types {
+		out |= discord.Privileged(event)
+	}
+	return out
 }

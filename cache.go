@@ -29,7 +29,7 @@ import (
 // Truth: members, users and who has a role are certain only if the bot has the
 // intent GUILD_MEMBERS. Without it, which is the default, no event tells that
 // somebody has other roles or has left: a member is cached as it was last seen, in a
-// message for instance. Who checks a permission by it asks [Context.FetchMember].
+// message for instance. To check a permission, use [Context.FetchMember].
 //
 // Cost: a single object takes one search in a tree (below a microsecond) and
 // one decoding of its JSON (some microseconds); an iterator the same for each
@@ -43,7 +43,7 @@ type Cache struct{ look cacheview.Look }
 // Cache returns the bot's caches as they are on this node.
 func (c *Context) Cache() *Cache { return &Cache{look: c.rt.lookAtCache} }
 
-// CacheOf returns a view of caches that no node holds, to test with what reads
+// CacheOf returns a view of caches without a node, for tests of code that reads
 // a Cache. Nothing may change them while the view is read.
 func CacheOf(c *cache.Cache) *Cache {
 	return &Cache{look: func(f func(*cache.Cache)) error {
@@ -100,8 +100,8 @@ func (v *Cache) Channel(channel snowflake.ID) (dgo.GuildChannel, error) {
 	return cacheview.Channel(snowflake.ID(guild), raw)
 }
 
-// Thread returns an active thread: ErrNotCached for a channel that is none, and
-// for an archived thread.
+// Thread returns an active thread: ErrNotCached for other channels, and for an
+// archived thread.
 func (v *Cache) Thread(thread snowflake.ID) (dgo.GuildThread, error) {
 	ch, err := v.Channel(thread)
 	if err != nil {
@@ -134,8 +134,8 @@ func (v *Cache) Sticker(guild, sticker snowflake.ID) (dgo.Sticker, error) {
 	return s, err
 }
 
-// Member returns a member of a guild with its user. Of a user whom a bound has
-// displaced only the id is known. Without the intent GUILD_MEMBERS it is the member
+// Member returns a member of a guild with its user. If the user was evicted from
+// a bounded cache, only the id is set. Without the intent GUILD_MEMBERS it is the member
 // as it was last seen, who may have other roles now, or have left:
 // [Context.FetchMember] returns what is certain.
 func (v *Cache) Member(guild, user snowflake.ID) (dgo.Member, error) {

@@ -93,8 +93,8 @@ func (v *Cache) MembersWithRole(guild, role snowflake.ID) iter.Seq2[dgo.Member, 
 }
 
 // Memberships walks the guilds in which a user is a cached member, with the
-// member there. It takes an index: the cost is that of what it yields. Without the
-// intent GUILD_MEMBERS he or she may have left some of them.
+// member there. It uses an index, so it costs only what it yields. Without the
+// intent GUILD_MEMBERS the user may have left some of these guilds.
 func (v *Cache) Memberships(user snowflake.ID) iter.Seq2[dgo.Member, error] {
 	return cacheview.Decoded(v.look.Memberships(user), cacheview.MemberOf)
 }
@@ -143,7 +143,7 @@ func (v *Cache) SoundboardSounds(guild snowflake.ID) iter.Seq2[dgo.SoundboardSou
 }
 
 // Span is a range of time, by the moments in which messages were written. A
-// zero From is the beginning, a zero To the end; From is in it, To is not.
+// zero From or To leaves that side open. From is inclusive, To is exclusive.
 type Span struct{ From, To time.Time }
 
 // ids returns the range of ids of the span: from first on, before end.
@@ -225,7 +225,7 @@ func (r RawCache) All(kind cache.Kind) iter.Seq2[RawObject, error] {
 	return rawObjects(r.v.look.All(kind))
 }
 
-// RawObject is an object's JSON, and what Get finds it by.
+// RawObject is an object's JSON with its group and id, as Get takes them.
 type RawObject struct {
 	Group, ID snowflake.ID
 	JSON      json.RawMessage

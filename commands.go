@@ -5,9 +5,9 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
-	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/commands"
 	"github.com/botnode/botnode/internal/routes"
 )
 
@@ -17,14 +17,14 @@ import (
 const InteractionsHandler = "interactions"
 
 // Command registers an application command, and f to handle it. The definition
-// is brought to Discord by the cluster, see CommandsIn. A command with
+// is sent to Discord by the cluster's leader, see CommandsIn. A command with
 // subcommands has its functions registered by Subcommand, and f is nil.
 //
-// Like all registrations it panics on what can't be meant, or what Discord would refuse:
+// Like all registrations it panics on a mistake of the program, or on what Discord would refuse:
 // two commands of one name, a name with capitals, no description.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	r := b.routes()
-	if err := checkCommand(def, f); err != nil {
+	if err := commands.Check(def, f != nil); err != nil {
 		panic(err)
 	}
 	r.Define(def)
@@ -38,10 +38,10 @@ func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) err
 func (b *Bot) Subcommand(path string, f func(*Interaction) error) { b.routes().Subcommand(path, f) }
 
 // Component registers a function for the message components whose custom_id
-// matches a pattern: segments between slashes, of which one in braces stands
-// for any that isn't empty, as in "vote/{poll}/{choice}". Interaction.Var has
-// what stood there. If several patterns match, the one whose first different
-// segment isn't in braces is taken.
+// matches a pattern such as "vote/{poll}/{choice}". Slashes separate segments. A
+// segment in braces matches any non-empty segment, which Interaction.Var returns.
+// If several patterns match, a literal segment wins over one in braces, from left
+// to right.
 func (b *Bot) Component(pattern string, f func(*Interaction) error) {
 	b.routes().Component(pattern, f)
 }
@@ -58,9 +58,9 @@ func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
 
 // Unrouted registers the function for interactions that no other function is
 // registered for: commands of an older or newer version of the program,
-// components of old messages. Without it they are told, visibly to the user
-// alone, that the bot doesn't know this; unless the bot has other handlers of
-// INTERACTION_CREATE, whose they may be.
+// components of old messages. Without it the user gets an ephemeral message that
+// the bot doesn't know this, unless the bot has other handlers of
+// INTERACTION_CREATE, which may answer.
 func (b *Bot) Unrouted(f func(*Interaction) error) {
 	b.routes()
 	b.unrouted = f
@@ -109,8 +109,8 @@ func (b *Bot) route(c *Context) error {
 	return unknownTo(i)
 }
 
-// unknownTo tells a user that nothing is known of what they used. A component
-// is left as it is: one that a running handler waits for may be unknown here.
+// unknownTo tells a user that the bot doesn't know the interaction. A component's
+// message is left unchanged, since a running handler may still wait for it.
 func unknownTo(i *Interaction) error {
 	switch i.Interaction.(type) {
 	case dgo.AutocompleteInteraction:

@@ -33,11 +33,11 @@ type Context struct {
 	entry   *fsm.Entry
 	handler string
 	attempt uint32 // from 1
-	repeat  bool   // an earlier one may have had an effect
+	repeat  bool   // an earlier attempt may have had an effect
 	kv      KV
 	api     restclient.Turn
-	command string // that an interaction was routed to, as it is registered
-	timers  int    // that this run has set without a key
+	command string // the registered name that an interaction was routed to
+	timers  int    // counts the timers of this run, for their default keys
 	// announced: the interaction gets its answer once this run has committed.
 	announced bool
 	rand      *rand.Rand // made by Rand
@@ -57,12 +57,11 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //   - a list of channels, threads, members, emojis and the like comes without those that
 //     disgo can't read, so that a GUILD_CREATE has the rest;
 //   - an interaction in a forum, a media channel, a category, or a channel of a new kind has that
-//     channel as a text channel, and a private channel has a recipient without a name where
-//     Discord names none;
-//   - a member whose roles a server has sent whole, and not by their ids, has the ids;
+//     channel as a text channel, and a private channel without a recipient gets a nameless one;
+//   - a member whose roles were sent as objects has their ids instead;
 //   - any other event is an error that names the field. A handler that returns it isn't run
 //     again: the event is a dead letter at once, to be retried by a program with a newer
-//     disgo; an interaction, which nobody could answer then, is over.
+//     disgo. An interaction is dropped instead, since it would have expired by then.
 //
 // Raw has everything as Discord sent it, and handlers of [OnRaw] get every event.
 func (c *Context) Decode() (gateway.EventData, error) {
@@ -73,8 +72,8 @@ func (c *Context) Decode() (gateway.EventData, error) {
 	return v, nil
 }
 
-// Before returns what the cache held, before the event, of the object that an
-// update or a deletion is about, in Discord's JSON; nil where it held nothing.
+// Before returns the object that an update or a deletion changed, as it was cached
+// before the event, in Discord's JSON. It is nil if the object wasn't cached.
 func (c *Context) Before() []byte { return c.entry.Before }
 
 // Guild returns the event's guild, 0 if it has none.
@@ -99,9 +98,8 @@ func (c *Context) Attempt() int { return int(c.attempt) }
 // limit of Discord's.
 func (c *Context) Replayed() bool { return c.repeat }
 
-// Key identifies this handler's turn at this event, whatever attempt: 24
-// characters that are safe in a URL. Give it to services that recognise repeats
-// by a key of the caller's.
+// Key identifies this handler and this event, and is the same in every attempt. It has
+// 24 characters that are safe in a URL. Give it to other services as an idempotency key.
 func (c *Context) Key() string {
 	h := sha256.New()
 	for _, part := range []string{c.entry.Bot, stream(c.entry), strconv.FormatInt(c.entry.S, 10), c.handler} {
@@ -119,8 +117,8 @@ func (c *Context) Scheduled() time.Time {
 	return time.UnixMilli(c.entry.S)
 }
 
-// Rand returns random numbers that are the same in each attempt at the event: what a handler
-// announced before its node died, and what it stores when another node runs it again, match.
+// Rand returns random numbers that are the same in each attempt at the event. So if a handler
+// sends a number and its node dies, the next attempt stores that same number.
 // It is not for concurrent use, and not for secrets.
 func (c *Context) Rand() *rand.Rand {
 	if c.rand == nil {

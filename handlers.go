@@ -6,13 +6,15 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/late"
+	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/nearest"
 	"github.com/botnode/botnode/internal/payload"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
@@ -23,8 +25,7 @@ import (
 // handler in the replicated journal: each handler acknowledges an event under
 // its name, and a name must not be given to another handler later.
 //
-// An event of which disgo doesn't know a part comes without it where that
-// misleads nobody, see [Context.Decode].
+// Parts of an event that disgo can't decode are left out where that is safe: see [Context.Decode].
 //
 // On panics if the name is taken or E is not an event; both are mistakes of
 // the program that show at once.
@@ -60,16 +61,15 @@ func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 // OnUpdate registers a handler for events that change or delete something, and
 // gives it what the cache held before, decoded into Old: for a
 // gateway.EventGuildMemberUpdate that is a discord.Member. old is nil if the
-// cache did not hold the object. What was before is kept with the event in the
-// replicated journal: it is the same on whichever node the handler runs, and
-// however often.
+// cache did not hold the object. The old value is stored with the event in the
+// replicated journal, so every run of the handler gets the same one, on any node.
 func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option) {
 	On(b, name, func(c *Context, e E) error {
 		var old *Old
 		if len(c.entry.Before) > 0 {
 			old = new(Old)
 			if err := json.Unmarshal(c.entry.Before, old); err != nil {
-				// Not the cause itself: a decoding error quotes the payload.
+				// The decoder's error is left out, since it quotes the payload.
 				return fmt.Errorf("%w: what was before %s at position %d does not decode into %T", shard.ErrUnreadable, c.Event(), c.Position(), *old)
 			}
 		}
@@ -96,34 +96,37 @@ type Option func(*handler)
 // abandoned: its requests and writes are refused.
 func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeout = d } }
 
-// Retries sets how often the handler is tried again after it has failed, and
-// the wait before the first time, which doubles with each up to a hundred
-// times that. Then the event is a dead letter for this handler, which an
+// Retries sets how often a failed handler is retried, and the wait before the
+// first retry. The wait doubles each time, up to 100 times backoff. After the
+// last retry the event is a dead letter for this handler, which an
 // operator can list, retry and drop (`botnode dead-letter`). Without this
 // option the bot's max_attempts holds, with a wait of 100 ms.
 func Retries(n int, backoff time.Duration) Option {
 	return func(h *handler) { h.policy.Attempts, h.policy.Backoff = max(1, n+1), backoff }
 }
 
-// Filter looks at Discord's JSON of the event before anything is decoded. Where it answers
-// false the handler has nothing to do. It is asked by the node that reads the event from
-// Discord, so it must be quick, and depend on nothing but the event.
+// Filter sees Discord's JSON of the event before anything is decoded. If want returns false,
+// the handler is skipped. It runs on the node that reads the event from Discord, so it must
+// be quick, and depend on nothing but the event.
 func Filter(want func(raw []byte) bool) Option { return func(h *handler) { h.filter = want } }
+
+// Upcoming lets OnRaw register an event that this version doesn't know. The status doesn't
+// warn of a missing intent for such a handler.
+func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 
 // AnyAge lets the handler run for interactions that are too old to be answered:
 // see LateInteractions.
 func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 
-// LateInteractions lets handlers that are registered already begin at
-// interactions whose time to be answered is over, as their option AnyAge does.
-// Others skip them: since nothing that they answer would arrive, the
-// event counts as handled, and in the metric botnode_interactions_skipped_total.
-// An interaction is late after an outage of the bot.
+// LateInteractions sets the option AnyAge on handlers that are already registered.
+// An interaction is late when its three seconds are over, as after an outage of the
+// bot. Other handlers skip it, since no answer would arrive. The event then counts as
+// handled, and is counted in the metric botnode_interactions_skipped_total.
 //
-// A handler that has begun in time needs neither. If it defers, and its node dies while
-// it works, the next one runs it again: its Defer succeeds as the repeat that it is, and
-// its follow-up arrives as long as the interaction's token lives, 15 minutes. Where
-// Discord says that an interaction can't be answered any more, no handler is run again.
+// A handler that started in time needs no option. If it defers and its node dies, the
+// next node runs it again: the repeated Defer succeeds, and follow-ups arrive as long
+// as the interaction's token is valid, 15 minutes. Once Discord reports that the
+// interaction has expired, no handler is retried.
 func (b *Bot) LateInteractions(handlers ...string) {
 	for _, name := range handlers {
 		h := b.handlers[name]
@@ -134,31 +137,30 @@ func (b *Bot) LateInteractions(handlers ...string) {
 	}
 }
 
-// Order says which events a handler is given one after the other. Bot.Order is
-// that of all handlers, and the option InOrder that of one.
+// Order says which events a handler gets one after the other. Bot.Order sets it
+// for all handlers, and the option InOrder for one.
 type Order uint8
 
-// The orders. In the usual one nothing is held up for longer than a second: an event
-// that takes longer, or fails, steps aside. Each of the others is kept however long
-// that takes, as somebody relies on it: what comes next waits until the event is done
-// with or a dead letter.
+// The orders. In UsualOrder no event waits longer than a second: one that takes longer,
+// or fails, is overtaken. ByGuild, ByChannel and ByUser are strict: the next event waits
+// until the one before it is done or a dead letter.
 const (
 	// UsualOrder: an interaction waits for nobody; messages, reactions and typing
-	// come in the order of their channel; other events of a guild in theirs.
+	// are ordered by channel; other events are ordered by guild.
 	UsualOrder = Order(protocol.OrderUsual)
 	// ByGuild takes all events of a guild in turn, interactions too, and the
 	// handlers of an event one after the other.
 	ByGuild = Order(protocol.OrderGuild)
-	// ByChannel does so with those of a channel.
+	// ByChannel is like ByGuild for the events of a channel.
 	ByChannel = Order(protocol.OrderChannel)
-	// ByUser does so with what one user does, in all guilds of a shard.
+	// ByUser is like ByGuild for the events of one user, in all guilds of a shard.
 	ByUser = Order(protocol.OrderUser)
 	// Unordered events wait for nobody.
 	Unordered = Order(protocol.OrderNone)
 )
 
-// InOrder gives the handler an order of its own. It then waits for the events of
-// handlers with the same order alone.
+// InOrder gives the handler an order of its own. It then waits only for handlers
+// with the same order.
 func InOrder(o Order) Option { return func(h *handler) { h.order = &o } }
 
 // OrderHandlers is InOrder for handlers that are registered already, by name. All
@@ -179,16 +181,16 @@ type handler struct {
 	run      HandlerFunc
 	filter   func(raw []byte) bool // nil for all events
 	anyAge   bool                  // wants interactions that are too old to be answered
-	clicks   bool                  // questions that are answered by clicks alone
-	upcoming bool                  // its event may be one that isn't known yet
+	clicks   bool                  // its questions are answered by clicks only
+	upcoming bool                  // this version may not know its event
 	policy   shard.HandlerPolicy
 	order    *Order // nil for the bot's
 }
 
-// skips reports whether an interaction is too old for the handler. One that may have begun
-// may have deferred its answer, so it goes on at any age.
+// skips reports whether an interaction is too old for the handler. A handler that may have
+// started before runs at any age, since it may have deferred its answer.
 func (h *handler) skips(e *fsm.Entry, begun bool, now time.Time) bool {
-	return !h.anyAge && !begun && late.Interaction(e, now)
+	return !h.anyAge && !begun && interactions.Late(e, now)
 }
 
 // orderOf returns the order of a handler.
@@ -226,12 +228,27 @@ func (b *Bot) register(name, event string, run HandlerFunc, opts []Option) {
 	}
 }
 
+// checkEvent refuses the name of an event that Discord doesn't have: its handler would wait
+// for ever.
+func checkEvent(name, event string) {
+	if slices.Contains(discord.AllEvents(), event) {
+		return
+	}
+	hint := "botnode.Upcoming() registers it all the same, if Discord has it by now"
+	if upper := strings.ToUpper(event); slices.Contains(discord.AllEvents(), upper) {
+		hint = "it is " + upper
+	} else if near := nearest.Of(event, discord.AllEvents()); near != "" {
+		hint = "did you mean " + near + "? " + hint
+	}
+	panic(fmt.Errorf("botnode: handler %q: Discord has no event %q: %s", name, event, hint))
+}
+
 // eventName finds the gateway's name of a disgo event type.
 func eventName[E gateway.EventData]() (string, error) {
 	want := reflect.TypeFor[E]()
 	for _, name := range discord.AllEvents() {
 		if want == reflect.TypeFor[gateway.EventUnknown]() {
-			break // what disgo makes of every name that it doesn't know
+			break // disgo's type for every event that it doesn't know
 		}
 		if v := payload.Sample(name); v != nil && reflect.TypeOf(v) == want {
 			return name, nil
@@ -243,11 +260,21 @@ func eventName[E gateway.EventData]() (string, error) {
 	return "", fmt.Errorf("botnode: %s is not a gateway event", want)
 }
 
-// interests lists what the journal is to take for the bot.
+// interests lists the event types that the journal keeps for the bot, with their handlers.
 func (b *Bot) interests() []fsm.Interest {
 	var out []fsm.Interest
 	for t, names := range b.types {
 		out = append(out, fsm.Interest{Type: t, Handlers: slices.Clone(names)})
 	}
 	return out
+}
+
+// listening names the handlers that are Upcoming.
+func (b *Bot) listening() (names []string) {
+	for name, h := range b.handlers {
+		if h.upcoming {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -20,7 +20,7 @@ type Interaction struct {
 	vars map[string]string
 }
 
-// Options returns the options that a slash command was run with; without any
+// Options returns the options that a slash command was run with; it is empty
 // for other interactions. Its methods return them by name and type.
 func (i *Interaction) Options() dgo.SlashCommandInteractionData {
 	if x, ok := i.Interaction.(dgo.ApplicationCommandInteraction); ok {
@@ -38,7 +38,7 @@ func (i *Interaction) Completing() dgo.AutocompleteInteractionData {
 	return x.Data
 }
 
-// Component returns what was used of a message's components, nil for other
+// Component returns the data of the button or menu that was used, nil for other
 // interactions.
 func (i *Interaction) Component() dgo.ComponentInteractionData {
 	x, _ := i.Interaction.(dgo.ComponentInteraction)
@@ -66,7 +66,7 @@ func (i *Interaction) Submitted() dgo.ModalSubmitInteractionData {
 	return x.Data
 }
 
-// Var returns what stood in the custom_id for a name in the pattern's braces.
+// Var returns the segment of the custom_id that matched {name} in the pattern.
 func (i *Interaction) Var(name string) string { return i.vars[name] }
 
 // answer gives the interaction its answer.

@@ -43,7 +43,7 @@ func Run(ctx context.Context, b *Bot, args []string) int {
 		o.Programs = []cli.Program{Program(b)}
 		o.Extra = append(slices.Clone(b.commands), dev.Command(func() cli.Program { return Program(b) }, nil))
 	} else {
-		// Their nodes run the built-in bot, unless the bot is a client.
+		// demo and dev run the built-in bot; `dev --proxy` runs none, since a client is the bot.
 		o.Extra = []*cobra.Command{demo.Command(), dev.Command(
 			func() cli.Program { return Program(pingBot()) },
 			func() cli.Program { return cli.Program{Program: node.Program{Intents: discord.IntentsAll}} },
@@ -70,13 +70,13 @@ func (b *Bot) RegisterCommand(c *cobra.Command) { b.commands = append(b.commands
 // Settings has the program's own settings read into v before a node starts: a
 // pointer to a struct, whose fields are named by their yaml tags and hold the
 // defaults. They come from the section app: of the configuration file, or of the
-// bot's own section there, and from the environment, which goes first: a field
+// bot's own section there, and from the environment, which takes precedence: a field
 // log_channel is set by APP_LOG_CHANNEL. A key of the file that v doesn't have
 // is an error, and so is a value that doesn't fit.
 //
-// The field says what a value means: a text is taken as it was typed, so that 0123
-// and 1.10 stay what they are, and a number keeps all its digits, in quotes, too. A
-// list in a variable has commas between its words.
+// The field's type decides how a value is read. A string is taken as typed, so 0123
+// and 1.10 stay as they are. A number keeps all its digits and may be quoted. A list
+// in an environment variable is separated by commas.
 //
 // These are settings of a process. What all nodes must agree on belongs into
 // the [Store].
@@ -136,8 +136,8 @@ func programName() string {
 // pseudoVersion is one that Go makes up where there is no tag.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-[0-9a-f]{12}(\+.*)?$`)
 
-// programVersion is the version of the program that was built: its tag, else its
-// revision. library is that of botnode in it, "" for the stock binary.
+// programVersion returns the program's tag, or else its revision. library is the version
+// of botnode that it was built with, or "" for the stock binary.
 func programVersion(info *debug.BuildInfo) (version, library string) {
 	if info == nil || info.Main.Path == module || info.Main.Path == "" {
 		return Version, ""

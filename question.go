@@ -24,15 +24,15 @@ type Question struct {
 	Message dgo.MessageCreate
 	// User is the one who is to answer; 0 for the one who caused the event.
 	User snowflake.ID
-	// Anyone: the first who answers does.
+	// Anyone accepts the first answer of any user.
 	Anyone bool
-	// Channel is where; 0 for the event's.
+	// Channel is where to ask; 0 for the event's channel.
 	Channel snowflake.ID
 	// Within is how long there is to answer; 0 for ten minutes.
 	Within time.Duration
 }
 
-// Answer is what has come of a question. Without a message and a click its time is up.
+// Answer is the outcome of a question. If both fields are nil, the question timed out.
 type Answer struct {
 	Message *dgo.Message
 	// Click is the use of a button or a menu. It wants an answer within three seconds.
@@ -42,12 +42,12 @@ type Answer struct {
 // TimedOut reports whether nobody has answered in time.
 func (a Answer) TimedOut() bool { return a.Message == nil && a.Click == nil }
 
-// OnAnswer registers the function that goes on when a question of [Context.Ask] is answered, or
-// its time is up. T is what the question was asked with; it goes through JSON. Nothing waits
+// OnAnswer registers the function that runs when a question of [Context.Ask] is answered or
+// times out. T is the type of the value given to Ask, which is stored as JSON. Nothing waits
 // meanwhile: the question is in the store, and outlives nodes and restarts.
 //
 // To read answers that are messages the bot needs the Message Content Intent. A function whose
-// questions all have buttons does without by the option [Clicks].
+// questions all have buttons can take the option [Clicks], and then needs no such intent.
 func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opts ...Option) {
 	if f == nil || name == "" {
 		panic(errors.New("botnode: OnAnswer needs a name and a function"))
@@ -67,7 +67,7 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 			return fmt.Errorf("the answer to %q: %w", name, err)
 		}
 		run := func(c *Context) error { return f(c, v, a) }
-		if a.Click == nil { // else the handler of all interactions has it around
+		if a.Click == nil { // a click has passed the middleware of InteractionsHandler
 			for _, mw := range slices.Backward(around) {
 				run = mw(run)
 			}
@@ -87,7 +87,7 @@ type asked struct {
 	Channel  snowflake.ID `json:"channel"`
 	// ID tells the question from others to the same user, if it is answered by a click.
 	ID string `json:"id,omitempty"`
-	// After is the position in the journal of the event that has asked. Only a later one can answer.
+	// After is the journal position of the event that asked. Only a later event can answer.
 	After uint64 `json:"after,omitempty"`
 }
 
@@ -96,9 +96,9 @@ const (
 	answerListener = "botnode.answers"  // the handler that hears answers
 )
 
-// Ask asks a question and has the function that [OnAnswer] has registered under a name go on
-// with the answer. It is asked when the handler's writes commit. Each user has one question at a
-// time in a channel: another one takes its place.
+// Ask asks a question. The answer goes to the function that [OnAnswer] registered under name. The
+// question is sent when the handler's writes commit. A user has at most one open question in a
+// channel: a new one replaces it.
 func (c *Context) Ask(name string, q Question, value any) error {
 	return c.ask(name, q, value, c.announce)
 }
@@ -135,16 +135,16 @@ func (c *Context) ask(name string, q Question, value any, send func(announcement
 	return send(announcement{Channel: q.Channel, Message: q.Message, Question: open.ID})
 }
 
-// askedBy is the key that holds which message asks a question, as soon as Discord has it.
+// askedBy returns the store key that holds the id of a question's message, once that is sent.
 func askedBy(question string) string { return "botnode/asked/" + question }
 
-// askedLife is for how long that is known. Afterwards a click is known by its custom_id alone.
+// askedLife is how long that key lasts. Afterwards a click is matched by its custom_id alone.
 const askedLife = 30 * 24 * time.Hour
 
-// questionKey is that of the open question to a user in a channel; of one to anyone for user 0.
+// questionKey returns the timer key of the open question to a user in a channel. User 0 is anyone.
 func questionKey(channel, user snowflake.ID) string { return channel.String() + "/" + user.String() }
 
-// customIDs lists those of a message's buttons and menus.
+// customIDs lists the custom ids of a message's buttons and menus.
 func customIDs(rows []dgo.LayoutComponent) (ids []string) {
 	var walk func(c dgo.Component)
 	walk = func(c dgo.Component) {
@@ -163,10 +163,10 @@ func customIDs(rows []dgo.LayoutComponent) (ids []string) {
 	return ids
 }
 
-// listenForAnswers registers what hears answers, once.
+// listenForAnswers registers the handlers that receive answers and timeouts, once.
 func (b *Bot) listenForAnswers(clicks bool) {
 	b.routes()
-	around := b.middleware // the questions' own functions have it
+	around := b.middleware // OnAnswer wraps each function itself
 	b.middleware = nil
 	defer func() { b.middleware = around }()
 	if b.questions == nil {
@@ -191,8 +191,8 @@ func spoken(m *dgo.Message) bool {
 	return !m.Author.Bot && (m.Type == dgo.MessageTypeDefault || m.Type == dgo.MessageTypeReply)
 }
 
-// isAsked reports whether there is an open question to the author of a message. The state has the
-// question before Discord does, and so before its answer.
+// isAsked reports whether there is an open question to the author of a message. A question is
+// committed before it is sent, so the state has it before its answer arrives.
 func (b *Bot) isAsked(raw []byte) (open bool) {
 	rt := b.rt.Load()
 	if rt == nil {
@@ -208,8 +208,7 @@ func (b *Bot) isAsked(raw []byte) (open bool) {
 	return open
 }
 
-// clicked has a question go on that is answered by the use of a component, and reports whether
-// there is one.
+// clicked runs the function of the question that a click answers, and reports whether there is one.
 func (i *Interaction) clicked() (bool, error) {
 	x, ok := i.Interaction.(dgo.ComponentInteraction)
 	if !ok || len(i.rt.bot.questions) == 0 {
@@ -224,7 +223,7 @@ func (i *Interaction) clicked() (bool, error) {
 
 var errNotAsked = errors.New("botnode: there is no such question")
 
-// answered has the question go on that an answer is to. click is the component's custom id.
+// answered runs the function of the question that a answers. click is the component's custom id, or "".
 func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) error {
 	for _, who := range []snowflake.ID{user, 0} {
 		key := fsm.TimerKey(openQuestions, questionKey(channel, who))
@@ -236,7 +235,7 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 			return err
 		}
 		if body == nil {
-			continue // its time is up: its function hears of that
+			continue // it has timed out, and its timer runs the function
 		}
 		open := jsonscan.Get(body, "value")
 		q, err := valueOf[asked](open)
@@ -257,8 +256,8 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 	return nil
 }
 
-// asks reports whether the message that was clicked asks a question. Another user may have been
-// asked the same.
+// asks reports whether the clicked message is this question's. A question to another user may have
+// the same buttons.
 func (c *Context) asks(click *Interaction, question string) bool {
 	asked, err := c.kv.Get(askedBy(question))
 	return err != nil || string(asked) == click.Message().ID.String()

@@ -16,8 +16,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/commands"
 	"github.com/botnode/botnode/internal/drafts"
+	"github.com/botnode/botnode/internal/interactions"
 	"github.com/botnode/botnode/internal/jobs"
-	"github.com/botnode/botnode/internal/late"
 	"github.com/botnode/botnode/internal/payload"
 	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/internal/seldom"
@@ -28,13 +28,13 @@ import (
 // runtime runs a Bot's handlers on one node.
 type runtime struct {
 	bot  *Bot
-	name string // of the bot in the cluster; settled before the node starts
+	name string // the bot's name in the cluster; set before the node starts
 	node atomic.Pointer[node.Node]
-	// drafts are what the bot's handlers have in hand for its store.
+	// drafts are the handlers' uncommitted reads and writes of the store.
 	drafts *drafts.Drafts
-	// filters are the handlers that have one, by event.
+	// filters lists the handlers that have a filter, by event.
 	filters map[string][]string
-	// silent is the commands that have returned without an answer, for the log.
+	// silent throttles the warnings about commands that return without an answer.
 	silent seldom.Log[string]
 	// jobs is what the program does outside of handlers.
 	jobs *jobs.Jobs
@@ -82,7 +82,7 @@ func (rt *runtime) readBot(f func(*fsm.Bot)) {
 	}
 }
 
-// now returns the time by the node's clock on the wall, which tests put forward.
+// now reads the node's wall clock, which tests can advance.
 func (rt *runtime) now() time.Time {
 	if n := rt.node.Load(); n != nil {
 		return n.Now()
@@ -111,7 +111,7 @@ func (rt *runtime) Policy(handler string) (p shard.HandlerPolicy) {
 		p = h.policy
 		p.Order = rt.bot.orderOf(h)
 		if !h.anyAge {
-			p.Window = late.Window
+			p.Window = interactions.AnswerWindow
 		}
 	}
 	return p
@@ -124,7 +124,7 @@ func (rt *runtime) Skips(event string, raw []byte) (names []string) {
 		if !rt.wanted(name, raw) {
 			continue
 		}
-		// All but those that want it.
+		// This handler wants the event, so the shared list won't do.
 		names = slices.Clone(f[:i])
 		for _, name := range f[i+1:] {
 			if !rt.wanted(name, raw) {
@@ -136,8 +136,8 @@ func (rt *runtime) Skips(event string, raw []byte) (names []string) {
 	return f
 }
 
-// wanted asks a handler's filter. One that panics does so again where the handler's turn is, and
-// somebody is told.
+// wanted runs a handler's filter. A panic counts as true: the filter then panics again in the
+// handler's turn, where that is reported.
 func (rt *runtime) wanted(name string, raw []byte) (yes bool) {
 	defer func() {
 		if recover() != nil {
@@ -194,21 +194,21 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	err := h.run(c)
 	if err != nil && c.api.Late() {
-		// Another turn would be as late, and hold up what comes after it.
+		// A retry would be late too, and would hold up the events behind it.
 		return shard.Outcome{Late: true}
 	}
-	if err == nil { // it is acknowledged only then
+	if err == nil { // don't acknowledge while requests are in flight
 		err = settled()
 	}
 	if err != nil {
-		// It is logged and kept with the entry: without the tokens of URLs.
+		// The error is logged and stored with the entry, so tokens in URLs are removed.
 		return shard.Outcome{Err: rest.Redact(err), Postpone: c.api.Postponed()}
 	}
 	return shard.Outcome{}
 }
 
-// Command names the function for an interaction as it is registered: a command's path, or
-// the kind and pattern of others. It is "" where none is, and for other handlers.
+// Command returns the name under which an interaction's function is registered: a command's
+// path, or else a kind and a pattern. It is "" for unrouted interactions and other handlers.
 func (rt *runtime) Command(e *fsm.Entry, handler string) string {
 	if handler != InteractionsHandler || rt.bot.router == nil {
 		return ""
@@ -219,8 +219,8 @@ func (rt *runtime) Command(e *fsm.Entry, handler string) string {
 	return r.Name
 }
 
-// checkAnswered warns of a command that is through and has answered nothing. In a repeated
-// turn it may have done so before.
+// checkAnswered warns of a command that returned without an answer. Repeated turns are exempt,
+// since an earlier turn may have answered.
 func (rt *runtime) checkAnswered(c *Context) {
 	if c.command == "" || c.repeat || c.announced || c.api.Answered() {
 		return
@@ -231,14 +231,14 @@ func (rt *runtime) checkAnswered(c *Context) {
 	})
 }
 
-// lead runs while this node leads the cluster: it keeps the commands at Discord those of
-// the program, and drops what nobody can answer any more.
+// lead runs while this node leads the cluster. It registers the program's commands with
+// Discord, and drops the dead letters of expired interactions.
 func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
-	letters := late.Letters{Bot: rt.name, Node: n, Log: log, Skips: func(name string, e *fsm.Entry, now time.Time) bool {
+	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: func(name string, e *fsm.Entry, now time.Time) bool {
 		h := rt.bot.handlers[name]
 		return h != nil && h.skips(e, false, now)
 	}}
-	rt.jobs.Go(func() { letters.Run(ctx) })
+	rt.jobs.Go(func() { sweeper.Run(ctx) })
 	keeper := commands.Keeper{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds}
 	if r := rt.bot.router; r != nil {
 		keeper.Defined = r.Defined

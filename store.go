@@ -11,19 +11,110 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/drafts"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/replica"
 )
 
-// Store is the bot's replicated key-value store for what belongs to no event:
+// KV is a handler's view of the bot's replicated key-value store. Reads see
+// what was committed before the event, what other handlers of this node are
+// about to commit, and the handler's own writes. Writes commit with the
+// handler's acknowledgement, all or none, if everything that was read is still
+// current; else the handler runs again. One handler's KV is not safe for
+// concurrent use.
+//
+// Handlers that use one key at the same time need not wait for each other's
+// requests to Discord. A handler's first request fixes its place in the order of
+// commits: from then on other handlers read its writes, and commit after it. If
+// another handler was faster, the request fails with [ErrStale], unsent, and the
+// handler runs again at once. So read and write first, and then tell Discord.
+//
+// There are three ways to count. Add reads nothing and never conflicts. [Update]
+// reads, and on a conflict reruns only its function. A conflict on a key read by
+// Get or Increment reruns the whole handler.
+type KV struct{ turn *drafts.Turn }
+
+var (
+	// ErrNotFound is returned for a key that is absent.
+	ErrNotFound = drafts.ErrNotFound
+	// ErrTooLarge is returned for a key or value that exceeds the store's limits.
+	ErrTooLarge = drafts.ErrTooLarge
+	// ErrStale is what a request to Discord fails with, unsent, if another handler
+	// has changed what this one read from the store. The handler runs again from its
+	// start once it has returned, whatever it returns.
+	ErrStale = drafts.ErrStale
+)
+
+// Get returns a key's value, which must not be changed.
+func (kv *KV) Get(key string) ([]byte, error) { return kv.turn.Get(key) }
+
+// List returns the keys with a prefix and their values, in order of keys, with
+// the handler's own writes. The commit depends on the whole range that was read:
+// if another writer adds, changes or removes a key in it, the handler runs again.
+// The cost grows with the range, here and at the commit on every node.
+func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.turn.List(prefix) }
+
+// Put writes a key.
+func (kv *KV) Put(key string, value []byte) error { return kv.turn.Put(key, value) }
+
+// PutFor writes a key that expires after ttl, by this node's clock. The key is
+// removed within a second after that.
+func (kv *KV) PutFor(key string, value []byte, ttl time.Duration) error {
+	return kv.turn.PutFor(key, value, ttl)
+}
+
+// Delete removes a key, if there is such a one.
+func (kv *KV) Delete(key string) { kv.turn.Delete(key) }
+
+// Add adds to the decimal number that a key holds, absent meaning 0. It depends
+// on nothing that anybody else does, so that any number of handlers may add to
+// one key at a time. Where the key holds no number the handler fails.
+func (kv *KV) Add(key string, delta int64) error { return kv.turn.Add(key, delta) }
+
+// Increment is Add that returns the sum. It reads the key, so the handler
+// runs again if somebody else writes the key meanwhile.
+func (kv *KV) Increment(key string, delta int64) (int64, error) { return kv.turn.Increment(key, delta) }
+
+// PutIfAbsent writes a key that is absent, and reports whether it was.
+func (kv *KV) PutIfAbsent(key string, value []byte) (bool, error) {
+	return kv.turn.PutIfAbsent(key, value)
+}
+
+// CompareAndSwap writes a key if it has the value old; a nil old means that it
+// is absent. It reports whether it did.
+func (kv *KV) CompareAndSwap(key string, old, value []byte) (bool, error) {
+	return kv.turn.CompareAndSwap(key, old, value)
+}
+
+// Updater is a store whose keys [Update] can change: a handler's KV, or a Store.
+type Updater interface {
+	update(key string, f func(old []byte) ([]byte, error)) error
+}
+
+// Update changes the JSON value of a key by a function, which gets the zero
+// value where the key is absent, and returns the new value. On a conflict with
+// another writer it runs only the function again, not the handler: it must
+// depend on nothing but its argument, and may run several times. The committed
+// value may then differ from the one that Update returned. So a handler that
+// tells somebody the value should do so from a later event, or use
+// [KV.Increment].
+func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
+	var last T
+	err := kv.update(key, drafts.JSON(key, f, &last))
+	return last, err
+}
+
+func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error { return kv.turn.Update(key, f) }
+
+// Store is the bot's replicated key-value store for code outside of handlers:
 // each write commits by itself, when its method returns nil. An error means
 // that the write may have been made or not. Reads see the state of this node,
-// with every write that this Store's methods have returned from. A Store is safe
+// which includes every completed write of this Store. A Store is safe
 // for concurrent use.
 type Store struct {
 	bot *Bot
 	ctx context.Context
-	// lock and fence, if set, are what every write depends on.
+	// If lock is set, a write commits only while the lock is held under fence.
 	lock  string
 	fence uint64
 }
@@ -31,7 +122,7 @@ type Store struct {
 // Store returns the store for work outside of handlers. ctx bounds its calls.
 func (b *Bot) Store(ctx context.Context) *Store { return &Store{bot: b, ctx: ctx} }
 
-// ErrLockLost is the outcome of a write under a lock that is another's by now.
+// ErrLockLost is returned for a write under a lock that this process has lost.
 var ErrLockLost = errors.New("botnode: the lock is lost")
 
 func (s *Store) read(f func(*fsm.Bot)) error {
@@ -48,7 +139,7 @@ func (s *Store) item(key string) (item fsm.KVItem, err error) {
 	return item, err
 }
 
-// live says whether an item is there and its time not over.
+// live reports whether an item exists and hasn't expired.
 func (s *Store) live(item fsm.KVItem) bool {
 	return item.Version > 0 && (item.Expires == 0 || item.Expires > s.bot.Now().UnixMilli())
 }
@@ -126,7 +217,7 @@ func (s *Store) Put(key string, value []byte) error {
 	return s.write(fsm.KVChange{Key: key, Value: value}, nil)
 }
 
-// PutFor writes a key that goes by itself after a while: see [KV.PutFor].
+// PutFor writes a key that expires after ttl: see [KV.PutFor].
 func (s *Store) PutFor(key string, value []byte, ttl time.Duration) error {
 	return s.write(fsm.KVChange{Key: key, Value: value, Expires: s.bot.Now().Add(ttl).UnixMilli()}, nil)
 }
@@ -180,7 +271,7 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 			return err
 		}
 		select {
-		case <-time.After(time.Millisecond): // the other's write is on its way here
+		case <-time.After(time.Millisecond): // the conflicting write isn't applied here yet
 		case <-s.ctx.Done():
 			return context.Cause(s.ctx)
 		}
@@ -190,7 +281,7 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 // KeyChange is a change of a key that a Watch reports.
 type KeyChange struct {
 	Key     string
-	Value   []byte // nil if the key went
+	Value   []byte // nil if the key was deleted
 	Deleted bool
 }
 

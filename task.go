@@ -14,8 +14,8 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// Task is work that belongs to no event. Its context ends when the work is this
-// process's no more.
+// Task is work that belongs to no event. Its context ends when this process loses
+// the task's shard or lock, or stops.
 type Task struct {
 	context.Context
 
@@ -36,8 +36,8 @@ func (t *Task) REST() (disgorest.Rest, error) { return t.bot.REST() }
 // Cache returns the bot's caches: see [Bot.Cache].
 func (t *Task) Cache() *Cache { return t.bot.Cache() }
 
-// Fence returns the number of the acquisition of the task's lock, 0 without one:
-// of two that think that they hold a lock, the higher one does.
+// Fence returns the fencing token of the task's lock, 0 without a lock. If two tasks
+// believe that they hold a lock, the one with the higher token does.
 func (t *Task) Fence() uint64 { return t.fence }
 
 // StartReason says why a shard came to a node.
@@ -51,7 +51,7 @@ const (
 	Handoff  StartReason = "handoff"  // it was moved by plan, as before a stop
 )
 
-// Start is a shard's coming to this node.
+// Start describes a shard that has come to this node.
 type Start struct {
 	Reason StartReason
 	// From is the id of the node that had the shard before, "" for Normal.
@@ -64,11 +64,11 @@ type Start struct {
 	Replayed int
 }
 
-// Stop is a shard's going from this node.
+// Stop describes a shard that has left this node.
 type Stop struct{ Shard, Shards int }
 
-// OnStart has f run whenever a shard is live on this node after it came to it,
-// with the reason. What bots set up on READY belongs here: a session that was
+// OnStart runs f whenever a shard has come to this node and is live, and gives it
+// the reason. What bots set up on READY belongs here: a session that was
 // resumed gets no READY. f may go on as long as it likes; its context ends when
 // the shard goes.
 func (b *Bot) OnStart(f func(*Task, Start) error) { b.starts = append(b.starts, f) }
@@ -83,12 +83,11 @@ type leaderJob struct {
 	run  func(*Task) error
 }
 
-// LeaderOnly has f run on one node of the cluster at a time, under a lock of
-// this name: on another one after the node has died, or has lost contact with
-// the cluster, which ends f's context before another may begin. When f returns
-// an error it is run again after a wait, here or elsewhere; when it returns nil
-// it is done for as long as this process keeps the lock, and runs again where
-// the lock goes then.
+// LeaderOnly runs f on one node of the cluster at a time, under a lock of this
+// name. If that node dies or loses contact with the cluster, another node runs f;
+// the first one's context ends before that. If f returns an error it is retried
+// after a wait, on any node. If it returns nil, it runs again only when the lock
+// passes to another process.
 func (b *Bot) LeaderOnly(name string, f func(*Task) error) {
 	if name == "" {
 		panic(errors.New("botnode: work for one node needs a name"))
@@ -143,7 +142,7 @@ func (rt *runtime) onGone(k fsm.ShardKey) {
 	rt.jobs.Gone(k, hooks(rt.bot, rt.bot.stops, Stop{Shard: int(k.Index), Shards: int(k.Layout)}))
 }
 
-// hooks gives functions of the program a task and what they are told.
+// hooks binds the program's functions to a Task and their argument.
 func hooks[T any](b *Bot, fs []func(*Task, T) error, what T) (out []jobs.Hook) {
 	for _, f := range fs {
 		out = append(out, func(ctx context.Context) error { return f(&Task{Context: ctx, bot: b}, what) })

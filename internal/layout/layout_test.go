@@ -30,7 +30,7 @@ var ranks = map[string]int{
 	"replica": 5,
 	"shard":   6,
 	"proxy":   7, "admin": 7, "internal/drafts": 7, "internal/restclient": 7,
-	"internal/late": 7, "internal/jobs": 7, "internal/commands": 8,
+	"internal/interactions": 7, "internal/chunks": 7, "internal/jobs": 7, "internal/commands": 8,
 	"node":        8,
 	"cli":         9,
 	".":           10,

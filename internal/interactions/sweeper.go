@@ -1,4 +1,4 @@
-package late
+package interactions
 
 import (
 	"context"
@@ -24,10 +24,10 @@ type Node interface {
 	Command(ctx context.Context, cmd fsm.Command) (fsm.Result, error)
 }
 
-// Letters drops the dead letters of interactions that a retry would skip as too old. Handlers
-// that fail leave none; deaths do, and nodes of older versions.
-type Letters struct {
-	Bot  string // its name
+// Sweeper drops the dead letters of interactions that a retry would skip as too old. They are left
+// by deaths and by nodes of older versions; a failing handler leaves none.
+type Sweeper struct {
+	Bot  string // the bot's name
 	Node Node
 	Log  *zap.Logger
 	// Skips reports whether a handler would skip an entry.
@@ -35,12 +35,12 @@ type Letters struct {
 }
 
 // Run looks at the dead letters every minute until ctx ends.
-func (l *Letters) Run(ctx context.Context) {
+func (s *Sweeper) Run(ctx context.Context) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		if dropped := l.drop(ctx); dropped > 0 {
-			l.Log.Info("dropped dead letters of interactions that can't be answered any more", zap.Int("dropped", dropped))
+		if dropped := s.drop(ctx); dropped > 0 {
+			s.Log.Info("dropped dead letters of interactions that can't be answered any more", zap.Int("dropped", dropped))
 		}
 		select {
 		case <-tick.C:
@@ -51,12 +51,12 @@ func (l *Letters) Run(ctx context.Context) {
 }
 
 // drop goes through all dead letters, and returns how many it has dropped.
-func (l *Letters) drop(ctx context.Context) (dropped int) {
+func (s *Sweeper) drop(ctx context.Context) (dropped int) {
 	for from, more := uint64(0), true; more && ctx.Err() == nil; {
 		var found []uint64
-		found, from, more = l.unanswerable(from, time.Now())
+		found, from, more = s.unanswerable(from, time.Now())
 		for _, pos := range found {
-			if _, err := l.Node.Command(ctx, &fsm.Dead{Bot: l.Bot, Pos: pos}); err == nil {
+			if _, err := s.Node.Command(ctx, &fsm.Dead{Bot: s.Bot, Pos: pos}); err == nil {
 				dropped++
 			}
 		}
@@ -64,18 +64,18 @@ func (l *Letters) drop(ctx context.Context) (dropped int) {
 	return dropped
 }
 
-// unanswerable looks at a page of the dead letters, and returns those that are to go and
+// unanswerable reads one page of the dead letters. It returns the positions to drop, and
 // where the next page begins.
-func (l *Letters) unanswerable(from uint64, now time.Time) (found []uint64, next uint64, more bool) {
+func (s *Sweeper) unanswerable(from uint64, now time.Time) (found []uint64, next uint64, more bool) {
 	seen := 0
-	_, _ = l.Node.Bot(l.Bot, func(b *fsm.Bot) {
+	_, _ = s.Node.Bot(s.Bot, func(b *fsm.Bot) {
 		for d := range b.DeadLettersFrom(from) {
 			if seen++; seen > page {
 				next, more = d.Entry.Pos, true
 				return
 			}
 			if d.Entry.Type == discord.EventInteractionCreate && !slices.ContainsFunc(d.Entry.Handlers, func(name string) bool {
-				return !l.Skips(name, d.Entry, now)
+				return !s.Skips(name, d.Entry, now)
 			}) {
 				found = append(found, d.Entry.Pos)
 			}

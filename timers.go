@@ -11,18 +11,20 @@ import (
 	"unicode/utf8"
 
 	"github.com/disgoorg/snowflake/v2"
+	"github.com/robfig/cron/v3"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
-// OnTimer registers a function that runs later: at a time that a handler sets with
+// OnTimer registers a function that runs later, at a time that a handler sets with
 // [Context.At] or [Context.After], or other code with [Store.At] or [Store.After]. It is run
 // like a handler of an event, with an acknowledgement, retries and a store that commits with
-// it, on a node that lives by then. T is what it is given; it goes through JSON.
+// it, on any live node. T is the type of its argument, which is stored as JSON.
 //
 // Its Context has the guild and the channel of the event at which the timer was set, so that
 // Reply answers there. [Context.Scheduled] is its time.
@@ -42,9 +44,9 @@ func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opti
 	}, opts)
 }
 
-// valueOf decodes what a function was to be given.
+// valueOf decodes the stored argument of a function.
 func valueOf[T any](raw []byte) (v T, err error) {
-	if json.Unmarshal(raw, &v) != nil { // whose error would quote it
+	if json.Unmarshal(raw, &v) != nil { // the decoder's error would quote the value
 		return v, fmt.Errorf("%w: what was stored for it is no %T", shard.ErrUnreadable, v)
 	}
 	return v, nil
@@ -59,8 +61,7 @@ type timerSetting struct {
 	channel discord.Snowflake
 }
 
-// TimerKey names a timer among those of its function: setting another one of the same key
-// takes it back and replaces it.
+// TimerKey names a timer. A new timer of the same function and key replaces it.
 func TimerKey(key string) TimerOption { return func(s *timerSetting) { s.key = key } }
 
 // inChannel gives a timer another channel than the event's.
@@ -81,7 +82,7 @@ func (c *Context) After(function string, d time.Duration, value any, opts ...Tim
 	return c.At(function, c.Now().Add(d), value, opts...)
 }
 
-// At is After for a moment. One that is over is now.
+// At is After for a point in time. A time in the past means now.
 func (c *Context) At(function string, t time.Time, value any, opts ...TimerOption) error {
 	c.timers++
 	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), guild: c.Guild(), channel: c.channel()}
@@ -92,9 +93,8 @@ func (c *Context) At(function string, t time.Time, value any, opts ...TimerOptio
 	return c.kv.turn.Change(ch)
 }
 
-// CancelTimer takes a timer back, and reports whether there was one. If so, its function doesn't
-// run; if it is running, what it writes to the store doesn't count. If not, it has run, or there
-// was no such timer.
+// CancelTimer cancels a timer. After true its function won't run, or, if it is running, its
+// writes to the store are discarded. False means that the timer has run or never existed.
 func (c *Context) CancelTimer(function, key string) (bool, error) {
 	if err := c.rt.bot.checkTimer(function); err != nil {
 		return false, err
@@ -108,10 +108,10 @@ func (c *Context) CancelTimer(function, key string) (bool, error) {
 	return err == nil, err
 }
 
-// Now is [Bot.Now]: the time to reckon with when a timer is set.
+// Now is [Bot.Now]. Use it to compute the times of timers.
 func (c *Context) Now() time.Time { return c.rt.now() }
 
-// Late returns for how long what runs at a time has been due when it began: long after the
+// Late returns how overdue a timer or a schedule was when it fired. That can be long if the
 // cluster was down.
 func (c *Context) Late() time.Duration {
 	if c.Scheduled().IsZero() {
@@ -139,7 +139,7 @@ func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption)
 	return s.write(ch, nil)
 }
 
-// CancelTimer takes a timer back, unless its function has run: see [Context.CancelTimer].
+// CancelTimer cancels a timer, unless its function has run: see [Context.CancelTimer].
 func (s *Store) CancelTimer(function, key string) error {
 	if err := s.bot.checkTimer(function); err != nil {
 		return err
@@ -147,7 +147,7 @@ func (s *Store) CancelTimer(function, key string) error {
 	return s.Delete(fsm.TimerKey(function, key))
 }
 
-// Timer is one that has been set.
+// Timer is a pending timer.
 type Timer struct {
 	Key   string
 	At    time.Time
@@ -197,8 +197,8 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 	return ch, nil
 }
 
-// checkTimer refuses timers of functions that the program doesn't have, and all of them as
-// long as a node would let them pass.
+// checkTimer refuses timers of unregistered functions. It refuses all timers while the cluster
+// has an older node, which wouldn't fire them.
 func (b *Bot) checkTimer(function string) error {
 	if h := b.handlers[function]; h == nil || h.event != fsm.EventTimer {
 		return fmt.Errorf("botnode: no function %q is registered with OnTimer", function)
@@ -223,4 +223,59 @@ func (b *Bot) timerFunctions() (names []string) {
 		}
 	}
 	return names
+}
+
+// Every runs f at each multiple of d since the Unix epoch, once in the whole
+// cluster. Each run is an entry of the journal, like an event,
+// with an acknowledgement, retries and a store that commits with it. It runs on
+// the node that owns the bot's first shard. What was missed while the cluster
+// was down is run once, not once for each time. The name identifies the schedule
+// and its handler. d is at least a second.
+func (b *Bot) Every(name string, d time.Duration, f func(*Context) error, opts ...Option) {
+	if d < time.Second {
+		panic(fmt.Errorf("botnode: schedule %q: the shortest interval is a second", name))
+	}
+	b.schedule(name, func(after, until time.Time) (time.Time, bool) {
+		at := time.UnixMilli(until.UnixMilli() - until.UnixMilli()%d.Milliseconds())
+		return at, at.After(after)
+	}, f, opts)
+}
+
+// Cron is Every for times that a cron expression of five fields gives, in UTC,
+// or in the zone that it names: "CRON_TZ=Europe/Berlin 0 8 * * mon". It panics
+// if the expression is invalid.
+func (b *Bot) Cron(name, spec string, f func(*Context) error, opts ...Option) {
+	s, err := cron.ParseStandard(spec)
+	if err != nil {
+		panic(fmt.Errorf("botnode: schedule %q: %w", name, err))
+	}
+	b.schedule(name, func(after, until time.Time) (last time.Time, found bool) {
+		return latest(s, after.UTC(), until.UTC())
+	}, f, opts)
+}
+
+// latest returns a schedule's last time in (after, until]. It searches the recent past
+// first, since a walk through a long interval is slow.
+func latest(s cron.Schedule, after, until time.Time) (last time.Time, found bool) {
+	for _, back := range []time.Duration{time.Hour, 24 * time.Hour, 31 * 24 * time.Hour, until.Sub(after)} {
+		from := until.Add(-back)
+		if from.Before(after) {
+			from = after
+		}
+		for at := s.Next(from); !at.IsZero() && !at.After(until); at = s.Next(at) {
+			last, found = at, true
+		}
+		if found || from.Equal(after) {
+			break
+		}
+	}
+	return last, found
+}
+
+func (b *Bot) schedule(name string, due func(after, until time.Time) (time.Time, bool), f HandlerFunc, opts []Option) {
+	if f == nil {
+		panic(errors.New("botnode: a schedule needs a function"))
+	}
+	b.register(name, fsm.EventTick, f, opts)
+	b.schedules = append(b.schedules, protocol.Schedule{Name: name, Due: due})
 }

@@ -1,4 +1,4 @@
-package late
+package interactions
 
 import (
 	"context"
@@ -79,8 +79,8 @@ func TestLettersThatNobodyCanAnswerGo(t *testing.T) {
 		must(&fsm.Fail{Bot: "b", Shard: shard, Pos: entry.Pos, Runner: joe, Failed: []fsm.HandlerError{{Handler: "plain", Err: "no", Limit: 1}}})
 	}
 	patient := int64(5)
-	l := Letters{Bot: "b", Node: c, Log: zap.NewNop(), Skips: func(_ string, e *fsm.Entry, now time.Time) bool {
-		return e.S != patient && Interaction(e, now)
+	l := Sweeper{Bot: "b", Node: c, Log: zap.NewNop(), Skips: func(_ string, e *fsm.Entry, now time.Time) bool {
+		return e.S != patient && Late(e, now)
 	}}
 	if n := l.drop(t.Context()); n != 1 || !slices.Equal(c.left(), []int64{3, 4, 5}) {
 		t.Errorf("%d dropped, left are those of the events %v", n, c.left())

@@ -1,4 +1,4 @@
-package botnode
+package commands
 
 import (
 	"encoding/json"
@@ -9,43 +9,25 @@ import (
 	"strings"
 
 	dgo "github.com/disgoorg/disgo/discord"
-
-	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/nearest"
 )
 
-// checkEvent refuses the name of an event that Discord doesn't have: its handler would wait
-// for ever.
-func checkEvent(name, event string) {
-	if slices.Contains(discord.AllEvents(), event) {
-		return
-	}
-	hint := "botnode.Upcoming() registers it all the same, if Discord has it by now"
-	if upper := strings.ToUpper(event); slices.Contains(discord.AllEvents(), upper) {
-		hint = "it is " + upper
-	} else if near := nearest.Of(event, discord.AllEvents()); near != "" {
-		hint = "did you mean " + near + "? " + hint
-	}
-	panic(fmt.Errorf("botnode: handler %q: Discord has no event %q: %s", name, event, hint))
-}
-
-// commandName is what Discord takes for the name of a slash command or an option, in small letters.
+// commandName matches the names that Discord accepts for slash commands and options. Case is checked apart.
 var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
 
-// checkCommand refuses a command that Discord would refuse at its registration, and with it
-// all others.
-func checkCommand(def dgo.ApplicationCommandCreate, f func(*Interaction) error) error {
+// Check refuses a command that lacks its function, or that Discord would reject. One invalid command
+// would fail the registration of all.
+func Check(def dgo.ApplicationCommandCreate, hasFunction bool) error {
 	name := def.CommandName()
 	slash, isSlash := def.(dgo.SlashCommandCreate)
 	switch {
 	case name == "":
 		return errors.New("botnode: a command needs a name")
 	case !isSlash:
-		if f == nil {
+		if !hasFunction {
 			return fmt.Errorf("botnode: the command %q has no function", name)
 		}
 		return nil
-	case f == nil && !hasSubcommands(slash):
+	case !hasFunction && !hasSubcommands(slash):
 		return fmt.Errorf("botnode: the command %q has no function", name)
 	}
 	if err := checkText("the command", name, slash.Description); err != nil {
@@ -62,7 +44,7 @@ func checkCommand(def dgo.ApplicationCommandCreate, f func(*Interaction) error) 
 	return checkOptions("/"+name, with.Options)
 }
 
-// commandOption is what is checked of an option, and of the options in it.
+// commandOption holds the fields of an option that are checked.
 type commandOption struct {
 	Name        string          `json:"name"`
 	Description string          `json:"description"`

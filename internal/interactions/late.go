@@ -1,0 +1,20 @@
+// Package interactions knows when an interaction is too old to be answered, and drops the dead letters
+// of such interactions.
+package interactions
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// AnswerWindow is how long Discord accepts the first answer to an
+// interaction (interactions/receiving-and-responding.mdx).
+const AnswerWindow = 3 * time.Second
+
+// Late reports whether an entry is an interaction that is past its AnswerWindow. It compares the nodes'
+// clocks only: measured against Discord's, a node that is off by seconds would skip every interaction.
+func Late(e *fsm.Entry, now time.Time) bool {
+	return e.Type == discord.EventInteractionCreate && now.Sub(time.UnixMilli(e.At)) > AnswerWindow
+}

@@ -1,0 +1,211 @@
+package botnode
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
+	disgorest "github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/chunks"
+	"github.com/botnode/botnode/internal/restclient"
+	"github.com/botnode/botnode/node"
+)
+
+// REST returns disgo's client of Discord's REST API over this node's limiter.
+// Its requests belong to this handler's turn: messages get nonces by which
+// Discord recognises a repeat, writes are refused once another node runs the
+// event, and requests without a context of their own end with the turn's.
+//
+// The first answer to an interaction in a turn succeeds also if Discord says
+// that the interaction is already answered, since an earlier turn may have answered
+// it before its node died. The message that such an answer returns is empty.
+//
+// The client must not be used after the handler has returned.
+func (c *Context) REST() (disgorest.Rest, error) { return c.api.Client() }
+
+// REST returns disgo's client of Discord's REST API over this node's limiter,
+// for use outside of handlers. Its messages have no nonces, and its requests are
+// neither fenced nor repeated when the node dies.
+func (b *Bot) REST() (disgorest.Rest, error) {
+	rt, n, err := b.running()
+	if err != nil {
+		return nil, err
+	}
+	return rt.plainREST(n)
+}
+
+// plainREST returns a client of Discord's API that belongs to no handler.
+func (rt *runtime) plainREST(n *node.Node) (disgorest.Rest, error) {
+	trip, api, err := n.REST(rt.name)
+	if err != nil {
+		return nil, err
+	}
+	return restclient.New(trip, api), nil
+}
+
+// ErrNoMember is returned by FetchMember for a user who isn't in the guild.
+var ErrNoMember = errors.New("botnode: the user is no member of the guild")
+
+// FetchMember returns a member with its current roles; use it to check permissions. With
+// the intent GUILD_MEMBERS the cache is current and answers. Otherwise FetchMember asks
+// Discord. It isn't needed for the member who caused an event, who comes with the event.
+func (c *Context) FetchMember(guild, user snowflake.ID) (dgo.Member, error) {
+	return c.rt.fetchMember(c.Cache(), guild, user, c.REST)
+}
+
+// FetchMember is [Context.FetchMember] outside of handlers.
+func (b *Bot) FetchMember(ctx context.Context, guild, user snowflake.ID) (dgo.Member, error) {
+	rt, _, err := b.running()
+	if err != nil {
+		return dgo.Member{}, err
+	}
+	return rt.fetchMember(b.Cache(), guild, user, b.REST, disgorest.WithCtx(ctx))
+}
+
+func (rt *runtime) fetchMember(v *Cache, guild, user snowflake.ID, api func() (disgorest.Rest, error), opts ...disgorest.RequestOpt) (dgo.Member, error) {
+	if rt.knowsMember(discord.Snowflake(guild), discord.Snowflake(user)) {
+		if m, err := v.Member(guild, user); err == nil {
+			return m, nil
+		}
+	}
+	client, err := api()
+	if err != nil {
+		return dgo.Member{}, err
+	}
+	m, err := client.GetMember(guild, user, opts...)
+	if disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMember, disgorest.JSONErrorCodeUnknownUser) {
+		return dgo.Member{}, ErrNoMember
+	}
+	if err != nil {
+		return dgo.Member{}, err
+	}
+	m.GuildID = guild
+	return *m, nil
+}
+
+// knowsMember reports whether the cached member is known to be current.
+func (rt *runtime) knowsMember(guild, user discord.Snowflake) (knows bool) {
+	rt.readBot(func(b *fsm.Bot) { knows = b.HearsOfMembers(guild) && !b.Cache().Unverified(guild, user) })
+	return knows
+}
+
+// SetPresence sets the bot's presence, on all its shards, from any node. It is
+// kept in the replicated state: sessions that begin later show it, too.
+func (b *Bot) SetPresence(ctx context.Context, p gateway.MessageDataPresenceUpdate) error {
+	return b.SendGateway(ctx, -1, discord.OpPresenceUpdate, p)
+}
+
+// SetShardPresence is SetPresence for one shard; it holds until the next
+// SetPresence.
+func (b *Bot) SetShardPresence(ctx context.Context, shard int, p gateway.MessageDataPresenceUpdate) error {
+	return b.SendGateway(ctx, shard, discord.OpPresenceUpdate, p)
+}
+
+// UpdateVoiceState joins, moves between, or leaves (nil) voice channels of a
+// guild, from any node.
+func (b *Bot) UpdateVoiceState(ctx context.Context, guild snowflake.ID, channel *snowflake.ID, mute, deaf bool) error {
+	shard, err := b.shardOf(guild)
+	if err != nil {
+		return err
+	}
+	return b.SendGateway(ctx, shard, discord.OpVoiceStateUpdate, gateway.MessageDataVoiceStateUpdate{
+		GuildID: guild, ChannelID: channel, SelfMute: mute, SelfDeaf: deaf,
+	})
+}
+
+// shardOf returns the shard that a guild is on (events/gateway.mdx, "Sharding").
+func (b *Bot) shardOf(guild snowflake.ID) (int, error) {
+	n := b.Shards()
+	if n == 0 {
+		return 0, ErrNotRunning
+	}
+	return discord.ShardOf(discord.Snowflake(guild), n), nil
+}
+
+// MemberQuery says which members RequestMembers asks for: up to 100 Users, or else up to
+// Limit members whose names begin with Query. An empty Query with Limit 0 asks for all
+// members, which needs the intent GUILD_MEMBERS.
+type MemberQuery struct {
+	Query     string
+	Limit     int
+	Users     []snowflake.ID
+	Presences bool
+}
+
+// RequestMembers asks Discord for members of a guild through the gateway, from
+// any node, and returns those of all chunks of the answer. The chunks have
+// updated the member cache by then. Discord answers a request for all members of
+// a guild once in 30 s; a rate-limited request is retried after the wait that Discord names.
+func (b *Bot) RequestMembers(ctx context.Context, guild snowflake.ID, q MemberQuery) ([]dgo.Member, error) {
+	rt, n, err := b.running()
+	if err != nil {
+		return nil, err
+	}
+	shard, err := b.shardOf(guild)
+	if err != nil {
+		return nil, err
+	}
+	ask := map[string]any{"guild_id": guild, "limit": q.Limit, "presences": q.Presences}
+	if len(q.Users) > 0 {
+		ask["user_ids"] = q.Users
+	} else {
+		ask["query"] = q.Query
+	}
+	return chunks.Collect(ctx, n, rt.name, func(nonce string) error {
+		ask["nonce"] = nonce
+		return b.SendGateway(ctx, shard, discord.OpRequestGuildMembers, ask)
+	})
+}
+
+// SendGateway sends a payload on a shard's gateway connection, whichever node
+// has it: d is what Discord documents for the opcode. A presence (op 3) is kept
+// in the replicated state instead, for all shards if shard is negative, and
+// shown by every session from then on.
+func (b *Bot) SendGateway(ctx context.Context, shard int, op discord.Opcode, d any) error {
+	rt, n, err := b.running()
+	if err != nil {
+		return err
+	}
+	raw, err := json.Marshal(d)
+	if err != nil {
+		return err
+	}
+	if op == discord.OpPresenceUpdate {
+		which := uint32(fsm.AllShards)
+		if shard >= 0 {
+			which = uint32(shard)
+		}
+		return rt.keepPresence(ctx, n, which, raw)
+	}
+	if shard < 0 {
+		return fmt.Errorf("botnode: %v is sent to one shard", op)
+	}
+	return n.Speak(ctx, rt.name, shard, op, raw)
+}
+
+// keepPresence sets the presence of a shard, or of fsm.AllShards, in the replicated state.
+// It is validated first: an invalid one would make Discord close every later session.
+func (rt *runtime) keepPresence(ctx context.Context, n *node.Node, shard uint32, raw []byte) (err error) {
+	if len(raw) > 0 { // empty takes a presence back
+		raw, err = discord.CompletePresence(raw)
+	}
+	if err != nil {
+		return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrBadRequest, err), "a presence has a status and activities: see Discord's Update Presence")
+	}
+	_, err = n.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
+		cmd := &fsm.Presence{Bot: rt.name, Shard: shard, Raw: raw}
+		if b := s.Bot(rt.name); b != nil {
+			cmd.Rev = b.PresenceRev()
+		}
+		return cmd, nil
+	})
+	return err
+}
