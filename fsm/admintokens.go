@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// AdminRight says what the holder of an admin token may do at the admin API. Each
-// has what the ones before it have.
+// AdminRight says what the holder of an admin token may do at the admin API. Each right includes
+// the ones before it.
 type AdminRight uint8
 
 // The rights of an admin token.
 const (
-	// AdminRead lets its holder look at what is no secret.
+	// AdminRead lets its holder read everything but secrets.
 	AdminRead AdminRight = iota + 1
 	// AdminOperate lets its holder run the cluster, too: move, drain, configure.
 	AdminOperate
-	// AdminAll lets its holder do everything: hand out secrets, change them, and
-	// change for good who belongs to the cluster.
+	// AdminAll lets its holder do everything: hand out and change secrets, and permanently change
+	// the cluster's membership.
 	AdminAll
 )
 
@@ -31,7 +31,7 @@ func (r AdminRight) String() string {
 	return "unknown"
 }
 
-// Covers reports whether the right has all of another.
+// Covers reports whether r includes want.
 func (r AdminRight) Covers(want AdminRight) bool { return r >= want }
 
 // ParseAdminRight reads what String writes.
@@ -43,14 +43,13 @@ func ParseAdminRight(name string) (AdminRight, bool) {
 	return AdminRight(i), true //nolint:gosec // one of three
 }
 
-// AdminToken is what operators and their tools show the admin API. The token
-// itself is nowhere: the state has its hash.
+// AdminToken authenticates operators and their tools at the admin API. The state has only its hash.
 type AdminToken struct {
 	Name    string
 	Hash    [32]byte // SHA-256 of its secret
 	Right   AdminRight
-	At      int64 // when it was made, Unix milliseconds by its maker's clock
-	Expires int64 // Unix milliseconds, compared with the clock of the node that is asked; 0 for never
+	At      int64 // creation time, Unix milliseconds by the creator's clock
+	Expires int64 // Unix milliseconds, compared with the serving node's clock; 0 for never
 }
 
 // The limits of admin tokens.
@@ -59,8 +58,8 @@ const (
 	MaxAdminTokenName = 64 // bytes
 )
 
-// AdminTokens are the cluster's admin tokens. While there is any, expired ones
-// too, every request to the admin API needs one.
+// AdminTokens are the cluster's admin tokens. While one exists, even an expired one, every request
+// to the admin API needs a token.
 type AdminTokens struct {
 	// Rev counts their changes.
 	Rev    uint64
@@ -82,8 +81,8 @@ func (t *AdminTokens) Token(name string) (AdminToken, bool) {
 // List returns the admin tokens by name.
 func (t *AdminTokens) List() []AdminToken { return sortedValues(t.byName) }
 
-// keysLeft reports whether somebody could still make and revoke tokens, if the
-// named one were gone: somebody has all rights, and for good, or everybody has.
+// keysLeft reports whether tokens could still be made and revoked without the named one: either a
+// token with all rights and no expiry remains, or no token remains and the API is open.
 func (t *AdminTokens) keysLeft(without string) bool {
 	for name, k := range t.byName {
 		if name != without && k.Right == AdminAll && k.Expires == 0 {
@@ -130,9 +129,9 @@ func (k *AdminToken) decode(r *reader) {
 
 // PutAdminToken makes an admin token known.
 //
-// Guard: the revision is that of the admin tokens, so that a late repeat brings no
-// token back that was revoked since; and no other has the name. The first one has
-// all rights and doesn't expire: nobody could make another otherwise.
+// Guard: Rev is the admin tokens' revision, so that a late repeat can't bring back a revoked token,
+// and the name is unused. The first token has all rights and doesn't expire, or nobody could make
+// another.
 type PutAdminToken struct {
 	Rev   uint64
 	Token AdminToken
@@ -170,8 +169,8 @@ func (c *PutAdminToken) apply(s *State) Result {
 
 // DropAdminToken revokes an admin token.
 //
-// Guard: it is known under its name and hash. While others stay, so does one that
-// has all rights and doesn't expire.
+// Guard: name and hash match a known token. If other tokens remain, one of them has all rights and
+// doesn't expire.
 type DropAdminToken struct {
 	Name string
 	Hash [32]byte

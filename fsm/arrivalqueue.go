@@ -7,11 +7,11 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// arrivals are the guilds of a bot that are being taken, in the order in which they came. Of two
-// large ones the second waits for the first, as if both were taken at once.
+// arrivals queues a bot's guilds that are being cached in steps, oldest first. A second large guild
+// waits for the first, as it would if each were cached in one step.
 type arrivals struct {
 	queue []*arrival
-	of    map[discord.Snowflake]*arrival // the same, by guild
+	of    map[discord.Snowflake]*arrival // the queue's items by guild
 }
 
 func newArrivals() arrivals { return arrivals{of: make(map[discord.Snowflake]*arrival)} }
@@ -21,13 +21,13 @@ func (q *arrivals) add(a *arrival) {
 	q.of[a.guild] = a
 }
 
-// next lets go of the first one.
+// next removes the first arrival.
 func (q *arrivals) next() {
 	delete(q.of, q.queue[0].guild)
-	q.queue = slices.Delete(q.queue, 0, 1) // which keeps no pointer to it
+	q.queue = slices.Delete(q.queue, 0, 1) // Delete clears the stale pointer
 }
 
-// now returns the arrivals as they are.
+// now returns a copy of the queue.
 func (q *arrivals) now() (all []arrival) {
 	for _, a := range q.queue {
 		all = append(all, *a)
@@ -53,7 +53,7 @@ func (b *Bot) digestArrivals(sum func(*Entry) Digest) (all Digest) {
 	return all
 }
 
-// write writes an arrival as its events, each with how far the first one is.
+// write writes an arrival's events, each with the progress of the first.
 func (a *arrival) write(w *sectionWriter) {
 	for _, h := range a.events {
 		w.item(func(e *writer) {
@@ -66,7 +66,7 @@ func (a *arrival) write(w *sectionWriter) {
 	}
 }
 
-// loadHeld puts an event of a snapshot where it waited.
+// loadHeld restores a held event from a snapshot.
 func (s *State) loadHeld(r *reader) error {
 	at := cache.Arrival{Stage: r.byte(), At: int(r.uint())}
 	h := &held{Entry: decodeEntry(r), slices: r.bytes(), deep: r.bool()}

@@ -8,29 +8,29 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// arrival is a guild that comes with so many people that it is taken in steps, one a Sweep. Taken
-// at once it would hold up the events of all other guilds for some tenths of a second. Its own
-// events wait here meanwhile, the GUILD_CREATE first, so nobody is shown half of it. Such a guild
-// is removed in the same way, behind its GUILD_DELETE.
+// arrival is a guild with so many members that it is cached in steps, one per Sweep. In one step it
+// would block the events of all other guilds for tenths of a second. Its own events wait here
+// meanwhile, the GUILD_CREATE first, so that nobody sees half a guild. After a GUILD_DELETE such a
+// guild is removed in the same way.
 type arrival struct {
 	guild         discord.Snowflake
-	cache.Arrival // of the first event
+	cache.Arrival // progress of the first event
 	events        []*held
 }
 
-// held is an event that waits. Neither it nor its entry, which has no position yet, is changed.
+// held is an event that waits for its guild. It is immutable, and so is its entry, which has no position yet.
 type held struct {
 	*Entry
-	slices []byte // of a GUILD_CREATE
+	slices []byte // Event.Slices; only for a GUILD_CREATE
 	deep   bool
 }
 
-// releaseBytes bounds the events of a guild that has arrived to which one step gives their effect.
+// releaseBytes bounds the held events that one step applies once their guild is complete.
 const releaseBytes = 1 << 20
 
-// hold has an event wait if its guild is being taken in steps, or has to be. An interaction
-// doesn't wait: Discord wants its answer within three seconds. What it shows of its member is
-// cached again in its turn, or the older GUILD_CREATE would undo it.
+// hold queues an event if its guild is being cached in steps, or has to be, and reports whether the
+// event waits. An interaction doesn't: Discord wants its answer within three seconds. It is queued
+// only to cache its member again, which the older GUILD_CREATE would overwrite.
 func (b *Bot) hold(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
@@ -57,8 +57,8 @@ func (b *Bot) hold(s *State, sh *Shard, in *intake, e *Event) bool {
 	return waits
 }
 
-// remind has what READY says of guilds that are being taken come in its turn, too: what waits is
-// of the session before, and would bring back a guild that Discord can't serve.
+// remind queues what READY says of each guild that is being cached in steps. The held events belong
+// to the previous session, and would otherwise make an unavailable guild available.
 func (b *Bot) remind(sh *Shard, ready []byte) {
 	if len(b.arrivals.queue) == 0 {
 		return
@@ -73,7 +73,7 @@ func (b *Bot) remind(sh *Shard, ready []byte) {
 	})
 }
 
-// wait puts an event behind those that wait with it.
+// wait appends an event to its arrival.
 func (b *Bot) wait(a *arrival, h *held) {
 	h.sum = h.digest(new(writer))
 	a.events = append(a.events, h)
@@ -88,8 +88,8 @@ func (b *Bot) begins(s *State, a *arrival, sh *Shard, e *Event) bool {
 	return !e.Deep && a.Begin(b.cache, int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw, e.Slices)
 }
 
-// arrive takes the next step of the first guild that is being taken. Once it is whole, its events
-// have their effect. As long as some wait, the bot is in the guild: READY looks for those it is in.
+// arrive does the next step for the first queued guild. Once the guild is complete, its held events are applied.
+// While any are left the bot must stay in the guild, since READY checks only guilds that the bot is in.
 func (b *Bot) arrive(s *State, most int) {
 	a := b.arrivals.queue[0]
 	_, in := b.cache.Home(a.guild)
@@ -107,13 +107,13 @@ func (b *Bot) arrive(s *State, most int) {
 	}
 }
 
-// release gives an event that has waited its effect, and reports false if that takes more steps.
-// there says that the bot is in the guild.
+// release applies a held event, or returns false if that takes more steps. there says that the bot
+// is in the guild.
 func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool {
 	sh, e := b.present(h), h.event()
 	in := &intake{at: h.At, sid: h.SID, handlers: handlerTable{h.Type: h.Handlers}}
 	if s.node(h.Runner) != nil {
-		in.runner = h.Runner // whose program has these handlers
+		in.runner = h.Runner // the handlers are those of its program
 	}
 	switch {
 	case a.Stage != 0 && h.Type == discord.EventGuildDelete:
@@ -126,7 +126,7 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 			return false
 		}
 		b.enter(s, sh, in, e, h.Handlers, nil)
-	case b.begins(s, a, sh, e): // the guild comes once more, or goes
+	case b.begins(s, a, sh, e): // the guild is created again, or removed
 		return false
 	case h.Type == discord.EventInteractionCreate, h.Type == discord.EventReady:
 		b.show(s, sh, e)
@@ -138,7 +138,7 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 	return true
 }
 
-// present returns the shard that an event is of by now: the bot may have got more since.
+// present returns the event's current shard: the bot may have got more shards since.
 func (b *Bot) present(h *held) *Shard {
 	sh := b.shards[h.Shard]
 	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.gone(sh, &Event{Guild: h.Guild})) {
@@ -154,11 +154,11 @@ func (h *held) event() *Event {
 // Sweeping reports whether there is anything for a Sweep to do.
 func (b *Bot) Sweeping() bool { return len(b.arrivals.queue) > 0 || b.cache.Sweeping() }
 
-// ArrivingBytes is about what the events that wait for their guilds take of a node's memory. It is
-// no part of the replicated state.
+// ArrivingBytes estimates the memory used by events that wait for their guilds. It is not part of
+// the replicated state.
 func (b *Bot) ArrivingBytes() int64 { return b.waiting }
 
-// Arriving reports whether events of a shard wait for their guild to be taken.
+// Arriving reports whether events of a shard wait for their guild to be cached.
 func (b *Bot) Arriving(k ShardKey) bool {
 	return slices.ContainsFunc(b.arrivals.queue, func(a *arrival) bool {
 		return slices.ContainsFunc(a.events, func(h *held) bool { return h.Shard == k })

@@ -2,36 +2,35 @@ package fsm
 
 import "slices"
 
-// Backlog is what a bot's journal keeps in memory for its handlers: the entries that
-// they have not finished, and those that they gave up. A node decides by it whether to
-// read more events; it is no part of the replicated state.
+// Backlog is what a bot's journal keeps in memory for its handlers: pending entries and dead
+// letters. A node uses it to decide whether to read more events. It is not part of the replicated
+// state.
 type Backlog struct {
-	// Bytes is about what all of that takes of a node's memory.
+	// Bytes estimates the memory that the backlog uses.
 	Bytes int64
 	// DeadBytes is the dead letters' part of Bytes.
 	DeadBytes int64
-	// Handler is the one with the most events, "" for none: Pending that it has not
-	// finished and Dead that it gave up.
+	// Handler is the handler with the most events, or "". Pending counts its unfinished events, and
+	// Dead those that it gave up.
 	Handler       string
 	Pending, Dead int
 }
 
-// entryMemory is what an entry takes of a node's memory besides its payload and what
-// was before it: the entry, its places in the journal's trees and in the dispatcher's
-// lanes. Measured with TestBacklogCountsWhatItTakes.
+// entryMemory is an entry's memory besides Raw and Before: the struct, and its slots in the
+// journal's trees and the dispatcher's lanes. Measured with TestBacklogCountsWhatItTakes.
 const entryMemory = 640
 
-// memory is about what an entry takes of a node's memory while handlers want it.
+// memory estimates the memory that a pending entry uses.
 func (e *Entry) memory() int64 { return int64(len(e.Raw) + len(e.Before) + entryMemory) }
 
 func (d *DeadLetter) memory() int64 { return d.Entry.memory() + int64(len(d.Err)) }
 
-// load is how much a handler has of a bot's backlog.
+// load is one handler's share of a bot's backlog.
 type load struct{ pending, dead int }
 
 // tally counts a bot's backlog as it changes.
 type tally struct {
-	bytes, deadBytes int64 // of pending entries and of dead letters
+	bytes, deadBytes int64 // memory of pending entries, and of dead letters
 	handlers         map[string]load
 }
 
@@ -58,7 +57,7 @@ func (t *tally) count(handlers []string, by load) {
 	}
 }
 
-// replaced counts an entry's successor, which mostly has the same handlers.
+// replaced updates the counts when e replaces old. The handlers are usually the same.
 func (t *tally) replaced(old, e *Entry) {
 	if !slices.Equal(old.Handlers, e.Handlers) {
 		t.count(old.Handlers, load{pending: -1})
@@ -79,5 +78,5 @@ func (j *journal) Backlog() Backlog {
 	return out
 }
 
-// BacklogBytes is the Bytes of Backlog, for those who ask often.
+// BacklogBytes is a cheaper way to get Backlog().Bytes.
 func (j *journal) BacklogBytes() int64 { return j.tally.bytes + j.tally.deadBytes }

@@ -21,20 +21,20 @@ const (
 	// MaxBatch is the size at which a batch is closed. A single command may
 	// be larger: see PartsFrom.
 	MaxBatch = 256 << 10
-	// maxEntry bounds what an entry may unpack to: a full batch, and behind it
-	// one event that is far larger than any that Discord sends.
+	// maxEntry bounds an entry's unpacked size: a full batch, plus one event that is far larger
+	// than any that Discord sends.
 	maxEntry = 64 << 20
-	// MaxCommand bounds a command: alone in an entry it must unpack.
+	// MaxCommand bounds a command, so that an entry with only that command can be unpacked.
 	MaxCommand = maxEntry - 16
-	// maxCommands bounds the commands of an entry. A command has two bytes at
-	// the least, so a batch that closes at MaxBatch cannot have as many.
+	// maxCommands bounds the commands of an entry. A command has at least two bytes, so a batch
+	// that closes at MaxBatch never has as many.
 	maxCommands = 1 << 17
 	// compressFrom is the size from which compression pays.
 	compressFrom = 512
 )
 
-// packing holds the buffers of EncodeBatch: of a full batch they are half a
-// megabyte, too much to ask the allocator to clear for each.
+// packing pools the buffers of EncodeBatch. For a full batch they are half a megabyte, too much to
+// allocate and clear each time.
 var packing = sync.Pool{New: func() any { return new(packBuffers) }}
 
 type packBuffers struct{ raw, packed []byte }
@@ -59,7 +59,7 @@ func EncodeBatch(cmds [][]byte) []byte {
 	if cap(w.b) <= 2*MaxBatch {
 		bufs.raw = w.b
 	}
-	// A log keeps entries for a while: without the slack.
+	// The log keeps entries for a while, so return copies without spare capacity.
 	if len(w.b) < compressFrom {
 		return bytes.Clone(w.b)
 	}
@@ -88,17 +88,16 @@ func encodeLarge(cmd []byte) (entry []byte, ok bool) {
 	return entry, err == nil && len(entry) < len(cmd)
 }
 
-// SplitBatch unpacks an entry into its commands, which refer to one buffer
-// that nobody else writes to.
+// SplitBatch unpacks an entry into its commands. They are slices of one buffer that nobody else
+// writes to.
 func SplitBatch(entry []byte) ([][]byte, error) {
 	cmds, _, err := splitBatch(nil, entry)
 	return cmds, err
 }
 
-// splitBatch is SplitBatch into scratch, if that is large enough, and not so
-// large that a small entry that the state keeps would hold much memory for
-// nothing. It returns the buffer that the commands refer to, or nil if they
-// refer to the entry.
+// splitBatch is SplitBatch with a buffer to reuse. It doesn't use scratch if that is too small, or
+// so large that the state would waste memory by keeping a small entry. It returns the buffer that
+// the commands refer to, or nil if they refer to the entry.
 func splitBatch(scratch, entry []byte) (cmds [][]byte, buf []byte, err error) {
 	if len(entry) == 0 {
 		return nil, nil, fmt.Errorf("%w: empty entry", ErrMalformed)

@@ -2,12 +2,11 @@ package fsm
 
 import "maps"
 
-// BotToken is a bot's Discord token, sealed: what opens it is on the nodes' own
-// disks.
+// BotToken is a bot's Discord token, sealed. The secret that opens it is on the nodes' own disks.
 type BotToken struct {
-	// Rev counts the tokens that the bot had, and what became of them.
+	// Rev counts the changes of the bot's token.
 	Rev   uint64
-	Epoch uint64 // of the cluster's secret that it is sealed under
+	Epoch uint64 // epoch of the cluster secret that seals it
 	Box   []byte // empty once the token was dropped
 }
 
@@ -26,8 +25,8 @@ func (s *State) BotToken(bot string) BotToken { return s.botTokens.byBot[bot] }
 // BotTokens returns the names of the bots that have, or had, a sealed token, sorted.
 func (s *State) BotTokens() []string { return sortedNames(s.botTokens.byBot) }
 
-// botTokens are the sealed tokens by bot. One that was dropped leaves its revision
-// behind, so that a late repeat doesn't bring it back.
+// botTokens are the sealed tokens by bot. A dropped token keeps its revision, so that a late repeat
+// doesn't bring it back.
 type botTokens struct {
 	byBot map[string]BotToken
 }
@@ -54,11 +53,10 @@ func (t *botTokens) decode(r *reader) {
 
 func (t *botTokens) clone() botTokens { return botTokens{maps.Clone(t.byBot)} }
 
-// SetBotToken replaces a bot's sealed token: by another token, by the same one
-// sealed anew, or, with an empty box, by none.
+// SetBotToken sets a bot's sealed token: a new token, or the same one sealed again. An empty box
+// drops it.
 //
-// Guard: the revision is that of the bot's token, and the epoch is one whose secret
-// every member holds or is about to.
+// Guard: Rev is the token's revision, and every member holds the secret of Epoch or is about to.
 type SetBotToken struct {
 	Bot   string
 	Rev   uint64

@@ -8,11 +8,9 @@ type ShardRef struct {
 	Shard ShardKey
 }
 
-// Changes is what one log entry did, for those who follow the state instead
-// of scanning it.
+// Changes is what one log entry did, so that observers needn't scan the state.
 type Changes struct {
-	// Who takes Added, then Altered, then Removed, each in order, has the
-	// pending entries.
+	// To track the pending entries, apply Added, then Altered, then Removed, each in order.
 	Added   []*Entry // new entries that handlers want
 	Altered []*Entry // pending entries whose runner, attempts or handlers changed
 	Removed []*Entry // entries that are done or dead
@@ -20,7 +18,7 @@ type Changes struct {
 	// Shards lists the shards whose record, session, sequence or permit
 	// changed, with repeats.
 	Shards []ShardRef
-	// Events are the batches of events that took effect. They are good during the call alone.
+	// Events are the batches of events that took effect. They are valid only during Observer.Applied.
 	Events []*Events
 	// Topology says that nodes, owners, sessions, permits or configuration
 	// changed: anything but events and their acknowledgements.
@@ -30,14 +28,14 @@ type Changes struct {
 	// Clients says that sessions of the proxy's clients began, ended, or went to
 	// another connection.
 	Clients bool
-	// Sweep says that there is something to do in steps, or was: see the command.
+	// Sweep says that stepwise work began, advanced or ended: see the command Sweep.
 	Sweep bool
 }
 
 func (c *Changes) reset() { *c = Changes{} }
 
-// readd reports a dead letter that is pending again. One that was buried by the
-// same log entry was never gone for a follower.
+// readd records that a dead letter is pending again. If the same log entry buried it, observers
+// never saw it go, and it counts as altered.
 func (c *Changes) readd(e *Entry) {
 	i := slices.IndexFunc(c.Removed, func(r *Entry) bool { return r.Bot == e.Bot && r.Pos == e.Pos })
 	if i < 0 {
@@ -48,7 +46,7 @@ func (c *Changes) readd(e *Entry) {
 	c.Altered = append(c.Altered, e)
 }
 
-// note records what a command that took effect was about.
+// note records what a successful command changed.
 func (c *Changes) note(cmd Command) {
 	switch cmd := cmd.(type) {
 	case *Events:

@@ -4,22 +4,20 @@ import "github.com/botnode/botnode/discord"
 
 // OpenClient opens a session of a client of the proxy.
 //
-// First and Base are set as it is applied: only from then on does the journal
-// have what the session wants. Room is how many numbers are kept for what it
-// begins with, if it isn't counted.
+// Apply sets First and Base, since only from then on does the journal take the session's events. In
+// a session that isn't counted, Room reserves numbers for the initial events.
 //
-// A key has so many sessions at most: one that no client is connected to goes then, and
-// where there is none the new one is refused. So a client that identifies again and
-// again crowds out no other.
+// A key has at most MaxKeySessions sessions. At the limit, one without a connected client is ended;
+// if there is none, the new session is refused. So a client that keeps identifying can't push out
+// another.
 //
-// Guard: its key has the right, the process is up, no session has the id, and
-// the bot has had no gap since Gaps were counted. Without the last, a repeat that
-// comes after a gap has ended the session would open it again, and a client that
-// hasn't been told would resume it behind the gap. A repeat after another end
-// opens a session whose id nobody knows any more, until its time is over.
+// Guard: the key has RightEvents, the process is up, the id is unused, and Gaps is still the bot's
+// OpenMark. Otherwise a late repeat could reopen a session that a gap has ended, and its client
+// would resume past the gap unaware. Before rules 3, a repeat after any other end reopens a session
+// that nobody knows, until it expires.
 type OpenClient struct {
 	Bot     string
-	Session ClientSession // Attach, Seq and Through are not sent, 1 and 0; First and Base don't count
+	Session ClientSession // Attach, Seq and Through aren't sent and start at 1, 0, 0; First and Base are ignored
 	Room    uint32
 	Gaps    uint64 // Bot.OpenMark as its proposer saw it
 }
@@ -79,8 +77,8 @@ func (c *OpenClient) apply(s *State) Result {
 	return Result{Version: cs.Attach}
 }
 
-// AttachClient gives a session to a new connection of its client, perhaps on
-// another node. The connection before is served no more.
+// AttachClient gives a session to a new connection of its client, perhaps on another node. The
+// previous connection is served no more.
 //
 // Guard: the session has had exactly Attach connections, and the process is up.
 type AttachClient struct {
@@ -133,7 +131,7 @@ func (c *AttachClient) apply(s *State) Result {
 	return Result{Version: next.Attach}
 }
 
-// TouchClient says that a session's client lives and what it has confirmed or, of a
+// TouchClient reports that a session's client is alive, with what it has confirmed or, for a
 // counted session, a newer place.
 //
 // Guard: the connection is the session's newest.
@@ -142,7 +140,7 @@ type TouchClient struct {
 	SID    string
 	Attach uint64
 	Seq    int64
-	// Through is ClientSession's.
+	// Through is as in ClientSession.
 	Through int64
 	Until   int64
 }
@@ -186,7 +184,7 @@ func (c *TouchClient) apply(s *State) Result {
 
 // CloseClient ends a session: its client has closed it for good.
 //
-// Guard: the connection that it came through is the session's newest.
+// Guard: the closing connection is the session's newest.
 type CloseClient struct {
 	Bot    string
 	SID    string
@@ -211,10 +209,10 @@ func (c *CloseClient) apply(s *State) Result {
 	return Result{}
 }
 
-// ExpireClients ends the sessions whose time is over.
+// ExpireClients ends the expired sessions.
 //
-// Guard: none. Now is the leader's clock: a session may last longer by what the
-// clocks of its node and of the leader differ.
+// Guard: none. Now is the leader's clock, so a session may last longer by the clock skew between
+// its node and the leader.
 type ExpireClients struct {
 	Bot string
 	Now int64 // Unix milliseconds

@@ -52,28 +52,27 @@ next:
 	return r, true
 }
 
-// ClientKey is what clients of the proxy show instead of the bot's token. The
-// key itself is nowhere: the state has its hash.
+// ClientKey is what clients of the proxy present instead of the bot's token. The state has only its
+// hash.
 type ClientKey struct {
 	Name   string
 	Hash   [32]byte // SHA-256 of the key
 	Rights Rights
-	At     int64 // when it was made, Unix milliseconds by its maker's clock
+	At     int64 // creation time, Unix milliseconds by the creator's clock
 }
 
 // The limits of client keys.
 const (
-	MaxClientKeys    = 1000 // of a bot
+	MaxClientKeys    = 1000 // per bot
 	MaxClientKeyName = 64   // bytes
 )
 
 // PutClientKey makes a client key known. Without RightEvents it ends the sessions
 // that were opened with the key.
 //
-// Guard: the bot exists, and no key has the name or the hash, but for this very
-// one, whose rights may be changed. A late repeat may bring back a key that was
-// dropped since, so At is part of the guard: a name remembers the newest At that
-// it was dropped with.
+// Guard: the bot exists, and no other key has the name or the hash; putting the same key again
+// changes its rights. A new key's At is above that of the last dropped key of its name, so that a
+// late repeat can't bring that one back.
 type PutClientKey struct {
 	Bot string
 	Key ClientKey
@@ -126,7 +125,7 @@ func (c *PutClientKey) apply(s *State) Result {
 	return Result{}
 }
 
-// putKey keeps keys and their index together.
+// putKey stores a key and indexes it by hash.
 func (c *clients) putKey(k ClientKey) {
 	c.keys[k.Name] = k
 	c.byHash[k.Hash] = k.Name
@@ -135,8 +134,7 @@ func (c *clients) putKey(k ClientKey) {
 // DropClientKey revokes a client key and ends the sessions that were opened with
 // it.
 //
-// Guard: the key is known under its name and hash. A late repeat thus finds a
-// key that came after it to be another.
+// Guard: name and hash match a known key, so a late repeat doesn't drop a newer key of that name.
 type DropClientKey struct {
 	Bot  string
 	Name string
@@ -173,7 +171,7 @@ func (c *DropClientKey) apply(s *State) Result {
 	return Result{}
 }
 
-// trimDropped bounds what is remembered of names that are gone: the oldest go.
+// trimDropped bounds the record of dropped names by forgetting the oldest.
 func (c *clients) trimDropped() {
 	for len(c.dropped) > MaxClientKeys {
 		oldest := ""
@@ -189,8 +187,8 @@ func (c *clients) trimDropped() {
 // ClientKeys returns the client keys of a bot by name.
 func (c *clients) ClientKeys() []ClientKey { return sortedValues(c.keys) }
 
-// ClientKeyOf returns the client key with a hash. How long that takes says
-// nothing of the key: a hash can't be chosen.
+// ClientKeyOf returns the client key with a hash. The lookup's timing reveals nothing of the key,
+// since an attacker can't choose a hash.
 func (c *clients) ClientKeyOf(hash [32]byte) (ClientKey, bool) {
 	name, ok := c.byHash[hash]
 	if !ok {
@@ -215,6 +213,6 @@ func (c *clients) ClientKeyNamed(name string) (ClientKey, bool) {
 	return k, ok
 }
 
-// NextClientKeyAt returns the At that a new key of a name needs at least: more
-// than that of the last one which was revoked, whatever the clocks say.
+// NextClientKeyAt returns the lowest At that a new key of a name may have: above that of the last
+// revoked one, whatever the clocks say.
 func (c *clients) NextClientKeyAt(name string) int64 { return c.dropped[name] + 1 }

@@ -6,12 +6,12 @@ type ResumePlace uint8
 // The answers to a RESUME.
 const (
 	ResumeGoesOn ResumePlace = iota
-	ResumeLost               // op 9 false: something between is gone
+	ResumeLost               // op 9 false: events to replay are gone
 	ResumeBadSeq             // 4007: there is no such number
 )
 
-// HasFrom reports whether a reader of the journal can go on at a position: all
-// from there on is retained.
+// HasFrom reports whether the journal retains every entry from pos on, so that a reader can
+// continue there.
 func (b *Bot) HasFrom(pos uint64) bool {
 	if pos > b.LastPos {
 		return pos == b.LastPos+1
@@ -20,14 +20,12 @@ func (b *Bot) HasFrom(pos uint64) bool {
 	return first != 0 && first <= pos
 }
 
-// ResumeClient judges where a client's session goes on after the number s: lost
-// if the journal has let go of what follows, or s is in the middle of what the
-// session began with.
+// ResumeClient returns where a client's session continues after the number s. It is lost if the
+// journal has dropped what follows, or if s lies within the session's initial events.
 //
-// What the client has confirmed by heartbeats counts, too: if it has cs.Seq still,
-// it lacks nothing up to cs.Through, so that a quiet session doesn't get lost
-// because the journal moved on under it. One that goes on before what it has
-// confirmed may lack what the journal has let go of.
+// Heartbeats count, too: a client that still has cs.Seq lacks nothing up to cs.Through, so a quiet
+// session isn't lost just because the journal has moved on. A client that resumes below cs.Seq may
+// lack entries that the journal has dropped.
 func (b *Bot) ResumeClient(cs *ClientSession, s int64) (next uint64, place ResumePlace) {
 	first, last := int64(cs.First)-cs.Base, int64(b.LastPos)-cs.Base
 	switch {

@@ -12,18 +12,17 @@ import (
 // ClientSession is the gateway session of a client of the proxy: a place in the
 // journal, and a filter. Any node can serve it.
 //
-// What it begins with, READY and a GUILD_CREATE for each guild, is made from the
-// caches as they were at a position P; the events after P follow. The last of what it
-// begins with has the number First-Base or a higher one, the others have lower ones.
+// Its initial events, READY and a GUILD_CREATE for each guild, are made from the caches as of a
+// position P; the events after P follow. The last initial event has the number First-Base or
+// higher, the others have lower numbers.
 //
-// The numbers of a counted session go up by one with each event that passes its filter
-// (see Counting). Before it is begun First is where it was opened, after that P. In a
-// session of older rules an event's number is its position less Base, and First stays
-// where it was opened.
+// The numbers of a counted session go up by one with each event that passes its filter (see
+// Counting). Its First is the position at which it was opened, and P after BeginClient. In a
+// session of older rules an event's number is its position minus Base, and First never changes.
 type ClientSession struct {
 	SID     string
 	Key     string // name of the client key that it was opened with
-	Shard   uint32 // the client's own shard, which has nothing to do with the bot's
+	Shard   uint32 // the client's own shard, unrelated to the bot's
 	Shards  uint32
 	Intents uint64
 	Base    int64
@@ -32,28 +31,27 @@ type ClientSession struct {
 	// the session has had: only the newest one is served.
 	Node   NodeRef
 	Attach uint64
-	// Conn is a number that the newest connection drew: it tells a repeat of an
-	// AttachClient from another connection's.
+	// Conn is the newest connection's random number. It distinguishes a repeated AttachClient from
+	// that of another connection.
 	Conn uint64
-	// Seq is the highest number that the client has confirmed, by a heartbeat or
-	// a RESUME. In a counted session it is that of the last event up to Through,
-	// whether the client has it or not.
+	// Seq is the highest number that the client has confirmed, by a heartbeat or a RESUME. In a
+	// counted session it is the number of the last event up to Through, confirmed or not.
 	Seq int64
 	// Through is the number up to which a client that has Seq lacks nothing: no event in
 	// between passed its filter. 0 if that isn't known. In a counted session it is a
 	// position.
 	Through int64
-	// Until is when the session is over if nothing more is heard of it, Unix
-	// milliseconds by the clock of the node that last heard of it.
+	// Until is when the session expires unless its client is heard from, Unix milliseconds by the
+	// clock of the node that last heard from it.
 	Until int64
 	Counting
 }
 
-// maxApplication bounds the object that is kept of READY, in bytes.
+// maxApplication bounds the application object that is kept from READY, in bytes.
 const maxApplication = 64 << 10
 
-// The most sessions of a bot's clients, and of one key. They count while entries are applied, so
-// other values need new rules (rules.go): nodes of two versions would differ.
+// The limits of client sessions, per bot and per key. Apply depends on them, so changing them needs
+// new rules (rules.go), or nodes of two versions would diverge.
 const (
 	MaxClientSessions = 10_000
 	MaxKeySessions    = 2_500
@@ -62,10 +60,10 @@ const (
 // clients is what a bot's state holds of the proxy's clients.
 type clients struct {
 	keys     map[string]ClientKey
-	byHash   map[[32]byte]string // names of keys
-	dropped  map[string]int64    // names that are gone, and the At of the last key
+	byHash   map[[32]byte]string // key names by hash
+	dropped  map[string]int64    // revoked names, with the At of their last key
 	sessions map[string]*ClientSession
-	intents  discord.Intents // of all sessions together
+	intents  discord.Intents // union of all sessions' intents
 	// ended counts the sessions that are over, from rules 3 on.
 	ended uint64
 }
@@ -77,8 +75,8 @@ func newClients() clients {
 	}
 }
 
-// clientSilence is after how many milliseconds without a word a session's client
-// counts as gone. One that is there is heard of every minute.
+// clientSilence is the silence, in milliseconds, after which a session's client counts as gone. A
+// connected client is heard from every minute.
 const clientSilence = 120_000
 
 // makeRoom makes room for the session next. If its key is at the limit, it ends the unused
@@ -116,9 +114,9 @@ func (c *clients) wants(event string) bool {
 // Discord.
 const ClientNonce = "bnp-"
 
-// unasked reports whether an event answers a request that no client has made,
-// while no handler wants it. Such events stay out of the journal: the chunks of a
-// large guild would push out what clients still need.
+// unasked reports whether an event answers a member request that no client made, and the bot has no
+// interest in its type. Such events stay out of the journal: a large guild's chunks would push out
+// what clients still need.
 func (b *Bot) unasked(e *Event) bool {
 	at := e.Raw
 	switch e.Type {
@@ -134,7 +132,7 @@ func (b *Bot) unasked(e *Event) bool {
 	return !strings.HasPrefix(jsonscan.String(jsonscan.Get(at, "nonce")), ClientNonce)
 }
 
-// drop ends the sessions that gone names.
+// drop ends the sessions for which gone returns true.
 func (c *clients) drop(s *State, gone func(*ClientSession) bool) {
 	c.intents = 0
 	for sid, cs := range c.sessions {
@@ -154,13 +152,13 @@ func (c *clients) drop(s *State, gone func(*ClientSession) bool) {
 // is ended to tell it.
 func (cs *ClientSession) shares(k ShardKey) bool { return k.Shares(cs.Shard, cs.Shards) }
 
-// endSharing ends the sessions that may have guilds of a shard: there is a gap in
-// it, of which their clients can't know.
+// endSharing ends the sessions that may share guilds with a shard that has a gap. Their clients
+// have no other way to learn of it.
 func (b *Bot) endSharing(s *State, k ShardKey) {
 	b.clients.drop(s, func(cs *ClientSession) bool { return cs.shares(k) })
 }
 
-// Shares reports whether a guild may be both of the shard and of shard i of n.
+// Shares reports whether a guild can belong both to k and to shard i of n.
 func (k ShardKey) Shares(i, n uint32) bool {
 	a, b := n, max(1, k.Layout)
 	for b != 0 {
@@ -184,9 +182,8 @@ func (s *State) clientSession(bot, sid string) (*Bot, *ClientSession, Result) {
 	return b, cs, Result{}
 }
 
-// ClientsRev changes whenever a session of a client, of whatever bot, may have
-// ended or gone to another connection, or its key lost a right. It is this node's
-// own, and says nothing to another one.
+// ClientsRev changes whenever a client session of any bot may have ended or moved to another
+// connection, or its key lost a right. The value is local to this node.
 func (s *State) ClientsRev() uint64 { return s.clientsRev }
 
 // ClientSession returns a session of a client of the proxy.
@@ -197,8 +194,8 @@ func (c *clients) ClientSession(sid string) (ClientSession, bool) {
 	return ClientSession{}, false
 }
 
-// OpenMark changes with everything after which a repeat of an OpenClient must not
-// open its session again: a gap, and the end of a session.
+// OpenMark changes with every gap and every ended session. After either, a repeated OpenClient must
+// not reopen its session.
 func (b *Bot) OpenMark() uint64 { return b.GapCount + b.clients.ended }
 
 // encodeEnded writes how many sessions of each bot's clients are over.
@@ -242,8 +239,7 @@ func (c *clients) ClientSessions() []ClientSession {
 	return out
 }
 
-// NextClientExpiry returns when the next session of a client is over if nothing
-// more is heard of it, Unix milliseconds.
+// NextClientExpiry returns the earliest Until of the client sessions, Unix milliseconds.
 func (c *clients) NextClientExpiry() (at int64, ok bool) {
 	for _, cs := range c.sessions {
 		if !ok || cs.Until < at {
@@ -273,8 +269,7 @@ func (cs *ClientSession) decode(r *reader) {
 	cs.Conn = r.uint()
 }
 
-// noteApplication keeps what READY says of the bot's application: a client's
-// READY says the same.
+// noteApplication keeps READY's application object, which a client's READY repeats.
 func (b *Bot) noteApplication(ready []byte) {
 	if app := jsonscan.Get(ready, "application"); len(app) > 0 && len(app) <= maxApplication && app[0] == '{' {
 		b.Application = bytes.Clone(app)

@@ -51,14 +51,14 @@ const (
 	KindUnlock     Kind = 43
 	KindFire       Kind = 44
 
-	// Of shards that an operator connects by hand.
+	// Shards that an operator connects by hand.
 	KindDisconnect Kind = 28
 	KindConnect    Kind = 29
 	KindImport     Kind = 50
 	KindEnlist     Kind = 8
 	KindPin        Kind = 26
 
-	// Of the proxy's clients.
+	// The proxy's clients.
 	KindPutClientKey  Kind = 60
 	KindDropClientKey Kind = 61
 	KindOpenClient    Kind = 62
@@ -68,7 +68,7 @@ const (
 	KindExpireClients Kind = 66
 	KindBeginClient   Kind = 67
 
-	// Of certificates and the cluster's secret.
+	// Certificates and the cluster's secret.
 	KindCharter       Kind = 70
 	KindPutJoinToken  Kind = 71
 	KindDropJoinToken Kind = 72
@@ -76,22 +76,21 @@ const (
 	KindHold          Kind = 74
 	KindRotate        Kind = 75
 
-	// Of who may do what at the admin API, and of the bots' tokens.
+	// Admin tokens, the bots' tokens, and state hashes.
 	KindPutAdminToken  Kind = 80
 	KindDropAdminToken Kind = 81
 	KindSetBotToken    Kind = 83
 	KindStateHash      Kind = 85
 )
 
-// Command is one change of the state. Its encoding, its guard and its effect
-// stand in one place; see the file of each type.
+// Command is one change of the state. Each command's encoding, guard and effect are in one file.
 type Command interface {
 	// Kind is the command's first byte.
 	Kind() Kind
 	encode(w *writer)
 	decode(r *reader)
-	// apply judges the guard and, if it holds, has its effect. It must not
-	// keep slices that it can reach unless it says that it owns them.
+	// apply checks the guard and, if it holds, changes the state. It may keep slices of the
+	// command's bytes only if keeps says so.
 	apply(s *State) Result
 }
 
@@ -169,8 +168,8 @@ func (e *UnknownKindError) Error() string {
 	return fmt.Sprintf("fsm: command of unknown kind %d: this node runs an older version than the cluster; upgrade it", e.Kind)
 }
 
-// NewerRulesError reports rules that this version does not have the effects
-// of. The node that meets them has to stop.
+// NewerRulesError reports rules that this version doesn't implement. The node that meets them has
+// to stop.
 type NewerRulesError struct{ Rules uint64 }
 
 // Error implements error.
@@ -187,8 +186,8 @@ func Encode(generation uint64, cmd Command) []byte {
 	return w.b
 }
 
-// sizeHint is about how long a command's encoding is. Batches of events are
-// large: growing into them would copy each twice.
+// sizeHint estimates the length of a command's encoding. Batches of events are large, and growing
+// the buffer would copy each twice.
 func sizeHint(cmd Command) int {
 	size := 128
 	switch c := cmd.(type) {

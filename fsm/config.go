@@ -25,8 +25,8 @@ type Config struct {
 	Placement string `json:"placement"`
 	// Failback returns shards to a preferred node once it is back and stable.
 	Failback bool `json:"failback"`
-	// FailbackAfterMS is how long that node must have been up without a break
-	// before, in milliseconds.
+	// FailbackAfterMS is how long that node must first have been up without a break, in
+	// milliseconds.
 	FailbackAfterMS int64 `json:"failback_after_ms"`
 	// Presence is the raw object of the presence that IDENTIFY carries.
 	Presence json.RawMessage `json:"presence,omitempty"`
@@ -39,14 +39,14 @@ type Config struct {
 	MaxAttempts int `json:"max_attempts"`
 	// IdentifyReserve is how many identifies of the daily limit stay unused.
 	IdentifyReserve int `json:"identify_reserve"`
-	// RESTPerSecond is the global limit of REST requests that the cluster keeps as
-	// a whole; 0 means Discord's 50 for Discord's own address, and none else.
+	// RESTPerSecond is the whole cluster's global limit of REST requests. 0 means 50 at Discord's
+	// own address, and no limit at any other.
 	RESTPerSecond int `json:"rest_per_second,omitempty"`
 	// Caches maps a kind of cached object to its policy.
 	Caches map[string]CachePolicy `json:"caches,omitempty"`
 }
 
-// CachePolicy is one kind's policy as it is written down.
+// CachePolicy is one kind's policy as the configuration writes it.
 type CachePolicy struct {
 	Mode     string `json:"mode"` // off, on, bounded
 	MaxCount int    `json:"max_count,omitempty"`
@@ -55,7 +55,7 @@ type CachePolicy struct {
 	Filter string `json:"filter,omitempty"`
 }
 
-// policy returns what p asks for.
+// policy validates p and converts it.
 func (p CachePolicy) policy() (out cache.Policy, err error) {
 	if p.MaxCount < 0 || p.MaxBytes < 0 {
 		return out, errors.New("a bound is a number above 0")
@@ -103,7 +103,7 @@ func (c *Config) encode() []byte {
 // Policies returns the cache policies that c asks for, over the defaults.
 func (c *Config) Policies() (cache.Policies, error) {
 	p := cache.DefaultPolicies()
-	for _, name := range slices.Sorted(maps.Keys(c.Caches)) { // the first mistake is the same on all nodes
+	for _, name := range slices.Sorted(maps.Keys(c.Caches)) { // sorted, so that all nodes report the same error
 		kind, err := cache.ParseKind(name)
 		if err == nil {
 			p[kind], err = c.Caches[name].policy()
@@ -115,9 +115,8 @@ func (c *Config) Policies() (cache.Policies, error) {
 	return p, nil
 }
 
-// ParseConfig reads the JSON of a configuration more strictly than Configure,
-// which has to take what a newer version wrote: a key that this version doesn't
-// know is a mistake here.
+// ParseConfig parses a configuration's JSON and rejects unknown keys. Configure is less strict,
+// since it has to accept what a newer version wrote.
 func ParseConfig(raw []byte) (Config, error) {
 	c := DefaultConfig()
 	dec := json.NewDecoder(bytes.NewReader(raw))
@@ -134,11 +133,10 @@ func ParseConfig(raw []byte) (Config, error) {
 
 // Configure creates a bot or changes its configuration.
 //
-// Guard: Rev is the revision in force, 0 for a bot that doesn't exist, and the
-// shards of a layout stay what they are. A repeat that carries what is already
-// in force is answered OK. Effect: cache policies, bounds and limits are in
-// force at once, what is cached follows by Sweep; the rest is for the leader
-// and the owners to act on.
+// Guard: Rev is the revision in force, 0 for a new bot, and changeShards accepts the shard setting.
+// A repeat that carries what is already in force is answered OK. Effect: cache policies, bounds and
+// limits apply at once, and cached objects follow by Sweep. The leader and the owners act on the
+// rest.
 type Configure struct {
 	Bot    string
 	Rev    uint64
@@ -186,10 +184,10 @@ func (c *Configure) apply(s *State) Result {
 	return Result{Version: b.ConfigRev}
 }
 
-// Layout puts a shard count in force and makes its shards FROM to TO known.
+// Layout puts a shard count in force and creates the shards From to To.
 //
-// Guard: the bot has no layout yet, or this one. Resharding will lift it. A layout that is no
-// longer what the configuration asks for is a late repeat.
+// Guard: the bot has no layout yet, or this one; only Succession gives it more shards. A first
+// layout that the configuration doesn't ask for is a late repeat, and is refused.
 type Layout struct {
 	Bot      string
 	Total    uint32
@@ -239,21 +237,21 @@ func (c *Layout) apply(s *State) Result {
 			b.shards[key] = sh
 		}
 		if anew {
-			sh.Parked = false // it may have been here before the number changed twice
+			sh.Parked = false // left parked if the count changed and changed back
 		}
 	}
 	return Result{}
 }
 
-// Interest is an event type and the handlers that want it; none means that
-// the journal takes it for readers that follow.
+// Interest is an event type and the handlers that want it. Without handlers, the journal takes the
+// type for followers only.
 type Interest struct {
 	Type     string
 	Handlers []string
 }
 
-// Interests replaces what the journal takes besides the events that a shard's
-// owner has handlers for: types for readers that follow.
+// Interests replaces the event types that the journal takes for followers, besides those that a
+// shard's owner has handlers for.
 //
 // Guard: Rev is the revision in force, or a late repeat would bring the list of
 // an older program back. A repeat that carries what is already in force is

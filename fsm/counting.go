@@ -11,8 +11,8 @@ import (
 // same events for it. Whether an event passes the session's filter depends only on
 // this, on the session's shard and intents, and on the event.
 type Counting struct {
-	// Rules were in force when the session was opened. A later version whose filter lets
-	// others pass has to judge by these. 0: the session isn't counted.
+	// Rules are those in force when the session was opened, or 0 if it isn't counted. A later
+	// version with a different filter has to keep filtering this session by these rules.
 	Rules  uint64
 	Self   discord.Snowflake // the bot's own user
 	Teller uint32            // the bot's shard from which USER_UPDATE is taken
@@ -21,7 +21,7 @@ type Counting struct {
 // Counted reports whether the session's numbers go up by one with each event.
 func (c *Counting) Counted() bool { return c.Rules > 0 }
 
-// counting is that of a session that is opened now.
+// counting returns the Counting for a session that is opened now.
 func (b *Bot) counting(s *State) Counting {
 	if !s.since(rulesCounted) {
 		return Counting{}
@@ -29,8 +29,8 @@ func (b *Bot) counting(s *State) Counting {
 	return Counting{Rules: s.Rules, Self: discord.Snowflake(jsonscan.ID(jsonscan.Get(b.cache.Self(), "id"))), Teller: b.Teller()}
 }
 
-// Teller is the first of the bot's shards that are connected here: shard 0 may be
-// another cluster's, or be disconnected by an operator.
+// Teller returns the bot's first shard that is connected here. Shard 0 may belong to another
+// cluster, or be parked.
 func (b *Bot) Teller() uint32 {
 	for _, sh := range b.sortedShards() {
 		if sh.Key.Layout == b.Layout && !sh.Parked {
@@ -40,10 +40,10 @@ func (b *Bot) Teller() uint32 {
 	return 0
 }
 
-// BeginClient says what a counted session begins with: Number events, made from the
-// caches as they were at the position Pos. Its client is sent nothing before.
+// BeginClient records a counted session's initial events: Number events, made from the caches as of
+// the position Pos. The client is sent nothing before it commits.
 //
-// Guard: the session's only connection says so. What is begun stays as it is.
+// Guard: Attach is the session's newest connection. A session that has begun is left unchanged.
 type BeginClient struct {
 	Bot    string
 	SID    string
@@ -86,16 +86,16 @@ func (c *BeginClient) apply(s *State) Result {
 	return Result{Version: next.Attach}
 }
 
-// ClientPlace is a place in a counted session: of the events that it is sent, those up
-// to the position Pos have the numbers up to Number.
+// ClientPlace is a place in a counted session: its events up to the position Pos have the numbers
+// up to Number.
 type ClientPlace struct {
 	Number int64
 	Pos    uint64
 }
 
-// ResumeCounted judges where a client's counted session goes on after the number s. It
-// returns the newest place that the cluster knows: StepBack leads from there to a lower
-// number, and counting on to a higher one, which the client may have made up.
+// ResumeCounted says whether a counted session can resume after the number s, and returns the
+// newest place that the cluster knows. From there StepBack finds a lower number. Counting forward
+// finds a higher one, unless the client has made it up.
 func (b *Bot) ResumeCounted(cs *ClientSession, s int64) (ClientPlace, ResumePlace) {
 	at := ClientPlace{Number: cs.Seq, Pos: uint64(cs.Through)}
 	switch {
@@ -107,8 +107,8 @@ func (b *Bot) ResumeCounted(cs *ClientSession, s int64) (ClientPlace, ResumePlac
 	return at, ResumeGoesOn
 }
 
-// StepBack goes back from a place to the one that has the number s, over so many
-// entries at most. lost means that the journal has let go of what follows s.
+// StepBack walks back from a place toward the number s, and looks at no more than most entries.
+// lost means that the journal has dropped what follows s.
 func (b *Bot) StepBack(at ClientPlace, s int64, most int, passes func(*Entry) bool) (to ClientPlace, lost bool) {
 	for ; at.Number > s && most > 0; most-- {
 		e, ok := b.journal.retained.Get(at.Pos)

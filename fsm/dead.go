@@ -1,8 +1,7 @@
 package fsm
 
-// Dead acts on a dead letter: Retry puts it back into the journal under its
-// old position, else it is dropped. A letter of a shard number that is not in force any more
-// goes to the shard that carries what belongs to none.
+// Dead drops a dead letter or, with Retry, puts it back into the journal at its old position. A
+// letter from an earlier layout goes to the bot's first connected shard.
 //
 // Guard: the letter is there. A repeat finds nothing left to do.
 type Dead struct {
@@ -17,7 +16,7 @@ func (*Dead) Kind() Kind { return KindDead }
 func (c *Dead) encode(w *writer) { w.string(c.Bot); w.uint(c.Pos); w.bool(c.Retry) }
 func (c *Dead) decode(r *reader) { c.Bot = r.string(); c.Pos = r.uint(); c.Retry = r.bool() }
 
-// wants reports whether handlers of an entry are left at the shard: a letter of others joins them.
+// wants reports whether an entry is still pending at the shard. A retried letter's handlers then join it.
 func (sh *Shard) wants(pos uint64) bool {
 	if sh == nil {
 		return false
@@ -49,7 +48,7 @@ func (c *Dead) apply(s *State) Result {
 		e := *d.Entry
 		e.Shard = sh.Key
 		e.Attempts, e.Deaths, e.Alone, e.Runner, e.Why = 0, 0, false, sh.Owner, sh.Why
-		e.Retries++ // what has become of it before is not about this one
+		e.Retries++ // so that a late Fail from before the retry has no effect
 		if p, ok := sh.pending.Get(e.Pos); ok {
 			// Other handlers want the entry still, and may be running.
 			e = *p

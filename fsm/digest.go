@@ -36,8 +36,8 @@ func (w *writer) hash() Digest {
 	return Digest{Hi: h.Hi, Lo: h.Lo}
 }
 
-// digest covers all of an entry that its handlers can see or that decides who
-// runs it. It writes to w, whose bytes nobody needs.
+// digest covers everything in an entry that handlers can see or that decides who runs it. It uses w
+// as scratch space.
 func (e *Entry) digest(w *writer) Digest {
 	w.b = w.b[:0]
 	w.byte('e')
@@ -83,8 +83,8 @@ func kvDigest(key string, item KVItem) Digest {
 	return w.hash()
 }
 
-// Digest returns the digest of the whole state. What is large is summed on
-// write; what is small is hashed here.
+// Digest returns the digest of the whole state. The large collections keep running sums; the rest
+// is hashed here.
 func (s *State) Digest() Digest {
 	var w writer
 	s.encodeSmall(&w)

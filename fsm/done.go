@@ -27,9 +27,9 @@ type KVChange struct {
 	Key    string
 	Value  []byte
 	Delete bool
-	// Expires is when the key goes by itself, Unix milliseconds by the writer's
-	// clock; 0 for never. A timer fires then; a negative time is one that fires at once, and
-	// at which it was set.
+	// Expires is when the key expires or the timer fires, Unix milliseconds by the writer's clock;
+	// 0 for never. A timer with a negative value fires at once; the absolute value is the time when
+	// it was set.
 	Expires int64
 	// Add is added to the decimal number that the key holds, absent meaning 0,
 	// instead of replacing the value; 0 for a plain write. It needs no read, so
@@ -37,7 +37,7 @@ type KVChange struct {
 	Add int64
 }
 
-// expires returns the time that the item has.
+// expires returns the Expires to store in the item.
 func (ch *KVChange) expires() int64 {
 	if _, _, timer := splitTimer(ch.Key); timer && ch.Expires < 0 {
 		return -ch.Expires
@@ -47,9 +47,9 @@ func (ch *KVChange) expires() int64 {
 
 // Done acknowledges one handler of one entry, with the handler's writes.
 //
-// Guard: the entry is there, the handler still in its set, the runner equal,
-// every version and range that was read is current, the writes are within limits. Effect: the writes take effect and
-// the handler leaves the set; the entry goes with its last handler.
+// Guard: the entry is pending, still has the handler and the same runner, every version and range
+// that was read is current, and the writes are within limits. Effect: the writes are applied and
+// the handler leaves the entry; the entry is removed with its last handler.
 type Done struct {
 	Bot     string
 	Shard   ShardKey
@@ -118,7 +118,7 @@ func (c *Done) apply(s *State) Result {
 	}
 	b.kv.write(c.Writes)
 	b.settle(s, sh, e, i)
-	b.rewritten(s, c.Writes) // after it: a timer's own function may set it again
+	b.rewritten(s, c.Writes) // after settle: a timer's own function may set it again
 	return sh.ok()
 }
 

@@ -13,15 +13,15 @@ type Event struct {
 	S     int64
 	Type  string
 	Guild discord.Snowflake // 0 where the event has none
-	// Lane orders the event: events of one lane are handled one after the
-	// other. It is the guild, else the channel, else 0.
+	// Lane orders the event: by default, events of one lane are handled one after the other. The
+	// owner sets it to an interaction's id, a channel or a guild (protocol.PlaceOf).
 	Lane discord.Snowflake
 	Deep bool   // nested too deep to be looked at: journaled, no effect on caches
 	Raw  []byte // the d of the frame
-	// Slices is where in Raw the members are that the caches look at, as
-	// cache.Slice found them; empty if nobody looked.
+	// Slices locates the JSON members of Raw that the caches read, as cache.Slice found them; empty
+	// if Raw wasn't scanned.
 	Slices []byte
-	// Skips names the owner's handlers that have nothing to do at the event: their filters say so.
+	// Skips names the owner's handlers whose filters reject the event.
 	Skips []string
 }
 
@@ -31,8 +31,8 @@ type Event struct {
 // Prev <= C < the last event's S. Effect: each event above C changes the
 // caches, enters the journal if the bot is interested, and then C is the last S.
 //
-// The owner looks through the payload once, so that no node has to do it again:
-// Guild, Lane and Slices travel with the event.
+// The owner scans the payload once, so that no other node has to: Guild, Lane and Slices travel
+// with the event.
 type Events struct {
 	Bot   string
 	Shard ShardKey
@@ -40,9 +40,8 @@ type Events struct {
 	SID   string
 	Prev  int64 // the sequence read before the first event, or the one sent in RESUME
 	At    int64 // when the first was read, Unix milliseconds
-	// Jump marks the first event after a RESUME whose number is not the next
-	// one: Discord may have withheld something. It is recorded as a gap, unless
-	// the number turns out to be the one after C.
+	// Jump says that the first event follows a RESUME and skips a number: Discord may have withheld
+	// something. It is recorded as a gap, unless the number turns out to be the one after C.
 	Jump bool
 	Evs  []Event
 	// Session is the session's number among the shard's (State.SessionNumber).
@@ -144,8 +143,8 @@ func (c *Events) apply(s *State) Result {
 		return Result{Code: Gap, C: sh.C, Epoch: sh.Epoch}
 	}
 	if c.Jump && sh.C+1 < c.Evs[0].S {
-		// C may have passed Prev since: by a batch of the same owner that was
-		// read before its RESUME and committed after it.
+		// C may have passed Prev, if the owner read a batch before its RESUME and committed it
+		// afterwards.
 		b.gap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
 	b.parts.drop(sh.Key, b.shards)
@@ -158,7 +157,7 @@ func (c *Events) apply(s *State) Result {
 		if !b.gone(sh, e) && !sh.repays(e) {
 			b.dispatch(s, sh, &in, e)
 		}
-		sh.C = max(sh.C, e.S) // as they go: numbers that don't rise have no effect
+		sh.C = max(sh.C, e.S) // per event, so that a number that doesn't rise has no effect
 	}
 	return sh.ok()
 }
@@ -166,13 +165,13 @@ func (c *Events) apply(s *State) Result {
 // intake is what the events of one command share on their way to the journal.
 type intake struct {
 	at       int64
-	sid      string       // of their entries
-	handlers handlerTable // of the owner's program
-	runner   NodeRef      // who runs their handlers; nobody for the shard's owner
+	sid      string       // session name for the entries
+	handlers handlerTable // handlers of the owner's program
+	runner   NodeRef      // runner of the entries; zero for the shard's owner
 }
 
-// session names the shard's session in the journal. A server may give a new session the id of
-// an old one, whose numbers come again; the nonces of messages are made of both.
+// session returns the session's name in the journal. Message nonces are made of this name and the
+// event's number, and a server may reuse a session id, whose numbers then repeat.
 func (sh *Shard) session(s *State) string {
 	if !s.since(rulesSessionName) {
 		return sh.SID
@@ -180,9 +179,9 @@ func (sh *Shard) session(s *State) string {
 	return sh.SID + "#" + strconv.FormatUint(sh.Sessions, 10)
 }
 
-// SessionNumber is what a command names a shard's session by, besides its id. A
-// server may give an id again, and a late command would then meet another session. It
-// is 0, for none, until every node knows it.
+// SessionNumber identifies a shard's session in commands, together with its id. A server may reuse
+// an id, and a late command would then hit the wrong session. It is 0, for none, until every node
+// knows rules 5.
 func (s *State) SessionNumber(sh *Shard) uint64 {
 	if !s.since(rulesSessionNumber) {
 		return 0
@@ -195,9 +194,9 @@ func (sh *Shard) has(s *State, sid string, number uint64) bool {
 	return sid != "" && sh.SID == sid && (number == 0 || number == s.SessionNumber(sh))
 }
 
-// payload returns an event's data as an entry keeps it: a copy, since an entry that refers to
-// the batch that brought it would keep hundreds of others for as long as its handler hangs. Data
-// that is most of its batch stays where it is: a copy of 25 MB takes 10 ms.
+// payload returns an event's data for an entry to keep. It copies: a slice of the batch would keep
+// hundreds of other events in memory while a handler hangs. Data that is most of its batch isn't
+// copied, since copying 25 MB takes 10 ms.
 func (s *State) payload(raw []byte) []byte {
 	if len(raw) < MaxBatch {
 		return bytes.Clone(raw)
@@ -217,21 +216,20 @@ func (b *Bot) wants(handlers handlerTable, event string) bool {
 	return b.clients.wants(event)
 }
 
-// cacheEffects returns those of the cache's effects that are in force for a shard's events.
+// cacheEffects returns the optional cache effects that are in force for a shard's events.
 func (s *State) cacheEffects(sh *Shard) cache.Effects {
 	told := discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
 	return cache.Effects{Threads: s.since(rulesThreads), Bans: s.since(rulesBans) && !told}
 }
 
-// dispatch gives one event its effect, unless its guild is being taken in steps.
+// dispatch applies an event, unless its guild is being cached in steps.
 func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
 	if !b.hold(s, sh, in, e) {
 		b.take(s, sh, in, e)
 	}
 }
 
-// take gives one event its effect: first on the caches, then on the
-// journal.
+// take applies an event to the caches, then to the journal.
 func (b *Bot) take(s *State, sh *Shard, in *intake, e *Event) {
 	handlers := in.wanting(e)
 	var before []byte
@@ -245,7 +243,7 @@ func (b *Bot) take(s *State, sh *Shard, in *intake, e *Event) {
 	b.enter(s, sh, in, e, handlers, before)
 }
 
-// show gives an event its effect on the caches.
+// show applies an event to the caches.
 func (b *Bot) show(s *State, sh *Shard, e *Event) {
 	if !e.Deep {
 		b.cache.Follow(s.cacheEffects(sh))

@@ -6,7 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// due is a key's time and the key, whose bytes are the item's.
+// due is a key and its expiry time. The key shares its bytes with the item's.
 type due struct {
 	at  int64
 	key string
@@ -14,15 +14,14 @@ type due struct {
 
 func (d due) before(o due) bool { return d.at < o.at || d.at == o.at && d.key < o.key }
 
-// MaxExpire bounds the keys that one Expire removes: a store of which much
-// expires at once must not hold up what waits behind it.
+// MaxExpire bounds the keys that one Expire removes, so that a mass expiry doesn't block the
+// commands behind it.
 const MaxExpire = 1000
 
-// Expire removes keys whose time has come.
+// Expire removes expired keys.
 //
-// Guard: none. Now is the leader's clock, so a key may stay for the time
-// between two sweeps, and for what the clocks of its writer and of the leader
-// differ.
+// Guard: none. Now is the leader's clock, so a key may outlive its time by the interval between two
+// sweeps, plus the clock skew between its writer and the leader.
 type Expire struct {
 	Bot string
 	Now int64 // Unix milliseconds
@@ -50,22 +49,21 @@ func (c *Expire) apply(s *State) Result {
 	return Result{}
 }
 
-// NextExpiry returns when the next key goes, Unix milliseconds.
+// NextExpiry returns when the next key expires, Unix milliseconds.
 func (kv *kv) NextExpiry() (at int64, ok bool) {
 	first, ok := kv.expiry.Min()
 	return first.at, ok
 }
 
-// KVRange is a stretch of keys that a handler listed: those with the prefix, up
-// to and with To, or to the end of the prefix if To is empty. Sum says what was
-// there.
+// KVRange is a range of keys that a handler listed: those with the prefix, up to and including To,
+// or all of them if To is empty. Sum is their RangeSum.
 type KVRange struct {
 	Prefix, To string
 	Sum        uint64
 }
 
-// RangeSum sums up the keys and versions of a range in order. A key that came,
-// went or changed gives another sum.
+// RangeSum hashes the keys and versions of a range in order. Adding, deleting or changing a key
+// changes the sum.
 type RangeSum struct{ w writer }
 
 // Add takes the next key.
@@ -77,8 +75,8 @@ func (r *RangeSum) Add(key string, version uint64) {
 // Sum returns the sum of what was added.
 func (r *RangeSum) Sum() uint64 { return xxh3.Hash(r.w.b) }
 
-// unchanged reports whether every range is as it was listed, or the prefix of
-// one that is not.
+// unchanged reports whether every range is as it was listed. If not, it returns a changed range's
+// prefix.
 func (kv *kv) unchanged(ranges []KVRange) (prefix string, ok bool) {
 	for _, rg := range ranges {
 		var sum RangeSum

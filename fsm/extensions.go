@@ -1,8 +1,8 @@
 package fsm
 
-// Whatever was added to the state since its first format stands behind that
-// format, each part under a number of its own. An empty part isn't written, so a
-// state that doesn't use it has the same bytes and digest as in older versions.
+// Additions to the state's first format are appended to it as numbered extensions. An empty
+// extension isn't written, so a state that doesn't use it has the same bytes and digest as in older
+// versions.
 
 // The numbers of the extensions. They are never reused.
 const (
@@ -15,7 +15,7 @@ const (
 	extensionSuccessions uint64 = 7
 )
 
-// extensions lists what stands behind the small part of the state, by number.
+// extensions lists the state's extensions by number.
 func (s *State) extensions() []extension {
 	return []extension{
 		{extensionTrust, s.trust.Rev > 0, s.trust.encode, s.trust.decode},

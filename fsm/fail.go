@@ -2,22 +2,21 @@ package fsm
 
 import "slices"
 
-// HandlerError is a handler that failed at an entry.
+// HandlerError is one handler's failure at an entry.
 type HandlerError struct {
 	Handler string
 	Err     string
-	// Limit is the number of attempts after which the handler gives the entry
-	// up; 0 for the bot's.
+	// Limit is the number of attempts after which the handler gives the entry up; 0 for the bot's
+	// MaxAttempts.
 	Limit uint32
 }
 
 // Fail records that an attempt at an entry failed, or (Alone) that it is
 // about to run alone because it outlived runners.
 //
-// Guard: the entry is there, the runner and the numbers of attempts and retries
-// equal.
-// Effect: the attempts rise. What a failed handler has reached its limit at
-// becomes a dead letter for that handler; the others keep the entry.
+// Guard: the entry is pending, and its runner, attempts and retries match. Effect: the attempts
+// rise by one. Each failed handler that has reached its limit leaves a dead letter; the others keep
+// the entry.
 type Fail struct {
 	Bot      string
 	Shard    ShardKey
@@ -26,8 +25,8 @@ type Fail struct {
 	Attempts uint32 // as the runner knows them, so that a repeat counts once
 	Alone    bool
 	Failed   []HandlerError
-	// Retries is the entry's, since a dead letter that is put back begins with
-	// no attempts: a repeat from before would bury it again.
+	// Retries is the entry's Retries. A retried dead letter starts again at 0 attempts, so a late
+	// repeat would otherwise bury it again.
 	Retries uint32
 }
 
@@ -87,8 +86,7 @@ func (c *Fail) apply(s *State) Result {
 	return sh.ok()
 }
 
-// giveUp takes the handlers that are at their limit out of next and makes dead
-// letters of what they leave.
+// giveUp removes the handlers that are at their limit from next, and makes dead letters for them.
 func (b *Bot) giveUp(failed []HandlerError, next *Entry) {
 	for _, f := range failed {
 		limit := f.Limit

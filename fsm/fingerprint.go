@@ -7,9 +7,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// printed lists the fields by which two sessions' copies of an event are recognised as the
-// same one. The rest of the payload may differ: a message's text depends on the intents,
-// and a guild's contents on the moment.
+// printed lists the fields that identify an event across two sessions. The rest of the payload may
+// differ: a message's text depends on the intents, and a guild's contents on the time.
 var printed = map[string][]string{
 	discord.EventMessageCreate:     {"id"},
 	discord.EventMessageUpdate:     {"id", "edited_timestamp", "pinned"},
@@ -17,9 +16,8 @@ var printed = map[string][]string{
 	discord.EventGuildCreate:       {"id"},
 }
 
-// Print returns a number that is the same for an event that two sessions are told. Discord
-// may write the members of an object in any order. It is part of what the log means: another
-// way to make it needs other rules.
+// Print returns a fingerprint that is equal for two sessions' copies of an event, in whatever order
+// Discord writes an object's members. Apply depends on it, so changing it needs new rules.
 func (e *Event) Print() uint64 {
 	kind := xxh3.HashString(e.Type)
 	if e.Deep {

@@ -4,10 +4,9 @@ package fsm
 // once, the commands behind them shouldn't have to wait for all.
 const MaxFire = 200
 
-// Fire has the timers of a function whose time has come run: each becomes an entry of the
-// journal, and is no timer any more.
+// Fire turns a function's due timers into journal entries.
 //
-// Guard: none; what isn't due stays. Now is the leader's clock.
+// Guard: none; timers that aren't due stay. Now is the leader's clock.
 type Fire struct {
 	Bot      string
 	Function string

@@ -6,12 +6,11 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// A bot that grows has shards of two layouts: the present ones, and of those to come the ones
-// that have taken over their guilds. The new number of shards is a multiple of the present
-// one. So all guilds of a coming shard belong to one present shard, and that one's owner
-// begins it.
+// A growing bot has shards of two layouts: the present ones, and the new ones that have taken over
+// their guilds. The new count is a multiple of the present one. So all guilds of a new shard belong
+// to one present shard, whose owner starts the new shard's session.
 
-// grow announces that a bot is to get more shards, or gives it up before the first has taken over.
+// grow announces that a bot is to get more shards, or cancels that before the first new shard has taken over.
 func (c *Succession) grow(b *Bot) Result {
 	switch {
 	case c.Rev+1 == b.SuccessionRev && (b.Next == c.Total) == c.On:
@@ -29,14 +28,14 @@ func (c *Succession) grow(b *Bot) Result {
 	if b.Next = 0; c.On {
 		b.Next = c.Total
 		for _, sh := range b.shards {
-			sh.Succession = false // the coming shards' sessions are new in any case
+			sh.Succession = false // the new shards get new sessions anyway
 		}
 	}
 	b.SuccessionRev++
 	return Result{Version: b.SuccessionRev}
 }
 
-// ungrowable says why a bot can't get so many shards, "" if it can.
+// ungrowable says why a bot can't grow to total shards, "" if it can.
 func (b *Bot) ungrowable(total uint32) string {
 	set, err := ParseShards(b.Config.Shards)
 	switch {
@@ -57,7 +56,7 @@ func (b *Bot) ungrowable(total uint32) string {
 	return ""
 }
 
-// unstoppable says why a growth can't be given up, "" if it can.
+// unstoppable says why a growth can't be canceled, "" if it can.
 func (b *Bot) unstoppable(total uint32) string {
 	if b.Next != total {
 		return "the bot isn't getting so many shards"
@@ -68,7 +67,7 @@ func (b *Bot) unstoppable(total uint32) string {
 	return ""
 }
 
-// Grown returns how many of the coming shards have taken over their guilds.
+// Grown returns how many of the new shards have taken over their guilds.
 func (b *Bot) Grown() (n int) {
 	for _, sh := range b.shards {
 		if sh.Key.Layout == b.Next && b.inUse(sh) {
@@ -78,14 +77,14 @@ func (b *Bot) Grown() (n int) {
 	return n
 }
 
-// inUse reports whether a shard is the bot's: one of the layout in force, or a coming one that
-// has its guilds.
+// inUse reports whether a shard is of the layout in force, or is a new shard that has taken over
+// its guilds.
 func (b *Bot) inUse(sh *Shard) bool {
 	return sh != nil && (sh.Key.Layout == b.Layout || b.Next != 0 && sh.Key.Layout == b.Next && sh.Sessions > 0 && !sh.Parked)
 }
 
-// Successor returns the shard whose next session the owner of a shard is to begin beside its
-// present one: the shard itself, one of those to come, or the zero key for none.
+// Successor returns the shard for which k's owner is to start a second session: k itself, a shard
+// of the next layout, or the zero key for none.
 func (b *Bot) Successor(k ShardKey) ShardKey {
 	sh := b.shards[k]
 	switch {
@@ -117,12 +116,12 @@ func (b *Bot) ShardOf(guild discord.Snowflake) ShardKey {
 	return ShardKey{Layout: b.Layout, Index: uint32(discord.ShardOf(guild, int(b.Layout)))}
 }
 
-// gone reports whether an event's guild is another shard's by now.
+// gone reports whether an event's guild has moved to a new shard.
 func (b *Bot) gone(sh *Shard, e *Event) bool {
 	return b.Next != 0 && sh.Key.Layout == b.Layout && b.ShardOf(e.Guild) != sh.Key && b.ShardOf(e.Guild).Layout == b.Next
 }
 
-// part makes a coming shard the bot's, with the guilds that a present one gives away.
+// part creates the new shard to, and moves its guilds there from the present shard.
 func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	sh := b.shards[to]
 	if sh == nil {
@@ -135,8 +134,8 @@ func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	return sh
 }
 
-// finish puts the coming layout in force once it is whole. The old shards are nobody's; what
-// their events' handlers still do goes on.
+// finish puts the next layout in force once all its shards have taken over. The old shards are
+// parked; handlers of their events run on.
 func (b *Bot) finish() {
 	if b.Grown() < int(b.Next) {
 		return

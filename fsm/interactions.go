@@ -15,17 +15,16 @@ const (
 	MaxInteractions = 1 << 16
 )
 
-// Interaction is what is remembered of an interaction that the bot was sent: who
-// knows its token may answer it.
+// Interaction records an interaction that the bot was sent. Anyone who knows its token may answer
+// it.
 type Interaction struct {
 	ID          discord.Snowflake
 	Application discord.Snowflake
 	At          int64 // when it was read, Unix milliseconds by its reader's clock
 }
 
-// tokenHash is what the state keeps of a token: a part of its SHA-256. A token
-// can't be guessed, so a plain hash gives nothing away, and how long a look-up
-// takes says nothing of the tokens that are there.
+// tokenHash is a prefix of a token's SHA-256. Tokens can't be guessed, so an unsalted hash reveals
+// nothing, and neither does the timing of a lookup.
 type tokenHash [16]byte
 
 func hashToken(token string) (h tokenHash) {
@@ -42,12 +41,12 @@ type noted struct {
 
 type notedTree = tree[uint64, noted]
 
-// interactions remembers the interactions of a bot that has clients of the proxy:
-// they answer without showing a key, and perhaps to a node that has never seen
-// them. Each is kept for as long as its token is good, as far as there is room.
+// interactions remembers the interactions of a bot that has client keys. Clients answer without a
+// key, perhaps at a node that has never seen them. Each interaction is kept while its token is
+// valid, up to MaxInteractions.
 type interactions struct {
-	order   notedTree // in the order in which they came
-	next    uint64    // the number of the next one in order
+	order   notedTree // by arrival
+	next    uint64    // next key of order
 	byToken map[tokenHash]uint64
 	digest  Digest
 }
@@ -116,7 +115,7 @@ func (n *noted) decode(r *reader) {
 	n.ID, n.Application, n.At = discord.Snowflake(r.uint()), discord.Snowflake(r.uint()), r.int()
 }
 
-// loadInteraction puts one of a snapshot's where it was.
+// loadInteraction restores an interaction from a snapshot.
 func (s *State) loadInteraction(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {
@@ -129,8 +128,8 @@ func (s *State) loadInteraction(r *reader) error {
 	return nil
 }
 
-// Interaction returns the interaction that the bot was sent with a token. It may
-// be older than InteractionLife: Apply has no clock to tell.
+// Interaction returns the interaction that has a token. It may be older than InteractionLife, since
+// Apply has no clock.
 func (in *interactions) Interaction(token string) (Interaction, bool) {
 	pos, ok := in.byToken[hashToken(token)]
 	if !ok {

@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Entry is a committed event in the journal. It is immutable: a change of its
-// state replaces it, so that whoever reads one may keep it.
+// Entry is a committed event in the journal. It is immutable: a change replaces the entry, so
+// readers may keep it.
 type Entry struct {
 	Bot   string
 	Pos   uint64 // never reused within a generation
@@ -20,19 +20,19 @@ type Entry struct {
 	Lane  discord.Snowflake
 	At    int64  // when it was read, Unix milliseconds by its reader's clock
 	Raw   []byte // the event's d
-	// Before is what the cache held of the object that an update or delete
-	// event is about; nil where nothing was, or no handler wants it.
+	// Before is the cached object as it was before an update or delete event; nil if none was
+	// cached, or no handler wants the event.
 	Before []byte
 
-	Handlers []string // those that are not done yet, sorted; nil once all are
+	Handlers []string // unfinished handlers, sorted; nil once all are done
 	Runner   NodeRef  // who may run the handlers
-	Attempts uint32   // how often it went to a runner again
+	Attempts uint32   // failed attempts, plus moves to another runner
 	Retries  uint32   // how often an operator put it back from the dead letters
-	Deaths   uint32   // how many of these because the runner before was gone while this one was the first of its lane
-	Alone    bool     // a Fail was committed as "started": its next death is its last
+	Deaths   uint32   // moves to another runner while the entry was first in its lane
+	Alone    bool     // a Fail marked it as running alone: if its runner dies now, it is a dead letter
 	Why      Why      // why its runner came to the shard
 
-	sum Digest // of all of the above once it is pending
+	sum Digest // digest of the fields above; set once the entry is pending
 }
 
 // clone returns a copy whose payload keeps no batch in memory.
@@ -42,13 +42,13 @@ func (e *Entry) clone() *Entry {
 	return &c
 }
 
-// entryOverhead is what an entry weighs in the retained bytes besides its Raw.
+// entryOverhead is what an entry counts toward the retained bytes besides Raw and Before.
 const entryOverhead = 200
 
 // maxRelease is how many retained entries one addition may release.
 const maxRelease = 1000
 
-// Weight is what the entry counts of the retained bytes.
+// Weight is what the entry counts toward the retained bytes.
 func (e *Entry) Weight() int64 { return e.weight() }
 
 func (e *Entry) weight() int64 { return int64(len(e.Raw) + len(e.Before) + entryOverhead) }
@@ -62,17 +62,17 @@ type DeadLetter struct {
 	Err   string
 }
 
-// journal holds the entries of a bot: those that handlers still want, without
-// bound, and the newest of all, bounded in bytes, for readers that follow.
+// journal holds a bot's entries: the pending ones, without bound, and the most recent ones, bounded
+// in bytes, for followers.
 type journal struct {
 	retained tree[uint64, *Entry] // by position
 	bytes    int64                // sum of the retained entries' weights
 	pending  int                  // entries in the shards' pending trees
 	pbytes   int64                // sum of their weights
 	dead     tree[uint64, *DeadLetter]
-	digest   Digest // of the pending entries and the dead letters
+	digest   Digest // sum over the pending entries and the dead letters
 	scratch  writer // for digests
-	tally    tally  // of the same, for the bound of the backlog
+	tally    tally  // their memory and counts, for the backlog's bound
 	fired    fired
 }
 
@@ -91,18 +91,18 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64) {
 		j.enlist(sh, e)
 		s.changes.Added = append(s.changes.Added, e)
 	}
-	// The newest stays even if it alone is over the bound. After the bound has
-	// shrunk, entries go over several additions: no single one stalls.
+	// The newest entry stays even if it alone exceeds the bound. After the bound has shrunk, the
+	// excess is released over several additions, so that none stalls.
 	for n := 0; n < maxRelease && j.bytes > retain && j.retained.Len() > 1; n++ {
 		_, old, _ := j.retained.PopMin()
 		j.bytes -= old.weight()
 	}
 }
 
-// enlist enters an entry among those that handlers want.
+// enlist makes an entry pending.
 func (j *journal) enlist(sh *Shard, e *Entry) {
 	e.sum = e.digest(&j.scratch)
-	sh.pending.Load(e.Pos, e) // a Set that is quick at the end, where most come
+	sh.pending.Load(e.Pos, e) // like Set, but fast for appends, the usual case
 	j.pending++
 	j.pbytes += e.weight()
 	j.digest.add(e.sum)
@@ -121,7 +121,7 @@ func (j *journal) replace(s *State, sh *Shard, old, e *Entry) {
 	s.changes.Altered = append(s.changes.Altered, e)
 }
 
-// remove takes an entry that has nothing left to do.
+// remove removes a pending entry.
 func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	sh.pending.Delete(e.Pos)
 	j.pending--
@@ -132,14 +132,14 @@ func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	s.changes.Removed = append(s.changes.Removed, e)
 }
 
-// bury makes an entry a dead letter, which shows it as last.
+// bury turns the pending entry e into a dead letter that holds last.
 func (j *journal) bury(s *State, sh *Shard, e, last *Entry, err string) {
 	j.remove(s, sh, e)
 	j.inter(last, err)
 }
 
-// inter keeps what was given up: an entry with the handlers that gave it up. It
-// joins what other handlers of the same entry left before.
+// inter stores a dead letter for e, whose Handlers are those that gave up. It merges the letter
+// with an earlier one of the same entry.
 func (j *journal) inter(e *Entry, err string) {
 	d := &DeadLetter{Entry: e.clone(), Err: err}
 	if had, ok := j.dead.Get(e.Pos); ok {
@@ -185,9 +185,9 @@ func (sh *Shard) heads() map[uint64]bool {
 	return heads
 }
 
-// rerun gives pending entries of a shard another runner: to, for each entry for which pick
-// says so. An entry that is given to nobody gets no new attempt. A runner's death counts only
-// against the entries in blamed: the others were waiting, and can't have caused it.
+// rerun gives each pending entry that pick selects the runner that pick returns. Moving to no
+// runner doesn't count as an attempt. A runner's death counts only against the entries in blamed:
+// the others were waiting, and can't have caused it.
 func (b *Bot) rerun(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entry) (to NodeRef, ok bool)) {
 	var picked []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
@@ -210,11 +210,10 @@ func (b *Bot) rerun(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entr
 	}
 }
 
-// adopt moves entries of a shard to its new owner: those whose runner is taken
-// from. An entry that was running alone because it had failed before
-// has now outlived another runner: it is a dead letter.
+// adopt gives the new owner the shard's entries whose runner satisfies taken. An entry that was
+// running alone has now outlived another runner, and becomes a dead letter.
 func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) bool) {
-	heads := sh.heads() // before killers are buried: what waited behind one is not to blame
+	heads := sh.heads() // before burying killers: entries that waited behind one aren't to blame
 	var killers []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
 		if e.Alone && taken(e.Runner) && e.Runner != to {

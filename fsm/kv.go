@@ -14,25 +14,25 @@ const (
 // KVItem is a value and its version. Values are immutable.
 type KVItem struct {
 	Value   []byte
-	Version uint64 // rises with every write of any key, so a key that was deleted and made again has another
-	// Expires is when the key goes by itself, Unix milliseconds by its writer's
-	// clock; 0 for never. Until the leader's sweep it is still there.
+	Version uint64 // rises with every write of any key, so a recreated key has a new version
+	// Expires is when the key expires, Unix milliseconds by its writer's clock; 0 for never. The
+	// key stays until the leader's next Expire.
 	Expires int64
 }
 
 // kv is a bot's replicated key-value store.
 type kv struct {
 	items  tree[string, KVItem]
-	rev    uint64 // the version given last
+	rev    uint64 // the last version assigned
 	bytes  int64
-	recent []kvRequest // the newest requests that were judged, for repeats
+	recent []kvRequest // answers to recent requests, for repeats
 	digest Digest
-	expiry dueIndex // of the items that expire; follows from them, as timers does
+	expiry dueIndex // items that expire; derived from items, like timers
 	timers timerIndexes
 }
 
-// kvRequest remembers the answer to a request, so that a repeat gets it again:
-// a write isn't done twice, and one that was in conflict isn't done later.
+// kvRequest remembers the answer to a request, so that a repeat gets the same one: a write isn't
+// applied twice, and one that conflicted isn't applied later.
 type kvRequest struct {
 	id       uint64
 	version  uint64
@@ -50,9 +50,8 @@ func (r kvRequest) result() Result {
 	return Result{Version: r.version}
 }
 
-// maxRecent bounds the answers that are remembered, so a repeat must come
-// before half as many other writes.
-
+// maxRecent bounds the remembered answers. A repeat is recognized if it comes within maxRecent/2
+// other writes.
 const maxRecent = 1024
 
 func newKVStore() kv {
@@ -94,7 +93,7 @@ var (
 	notAddable = refused("the key holds no number to add to, or the sum would be too large")
 )
 
-// current reports whether every read is still current, or a key that is not.
+// current reports whether every read is still current. If not, it returns a stale key.
 func (b *Bot) current(reads []KVRead) (key string, ok bool) {
 	for _, rd := range reads {
 		if b.KVRead(rd.Key).Version != rd.Version {
@@ -104,14 +103,14 @@ func (b *Bot) current(reads []KVRead) (key string, ok bool) {
 	return "", true
 }
 
-// write makes changes that are allowed.
+// write applies changes that have passed allowed.
 func (kv *kv) write(changes []KVChange) {
 	for _, ch := range changes {
 		kv.rev++
 		if ch.Add != 0 && !ch.Delete {
 			n, ok := kv.sum(ch)
 			if !ok {
-				continue // two additions of one command that are too much together
+				continue // two additions in one command overflow together
 			}
 			if item, _ := kv.items.Get(ch.Key); ch.Expires == 0 {
 				ch.Expires = item.Expires
@@ -154,9 +153,8 @@ func (kv *kv) drop(key string) {
 
 // KVWrite is a write from outside of a handler.
 //
-// Guard: the key has version IfVersion, if Conditional, and Lock is held with
-// Fence, if it names one. ID is the request's
-// random number, not 0: a repeat is answered like the first.
+// Guard: if Conditional, the key has version IfVersion; if Lock is set, it is held with Fence. ID
+// is the request's random number, not 0: a repeat gets the same answer as the first.
 type KVWrite struct {
 	Bot         string
 	ID          uint64

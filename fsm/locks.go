@@ -3,21 +3,20 @@ package fsm
 // LockState is who holds a named lock.
 type LockState struct {
 	Holder NodeRef
-	// Fence rises with every acquisition of any lock of the bot: of two that
-	// think that they hold a lock, the higher one does. Those of a later
-	// generation are higher: see fenceFrom.
+	// Fence rises with every acquisition of any lock of the bot. If two processes think that they
+	// hold a lock, the one with the higher fence does. A later generation has higher fences: see
+	// fenceFrom.
 	Fence uint64
 }
 
-// fenceFrom is the number above which a generation's fences begin, so that a
-// restore doesn't lead to fences being given twice.
+// fenceFrom is the number above which a generation's fences begin, so that no fence repeats after a
+// restore.
 func fenceFrom(generation uint64) uint64 { return (generation - 1) << 32 }
 
 // Lock acquires a named lock of a bot for a process.
 //
-// Guard: the process is up and nobody holds the lock. A repeat may acquire it
-// once more after it was released: the node that finds itself the holder of a
-// lock that it doesn't want releases it.
+// Guard: the process is up and the lock is free. A late repeat may acquire the lock again after its
+// release; a node releases any lock that it holds but doesn't want.
 type Lock struct {
 	Bot  string
 	Name string
@@ -80,7 +79,7 @@ func (c *Unlock) apply(s *State) Result {
 	return Result{}
 }
 
-// unlock releases the locks of a process that is gone, or all of them.
+// unlock releases the locks whose holder satisfies gone.
 func (b *Bot) unlock(gone func(NodeRef) bool) {
 	for name, l := range b.locks {
 		if gone(l.Holder) {

@@ -12,7 +12,7 @@ import (
 // block and must not call the Machine.
 type Observer interface {
 	// Applied reports the index of an entry and its changes to journals.
-	// The slices are the observer's to keep.
+	// The observer may keep the slices, except for the contents of Events.
 	Applied(index uint64, changes Changes)
 	// Restored reports that the whole state was replaced.
 	Restored(index uint64)
@@ -23,8 +23,8 @@ type Machine struct {
 	// Strict compares the digest with one computed from scratch after each
 	// entry, and panics when they differ. For tests. Set before use.
 	Strict bool
-	// OnFatal is called with an error that this node must not go on after,
-	// while the state is locked. Set before use; nil panics.
+	// OnFatal is called, with the state locked, when an error means that this node must stop. Set
+	// before use; nil panics.
 	OnFatal func(error)
 	// HashEvery is how many entries lie between two hash points, the same on all
 	// nodes of a cluster. Set before use; 0 for none.
@@ -32,11 +32,11 @@ type Machine struct {
 
 	mu        sync.RWMutex // guards everything below
 	state     *State
-	index     uint64 // of the last applied entry
-	hashes    hashes // what the state was at its hash points
+	index     uint64 // index of the last applied entry
+	hashes    hashes // digests at recent hash points
 	stopped   error  // why nothing is applied any more, or nil
 	observers []Observer
-	scratch   []byte        // for the commands of the next entry; used by the applying goroutine alone
+	scratch   []byte        // buffer to unpack the next entry; only the applying goroutine uses it
 	changed   chan struct{} // closed and replaced after each entry
 }
 
@@ -52,10 +52,10 @@ func (m *Machine) Observe(o Observer) {
 	m.observers = append(m.observers, o)
 }
 
-// Apply applies one log entry and returns a []Result, one a command. An entry
-// that isn't one has a single result and no effect but on the index.
+// Apply applies one log entry and returns a []Result, one per command. A malformed entry has a
+// single result and only advances the index.
 func (m *Machine) Apply(index uint64, entry []byte) any {
-	// Before the lock: readers needn't wait for it.
+	// Parse before locking, so that readers needn't wait.
 	cmds, results, buf, err := parse(m.scratch, entry)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,25 +91,25 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	return results
 }
 
-// reuse takes an entry's buffer for a later entry, unless something keeps it. A
-// buffer that one huge event made large is let go.
+// reuse saves an entry's buffer for a later entry, unless the state refers to it or one huge event
+// made it large.
 func (m *Machine) reuse(buf []byte) {
 	switch {
-	case buf == nil: // a small entry, which needed none
+	case buf == nil: // an uncompressed entry needs no buffer
 		return
 	case m.state.kept:
 		if len(buf) > 0 && cap(m.scratch) > 0 && &buf[0] == &m.scratch[:1][0] {
-			m.scratch = nil // it is the state's now
+			m.scratch = nil // the state owns it now
 		}
 		return
 	case cap(buf) > 2*MaxBatch:
 		return
 	}
 	if m.Strict {
-		clear(buf) // whoever refers to it after all is found out
+		clear(buf) // expose any reference that is left
 	}
 	if cap(buf) >= cap(m.scratch) {
-		m.scratch = buf // a small entry had one of its own
+		m.scratch = buf // a small entry's own buffer doesn't replace a larger one
 	}
 }
 
@@ -128,16 +128,16 @@ func (m *Machine) fatal(err error) {
 	m.OnFatal(err)
 }
 
-// parsed is a command with the generation that it was proposed under; cmd is
-// nil for one that has its result already.
+// parsed is a command with the generation that it was proposed under; cmd is nil if parsing already
+// gave its result.
 type parsed struct {
 	generation uint64
 	cmd        Command
 }
 
-// parse decodes the commands of an entry, into scratch if they fit, and answers
-// those that are none. It returns the buffer that they refer to, if it isn't the
-// entry. The error means that this version can't know what the entry does.
+// parse decodes the commands of an entry, into scratch if they fit, and fills in the results of
+// malformed or skipped ones. It returns the buffer that they refer to, unless that is the entry. An
+// error means that this version can't know what the entry does.
 func parse(scratch, entry []byte) ([]parsed, []Result, []byte, error) {
 	raws, buf, err := splitBatch(scratch, entry)
 	if err != nil {
@@ -171,8 +171,8 @@ func parseCommand(raw []byte) (parsed, Result, error) {
 	return parsed{generation: generation, cmd: cmd}, Result{}, nil
 }
 
-// Apply applies one command. The error is of a kind that this version must not
-// skip; everything else is a Result.
+// Apply applies one command. It returns an error only for an unknown kind that must not be skipped,
+// or for newer rules; everything else is a Result.
 func (s *State) Apply(cmd []byte) (Result, error) {
 	c, res, err := parseCommand(cmd)
 	if c.cmd == nil {
@@ -212,7 +212,7 @@ func keeps(cmd Command) bool {
 	return true
 }
 
-// timeless reports whether a command is judged under any generation.
+// timeless reports whether a command is accepted under any generation.
 func timeless(c Command) bool {
 	switch c.Kind() {
 	case KindRenew, KindInit:
@@ -236,16 +236,15 @@ func (m *Machine) Changed() <-chan struct{} {
 	return m.changed
 }
 
-// View calls f with the state held still. f must be quick, must not change
-// the state, and may keep only what is documented as immutable.
+// View calls f with the state read-locked. f must be quick, must not change the state, and may keep
+// only what is documented as immutable.
 func (m *Machine) View(f func(index uint64, s *State)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	f(m.index, m.state)
 }
 
-// Capture holds the state still for a snapshot. It fails only once the machine
-// has stopped.
+// Capture captures the state for a snapshot. It fails only once the machine has stopped.
 func (m *Machine) Capture() (*Capture, error) {
 	// The write lock, since a capture marks shared memory as shared.
 	m.mu.Lock()
@@ -266,7 +265,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	defer m.mu.Unlock()
 	next.clientsRev = m.state.clientsRev + 1
 	m.state, m.index = next, index
-	m.hashes.points = nil // of the state that is no more
+	m.hashes.points = nil // they describe the old state
 	for _, o := range m.observers {
 		o.Restored(index)
 	}
@@ -274,7 +273,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	return nil
 }
 
-// had returns the entry of a snapshot as this node's state has it, nil if it has none.
+// had returns this node's pending entry at the position of a snapshot's entry, or nil.
 func (m *Machine) had(e *Entry) *Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

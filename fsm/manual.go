@@ -2,13 +2,11 @@ package fsm
 
 import "github.com/botnode/botnode/discord"
 
-// Disconnect takes a shard from its owner and parks it: nobody is made its owner
-// again before a Connect.
+// Disconnect takes a shard from its owner and parks it: it gets no owner until a Connect.
 //
-// Guard: the epoch is in force. Effect: the epoch rises by one, so whatever its
-// owner proposes from then on is fenced and C is final. The session stays on
-// record, to go on here or elsewhere. Entries stay with those who run them: they
-// may be in the middle of a handler.
+// Guard: the epoch is in force. Effect: the epoch rises by one, so the owner's later proposals are
+// fenced and C is final. The session stays on record, to be resumed here or elsewhere. Entries stay
+// with their runners, which may be in the middle of a handler.
 type Disconnect struct {
 	Bot   string
 	Shard ShardKey
@@ -46,29 +44,27 @@ func (c *Disconnect) apply(s *State) Result {
 	return sh.ok()
 }
 
-// Connect ends what Disconnect began. It may bring the session of another
-// cluster, and makes a shard known that this one has not had before: a bot whose
-// shards are connected by hand has none at first.
+// Connect undoes Disconnect. It may bring another cluster's session, and it creates the shard if
+// this cluster has never had it: a bot whose shards are connected by hand starts with none.
 //
-// Guard: the shard is parked and the epoch is in force, or it is not known and
-// the epoch is 0; the shard count is the one in force; the session, if it is the
-// one on record, is not behind it. Effect: the epoch rises by one; To owns the
-// shard and has it pinned, unless it drains; if To is nobody, the leader finds
-// somebody.
+// Guard: the shard is parked and the epoch is in force, or it is unknown and the epoch is 0; the
+// shard count is the one in force; if the session is the one on record, C doesn't go back. Effect:
+// the epoch rises by one and To owns the shard, which is pinned there unless To is draining. If To
+// is zero, the leader picks an owner.
 //
-// What this cluster has not seen is on record as a gap: "elsewhere" for the
-// events between its own last session and the one that is brought, "state" for
-// guilds that aren't cached, since a resumed session gets no GUILD_CREATE.
+// What this cluster has missed is recorded as a gap: "elsewhere" for the events between its own
+// last session and the imported one, "state" for guilds that aren't cached, since a resumed session
+// gets no GUILD_CREATE.
 type Connect struct {
 	Bot   string
 	Shard ShardKey
 	Epoch uint64
 	To    NodeRef
-	// SID, URL and C are the session that goes on; without a SID it is the one on
-	// record, if there is one.
+	// SID, URL and C are the session to resume. Without a SID the session on record is resumed, if
+	// there is one.
 	SID, URL string
 	C        int64
-	// Guilds is the number of guilds that the session had where it comes from.
+	// Guilds is the number of guilds that the session had in the other cluster.
 	Guilds int64
 	At     int64 // Unix milliseconds
 }
@@ -118,15 +114,15 @@ func (c *Connect) apply(s *State) Result {
 	if !c.To.None() {
 		if !s.node(c.To).Draining {
 			sh.Pin, sh.PinWhy = c.To.ID, WhyHandoff
-			b.PinRev++ // what was ordered before it is older
+			b.PinRev++ // makes earlier Pins stale
 		}
 		b.adopt(s, sh, c.To, NodeRef.None)
 	}
 	return sh.ok()
 }
 
-// takeSession puts a session in force that comes from elsewhere. What was handled
-// there is a gap for this cluster's clients.
+// takeSession installs a session from another cluster. Events that were handled there are a gap for
+// this cluster's clients.
 func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 	gaps := b.GapCount
 	if sh.Sessions > 0 && (sh.SID != c.SID || sh.C != c.C) {
@@ -143,14 +139,13 @@ func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 		sh.owe(nil)
 	}
 	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.C
-	// Which intents it was begun with is not known here. They are taken for the
-	// configured ones, or a session that came with care would be ended at once.
+	// The session's intents are unknown here. Assume the configured ones, or the imported session
+	// would be ended at once as outdated.
 	sh.Intents = b.Config.Intents
 }
 
-// Import puts what another cluster had cached of a parked shard's guilds into the
-// caches, as events of Discord that a session would begin with. Nothing of it
-// enters the journal.
+// Import caches a parked shard's guilds as another cluster had them, from events like those that
+// begin a session. Nothing enters the journal.
 //
 // Guard: that of Connect. A repeat writes the same once more; one that comes
 // after the Connect is fenced.
@@ -218,9 +213,8 @@ func (c *Import) apply(s *State) Result {
 	return sh.ok()
 }
 
-// parked returns a shard that may be connected: one that is parked under an
-// epoch, or one that this cluster has not had, which is not the bot's before
-// know. A Result that is not OK says why it may not be.
+// parked returns a shard that may be connected: one that is parked under the epoch, or a new one,
+// which the caller adds with know. A Result other than OK says why the shard can't be connected.
 func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
 	if sh := b.shards[k]; sh != nil {
 		switch {
@@ -242,7 +236,7 @@ func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
 	return &Shard{Key: k, Parked: true, pending: newTree[uint64, *Entry]()}, Result{}
 }
 
-// know makes a shard the bot's, and its layout the one in force.
+// know adds a shard to the bot and puts its layout in force.
 func (b *Bot) know(sh *Shard) {
 	b.shards[sh.Key] = sh
 	b.Layout = sh.Key.Layout

@@ -19,13 +19,13 @@ func (c *Init) apply(s *State) Result {
 
 // Up registers a new process of a node.
 //
-// Guard: the incarnation is newer than the node's last of this generation; the
-// first is 1. Effect: the node is up; what its older incarnations owned or ran
-// belongs to nobody, and no shard is pinned to it any more.
+// Guard: the incarnation is newer than the node's last in this generation; the first is 1. Effect:
+// the node is up. Shards and entries of its older incarnations are unassigned, and its pins are
+// removed.
 type Up struct {
 	Node NodeRef
-	// Weight is the node's share of the shards relative to the others'. One of
-	// weight 0 gets a shard only where no other node can have it.
+	// Weight is the node's relative share of the shards. A node of weight 0 gets a shard only if no
+	// other node can have it.
 	Weight uint32
 	// MaxShards bounds the shards that the node is given; 0 is no bound.
 	MaxShards uint32
@@ -67,8 +67,8 @@ func (c *Up) apply(s *State) Result {
 
 // Down records that a node's process is dead.
 //
-// Guard: it is the node's newest incarnation. Effect: the node is not up, and
-// what it owned or ran belongs to nobody; its pins are gone.
+// Guard: it is the node's newest incarnation. Effect: the node is not up, its shards and entries
+// are unassigned, and its pins are removed.
 type Down struct{ Node NodeRef }
 
 // Kind implements Command.
@@ -87,7 +87,7 @@ func (c *Down) apply(s *State) Result {
 	return Result{}
 }
 
-// release takes everything from a process that is gone, the node's newest.
+// release takes pins, shards, entries and locks from a node's newest process, which is gone.
 func (s *State) release(ref NodeRef) {
 	s.unpin(ref.ID)
 	for _, name := range s.BotNames() {
@@ -104,10 +104,9 @@ func (s *State) release(ref NodeRef) {
 	}
 }
 
-// Enlist records that a process belongs to the cluster's present run. A run is
-// from the bots' first start to the end of the last process that was in it. If an
-// enlisted process is alive, only some nodes have died. If none is, the whole
-// cluster has just started.
+// Enlist records that a process belongs to the cluster's current run. A run lasts from the bots'
+// first start until its last process ends. If an enlisted process is alive, only some nodes have
+// died. If none is, the whole cluster has just started.
 //
 // Guard: it is the node's newest process, and up.
 type Enlist struct{ Node NodeRef }
@@ -127,8 +126,8 @@ func (c *Enlist) apply(s *State) Result {
 	return Result{}
 }
 
-// Forget removes a node that has left the cluster from among the nodes that
-// are up or draining, and makes its certificates void.
+// Forget marks a node that has left the cluster as neither up nor draining, and revokes its
+// certificates.
 type Forget struct{ ID string }
 
 // Kind implements Command.
@@ -153,8 +152,7 @@ func (c *Forget) apply(s *State) Result {
 	return Result{}
 }
 
-// Drain says whether a node is to have no shards. Those that are pinned to it
-// are so no longer.
+// Drain sets whether a node is to have no shards. Draining removes the pins to it.
 type Drain struct {
 	ID string
 	On bool
@@ -178,12 +176,11 @@ func (c *Drain) apply(s *State) Result {
 	return Result{}
 }
 
-// Renew starts a new generation after a restore or a recovery: whatever was
-// proposed before it is void, every shard is unassigned, every node registers
-// again.
+// Renew starts a new generation after a restore or a recovery: earlier proposals are void, every
+// shard is unassigned, and every node registers again.
 //
-// Guard: the generation is newer. Epochs go on from where the restored state
-// has them; what may rewind is fenced by the generation.
+// Guard: the generation is newer. Epochs continue from the restored state; the generation fences
+// any number that repeats.
 type Renew struct {
 	Generation   uint64
 	KeepSessions bool
@@ -204,7 +201,7 @@ func (c *Renew) apply(s *State) Result {
 	}
 	s.Generation = c.Generation
 	for _, n := range s.nodes {
-		n.Up, n.Inc, n.Enlisted = false, 0, false // a process that lives registers again under its old incarnation
+		n.Up, n.Inc, n.Enlisted = false, 0, false // a live process registers again under its old incarnation
 	}
 	clear(s.programs) // and so does its program
 	for _, name := range s.BotNames() {
@@ -214,7 +211,7 @@ func (c *Renew) apply(s *State) Result {
 			b.permits[key] = p
 		}
 		b.unlock(func(NodeRef) bool { return true })
-		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may begin again
+		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may repeat
 		for _, sh := range b.sortedShards() {
 			sh.Owner, sh.From = NodeRef{}, NodeRef{}
 			sh.Pin, sh.PinWhy = "", WhyNormal

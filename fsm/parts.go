@@ -13,17 +13,17 @@ import (
 const (
 	// PartsFrom is the size from which an Events command is proposed in parts.
 	PartsFrom = 2 << 20
-	// partBytes is so little that a part fits the buffers which ordinary batches reuse.
+	// partBytes is small enough for a part to fit the buffers that ordinary batches reuse.
 	partBytes = 2*MaxBatch - 4096
 )
 
 // Part carries a piece of a large Events command. As one entry of the log, 25 MB would hold up all
 // other shards while each node stores and unpacks it.
 //
-// Guard: the epoch is in force, the session is the shard's, C < Last, and the part is a command's first
-// one or follows those that are there.
-// Effect: it is kept; a first part replaces those of another command. With the last one the command is
-// applied, under its own guard, and gives the result.
+// Guard: the epoch is in force, the session is the shard's, C < Last, and the part begins a command
+// or follows the stored ones. Effect: the part is stored; a first part replaces the parts of
+// another command. The last part applies the whole command, under that command's guard, and returns
+// its result.
 type Part struct {
 	Bot     string
 	Shard   ShardKey
@@ -31,13 +31,13 @@ type Part struct {
 	SID     string
 	Session uint64
 	Last    int64  // the last event's S
-	Sum     Digest // of the whole command, which it names
-	Size    uint64 // of the whole command
+	Sum     Digest // hash that identifies the whole command
+	Size    uint64 // length of the whole command
 	At      uint64
 	Data    []byte
 }
 
-// Parts cuts an Events command into parts; encoded is what Encode has made of it.
+// Parts cuts an Events command into parts; encoded is its encoding.
 func Parts(c *Events, encoded []byte) iter.Seq[*Part] {
 	return func(yield func(*Part) bool) {
 		p := Part{
@@ -100,10 +100,10 @@ func (c *Part) apply(s *State) Result {
 		b.parts[c.Shard] = have
 		return sh.ok()
 	}
-	return have.applyWhole(s) // if it has an effect, that drops the parts
+	return have.applyWhole(s) // Events drops the parts if it takes effect
 }
 
-// applyWhole applies the command that parts have made.
+// applyWhole applies the reassembled command.
 func (c *Part) applyWhole(s *State) Result {
 	generation, cmd, err := Decode(c.Data)
 	if e, ok := cmd.(*Events); err != nil || !ok || e.Bot != c.Bot || e.Shard != c.Shard {
@@ -112,12 +112,12 @@ func (c *Part) applyWhole(s *State) Result {
 	return s.judge(parsed{generation: generation, cmd: cmd})
 }
 
-// parts holds the beginning of one command for each shard, as a single Part. Bytes are only appended
-// to it, so a capture can share them.
+// parts holds each shard's incomplete command, as a single Part. Bytes are only appended, so a
+// capture can share them.
 type parts map[ShardKey]Part
 
-// drop forgets what nobody will complete: the parts of a shard that has gone on without them, and
-// those of owners that were replaced.
+// drop forgets commands that will never be completed: that of a shard that has moved on without it,
+// and those of replaced owners.
 func (all parts) drop(of ShardKey, shards map[ShardKey]*Shard) {
 	maps.DeleteFunc(all, func(k ShardKey, p Part) bool {
 		sh := shards[k]
@@ -149,7 +149,7 @@ func (all parts) write(w *sectionWriter) {
 	w.end()
 }
 
-// loadParts puts back the beginning of a command that a snapshot has.
+// loadParts restores an incomplete command from a snapshot.
 func (s *State) loadParts(r *reader) error {
 	var p Part
 	p.decode(r)

@@ -33,8 +33,8 @@ func (c *Budget) apply(s *State) Result {
 
 // Permit allows the owner of a shard one IDENTIFY under a concurrency key.
 //
-// Guard: the epoch is in force, the shard has no session or is to have another one, nobody
-// holds the key, and more identifies remain than the reserve.
+// Guard: the epoch is in force, the shard has no session or is to get a successor, the key is free,
+// and more identifies remain than the reserve.
 type Permit struct {
 	Bot   string
 	Shard ShardKey
@@ -88,7 +88,7 @@ func (c *Permit) apply(s *State) Result {
 
 // Clear gives an identify key back.
 //
-// Guard: the key is held by (Shard, Epoch).
+// Guard: the key is held by (Shard, Epoch, Ask).
 type Clear struct {
 	Bot   string
 	Shard ShardKey

@@ -1,9 +1,9 @@
 package fsm
 
-// Pin binds shards to a node, or takes their pins away. The leader moves a
-// shard to where it is pinned, and leaves it there: neither even load nor
-// fail-back moves it. A pin ends with the process of its node, with the node's
-// drain or removal, and when the shard has to be granted elsewhere.
+// Pin binds shards to a node, or removes their pins. The leader moves a pinned shard to its node
+// and leaves it there: neither load balancing nor fail-back moves it. A pin ends when the node's
+// process ends, when the node is drained or removed, and when the shard has to be granted
+// elsewhere.
 //
 // Guard: Rev is the number of changes so far, or a late repeat would bring an
 // older pin back; the shards are of the layout in force, and To is up and not
@@ -12,8 +12,8 @@ type Pin struct {
 	Bot    string
 	Rev    uint64
 	To     string   // node id; "" takes the pins away
-	Why    Why      // what a move that follows is called
-	Layout uint32   // of the shards
+	Why    Why      // reason to record for the resulting move
+	Layout uint32   // the shards' layout
 	Shards []uint32 // their indexes
 }
 
@@ -76,7 +76,7 @@ func (c *Pin) apply(s *State) Result {
 	return Result{Version: b.PinRev}
 }
 
-// unpin takes the pins to a node away.
+// unpin removes the pins to a node.
 func (s *State) unpin(id string) {
 	for _, b := range s.bots {
 		for _, sh := range b.shards {

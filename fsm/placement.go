@@ -11,14 +11,13 @@ const preferPrefix = "prefer:"
 
 // Placement is a bot's placement as it is written in its configuration.
 type Placement struct {
-	// Prefer names the nodes that the bot is to run on: it runs on the first
-	// group of which a node lives, spread over the nodes of that group. Empty
-	// means spread over all nodes.
+	// Prefer lists groups of nodes. The bot is spread over the first group that has a live node.
+	// Empty means spread over all nodes.
 	Prefer [][]string
 }
 
-// ParsePlacement reads "spread", or "prefer:" and groups with commas between
-// them, each of names with plus signs between them.
+// ParsePlacement parses "spread", or "prefer:" followed by comma-separated groups, each of node
+// names joined by plus signs.
 func ParsePlacement(text string) (Placement, error) {
 	if text == "" || text == "spread" {
 		return Placement{}, nil
@@ -45,11 +44,10 @@ func ParsePlacement(text string) (Placement, error) {
 	return p, nil
 }
 
-// nodeNameLetters are those of node ids.
+// nodeNameLetters are the characters allowed in node ids.
 const nodeNameLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-// Group returns the place of a node among the groups: 0 for the first, and
-// the number of groups for a node that none names.
+// Group returns the index of a node's group, or the number of groups if the node is in none.
 func (p Placement) Group(id string) int {
 	i := slices.IndexFunc(p.Prefer, func(names []string) bool { return slices.Contains(names, id) })
 	if i < 0 {

@@ -21,9 +21,9 @@ type presence struct {
 
 // Presence sets the presence of one shard, or of all.
 //
-// Guard: Rev is the number of changes before it, or a late repeat would bring
-// an old presence back. Raw is the d of an op 3 (events/gateway-events.mdx,
-// "Update Presence"); empty takes a presence back.
+// Guard: Rev is the number of changes so far, or a late repeat would bring an old presence back.
+// Raw is the d of an op 3 (events/gateway-events.mdx, "Update Presence"); empty goes back to the
+// configured presence.
 type Presence struct {
 	Bot   string
 	Rev   uint64

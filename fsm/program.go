@@ -13,12 +13,11 @@ type BotProgram struct {
 	Handlers []Interest
 }
 
-// Program registers what a process runs. It is proposed before the process's
-// Up, so that no event finds it an owner without a program.
+// Program registers what a process runs. It is proposed before the process's Up, so that the
+// process never owns a shard without a program.
 //
-// An event is handled by the handlers that the program of its shard's owner
-// has. While versions of a program are replaced node by node, an event thus has
-// the handlers of one of them, never of both or of none.
+// An event gets the handlers of its shard's owner. So during a rolling upgrade it has the handlers
+// of exactly one version of the program.
 //
 // Guard: no newer process of the node has registered.
 type Program struct {
@@ -83,7 +82,7 @@ func (c *Program) apply(s *State) Result {
 	return Result{}
 }
 
-// forgetPrograms drops the programs of a node's processes that came before one. It keeps that
+// forgetPrograms drops the programs of a node's processes that are older than before. It keeps that
 // of the node's current process, whose events may still be in flight.
 func (s *State) forgetPrograms(before NodeRef) {
 	var inForce uint64
@@ -164,7 +163,7 @@ func (s *State) HandlersOf(owner NodeRef, bot, event string) []string {
 // sortedNames returns a map's keys in order.
 func sortedNames[V any](m map[string]V) []string { return sortedKeys(m, strings.Compare) }
 
-// sortedValues returns what a map has, in the order of the names.
+// sortedValues returns a map's values in the order of their keys.
 func sortedValues[V any](m map[string]V) []V {
 	out := make([]V, 0, len(m))
 	for _, name := range sortedNames(m) {

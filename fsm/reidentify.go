@@ -3,10 +3,10 @@ package fsm
 // Reidentify ends a session on purpose, so that the shard begins one with the
 // intents that are configured now.
 //
-// Guard: the epoch is in force, the session is the shard's and was begun with
-// other intents, no other shard of the bot is on its way to such a new session,
-// and more identifies remain than the reserve. Effect: the shard has no
-// session, its owner identifies. The next READY records a gap of kind "planned".
+// Guard: the epoch is in force, the session is the shard's and began with other intents, no other
+// shard of the bot is waiting for a planned session, and more identifies remain than the reserve.
+// Effect: the shard has no session, so its owner identifies. The next READY records a gap of kind
+// "planned".
 type Reidentify struct {
 	Bot   string
 	Shard ShardKey
@@ -54,12 +54,12 @@ func (c *Reidentify) apply(s *State) Result {
 	return sh.ok()
 }
 
-// Sweep goes on with what is done in steps: guilds of very many members that have come, and what
-// a change of cache policies has begun.
+// Sweep does the next step of stepwise work: caching or removing a very large guild, or applying
+// changed cache policies.
 //
-// Guard: Step is the number of sweeps that the bot has had, and there is
-// something left to do. Effect: so many objects are looked at, and those that
-// the policies don't keep any more are dropped.
+// Guard: Step is the number of sweeps that the bot has had, and work is left. Effect: up to Most
+// objects are processed, of the first queued guild if there is one. Otherwise those that the
+// policies reject are dropped.
 type Sweep struct {
 	Bot  string
 	Step uint64

@@ -6,35 +6,31 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// Renewal says how a state that was read from a file goes on in a cluster.
+// Renewal says how a cluster continues from a state that was read from a file.
 type Renewal struct {
-	// ClusterID is the cluster that the state is to be of.
+	// ClusterID is the id of the cluster that takes the state.
 	ClusterID string
-	// Generation begins; it is newer than the state's, and than any that the
-	// cluster has had.
+	// Generation is the new generation: above the state's, and above any that the cluster has had.
 	Generation uint64
-	// Index is that of the last command as far as readers are concerned, if it is
-	// beyond the state's own: an index doesn't go back.
+	// Index replaces the state's index if it is higher, so that readers never see the index go
+	// back.
 	Index uint64
 	// Members are the nodes of the cluster; what is known of others is forgotten.
 	Members []string
-	// Alone makes the certificates of all other nodes void: the cluster that they
-	// were of is no more.
+	// Alone revokes the certificates of all other nodes, since their cluster is gone.
 	Alone bool
-	// KeepSessions has the shards go on with the sessions on record.
+	// KeepSessions lets the shards resume the sessions on record.
 	KeepSessions bool
 }
 
-// renewalRoom is how many positions and versions are skipped when a generation
-// begins: more than were given after the state was saved, which this state doesn't
-// know of. A reader of the journal that goes on at its position, or a writer with
-// If-Match, then never meets another event or value under a number that it knows.
+// renewalRoom is how many positions and versions a new generation skips: more than can have been
+// assigned since the state was saved. So a journal reader that resumes at its position, or a writer
+// with If-Match, never finds a different event or value under a number that it knows.
 const renewalRoom = 1 << 32
 
-// Renew starts a new generation in a state that no machine has yet, and captures
-// it. Each node that installs its snapshot is in the new generation at once. If
-// Renew were a command after the restore, older proposals could come in between
-// and find their own generation still in force.
+// Renew starts a new generation in a state that belongs to no machine yet, and captures it. A node
+// that installs the snapshot is in the new generation at once. If Renew were a command after the
+// restore, older proposals could commit in between, with their generation still in force.
 func (s *State) Renew(index uint64, r Renewal) (*Capture, Result) {
 	res := s.renew(r)
 	if res.Code != OK {
@@ -64,7 +60,7 @@ func (s *State) renew(r Renewal) Result {
 	return Result{}
 }
 
-// Renew is State.Renew for a machine that nothing is applied to any more.
+// Renew is State.Renew for a machine that applies no more entries.
 func (m *Machine) Renew(r Renewal) Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()

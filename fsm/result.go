@@ -8,7 +8,7 @@ const (
 	// OK is the answer of a command that took effect, and of its repeats
 	// where the effect is still visible.
 	OK Code = iota
-	// Old answers Events, Done, Fail and Clear that have nothing left to do.
+	// Old answers a command that has nothing left to do, such as a repeat of Events, Done, Fail or Clear.
 	Old
 	// Gap answers Events that do not follow the committed sequence C.
 	Gap
@@ -37,10 +37,10 @@ func (c Code) String() string {
 // Result is what Apply says of one command. It is equal on all nodes.
 type Result struct {
 	Code    Code
-	C       int64  // of Events and Ready: the committed sequence after the command
-	Epoch   uint64 // of shard commands: the epoch in force
-	Version uint64 // of writes: the version that they made, or on a conflict the one in force
-	Msg     string // why, for a person
+	C       int64  // for Events and Ready: the committed sequence after the command
+	Epoch   uint64 // for shard commands: the epoch in force
+	Version uint64 // for writes: the new version, or on a conflict the current one
+	Msg     string // human-readable reason
 }
 
 func refused(msg string) Result { return Result{Code: Refused, Msg: msg} }
@@ -86,8 +86,8 @@ func EncodeResults(rs []Result) []byte {
 	return w.b
 }
 
-// SplitResults cuts the bytes of EncodeResults into one slice a command. It
-// fails unless there are exactly n.
+// SplitResults cuts the bytes of EncodeResults into one slice per command. It fails unless there
+// are exactly n.
 func SplitResults(b []byte, n int) ([][]byte, error) {
 	rd := reader{b: b}
 	if got := rd.count(1); got != n {

@@ -2,15 +2,13 @@ package fsm
 
 import "fmt"
 
-// KnownRules is the newest number of rules that this version has the effects
-// of. A node that meets a newer one in a log or a snapshot stops: see
-// NewerRulesError.
+// KnownRules is the newest version of the rules that this code implements. A node that meets a
+// newer one in a log or a snapshot stops: see NewerRulesError.
 const KnownRules = 6
 
-// rulesOf lists the kinds of command that came with a later number of rules. A
-// node of an older version would stop at one that it doesn't know. So none
-// takes effect, and none may be proposed, before every node of the cluster
-// knows it.
+// rulesOf maps the later kinds of command to the rules that added them. An older node would stop at
+// a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
+// every node knows it.
 var rulesOf = map[Kind]uint64{
 	KindCharter: 2, KindPutJoinToken: 2, KindDropJoinToken: 2, KindEnrol: 2, KindHold: 2, KindRotate: 2,
 	KindPutAdminToken: 2, KindDropAdminToken: 2, KindSetBotToken: 2, KindStateHash: 2,
@@ -20,26 +18,26 @@ var rulesOf = map[Kind]uint64{
 	KindPart: 6,
 }
 
-// Effects that came with a later number of rules, on commands that were there before.
+// Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions
 	rulesRightsEnd    = 2 // PutClientKey ends the sessions of a key that loses RightEvents
 	rulesConnectEnds  = 2 // Connect ends the sessions of clients for which it leaves a gap
-	rulesOpenOnce     = 3 // OpenClient has no effect after the end of a session of the bot's clients
+	rulesOpenOnce     = 3 // OpenClient has no effect if a client session of the bot has ended since
 	rulesSessionName  = 4 // an entry's SID tells apart two sessions to which Discord gave one id
 	rulesOtherShards  = 4 // Configure changes the number of shards of a bot that has no session
-	rulesKeyFull      = 4 // OpenClient ends no session for another one whose client may be there
+	rulesKeyFull      = 4 // OpenClient doesn't evict a session whose client may be connected
 	rulesThreads      = 4 // a channel event about a thread leaves it a thread in the cache
-	rulesBans         = 4 // a ban drops the cached member where no event tells that it has left
+	rulesBans         = 4 // a ban drops the cached member if no GUILD_MEMBER_REMOVE will follow
 	rulesCounted      = 5 // OpenClient opens a counted session
 
-	rulesArrivals      = 5 // a guild of very many members is taken in steps
+	rulesArrivals      = 5 // a guild of very many members is cached in steps
 	rulesSessionNumber = 5 // Events and Lost may name a session's number
 
 	rulesDepartures = 6 // a guild of very many members is removed in steps
 )
 
-// since reports whether effects that came with a number of rules are in force.
+// since reports whether the given rules, or later ones, are in force.
 func (s *State) since(rules uint64) bool { return s.Rules >= rules }
 
 // Allows reports whether the rules in force have a kind of command.

@@ -4,17 +4,16 @@ import "github.com/botnode/botnode/discord"
 
 // Grant makes a node the owner of a shard.
 //
-// Guard: the shard's epoch is Epoch, and To is up. Effect: the epoch rises by
-// one and To owns the shard. Entries of the shard that nobody runs go to To.
-// With Adopt so do those that the owner before or From runs, since that one is
-// dead, silent, or out of time to drain. What a third node still runs after an
-// earlier move stays with it: it may be alive, and in the middle of a handler.
+// Guard: the shard's epoch is Epoch, and To is up. Effect: the epoch rises by one and To owns the
+// shard. Entries without a runner go to To. With Adopt, so do the entries of the previous owner and
+// of From, which are dead, silent, or out of time to drain. A third node keeps the entries that it
+// has from an earlier move: it may be alive, and in the middle of a handler.
 //
-// A parked shard gets no owner: To gets its entries alone, since those of a
-// runner that is gone must not wait until somebody connects the shard.
+// A parked shard gets no owner. To gets only its entries, so that those of a dead runner don't wait
+// until the shard is connected.
 //
-// A shard that goes elsewhere than where it is pinned is pinned no longer: its
-// node can't have it, and must not call it back later.
+// A shard that moves to a node other than its pin's loses the pin: the pinned node can't have it,
+// and must not pull it back later.
 type Grant struct {
 	Bot   string
 	Shard ShardKey
@@ -22,8 +21,7 @@ type Grant struct {
 	To    NodeRef
 	Adopt bool
 	Why   Why
-	// From is the owner before, as the leader saw it, or the runner that is out
-	// of time to drain.
+	// From is the previous owner as the leader saw it, or the runner that is out of time to drain.
 	From NodeRef
 }
 
@@ -79,13 +77,11 @@ func (c *Grant) apply(s *State) Result {
 
 // Ready records a new session.
 //
-// Guard: the epoch is in force, and the shard has had no other session since
-// the IDENTIFY. Without the second, a READY that comes late would bring back a
-// session whose connection broke at once, and with it events that another one
-// has reported since. Effect: the
-// committed sequence is that of the READY. A shard that had a session before
-// gets a gap record; guilds that the cache holds and READY doesn't name are
-// deleted, by entries in the journal like any GUILD_DELETE.
+// Guard: the epoch is in force, and the shard has had no other session since the IDENTIFY.
+// Otherwise a late READY would bring back a session whose connection broke at once, and with it
+// events that a newer session has already delivered. Effect: the committed sequence is READY's. A
+// shard that had a session before gets a gap record. Cached guilds that READY doesn't name are
+// deleted, by journal entries like any GUILD_DELETE.
 type Ready struct {
 	Bot   string
 	Shard ShardKey
@@ -188,8 +184,8 @@ type Lost struct {
 	SID   string
 	// Session is the session's number among the shard's (State.SessionNumber).
 	Session uint64
-	// Planned: somebody has ended it on purpose. The next READY records a gap of kind
-	// "planned" then. It goes with a Session.
+	// Planned says that the session was ended on purpose, so the next READY records a gap of kind
+	// "planned". It is encoded only if Session is set.
 	Planned bool
 }
 

@@ -50,14 +50,14 @@ func ParseShards(setting string) (ShardSet, error) {
 	return ShardSet{Total: uint32(total), From: uint32(lo), To: uint32(hi)}, nil
 }
 
-// names reports whether the setting names a shard, of those that there are.
+// names reports whether the setting includes an existing shard.
 func (set ShardSet) names(index uint32) bool {
 	return !set.Manual && (set.Total == 0 || set.From <= index && index <= set.To)
 }
 
-// changeShards puts a setting of the shards in force, or says why it can't be. A number that
-// Discord refuses can be corrected while no session lives: the bot's shards are parked, under
-// another epoch, and the next Layout brings others.
+// changeShards puts a shard setting in force, or says why it can't. A count that Discord refuses
+// can be corrected while the bot has no session: its shards are parked under a new epoch, and the
+// next Layout creates others.
 func (b *Bot) changeShards(s *State, setting string) (why string) {
 	if b.Next != 0 && setting != b.Config.Shards {
 		return "shards: the bot is getting " + strconv.Itoa(int(b.Next)) + " of them"
@@ -89,8 +89,8 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 	return ""
 }
 
-// connected reports whether one of the bot's shards has a session, or an operator has
-// disconnected all that had one: then the bot may run elsewhere.
+// connected reports whether one of the bot's shards has a session, or the bot has had sessions and
+// all its shards are parked: then it may be running elsewhere.
 func (b *Bot) connected() bool {
 	begun, waits := false, false
 	for _, sh := range b.shards {
@@ -106,7 +106,7 @@ func (b *Bot) connected() bool {
 	return begun && !waits
 }
 
-// renumbered reports whether a shard has come in place of others that had sessions.
+// renumbered reports whether shards of a layout other than k's have had sessions.
 func (b *Bot) renumbered(k ShardKey) bool {
 	for other, sh := range b.shards {
 		if other.Layout != k.Layout && sh.Sessions > 0 {
@@ -126,10 +126,10 @@ func (b *Bot) shardsDiffer(s *State, setting string) string {
 	if b.Layout == 0 || setting == b.Config.Shards || want.Manual {
 		return ""
 	}
-	now, _ := ParseShards(b.Config.Shards) // which was refused if it is wrong
+	now, _ := ParseShards(b.Config.Shards) // valid, or Configure would have refused it
 	have := ShardSet{Total: b.Layout, From: b.Layout}
 	for _, sh := range b.sortedShards() {
-		// What is left of a correction is parked, like what an operator has disconnected.
+		// Leftovers of a corrected count are parked, like shards that an operator has disconnected.
 		left := s.since(rulesOtherShards) && sh.Parked && !now.names(sh.Key.Index) && (sh.Sessions == 0 || !now.Manual)
 		if sh.Key.Layout == b.Layout && !left {
 			have.From, have.To = min(have.From, sh.Key.Index), max(have.To, sh.Key.Index)

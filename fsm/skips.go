@@ -2,12 +2,12 @@ package fsm
 
 import "slices"
 
-// Most events of a busy bot concern none of its handlers. The node that reads the event from
-// Discord asks their filters, since it has the program. An event that no filter lets pass then
-// costs nobody any work.
+// Most events of a busy bot concern none of its handlers. The node that reads an event from Discord
+// has the program, so it runs the handlers' filters. An event that no filter passes then causes no
+// further work.
 
-// encodeSkips writes which handlers skip the events of a batch: the sets that there are, once
-// each, and the number of its set for each event. Nothing is written where there are none.
+// encodeSkips writes the Skips of a batch: each distinct set once, then the number of each event's
+// set. It writes nothing if no event has any.
 func encodeSkips(w *writer, evs []Event) {
 	var sets [][]string
 	index := func(skips []string) int {
@@ -45,8 +45,8 @@ func decodeSkips(r *reader, evs []Event) {
 	}
 }
 
-// wanting returns the handlers that an event has: those of its type in the owner's program, but
-// for those that skip it.
+// wanting returns an event's handlers: those for its type in the owner's program, except for those
+// that skip it.
 func (in *intake) wanting(e *Event) []string {
 	all := in.handlers[e.Type]
 	if len(e.Skips) == 0 {

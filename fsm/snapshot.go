@@ -7,9 +7,9 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// A snapshot is the magic and the format's version, then a compressed stream of
-// sections: an id, chunks with their lengths before them, a length of 0. The
-// last section holds the checksum of all before it.
+// A snapshot is the magic and the format's version, then a compressed stream of sections. A section
+// is an id, length-prefixed chunks, and a length of 0. The last section holds the checksum of all
+// before it.
 const (
 	snapshotMagic   = "BNSNAP\x00"
 	snapshotVersion = 1
@@ -33,15 +33,13 @@ const (
 
 // Sizes of the chunks of a snapshot, in bytes.
 const (
-	// maxChunk bounds a chunk. An entry's payload and what was before it
-	// are at most maxEntry each.
+	// maxChunk bounds a chunk. An entry's Raw and Before are at most maxEntry each.
 	maxChunk = 2*maxEntry + 1<<20
-	// streamChunk is how a stream is cut into chunks.
+	// streamChunk is the size of the chunks that a stream is cut into.
 	streamChunk = 1 << 20
 )
 
-// Capture is a state held still. It shares memory with the live state, which
-// copies what it changes from then on.
+// Capture is a state at one moment. It shares memory with the live state, which copies on write.
 type Capture struct {
 	index      uint64
 	generation uint64
@@ -96,8 +94,7 @@ func (c *Capture) Index() uint64 { return c.index }
 // Digest returns the digest of the captured state.
 func (c *Capture) Digest() Digest { return c.digest }
 
-// Release lets go of the captured caches. A WriteTo that runs still finishes;
-// one that begins later fails.
+// Release frees the captured caches. A running WriteTo still finishes; a later one fails.
 func (c *Capture) Release() {
 	for _, b := range c.bots {
 		b.cache.Release()

@@ -5,14 +5,13 @@ import (
 	"slices"
 )
 
-// entryLoader reads the entries of a snapshot. Where handlers hang, entries are most of
-// the state. So a read entry takes no more memory than one that came through the log.
-// If the node has an entry's payload in memory already, both states share it while the
-// old one is still there.
+// entryLoader reads the entries of a snapshot. When handlers hang, entries are most of the state,
+// so a loaded entry must take no more memory than one from the log. If the node already has an
+// entry's payload, the old and the new state share it.
 type entryLoader struct {
-	had      func(*Entry) *Entry // the node's own entry of the same position, or nil; nil for a node without a state
-	names    map[string]string   // of bots, handlers, types, nodes, sessions
-	handlers []string            // of the entry before: mostly those of the next, too
+	had      func(*Entry) *Entry // finds the node's own entry at a position, or nil; unset without a state
+	names    map[string]string   // interned names of bots, handlers, types, nodes, sessions
+	handlers []string            // the previous entry's handlers, usually also the next one's
 }
 
 // load puts an entry where its section says.
@@ -45,7 +44,7 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 	return nil
 }
 
-// own gives an entry's payload memory of its own, or that of the same entry elsewhere.
+// own makes e share the payload of an equal entry, or else copies the payload.
 func (l *entryLoader) own(e, same *Entry) {
 	if same == nil && l.had != nil {
 		same = l.had(e)

@@ -18,15 +18,14 @@ import (
 // what it has read.
 func ReadSnapshot(from io.Reader) (*State, uint64, error) { return ReadSnapshotWithin(from, nil) }
 
-// ReadSnapshotWithin is ReadSnapshot for files from anybody, since a small file
-// may unpack to any number of bytes. After every roomEvery bytes it calls room
-// with the number so far, and ends with its error if there is one.
+// ReadSnapshotWithin is ReadSnapshot for untrusted files: a small file may unpack to any size.
+// Every roomEvery bytes it calls room with the total so far, and stops if room returns an error.
 func ReadSnapshotWithin(from io.Reader, room func(unpacked int64) error) (*State, uint64, error) {
 	return readSnapshot(from, room, nil)
 }
 
-// readSnapshot is ReadSnapshotWithin with an eye on entries that are in memory already:
-// see entryLoader.
+// readSnapshot is ReadSnapshotWithin that shares payloads with entries already in memory: see
+// entryLoader.
 func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Entry) *Entry) (*State, uint64, error) {
 	if err := readMagic(from); err != nil {
 		return nil, 0, err
@@ -59,13 +58,13 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 	return l.s, l.index, nil
 }
 
-// roomEvery is how many bytes are unpacked between two questions for room.
+// roomEvery is how many bytes are unpacked between two calls of room.
 const roomEvery = 4 << 20
 
 // meter counts what is unpacked and asks for room. The first refusal sticks.
 type meter struct {
 	from        io.Reader
-	room        func(int64) error // nil: there is enough
+	room        func(int64) error // nil for no limit
 	read, asked int64
 	err         error
 }

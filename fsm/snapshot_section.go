@@ -47,11 +47,10 @@ func (r *sectionReader) ReadByte() (byte, error) {
 	return b, r.err
 }
 
-// chunk returns the next chunk of a section in memory of its own, nil at its
-// end.
+// chunk returns a copy of a section's next chunk, or nil at the section's end.
 func (r *sectionReader) chunk() []byte { return bytes.Clone(r.borrow()) }
 
-// borrow is chunk for one that is good until the next is read.
+// borrow is chunk without the copy: the result is valid until the next read.
 func (r *sectionReader) borrow() []byte {
 	if r.err != nil {
 		return nil
@@ -64,7 +63,7 @@ func (r *sectionReader) borrow() []byte {
 	if n == 0 {
 		return nil
 	}
-	// Growing with what arrives: a length is believed only as far as bytes follow.
+	// Grow the buffer only as bytes arrive: the length isn't trusted.
 	r.buf.Reset()
 	if _, err := io.CopyN(&r.buf, r.r, int64(n)); err != nil {
 		r.cut(err)

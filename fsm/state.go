@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// NodeRef names one life of a node's process: its id and its incarnation. The
-// zero NodeRef means nobody.
+// NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
+// nobody.
 type NodeRef struct {
 	ID  string
 	Inc uint64
@@ -41,7 +41,7 @@ func (k ShardKey) compare(o ShardKey) int {
 
 // Node is what the cluster agrees on about one of its nodes.
 type Node struct {
-	Inc      uint64 // of its newest process; 0 until one registers in this generation
+	Inc      uint64 // incarnation of its newest process; 0 until one registers in this generation
 	Up       bool   // false once that process is known to be dead
 	Draining bool   // gets no shards
 	Enlisted bool   // its process belongs to the cluster's present run; see Enlist
@@ -54,32 +54,31 @@ type Shard struct {
 	Key   ShardKey
 	Epoch uint64  // rises with every Grant, never falls within a generation
 	Owner NodeRef // the one node that may propose events of this shard
-	// From and Why say how the owner came to it, for OnStart and the status.
+	// From and Why are the previous owner and the reason for the move, for OnStart and the status.
 	From NodeRef
 	Why  Why
 	SID  string // session id, "" while there is none
 	URL  string // resume URL of the session
 	C    int64  // committed sequence: all events of SID with s <= C are applied, none above
-	// Sessions counts the sessions that the shard has had. A READY follows from
-	// the number at its IDENTIFY.
+	// Sessions counts the sessions that the shard has had. A Ready carries the count as of its
+	// IDENTIFY.
 	Sessions uint64
-	// Parked: an operator has disconnected the shard. Nobody owns it until one
-	// connects it again.
+	// Parked: an operator has disconnected the shard. It has no owner until it is connected again.
 	Parked bool
 	// Intents are those with which SID, or the last session, was begun.
 	Intents uint64
 	// Planned: the last session was ended on purpose, and READY hasn't come yet.
 	Planned bool
-	// Pin is the node that an operator wants the shard on, "" for none, and
-	// PinWhy what a move there is called.
+	// Pin is the node that an operator wants the shard on, or "". PinWhy is the reason to record
+	// for a move there.
 	Pin    string
 	PinWhy Why
-	// Succession: a new session is to succeed SID. Its owner may begin one beside it.
+	// Succession: a new session is to succeed SID. The owner may start it beside the present one.
 	Succession bool
-	// Owes is how many events SID will bring that an earlier session has brought.
+	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
 
-	owed    map[uint64]uint32 // these, by print
+	owed    map[uint64]uint32 // counts of those events, by Event.Print
 	pending pendingTree       // entries with handlers left, by position
 }
 
@@ -116,9 +115,8 @@ type PermitHolder struct {
 	Ask   uint64 // the owner's number of the request that this permit answers
 }
 
-// permit is the newest permit of a key. Its holder is remembered after it was
-// cleared, so that a late repeat of the same Permit does nothing, and so that
-// a leader notices a key that was used between two looks.
+// permit is the newest permit of a key. Its holder is remembered after Clear, so that a late repeat
+// of the Permit does nothing, and a leader notices that a key was used between two checks.
 type permit struct {
 	PermitHolder
 	Held bool
@@ -133,10 +131,10 @@ type IdentifyBudget struct {
 // GapRecord is a stretch of events that Discord may have withheld.
 type GapRecord struct {
 	Shard ShardKey
-	// Kind is "session" (a new session replaced one), "planned" (so
-	// did one on purpose), "jump" (numbers jumped after
-	// RESUME), "elsewhere" (another cluster had the session meanwhile) or "state"
-	// (a session came without the guilds that it had).
+	// Kind is "session" (a new session replaced one), "planned" (the same, on purpose), "jump"
+	// (numbers jumped after RESUME), "elsewhere" (another cluster had the session meanwhile),
+	// "state" (a session came without its guilds) or "succession" (a new session took over without
+	// agreeing with the old).
 	Kind     string
 	From, To int64 // sequences on both sides; To is 0 where the session changed
 	At       int64 // Unix milliseconds by the proposer's clock
@@ -150,11 +148,11 @@ type Bot struct {
 	Name      string
 	Config    Config
 	ConfigRev uint64
-	// Sweeps counts the steps that changes of cache policies have taken.
+	// Sweeps counts the Sweep commands that took effect.
 	Sweeps uint64
 	// Layout is the shard count in force, 0 until it is known.
 	Layout uint32
-	// parts are the large commands that have begun to come.
+	// parts are the large commands that have arrived in part.
 	parts parts
 	// interests says which event types the journal takes, and the handlers of
 	// owners that registered no program.
@@ -171,8 +169,8 @@ type Bot struct {
 	PinRev uint64
 	// SuccessionRev counts the announcements of new sessions.
 	SuccessionRev uint64
-	// Next is the shard count that the bot is growing to, 0 for none. Layout is in force until
-	// all of its shards have sessions.
+	// Next is the shard count that the bot is growing to, 0 for none. Layout stays in force until
+	// all shards of Next have sessions.
 	Next uint32
 
 	shown
@@ -183,18 +181,18 @@ type Bot struct {
 	waiting     int64            // see ArrivingBytes
 	ticks       map[string]int64 // the newest time of each schedule
 	locks       map[string]LockState
-	fence       uint64 // that of the newest acquisition of a lock
+	fence       uint64 // fence of the newest lock acquisition
 	presences   map[uint32]presence
 	presenceRev uint64
-	clients     clients // of the proxy
+	clients     clients // the proxy's clients
 	// interactions are those that clients may answer without a key.
 	interactions interactions
-	// Application is the raw object that the newest READY named the bot's
-	// application by; nil before the first one. Nobody changes its bytes.
+	// Application is the raw application object of the newest READY; nil before the first. Its
+	// bytes are immutable.
 	Application []byte
 }
 
-// shown are the parts of a Bot whose own methods others read it by.
+// shown promotes the exported read methods of a Bot's parts to the Bot.
 type shown struct {
 	*journal
 	*kv
@@ -207,15 +205,15 @@ type shown struct {
 type State struct {
 	ClusterID  string
 	Generation uint64 // rises with every restore and recovery
-	Rules      uint64 // selects the effect of commands that have changed since
+	Rules      uint64 // selects the effects of commands; see rules.go
 	nodes      map[string]*Node
 	bots       map[string]*Bot
-	programs   map[NodeRef]handlersByBot // of the processes in force, and of those about to come
+	programs   map[NodeRef]handlersByBot // programs of current processes, and of those about to register
 	trust      Trust
 	agreed     HashPoint
 
-	// clientsRev counts what may have ended a client's session or given it to
-	// another connection. It is this node's own: neither replicated nor saved.
+	// clientsRev counts the changes that may have ended a client's session or moved it to another
+	// connection. It is local to this node: neither replicated nor saved.
 	clientsRev uint64
 
 	adminTokens AdminTokens
@@ -294,10 +292,9 @@ func (s *State) shard(bot string, k ShardKey) (*Bot, *Shard, Result) {
 	return b, sh, Result{}
 }
 
-// inForce reports whether an owner may speak under an epoch. Nobody may for a
-// parked shard, whose epoch was given to no node, nor once the owner is gone:
-// then nothing says which handlers its program's events would have. What it had
-// not committed comes to the next owner.
+// inForce reports whether the shard accepts its owner's commands under an epoch. A parked shard
+// accepts none, since no node was given its epoch. Nor does a shard whose owner is gone: no program
+// says which handlers the events would have. The next owner receives the uncommitted events again.
 func (sh *Shard) inForce(epoch uint64) bool {
 	return sh.Epoch == epoch && !sh.Parked && !sh.Owner.None()
 }

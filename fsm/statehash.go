@@ -15,9 +15,8 @@ const (
 	keptHashes = 16
 )
 
-// StateHash brings into the log the digest that a majority of the voters has at
-// a hash point. Each node compares it with its own as it applies this: the one
-// that differs stops.
+// StateHash records the digest that a majority of the voters has at a hash point. Each node
+// compares it with its own when it applies the command, and stops if they differ.
 //
 // Guard: the hash point is newer than the one before.
 type StateHash struct{ HashPoint }
@@ -45,8 +44,8 @@ func (c *StateHash) apply(s *State) Result {
 // the first.
 func (s *State) Agreed() HashPoint { return s.agreed }
 
-// DivergedError reports that this node's state differs from the majority's. The
-// node has to stop, and its data is worth a look before it goes.
+// DivergedError reports that this node's state differs from the majority's. The node has to stop,
+// and its data should be kept for analysis.
 type DivergedError struct {
 	Index       uint64
 	Own, Agreed Digest
@@ -64,8 +63,8 @@ type hashes struct {
 	points []HashPoint
 }
 
-// passed notes the digest if the entry is the first one at or behind a multiple
-// of every. Which one that is follows from the log alone.
+// passed records the digest if the entry is the first at or after a multiple of every. That depends
+// only on the log, so all nodes pick the same entry.
 func (h *hashes) passed(before, index uint64, digest func() Digest) {
 	if h.every == 0 || before/h.every == index/h.every {
 		return
@@ -103,8 +102,8 @@ func (m *Machine) NewestHash() HashPoint {
 	return HashPoint{}
 }
 
-// compare stops the machine if what the majority agreed on isn't what it has. A
-// machine that came to its state by a snapshot since has nothing to compare.
+// compare stops the machine if its digest differs from the agreed one. A machine that was restored
+// from a snapshot after the hash point has nothing to compare.
 func (m *Machine) compare() {
 	agreed := m.state.agreed
 	if own, ok := m.hashes.at(agreed.Index); ok && own.Digest != agreed.Digest {

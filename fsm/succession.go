@@ -2,17 +2,17 @@ package fsm
 
 import "slices"
 
-// Succession announces that new sessions are to succeed those of shards, or gives it up. The
-// present ones live on until the new ones have taken over, guild by guild: see Succeed.
+// Succession announces that new sessions are to succeed those of some shards, or cancels that. The
+// present sessions live on until the new ones have taken over, guild by guild: see Succeed.
 //
-// Guard: Rev is the number of announcements before it. The shards are of the layout in force,
-// connected, and have sessions. Effect: their owners may begin others beside them.
+// Guard: Rev is the number of announcements so far. The shards are of the layout in force,
+// connected, and have sessions. Effect: their owners may start second sessions.
 type Succession struct {
 	Bot    string
 	Rev    uint64
-	Total  uint32   // of the new sessions' layout
-	Shards []uint32 // of the layout in force
-	On     bool     // false gives it up
+	Total  uint32   // shard count of the new sessions
+	Shards []uint32 // indexes in the layout in force
+	On     bool     // false cancels
 }
 
 // Kind implements Command.
@@ -76,16 +76,16 @@ func (c *Succession) apply(s *State) Result {
 	return Result{Version: b.SuccessionRev}
 }
 
-// Succeed has a new session take over from a shard's present one. Its owner was connected
-// to both and has compared what they brought.
+// Succeed makes a new session take over from a shard's present one. The owner was connected to both
+// and has compared their events.
 //
-// Guard: the epoch is in force, a succession is announced, and the shard is exactly where its
-// owner left it: After sessions, and C. Effect: the session is the shard's, and its events
-// count after S, but for those that are owed: the old session has brought them. Nobody is
-// told of a new session, since nothing is missing.
+// Guard: the epoch is in force, a succession is announced, and the shard has had exactly After
+// sessions and is at C. Effect: the new session is the shard's. Its events after S are applied,
+// except for those in Owed, which the old session has delivered. Nobody is told of a new session,
+// since nothing is missing.
 //
-// With a session of a coming shard, To, the shard goes on without the guilds that are To's from
-// here on. To is the owner's, too.
+// If To is a shard of the next layout, the present shard keeps its session and loses To's guilds.
+// Both shards have the same owner.
 type Succeed struct {
 	Bot   string
 	Shard ShardKey
@@ -101,10 +101,10 @@ type Succeed struct {
 	At      int64 // Unix milliseconds
 	// Unsure says that the two sessions never agreed: events may be missing, or come twice.
 	Unsure bool
-	Owed   []Owed // by rising prints
+	Owed   []Owed // sorted by Print
 }
 
-// Owed are equal events that a session will bring and that have been applied.
+// Owed counts the events with one fingerprint that are already applied and that a session has yet to deliver.
 type Owed struct {
 	Print uint64
 	Times uint32
@@ -174,7 +174,7 @@ func (sh *Shard) begin(c *Succeed) {
 	sh.owe(c.Owed)
 }
 
-// Settle says that what a session still owes won't come: Discord hasn't told it.
+// Settle forgets the events that a session still owes: Discord never sent them to it.
 //
 // Guard: the epoch is in force, and the session is the shard's.
 type Settle struct {
@@ -212,7 +212,7 @@ func (c *Settle) apply(s *State) Result {
 	return sh.ok()
 }
 
-// owe sets what the shard's session will bring though it has been applied.
+// owe sets the already applied events that the shard's session has yet to deliver.
 func (sh *Shard) owe(list []Owed) {
 	sh.owed, sh.Owes = nil, 0
 	for _, o := range list {
@@ -224,7 +224,7 @@ func (sh *Shard) owe(list []Owed) {
 	}
 }
 
-// repays reports whether an event has been applied as one of an earlier session.
+// repays reports whether an event was already applied from an earlier session, and if so counts it off.
 func (sh *Shard) repays(e *Event) bool {
 	if sh.Owes == 0 {
 		return false
@@ -260,7 +260,7 @@ func decodeOwed(r *reader) (list []Owed) {
 	return list
 }
 
-// Owing lists prints with how often their events will come.
+// Owing turns counts by fingerprint into a sorted list.
 func Owing(owed map[uint64]uint32) []Owed {
 	list := make([]Owed, 0, len(owed))
 	for mark, times := range owed {
@@ -277,7 +277,7 @@ func Owing(owed map[uint64]uint32) []Owed {
 	return list
 }
 
-// anySuccession reports whether a bot has ever had a session that was to succeed another.
+// anySuccession reports whether a succession was ever announced for any bot.
 func (s *State) anySuccession() bool {
 	for _, b := range s.bots {
 		if b.SuccessionRev > 0 {

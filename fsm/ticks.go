@@ -12,21 +12,20 @@ import (
 // EventTick is the type of the journal entries that schedules make.
 const EventTick = "BOTNODE_TICK"
 
-// tickSID stands in for a session in a tick's entry: with the time and the
-// schedule's name it tells ticks apart, as whoever derives a nonce needs.
+// tickSID stands in for the session in a tick's entry. With the time and the schedule's name it
+// identifies the tick, which nonces need.
 const tickSID = "tick"
 
-// Tick makes the journal entry of one time of a schedule.
+// Tick makes the journal entry for one occurrence of a schedule.
 //
-// Guard: the program of the owner of the bot's first shard has the schedule, or
-// the entry would be a dead letter while a version is rolled out; no tick of the
-// schedule with this time or a later one was made, so
-// each time has one entry at most, whoever proposes it. The first Tick of a
-// schedule only marks where it begins, and so does one that is Quiet.
+// Guard: the owner of the bot's first shard has the schedule in its program, or the entry would
+// become a dead letter during a rollout. Due is after the schedule's last tick, so each occurrence
+// has at most one entry, whoever proposes it. A schedule's first Tick only records the time, and so
+// does a Quiet one.
 type Tick struct {
 	Bot   string
-	Name  string // of the schedule, and of the handler that gets the entry
-	Due   int64  // the time of the schedule, Unix milliseconds
+	Name  string // name of the schedule, and of the handler that gets the entry
+	Due   int64  // scheduled time, Unix milliseconds
 	At    int64  // when it was proposed, by the proposer's clock
 	Quiet bool
 }
@@ -72,7 +71,7 @@ func (c *Tick) apply(s *State) Result {
 	b.ticks[c.Name] = c.Due
 	b.LastPos++
 	lane := discord.Snowflake(xxh3.HashString(c.Name))
-	raw, _ := json.Marshal(struct { // of a string and a number: it can't fail
+	raw, _ := json.Marshal(struct { // a string and a number always marshal
 		Name string `json:"name"`
 		Due  int64  `json:"due"`
 	}{c.Name, c.Due})
@@ -83,11 +82,11 @@ func (c *Tick) apply(s *State) Result {
 	return Result{}
 }
 
-// Serves reports whether the bot has a shard that no operator has disconnected:
-// only then is this the cluster that runs what belongs to no shard.
+// Serves reports whether the bot has a shard that isn't parked. Only then does this cluster run the
+// work that belongs to no shard.
 func (b *Bot) Serves() bool { return b.firstShard() != nil }
 
-// firstShard returns the shard that carries what belongs to no shard.
+// firstShard returns the first shard that isn't parked, or nil. It takes the entries that belong to no shard.
 func (b *Bot) firstShard() *Shard {
 	for _, sh := range b.sortedShards() {
 		if sh.Key.Layout == b.Layout && !sh.Parked {
@@ -97,8 +96,7 @@ func (b *Bot) firstShard() *Shard {
 	return nil
 }
 
-// LastTick returns the newest time of a schedule that was made or marked, Unix
-// milliseconds.
+// LastTick returns the Due of a schedule's newest Tick, Unix milliseconds.
 func (b *Bot) LastTick(name string) (due int64, known bool) {
 	due, known = b.ticks[name]
 	return due, known

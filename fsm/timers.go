@@ -16,12 +16,12 @@ import (
 // EventTimer is the type of the journal entries that timers make.
 const EventTimer = "BOTNODE_TIMER"
 
-// timerPrefix is what the keys of timers begin with. A timer is an item of the store, so it
-// commits with a handler's other writes; at the item's Expires it doesn't go, but fires.
+// timerPrefix begins the keys of timers. A timer is an item of the store, so it commits with a
+// handler's other writes. At the item's Expires it fires instead of expiring.
 const timerPrefix = "botnode/timer/"
 
-// TimerKey returns the store's key of a timer: the function that it runs, whose name has no
-// slash, and what tells it from the function's others.
+// TimerKey returns the store's key of a timer. The function's name has no slash, and id
+// distinguishes that function's timers.
 func TimerKey(function, id string) string { return timerPrefix + function + "/" + id }
 
 // splitTimer is the inverse of TimerKey; ok is false for keys that are no timer's.
@@ -45,10 +45,10 @@ type Timer struct {
 	Function, ID string
 	Due          int64  // Unix milliseconds
 	Body         []byte // a JSON object: the guild, if there is one, and the value
-	Version      uint64 // of its item in the store
+	Version      uint64 // version of its item in the store
 }
 
-// timerIndexes have the timers of each function, by its name. They follow from the items.
+// timerIndexes index the timers by function. They are derived from the items.
 type timerIndexes struct {
 	of    map[string]dueIndex
 	count int
@@ -78,19 +78,19 @@ func (t *timerIndexes) unset(function, key string, at int64) {
 	}
 }
 
-// fired are the entries that timers have become, by the timer's key, until they are done or
-// dropped: also those that are dead letters. It follows from the entries. A key has one at most,
-// since whoever sets the timer again takes it away.
+// fired maps a timer's key to the entry that it became, pending or dead, until that is done or
+// dropped. It is derived from the entries. A key has at most one entry, since setting the timer
+// again withdraws it.
 type fired map[string]*Entry
 
-// add notes an entry that has come, or changed.
+// add records a new or changed entry.
 func (r fired) add(e *Entry) {
 	if e.Type == EventTimer {
 		r[firedKey(e)] = e
 	}
 }
 
-// remove forgets an entry, unless another one has come in its place.
+// remove forgets an entry, unless another has replaced it.
 func (r fired) remove(e *Entry) {
 	if e.Type != EventTimer {
 		return
@@ -100,17 +100,17 @@ func (r fired) remove(e *Entry) {
 	}
 }
 
-// firedKey returns the key of the timer that an entry is of. An entry's SID is the key and the
-// version of its item: no two entries have the same.
+// firedKey returns the key of an entry's timer. The entry's SID is the key, "#" and the item's
+// version, so it is unique.
 func firedKey(e *Entry) string {
 	return e.SID[:max(0, strings.LastIndexByte(e.SID, '#'))]
 }
 
-// firedBit tells the version of a timer that has fired from the one that it had before.
+// firedBit distinguishes a fired timer's version from its version before firing.
 const firedBit = 1 << 63
 
-// KVRead returns a key as handlers' reads see it: a timer that has fired stays there, without a
-// value, until its function is done. So whoever takes it back knows whether the function counts.
+// KVRead returns a key as handlers read it: a fired timer stays visible, without a value, until its
+// function is done. So a handler that cancels a timer knows whether the function has committed.
 func (b *Bot) KVRead(key string) KVItem {
 	item, there := b.kv.items.Get(key)
 	if e := b.journal.fired[key]; e != nil && !there {
@@ -120,9 +120,8 @@ func (b *Bot) KVRead(key string) KVItem {
 	return item
 }
 
-// rewritten has the changes of a command their effect on timers that have fired: one that is
-// replaced or cancelled doesn't run any more, and what it is writing doesn't count. Those that are
-// to fire at once do.
+// rewritten applies a command's writes to timers. A fired timer that is replaced or deleted is
+// withdrawn, so its function's writes won't commit. A timer that is set to fire at once is fired.
 func (b *Bot) rewritten(s *State, changes []KVChange) {
 	for _, ch := range changes {
 		function, _, ok := splitTimer(ch.Key)
@@ -140,7 +139,7 @@ func (b *Bot) rewritten(s *State, changes []KVChange) {
 	}
 }
 
-// withdraw takes away an entry, or the dead letter that it is by now.
+// withdraw removes a fired timer's entry or dead letter.
 func (b *Bot) withdraw(s *State, e *Entry) {
 	if d, dead := b.journal.dead.Get(e.Pos); dead {
 		b.journal.exhume(d)
@@ -149,8 +148,8 @@ func (b *Bot) withdraw(s *State, e *Entry) {
 	b.journal.remove(s, b.shards[e.Shard], e)
 }
 
-// carrier returns the shard to whose owner a timer's entry goes: that of its guild if its
-// owner's program has the function, else another one; nil if none has it.
+// carrier returns the shard that gets a timer's entry: its guild's shard if the owner's program has
+// the function, else another shard whose owner has it, else nil.
 func (b *Bot) carrier(s *State, function, key string, body []byte) *Shard {
 	if b.Layout == 0 {
 		return nil
@@ -189,9 +188,9 @@ func (b *Bot) fire(s *State, sh *Shard, key string, item KVItem, at int64) {
 	}, b.Config.RetainBytes)
 }
 
-// firedBody is the payload of a timer's entry: its body, and what it was called.
+// firedBody is the payload of a timer's entry: its body plus its function, id and time.
 func firedBody(function, id string, item KVItem) []byte {
-	head, _ := json.Marshal(struct { // of strings and a number: it can't fail
+	head, _ := json.Marshal(struct { // strings and a number always marshal
 		Function string `json:"name"`
 		ID       string `json:"key"`
 		Due      int64  `json:"due"`
@@ -202,11 +201,11 @@ func firedBody(function, id string, item KVItem) []byte {
 	return slices.Concat(head[:len(head)-1], []byte(","), item.Value[1:])
 }
 
-// Timers returns the timers that haven't fired in the order of their time, from one on: those
-// of a function, or all if it is empty.
+// Timers returns the unfired timers in order of time, starting at from: those of one function, or
+// all if function is empty.
 func (kv *kv) Timers(function string, from Timer) iter.Seq[Timer] {
 	return func(yield func(Timer) bool) {
-		// The next timer of each function, the first one first.
+		// The next timer of each function, earliest first.
 		next := newDueIndex()
 		seek := func(name string, from due) {
 			kv.timers.of[name].Ascend(from, func(d due) bool {
@@ -228,13 +227,13 @@ func (kv *kv) Timers(function string, from Timer) iter.Seq[Timer] {
 			if !yield(t) {
 				return
 			}
-			seek(t.Function, due{first.at, first.key + "\x00"}) // the least that comes after it
+			seek(t.Function, due{first.at, first.key + "\x00"}) // the smallest key after first
 		}
 	}
 }
 
-// KVWithoutTimers is KVScan without the timers, of which there may be very many, and without the
-// cluster's timeline. A prefix that only these have shows them.
+// KVWithoutTimers is KVScan without the timers, which may be very many, and without the cluster's
+// timeline. A prefix that begins with ownPrefix does list them.
 func (kv *kv) KVWithoutTimers(prefix, from string) iter.Seq2[string, KVItem] {
 	if strings.HasPrefix(prefix, ownPrefix) {
 		return kv.KVScan(prefix, from)
@@ -255,10 +254,10 @@ func (kv *kv) KVWithoutTimers(prefix, from string) iter.Seq2[string, KVItem] {
 // TimelinePrefix is what the keys of the cluster's timeline begin with.
 const TimelinePrefix = "botnode/timeline/"
 
-// ownPrefix is common to the timeline and the timers, which are neighbours.
+// ownPrefix is common to the timeline and the timers, whose key ranges are adjacent.
 const ownPrefix = "botnode/time"
 
-// behindTimers is where the keys begin that come after all timers.
+// behindTimers is the first key after all timers.
 const behindTimers = "botnode/timer0"
 
 // Timer returns a timer that hasn't fired.
@@ -292,8 +291,8 @@ func (kv *kv) TimersOf(function string) int {
 	return 0
 }
 
-// Functions returns the names of the functions that a program has for timers, and of those that
-// timers wait for, sorted.
+// Functions returns the sorted names of the timer functions that any program has or any timer waits
+// for.
 func (s *State) Functions(b *Bot) []string {
 	names := sortedNames(b.kv.timers.of)
 	for _, p := range s.programs {
@@ -322,9 +321,9 @@ func (s *State) TimerFunctions(b *Bot) iter.Seq2[string, NextTimer] {
 	}
 }
 
-// NextTimer is what is to come of a function's timers.
+// NextTimer summarizes a function's unfired timers.
 type NextTimer struct {
-	Due     int64 // of the next one, Unix milliseconds
+	Due     int64 // time of the next timer, Unix milliseconds
 	Waiting int
 	Known   bool // a process that owns a shard has the function
 }

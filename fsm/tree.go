@@ -8,9 +8,9 @@ import (
 
 // tree is an ordered map that is copied in one step.
 //
-// It is an interface for the compiler's sake. Go compiles the methods of a generic type again in each
-// package that can reach it through fields or inlined functions: for these trees, a second in every
-// package of every bot.
+// It is an interface to save compile time. Go compiles a generic type's methods again in each
+// package that can reach it through fields or inlined functions. For these trees that takes a
+// second in every package of every bot.
 type tree[K cmp.Ordered, V any] interface {
 	Len() int
 	Get(key K) (V, bool)
@@ -35,8 +35,8 @@ func newTree[K cmp.Ordered, V any]() tree[K, V] { return mapTree[K, V]{new(btree
 
 func (t mapTree[K, V]) Copy() tree[K, V] { return mapTree[K, V]{t.Map.Copy()} }
 
-// dueIndex orders keys by the time at which they go, or at which their timers fire. It is an
-// interface for the same reason as tree.
+// dueIndex orders keys by the time at which they expire or fire. It is an interface for the same
+// reason as tree.
 type dueIndex interface {
 	Len() int
 	Min() (due, bool)

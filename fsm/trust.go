@@ -6,23 +6,23 @@ import (
 	"strings"
 )
 
-// Trust is what the cluster agrees on about its nodes' certificates and about
-// the secret that they share. Keys stand in it sealed alone: what opens them is
-// on the nodes' own disks. It is empty in a cluster without TLS.
+// Trust is the replicated record of the nodes' certificates and their shared secret. It holds keys
+// only in sealed form; the secret that opens them is on the nodes' own disks. It is empty in a
+// cluster without TLS.
 type Trust struct {
 	// Rev counts its changes.
 	Rev uint64
 	// Epoch is that of the secret and of the authority in use; 0 without TLS.
 	Epoch uint64
-	// Next is the epoch that a rotation brings, 0 while there is none. It is in
-	// use once every member holds its secret; what was before goes once every
-	// member has a certificate of its authority.
+	// Next is the epoch that a rotation brings, or 0. It comes into use once every member holds its
+	// secret. The previous epoch is dropped once every member has a certificate from the new
+	// authority.
 	Next uint64
-	// Authorities are those whose certificates are believed, by epoch.
+	// Authorities are the trusted authorities, by epoch.
 	Authorities []Authority
-	// Secret is that of Next, sealed under the one before it; empty without a rotation.
+	// Secret is Next's secret, sealed under the previous one; empty without a rotation.
 	Secret SealedSecret
-	// Enrolments counts the admissions that there were.
+	// Enrolments counts the admissions so far.
 	Enrolments uint64
 	members    map[string]Member
 	tokens     map[string]JoinToken
@@ -35,8 +35,7 @@ type Authority struct {
 	Key   []byte // sealed under the secret of Epoch
 }
 
-// SealedSecret is a version of the cluster's secret that the holders of the one
-// before it can open.
+// SealedSecret is a version of the cluster's secret, sealed under the previous version.
 type SealedSecret struct {
 	Epoch, Under uint64
 	Box          []byte
@@ -45,17 +44,16 @@ type SealedSecret struct {
 // Member is a node that has a certificate.
 type Member struct {
 	Enrolment uint64 // the number of its admission, which its certificates carry
-	Holds     uint64 // the newest epoch whose secret it holds and whose authority it believes
+	Holds     uint64 // the newest epoch whose secret it holds and whose authority it trusts
 	Cert      uint64 // the epoch of the authority that signed its certificate
-	NotAfter  int64  // of its certificate, Unix seconds
+	NotAfter  int64  // expiry of its certificate, Unix seconds
 }
 
-// JoinToken lets a machine get a certificate. The token itself is nowhere: the
-// state has its hash.
+// JoinToken lets a machine get a certificate. The state has only its hash.
 type JoinToken struct {
 	ID      string
 	Hash    [32]byte // SHA-256 of its secret
-	Expires int64    // Unix milliseconds, compared with the clock of the node that is asked
+	Expires int64    // Unix milliseconds, compared with the serving node's clock
 	Used    uint64   // how many nodes were admitted with it
 }
 
@@ -91,9 +89,9 @@ func (t *Trust) JoinToken(id string) (JoinToken, bool) {
 	return k, ok
 }
 
-// Revoked reports whether the certificates that a node got by an enrolment are
-// refused: the node was removed, or its id was admitted anew. An enrolment that
-// this state doesn't know yet isn't: the node that lags may need it to catch up.
+// Revoked reports whether the certificates of a node's enrolment are revoked: the node was removed,
+// or its id was admitted again. An enrolment that this state doesn't know yet is accepted: this
+// node may lag, and need that peer to catch up.
 func (t *Trust) Revoked(id string, enrolment uint64) bool {
 	return enrolment <= t.Enrolments && t.members[id].Enrolment != enrolment
 }
@@ -108,7 +106,7 @@ func (t *Trust) Authority() Authority {
 	return Authority{}
 }
 
-// drop makes all certificates of a node void. It reports whether there were any.
+// drop revokes all certificates of a node. It reports whether there were any.
 func (t *Trust) drop(id string) bool {
 	if _, ok := t.members[id]; !ok {
 		return false
@@ -118,7 +116,7 @@ func (t *Trust) drop(id string) bool {
 	return true
 }
 
-// keep makes the certificates of all but a few members void, and the join tokens.
+// keep revokes all join tokens, and the certificates of all members but those in ids.
 func (t *Trust) keep(ids []string) {
 	if t.Rev == 0 {
 		return
@@ -132,8 +130,8 @@ func (t *Trust) keep(ids []string) {
 	t.changed()
 }
 
-// changed ends every change: it takes the steps of a rotation that nothing
-// stands in the way of any more.
+// changed is called after every change. It raises Rev and advances a rotation as far as the members
+// allow.
 func (t *Trust) changed() {
 	t.Rev++
 	if t.Next == 0 {
@@ -152,11 +150,10 @@ func (t *Trust) changed() {
 	}
 }
 
-// Transplant makes s, the state of a backup, fit for the cluster whose present
-// state is now. From now it takes the cluster's identity, certificates, secrets
-// and tokens. What another cluster's secret has sealed is dropped. Positions and
-// versions go on above those of both states: otherwise something new could have a
-// number that somebody already holds.
+// Transplant adapts s, a backup's state, to the cluster whose current state is now. It takes the
+// certificates, secrets and tokens from now, and so drops what another cluster's secret has sealed.
+// Positions and versions continue above those of both states, so that no number that a client holds
+// is reused.
 func (s *State) Transplant(now *State) {
 	for name, b := range s.bots {
 		if had := now.bots[name]; had != nil {
@@ -169,11 +166,11 @@ func (s *State) Transplant(now *State) {
 	s.adminTokens, s.botTokens = now.adminTokens.clone(), now.botTokens.clone()
 }
 
-// Standing changes with all of a state that Transplant takes over and that
-// somebody counts on: between the two, a key may be replaced or a token revoked.
+// Standing holds the revisions of what Transplant takes from the current state. It shows whether a
+// key was replaced or a token revoked between a Transplant and the restore.
 type Standing struct{ Generation, Rules, Trust, AdminTokens, BotTokens uint64 }
 
-// Standing returns the state's.
+// Standing returns the state's current revisions.
 func (s *State) Standing() Standing {
 	st := Standing{Generation: s.Generation, Rules: s.Rules, Trust: s.trust.Rev, AdminTokens: s.adminTokens.Rev}
 	for _, t := range s.botTokens.byBot {
@@ -236,7 +233,7 @@ func (a *Authority) decode(r *reader) { a.Epoch, a.Cert, a.Key = r.uint(), r.byt
 func (s *SealedSecret) encode(w *writer) { w.uint(s.Epoch); w.uint(s.Under); w.bytes(s.Box) }
 func (s *SealedSecret) decode(r *reader) { s.Epoch, s.Under, s.Box = r.uint(), r.uint(), r.bytes() }
 
-// encode leaves Used out: a command has no say in it.
+// encode leaves Used out, since a command can't set it.
 func (k *JoinToken) encode(w *writer) {
 	w.string(k.ID)
 	w.bytes(k.Hash[:])

@@ -5,13 +5,13 @@ import "slices"
 // noTrust refuses what needs certificates in a cluster that has none.
 var noTrust = refused("the cluster has no TLS between its nodes")
 
-// Charter brings in the authority of a new cluster and its founder.
+// Charter records a new cluster's authority and its founder.
 //
-// Guard: there is none yet.
+// Guard: the cluster has no authority yet.
 type Charter struct {
 	Node      string
 	Authority Authority
-	NotAfter  int64 // of the founder's certificate, Unix seconds
+	NotAfter  int64 // expiry of the founder's certificate, Unix seconds
 }
 
 // Kind implements Command.
@@ -40,8 +40,7 @@ func (c *Charter) apply(s *State) Result {
 
 // PutJoinToken makes a join token known, and forgets those that have expired.
 //
-// Guard: the revision is that of the trust, so that a late repeat brings no
-// token back that was revoked since.
+// Guard: Rev is Trust.Rev, so that a late repeat can't bring back a revoked token.
 type PutJoinToken struct {
 	Rev   uint64
 	Token JoinToken
@@ -104,12 +103,12 @@ func (c *DropJoinToken) apply(s *State) Result {
 	return Result{}
 }
 
-// Enrol admits a node: from here on its certificate is good. It is proposed by
-// the node that signed it, which hands it out once this has taken effect.
+// Enrol admits a node, which makes its certificate valid. The signing node proposes it, and hands
+// out the certificate once it has taken effect.
 //
-// Guard: the join token is known and hasn't expired by the signer's clock; no
-// process of that id is up; the authority is in force; and the enrolment is the
-// next one. What an earlier node of that id got is void.
+// Guard: the join token is known and hasn't expired by the signer's clock; no process of that id is
+// up; the authority is in force; and the enrolment is the next one. Certificates of an earlier node
+// with that id are revoked.
 type Enrol struct {
 	Token     string // the id of the join token
 	Node      string
@@ -213,7 +212,7 @@ func (c *Hold) apply(s *State) Result {
 
 // Rotate begins the replacement of the cluster's secret and of its authority.
 //
-// Guard: the revision is that of the trust, and no rotation is going on.
+// Guard: Rev is Trust.Rev, and no rotation is in progress.
 type Rotate struct {
 	Rev       uint64
 	Authority Authority

@@ -10,9 +10,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// The methods in this file read the state. Those on State and Bot are for use
-// inside Machine.View, and so are those of a Shard; the fields of what they
-// return by value may be kept, and so may entries and values.
+// The methods in this file read the state. Call those of State, Bot and Shard only inside
+// Machine.View. Callers may keep the fields of results returned by value, and entries and values.
 
 // Node returns what is known of a node.
 func (s *State) Node(id string) (Node, bool) {
@@ -50,9 +49,8 @@ func (b *Bot) Shard(k ShardKey) (Shard, bool) {
 	return *sh, true
 }
 
-// Shards returns copies of the shards of the layout in force, by index. Of a bot that grows so
-// are the coming ones that have their guilds, and of one that has grown the old ones whose events
-// are still being handled.
+// Shards returns copies of the shards of the layout in force, by index. It includes a growing bot's
+// new shards that have their guilds, and old shards that still have pending entries.
 func (b *Bot) Shards() []Shard {
 	out := make([]Shard, 0, len(b.shards))
 	for _, sh := range b.sortedShards() {
@@ -132,9 +130,8 @@ func (sh *Shard) RunBy(ref NodeRef) int {
 	return n
 }
 
-// RetainedFrom returns retained entries at or above pos, in order. They show
-// the event, but not what became of it: handlers, runner and attempts are those
-// of when it came.
+// RetainedFrom returns retained entries at or above pos, in order. They show the event but not its
+// progress: handlers, runner and attempts are as they were when the entry was added.
 func (j *journal) RetainedFrom(pos uint64) iter.Seq[*Entry] {
 	return func(yield func(*Entry) bool) {
 		j.retained.Ascend(pos, func(_ uint64, e *Entry) bool { return yield(e) })
@@ -166,7 +163,7 @@ func (kv *kv) KVGet(key string) (KVItem, bool) { return kv.items.Get(key) }
 // KVBytes returns the bytes that keys and values take.
 func (kv *kv) KVBytes() int64 { return kv.bytes }
 
-// KVRev returns the version that was given last: it rises with every write.
+// KVRev returns the last version assigned. It rises with every write.
 func (kv *kv) KVRev() uint64 { return kv.rev }
 
 // KVLen returns the number of keys.

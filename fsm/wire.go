@@ -52,8 +52,7 @@ func (w *writer) bool(v bool) {
 type reader struct {
 	b   []byte
 	err error
-	// names, if set, has the strings that were read before: one that comes again is
-	// the same in memory.
+	// names, if set, interns strings, so that repeated ones share memory.
 	names map[string]string
 }
 
@@ -139,7 +138,7 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
-// hash reads what bytes wrote of a hash.
+// hash reads a hash that writer.bytes wrote.
 func (r *reader) hash(h *[32]byte) {
 	b := r.bytes()
 	if len(b) != len(h) {
