@@ -2,17 +2,16 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// effect is what an event does. Effects of guilds happen only to guilds that the
-// bot is in: an event that arrives after a guild's removal must not leave
-// something behind that nothing would ever delete.
+// effect is what an event does. Guild events apply only to guilds that the bot is in: an event that
+// arrives after a guild's removal must not leave behind something that nothing would ever delete.
 type effect struct {
 	guild bool // d.guild_id must name a guild that the bot is in
 	apply func(c *applier, e *event)
 }
 
-// effects is the table of docs/design/cache.md; nothing writes to it. Events
-// that it doesn't name change nothing that is cached. Adding or changing an effect needs a new
-// number of rules, so that all nodes switch at the same entry of the log: see rules.go.
+// effects is the read-only table of docs/design/cache.md. Other events don't change the cache.
+// Adding or changing an effect needs new rules, so that all nodes switch at the same log entry: see
+// rules.go.
 var effects = map[string]effect{
 	"READY":       {apply: (*applier).ready},
 	"USER_UPDATE": {apply: (*applier).userUpdate},
@@ -76,21 +75,21 @@ var effects = map[string]effect{
 	"MESSAGE_REACTION_REMOVE_EMOJI": {apply: (*applier).reactionRemoveEmoji},
 }
 
-// applier gives events their effects. It has what lasts for one event.
+// applier applies events, and holds the state of the current one.
 type applier struct {
 	writer
 	ev      event
-	effects Effects // set by who applies events; no part of the state
+	effects Effects // set by Follow; not part of the state
 }
 
-// Apply gives a dispatch event its effect: name is the t and d the d of its
-// payload, seen by one of total shards. d may be reused afterwards.
+// Apply applies a dispatch event: name and d are its payload's t and d, seen by one of total
+// shards. The caller may reuse d afterwards.
 func (c *Cache) Apply(shard, total int, name string, d []byte) {
 	c.ApplySliced(shard, total, name, d, nil)
 }
 
-// ApplySliced is Apply with what Slice found in d, which saves looking through
-// it. If the slices don't fit d, d is scanned instead.
+// ApplySliced is Apply with the result of Slice, which saves scanning d. If the slices don't fit d,
+// d is scanned after all.
 func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	eff, ok := effects[name]
 	if !ok {
@@ -104,8 +103,8 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	c.by.reset()
 }
 
-// reset lets go of the event, whose slices would keep a whole batch alive, and
-// of a scratch buffer that one huge object made large.
+// reset clears the event, whose slices would keep a whole batch alive, and drops scratch buffers
+// that one huge object made large.
 func (c *applier) reset() {
 	c.ev.clear()
 	for _, b := range [...]*[]byte{&c.buf, &c.hashed, &c.packed} {
@@ -125,9 +124,8 @@ func (c *applier) ownID(kind Kind, e *event, m manner) {
 	}
 }
 
-// Fields that are left out of what is stored: the guild is in the key, the user
-// is held once, lists are kinds of their own, and the rest is said of the event
-// rather than of the object.
+// Fields that aren't stored: the guild is in the key, users are stored once, lists are kinds of
+// their own, and the rest describes the event, not the object.
 
 func skipGuildID(name []byte) bool { return string(name) == "guild_id" }
 

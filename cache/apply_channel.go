@@ -24,7 +24,7 @@ func (c *applier) threadDelete(e *event) {
 	c.dropChannel(Threads, e.guild, e.id)
 }
 
-// dropThread removes a thread, which may still be a channel here from before Effects.Threads.
+// dropThread removes a thread. One that was cached before Effects.Threads may be stored as a channel.
 func (c *applier) dropThread(k key) {
 	c.drop(Threads, k)
 	if c.effects.Threads {
@@ -72,7 +72,7 @@ func (c *applier) channelPins(e *event) {
 	c.store(Threads, key{e.guild, e.channel}, patch, amend, noFields)
 }
 
-// channelInfo takes the volatile fields of voice channels.
+// channelInfo stores the volatile fields of voice channels.
 func (c *applier) channelInfo(e *event) {
 	_ = jsonscan.Elements(e.channels, func(val []byte) bool {
 		id := idOf(val)
@@ -94,8 +94,8 @@ func (c *applier) threadWrite(e *event) {
 	}
 }
 
-// post makes a new thread the last message of its parent if that is a forum or
-// media channel, whose messages threads are.
+// post makes a new thread its parent's last message if the parent is a forum or media channel,
+// where threads take the place of messages.
 func (c *applier) post(e *event) {
 	const forum, media = 15, 16
 	parent := jsonscan.ID(jsonscan.Get(e.d, "parent_id"))
@@ -155,8 +155,8 @@ func (c *applier) threadMember(guild, thread uint64, member []byte) {
 	c.store(Threads, key{guild, thread}, patch, amend, noFields)
 }
 
-// threadMembers notes a thread's number of members, the members seen, and
-// whether the bot was taken out.
+// threadMembers stores a thread's member count and added members, and drops the bot's own
+// membership if the bot was removed.
 func (c *applier) threadMembers(e *event) {
 	k := key{e.guild, e.id}
 	if e.memberCount != nil {

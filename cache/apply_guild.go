@@ -7,9 +7,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// ready takes the bot's own user and the guilds that the shard will serve. They
-// start unavailable; what is cached of them stays until their GUILD_CREATE.
-// Guilds that READY doesn't name are the caller's to delete: see MissingGuilds.
+// ready stores the bot's own user and the guilds that the shard will serve. They start unavailable,
+// and their cached objects stay until their GUILD_CREATE. The caller deletes guilds that READY
+// doesn't name: see MissingGuilds.
 func (c *applier) ready(e *event) {
 	c.setSelf(e.user, replace)
 	_ = jsonscan.Elements(e.guilds, func(guild []byte) bool {
@@ -78,9 +78,9 @@ func decodeHome(b []byte) home {
 	return home{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), b[8] == 1}
 }
 
-// guildCreate takes a guild as it is now. All lists replace what is cached but
-// the members': that one is partial (developers/events/gateway-events.mdx,
-// "Guild Create"), so members that it doesn't name become unverified.
+// guildCreate stores a whole guild. Each list replaces the cached one, except for the members. That
+// list is partial (developers/events/gateway-events.mdx, "Guild Create"), so members that it
+// doesn't name become unverified.
 func (c *applier) guildCreate(e *event) {
 	if e.id == 0 {
 		return
@@ -96,7 +96,7 @@ func (c *applier) guildCreate(e *event) {
 	c.replaceAll(VoiceStates, e.id, e.voiceStates)
 }
 
-// guildItself takes what a GUILD_CREATE says of all but the people.
+// guildItself stores a GUILD_CREATE except for its members, presences and voice states.
 func (c *applier) guildItself(e *event) {
 	c.setHome(e.id, home{uint32(e.shard), uint32(e.total), false})
 	c.store(Guilds, key{e.id, 0}, e.d, replace, skipGuild)
@@ -123,8 +123,8 @@ func (c *applier) guildUpdate(e *event) {
 	}
 }
 
-// guildDelete tells an outage, which keeps everything, from the bot's removal,
-// which leaves nothing behind.
+// guildDelete handles both an outage, which keeps everything, and the bot's removal, which leaves
+// nothing behind.
 func (c *applier) guildDelete(e *event) {
 	switch {
 	case e.id == 0:
@@ -148,7 +148,7 @@ func (c *applier) removeGuild(guild uint64) {
 	}
 	for kind := range kindCount {
 		if kind == Users || kind == Messages {
-			continue // the first go with their last member, the second just went
+			continue // users go with their last member; messages were dropped above
 		}
 		for _, id := range c.tables[kind].recs.ids(guild) {
 			c.drop(kind, key{guild, id})
@@ -162,7 +162,7 @@ func (c *applier) removeGuild(guild uint64) {
 	}
 }
 
-// element returns the id and the fields to leave out of a list's element.
+// element returns the id of a list's element, and the fields to leave out.
 func element(kind Kind, val []byte) (id uint64, skip func([]byte) bool) {
 	switch kind {
 	case VoiceStates:
@@ -177,8 +177,8 @@ func element(kind Kind, val []byte) (id uint64, skip func([]byte) bool) {
 	return idOf(val), skipGuildID
 }
 
-// replaceAll makes a guild's objects of a kind those of the list. An absent list
-// changes nothing, and neither does one that isn't an array.
+// replaceAll replaces a guild's objects of a kind with the list's. A list that is absent or not an
+// array changes nothing.
 func (c *applier) replaceAll(kind Kind, guild uint64, list []byte) {
 	if list == nil || !c.keeps(kind) {
 		return

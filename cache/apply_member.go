@@ -9,14 +9,13 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// VerifyNonce begins the nonce of every request for a guild's whole member list
-// that is meant to verify it (op 8 with an empty query and no limit). When all
-// chunks of such a request have come, members that none of them named are
-// dropped: they left while no session was watching.
+// VerifyNonce is the nonce prefix of requests that verify a guild's whole member list (op 8 with an
+// empty query and no limit). Once all chunks of such a request have arrived, members that none of
+// them named are dropped: they left while no session was watching.
 const VerifyNonce = "botnode-verify"
 
-// member writes a member and its user, given the object of each. GUILD_MEMBER_UPDATE shares it with
-// the other events that carry a member: the effect of one event is changed in the table in apply.go.
+// member writes a member and its user. All events that carry a member share it; to change the
+// effect of just one, such as GUILD_MEMBER_UPDATE, use the table in apply.go.
 func (c *applier) member(guild uint64, user, member []byte, m manner) {
 	c.memberOf(guild, idOf(user), user, member, m)
 }
@@ -81,7 +80,7 @@ func (c *applier) forget(k key) {
 	c.verified(k)
 }
 
-// memberSeen takes the member that an interaction or another event shows.
+// memberSeen stores the member that an interaction or another event carries.
 func (c *applier) memberSeen(e *event) {
 	c.member(e.guild, jsonscan.Get(e.member, "user"), e.member, overlay)
 }
@@ -102,8 +101,8 @@ func (c *applier) listed(guild uint64, val []byte) {
 	c.member(guild, jsonscan.Get(val, "user"), val, replace)
 }
 
-// membersChunk takes a chunk of a guild's members. The last chunk of a request
-// that verifies drops the members that are still unverified.
+// membersChunk stores a chunk of a guild's members. The last chunk of a verifying request drops the
+// members that are still unverified.
 func (c *applier) membersChunk(e *event) {
 	c.memberList(e.guild, e.members)
 	_ = jsonscan.Elements(e.presences, func(val []byte) bool {
@@ -119,9 +118,9 @@ func (c *applier) membersChunk(e *event) {
 	if !ok || !ok2 || index < 0 || index >= maxChunks-1 {
 		return
 	}
-	// Chunks of a request come in order, but two requests may be under way, of
-	// two owners of the shard, say, and a session may end in the middle. Only the
-	// next chunk of the request that began last counts.
+	// A request's chunks come in order, but two requests may be in flight (from two owners of the
+	// shard, say), and a session may end midway. Only the next chunk of the most recently begun
+	// request counts.
 	request := xxh3.HashString(nonce) * maxChunks
 	seen, _ := c.stores.chunks.get(key{e.guild, 0})
 	if index > 0 && seen != request+uint64(index) {
@@ -144,12 +143,11 @@ func (c *applier) present(guild uint64, val []byte) {
 	}
 }
 
-// maxChunks is more chunks than a guild has: of 1,000 members each.
+// maxChunks is more than any guild's number of chunks, at 1,000 members each.
 const maxChunks = 1 << 20
 
-// setChunks stores which request for a guild's member list is under way and how
-// many of its chunks have come, as the sum of hash(nonce) * maxChunks and the
-// number; 0 forgets.
+// setChunks stores the progress of a guild's verifying request: hash(nonce) * maxChunks plus the
+// number of chunks received. 0 deletes it.
 func (c *writer) setChunks(guild, seen uint64) {
 	k := key{guild, 0}
 	if old, had := c.stores.chunks.remove(k); had {
@@ -166,7 +164,7 @@ func encodeCount(n uint64) string {
 	return string(binary.LittleEndian.AppendUint64(nil, n))
 }
 
-// unverify marks all cached members of a guild.
+// unverify marks all cached members of a guild as unverified.
 func (c *writer) unverify(guild uint64) {
 	c.setChunks(guild, 0)
 	for _, id := range c.tables[Members].recs.ids(guild) {
@@ -185,9 +183,9 @@ func (c *writer) forgetMarks(guild uint64) {
 	c.setChunks(guild, 0)
 }
 
-// presenceUpdate takes a presence. It is partial and its types are unchecked
-// (developers/events/gateway-events.mdx, "Presence Update"), and so may its user
-// be. A user who went offline has none, as in a fresh GUILD_CREATE.
+// presenceUpdate stores a presence. The presence and its user may be partial, and their types are
+// unchecked (developers/events/gateway-events.mdx, "Presence Update"). An offline user has no
+// presence, as in a fresh GUILD_CREATE.
 func (c *applier) presenceUpdate(e *event) {
 	id := idOf(e.user)
 	if id == 0 {
@@ -202,7 +200,7 @@ func (c *applier) presenceUpdate(e *event) {
 	c.store(Presences, k, e.d, overlay, skipGuildID)
 }
 
-// voiceUpdate takes a voice state; without a channel the user has left voice.
+// voiceUpdate stores a voice state; without a channel the user has left voice.
 func (c *applier) voiceUpdate(e *event) {
 	if e.userID == 0 {
 		return

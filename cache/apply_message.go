@@ -2,8 +2,8 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// messageCreate takes a message, and the members whom it shows: its author and
-// those that it mentions. Messages outside guilds are cached, too.
+// messageCreate stores a message, its author and the members that it mentions. Messages outside
+// guilds are cached, too.
 func (c *applier) messageCreate(e *event) {
 	if e.guild != 0 && !c.known(e.guild) || e.guild == 0 && ephemeral(e.d) {
 		return
@@ -24,8 +24,7 @@ func ephemeral(message []byte) bool {
 	return flags&flag != 0
 }
 
-// messageUpdate changes a cached message. The event may be partial, so it can't
-// make one.
+// messageUpdate changes a cached message. The event may be partial, so it never inserts one.
 func (c *applier) messageUpdate(e *event) {
 	if e.guild != 0 && !c.known(e.guild) {
 		return
@@ -34,7 +33,7 @@ func (c *applier) messageUpdate(e *event) {
 	c.store(Messages, key{e.channel, e.id}, e.d, amend, noFields)
 }
 
-// people takes the author and the mentioned members of a message.
+// people stores the author and the mentioned members of a message.
 func (c *applier) people(e *event) {
 	id := e.authorID
 	if id == 0 {
@@ -50,7 +49,7 @@ func (c *applier) people(e *event) {
 	})
 }
 
-// shown takes a user, and its member if the event has one (webhooks have none).
+// shown stores a user, and its member if the event has one (webhooks have none).
 func (c *applier) shown(guild, id uint64, user, member []byte) {
 	if guild == 0 || member == nil {
 		c.userOf(id, user, amend)
@@ -67,10 +66,9 @@ func (c *applier) messageDeleteBulk(e *event) {
 	})
 }
 
-// last notes the last message of a cached channel or thread. Discord announces
-// it in no other way (developers/events/gateway-events.mdx, "Channel Update").
-// It isn't written into the channel's object, since that would rewrite the
-// object with every message: readers splice it in.
+// last records the last message of a cached channel or thread. Discord announces it in no other way
+// (developers/events/gateway-events.mdx, "Channel Update"). It is kept apart, or every message
+// would rewrite the channel's object; readers splice it in.
 func (c *writer) last(channel, message uint64) {
 	k := key{channel, 0}
 	old, had := c.stores.lasts.get(k)

@@ -64,8 +64,8 @@ func counted(reaction []byte, by int64, burst, me bool) []byte {
 	return out
 }
 
-// editReactions applies change to the reaction with the event's emoji; nil takes
-// it away. If there is none, change gets blank, unless that is nil.
+// editReactions applies change to the reaction with the event's emoji; a nil result removes it. If
+// the message has no such reaction and blank isn't nil, it adds change(blank).
 func (c *applier) editReactions(e *event, change func([]byte) []byte, blank []byte) {
 	k := key{e.channel, e.message}
 	r, ok := c.tables[Messages].recs.get(k)
@@ -99,7 +99,7 @@ func (c *applier) editReactions(e *event, change func([]byte) []byte, blank []by
 	}
 }
 
-// emojiName tells emojis apart: custom ones by id, the others by their character.
+// emojiName identifies an emoji: a custom one by its id, any other by its character.
 func emojiName(emoji []byte) string {
 	if id := idOf(emoji); id != 0 {
 		return strconv.FormatUint(id, 10)

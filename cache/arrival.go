@@ -7,31 +7,31 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is taken in steps, or zero. Its
+// Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is applied in steps, or zero. Its
 // numbers are part of the replicated state.
 type Arrival struct {
 	Stage uint8 // an arrivalStage
-	At    int   // where the stage's list goes on
+	At    int   // offset at which the stage's list continues
 }
 
-// arrivalStage is what a step of an arrival goes on with.
+// arrivalStage is what an arrival's next step does.
 type arrivalStage = uint8
 
 const (
 	arrivalMarks  arrivalStage = iota + 1 // members that are cached already become unverified
-	arrivalClears                         // presences of before go
+	arrivalClears                         // old presences are dropped
 	arrivalMembers
 	arrivalPresences
 	arrivalRest
-	arrivalRemoval // of a GUILD_DELETE
+	arrivalRemoval // the only stage of a GUILD_DELETE
 )
 
-// longArrival is the size of the lists of people from which on a guild is taken in steps. As much
-// is taken in about 15 ms.
+// longArrival is the size, in bytes, of members and presences from which a guild is applied in
+// steps. That much takes about 15 ms.
 const longArrival = 1 << 20
 
-// Begin reports whether an event is a GUILD_CREATE that names so many people that it has to be
-// taken in steps, by Go. Until that has ended, the guild is there and unavailable.
+// Begin reports whether an event is a GUILD_CREATE so large that Go has to apply it in steps. Until
+// the last step the guild is known but unavailable.
 func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []byte) bool {
 	if name != "GUILD_CREATE" || len(d) < longArrival || len(slices) == 0 {
 		return false
@@ -57,8 +57,8 @@ func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []by
 	return true
 }
 
-// Go takes the next step of the event that it began with: it looks at so many people at the most.
-// It returns true once the guild is as the event has it.
+// Go does the next step of the event given to Begin, on up to most members or presences. It returns
+// true once the whole event is applied.
 func (a *Arrival) Go(of *Cache, d, slices []byte, most int) (done bool) {
 	c := of.by
 	defer c.reset()
@@ -88,8 +88,8 @@ func (a *Arrival) Go(of *Cache, d, slices []byte, most int) (done bool) {
 	return false
 }
 
-// BeginRemoval reports whether a GUILD_DELETE removes so many people that Remove has to do it in steps.
-// Meanwhile the guild is there and unavailable.
+// BeginRemoval reports whether a GUILD_DELETE removes so many members and presences that Remove has
+// to do it in steps. Meanwhile the guild is known but unavailable.
 func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) bool {
 	c := of.by
 	defer c.reset()
@@ -114,8 +114,8 @@ func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) boo
 	return true
 }
 
-// Remove drops some of a guild's people. Once it returns true none is left, and the caller applies the
-// GUILD_DELETE.
+// Remove drops some of a guild's presences or members. Once it returns true none is left, and the
+// caller applies the GUILD_DELETE.
 func (a *Arrival) Remove(of *Cache, guild discord.Snowflake, most int) (done bool) {
 	defer of.by.reset()
 	if of.by.dropSome(Presences, uint64(guild), most) || of.by.dropSome(Members, uint64(guild), most) {
@@ -125,11 +125,11 @@ func (a *Arrival) Remove(of *Cache, guild discord.Snowflake, most int) (done boo
 	return true
 }
 
-// withoutPeople returns a GUILD_CREATE without its long lists, so that nobody has to look for
-// their ends.
+// withoutPeople returns a GUILD_CREATE without its members and presences, so that these long lists
+// aren't scanned again.
 func (e *event) withoutPeople() (d []byte) {
 	lists := [][]byte{e.members, e.presences}
-	slices.SortFunc(lists, func(a, b []byte) int { return cap(b) - cap(a) }) // as they stand in d, of which they are parts
+	slices.SortFunc(lists, func(a, b []byte) int { return cap(b) - cap(a) }) // by offset in d, of which they are slices
 	end := 0
 	for _, list := range lists {
 		if list != nil {
@@ -141,7 +141,7 @@ func (e *event) withoutPeople() (d []byte) {
 	return append(d, e.d[end:]...)
 }
 
-// list takes the next elements of a list, and reports whether some are left.
+// list passes a list's next elements to take, and reports whether some are left.
 func (a *Arrival) list(list []byte, most int, take func(val []byte)) (more bool) {
 	if a.At < 0 || a.At > len(list) {
 		return false
@@ -154,8 +154,7 @@ func (a *Arrival) list(list []byte, most int, take func(val []byte)) (more bool)
 	return a.At > 0
 }
 
-// dropSome removes so many of a guild's objects of a kind at the most, and reports whether some
-// may be left.
+// dropSome removes up to most of a guild's objects of a kind, and reports whether some may be left.
 func (c *writer) dropSome(kind Kind, guild uint64, most int) (more bool) {
 	var ids []uint64
 	c.tables[kind].recs.group(guild, func(id uint64, _ rec) bool {

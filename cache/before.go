@@ -38,7 +38,7 @@ func (c *Cache) Before(name string, d []byte) []byte {
 	if !ok {
 		return nil
 	}
-	e := new(event) // its own: Before is a read, and reads may run side by side
+	e := new(event) // not the applier's: Before is a read, and reads may run concurrently
 	if !e.scan(d) {
 		return nil
 	}

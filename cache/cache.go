@@ -1,36 +1,36 @@
 package cache
 
-// Tags of the stores in snapshots and digests; kinds have the numbers below.
+// Tags of the stores in snapshots and digests. Lower numbers are Kinds.
 const (
 	tagHome       = 0x40 + iota // guild -> shard, and whether it is unavailable
 	tagSelf                     // the bot's own user
 	tagUnverified               // members that may have left unseen
 	tagChunks                   // guild -> request for a full member list, and chunks seen of it
 	tagLasts                    // channel or thread -> its last message
-	tagSweep                    // kind -> how far the sweep after a change of its policy is
+	tagSweep                    // kind -> progress of the sweep after a policy change
 )
 
-// Cache holds the caches and stores of one bot. See the package comment for who
-// may call what at the same time.
+// Cache holds the caches and stores of one bot. See the package comment for which calls may run
+// concurrently.
 type Cache struct {
 	tables [kindCount]table
 	stores stores
 	index  index
 	seq    uint64 // writes so far
 	sum    Digest
-	by     *applier // who writes; nil for a cache that is frozen
+	by     *applier // nil in a frozen cache
 }
 
 // stores holds what isn't an object of Discord's.
 type stores struct {
 	homes      tree[home]     // {guild, 0}: the guilds that the bot is in
 	unverified tree[struct{}] // {guild, user}
-	chunks     tree[uint64]   // {guild, 0} -> request under way and chunks seen
+	chunks     tree[uint64]   // {guild, 0} -> request in flight and chunks seen
 	lasts      tree[uint64]   // {channel or thread, 0} -> last message; only of cached ones
 	self       string
 }
 
-// index holds what follows from the tables and is neither saved nor hashed.
+// index is derived from the tables, and is neither saved nor hashed.
 type index struct {
 	channels tree[uint64]   // {channel or thread, 0} -> guild
 	places   tree[struct{}] // {user, guild}: where the user is a cached member

@@ -28,8 +28,7 @@ func (d *Digest) sub(h Digest) {
 	d.Hi, _ = bits.Sub64(d.Hi, h.Hi, borrow)
 }
 
-// hash returns the hash of one entry, and the buffer for the next. tag is a Kind
-// or one of the tags of the stores.
+// hash returns the hash of one entry, and buf for reuse. tag is a Kind or the tag of a store.
 func hash(buf []byte, tag uint8, k key, val string) (Digest, []byte) {
 	buf = append(buf[:0], tag)
 	buf = binary.LittleEndian.AppendUint64(buf, k.a)
@@ -39,8 +38,8 @@ func hash(buf []byte, tag uint8, k key, val string) (Digest, []byte) {
 	return Digest{Hi: h.Hi, Lo: h.Lo}, buf
 }
 
-// Digest returns the digest of everything cached and stored, of which equal
-// caches have equal ones. Eviction counters and write order are not in it.
+// Digest returns the digest of everything cached and stored. Equal caches have equal digests.
+// Eviction counters and write order are not in it.
 func (c *Cache) Digest() Digest { return c.sum }
 
 // Recompute returns the digest from scratch, for strict mode: it differs from

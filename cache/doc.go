@@ -9,11 +9,11 @@
 // Apply is total: whatever the bytes are, it doesn't panic, and an event that
 // it can't read has no effect.
 //
-// It refuses to decode: it scans for the ids that it needs and keeps the rest as
-// it came, so that fields it has never heard of survive.
+// It doesn't decode: it scans for the ids that it needs and keeps the rest as it came, so that
+// unknown fields survive.
 //
-// Callers synchronise. Methods that change a Cache (Apply, SetPolicies, Capture)
-// need it alone; the others may run side by side. Bytes that a query returns are
-// immutable and stay good after the caller's lock is gone; iterators must be
-// drained under it. A Capture needs no lock at all.
+// Callers do the locking. Methods that change a Cache (such as Apply, SetPolicies, Sweep and
+// Capture) need exclusive access; the others may run concurrently. Bytes that a query returns are
+// immutable and stay valid after unlocking; iterators must be drained under the lock. A Capture
+// needs no lock at all.
 package cache

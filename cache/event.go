@@ -2,14 +2,14 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// event is one dispatch event, sliced once: the members of d that any effect
-// looks at, as raw values, nil if absent.
+// event is one dispatch event, scanned once: the JSON members of d that any effect reads, as raw
+// values, nil if absent.
 type event struct {
 	shard, total int
 	d            []byte
 
 	id, guild, channel, message, userID uint64
-	authorID                            uint64 // of author; 0 if it wasn't looked for
+	authorID                            uint64 // the author's id; 0 if it wasn't looked up
 
 	user, author, member, role, roleID, soundID, emoji, unavailable, burst []byte
 	memberCount, lastPin, chunkIndex, chunkCount, nonce, status            []byte
@@ -19,18 +19,18 @@ type event struct {
 	channelIDs, addedMembers, removedIDs                                   []byte
 }
 
-// field says where a member of d goes: as a snowflake, or as it stands.
+// field says where a JSON member of d is stored in an event: as a snowflake, or raw.
 type field struct {
 	name string
 	id   func(*event) *uint64
 	val  func(*event) *[]byte
 }
 
-// authorIDField is the field that isn't d's but that of its author.
+// authorIDField is the one field that is nested in d's author.
 const authorIDField = 1
 
-// fields are the members that effects look at. Their places in this list are in
-// slices, and so in the log: they never change, new ones are appended.
+// fields are the JSON members that effects read. Their indexes appear in slices, and so in the log:
+// never reorder them, and append new ones.
 var fields = [...]field{
 	{},
 	authorIDField: {name: "author.id", id: func(e *event) *uint64 { return &e.authorID }},
@@ -77,7 +77,7 @@ var fields = [...]field{
 	{name: "removed_member_ids", val: func(e *event) *[]byte { return &e.removedIDs }},
 }
 
-// fieldOf finds a member's place in fields; nothing writes to it.
+// fieldOf maps a name to its index in fields. It is read-only.
 var fieldOf = func() map[string]uint8 {
 	m := make(map[string]uint8, len(fields))
 	for i, f := range fields {

@@ -6,16 +6,15 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// exportPage is how many members a chunk of an Export has, as Discord's have.
+// exportPage is the number of members in a chunk of an Export, as in Discord's chunks.
 const exportPage = 1000
 
-// Export makes the events that bring a guild, as it is cached here, into another
-// cache: what a session would begin with, had it seen what this one has seen.
-// Messages are not part of it. The guild must not change between two calls of
-// Next; the cache's lock need not be held from one to the other.
+// Export makes the events that copy a cached guild into another cache, like those that begin a
+// session. Messages are left out. The guild must not change between calls of Next, but the cache's
+// lock may be released.
 //
-// What the other cache had of the guild is replaced: the members come as the
-// answer to a request that verifies, whose last chunk drops all others.
+// The events replace the other cache's copy of the guild: the members come as the answer to a
+// verifying request, whose last chunk drops all others.
 type Export struct {
 	guild  uint64
 	stage  exportStage
@@ -26,14 +25,14 @@ type Export struct {
 	marked bool // the guild has members that may have left unseen
 }
 
-// exportStage is what an Export has still to make.
+// exportStage is what an Export makes next.
 type exportStage uint8
 
 const (
 	exportGuild    exportStage = iota
-	exportMembers              // all of them
+	exportMembers              // all members
 	exportAgain                // the guild once more, which marks every member as unverified
-	exportVerified             // those that aren't
+	exportVerified             // the verified members again
 	exportPresences
 	exportOutage
 	exportDone
@@ -42,8 +41,7 @@ const (
 // NewExport begins to export a guild.
 func NewExport(guild discord.Snowflake) *Export { return &Export{guild: uint64(guild)} }
 
-// Next returns the next event: its type and its d, which is the caller's. It
-// returns false after the last.
+// Next returns the next event's type and d, which the caller owns. It returns false after the last.
 func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 	switch x.stage {
 	case exportGuild:
@@ -93,7 +91,7 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 
 func (x *Export) next(s exportStage) { x.stage, x.from = s, 0 }
 
-// begin counts what the chunks will have.
+// begin starts the members' stage and counts its chunks.
 func (x *Export) begin(c *Cache) {
 	x.next(exportMembers)
 	x.nonce = VerifyNonce + "-export"
@@ -102,8 +100,8 @@ func (x *Export) begin(c *Cache) {
 	x.marked = found && k.a == x.guild
 }
 
-// page makes the next chunk of members or presences, and reports whether it is
-// the last. The second time, members are left out that are unverified.
+// page makes the next chunk of members or presences, and reports whether it is the last. The second
+// pass leaves out unverified members.
 func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 	d = append(d, `{"guild_id":"`+strconv.FormatUint(x.guild, 10)+`"`...)
 	if x.nonce != "" {
@@ -143,8 +141,8 @@ func appendElement(list, element []byte) []byte {
 	return append(list, element...)
 }
 
-// exported are the lists of a GUILD_CREATE, by the names that it has for them.
-// Members and presences come in chunks: there may be very many of both.
+// exported are the lists of a GUILD_CREATE, by their JSON names. Members and presences may be very
+// many, and come in chunks instead.
 var exported = []struct {
 	name string
 	kind Kind
@@ -154,8 +152,8 @@ var exported = []struct {
 	{"soundboard_sounds", SoundboardSounds},
 }
 
-// guildCreated returns the d of a guild's GUILD_CREATE. A list of a kind that is
-// not kept here is left out, since its emptiness would say nothing.
+// guildCreated returns the d of a guild's GUILD_CREATE. The list of a kind that is off is left out,
+// since an empty list would claim that the guild has none.
 func (c *Cache) guildCreated(guild uint64) []byte {
 	out := c.openGuild(nil, guild, func(kind Kind) show {
 		if c.tables[kind].policy.Mode == Off {

@@ -24,11 +24,11 @@ var ErrFilter = errors.New("cache: not a filter")
 //
 //	user.bot == false and guild_id in [81384788765712384, 41771983423143937]
 //
-// without code, loops or nesting, so that its evaluation is total and takes a
-// time that is known; docs/design/cache.md has the grammar.
+// without code, loops or nesting, so that its evaluation is total and takes bounded time;
+// docs/design/cache.md has the grammar.
 type Filter struct {
 	text string
-	any  [][]term // one of the lists must hold as a whole
+	any  [][]term // all terms of one of the lists must hold
 }
 
 // term compares a field with values.
@@ -40,7 +40,7 @@ type term struct {
 
 // value is a literal of a filter.
 type value struct {
-	text   string // of a string
+	text   string // value of a string literal
 	number int64
 	yes    bool
 	kind   valueKind
@@ -63,7 +63,7 @@ func (f *Filter) String() string {
 	return f.text
 }
 
-// ParseFilter reads a filter. An empty text is none: nil.
+// ParseFilter parses a filter. It returns nil for an empty text.
 func ParseFilter(text string) (*Filter, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil //nolint:nilnil // no filter keeps everything
@@ -214,7 +214,7 @@ func (p *filterParser) value() (value, error) {
 	return value{kind: numberValue, number: n}, nil
 }
 
-// match reports whether what get finds under the paths satisfies the filter.
+// match reports whether an object satisfies the filter. get returns the object's field at a path.
 func (f *Filter) match(get func(path []string) []byte) bool {
 	for _, all := range f.any {
 		if !slices.ContainsFunc(all, func(t term) bool { return !t.holds(get(t.path)) }) {
@@ -224,7 +224,7 @@ func (f *Filter) match(get func(path []string) []byte) bool {
 	return false
 }
 
-// holds compares a field with the term's values; nil is one that is absent.
+// holds compares a field with the term's values; an absent field is nil.
 func (t *term) holds(field []byte) bool {
 	switch t.op {
 	case "==", "in":
@@ -271,7 +271,7 @@ func (v value) equals(field []byte) bool {
 	return len(field) > 1 && field[0] == '"' && jsonscan.String(field) == v.text
 }
 
-// whole returns the number in a field, or the snowflake, which is a string.
+// whole returns the integer in a field, which may be a snowflake in a string.
 func whole(field []byte) (int64, bool) {
 	if n, ok := jsonscan.Int(field); ok {
 		return n, true
@@ -286,8 +286,8 @@ func (c *writer) admits(t *table, k key, obj []byte) bool {
 	return f == nil || f.match(func(path []string) []byte { return c.lookup(t.kind, k, obj, path) })
 }
 
-// lookup finds a field for a filter: in the object, or in what the cache holds
-// apart from it, its guild and, for a member, its user.
+// lookup finds a field for a filter. guild_id and a member's user are stored outside the object,
+// and are looked up there.
 func (c *writer) lookup(kind Kind, k key, obj []byte, path []string) []byte {
 	switch {
 	case path[0] == "guild_id" && len(path) == 1 && kind != Users && kind != Messages:

@@ -1,10 +1,9 @@
 package cache
 
-// Freeze returns the cache as it is now, to read only: it never changes, and
-// needs no lock. It takes microseconds whatever the size, as Capture does, and
-// readers of the live cache may call it at the same time as each other; only
-// writes must be held off. It keeps what it shares with the live cache from being
-// collected, so whoever has it for long holds memory.
+// Freeze returns a read-only copy of the cache, which never changes and needs no lock. Like
+// Capture, it takes microseconds whatever the size. Readers of the live cache may call it
+// concurrently; only writes must be excluded. The copy keeps shared pages from being collected, so
+// holding it for long costs memory.
 func (c *Cache) Freeze() *Cache {
 	f := &Cache{seq: c.seq, sum: c.sum, stores: c.stores.freeze(), index: c.index.freeze()}
 	for i := range c.tables {

@@ -26,9 +26,8 @@ type GuildView struct {
 	VoiceStates bool
 }
 
-// AppendGuildCreate appends the d of the GUILD_CREATE that brings a guild as it
-// is cached. A list of a kind that is not kept is empty, since libraries want
-// every list to be there.
+// AppendGuildCreate appends the d of a GUILD_CREATE for a cached guild. The list of a kind that is
+// off is empty, since libraries expect every list.
 func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view GuildView) []byte {
 	dst = c.openGuild(dst, uint64(guild), func(kind Kind) show {
 		switch {
@@ -37,7 +36,7 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 		}
 		return showAll
 	})
-	// discord.js takes a guild whose GUILD_CREATE doesn't say so for unavailable.
+	// discord.js treats a guild as unavailable unless its GUILD_CREATE says otherwise.
 	dst = append(dst, `,"unavailable":false,"presences":[`...)
 	if view.Presences {
 		for _, o := range c.GuildPresences(guild) {
@@ -127,8 +126,8 @@ func (c *Cache) Home(guild discord.Snowflake) (unavailable, in bool) {
 	return h.unavailable, in
 }
 
-// MembersComplete reports whether all members of a guild are cached: as many as
-// the guild has, and none that may have left unseen.
+// MembersComplete reports whether all members of a guild are cached: their number equals
+// member_count, and none is unverified.
 func (c *Cache) MembersComplete(guild discord.Snowflake) bool {
 	object, ok := c.Guild(guild)
 	if !ok {
@@ -149,8 +148,7 @@ func (c *Cache) MembersComplete(guild discord.Snowflake) bool {
 	return n == want
 }
 
-// memberCount reads how many members a guild has, as Discord last said and
-// events have changed it since.
+// memberCount reads a guild's member_count: Discord's last figure, adjusted by later events.
 func memberCount(guild []byte) (n int64, ok bool) {
 	return jsonscan.Int(jsonscan.Get(guild, "member_count"))
 }

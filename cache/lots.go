@@ -10,8 +10,8 @@ import (
 // lotBytes is about how much text a lot has.
 const lotBytes = 256 << 10
 
-// lot is objects of one kind on their way from a snapshot into a cache. To pack and hash a text takes
-// longer than to read it, so each lot has a goroutine for that.
+// lot is a batch of objects of one kind that are read from a snapshot. Packing and hashing take
+// longer than reading, so each lot does both in its own goroutine.
 type lot struct {
 	kind  Kind
 	keys  []key
@@ -19,7 +19,7 @@ type lot struct {
 	texts []byte
 	ends  []int // where each text ends
 
-	ready  chan struct{} // closed once there are:
+	ready  chan struct{} // closed once the fields below are set
 	recs   []rec
 	stored []byte // the texts of recs
 	sum    Digest
@@ -49,20 +49,20 @@ func (l *lot) pack() {
 	}
 }
 
-// objects enters the objects of a snapshot, which come by kind and by key, so that the trees are
-// built and not searched.
+// objects inserts a snapshot's objects. They come sorted by kind and key, so the trees are built by
+// appending.
 type objects struct {
 	c       *Cache
-	lot     *lot   // what is being read; nil at first
+	lot     *lot   // the lot being read; nil at first
 	packing []*lot // in order
-	idle    []*lot // for their memory
+	idle    []*lot // finished lots, for reuse
 
-	kind     Kind  // what is being entered
+	kind     Kind  // the kind being inserted
 	channels []key // {channel or thread, guild}
-	members  []key // {user, guild}; sorted once all are there, and cut off as their users come
+	members  []key // {user, guild}; sorted once complete, then consumed as users are inserted
 }
 
-// room returns the lot that an object of a kind belongs to.
+// room returns the lot to add an object of a kind to.
 func (o *objects) room(kind Kind) (*lot, error) {
 	if l := o.lot; l != nil && l.kind == kind && len(l.texts) < lotBytes {
 		return l, nil
@@ -76,7 +76,7 @@ func (o *objects) room(kind Kind) (*lot, error) {
 	return o.lot, err
 }
 
-// pass has the current lot packed, and enters the oldest ones until at most so many are being packed.
+// pass starts packing the current lot, and inserts the oldest lots until no more than most are in flight.
 func (o *objects) pass(most int) error {
 	if o.lot != nil {
 		go o.lot.pack()
@@ -119,7 +119,7 @@ func (o *objects) enter(l *lot) error {
 	return nil
 }
 
-// member reports whether a user is a cached member. It is asked for rising users.
+// member reports whether a user is a cached member. Calls must come in ascending order of users.
 func (o *objects) member(user uint64) bool {
 	for len(o.members) > 0 && o.members[0].a < user {
 		o.members = o.members[1:]
@@ -127,7 +127,7 @@ func (o *objects) member(user uint64) bool {
 	return len(o.members) > 0 && o.members[0].a == user
 }
 
-// until ends the kinds before one.
+// until builds the indexes of the kinds before kind, which are complete.
 func (o *objects) until(kind Kind) error {
 	for ; o.kind < kind; o.kind++ {
 		switch o.kind {
@@ -135,7 +135,7 @@ func (o *objects) until(kind Kind) error {
 			slices.SortFunc(o.channels, key.compare)
 			for i, k := range o.channels {
 				if i > 0 && o.channels[i-1].a == k.a {
-					return errEntry // a channel is in one guild, and no thread
+					return errEntry // an id is in one guild, and is either a channel or a thread
 				}
 				o.c.index.channels.add(key{k.a, 0}, k.b)
 			}
@@ -150,7 +150,7 @@ func (o *objects) until(kind Kind) error {
 	return nil
 }
 
-// end enters what is left.
+// end inserts the remaining lots.
 func (o *objects) end() error {
 	if o.kind == kindCount {
 		return nil

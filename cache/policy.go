@@ -36,13 +36,13 @@ type Policy struct {
 // Policies holds the policy of each kind.
 type Policies [kindCount]Policy
 
-// DefaultMembers is the default bound of Members: about a gigabyte. A bot that
-// sees more says so in its configuration, and its operator knows.
+// DefaultMembers is the default bound of Members: about a gigabyte. A bot that needs more has to
+// configure it, so its operator knows.
 const DefaultMembers = 2_000_000
 
-// DefaultPolicies returns the policies of a bot that configured none: members
-// bounded, presences and messages off (the first are most of a big bot's
-// traffic, the second are unbounded in number), the rest on.
+// DefaultPolicies returns the policies of a bot that configured none. Members are bounded.
+// Presences (most of a big bot's traffic) and messages (unbounded in number) are off. The rest is
+// on.
 func DefaultPolicies() Policies {
 	var p Policies
 	for i := range p {
@@ -54,7 +54,7 @@ func DefaultPolicies() Policies {
 	return p
 }
 
-// exceeded reports whether so much is more than the policy allows.
+// exceeded reports whether count or bytes is over the policy's bounds.
 func (p Policy) exceeded(count int, bytes int64) bool {
 	return p.Mode == Bounded && (p.MaxCount > 0 && count > p.MaxCount || p.MaxBytes > 0 && bytes > p.MaxBytes)
 }

@@ -39,8 +39,8 @@ func (c *Cache) Member(guild, user discord.Snowflake) ([]byte, bool) {
 	return c.object(Members, guild, user)
 }
 
-// MemberWithUser returns a member as Discord writes it, with its user spliced
-// in; of a user that isn't cached, the id alone. The result is the caller's.
+// MemberWithUser returns a member as Discord writes it, with its user spliced in. An uncached user
+// has only its id. The caller owns the result.
 func (c *Cache) MemberWithUser(guild, user discord.Snowflake) ([]byte, bool) {
 	member, ok := c.Member(guild, user)
 	if !ok {
@@ -120,14 +120,14 @@ func (c *Cache) Self() []byte {
 	return raw(c.stores.self)
 }
 
-// GuildShard returns the shard that sees a guild, and of how many.
+// GuildShard returns the shard that sees a guild, and that shard's layout.
 func (c *Cache) GuildShard(guild discord.Snowflake) (shard, total int, ok bool) {
 	h, ok := c.stores.homes.get(key{uint64(guild), 0})
 	return int(h.shard), int(h.total), ok
 }
 
-// GuildCount returns the number of guilds that a shard sees. It is quick, but for a while
-// after the shard count has changed.
+// GuildCount returns the number of guilds that a shard sees. It is fast, except for a while after
+// the shard count has changed.
 func (c *Cache) GuildCount(shard, total int) int {
 	if c.index.only(uint64(total)) {
 		return c.GuildsSeenBy(shard, total)
@@ -154,8 +154,7 @@ func (c *Cache) ShardGuilds(shard, total int) iter.Seq[discord.Snowflake] {
 	}
 }
 
-// Rehome notes which shard sees the guilds from here on that are this one's by Discord's
-// formula.
+// Rehome assigns to a shard the guilds that Discord's formula gives it.
 func (c *Cache) Rehome(shard, total int) {
 	for _, g := range slices.Collect(c.ShardGuilds(shard, total)) {
 		h, _ := c.stores.homes.get(key{uint64(g), 0})
@@ -202,9 +201,9 @@ func (c *Cache) Unverified(guild, user discord.Snowflake) bool {
 	return c.stores.unverified.has(key{uint64(guild), uint64(user)})
 }
 
-// MissingGuilds returns, sorted, the guilds of a shard that the READY event
-// doesn't name: the bot was removed from them unseen. A READY without a list of
-// guilds names none missing, since a mistake here deletes everything.
+// MissingGuilds returns, sorted, the guilds of a shard that the READY event doesn't name: the bot
+// was removed from them unseen. For a READY without a list of guilds it returns none, since a
+// mistake here deletes everything.
 func (c *Cache) MissingGuilds(shard, total int, ready []byte) []discord.Snowflake {
 	var named []discord.Snowflake
 	err := jsonscan.Elements(jsonscan.Get(ready, "guilds"), func(guild []byte) bool {

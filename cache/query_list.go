@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Objects is a list of cached objects by id, in rising order of ids. It must be
-// drained under the lock that its query was made under; the bytes stay good.
+// Objects is a list of cached objects in ascending order of ids. It must be drained under the
+// query's lock; the bytes stay valid afterwards.
 type Objects = iter.Seq2[discord.Snowflake, []byte]
 
 // list walks the objects of a kind in a group, from an id on. dress, if not nil,
@@ -125,8 +125,8 @@ func (c *Cache) UserGuilds(user discord.Snowflake) iter.Seq[discord.Snowflake] {
 // Messages, by id alone (as Group) for Guilds and Users.
 type Ref struct{ Group, ID discord.Snowflake }
 
-// All walks the objects of a kind from one on, as they are stored, in the order
-// of groups and ids. Like Objects it must be drained under the query's lock.
+// All walks the objects of a kind as they are stored, starting at from, in the order of groups and
+// ids. Like Objects it must be drained under the query's lock.
 func (c *Cache) All(kind Kind, from Ref) iter.Seq2[Ref, []byte] {
 	return func(yield func(Ref, []byte) bool) {
 		if kind >= kindCount {

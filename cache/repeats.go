@@ -8,13 +8,12 @@ const (
 	repeatMost  = 2 << 10 // a longer object isn't remembered
 )
 
-// repeats remembers, for members and users, which bytes of an event a cached
-// object was last found to cover. Every message shows its author, mostly in the
-// bytes of the author's last message: comparing those is many times cheaper than
-// reading two objects to find that nothing is new.
+// repeats remembers, for members and users, the event bytes that the cached object was last found
+// to cover. Every message carries its author, usually in the same bytes as last time. Comparing
+// those is many times cheaper than parsing two objects to find that nothing is new.
 //
-// It only answers what Covers would answer, so it changes no effect: it is no
-// part of the state, is never saved, and may differ between nodes.
+// It only caches answers of jsonscan.Covers, so it changes no effect. It is not part of the state,
+// is never saved, and may differ between nodes.
 type repeats struct {
 	slots []repeat // by a hash of the key; a later object takes an earlier one's slot
 }
@@ -46,8 +45,8 @@ func (r *repeats) covered(kind Kind, k key, obj []byte) bool {
 	return s != nil && bytes.Equal(s.obj, obj)
 }
 
-// remember notes that a cached object covers obj. Only members and users are remembered: events
-// always leave out the same fields of these.
+// remember records that a cached object covers obj. It does so only for members and users, where
+// every event skips the same fields.
 func (r *repeats) remember(kind Kind, k key, obj []byte) {
 	if kind != Members && kind != Users || len(obj) > repeatMost {
 		return

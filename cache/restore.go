@@ -18,11 +18,10 @@ var ErrCorrupt = errors.New("cache: corrupt snapshot")
 // errEntry is returned for an entry that contradicts itself or an earlier one.
 var errEntry = fmt.Errorf("%w: an entry that can't be", ErrCorrupt)
 
-// Read reads a snapshot and then puts the policies in force, which should be
-// those under which it was written: what exceeds others is left to Sweep. It
-// reads no further than the snapshot's end if r is an io.ByteScanner (a
-// *bufio.Reader, say), and never allocates much more than it has read. The
-// result has the digest of the cache that was written, unless a sweep begins.
+// Read reads a snapshot and then puts the policies in force. They should be those under which it
+// was written; if not, Sweep drops the excess. Read stops at the snapshot's end if r is an
+// io.ByteScanner (a *bufio.Reader, say), and never allocates much more than it has read. The result
+// has the digest of the cache that was written, unless a sweep begins.
 func Read(r io.Reader, p Policies) (*Cache, error) {
 	in, ok := r.(source)
 	if !ok {
@@ -86,7 +85,7 @@ func (r *reader) read() error {
 	}
 }
 
-// corrupt says of an error of the source what it means: an end is a truncation.
+// corrupt turns an early end of the source into ErrCorrupt.
 func corrupt(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: truncated", ErrCorrupt)
@@ -109,7 +108,7 @@ func (r *reader) numbers(dst ...*uint64) error {
 	return nil
 }
 
-// entry reads one entry and enters it.
+// entry reads one entry and stores it.
 func (r *reader) entry(tag uint8) error {
 	var k key
 	var seq, size uint64
@@ -147,7 +146,7 @@ func (r *reader) entry(tag uint8) error {
 	return nil
 }
 
-// value appends a value to buf, in steps, so that a length that lies costs no memory.
+// value appends a value to buf in steps, so that a false length costs no memory.
 func (r *reader) value(buf []byte, size int) ([]byte, error) {
 	const step = 64 << 10
 	for end := len(buf) + size; len(buf) < end; {
@@ -160,7 +159,7 @@ func (r *reader) value(buf []byte, size int) ([]byte, error) {
 	return buf, nil
 }
 
-// restore enters what isn't an object of Discord's. It returns false for what no cache holds.
+// restore stores an entry that isn't a Discord object. It returns false for an invalid one.
 func (c *writer) restore(tag uint8, k key, val string) bool {
 	switch {
 	case tag == tagHome && len(val) == 9 && val[8] <= 1:

@@ -16,8 +16,8 @@ type Effects struct {
 // Follow sets the effects of the events to come.
 func (c *Cache) Follow(e Effects) { c.by.effects = e }
 
-// ofThread reports whether a channel event is about a thread, by its type or, where it
-// has none, by what is cached.
+// ofThread reports whether a channel event is about a thread: by its type or, if it has none, by
+// what is cached.
 func (c *applier) ofThread(e *event) bool {
 	const first, last = 10, 12
 	if !c.effects.Threads {
@@ -36,8 +36,8 @@ func (c *applier) channelWrite(e *event, m manner) {
 	c.ownID(Channels, e, m)
 }
 
-// banAdd takes what a ban says of the user. Where a GUILD_MEMBER_REMOVE follows, the
-// member is left to that, whose handlers are shown who it was.
+// banAdd updates the banned user. If a GUILD_MEMBER_REMOVE follows, the member stays until then, so
+// that its handlers can see who it was.
 func (c *applier) banAdd(e *event) {
 	c.user(e.user, amend)
 	if id := idOf(e.user); id != 0 && c.effects.Bans {

@@ -1,7 +1,7 @@
 package cache
 
-// GuildsSeenBy returns how many guilds were last seen by a shard. Unlike GuildCount it takes no
-// look at the guilds, and leaves out those that a shard of another layout has told of.
+// GuildsSeenBy returns how many guilds were last seen by a shard. Unlike GuildCount it never walks
+// the guilds, and leaves out those last seen under another layout.
 func (c *Cache) GuildsSeenBy(shard, total int) int {
 	n, _ := c.index.shards.get(key{uint64(total), uint64(shard)})
 	return int(n)
@@ -17,7 +17,7 @@ func (x *index) joins(h home) {
 	x.shards.set(k, n+1)
 }
 
-// leaves takes back what joins did.
+// leaves undoes joins.
 func (x *index) leaves(h home) {
 	k := key{uint64(h.total), uint64(h.shard)}
 	if n, _ := x.shards.get(k); n > 1 {

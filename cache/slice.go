@@ -11,19 +11,17 @@ type Sliced struct {
 	// ID, Guild and Channel are d's id, guild_id and channel_id, 0 where it has
 	// none.
 	ID, Guild, Channel uint64
-	// Slices says where in d the members are that Apply looks at. nil stands for
-	// data that Apply has to look through itself.
+	// Slices locates the JSON members of d that Apply reads. If it is nil, Apply scans d itself.
 	Slices []byte
 }
 
-// Slice looks through the data of an event once, on the node that reads it from
-// Discord, so that no other node has to.
+// Slice scans an event's data once, on the node that reads it from Discord, so that no other node
+// has to.
 //
-// The slices of an event are, for each known member in order: its place in
-// fields (a byte), the distance from the end of the one before and its length
-// (uvarints).
+// The slices have, for each known member in order: its index in fields (a byte), its distance from
+// the end of the previous member, and its length (both uvarints).
 //
-// Who knows the members of d already passes them, and saves most of the work.
+// A caller that already has d's members passes them, which saves most of the work.
 func Slice(d []byte, members ...jsonscan.Field) Sliced {
 	var s Sliced
 	out, end := make([]byte, 0, 64), 0
@@ -67,8 +65,8 @@ func Slice(d []byte, members ...jsonscan.Field) Sliced {
 	return s
 }
 
-// take slices d as Slice found it. It returns false if the slices are none of
-// d's; the event is then as it was before.
+// take fills the event from the result of Slice. If the slices don't fit d, it returns false and
+// leaves the event empty.
 func (e *event) take(d, slices []byte) bool {
 	if !e.slices(d, slices) {
 		shard, total := e.shard, e.total

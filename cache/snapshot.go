@@ -38,7 +38,7 @@ func (c *Cache) view() view {
 // entries calls yield for every entry: tags rise, and keys within a tag. val is good until yield
 // returns.
 func (v *view) entries(yield func(tag uint8, k key, val string, seq uint64) bool) {
-	var buf []byte // one for all: a million texts would be a million pieces of garbage
+	var buf []byte // reused, to avoid garbage for each of a million texts
 	for kind := range v.recs {
 		v.recs[kind].ascend(key{}, func(k key, r rec) bool {
 			buf = r.text.Append(buf[:0])
@@ -59,16 +59,16 @@ func (v *view) entries(yield func(tag uint8, k key, val string, seq uint64) bool
 	}
 }
 
-// Capture is a cache as it was at one moment. It needs no lock: the live cache
-// copies what both share before it writes to it.
+// Capture is a cache as it was at one moment. It needs no lock: the live cache copies shared pages
+// before it writes to them.
 type Capture struct {
 	mu sync.Mutex // guards v against Release during WriteTo
 	v  *view
 }
 
-// Capture captures the cache. It takes microseconds whatever the size; writes
-// after it copy the nodes that they touch, once each. Any number of captures may
-// be alive, each of which keeps what it shares from being collected.
+// Capture captures the cache. It takes microseconds whatever the size; later writes copy the nodes
+// that they touch, once each. Any number of captures may be alive. Each keeps its shared pages from
+// being collected.
 func (c *Cache) Capture() *Capture {
 	v := c.view()
 	for i := range c.tables {

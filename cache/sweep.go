@@ -5,23 +5,21 @@ import (
 	"math"
 )
 
-// sweep brings the objects of a kind in line with a policy that has changed, in
-// steps of bounded work: first a walk over all of them, which drops what the
-// policy doesn't keep and enters the rest into the order of writes, then the
-// eviction of the oldest. Until its end the kind isn't evicted from otherwise.
+// sweep applies a changed policy to a kind's objects, in steps of bounded work. First a walk over
+// all objects drops those that the policy rejects and adds the rest to the write order. Then the
+// oldest are evicted. Writes evict nothing of the kind until the sweep ends.
 type sweep struct {
 	active bool
 	walked bool // the walk is over, only eviction is left
-	at     key  // the walk goes on here
+	at     key  // next key of the walk
 }
 
 // firstSteps is how many objects SetPolicies looks at by itself, so that the
 // caches of a small bot follow a change at once.
 const firstSteps = 1000
 
-// SetPolicies changes the policies. New writes follow them at once; what is
-// cached already follows in steps, of which the first is part of this call:
-// see Sweep.
+// SetPolicies changes the policies. New writes follow them at once. Cached objects follow in steps
+// (see Sweep), and this call does the first.
 func (c *Cache) SetPolicies(p Policies) { c.by.setPolicies(p, firstSteps) }
 
 // setPolicies is SetPolicies with another size of its first step.
@@ -47,8 +45,8 @@ func (c *writer) setPolicy(t *table, p Policy) {
 		s = sweep{}
 	case p.Mode == Off, p.Mode == Bounded && old.Mode != Bounded, p.Filter != nil && p.Filter.String() != old.Filter.String(),
 		s.active && !s.walked && (p.Mode == Bounded || p.Filter != nil):
-		// The last: a walk that built the order, or looked for what the filter
-		// doesn't keep, isn't over, and what it was for still has to be done.
+		// Last condition: a walk that builds the order or applies a filter is unfinished, and is
+		// still needed.
 		s = sweep{active: true}
 	case p.exceeded(t.recs.len(), t.bytes):
 		s = sweep{active: true, walked: true}
@@ -68,8 +66,8 @@ func (c *Cache) Sweeping() bool {
 	return false
 }
 
-// Sweep goes on with what changes of policies have begun: it looks at most at
-// so many objects, and drops those that aren't kept any more.
+// Sweep continues applying changed policies: it looks at no more than most objects, and drops those
+// that the policies reject.
 func (c *Cache) Sweep(most int) {
 	for i := range c.tables {
 		if t := &c.tables[i]; t.sweep.active && most > 0 {
@@ -78,8 +76,7 @@ func (c *Cache) Sweep(most int) {
 	}
 }
 
-// sweepStep does so much of one kind's sweep and returns how many objects it
-// looked at.
+// sweepStep advances one kind's sweep by up to most objects, and returns how many it looked at.
 func (c *writer) sweepStep(t *table, most int) int {
 	s := t.sweep
 	done := 0
@@ -125,7 +122,7 @@ func (c *writer) walk(t *table, s *sweep, most int) int {
 	return len(objects)
 }
 
-// next returns the key after k, or the first one after the last.
+// next returns the key after k, wrapping around to zero.
 func (k key) next() key {
 	if k.b < math.MaxUint64 {
 		return key{k.a, k.b + 1}
@@ -133,8 +130,7 @@ func (k key) next() key {
 	return key{k.a + 1, 0} // zero after the last of all
 }
 
-// exceeds reports whether the kind has more than its policy allows and something
-// can be done about it.
+// exceeds reports whether the kind is over its bounds and has an object to evict.
 func (t *table) exceeds() bool { return t.policy.exceeded(t.recs.len(), t.bytes) && t.order.len() > 0 }
 
 // discard drops an object because of the policy.
@@ -145,8 +141,8 @@ func (c *writer) discard(t *table, k key) {
 	}
 }
 
-// setSweep stores how far a sweep is. That is part of the state: what later
-// steps drop depends on it.
+// setSweep stores a sweep's progress. That is part of the state, since it decides what later steps
+// drop.
 func (c *writer) setSweep(t *table, s sweep) {
 	k := key{uint64(t.kind), 0}
 	if t.sweep.active {

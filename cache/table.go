@@ -11,17 +11,17 @@ import (
 // bounds must not.
 const overhead = 64
 
-// rec is a stored object. Its text is a part of its tree, and is good only until the next write
-// to that tree.
+// rec is a stored object. Its text points into its tree, and is valid only until the next write to
+// that tree.
 type rec struct {
 	text packed.Text
-	seq  uint64 // the write that stored it, in the order of all writes
+	seq  uint64 // sequence number of the write that stored it
 }
 
 // json returns the object, in memory of its own.
 func (r rec) json() []byte { return raw(r.text.String()) }
 
-// is reports whether the object is a certain text.
+// is reports whether the object's JSON equals text.
 func (r rec) is(text []byte) bool {
 	return r.text.Len() == len(text) && r.text.String() == string(text)
 }
@@ -37,9 +37,8 @@ func pack(dst []byte, kind Kind, text string) []byte {
 	return append(dst, text...)
 }
 
-// table holds the objects of a kind.
-// bytes = sum of len(raw)+overhead; order has an entry for each object iff the
-// policy is Bounded and no sweep walks.
+// table holds the objects of a kind. bytes is the sum of len(raw)+overhead. order has an entry for
+// every object if the policy is Bounded, except during a sweep's walk.
 type table struct {
 	kind    Kind
 	policy  Policy
@@ -85,8 +84,8 @@ func (t *table) oldest() key {
 	return key{k.b, id}
 }
 
-// reorder builds the order of a table that was read. Sorting first is many
-// times faster than inserting into a tree of a million in no order.
+// reorder builds the write order of a restored table. Sorting first is many times faster than a
+// million inserts in random order.
 func (t *table) reorder() {
 	t.order = tree[uint64]{}
 	if t.policy.Mode != Bounded {

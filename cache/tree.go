@@ -65,11 +65,11 @@ func decode[V stored](b string, found bool) (val V, _ bool) {
 	return val, true
 }
 
-// borrow shows bytes as a string without a copy. It is good until they are written again.
+// borrow returns bytes as a string without copying. It is valid until they are overwritten.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// raw shows a string's bytes without a copy. The result must not be written:
-// its capacity is its length, so an append copies.
+// raw returns a string's bytes without copying. The result must not be written to. Its capacity is
+// its length, so an append copies.
 func raw(s string) []byte {
 	if s == "" {
 		return []byte{}
@@ -113,7 +113,7 @@ func (t *tree[V]) group(a uint64, yield func(id uint64, val V) bool) {
 	})
 }
 
-// ids returns the ids of a group: what to walk when the walk writes.
+// ids returns the ids of a group, for loops that write to the tree.
 func (t *tree[V]) ids(a uint64) []uint64 {
 	var ids []uint64
 	t.group(a, func(id uint64, _ V) bool {

@@ -8,7 +8,7 @@ import (
 // noFields leaves no field of a patch out.
 func noFields([]byte) bool { return false }
 
-// manner says how an event's object meets the cached one.
+// manner says how an event's object is combined with the cached one.
 type manner uint8
 
 const (
@@ -17,8 +17,8 @@ const (
 	amend                 // it has some fields; nothing happens if absent
 )
 
-// writer changes objects one at a time. With each it keeps current what follows from them: the
-// index, the digest, the order of writes and the bounds.
+// writer changes objects one at a time, and keeps the index, the digest, the write order and the
+// bounds up to date.
 type writer struct {
 	*Cache
 	buf     []byte // for Merge
@@ -107,17 +107,17 @@ func (c *writer) drop(kind Kind, k key) {
 	c.unlink(kind, k, was)
 }
 
-// evict drops the objects written longest ago until the policy is kept. While a
-// kind is swept, the steps of the sweep do that.
+// evict drops the least recently written objects until the kind is within its bounds. During a
+// sweep, the sweep's steps do that instead.
 func (c *writer) evict(t *table) {
 	for !t.sweep.active && t.exceeds() {
 		c.discard(t, t.oldest())
 	}
 }
 
-// link enters a new object into the index. What the index says must follow from
-// the tables alone, since a restored node builds it from them: a channel is thus
-// in one guild and of one kind, and the last to name its id wins.
+// link adds a new object to the index. The index must follow from the tables alone, since a
+// restored node rebuilds it from them. So a channel id is in one guild and of one kind, and the
+// last write wins.
 func (c *writer) link(kind Kind, k key) {
 	switch kind {
 	case Channels, Threads:
@@ -135,8 +135,7 @@ func (c *writer) link(kind Kind, k key) {
 	}
 }
 
-// unlink takes a dropped object out of the index. With the last member that
-// refers to it a user goes as well.
+// unlink removes a dropped object from the index. A user is dropped with its last member.
 func (c *writer) unlink(kind Kind, k key, val string) {
 	switch kind {
 	case Channels, Threads:
@@ -162,7 +161,7 @@ func (c *writer) linkMessage(kind Kind, k key, val string) {
 	}
 }
 
-// unlinkMessage takes back what linkMessage counted.
+// unlinkMessage undoes linkMessage.
 func (c *writer) unlinkMessage(kind Kind, k key, val string) {
 	if kind != Messages {
 		return
@@ -181,7 +180,7 @@ func (c *Cache) placed(user uint64) bool {
 	return ok && k.a == user
 }
 
-// verified notes that a member is there, or gone for good.
+// verified clears a member's unverified mark: the member was seen, or has left.
 func (c *writer) verified(k key) {
 	if c.stores.unverified.len() == 0 {
 		return
