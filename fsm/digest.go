@@ -87,7 +87,7 @@ func kvDigest(key string, item KVItem) Digest {
 // is hashed here.
 func (s *State) Digest() Digest {
 	var w writer
-	s.encodeSmall(&w)
+	s.encodeMetadata(&w)
 	sum := w.hash()
 	for _, b := range s.bots {
 		sum.add(b.journal.digest)
@@ -104,7 +104,7 @@ func (s *State) Digest() Digest {
 // compares both.
 func (s *State) Recompute() Digest {
 	var w writer
-	s.encodeSmall(&w)
+	s.encodeMetadata(&w)
 	sum := w.hash()
 	var scratch writer
 	for _, b := range s.bots {

@@ -175,7 +175,7 @@ func TestSameLogSameBytes(t *testing.T) {
 		}
 	}
 	log.must(&Down{Node: joe})
-	var small []byte
+	var metadata []byte
 	var changes Changes
 	var snap []byte
 	for i := range 20 {
@@ -187,15 +187,15 @@ func TestSameLogSameBytes(t *testing.T) {
 			b.entry(entry)
 		}
 		var enc writer
-		b.state.encodeSmall(&enc)
+		b.state.encodeMetadata(&enc)
 		if i == 0 {
-			small, changes, snap = enc.b, w.last, b.snapshot()
+			metadata, changes, snap = enc.b, w.last, b.snapshot()
 			if len(changes.Altered) < 32 {
 				t.Fatalf("only %d entries were altered", len(changes.Altered))
 			}
 			continue
 		}
-		if string(enc.b) != string(small) || string(b.snapshot()) != string(snap) {
+		if string(enc.b) != string(metadata) || string(b.snapshot()) != string(snap) {
 			t.Fatalf("run %d: other bytes", i)
 		}
 		if !reflect.DeepEqual(w.last, changes) {

@@ -15,10 +15,10 @@ const (
 	snapshotVersion = 1
 )
 
-// The sections of a snapshot. The first is the small part of the state with
-// its index and digest; then, for every bot, the others in this order.
+// The sections of a snapshot. The head has the index, the digest and the
+// metadata; then, for every bot, the others in this order.
 const (
-	sectionSmall    byte = 1
+	sectionHead     byte = 1
 	sectionPending  byte = 2
 	sectionRetained byte = 3
 	sectionDead     byte = 4
@@ -45,7 +45,7 @@ type Capture struct {
 	generation uint64
 	digest     Digest
 	counts     Counts
-	small      []byte
+	metadata   []byte
 	bots       []botCapture
 }
 
@@ -65,8 +65,8 @@ type botCapture struct {
 // capture costs little time: trees and caches are captured by reference.
 func (s *State) capture(index uint64) *Capture {
 	var w writer
-	s.encodeSmall(&w)
-	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), small: w.b}
+	s.encodeMetadata(&w)
+	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
 	for _, name := range sortedKeys(s.bots, strings.Compare) {
 		b := s.bots[name]
 		bc := botCapture{

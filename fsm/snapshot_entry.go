@@ -55,3 +55,37 @@ func (l *entryLoader) own(e, same *Entry) {
 	}
 	e.Raw, e.Before = bytes.Clone(e.Raw), bytes.Clone(e.Before)
 }
+
+func (e *Entry) encode(w *writer) {
+	w.string(e.Bot)
+	w.uint(e.Pos)
+	w.shard(e.Shard)
+	w.string(e.SID)
+	w.int(e.S)
+	w.string(e.Type)
+	w.uint(uint64(e.Guild))
+	w.uint(uint64(e.Lane))
+	w.int(e.At)
+	w.bytes(e.Raw)
+	w.bytes(e.Before)
+	w.strings(e.Handlers)
+	w.ref(e.Runner)
+	w.uint(uint64(e.Attempts))
+	w.uint(uint64(e.Deaths))
+	w.bool(e.Alone)
+	w.byte(byte(e.Why))
+	w.uint(uint64(e.Retries))
+}
+
+func decodeEntry(r *reader) *Entry {
+	e := new(Entry)
+	e.Bot, e.Pos, e.Shard, e.SID, e.S, e.Type = r.string(), r.uint(), r.shard(), r.string(), r.int(), r.string()
+	e.Guild, e.Lane, e.At = snowflake(r), snowflake(r), r.int()
+	e.Raw, e.Before = r.bytes(), r.bytes()
+	if len(e.Before) == 0 {
+		e.Before = nil
+	}
+	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
+	e.Alone, e.Why, e.Retries = r.bool(), Why(r.byte()), r.uint32()
+	return e
+}

@@ -110,12 +110,12 @@ type loader struct {
 
 // section reads one section; sum is the checksum of all before it.
 func (l *loader) section(id byte, sum []byte) {
-	if (id == sectionSmall) == l.begun {
+	if (id == sectionHead) == l.begun {
 		l.fail("a head that isn't first")
 		return
 	}
 	switch id {
-	case sectionSmall:
+	case sectionHead:
 		l.begun = true
 		l.head()
 	case sectionPending, sectionRetained, sectionDead:
@@ -144,7 +144,7 @@ func (l *loader) head() {
 		l.fail("a head that is wrong")
 		return
 	}
-	l.s.decodeSmall(body)
+	l.s.decodeMetadata(body)
 	if err := body.end(); err != nil && l.err == nil {
 		l.err = err
 	}

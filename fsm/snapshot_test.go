@@ -195,7 +195,7 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 
 // TestLengthsAreNotBelieved reads a stream that promises a chunk of 100 MB.
 func TestLengthsAreNotBelieved(t *testing.T) {
-	bad := packed([]byte{sectionSmall, 0x80, 0x80, 0x80, 0x30, 1, 2, 3})
+	bad := packed([]byte{sectionHead, 0x80, 0x80, 0x80, 0x30, 1, 2, 3})
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, _, err := ReadSnapshot(bytes.NewReader(bad))

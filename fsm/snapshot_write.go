@@ -41,9 +41,9 @@ func (c *Capture) writeHead(w *sectionWriter) {
 	head.uint(c.index)
 	head.uint(c.digest.Hi)
 	head.uint(c.digest.Lo)
-	w.section(sectionSmall)
+	w.section(sectionHead)
 	w.chunk(head.b)
-	w.chunk(c.small)
+	w.chunk(c.metadata)
 	w.end()
 }
 

@@ -292,6 +292,15 @@ func (s *State) shard(bot string, k ShardKey) (*Bot, *Shard, Result) {
 	return b, sh, Result{}
 }
 
+func (b *Bot) sortedShards() []*Shard {
+	keys := sortedKeys(b.shards, ShardKey.compare)
+	out := make([]*Shard, 0, len(keys))
+	for _, k := range keys {
+		out = append(out, b.shards[k])
+	}
+	return out
+}
+
 // inForce reports whether the shard accepts its owner's commands under an epoch. A parked shard
 // accepts none, since no node was given its epoch. Nor does a shard whose owner is gone: no program
 // says which handlers the events would have. The next owner receives the uncommitted events again.

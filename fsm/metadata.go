@@ -8,10 +8,11 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// The small part of the state is everything but journals, key-value items and
-// caches: it is captured and hashed whole.
+// Metadata is the part of the state that snapshots and digests encode whole: nodes, programs, trust and tokens, and
+// each bot's configuration, shards, locks and clients. Journals, key-value items, caches, interactions, arrivals and
+// parts are too large for that, and have snapshot sections of their own.
 
-func (s *State) encodeSmall(w *writer) {
+func (s *State) encodeMetadata(w *writer) {
 	w.string(s.ClusterID)
 	w.uint(s.Generation)
 	w.uint(s.Rules)
@@ -33,12 +34,12 @@ func (s *State) encodeSmall(w *writer) {
 	}
 	w.uint(uint64(len(s.bots)))
 	for _, name := range sortedKeys(s.bots, strings.Compare) {
-		s.bots[name].encodeSmall(w)
+		s.bots[name].encodeMetadata(w)
 	}
 	s.encodeExtensions(w)
 }
 
-func (b *Bot) encodeSmall(w *writer) {
+func (b *Bot) encodeMetadata(w *writer) {
 	w.string(b.Name)
 	w.bytes(b.Config.encode())
 	w.uint(b.ConfigRev)
@@ -129,15 +130,6 @@ func (b *Bot) decodeChores(r *reader) {
 	}
 }
 
-func (b *Bot) sortedShards() []*Shard {
-	keys := sortedKeys(b.shards, ShardKey.compare)
-	out := make([]*Shard, 0, len(keys))
-	for _, k := range keys {
-		out = append(out, b.shards[k])
-	}
-	return out
-}
-
 func (sh *Shard) encode(w *writer) {
 	w.shard(sh.Key)
 	w.uint(sh.Epoch)
@@ -155,7 +147,7 @@ func (sh *Shard) encode(w *writer) {
 	w.byte(byte(sh.PinWhy))
 }
 
-func (s *State) decodeSmall(r *reader) {
+func (s *State) decodeMetadata(r *reader) {
 	s.ClusterID, s.Generation, s.Rules = r.string(), r.uint(), r.uint()
 	for range r.count(7) {
 		id := r.string()
@@ -169,13 +161,13 @@ func (s *State) decodeSmall(r *reader) {
 	}
 	for range r.count(21) {
 		b := newBot(r.string())
-		b.decodeSmall(r)
+		b.decodeMetadata(r)
 		s.bots[b.Name] = b
 	}
 	s.decodeExtensions(r)
 }
 
-func (b *Bot) decodeSmall(r *reader) {
+func (b *Bot) decodeMetadata(r *reader) {
 	if err := json.Unmarshal(r.bytes(), &b.Config); err != nil && r.err == nil {
 		r.fail("a configuration that is not JSON")
 	}
@@ -217,38 +209,4 @@ func (sh *Shard) decode(r *reader) {
 	sh.Parked = r.bool()
 	sh.Intents, sh.Planned = r.uint(), r.bool()
 	sh.Pin, sh.PinWhy = r.string(), Why(r.byte())
-}
-
-func (e *Entry) encode(w *writer) {
-	w.string(e.Bot)
-	w.uint(e.Pos)
-	w.shard(e.Shard)
-	w.string(e.SID)
-	w.int(e.S)
-	w.string(e.Type)
-	w.uint(uint64(e.Guild))
-	w.uint(uint64(e.Lane))
-	w.int(e.At)
-	w.bytes(e.Raw)
-	w.bytes(e.Before)
-	w.strings(e.Handlers)
-	w.ref(e.Runner)
-	w.uint(uint64(e.Attempts))
-	w.uint(uint64(e.Deaths))
-	w.bool(e.Alone)
-	w.byte(byte(e.Why))
-	w.uint(uint64(e.Retries))
-}
-
-func decodeEntry(r *reader) *Entry {
-	e := new(Entry)
-	e.Bot, e.Pos, e.Shard, e.SID, e.S, e.Type = r.string(), r.uint(), r.shard(), r.string(), r.int(), r.string()
-	e.Guild, e.Lane, e.At = snowflake(r), snowflake(r), r.int()
-	e.Raw, e.Before = r.bytes(), r.bytes()
-	if len(e.Before) == 0 {
-		e.Before = nil
-	}
-	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
-	e.Alone, e.Why, e.Retries = r.bool(), Why(r.byte()), r.uint32()
-	return e
 }
