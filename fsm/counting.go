@@ -32,10 +32,8 @@ func (b *Bot) counting(s *State) Counting {
 // Teller returns the bot's first shard that is connected here. Shard 0 may belong to another
 // cluster, or be parked.
 func (b *Bot) Teller() uint32 {
-	for _, sh := range b.sortedShards() {
-		if sh.Key.Layout == b.Layout && !sh.Parked {
-			return sh.Key.Index
-		}
+	if sh := b.firstShard(); sh != nil {
+		return sh.Key.Index
 	}
 	return 0
 }

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/zeebo/xxh3"
-
-	"github.com/botnode/botnode/cache"
 )
 
 // Digest is a 128-bit sum over parts of the state. The sum doesn't depend on
@@ -28,8 +26,6 @@ func (d *Digest) sub(o Digest) {
 
 // String returns the digest in hexadecimal.
 func (d Digest) String() string { return fmt.Sprintf("%016x%016x", d.Hi, d.Lo) }
-
-func cacheDigest(d cache.Digest) Digest { return Digest{Hi: d.Hi, Lo: d.Lo} }
 
 func (w *writer) hash() Digest {
 	h := xxh3.Hash128(w.b)
@@ -95,7 +91,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.interactions.digest)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
 		sum.add(b.parts.digest())
-		sum.add(cacheDigest(b.cache.Digest()))
+		sum.add(Digest(b.cache.Digest()))
 	}
 	return sum
 }
@@ -128,7 +124,7 @@ func (s *State) Recompute() Digest {
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))
 		sum.add(b.parts.digest())
-		sum.add(cacheDigest(b.cache.Recompute()))
+		sum.add(Digest(b.cache.Recompute()))
 	}
 	return sum
 }

@@ -49,9 +49,7 @@ const entryOverhead = 200
 const maxRelease = 1000
 
 // Weight is what the entry counts toward the retained bytes.
-func (e *Entry) Weight() int64 { return e.weight() }
-
-func (e *Entry) weight() int64 { return int64(len(e.Raw) + len(e.Before) + entryOverhead) }
+func (e *Entry) Weight() int64 { return int64(len(e.Raw) + len(e.Before) + entryOverhead) }
 
 type pendingTree = tree[uint64, *Entry]
 
@@ -86,7 +84,7 @@ func newJournal() journal {
 // add appends an entry.
 func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64) {
 	j.retained.Load(e.Pos, e)
-	j.bytes += e.weight()
+	j.bytes += e.Weight()
 	if len(e.Handlers) > 0 {
 		j.enlist(sh, e)
 		s.changes.Added = append(s.changes.Added, e)
@@ -95,7 +93,7 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64) {
 	// excess is released over several additions, so that none stalls.
 	for n := 0; n < maxRelease && j.bytes > retain && j.retained.Len() > 1; n++ {
 		_, old, _ := j.retained.PopMin()
-		j.bytes -= old.weight()
+		j.bytes -= old.Weight()
 	}
 }
 
@@ -104,7 +102,7 @@ func (j *journal) enlist(sh *Shard, e *Entry) {
 	e.sum = e.digest(&j.scratch)
 	sh.pending.Load(e.Pos, e) // like Set, but fast for appends, the usual case
 	j.pending++
-	j.pbytes += e.weight()
+	j.pbytes += e.Weight()
 	j.digest.add(e.sum)
 	j.tally.pending(e, 1)
 	j.fired.add(e)
@@ -125,7 +123,7 @@ func (j *journal) replace(s *State, sh *Shard, old, e *Entry) {
 func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	sh.pending.Delete(e.Pos)
 	j.pending--
-	j.pbytes -= e.weight()
+	j.pbytes -= e.Weight()
 	j.digest.sub(e.sum)
 	j.tally.pending(e, -1)
 	j.fired.remove(e)

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"encoding/json"
-	"strings"
 
 	"github.com/botnode/botnode/cache"
 )
@@ -17,7 +16,7 @@ func (s *State) encodeMetadata(w *writer) {
 	w.uint(s.Generation)
 	w.uint(s.Rules)
 	w.uint(uint64(len(s.nodes)))
-	for _, id := range sortedKeys(s.nodes, strings.Compare) {
+	for _, id := range sortedNames(s.nodes) {
 		n := s.nodes[id]
 		w.string(id)
 		w.uint(n.Inc)
@@ -33,7 +32,7 @@ func (s *State) encodeMetadata(w *writer) {
 		encodePrograms(w, s.programs[ref].list())
 	}
 	w.uint(uint64(len(s.bots)))
-	for _, name := range sortedKeys(s.bots, strings.Compare) {
+	for _, name := range s.BotNames() {
 		s.bots[name].encodeMetadata(w)
 	}
 	s.encodeExtensions(w)

@@ -60,7 +60,7 @@ func (r *replica) check(t *rapid.T) {
 		n := 0
 		for e := range b.PendingEntries() {
 			n++
-			bytes += e.weight()
+			bytes += e.Weight()
 			if len(e.Handlers) == 0 || e.Pos > b.LastPos {
 				t.Fatalf("entry %d of %d is pending for %v", e.Pos, b.LastPos, e.Handlers)
 			}

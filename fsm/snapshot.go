@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"maps"
-	"strings"
 
 	"github.com/botnode/botnode/cache"
 )
@@ -67,7 +66,7 @@ func (s *State) capture(index uint64) *Capture {
 	var w writer
 	s.encodeMetadata(&w)
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
-	for _, name := range sortedKeys(s.bots, strings.Compare) {
+	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{
 			name:     b.Name,

@@ -33,7 +33,7 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 		pending, _ := sh.pending.Get(e.Pos)
 		l.own(e, pending)
 		j.retained.Set(e.Pos, e)
-		j.bytes += e.weight()
+		j.bytes += e.Weight()
 	case sectionDead:
 		l.own(e, nil)
 		j.keepDead(&DeadLetter{Entry: e, Err: r.string()})

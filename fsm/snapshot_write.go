@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/zeebo/xxh3"
@@ -141,10 +142,8 @@ func (w *sectionWriter) entries(id byte, tree pendingTree) {
 type chunkWriter struct{ w *sectionWriter }
 
 func (c chunkWriter) Write(b []byte) (int, error) {
-	for left := b; len(left) > 0; {
-		n := min(len(left), streamChunk)
-		c.w.chunk(left[:n])
-		left = left[n:]
+	for piece := range slices.Chunk(b, streamChunk) {
+		c.w.chunk(piece)
 	}
 	return len(b), c.w.err
 }

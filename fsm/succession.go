@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Succession announces that new sessions are to succeed those of some shards, or cancels that. The
 // present sessions live on until the new ones have taken over, guild by guild: see Succeed.
@@ -268,12 +271,7 @@ func Owing(owed map[uint64]uint32) []Owed {
 			list = append(list, Owed{Print: mark, Times: times})
 		}
 	}
-	slices.SortFunc(list, func(x, y Owed) int {
-		if x.Print < y.Print {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(list, func(x, y Owed) int { return cmp.Compare(x.Print, y.Print) })
 	return list
 }
 

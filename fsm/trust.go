@@ -3,7 +3,6 @@ package fsm
 import (
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Trust is the replicated record of the nodes' certificates and their shared secret. It holds keys
@@ -78,7 +77,7 @@ func (t *Trust) Member(id string) (Member, bool) {
 }
 
 // Members returns the ids of the nodes that have a certificate, sorted.
-func (t *Trust) Members() []string { return sortedKeys(t.members, strings.Compare) }
+func (t *Trust) Members() []string { return sortedNames(t.members) }
 
 // JoinTokens returns the join tokens by id.
 func (t *Trust) JoinTokens() []JoinToken { return sortedValues(t.tokens) }

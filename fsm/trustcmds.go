@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // noTrust refuses what needs certificates in a cluster that has none.
 var noTrust = refused("the cluster has no TLS between its nodes")
@@ -70,11 +73,7 @@ func (c *PutJoinToken) apply(s *State) Result {
 	case c.Token.ID == "":
 		return refused("a join token needs an id")
 	}
-	for _, id := range sortedNames(t.tokens) {
-		if t.tokens[id].Expires <= c.Now {
-			delete(t.tokens, id)
-		}
-	}
+	maps.DeleteFunc(t.tokens, func(_ string, k JoinToken) bool { return k.Expires <= c.Now })
 	if len(t.tokens) >= MaxJoinTokens {
 		return refused("there are 100 join tokens that haven't expired; revoke some")
 	}

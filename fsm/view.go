@@ -23,7 +23,7 @@ func (s *State) Node(id string) (Node, bool) {
 }
 
 // Nodes returns the ids of all nodes that ever registered, sorted.
-func (s *State) Nodes() []string { return sortedKeys(s.nodes, strings.Compare) }
+func (s *State) Nodes() []string { return sortedNames(s.nodes) }
 
 // IsUp reports whether ref is a node's newest process and up.
 func (s *State) IsUp(ref NodeRef) bool { return s.node(ref) != nil }
@@ -32,7 +32,7 @@ func (s *State) IsUp(ref NodeRef) bool { return s.node(ref) != nil }
 func (s *State) Bot(name string) *Bot { return s.bots[name] }
 
 // BotNames returns the names of all bots, sorted.
-func (s *State) BotNames() []string { return sortedKeys(s.bots, strings.Compare) }
+func (s *State) BotNames() []string { return sortedNames(s.bots) }
 
 // BotCount returns the number of bots.
 func (s *State) BotCount() int { return len(s.bots) }
@@ -72,13 +72,7 @@ func (b *Bot) Permit(key uint32) (last PermitHolder, held bool) {
 func (b *Bot) PermitKeys() []uint32 { return sortedKeys(b.permits, cmp.Compare[uint32]) }
 
 // InterestList returns what the journal takes, sorted by type.
-func (b *Bot) InterestList() []Interest {
-	out := make([]Interest, 0, len(b.interests))
-	for _, t := range sortedKeys(b.interests, strings.Compare) {
-		out = append(out, Interest{Type: t, Handlers: b.interests[t]})
-	}
-	return out
-}
+func (b *Bot) InterestList() []Interest { return b.interests.list() }
 
 // Pending returns the number of entries that handlers still want, and the sum
 // of their sizes in bytes.
