@@ -168,7 +168,7 @@ func (c *applier) threadMembers(e *event) {
 		c.member(e.guild, jsonscan.Get(member, "user"), member, overlay)
 		return true
 	})
-	self := jsonscan.ID(jsonscan.Get(raw(c.stores.self), "id"))
+	self := idOf(c.Self())
 	_ = jsonscan.Elements(e.removedIDs, func(id []byte) bool {
 		if r, ok := c.tables[Threads].recs.get(k); ok && self != 0 && jsonscan.ID(id) == self {
 			rest := jsonscan.Merge(nil, nil, r.json(), func(name []byte) bool { return string(name) == "member" })

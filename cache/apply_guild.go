@@ -168,7 +168,7 @@ func element(kind Kind, val []byte) (id uint64, skip func([]byte) bool) {
 	case VoiceStates:
 		return jsonscan.ID(jsonscan.Get(val, "user_id")), skipVoice
 	case Presences:
-		return jsonscan.ID(jsonscan.Get(jsonscan.Get(val, "user"), "id")), skipGuildID
+		return idOf(jsonscan.Get(val, "user")), skipGuildID
 	case SoundboardSounds:
 		return jsonscan.ID(jsonscan.Get(val, "sound_id")), skipGuildID
 	case Threads:

@@ -32,7 +32,7 @@ func (c *applier) reactionRemoveEmoji(e *event) {
 // is among those who reacted (developers/resources/message.mdx, "Reaction Object").
 func (c *applier) react(e *event, by int64) {
 	burst, _ := jsonscan.Bool(e.burst)
-	self := jsonscan.ID(jsonscan.Get(raw(c.stores.self), "id"))
+	self := idOf(c.Self())
 	me := e.userID != 0 && e.userID == self
 	blank := jsonscan.Merge(nil, []byte(`{"count":0,"count_details":{"burst":0,"normal":0},"me":false,"me_burst":false}`),
 		object("emoji", e.emoji), nil)

@@ -71,7 +71,7 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 		return "GUILD_MEMBERS_CHUNK", d, true
 	case exportPresences:
 		x.nonce = ""
-		if c.tables[Presences].recs.ids(x.guild) == nil {
+		if !c.tables[Presences].recs.hasGroup(x.guild) {
 			x.next(exportOutage)
 			return x.Next(c)
 		}
@@ -96,8 +96,7 @@ func (x *Export) begin(c *Cache) {
 	x.next(exportMembers)
 	x.nonce = VerifyNonce + "-export"
 	x.chunks = max(1, (len(c.tables[Members].recs.ids(x.guild))+exportPage-1)/exportPage)
-	k, _, found := c.stores.unverified.first(key{x.guild, 0})
-	x.marked = found && k.a == x.guild
+	x.marked = c.stores.unverified.hasGroup(x.guild)
 }
 
 // page makes the next chunk of members or presences, and reports whether it is the last. The second

@@ -133,7 +133,7 @@ func (c *Cache) MembersComplete(guild discord.Snowflake) bool {
 	if !ok {
 		return false
 	}
-	if k, _, found := c.stores.unverified.first(key{uint64(guild), 0}); found && k.a == uint64(guild) {
+	if c.stores.unverified.hasGroup(uint64(guild)) {
 		return false
 	}
 	want, ok := memberCount(object)

@@ -192,8 +192,7 @@ func (c *Cache) UnverifiedGuilds() []discord.Snowflake {
 // and is available, so that asking for its list may help.
 func (c *Cache) GuildUnverified(guild discord.Snowflake) bool {
 	h, in := c.stores.homes.get(key{uint64(guild), 0})
-	k, _, found := c.stores.unverified.first(key{uint64(guild), 0})
-	return in && !h.unavailable && found && k.a == uint64(guild)
+	return in && !h.unavailable && c.stores.unverified.hasGroup(uint64(guild))
 }
 
 // Unverified reports whether a member may have left unseen.
@@ -207,7 +206,7 @@ func (c *Cache) Unverified(guild, user discord.Snowflake) bool {
 func (c *Cache) MissingGuilds(shard, total int, ready []byte) []discord.Snowflake {
 	var named []discord.Snowflake
 	err := jsonscan.Elements(jsonscan.Get(ready, "guilds"), func(guild []byte) bool {
-		named = append(named, discord.Snowflake(jsonscan.ID(jsonscan.Get(guild, "id"))))
+		named = append(named, discord.Snowflake(idOf(guild)))
 		return true
 	})
 	if err != nil {

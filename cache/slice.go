@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/varint"
 )
 
 // Sliced is what one pass over an event's data finds.
@@ -81,13 +82,12 @@ func (e *event) take(d, slices []byte) bool {
 func (e *event) slices(d, slices []byte) bool {
 	end := uint64(0)
 	for len(slices) > 0 {
-		f := slices[0]
-		gap, n := binary.Uvarint(slices[1:])
-		if n <= 0 || f == 0 || int(f) >= len(fields) {
+		f, r := slices[0], varint.Reader{Rest: slices[1:]}
+		gap, size := r.Uint(64), r.Uint(64)
+		if r.Bad || f == 0 || int(f) >= len(fields) {
 			return false
 		}
-		size, m := binary.Uvarint(slices[1+n:])
-		if m <= 0 || gap > uint64(len(d)) || size > uint64(len(d)) || end+gap+size > uint64(len(d)) {
+		if gap > uint64(len(d)) || size > uint64(len(d)) || end+gap+size > uint64(len(d)) {
 			return false
 		}
 		at := end + gap
@@ -95,7 +95,7 @@ func (e *event) slices(d, slices []byte) bool {
 		if f != authorIDField {
 			end = at + size
 		}
-		slices = slices[1+n+m:]
+		slices = r.Rest
 	}
 	return true
 }

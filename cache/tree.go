@@ -86,6 +86,12 @@ func (t *tree[V]) has(k key) bool {
 	return ok
 }
 
+// hasGroup reports whether a group has any entry.
+func (t *tree[V]) hasGroup(a uint64) bool {
+	k, _, ok := t.first(key{a, 0})
+	return ok && k.a == a
+}
+
 // set stores the value of k and returns the one it replaces.
 func (t *tree[V]) set(k key, val V) (old V, had bool) {
 	return decode[V](t.pages.Set(k.paged(), t.encode(val)))

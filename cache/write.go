@@ -175,10 +175,7 @@ func (c *writer) unlinkMessage(kind Kind, k key, val string) {
 }
 
 // placed reports whether a user is a cached member anywhere.
-func (c *Cache) placed(user uint64) bool {
-	k, _, ok := c.index.places.first(key{user, 0})
-	return ok && k.a == user
-}
+func (c *Cache) placed(user uint64) bool { return c.index.places.hasGroup(user) }
 
 // verified clears a member's unverified mark: the member was seen, or has left.
 func (c *writer) verified(k key) {
