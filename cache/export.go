@@ -6,16 +6,15 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// exportPage is how many members a chunk of an Export has, as Discord's have.
+// exportPage is the number of members in a chunk of an Export, as in Discord's chunks.
 const exportPage = 1000
 
-// Export makes the events that bring a guild, as it is cached here, into another
-// cache: what a session would begin with, had it seen what this one has seen.
-// Messages are not part of it. The guild must not change between two calls of
-// Next; the cache's lock need not be held from one to the other.
+// Export makes the events that copy a cached guild into another cache, like those that begin a
+// session. Messages are left out. The guild must not change between calls of Next, but the cache's
+// lock may be released.
 //
-// What the other cache had of the guild is replaced: the members come as the
-// answer to a request that verifies, whose last chunk drops all others.
+// The events replace the other cache's copy of the guild: the members come as the answer to a
+// verifying request, whose last chunk drops all others.
 type Export struct {
 	guild  uint64
 	stage  exportStage
@@ -26,14 +25,14 @@ type Export struct {
 	marked bool // the guild has members that may have left unseen
 }
 
-// exportStage is what an Export has still to make.
+// exportStage is what an Export makes next.
 type exportStage uint8
 
 const (
 	exportGuild    exportStage = iota
-	exportMembers              // all of them
+	exportMembers              // all members
 	exportAgain                // the guild once more, which marks every member as unverified
-	exportVerified             // those that aren't
+	exportVerified             // the verified members again
 	exportPresences
 	exportOutage
 	exportDone
@@ -42,8 +41,7 @@ const (
 // NewExport begins to export a guild.
 func NewExport(guild discord.Snowflake) *Export { return &Export{guild: uint64(guild)} }
 
-// Next returns the next event: its type and its d, which is the caller's. It
-// returns false after the last.
+// Next returns the next event's type and d, which the caller owns. It returns false after the last.
 func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 	switch x.stage {
 	case exportGuild:
@@ -73,7 +71,7 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 		return "GUILD_MEMBERS_CHUNK", d, true
 	case exportPresences:
 		x.nonce = ""
-		if c.tables[Presences].recs.ids(x.guild) == nil {
+		if !c.tables[Presences].recs.hasGroup(x.guild) {
 			x.next(exportOutage)
 			return x.Next(c)
 		}
@@ -93,17 +91,16 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 
 func (x *Export) next(s exportStage) { x.stage, x.from = s, 0 }
 
-// begin counts what the chunks will have.
+// begin starts the members' stage and counts its chunks.
 func (x *Export) begin(c *Cache) {
 	x.next(exportMembers)
 	x.nonce = VerifyNonce + "-export"
 	x.chunks = max(1, (len(c.tables[Members].recs.ids(x.guild))+exportPage-1)/exportPage)
-	k, _, found := c.stores.unverified.first(key{x.guild, 0})
-	x.marked = found && k.a == x.guild
+	x.marked = c.stores.unverified.hasGroup(x.guild)
 }
 
-// page makes the next chunk of members or presences, and reports whether it is
-// the last. The second time, members are left out that are unverified.
+// page makes the next chunk of members or presences, and reports whether it is the last. The second
+// pass leaves out unverified members.
 func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 	d = append(d, `{"guild_id":"`+strconv.FormatUint(x.guild, 10)+`"`...)
 	if x.nonce != "" {
@@ -143,8 +140,8 @@ func appendElement(list, element []byte) []byte {
 	return append(list, element...)
 }
 
-// exported are the lists of a GUILD_CREATE, by the names that it has for them.
-// Members and presences come in chunks: there may be very many of both.
+// exported are the lists of a GUILD_CREATE, by their JSON names. Members and presences may be very
+// many, and come in chunks instead.
 var exported = []struct {
 	name string
 	kind Kind
@@ -154,8 +151,8 @@ var exported = []struct {
 	{"soundboard_sounds", SoundboardSounds},
 }
 
-// guildCreated returns the d of a guild's GUILD_CREATE. A list of a kind that is
-// not kept here is left out, since its emptiness would say nothing.
+// guildCreated returns the d of a guild's GUILD_CREATE. The list of a kind that is off is left out,
+// since an empty list would claim that the guild has none.
 func (c *Cache) guildCreated(guild uint64) []byte {
 	out := c.openGuild(nil, guild, func(kind Kind) show {
 		if c.tables[kind].policy.Mode == Off {

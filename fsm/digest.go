@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/zeebo/xxh3"
-
-	"github.com/botnode/botnode/cache"
 )
 
 // Digest is a 128-bit sum over parts of the state. The sum doesn't depend on
@@ -29,15 +27,13 @@ func (d *Digest) sub(o Digest) {
 // String returns the digest in hexadecimal.
 func (d Digest) String() string { return fmt.Sprintf("%016x%016x", d.Hi, d.Lo) }
 
-func cacheDigest(d cache.Digest) Digest { return Digest{Hi: d.Hi, Lo: d.Lo} }
-
 func (w *writer) hash() Digest {
 	h := xxh3.Hash128(w.b)
 	return Digest{Hi: h.Hi, Lo: h.Lo}
 }
 
-// digest covers all of an entry that its handlers can see or that decides who
-// runs it. It writes to w, whose bytes nobody needs.
+// digest covers everything in an entry that handlers can see or that decides who runs it. It uses w
+// as scratch space.
 func (e *Entry) digest(w *writer) Digest {
 	w.b = w.b[:0]
 	w.byte('e')
@@ -83,11 +79,11 @@ func kvDigest(key string, item KVItem) Digest {
 	return w.hash()
 }
 
-// Digest returns the digest of the whole state. What is large is summed on
-// write; what is small is hashed here.
+// Digest returns the digest of the whole state. The large collections keep running sums; the rest
+// is hashed here.
 func (s *State) Digest() Digest {
 	var w writer
-	s.encodeSmall(&w)
+	s.encodeMetadata(&w)
 	sum := w.hash()
 	for _, b := range s.bots {
 		sum.add(b.journal.digest)
@@ -95,7 +91,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.interactions.digest)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
 		sum.add(b.parts.digest())
-		sum.add(cacheDigest(b.cache.Digest()))
+		sum.add(Digest(b.cache.Digest()))
 	}
 	return sum
 }
@@ -104,7 +100,7 @@ func (s *State) Digest() Digest {
 // compares both.
 func (s *State) Recompute() Digest {
 	var w writer
-	s.encodeSmall(&w)
+	s.encodeMetadata(&w)
 	sum := w.hash()
 	var scratch writer
 	for _, b := range s.bots {
@@ -128,7 +124,7 @@ func (s *State) Recompute() Digest {
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))
 		sum.add(b.parts.digest())
-		sum.add(cacheDigest(b.cache.Recompute()))
+		sum.add(Digest(b.cache.Recompute()))
 	}
 	return sum
 }

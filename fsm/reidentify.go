@@ -3,10 +3,10 @@ package fsm
 // Reidentify ends a session on purpose, so that the shard begins one with the
 // intents that are configured now.
 //
-// Guard: the epoch is in force, the session is the shard's and was begun with
-// other intents, no other shard of the bot is on its way to such a new session,
-// and more identifies remain than the reserve. Effect: the shard has no
-// session, its owner identifies. The next READY records a gap of kind "planned".
+// Guard: the epoch is in force, the session is the shard's and began with other intents, no other
+// shard of the bot is waiting for a planned session, and more identifies remain than the reserve.
+// Effect: the shard has no session, so its owner identifies. The next READY records a gap of kind
+// "planned".
 type Reidentify struct {
 	Bot   string
 	Shard ShardKey
@@ -52,43 +52,4 @@ func (c *Reidentify) apply(s *State) Result {
 	}
 	sh.SID, sh.URL, sh.Planned = "", "", true
 	return sh.ok()
-}
-
-// Sweep goes on with what is done in steps: guilds of very many members that have come, and what
-// a change of cache policies has begun.
-//
-// Guard: Step is the number of sweeps that the bot has had, and there is
-// something left to do. Effect: so many objects are looked at, and those that
-// the policies don't keep any more are dropped.
-type Sweep struct {
-	Bot  string
-	Step uint64
-	Most uint32
-}
-
-// maxSweep bounds the objects that one Sweep looks at, and so the time that
-// applying it takes.
-const maxSweep = 10_000
-
-// Kind implements Command.
-func (*Sweep) Kind() Kind { return KindSweep }
-
-func (c *Sweep) encode(w *writer) { w.string(c.Bot); w.uint(c.Step); w.uint(uint64(c.Most)) }
-func (c *Sweep) decode(r *reader) { c.Bot, c.Step, c.Most = r.string(), r.uint(), r.uint32() }
-
-func (c *Sweep) apply(s *State) Result {
-	b := s.bots[c.Bot]
-	if b == nil {
-		return noBot
-	}
-	if c.Step != b.Sweeps || !b.Sweeping() {
-		return Result{Code: Old, Version: b.Sweeps}
-	}
-	b.Sweeps++
-	if most := int(min(c.Most, maxSweep)); len(b.arrivals.queue) > 0 {
-		b.arrive(s, most)
-	} else {
-		b.cache.Sweep(most)
-	}
-	return Result{Version: b.Sweeps}
 }

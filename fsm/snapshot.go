@@ -2,23 +2,22 @@ package fsm
 
 import (
 	"maps"
-	"strings"
 
 	"github.com/botnode/botnode/cache"
 )
 
-// A snapshot is the magic and the format's version, then a compressed stream of
-// sections: an id, chunks with their lengths before them, a length of 0. The
-// last section holds the checksum of all before it.
+// A snapshot is the magic and the format's version, then a compressed stream of sections. A section
+// is an id, length-prefixed chunks, and a length of 0. The last section holds the checksum of all
+// before it.
 const (
 	snapshotMagic   = "BNSNAP\x00"
 	snapshotVersion = 1
 )
 
-// The sections of a snapshot. The first is the small part of the state with
-// its index and digest; then, for every bot, the others in this order.
+// The sections of a snapshot. The head has the index, the digest and the
+// metadata; then, for every bot, the others in this order.
 const (
-	sectionSmall    byte = 1
+	sectionHead     byte = 1
 	sectionPending  byte = 2
 	sectionRetained byte = 3
 	sectionDead     byte = 4
@@ -33,21 +32,19 @@ const (
 
 // Sizes of the chunks of a snapshot, in bytes.
 const (
-	// maxChunk bounds a chunk. An entry's payload and what was before it
-	// are at most maxEntry each.
+	// maxChunk bounds a chunk. An entry's Raw and Before are at most maxEntry each.
 	maxChunk = 2*maxEntry + 1<<20
-	// streamChunk is how a stream is cut into chunks.
+	// streamChunk is the size of the chunks that a stream is cut into.
 	streamChunk = 1 << 20
 )
 
-// Capture is a state held still. It shares memory with the live state, which
-// copies what it changes from then on.
+// Capture is a state at one moment. It shares memory with the live state, which copies on write.
 type Capture struct {
 	index      uint64
 	generation uint64
 	digest     Digest
 	counts     Counts
-	small      []byte
+	metadata   []byte
 	bots       []botCapture
 }
 
@@ -67,9 +64,9 @@ type botCapture struct {
 // capture costs little time: trees and caches are captured by reference.
 func (s *State) capture(index uint64) *Capture {
 	var w writer
-	s.encodeSmall(&w)
-	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), small: w.b}
-	for _, name := range sortedKeys(s.bots, strings.Compare) {
+	s.encodeMetadata(&w)
+	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
+	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{
 			name:     b.Name,
@@ -96,8 +93,7 @@ func (c *Capture) Index() uint64 { return c.index }
 // Digest returns the digest of the captured state.
 func (c *Capture) Digest() Digest { return c.digest }
 
-// Release lets go of the captured caches. A WriteTo that runs still finishes;
-// one that begins later fails.
+// Release frees the captured caches. A running WriteTo still finishes; a later one fails.
 func (c *Capture) Release() {
 	for _, b := range c.bots {
 		b.cache.Release()

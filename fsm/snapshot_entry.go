@@ -5,14 +5,13 @@ import (
 	"slices"
 )
 
-// entryLoader reads the entries of a snapshot. Where handlers hang, entries are most of
-// the state. So a read entry takes no more memory than one that came through the log.
-// If the node has an entry's payload in memory already, both states share it while the
-// old one is still there.
+// entryLoader reads the entries of a snapshot. When handlers hang, entries are most of the state,
+// so a loaded entry must take no more memory than one from the log. If the node already has an
+// entry's payload, the old and the new state share it.
 type entryLoader struct {
-	had      func(*Entry) *Entry // the node's own entry of the same position, or nil; nil for a node without a state
-	names    map[string]string   // of bots, handlers, types, nodes, sessions
-	handlers []string            // of the entry before: mostly those of the next, too
+	had      func(*Entry) *Entry // finds the node's own entry at a position, or nil; unset without a state
+	names    map[string]string   // interned names of bots, handlers, types, nodes, sessions
+	handlers []string            // the previous entry's handlers, usually also the next one's
 }
 
 // load puts an entry where its section says.
@@ -34,7 +33,7 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 		pending, _ := sh.pending.Get(e.Pos)
 		l.own(e, pending)
 		j.retained.Set(e.Pos, e)
-		j.bytes += e.weight()
+		j.bytes += e.Weight()
 	case sectionDead:
 		l.own(e, nil)
 		j.keepDead(&DeadLetter{Entry: e, Err: r.string()})
@@ -45,7 +44,7 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 	return nil
 }
 
-// own gives an entry's payload memory of its own, or that of the same entry elsewhere.
+// own makes e share the payload of an equal entry, or else copies the payload.
 func (l *entryLoader) own(e, same *Entry) {
 	if same == nil && l.had != nil {
 		same = l.had(e)
@@ -55,4 +54,38 @@ func (l *entryLoader) own(e, same *Entry) {
 		return
 	}
 	e.Raw, e.Before = bytes.Clone(e.Raw), bytes.Clone(e.Before)
+}
+
+func (e *Entry) encode(w *writer) {
+	w.string(e.Bot)
+	w.uint(e.Pos)
+	w.shard(e.Shard)
+	w.string(e.SID)
+	w.int(e.S)
+	w.string(e.Type)
+	w.uint(uint64(e.Guild))
+	w.uint(uint64(e.Lane))
+	w.int(e.At)
+	w.bytes(e.Raw)
+	w.bytes(e.Before)
+	w.strings(e.Handlers)
+	w.ref(e.Runner)
+	w.uint(uint64(e.Attempts))
+	w.uint(uint64(e.Deaths))
+	w.bool(e.Alone)
+	w.byte(byte(e.Why))
+	w.uint(uint64(e.Retries))
+}
+
+func decodeEntry(r *reader) *Entry {
+	e := new(Entry)
+	e.Bot, e.Pos, e.Shard, e.SID, e.S, e.Type = r.string(), r.uint(), r.shard(), r.string(), r.int(), r.string()
+	e.Guild, e.Lane, e.At = snowflake(r), snowflake(r), r.int()
+	e.Raw, e.Before = r.bytes(), r.bytes()
+	if len(e.Before) == 0 {
+		e.Before = nil
+	}
+	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
+	e.Alone, e.Why, e.Retries = r.bool(), Why(r.byte()), r.uint32()
+	return e
 }
