@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// acks knows, for each follower, when the newest request that it accepted was sent.
+// acks records, for each follower, the send time of the newest request that it accepted.
 //
-// Raft, to verify that a node still leads, counts every heartbeat that is answered after the question, even one that
-// was sent before it. Such an answer may have waited in a socket while another leader was elected.
+// When raft verifies the leadership, it counts every heartbeat answered after the check began, even one sent before.
+// Such an answer may have waited in a socket while another leader was elected.
 type acks struct {
 	mu     sync.Mutex
 	newest map[raft.ServerID]ack
@@ -24,7 +24,7 @@ type ack struct {
 
 func newAcks() *acks { return &acks{newest: make(map[raft.ServerID]ack)} }
 
-// note notes that a follower accepted a request.
+// note records that a follower accepted a request.
 func (a *acks) note(id raft.ServerID, term uint64, sent time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -33,8 +33,8 @@ func (a *acks) note(id raft.ServerID, term uint64, sent time.Time) {
 	}
 }
 
-// quorum reports whether a majority of the voters, self included, has accepted a request that was sent in a term, at
-// since or later.
+// quorum reports whether a majority of the voters, self included, has accepted a request sent in term and no earlier
+// than since.
 func (a *acks) quorum(servers []Server, self string, term uint64, since time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -29,8 +29,8 @@ func newLogCache(inner raft.LogStore, maxBytes int64) *logCache {
 	return &logCache{LogStore: inner, max: maxBytes}
 }
 
-// IsMonotonic implements raft.MonotonicLogStore. Raft then removes the whole log when a snapshot takes its place; the WAL
-// takes no entry that doesn't follow its last one.
+// IsMonotonic implements raft.MonotonicLogStore. It makes raft delete the whole log when a snapshot replaces it, since
+// the WAL rejects an entry that doesn't follow its last one.
 func (c *logCache) IsMonotonic() bool { return true }
 
 // GetLog reads from the cache, else from the store.

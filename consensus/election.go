@@ -11,29 +11,29 @@ import (
 )
 
 const (
-	// noticeSkew is how much later than the others a voter may notice a death. A node that would win waits so much
-	// longer for the reports of voters that may be alive.
+	// noticeSkew is how much later than the others a voter may notice a death. The likely winner waits this much longer
+	// for the reports of voters that may be alive.
 	noticeSkew = 50 * time.Millisecond
 	// reportTimeout bounds one report to one voter.
 	reportTimeout = 300 * time.Millisecond
-	// drainMost bounds the wait until all that a dead leader sent has been read. The wait is as long as that if the
-	// leader is alive after all, or if an append hangs in an fsync.
+	// drainMost bounds the wait until a dead leader's last messages have been read. The wait lasts that long if the
+	// leader is in fact alive, or if an append hangs in an fsync.
 	drainMost = 100 * time.Millisecond
 	// fireTimeout bounds the hand-over of TimeoutNow to raft's loop.
 	fireTimeout = 50 * time.Millisecond
 )
 
-// LeaderLinkDead tells that the process of a node has ended: its connection ended and a new one was refused, or a newer
+// LeaderLinkDead reports that a node's process has ended: its connection closed and a redial was refused, or a newer
 // process answered. It may be called for a node that doesn't lead. It doesn't block.
 func (r *Raft) LeaderLinkDead(id string) {
 	r.elector.send(electorEvent{dead: id, term: r.Term()})
 }
 
-// NodeAlive tells that a node is up, again or for the first time. It doesn't block.
+// NodeAlive reports that a node is up, again or for the first time. It doesn't block.
 func (r *Raft) NodeAlive(id string) { r.elector.send(electorEvent{alive: id}) }
 
-// HandleElection takes another voter's report and answers with this node's own, if it has one. Requests that other
-// nodes make with their Options.Caller end here. from must be the authenticated id of the sender.
+// HandleElection receives another voter's report and answers with this node's own, if it has one. It serves the
+// requests that other nodes send through Options.Caller. from must be the authenticated id of the sender.
 func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 	rep, err := decodeReport(req)
 	if err != nil {
@@ -49,7 +49,7 @@ func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// elector carries out the fast election: it collects reports, asks the rule (decide), and stands for election.
+// elector runs the fast election: it collects reports, calls decide, and starts the election.
 type elector struct {
 	r *Raft
 	// nudge holds one token if there may be something to do.
@@ -57,24 +57,24 @@ type elector struct {
 
 	mu    sync.Mutex
 	inbox []electorEvent
-	// mine is this node's report, for those who ask; empty until the end of its log is final.
+	// mine is this node's report, used to answer other voters; empty until the end of the log is final.
 	mine report
 
 	// The fields below belong to run.
 
-	// down holds the nodes that have died and aren't back. died holds the term in which each died last: even if it is
-	// back, it doesn't lead that term any more.
+	// down holds the nodes that have died and aren't back. died holds the term of each node's last death: even after a
+	// restart, the node no longer leads that term.
 	down    map[string]bool
 	died    map[string]uint64
 	reports map[string]report
-	lost    loss // the loss at hand, the zero loss for none
+	lost    loss // the current loss, or zero
 	losses  uint64
 	fired   uint64
 	grace   <-chan time.Time
 }
 
-// electorEvent is one of four: a node died, in this node's term; a node is back; a report came; all that the lost
-// leader had sent has been read.
+// electorEvent is one of four: a node died (term is this node's term), a node is back, a report arrived, or the lost
+// leader's connections are drained.
 type electorEvent struct {
 	dead, alive string
 	term        uint64
@@ -82,8 +82,8 @@ type electorEvent struct {
 	drained     loss
 }
 
-// loss is one time that this node lost its leader. The number tells apart two losses in one term: the first may have
-// been a mistake.
+// loss is one occasion on which this node lost its leader. number distinguishes two losses in one term: the first may
+// have been a false alarm.
 type loss struct {
 	leader string
 	term   uint64
@@ -113,7 +113,7 @@ func (e *elector) send(ev electorEvent) {
 	e.poke()
 }
 
-// poke has the rule look again. It is called when the leader changed, since the new one may have died meanwhile.
+// poke makes run reevaluate. It is also called on a leader change, since the new leader may already be dead.
 func (e *elector) poke() {
 	select {
 	case e.nudge <- struct{}{}:
@@ -121,7 +121,7 @@ func (e *elector) poke() {
 	}
 }
 
-// own returns this node's report about the loss of a leader in a term, if there is one that still holds.
+// own returns this node's report on the loss of leader in term, if it has one that is still current.
 func (e *elector) own(leader string, term uint64) (report, bool) {
 	e.mu.Lock()
 	mine := e.mine
@@ -130,14 +130,14 @@ func (e *elector) own(leader string, term uint64) (report, bool) {
 		return report{}, false
 	}
 	if e.moved(mine) {
-		e.poke() // it is told anew
+		e.poke() // run sends a new report
 		return report{}, false
 	}
 	return mine, true
 }
 
-// moved reports whether the log has changed since a report was made: the leader is alive after all, or its last append
-// took longer than the wait for it.
+// moved reports whether the log has changed since r was made: the leader is in fact alive, or its last append outlasted
+// the wait for the drain.
 func (e *elector) moved(r report) bool {
 	term, index := e.r.lastEntry()
 	return term != r.LastTerm || index != r.LastIndex
@@ -170,7 +170,7 @@ func (e *elector) take(ev electorEvent) {
 		e.down[ev.dead] = true
 		e.died[ev.dead] = max(e.died[ev.dead], ev.term)
 		if ev.dead == e.lost.leader {
-			e.lost = loss{} // what it did since the last time is told anew
+			e.lost = loss{} // report again: the leader may have appended since the last loss
 		}
 	case ev.alive != "":
 		delete(e.down, ev.alive)
@@ -184,12 +184,12 @@ func (e *elector) take(ev electorEvent) {
 // gone reports whether the leader is known to have died in its term.
 func (e *elector) gone(l Leader) bool { return e.down[l.ID] || l.Term <= e.died[l.ID] }
 
-// step reports a loss that is new, and asks the rule.
+// step records a new loss of the leader, if any, and acts on the verdict of decide.
 func (e *elector) step(graceOver bool) {
 	leader := e.r.Leader()
 	if !leader.Known || leader.ID == e.r.opts.ID || !e.gone(leader) {
-		// While this node has a leader, reports of others are dropped: by the time of a real loss they may be old, and
-		// two nodes would think that they win. The others answer this node's own report with new ones.
+		// While this node has a leader, drop the reports of others: by the time of a real loss they may be stale, and two
+		// nodes would expect to win. The others answer this node's own report with fresh ones.
 		e.grace, e.lost = nil, loss{}
 		clear(e.reports)
 		e.setOwn(report{})
@@ -213,8 +213,8 @@ func (e *elector) step(graceOver bool) {
 	}
 }
 
-// lose notes that this node lost its leader. What the leader sent before its death may be unread yet, and would move
-// the end of this node's log after it was told. So the report waits until all of it has been read.
+// lose records that this node lost its leader. Unread messages from the leader could still extend the log and make the
+// report stale, so the report waits until the leader's connections are drained.
 func (e *elector) lose(leader Leader) {
 	if e.lost.leader == leader.ID && e.lost.term == leader.Term {
 		return
@@ -236,8 +236,8 @@ func (e *elector) lose(leader Leader) {
 	})
 }
 
-// tellAll makes this node's report and sends it to the other voters. From here on this node compares what it has told,
-// not its log.
+// tellAll builds this node's report and sends it to the other voters. From then on the node compares the position that
+// it reported, not its current log.
 func (e *elector) tellAll() {
 	own := report{Leader: e.lost.leader, Term: e.lost.term, Voter: e.r.opts.ID}
 	own.LastTerm, own.LastIndex = e.r.lastEntry()
@@ -289,7 +289,7 @@ func (e *elector) view(leader Leader) view {
 	}
 }
 
-// fire stands for election, once in each term of a dead leader. If that fails, raft's timeouts remain.
+// fire starts an election, once per term of a dead leader. If the election fails, raft's timeouts take over.
 func (e *elector) fire(leader Leader) {
 	e.fired, e.grace = leader.Term, nil
 	ctx, cancel := context.WithTimeout(e.r.ctx, fireTimeout)

@@ -2,21 +2,21 @@ package consensus
 
 // The rule of the fast election, without time and network.
 //
-// A follower that sends itself Raft's TimeoutNow leads within milliseconds. Two that do it at once split the vote and
-// take longer than if none had done it; a leader or a non-voter that does it does harm. So the voters that lost the
-// leader tell each other how far their logs go, and only the one that is bound to win stands.
+// A follower that sends itself Raft's TimeoutNow leads within milliseconds. If two do so at once, they split the vote
+// and take longer than a normal election; on a leader or a non-voter the message does harm. So the voters that lost the
+// leader exchange their log positions, and only the certain winner starts an election.
 
 // report says that a voter lost its leader, and how far the voter's log goes.
 type report struct {
 	// Leader is the leader that was lost, in Term.
 	Leader string
 	Term   uint64
-	// Voter is who lost it.
+	// Voter is the reporting node.
 	Voter               string
 	LastTerm, LastIndex uint64
 }
 
-// above orders reports by what decides an election, the end of the log, and then by id, so that no two are equal.
+// above orders reports by the end of the log, as an election does, and breaks ties by id.
 func (a report) above(b report) bool {
 	switch {
 	case a.LastTerm != b.LastTerm:
@@ -30,7 +30,7 @@ func (a report) above(b report) bool {
 
 // view is what one node knows of a leader's death.
 type view struct {
-	// Self is the node; Leader and Term are the leader that it knows now, "" for none.
+	// Self is this node. Leader is the leader that it currently knows, or "", and Term is that leader's term.
 	Self, Leader string
 	Term         uint64
 	// Follower is true if the node is in the follower state, neither candidate nor leader.
@@ -45,15 +45,15 @@ type view struct {
 	Fired uint64
 }
 
-// verdict is what the rule says.
+// verdict is the result of decide.
 type verdict int
 
 const (
-	// wait: do nothing, more may come.
+	// wait: do nothing; more reports may come.
 	wait verdict = iota
 	// fire: stand for election now.
 	fire
-	// hold: this node would stand, but a voter that may live has not reported yet. Stand after a grace.
+	// hold: this node would win, but a voter that may be alive has not reported yet. Stand after a grace period.
 	hold
 )
 
@@ -89,7 +89,7 @@ func decide(v view) verdict {
 	}
 }
 
-// lost returns a voter's report if it is about the leader and term at hand.
+// lost returns a voter's report if it is about the view's leader and term.
 func (v view) lost(id string) (report, bool) {
 	r, ok := v.Reports[id]
 	return r, ok && id != v.Leader && r.Leader == v.Leader && r.Term == v.Term

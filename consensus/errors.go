@@ -20,18 +20,18 @@ var (
 	ErrClosed = errors.New("proposer is closed")
 	// ErrBusy says that the proposer's queue is full: the command was not appended.
 	ErrBusy = errors.New("proposer queue is full")
-	// ErrTooLarge says that an entry exceeds what may be proposed.
+	// ErrTooLarge says that an entry is empty or exceeds the size limit.
 	ErrTooLarge = errors.New("entry is too large")
 	// ErrHasState says that a node that already belongs to a cluster was asked to bootstrap.
 	ErrHasState = errors.New("the directory already belongs to a cluster")
 	// ErrLogGap says that entries are missing between the snapshot that was restored and the log.
 	ErrLogGap = errors.New("log does not continue the snapshot")
-	// ErrStore is in every error that the guard reports: a write of the log or of the vote failed, and none may follow.
+	// ErrStore wraps every error of the guard: an access to the log or the vote failed, and no write may follow.
 	ErrStore = errors.New("log store failed")
 	// ErrRestore says that the state machine couldn't be restored from a snapshot.
 	ErrRestore = errors.New("state machine restore failed")
-	// ErrContradicted says that a leader wants to replace entries that this node has applied. Raft rules that out, so
-	// something is broken that it relies on, such as a disk that lost a vote. The entries stay.
+	// ErrContradicted says that a leader wants to replace entries that this node has applied. Raft rules that out, so one
+	// of its assumptions is broken, for example by a disk that lost a vote. The entries are kept.
 	ErrContradicted = errors.New("the leader's log contradicts entries that were committed and applied here")
 	// ErrNothingToSnapshot says that there is nothing new since the last snapshot.
 	ErrNothingToSnapshot = errors.New("nothing new to snapshot")
@@ -40,7 +40,7 @@ var (
 // NotAppended reports whether err proves that the entry was not appended and never will be.
 func NotAppended(err error) bool {
 	if errors.Is(err, ErrUnknownOutcome) {
-		return false // one attempt of several, or one that the shutdown interrupted
+		return false // an earlier attempt may have been appended, or the shutdown interrupted this one
 	}
 	for _, sure := range []error{ErrNotLeader, ErrNoLeader, ErrShutdown, ErrClosed, ErrBusy, ErrTooLarge} {
 		if errors.Is(err, sure) {
@@ -50,8 +50,8 @@ func NotAppended(err error) bool {
 	return false
 }
 
-// classify turns an error of raft's into one of the errors above. One that isn't known leaves the outcome unknown,
-// which is always safe, since every command is idempotent.
+// classify maps a raft error to one of the errors above. An unrecognized error becomes ErrUnknownOutcome, which is
+// always safe because every command is idempotent.
 func classify(err error) error {
 	switch {
 	case err == nil:

@@ -8,18 +8,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// machineFSM shows a Machine to raft, which calls all methods but Persist on one goroutine.
+// machineFSM adapts a Machine to raft, which calls all methods but Persist on one goroutine.
 type machineFSM struct {
 	machine Machine
 	applied *watermark
-	// newest is the index of the newest finished snapshot. After a restore the state is at least there.
+	// newest returns the index of the newest finished snapshot, which a restored state covers.
 	newest func() uint64
 	fatal  func(error)
-	// running is false while the node opens. Then a restore that fails isn't fatal: raft tries an older snapshot.
+	// running is false while the node opens. A failed restore isn't fatal then: raft tries an older snapshot.
 	running func() bool
-	// failed is why the last restore failed while the node opened, which raft only logs.
+	// failed is the last restore error while the node opened; raft only logs it.
 	failed error
-	// committed is told before committed entries are applied; it doesn't block.
+	// committed is called before committed entries are applied; it doesn't block.
 	committed func()
 }
 
@@ -51,7 +51,7 @@ func (m *machineFSM) Snapshot() (raft.FSMSnapshot, error) {
 	return fsmSnapshot{snap}, nil
 }
 
-// Restore replaces the state. If that fails while the node runs, half of a state is left, and the process must end.
+// Restore replaces the state. A failure while the node runs leaves a partial state, so the process must end.
 func (m *machineFSM) Restore(r io.ReadCloser) error {
 	if err := m.machine.Restore(r); err != nil {
 		err = fmt.Errorf("%w: %w", ErrRestore, err)
@@ -84,7 +84,7 @@ func (s fsmSnapshot) Release() { s.snap.Release() }
 type watermark struct {
 	mu    sync.Mutex
 	index uint64
-	// raised is closed and replaced at each rise, if somebody asked for it.
+	// raised is closed at the next rise; nil if no caller of next waits.
 	raised chan struct{}
 }
 

@@ -12,10 +12,9 @@ import (
 
 // guard stands between raft and the disk.
 //
-// Raft's heartbeats don't need the disk, so a leader whose disk hangs would stay the leader and
-// commit nothing. So the guard calls fatal, which ends the process, if a write fails, takes longer
-// than limit, or was reported as done and isn't there. After that nothing is written: after a
-// failed fsync, a second one that succeeds doesn't prove that the data is on the disk.
+// Raft's heartbeats don't need the disk, so a leader whose disk hangs would keep leading and commit nothing. The guard
+// calls fatal, which ends the process, if a write fails, takes longer than limit, or reports success but is missing. No
+// write follows: after a failed fsync, a successful one doesn't prove that the data is on disk.
 type guard struct {
 	limit time.Duration
 	fatal func(error)
@@ -57,19 +56,19 @@ func (g *guard) write(op string, f func() error) error {
 	return nil
 }
 
-// watchSteps is in how many steps a watch counts its limit.
+// watchSteps is the number of steps into which a watch divides its limit.
 const watchSteps = 10
 
-// watch calls a function once its limit has passed while the process ran. A process that was stopped (SIGSTOP, a
-// suspended machine) finds its clock far ahead when it goes on, although its write had no chance to end. So the limit
-// is counted in steps, each begun when the one before has ended: a pause costs one step.
+// watch calls late once the process has been running for the limit. A stopped process (SIGSTOP, a suspended machine)
+// resumes with its clock far ahead, although its write had no chance to finish. So the limit is counted in consecutive
+// steps, and a pause costs only one step.
 type watch struct {
 	step time.Duration
 	late func()
 
 	mu    sync.Mutex // guards what follows
 	timer *time.Timer
-	left  int // steps until it is late; 0 when it is over
+	left  int // steps until late is called; 0 once fired or stopped
 }
 
 func newWatch(limit time.Duration, late func()) *watch {
@@ -98,7 +97,6 @@ func (w *watch) tick() {
 	}
 }
 
-// stop ends the watch.
 func (w *watch) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,9 +108,9 @@ func (w *watch) stop() {
 type guardedLog struct {
 	guard *guard
 	inner raft.LogStore
-	// stored is told of every durable append.
+	// stored is called after every durable append.
 	stored func(entries int, bytes int64, took time.Duration)
-	// applied returns the newest entry that the state machine has; nil for none.
+	// applied returns the index of the last applied entry. It may be nil.
 	applied func() uint64
 }
 
@@ -180,8 +178,8 @@ func (l *guardedLog) landed(want uint64) error {
 	return nil
 }
 
-// DeleteRange deletes entries, both ends included. At the end of the log that makes room for those of a new leader:
-// none that was applied may go.
+// DeleteRange deletes entries, both ends included. Raft truncates the end of the log to make room for a new leader's
+// entries; such a truncation must not remove an applied entry.
 func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 	first, err := l.FirstIndex()
 	if err != nil {

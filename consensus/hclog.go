@@ -11,20 +11,20 @@ import (
 	"github.com/botnode/botnode/internal/seldom"
 )
 
-// hcLogger hands raft's messages to zap: the message stays constant, the facts become fields.
+// hcLogger passes raft's log messages to zap: the message stays constant, and the arguments become fields.
 type hcLogger struct {
 	hclog.Logger // silent: for methods that the libraries don't call
 	log          *zap.Logger
 	args         []any
-	// closing turns everything into debug messages: a node that closes ends its connections on purpose, and raft
-	// complains.
+	// closing demotes all messages to debug level: raft complains about the connections that a closing node ends on
+	// purpose.
 	closing *atomic.Bool
-	// said gathers what repeats: without a majority raft says the same for as long as that lasts.
+	// said collapses repeated messages, which raft logs for as long as it lacks a majority.
 	said *seldom.Log[string]
 }
 
-// demoted are messages that repeat as long as a peer or the majority is down. Others warn of that, once: whoever
-// detects the death, and the node that finds no leader.
+// demoted lists messages that repeat while a peer or the majority is down. Other code warns about that once: the
+// detector of the death, and the node that finds no leader.
 var demoted = map[string]bool{
 	"heartbeat timeout reached, starting election":             true,
 	"Election timeout reached, restarting election":            true,
@@ -47,7 +47,7 @@ func newHCLogger(l *zap.Logger) *hcLogger {
 	return &hcLogger{Logger: hclog.NewNullLogger(), log: l.Named("raft"), closing: new(atomic.Bool), said: new(seldom.Log[string])}
 }
 
-// Log writes one message. Raft's warnings become information: nobody can act on them.
+// Log writes one message. Raft's warnings are logged at info level: operators can't act on them.
 func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
 	zl := zapLevel(level)
 	if h.closing.Load() || demoted[msg] || zl == zapcore.DebugLevel {
@@ -60,7 +60,7 @@ func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
 	h.said.Add(msg, func(times int) { h.log.Log(zl, msg, append(facts, zap.Int("times", times))...) })
 }
 
-// close writes what waits for its turn, and demotes what comes.
+// close flushes the pending messages, and demotes all later ones.
 func (h *hcLogger) close() {
 	h.closing.Store(true)
 	h.said.Close()
@@ -87,7 +87,7 @@ func fields(args []any) []zap.Field {
 		if !ok {
 			key = fmt.Sprint(args[i])
 		}
-		if key == "node" { // every line has that of the node that writes it
+		if key == "node" { // every line already has a "node" field for the node that logs it
 			key = "raft_node"
 		}
 		out = append(out, field(key, args[i+1]))
@@ -116,7 +116,7 @@ func (h *hcLogger) Debug(msg string, args ...any) { h.Log(hclog.Debug, msg, args
 // Info writes at info level.
 func (h *hcLogger) Info(msg string, args ...any) { h.Log(hclog.Info, msg, args...) }
 
-// Warn writes at warn level.
+// Warn writes at info level: see Log.
 func (h *hcLogger) Warn(msg string, args ...any) { h.Log(hclog.Warn, msg, args...) }
 
 // Error writes at error level.

@@ -17,13 +17,13 @@ type dialError struct{ cause error }
 func (e dialError) Error() string   { return e.cause.Error() }
 func (e dialError) Unwrap() []error { return []error{errDial, e.cause} }
 
-// layer is the StreamLayer as raft wants it. It closes all connections when it is closed: raft leaves accepted ones
-// open and waits for requests in flight, which would make a shutdown take seconds.
+// layer adapts a StreamLayer to raft. Its Close closes all connections: raft leaves accepted ones open and waits for
+// requests in flight, which would make a shutdown take seconds.
 //
 // It also knows when everything that a peer has sent has been read: see drained.
 type layer struct {
 	StreamLayer
-	// peer names who made a connection, "" if that isn't known.
+	// peer returns the node that opened a connection, or "" if unknown.
 	peer func(net.Conn) string
 
 	// handlers counts accepted connections that raft's handlers still hold.
@@ -32,7 +32,7 @@ type layer struct {
 	mu     sync.Mutex
 	closed bool
 	conns  map[*layerConn]struct{}
-	// waiting are the channels of drained, by peer.
+	// waiting holds the channels that drained returned, by peer.
 	waiting map[string][]chan struct{}
 }
 
@@ -56,7 +56,7 @@ func (l *layer) Accept() (net.Conn, error) {
 	return l.track(c, true)
 }
 
-// Dial opens a connection. A closed layer doesn't try: raft can't stop while its disk hangs, and would go on dialling
+// Dial opens a connection. It fails at once after Close: raft can't stop while its disk hangs, and would keep dialing
 // its peers.
 func (l *layer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	l.mu.Lock()
@@ -126,9 +126,8 @@ func (l *layer) wait() {
 	}
 }
 
-// drained returns a channel that is closed once no connection is open that peer has made. Raft's handlers close a
-// connection when they have read all of it and answered: after a peer's death, all that it sent has had its effect by
-// then.
+// drained returns a channel that is closed once no connection from peer is open. Raft's handlers close a connection
+// after reading and answering all of it, so by then everything that a dead peer sent has taken effect.
 func (l *layer) drained(peer string) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,7 +139,7 @@ func (l *layer) drained(peer string) <-chan struct{} {
 	return ch
 }
 
-// open reports whether a connection that peer has made is open. The lock is held.
+// open reports whether a connection from peer is open. The lock is held.
 func (l *layer) open(peer string) bool {
 	for c := range l.conns {
 		if c.left != nil && c.peer == peer {
@@ -161,7 +160,7 @@ func (l *layer) release(peer string) {
 type layerConn struct {
 	net.Conn
 	layer *layer
-	peer  string // who made it, if it was accepted
+	peer  string // the dialing node, for an accepted connection
 	// left tells the layer that the handler has ended. Nil for a connection that was dialled.
 	left func()
 }

@@ -28,8 +28,8 @@ type LeadershipChange struct {
 	Established bool
 }
 
-// Leader returns the leader that this node knows. It isn't taken from the node's own state: one that calls itself a
-// leader may have been replaced.
+// Leader returns the leader that this node knows. The result doesn't come from the node's own raft state: a node in the
+// leader state may have been replaced.
 func (r *Raft) Leader() Leader {
 	for {
 		addr, id := r.raft.LeaderWithID()
@@ -43,7 +43,7 @@ func (r *Raft) Leader() Leader {
 	}
 }
 
-// addrOf returns the address that membership knows, else the one that is known from the election.
+// addrOf returns the node's address according to membership, else known.
 func (r *Raft) addrOf(id, known string) string {
 	if r.opts.Resolve == nil || id == "" || id == r.opts.ID {
 		return known
@@ -63,8 +63,8 @@ func (r *Raft) Established() (term uint64, ok bool) {
 	return now.Leader.Term, now.Established
 }
 
-// Leadership returns a channel of who leads, beginning with the present state. A slow reader misses states in between,
-// never the newest. Each call makes a channel of its own; Close closes it.
+// Leadership returns a channel of leadership changes, beginning with the current state. A slow reader misses
+// intermediate states, never the newest. Each call returns a new channel; Close closes it.
 func (r *Raft) Leadership() <-chan LeadershipChange { return r.lead.subscribe() }
 
 // leadership watches raft and tells subscribers.
@@ -88,8 +88,8 @@ func newLeadership(r *Raft) *leadership {
 	return &leadership{r: r, nudge: make(chan struct{}, 1)}
 }
 
-// start registers an observer that never blocks raft and never misses a change: its filter only sets the token, and
-// look reads what is true by then.
+// start registers an observer that never blocks raft and never misses a change: its filter only wakes run, and look
+// then reads the current state.
 func (l *leadership) start() {
 	observer := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -154,9 +154,9 @@ func replace(sub chan LeadershipChange, now LeadershipChange) {
 	sub <- now
 }
 
-// establish waits until all earlier entries are applied here. A leader that can't get there gives
-// the leadership away. If nobody can take it, because the other voters lag or can't write, it tries
-// both again. Otherwise raft's heartbeats would keep it the leader while it does nothing.
+// establish waits until all earlier entries are applied here. If that fails, it transfers the leadership. If no voter
+// can take over, because the others lag or can't write, it retries both. Otherwise raft's heartbeats would keep a
+// leader in place that does nothing.
 func (l *leadership) establish(term uint64) {
 	for l.leads(term) {
 		err := l.barrier()
@@ -171,7 +171,7 @@ func (l *leadership) establish(term uint64) {
 			return
 		}
 		if errors.Is(err, context.DeadlineExceeded) && !l.r.OtherVoter(l.r.opts.ID) {
-			continue // it still applies its log, and nobody else could
+			continue // still applying the log, and no other voter could take over
 		}
 		l.r.log.Warn("leader could not establish itself", zap.Uint64("term", term), zap.Error(err),
 			zap.String("code", "leader_not_established"))
@@ -179,7 +179,7 @@ func (l *leadership) establish(term uint64) {
 			l.r.log.Warn("leadership could not be given away", zap.Uint64("term", term), zap.Error(err))
 		}
 		select {
-		case <-time.After(l.r.opts.Timeouts.Heartbeat): // both may have failed at once
+		case <-time.After(l.r.opts.Timeouts.Heartbeat): // the barrier and the transfer may both have failed immediately
 		case <-l.r.ctx.Done():
 		}
 	}

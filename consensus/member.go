@@ -30,7 +30,7 @@ func (r *Raft) OtherVoter(id string) bool {
 	return slices.ContainsFunc(r.Servers(), func(s Server) bool { return s.Voter && s.ID != id })
 }
 
-// replicating reports whether this node leads in term, and id is one of the others.
+// replicating reports whether this node leads in term and id is a member.
 func (r *Raft) replicating(term uint64, id raft.ServerID) bool {
 	rf := r.live.Load()
 	if rf == nil || rf.State() != raft.Leader || rf.CurrentTerm() != term {
@@ -44,7 +44,7 @@ func (r *Raft) replicating(term uint64, id raft.ServerID) bool {
 	return false
 }
 
-// follows reports whether this node is a follower in term, and stands for no election.
+// follows reports whether this node is a follower, not a candidate or leader, in term.
 func (r *Raft) follows(term uint64) bool {
 	rf := r.live.Load()
 	return rf != nil && rf.State() == raft.Follower && rf.CurrentTerm() == term
@@ -58,18 +58,18 @@ func (r *Raft) liveCommit() uint64 {
 	return 0
 }
 
-// AddNonvoter adds a node that receives the log but doesn't vote, or updates its address. A new node always begins so:
-// as a voter it would count for the majority before it has any of the log.
+// AddNonvoter adds a node that receives the log but doesn't vote, or updates its address. Every new node starts as a
+// non-voter: as a voter it would count toward the majority before it has any of the log.
 func (r *Raft) AddNonvoter(ctx context.Context, id, addr string) error {
 	return r.change(ctx, "add non-voter", id, func() raft.IndexFuture {
 		return r.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0)
 	})
 }
 
-// AddVoter makes a node a voter, or updates a voter's address. The caller has seen that the node has the log, and
-// should wait afterwards until every voter has applied the change: raft's voters refuse a candidate that they don't
-// know as a voter yet. If the leader died before that, and only the new voter had the entry, nobody could be elected
-// until the leader is back.
+// AddVoter makes a node a voter, or updates a voter's address. The caller must have checked that the node has the log,
+// and should then wait until every voter has applied the change: raft's voters reject a candidate that they don't know
+// as a voter yet. If the leader died earlier, and only the new voter had the entry, no node could be elected until the
+// leader is back.
 func (r *Raft) AddVoter(ctx context.Context, id, addr string) error {
 	return r.change(ctx, "add voter", id, func() raft.IndexFuture {
 		return r.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0)
@@ -90,8 +90,8 @@ func (r *Raft) Remove(ctx context.Context, id string) error {
 	})
 }
 
-// change runs one change of the configuration. Raft makes one at a time, and none before the leader has committed an
-// entry of its term. A request can't be taken back, so until then it waits on a goroutine of its own.
+// change runs one configuration change. Raft runs one at a time, and none before the leader has committed an entry of
+// its term. A request can't be canceled, so it waits on its own goroutine.
 func (r *Raft) change(ctx context.Context, what, id string, request func() raft.IndexFuture) error {
 	if !r.IsLeader() {
 		return fmt.Errorf("%s %s: %w", what, id, ErrNotLeader)
@@ -102,8 +102,8 @@ func (r *Raft) change(ctx context.Context, what, id string, request func() raft.
 	return nil
 }
 
-// inOffice is await for what may end this node's leadership. It is refused during a restore, whose outcome only the
-// leader knows.
+// inOffice is await for operations that may end this node's leadership. It rejects them during a restore, whose outcome
+// only the leader knows.
 func (r *Raft) inOffice(ctx context.Context, f func() error) error {
 	if !r.tenure.TryRLock() {
 		return ErrRestoring
@@ -114,7 +114,7 @@ func (r *Raft) inOffice(ctx context.Context, f func() error) error {
 	})
 }
 
-// await runs f, which raft may never answer once it stops, and waits until f, ctx or the node ends.
+// await runs f and waits until f returns, ctx ends or the node closes. f may never return once raft stops.
 func (r *Raft) await(ctx context.Context, f func() error) error {
 	answer := make(chan error, 1)
 	go func() { answer <- f() }()
@@ -128,7 +128,7 @@ func (r *Raft) await(ctx context.Context, f func() error) error {
 	}
 }
 
-// TransferLeadership gives the leadership to a voter; if to is empty, to the one that has most of the log.
+// TransferLeadership gives the leadership to the voter to or, if to is empty, to the most up-to-date voter.
 func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
 	if !r.IsLeader() {
 		return fmt.Errorf("transfer leadership: %w", ErrNotLeader)

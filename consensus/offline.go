@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 )
 
-// Offline is the directory of a node that doesn't run. Where a majority is lost for good, a new cluster is made of it.
+// Offline is the directory of a stopped node. It can seed a new cluster when a majority is lost for good.
 type Offline struct {
 	opts  Options
 	store *store.Store
@@ -20,21 +20,21 @@ type Offline struct {
 
 // Survey says what a directory holds.
 type Survey struct {
-	// LastIndex and LastTerm are those of the last entry, in the log or covered by the snapshot. Of two nodes, the one
-	// with the higher term, or the higher index in the same term, has all that was committed and that the other has.
+	// LastIndex and LastTerm identify the last entry, in the log or covered by the snapshot. Of two nodes, the one with
+	// the higher term, or the higher index in the same term, has every committed entry that the other has.
 	LastIndex, LastTerm uint64
 	// LastAt is when the last entry was proposed, by its leader's clock; zero where only the snapshot is left.
 	LastAt time.Time
-	// What SnapshotIndex and CommittedIndex cover was committed for certain.
+	// Entries up to SnapshotIndex and up to CommittedIndex are known to be committed.
 	SnapshotIndex, SnapshotTerm uint64
 	CommittedIndex              uint64
-	// Term is the newest that the node has seen.
+	// Term is the highest term that the node has seen.
 	Term uint64
 	// Servers is the newest configuration, committed or not.
 	Servers []Server
 }
 
-// OpenOffline opens a directory that no process uses. Of o it takes ID, Dir, Memory and Logger.
+// OpenOffline opens a directory that no process uses. It uses ID, Dir, Memory and Logger of o.
 func OpenOffline(o Options) (*Offline, error) {
 	o = o.withDefaults()
 	st, err := o.openStore(newHCLogger(o.Logger))
@@ -54,8 +54,8 @@ var ErrNoState = errors.New("the directory holds no log and no snapshot of a clu
 // Close closes the files.
 func (f *Offline) Close() error { return f.store.Close() }
 
-// Replay brings a new machine to the end of the log, from the newest snapshot that can be read. The end may never have
-// been committed.
+// Replay restores the newest readable snapshot into a new machine and applies the rest of the log, whose last entries
+// may be uncommitted.
 func (f *Offline) Replay(m Machine) (Survey, error) {
 	s := Survey{}
 	term, err := f.store.Vote.GetUint64([]byte("CurrentTerm"))
@@ -139,8 +139,8 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 	return nil
 }
 
-// Found makes the directory that of a new cluster of this node alone, with the state snap; Discard has to follow. After
-// a crash it may be called again, with the same index: what is done already stays as it is.
+// Found turns the directory into a new single-node cluster with the state snap; Discard must follow. After a crash it
+// may be called again with the same index, and keeps the work already done.
 func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 	conf := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(f.opts.ID), Address: raft.ServerAddress(addr)}}}
 	list, err := f.store.Snapshots.List()
@@ -160,7 +160,7 @@ func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 	return nil
 }
 
-// Discard removes the log, which the snapshot of Found covers: its entries have the members of the old cluster.
+// Discard removes the log, which the snapshot of Found covers: the log's entries name the old cluster's members.
 func (f *Offline) Discard() error {
 	first, err := f.store.Log.FirstIndex()
 	if err != nil {

@@ -20,11 +20,11 @@ import (
 //
 // Apply, Capture and Restore are called on one goroutine, never at the same time.
 type Machine interface {
-	// Apply applies one committed entry. It can neither fail nor panic. Its result is that of the Future, if the entry
-	// was proposed on this node. The entry belongs to the log and must not be changed.
+	// Apply applies one committed entry. It must not fail or panic. If the entry was proposed on this node, the Future
+	// returns the result. The entry belongs to the log and must not be changed.
 	Apply(index uint64, entry []byte) any
-	// Capture returns a consistent view of the state. No entry is applied meanwhile, so it must be quick: copying is
-	// for WriteTo.
+	// Capture returns a consistent view of the state. No entry is applied meanwhile, so it must be quick: leave the
+	// copying to WriteTo.
 	Capture() (Snapshot, error)
 	// Restore builds a new state from r, verifies it, and swaps it in. After an error the node must not go on.
 	Restore(r io.Reader) error
@@ -72,19 +72,19 @@ type Timeouts struct {
 	Heartbeat time.Duration
 	// Election is how long a candidate waits before it tries again. At least Heartbeat.
 	Election time.Duration
-	// Lease is how long a leader stays one without an answer of a quorum. At most Heartbeat.
+	// Lease is how long a leader keeps leading without an answer from a quorum. At most Heartbeat.
 	Lease time.Duration
-	// Commit is how soon an idle leader tells its followers of a new commit index (up to twice as long), if the message
-	// is lost that tells them at once. Short ones cost processor time all the time.
+	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification was
+	// lost. A short timeout costs CPU time constantly.
 	Commit time.Duration
 }
 
-// Safe are the default timeouts: they bear a busy disk and a long pause of the garbage collector.
+// Safe returns the default timeouts, which tolerate a busy disk and long garbage collection pauses.
 func Safe() Timeouts {
 	return Timeouts{Heartbeat: time.Second, Election: time.Second, Lease: 500 * time.Millisecond, Commit: 10 * time.Millisecond}
 }
 
-// Fast are timeouts for a quiet network. With shorter ones, a small machine has elections without a reason.
+// Fast returns timeouts for a quiet network. Shorter ones cause spurious elections on a small machine.
 func Fast() Timeouts {
 	return Timeouts{
 		Heartbeat: 400 * time.Millisecond, Election: 400 * time.Millisecond,
@@ -98,43 +98,43 @@ type Options struct {
 	ID, Addr string
 	// Dir holds the log and the snapshots. Unused with Memory.
 	Dir string
-	// LogStore is where Dir keeps the log; "" leaves it where it is.
+	// LogStore selects the store for the log in Dir; "" keeps the current store.
 	LogStore store.Kind
 	// Layer carries Raft's streams. Close closes it.
 	Layer StreamLayer
-	// Peer names the node that made a connection which Layer accepted, "" if that isn't known. Without it, a fast
-	// election may begin before all is read that the dead leader sent, and fail.
+	// Peer returns the node that opened a connection accepted by Layer, or "" if unknown. Without Peer, a fast election
+	// may begin before the dead leader's last messages are read, and fail.
 	Peer func(net.Conn) string
 	// Machine applies what is committed.
 	Machine Machine
 	// Caller carries the fast election's reports between voters. Nil turns the fast election off.
 	Caller Caller
-	// Resolve returns the present address of a node, as membership knows it. Where it is nil, or knows nothing, the
+	// Resolve returns a node's current address according to membership. If Resolve is nil or doesn't know the node, the
 	// address in the replicated configuration is used.
 	Resolve func(id string) (addr string, ok bool)
 
 	// Timeouts default to Safe.
 	Timeouts Timeouts
-	// RPCTimeout bounds one of Raft's requests (default 5 s); a snapshot's transfer gets more, by its size.
+	// RPCTimeout bounds one Raft request (default 5 s); a snapshot transfer gets more, depending on its size.
 	RPCTimeout time.Duration
-	// EstablishTimeout is how long a new leader may take until its barrier succeeds, before it gives leadership away
-	// (default 4 x Timeouts.Election).
+	// EstablishTimeout is how long a new leader waits for its barrier before it transfers the leadership (default 4 x
+	// Timeouts.Election).
 	EstablishTimeout time.Duration
 	// StoreTimeout is how long one write to the log store may take before the guard calls Fatal (default 5 s).
 	StoreTimeout time.Duration
 
-	// SnapshotBytes is how much new log makes a snapshot due at the latest (default 256 MiB). It is due before that
-	// once the log has twice the size of the last snapshot, and 16 MiB at least. A node that starts is of no use to a
-	// majority before it has applied all that is above its snapshot.
+	// SnapshotBytes is the most new log between two snapshots (default 256 MiB). A snapshot is due earlier once the new
+	// log is twice the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority until
+	// it has applied all entries above its snapshot.
 	SnapshotBytes int64
-	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that is sent the snapshot goes
-	// on with it, so it must reach back to the beginning of the transfer.
+	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
+	// continues from this log, so the log must reach back to the start of the transfer.
 	TrailingBytes int64
 	// CacheBytes is how much of the newest log is kept in memory (default 4 MiB).
 	CacheBytes int64
-	// MaxEntryBytes bounds one entry (default 64 MiB). Where followers forward entries to the leader, it must be what
-	// they can forward (see forward.Overhead): else a follower would try for ever to bring the leader an entry that
-	// fits the log.
+	// MaxEntryBytes bounds one entry (default 64 MiB). If followers forward entries to the leader, it must not exceed
+	// what they can forward (see forward.Overhead). Otherwise a follower would retry forever with an entry that fits the
+	// log but not a request.
 	MaxEntryBytes int
 
 	// Memory, if set, holds the log and the snapshots in place of Dir: for tests and demonstrations.
@@ -148,11 +148,11 @@ type Options struct {
 	// Metrics may be nil.
 	Metrics Metrics
 
-	// wrapLog puts faults below the guard, in tests.
+	// wrapLog injects faults below the guard, in tests.
 	wrapLog func(raft.LogStore) raft.LogStore
-	// leastLog is how much log is worth a snapshot, however small the state is.
+	// leastLog is the minimum of new log that triggers a snapshot, however small the state is.
 	leastLog int64
-	// segment is the size of a file of the log, 0 for the store's default.
+	// segment is the size of a log file, or 0 for the store's default.
 	segment int
 	// drain replaces drainMost in tests, for slow machines.
 	drain time.Duration
@@ -160,7 +160,6 @@ type Options struct {
 
 var errOptions = errors.New("invalid options")
 
-// openStore opens what the options name.
 func (o *Options) openStore(libraries hclog.Logger) (*store.Store, error) {
 	if o.Memory != nil {
 		return o.Memory.Store(), nil

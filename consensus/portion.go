@@ -7,19 +7,19 @@ import (
 )
 
 const (
-	// maxEntries is how many entries raft puts into one message, which a follower writes and syncs at once. One that
-	// was away needs a sync for each message; while the majority needs that follower, the cluster waits.
+	// maxEntries is the most entries that raft puts into one message. A follower syncs once per message, so large
+	// messages shorten its catch-up, during which the cluster waits if the majority needs that follower.
 	maxEntries = 256
-	// maxPortion and minPortion are between how many bytes portions bounds a message.
+	// maxPortion and minPortion are the range of a follower's bound, in bytes.
 	maxPortion = 1 << 20
 	minPortion = 64 << 10
 )
 
-// portions bounds the bytes of one message to a follower, since it has to arrive within a timeout; raft bounds only the
-// number of entries. After a message that failed, the bound is half of its size; with each that arrives it doubles.
+// portions bounds the bytes of one message to a follower, since it must arrive within a timeout; raft bounds only the
+// number of entries. A failed message sets the bound to half its size; each delivered message doubles the bound.
 type portions struct {
 	mu sync.Mutex
-	// bytes is by follower; 0 is maxPortion.
+	// bytes is the bound of each follower; a follower that isn't listed has maxPortion.
 	bytes map[raft.ServerID]int
 }
 
@@ -41,7 +41,7 @@ func (p *portions) cut(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// sent notes what became of a message.
+// sent adjusts the follower's bound to the outcome of a message.
 func (p *portions) sent(id raft.ServerID, req *raft.AppendEntriesRequest, err error) {
 	if len(req.Entries) < 2 {
 		return

@@ -19,11 +19,11 @@ type Future struct {
 	err   error
 }
 
-// Done is closed when the outcome is known, or nobody will ever know it.
+// Done is closed when the proposal has a result or an error, which may be ErrUnknownOutcome.
 func (f *Future) Done() <-chan struct{} { return f.done }
 
-// Result waits for the outcome: the entry's index and the machine's result, or an error. NotAppended tells whether that
-// proves that the entry isn't in the log.
+// Result waits for the outcome: the entry's index and the machine's result, or an error. NotAppended reports whether
+// the error proves that the entry isn't in the log.
 func (f *Future) Result() (index uint64, res any, err error) {
 	<-f.done
 	return f.index, f.res, f.err
@@ -61,7 +61,7 @@ func (r *Raft) Propose(entry []byte) *Future {
 	return r.proposals.propose(entry)
 }
 
-// Fits returns nil for an entry that may be proposed, on whichever node, else ErrTooLarge.
+// Fits returns ErrTooLarge unless the entry may be proposed. The limit is the same on the leader and on followers.
 func (r *Raft) Fits(entry []byte) error {
 	if len(entry) == 0 || len(entry) > r.opts.MaxEntryBytes {
 		return fmt.Errorf("%w: %d bytes, allowed are 1 to %d", ErrTooLarge, len(entry), r.opts.MaxEntryBytes)
@@ -76,7 +76,7 @@ type proposals struct {
 
 	// order is held while an entry is handed to raft, so that entries are appended in the order of calls.
 	order sync.Mutex
-	// inRaft has what was handed to raft, in that order.
+	// inRaft queues the proposals handed to raft, in that order.
 	inRaft chan handed
 	// stop is closed when raft is gone.
 	stop chan struct{}
@@ -85,7 +85,7 @@ type proposals struct {
 	mu     sync.Mutex
 	closed bool
 	open   map[*Future]struct{}
-	// empty is closed when open is, after closed was set.
+	// empty is closed once closed is set and open is empty.
 	empty chan struct{}
 }
 
@@ -166,7 +166,7 @@ func (p *proposals) closeEmpty() {
 	}
 }
 
-// drain refuses new proposals and waits for those on their way.
+// drain rejects new proposals and waits for those in flight.
 func (p *proposals) drain(limit time.Duration) {
 	p.mu.Lock()
 	p.closed = true
@@ -180,8 +180,8 @@ func (p *proposals) drain(limit time.Duration) {
 	}
 }
 
-// settle waits for entries that are committed and on their way to the state machine, until applied says that it has all
-// of them. Raft forgets them when it stops.
+// settle waits until applied reports that all committed entries have reached the state machine. Raft drops the entries
+// still queued when it stops.
 func (p *proposals) settle(applied func() bool) {
 	limit := time.After(abandonTimeout)
 	for !applied() {
@@ -195,11 +195,11 @@ func (p *proposals) settle(applied func() bool) {
 	}
 }
 
-// abandonTimeout bounds the wait for a future that raft forgot.
+// abandonTimeout bounds the wait for a future that raft may never answer.
 const abandonTimeout = time.Second
 
-// abandon completes what raft left open when it stopped. Raft never answers for an entry that was queued for the state
-// machine by then; the goroutine that asks for the answer stays behind.
+// abandon fails the proposals that raft left pending when it stopped. Raft never answers for an entry that was still
+// queued for the state machine, so the goroutine that waits for that answer leaks.
 func (p *proposals) abandon() {
 	close(p.stop)
 	p.mu.Lock()

@@ -8,15 +8,15 @@ import (
 
 // pusher tells followers of a new commit index at once.
 //
-// Raft tells them with the next AppendEntries, which on an idle cluster comes after one or two commit timeouts, and
-// short timeouts cost processor time all the time. An empty AppendEntries after each commit costs one message. It is
-// one that raft could have sent: of its term, behind an entry that the follower has acknowledged in that term, and with
-// a commit index that isn't above that entry.
+// Raft sends the index with the next AppendEntries, which on an idle cluster takes one or two commit timeouts, and
+// short timeouts cost CPU time constantly. A push is an empty AppendEntries after a commit, and costs one message. Raft
+// itself could have sent it: it has the leader's term, follows an entry that the follower has acknowledged in that
+// term, and its commit index isn't above that entry.
 type pusher struct {
 	w *wire
 	// commit returns the commit index of this node.
 	commit func() uint64
-	// nudge holds one token if a follower may have to be told.
+	// nudge holds one token if a push may be due.
 	nudge chan struct{}
 
 	mu    sync.Mutex
@@ -26,13 +26,12 @@ type pusher struct {
 // pushPeer is what is known of a follower.
 type pushPeer struct {
 	target raft.ServerAddress
-	// acked is what a push sends, but for the commit index: its previous entry is the newest that the follower has
-	// acknowledged. Its term is 0 if there is none.
+	// acked is the template of a push, without the commit index. Its previous entry is the newest that the follower has
+	// acknowledged. Its term is 0 if there is no such entry.
 	acked raft.AppendEntriesRequest
 	// told is the highest commit index that was sent in acked.Term.
 	told uint64
-	// busy counts the requests on their way. While there are any, their answers decide whether something is left to
-	// tell.
+	// busy counts the requests in flight. No push starts while there are any; answered checks again.
 	busy int
 }
 
@@ -40,7 +39,7 @@ func newPusher(w *wire, commit func() uint64) *pusher {
 	return &pusher{w: w, commit: commit, nudge: make(chan struct{}, 1), peers: make(map[raft.ServerID]*pushPeer)}
 }
 
-// poke makes run look; it doesn't block.
+// poke wakes run; it doesn't block.
 func (p *pusher) poke() {
 	select {
 	case p.nudge <- struct{}{}:
@@ -48,7 +47,7 @@ func (p *pusher) poke() {
 	}
 }
 
-// sending notes a request of raft's own.
+// sending records a request that raft is about to send.
 func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,7 +64,7 @@ func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.
 	peer.busy++
 }
 
-// answered notes the answer to a request, raft's own or a push.
+// answered records the response to one of raft's requests or to a push.
 func (p *pusher) answered(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,7 +78,7 @@ func (p *pusher) answered(id raft.ServerID, req *raft.AppendEntriesRequest, resp
 	if n := len(req.Entries); n > 0 {
 		at, term = req.Entries[n-1].Index, req.Entries[n-1].Term
 	}
-	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry { // else a newer one overtook it
+	if req.Term != peer.acked.Term || at >= peer.acked.PrevLogEntry { // else a newer request overtook this one
 		peer.acked = *req
 		peer.acked.Entries, peer.acked.PrevLogEntry, peer.acked.PrevLogTerm = nil, at, term
 	}
@@ -110,7 +109,7 @@ type push struct {
 	req    raft.AppendEntriesRequest
 }
 
-// due returns what is to be sent now, and notes it as on its way.
+// due returns the pushes to send now, and marks them as in flight.
 func (p *pusher) due() map[raft.ServerID]push {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,8 +120,8 @@ func (p *pusher) due() map[raft.ServerID]push {
 		if peer.acked.Term == 0 || peer.busy > 0 || upTo <= peer.told {
 			continue
 		}
-		// This is asked after the commit index was read. A node that leads in this term now did so then, too, so the
-		// index was committed in a log that agrees with the follower's.
+		// Check this after reading the commit index. A node that leads in this term now also led then, so the index was
+		// committed in a log that agrees with the follower's.
 		if !p.w.wanted(peer.acked.Term, id) {
 			delete(p.peers, id)
 			continue

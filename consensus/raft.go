@@ -33,12 +33,11 @@ type Raft struct {
 	verify    *verifier
 	elector   *elector
 	snapshots *snapshotter
-	// tenure is locked while this node restores a backup, and shared by what moves the leadership or changes the
-	// members.
+	// tenure is locked while this node restores a backup. Leadership transfers and member changes take the read lock.
 	tenure sync.RWMutex
 
-	// ctx ends when Close begins. wg counts this node's goroutines, rounds those that ask raft whether it leads. Once
-	// shut is set, no goroutine is added from outside; gate guards it.
+	// ctx ends when Close begins. wg counts this node's goroutines; rounds counts those that verify the leadership. Once
+	// shut is set, spawn starts no more goroutines; gate guards shut.
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -49,7 +48,7 @@ type Raft struct {
 	fatalOnce sync.Once
 	closeOnce sync.Once
 	closeErr  error
-	// live is raft once it runs: the transport and the state machine are called while it is still being made.
+	// live is set once raft runs. Raft calls the transport and the state machine before its constructor returns.
 	live atomic.Pointer[raft.Raft]
 }
 
@@ -110,9 +109,9 @@ func (r *Raft) start() error {
 	return r.run(rf)
 }
 
-// restored makes raft, which restores the newest snapshot that it can read and then reads all entries above it. If a
-// newer snapshot is damaged, these include entries that nobody has checked yet (it covers them), and raft panics on a
-// damaged one. None of its goroutines runs at that point.
+// restored creates raft, which restores the newest readable snapshot and then reads all entries above it. If a newer
+// snapshot is damaged, the entries that it covers have not been verified, and raft panics on a damaged one. None of
+// raft's goroutines runs at that point.
 func (r *Raft) restored(stable raft.StableStore) (_ *raft.Raft, err error) {
 	defer func() {
 		p := recover()
@@ -175,8 +174,8 @@ func (r *Raft) config() *raft.Config {
 	return c
 }
 
-// checkLog refuses to run if entries are missing between the snapshot that was restored and the log: raft would panic
-// when it needs one.
+// checkLog fails if entries are missing between the restored snapshot and the log: raft would panic when it needs one
+// of them.
 func (r *Raft) checkLog() error {
 	first, err := r.logs.FirstIndex()
 	if err != nil {
@@ -200,7 +199,7 @@ func (r *Raft) fatal(err error) {
 	})
 }
 
-// drainTimeout is how long Close waits for the outcomes of open proposals: raft forgets some of them when it stops.
+// drainTimeout is how long Close waits for pending proposals: raft leaves some unanswered when it stops.
 const drainTimeout = 250 * time.Millisecond
 
 // closeTimeout is how long Close waits for raft's goroutines. They only hang if the disk or the machine does.
@@ -213,8 +212,8 @@ func (r *Raft) Close() error {
 	return r.closeErr
 }
 
-// close goes from the outside in: no more proposals, no more network, then raft, then the files. Raft waits for its
-// requests in flight, so the network must go first; it uses the files until it has stopped.
+// close stops proposals, then the network, then raft, then closes the files. Raft waits for its requests in flight, so
+// the network must go first, and raft uses the files until it has stopped.
 func (r *Raft) close() error {
 	r.hlog.close()
 	r.proposals.drain(drainTimeout)
@@ -222,7 +221,7 @@ func (r *Raft) close() error {
 	r.shut = true
 	r.gate.Unlock()
 	r.cancel()
-	r.rounds.Wait() // raft that stops may forget whom it owes an answer
+	r.rounds.Wait() // a stopping raft may leave requests unanswered
 	err := r.wire.Close()
 	r.proposals.settle(func() bool { return r.fsm.applied.load() >= r.raft.CommitIndex() })
 	stopped := make(chan error, 1)
@@ -267,8 +266,8 @@ func (r *Raft) HasState() (bool, error) {
 	return has, nil
 }
 
-// Bootstrap makes a cluster of this node alone, which then leads at once. ErrHasState says that it already belongs to
-// one.
+// Bootstrap creates a cluster of this node alone, which then leads at once. It returns ErrHasState if the node already
+// belongs to a cluster.
 func (r *Raft) Bootstrap() error {
 	conf := raft.Configuration{Servers: []raft.Server{{
 		Suffrage: raft.Voter, ID: raft.ServerID(r.opts.ID), Address: raft.ServerAddress(r.opts.Addr),
@@ -280,7 +279,7 @@ func (r *Raft) Bootstrap() error {
 	return nil
 }
 
-// soleVoter reports whether this node is the only voter, so that nobody else could lead.
+// soleVoter reports whether this node is the only voter, so that no other node could lead.
 func (r *Raft) soleVoter() bool {
 	voters := 0
 	self := false
@@ -293,7 +292,7 @@ func (r *Raft) soleVoter() bool {
 	return self && voters == 1
 }
 
-// electSelf stands for election now instead of after a timeout. If raft is busy, the timeout does it.
+// electSelf starts an election now. If raft is busy, the election starts after the usual timeout.
 func (r *Raft) electSelf() {
 	ctx, cancel := context.WithTimeout(r.ctx, r.opts.Timeouts.Heartbeat)
 	defer cancel()

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Barrier waits, on the leader, until every entry appended before is committed and applied here. It is an empty
-// command. Raft's own kind of barrier isn't shown to the followers' state machines, which couldn't tell that they are
-// past it.
+// Barrier waits, on the leader, until every earlier entry is committed and applied here. It proposes an empty command,
+// because raft's own barrier entries don't reach the followers' state machines, which then couldn't tell that they have
+// passed one.
 func (r *Raft) Barrier(ctx context.Context) error {
 	_, _, err := r.proposals.propose(nil).Wait(ctx)
 	return err
@@ -22,8 +22,8 @@ func (r *Raft) Barrier(ctx context.Context) error {
 // says nothing of this node's disk.
 func (r *Raft) Verify(ctx context.Context) error { return r.verify.verify(ctx) }
 
-// VerifyTerm asks a majority whether this node leads, and has led all the time since term began. One that lost the
-// leadership and got it again may lack what was committed in between.
+// VerifyTerm asks a majority whether this node leads, and has led without a break since term began. A node that lost
+// and regained the leadership may lack entries committed in between.
 func (r *Raft) VerifyTerm(ctx context.Context, term uint64) error {
 	if err := r.Verify(ctx); err != nil {
 		return err
@@ -34,16 +34,16 @@ func (r *Raft) VerifyTerm(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// LinearizableIndex returns, on the leader, an index that covers every entry committed before the call. Who reads a
-// state that is applied up to it reads nothing old.
+// LinearizableIndex returns, on the leader, an index that covers every entry committed before the call. A read of a
+// state applied up to that index is not stale.
 func (r *Raft) LinearizableIndex(ctx context.Context) (uint64, error) {
 	before := r.Leader()
 	if before.ID != r.opts.ID {
 		return 0, ErrNotLeader
 	}
 	if term, ok := r.Established(); !ok || term != before.Term {
-		// Nothing is known to be committed in this term, so this node's commit index may be behind what the leader
-		// before had committed. A barrier brings it up.
+		// Nothing is known to be committed in this term, so this node's commit index may lag behind the previous leader's.
+		// A barrier brings it up to date.
 		index, _, err := r.proposals.propose(nil).Wait(ctx)
 		return index, err
 	}
@@ -54,7 +54,7 @@ func (r *Raft) LinearizableIndex(ctx context.Context) (uint64, error) {
 	return index, nil
 }
 
-// waitPoll is how often WaitApplied looks for entries of raft's own, which are committed without anybody being told.
+// waitPoll is how often WaitApplied polls for raft's internal entries, which commit without a notification.
 const waitPoll = 2 * time.Millisecond
 
 // WaitApplied waits until the machine's state covers index.
@@ -75,7 +75,7 @@ func (r *Raft) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// coversTail reports whether all entries from applied to index are raft's own, which no state machine gets.
+// coversTail reports whether all entries above applied, up to index, are internal ones that bypass the state machine.
 func (r *Raft) coversTail(index, applied uint64) bool {
 	if r.raft.CommitIndex() < index {
 		return false
@@ -83,7 +83,7 @@ func (r *Raft) coversTail(index, applied uint64) bool {
 	for i := index; i > applied; i-- {
 		var l raft.Log
 		if err := r.logs.GetLog(i, &l); err != nil {
-			return false // compacted, so a snapshot covers it, and the watermark will tell
+			return false // compacted: a snapshot covers the entry, and the watermark will advance
 		}
 		if l.Type != raft.LogNoop && l.Type != raft.LogBarrier {
 			return false
@@ -95,13 +95,13 @@ func (r *Raft) coversTail(index, applied uint64) bool {
 // verifyTimeout bounds one round. Raft itself answers at the latest when the leader's lease ends.
 const verifyTimeout = 3 * time.Second
 
-// verifier shares rounds of VerifyLeader. Callers that come while a round is on its way wait for the next one together,
-// since a round that began before a call proves nothing about the time after it.
+// verifier batches calls of VerifyLeader. Callers that arrive while a round is in flight share the next round, since a
+// round that began before a call proves nothing about the time after it.
 type verifier struct {
 	r *Raft
 
 	mu sync.Mutex
-	// next is the round that callers join, nil if there are none yet; flying is true while another is in flight.
+	// next is the round that new callers join, or nil if none waits. flying is true while a round is in flight.
 	next   *round
 	flying bool
 }
@@ -152,7 +152,7 @@ func (v *verifier) launch() {
 	}
 }
 
-// ask asks until a majority has accepted a request that was sent after the question: see acks.
+// ask repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
 func (v *verifier) ask() error {
 	begun, limit := time.Now(), time.NewTimer(verifyTimeout)
 	defer limit.Stop()

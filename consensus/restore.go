@@ -21,9 +21,9 @@ import (
 var (
 	// ErrNotRestored says that nothing was restored, and nothing has changed.
 	ErrNotRestored = errors.New("not restored")
-	// ErrRestoreUnfinished says that this node led a restore and doesn't know whether the cluster took it.
+	// ErrRestoreUnfinished says that this node led a restore and doesn't know whether the cluster committed it.
 	ErrRestoreUnfinished = errors.New("a restore that this node led was not finished")
-	// ErrRestoring refuses to move the leadership or to change the members while this node restores.
+	// ErrRestoring rejects a leadership transfer or a member change while this node restores.
 	ErrRestoring = errors.New("a backup is being restored: wait until that is done")
 )
 
@@ -31,25 +31,23 @@ var (
 type Restoration struct {
 	Body io.Reader
 	Size int64
-	// Index is the lowest at which the restored state may be. It is above the end of the log in any case, by
-	// restoreGap.
+	// Index is the lowest index for the restored state. The state is always at least restoreGap above the end of the log.
 	Index uint64
-	// Check, if there is one, is asked last, when all that was committed is applied and nothing more can be. If it
-	// returns an error, nothing is restored. It must be quick.
+	// Check, if set, is called last, when all committed entries are applied and no more can commit. If it returns an
+	// error, nothing is restored. It must be quick.
 	Check func() error
 }
 
-// checkPatience bounds the wait, before Check, for committed entries to be applied. Raft's main loop stands still
-// meanwhile.
+// checkPatience bounds the wait, before Check, for committed entries to be applied. The wait blocks raft's main loop.
 const checkPatience = 5 * time.Second
 
-// RestoreSnapshot replaces the state of the whole cluster by a saved one, on the leader. What is on its way is lost.
+// RestoreSnapshot replaces the whole cluster's state with a saved one, on the leader. Proposals in flight are lost.
 //
-// Raft's restore is the only change of the state that no majority agrees to first: the leader takes the snapshot, and
-// then has the others install it. A leader that loses its office in between holds a state that was never committed, and
-// would apply its successor's entries to it. So before it begins, it writes a mark on its disk. If it can't finish, the
-// process ends, and Open refuses to start on what the mark shows to be unfinished. Meanwhile the leadership isn't given
-// away, and no members change.
+// A restore is the only state change that no majority agrees to first: the leader loads the snapshot, and then the
+// followers install it. A leader deposed in between holds a state that was never committed, and would apply its
+// successor's entries to it. So the leader first writes a mark to its disk. If it can't finish, the process ends, and
+// Open refuses to start if the mark shows an unfinished restore. Leadership transfers and member changes are rejected
+// meanwhile.
 func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 	if !r.IsLeader() {
 		return fmt.Errorf("%w: %w", ErrNotRestored, ErrNotLeader)
@@ -74,7 +72,7 @@ func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 	return nil
 }
 
-// restore restores, and ends the process if nobody can say what came of it.
+// restore runs the restore, and ends the process if the outcome is unknown.
 func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	mark, err := r.newRestoreMark()
 	if err != nil {
@@ -94,7 +92,7 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	}
 	if err != nil {
 		if left, bad := r.restoreLeft(mark); bad == nil && !left && r.ctx.Err() == nil {
-			b.undo() // such as on a full disk: there is no snapshot, so that nothing has changed
+			b.undo() // no snapshot was written (a full disk, say), so nothing has changed
 			r.passOn()
 			return errors.Join(err, r.unmarkRestore())
 		}
@@ -106,18 +104,17 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	return r.unmarkRestore()
 }
 
-// passOn proposes an empty entry after a failed restore, so that pending entries are applied. Raft has answered them as
-// aborted, and applies them only together with an entry that somebody waits for.
+// passOn proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported them as
+// aborted, and applies them only together with an entry that a caller waits for.
 func (r *Raft) passOn() { r.proposals.propose(nil) }
 
-// restoreGap is how far above the leader's log a restored state is put. A node that is away may
-// have a longer log, with entries that were never committed. If it installed a snapshot below the
-// end of that log, raft would remove the log but remember its end. The node would then refuse all
-// that follows until it is restarted. A leader that is cut off can append far fewer entries than
-// this before its lease ends.
+// restoreGap is how far above the leader's log a restored state is put. An absent node may have a longer log, with
+// uncommitted entries. If it installed a snapshot below the end of that log, raft would delete the log but remember its
+// end, and the node would reject all later entries until restarted. A partitioned leader can append far fewer entries
+// than this before its lease ends.
 const restoreGap = 1 << 16
 
-// lastWord calls check once all that was committed is applied. It runs on raft's main loop, so nothing is committed
+// lastWord calls check once all committed entries are applied. It runs on raft's main loop, so nothing commits
 // meanwhile.
 func (r *Raft) lastWord(check func() error) error {
 	if check == nil {
@@ -131,7 +128,7 @@ func (r *Raft) lastWord(check func() error) error {
 	return check()
 }
 
-// restoreBody is the snapshot as raft reads it, on its main loop, once it has begun to restore.
+// restoreBody is the snapshot that raft reads on its main loop. The first Read calls begin.
 type restoreBody struct {
 	from  io.Reader
 	begin func() error
@@ -166,7 +163,7 @@ func (b *restoreBody) start() error {
 	return nil
 }
 
-// giveUp prevents a restore that hasn't begun, and reports whether it has.
+// giveUp cancels the restore unless it has begun, and reports whether it has begun.
 func (b *restoreBody) giveUp() (begun bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -174,22 +171,22 @@ func (b *restoreBody) giveUp() (begun bool) {
 	return b.begun
 }
 
-// undo notes that a restore which had begun has changed nothing.
+// undo records that the restore, though begun, has changed nothing.
 func (b *restoreBody) undo() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.begun, b.gaveUp = false, true
 }
 
-// restoreFile is on the disk from the moment at which a restore may change the state until it is committed.
+// restoreFile exists from the moment a restore may change the state until the restore is committed.
 const restoreFile = "restoring.json"
 
-// restoreMark is what the file holds: the snapshots that there were before.
+// restoreMark is the content of restoreFile: the snapshots that existed before the restore.
 type restoreMark struct {
 	Snapshots []string `json:"snapshots"`
 }
 
-// newRestoreMark lists the snapshots that there are.
+// newRestoreMark lists the existing snapshots.
 func (r *Raft) newRestoreMark() (mark restoreMark, err error) {
 	list, err := r.store.Snapshots.List()
 	mark.Snapshots = []string{}
@@ -199,10 +196,9 @@ func (r *Raft) newRestoreMark() (mark restoreMark, err error) {
 	return mark, err
 }
 
-// markRestore writes the mark.
 func (r *Raft) markRestore(mark restoreMark) error {
 	if r.opts.Memory != nil {
-		return nil // it ends with the process that could have finished
+		return nil // the state in memory ends with the process
 	}
 	b, err := json.Marshal(mark)
 	if err != nil {
@@ -224,7 +220,7 @@ func (r *Raft) unmarkRestore() error {
 	return durable.Remove(r.opts.Dir, restoreFile)
 }
 
-// checkRestore refuses to start on a snapshot that the cluster may not have taken.
+// checkRestore refuses to start from a restored snapshot that the cluster may not have committed.
 func (r *Raft) checkRestore() error {
 	if r.opts.Memory != nil {
 		return nil
@@ -252,16 +248,16 @@ func (r *Raft) checkRestore() error {
 	return r.unmarkRestore()
 }
 
-// wasCommitted reports whether this node noted, with a later append, that an index was committed. If that of the
-// restored snapshot was, the cluster has taken the restore.
+// wasCommitted reports whether a later append recorded index as committed. For the index of the restored snapshot, that
+// proves that the cluster accepted the restore.
 func (r *Raft) wasCommitted(index uint64) bool {
 	return r.store.Committed() >= index
 }
 
-// dispensable reports whether the other voters could have elected a leader without this node. If
-// they couldn't, because it is the only voter or one of two, its restored snapshot counts. Either
-// this node leads again and the others install the snapshot, or the new leader already has it: this
-// node votes for no other. The members are those of the restore, during which they don't change.
+// dispensable reports whether the other voters could have elected a leader without this node. If they couldn't, because
+// it is the only voter or one of two, its restored snapshot is valid: either this node leads again and the others
+// install the snapshot, or the new leader already has it, since this node votes for no other. c is the configuration at
+// the restore, during which members don't change.
 func (r *Raft) dispensable(c raft.Configuration) bool {
 	voters, others := 0, 0
 	for _, s := range c.Servers {

@@ -10,26 +10,26 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 )
 
-// logSizes remembers the size of each entry in the log. Raft counts entries; this tells how many bytes were appended
-// since the last snapshot, and how many entries make up the bytes that are to stay behind it.
+// logSizes tracks the size of each log entry, since raft only counts entries. It knows how many bytes were appended
+// since the last snapshot, and how many entries make up the bytes to keep behind a snapshot.
 //
-// Entries that were there at the start are counted when raft reads them, which it does for those above the snapshot. Of
-// those below it, only the parts of the log are known in which they are. Without these, a node that is restarted often
-// would never compact its log.
+// Entries from before the start are counted when raft reads them, which it does for those above the snapshot. For those
+// below it, only the sizes of whole log pieces are known. Without these, a node that restarts often would never compact
+// its log.
 //
-// What counts is the room on the disk. When entries are taken back, after a change of leaders, the WAL begins a new
-// file and the rest of the old one stays empty. The next entry is charged for that: else, where leaders change often,
-// thousands of such files could stay behind a snapshot.
+// Sizes stand for disk space. When the log is truncated after a leader change, the WAL starts a new file and the rest
+// of the old one stays empty. The next entry is charged for that space. Otherwise frequent leader changes could leave
+// thousands of such files behind a snapshot.
 type logSizes struct {
 	raft.LogStore
-	// waste is what the next entry is charged when entries were taken back.
+	// waste is the extra charge for the first entry after a truncation.
 	waste int64
 
 	mu sync.Mutex
 	// first is the index of sizes[0].
 	first uint64
 	sizes []uint32
-	// below are parts of the log with entries below first, the lowest first.
+	// below lists the log pieces with entries below first, the lowest first.
 	below []store.Piece
 	// since is the number of bytes above the last snapshot.
 	since int64
@@ -38,7 +38,7 @@ type logSizes struct {
 	full  func()
 	// opening is true until raft runs.
 	opening bool
-	// taken is true after entries were taken back, until the next one comes.
+	// taken is true from a truncation until the next entry.
 	taken bool
 }
 
@@ -59,7 +59,7 @@ func (s *logSizes) GetLog(index uint64, out *raft.Log) error {
 	return nil
 }
 
-// opened ends the time of opening. pieces are the parts of the log that were full then.
+// opened ends the opening phase. pieces are the log pieces that were full at that time.
 func (s *logSizes) opened(pieces []store.Piece) {
 	s.mu.Lock()
 	s.opening = false
@@ -91,8 +91,8 @@ func (s *logSizes) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// note appends the size of e. If e doesn't follow the last entry, it starts anew: when raft opens it reads the last
-// entry first, and a snapshot that is installed leaves a gap.
+// note appends the size of e, and starts over if e doesn't follow the last entry: raft reads the last entry first when
+// it opens, and an installed snapshot leaves a gap.
 func (s *logSizes) note(e *raft.Log) {
 	size := uint32(min(int64(len(e.Data)+logOverhead)+s.owed(), 1<<31))
 	if next := s.first + uint64(len(s.sizes)); len(s.sizes) == 0 || e.Index != next {
@@ -134,8 +134,8 @@ func (s *logSizes) DeleteRange(lo, hi uint64) error {
 // keepAll is more entries than any log has, and small enough for raft to add to.
 const keepAll = math.MaxUint64 / 4
 
-// trailing returns how many of the newest entries hold at least want bytes. Of entries from before the start, whole
-// parts of the log are counted. If fewer bytes are known, all entries are kept.
+// trailing returns how many of the newest entries hold at least want bytes. Entries from before the start are counted
+// in whole pieces. If fewer bytes are known, it returns keepAll.
 func (s *logSizes) trailing(want int64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,7 +161,7 @@ func (s *logSizes) above() int64 {
 	return s.since
 }
 
-// snapshotted starts to count anew, since a snapshot covers what was counted, and returns how much that was.
+// snapshotted resets the count of bytes above the snapshot, and returns its previous value.
 func (s *logSizes) snapshotted() (covered int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,7 +169,7 @@ func (s *logSizes) snapshotted() (covered int64) {
 	return covered
 }
 
-// notSnapshotted takes snapshotted back: the snapshot failed.
+// notSnapshotted undoes snapshotted after a failed snapshot.
 func (s *logSizes) notSnapshotted(covered int64) {
 	s.mu.Lock()
 	s.since += covered

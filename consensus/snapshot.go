@@ -10,12 +10,12 @@ import (
 	"go.uber.org/zap"
 )
 
-// snapshotter takes a snapshot when enough log has come.
+// snapshotter takes a snapshot when the log has grown enough.
 type snapshotter struct {
 	r *Raft
 	// due holds one token if a snapshot should be taken.
 	due chan struct{}
-	// one is locked while a snapshot is taken or restored, so that it is clear which of them left what is on the disk.
+	// one serializes snapshots and restores, so that a restore can tell whether it wrote the newest snapshot.
 	one sync.Mutex
 }
 
@@ -66,7 +66,7 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		covered := r.sizes.snapshotted()
 		err := r.raft.Snapshot().Error()
 		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			r.sizes.notSnapshotted(covered) // or none would be tried before as much again has come
+			r.sizes.notSnapshotted(covered) // else the retry would wait for as much new log again
 		}
 		r.sizes.setLimit(r.snapshotAfter())
 		return err
@@ -77,11 +77,11 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 	return err
 }
 
-// leastRest is how much log a node may leave above its snapshot when it stops in order: a start applies it in less
+// leastRest is how much log a clean shutdown may leave above the snapshot: the next start applies that much in less
 // than a second.
 const leastRest = 8 << 20
 
-// Rest takes a snapshot if the next start would have much log to apply, more than a snapshot takes time now.
+// Rest takes a snapshot before a shutdown if that is quicker than replaying the log at the next start.
 func (r *Raft) Rest(ctx context.Context) error {
 	if r.sizes.above() < max(leastRest, r.lastSnapshot()/8) {
 		return nil
@@ -92,9 +92,9 @@ func (r *Raft) Rest(ctx context.Context) error {
 	return nil
 }
 
-// snapshotAfter returns after how many bytes of new log the next snapshot is due: twice the size of the last one, so
-// that snapshots add half to what the log writes, within bounds. A node that starts applies the log above its snapshot,
-// and neither votes nor takes entries meanwhile, so that log should be short.
+// snapshotAfter returns how many bytes of new log trigger the next snapshot: twice the size of the last one, within
+// bounds, so that snapshots add 50% to the log's writes. That log should be short, because a starting node neither
+// votes nor accepts entries until it has applied the log above its snapshot.
 func (r *Raft) snapshotAfter() int64 {
 	return min(max(2*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
 }
@@ -107,8 +107,8 @@ func (r *Raft) lastSnapshot() int64 {
 	return 0
 }
 
-// setTrailing tells raft how many entries to keep behind a snapshot. ReloadConfig takes zeros for values, so it is
-// given all that is set.
+// setTrailing tells raft how many entries to keep behind a snapshot. ReloadConfig applies zero fields too, so it gets
+// the whole current configuration.
 func (r *Raft) setTrailing() error {
 	conf := r.raft.ReloadableConfig()
 	conf.TrailingLogs = r.sizes.trailing(r.opts.TrailingBytes)

@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 )
 
-// LogStore returns where this node keeps its log, "" in memory.
+// LogStore returns the kind of this node's log store, or "" if the log is in memory.
 func (r *Raft) LogStore() store.Kind { return r.store.Kind() }
 
 // Term returns the current term.

@@ -11,18 +11,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// wire is raft's network transport, and what it does besides is told at its methods and in docs/design/consensus.md,
-// "Between the nodes".
+// wire extends raft's network transport. Its methods and docs/design/consensus.md, "Between the nodes", describe the
+// changes.
 //
-// The embedded transport keeps RequestPreVote visible. Without it raft turns pre-votes off, with one line in the log,
-// and a node that comes back from a partition disturbs a healthy cluster.
+// Embedding the transport keeps RequestPreVote visible. Without that method raft disables pre-votes, with only a log
+// line, and a node that returns from a partition disrupts a healthy cluster.
 type wire struct {
 	*raft.NetworkTransport
 	layer *layer
 	addr  raft.ServerAddress
 	rpcs  chan raft.RPC
 	push  *pusher
-	// portions bounds the messages with entries.
+	// portions bounds the size of AppendEntries requests.
 	portions *portions
 	acks     *acks
 	// follows reports whether this node is a follower in term.
@@ -67,7 +67,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	return w
 }
 
-// pump passes requests on to raft, so that timeoutNow can put one among them.
+// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own.
 func (w *wire) pump() {
 	for {
 		select {
@@ -83,10 +83,10 @@ func (w *wire) pump() {
 	}
 }
 
-// SetHeartbeatHandler gives heartbeats to raft's handler, which answers them beside the main loop: that may be waiting
-// for the disk. But it does so only if they are of the term in which this node follows. Others change the term, and a
-// main loop that is about to lead wouldn't notice: it would go on under its successor's term, and logs would diverge
-// (hashicorp/raft issue 695). Those wait for the main loop.
+// SetHeartbeatHandler sets raft's handler that answers heartbeats outside the main loop, which may be waiting for the
+// disk. The handler gets only heartbeats of the term in which this node follows; all others go through the main loop.
+// They change the term, and a main loop that is about to lead wouldn't notice: it would continue under its successor's
+// term, and logs would diverge (hashicorp/raft issue 695).
 func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 	w.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && w.follows(req.Term) {
@@ -103,10 +103,10 @@ func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 // Consumer is where raft takes its requests from.
 func (w *wire) Consumer() <-chan raft.RPC { return w.rpcs }
 
-// LocalAddr is the address that other nodes know, not the one that is listened on.
+// LocalAddr returns the advertised address, not the listening address.
 func (w *wire) LocalAddr() raft.ServerAddress { return w.addr }
 
-// Close closes the transport and every connection, and waits for its goroutine.
+// Close closes the transport and every connection, and waits for its goroutines.
 func (w *wire) Close() error {
 	var err error
 	w.once.Do(func() {
@@ -123,9 +123,9 @@ const unreachableWait = 50 * time.Millisecond
 
 // AppendEntries sends entries to a follower.
 //
-// While the follower can't be dialled, it waits here. Raft would count failures and wait up to 10 s between two
-// attempts, also once the follower is back. A late request does no harm: it is idempotent, and refused if its term is
-// over. Heartbeats fail at once, since the leader's lease depends on them.
+// It blocks and retries while the follower can't be dialed. Raft would back off for up to 10 s between attempts, even
+// once the follower is back. A late request does no harm: it is idempotent, and rejected if its term is over.
+// Heartbeats fail at once, since the leader's lease depends on them.
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -174,23 +174,21 @@ func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	return behindEnded(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
 }
 
-// TimeoutNow has a follower stand for election.
+// TimeoutNow tells a follower to start an election.
 func (w *wire) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
 	req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
 	return behindEnded(func() error { return w.NetworkTransport.TimeoutNow(id, target, req, resp) })
 }
 
-// endedWithin is the longest that a request takes which fails because its connection had ended. What fails later has
-// another reason.
+// endedWithin is the longest that a request takes to fail on a dead connection. A later failure has another cause.
 const endedWithin = 500 * time.Millisecond
 
-// behindEnded sends a request, and sends it again if its connection turns out to have ended.
+// behindEnded sends a request, and retries if the pooled connection turns out to be dead.
 //
-// Raft keeps idle connections to each node. After a node's restart all of them are dead, and each
-// one fails a request. Raft counts that as the node's refusal, so a candidate would lose up to
-// three elections that it could have won. So there is one attempt more than the pool holds
-// connections. A failed dial is an answer, and raft's requests may come twice.
+// Raft pools idle connections to each node. After a node's restart all of them are dead, and each fails one request.
+// Raft counts that as a refused vote, so a candidate could needlessly lose up to three elections. Hence one more
+// attempt than the pool has connections. A failed dial isn't retried. Duplicates of raft's requests are harmless.
 func behindEnded(send func() error) error {
 	for range connsPerPeer {
 		begun := time.Now()
@@ -205,8 +203,8 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0
 }
 
-// timeoutNow has this node stand for election at once, without a pre-vote, and be voted for by nodes that still know a
-// leader. It is the message by which a leader appoints its successor, sent to oneself.
+// timeoutNow sends this node the message by which a leader appoints its successor. The node starts an election at once,
+// without a pre-vote, and even nodes that still know a leader may vote for it.
 func (w *wire) timeoutNow(ctx context.Context) error {
 	answer := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{RespChan: answer, Command: &raft.TimeoutNowRequest{
@@ -229,7 +227,7 @@ func (w *wire) timeoutNow(ctx context.Context) error {
 	}
 }
 
-// addresses finds a node by its id: at the address that membership knows, else at that of the configuration.
+// addresses resolves a node id: through membership first, else from the configuration.
 type addresses struct {
 	self    string
 	addr    string

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/consensus"
 )
 
-// Acceptor takes the entries of other nodes' proposers, on the leader. It proposes those of each node in the order in
-// which they were sent, although requests may overtake each other.
+// Acceptor receives, on the leader, the entries of other nodes' proposers. It proposes each node's entries in the order
+// in which they were sent, although requests may overtake each other.
 type Acceptor struct {
 	raft   *consensus.Raft
 	encode func(any) []byte
@@ -27,7 +27,7 @@ func NewAcceptor(r *consensus.Raft, encode func(any) []byte) *Acceptor {
 // heldMax bounds the entries of one sender that wait for an earlier one.
 const heldMax = 64
 
-// acceptTimeout bounds how long the leader works on one request. The sender's own deadline is shorter as a rule.
+// acceptTimeout bounds the leader's work on one request for an index. The sender's deadline is usually shorter.
 const acceptTimeout = 30 * time.Second
 
 // sender is what is known of one node's stream.
@@ -39,8 +39,8 @@ type sender struct {
 	stream  uint64
 	next    uint64
 	held    map[uint64]heldEntry
-	// former are the sessions before. A request of one may still come, read from the connection of a process that has
-	// died; it must not end the present stream.
+	// former holds the sender's earlier sessions. A late request from a dead process may still be read from its
+	// connection, and must not end the current stream.
 	former map[uint64]bool
 }
 
@@ -86,7 +86,7 @@ func newSender() *sender {
 	return &sender{held: make(map[uint64]heldEntry), former: make(map[uint64]bool)}
 }
 
-// accept proposes e if it is next, and then what has waited for it. Otherwise it holds e back.
+// accept proposes e if it is next, followed by the held entries that waited for it. Otherwise it holds e.
 func (s *sender) accept(p place, e heldEntry, propose func(heldEntry)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +121,7 @@ func (s *sender) accept(p place, e heldEntry, propose func(heldEntry)) {
 	}
 }
 
-// begin starts a stream. What is held of the one before will never be next.
+// begin starts a stream. It rejects the held entries of the previous stream, which will never be next.
 func (s *sender) begin(p place) {
 	for _, e := range s.held {
 		refuse(e)
@@ -133,7 +133,7 @@ func (s *sender) begin(p place) {
 	s.session, s.stream, s.next = p.session, p.stream, 0
 }
 
-// refuse answers that an entry was not appended, which is true as long as it wasn't proposed.
+// refuse answers that the entry was not appended. Call it only for an entry that wasn't proposed.
 func refuse(e heldEntry) { e.reply([]byte{gotNotLeader}, nil) }
 
 func (a *Acceptor) propose(e heldEntry) {

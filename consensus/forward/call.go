@@ -15,8 +15,8 @@ const (
 	retryMax = 100 * time.Millisecond
 )
 
-// Propose proposes a command until it is applied or ctx ends, also when the leader changes. It sends the same bytes
-// again, since a command is idempotent. If ctx ends, the error says whether an attempt may have been appended.
+// Propose retries a command, across leader changes, until it is applied or ctx ends. It resends the same bytes, since
+// commands are idempotent. If ctx ends, the error says whether an attempt may have been appended.
 func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 	type outcome struct {
 		res []byte

@@ -1,7 +1,7 @@
-// Package forward brings what any node proposes to the leader, in order.
+// Package forward sends the proposals of any node to the leader, in order.
 //
-// A [Proposer] gathers the commands of its node into log entries and sends them to the node that leads, which may be its
-// own. An [Acceptor] takes the entries of other nodes there. Both know a command as bytes that somebody else encodes.
+// A [Proposer] batches its node's commands into log entries and sends them to the leader, which may be the same node.
+// On the leader, an [Acceptor] receives the entries of other nodes. Both treat a command as opaque bytes.
 //
 // A command may be proposed again after an error whose outcome is unknown: it must be idempotent.
 package forward

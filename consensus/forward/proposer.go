@@ -16,26 +16,25 @@ import (
 
 // Options configure a proposer.
 type Options struct {
-	// Raft is this node. It tells who leads, and takes the batches if it leads itself.
+	// Raft is the local node. It names the leader, and takes the batches if it is the leader.
 	Raft *consensus.Raft
 	// Caller reaches Acceptor.Handle of other nodes.
 	Caller consensus.Caller
 	// Encode builds one log entry from commands.
 	Encode func(cmds [][]byte) []byte
-	// EncodeResult encodes what the machine answered to such an entry. The Acceptor of the leader uses the same
-	// function.
+	// EncodeResult encodes the machine's result for such an entry. The leader's Acceptor uses the same function.
 	EncodeResult func(any) []byte
 	// SplitResults splits an encoded result into one result for each of the n commands.
 	SplitResults func(res []byte, n int) ([][]byte, error)
-	// MaxCommandBytes bounds one command as it is before Encode; 0 is no bound.
+	// MaxCommandBytes bounds one command before Encode; 0 means no bound.
 	MaxCommandBytes int
 	// MaxBatchBytes bounds a batch (default 256 KiB). A larger command goes alone; none is split.
 	MaxBatchBytes int
-	// MaxInFlight is how many batches may be on their way (default 4).
+	// MaxInFlight is how many batches may be in flight (default 4).
 	MaxInFlight int
-	// QueueBytes bounds what waits to be sent (default 8 MiB).
+	// QueueBytes bounds the commands that wait to be sent (default 8 MiB).
 	QueueBytes int
-	// Linger is how long a rider waits for a batch to ride in (default 15 ms).
+	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 15 ms).
 	Linger time.Duration
 	// CallTimeout bounds one batch (default 5 s); then its outcome is unknown.
 	CallTimeout time.Duration
@@ -46,11 +45,11 @@ type Options struct {
 	Logger *zap.Logger
 }
 
-// Proposer gathers this node's commands into entries and brings them to the leader, wherever it is.
+// Proposer batches this node's commands into entries and sends them to the current leader.
 //
-// While some batches are on their way, the next one fills; if none is, a command is sent at once. There is no timer.
-// Commands are applied in the order of Submit until an error occurs. After that, a command may be applied without the
-// one before it, so each must check the state that it needs.
+// While batches are in flight, the next one fills; otherwise a command is sent at once. There is no timer. Commands are
+// applied in the order of Submit until an error occurs. After an error, a command may be applied without its
+// predecessor, so each command must check the state that it needs.
 type Proposer struct {
 	o       Options
 	session uint64
@@ -60,7 +59,7 @@ type Proposer struct {
 	queued  int // bytes in queue
 	riders  []command
 	due     bool        // the riders have waited long enough
-	overdue bool        // and the last batch had no room for them
+	overdue bool        // the riders are due, and the last batch had no room for them
 	linger  *time.Timer // sets due
 	// space is closed and replaced when the queue shrinks.
 	space  chan struct{}
@@ -110,8 +109,8 @@ func (p *Proposer) Start() {
 	})
 }
 
-// Close fails what is queued with consensus.ErrClosed and what is on its way with consensus.ErrUnknownOutcome, and returns
-// when every done was called. It is idempotent. It must not be called by a done.
+// Close fails queued commands with consensus.ErrClosed and those in flight with consensus.ErrUnknownOutcome, and
+// returns after every done callback has run. It is idempotent. It must not be called from a done callback.
 func (p *Proposer) Close() error {
 	p.stopOnce.Do(func() {
 		p.mu.Lock()
@@ -203,13 +202,13 @@ func (p *Proposer) takeBatch() []command {
 	return p.board(p.remove(n), size)
 }
 
-// remove takes the first n commands off the queue and wakes who waits for space. The lock is held.
+// remove takes the first n commands off the queue and wakes the callers that wait for space. The lock is held.
 func (p *Proposer) remove(n int) []command {
 	if n == 0 {
 		return nil
 	}
 	out := append([]command(nil), p.queue[:n]...)
-	clear(p.queue[:n]) // let go of the commands, the array lives on
+	clear(p.queue[:n]) // release the commands; the backing array stays in use
 	p.queue = p.queue[n:]
 	for _, c := range out {
 		p.queued -= len(c.bytes)
@@ -219,8 +218,8 @@ func (p *Proposer) remove(n int) []command {
 	return out
 }
 
-// failQueue fails the commands that were queued before a moment, or all if it is zero. It returns when the oldest of
-// the others was queued.
+// failQueue fails the commands queued earlier than before, or all if before is zero. It returns the time at which the
+// oldest remaining command was queued.
 func (p *Proposer) failQueue(err error, before time.Time) (oldest time.Time) {
 	p.mu.Lock()
 	n := 0

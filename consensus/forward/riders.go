@@ -6,10 +6,8 @@ import (
 	"github.com/botnode/botnode/consensus"
 )
 
-// Riders are commands that are in no hurry: they wait for a batch to ride in,
-// at most Options.Linger. An acknowledgement that nobody waits for
-// costs no entry of its own that way, which on a bot with few events halves
-// the writes to the disk.
+// Riders are commands that aren't urgent: they wait up to Options.Linger to join another batch. An acknowledgement that
+// no caller waits for then needs no entry of its own, which halves the disk writes of a bot with few events.
 
 // SubmitRider queues a command that may wait for others. It may overtake commands of Submit, or be overtaken. It never
 // blocks; done is as for Submit.
@@ -50,8 +48,7 @@ func (p *Proposer) poke() {
 	}
 }
 
-// board adds riders to a batch of so many bytes. If the batch is empty, they go only once they have waited for Linger.
-// The lock is held.
+// board adds riders to a batch of size bytes. An empty batch gets riders only once they are due. The lock is held.
 func (p *Proposer) board(batch []command, size int) []command {
 	p.overdue = false
 	if len(p.riders) == 0 || (len(batch) == 0 && !p.due) {
@@ -72,7 +69,7 @@ func (p *Proposer) board(batch []command, size int) []command {
 	return batch
 }
 
-// failRiders removes and returns the riders that were queued before a moment, or all if it is zero. The lock is held.
+// failRiders removes and returns the riders queued earlier than before, or all if before is zero. The lock is held.
 func (p *Proposer) failRiders(before time.Time) []command {
 	n := 0
 	for n < len(p.riders) && (before.IsZero() || p.riders[n].at.Before(before)) {

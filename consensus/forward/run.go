@@ -11,15 +11,15 @@ import (
 	"github.com/botnode/botnode/consensus"
 )
 
-// batch is an entry on its way.
+// batch is an entry in flight.
 type batch struct {
 	cmds []command
 	res  []byte
 	err  error
 }
 
-// flight is what run knows of the batches on their way. All go to one leader in one term. After an error, or when the
-// leader changes, nothing is sent until all have come back, and then a new stream begins.
+// flight tracks the batches in flight, which all go to one leader in one term. After an error or a leader change,
+// nothing is sent until all of them have returned, and then a new stream begins.
 type flight struct {
 	leader consensus.Leader
 	place  place
@@ -31,7 +31,7 @@ type flight struct {
 	wg     sync.WaitGroup
 }
 
-// run sends all batches and takes all outcomes. It alone uses the flight.
+// run sends all batches and receives all outcomes. Only run uses the flight.
 func (p *Proposer) run() {
 	defer close(p.stopped)
 	states := p.o.Raft.Leadership()
@@ -58,8 +58,8 @@ func (p *Proposer) run() {
 	}
 }
 
-// pump sends what can be sent. If no leader is known, it fails what has waited too long, and returns when the oldest of
-// the others was queued.
+// pump sends as many batches as it can. If no leader is known, it fails the commands that have waited too long, and
+// returns the time at which the oldest remaining one was queued.
 func (p *Proposer) pump(f *flight) (oldest time.Time) {
 	leader := p.o.Raft.Leader()
 	if !leader.Known {
@@ -84,7 +84,7 @@ func (p *Proposer) pump(f *flight) (oldest time.Time) {
 	return time.Time{}
 }
 
-// leave ends a stream: what is on its way comes back now, with an unknown outcome.
+// leave ends a stream: the batches in flight return now, with an unknown outcome.
 func (f *flight) leave() {
 	f.broken = true
 	f.cancel()
@@ -98,8 +98,8 @@ func (f *flight) begin(leader consensus.Leader) {
 	f.place.seq = 0
 }
 
-// send sends one batch. The order is made here if this node leads, else by the leader's Acceptor, from the sequence
-// number; the goroutine only waits for the answer.
+// send sends one batch. If this node leads, the call of Propose fixes the order; otherwise the leader's Acceptor orders
+// by sequence number. The goroutine only waits for the answer.
 func (p *Proposer) send(f *flight, cmds []command) {
 	b := &batch{cmds: cmds}
 	parts := make([][]byte, len(cmds))
@@ -108,7 +108,7 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	}
 	entry := p.o.Encode(parts)
 	if err := p.o.Raft.Fits(entry); err != nil {
-		// On its way it would only come back, and break the stream for those after it.
+		// The leader would reject the entry, which would break the stream for later batches.
 		p.deliver.add(func() {
 			for _, c := range cmds {
 				c.done(nil, err)
@@ -177,8 +177,7 @@ func (p *Proposer) landed(f *flight, b *batch) {
 	})
 }
 
-// split splits the result. If it can't be split, the commands were applied all the same, but nobody knows with what
-// result.
+// split splits the result by command. If that fails, the commands were applied but their results are unknown.
 func (p *Proposer) split(b *batch) ([][]byte, error) {
 	parts, err := p.o.SplitResults(b.res, len(b.cmds))
 	if err == nil && len(parts) != len(b.cmds) {
@@ -190,7 +189,7 @@ func (p *Proposer) split(b *batch) ([][]byte, error) {
 	return parts, nil
 }
 
-// finish waits for what is on its way.
+// finish ends the stream and waits for the batches in flight.
 func (p *Proposer) finish(f *flight) {
 	f.leave()
 	f.wg.Wait()
@@ -199,8 +198,8 @@ func (p *Proposer) finish(f *flight) {
 	}
 }
 
-// deliverer calls the dones in order, on a goroutine of its own: one that submits a command can't block the sending.
-// Its list holds no more than what was queued or on its way.
+// deliverer runs the done callbacks in order on its own goroutine, so that a callback which submits a command can't
+// block the sending. Its list is bounded by the commands that were queued or in flight.
 type deliverer struct {
 	mu     sync.Mutex
 	list   []func()

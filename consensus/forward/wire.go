@@ -17,8 +17,8 @@ const (
 	askIndex = 2
 )
 
-// The first byte of an answer is the outcome. It travels in the answer, not as an error of the call, so that its class
-// survives the wire.
+// The first byte of an answer is the outcome. It travels in the answer, not as an error of the call, so that the kind
+// of error is preserved.
 const (
 	// gotOK: index (uvarint), then the encoded result.
 	gotOK = 0
@@ -30,9 +30,9 @@ const (
 	gotTooLarge = 3
 )
 
-// place is where an entry stands among those of its sender. The entries of a stream are appended in the order of seq,
-// which begins at 0 and leaves none out. A sender begins another stream when it can't tell what became of the last one,
-// and has another session each time that it starts.
+// place is an entry's position among its sender's entries. The entries of a stream are appended in the order of seq,
+// which starts at 0 and has no gaps. A sender starts a new stream when the outcome of the last one is unknown, and a
+// new session at each start.
 type place struct {
 	session     uint64
 	stream, seq uint64
@@ -40,7 +40,7 @@ type place struct {
 
 var errForward = errors.New("malformed forwarded request")
 
-// Overhead is how many bytes a request has at most besides the entry that it brings to the leader.
+// Overhead is the most bytes that a request adds to the entry that it carries.
 const Overhead = 1 + 8 + 2*binary.MaxVarintLen64
 
 func encodeEntry(p place, entry []byte) []byte {
@@ -80,7 +80,7 @@ func encodeOutcome(index uint64, res []byte, err error) []byte {
 	}
 }
 
-// decodeOutcome reads an answer. What it can't read is an unknown outcome.
+// decodeOutcome decodes an answer. A malformed answer is an unknown outcome.
 func decodeOutcome(b []byte) (index uint64, res []byte, err error) {
 	if len(b) == 0 {
 		return 0, nil, consensus.Unknown(errForward)

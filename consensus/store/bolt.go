@@ -12,10 +12,10 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// boltFile is the database of the log. Consul and Nomad call theirs so, too.
+// boltFile is the log's database. Consul and Nomad use the same name.
 const boltFile = "raft.db"
 
-// boltTimeout is how long to wait for another process to let go of the file, before saying so.
+// boltTimeout is how long to wait for another process to unlock the file.
 const boltTimeout = 2 * time.Second
 
 // boltLog is the log of raft-boltdb. bbolt's pages have no checksum, and the library maps the file
@@ -45,8 +45,7 @@ func openBolt(path string, pieceBytes int) (engine, error) {
 	return l, nil
 }
 
-// boltOptions leaves the list of free pages out of the file: it is made anew when the file is opened, which costs less than
-// to write it with each append.
+// boltOptions keeps the freelist out of the file: rebuilding it on open costs less than writing it with each append.
 func boltOptions(path string) raftboltdb.Options {
 	return raftboltdb.Options{
 		Path: path, MsgpackUseNewTimeFormat: true,
@@ -54,7 +53,7 @@ func boltOptions(path string) raftboltdb.Options {
 	}
 }
 
-// try has f fail, and not end the process, if the library comes upon damage.
+// try runs f, and turns a panic or memory fault caused by damage into an error.
 func (l *boltLog) try(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -65,7 +64,7 @@ func (l *boltLog) try(f func() error) (err error) {
 	return f()
 }
 
-// GetLog reads one entry. The library's decoder leaves a field as it was if it doesn't find the field's name.
+// GetLog reads one entry. It clears out first, since the decoder leaves fields unchanged that the data lacks.
 func (l *boltLog) GetLog(index uint64, out *raft.Log) error {
 	*out = raft.Log{}
 	return l.try(func() error { return l.BoltStore.GetLog(index, out) })
@@ -87,5 +86,5 @@ func (l *boltLog) DeleteRange(lo, hi uint64) error {
 // pieces lists parts of the log as it was when it was opened.
 func (l *boltLog) pieces() ([]Piece, error) { return l.full, nil }
 
-// waste is nothing: the pages are used again.
+// waste is zero, since bbolt reuses freed pages.
 func (l *boltLog) waste() int64 { return 0 }

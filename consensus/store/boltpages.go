@@ -12,10 +12,9 @@ import (
 
 var errBoltPage = errors.New("a page of the database is damaged")
 
-// The format of bbolt (internal/common in its source), in the machine's own byte order. A page has a header: id (8 bytes),
-// type, number of elements (2 each), how many more pages it takes (4). Behind it are the elements: position of the key from
-// the element's own beginning, length of the key, page (4, 4, 8) in a branch; flags, position, length of the key, length of
-// the value (4 each) in a leaf.
+// The format of bbolt (internal/common in its source), in native byte order. A page header has: id (8 bytes), type,
+// element count (2 each), overflow page count (4). The elements follow. In a branch: key offset from the element's
+// start, key length, child page (4, 4, 8). In a leaf: flags, key offset, key length, value length (4 each).
 const (
 	pageHeader  = 16
 	pageElement = 16
@@ -29,21 +28,21 @@ const (
 
 var native = binary.NativeEndian
 
-// boltPages walks through a database without trusting it. The library believes what a damaged page says: it panics on a
-// goroutine of its own, or never comes to an end.
+// boltPages validates a database page by page. The library trusts a damaged page, and then panics on one of its own
+// goroutines or loops forever.
 type boltPages struct {
 	file *os.File
-	size int64  // of a page
-	top  uint64 // pages in use are below
+	size int64  // page size
+	top  uint64 // all page ids in use are below top
 	seen []bool
-	last []byte // the newest key of the bucket at hand
+	last []byte // the last key seen in the current bucket
 
 	pieceBytes int64
 	pieces     []Piece
 }
 
-// checkPages looks at all pages of a database that its newest version has. It returns the parts of the log that is in it, each
-// of some bytes.
+// checkPages validates all pages of the database's newest version. It returns the log divided into pieces of about
+// pieceBytes.
 func checkPages(path string, pieceBytes int64) ([]Piece, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -58,10 +57,10 @@ func checkPages(path string, pieceBytes int64) ([]Piece, error) {
 	return p.pieces, Damaged(PartLog, err)
 }
 
-// meta finds the newest of the two first pages that is whole, as the library does, and returns where the tree begins.
+// meta picks the newer intact one of the two meta pages, as the library does, and returns the root page.
 func (p *boltPages) meta() (root uint64, err error) {
 	newest, found := uint64(0), false
-	for at := int64(0); at <= 64<<10; at = max(1<<10, 2*at) { // the second page is at the size of one
+	for at := int64(0); at <= 64<<10; at = max(1<<10, 2*at) { // try each page size as the second page's offset
 		b := make([]byte, metaSize)
 		if _, err := p.file.ReadAt(b, at+pageHeader); err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
@@ -92,7 +91,7 @@ func (p *boltPages) bucket(root uint64) error {
 	return p.page(root, nil)
 }
 
-// page walks through a page and those below it. Its keys aren't below least.
+// page validates a page and its descendants. Their keys must not be below least.
 func (p *boltPages) page(id uint64, least []byte) error {
 	b, err := p.read(id)
 	if err == nil {
@@ -128,7 +127,7 @@ func (p *boltPages) read(id uint64) ([]byte, error) {
 	return b, err
 }
 
-// elements walks through what is on a page.
+// elements validates the elements of a page.
 func (p *boltPages) elements(b, least []byte) error {
 	kind, n := native.Uint16(b[8:]), int(native.Uint16(b[10:]))
 	if kind != branchPage && kind != leafPage || pageHeader+n*pageElement > len(b) || kind == branchPage && n == 0 {
@@ -166,7 +165,7 @@ func (p *boltPages) elements(b, least []byte) error {
 	return nil
 }
 
-// child walks through a bucket that is an element of another one. A small one is in the element itself.
+// child validates a nested bucket. A small bucket is stored inline in the element.
 func (p *boltPages) child(value []byte) error {
 	if len(value) < bucketSize {
 		return errBoltPage
@@ -180,7 +179,7 @@ func (p *boltPages) child(value []byte) error {
 	return p.elements(value[bucketSize:], nil)
 }
 
-// entry notes an entry of the log.
+// entry adds a log entry to pieces.
 func (p *boltPages) entry(key []byte, size int64) error {
 	if len(key) != 8 {
 		return errBoltPage

@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// ErrDamaged says that a directory doesn't hold what was written to it. The node must not take part from it: it may have
-// answered for what is gone, entries or its vote.
+// ErrDamaged says that a directory doesn't hold what was written to it. The node must not run from it: it may have
+// acknowledged the entries or cast the vote that is now missing.
 var ErrDamaged = errors.New("the data directory is damaged")
 
-// ErrBelowDamagedSnapshot says that neither the newest snapshot nor the log above an older one is whole.
+// ErrBelowDamagedSnapshot says that both the newest snapshot and the log above an older one are damaged.
 var ErrBelowDamagedSnapshot = errors.New("the newest snapshot can't be read, and neither can an entry between an older one and it")
 
 // The parts of a directory that can be damaged.
@@ -19,7 +19,7 @@ const (
 	PartVote     = "vote"
 )
 
-// DamageError says which part of a directory is damaged, and how that was seen. It is an ErrDamaged.
+// DamageError names the damaged part of a directory and the symptom. It matches ErrDamaged.
 type DamageError struct {
 	Part string
 	Err  error
@@ -31,8 +31,8 @@ func (e *DamageError) Error() string { return fmt.Sprintf("%v: %s: %v", ErrDamag
 // Unwrap returns ErrDamaged and the cause.
 func (e *DamageError) Unwrap() []error { return []error{ErrDamaged, e.Err} }
 
-// Damaged wraps the cause, if there is one. What the system couldn't do says nothing about the files: that is
-// returned as it is.
+// Damaged wraps a non-nil err in a DamageError. A failure of the system, such as a full disk, is no evidence of damage
+// and is returned unchanged.
 func Damaged(part string, err error) error {
 	if err == nil || hindered(err) {
 		return err

@@ -13,12 +13,12 @@ import (
 	"github.com/botnode/botnode/internal/durable"
 )
 
-// order is that of the numbers that this package writes.
+// order is the byte order of the extent and of entry checksums.
 var order = binary.LittleEndian
 
-// extent says how much a directory must hold, because the node has answered for it.
+// extent says how much a directory must hold, because the node has acknowledged it.
 type extent struct {
-	// Base is the highest index that was deleted because a snapshot covers it: so there must be a snapshot up to it.
+	// Base is the highest index deleted by compaction. A snapshot must cover it.
 	Base uint64
 	// Last is the last entry that is on disk, in the log or covered by a snapshot.
 	Last uint64
@@ -31,23 +31,23 @@ const extentFile = "extent"
 
 const (
 	slotSize  = 512   // a sector, so that a torn write hits one slot
-	extentLen = 6 * 8 // a number that grows, the extent, a zero, a checksum
+	extentLen = 6 * 8 // sequence number, the extent's three fields, a zero, checksum
 )
 
-// extentRecord is the extent on the disk. In the log, an append that a crash cut off and one that was damaged later
-// look alike: both have a wrong checksum at its end. The record tells them apart.
+// extentRecord is the extent on disk. In the log, an append torn by a crash and one damaged later look alike: both
+// leave a wrong checksum at the end. The record tells them apart.
 //
-// It is written after each append, so it is never ahead of the log. It isn't synced: the 48 bytes
-// are in the system's cache, which survives the process. After a power cut it may be some seconds
-// old. Before entries are deleted it is lowered and synced, so that it isn't ahead then either.
+// It is written after each append, so it is never ahead of the log. It isn't synced: the 48 bytes stay in the page
+// cache, which survives the process. After a power cut it may be a few seconds old. It is lowered and synced before
+// entries are deleted, so that it isn't ahead then either.
 type extentRecord struct {
 	file *os.File
 	seq  uint64
 	now  extent
 }
 
-// openExtent opens the record, or makes it in a new directory. known says that the directory has been used: then there
-// must be one.
+// openExtent opens the record, or creates it in a new directory. known says that the directory isn't new, so the record
+// must exist.
 func openExtent(dir string, known bool) (*extentRecord, error) {
 	path := filepath.Join(dir, extentFile)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -67,7 +67,7 @@ func openExtent(dir string, known bool) (*extentRecord, error) {
 	return r, nil
 }
 
-// read finds the newer slot with a right checksum. In a new directory both are zero.
+// read loads the newer slot that has a valid checksum. In a new directory both slots are zero.
 func (r *extentRecord) read() error {
 	b := make([]byte, 2*slotSize)
 	if n, err := r.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) || n < len(b) {
@@ -93,7 +93,7 @@ func (r *extentRecord) read() error {
 	return nil
 }
 
-// write makes e the record. With sync it is on the disk on return.
+// write stores e. With sync, e is durable when write returns.
 func (r *extentRecord) write(e extent, sync bool) error {
 	r.seq++
 	b := make([]byte, 0, extentLen)
@@ -111,15 +111,15 @@ func (r *extentRecord) write(e extent, sync bool) error {
 	return nil
 }
 
-// stored notes an append.
+// stored records an append.
 func (r *extentRecord) stored(last, commit uint64) error {
 	e := r.now
 	e.Last, e.Commit = last, max(e.Commit, min(commit, last))
 	return r.write(e, false)
 }
 
-// deleting notes a deletion before it happens. Entries at the front are covered by a snapshot, which reaches up to
-// snapshot; others were never committed.
+// deleting records a deletion before it happens. Entries deleted at the front are covered by the snapshot, whose index
+// is snapshot; other deleted entries were never committed.
 func (r *extentRecord) deleting(first, lo, hi, snapshot uint64) error {
 	e := r.now
 	covered := min(hi, snapshot)
@@ -132,7 +132,7 @@ func (r *extentRecord) deleting(first, lo, hi, snapshot uint64) error {
 	return r.write(e, true)
 }
 
-// check compares the record with what there is.
+// check compares the record with the actual end of the log and the snapshot's index.
 func (r *extentRecord) check(last, snapshot uint64) error {
 	switch e := r.now; {
 	case snapshot < e.Base:

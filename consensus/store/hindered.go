@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// hindered reports whether err says that the system couldn't do what was asked of it, since the disk is full or the
-// files are another user's. That tells nothing about what the files hold; a file that is missing does.
+// hindered reports whether err is a failure of the system, such as a full disk or another user's files. Unlike a
+// missing file, such an error is no evidence of damage.
 func hindered(err error) bool {
 	if _, system := errors.AsType[syscall.Errno](err); !system {
 		return false
@@ -22,7 +22,7 @@ func hindered(err error) bool {
 	return true
 }
 
-// withCure adds what helps against a full disk and files of another user.
+// withCure adds a remedy to errors caused by a full disk or by another user's files.
 func withCure(dir string, err error) error {
 	switch {
 	case !hindered(err):
@@ -35,8 +35,8 @@ func withCure(dir string, err error) error {
 	return err
 }
 
-// usable opens each file of the log and of the snapshots. The libraries pass over a snapshot that they may not read, and
-// what it covers would then look lost.
+// usable checks that each log and snapshot file can be opened. The libraries skip a snapshot that they may not read,
+// and the entries that it covers would then look lost.
 func usable(dir string) error {
 	err := eachFile(dir, func(path string, _ fs.FileInfo) error {
 		f, err := os.Open(path)

@@ -17,13 +17,13 @@ import (
 type Kind string
 
 const (
-	// WAL is a write-ahead log of raft-wal: one write and one sync for an append.
+	// WAL is a write-ahead log (raft-wal): one write and one sync per append.
 	WAL Kind = "wal"
-	// Bolt is a database of raft-boltdb, as Consul and Nomad have it: slower, and bbolt's tools can look into it.
+	// Bolt is a raft-boltdb database, as in Consul and Nomad: slower, but bbolt's tools can inspect it.
 	Bolt Kind = "bolt"
 )
 
-// Kinds lists all of them, the default first.
+// Kinds lists all log stores, the default first.
 var Kinds = []Kind{WAL, Bolt}
 
 // engine is a library's log.
@@ -41,14 +41,14 @@ type checkedLog struct {
 	engine
 	kind   Kind
 	extent *extentRecord
-	// snapshot returns how far snapshots reach, commit an index that is committed.
+	// snapshot returns the highest index that a snapshot covers; commit returns a committed index.
 	snapshot, commit func() uint64
 
-	// mu keeps appends and deletions apart: Raft compacts the log while it appends to it.
+	// mu serializes appends and deletions: raft compacts the log while it appends.
 	mu sync.Mutex
 }
 
-// openLog opens the log of a directory, in the store that the options want. used says that the directory has been used.
+// openLog opens a directory's log in the store that the options select. used says that the directory isn't new.
 func openLog(o Options, snapshot func() uint64, used bool) (*checkedLog, error) {
 	extent, err := openExtent(o.Dir, used)
 	if err != nil {
@@ -61,7 +61,7 @@ func openLog(o Options, snapshot func() uint64, used bool) (*checkedLog, error) 
 	return l, nil
 }
 
-// open opens the log where it is, makes one where there is none, and moves it if it is to be elsewhere.
+// open opens the existing log or creates one, and migrates it if the options select the other store.
 func (l *checkedLog) open(o Options) (err error) {
 	known := false
 	if l.kind, known = kindOf(o.Dir); !known {
@@ -82,7 +82,7 @@ func (l *checkedLog) open(o Options) (err error) {
 	return nil
 }
 
-// makeLog makes an empty log. It has another name until it is whole, so that one which was cut off isn't taken for damaged.
+// makeLog creates an empty log under a temporary name, so that an interrupted creation isn't mistaken for damage.
 func makeLog(k Kind, o Options) error {
 	path := filepath.Join(o.Dir, fileOf(k))
 	l, err := openEngine(k, path+copySuffix, o)
@@ -106,7 +106,7 @@ func openEngine(k Kind, path string, o Options) (engine, error) {
 	return nil, fmt.Errorf("%q is no store for a log: there are %v", k, Kinds)
 }
 
-// verify compares the log with what had been written to it, and reads all of it that is needed.
+// verify checks the log against the extent, and reads all entries above the snapshot.
 func (l *checkedLog) verify() error {
 	last, err := l.LastIndex()
 	if err != nil {
@@ -129,7 +129,7 @@ func (l *checkedLog) verify() error {
 	return nil
 }
 
-// GetLog reads one entry. One that is damaged isn't there if a snapshot covers it: whoever needs it gets the snapshot.
+// GetLog reads one entry. A damaged entry that a snapshot covers is reported as not found, so raft sends the snapshot.
 func (l *checkedLog) GetLog(index uint64, out *raft.Log) error {
 	err := l.read(index, out)
 	if err == nil {
@@ -141,7 +141,7 @@ func (l *checkedLog) GetLog(index uint64, out *raft.Log) error {
 	return err
 }
 
-// read reads an entry with its checksum. The libraries' decoders take what they are given for an entry, and panic.
+// read reads an entry with its checksum still attached. The libraries' decoders may panic on damaged data.
 func (l *checkedLog) read(index uint64, out *raft.Log) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -180,8 +180,8 @@ func (l *checkedLog) StoreLogs(logs []*raft.Log) error {
 	return l.extent.stored(logs[len(logs)-1].Index, l.commit())
 }
 
-// dropOutrun removes a log that ends below the snapshot which the entry next follows. Raft removes it when it installs the
-// snapshot. If the process ended in between, raft leaves the log as it is, and the WAL takes no entry that doesn't follow
+// dropOutrun deletes a log that ends below the snapshot preceding the entry next. Raft deletes such a log when it
+// installs the snapshot, but not after a crash between the two steps, and the WAL rejects an entry that doesn't follow
 // its last one.
 func (l *checkedLog) dropOutrun(next uint64) error {
 	last, err := l.LastIndex()

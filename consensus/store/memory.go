@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Memory takes the place of a node's directory. It outlives the node that was opened on it, so that the node can be
-// started again. One at a time may use it.
+// Memory replaces a node's directory. It outlives the node that was opened on it, so that the node can be restarted.
+// Only one node at a time may use it.
 type Memory struct {
 	mu          sync.Mutex // guards what follows
 	first, last uint64     // both 0 while the log is empty
@@ -41,8 +41,8 @@ func (m *Memory) Store() *Store {
 	return &Store{Log: m, Vote: m.vote, Snapshots: &Snapshots{SnapshotStore: &memorySnapshots{m}}}
 }
 
-// Clone returns a copy of what is stored now: what a node would find after a crash, whatever is still written to the
-// original.
+// Clone returns a copy of the current contents, as a node would find them after a crash. Later writes to the original
+// don't affect it.
 func (m *Memory) Clone() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,7 +110,7 @@ func (m *Memory) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// memorySnapshots is a Memory's snapshots, of which it keeps the newest.
+// memorySnapshots is the snapshot store of a Memory. It keeps only the newest snapshot.
 type memorySnapshots struct{ m *Memory }
 
 // Create implements raft.SnapshotStore.

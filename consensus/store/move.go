@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// copySuffix is of a copy of the log that isn't complete, or not in force yet.
+	// copySuffix marks a copy of the log that is incomplete or not yet in force.
 	copySuffix = ".new"
-	// leftSuffix is of a log that has been left for its copy. While there is one, the copy is in force.
+	// leftSuffix marks a log that its copy replaces. While such a log exists, the copy is in force.
 	leftSuffix = ".old"
 )
 
-// moveTo brings the log into another store. First it is copied, until all of the copy is on the disk. Then the log gets
-// another name: from that moment on the copy is in force. Of a move that is cut off, the next start undoes what was before
-// that moment, and finishes what was after it (finishMove).
+// moveTo migrates the log to another store. It first writes a complete, durable copy. It then renames the old log,
+// which puts the copy in force. The next start undoes a move interrupted before the rename, and finishes one
+// interrupted after it (finishMove).
 func (l *checkedLog) moveTo(k Kind, o Options) error {
 	log := filepath.Join(o.Dir, fileOf(l.kind))
 	err := errors.Join(l.copyTo(k, o), l.engine.Close())
@@ -38,7 +38,7 @@ func (l *checkedLog) moveTo(k Kind, o Options) error {
 	return err
 }
 
-// finishMove finishes or undoes a move that was cut off.
+// finishMove finishes or undoes an interrupted move.
 func finishMove(dir string) error {
 	for _, k := range Kinds {
 		left := filepath.Join(dir, fileOf(k)+leftSuffix)
@@ -92,8 +92,8 @@ func kindOf(dir string) (k Kind, known bool) {
 // copyBytes is about how much of a log is copied at a time.
 const copyBytes = 4 << 20
 
-// copyTo copies the entries, with their checksums. Of those that a snapshot covers only what follows the last damaged one
-// is of use to anybody.
+// copyTo copies the entries with their checksums. Of the entries that a snapshot covers, it copies only those after the
+// last damaged one; earlier ones are useless.
 func (l *checkedLog) copyTo(k Kind, o Options) (err error) {
 	to, err := openEngine(k, filepath.Join(o.Dir, fileOf(k)+copySuffix), o)
 	if err != nil {

@@ -20,12 +20,12 @@ const (
 	snapshotDir = "snapshots"
 	// snapshotsRetained is how many snapshots stay on disk: the newest may turn out to be unreadable.
 	snapshotsRetained = 2
-	// sumFile is beside a snapshot's meta.json and holds its checksum. The library has one for the state alone: a flipped
-	// bit of the index would skip entries, one of the configuration take a vote away.
+	// sumFile holds the checksum of a snapshot's meta.json. The library checksums only the state, but a flipped bit in
+	// the index would skip entries, and one in the configuration could remove a voter.
 	sumFile = "meta.sum"
 )
 
-// Snapshots are the snapshots of a node. They know how far they reach, and pass over one whose meta.json is damaged.
+// Snapshots is a node's snapshot store. It tracks the highest index covered, and skips damaged meta.json files.
 type Snapshots struct {
 	raft.SnapshotStore
 	dir    string // "" in memory
@@ -34,7 +34,7 @@ type Snapshots struct {
 	reach  atomic.Uint64
 }
 
-// openSnapshots opens the snapshots of a directory, without those that a process was taking or receiving when it ended.
+// openSnapshots opens a directory's snapshots, after deleting those that an earlier process left unfinished.
 func openSnapshots(o Options) (*Snapshots, error) {
 	if err := removeUnfinished(filepath.Join(o.Dir, snapshotDir)); err != nil {
 		return nil, err
@@ -54,8 +54,8 @@ func openSnapshots(o Options) (*Snapshots, error) {
 	return s, nil
 }
 
-// removeUnfinished removes snapshots that were cut off: the library passes over them, for ever, and each is as large as the
-// state.
+// removeUnfinished deletes unfinished snapshots. The library ignores them but never deletes them, and each can be as
+// large as the state.
 func removeUnfinished(snapshots string) error {
 	left, err := filepath.Glob(filepath.Join(snapshots, "*.tmp"))
 	for _, path := range left {
@@ -70,7 +70,7 @@ func removeUnfinished(snapshots string) error {
 // Newest returns the index of the newest snapshot that this process has finished, taken here or received; 0 for none.
 func (s *Snapshots) Newest() uint64 { return s.newest.Load() }
 
-// Reach returns Newest, or the index of the newest snapshot that there was when the directory was opened.
+// Reach returns the higher of Newest and the index of the newest snapshot that existed at Open.
 func (s *Snapshots) Reach() uint64 { return s.reach.Load() }
 
 // Create starts a snapshot.
@@ -114,7 +114,7 @@ func raise(to *atomic.Uint64, v uint64) {
 	}
 }
 
-// List lists the snapshots, the newest first, without those whose meta.json isn't what was written.
+// List lists the snapshots, the newest first, except those whose meta.json fails its checksum.
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.SnapshotStore.List()
 	if err != nil || s.dir == "" {

@@ -14,12 +14,12 @@ import (
 // Options say which directory is opened, and how.
 type Options struct {
 	Dir string
-	// Log is where the log is kept. An empty Kind leaves the log where it is; a new directory then has a WAL.
+	// Log selects the log store. An empty Kind keeps the current store; a new directory then gets a WAL.
 	Log Kind
-	// SegmentBytes is the size of a file of the WAL (default 64 MiB). Each is allocated whole, so that an append changes
-	// no metadata of the file.
+	// SegmentBytes is the size of a WAL file (default 64 MiB). Files are preallocated, so that an append changes no file
+	// metadata.
 	SegmentBytes int
-	// Logger defaults to a silent one. Libraries is for what the libraries say.
+	// Logger defaults to a silent one. Libraries receives the libraries' log messages.
 	Logger    *zap.Logger
 	Libraries hclog.Logger
 }
@@ -29,10 +29,10 @@ type Store struct {
 	Log       raft.LogStore
 	Vote      raft.StableStore
 	Snapshots *Snapshots
-	log       *checkedLog // Log, nil in memory
+	log       *checkedLog // same as Log; nil for a Memory
 }
 
-// Open opens a directory and compares what is there with what was written to it. One process at a time may use it.
+// Open opens a directory and verifies that it holds what was written to it. Only one process at a time may use it.
 func Open(o Options) (_ *Store, err error) {
 	defer func() { err = withCure(o.Dir, err) }()
 	if o.SegmentBytes == 0 {
@@ -72,7 +72,7 @@ func Open(o Options) (_ *Store, err error) {
 	return &Store{Log: log, Vote: vote, Snapshots: snaps, log: log}, nil
 }
 
-// Kind returns where the log is, "" in memory.
+// Kind returns the kind of the log store, or "" for a Memory.
 func (s *Store) Kind() Kind {
 	if s.log == nil {
 		return ""
@@ -88,8 +88,8 @@ func (s *Store) Close() error {
 	return s.log.Close()
 }
 
-// Check compares the end of the log with how far it had been written. snapshot is the index of the snapshot that the state
-// was restored from.
+// Check verifies that the log reaches as far as it had been written. snapshot is the index of the snapshot that the
+// state was restored from.
 func (s *Store) Check(snapshot uint64) error {
 	if s.log == nil {
 		return nil
@@ -109,14 +109,14 @@ func (s *Store) Committed() uint64 {
 	return s.log.extent.now.Commit
 }
 
-// Follow has the store ask for the commit index, which it notes with each append.
+// Follow sets the source of the commit index, which the store records with each append.
 func (s *Store) Follow(commit func() uint64) {
 	if s.log != nil {
 		s.log.commit = commit
 	}
 }
 
-// Waste is what it costs the disk, on average, that entries at the end of the log are taken back.
+// Waste returns the average disk space lost by truncating the end of the log.
 func (s *Store) Waste() int64 {
 	if s.log == nil {
 		return 0
@@ -124,7 +124,7 @@ func (s *Store) Waste() int64 {
 	return s.log.waste()
 }
 
-// Pieces lists parts of the log that take no more entries, the lowest first.
+// Pieces lists the parts of the log that are full, the lowest first.
 func (s *Store) Pieces() ([]Piece, error) {
 	if s.log == nil {
 		return nil, nil
@@ -134,12 +134,12 @@ func (s *Store) Pieces() ([]Piece, error) {
 
 // Piece is a part of the log.
 type Piece struct {
-	Min, Max uint64 // the entries in it
-	Bytes    int64  // what it takes of the disk
+	Min, Max uint64 // first and last index
+	Bytes    int64  // size on disk
 }
 
-// makePrivate makes a directory, or one that is there, this user's alone. The libraries' files are readable by all, and
-// the directory around them may be older than the node, as systemd's is.
+// makePrivate creates dir if needed and restricts it to this user. The libraries' files are world-readable, and the
+// parent directory may predate the node, as one made by systemd does.
 func makePrivate(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -147,7 +147,7 @@ func makePrivate(dir string) error {
 	return os.Chmod(dir, 0o700) //nolint:gosec // a directory
 }
 
-// isUsed reports whether a directory has a log or a snapshot. Whatever else belongs to it was made before.
+// isUsed reports whether a directory has a log or a snapshot. The vote and the extent are created before those.
 func isUsed(dir string) (bool, error) {
 	for _, pattern := range []string{filepath.Join(string(WAL), "*"), boltFile, filepath.Join(snapshotDir, "*")} {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))

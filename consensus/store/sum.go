@@ -8,9 +8,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// raft-wal checks one sum when it opens its newest file, that of the last append, and none when it reads; bbolt checks none
-// at all. So each entry goes into the log with a checksum behind its extensions, which nobody else uses here, and comes back
-// without it.
+// raft-wal verifies only the checksum of the last append, when it opens its newest file, and none on reads; bbolt
+// verifies no entry at all. So each entry is stored with a checksum appended to its extensions, which are otherwise
+// unused, and the checksum is stripped on read.
 
 // sumLen is the length of a checksum.
 const sumLen = 8
@@ -26,14 +26,14 @@ func entrySum(l *raft.Log, extensions []byte) uint64 {
 	return xxh3.HashSeed(l.Data, xxh3.Hash(head))
 }
 
-// summed returns the entry as it goes into the log.
+// summed returns a copy of the entry with its checksum appended.
 func summed(l *raft.Log) *raft.Log {
 	out := *l
 	out.Extensions = order.AppendUint64(slices.Clone(l.Extensions), entrySum(l, l.Extensions))
 	return &out
 }
 
-// unsum takes the checksum off an entry of the log, if it is right.
+// unsum verifies and strips the checksum of a stored entry.
 func unsum(l *raft.Log) error {
 	n := len(l.Extensions) - sumLen
 	if n < 0 || order.Uint64(l.Extensions[n:]) != entrySum(l, l.Extensions[:n]) {

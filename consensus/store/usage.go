@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Usage is what a log and its snapshots take of a disk.
+// Usage is the disk usage of a log and its snapshots.
 type Usage struct {
 	LogBytes, SnapshotBytes int64
 	// NewestSnapshot is when the newest snapshot was written; zero if there is none.
 	NewestSnapshot time.Time
 }
 
-// UsageOf looks at the directory of a node, which may be running.
+// UsageOf measures the directory of a node, which may be running.
 func UsageOf(dir string) (u Usage, err error) {
 	if _, err := os.Stat(dir); err != nil {
 		return u, err
@@ -35,7 +35,7 @@ func UsageOf(dir string) (u Usage, err error) {
 	return u, errors.Join(eachFile(dir, log, walDir, boltFile), eachFile(dir, snapshot, snapshotDir))
 }
 
-// eachFile calls f for each file in some parts of a directory. A file that is removed meanwhile isn't there.
+// eachFile calls f for each file in the given parts of dir. It skips files that are removed meanwhile.
 func eachFile(dir string, f func(path string, info fs.FileInfo) error, parts ...string) error {
 	var errs []error
 	for _, part := range parts {

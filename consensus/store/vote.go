@@ -17,8 +17,8 @@ import (
 // voteFile holds the term and the vote.
 const voteFile = "vote.json"
 
-// vote keeps the few values that raft changes with elections. Their file has a checksum and is
-// replaced as a whole: a flipped bit in the term or the vote would be a vote that was never given.
+// vote stores the few values that raft changes in elections. Their file has a checksum and is replaced as a whole: a
+// flipped bit in the term or the vote would amount to a vote that was never cast.
 type vote struct {
 	dir string // "" in memory
 
@@ -28,7 +28,7 @@ type vote struct {
 
 var _ raft.StableStore = (*vote)(nil)
 
-// openVote reads the file. known says that the directory has been used: then there must be one.
+// openVote reads the file. known says that the directory isn't new, so the file must exist.
 func openVote(dir string, known bool) (*vote, error) {
 	s := &vote{dir: dir, values: map[string][]byte{}}
 	b, err := durable.ReadChecked(dir, voteFile)
@@ -64,7 +64,7 @@ func (s *vote) Set(key, value []byte) error {
 func (s *vote) clone() *vote {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return &vote{values: s.values} // a change makes another map
+	return &vote{values: s.values} // Set replaces the map instead of changing it
 }
 
 // errNoValue has the text by which raft tells an absent value from a failure.

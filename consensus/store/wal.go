@@ -20,10 +20,10 @@ const walDir = "wal"
 type walLog struct {
 	*wal.WAL
 	list *walList
-	size int // of a file
+	size int // bytes per file
 }
 
-// openWAL opens a WAL, in files of a size.
+// openWAL opens a WAL with files of size bytes.
 func openWAL(dir string, size int, hl hclog.Logger) (engine, error) {
 	l, err := openWALOn(walFS(), dir, size, hl)
 	if err != nil {
@@ -49,8 +49,8 @@ func openWALOn(disk types.VFS, dir string, size int, hl hclog.Logger) (*walLog, 
 	return l, nil
 }
 
-// StoreLogs appends entries. The library makes the next file in the background once one is full, and only logs why it
-// couldn't: the next append then fails because the file is full. Its error names the cause instead.
+// StoreLogs appends entries. Once a file is full, the library creates the next one in the background and only logs a
+// failure; the next append then fails with ErrSealed. StoreLogs returns the real cause instead.
 func (l *walLog) StoreLogs(logs []*raft.Log) error {
 	err := l.WAL.StoreLogs(logs)
 	if failed := l.list.failed.Load(); errors.Is(err, types.ErrSealed) && failed != nil {
@@ -70,7 +70,7 @@ func (l *walLog) pieces() (full []Piece, err error) {
 	return full, err
 }
 
-// waste is half of a file: the library begins another one.
+// waste is half a file on average: the library starts a new file after a truncation.
 func (l *walLog) waste() int64 { return int64(l.size / 2) }
 
 // walFiles opens and makes the files of a WAL.
@@ -79,9 +79,9 @@ type walFiles struct {
 	list *walList
 }
 
-// Open opens a full file for reading. v0.4.0 of the library left a file without an index when entries at its end were
-// taken back, and couldn't open it again. Such a file is read like the newest one, which has no index either. The entries
-// that were taken back are still in it; the log asks for none above the highest that the list has for the file.
+// Open opens a full file for reading. raft-wal v0.4.0, which the first release uses, leaves a truncated file without an
+// index and can't reopen it. Such a file is read like the newest one, which has no index either. It still holds the
+// truncated entries, but the log reads none above the file's highest index in the list.
 func (f *walFiles) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	if info.IndexStart == 0 {
 		return f.RecoverTail(info)
@@ -89,17 +89,17 @@ func (f *walFiles) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	return f.Filer.Open(info)
 }
 
-// Create makes a new file. One that the disk has no room for leaves nothing, so that the next start makes it whole.
+// Create creates a file. If that fails, as on a full disk, it deletes the partial file so that the next start retries.
 func (f *walFiles) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	w, err := f.Filer.Create(info)
 	if err != nil && !errors.Is(err, os.ErrExist) {
-		_ = f.Delete(info.BaseIndex, info.ID) // there may be none
+		_ = f.Delete(info.BaseIndex, info.ID) // the file may not exist
 	}
 	return w, f.list.note(err)
 }
 
-// mend repairs the newest file after a process ended in the middle of a write, so that the library
-// can go on from it. It removes an append that was cut off, and lists the file as full if it is.
+// mend repairs the newest file after a crash during a write, so that the library can continue from it. It erases a torn
+// append, and lists the file as full if it is.
 func (f *walFiles) mend(size int) error {
 	dir := f.list.dir
 	state, err := f.list.Load(dir)
@@ -112,7 +112,7 @@ func (f *walFiles) mend(size int) error {
 	}
 	w, err := f.RecoverTail(*newest)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil // the log makes it anew
+		return nil // the library recreates the file
 	}
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 
 func walFS() types.VFS { return dataFS{fs.New()} }
 
-// dataFS is the library's file system, but its files are synced with fdatasync(2). An fsync would also
-// write when the file was changed: one more block for each append.
+// dataFS is the library's file system, but its files are synced with fdatasync(2). An fsync would also write the file's
+// modification time: one more block per append.
 type dataFS struct{ *fs.FS }
 
 // Create implements types.VFS.
@@ -39,8 +39,8 @@ type dataFile struct {
 	synced bool
 }
 
-// Sync makes what was written durable. The first one is the library's, which also syncs the directory
-// of a new file.
+// Sync makes the written data durable. The first call uses the library's Sync, which also syncs the directory of a new
+// file.
 func (f *dataFile) Sync() error {
 	if !f.synced {
 		err := f.WritableFile.Sync()

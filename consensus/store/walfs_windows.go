@@ -10,8 +10,8 @@ import (
 
 func walFS() types.VFS { return ntfs{fs.New()} }
 
-// ntfs is the library's file system without the syncs of directories, which Windows
-// refuses and whose place the journal of NTFS takes.
+// ntfs is the library's file system without directory syncs. Windows rejects them, and the NTFS journal makes them
+// unnecessary.
 type ntfs struct{ *fs.FS }
 
 // Create implements types.VFS.

@@ -19,14 +19,14 @@ const walListFile = "files.json"
 // walList is the list of the WAL's files, in a file with a checksum. It changes when a file is full, and with deletions.
 type walList struct {
 	dir string
-	// failed is why the next file of the log couldn't be listed or made; nil if it could.
+	// failed is the error of the last attempt to list or create a log file, or nil.
 	failed atomic.Pointer[error]
 }
 
 var _ types.MetaStore = (*walList)(nil)
 
-// Load implements types.MetaStore. Where files of the log are and no list, it fails: the library removes files that
-// aren't listed.
+// Load implements types.MetaStore. It fails if there are log files but no list, because the library deletes unlisted
+// files.
 func (m *walList) Load(dir string) (s types.PersistentState, err error) {
 	m.dir = dir
 	b, err := durable.ReadChecked(dir, walListFile)
@@ -52,7 +52,7 @@ func (m *walList) CommitState(s types.PersistentState) error {
 	return m.note(err)
 }
 
-// note notes what came of listing or making a file.
+// note records the outcome of listing or creating a file.
 func (m *walList) note(err error) error {
 	if err == nil {
 		m.failed.Store(nil)

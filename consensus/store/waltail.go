@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// The frames of a file of the log (raft-wal's segment/format.go): a header of 8 bytes, with the type in the first and
-// the payload's length in the last four, then the payload, to a multiple of 8. A commit has no payload.
+// The frame format of a log file (raft-wal's segment/format.go): an 8-byte header, with the type in the first byte and
+// the payload length in the last four, then the payload, padded to a multiple of 8. A commit has no payload.
 const (
 	walFileHeader  = 32
 	walFrameHeader = 8
@@ -27,11 +27,11 @@ type tail struct {
 	file *os.File
 	// end is where the last whole append ends.
 	end int64
-	// index is where the file's index begins, which its last append wrote; 0 if the file isn't full.
+	// index is the offset of the file's index, which the last append wrote; 0 if the file isn't full.
 	index uint64
 }
 
-// openTail finds the end of the last whole append, given its last entry; 0 if there is none.
+// openTail finds the end of the last complete append. last is the index of its last entry, or 0 if there is none.
 func openTail(dir string, info types.SegmentInfo, last uint64) (*tail, error) {
 	f, err := os.OpenFile(filepath.Join(dir, segment.FileName(info)), os.O_RDWR, 0)
 	if err != nil {
@@ -47,7 +47,7 @@ func openTail(dir string, info types.SegmentInfo, last uint64) (*tail, error) {
 	return t, nil
 }
 
-// walk reads the headers of so many entries, and up to the end of their append.
+// walk skips the given number of entries, and continues to the end of their append.
 func (t *tail) walk(entries uint64) error {
 	t.end = walFileHeader
 	for {
@@ -74,7 +74,7 @@ func (t *tail) walk(entries uint64) error {
 	}
 }
 
-// clear removes an append that was cut off: later ones would overwrite a part of it, and the rest could be taken for
+// clear erases a torn append: later appends would overwrite only a part of it, and the rest could be mistaken for
 // entries. The file keeps its size.
 func (t *tail) clear() error {
 	stat, err := t.file.Stat()
@@ -91,9 +91,9 @@ func (t *tail) clear() error {
 	return errors.Join(t.file.Truncate(t.end), t.file.Truncate(stat.Size()), t.file.Sync())
 }
 
-// followed looks behind the end for an append that came after another one: a commit with a whole entry behind it. A
-// crash cuts off the last append only. So if another one follows, what is missing before it was damaged later. It
-// returns where the entry is, 0 if there is none.
+// followed searches past the end for a later append: a commit frame followed by an intact entry. A crash tears only the
+// last append, so a later one proves that the data before it was damaged afterwards. It returns the entry's offset, or
+// 0 if there is none.
 func (t *tail) followed(size int) (at int64, err error) {
 	b := make([]byte, size)
 	n, err := t.file.ReadAt(b, t.end)
@@ -114,10 +114,10 @@ func (t *tail) followed(size int) (at int64, err error) {
 	return 0, nil
 }
 
-// wholeEntry reports whether b is an entry of the log.
+// wholeEntry reports whether b is an intact log entry.
 func wholeEntry(b []byte) (ok bool) {
 	defer func() {
-		if recover() != nil { // the library's decoder takes what it is given for an entry
+		if recover() != nil { // the library's decoder may panic on damaged data
 			ok = false
 		}
 	}()
@@ -125,7 +125,7 @@ func wholeEntry(b []byte) (ok bool) {
 	return new(wal.BinaryCodec).Decode(b, &l) == nil && unsum(&l) == nil
 }
 
-// torn reports whether anything but zeros is behind the end.
+// torn reports whether anything but zeros follows the end.
 func (t *tail) torn() (bool, error) {
 	const piece = 256 << 10
 	buf, zeroes := make([]byte, piece), make([]byte, piece)
