@@ -71,9 +71,8 @@ func (t *Transport) welcome(raw net.Conn) {
 	}
 }
 
-// logRefused warns about what an operator should know of and keeps quiet about
-// connections that merely ended (a peer's death, a port check). Whoever is refused
-// tries again at once: it is told once a minute.
+// logRefused warns about refusals, and logs connections that merely ended (a peer's death, a port check) at debug
+// level. A refused peer retries at once, so each refusal is logged once a minute.
 func (t *Transport) logRefused(c net.Conn, err error) {
 	fields := []zap.Field{zap.Stringer("remote", c.RemoteAddr()), zap.Error(err)}
 	if cause, refused := errors.AsType[*RefusedError](err); refused && t.refusals.tell("from "+remoteHost(c)+" "+cause.text(), time.Now()) {
@@ -83,7 +82,7 @@ func (t *Transport) logRefused(c net.Conn, err error) {
 	t.log.Debug("cluster connection ended in handshake", fields...)
 }
 
-// handshake reads the hello, judges it, and answers.
+// handshake reads the hello, checks it, and answers.
 func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	if err := raw.SetDeadline(time.Now().Add(acceptTimeout)); err != nil {
 		return nil, 0, err
@@ -117,8 +116,7 @@ func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	return conn, h.kind, nil
 }
 
-// newConn ties release and the tracking of raw to the connection's Close. h is what
-// the other end has said.
+// newConn returns a Conn whose Close untracks raw and calls release. h is the other end's header.
 func (t *Transport) newConn(wrapped, raw net.Conn, h header, release func()) *Conn {
 	t.mu.Lock()
 	if e, open := t.conns[raw]; open {
@@ -132,7 +130,7 @@ func (t *Transport) newConn(wrapped, raw net.Conn, h header, release func()) *Co
 	}}
 }
 
-// header builds what this node says in a handshake.
+// header builds this node's handshake header.
 func (t *Transport) header(k kind, note string) header {
 	self := t.self()
 	return header{
@@ -141,8 +139,8 @@ func (t *Transport) header(k kind, note string) header {
 	}
 }
 
-// asForeign names what spoke in a foreign tongue, and tells it so if it can
-// understand that.
+// asForeign turns the error of a caller that speaks another protocol into a refusal. On a TLS mismatch it also sends
+// the refusal to the caller.
 func (t *Transport) asForeign(raw net.Conn, err error) error {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
@@ -154,8 +152,7 @@ func (t *Transport) asForeign(raw net.Conn, err error) error {
 	return err
 }
 
-// decide answers a hello. Who isn't believed learns nothing of this node's
-// cluster. release is never nil.
+// decide answers a hello. It checks the certificate before the cluster and the id. release is never nil.
 func (t *Transport) decide(c net.Conn, h header) (release func(), answer kind, note string) {
 	release = func() {}
 	if h.version == protocolVersion {
@@ -173,7 +170,7 @@ func (t *Transport) decide(c net.Conn, h header) (release func(), answer kind, n
 	return release, answer, note
 }
 
-// judge decides on a hello without looking at other connections.
+// judge checks a hello without looking at other connections.
 func (t *Transport) judge(h header) (kind, string) {
 	mine := t.opts.ClusterID()
 	switch {
@@ -198,10 +195,9 @@ func (t *Transport) judge(h header) (kind, string) {
 	return answerOK, ""
 }
 
-// sameCluster says whether ends that belong to clusters a and b may speak. A
-// node of no cluster yet may call and be called, or it could never join; raft
-// and gossip are for those inside, so that a node whose directory was wiped
-// isn't fed the log under its old address.
+// sameCluster reports whether nodes of clusters a and b may connect. A node without a cluster may call and be called,
+// or it could never join. Raft and gossip are for members only, so that a node whose directory was wiped isn't sent the
+// log at its old address.
 func sameCluster(k kind, a, b string) bool {
 	if (k == kindRPC || k == kindStranger) && (a == "" || b == "") {
 		return true
@@ -216,9 +212,8 @@ func clusterName(id string) string {
 	return "cluster " + id
 }
 
-// register judges a hello against the connections at hand. An older incarnation
-// that is connected from another address is asked whether it still lives: if it
-// does, two processes share the id.
+// register checks a hello against the open connections. If an older incarnation is connected from another address,
+// register probes it: if it is still alive, two processes share the id.
 func (t *Transport) register(h header) (func(), kind, string) {
 	p := Peer{ID: h.id, Incarnation: h.incarnation, Addr: h.addr}
 	release, known, v := t.peers.admit(p, false)

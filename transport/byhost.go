@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// maxGreetings bounds the connections of one host that haven't said who they
-// are: without it a single stranger could hold all of maxInbound.
+// maxGreetings bounds one host's connections that are still in their handshake. Without it a single stranger could use
+// up maxInbound.
 const maxGreetings = 128
 
 var errTooManyGreetings = errors.New("too many connections of that host are in their handshake")
@@ -17,7 +17,7 @@ type byHost struct {
 	n  map[string]int
 }
 
-// enter counts one more, unless there are limit already.
+// enter increments the host's count, and reports false instead if the count has reached limit.
 func (b *byHost) enter(host string, limit int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Pending is a call that was begun.
+// Pending is a call in flight.
 type Pending struct {
 	c    *clientConn
 	id   uint64
@@ -20,7 +20,7 @@ type Pending struct {
 	// Guarded by the connection's mutex.
 	queued  bool   // at is set
 	at      uint64 // offset of the request in the connection's stream
-	settled bool   // done has its result
+	settled bool   // the result was sent on done
 }
 
 // settle gives the call its result, unless it has one.
@@ -49,9 +49,8 @@ func (t *Transport) Call(ctx context.Context, addr string, m Method, req []byte)
 	return p.Wait(ctx)
 }
 
-// Begin queues a call and returns without waiting for the answer, so that one
-// goroutine can have several in flight in a certain order. Its errors wrap
-// ErrUnreachable, except ErrTooLarge.
+// Begin queues a call and returns without waiting for the answer, so that one goroutine can have several calls in
+// flight in a fixed order. Its errors wrap ErrUnreachable, except ErrTooLarge.
 func (t *Transport) Begin(ctx context.Context, addr string, m Method, req []byte) (*Pending, error) {
 	if len(req) > MaxMessage {
 		return nil, fmt.Errorf("request of %d bytes: %w", len(req), ErrTooLarge)
@@ -72,7 +71,7 @@ func (t *Transport) Begin(ctx context.Context, addr string, m Method, req []byte
 		if ctx.Err() != nil || t.ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %s: %w", ErrUnreachable, addr, err)
 		}
-		// The connection ended since: nothing of the request was queued.
+		// The connection ended after connect returned, and nothing of the request was queued: retry.
 	}
 }
 
@@ -129,12 +128,12 @@ func (c *clientConn) begin(ctx context.Context, m Method, req []byte) (*Pending,
 	}
 	p.at, p.queued = at, true
 	if c.err != nil {
-		p.settle(c.lost(p)) // end couldn't tell yet whether it was sent
+		p.settle(c.lost(p)) // end skipped this call, since it wasn't marked as queued yet
 	}
 	return p, nil
 }
 
-// patience is what is left of ctx in ms, rounded up; 0 means for ever.
+// patience returns the time left until ctx's deadline in ms, rounded up; 0 means no deadline.
 func patience(ctx context.Context) uint32 {
 	d, ok := ctx.Deadline()
 	if !ok {
@@ -183,8 +182,8 @@ func (c *clientConn) finish(id uint64, r result) {
 	}
 }
 
-// end closes the connection. It must be called once, when nothing reads any
-// more: calls whose answer arrived before the end keep it.
+// end closes the connection and fails the pending calls. It must be called once, after readLoop has returned, so that
+// answers that arrived before the end are delivered.
 func (c *clientConn) end(err error) {
 	c.w.fail(err)
 	_ = c.conn.Close()

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// client is the one rpc connection to an address, from the decision to dial
-// until its end. It is never used again after that: the next call makes a new
-// one.
+// client is the single rpc connection to an address, from the dial until the connection ends. It isn't reused: the next
+// call creates a new client.
 type client struct {
 	t     *Transport
 	addr  string
@@ -18,8 +17,8 @@ type client struct {
 	err   error
 }
 
-// connect returns the connection to addr, dialling if there is none. The dial
-// goes on when ctx ends: others may wait for it.
+// connect returns the connection to addr, dialing if there is none. The dial continues when ctx ends, since other
+// callers may be waiting for it.
 func (t *Transport) connect(ctx context.Context, addr string) (*clientConn, error) {
 	t.mu.Lock()
 	c := t.clients[addr]
@@ -54,9 +53,8 @@ func (c *client) run() {
 	close(c.ready)
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		// A failed write is the end of the connection, but the reader is the one
-		// that reports it: answers may still be on their way to it. A reader that
-		// gets none is stopped by the deadline.
+		// A failed write ends the connection, but the reader reports that, because answers may still be in flight. The
+		// deadline stops the reader if none arrive.
 		if c.conn.w.run() != nil {
 			_ = conn.SetReadDeadline(time.Now().Add(drainTime))
 		}
@@ -70,7 +68,7 @@ func (c *client) run() {
 // drainTime is how long answers are read after a write has failed.
 const drainTime = 20 * time.Millisecond
 
-// leave makes room for a successor.
+// leave unregisters the client, so that the next call dials again.
 func (c *client) leave() {
 	c.t.mu.Lock()
 	defer c.t.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Peer is who is at the other end, as the handshake told.
+// Peer identifies the other end of a connection, as given in the handshake.
 type Peer struct {
 	ID          string
 	Incarnation uint64
@@ -18,14 +18,13 @@ type Peer struct {
 type Conn struct {
 	net.Conn
 	peer    Peer
-	release func() // undoes what registered the connection
+	release func() // unregisters the connection
 	once    sync.Once
-	// asked is when something was last written that nothing read has followed, since
-	// began, 0 for never.
+	// asked is the time of the last write, relative to began, or 0 if a read has followed it.
 	asked atomic.Int64
 }
 
-// began is what times of connections are counted from.
+// began is the origin of Conn.asked.
 var began = time.Now()
 
 // Write writes, and notes that an answer is awaited.
@@ -34,7 +33,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Read reads. Whatever comes is a sign of life.
+// Read reads. Any data counts as an answer.
 func (c *Conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
@@ -43,7 +42,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// waits reports whether what was written d ago or earlier has had no answer yet.
+// waits reports whether the last write is at least d old and still unanswered.
 func (c *Conn) waits(d time.Duration) bool {
 	at := c.asked.Load()
 	return at > 0 && time.Since(began)-time.Duration(at) >= d
@@ -58,9 +57,8 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// registry knows which incarnation of each node this one is connected to. It
-// lets a newer incarnation in, keeps an older one out, and finds two processes
-// that share an id. Entries live as long as their connections.
+// registry tracks which incarnation of each node is connected. It admits a newer incarnation, rejects an older one, and
+// detects two processes that share an id. Entries live as long as their connections.
 type registry struct {
 	mu      sync.Mutex
 	entries map[string]*registered
@@ -71,7 +69,7 @@ type registered struct {
 	refs int
 }
 
-// verdict is what the registry thinks of a newcomer.
+// verdict is the result of admit.
 type verdict int
 
 const (

@@ -33,12 +33,11 @@ func (t *Transport) dial(ctx context.Context, addr string, k kind) (*Conn, error
 	return conn, nil
 }
 
-// knockEvery is how often a connection is asked for that nothing answers.
+// knockEvery is the interval between parallel dials while none is answered.
 const knockEvery = 250 * time.Millisecond
 
-// reach connects to addr. While nothing answers it asks again every so often: the
-// kernel would ask again after a second, then after two, and a node that is to be
-// reached again would wait for that. Whichever attempt has an answer first decides.
+// reach connects to addr. While nothing answers, it starts another dial every knockEvery: the kernel retries only after
+// one second, then two, which would delay reconnecting to a node. The first dial to finish decides.
 func (t *Transport) reach(ctx context.Context, addr string) (net.Conn, error) {
 	type answer struct {
 		conn net.Conn
@@ -74,7 +73,7 @@ func (t *Transport) reach(ctx context.Context, addr string) (net.Conn, error) {
 	}
 }
 
-// greet says hello and reads the answer.
+// greet sends the hello and reads the answer.
 func (t *Transport) greet(ctx context.Context, raw net.Conn, addr string, k kind) (*Conn, error) {
 	deadline, _ := ctx.Deadline()
 	if err := raw.SetDeadline(deadline); err != nil {
@@ -93,7 +92,7 @@ func (t *Transport) greet(ctx context.Context, raw net.Conn, addr string, k kind
 	}
 	h, err := readHeader(wrapped)
 	if !stop() && err == nil {
-		err = context.Cause(ctx) // the deadline of a good connection is spoilt
+		err = context.Cause(ctx) // the handshake succeeded, but the AfterFunc has expired the deadline
 	}
 	if err != nil {
 		return nil, asRefusal(addr, err)
@@ -110,7 +109,7 @@ func (t *Transport) greet(ctx context.Context, raw net.Conn, addr string, k kind
 	return conn, nil
 }
 
-// asRefusal names what answered in a foreign tongue.
+// asRefusal turns the error of an answer in another protocol into a refusal.
 func asRefusal(addr string, err error) error {
 	if errors.Is(err, errMagic) || errors.Is(err, errTLS) {
 		return &RefusedError{Reason: ErrNotPeer, Addr: addr, Message: err.Error()}
@@ -132,7 +131,7 @@ func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 		return nil, &RefusedError{Reason: ErrUntrusted, Addr: addr, Message: fmt.Sprintf("the certificate is of node %s, the answer of %s", proven, h.id)}
 	}
 	p := Peer{ID: h.id, Incarnation: h.incarnation, Addr: h.addr}
-	// A peer that we reached ourselves is alive: force, but never back in time.
+	// A peer that answered our dial is alive, so it replaces an older incarnation, but never a newer one.
 	release, known, v := t.peers.admit(p, true)
 	if v == stale {
 		return nil, &RefusedError{Reason: ErrStaleIncarnation, Addr: addr,

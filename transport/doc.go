@@ -7,10 +7,9 @@
 // another protocol version, or a second process that uses an id that is already
 // in use is refused with an error that says so, on both ends.
 //
-// The package also watches peers. Its listener lives exactly as long as the
-// process, so a link that breaks and whose redial is refused is the proof that
-// the peer's process is gone; see LinkEvent. For the same reason Close tells
-// every peer that this process is dead: call it last.
+// The package also watches peers. Its listener lives exactly as long as the process, so a broken link whose redial is
+// refused proves that the peer's process is gone; see LinkEvent. For the same reason, Close looks like a death to every
+// peer: call it last.
 //
 // It refuses to listen beyond loopback without TLS unless told to, and it does
 // not retry calls: whether a call may be repeated is known to the caller alone.

@@ -16,8 +16,7 @@ var (
 	ErrClosed = errors.New("transport closed")
 	// ErrPortInUse is returned by Listen when another process holds the port.
 	ErrPortInUse = errors.New("port is already in use")
-	// ErrInsecureBind is returned by Listen for an address beyond loopback when
-	// there is neither TLS nor an explicit permission to do without.
+	// ErrInsecureBind is returned by Listen for an address beyond loopback when neither TLS nor Options.Insecure is set.
 	ErrInsecureBind = errors.New("refusing to listen beyond loopback without TLS")
 	// ErrTooLarge is returned by Call for a message above MaxMessage.
 	ErrTooLarge = errors.New("message too large")
@@ -35,7 +34,7 @@ var (
 	ErrWrongCluster = errors.New("peer belongs to another cluster")
 	// ErrDuplicateID means that two live processes use one node id.
 	ErrDuplicateID = errors.New("node id is already in use by another process")
-	// ErrWrongPeer means that another node than the expected one answered.
+	// ErrWrongPeer means that a node other than the expected one answered.
 	ErrWrongPeer = errors.New("another node answers at this address")
 	// ErrUntrusted means that a certificate is missing, isn't of this cluster, is
 	// of another node, or was revoked.
@@ -50,7 +49,7 @@ var (
 type RefusedError struct {
 	Reason  error  // one of the sentinels above
 	Addr    string // the address that was dialled, or that dialled us
-	Message string // what the refusing side said, with the facts
+	Message string // the refusing side's explanation
 }
 
 // Error implements error.

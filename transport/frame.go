@@ -48,8 +48,8 @@ func (f frameHeader) append(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, f.aux)
 }
 
-// decodeFrameHeader is the inverse of append. It refuses unknown types and
-// lengths above MaxMessage, both signs of a stream out of step.
+// decodeFrameHeader is the inverse of append. It rejects unknown types and lengths above MaxMessage, both signs of a
+// desynchronized stream.
 func decodeFrameHeader(b []byte) (frameHeader, error) {
 	if len(b) < frameHeaderLen {
 		return frameHeader{}, errTruncated

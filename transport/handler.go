@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// Method names what an rpc asks for. Numbers are given out by whoever wires the
-// node, and must not change between versions.
+// Method identifies an rpc. The code that assembles the node assigns the numbers, which must not change between
+// versions.
 type Method uint8
 
 // maxConcurrent bounds the running concurrent handlers of one connection. When
@@ -28,17 +28,15 @@ type handler struct {
 	ordered    func(from Peer, req []byte, reply func([]byte, error))
 }
 
-// Handle serves m with h, each request on a goroutine of its own. The context
-// ends with the connection, with the transport, and with the caller's patience.
-// The request belongs to h; what h returns must not be changed afterwards.
+// Handle serves m with h, each request on its own goroutine. The context ends with the connection, with the transport,
+// or at the caller's deadline. The request belongs to h; what h returns must not be changed afterwards.
 func (t *Transport) Handle(m Method, h func(ctx context.Context, from Peer, req []byte) ([]byte, error)) {
 	t.handlers[m].Store(&handler{concurrent: h})
 }
 
-// HandleOrdered serves m with h, which is called on the connection's reader
-// goroutine, in the order of arrival. h must not block: while it runs, nothing
-// else is read from that peer. It, or any goroutine later, answers by calling
-// reply; calls after the first do nothing. The request belongs to h.
+// HandleOrdered serves m with h, which is called on the connection's reader goroutine, in the order of arrival. h must
+// not block: while it runs, nothing else is read from that peer. h answers by calling reply, at once or later on any
+// goroutine; only the first call counts. The request belongs to h.
 func (t *Transport) HandleOrdered(m Method, h func(from Peer, req []byte, reply func([]byte, error))) {
 	t.handlers[m].Store(&handler{ordered: h})
 }
@@ -126,7 +124,7 @@ func (s *serverConn) runConcurrent(h *handler, res *response, req []byte) {
 	}
 	data, err := h.concurrent(ctx, s.conn.peer, req)
 	if err != nil && s.ctx.Err() != nil {
-		return // cut short by our own end: to the caller the outcome is unknown, not failed
+		return // the connection is closing: the caller must see an unknown outcome, not a failure
 	}
 	res.reply(data, err)
 }
@@ -138,8 +136,7 @@ type response struct {
 	done atomic.Bool
 }
 
-// reply sends the answer once. It never blocks; when the peer doesn't read its
-// answers the connection is given up.
+// reply sends the answer once. It never blocks; if the peer doesn't read its answers, it closes the connection.
 func (r *response) reply(data []byte, err error) {
 	if r.done.Swap(true) {
 		return

@@ -15,17 +15,17 @@ const protocolVersion = 1
 // request) nor 0x16 or 0x15 (TLS), so that those can be told apart in errors.
 var magic = [4]byte{0xB0, 'b', 'n', 'd'}
 
-// kind says what a connection is for. Values from 0x80 are answers, so that a
-// header that is reflected to its sender is never taken for one.
+// kind says what a connection is for. Values from 0x80 are answers, so that a hello reflected to its sender is never
+// mistaken for an answer.
 type kind byte
 
 const (
 	kindRPC    kind = 1
 	kindRaft   kind = 2
 	kindGossip kind = 3
-	// kindStranger is of a process that has no certificate yet; see stranger.go.
+	// kindStranger comes from a process that has no certificate yet; see stranger.go.
 	kindStranger kind = 4
-	// kindForeign is of a node of another cluster; see stranger.go.
+	// kindForeign comes from a node of another cluster; see stranger.go.
 	kindForeign kind = 5
 
 	answerOK        kind = 0x80
@@ -71,13 +71,13 @@ func (k kind) String() string {
 	return fmt.Sprintf("kind(%#x)", byte(k))
 }
 
-// header is what each end says first. The dialling side says hello with one of
-// the kinds; the other side answers with one of the answers.
+// header is the first message of each end. The dialing side sends a hello with one of the kinds; the accepting side
+// replies with one of the answers.
 //
 //	magic[4] version[1] kind[1] len[2] | incarnation[8] cluster id addr note (each: len[1] bytes)
 //
-// The first eight bytes never change, so that versions can refuse each other
-// with words. Bytes after the known fields are ignored: room for later ones.
+// The first eight bytes never change, so that different versions can refuse each other with a clear error. Bytes after
+// the known fields are ignored, which leaves room for new fields.
 type header struct {
 	version     byte
 	kind        kind
@@ -85,7 +85,7 @@ type header struct {
 	cluster     string
 	id          string
 	addr        string
-	note        string // why it is refused; empty in a hello
+	note        string // the reason for a refusal; empty in a hello
 }
 
 const (
@@ -132,7 +132,7 @@ func readHeader(r io.Reader) (header, error) {
 		return h, err
 	}
 	if h.version != protocolVersion {
-		return h, nil // its body is not ours to read
+		return h, nil // the body of another version can't be decoded
 	}
 	return h, h.decodeBody(body)
 }

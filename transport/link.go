@@ -16,12 +16,11 @@ type LinkState int
 const (
 	// Up means that the peer's process answers.
 	Up LinkState = iota + 1
-	// Dead means that the process which was Up is gone for certain: its link
-	// ended and either the redial was refused, so nobody listens where that
-	// process did as long as it lived, or a newer incarnation answered.
+	// Dead means that the process which was Up is certainly gone. Its link ended, and either a newer incarnation answered
+	// the redial, or the redial was refused although the process listens for as long as it lives.
 	Dead
-	// Lost means that nothing is heard and nothing is known: a hung process, a
-	// cut cable, a firewall. It may be followed by Up of the same incarnation.
+	// Lost means that the peer is silent for an unknown reason: a hung process, a cut cable, a firewall. Up of the same
+	// incarnation may follow.
 	Lost
 )
 
@@ -39,11 +38,11 @@ type LinkEvent struct {
 	Err   error     // the cause, nil for Up
 }
 
-// linkTiming are the intervals of a link. Death doesn't depend on them.
+// linkTiming holds the intervals of a link. Detecting a death doesn't depend on them.
 type linkTiming struct {
-	ping       time.Duration // how often an idle link is asked for a sign of life
-	silence    time.Duration // after which a link is Lost
-	cut        time.Duration // silence after which the connection is given up and dialled anew
+	ping       time.Duration // interval between pings
+	silence    time.Duration // silence after which the link is Lost
+	cut        time.Duration // silence after which the connection is closed and redialed
 	backoffMin time.Duration
 	backoffMax time.Duration
 }
@@ -61,11 +60,11 @@ type link struct {
 	cancel context.CancelFunc
 	called chan struct{} // capacity 1: the peer has called us
 
-	// Below is owned by the link's goroutine.
+	// The fields below belong to the link's goroutine.
 	peer   Peer      // last seen Up
 	state  LinkState // last reported, 0 at first
 	remote string    // socket address of the last connection
-	ended  time.Time // when it ended
+	ended  time.Time // when the last connection ended
 }
 
 // Watch keeps a link to the node id at addr, across its restarts, until
@@ -113,7 +112,7 @@ func (l *link) run(ctx context.Context) {
 			}
 			l.ended = time.Now()
 			wait, resets = l.t.timing.backoffMin, 0
-			continue // the redial at once is what tells a death from a cut
+			continue // the immediate redial distinguishes a death from a broken connection
 		}
 		if ctx.Err() != nil {
 			return
@@ -134,8 +133,8 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// rest waits for the next dial, and reports true if the peer calls first: it
-// has started, and listens by then.
+// rest waits before the next dial. It returns true early if the peer connects to this node, which shows that the peer
+// is listening.
 func (l *link) rest(ctx context.Context, wait time.Duration) (called bool) {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
@@ -148,8 +147,7 @@ func (l *link) rest(ctx context.Context, wait time.Duration) (called bool) {
 	return false
 }
 
-// calledBy has the link to a peer that has just called dial it at once, if it
-// is waiting to.
+// calledBy makes the link to a peer that has just connected skip its backoff.
 func (t *Transport) calledBy(p Peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -164,7 +162,7 @@ func (t *Transport) calledBy(p Peer) {
 // maxResets bounds the quick redials after a reset, to about 20 ms in all.
 const maxResets = 20
 
-// connect gets the connection of the address, new or shared with Call.
+// connect returns the connection to the link's address, which it shares with Call.
 func (l *link) connect(ctx context.Context) (*clientConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.t.timing.silence)
 	defer cancel()
@@ -178,7 +176,7 @@ func (l *link) connect(ctx context.Context) (*clientConn, error) {
 	return conn, nil
 }
 
-// up reports a connection, and first the death of the incarnation before it.
+// up reports Up, preceded by Dead for the previous incarnation if there was one.
 func (l *link) up(p Peer) {
 	if l.state == Up && l.peer.Incarnation == p.Incarnation {
 		return // our connection was cut, the process lives
@@ -205,9 +203,8 @@ func (l *link) down(err error) {
 
 func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
-// confirmed reports whether the very socket address of the last connection
-// refuses. A name may stand for several addresses, of which another than the
-// peer's may have been the one that refused.
+// confirmed reports whether the exact socket address of the last connection refuses. A name may resolve to several
+// addresses, and the refusal may have come from one that isn't the peer's.
 func (l *link) confirmed() bool {
 	if l.remote == l.addr {
 		return true
@@ -240,11 +237,10 @@ func isReset(err error) bool {
 // errSilent ends a connection on which nothing was heard for too long.
 var errSilent = errors.New("nothing heard on the link")
 
-// monitor waits for the connection's end. Meanwhile it pings, and reports the
-// link Lost while no frame arrives, Up when one does. The connection is kept for
-// a while: a process that was paused goes on as if nothing had been. If the peer
-// answers on another connection meanwhile and not on this one, the network was
-// gone, and this connection waits for the kernel to send again: it is given up.
+// monitor pings until the connection ends. It reports Lost while no frame arrives, and Up when one does. A silent
+// connection is kept for a while, so that a paused peer can simply continue. But if the peer answers a probe on another
+// connection and not on this one, the network was down and this connection waits for the kernel to retransmit, so
+// monitor closes it.
 func (l *link) monitor(ctx context.Context, c *clientConn) error {
 	tick := time.NewTicker(l.t.timing.ping)
 	defer tick.Stop()
@@ -261,7 +257,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case answer := <-probe:
-			// What came with that answer is heard of by the next tick.
+			// Decide at the next tick, which sees any frames that arrived together with the probe's answer.
 			probe, answers = nil, answer && l.state == Lost
 			continue
 		case <-tick.C:
@@ -288,8 +284,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 	}
 }
 
-// probe asks on another connection whether the peer is there, and tells whether
-// something has answered. A refusal is an answer.
+// probe dials the peer on a new connection, and reports whether anything answered. A refused dial counts as an answer.
 func (l *link) probe(ctx context.Context) <-chan bool {
 	answered := make(chan bool, 1)
 	if !l.t.spawn(func() {

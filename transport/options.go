@@ -10,15 +10,15 @@ import (
 	"go.uber.org/zap"
 )
 
-// Network makes sockets, with the signatures of package net. What it makes must
-// fail with the errors of the kernel: a refused dial is what tells a death.
+// Network creates sockets, with the signatures of package net. They must fail with the kernel's errors, because a
+// refused dial is how a death is detected.
 type Network interface {
 	Listen(network, addr string) (net.Listener, error)
 	ListenPacket(network, addr string) (net.PacketConn, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// kernel is the Network of the machine.
+// kernel is the real network.
 type kernel struct{ net.Dialer }
 
 func (*kernel) Listen(network, addr string) (net.Listener, error) { return net.Listen(network, addr) } //nolint:noctx // binding doesn't block
@@ -34,33 +34,29 @@ type Options struct {
 	// Advertise is the host:port that others dial; empty means the bound one. A
 	// missing or zero port stands for the bound port.
 	Advertise string
-	// ID is the node's name, Incarnation the number of this start of it.
+	// ID is the node's name; Incarnation identifies this start of the node.
 	ID          string
 	Incarnation uint64
 	// ClusterID returns the cluster that the node belongs to, "" while none. It
 	// is called for every connection and must not block. Nil means none.
 	ClusterID func() string
-	// Former, if set, may say what has become of another cluster, for a caller that belongs to it.
+	// Former, if set, may return what became of another cluster, to tell a caller that still belongs to it.
 	Former func(cluster string) string
 	// Credentials, when set, put TLS over every TCP connection, in both
 	// directions: each end proves which node it is.
 	Credentials Credentials
-	// OnStranger answers the request of a process without a certificate; from and
-	// host are what it says of itself and the address that it comes from. Nil
-	// refuses strangers. It runs on a goroutine of its own.
+	// OnStranger answers the request of a process without a certificate. from is the identity that the process claims,
+	// and host is its source address. Nil refuses strangers. It runs on its own goroutine.
 	OnStranger func(ctx context.Context, from Peer, host string, req []byte) []byte
-	// OnForeign answers, as OnStranger does, a node that says it is of another
-	// cluster. Nothing of that is proven.
+	// OnForeign is like OnStranger, for a node that claims to be of another cluster. The claim isn't authenticated.
 	OnForeign func(req []byte) []byte
-	// Network makes the sockets; nil is the machine's own. Its listeners have
-	// addresses of package net's types.
+	// Network creates the sockets; nil means the real network. Its listeners must use the address types of package net.
 	Network Network
-	// Insecure permits to listen beyond loopback without TLS.
+	// Insecure permits listening beyond loopback without TLS.
 	Insecure bool
-	// OnLink is told about watched peers. It is called on the peer's own
-	// goroutine, one event of a peer after another, and must not block.
+	// OnLink receives the events of watched peers. It is called on one goroutine per peer, in order, and must not block.
 	OnLink func(LinkEvent)
-	// Logger is required to be non-nil only if logs are wanted.
+	// Logger defaults to a silent one.
 	Logger *zap.Logger
 }
 
@@ -86,12 +82,12 @@ func (o *Options) validate() error {
 		return fmt.Errorf("--cluster-addr %s: %w: configure TLS, use a loopback address, or pass --insecure", o.Bind, ErrInsecureBind)
 	}
 	if o.Credentials == nil {
-		o.OnStranger = nil // a secret is told over TLS alone
+		o.OnStranger = nil // secrets are sent only over TLS
 	}
 	return nil
 }
 
-// IsLoopback reports whether all that a host stands for is loopback.
+// IsLoopback reports whether host is a loopback address or "localhost".
 func IsLoopback(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return ip.IsLoopback()

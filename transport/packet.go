@@ -7,9 +7,8 @@ import (
 	"sync"
 )
 
-// packetPrefix precedes each datagram: magic, version and a hash of the cluster
-// id. It keeps clusters apart that were mixed up by an address; it is no
-// protection against anybody who means harm.
+// packetPrefix is the length of each datagram's prefix: magic, version and a hash of the cluster id. The prefix
+// separates clusters whose addresses were mixed up; it doesn't protect against an attacker.
 const packetPrefix = 6
 
 const packetMagic = 0xB7
@@ -23,9 +22,8 @@ type packetConn struct {
 
 var _ net.PacketConn = (*packetConn)(nil)
 
-// PacketConn returns the gossip datagrams. Closing it has no effect: the port
-// belongs to the transport, and its closing would tell peers of a death. Its
-// reader sees an error after the transport's Close, or by a read deadline.
+// PacketConn returns the socket for gossip datagrams. Closing it has no effect: the port belongs to the transport, and
+// a closed port would look like a death to peers. A read fails after the transport's Close, or at a read deadline.
 func (t *Transport) PacketConn() net.PacketConn { return t.udp }
 
 // Close does nothing, see Transport.PacketConn.

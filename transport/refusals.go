@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	// refusalAgain is how long a refusal that was logged isn't logged again: who is refused knocks several times a second.
+	// refusalAgain is the interval between logs of the same refusal: a refused peer retries several times a second.
 	refusalAgain = time.Minute
-	// refusalLasts is how long an address has to refuse this node before that is logged: a node that has just joined may
-	// be unknown to others for a moment.
+	// refusalLasts is how long an address must refuse this node before that is logged: others may briefly not know a node
+	// that has just joined.
 	refusalLasts = 3 * time.Second
-	// refusalsTold bounds what is logged in a minute: a stranger chooses some of the words that he is refused with.
+	// refusalsTold bounds the refusals logged per minute, since a stranger controls part of a refusal's text.
 	refusalsTold = 256
-	// refusalHolds is how long a refusal says something about the present.
+	// refusalHolds is how long a refusal counts as current.
 	refusalHolds = 15 * time.Second
 )
 
-// refusals remembers who was refused in handshakes, to tell of it once and not at each attempt. The zero value is ready.
+// refusals tracks refused handshakes, so that not every attempt is logged. The zero value is ready.
 type refusals struct {
 	mu   sync.Mutex
 	told map[string]time.Time // what was logged, and when
 	by   map[string]*refusing // by the address that was dialled
 }
 
-// refusing is why an address and this node don't speak to each other.
+// refusing is a run of refused handshakes with one address.
 type refusing struct {
 	cause       *RefusedError
 	since, last time.Time
 }
 
-// tell reports whether something is to be logged, which it then was.
+// tell reports whether what should be logged now, and if so records it as logged.
 func (r *refusals) tell(what string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,7 +49,7 @@ func (r *refusals) tell(what string, now time.Time) bool {
 	return true
 }
 
-// dialled notes how a handshake with an address ended, and returns a refusal that lasts.
+// dialled records the outcome of a handshake with addr, and returns the refusal once it has lasted refusalLasts.
 func (r *refusals) dialled(addr string, err error, now time.Time) (lasting *RefusedError) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,7 +76,7 @@ func (r *refusals) dialled(addr string, err error, now time.Time) (lasting *Refu
 	return cause
 }
 
-// present returns why an address and this node don't speak, if that is so.
+// present returns the current refusal for addr, or nil.
 func (r *refusals) present(addr string, now time.Time) *RefusedError {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,8 +86,8 @@ func (r *refusals) present(addr string, now time.Time) *RefusedError {
 	return nil
 }
 
-// Refusal returns why this node and what answers at an address don't speak to each other: one of the two has refused the
-// other in each handshake of late. It is nil where none was refused.
+// Refusal returns why recent handshakes with addr were refused, by either side. It returns nil if none was refused
+// recently, or if a handshake has succeeded since.
 func (t *Transport) Refusal(addr string) error {
 	if cause := t.refusals.present(addr, time.Now()); cause != nil {
 		return cause
@@ -95,7 +95,7 @@ func (t *Transport) Refusal(addr string) error {
 	return nil
 }
 
-// noteDialled keeps what came of a handshake, and warns about a refusal that lasts.
+// noteDialled records the outcome of a handshake, and warns about a lasting refusal.
 func (t *Transport) noteDialled(addr string, err error) {
 	cause := t.refusals.dialled(addr, err, time.Now())
 	if cause != nil && t.refusals.tell("by "+addr+" "+cause.text(), time.Now()) {

@@ -11,31 +11,29 @@ import (
 	"time"
 )
 
-// Two kinds of process may say one thing to a node whose cluster isn't theirs, and
-// get one answer: a stranger, which has no certificate yet and asks for one, and a
-// foreign node, which belongs to another cluster. Nothing but Options.OnStranger and
-// Options.OnForeign sees what they say.
+// Two kinds of process outside the cluster may send one request and get one answer: a stranger, which has no
+// certificate yet and asks for one, and a foreign node, which belongs to another cluster. Their requests reach only
+// Options.OnStranger and Options.OnForeign.
 const (
 	maxStrangerMessage = 64 << 10
 	maxStrangers       = 16 // at a time
-	maxStrangersOfHost = 4  // of them: one host that says nothing keeps nobody else out
+	maxStrangersOfHost = 4  // per host, so that one silent host can't lock the others out
 	strangerTimeout    = 15 * time.Second
 )
 
 // outside reports whether a connection's other end is of no cluster, or of another.
 func (k kind) outside() bool { return k == kindStranger || k == kindForeign }
 
-// AskAsStranger sends one request to the node at addr, over TLS and without a
-// certificate of one's own. verify judges the other end's chain before anything
-// is told.
+// AskAsStranger sends one request to the node at addr, over TLS and without a client certificate. verify checks the
+// other end's chain before anything is sent.
 func (t *Transport) AskAsStranger(ctx context.Context, addr string, verify func([]*x509.Certificate) error, req []byte) ([]byte, error) {
 	return t.askOnce(ctx, addr, kindStranger, func(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		return dialTLS(ctx, raw, addr, baseTLS(), verify)
 	}, req)
 }
 
-// AskForeign sends one request to a node of another cluster at addr. Who answers
-// isn't proven: nothing that is told may be a secret.
+// AskForeign sends one request to a node of another cluster at addr. The other end isn't authenticated, so req must not
+// contain secrets.
 func (t *Transport) AskForeign(ctx context.Context, addr string, req []byte) ([]byte, error) {
 	return t.askOnce(ctx, addr, kindForeign, func(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		if t.opts.Credentials == nil {

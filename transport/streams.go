@@ -84,7 +84,7 @@ func (t *Transport) dialStream(addr string, k kind, timeout time.Duration) (net.
 	return c, nil
 }
 
-// note remembers a stream for endStuck, until it is closed.
+// note registers a stream for endStuck until it is closed.
 func (t *Transport) note(c *Conn, addr string) {
 	release := c.release
 	c.release = func() {
@@ -98,11 +98,9 @@ func (t *Transport) note(c *Conn, addr string) {
 	t.dialled[c] = addr
 }
 
-// endStuck closes the streams to addr that have waited for an answer for d, once
-// the network that had swallowed it is known to work again: the kernel tries to
-// send again at intervals that double, so such a stream stays dead for up to as
-// long again, and whoever waits on it does. What was asked on it has an unknown
-// outcome, as after any end of a connection.
+// endStuck closes the streams to addr that have waited at least d for an answer. It is called once the network works
+// again after an outage. The kernel retransmits at doubling intervals, so such a stream could block its user for as
+// long again as the outage lasted. Requests on it have an unknown outcome, as on any closed connection.
 func (t *Transport) endStuck(addr string, d time.Duration) {
 	t.mu.Lock()
 	var stuck []*Conn
@@ -163,7 +161,7 @@ func (s *streams) deliver(ctx context.Context, c *Conn) {
 	select {
 	case l.ch <- c:
 		if l.isClosed() {
-			_ = l.Close() // it may have drained before c came
+			_ = l.Close() // Close may have drained the channel before c arrived
 		}
 	case <-l.done:
 		_ = c.Close()

@@ -2,12 +2,12 @@ package transport
 
 import "strings"
 
-// To names a node and where it is, for Call and for streams: nothing is sent if another node
-// answers there. Nodes move, and an address that is remembered may be a peer's by now, or
-// even one's own: a vote or an entry must not be taken for that of the node it was meant for.
+// To combines a node's id and address for Call and for streams, which then send nothing if another node answers there.
+// Nodes move, so a remembered address may now belong to another peer, or to this node, and a vote or an entry must not
+// be attributed to the wrong node.
 func To(id, addr string) string { return id + "@" + addr }
 
-// target takes apart what To has made. id is "" for an address alone.
+// target is the inverse of To. id is "" for a plain address.
 func target(to string) (id, addr string) {
 	if id, addr, found := strings.Cut(to, "@"); found {
 		return id, addr
@@ -15,7 +15,7 @@ func target(to string) (id, addr string) {
 	return "", to
 }
 
-// expect refuses a peer that isn't the one meant.
+// expect returns an error if id is set and p is another node.
 func expect(id string, p Peer, addr string) error {
 	if id == "" || p.ID == id {
 		return nil

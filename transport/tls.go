@@ -10,26 +10,23 @@ import (
 	"net"
 )
 
-// Credentials are what this node proves itself with, and how it judges others.
-// They are asked at each connection, so that keys may be renewed meanwhile.
+// Credentials authenticate this node and verify others. They are consulted for each connection, so that keys can be
+// renewed while the node runs.
 type Credentials interface {
-	// Certificate returns the node's own, with its chain; an error while it has none.
+	// Certificate returns the node's certificate with its chain, or an error while it has none.
 	Certificate() (*tls.Certificate, error)
-	// Verify returns the id of the node that a chain is made out to. Its error
-	// says why the node isn't believed; chain may be empty.
+	// Verify returns the id of the node that a chain was issued to, or why the node isn't trusted. chain may be empty.
 	Verify(chain []*x509.Certificate) (id string, err error)
 }
 
-// secure is a connection under TLS. The certificates are judged after the
-// handshake, not in it: a node that is refused is told why in words rather than
-// by an alert.
+// secure is a TLS connection. Certificates are verified after the TLS handshake, not during it, so that a refused node
+// gets an explanation rather than an alert.
 type secure struct {
 	*tls.Conn
 	raw net.Conn
 }
 
-// Close drops the connection without TLS's farewell, which could wait for a peer
-// that doesn't read.
+// Close closes the connection without TLS's close_notify, which could block on a peer that doesn't read.
 func (s *secure) Close() error { return s.raw.Close() }
 
 // baseTLS is common to both ends.
@@ -72,9 +69,8 @@ func (t *Transport) wrapClient(ctx context.Context, raw net.Conn, addr string) (
 	return wrapped, id, err
 }
 
-// believe judges the chain that the other end of a connection shows. It notes the
-// chain before it asks, so that a node which is refused a moment later is found
-// by CloseRefused.
+// believe verifies the chain that the other end presented. It records the chain first, so that CloseRefused finds the
+// connection if the node is revoked a moment later.
 func (t *Transport) believe(raw net.Conn, chain []*x509.Certificate) (id string, err error) {
 	t.mu.Lock()
 	if e, open := t.conns[raw]; open {
@@ -85,20 +81,20 @@ func (t *Transport) believe(raw net.Conn, chain []*x509.Certificate) (id string,
 	return t.opts.Credentials.Verify(chain)
 }
 
-// CloseRefused closes the connections, accepted or dialled, whose other end has
-// shown a certificate that refused rejects: it was good when they began.
+// CloseRefused closes the connections, accepted or dialed, whose peer certificate refused rejects. The certificate was
+// valid when the connection was opened.
 func (t *Transport) CloseRefused(refused func(leaf *x509.Certificate) bool) {
 	t.closeEnds(func(e end) bool { return len(e.chain) > 0 && refused(e.chain[0]) })
 }
 
-// CloseForeign closes the connections whose other end belongs to another cluster than
-// this node. They were good while this node belonged to none.
+// CloseForeign closes the connections whose other end belongs to another cluster. Such connections were allowed while
+// this node had no cluster.
 func (t *Transport) CloseForeign() {
 	mine := t.opts.ClusterID()
 	t.closeEnds(func(e end) bool { return e.cluster != "" && e.cluster != mine })
 }
 
-// closeEnds closes the connections whose other ends bad names. It is called without a lock.
+// closeEnds closes the connections for whose other end bad returns true. bad is called without a lock.
 func (t *Transport) closeEnds(bad func(end) bool) {
 	t.mu.Lock()
 	conns := maps.Clone(t.conns)
@@ -110,7 +106,7 @@ func (t *Transport) closeEnds(bad func(end) bool) {
 	}
 }
 
-// dialTLS does the dialling side's handshake and has verify judge who answers.
+// dialTLS does the client's TLS handshake and checks the server's chain with verify.
 func dialTLS(ctx context.Context, raw net.Conn, addr string, cfg *tls.Config, verify func([]*x509.Certificate) error) (net.Conn, error) {
 	cfg.InsecureSkipVerify = true //nolint:gosec // verify judges the chain below
 	s := &secure{Conn: tls.Client(raw, cfg), raw: raw}
@@ -132,7 +128,7 @@ func dialTLS(ctx context.Context, raw net.Conn, addr string, cfg *tls.Config, ve
 // samePlainly says what to do about nodes that differ in whether they use TLS.
 const samePlainly = "all nodes of a cluster have TLS between them, or none has (--insecure, or addresses on loopback)"
 
-// holder returns whose certificate an accepted connection showed.
+// holder verifies the certificate of an accepted connection and returns its node id, or "" without TLS.
 func (t *Transport) holder(c net.Conn) (string, error) {
 	s, ok := c.(*secure)
 	if !ok {
@@ -141,8 +137,8 @@ func (t *Transport) holder(c net.Conn) (string, error) {
 	return t.believe(s.raw, s.ConnectionState().PeerCertificates)
 }
 
-// proven checks that a hello is of the node that the certificate is made out to.
-// A stranger has none yet, and another cluster's says nothing here.
+// proven checks that a hello comes from the node named in the certificate. It skips strangers, which have no
+// certificate yet, and foreign nodes, whose certificates can't be verified here.
 func (t *Transport) proven(c net.Conn, h header) (kind, string) {
 	if t.opts.Credentials == nil || h.kind.outside() {
 		return answerOK, ""
@@ -156,8 +152,8 @@ func (t *Transport) proven(c net.Conn, h header) (kind, string) {
 	return answerOK, ""
 }
 
-// refusePlainly answers, without TLS, a caller that differs in whether it uses
-// TLS: it can read that much.
+// refusePlainly refuses a caller when only one of the two ends uses TLS. It answers in plain text, which the caller can
+// recognize either way.
 func (t *Transport) refusePlainly(raw net.Conn, cause error) error {
 	message := "the caller speaks no TLS, and this node does: " + samePlainly
 	if errors.Is(cause, errTLS) {

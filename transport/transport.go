@@ -23,7 +23,7 @@ const (
 	acceptTimeout = 3 * time.Second
 	// dialTimeout bounds connecting and the handshake on the dialling side.
 	dialTimeout = 2 * time.Second
-	// portAttempts is how often a free pair of ports is looked for.
+	// portAttempts bounds the search for a free pair of ports.
 	portAttempts = 32
 )
 
@@ -44,8 +44,8 @@ type Transport struct {
 
 	inbound   atomic.Int32
 	strangers atomic.Int32
-	greeting  byHost // accepted connections that haven't said who they are
-	strange   byHost // those of strangers
+	greeting  byHost // accepted connections still in their handshake
+	strange   byHost // connections of strangers and foreign nodes
 	refusals  refusals
 	handlers  [256]atomic.Pointer[handler]
 	peers     registry
@@ -53,17 +53,17 @@ type Transport struct {
 	gossip    streams
 
 	mu      sync.Mutex // guards the maps
-	closing bool       // no goroutine or connection is added after it
+	closing bool       // once set, no goroutine or connection is added
 	conns   map[net.Conn]end
 	clients map[string]*client // by address
-	dialled map[*Conn]string   // streams that this node has made, with the address
+	dialled map[*Conn]string   // streams that this node opened, with their addresses
 	links   map[string]*link   // by address
 }
 
 // end is what is known of a connection's other end.
 type end struct {
-	chain   []*x509.Certificate // that it has shown
-	cluster string              // that it says it belongs to, "" for none
+	chain   []*x509.Certificate // the certificates that it presented
+	cluster string              // the cluster that it claims, or ""
 }
 
 // Listen acquires the TCP and the UDP port. It serves nothing before Start:
@@ -127,7 +127,7 @@ func bindError(bind, network string, err error) error {
 	return fmt.Errorf("--cluster-addr %s: %w", bind, err)
 }
 
-// Start begins to serve. Handlers should be registered before.
+// Start begins serving. Register the handlers first.
 func (t *Transport) Start() {
 	t.start.Do(func() { t.spawn(t.acceptLoop) })
 }

@@ -9,20 +9,18 @@ import (
 const (
 	// softPending is the amount of unwritten bytes above which requests wait.
 	softPending = 4 << 20
-	// hardPending is the amount above which the connection is given up: answers
-	// never wait, since whoever gives one (raft's apply loop, say) must not be
-	// held up by a peer that doesn't read.
+	// hardPending is the amount above which the connection is closed. Answers never wait, since a peer that doesn't read
+	// must not block the answering goroutine (raft's apply loop, say).
 	hardPending = 4 * MaxMessage
-	// keepBuffer is the capacity above which a buffer isn't kept for reuse, and
-	// keepShare the share of a large one that must have been used.
+	// keepBuffer is the largest capacity kept for reuse. A buffer above smallBuffer is kept only if at least 1/keepShare
+	// of it was used.
 	keepBuffer  = 8 << 20
 	keepShare   = 16
 	smallBuffer = 64 << 10
 )
 
-// frameWriter queues frames and writes them from one goroutine: all that came
-// while a write was under way goes out with the next one, in order. An idle
-// connection therefore costs one write a message, a busy one far less.
+// frameWriter queues frames and writes them from one goroutine: frames queued during a write go out together in the
+// next write, in order. An idle connection therefore costs one write per message, a busy one far less.
 type frameWriter struct {
 	w io.Writer
 
@@ -145,7 +143,7 @@ func (fw *frameWriter) take() []byte {
 
 func (fw *frameWriter) recycle(buf []byte) {
 	if c := cap(buf); c > keepBuffer || (c > smallBuffer && len(buf) < c/keepShare) {
-		return // after a burst an idle connection holds little
+		return // so that an idle connection doesn't keep the buffer of a burst
 	}
 	fw.mu.Lock()
 	fw.spare = buf[:0]
