@@ -21,14 +21,14 @@ var (
 	_ memberlist.ConflictDelegate = (*delegate)(nil)
 )
 
-// NodeMeta returns this node's facts.
+// NodeMeta returns this node's encoded metadata.
 func (d *delegate) NodeMeta(int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.encoded
 }
 
-// NotifyAlive keeps out what can't be a node of ours.
+// NotifyAlive rejects a node whose metadata is malformed or doesn't match its name.
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	meta, err := decodeMeta(n.Meta)
 	if err != nil {
@@ -43,7 +43,7 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 // NotifyJoin records a node that came, or came back.
 func (d *delegate) NotifyJoin(n *memberlist.Node) { d.NotifyUpdate(n) }
 
-// NotifyUpdate records changed facts.
+// NotifyUpdate records changed metadata.
 func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	meta, err := decodeMeta(n.Meta)
 	if err != nil {
@@ -100,7 +100,7 @@ func (d *delegate) NotifyConflict(existing, other *memberlist.Node) {
 // AckPayload is unused.
 func (d *delegate) AckPayload() []byte { return nil }
 
-// NotifyMsg is unused: nothing is told by gossip but Meta.
+// NotifyMsg is unused: gossip carries only Meta.
 func (d *delegate) NotifyMsg([]byte) {}
 
 // GetBroadcasts is unused.
@@ -112,7 +112,7 @@ func (d *delegate) LocalState(bool) []byte { return nil }
 // MergeRemoteState is unused.
 func (d *delegate) MergeRemoteState([]byte, bool) {}
 
-// checkLocked finds out whether both of a pair live, once.
+// checkLocked starts a check of whether both incarnations are alive, unless one is running or has reported them.
 func (d *delegate) checkLocked(c Conflict) {
 	key := pair{id: c.ID, older: c.Older.Incarnation, newer: c.Newer.Incarnation}
 	if d.o.Probe == nil || d.closed || d.ctx.Err() != nil || d.checked[key] {
@@ -122,8 +122,8 @@ func (d *delegate) checkLocked(c Conflict) {
 	d.wg.Go(func() { (*Membership)(d).check(key, c) })
 }
 
-// check asks both ends. If the older one doesn't answer as itself, it is gone:
-// gossip will find out later, the view needn't wait.
+// check probes both incarnations. If the older one doesn't answer as itself, it is marked as gone without waiting for
+// gossip to notice.
 func (m *Membership) check(key pair, c Conflict) {
 	if !m.answers(c.Older) {
 		m.gone(c.ID, c.Older.Incarnation)

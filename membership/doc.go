@@ -7,7 +7,6 @@
 // shard, or who is a voter: raft and the replicated state do. A node that gossip
 // calls dead may be alive, and is fenced by epochs, not by this package.
 //
-// The second half is pure: Identity is the small file in the data directory that
-// says which node and which cluster the directory belongs to, and
-// DecideJoinRequest is what a node answers to a request to join.
+// The second half uses no network: Identity is the small file that says which node and which cluster a data directory
+// belongs to, and DecideJoinRequest is the pure function that answers a request to join.
 package membership

@@ -59,16 +59,15 @@ type record struct {
 	NodeID      string `json:"node_id"`
 	ClusterID   string `json:"cluster_id,omitempty"`    // set once, by Adopt
 	Bootstrap   string `json:"bootstrapping,omitempty"` // a cluster id that Bootstrap chose and Adopt hasn't confirmed
-	Joining     string `json:"joining,omitempty"`       // address; ClusterID and Bootstrap are empty then
-	AwaitsVote  bool   `json:"awaits_vote,omitempty"`   // it was admitted, and isn't a voter yet
+	Joining     string `json:"joining,omitempty"`       // address of the peer being joined; ClusterID and Bootstrap are then empty
+	AwaitsVote  bool   `json:"awaits_vote,omitempty"`   // admitted, but not a voter yet
 	Incarnation uint64 `json:"incarnation"`             // the highest ever given out
 	Diverged    string `json:"diverged,omitempty"`      // why the node must not start any more
-	Sum         string `json:"sum,omitempty"`           // of the rest; older versions wrote none
+	Sum         string `json:"sum,omitempty"`           // checksum of the other fields; not checked if absent
 }
 
-// Identity is the data directory's word on which node and which cluster it
-// belongs to. Every change is on disk, synced, before the method returns. The
-// directory stays locked until Close.
+// Identity records which node and which cluster a data directory belongs to. Every change is synced to disk before the
+// method returns. The directory stays locked until Close.
 type Identity struct {
 	place place
 	now   func() time.Time
@@ -79,7 +78,7 @@ type Identity struct {
 
 // place keeps the encoded record.
 type place interface {
-	// read returns os.ErrNotExist where nothing was ever written.
+	// read returns os.ErrNotExist if nothing was ever written.
 	read() ([]byte, error)
 	// write makes b durable before it returns.
 	write(b []byte) error
@@ -106,7 +105,7 @@ func OpenIdentity(dir, id string) (*Identity, error) {
 	return i, nil
 }
 
-// withUser says whose rights are missing, if any are: in a container that is hard to see.
+// withUser adds the process's user id to a permission error, since that id is hard to see in a container.
 func withUser(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w (it runs as user %d): %w", ErrOtherUser, os.Getuid(), err)
@@ -117,7 +116,7 @@ func withUser(err error) error {
 // ErrNoIdentity means that no node has ever run on a directory.
 var ErrNoIdentity = errors.New("the data directory is no node's: name that of the node with --data-dir")
 
-// OpenExisting is OpenIdentity for a directory of whatever node it is.
+// OpenExisting is OpenIdentity with the node id that the directory already has.
 func OpenExisting(dir string) (*Identity, error) {
 	b, err := os.ReadFile(filepath.Join(dir, identityFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -133,8 +132,7 @@ func OpenExisting(dir string) (*Identity, error) {
 	return OpenIdentity(dir, rec.NodeID)
 }
 
-// NodeOf returns the id of the node that a directory belongs to, "" for a fresh one and
-// where that can't be read.
+// NodeOf returns the id of the node that a directory belongs to, or "" if the directory is new or unreadable.
 func NodeOf(dir string) string {
 	b, err := os.ReadFile(filepath.Join(dir, identityFile))
 	if err != nil {
@@ -187,8 +185,7 @@ func (i *Identity) load(id string) error {
 	return nil
 }
 
-// MarkDiverged notes that the directory holds a state that differs from the
-// cluster's: it can't be opened any more.
+// MarkDiverged records that the directory's state differs from the cluster's. The directory can't be opened again.
 func (i *Identity) MarkDiverged(why string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -200,7 +197,7 @@ func (i *Identity) MarkDiverged(why string) error {
 func decodeRecord(b []byte) (record, error) {
 	var rec record
 	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields() // a name that was damaged
+	d.DisallowUnknownFields() // detects a damaged field name
 	if err := d.Decode(&rec); err != nil {
 		return record{}, fmt.Errorf("%w: %w", ErrCorruptIdentity, err)
 	}
@@ -222,7 +219,7 @@ func decodeRecord(b []byte) (record, error) {
 // sum returns the checksum of all other fields.
 func (rec record) sum() string {
 	rec.Sum = ""
-	b, _ := json.Marshal(rec) // nothing in it can't be
+	b, _ := json.Marshal(rec) // a record always marshals
 	s := xxh3.Hash128(b).Bytes()
 	return hex.EncodeToString(s[:])
 }
@@ -241,7 +238,7 @@ func (i *Identity) store(rec record) error {
 	return nil
 }
 
-// Close gives the directory free.
+// Close unlocks the directory.
 func (i *Identity) Close() error { return i.place.close() }
 
 // ID returns the node's id.
@@ -258,7 +255,7 @@ func (i *Identity) ClusterID() string {
 	return i.rec.ClusterID
 }
 
-// Joining returns the address under the "joining" mark, or "".
+// Joining returns the address passed to MarkJoining, or "" if the node isn't marked.
 func (i *Identity) Joining() string {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -272,8 +269,8 @@ func (i *Identity) Pristine() bool {
 	return i.rec.ClusterID == "" && i.rec.Joining == "" && i.rec.Bootstrap == ""
 }
 
-// NextIncarnation returns the number of this start of the node: higher than any
-// before, and by the clock also higher than those of a directory that was lost.
+// NextIncarnation returns the number for this start of the node. It is higher than any before and, being based on the
+// clock, also higher than those of a lost directory.
 func (i *Identity) NextIncarnation() (uint64, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -282,9 +279,8 @@ func (i *Identity) NextIncarnation() (uint64, error) {
 	return rec.Incarnation, i.store(rec)
 }
 
-// MarkJoining notes, before the first word to peer, that this node may be about
-// to become part of peer's cluster. Until ClearJoining or Adopt it can't be
-// bootstrapped: two nodes that join each other would else each found a cluster.
+// MarkJoining records, before peer is contacted, that this node may be about to join peer's cluster. Until ClearJoining
+// or Adopt the node can't be bootstrapped; otherwise two nodes that join each other would each found a cluster.
 func (i *Identity) MarkJoining(peer string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -299,8 +295,8 @@ func (i *Identity) MarkJoining(peer string) error {
 	return i.store(rec)
 }
 
-// ClearJoining takes the mark back. Only after a clear refusal: when the outcome
-// is unknown the peer's cluster may count on this node.
+// ClearJoining removes the mark. Call it only after a definite refusal: if the outcome is unknown, the peer's cluster
+// may have admitted this node.
 func (i *Identity) ClearJoining() error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -312,10 +308,9 @@ func (i *Identity) ClearJoining() error {
 	return i.store(rec)
 }
 
-// Bootstrap chooses the id of a new cluster and notes it. The caller then makes
-// this node the cluster's first, and calls Adopt with the id; after a crash in
-// between, Bootstrap returns the same id again. For a node that already belongs
-// to a cluster it returns that one and done.
+// Bootstrap chooses and stores the id of a new cluster. The caller then makes this node the cluster's first member, and
+// calls Adopt with the id; after a crash in between, Bootstrap returns the same id again. If the node already belongs
+// to a cluster, it returns that cluster's id and done.
 func (i *Identity) Bootstrap() (clusterID string, done bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -352,8 +347,7 @@ func (i *Identity) Adopt(clusterID string) error {
 	return i.store(rec)
 }
 
-// Recover makes the node one of a new cluster, which was made out of what is left
-// of its own.
+// Recover moves the node to a new cluster that was built from the remains of its old one.
 func (i *Identity) Recover(clusterID string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -365,16 +359,15 @@ func (i *Identity) Recover(clusterID string) error {
 	return i.store(rec)
 }
 
-// NewClusterID draws the id of a cluster.
+// NewClusterID returns a random cluster id.
 func NewClusterID() string {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return hex.EncodeToString(b[:])
 }
 
-// AwaitsVote reports whether the node was admitted to its cluster and has not
-// become a voter yet. A join that is cut off there would leave a node that
-// looks like a member and counts for no quorum.
+// AwaitsVote reports whether the node was admitted to its cluster but isn't a voter yet. A join interrupted at that
+// point would leave a node that looks like a member but counts toward no quorum.
 func (i *Identity) AwaitsVote() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -25,9 +25,8 @@ func (d *directory) write(b []byte) error { return durable.WriteFile(d.dir, iden
 
 func (d *directory) close() error { return d.lock.Close() }
 
-// lockDir takes the lock that keeps a second process out of the directory. The
-// kernel drops it with the process, however that ends. The file holds the pid
-// for the message alone.
+// lockDir takes the lock that keeps a second process out of the directory. The kernel releases it when the process ends
+// in any way. The file holds the pid only for the error message.
 func lockDir(path string) (*flock.Flock, error) {
 	lock := flock.New(path, flock.SetFlag(os.O_RDWR|os.O_CREATE), flock.SetPermissions(0o600))
 	switch got, err := lock.TryLock(); {
@@ -41,6 +40,6 @@ func lockDir(path string) (*flock.Flock, error) {
 		}
 		return nil, ErrDirInUse
 	}
-	_ = os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o600) // Windows lets nobody write to a file that is locked
+	_ = os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o600) // fails on Windows, where a locked file can't be written
 	return lock, nil
 }

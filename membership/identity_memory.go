@@ -13,8 +13,7 @@ type Memory struct {
 	rec []byte     // nil while nothing was written
 }
 
-// Clone returns a copy of what is held now, which whoever writes to the
-// original can't change any more.
+// Clone returns a copy of the current contents, which later writes to the original don't affect.
 func (m *Memory) Clone() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()

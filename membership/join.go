@@ -16,7 +16,7 @@ var (
 	ErrJoinerElsewhere = errors.New("the joining node belongs to another cluster")
 	// ErrCrossedJoin refuses while the asked node is itself joining.
 	ErrCrossedJoin = errors.New("the asked node is itself joining another")
-	// ErrJoinNoLeader refuses for now: there is nobody who could admit.
+	// ErrJoinNoLeader refuses temporarily: only a leader can admit a node.
 	ErrJoinNoLeader = errors.New("the cluster has no leader at the moment")
 )
 
@@ -34,7 +34,7 @@ type JoinState struct {
 	JoinerIncarnation    uint64
 	JoinerClusterID      string // "" unless it was admitted before
 
-	// The living member that has the joiner's id, as the asked node knows it.
+	// The live member that has the joiner's id, if the asked node knows one.
 	Twin            bool
 	TwinAddr        string
 	TwinIncarnation uint64
@@ -54,14 +54,14 @@ const (
 // Decision is the answer to a request to join.
 type Decision struct {
 	Action    Action
-	Addr      string // of the leader, for ForwardToLeader
+	Addr      string // for ForwardToLeader: the leader's address
 	Reason    error  // for Refuse: one of the sentinels
 	Hint      string // for Refuse: what to do
 	Retryable bool   // for Refuse: the same request may succeed later
 }
 
-// DecideJoinRequest decides on a request to join. It is pure; what it says must
-// be carried out without another decision in between.
+// DecideJoinRequest decides on a request to join. It is pure; the caller must carry out each decision before making the
+// next.
 func DecideJoinRequest(s JoinState) Decision {
 	switch {
 	case s.JoinerID == s.SelfID && SameAddr(s.JoinerAddr, s.SelfAddr):
@@ -100,7 +100,7 @@ func refuse(reason error, hint string) Decision {
 	return Decision{Action: Refuse, Reason: reason, Hint: hint}
 }
 
-// CheckJoinTarget refuses, before anything is sent or marked, what can't work.
+// CheckJoinTarget rejects a malformed peer address, or the node's own, before anything is sent or marked.
 func CheckJoinTarget(selfAddr, peer string) error {
 	if _, err := joinTarget(peer); err != nil {
 		return err
@@ -111,8 +111,8 @@ func CheckJoinTarget(selfAddr, peer string) error {
 	return nil
 }
 
-// SameAddr reports whether two host:port surely mean the same socket. It asks no
-// DNS, so that it may miss an alias: the handshake finds those.
+// SameAddr reports whether two host:port addresses certainly mean the same socket. It doesn't use the DNS, so it may
+// miss an alias; the handshake detects those.
 func SameAddr(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)

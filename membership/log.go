@@ -12,11 +12,10 @@ import (
 	"github.com/botnode/botnode/internal/seldom"
 )
 
-// logWriter turns memberlist's lines into ours: one constant message, the text
-// in a field. It calls trouble what ends by itself: a peer that is gone, a ping that was
-// late. One kind of its lines is for whoever runs the nodes, if it goes on: UDP that
-// doesn't get through. Another means something to us: memberlist reports a suspicion in
-// no other way than by a line of its log.
+// logWriter passes memberlist's log lines to zap: one constant message, with the text in a field. Lines are logged at
+// debug level, since memberlist warns about transient things such as a dead peer or a late ping. Two kinds matter:
+// persistent UDP failures become a warning for the operator, and suspicions, which memberlist reports only in its log,
+// are passed to suspect.
 type logWriter struct {
 	log     *zap.Logger
 	suspect func(name string)
@@ -24,12 +23,11 @@ type logWriter struct {
 	said    *seldom.Log[string]
 
 	mu      sync.Mutex // guards what follows
-	blocked int        // probes over UDP that failed since
+	blocked int        // failed UDP probes in the window that began at since
 	since   time.Time
 }
 
-// blockedLines is how many probes have to fail within a minute before the network is
-// taken for the cause, and not a machine that was busy.
+// blockedLines is how many probes must fail within a minute before the network is blamed, rather than a busy machine.
 const blockedLines = 5
 
 func (w *logWriter) logger() *log.Logger { return log.New(w, "", 0) }
@@ -54,7 +52,7 @@ func (w *logWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// isBlocked counts a probe that failed.
+// isBlocked counts a failed probe, and reports whether blockedLines is reached.
 func (w *logWriter) isBlocked(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +73,7 @@ func splitLine(s string) (level, text string) {
 	return level, strings.TrimPrefix(s, "memberlist: ")
 }
 
-// suspected recognises the line by which a suspicion of this node is reported.
+// suspected parses the line in which memberlist reports that this node suspects a peer.
 func suspected(text string) (name string, ok bool) {
 	rest, ok := strings.CutPrefix(text, "Suspect ")
 	if !ok {

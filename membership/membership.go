@@ -24,21 +24,21 @@ type Options struct {
 	Packets net.PacketConn
 	Streams net.Listener
 	Dial    func(addr string, timeout time.Duration) (net.Conn, error)
-	// Lookup asks the DNS for the addresses of a host; nil is the machine's own way.
+	// Lookup resolves a host name; nil uses the system's resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-	// Probe asks who answers at addr. It tells a restart from two processes
-	// with one id; without it conflicts aren't found.
+	// Probe returns the process that answers at addr. It distinguishes a restart from two processes with one id; without
+	// it, conflicts aren't detected.
 	Probe func(ctx context.Context, addr string) (id string, incarnation uint64, err error)
 	// OnConflict is called once for each pair of live processes with one id, on
 	// a goroutine that Close waits for.
 	OnConflict func(Conflict)
 	// ProbeInterval scales all of gossip's timers; default 300 ms.
 	ProbeInterval time.Duration
-	// RejoinInterval is how often dead members are asked to gossip again, so
-	// that a healed partition becomes one cluster again; default 5 s.
+	// RejoinInterval is how often dead members are contacted, so that the halves of a healed partition merge again;
+	// default 5 s.
 	RejoinInterval time.Duration
-	// Encrypt has gossip encrypted and authenticated with the keys of SetKeys.
-	// Until there are some, nothing is sent and nothing is heard.
+	// Encrypt encrypts and authenticates gossip with the keys of SetKeys. Until keys are set, nothing is sent or
+	// received.
 	Encrypt bool
 	Logger  *zap.Logger
 }
@@ -46,7 +46,7 @@ type Options struct {
 var (
 	// ErrNotStarted is returned before Start and after Close.
 	ErrNotStarted = errors.New("membership is not running")
-	// ErrFixedMeta is returned by Update for a change of who the node is.
+	// ErrFixedMeta is returned by Update for a change of the id, the incarnation or the cluster address.
 	ErrFixedMeta = errors.New("id, incarnation and cluster address can't change while the node runs")
 )
 
@@ -91,14 +91,14 @@ type Membership struct {
 	mu      sync.Mutex // guards the fields below; never held while calling memberlist
 	ml      gossip
 	self    Meta
-	encoded []byte // of self
+	encoded []byte // self, encoded
 	table   *table
-	checked map[pair]bool // being checked, or reported
+	checked map[pair]bool // pairs being checked or already reported
 	closed  bool
 }
 
-// gossip is what is used of a memberlist.Memberlist. A field of that type would have every package
-// that imports this one compile the library's generic B-tree again.
+// gossip is the part of memberlist.Memberlist that is used. A field of the concrete type would make every importer of
+// this package compile the library's generic B-tree again.
 type gossip interface {
 	Join(addrs []string) (int, error)
 	UpdateNode(timeout time.Duration) error
@@ -132,7 +132,7 @@ func New(o Options) (*Membership, error) {
 	return m, nil
 }
 
-// Start begins to gossip, alone until Join or until somebody joins this node.
+// Start begins gossiping. The node is alone until Join, or until another node joins it.
 func (m *Membership) Start() error {
 	m.op.Lock()
 	defer m.op.Unlock()
@@ -219,8 +219,8 @@ func (m *Membership) Join(addrs []string) (int, error) {
 	return ml.Join(targets)
 }
 
-// Update changes what this node tells about itself and waits until it was sent
-// to somebody, or for timeout. The new facts stand even after an error.
+// Update changes this node's metadata and waits until it was sent to a peer, or for timeout. The new metadata stays in
+// effect even if sending fails.
 func (m *Membership) Update(meta Meta, timeout time.Duration) error {
 	m.op.Lock()
 	defer m.op.Unlock()
@@ -254,15 +254,15 @@ func (m *Membership) Leave(timeout time.Duration) error {
 	if ml == nil {
 		return ErrNotStarted
 	}
-	// memberlist knows leaving from dying but doesn't hand the difference on:
-	// the flag does, and has to travel first.
+	// memberlist distinguishes leaving from dying but doesn't report which happened. The flag does, so it must be sent
+	// first.
 	meta := m.Self()
 	meta.Flags |= Leaving
 	err := m.update(meta, timeout/2)
 	return errors.Join(err, ml.Leave(timeout/2))
 }
 
-// Close stops gossiping, which others take for a death unless Leave came before.
+// Close stops gossiping. Without a preceding Leave, other nodes see a death.
 func (m *Membership) Close() error {
 	m.cancel()
 	m.op.Lock()
@@ -280,7 +280,7 @@ func (m *Membership) Close() error {
 	return err
 }
 
-// Self returns what this node tells about itself.
+// Self returns this node's metadata.
 func (m *Membership) Self() Meta {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -295,7 +295,7 @@ func (m *Membership) Members() []Member {
 	return m.table.list()
 }
 
-// Lookup returns the node id.
+// Lookup returns the member with the given id.
 func (m *Membership) Lookup(id string) (Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -342,7 +342,7 @@ func (m *Membership) addrOf(name string) string {
 	return ""
 }
 
-// rejoin asks dead members to gossip again from time to time.
+// rejoin periodically tries to join dead members.
 func (m *Membership) rejoin() {
 	tick := time.NewTicker(m.o.RejoinInterval)
 	defer tick.Stop()
@@ -354,7 +354,7 @@ func (m *Membership) rejoin() {
 		}
 		for _, x := range m.Members() {
 			if x.Status == Dead && m.ctx.Err() == nil {
-				_, _ = m.Join([]string{x.ClusterAddr}) // memberlist logs why not
+				_, _ = m.Join([]string{x.ClusterAddr}) // memberlist logs the error
 			}
 		}
 	}

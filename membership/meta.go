@@ -17,10 +17,10 @@ import (
 // Meta is what a node tells the others about itself.
 type Meta struct {
 	ID          string
-	Incarnation uint64 // the number of this start of the node
+	Incarnation uint64 // identifies this start of the node
 	ClusterAddr string // host:port of the cluster port
 	HTTPAddr    string // host:port of the admin API
-	Version     string // of the program
+	Version     string // version of the program
 	Rules       uint32 // highest `rules` number that the node can apply
 	Weight      uint32 // share of shards relative to others; 0 stands for the default
 	Flags       Flags
@@ -33,7 +33,7 @@ type Flags uint8
 // The flags. Bits that this version doesn't know are passed on unchanged.
 const (
 	Draining Flags = 1 << iota // takes no new shards
-	Leaving                    // is leaving for good: when it goes silent, it has left
+	Leaving                    // is leaving for good: its silence means Left, not Dead
 	Idle                       // runs, but has no raft yet
 )
 
@@ -44,14 +44,14 @@ func (f Flags) Has(x Flags) bool { return f&x == x }
 // skipped by older nodes; the byte changes only when that isn't possible.
 const metaVersion = 1
 
-// maxMeta is what memberlist carries.
+// maxMeta is memberlist's limit for a node's metadata.
 const maxMeta = memberlist.MetaMaxSize
 
 // maxName bounds id#incarnation as a memberlist name.
 const maxName = 128
 
 var (
-	// ErrMetaTooLarge is returned when a node's facts don't fit into gossip.
+	// ErrMetaTooLarge is returned when a node's metadata doesn't fit into gossip.
 	ErrMetaTooLarge = errors.New("node metadata too large for gossip: shorten the tags, the id or the addresses")
 	errMetaSyntax   = errors.New("malformed node metadata")
 )
@@ -111,9 +111,8 @@ func decodeMeta(b []byte) (Meta, error) {
 	return m, nil
 }
 
-// name is what memberlist calls the node. Each incarnation is a node of its own
-// to memberlist: one that comes back under another address needs no permission
-// of its predecessor, and the predecessor dies by itself.
+// name is the node's name in memberlist. Each incarnation is a separate member there, so a node that restarts at
+// another address doesn't conflict with its predecessor, which simply times out.
 func (m Meta) name() string { return m.ID + "#" + strconv.FormatUint(m.Incarnation, 10) }
 
 // splitName is the inverse of name.

@@ -15,11 +15,11 @@ import (
 // packetBuffer is the largest datagram that is read; memberlist's are smaller.
 const packetBuffer = 64 << 10
 
-// port is the cluster port as memberlist wants it.
+// port adapts the cluster port to memberlist's transport interface.
 type port struct {
 	o       *Options
 	resolve func(name string) string // a member's cluster address by memberlist name, or ""
-	open    func() bool              // whether gossip may be sent and heard
+	open    func() bool              // whether gossip may be sent and received
 	names   *resolver
 	packets chan *memberlist.Packet
 	streams chan net.Conn
@@ -101,7 +101,7 @@ func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("advertised address: %w", err)
 	}
-	// The others look a name up themselves: it may not be known yet while its node starts.
+	// Peers resolve the name themselves, so a placeholder will do if it doesn't resolve yet while this node starts.
 	addrs, err := p.names.all(p.o.Meta.ClusterAddr)
 	if err != nil {
 		return net.IPv4(127, 0, 0, 1).To4(), int(number), nil
@@ -141,9 +141,8 @@ func (p *port) DialTimeout(addr string, timeout time.Duration) (net.Conn, error)
 	return p.o.Dial(addr, timeout)
 }
 
-// DialAddressTimeout opens a gossip stream to a member, by the name that it
-// advertises rather than the IP address that it resolved to: certificates are
-// made out to names.
+// DialAddressTimeout opens a gossip stream to a member, using its advertised address rather than the IP address that
+// gossip has for it, which may be stale.
 func (p *port) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	addr := a.Addr
 	if known := p.resolve(a.Name); known != "" {
@@ -179,8 +178,7 @@ func (p *port) Shutdown() error {
 	return nil
 }
 
-// joinTarget makes addr safe for memberlist, which would ask the DNS about a
-// host without a port.
+// joinTarget checks that addr is a host:port. memberlist would query the DNS for a host without a port.
 func joinTarget(addr string) (string, error) {
 	host, portText, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -12,18 +12,17 @@ import (
 )
 
 const (
-	// lookupAgain is how old an answer of the DNS may be before it is asked again.
+	// lookupAgain is the age at which a DNS answer is refreshed.
 	lookupAgain = 2 * time.Second
-	// lookupTimeout bounds a question to it.
+	// lookupTimeout bounds a DNS lookup.
 	lookupTimeout = 5 * time.Second
-	// maxNames bounds what is remembered; a cluster has fewer nodes.
+	// maxNames bounds the cache; a cluster has fewer nodes.
 	maxNames = 1000
 )
 
-// resolver turns the names under which nodes are reached into addresses for datagrams.
-// memberlist keeps the address that a name had when its node started: a container may be
-// gossiped about at that of its predecessor until the DNS has followed, and would be taken
-// for dead from then on.
+// resolver resolves nodes' host names for datagrams. memberlist keeps the address that a name had when its node
+// started. If the DNS lagged then, a container would be gossiped at its predecessor's address, and be considered dead
+// from then on.
 type resolver struct {
 	lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 	ctx    context.Context
@@ -33,7 +32,7 @@ type resolver struct {
 	known map[string]*answer
 }
 
-// answer is what the DNS last said about a name.
+// answer is the cached DNS result for a name.
 type answer struct {
 	addrs  []netip.Addr
 	at     time.Time
@@ -44,8 +43,8 @@ func lookupIP(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// addr returns where to send datagrams for the node that others reach at hostport, and
-// that gossip says is at last. It never waits for the DNS.
+// addr returns where to send datagrams for the node that advertises hostport. last is the address that gossip has for
+// the node. It never waits for the DNS.
 func (r *resolver) addr(hostport string, last netip.AddrPort) netip.AddrPort {
 	host, port, err := net.SplitHostPort(hostport)
 	number, errPort := strconv.ParseUint(port, 10, 16)
@@ -85,7 +84,7 @@ func (r *resolver) all(hostport string) ([]string, error) {
 
 var errNoAddress = errors.New("the name has no address")
 
-// ask returns what is known of a name, and has the DNS asked again if that is old.
+// ask returns the cached addresses of host, and refreshes them in the background if they are stale.
 func (r *resolver) ask(host string) []netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -114,7 +113,7 @@ func (r *resolver) refresh(host string, a *answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a.asking, a.at = false, time.Now()
-	if err == nil { // an answer that fails says nothing of where the node is
+	if err == nil { // a failed lookup keeps the old addresses
 		a.addrs = addrs
 	}
 }

@@ -13,9 +13,9 @@ type Status uint8
 // The statuses.
 const (
 	Alive   Status = iota + 1
-	Suspect        // this node's last probe of it got no answer
-	Dead           // gossip gave it up, or a newer incarnation took its place
-	Left           // it said that it would leave, and is gone
+	Suspect        // this node's last probe of the member got no answer
+	Dead           // gossip declared it dead, or a newer incarnation replaced it
+	Left           // it announced that it would leave, and is gone
 )
 
 // String names the status as `botnode status` shows it.
@@ -48,8 +48,8 @@ func newTable() *table {
 	return &table{members: make(map[string]*Member), older: make(map[string]map[uint64]*Member)}
 }
 
-// alive records that gossip calls m's incarnation alive. It returns the pairs
-// that are now doubtful: two incarnations that both seem to live.
+// alive records that gossip considers m's incarnation alive. It returns the possible conflicts: pairs of incarnations
+// that both seem to be alive.
 func (t *table) alive(m Meta, now time.Time) []Conflict {
 	cur := t.members[m.ID]
 	switch {
@@ -89,7 +89,7 @@ func (t *table) keepOlder(m *Member) {
 	t.older[m.ID][m.Incarnation] = m
 }
 
-// gone records that gossip gave an incarnation up.
+// gone records that gossip declared an incarnation dead.
 func (t *table) gone(id string, incarnation uint64, now time.Time) {
 	delete(t.older[id], incarnation)
 	if len(t.older[id]) == 0 {
