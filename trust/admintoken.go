@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// AdminToken is what operators and their tools show the admin API.
+// AdminToken authenticates operators and their tools to the admin API.
 type AdminToken struct {
-	Name   string // of the token in the cluster; no secret
+	Name   string // the token's name in the cluster; not secret
 	Secret string
 }
 
 const adminTokenPrefix = "bnadmin."
 
-// NewAdminToken makes a token of a name.
+// NewAdminToken creates a token with the given name.
 func NewAdminToken(name string) AdminToken {
 	secret := make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails

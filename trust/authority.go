@@ -19,12 +19,12 @@ import (
 	"time"
 )
 
-// How long certificates hold. A node renews its own long before the end; an
-// authority lives until `botnode tls rotate` replaces it.
+// Certificate lifetimes. A node renews its certificate long before it expires; an authority lives until `botnode tls
+// rotate` replaces it.
 const (
 	authorityLife   = 20 * 365 * 24 * time.Hour
 	CertificateLife = 90 * 24 * time.Hour
-	// RenewBefore is how long before its end a certificate is renewed.
+	// RenewBefore is how long before its expiry a certificate is renewed.
 	RenewBefore = 60 * 24 * time.Hour
 	// skew is how far nodes' clocks may differ.
 	skew = time.Hour
@@ -32,7 +32,7 @@ const (
 
 // Authority signs the certificates of a cluster's nodes.
 type Authority struct {
-	Epoch uint64 // of the secret that its key is sealed under
+	Epoch uint64 // epoch of the secret that seals the key
 	Cert  *x509.Certificate
 	key   *ecdsa.PrivateKey
 }
@@ -61,7 +61,7 @@ func NewAuthority(clusterID string, epoch uint64, now time.Time) (*Authority, er
 	return &Authority{Epoch: epoch, Cert: cert, key: key}, err
 }
 
-// OpenAuthority puts an authority together of what is replicated of it.
+// OpenAuthority rebuilds an authority from its replicated certificate and sealed key.
 func OpenAuthority(s Secret, cert, sealedKey []byte) (*Authority, error) {
 	c, err := x509.ParseCertificate(cert)
 	if err != nil {
@@ -107,12 +107,12 @@ func serial() *big.Int {
 	return n
 }
 
-// Holder is whom a node's certificate is made out to.
+// Holder is the node that a certificate was issued to.
 type Holder struct {
 	ClusterID string
 	ID        string
-	// Enrolment is the number of the admission that the certificate goes back
-	// to. It tells a node from an earlier one of its id that was removed.
+	// Enrolment is the number of the admission that the certificate stems from. It distinguishes a node from a removed
+	// one with the same id.
 	Enrolment uint64
 }
 
@@ -122,7 +122,7 @@ func (h Holder) uri() *url.URL {
 	return &url.URL{Scheme: holderScheme, Host: h.ClusterID, Path: "/" + h.ID + "/" + strconv.FormatUint(h.Enrolment, 10)}
 }
 
-// holderOf reads who a certificate is made out to.
+// holderOf returns the node that a certificate was issued to.
 func holderOf(c *x509.Certificate) (Holder, error) {
 	for _, u := range c.URIs {
 		id, enrolment, ok := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
@@ -134,9 +134,8 @@ func holderOf(c *x509.Certificate) (Holder, error) {
 	return Holder{}, errors.New("the certificate names no node")
 }
 
-// Sign makes out a certificate for the public key of a request. Nothing of the
-// request is believed but the key and the host names, which matter to the admin
-// API's clients alone: nodes ask who, not where.
+// Sign issues a certificate for a request. It takes only the public key and the host names from the request. Host names
+// matter only to clients of the admin API: nodes check each other's ids, not addresses.
 func (a *Authority) Sign(request []byte, h Holder, now time.Time) ([]byte, error) {
 	r, err := x509.ParseCertificateRequest(request)
 	if err == nil {
@@ -168,7 +167,7 @@ func (a *Authority) Sign(request []byte, h Holder, now time.Time) ([]byte, error
 // maxHosts bounds the host names of a certificate.
 const maxHosts = 16
 
-// newRequest makes a key and a request for a certificate of it.
+// newRequest generates a key and a certificate request for it.
 func newRequest(hosts []string) (key *ecdsa.PrivateKey, request []byte, err error) {
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return nil, nil, err

@@ -8,9 +8,9 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// NewClientKey returns a fresh key for clients of the proxy, and the hash that the
-// cluster keeps of it. The key has the form of a token of the bot whose user has this
-// id, three parts of base64url with dots between: libraries read the id out of the first.
+// NewClientKey returns a new key for clients of the proxy, and the hash that the cluster keeps of it. The key looks
+// like a token of the bot with this user id: three base64url parts joined by dots. Libraries read the id from the first
+// part.
 func NewClientKey(bot discord.Snowflake) (key string, hash [32]byte) {
 	var secret [32]byte
 	_, _ = rand.Read(secret[:]) // never fails

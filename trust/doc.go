@@ -1,9 +1,7 @@
-// Package trust holds what the nodes of one cluster prove themselves with, and
-// what they keep secrets with: the cluster's authority, which signs certificates
-// that name a node; the cluster's secret, from which all symmetric keys derive;
-// join tokens; and the form in which snapshots are encrypted.
+// Package trust holds what the nodes of a cluster use for authentication and encryption: the cluster's authority, which
+// signs the nodes' certificates; the cluster's secret, from which all symmetric keys derive; join tokens; and the
+// format of encrypted snapshots.
 //
-// Everything here is data and cryptography: it opens no socket, knows no Raft,
-// and decides about no node. What is replicated of it (authorities with their
-// sealed keys, who holds what, revocations) is package fsm's.
+// It is only data and cryptography: it opens no socket, knows nothing of Raft, and makes no decisions about nodes.
+// Package fsm holds the replicated part: authorities with their sealed keys, who holds what, and revocations.
 package trust

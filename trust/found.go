@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// Found makes the secret and the authority of a new cluster, and this node's
-// certificate. Repeated for the same cluster it does nothing: a crash may come
-// between this and the cluster's first entry.
+// Found creates the secret and the authority of a new cluster, and this node's certificate. A second call for the same
+// cluster does nothing, since a crash may occur between Found and the cluster's first entry.
 func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error {
 	if s := k.live.Load(); s.rec.ClusterID == clusterID {
 		return nil
@@ -48,7 +47,7 @@ func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error 
 	})
 }
 
-// hold takes a certificate for key, with the authority that signed it.
+// hold stores key and its certificate, together with the authority that signed it.
 func (rec *record) hold(key *ecdsa.PrivateKey, cert []byte) error {
 	leaf, err := x509.ParseCertificate(cert)
 	if err != nil {
@@ -68,7 +67,7 @@ func (rec *record) hold(key *ecdsa.PrivateKey, cert []byte) error {
 	return errors.New("the certificate is of no authority that this node believes")
 }
 
-// Founded notes that the founder's charter stands in the replicated state.
+// Founded records that the founder's charter is in the replicated state.
 func (k *Keychain) Founded() error {
 	return k.change(func(rec *record) error {
 		rec.Founding = nil
@@ -76,14 +75,13 @@ func (k *Keychain) Founded() error {
 	})
 }
 
-// Request is a key and a request for a certificate of it, until the answer
-// comes. It is kept in memory alone.
+// Request is a key and its pending certificate request. It is kept only in memory.
 type Request struct {
 	key *ecdsa.PrivateKey
 	CSR []byte // DER
 }
 
-// NewRequest makes a key, and a request for a certificate that is good for hosts.
+// NewRequest generates a key and a request for a certificate that is valid for hosts.
 func NewRequest(hosts []string) (*Request, error) {
 	key, csr, err := newRequest(hosts)
 	return &Request{key: key, CSR: csr}, err
@@ -106,7 +104,7 @@ func (g Grant) String() string { return "grant of cluster " + g.ClusterID }
 // GoString hides the secrets from logs.
 func (g Grant) GoString() string { return g.String() }
 
-// Accept takes what was granted.
+// Accept stores the certificate, authorities and secrets granted for r.
 func (k *Keychain) Accept(r *Request, g Grant) error {
 	return k.change(func(rec *record) error {
 		if rec.ClusterID != "" && rec.ClusterID != g.ClusterID {
@@ -143,8 +141,8 @@ func (rec *record) keep(s Secret) {
 	}
 }
 
-// Rename makes the node's certificate one of another cluster, with the same
-// authority and secrets: a cluster that lost its majority goes on under a new id.
+// Rename reissues the node's certificate for another cluster id, with the same authority and secrets. A cluster that
+// lost its majority continues under a new id.
 func (k *Keychain) Rename(clusterID string, a *Authority, now time.Time) error {
 	own := k.live.Load().own.Leaf
 	if own == nil {
@@ -173,19 +171,17 @@ func (k *Keychain) Rename(clusterID string, a *Authority, now time.Time) error {
 // sealSecret is the purpose for which the next secret is sealed under the one before.
 const sealSecret = "next secret"
 
-// SealNext seals a secret under the one before it, for the nodes that hold that.
+// SealNext seals a secret under its predecessor, for the nodes that hold the predecessor.
 func SealNext(under, next Secret) []byte {
 	return under.Seal(sealSecret, fmt.Sprint(next.Epoch), next.Key[:])
 }
 
-// Learn follows the replicated state in a rotation: the authorities that are
-// believed from here on, the secrets that it brings, each sealed under the one
-// before, and the epoch in use. The node's own authority is believed as long as
-// its certificate is of it.
+// Learn updates the keychain from the replicated state during a rotation: the trusted authorities, the new secrets
+// (each sealed under its predecessor), and the epoch in use. The authority that signed the node's current certificate
+// always stays trusted.
 //
-// rev is the revision of that state. A node that starts with an old snapshot sees
-// states once more that it has left behind: Learn takes nothing back for them, or
-// the node would be a stranger to those that would bring it the rest of the log.
+// rev is the revision of that state. A node that starts from an old snapshot replays old states, which Learn ignores.
+// Otherwise the node would stop trusting the peers that must send it the rest of the log.
 func (k *Keychain) Learn(roots [][]byte, sealed []SealedSecret, inUse, rev uint64) error {
 	return k.change(func(rec *record) error {
 		if rev < rec.Rev {

@@ -16,28 +16,26 @@ import (
 
 // Place keeps a keychain's bytes.
 type Place interface {
-	// Read returns os.ErrNotExist where nothing was ever written.
+	// Read returns os.ErrNotExist if nothing was ever written.
 	Read() ([]byte, error)
 	// Write makes b durable before it returns.
 	Write(b []byte) error
 }
 
-// record is what is written. It holds keys in clear: whoever reads it is the
-// node. Its file has mode 0600.
+// record is the stored form of a keychain. Its keys are unencrypted, so anyone who reads it can impersonate the node.
+// Its file has mode 0600.
 type record struct {
 	Format    int      `json:"format"`
 	ClusterID string   `json:"cluster_id"`
 	NodeID    string   `json:"node_id"`
 	Secrets   []Secret `json:"secrets"` // by epoch; old ones open old snapshots
 	InUse     uint64   `json:"in_use"`  // the epoch of the secret to seal with
-	Key       []byte   `json:"key"`     // of the node, SEC 1 DER
+	Key       []byte   `json:"key"`     // the node's key, SEC 1 DER
 	Chain     [][]byte `json:"chain"`   // the node's certificate and its authority's, DER
-	Roots     [][]byte `json:"roots"`   // the authorities whose certificates are believed, DER
-	// Rev is the revision of the replicated state that Secrets, InUse and Roots
-	// were last changed by.
+	Roots     [][]byte `json:"roots"`   // the trusted authorities, DER
+	// Rev is the revision of the replicated state that last changed Secrets, InUse or Roots.
 	Rev uint64 `json:"rev,omitempty"`
-	// Founding is the authority that this node made with its cluster, until it
-	// stands in the replicated state.
+	// Founding is the authority that this node created with its cluster, kept until it is in the replicated state.
 	Founding *Charter `json:"founding,omitempty"`
 }
 
@@ -45,7 +43,7 @@ type record struct {
 type Charter struct {
 	Cert      []byte `json:"cert"`       // DER
 	SealedKey []byte `json:"sealed_key"` // under the secret of epoch 1
-	NotAfter  int64  `json:"not_after"`  // of the founder's own certificate, Unix seconds
+	NotAfter  int64  `json:"not_after"`  // expiry of the founder's certificate, Unix seconds
 }
 
 const (
@@ -54,21 +52,20 @@ const (
 	keptSecrets = 16
 )
 
-// Keychain is what one node holds: its key and certificate, the authorities it
-// believes, the cluster's secrets. Each change is durable before it holds. It is
-// safe for concurrent use; reading doesn't block.
+// Keychain holds one node's key and certificate, the authorities that it trusts, and the cluster's secrets. Each change
+// is durable before it takes effect. It is safe for concurrent use; reads don't block.
 type Keychain struct {
 	place Place
 	id    string
-	// Refuse, if set, is asked about the holder of a certificate that is good
-	// otherwise; its error says why the holder is refused. Set before use.
+	// Refuse, if set, is called with the holder of an otherwise valid certificate, and returns an error to reject the
+	// holder. Set it before use.
 	Refuse func(Holder) error
 
 	mu   sync.Mutex // serializes changes
 	live atomic.Pointer[state]
 }
 
-// state is what holds now. It is replaced, never changed.
+// state is the keychain's current content. It is replaced, never changed.
 type state struct {
 	rec    record
 	own    tls.Certificate // Leaf set; zero without a certificate
@@ -80,15 +77,14 @@ type state struct {
 var (
 	// ErrNoCertificate is returned while the node belongs to no cluster yet.
 	ErrNoCertificate = errors.New("this node has no certificate yet: it belongs to no cluster")
-	// ErrCorruptKeychain is returned for a file that can't be what was written.
+	// ErrCorruptKeychain is returned for a damaged file.
 	ErrCorruptKeychain = errors.New("the keys of this node can't be read (trust.json): restore the file, " +
 		"or remove the node from its cluster, empty its --data-dir and join again with a join token")
 	// ErrOtherNode is returned for the keys of another node.
 	ErrOtherNode = errors.New("the keys in this directory belong to another node")
 )
 
-// OpenKeychain reads what place holds. A place without anything is a node that
-// belongs to no cluster.
+// OpenKeychain reads the keychain in place. An empty place means that the node belongs to no cluster.
 func OpenKeychain(place Place, nodeID string) (*Keychain, error) {
 	k := &Keychain{place: place, id: nodeID}
 	b, err := place.Read()
@@ -122,7 +118,7 @@ func (rec record) open() (*state, error) {
 	}
 	key, err := x509.ParseECPrivateKey(rec.Key)
 	if err != nil {
-		return nil, errors.New("the node's key") // the error may hold a part of it
+		return nil, errors.New("the node's key") // err may contain key material
 	}
 	leaf, err := x509.ParseCertificate(rec.Chain[0])
 	if err != nil {
@@ -148,7 +144,7 @@ func (rec record) open() (*state, error) {
 // errUnchanged is returned by a change that changes nothing: it needs no write.
 var errUnchanged = errors.New("unchanged")
 
-// change writes what f makes of the record, and then lets it hold.
+// change applies f to a copy of the record, stores the result, and then makes it current.
 func (k *Keychain) change(f func(*record) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -178,7 +174,7 @@ func (k *Keychain) change(f func(*record) error) error {
 // Ready reports whether the node has a certificate.
 func (k *Keychain) Ready() bool { return k.live.Load().own.Leaf != nil }
 
-// Holder is whom the node's own certificate is made out to; zero without one.
+// Holder returns the holder of the node's own certificate; zero without one.
 func (k *Keychain) Holder() Holder { return k.live.Load().holder }
 
 // Certificate returns the node's certificate with its chain.
@@ -190,7 +186,7 @@ func (k *Keychain) Certificate() (*tls.Certificate, error) {
 	return &s.own, nil
 }
 
-// NotAfter is the end of the node's certificate; zero without one.
+// NotAfter returns the expiry of the node's certificate; zero without one.
 func (k *Keychain) NotAfter() time.Time {
 	if leaf := k.live.Load().own.Leaf; leaf != nil {
 		return leaf.NotAfter
@@ -198,14 +194,14 @@ func (k *Keychain) NotAfter() time.Time {
 	return time.Time{}
 }
 
-// SignedBy reports whether the node's certificate is of an authority, DER.
+// SignedBy reports whether the given authority (DER) issued the node's certificate.
 func (k *Keychain) SignedBy(authority []byte) bool {
 	chain := k.live.Load().rec.Chain
 	return len(chain) > 1 && string(chain[1]) == string(authority)
 }
 
-// Verify returns the node that a chain is made out to, if an authority that is
-// believed signed it and the node isn't refused.
+// Verify returns the id of the node that a chain was issued to, if a trusted authority signed it and the node isn't
+// refused.
 func (k *Keychain) Verify(chain []*x509.Certificate) (string, error) {
 	s := k.live.Load()
 	if len(chain) == 0 {
@@ -227,15 +223,14 @@ func (k *Keychain) Verify(chain []*x509.Certificate) (string, error) {
 	return h.ID, nil
 }
 
-// Refuses reports whether Refuse rejects the holder of a certificate, whoever
-// signed it: for one that was believed before.
+// Refuses reports whether Refuse rejects a certificate's holder. It doesn't check the signature, so it is only for
+// certificates that were verified before.
 func (k *Keychain) Refuses(leaf *x509.Certificate) bool {
 	h, err := holderOf(leaf)
 	return err != nil || k.Refuse != nil && k.Refuse(h) != nil
 }
 
-// verify checks a leaf against roots. Host names aren't looked at: who answers
-// counts, wherever it answers.
+// verify checks a leaf against roots. It ignores host names: a node's identity counts, not its address.
 func verify(leaf *x509.Certificate, roots []*x509.Certificate) (Holder, error) {
 	pool := x509.NewCertPool()
 	for _, r := range roots {
@@ -272,20 +267,20 @@ func (k *Keychain) Secret(epoch uint64) (Secret, bool) {
 // Current returns the secret to seal with; false without one.
 func (k *Keychain) Current() (Secret, bool) { return k.Secret(k.live.Load().rec.InUse) }
 
-// BackupKey finds the backup key of an epoch, as NewReader wants it.
+// BackupKey returns the backup key of an epoch. It fits the key parameter of NewReader.
 func (k *Keychain) BackupKey(epoch uint64) (BackupKey, bool) {
 	s, ok := k.Secret(epoch)
 	return s.BackupKey(), ok
 }
 
-// Rev is the revision of the replicated state that the node's secrets and
-// authorities were last changed by. One that is older says nothing of them.
+// Rev returns the revision of the replicated state that last changed the node's secrets or authorities. Learn ignores
+// older revisions.
 func (k *Keychain) Rev() uint64 { return k.live.Load().rec.Rev }
 
-// Roots returns the authorities that are believed, DER.
+// Roots returns the trusted authorities, DER.
 func (k *Keychain) Roots() [][]byte { return k.live.Load().rec.Roots }
 
-// Founding returns what the founder has still to bring into the state.
+// Founding returns the charter that the founder has yet to add to the replicated state.
 func (k *Keychain) Founding() (Charter, bool) {
 	if c := k.live.Load().rec.Founding; c != nil {
 		return *c, true

@@ -13,15 +13,14 @@ import (
 // KeySize is the size of secrets and of the keys that derive from them, in bytes.
 const KeySize = 32
 
-// Secret is one version of the cluster's secret. Each node has it on its disk;
-// the replicated state has none but sealed ones.
+// Secret is one version of the cluster's secret. Each node has it on its disk; the replicated state holds secrets only
+// in sealed form.
 type Secret struct {
 	Epoch uint64        `json:"epoch"` // from 1; a rotation makes the next
 	Key   [KeySize]byte `json:"key"`
 }
 
-// The purposes of the keys that derive from a secret. Their texts are part of
-// what is written to disk: they never change.
+// The purposes of the keys derived from a secret. Stored data depends on these strings, so they must never change.
 const (
 	purposeGossip = "botnode gossip"
 	purposeSeal   = "botnode seal "
@@ -55,18 +54,18 @@ func (s Secret) GossipKey() []byte {
 	return k[:]
 }
 
-// BackupKey is the key that snapshots and backups are encrypted with. It opens
-// nothing else: an operator can keep it in another place than the cluster.
+// BackupKey returns the key that encrypts snapshots and backups. It opens nothing else, so an operator can store it
+// outside the cluster.
 func (s Secret) BackupKey() BackupKey {
 	return BackupKey{Epoch: s.Epoch, Key: s.derive(purposeBackup)}
 }
 
-// ErrSealed is returned for what a key doesn't open: it was sealed with another,
-// for another purpose, or was changed.
+// ErrSealed is returned for data that can't be unsealed: it was sealed with another key or for another purpose, or was
+// changed.
 var ErrSealed = errors.New("sealed with another key, or damaged")
 
-// Seal encrypts plain for one purpose and one place in the state: what was
-// sealed for another can't be put in its stead.
+// Seal encrypts plain and binds it to a purpose and a place in the state, so that data sealed for another purpose or
+// place can't be substituted.
 func (s Secret) Seal(purpose, place string, plain []byte) []byte {
 	gcm := s.aead(purpose)
 	nonce := make([]byte, gcm.NonceSize(), gcm.NonceSize()+len(plain)+gcm.Overhead())

@@ -56,10 +56,9 @@ func ParseBackupKey(text string) (BackupKey, error) {
 //
 //	magic[8] version[1] epoch[8] salt[32] | chunks: length[4] (the top bit marks the last) sealed[length]
 //
-// Each chunk is sealed with AES-256-GCM under a key that derives from the backup
-// key and the salt. Its nonce is its number; the head and whether it is the last
-// are authenticated with it. So chunks can't be exchanged, left out, or cut off
-// at the end without being noticed.
+// Each chunk is sealed with AES-256-GCM under a key derived from the backup key and the salt. The nonce is the chunk's
+// number; the additional data covers the stream's header and the last-chunk flag. So swapped or dropped chunks and a
+// truncated end are detected.
 const (
 	streamMagic   = "botncryp"
 	streamVersion = 1
@@ -71,9 +70,9 @@ const (
 // purposeStream keys one stream.
 const purposeStream = "botnode stream"
 
-// NewWriter encrypts what is written to it. about is authenticated with it and
-// stands elsewhere, as a file's header does; it may be nil. Close ends the stream: without it a
-// reader reports that the end is missing. It doesn't close w.
+// NewWriter returns a writer that encrypts to w. about is extra data that is authenticated but stored elsewhere, such
+// as a file's header; it may be nil. Close ends the stream; without it a reader reports a missing end. It doesn't close
+// w.
 func NewWriter(w io.Writer, k BackupKey, about []byte) (io.WriteCloser, error) {
 	head := make([]byte, 0, streamHead)
 	head = append(head, streamMagic...)
@@ -90,7 +89,7 @@ func NewWriter(w io.Writer, k BackupKey, about []byte) (io.WriteCloser, error) {
 // streamBox seals and opens the chunks of one stream.
 type streamBox struct {
 	gcm  cipher.AEAD
-	head []byte // and the hash of what the stream is about
+	head []byte // the stream's header, followed by the hash of about
 	n    uint64 // chunks so far
 }
 
@@ -161,14 +160,13 @@ func (s *streamWriter) Close() error {
 
 // Errors of encrypted streams.
 var (
-	// ErrNoKey is returned for a stream of an epoch whose key isn't at hand.
+	// ErrNoKey is returned for a stream whose epoch's key isn't available.
 	ErrNoKey = errors.New("encrypted with a key that isn't at hand")
 	// ErrDamaged is returned for a stream that was changed or cut off.
 	ErrDamaged = errors.New("the encrypted data is damaged, or ends too soon")
 )
 
-// StreamEpoch looks whether an encrypted stream begins in r, and of which epoch
-// its key is. It takes nothing out of r.
+// StreamEpoch reports whether r starts with an encrypted stream, and the epoch of its key. It consumes nothing.
 func StreamEpoch(r *bufio.Reader) (epoch uint64, encrypted bool) {
 	b, err := r.Peek(streamHead)
 	if err != nil || string(b[:len(streamMagic)]) != streamMagic {
@@ -177,10 +175,8 @@ func StreamEpoch(r *bufio.Reader) (epoch uint64, encrypted bool) {
 	return binary.BigEndian.Uint64(b[len(streamMagic)+1:]), true
 }
 
-// NewReader decrypts a stream; key finds the key of an epoch, and about is what
-// the writer was given. What Read returns
-// is authentic, chunk by chunk; that nothing is missing at the end is certain
-// only once it returned io.EOF.
+// NewReader decrypts a stream. key returns the key of an epoch, and about must be what the writer was given. Read
+// returns only authenticated chunks, but the stream is known to be complete only once Read has returned io.EOF.
 func NewReader(r io.Reader, key func(epoch uint64) (BackupKey, bool), about []byte) (io.Reader, error) {
 	head := make([]byte, streamHead)
 	if _, err := io.ReadFull(r, head); err != nil {
@@ -255,7 +251,7 @@ func (s *streamReader) fill() error {
 	return nil
 }
 
-// cutOff says that a stream ended before its last chunk.
+// cutOff turns an end of input before the last chunk into ErrDamaged.
 func cutOff(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return ErrDamaged
@@ -263,7 +259,7 @@ func cutOff(err error) error {
 	return err
 }
 
-// trailing reports bytes behind the last chunk.
+// trailing returns an error if bytes follow the last chunk.
 func trailing(r io.Reader) error {
 	var b [1]byte
 	switch n, err := r.Read(b[:]); {

@@ -12,18 +12,17 @@ import (
 	"strings"
 )
 
-// JoinToken lets a machine become a node: it shows its secret to the cluster
-// that the fingerprint names, and to nobody else.
+// JoinToken lets a machine become a node. The machine sends the secret only to the cluster that matches the
+// fingerprint.
 type JoinToken struct {
-	ID          string // names it among others; no secret
-	Fingerprint string // of the cluster's authority
+	ID          string // identifies the token; not secret
+	Fingerprint string // fingerprint of the cluster's authority
 	Secret      string
 }
 
 const joinTokenPrefix = "bnjoin"
 
-// NewJoinToken makes a token for the cluster of an authority's certificate, which is
-// that of an epoch.
+// NewJoinToken creates a token for the cluster whose authority in epoch has the given certificate.
 func NewJoinToken(epoch uint64, authority []byte) JoinToken {
 	id, secret := make([]byte, 4), make([]byte, 32)
 	_, _ = rand.Read(id) // never fails
@@ -33,7 +32,7 @@ func NewJoinToken(epoch uint64, authority []byte) JoinToken {
 	}
 }
 
-// JoinTokenEpoch is the epoch of the authority that a join token names, by its id.
+// JoinTokenEpoch returns the authority's epoch that is encoded in a join token's id.
 func JoinTokenEpoch(id string) uint64 {
 	_, text, _ := strings.Cut(id, "-")
 	epoch, _ := strconv.ParseUint(text, 10, 64) // NewJoinToken wrote it
@@ -54,7 +53,7 @@ func (t JoinToken) GoString() string { return t.String() }
 // Hash is what the cluster keeps of the secret.
 func (t JoinToken) Hash() [32]byte { return sha256.Sum256([]byte(t.Secret)) }
 
-// Shown compares, in constant time, a secret with the hash that the cluster has.
+// Shown reports, in constant time, whether a secret matches the hash that the cluster keeps.
 func Shown(secret string, hash [32]byte) bool {
 	sum := sha256.Sum256([]byte(secret))
 	return subtle.ConstantTimeCompare(sum[:], hash[:]) == 1
@@ -78,12 +77,10 @@ func ParseJoinToken(text string) (JoinToken, error) {
 	return t, nil
 }
 
-// ErrOtherCluster is returned when what answers isn't the cluster that a join
-// token was made by.
+// ErrOtherCluster is returned when the other end isn't the cluster that issued the join token.
 var ErrOtherCluster = errors.New("the join token is of another cluster or was made before `botnode tls rotate`, or somebody else answers in the cluster's name")
 
-// Verify checks, before the secret is told, that a chain of certificates ends
-// with the token's authority.
+// Verify checks that a certificate chain ends with the token's authority. Call it before sending the secret.
 func (t JoinToken) Verify(chain []*x509.Certificate) error {
 	for _, root := range chain {
 		if Fingerprint(root.Raw) == t.Fingerprint {
