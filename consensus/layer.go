@@ -114,15 +114,18 @@ const handlersTimeout = time.Second
 
 // wait waits, after Close, until raft's handlers of accepted connections have ended. Raft doesn't wait for them, and
 // they would write to a log that is closed.
-func (l *layer) wait() {
+func (l *layer) wait() { waitAtMost(&l.handlers, handlersTimeout) }
+
+// waitAtMost waits for wg, but no longer than limit.
+func waitAtMost(wg *sync.WaitGroup, limit time.Duration) {
 	ended := make(chan struct{})
 	go func() {
-		l.handlers.Wait()
+		wg.Wait()
 		close(ended)
 	}()
 	select {
 	case <-ended:
-	case <-time.After(handlersTimeout):
+	case <-time.After(limit):
 	}
 }
 

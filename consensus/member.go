@@ -1,11 +1,10 @@
 package consensus
 
 import (
-	"slices"
-
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
@@ -36,12 +35,7 @@ func (r *Raft) replicating(term uint64, id raft.ServerID) bool {
 	if rf == nil || rf.State() != raft.Leader || rf.CurrentTerm() != term {
 		return false
 	}
-	for _, s := range rf.GetConfiguration().Configuration().Servers {
-		if s.ID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(rf.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
 // follows reports whether this node is a follower, not a candidate or leader, in term.
@@ -96,15 +90,15 @@ func (r *Raft) change(ctx context.Context, what, id string, request func() raft.
 	if !r.IsLeader() {
 		return fmt.Errorf("%s %s: %w", what, id, ErrNotLeader)
 	}
-	if err := r.inOffice(ctx, func() error { return request().Error() }); err != nil {
+	if err := r.awaitUnlessRestoring(ctx, func() error { return request().Error() }); err != nil {
 		return fmt.Errorf("%s %s: %w", what, id, err)
 	}
 	return nil
 }
 
-// inOffice is await for operations that may end this node's leadership. It rejects them during a restore, whose outcome
-// only the leader knows.
-func (r *Raft) inOffice(ctx context.Context, f func() error) error {
+// awaitUnlessRestoring is await for operations that may end this node's leadership. It rejects them during a restore,
+// whose outcome only the leader knows.
+func (r *Raft) awaitUnlessRestoring(ctx context.Context, f func() error) error {
 	if !r.tenure.TryRLock() {
 		return ErrRestoring
 	}
@@ -134,11 +128,11 @@ func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
 		return fmt.Errorf("transfer leadership: %w", ErrNotLeader)
 	}
 	if to == "" {
-		return wrapTransfer(r.inOffice(ctx, func() error { return r.raft.LeadershipTransfer().Error() }))
+		return wrapTransfer(r.awaitUnlessRestoring(ctx, func() error { return r.raft.LeadershipTransfer().Error() }))
 	}
 	for _, s := range r.Servers() {
 		if s.ID == to && s.Voter {
-			return wrapTransfer(r.inOffice(ctx, func() error {
+			return wrapTransfer(r.awaitUnlessRestoring(ctx, func() error {
 				return r.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(s.Addr)).Error()
 			}))
 		}

@@ -143,11 +143,11 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 // may be called again with the same index, and keeps the work already done.
 func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
 	conf := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(f.opts.ID), Address: raft.ServerAddress(addr)}}}
-	list, err := f.store.Snapshots.List()
+	done, err := f.Founded(index)
 	if err != nil {
 		return fmt.Errorf("list snapshots: %w", err)
 	}
-	if len(list) == 0 || list[0].Index < index {
+	if !done {
 		_, trans := raft.NewInmemTransport(raft.ServerAddress(addr)) // for the spelling of addresses
 		sink, err := f.store.Snapshots.Create(raft.SnapshotVersionMax, index, term, conf, 1, trans)
 		if err != nil {

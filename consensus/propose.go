@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -203,20 +205,9 @@ const abandonTimeout = time.Second
 func (p *proposals) abandon() {
 	close(p.stop)
 	p.mu.Lock()
-	left := make([]*Future, 0, len(p.open))
-	for f := range p.open {
-		left = append(left, f)
-	}
+	left := slices.Collect(maps.Keys(p.open))
 	p.mu.Unlock()
-	ended := make(chan struct{})
-	go func() {
-		p.wg.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-time.After(abandonTimeout):
-	}
+	waitAtMost(&p.wg, abandonTimeout)
 	for _, f := range left {
 		p.finish(f, 0, nil, Unknown(ErrShutdown))
 	}

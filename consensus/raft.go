@@ -101,7 +101,7 @@ func (r *Raft) start() error {
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
 	r.fsm.committed = r.wire.push.poke
-	rf, err := r.restored(&guardedStable{g, r.store.Vote})
+	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})
 	if err != nil {
 		return err
 	}
@@ -109,10 +109,10 @@ func (r *Raft) start() error {
 	return r.run(rf)
 }
 
-// restored creates raft, which restores the newest readable snapshot and then reads all entries above it. If a newer
+// newRaft creates raft, which restores the newest readable snapshot and then reads all entries above it. If a newer
 // snapshot is damaged, the entries that it covers have not been verified, and raft panics on a damaged one. None of
 // raft's goroutines runs at that point.
-func (r *Raft) restored(stable raft.StableStore) (_ *raft.Raft, err error) {
+func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 	defer func() {
 		p := recover()
 		switch cause, ok := p.(error); {

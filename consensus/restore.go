@@ -79,7 +79,7 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 		return err
 	}
 	b.begin = func() error {
-		if err := r.lastWord(to.Check); err != nil {
+		if err := r.finalCheck(to.Check); err != nil {
 			return err
 		}
 		return r.markRestore(mark)
@@ -87,13 +87,13 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	index := max(to.Index, r.LastIndex()+restoreGap)
 	err = r.raft.Restore(&raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Size: to.Size, Index: index}, b, 0)
 	if !b.giveUp() {
-		r.passOn()
+		r.applyPending()
 		return err
 	}
 	if err != nil {
 		if left, bad := r.restoreLeft(mark); bad == nil && !left && r.ctx.Err() == nil {
 			b.undo() // no snapshot was written (a full disk, say), so nothing has changed
-			r.passOn()
+			r.applyPending()
 			return errors.Join(err, r.unmarkRestore())
 		}
 		if r.ctx.Err() == nil {
@@ -104,9 +104,9 @@ func (r *Raft) restore(to Restoration, b *restoreBody) error {
 	return r.unmarkRestore()
 }
 
-// passOn proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported them as
-// aborted, and applies them only together with an entry that a caller waits for.
-func (r *Raft) passOn() { r.proposals.propose(nil) }
+// applyPending proposes an empty entry after a failed restore, so that pending entries are applied. Raft has reported
+// them as aborted, and applies them only together with an entry that a caller waits for.
+func (r *Raft) applyPending() { r.proposals.propose(nil) }
 
 // restoreGap is how far above the leader's log a restored state is put. An absent node may have a longer log, with
 // uncommitted entries. If it installed a snapshot below the end of that log, raft would delete the log but remember its
@@ -114,9 +114,9 @@ func (r *Raft) passOn() { r.proposals.propose(nil) }
 // than this before its lease ends.
 const restoreGap = 1 << 16
 
-// lastWord calls check once all committed entries are applied. It runs on raft's main loop, so nothing commits
+// finalCheck calls check once all committed entries are applied. It runs on raft's main loop, so nothing commits
 // meanwhile.
-func (r *Raft) lastWord(check func() error) error {
+func (r *Raft) finalCheck(check func() error) error {
 	if check == nil {
 		return nil
 	}

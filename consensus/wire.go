@@ -138,12 +138,12 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return err
 	}
 	if isHeartbeat(req) {
-		return behindEnded(send)
+		return retryDeadConn(send)
 	}
 	for {
 		w.portions.cut(id, req)
 		w.push.sending(id, target, req)
-		err := behindEnded(send)
+		err := retryDeadConn(send)
 		w.push.answered(id, req, resp, err)
 		if !errors.Is(err, errDial) {
 			w.portions.sent(id, req, err)
@@ -164,32 +164,32 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return behindEnded(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
+	return retryDeadConn(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	return behindEnded(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
+	return retryDeadConn(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
 }
 
 // TimeoutNow tells a follower to start an election.
 func (w *wire) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
 	req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return behindEnded(func() error { return w.NetworkTransport.TimeoutNow(id, target, req, resp) })
+	return retryDeadConn(func() error { return w.NetworkTransport.TimeoutNow(id, target, req, resp) })
 }
 
 // endedWithin is the longest that a request takes to fail on a dead connection. A later failure has another cause.
 const endedWithin = 500 * time.Millisecond
 
-// behindEnded sends a request, and retries if the pooled connection turns out to be dead.
+// retryDeadConn sends a request, and retries if the pooled connection turns out to be dead.
 //
 // Raft pools idle connections to each node. After a node's restart all of them are dead, and each fails one request.
 // Raft counts that as a refused vote, so a candidate could needlessly lose up to three elections. Hence one more
 // attempt than the pool has connections. A failed dial isn't retried. Duplicates of raft's requests are harmless.
-func behindEnded(send func() error) error {
+func retryDeadConn(send func() error) error {
 	for range connsPerPeer {
 		begun := time.Now()
 		if err := send(); err == nil || errors.Is(err, errDial) || time.Since(begun) > endedWithin {

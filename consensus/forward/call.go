@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // retryMin and retryMax bound the pause between two attempts of Propose.
@@ -23,7 +24,7 @@ func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 		err error
 	}
 	var maybe error // the first attempt whose outcome is unknown
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		answer := make(chan outcome, 1)
 		err := p.SubmitContext(ctx, cmd, func(res []byte, err error) { answer <- outcome{res, err} })
 		if err == nil {
@@ -40,21 +41,9 @@ func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 		if maybe == nil && !consensus.NotAppended(err) {
 			maybe = err
 		}
-		if errors.Is(err, consensus.ErrClosed) || errors.Is(err, consensus.ErrTooLarge) || !sleep(ctx, pause) {
+		if errors.Is(err, consensus.ErrClosed) || errors.Is(err, consensus.ErrTooLarge) || pause.For(ctx, wait) != nil {
 			return nil, errors.Join(maybe, err, context.Cause(ctx))
 		}
-	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

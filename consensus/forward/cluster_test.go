@@ -18,6 +18,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/cutnet"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -196,7 +197,7 @@ func (c *cluster) proposer(n *testNode, tune func(*Options)) *Proposer {
 	o := Options{
 		Raft: n.Raft, Encode: encode, EncodeResult: encodeResult, SplitResults: splitResults,
 		Caller: c.caller(n.ID(), func(ctx context.Context, to *testNode, req []byte) ([]byte, error) {
-			if !sleep(ctx, rand.N(2*time.Millisecond)) {
+			if pause.For(ctx, rand.N(2*time.Millisecond)) != nil {
 				return nil, ctx.Err()
 			}
 			return ask(ctx, to, n.ID(), req)

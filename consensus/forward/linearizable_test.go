@@ -11,6 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // registerOp is an operation on the toy register: a write of value, or a read.
@@ -130,7 +131,7 @@ func (c *cluster) registerClient(ctx context.Context, h *history, id int, n *tes
 			value, _ := n.state.read()
 			h.add(id, registerOp{}, call, value, h.now())
 		} else {
-			sleep(ctx, time.Millisecond)
+			_ = pause.For(ctx, time.Millisecond)
 		}
 	}
 }

@@ -172,10 +172,7 @@ func (p *Proposer) enqueue(cmd []byte, done func([]byte, error)) (<-chan struct{
 	}
 	p.queue = append(p.queue, command{cmd, done, time.Now()})
 	p.queued += len(cmd)
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	p.poke()
 	return nil, nil
 }
 
