@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // acceptLoop accepts until Close.
@@ -21,7 +23,7 @@ func (t *Transport) acceptLoop() {
 			}
 			// Out of descriptors, most likely: wait for some to be closed.
 			t.log.Warn("cluster port can't accept", zap.String("code", "cluster-accept"), zap.Error(err))
-			if !sleep(t.ctx, 50*time.Millisecond) {
+			if pause.For(t.ctx, 50*time.Millisecond) != nil {
 				return
 			}
 			continue
@@ -95,7 +97,7 @@ func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	wrapped := t.wrapServer(raw)
 	h, err := readHeader(wrapped)
 	if err != nil {
-		return nil, 0, t.asForeign(raw, err)
+		return nil, 0, t.refuseOtherProtocol(raw, err)
 	}
 	release, answer, note := t.decide(wrapped, h)
 	if _, err := wrapped.Write(t.header(answer, note).append(nil)); err != nil {
@@ -139,9 +141,9 @@ func (t *Transport) header(k kind, note string) header {
 	}
 }
 
-// asForeign turns the error of a caller that speaks another protocol into a refusal. On a TLS mismatch it also sends
-// the refusal to the caller.
-func (t *Transport) asForeign(raw net.Conn, err error) error {
+// refuseOtherProtocol turns the error of a caller that speaks another protocol into a refusal. On a TLS mismatch it
+// also sends the refusal to the caller.
+func (t *Transport) refuseOtherProtocol(raw net.Conn, err error) error {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
 	case noTLS || errors.Is(err, errTLS):

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // LinkState is what is known of a watched peer.
@@ -121,7 +123,7 @@ func (l *link) run(ctx context.Context) {
 			// A dying process closes its descriptors one after another: a dial
 			// may still slip into its listener's queue. Ask again.
 			resets++
-			sleep(ctx, time.Duration(resets)*100*time.Microsecond)
+			_ = pause.For(ctx, time.Duration(resets)*100*time.Microsecond)
 			continue
 		}
 		l.down(err)
