@@ -59,7 +59,7 @@ type record struct {
 	NodeID      string `json:"node_id"`
 	ClusterID   string `json:"cluster_id,omitempty"`    // set once, by Adopt
 	Bootstrap   string `json:"bootstrapping,omitempty"` // a cluster id that Bootstrap chose and Adopt hasn't confirmed
-	Joining     string `json:"joining,omitempty"`       // address of the peer being joined; ClusterID and Bootstrap are then empty
+	Joining     string `json:"joining,omitempty"`       // the peer's address; ClusterID and Bootstrap are then empty
 	AwaitsVote  bool   `json:"awaits_vote,omitempty"`   // admitted, but not a voter yet
 	Incarnation uint64 `json:"incarnation"`             // the highest ever given out
 	Diverged    string `json:"diverged,omitempty"`      // why the node must not start any more

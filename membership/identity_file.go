@@ -40,6 +40,6 @@ func lockDir(path string) (*flock.Flock, error) {
 		}
 		return nil, ErrDirInUse
 	}
-	_ = os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o600) // fails on Windows, where a locked file can't be written
+	_ = os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o600) // Windows rejects writes to a locked file
 	return lock, nil
 }

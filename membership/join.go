@@ -102,7 +102,7 @@ func refuse(reason error, hint string) Decision {
 
 // CheckJoinTarget rejects a malformed peer address, or the node's own, before anything is sent or marked.
 func CheckJoinTarget(selfAddr, peer string) error {
-	if _, err := joinTarget(peer); err != nil {
+	if err := checkHostPort(peer); err != nil {
 		return err
 	}
 	if SameAddr(selfAddr, peer) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // errNoKeys is returned by the port while gossip has no key yet.
@@ -35,10 +36,5 @@ func (m *Membership) SetKeys(keys [][]byte) error {
 }
 
 func containsKey(keys [][]byte, k []byte) bool {
-	for _, have := range keys {
-		if bytes.Equal(have, k) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(keys, func(have []byte) bool { return bytes.Equal(have, k) })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/seldom"
 )
 
@@ -57,7 +58,7 @@ func (o *Options) validate() error {
 	if o.Meta.ID == "" || len(o.Meta.name()) > maxName {
 		return fmt.Errorf("membership: node id %q must have 1 to 100 bytes", o.Meta.ID)
 	}
-	if _, err := joinTarget(o.Meta.ClusterAddr); err != nil {
+	if err := checkHostPort(o.Meta.ClusterAddr); err != nil {
 		return fmt.Errorf("membership: cluster address: %w", err)
 	}
 	if o.ProbeInterval <= 0 {
@@ -203,11 +204,10 @@ func (m *Membership) Join(addrs []string) (int, error) {
 	}
 	targets := make([]string, 0, len(addrs))
 	for _, a := range addrs {
-		t, err := joinTarget(a)
-		if err != nil {
+		if err := checkHostPort(a); err != nil {
 			return 0, err
 		}
-		ips, err := m.port.names.all(t)
+		ips, err := m.port.names.all(a)
 		if err != nil {
 			m.o.Logger.Debug("a name that can't be resolved", zap.String("addr", a), zap.Error(err))
 		}
@@ -344,18 +344,11 @@ func (m *Membership) addrOf(name string) string {
 
 // rejoin periodically tries to join dead members.
 func (m *Membership) rejoin() {
-	tick := time.NewTicker(m.o.RejoinInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-m.ctx.Done():
-			return
-		}
+	pause.Every(m.ctx, m.o.RejoinInterval, func(time.Time) {
 		for _, x := range m.Members() {
 			if x.Status == Dead && m.ctx.Err() == nil {
 				_, _ = m.Join([]string{x.ClusterAddr}) // memberlist logs the error
 			}
 		}
-	}
+	})
 }

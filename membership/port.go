@@ -178,14 +178,14 @@ func (p *port) Shutdown() error {
 	return nil
 }
 
-// joinTarget checks that addr is a host:port. memberlist would query the DNS for a host without a port.
-func joinTarget(addr string) (string, error) {
+// checkHostPort checks that addr is a host:port. memberlist would query the DNS for a host without a port.
+func checkHostPort(addr string) error {
 	host, portText, err := net.SplitHostPort(addr)
 	if err != nil {
-		return "", fmt.Errorf("%q: want host:port: %w", addr, err)
+		return fmt.Errorf("%q: want host:port: %w", addr, err)
 	}
 	if n, err := strconv.ParseUint(portText, 10, 16); err != nil || n == 0 || host == "" {
-		return "", fmt.Errorf("%q: want host:port", addr)
+		return fmt.Errorf("%q: want host:port", addr)
 	}
-	return addr, nil
+	return nil
 }
