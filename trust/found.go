@@ -2,6 +2,7 @@ package trust
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/x509"
 	"errors"
@@ -117,9 +118,7 @@ func (k *Keychain) Accept(r *Request, g Grant) error {
 		for _, s := range g.Secrets {
 			rec.keep(s)
 		}
-		if g.InUse > rec.InUse {
-			rec.InUse = g.InUse
-		}
+		rec.InUse = max(rec.InUse, g.InUse)
 		return rec.hold(r.key, g.Cert)
 	})
 }
@@ -131,11 +130,11 @@ func (rec *record) believe(root []byte) {
 }
 
 func (rec *record) keep(s Secret) {
-	if slices.ContainsFunc(rec.Secrets, func(have Secret) bool { return have.Epoch == s.Epoch }) {
+	if _, ok := rec.secret(s.Epoch); ok {
 		return
 	}
 	rec.Secrets = append(rec.Secrets, s)
-	slices.SortFunc(rec.Secrets, func(a, b Secret) int { return int(a.Epoch) - int(b.Epoch) }) //nolint:gosec // small
+	slices.SortFunc(rec.Secrets, func(a, b Secret) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	if n := len(rec.Secrets); n > keptSecrets {
 		rec.Secrets = rec.Secrets[n-keptSecrets:]
 	}
@@ -193,7 +192,7 @@ func (k *Keychain) Learn(roots [][]byte, sealed []SealedSecret, inUse, rev uint6
 				return err
 			}
 		}
-		if !slices.ContainsFunc(rec.Secrets, func(s Secret) bool { return s.Epoch == inUse }) {
+		if _, ok := rec.secret(inUse); !ok {
 			return fmt.Errorf("the secret of epoch %d: %w", inUse, ErrNoKey)
 		}
 		rec.InUse = inUse
@@ -216,21 +215,17 @@ type SealedSecret struct {
 }
 
 func (rec *record) unseal(s SealedSecret) error {
-	for _, have := range rec.Secrets {
-		if have.Epoch == s.Epoch {
-			return nil
-		}
-	}
-	for _, under := range rec.Secrets {
-		if under.Epoch != s.Under {
-			continue
-		}
-		key, err := under.Unseal(sealSecret, fmt.Sprint(s.Epoch), s.Box)
-		if err != nil || len(key) != KeySize {
-			return fmt.Errorf("the secret of epoch %d: %w", s.Epoch, ErrSealed)
-		}
-		rec.keep(Secret{Epoch: s.Epoch, Key: [KeySize]byte(key)})
+	if _, ok := rec.secret(s.Epoch); ok {
 		return nil
 	}
-	return fmt.Errorf("the secret of epoch %d is sealed under that of epoch %d: %w", s.Epoch, s.Under, ErrNoKey)
+	under, ok := rec.secret(s.Under)
+	if !ok {
+		return fmt.Errorf("the secret of epoch %d is sealed under that of epoch %d: %w", s.Epoch, s.Under, ErrNoKey)
+	}
+	key, err := under.Unseal(sealSecret, fmt.Sprint(s.Epoch), s.Box)
+	if err != nil || len(key) != KeySize {
+		return fmt.Errorf("the secret of epoch %d: %w", s.Epoch, ErrSealed)
+	}
+	rec.keep(Secret{Epoch: s.Epoch, Key: [KeySize]byte(key)})
+	return nil
 }

@@ -255,8 +255,10 @@ func (k *Keychain) Secrets() (all []Secret, inUse uint64) {
 }
 
 // Secret returns the secret of an epoch.
-func (k *Keychain) Secret(epoch uint64) (Secret, bool) {
-	for _, s := range k.live.Load().rec.Secrets {
+func (k *Keychain) Secret(epoch uint64) (Secret, bool) { return k.live.Load().rec.secret(epoch) }
+
+func (rec *record) secret(epoch uint64) (Secret, bool) {
+	for _, s := range rec.Secrets {
 		if s.Epoch == epoch {
 			return s, true
 		}
