@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // retryMin and retryMax bound the pause between two attempts of Propose.
@@ -15,15 +16,15 @@ const (
 	retryMax = 100 * time.Millisecond
 )
 
-// Propose proposes a command until it is applied or ctx ends, also when the leader changes. It sends the same bytes
-// again, since a command is idempotent. If ctx ends, the error says whether an attempt may have been appended.
+// Propose retries a command, across leader changes, until it is applied or ctx ends. It resends the same bytes, since
+// commands are idempotent. If ctx ends, the error says whether an attempt may have been appended.
 func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 	type outcome struct {
 		res []byte
 		err error
 	}
 	var maybe error // the first attempt whose outcome is unknown
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		answer := make(chan outcome, 1)
 		err := p.SubmitContext(ctx, cmd, func(res []byte, err error) { answer <- outcome{res, err} })
 		if err == nil {
@@ -40,21 +41,9 @@ func (p *Proposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 		if maybe == nil && !consensus.NotAppended(err) {
 			maybe = err
 		}
-		if errors.Is(err, consensus.ErrClosed) || errors.Is(err, consensus.ErrTooLarge) || !sleep(ctx, pause) {
+		if errors.Is(err, consensus.ErrClosed) || errors.Is(err, consensus.ErrTooLarge) || pause.For(ctx, wait) != nil {
 			return nil, errors.Join(maybe, err, context.Cause(ctx))
 		}
-	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
