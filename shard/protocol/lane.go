@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// laneKey names a lane. While a turn of a handler has stepped aside, that handler
-// has a lane of its own beside the common one: then only its own events wait for it.
+// laneKey names a lane. While one of a handler's turns has stepped aside, the handler has its own lane beside the
+// common one, so that only its own turns wait for it.
 type laneKey struct {
 	bot     string
 	shard   fsm.ShardKey
@@ -16,18 +16,18 @@ type laneKey struct {
 	handler string
 }
 
-// lane holds the turns that begin one entry after the other, by position.
+// lane holds turns that begin one entry at a time, in order of position.
 type lane struct {
 	key   laneKey
-	turns []*want // some of which may have left it
-	left  int     // how many have
-	past  int     // how many at the front have left or passed, at least
-	on    *want   // the one that may have begun, where they take turns
-	ready bool    // it is to be looked at
+	turns []*want // may include turns that have left the lane
+	left  int     // number of turns that have left
+	past  int     // at least this many leading turns have left or passed
+	on    *want   // in a strict lane, the turn last allowed to begin
+	ready bool    // listed in Lanes.queue
 	// slow counts, by handler, the turns that have stepped aside and those that
 	// wait in the handler's own lane.
 	slow   map[string]int
-	common *lane // beside which this one is a handler's own
+	common *lane // for a handler's own lane, the common lane
 }
 
 // laneOf finds the lane that a turn waits in, nil for none.
@@ -95,7 +95,7 @@ func (ln *lane) slowed(handler string) {
 	ln.slow[handler]++
 }
 
-// caughtUp takes back one slowed.
+// caughtUp undoes one call of slowed.
 func (l *Lanes) caughtUp(ln *lane, handler string) {
 	if ln.slow[handler]--; ln.slow[handler] <= 0 {
 		delete(ln.slow, handler)
@@ -103,7 +103,7 @@ func (l *Lanes) caughtUp(ln *lane, handler string) {
 	l.tidy(ln)
 }
 
-// wake has a lane looked at. A lane of which this node runs nothing needn't be.
+// wake queues a lane to be examined. Callers may skip lanes in which this node runs nothing.
 func (l *Lanes) wake(ln *lane) {
 	if ln != nil && !ln.ready {
 		ln.ready = true
@@ -129,8 +129,8 @@ func (l *Lanes) leave(t *want) {
 	}
 }
 
-// shrink forgets turns that have left: at the front at once, and behind that when
-// they are the most. So a turn is moved a few times, however long the lane is.
+// shrink removes turns that have left: at once from the front, and from the rest when they are the majority. So each
+// turn is copied only a few times, however long the lane is.
 func (ln *lane) shrink() {
 	for len(ln.turns) > 0 && ln.turns[0].lane != ln {
 		shift(&ln.turns)
@@ -142,7 +142,7 @@ func (ln *lane) shrink() {
 	}
 }
 
-// tidy forgets a lane that has nothing left.
+// tidy forgets an empty lane.
 func (l *Lanes) tidy(ln *lane) {
 	if len(ln.turns) > 0 || len(ln.slow) > 0 || l.lanes[ln.key] != ln {
 		return
@@ -154,13 +154,12 @@ func (l *Lanes) tidy(ln *lane) {
 	}
 }
 
-// maxSpare bounds the lanes that are kept to be used again.
+// maxSpare bounds the lanes kept for reuse.
 const maxSpare = 256
 
-// stepAside has the lane go on without a turn that fails or takes long. From then
-// on the entries behind it that the same handler wants wait in a lane of their own.
-// So a handler that hangs at each event costs the others one second in all, not one
-// each time.
+// stepAside lets a lane go on without a turn that fails or is slow. From then on the same handler's later turns wait
+// in a lane of their own. So a handler that hangs at every event delays the others by one second in total, not by one
+// second per event.
 func (l *Lanes) stepAside(t *want) {
 	ln := t.lane
 	if ln == nil || ln.key.line.strict {
@@ -176,9 +175,9 @@ func (l *Lanes) stepAside(t *want) {
 	}
 }
 
-// overdue has the lane go on without a turn that it has waited for long enough. One
-// that has spent that time waiting for a place is not slow itself: it goes into its
-// handler's own lane, where the next one waits for it.
+// overdue lets a lane go on without a turn that has blocked it for Aside. A turn that spent part of that time waiting
+// for a place is not slow itself. It moves to its handler's own lane, where the handler's next turn still waits for
+// it.
 func (l *Lanes) overdue(t *want) {
 	ln := t.lane
 	if t.job.entry.Runner != l.Self || t.begun == 0 && t.phase != waiting {
@@ -191,7 +190,7 @@ func (l *Lanes) overdue(t *want) {
 	}
 }
 
-// part moves what is left of a handler into the handler's own lane.
+// part moves a handler's remaining turns into the handler's own lane.
 func (l *Lanes) part(ln *lane, handler string) {
 	var rest, own []*want
 	for _, t := range ln.turns {
@@ -215,7 +214,7 @@ func (l *Lanes) part(ln *lane, handler string) {
 	l.wake(beside)
 }
 
-// back has a lane know that a turn which had stepped aside is over.
+// back tells a lane that a turn which had stepped aside is over.
 func (l *Lanes) back(t *want) {
 	if ln := t.aside; ln != nil {
 		t.aside = nil
@@ -232,7 +231,7 @@ func (l *Lanes) look(ln *lane, now Time) {
 		return
 	}
 	if ln.key.line.strict && ln.on != nil && ln.on.lane == ln && ln.on.active() {
-		return // the handlers of an event take turns as well
+		return // in a strict lane, one event's handlers also run one at a time
 	}
 	first := ln.turns[ln.past].job
 	for _, t := range ln.turns[ln.past:] {
@@ -259,8 +258,8 @@ func (l *Lanes) look(ln *lane, now Time) {
 // over reports whether a lane needn't wait for one of its turns.
 func (ln *lane) over(t *want) bool { return t.lane != ln || t.phase == passed }
 
-// first reports whether all that is before a turn is over, where nothing steps aside. An entry that
-// was over may have come back since the turn was listed: its acknowledgement was refused.
+// first reports whether all earlier entries in a turn's strict lane are over; in other lanes it is always true. An
+// entry may have come back since the turn was listed, if its acknowledgement was refused.
 func (t *want) first() bool {
 	ln := t.lane
 	if ln == nil || !ln.key.line.strict {
@@ -274,7 +273,7 @@ func (t *want) first() bool {
 	return true
 }
 
-// may reports whether a turn that its lane has come to can begin, and isn't listed yet.
+// may reports whether a turn at the head of its lane is due and not listed yet.
 func (l *Lanes) may(t *want, now Time) bool { return !t.queued && l.due(t, now) }
 
 // due reports whether this node is to run a turn, and its time has come.

@@ -13,55 +13,52 @@ type EntryKey struct {
 	Pos uint64
 }
 
-// Lanes says which handlers may begin at which entries of the journal on this
-// node. It mirrors the pending entries of the applied state, whoever runs them.
-// One goroutine uses it.
+// Lanes decides which handlers may begin at which journal entries on this node. It mirrors all pending entries of the
+// applied state, including those that other nodes run. One goroutine uses it.
 //
-// A turn begins iff its entry's runner is this node, it isn't running, what is
-// before it in its lane is over or has stepped aside, and its handler has a place
-// left. A turn steps aside when it fails or has taken longer than Aside: its lane
-// goes on, and its own further attempts hold up nobody.
+// A turn begins iff its entry's runner is this node, it isn't running, the turns before it in its lane are over or
+// have stepped aside, and its handler has a place left. A turn steps aside when it fails or takes longer than Aside:
+// its lane goes on, and its further attempts block no other turn.
 type Lanes struct {
 	// Self is this node's process.
 	Self fsm.NodeRef
-	// AloneFrom is how many runners have to die until an entry that each of them ran is
-	// run alone. A Fail records that first.
+	// AloneFrom is how many runners must die while running an entry before that entry runs alone. A Fail records this
+	// in the log first.
 	AloneFrom uint32
-	// Aside is how long a turn holds up what is behind it, at most.
+	// Aside is the longest that a turn blocks the turns behind it.
 	Aside Time
-	// Places bounds the turns of one handler at a time.
+	// Places bounds the concurrent turns of one handler.
 	Places int
-	// Order returns the order that a handler wants its events in; nil for the usual.
+	// Order returns the order in which a handler wants its events. Nil means OrderUsual.
 	Order func(bot, handler string) Order
-	// Worthless reports whether an entry has come to be of no use to a handler. Such a
-	// turn needs no place: it is over at once. Nil for never.
+	// Worthless reports whether an entry has become useless to a handler. Such a turn ends at once, so it may exceed
+	// Places. Nil means never.
 	Worthless func(e *fsm.Entry, handler string) bool
 
 	generation uint64
 
 	jobs    map[EntryKey]*job
 	lanes   map[laneKey]*lane
-	spare   []*lane // that have nothing left, to be used again
-	queue   []*lane // to be looked at, in the order in which they changed
-	loose   []*want // the same for turns that no lane holds back
-	ready   []*want // that may begin, in order
+	spare   []*lane // empty lanes, kept for reuse
+	queue   []*lane // lanes to examine, in the order in which they changed
+	loose   []*want // turns without a lane to examine
+	ready   []*want // turns that may begin, in order
 	places  map[placesKey]*places
-	crowded []*places // that turns wait for
+	crowded []*places // places with waiting turns
 	delayed delayed   // turns that wait for a time
 	delays  uint64
-	watched []delay // turns that hold up others, since when
-	telling []*job  // with a failure that the log has to hear of
+	watched []delay // turns that block others, and since when
+	telling []*job  // jobs with a failure to record in the log
 
 	running int
-	busy    int // of these, for less than Aside: one of them may yet end the process
+	busy    int // turns running for less than Aside, which may yet crash the process
 
 	// suspects are entries that have outlived too many runners. They run alone.
 	suspects []*job
 	blamed   int   // entries to be run here that have outlived AloneFrom runners
-	others   bool  // one has had its turn: what else is ready begins before the next
-	alone    *want // that runs alone, for less than Aside
-	// awaited is the suspect whose record, or whose outcome, is on its way into the
-	// log; nil for none. Nothing begins meanwhile.
+	others   bool  // a suspect has just run, so other ready turns go before the next suspect
+	alone    *want // the turn that runs alone, for at most Aside
+	// awaited is the suspect whose record or outcome is in flight to the log, or nil. No turn begins meanwhile.
 	awaited *job
 }
 
@@ -81,7 +78,7 @@ func (l *Lanes) clear() {
 	}
 }
 
-// Generation returns the one that the entries are of: that of the last Reset.
+// Generation returns the entries' generation, as set by the last Reset.
 func (l *Lanes) Generation() uint64 { return l.generation }
 
 // Len returns the number of entries that are left, and how many turns run here.
@@ -93,8 +90,8 @@ func (l *Lanes) Runs(e EntryKey) bool {
 	return j != nil && j.entry.Runner == l.Self
 }
 
-// Apply takes what an entry of the log did to the journal. It returns the turns
-// that must be cancelled, since another node runs their entry now or it is gone.
+// Apply mirrors a log entry's changes to the journal. It returns the turns that must be cancelled because their entry
+// is gone or has another runner.
 func (l *Lanes) Apply(c fsm.Changes) (cancel []*Turn) {
 	for _, e := range c.Added {
 		l.add(e)
@@ -112,9 +109,9 @@ func (l *Lanes) Apply(c fsm.Changes) (cancel []*Turn) {
 	return cancel
 }
 
-// Reset replaces all entries, as after a restore. Turns that are under way go on
-// if their entries are among them and the generation is the same: in another one a
-// position may be another event's. The others are returned to be cancelled.
+// Reset replaces all entries, as after a restore. A running turn continues if its entry remains and the generation is
+// the same; in another generation its position may belong to another event. Reset returns the other running turns, to
+// be cancelled.
 func (l *Lanes) Reset(generation uint64, entries []*fsm.Entry) (cancel []*Turn) {
 	left := make(map[EntryKey]bool, len(entries))
 	if generation == l.generation {
@@ -159,7 +156,7 @@ func (l *Lanes) add(e *fsm.Entry) {
 	}
 }
 
-// join adds a handler's turn to an entry, after a number of attempts.
+// join adds a handler's turn to an entry; count is the number of attempts so far.
 func (l *Lanes) join(j *job, handler string, count uint32) {
 	t := j.want(handler)
 	t.count = count
@@ -171,7 +168,7 @@ func (l *Lanes) join(j *job, handler string, count uint32) {
 	}
 }
 
-// stir has a turn looked at that may begin now.
+// stir queues a turn, or its lane, to be examined, since the turn may be able to begin.
 func (l *Lanes) stir(t *want) {
 	if t.lane != nil {
 		l.wake(t.lane)
@@ -180,7 +177,7 @@ func (l *Lanes) stir(t *want) {
 	}
 }
 
-// remove forgets an entry that nobody wants any more.
+// remove forgets an entry that is no longer pending.
 func (l *Lanes) remove(j *job) (cancel []*Turn) {
 	delete(l.jobs, EntryKey{j.entry.Bot, j.entry.Pos})
 	for _, t := range j.turns {
@@ -205,8 +202,8 @@ func (l *Lanes) drop(t *want) (cancel []*Turn) {
 	return cancel
 }
 
-// alter takes what has become of an entry. unsure: not all of its changes were
-// seen, so it may have been another node's in between.
+// alter handles a changed entry. unsure means that some changes may have been missed, so another node may have been
+// the runner in between.
 func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 	was := j.entry
 	j.entry = e
@@ -227,7 +224,7 @@ func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 			}
 			t.forget()
 			if was.Runner == l.Self {
-				l.wake(t.lane) // which may have counted on it
+				l.wake(t.lane) // the lane may have counted the turn as over
 			}
 		case retried && t.phase == failed:
 			t.forget()
@@ -245,7 +242,7 @@ func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 	j.turns = kept
 	for _, h := range e.Handlers {
 		if j.find(h) == nil {
-			l.join(j, h, 0) // an operator has put it back
+			l.join(j, h, 0) // an operator has retried its dead letter
 		}
 	}
 	if moved || retried || counted {

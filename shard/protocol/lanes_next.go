@@ -8,12 +8,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Next returns the turns to begin now, and marks them running. record are the
-// commands that the log needs before others may begin: failures, and entries that are
-// about to run alone.
+// Next returns the turns to begin now, and marks them running. record holds the commands that the log needs before
+// other turns may begin: failures, and entries that are about to run alone.
 //
-// From the record of a suspect on, until its outcome is applied or it has run for
-// Aside, nothing else begins here: what a death would give up is that one alone.
+// Once a suspect is recorded, nothing else begins here until its outcome is applied or it has run for Aside. So if
+// the process dies, only the suspect is given up.
 func (l *Lanes) Next(now Time) (start []*Turn, record []*fsm.Fail) {
 	record = l.tell()
 	l.pass(now)
@@ -35,8 +34,8 @@ func (l *Lanes) Next(now Time) (start []*Turn, record []*fsm.Fail) {
 	}
 }
 
-// pass has turns step aside that have held up others for long enough, and looks at
-// those whose time has come.
+// pass handles the passing of time: turns that have blocked others for Aside step aside, and delayed turns that are
+// due are queued.
 func (l *Lanes) pass(now Time) {
 	for len(l.watched) > 0 && l.watched[0].at+l.Aside <= now {
 		w := shift(&l.watched)
@@ -54,10 +53,10 @@ func (l *Lanes) pass(now Time) {
 	}
 }
 
-// watch notes since when a turn has held up others.
+// watch records that a turn blocks others from now on.
 func (l *Lanes) watch(t *want, now Time) { l.watched = append(l.watched, delay{t: t, at: now}) }
 
-// trust counts a turn no longer among those that may end the process.
+// trust stops counting a turn among those that may yet crash the process.
 func (l *Lanes) trust(t *want) {
 	if t.begun == 0 {
 		return
@@ -69,7 +68,7 @@ func (l *Lanes) trust(t *want) {
 	}
 }
 
-// gather finds the turns that may begin, but for the places of their handlers.
+// gather lists the turns that may begin if their handlers have a place.
 func (l *Lanes) gather(now Time) {
 	lanes := l.queue
 	l.queue = nil
@@ -90,13 +89,13 @@ func (l *Lanes) gather(now Time) {
 func (l *Lanes) offer(t *want) {
 	t.queued = true
 	if t.job.entry.Alone {
-		l.suspect(t.job, true) // nothing else begins while the log has it as running alone
+		l.suspect(t.job, true) // nothing else begins while the log marks the entry as running alone
 		return
 	}
 	l.ready = append(l.ready, t)
 }
 
-// begin begins what is ready. A turn that has to let one before it go first has its lane looked at
+// begin starts the turns that are ready. It loops, since a turn that must yield to an earlier one queues its lane
 // again.
 func (l *Lanes) begin(now Time) (start []*Turn) {
 	for {
@@ -108,8 +107,7 @@ func (l *Lanes) begin(now Time) (start []*Turn) {
 	}
 }
 
-// listed begins the turns that are listed, as far as there are places. What waits for one
-// already goes first.
+// listed starts the listed turns for which there are places. Turns that already wait for a place go first.
 func (l *Lanes) listed(now Time) (start []*Turn) {
 	ready := l.ready
 	l.ready = nil
@@ -129,7 +127,7 @@ func (l *Lanes) listed(now Time) (start []*Turn) {
 // valid reports whether a turn that is listed may still begin, and unlists it if not.
 func (l *Lanes) valid(t *want) bool {
 	switch {
-	case !t.queued: // it has begun as a suspect's
+	case !t.queued: // question has already started it
 		return false
 	case t.gone || t.phase != waiting || t.job.entry.Runner != l.Self:
 		t.queued = false
@@ -181,15 +179,14 @@ func (l *Lanes) placesOf(t *want) *places {
 	if p == nil {
 		p = &places{limit: l.Places}
 		if k.interactions {
-			p.limit *= 4 // they have one handler for all commands, and no lane that would hold them back
+			p.limit *= 4 // one handler serves all commands, and no lane throttles interactions
 		}
 		l.places[k] = p
 	}
 	return p
 }
 
-// room reports whether there is a place for a turn. Those that are over at once
-// have as many again.
+// room reports whether there is a place for a turn. Worthless turns end at once, and may use up to twice the limit.
 func (l *Lanes) room(p *places, t *want) bool {
 	return p.used < p.limit || p.used < 2*p.limit && l.Worthless != nil && l.Worthless(t.job.entry, t.handler)
 }
@@ -212,7 +209,7 @@ func (l *Lanes) run(t *want, now Time) *Turn {
 	return t.run
 }
 
-// suspect lists an entry among the suspects, of which the first is the next.
+// suspect adds an entry to the queue of suspects, at the front if first is set.
 func (l *Lanes) suspect(j *job, first bool) {
 	if j.suspect {
 		return
@@ -225,7 +222,7 @@ func (l *Lanes) suspect(j *job, first bool) {
 	}
 }
 
-// question begins a handler of the first suspect, or records that it is about to.
+// question starts a handler of the first suspect, or first returns the Fail that marks it as running alone.
 func (l *Lanes) question(now Time) (start []*Turn, record []*fsm.Fail) {
 	for len(l.suspects) > 0 {
 		j := l.suspects[0]
@@ -259,7 +256,7 @@ func (l *Lanes) question(now Time) (start []*Turn, record []*fsm.Fail) {
 	return nil, nil
 }
 
-// Deadline returns the earliest time at which Next may have more to say.
+// Deadline returns the earliest time at which Next may have new work.
 func (l *Lanes) Deadline() (at Time, ok bool) {
 	for len(l.watched) > 0 && !l.watched[0].holds() {
 		shift(&l.watched)
@@ -273,5 +270,5 @@ func (l *Lanes) Deadline() (at Time, ok bool) {
 	return at, ok
 }
 
-// holds reports whether a turn still holds up others as it did when it was watched.
+// holds reports whether a watch is still current: its turn has blocked others since d.at.
 func (d delay) holds() bool { return d.t.begun == d.at || d.t.since == d.at }

@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// over takes back what run has marked. It returns nil if the outcome is of no
-// interest any more, and whether the turn ran alone.
+// over undoes the bookkeeping of run. It returns the turn, or nil if its outcome no longer matters, and whether it
+// ran alone.
 func (l *Lanes) over(r *Turn) (t *want, alone bool) {
 	t = r.of
 	if t.run != r {
@@ -27,36 +27,35 @@ func (l *Lanes) over(r *Turn) (t *want, alone bool) {
 	return t, alone
 }
 
-// Returned says that a handler which had been given up as hanging has returned after all.
-// Only then is its place free, so that handlers that never return can't pile up.
+// Returned records that a handler which was given up as hanging has returned after all. Only then is its place freed,
+// so that handlers that never return can't pile up.
 func (l *Lanes) Returned(r *Turn) { l.placesOf(r.of).used-- }
 
-// Passed says that a turn is over and that its acknowledgement is on its way. That
-// one depends on nothing that was read, so it won't be refused, and the lane goes
-// on before it is applied.
+// Passed records that a turn is over and its acknowledgement is in flight. The acknowledgement depends on no reads,
+// so it can't conflict, and the lane goes on before it is applied.
 func (l *Lanes) Passed(r *Turn) {
 	t, alone := l.over(r)
 	switch {
 	case t == nil:
 	case t.left:
-		l.later(t) // it may have been refused in between
+		l.later(t) // the acknowledgement may have been refused while another node had the entry
 	case t.job.entry.Attempts > 0 || t.job.entry.Alone:
-		// It may be here because something ended its runner. The first entry that
-		// is left in the lane is blamed for a death: this one until it is gone.
+		// This entry may have crashed an earlier runner. A death is blamed on the first entry left in the lane, so
+		// the lane waits until this entry is gone.
 		l.settle(t, alone)
 	default:
 		t.phase, t.since = passed, 0
 	}
 }
 
-// Settled says that a turn is over and that its outcome is in the log, where this
-// node may not have applied it yet. refused: since another node runs the entry.
+// Settled records that a turn is over and its outcome is in the log, though perhaps not yet applied here. refused
+// means that the log rejected the acknowledgement because another node runs the entry.
 func (l *Lanes) Settled(r *Turn, refused bool) {
 	t, alone := l.over(r)
 	switch {
 	case t == nil:
 	case refused && t.left:
-		l.later(t) // it has come back since
+		l.later(t) // the entry has since returned to this node
 	default:
 		l.settle(t, alone)
 	}
@@ -69,8 +68,8 @@ func (l *Lanes) settle(t *want, alone bool) {
 	}
 }
 
-// Again says that a turn was cut short by no fault of its own: it begins anew, in
-// its place.
+// Again records that a turn was interrupted through no fault of its own. It restarts, and keeps its position in the
+// lane.
 func (l *Lanes) Again(r *Turn) {
 	t, _ := l.over(r)
 	if t == nil {
@@ -80,8 +79,7 @@ func (l *Lanes) Again(r *Turn) {
 	l.later(t)
 }
 
-// Postponed says that a turn can't do its work before a time that is known. It is
-// no failure.
+// Postponed records that a turn can't do its work before until. That is not a failure.
 func (l *Lanes) Postponed(r *Turn, until Time) {
 	t, _ := l.over(r)
 	if t == nil {
@@ -93,9 +91,8 @@ func (l *Lanes) Postponed(r *Turn, until Time) {
 	l.release(t.job)
 }
 
-// release tells the log, before others begin, that an entry no longer runs alone and
-// waits for its time. Otherwise, if one of the others ended the process, this entry
-// would be given up for it.
+// release tells the log, before other turns begin, that a delayed entry no longer runs alone. Otherwise this entry
+// would be given up if another turn crashed the process.
 func (l *Lanes) release(j *job) {
 	if j.entry.Alone && j.entry.Runner == l.Self {
 		j.released = true
@@ -104,8 +101,8 @@ func (l *Lanes) release(j *job) {
 	}
 }
 
-// Failed says that a turn has failed, for the last time if spent. It begins again
-// once the log has heard of that, where it has to, and not before the given time.
+// Failed records that a turn has failed, for the last time if spent. The turn is retried no earlier than notBefore
+// and, if the log needs the failure (see untold), only once that is applied.
 func (l *Lanes) Failed(r *Turn, failure fsm.HandlerError, spent bool, notBefore Time) {
 	t, alone := l.over(r)
 	if t == nil {
@@ -132,7 +129,7 @@ func (l *Lanes) Failed(r *Turn, failure fsm.HandlerError, spent bool, notBefore 
 	}
 }
 
-// heard says that the log has a turn's failure, and hasn't given its handler up.
+// heard records that the log has a turn's failure and hasn't given up on its handler.
 func (t *want) heard() {
 	t.failure, t.spent, t.told = nil, false, false
 	if t.phase == failed {
@@ -140,7 +137,7 @@ func (t *want) heard() {
 	}
 }
 
-// later has a turn begin when its time has come.
+// later queues a turn to begin at its notBefore.
 func (l *Lanes) later(t *want) {
 	if t.notBefore == 0 {
 		l.stir(t)
@@ -150,7 +147,7 @@ func (l *Lanes) later(t *want) {
 	heap.Push(&l.delayed, delay{t: t, at: t.notBefore, seq: l.delays})
 }
 
-// list notes that an entry may have something that the log has to hear of.
+// list marks an entry that may need a Fail.
 func (l *Lanes) list(j *job) {
 	if !j.listed && !j.telling {
 		j.listed = true
@@ -158,7 +155,7 @@ func (l *Lanes) list(j *job) {
 	}
 }
 
-// tell returns the failures that the log has to hear of, those of an entry together.
+// tell returns the failures that the log needs, in one Fail per entry.
 func (l *Lanes) tell() (record []*fsm.Fail) {
 	for _, j := range l.telling {
 		j.listed = false

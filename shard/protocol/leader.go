@@ -14,8 +14,8 @@ type LeaderAction interface{ leaderAction() }
 
 // The actions of a Leader.
 type (
-	// LeaderPropose proposes a command. Its outcome is read from the applied
-	// state; Key tells repeats of one intention apart from others.
+	// LeaderPropose proposes a command. Its outcome is read from the applied state. Key names the intention, and is
+	// the same for all retries.
 	LeaderPropose struct {
 		Key        string
 		Generation uint64
@@ -25,11 +25,10 @@ type (
 	Announce struct {
 		Bot   string
 		Shard fsm.ShardKey
-		Epoch uint64 // that the Grant will bring
+		Epoch uint64 // the epoch after the Grant
 		To    fsm.NodeRef
 	}
-	// TryAgain has an owner that doesn't reach Discord dial at once, since another
-	// node does.
+	// TryAgain tells an owner that doesn't reach Discord to dial at once, since another node has reached it.
 	TryAgain struct {
 		Bot   string
 		Shard fsm.ShardKey
@@ -54,57 +53,54 @@ type shardID struct {
 // Leader is the leader's side of the protocol. A new one is made for every
 // term, once the term's Barrier has succeeded. One goroutine uses it.
 type Leader struct {
-	// Self is this node's own process, which needs no answer to be alive.
+	// Self is this node's process, which counts as heard without a request for freshness.
 	Self fsm.NodeRef
-	// Timing is that of all nodes.
+	// Timing must be the same on all nodes.
 	Timing Timing
 	// Established is when the Barrier of this term succeeded.
 	Established Time
 	// Stable is how long a node must have been up, as this leader saw it,
 	// before shards are moved to it to even the load.
 	Stable time.Duration
-	// MaxMoves bounds the planned moves under way, but for those of shards whose
-	// owner doesn't reach Discord.
+	// MaxMoves bounds the planned moves in progress, not counting those of stranded shards.
 	MaxMoves int
-	// Await names nodes that have to be up before the first shard of a run is
-	// granted, but no longer than until AwaitUntil.
+	// Await names the nodes that must be up before the first shard of a run is granted. The wait ends at AwaitUntil.
 	Await      []string
 	AwaitUntil Time
 	// Crowded is the number of guilds at which a shard is too full.
 	Crowded int
-	// MaxBacklog is that of the Manager's Options.
+	// MaxBacklog is the node's backlog bound, from shard.Options.
 	MaxBacklog int64
-	// Begun says that shards may be granted: the run has begun, as far as this
-	// node's process knows.
+	// Begun means that shards may be granted: as far as this process knows, the run has begun.
 	Begun bool
 
-	waiting    []string // whom the beginning waits for
-	generation uint64   // of the state at the last Plan, 0 before the first
-	renewed    Time     // when it last changed
+	waiting    []string // nodes that the first start waits for
+	generation uint64   // the state's generation at the last Plan, 0 before the first
+	renewed    Time     // when the generation last changed
 	planned    Time     // when Plan was last called
-	resumed    Time     // when this leader last went on after it had stood still
+	resumed    Time     // when this leader last resumed after a pause
 
-	answered map[fsm.NodeRef]Time // when it last answered a node's request for freshness
+	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
 	firstUp  map[fsm.NodeRef]Time
-	falls    map[string]int       // how often a node has gone before it had settled
+	falls    map[string]int       // each node's recent deaths: see fell
 	killed   map[fsm.NodeRef]bool // processes whose death is confirmed
 	leaving  map[fsm.NodeRef]bool // processes that are shutting down
-	sent     map[string]Time      // proposals under way, by key
+	sent     map[string]Time      // proposals in flight, by key
 	moves    map[shardID]*move
 	stranded map[shardID]stranding
 	avoid    map[avoider]avoidance
 	keys     map[permitKey]*keyState
 	budgets  map[string]bool // bots whose budget was read in this term
-	asked    map[string]Time // when a budget was asked for
+	asked    map[string]Time // when each bot's budget was last requested
 	paces    map[string]*pace
 	growths  map[string]growth
 
 	// placed counts the shards that each node has or is to have, by bot.
 	placed map[string]map[string]int
-	// avoided holds the nodes that recently failed to connect a shard of the bot at hand.
-	// It is empty if all of them failed.
+	// avoided holds the nodes that recently failed to connect a shard of the bot being planned. It is empty if all
+	// targets failed.
 	avoided map[string]bool
-	detours bool // a stranded shard of it may go elsewhere
+	detours bool // some target is not avoided, so that bot's stranded shards may move
 
 	out []LeaderAction
 }
@@ -131,33 +127,30 @@ func NewLeader(t Timing, established Time) *Leader {
 	}
 }
 
-// Answered records that a node's request for freshness is being answered.
-// Call it before the answer is sent, and only after leadership was verified
-// by a round that began after the request came.
+// Answered records that a node's request for freshness is being answered. Call it before the answer is sent, and only
+// after leadership was verified by a round that began after the request arrived.
 func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 	l.answered[ref] = now
 	if leaving {
 		l.leaving[ref] = true
 	} else {
-		delete(l.leaving, ref) // it may have thought better of it
+		delete(l.leaving, ref) // the node may have called off its shutdown
 	}
 }
 
 // Killed records the confirmed death of a process.
 func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
 
-// silent reports whether a node has had no answer for so long that it can't
-// be fresh any more. An answer of an earlier leader counts up to this one's
-// Barrier, since that leader verified itself before it. The time in which this
-// leader stood still is its own silence, not the nodes'.
+// silent reports whether a node has gone unanswered for so long that it can't be fresh any more. An earlier leader's
+// answers count as given at this leader's Barrier, since that leader verified itself before then. A pause of this
+// leader doesn't count as silence of the nodes.
 func (l *Leader) silent(ref fsm.NodeRef, now Time) bool {
 	since := max(l.answered[ref], l.Established, l.resumed)
 	return now-since > l.Timing.Fresh*5/4
 }
 
-// proposed reports whether a proposal with this key was sent of late, and
-// notes it if not. What was lost is proposed again after a while: every
-// command is guarded by what it was made from.
+// proposed reports whether a proposal with this key was sent recently, and records it if not. A lost proposal is thus
+// retried after a while. That is safe: every command is guarded by the state it was made from.
 func (l *Leader) proposed(key string, now Time) bool {
 	if at, ok := l.sent[key]; ok && now < at+10*l.Timing.Retry {
 		return true
@@ -211,8 +204,8 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	return l.out
 }
 
-// renew forgets what was planned on a state that a restore has replaced, where
-// epochs, permits and the budget may be older than what has happened since.
+// renew forgets all plans after a restore. The restored epochs, permits and budget may be older than those that the
+// plans were made from.
 func (l *Leader) renew(now Time) {
 	l.renewed = now
 	clear(l.sent)
@@ -226,9 +219,9 @@ func (l *Leader) renew(now Time) {
 // liveNode is a node whose process is up and not silent.
 type liveNode struct {
 	ref fsm.NodeRef
-	// target: it may get shards.
+	// target means that the node may get shards.
 	target bool
-	// up is for how long it has been up without a break, as this leader saw it.
+	// up is the node's continuous uptime, as seen by this leader.
 	up        time.Duration
 	weight    uint32
 	maxShards int // negative for no bound
@@ -268,7 +261,7 @@ func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 	return live
 }
 
-// shardTask is the key of a proposal about a shard as it is in this epoch.
+// shardTask returns the key of a proposal about a shard in its current epoch.
 func shardTask(what string, b *fsm.Bot, sh fsm.Shard) string {
 	return fmt.Sprintf("%s %s %v %d", what, b.Name, sh.Key, sh.Epoch)
 }
@@ -303,10 +296,10 @@ func (l *Leader) TakeOut() []LeaderAction {
 	return out
 }
 
-// Want has a command proposed, unless the same step is under way.
+// Want proposes a command, unless one with the same step as its key was proposed recently.
 func (l *Leader) Want(now Time, s *fsm.State, step string, cmd fsm.Command) {
 	l.propose(now, s, step, cmd)
 }
 
-// Lives takes back a death that was reported.
+// Lives retracts a death that was reported with Killed.
 func (l *Leader) Lives(ref fsm.NodeRef) { delete(l.killed, ref) }

@@ -7,15 +7,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// heard reports whether a process is certain to have lived in this term.
+// heard reports whether a process is known to have been alive in this term.
 func (l *Leader) heard(ref fsm.NodeRef) bool {
 	_, ok := l.answered[ref]
 	return ok || ref == l.Self
 }
 
-// begin reports whether shards may be granted, and enlists the processes that
-// live in the run of the cluster. If a process that already ran the bots is alive, this is no
-// start of the whole cluster, and shards are granted at once.
+// begin reports whether shards may be granted, and enlists the live processes in the cluster's run. If an enlisted
+// process is still alive, the cluster is not starting from cold, and shards are granted at once.
 func (l *Leader) begin(now Time, s *fsm.State, live map[string]liveNode) bool {
 	if !l.Begun {
 		l.waiting = l.missing(s, live)
@@ -34,8 +33,7 @@ func (l *Leader) begin(now Time, s *fsm.State, live map[string]liveNode) bool {
 	return true
 }
 
-// missing returns those of the nodes to wait for that are not up, none if the
-// run has begun.
+// missing returns the nodes of Await that are not up, or none if the run has begun.
 func (l *Leader) missing(s *fsm.State, live map[string]liveNode) []string {
 	for id, n := range live {
 		if node, _ := s.Node(id); node.Enlisted && l.heard(n.ref) {

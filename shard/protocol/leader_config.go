@@ -6,10 +6,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// planSessions carries a change of intents out: Discord takes intents with IDENTIFY
-// alone. So every session that began with other intents gets a successor, one at a
-// time: if Discord refuses the new intents, only one shard has asked for them. Older
-// versions end a session before the next one begins.
+// planSessions rolls out a change of intents. Discord accepts intents only in IDENTIFY, so every session that began
+// with other intents gets a successor. That happens one shard at a time: if Discord rejects the new intents, only one
+// shard has asked for them. While the cluster has an older version, a session is ended before the next one begins.
 func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	if b.Next != 0 || l.crowded(s, b, goOnBelow) {
 		return // the next session would have to wait
@@ -17,9 +16,9 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 	var next fsm.Shard
 	for _, sh := range b.Shards() {
 		switch {
-		case sh.Parked: // its session is another's business
+		case sh.Parked: // its session may be in use elsewhere
 		case sh.Planned, sh.Succession, sh.SID == "" && !sh.Owner.None():
-			return // that one first
+			return // let this shard finish first
 		case sh.SID == "" || sh.Intents == b.Config.Intents || next.SID != "":
 		case l.moves[shardID{b.Name, sh.Key}] != nil || live[sh.Owner.ID].ref != sh.Owner:
 		default:
@@ -39,9 +38,8 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 	}
 }
 
-// mayIdentify reports whether a shard that asked for a permit now would get it
-// at once. A session is ended on purpose only then, so that the next one
-// needn't wait.
+// mayIdentify reports whether a shard would get a permit at once if it asked now. A session is ended on purpose only
+// then, so that its replacement needn't wait.
 func (l *Leader) mayIdentify(now Time, s *fsm.State, b *fsm.Bot, k fsm.ShardKey) bool {
 	key := IdentifyKey(b, k)
 	ks := l.key(permitKey{b.Name, key})
@@ -51,8 +49,8 @@ func (l *Leader) mayIdentify(now Time, s *fsm.State, b *fsm.Bot, k fsm.ShardKey)
 	return l.withinBudget(now, b)
 }
 
-// withinBudget reports whether session starts are left for use, and has the
-// budget read where that isn't known.
+// withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
+// read it yet.
 func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 	if !l.budgets[b.Name] {
 		l.WantBudget(now, b.Name)
@@ -62,18 +60,17 @@ func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 	if p.spent = b.Budget.Remaining <= b.Config.IdentifyReserve; !p.spent {
 		return true
 	}
-	// Discord gives new ones once a day, which nothing but its answer tells.
+	// Discord renews the budget once a day, and polling is the only way to find out.
 	if now >= l.asked[b.Name]+exhaustedEvery {
 		l.WantBudget(now, b.Name)
 	}
 	return false
 }
 
-// sweepObjects is how many cached objects one command looks at: a few milliseconds of each
-// node's time.
+// sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
 const sweepObjects = 400
 
-// planSweep has the next step taken of what a bot's caches do in steps.
+// planSweep proposes the next step of an incremental sweep of a bot's caches.
 func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
 	if b.Sweeping() {
 		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{Bot: b.Name, Step: b.Sweeps, Most: sweepObjects})

@@ -8,13 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// settled is the uptime after which a node's count of failures starts again.
+// settled is the uptime after which a node's count of deaths is reset.
 const settled = 5 * time.Minute
 
 // maxFalls bounds how often the damping time of a fail-back is doubled.
 const maxFalls = 5
 
-// fell notes that a process is not up any more.
+// fell records that a process is no longer up. A planned shutdown doesn't count as a death.
 func (l *Leader) fell(now Time, ref fsm.NodeRef) {
 	if now-l.firstUp[ref] > settled {
 		l.falls[ref.ID] = 0
@@ -33,7 +33,7 @@ func (l *Leader) failbackAfter(b *fsm.Bot, id string) time.Duration {
 	return base << max(l.falls[id]-1, 0)
 }
 
-// count counts who has the shards, for limits that all bots share.
+// count counts each node's shards, for the limits that all bots share.
 func (l *Leader) count(s *fsm.State) {
 	l.placed = make(map[string]map[string]int)
 	for _, name := range s.BotNames() {
@@ -45,7 +45,7 @@ func (l *Leader) count(s *fsm.State) {
 	}
 }
 
-// planShards grants what has no living owner, and moves what is to move. Place says to which node.
+// planShards grants the shards that have no live owner, and starts planned moves. Place picks the nodes.
 func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	where, err := fsm.ParsePlacement(b.Config.Placement)
 	if err != nil {
@@ -133,18 +133,18 @@ func (l *Leader) targets(b *fsm.Bot, where fsm.Placement, live map[string]liveNo
 	return out
 }
 
-// rebalance starts a move of a shard from a living owner to where it is to be,
-// unless it has to wait for that or enough moves are under way.
+// rebalance starts a planned move of a shard from its live owner to another node, unless the move has to wait or too
+// many moves are in progress.
 func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, from, to liveNode) {
 	id := shardID{b.Name, sh.Key}
 	if l.moves[id] != nil && l.moves[id].phase != draining {
 		return
 	}
-	why, after, most := fsm.WhyHandoff, l.Stable, l.MaxMoves // a node that has only just come may go again
+	why, after, most := fsm.WhyHandoff, l.Stable, l.MaxMoves // a node that has just come up may go down again
 	rescue := false
 	switch {
 	case sh.Pin == to.ref.ID:
-		why, after = sh.PinWhy, 0 // an operator wants it, and now
+		why, after = sh.PinWhy, 0 // an operator's pin takes effect at once
 	case l.avoided[to.ref.ID] && from.target:
 		return
 	case l.isStranded(b, sh):
@@ -159,8 +159,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	if to.up < after {
 		return
 	}
-	// Rescues count by themselves, and by bot: those that fail must not hold up a
-	// drain, nor another bot's.
+	// Rescues are counted separately and per bot: failing rescues must not hold up a drain or another bot's rescues.
 	active := 0
 	for of, m := range l.moves {
 		if m.phase != draining && m.rescue == rescue && (!rescue || of.bot == b.Name) {
@@ -186,9 +185,8 @@ func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.
 	})
 }
 
-// adoptStrays gives the owner those entries of its shard whose runner is gone
-// or has had its time to drain since a planned move. It reports whether it is
-// about to.
+// adoptStrays gives the owner those entries of its shard whose runner is gone, or has used up its drain time after a
+// planned move. It reports whether it proposes that.
 func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
 	e := sh.Oldest()
 	if e == nil || e.Runner == sh.Owner {
@@ -198,7 +196,7 @@ func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, l
 	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
 		m := l.moves[id]
 		if m == nil {
-			// The move was another leader's: its time begins here.
+			// An earlier leader made the move. Count the drain time from now.
 			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
 			return false
 		}

@@ -15,7 +15,7 @@ const Crowded = MaxGuilds * 8 / 10
 
 // growth is what a leader knows of a bot's need for shards.
 type growth struct {
-	next        Time // the next look
+	next        Time // time of the next check
 	recommended uint32
 }
 
@@ -26,8 +26,8 @@ func (l *Leader) Recommended(bot string, shards int) {
 	l.growths[bot] = g
 }
 
-// planGrowth has a bot get more shards whose number is left to Discord: when Discord recommends
-// more, or one is crowded, and enough of the day's session starts are left.
+// planGrowth adds shards to a bot whose shard count is automatic. It does so when Discord recommends more or a shard
+// is crowded, and enough of the day's session starts are left.
 func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	set, err := fsm.ParseShards(b.Config.Shards)
 	g := l.growths[b.Name]
@@ -36,7 +36,7 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 	g.next = now + l.Timing.Grow
 	l.growths[b.Name] = g
-	l.WantBudget(now, b.Name) // which brings the recommendation, too
+	l.WantBudget(now, b.Name) // the answer includes the recommendation
 	total := grownTo(b.Layout, g.recommended, Fullest(b) >= l.Crowded)
 	if total == b.Layout || b.Budget.Remaining-int(total) < b.Config.IdentifyReserve {
 		return
@@ -46,7 +46,7 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	})
 }
 
-// grownTo returns the multiple of a number of shards that a bot is to have.
+// grownTo returns the number of shards that a bot should have, a multiple of layout.
 func grownTo(layout, recommended uint32, crowded bool) uint32 {
 	times := (recommended + layout - 1) / layout
 	if crowded {

@@ -5,9 +5,8 @@ import "github.com/botnode/botnode/fsm"
 // ByHand reports whether a bot's shards are connected by an operator.
 func ByHand(b *fsm.Bot) bool { return b.Config.Shards == "manual" }
 
-// planParked looks after the entries of a shard that an operator has
-// disconnected: they end where they run. Those whose runner is gone go to another
-// node, since nothing says when the shard is connected again.
+// planParked handles the entries of a parked shard. They finish on their runner. If the runner is gone they go to
+// another node, since the shard may stay parked indefinitely.
 func (l *Leader) planParked(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, live map[string]liveNode) {
 	delete(l.moves, shardID{b.Name, sh.Key})
 	e := sh.Oldest()

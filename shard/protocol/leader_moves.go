@@ -22,14 +22,14 @@ const (
 type move struct {
 	to    fsm.NodeRef
 	from  fsm.NodeRef
-	epoch uint64 // that the Grant brings
+	epoch uint64 // the epoch after the Grant
 	why   fsm.Why
 	phase movePhase
 	since Time
 	told  Time // when it was last announced
 
 	rescue bool // the owner doesn't reach Discord
-	tried  Time // when it was asked to dial once more, 0 for not yet
+	tried  Time // when the owner was told to dial once more, or 0
 }
 
 // start begins a planned move. It is done when the applied state says so.
@@ -46,14 +46,14 @@ func (l *Leader) Moving(bot string, k fsm.ShardKey) bool {
 	return m != nil && m.phase != draining
 }
 
-// Prepared takes a target's word that its connection has its HELLO.
+// Prepared records a target's report that its connection has read HELLO.
 func (l *Leader) Prepared(bot string, k fsm.ShardKey, epoch uint64) {
 	if m := l.moves[shardID{bot, k}]; m != nil && m.epoch == epoch && m.phase == announced {
 		m.phase = granting
 	}
 }
 
-// planMoves drives the planned moves of a bot on.
+// planMoves advances a bot's planned moves.
 func (l *Leader) planMoves(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for _, sh := range b.Shards() {
 		id := shardID{b.Name, sh.Key}
@@ -81,16 +81,15 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 	case !alive || target.ref != m.to:
 		delete(l.moves, id)
 	case m.rescue && !l.says(b, sh):
-		delete(l.moves, id) // it has come to a connection
+		delete(l.moves, id) // the owner has connected after all
 	case now >= m.since+l.Timing.Prepare:
 		delete(l.moves, id) // the target can't connect: the shard stays where it is
 		l.failed(now, b.Name, m)
 	case m.phase == granting && identifies(b, sh):
-		// The owner is just starting a session. A move would lose its events: it waits
-		// a moment.
+		// The owner is starting a session, whose events a move would lose. Wait for it.
 	case m.phase == granting && m.rescue && !l.triedAgain(now, b, sh, m):
-		// Discord is reached. At the end of an outage the owner reaches it, too, once
-		// it dials, and keeps its shard.
+		// The target has reached Discord. If an outage has just ended, the owner's next dial succeeds too, and it
+		// keeps its shard.
 	case m.phase == granting:
 		l.propose(now, s, shardTask("move", b, sh), &fsm.Grant{
 			Bot: b.Name, Shard: sh.Key, Epoch: m.epoch - 1, To: m.to, Why: m.why, From: m.from,
@@ -101,8 +100,8 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 	}
 }
 
-// identifies reports whether a shard's owner has a permit that it has not
-// reported back: it may have begun a session that isn't committed yet.
+// identifies reports whether a shard's owner holds a permit. If so, it may have begun a session that isn't committed
+// yet.
 func identifies(b *fsm.Bot, sh fsm.Shard) bool {
 	for _, key := range b.PermitKeys() {
 		if p, held := b.Permit(key); held && p.Shard == sh.Key && p.Epoch == sh.Epoch {

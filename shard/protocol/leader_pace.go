@@ -6,32 +6,30 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// pace spaces a bot's session starts while Discord begins no sessions. In an outage it
-// refuses each IDENTIFY, or doesn't answer, and all shards together have only a thousand a
-// day. A shard's first start waits for nobody. Those that follow in vain come ever more
-// rarely, over the whole bot, until one of its shards has a session. A shard whose sessions
-// end soon, one after the other, starts in vain too.
+// pace spaces out a bot's session starts while they fail. In an outage Discord rejects or ignores each IDENTIFY, and
+// all shards together have only a thousand a day. A shard's first start never waits. Retries back off across the
+// whole bot until one of its shards has a session. A series of short-lived sessions counts as failed starts too.
 type pace struct {
 	tried    map[fsm.ShardKey]start  // the last start of each shard
-	sessions map[fsm.ShardKey]uint64 // that each has had, but for those that may end soon
-	vain     int                     // starts in vain since one of these has changed
-	next     Time                    // the next such start not before
+	sessions map[fsm.ShardKey]uint64 // each shard's session count, without sessions that may be short-lived
+	vain     int                     // failed starts since one of those counts changed
+	next     Time                    // earliest time of the next retry
 
-	spent  bool // no starts are left but the reserve
-	renews Time // when Discord gives new ones, as far as is known
+	spent  bool // only the reserve of session starts is left
+	renews Time // when Discord renews the budget, as far as known
 }
 
 // often is how many starts without a lasting session it takes until each further one counts
 // as failed.
 const often = 3
 
-// start is the state of a shard when it last sent IDENTIFY. If the state is still the same, the
-// attempt brought no session. An operator's order begins another epoch, and so does a move.
+// start is a shard's state at its last IDENTIFY. If the state is still the same, that attempt failed. An operator's
+// order or a move begins another epoch, and so resets this.
 type start struct {
 	epoch, sessions uint64
 	at              Time
-	// begun counts the starts since the shard had a session for Timing.Pause, without those
-	// that Discord gave none for.
+	// begun counts the starts since the shard last kept a session for Timing.Pause. A retry after a start that
+	// brought no session doesn't count.
 	begun int
 }
 
@@ -44,11 +42,11 @@ func (l *Leader) pace(bot string) *pace {
 	return p
 }
 
-// Renews says when Discord gives a bot its next session starts.
+// Renews records when Discord renews a bot's budget of session starts.
 func (l *Leader) Renews(bot string, at Time) { l.pace(bot).renews = at }
 
-// look ends the waits once one of the bot's shards has another session. One of a shard that
-// has lost its last ones soon has to last first.
+// look resets the backoff once one of the bot's shards has a new session. If that shard's recent sessions were
+// short-lived, the new one must first last for Timing.Pause.
 func (l *Leader) look(now Time, b *fsm.Bot) {
 	p := l.pace(b.Name)
 	for _, sh := range b.Shards() {
@@ -82,19 +80,19 @@ func (l *Leader) started(now Time, b *fsm.Bot, k fsm.ShardKey) {
 	p.tried[k] = t
 }
 
-// waits reports whether a shard's next start is one of those that are spaced.
+// waits reports whether a shard's next start is subject to the backoff.
 func (p *pace) waits(k fsm.ShardKey, epoch uint64) bool {
 	t := p.tried[k]
 	return t.epoch == epoch && (t.begun >= often || t.sessions == p.sessions[k])
 }
 
-// mayStart reports whether it is a shard's turn to try.
+// mayStart reports whether the backoff lets a shard start a session now.
 func (p *pace) mayStart(now Time, sh *fsm.Shard) bool {
 	return now >= p.next || !p.waits(sh.Key, sh.Epoch)
 }
 
-// NextStart returns how long a shard that asks for a permit has to wait for it at least, as
-// far as it isn't a matter of seconds.
+// NextStart returns the least time that a shard must wait for a permit because of the backoff or a spent budget. It
+// ignores the few seconds between two permits of a key.
 func (l *Leader) NextStart(now Time, bot string, k fsm.ShardKey, epoch uint64) time.Duration {
 	p := l.pace(bot)
 	until := Time(0)

@@ -12,10 +12,10 @@ import (
 
 // keyState is what a leader knows of one identify key.
 type keyState struct {
-	free   Time             // the next permit not before; moves on with every use seen
-	holder fsm.PermitHolder // as last seen
+	free   Time             // earliest time of the next permit; advances with every use seen
+	holder fsm.PermitHolder // the holder last seen
 	since  Time             // when the holder was first seen
-	used   bool             // it was not seen cleared yet
+	used   bool             // the holder's permit hasn't been seen cleared yet
 	asks   []permitAsk
 }
 
@@ -26,29 +26,27 @@ type permitAsk struct {
 	at    Time
 }
 
-// budgetEvery is how long an unused answer about the budget stands before
-// it is read again.
+// budgetEvery is the shortest interval between two requests for a bot's budget.
 const budgetEvery = 2 * time.Second
 
 // exhaustedEvery is how often the budget is read while it is used up.
 const exhaustedEvery = 20 * time.Second
 
-// sharedEvery is how long the budget stands of a bot that others identify, too.
+// sharedEvery is how long a budget reading stays valid if other clusters share the bot.
 const sharedEvery = 30 * time.Second
 
 // shared reports whether other clusters may have shards of the bot, and so may
 // use up its session starts: all have one budget at Discord.
 func shared(b *fsm.Bot) bool { return ByHand(b) || strings.Contains(b.Config.Shards, "/") }
 
-// AskedPermit takes an owner's request for an identify permit.
+// AskedPermit records an owner's request for an identify permit.
 func (l *Leader) AskedPermit(now Time, bot string, key uint32, k fsm.ShardKey, epoch, ask uint64) {
 	ks := l.key(permitKey{bot, key})
 	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool { return a.shard == k })
 	ks.asks = append(ks.asks, permitAsk{shard: k, epoch: epoch, ask: ask, at: now})
 }
 
-// BudgetRead says that the bot's session start limit was read in this term
-// and is being proposed.
+// BudgetRead records that the bot's session start limit was read and committed in this term.
 func (l *Leader) BudgetRead(bot string) { l.budgets[bot] = true }
 
 func (l *Leader) key(k permitKey) *keyState {
@@ -61,8 +59,8 @@ func (l *Leader) key(k permitKey) *keyState {
 	return ks
 }
 
-// planPermits paces the identifies of a bot: one permit a key, the next one
-// the identify interval after the last was seen cleared.
+// planPermits paces a bot's IDENTIFYs. Each key has one permit at a time, and the next follows Timing.Identify after
+// the last was seen cleared.
 func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	l.look(now, b)
 	for _, key := range b.PermitKeys() {
@@ -84,8 +82,8 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 }
 
-// turn orders the shards of a key from the one after its last holder on, so
-// that one which never gets its session doesn't keep the others from theirs.
+// turn ranks a key's shards round-robin, starting after its last holder, so that a shard that never gets a session
+// doesn't starve the others.
 func turn(k fsm.ShardKey, last fsm.PermitHolder) uint32 {
 	if last.Epoch > 0 && k.Index <= last.Shard.Index {
 		return k.Index + fsm.MaxShards
@@ -93,7 +91,7 @@ func turn(k fsm.ShardKey, last fsm.PermitHolder) uint32 {
 	return k.Index
 }
 
-// urgency puts shards without a session before those that are to get another one.
+// urgency ranks shards without a session before those that only need a successor.
 func urgency(b *fsm.Bot, k fsm.ShardKey) uint32 {
 	if sh, _ := b.Shard(k); sh.SID != "" {
 		return 2 * fsm.MaxShards
@@ -104,8 +102,8 @@ func urgency(b *fsm.Bot, k fsm.ShardKey) uint32 {
 // freeAt returns when a key may be permitted again.
 func (l *Leader) freeAt(s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) Time {
 	if s.Generation > 1 {
-		// What was restored may not know of the last permit, and a node that
-		// has not applied the restore may yet use it.
+		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
+		// permit.
 		return max(ks.free, max(l.Established, l.renewed)+l.Timing.Permit+l.Timing.Identify)
 	}
 	if !slices.Contains(b.PermitKeys(), key) {
@@ -114,7 +112,7 @@ func (l *Leader) freeAt(s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) Time
 	return ks.free
 }
 
-// askedKeys lists the keys of a bot that somebody waits for, in order.
+// askedKeys returns a bot's keys that have pending requests or a permit not yet seen cleared, sorted.
 func (l *Leader) askedKeys(bot string) []uint32 {
 	var keys []uint32
 	for id, ks := range l.keys {
@@ -162,8 +160,7 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 	})
 }
 
-// WantBudget asks for the bot's gateway information, unless it was asked for
-// of late.
+// WantBudget asks for the bot's gateway information, unless it did so recently.
 func (l *Leader) WantBudget(now Time, bot string) {
 	if at, ok := l.asked[bot]; !ok || now >= at+budgetEvery {
 		l.asked[bot] = now

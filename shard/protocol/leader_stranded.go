@@ -6,57 +6,54 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// maxRescues bounds the planned moves under way of a bot's shards that leave nodes
-// which don't reach Discord. Each is a connection of the target, which is not limited
-// as IDENTIFYs are.
+// maxRescues bounds the concurrent planned moves of a bot's stranded shards. Each costs the target one connection,
+// and Discord doesn't limit connections as it does IDENTIFYs.
 const maxRescues = 16
 
 // maxRelapses bounds how often the time for which a node is avoided is doubled.
 const maxRelapses = 2
 
-// stranding is an owner's word that it comes to no HELLO.
+// stranding is an owner's report that it gets no HELLO.
 type stranding struct {
 	by    fsm.NodeRef
 	epoch uint64
 	at    Time
 }
 
-// avoider is a node as a bot's shards find it: another bot may have another
-// address, or no token there.
+// avoider identifies a node for one bot. Avoidance is per bot, since bots may differ in gateway address, and a node
+// may lack one bot's token.
 type avoider struct {
 	bot string
 	ref fsm.NodeRef
 }
 
-// avoidance is the time for which a node gets no shards where there is a choice.
+// avoidance says until when a node gets no shards, if there is a choice.
 type avoidance struct {
-	failed Time // until then since it came to no HELLO as a target
-	lost   Time // until then since shards were taken from it
-	times  int  // that shards were taken from it because it didn't reach Discord
+	failed Time // avoided until then because it got no HELLO as a target
+	lost   Time // avoided until then because it lost stranded shards
+	times  int  // outages in which it lost stranded shards
 }
 
-// Stranded takes an owner's word that it doesn't reach Discord for a shard. The
-// shard is moved as by plan, so only after another node has come to HELLO: in an
-// outage of Discord everything stays where it is.
+// Stranded records an owner's report that it doesn't reach Discord for a shard. The shard gets a planned move, which
+// completes only after another node has read HELLO. So nothing moves in an outage of Discord.
 func (l *Leader) Stranded(now Time, by fsm.NodeRef, bot string, k fsm.ShardKey, epoch uint64) {
 	l.stranded[shardID{bot, k}] = stranding{by: by, epoch: epoch, at: now}
 }
 
-// isStranded reports whether a shard's owner says so and another node may do
-// better. An owner that stops saying so has connected again, and no move begins. It gets no
-// other shards for a while all the same.
+// isStranded reports whether a shard's owner recently sent Stranded and another node may do better. An owner that
+// stopped reporting is connected, so no move starts; it is still avoided for a while.
 func (l *Leader) isStranded(b *fsm.Bot, sh fsm.Shard) bool {
 	return l.detours && l.says(b, sh) && l.planned < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
 }
 
-// says reports whether the word of a shard's owner is in force.
+// says reports whether there is a Stranded report from the shard's current owner and epoch.
 func (l *Leader) says(b *fsm.Bot, sh fsm.Shard) bool {
 	w, ok := l.stranded[shardID{b.Name, sh.Key}]
 	return ok && w.by == sh.Owner && w.epoch == sh.Epoch
 }
 
-// triedAgain has an owner dial once more, however long it would wait for that, and
-// reports whether it has said since that it doesn't reach Discord.
+// triedAgain tells an owner to dial once more, regardless of its backoff. It reports whether the owner has since said
+// that it is still stranded.
 func (l *Leader) triedAgain(now Time, b *fsm.Bot, sh fsm.Shard, m *move) bool {
 	if m.tried == 0 {
 		m.tried = max(now, 1)
@@ -65,7 +62,7 @@ func (l *Leader) triedAgain(now Time, b *fsm.Bot, sh fsm.Shard, m *move) bool {
 	return l.stranded[shardID{b.Name, sh.Key}].at >= m.tried+2*l.Timing.Ask
 }
 
-// forget drops words that are void and times that are long over.
+// forget drops stale Stranded reports and avoidances that expired long ago.
 func (l *Leader) forget(now Time) {
 	for id, w := range l.stranded {
 		if now >= w.at+4*l.Timing.Ask {
@@ -79,9 +76,8 @@ func (l *Leader) forget(now Time) {
 	}
 }
 
-// planAvoided works out which targets a bot's shards avoid: those that have just
-// failed to connect some, and those that have lost some, as far as that leaves a
-// target. Where all fail, the fault is Discord's.
+// planAvoided works out which targets a bot's shards avoid: those that just failed to connect a shard and, if that
+// leaves a target, those that lost stranded shards. If all targets fail, the fault is Discord's and none is avoided.
 func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 	failing, lost := make(map[string]bool), make(map[string]bool)
 	note := func(in map[string]bool, ref fsm.NodeRef) {
@@ -113,8 +109,7 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 	}
 }
 
-// capped bounds what avoided targets may have to what they have, and what an
-// operator wants them to have.
+// capped limits each avoided target to the shards that it already has or that are pinned to it.
 func (l *Leader) capped(placed []Placed, targets []Target) []Target {
 	for i, t := range targets {
 		if !l.avoided[t.ID] {
@@ -133,7 +128,7 @@ func (l *Leader) capped(placed []Placed, targets []Target) []Target {
 	return targets
 }
 
-// leftOver gives what want has no node for to avoided ones: better than none.
+// leftOver places the shards that have no node in want on avoided targets, as a last resort.
 func leftOver(placed []Placed, want []string, targets []Target, keep bool) {
 	var left []Placed
 	var at []int
@@ -154,8 +149,8 @@ func leftOver(placed []Placed, want []string, targets []Target, keep bool) {
 	}
 }
 
-// moved notes that a planned move was granted. One away from a node that didn't
-// reach Discord shows that another one does.
+// moved records that a planned move was granted. A rescue proves that another node reaches Discord, so the old owner
+// is avoided.
 func (l *Leader) moved(now Time, bot string, m *move) {
 	if !m.rescue {
 		return
@@ -168,10 +163,10 @@ func (l *Leader) moved(now Time, bot string, m *move) {
 	l.avoid[avoider{bot, m.from}] = a
 }
 
-// failed notes that the target of a planned move did not come to HELLO in time.
+// failed records that a planned move timed out, and avoids the target if it never read HELLO.
 func (l *Leader) failed(now Time, bot string, m *move) {
 	if m.phase != announced {
-		return // the owner's permit was waited for
+		return // the target did connect; the move waited for the owner
 	}
 	a := l.avoid[avoider{bot, m.to}]
 	a.failed = now + l.Timing.Avoid

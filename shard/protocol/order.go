@@ -11,29 +11,28 @@ import (
 // Order says which events a handler is given one after the other.
 type Order uint8
 
-// The orders. Only the first one lets an event step aside that takes long or
-// fails; the others wait for it, since somebody has asked for them.
+// The orders. Only OrderUsual lets a slow or failing turn step aside. The others wait for it, since the author asked
+// for that order.
 const (
-	// OrderUsual: an interaction or a timer waits for nobody; messages, reactions and typing
-	// are in the order of their channel, other events in that of their guild; the
-	// times of a schedule don't overlap.
+	// OrderUsual: interactions and timers never wait. Messages, reactions and typing are ordered by channel, other
+	// events by guild. Runs of a schedule don't overlap.
 	OrderUsual Order = iota
-	// OrderGuild takes all events of a guild in turn; without one, of a channel.
+	// OrderGuild orders events by guild, or by channel if they have no guild.
 	OrderGuild
-	// OrderChannel takes the events of a channel in turn; without one, of a guild.
+	// OrderChannel orders events by channel, or by guild if they have no channel.
 	OrderChannel
-	// OrderUser takes what one user does in turn; what names no user, by guild.
+	// OrderUser orders events by user, or by guild if they name no user.
 	OrderUser
 	// OrderNone waits for nothing.
 	OrderNone
 )
 
-// line names what a turn waits in: of one line, the turns of an event begin when
-// those of the event before are over. The zero line is none.
+// line names the queue that a turn waits in. Within a line, an event's turns begin when those of the previous event
+// are over. The zero line means no ordering.
 type line struct {
 	order Order
 	id    discord.Snowflake
-	// strict: nothing steps aside, and the handlers of one event take turns, too.
+	// strict means that no turn steps aside, and that one event's handlers also run one at a time.
 	strict bool
 }
 
@@ -61,7 +60,7 @@ func lineOf(e *fsm.Entry, o Order) line {
 	case e.Type == discord.EventInteractionCreate:
 		return line{}
 	case e.Lane == e.Guild && e.Guild != 0 && ofChannel(e.Type):
-		// An owner of an older version has put it into its guild's.
+		// An owner of an older version put the event into its guild's lane.
 		return line{order: OrderChannel, id: channelOf(e)}
 	case ofChannel(e.Type):
 		return line{order: OrderChannel, id: e.Lane}
@@ -69,7 +68,7 @@ func lineOf(e *fsm.Entry, o Order) line {
 	return line{order: OrderGuild, id: e.Lane}
 }
 
-// ofChannel reports whether events of a type are in the order of their channel.
+// ofChannel reports whether events of a type are ordered by channel.
 func ofChannel(event string) bool {
 	return strings.HasPrefix(event, "MESSAGE_") || event == discord.EventTypingStart
 }
@@ -91,7 +90,7 @@ func channelOf(e *fsm.Entry) discord.Snowflake {
 	return discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "channel_id")))
 }
 
-// UserOf returns the user who did what an event tells of, 0 where it names none.
+// UserOf returns the user who caused an event, or 0 if it names none.
 func UserOf(raw []byte) discord.Snowflake {
 	if id := jsonscan.ID(jsonscan.Get(raw, "user_id")); id != 0 {
 		return discord.Snowflake(id)

@@ -19,33 +19,33 @@ type View struct {
 	SID        string
 	URL        string
 	C          int64
-	Sessions   uint64  // that the shard has had
-	Session    uint64  // what commands name SID by besides: fsm.State.SessionNumber
+	Sessions   uint64  // number of sessions the shard has had
+	Session    uint64  // number that identifies the session along with SID: fsm.State.SessionNumber
 	Why        fsm.Why // why Owner got the shard, and from whom
 	From       fsm.NodeRef
 	Key        uint32 // the shard's identify key
 	Permit     fsm.PermitHolder
-	HasPermit  bool   // somebody holds Key
-	ConfigRev  uint64 // of the bot's configuration
-	Intents    uint64 // that the configuration asks for
-	Backlog    int64  // bytes that wait for the bot's handlers
-	Bound      int64  // of Backlog; 0 for none
-	// Successor is the shard whose session is to begin beside SID: this one, or one of those that
-	// the bot is getting. The zero key is none.
+	HasPermit  bool   // a permit for Key is outstanding
+	ConfigRev  uint64 // revision of the bot's configuration
+	Intents    uint64 // configured intents
+	Backlog    int64  // bytes waiting for the bot's handlers
+	Bound      int64  // limit of Backlog; 0 for none
+	// Successor is the shard whose new session is to start alongside SID: this shard, or one that the bot is growing
+	// into. The zero key means none.
 	Successor fsm.ShardKey
-	Announced uint64 // how often successors were announced for shards of the bot
-	Begun     uint64 // the intents that SID was begun with
-	Owes      uint64 // events that SID brings though they have been applied
+	Announced uint64 // number of successor announcements for the bot's shards
+	Begun     uint64 // intents that SID was started with
+	Owes      uint64 // already applied events that SID is still expected to repeat
 	Retired   bool   // the bot has other shards now
 }
 
-// Phase is where an owner's connection is.
+// Phase is the state of an owner's connection.
 type Phase uint8
 
 // The phases of an owner's connection.
 const (
 	Idle        Phase = iota // no connection
-	Dialing                  // a dial is under way
+	Dialing                  // a dial is in progress
 	Hello                    // connected, HELLO read, nothing written but heartbeats
 	Identifying              // IDENTIFY written, READY not applied yet
 	Resuming                 // RESUME written, no event read yet
@@ -57,25 +57,24 @@ var phaseNames = [...]string{"idle", "dialing", "hello", "identifying", "resumin
 // String returns the phase's name.
 func (p Phase) String() string { return phaseNames[p] }
 
-// conn is an owner's connection: the epoch under which it may speak, its
-// session, and the sequence read last on it.
+// conn is an owner's connection: the epoch under which it may write, its session, and its read position.
 type conn struct {
 	id       uint64
 	phase    Phase
-	epoch    uint64 // of the Grant that it serves; one above the view's while prepared
+	epoch    uint64 // epoch of the Grant it serves; above the view's while it is only prepared
 	gen      uint64
 	general  bool   // dialled at Discord's general address
 	bound    bool   // RESUME or IDENTIFY was written
 	sid      string // "" before READY
 	prev     int64  // the last s read, or the seq sent in RESUME
 	first    bool   // no event was read since RESUME
-	after    uint64 // sessions that the shard had had when IDENTIFY was written
-	intents  uint64 // of IDENTIFY
+	after    uint64 // the shard's session count when IDENTIFY was written
+	intents  uint64 // intents sent in IDENTIFY
 	since    Time   // when RESUME or IDENTIFY was written
-	late     bool   // Late was said
+	late     bool   // Late was reported
 	readying bool   // READY was read and is not applied yet
-	probed   Time   // when the CatchUp in flight was asked for, or 0
-	readTo   Time   // all that Discord had sent by then was read
+	probed   Time   // when the CatchUp in flight was requested, or 0
+	readTo   Time   // everything Discord sent up to this time has been read
 }
 
 // Owner is a node's side of the protocol for one shard. It lives as long as
@@ -93,35 +92,35 @@ type Owner struct {
 	conn       conn
 	dead       uint64 // never dial under an epoch up to this one again
 	lostSID    string // the session that Discord has ended, until a Lost is applied
-	lostEpoch  uint64 // that its connection served
-	lostAt     int64  // the number read last of it
-	granted    Time   // when a planned Grant was seen, while its hand-over is awaited
-	released   uint64 // the epoch for which the old owner said that it has dropped
+	lostEpoch  uint64 // epoch of the lost session's connection
+	lostAt     int64  // last sequence read from the lost session
+	granted    Time   // when a planned Grant was seen, while waiting for the handover
+	released   uint64 // epoch for which the old owner reported dropping its connection
 	prepare    uint64 // the epoch that a planned move has announced
 	guess      bool   // prepare comes from Orphaned: no leader has announced it
 	prepareEnd Time
 
 	buf      []bufEvent // read events above the committed sequence
-	bufBytes int        // the sum of their sizes
-	full     bool       // the backlog has reached its bound, and not fallen far enough since
-	flight   *flight    // the proposal under way
-	clear    *flight    // a Clear under way
-	next     successor  // of the shard's session
-	settled  Time       // when Settle was proposed last
+	bufBytes int        // total size of buf
+	full     bool       // the backlog reached its bound and hasn't fallen to goOnBelow since
+	flight   *flight    // the proposal in flight
+	clear    *flight    // the Clear in flight
+	next     successor  // the session that is to replace the shard's
+	settled  Time       // when Settle was last proposed
 	asks     []ask
 	askSeq   uint64
 	used     uint64 // the newest ask whose permit was spent
-	left     uint64 // the ask of an IDENTIFY whose connection was left before Discord answered
+	left     uint64 // the ask of an IDENTIFY whose connection was dropped before Discord answered
 
 	connSeq  uint64
 	propSeq  uint64
-	failures int // dials and sessions failed in a row
+	failures int // consecutive failed dials and sessions
 	retryAt  Time
-	doubt    Time // when a session was lost that had just been resumed
+	doubt    Time // when a session was lost right after its RESUME or IDENTIFY
 	refusals refusals
 	dialled  Time // start of the current run of failed dials, or 0
-	told     Time // when the leader was last told of them
-	stopped  bool // Discord said that trying again is no use
+	told     Time // when Stranded was last sent to the leader
+	stopped  bool // Discord said that retrying is useless
 
 	out []Action
 }
@@ -133,17 +132,17 @@ type bufEvent struct {
 	jump bool
 }
 
-// size is about what the event takes in a batch.
+// size estimates the event's bytes in a batch.
 func (e *bufEvent) size() int { return len(e.Raw) + len(e.Slices) + 16 }
 
-// flight is a proposal whose answer is awaited.
+// flight is a proposal in flight.
 type flight struct {
 	id      uint64
 	cmd     fsm.Command
 	gen     uint64
-	last    int64 // of Events
+	last    int64 // last sequence, if cmd is an Events
 	retryAt Time
-	waiting bool // to be repeated at retryAt
+	waiting bool // to be retried at retryAt
 }
 
 type ask struct {
@@ -151,21 +150,21 @@ type ask struct {
 	at Time
 }
 
-// Phase returns where the connection is.
+// Phase returns the state of the connection.
 func (o *Owner) Phase() Phase { return o.conn.phase }
 
 // Mine reports whether the applied state says that this node owns the shard.
 func (o *Owner) Mine() bool { return o.view.Owner == o.Self && o.view.Epoch > o.dead }
 
-// Stopped reports whether Discord has refused the shard for good: nothing is tried until
-// something changes that may help.
+// Stopped reports whether Discord has rejected the shard permanently. Nothing is retried until something changes that
+// may help.
 func (o *Owner) Stopped() bool { return o.stopped }
 
 // BufferedEvents returns how many events wait to be committed.
 func (o *Owner) BufferedEvents() int { return len(o.buf) }
 
-// HeartbeatSeq returns the sequence for a heartbeat of connection id: the
-// committed one; none before READY is applied (DESIGN: guarantee 1).
+// HeartbeatSeq returns the sequence for a heartbeat of connection id: the committed one, or none before READY is
+// applied (docs/guarantees.md, guarantee 1).
 func (o *Owner) HeartbeatSeq(id uint64) (seq int64, ok bool) {
 	if o.conn.id != id || o.conn.sid == "" || o.view.SID != o.conn.sid {
 		return 0, false
@@ -177,10 +176,9 @@ func (o *Owner) fresh(now Time) bool {
 	return now < o.freshUntil
 }
 
-// Step takes one input and returns what is to be done. The returned slice is
-// valid until the next call.
+// Step handles one input and returns the actions to carry out. The returned slice is valid until the next call.
 func (o *Owner) Step(now Time, in Input) []Action {
-	clear(o.out) // or a quiet shard would keep the last events that it proposed
+	clear(o.out) // or a quiet shard would retain its last proposed events
 	o.out = o.out[:0]
 	if !o.forSuccessor(now, in) {
 		in.step(o, now)
@@ -226,7 +224,7 @@ func (o *Owner) fence(now Time) {
 	switch {
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
-			// An epoch of an older generation says nothing of this one's.
+			// Epochs of different generations can't be compared.
 			o.dead = max(o.dead, c.epoch)
 		}
 		o.drop()
@@ -237,18 +235,18 @@ func (o *Owner) fence(now Time) {
 	case !c.bound && o.view.Epoch < c.epoch && now >= o.prepareEnd:
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
-		o.drop() // it came for another node, or this one was declared dead
+		o.drop() // the Grant went to another node, or this node was declared dead
 	case c.readying && o.view.SID != c.sid && o.view.Sessions > c.after,
 		c.bound && !c.readying && c.phase != Identifying && o.view.SID != c.sid && o.lostSID != c.sid:
-		// The session was ended by a command, which may have been applied together
-		// with its READY, or never counted. Discord needn't keep it.
+		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
+		// needn't keep the session.
 		o.do(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
 }
 
-// giveUp drops a connection on which Discord doesn't answer RESUME or
-// IDENTIFY: its heartbeats may go on for ever.
+// giveUp drops a connection on which Discord doesn't answer RESUME or IDENTIFY. Heartbeats alone could keep it open
+// forever.
 func (o *Owner) giveUp(now Time) {
 	at, waits := o.patience()
 	if !waits {
@@ -271,7 +269,7 @@ func (o *Owner) giveUp(now Time) {
 	o.retryAt = now + o.backoff()
 }
 
-// patience returns until when an answer to RESUME or IDENTIFY is awaited, and whether one is.
+// patience returns the deadline for an answer to RESUME or IDENTIFY, and whether an answer is pending.
 func (o *Owner) patience() (until Time, waits bool) {
 	switch c := &o.conn; {
 	case c.phase == Resuming:
@@ -282,8 +280,8 @@ func (o *Owner) patience() (until Time, waits bool) {
 	return 0, false
 }
 
-// drop ends the connection and forgets what was read and isn't committed: Discord replays that. It
-// sends no close frame, which would end the session too, unless the bot has other shards by now.
+// drop ends the connection and discards uncommitted events, which Discord replays. It sends no close frame, which
+// would end the session too, unless the shard is retired.
 func (o *Owner) drop() {
 	if o.conn.phase == Idle {
 		return
@@ -335,7 +333,7 @@ func (o *Owner) propose(cmd fsm.Command) *flight {
 	return f
 }
 
-// repeat proposes again, with the same bytes, what had no definite answer.
+// repeat retries proposals that had no definite answer, with the same bytes.
 func (o *Owner) repeat(now Time) {
 	for _, f := range []*flight{o.flight, o.clear} {
 		if f != nil && f.waiting && now >= f.retryAt {
@@ -345,7 +343,7 @@ func (o *Owner) repeat(now Time) {
 	}
 }
 
-// closed takes the end of the connection, and what it means for the session.
+// closed handles the end of the connection; v says what that means for the session.
 func (o *Owner) closed(now Time, v discord.Verdict) {
 	if o.guess && o.conn.epoch > o.view.Epoch {
 		o.prepare = 0 // a guess is worth one attempt, which doesn't count as a failure
@@ -374,8 +372,8 @@ func (o *Owner) closed(now Time, v discord.Verdict) {
 	}
 }
 
-// backoff grows with the failures in a row; the first is free, since a cut
-// connection is usually resumed at once.
+// backoff grows with consecutive failures. The first retry is immediate, since a cut connection can usually be
+// resumed at once.
 func (o *Owner) backoff() time.Duration {
 	if o.failures <= 1 {
 		return 0
@@ -385,17 +383,17 @@ func (o *Owner) backoff() time.Duration {
 	return d/2 + time.Duration(o.Rand()*float64(d/2))
 }
 
-// SetFresh says until when this node may act.
+// SetFresh sets the time until which this node may act.
 func (o *Owner) SetFresh(until Time) { o.freshUntil = until }
 
 // BufferedBytes returns the size of the events that wait to be committed.
 func (o *Owner) BufferedBytes() int { return o.bufBytes }
 
-// Conn returns the number of the present connection.
+// Conn returns the id of the current connection.
 func (o *Owner) Conn() uint64 { return o.conn.id }
 
-// NextTry returns when a shard without a connection is tried next, 0 if that is now or nobody
-// knows. A new session waits for its permit, which the leader gives.
+// NextTry returns the time of a disconnected shard's next attempt, or 0 if that is now or unknown. A new session
+// waits until permit, the earliest time at which the leader gives one.
 func (o *Owner) NextTry(now, permit Time) Time {
 	at := o.retryAt
 	if o.Phase() == Hello && o.view.SID == "" {

@@ -18,7 +18,7 @@ func (o *Owner) decideHello(now Time) {
 		return
 	}
 	if o.prepare == o.view.Epoch && o.released != o.view.Epoch && !o.guess {
-		// The old owner's connection may still read: give it a moment to go.
+		// The old owner may still be reading. Give it a moment to drop its connection.
 		if o.granted == 0 {
 			o.granted = max(now, 1)
 		}
@@ -32,10 +32,9 @@ func (o *Owner) decideHello(now Time) {
 	o.do(Resume{Conn: o.conn.id, SID: o.view.SID, Seq: seq})
 }
 
-// doubtful reports whether another node may own the session by now: it was lost
-// right after it was resumed, and no leader has answered since. Otherwise a node that
-// was cut off after a move, and the new owner, would keep taking the session from each other,
-// some forty times a second.
+// doubtful reports whether another node may own the session by now: it was lost right after it was resumed, and no
+// leader has answered since. Without this check, the new owner and a node that was cut off after a move would keep
+// taking the session from each other, about forty times a second.
 func (o *Owner) doubtful() bool { return o.doubt > 0 && o.freshUntil <= o.doubt+o.Timing.Fresh }
 
 func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
@@ -44,7 +43,7 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 	o.buf, o.bufBytes = nil, 0
 }
 
-// identify writes IDENTIFY once it may.
+// identify writes IDENTIFY once it has a permit.
 func (o *Owner) identify(now Time) {
 	if o.permitted(now) {
 		o.bind(now, Identifying, "", 0)
@@ -53,8 +52,8 @@ func (o *Owner) identify(now Time) {
 	}
 }
 
-// permitted uses a permit for an IDENTIFY if one is applied that answers a
-// request of less than T ago, else it asks for one.
+// permitted spends a permit for an IDENTIFY if the applied state has one that answers a request made less than
+// Timing.Permit ago. Otherwise it asks for one.
 func (o *Owner) permitted(now Time) bool {
 	v := &o.view
 	o.asks = dropBefore(o.asks, now-o.Timing.Permit)
@@ -66,7 +65,7 @@ func (o *Owner) permitted(now Time) bool {
 				return true
 			}
 		}
-		o.clearPermit() // too old, or spent: it is of no use to anybody
+		o.clearPermit() // expired or already spent
 		return false
 	}
 	if n := len(o.asks); n > 0 && now < o.asks[n-1].at+o.Timing.Ask {
@@ -85,8 +84,8 @@ func dropBefore(asks []ask, t Time) []ask {
 	return asks
 }
 
-// clearPermit gives back the permit that the view shows. If its IDENTIFY was left unanswered, it
-// may be on its way still: then the leader takes the permit back, once that is over.
+// clearPermit returns the permit that the view shows. If the permit's connection was dropped before Discord answered,
+// the IDENTIFY may still be in flight. Then the leader clears the permit after a timeout instead.
 func (o *Owner) clearPermit() {
 	p := o.view.Permit
 	if o.clear != nil || p.Ask == o.left {
@@ -95,8 +94,8 @@ func (o *Owner) clearPermit() {
 	o.clear = o.propose(&fsm.Clear{Bot: o.Bot, Shard: p.Shard, Epoch: p.Epoch, Key: o.view.Key, Ask: p.Ask})
 }
 
-// returnPermit gives the permit back under which IDENTIFY was written, once Discord has
-// answered: only then is it certain that the next one of the key comes late enough.
+// returnPermit returns a spent permit once Discord has answered its IDENTIFY. Only then is it certain that the key's
+// next IDENTIFY arrives late enough.
 func (o *Owner) returnPermit() {
 	v := &o.view
 	unanswered := o.conn.phase == Identifying && !o.conn.readying || o.next.phase == Identifying

@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Input is something that an Owner is told.
+// Input is something that happened, passed to Owner.Step.
 type Input interface{ step(o *Owner, now Time) }
 
 // The inputs of an Owner. Those with a Conn are ignored unless that
@@ -15,8 +15,7 @@ type Input interface{ step(o *Owner, now Time) }
 type (
 	// Tick is the passing of time.
 	Tick struct{}
-	// Applied brings the shard as the node's state has it now, and until when
-	// the node is fresh.
+	// Applied carries the shard's applied state and the time until which the node is fresh.
 	Applied struct {
 		View       View
 		FreshUntil Time
@@ -50,28 +49,26 @@ type (
 		Conn    uint64
 		Verdict discord.Verdict
 	}
-	// Answered brings the outcome of a proposal; Unknown where none is known, TooLarge
-	// where it never was and never will be taken.
+	// Answered reports the outcome of a proposal. Unknown means that the outcome isn't known; TooLarge means that the
+	// log has not accepted the proposal and never will.
 	Answered struct {
 		ID       uint64
 		Unknown  bool
 		TooLarge bool
 		Result   fsm.Result
 	}
-	// CaughtUp reports that a connection has brought all that Discord had sent by the time
-	// of its CatchUp.
+	// CaughtUp reports that a connection has delivered everything Discord had sent by the time of its CatchUp.
 	CaughtUp struct{ Conn uint64 }
 	// Announced tells a planned target that it will get the shard under Epoch.
 	Announced struct{ Epoch uint64 }
 	// Orphaned says that the shard's owner is dead, and that this node may get it under Epoch.
 	Orphaned struct{ Epoch uint64 }
-	// TriedAgain tells an owner that dials in vain that another node has its HELLO.
+	// TriedAgain tells an owner whose dials fail to retry now, since another node got a HELLO.
 	TriedAgain struct{ Epoch uint64 }
 	// HandedOver tells a planned target that the old owner has dropped its
 	// connection on seeing Epoch.
 	HandedOver struct{ Epoch uint64 }
-	// Restart makes an owner that stopped for good try again, as after the
-	// token was replaced.
+	// Restart makes a stopped owner try again, for example after the token was replaced.
 	Restart struct{}
 )
 
@@ -80,17 +77,16 @@ type Action interface{ action() }
 
 // The actions of an Owner.
 type (
-	// Dial opens a connection; URL is the session's, or "" for the general one. Next: beside
-	// the shard's connection, for the session that is to succeed its own.
+	// Dial opens a connection. URL is the session's address, or "" for the general one. With Next the connection is
+	// for the successor session, and runs alongside the shard's connection.
 	Dial struct {
 		Conn uint64
 		URL  string
 		Next bool
 	}
-	// Inherit makes the connection that was dialled as the next one the shard's.
+	// Inherit makes the connection that was dialled with Next the shard's connection.
 	Inherit struct{ Conn uint64 }
-	// Drop ends a connection without a close frame, so that its session lives,
-	// or with End the session, too.
+	// Drop ends a connection without a close frame, so that its session survives. With End it ends the session too.
 	Drop struct {
 		Conn uint64
 		End  bool
@@ -107,13 +103,13 @@ type (
 		Intents uint64
 		Shard   fsm.ShardKey
 	}
-	// Prepare has a coming shard's owner, on this node, connect up to HELLO.
+	// Prepare tells this node's Owner of a future shard to connect up to HELLO.
 	Prepare struct{ Shard fsm.ShardKey }
-	// PassOn tells that owner that this one has dropped the connection of its session.
+	// PassOn tells the future shard's Owner that this Owner has dropped the new session's connection.
 	PassOn struct{ Shard fsm.ShardKey }
 	// CatchUp asks a connection for a CaughtUp.
 	CatchUp struct{ Conn uint64 }
-	// Propose proposes a command. A repeat has the same ID and bytes.
+	// Propose proposes a command. A retry has the same ID and bytes.
 	Propose struct {
 		ID         uint64
 		Generation uint64
@@ -127,8 +123,7 @@ type (
 	}
 	// Prepared tells the leader that a planned move's connection has its HELLO.
 	Prepared struct{ Epoch uint64 }
-	// Stranded tells the leader that this node has not come to a HELLO for a while;
-	// Again that it was told before.
+	// Stranded tells the leader that this node has had no HELLO for a while. Again marks a repeated report.
 	Stranded struct {
 		Epoch uint64
 		Again bool
@@ -176,23 +171,22 @@ func (in Applied) step(o *Owner, now Time) {
 	o.view, o.freshUntil = in.View, in.FreshUntil
 	o.weigh()
 	if old.ConfigRev != in.View.ConfigRev || old.Epoch != in.View.Epoch {
-		// What Discord refused for good may be allowed now, or an operator has
-		// connected the shard again to see.
+		// What Discord rejected permanently may be allowed now, or an operator has reconnected the shard to find out.
 		Restart{}.step(o, now)
 		o.next.retryAt = min(o.next.retryAt, now)
 	}
 	if old.Announced != in.View.Announced {
-		o.next.retryAt = min(o.next.retryAt, now) // somebody wants to see whether Discord takes it now
+		o.next.retryAt = min(o.next.retryAt, now) // a new announcement asks for another attempt
 	}
 	if old.SID != "" && in.View.SID == "" && o.lostSID != old.SID {
-		// A command has ended the session, an operator's perhaps: the next one begins now.
+		// A command, perhaps an operator's, has ended the session. Start the next one now.
 		o.stopped, o.failures, o.retryAt = false, 0, now
 	}
 	if old.Generation != in.View.Generation {
 		o.dead, o.prepare, o.released, o.lostSID, o.clear = 0, 0, 0, "", nil
 	}
 	if o.clear != nil && (!o.view.HasPermit || o.view.Permit.Ask != o.clearAsk() || o.view.Permit.Shard != o.Shard) {
-		o.clear = nil // it was applied, whatever became of its answer
+		o.clear = nil // the Clear was applied, even if its answer was lost
 	}
 	c := &o.conn
 	if c.readying && c.sid != "" && o.view.SID == c.sid {
@@ -287,7 +281,7 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 	} else {
 		o.drop()
 	}
-	o.failures++ // a Discord that asks for it each time is not dialled in a tight loop
+	o.failures++ // avoids a tight loop if Discord sends op 7 on every connection
 	o.retryAt = now + o.backoff()
 }
 
@@ -304,8 +298,8 @@ func (in Answered) step(o *Owner, now Time) {
 			o.clear.again(now + o.Timing.Retry)
 			return
 		}
-		// The applied state will show it. Until then there is nothing to propose:
-		// on a node that lags that would be once a round trip.
+		// Wait for the applied state to show the Clear. Without this delay a lagging node would propose it again on
+		// every round trip.
 		o.clear.again(now + o.Timing.Ask)
 	case o.flight != nil && in.ID == o.flight.id:
 		switch {
@@ -324,7 +318,7 @@ func (in Answered) step(o *Owner, now Time) {
 
 func (f *flight) again(at Time) { f.waiting, f.retryAt = true, at }
 
-// answered takes the definite answer to Ready, Events or Lost.
+// answered handles the definite answer to the proposal in o.flight.
 func (o *Owner) answered(now Time, r fsm.Result) {
 	f := o.flight
 	o.flight = nil
@@ -336,8 +330,8 @@ func (o *Owner) answered(now Time, r fsm.Result) {
 	case fsm.OK, fsm.Old:
 		switch f.cmd.(type) {
 		case *fsm.Ready:
-			// The applied state moves the connection on; keep the flight
-			// occupied until then so that no events overtake it.
+			// Only the applied state makes the connection live. Keep the flight until then, so that no events
+			// overtake READY.
 			if o.conn.readying {
 				o.flight = f
 			}
@@ -346,7 +340,7 @@ func (o *Owner) answered(now Time, r fsm.Result) {
 		case *fsm.Settle:
 			o.settled = now // the applied state will show it
 		case *fsm.Lost:
-			f.again(now + o.Timing.Ask) // unless the applied state shows it before
+			f.again(now + o.Timing.Ask) // retry unless the applied state shows it first
 			o.flight = f
 		}
 	case fsm.Gap:
@@ -355,7 +349,7 @@ func (o *Owner) answered(now Time, r fsm.Result) {
 			o.forget(len(o.buf))
 			o.retryAt = now
 		}
-	default: // Fenced, Refused, StaleGeneration: the state that says why will be applied here
+	default: // Fenced, Refused, StaleGeneration: the applied state will show the reason
 		if _, lost := f.cmd.(*fsm.Lost); lost {
 			f.again(now + o.Timing.Ask)
 			o.flight = f
@@ -385,7 +379,7 @@ func (o *Owner) trim(c int64) {
 	}
 }
 
-// forget lets go of the first events of the buffer.
+// forget removes the first n events from the buffer.
 func (o *Owner) forget(n int) {
 	if n == 0 {
 		return
@@ -393,8 +387,8 @@ func (o *Owner) forget(n int) {
 	for i := range n {
 		o.bufBytes -= o.buf[i].size()
 	}
-	// To the front: a window that slides through its array needs a new one
-	// every few batches. What is cleared lets the payloads go.
+	// Copy to the front: a window that slides through its array would need a new array every few batches. Clearing
+	// the tail frees the payloads.
 	left := copy(o.buf, o.buf[n:])
 	clear(o.buf[left:])
 	o.buf = o.buf[:left]
@@ -412,8 +406,8 @@ func eventsOf(f *flight) (*flight, bool) {
 	return f, ok
 }
 
-// pump proposes what was read, if nothing is in flight: the batch forms by
-// itself while the last one is under way.
+// pump proposes buffered events if nothing is in flight. The next batch accumulates while the previous one is in
+// flight.
 func (o *Owner) pump(sid string, epoch uint64) {
 	if o.flight != nil || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
 		return

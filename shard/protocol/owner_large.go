@@ -6,13 +6,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// largeRetry is how long a READY, or anything else but an event, waits if it is too
-// large to be proposed. A program that takes more may be started meanwhile.
+// largeRetry is the wait before retrying an oversized proposal that is not an event, such as a READY. A program with
+// a higher limit may be started meanwhile.
 const largeRetry = time.Minute
 
-// passOver lets go of an event that is too large to be committed: proposed again and
-// again it would hold up all that come after it. The next one says that there is a jump
-// before it, which the state records as a gap. It reports false for anything else.
+// passOver discards an event that is too large to commit, since retrying it would block all later events. The next
+// event is marked as a jump, which the state records as a gap. passOver reports false if the proposal in flight is
+// anything but that single event.
 func (o *Owner) passOver() bool {
 	f, ok := o.flightEvents()
 	if !ok || len(o.buf) == 0 {

@@ -2,8 +2,8 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// lost ends a connection whose session Discord has ended. What was read of it and is
-// not committed will not be replayed: it is committed before the session's end is.
+// lost resets a connection whose session Discord has ended. Discord won't replay the buffered events, so they are
+// kept and committed before the session's end.
 func (o *Owner) lost() {
 	c := o.conn
 	if !c.bound || c.sid == "" {
@@ -14,7 +14,7 @@ func (o *Owner) lost() {
 	buf, size, f := o.buf, o.bufBytes, o.flight
 	o.reset()
 	if c.readying || o.view.SID != c.sid {
-		return // its READY is not committed, so nothing of it can be
+		return // READY is not committed, so the session's events can't be
 	}
 	o.buf, o.bufBytes, o.lostAt = buf, size, c.prev
 	if n := &o.next; n.overlap != nil {
@@ -25,8 +25,8 @@ func (o *Owner) lost() {
 	}
 }
 
-// finish proposes what is left of a session that Discord has ended, or forgets it
-// once it can't be committed any more.
+// finish proposes the remaining events of a session that Discord has ended, or discards them once they can't be
+// committed any more.
 func (o *Owner) finish() {
 	_, under := o.flightEvents()
 	if len(o.buf) == 0 && !under {
@@ -59,7 +59,7 @@ func (o *Owner) proposeLost() {
 	}
 }
 
-// moot reports whether f is about the end of a session that the applied state has overtaken.
+// moot reports whether f is a Lost or Succeed that the applied state has made obsolete.
 func (f *flight) moot(o *Owner) bool {
 	switch c := f.cmd.(type) {
 	case *fsm.Lost:

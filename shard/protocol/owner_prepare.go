@@ -6,8 +6,8 @@ func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {
 		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, false
 		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
-			// It was made for another announcement, perhaps of a leader that didn't
-			// know of a restore yet. A connection up to HELLO does for any.
+			// The connection was made for another announcement, perhaps by a leader that didn't know of a restore
+			// yet. A connection that hasn't gone past HELLO can serve any epoch.
 			c.epoch = in.Epoch
 		}
 		if o.conn.phase >= Hello && o.conn.epoch == in.Epoch {

@@ -1,22 +1,22 @@
 package protocol
 
-// refusals counts the RESUMEs of a session that have come to nothing under an epoch since
-// Discord last went on with it: what came before another node had the shard is out of date. Discord doesn't always say that a session is over: it may close each
-// RESUME, or never answer one.
+// refusals counts a session's failed RESUMEs since its last successful one. It counts within one epoch, since
+// failures from before another node had the shard are stale. Discord doesn't always say that a session is over: it
+// may close the connection at each RESUME, or never answer.
 type refusals struct {
 	sid     string
 	epoch   uint64
-	since   Time // of the first RESUME among them
-	own     int  // at the session's own address, which may also be gone
+	since   Time // time of the first failed RESUME
+	own     int  // failures at the session's own address, which may itself be gone
 	general int
 }
 
-// enough is how many refusals at an address speak against a session.
+// enough is how many failures at each address it takes to give up a session.
 const enough = 2
 
-// refused notes that the connection at hand has ended, or is given up, with its RESUME
-// unanswered. It reports whether the session counts as lost. By then both addresses
-// have been tried, and a passing trouble at Discord has had time to end.
+// refused records that the current connection ended or timed out (silent) with its RESUME unanswered. It reports
+// whether the session counts as lost: both addresses have been tried, and a transient failure at Discord has had time
+// to pass.
 func (o *Owner) refused(now Time, silent bool) bool {
 	c, r := &o.conn, &o.refusals
 	if c.phase != Resuming {
@@ -27,7 +27,7 @@ func (o *Owner) refused(now Time, silent bool) bool {
 		r.since = c.since
 	}
 	says := 1
-	if silent { // that took half a minute: once is enough, and the other address is next
+	if silent { // one timeout of half a minute is enough; try the other address next
 		says, o.failures = enough, max(o.failures, 1)
 	}
 	if c.general {
@@ -38,15 +38,15 @@ func (o *Owner) refused(now Time, silent bool) bool {
 	return r.general >= enough && (r.own >= enough || o.view.URL == "") && now >= r.since+o.Timing.Forgotten
 }
 
-// of begins to count anew for another session or epoch.
+// of resets the count if the session or epoch has changed.
 func (r *refusals) of(sid string, epoch uint64) {
 	if r.sid != sid || r.epoch != epoch {
 		*r = refusals{sid: sid, epoch: epoch}
 	}
 }
 
-// unreached notes that a dial has come to nothing. The session's own address may be gone for
-// ever; the general one has to answer before anything follows.
+// unreached records a failed dial. Only the session's own address counts, since it may be gone forever. The general
+// address has to be reachable before the session can be given up.
 func (o *Owner) unreached() {
 	if o.conn.phase == Dialing && !o.conn.general {
 		o.refusals.of(o.view.SID, o.conn.epoch)
@@ -54,7 +54,7 @@ func (o *Owner) unreached() {
 	}
 }
 
-// forgotten gives a session up that Discord neither resumes nor ends.
+// forgotten gives up a session that Discord neither resumes nor ends.
 func (o *Owner) forgotten() {
 	o.lost()
 	o.failures = 0 // the connections were good

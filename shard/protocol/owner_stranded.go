@@ -1,14 +1,13 @@
 package protocol
 
-// tellStranded has the leader know, again and again, that this node owns the
-// shard and doesn't come to a HELLO. What was refused for good needs no other
-// node: that is Discord's word, not the network's.
+// tellStranded repeatedly tells the leader that this node owns the shard but gets no HELLO. A permanent rejection is
+// not reported: it comes from Discord, not the network, so another node wouldn't help.
 func (o *Owner) tellStranded(now Time) {
 	switch {
 	case !o.Mine(), o.resting():
 		o.dialled = 0
 	case o.dialled > 0 && !o.fresh(now):
-		o.dialled = now // a node that isn't fresh dials nothing: the time begins anew
+		o.dialled = now // a node that isn't fresh doesn't dial, so restart the count
 	case o.dialled == 0 && o.conn.phase == Dialing:
 		o.dialled = max(now, 1)
 	case o.strandedAt() < 0 || now < o.strandedAt():
@@ -24,7 +23,7 @@ func (in TriedAgain) step(o *Owner, now Time) {
 	}
 }
 
-// strandedAt returns when the leader is to be told next, negative for never.
+// strandedAt returns when the next Stranded is due, or a negative time for never.
 func (o *Owner) strandedAt() Time {
 	if o.dialled == 0 || o.stopped || o.Timing.Unreached <= 0 {
 		return -1

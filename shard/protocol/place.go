@@ -21,8 +21,7 @@ type Target struct {
 	Group int
 }
 
-// Placed is a shard, the node that has it, "" for none, and the node that an
-// operator wants it on, "" for none.
+// Placed is a shard with its current node and the node that an operator has pinned it to. Either may be "".
 type Placed struct {
 	Bot   string
 	Index uint32
@@ -33,15 +32,13 @@ type Placed struct {
 // unbounded stands for the room of a node without a bound.
 const unbounded = math.MaxInt32
 
-// Place says which node is to have each shard: it returns, for every shard of
-// shards in the same order, a node's id, or "" where no target has room.
+// Place assigns shards to nodes. It returns a node id for each element of shards, in the same order, or "" if no
+// target has room.
 //
-// A pinned shard goes to its node. The others go to the first group with room,
-// or, with keep, stay in the group that has them as long as it does. Within a
-// group a shard stays where it is as long as its node has no more than its
-// share; the others go, by rendezvous hashing, to targets below theirs. So a
-// node that leaves moves only its own shards, and one that joins takes only
-// what evens the load.
+// A pinned shard goes to its node. The others go to the first group with room; with keep, they stay in their current
+// group as long as it has room. Within a group a shard stays where it is as long as its node has no more than its
+// share. The rest go, by rendezvous hashing, to targets below their share. So a node that leaves moves only its own
+// shards, and a node that joins takes only enough to even the load.
 func Place(shards []Placed, targets []Target, keep bool) []string {
 	p := &placing{shards: shards, out: make([]string, len(shards)), load: make(map[string]int)}
 	p.group(targets)
@@ -52,18 +49,18 @@ func Place(shards []Placed, targets []Target, keep bool) []string {
 	return p.out
 }
 
-// placing is the work of one call of Place.
+// placing is the state of one call of Place.
 type placing struct {
 	shards []Placed
 	out    []string
 	load   map[string]int // shards that are placed on a node so far
-	levels [][]Target     // the targets, those to be filled first first; all have a weight
-	idle   []bool         // by level: of weight 0, beside others that have one
+	levels [][]Target     // targets by level, best level first; all have a positive weight
+	idle   []bool         // by level: its targets had weight 0, while other targets have a weight
 	home   map[string]int // the level of a target
 }
 
-// group orders the targets into levels: by preference, and after all of them
-// those of weight 0, unless no target has any weight.
+// group sorts the targets into levels by preference. Targets of weight 0 come after all others, unless no target has
+// a weight.
 func (p *placing) group(targets []Target) {
 	targets = slices.Clone(targets)
 	weighty := slices.ContainsFunc(targets, func(t Target) bool { return t.Weight > 0 })
@@ -92,7 +89,7 @@ func (p *placing) join(level int, t Target) {
 		t.Room = unbounded
 	}
 	if t.Weight <= 0 {
-		t.Weight = 1 // those beside it in this level have none, either
+		t.Weight = 1 // all targets of this level have weight 0, so they share equally
 	}
 	p.levels[level] = append(p.levels[level], t)
 	p.home[t.ID] = level
@@ -122,7 +119,7 @@ func (p *placing) pinned() {
 	}
 }
 
-// assign says which of the other shards each level gets.
+// assign returns the indexes of the remaining shards that each level gets.
 func (p *placing) assign(keep bool) [][]int {
 	out := make([][]int, len(p.levels))
 	room := make([]int, len(p.levels))
@@ -183,12 +180,10 @@ func (p *placing) spread(level []Target, members []int) {
 	}
 }
 
-// shares splits n shards over a level's targets by weight. A target with more
-// pinned shards than its share gets just these. One without room for its share
-// gets what it has room for. The others divide the rest: first everybody's
-// whole part, then the remaining shards one by one. These go to targets that
-// have more than their whole part already, so that no shard moves for nothing,
-// and then to the largest remainders; ties go by id.
+// shares splits n shards over a level's targets by weight. A target with more pinned shards than its share gets only
+// those. A target without room for its share gets what it has room for. The others divide the rest: each gets the
+// integer part of its share, and the remaining shards go out one by one. They go first to targets that already have
+// more than their integer part, to avoid needless moves, then by largest remainder, then by id.
 func shares(n int, level []Target, pinned, has map[string]int) map[string]int {
 	out := make(map[string]int, len(level))
 	for _, t := range level {
@@ -223,9 +218,8 @@ func shares(n int, level []Target, pinned, has map[string]int) map[string]int {
 	return out
 }
 
-// wanted returns the exact share of each target of n shards, pinned ones
-// included, between what is pinned to it and what it has room for. open lists
-// those whose share is neither.
+// wanted returns each target's fractional share of n shards, pinned ones included, clamped between its pinned shards
+// and its room. open lists the targets whose share was not clamped.
 func wanted(n int, level []Target, pinned map[string]int) (want map[string]float64, open []Target) {
 	want = make(map[string]float64, len(level))
 	open = slices.Clone(level)
@@ -240,8 +234,8 @@ func wanted(n int, level []Target, pinned map[string]int) (want map[string]float
 			want[t.ID] = min(max(w, float64(pinned[t.ID])), float64(t.Room))
 			off += want[t.ID] - w
 		}
-		// Those that are out of bounds on the side that weighs more stay at their
-		// bound; the others are counted again without them.
+		// Fix the targets that are clamped in the direction with the larger total at their bound, and recompute the
+		// others without them.
 		low, high := off > -1e-9, off < 1e-9
 		var stay []Target
 		for _, t := range open {

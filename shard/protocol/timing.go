@@ -2,8 +2,7 @@ package protocol
 
 import "time"
 
-// Timing holds the protocol's intervals. Both sides of the protocol must use
-// the same.
+// Timing holds the protocol's intervals. Owners and the leader must use the same values.
 type Timing struct {
 	// Fresh (F) is how long a node may act after it sent the newest request
 	// that a verified leader answered.
@@ -26,34 +25,31 @@ type Timing struct {
 	Retry time.Duration
 	// Answer bounds how long Discord may take to answer RESUME.
 	Answer time.Duration
-	// Ready is how long a connection whose heartbeats are answered waits for READY. In an outage
-	// READY is late, and another IDENTIFY costs a start of the day's and the place in the queue.
+	// Ready is how long a connection waits for READY while its heartbeats are answered. In an outage READY is late,
+	// and another IDENTIFY would cost one of the day's session starts and the place in the queue.
 	Ready time.Duration
 	// Late is how long the owner waits for READY before it reports it as late.
 	Late time.Duration
 	// Pause is the longest wait between two session starts of a bot that gets no sessions.
 	Pause time.Duration
-	// Apart is by how much two sessions of a shard may be apart, at most.
+	// Apart is the most that one session of a shard may lag behind another.
 	Apart time.Duration
-	// Agree is how long a new session is compared with the one that it is to succeed: if they
-	// never agree it takes over all the same, and a gap is recorded.
+	// Agree is how long a new session is compared with the session it replaces. If they never agree, the new one
+	// takes over anyway and a gap is recorded.
 	Agree time.Duration
-	// Grow is how often a leader looks whether a bot needs more shards.
+	// Grow is how often a leader checks whether a bot needs more shards.
 	Grow time.Duration
-	// Forgotten is for how long Discord may refuse to resume a session, without saying
-	// that it has ended, before it counts as lost. During an outage Discord refuses
-	// good sessions, too.
+	// Forgotten is how long Discord may reject RESUMEs, without saying that the session has ended, before the session
+	// counts as lost. During an outage Discord rejects good sessions, too.
 	Forgotten time.Duration
 	// BackoffMax bounds the wait between two dials.
 	BackoffMax time.Duration
-	// Full is how long to wait before connecting again after a connection ended while the
-	// backlog was full. Until there is room the next one wouldn't be read either, and
-	// would end as soon.
+	// Full is the wait before reconnecting when a connection ended while the backlog was full. Until there is room, a
+	// new connection wouldn't be read either and would end just as soon.
 	Full time.Duration
-	// Unreached is for how long an owner dials in vain before it says so.
+	// Unreached is how long an owner's dials may fail before it tells the leader.
 	Unreached time.Duration
-	// Avoid is for how long a node that could not connect a shard gets no others
-	// where there is a choice.
+	// Avoid is how long a node that failed to connect a shard gets no further shards, if there is a choice.
 	Avoid time.Duration
 }
 

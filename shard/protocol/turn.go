@@ -8,16 +8,15 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Turn is one handler's turn at an entry of the journal, as it began.
+// Turn is one handler's run at a journal entry.
 type Turn struct {
-	Entry   *fsm.Entry // as it was then
+	Entry   *fsm.Entry // as of the start of the turn
 	Handler string
-	// Attempt counts the handler's attempts at the entry from 1, those included
-	// that ended with their process.
+	// Attempt counts the handler's attempts at the entry from 1, including those that died with their process.
 	Attempt uint32
 	// Repeat says that an earlier turn of the handler may have had an effect.
 	Repeat bool
-	// Hangs is set on a turn that is over and hasn't returned.
+	// Hangs is set on a turn that was given up although its handler hasn't returned.
 	Hangs bool
 
 	of *want
@@ -29,50 +28,50 @@ type phase uint8
 const (
 	// waiting: it may begin when its lane, its time and its handler's places allow.
 	waiting phase = iota
-	// running: it is under way here.
+	// running: it is running on this node.
 	running
-	// passed: over, with an acknowledgement on its way that can't be refused for
-	// what was read. The lane goes on before that is committed.
+	// passed: over, with an acknowledgement in flight that depends on no reads and so can't conflict. The lane goes
+	// on before the commit.
 	passed
-	// decided: over, and the log holds what became of it. The lane waits until this
-	// node has applied it, so that the next handler reads what this one wrote.
+	// decided: over, and the log has its outcome. The lane waits until this node has applied that, so that the next
+	// handler reads what this one wrote.
 	decided
 	// failed: over, and a Fail has to be applied before it may begin again.
 	failed
 )
 
-// want is a handler that an entry still names.
+// want is a pending turn: a handler that an entry still names.
 type want struct {
 	job     *job
 	handler string
 	phase   phase
 	run     *Turn // while it runs
 
-	lane  *lane // that waits for it; nil once it has stepped aside
-	aside *lane // that doesn't wait for it any more
-	since Time  // from when its lane has waited for it; 0 before
-	begun Time  // when it began; 0 while it doesn't run, or has for long
+	lane  *lane // the lane that waits for it; nil once it has stepped aside
+	aside *lane // the common lane that it stepped aside from
+	since Time  // when its lane began to wait for it, or 0
+	begun Time  // when it began; 0 if it isn't running or has run for Aside
 
 	notBefore Time
-	count     uint32 // attempts that are over
-	began     bool   // at least once, here
-	left      bool   // its entry has been another node's since it began
-	queued    bool   // waits for a place of its handler
-	gone      bool   // the entry names the handler no more
+	count     uint32 // finished attempts
+	began     bool   // it has begun at least once on this node
+	left      bool   // its entry's runner has changed since it began
+	queued    bool   // listed as ready, or waiting for a place
+	gone      bool   // the entry no longer names the handler
 
-	failure *fsm.HandlerError // what the log has to hear
+	failure *fsm.HandlerError // the failure to record in the log
 	spent   bool              // that was the last attempt
-	told    bool              // a Fail with it is on its way
+	told    bool              // a Fail with the failure is in flight
 }
 
 // job is an entry that handlers still want.
 type job struct {
 	entry    *fsm.Entry
 	turns    []*want
-	spare    *want // room for a turn
-	telling  bool  // a Fail with what its handlers came to is on its way
-	listed   bool  // among the jobs with something to tell
-	released bool  // the log is to hear that it doesn't run alone any more
+	spare    *want // preallocated turn
+	telling  bool  // a Fail for this entry is in flight
+	listed   bool  // listed in Lanes.telling
+	released bool  // the next Fail must record that it no longer runs alone
 	suspect  bool  // listed among the suspects
 	blamed   bool  // counted by Lanes.blame
 }
@@ -116,19 +115,17 @@ func (j *job) find(handler string) *want {
 	return nil
 }
 
-// untold reports whether the log has to hear of a failure: it counts the most
-// attempts that any of the entry's handlers has had, and gives up on those that have
-// had their last.
+// untold reports whether the log needs a turn's failure. The log keeps only the highest attempt count among the
+// entry's handlers, and gives up on handlers that have had their last attempt.
 func (t *want) untold() bool {
 	return t.failure != nil && (t.spent || t.count > t.job.entry.Attempts)
 }
 
-// active reports whether a turn is about to begin, or hasn't come to an end that
-// this node has applied.
+// active reports whether a turn is about to begin, is running, or has an outcome that this node hasn't applied yet.
 func (t *want) active() bool { return t.queued || t.phase == running || t.phase == decided }
 
-// forget makes what became of earlier attempts void, as when the entry was another
-// node's meanwhile: what is on its way may have been refused.
+// forget discards the outcomes of earlier attempts, for example when another node was the runner in between: commands
+// in flight may have been refused.
 func (t *want) forget() {
 	if t.phase != running {
 		t.phase = waiting
@@ -140,12 +137,12 @@ func (t *want) forget() {
 	t.failure, t.spent, t.told = nil, false, false
 }
 
-// places bounds the turns of one handler at a time.
+// places bounds the concurrent turns of one handler.
 type places struct {
 	limit int
 	used  int
-	queue []*want // in the order in which their lanes had come to them
-	full  bool    // listed among those that turns wait for
+	queue []*want // waiting turns, in the order in which they became ready
+	full  bool    // listed in Lanes.crowded
 }
 
 type placesKey struct {
@@ -153,20 +150,20 @@ type placesKey struct {
 	interactions bool
 }
 
-// shift takes the first of a list, which keeps it in memory no longer.
+// shift removes and returns the first element of a list, and clears its slot for the garbage collector.
 func shift[T any](list *[]T) T {
 	var none T
 	first := (*list)[0]
 	(*list)[0] = none
 	if len(*list) == 1 {
-		*list = (*list)[:0] // its room is used again
+		*list = (*list)[:0] // reuse the capacity
 	} else {
 		*list = (*list)[1:]
 	}
 	return first
 }
 
-// delayed are turns that wait for a time, the earliest first.
+// delayed is a heap of turns that wait for a time, earliest first.
 type delayed []delay
 
 type delay struct {
