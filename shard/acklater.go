@@ -7,17 +7,15 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// riders is a Proposer that can hold back what is in no hurry until there is
-// a batch to ride in, for a few milliseconds.
+// riders is a Proposer that can hold back a command for a few milliseconds, until it can ride along in a batch.
 type riders interface {
 	SubmitRider(cmd []byte, done func(res []byte, err error))
 	FlushRiders()
 }
 
-// acknowledgeLater is acknowledge for an entry whose lane may go on before the
-// acknowledgement is applied: it costs no log entry of its own while others
-// are on their way. A death in these milliseconds has the entry run again, as
-// it would a moment earlier.
+// acknowledgeLater is acknowledge for an entry whose lane may go on before the acknowledgement is applied. The
+// command rides along with others instead of costing a log entry of its own. If the node dies in those milliseconds
+// the entry runs again, as it would have a moment earlier.
 func (d *dispatcher) acknowledgeLater(e protocol.EntryKey, generation uint64, cmd fsm.Command) {
 	r, ok := d.m.o.Proposer.(riders)
 	if !ok {
@@ -36,17 +34,17 @@ func (d *dispatcher) acknowledgeLater(e protocol.EntryKey, generation uint64, cm
 	})
 }
 
-// awaited reports whether a lane waits for an entry's acknowledgement: this node's behind an entry that had
-// another runner before, or that of the node to which the shard has moved.
+// awaited reports whether a lane waits for an entry's acknowledgement. This node's lane does if the entry had earlier
+// attempts or runs alone; another node's lane does if the shard has moved there.
 func (m *Manager) awaited(e *fsm.Entry) bool {
 	r := m.known(fsm.ShardRef{Bot: e.Bot, Shard: e.Shard})
 	return e.Attempts > 0 || e.Alone || r == nil || !r.status.Load().Mine
 }
 
-// ackGrace is how long a node that stops waits for its last acknowledgements.
+// ackGrace is how long a stopping node waits for its last acknowledgements.
 const ackGrace = 500 * time.Millisecond
 
-// flushAcks commits what is held back when the node stops, or those handlers would run again.
+// flushAcks commits the held-back acknowledgements when the node stops, or their handlers would run again.
 func (d *dispatcher) flushAcks() {
 	limit := time.After(ackGrace)
 	for d.riding.Load() > 0 && d.m.Fresh() {
@@ -59,8 +57,7 @@ func (d *dispatcher) flushAcks() {
 	}
 }
 
-// hurry sends what is held back: after a change of owners, lanes of another
-// node may wait for it.
+// hurry sends the held-back commands at once. After a change of owners, another node's lanes may wait for them.
 func (m *Manager) hurry() {
 	if r, ok := m.o.Proposer.(riders); ok {
 		r.FlushRiders()

@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// fullBytes is how much a shard may have read and not committed while the backlog is
-	// full. A node may have many shards, and all of them are full at a time.
+	// fullBytes is how much a shard may have read and not committed while the backlog is full. It is small because a
+	// node may have many shards, and all of them fill up together.
 	fullBytes = 256 << 10
-	// backlogLook is how often a node looks whether a backlog grows.
+	// backlogLook is how often a node checks the backlogs.
 	backlogLook = time.Second
 )
 
-// BacklogBound returns how much may wait for one bot's handlers on this node, 0 for no bound.
+// BacklogBound returns one bot's share of this node's backlog bound, or 0 for no bound.
 func (m *Manager) BacklogBound(s *fsm.State) int64 {
 	return protocol.BacklogBound(m.o.MaxBacklog, s)
 }
 
-// reading reports whether the runner takes what its connection brings.
+// reading reports whether the runner has room for more events from its connection.
 func (r *runner) reading() bool {
 	if r.owner.Full() {
 		return r.owner.BufferedBytes() <= fullBytes
@@ -32,9 +32,8 @@ func (r *runner) reading() bool {
 	return r.owner.BufferedBytes() <= bufferBytes
 }
 
-// look has the applied backlog compared with its bound again: what makes it smaller
-// doesn't touch the shard. And it finds the end of a connection that isn't read, which
-// its reader would report only behind all that came before.
+// look rechecks a full backlog, since the commands that shrink it don't touch the shard. It also detects the end of
+// an unread connection, which the reader would report only after all buffered events.
 func (r *runner) look() {
 	now := r.m.now()
 	if !r.owner.Full() || now < r.looked+backlogLook {
@@ -49,7 +48,7 @@ func (r *runner) look() {
 	r.step(protocol.Closed{Conn: r.owner.Conn(), Verdict: discord.VerdictResume})
 }
 
-// backlogLevel is how full a bot's backlog was when its operator was last told.
+// backlogLevel is how full a bot's backlog is, as reported in the log.
 type backlogLevel uint8
 
 const (
@@ -58,10 +57,9 @@ const (
 	backlogFull               // all of it
 )
 
-// levelOf returns the level of a backlog that was at another before; paused says that a shard
-// isn't read. With a small backlog that is for guilds that are being cached, and ends by itself. The
-// level falls only where there is some distance: handlers that catch up let events in again and
-// again, and the log needn't say so each time.
+// levelOf returns a backlog's new level, given the previous one. paused means that a shard isn't being read; with a
+// small backlog the cause is guilds being cached, which ends by itself. The level falls with hysteresis: handlers
+// that are catching up let events in again and again, and that needn't be logged each time.
 func levelOf(was backlogLevel, bytes, bound int64, paused bool) backlogLevel {
 	switch part := float64(bytes) / float64(max(bound, 1)); {
 	case bound <= 0:
@@ -74,17 +72,17 @@ func levelOf(was backlogLevel, bytes, bound int64, paused bool) backlogLevel {
 	return backlogFits
 }
 
-// fullFor is how long a backlog has been full before OnFull is told.
+// fullFor is how long a backlog must be full before OnFull is called.
 const fullFor = 30 * time.Second
 
-// backlogSeen is what a node knows of a bot's backlog from its last look.
+// backlogSeen is the state of a bot's backlog at the last check.
 type backlogSeen struct {
 	level backlogLevel
-	since protocol.Time // that it has the level
-	told  bool          // OnFull
+	since protocol.Time // when it reached the level
+	told  bool          // OnFull was called
 }
 
-// watchBacklog logs how the backlogs of the bots grow of which this node has a shard.
+// watchBacklog logs changes of the backlog level for bots of which this node owns a shard, and calls OnFull.
 func (m *Manager) watchBacklog() {
 	tick := time.NewTicker(backlogLook)
 	defer tick.Stop()
@@ -112,9 +110,8 @@ func (m *Manager) watchBacklog() {
 	}
 }
 
-// pauses reports whether a shard of a bot isn't read by this node, since the backlog is full.
-// Until there is a good deal of room that stays so, while the backlog itself may be full for
-// a moment only.
+// pauses reports whether this node has stopped reading one of a bot's shards because the backlog is full. That lasts
+// until there is plenty of room, while the backlog itself may be full only for a moment.
 func (m *Manager) pauses(bot string) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -126,8 +123,8 @@ func (m *Manager) pauses(bot string) bool {
 	return false
 }
 
-// lookAtBacklog brings what is known of a bot's backlog up to date. If its level has
-// changed it returns the bound, what there is, and whether this node has a shard of the bot.
+// lookAtBacklog updates seen. If the level has changed, it returns the bound, the backlog's contents, and whether
+// this node owns a shard of the bot.
 func (m *Manager) lookAtBacklog(bot string, seen *backlogSeen) (bound int64, load fsm.Backlog, mine bool) {
 	paused := m.pauses(bot)
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {

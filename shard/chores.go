@@ -7,14 +7,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// chores plans what a leader does by the clock on the wall: ticks of schedules,
-// timers that fire, and the removal of keys and of clients' sessions whose time has come. The lock is held.
+// chores plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
+// expired keys and client sessions. The lock is held.
 func (l *leaderLoop) chores(wall time.Time) {
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
 			b := s.Bot(name)
 			if at, ok := b.NextExpiry(); ok && at <= wall.UnixMilli() {
-				// Another key for each step: of many keys one command removes a part.
+				// One command removes only some of many keys, so each step needs its own name.
 				step := fmt.Sprintf("expire %s %d %d", name, at, b.KVLen())
 				l.leader.Want(l.m.now(), s, step, &fsm.Expire{Bot: name, Now: wall.UnixMilli()})
 			}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// lazyDeadline is context.WithDeadline, but makes its timer only once somebody looks at it. Most runs of
-// most handlers return without having done that.
+// lazyDeadline is like context.WithDeadline, but creates its timer on first use. Most handler runs never use their
+// context.
 type lazyDeadline struct {
 	parent context.Context //nolint:containedctx // it is one
 	at     time.Time

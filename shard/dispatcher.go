@@ -28,7 +28,7 @@ type Delivery struct {
 	Gate func() error
 }
 
-// Outcome is what a handler's turn came to.
+// Outcome is the result of a handler's turn.
 type Outcome struct {
 	Err error
 	// Late says that the handler was not run, since its answer would come too late.
@@ -37,19 +37,17 @@ type Outcome struct {
 	Reads  []fsm.KVRead
 	Ranges []fsm.KVRange
 	Writes []fsm.KVChange
-	// Settle, if set, says what commits in place of this outcome, which has neither
-	// reads nor writes of its own. It waits for others to commit, outside of the
-	// handler's time. It answers false where the handler has to run again.
+	// Settle, if set, returns the outcome to commit instead of this one, which then has no reads or writes. It waits
+	// for other turns to commit, which doesn't count against the handler's timeout. It returns false if the handler
+	// has to run again.
 	Settle func(ctx context.Context) (Outcome, bool)
-	// End, if set, is called once, when the fate of the writes is known: committed,
-	// or not by this turn.
+	// End, if set, is called once, when it is known whether this turn committed its writes.
 	End func(committed bool)
-	// Again, if set, makes the outcome anew from the state as it is now, after a
-	// conflict, without another run of the handler. It answers false where only
-	// a run will do.
+	// Again, if set, rebuilds the outcome from the current state after a conflict, without running the handler again.
+	// It returns false if the handler has to run again.
 	Again func() (Outcome, bool)
-	// Postpone, with an Err, says that the handler can't do its work before so much
-	// time is over. That is no failure, and counts as no attempt.
+	// Postpone, together with Err, is how long the handler has to wait before it can do its work. That counts as
+	// neither a failure nor an attempt.
 	Postpone time.Duration
 }
 
@@ -61,10 +59,10 @@ type Handlers interface {
 	Policy(handler string) HandlerPolicy
 }
 
-// Skipper is implemented by Handlers that can tell from an event's payload alone which of
-// them have nothing to do at it. It is asked by the node that reads the event from Discord.
+// Skipper is implemented by Handlers that can tell from the payload alone which handlers will ignore an event. The
+// node that reads the event from Discord asks it.
 type Skipper interface {
-	// Skips names them, sorted. The caller doesn't change the list.
+	// Skips returns those handlers' names, sorted. The caller doesn't modify the list.
 	Skips(event string, raw []byte) []string
 }
 
@@ -72,13 +70,13 @@ type Skipper interface {
 type HandlerPolicy struct {
 	// Timeout bounds one attempt; default is the manager's HandlerTimeout.
 	Timeout time.Duration
-	// Attempts is after how many failures an entry is a dead letter for the
-	// handler; default is the bot's max_attempts.
+	// Attempts is the number of failures after which an entry becomes a dead letter for the handler; default is the
+	// bot's max_attempts.
 	Attempts int
-	// Backoff is the wait after the first failure, doubled with each, up to a
-	// hundred times that; default 100 ms.
+	// Backoff is the wait after the first failure. It doubles with each further failure, up to a hundred times the
+	// first; default 100 ms.
 	Backoff time.Duration
-	// Order is that in which the handler wants its events.
+	// Order is the order in which the handler wants its events.
 	Order protocol.Order
 	// Window is how old an interaction may be before the handler has no use for it;
 	// 0 for any age.
@@ -89,16 +87,14 @@ type HandlerPolicy struct {
 var (
 	// ErrNotRunner means that another node runs the entry now.
 	ErrNotRunner = errors.New("another node runs this entry now")
-	// ErrNotFresh means that no leader has answered this node of late, so
-	// that another may be running the entry.
+	// ErrNotFresh means that no leader has answered this node recently, so another node may be running the entry.
 	ErrNotFresh = errors.New("this node has lost contact with the leader")
 	// ErrNoHandler is the outcome of a handler that the program doesn't have:
 	// the entry is a dead letter for it at once, since no attempt can help.
 	ErrNoHandler = errors.New("this node's program has no such handler")
-	// ErrUnreadable is the outcome of a handler that can't be given the event, since
-	// the program can't decode it: no attempt can help.
+	// ErrUnreadable is the outcome of a handler whose event the program can't decode. A retry can't help.
 	ErrUnreadable = errors.New("this program can't read the event")
-	// ErrFinal is the outcome of a handler that has failed as it always will.
+	// ErrFinal is the outcome of a handler whose failure is permanent.
 	ErrFinal    = errors.New("another attempt would fail, too")
 	errRefused  = fmt.Errorf("the acknowledgement was refused: %w", ErrNotRunner)
 	errDeadline = errors.New("the handler did not return in time")
@@ -108,19 +104,19 @@ var (
 const (
 	handlerGrace  = 5 * time.Second        // between a handler's deadline and its abandonment
 	stopGrace     = 3 * time.Second        // the same, for a node that is stopping
-	failBackoff   = 100 * time.Millisecond // of a handler without a policy
-	backoffFactor = 100                    // of the longest wait to the first
-	conflictTries = 200                    // about what the handler's time allows
+	failBackoff   = 100 * time.Millisecond // first backoff of a handler without a policy
+	backoffFactor = 100                    // ratio of the longest backoff to the first
+	conflictTries = 200                    // roughly what fits into a handler's timeout
 )
 
-// dispatchInput is what the dispatcher's loop is told; one field is set.
+// dispatchInput is a message to the dispatcher's loop. Only one kind is set.
 type dispatchInput struct {
 	changes  *fsm.Changes
-	index    uint64 // of the entry that made the changes
+	index    uint64 // index of the log entry that made the changes
 	restored bool
 	granted  *fsm.ShardRef // a shard without a runner has changed
 	over     *verdict
-	returned *protocol.Turn // that hung, and was given up
+	returned *protocol.Turn // a turn that was abandoned as hanging and has now returned
 	repeat   *repeat
 }
 
@@ -138,7 +134,7 @@ type dispatcher struct {
 	lanes   *protocol.Lanes
 	running map[*protocol.Turn]*execution
 	repeats []repeat
-	grace   time.Duration   // handlerGrace, but in tests
+	grace   time.Duration   // handlerGrace, except in tests
 	upTo    uint64          // the index that the lanes were last rebuilt at
 	work    chan *execution // taken by idle workers
 	workers sync.WaitGroup
@@ -162,8 +158,7 @@ func newDispatcher(m *Manager) *dispatcher {
 	return d
 }
 
-// worthless reports whether an interaction has waited for longer than Discord takes
-// an answer to it: its handler is over at once.
+// worthless reports whether an interaction is too old for Discord to accept an answer. Its turn then ends at once.
 func (d *dispatcher) worthless(e *fsm.Entry, handler string) bool {
 	if e.Type != discord.EventInteractionCreate || e.Attempts > 0 { // it may have deferred its answer
 		return false
@@ -193,8 +188,8 @@ func (d *dispatcher) run() {
 		case <-d.mail.wake:
 		case <-timer.C:
 		}
-		// Freshness first: it says that the changes which are waiting here after it
-		// have what was taken from this node while it was silent.
+		// Read freshness before the mail. If the node is fresh, the mail then includes every change that took entries
+		// from it while it was silent.
 		fresh := d.m.Fresh()
 		for _, in := range d.mail.take() {
 			d.take(in)
@@ -211,7 +206,7 @@ func (d *dispatcher) run() {
 
 func (d *dispatcher) wait() time.Duration {
 	wait, now := time.Second, d.m.now()
-	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins before that
+	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins while the node isn't fresh
 		wait = min(wait, at-now)
 	}
 	if len(d.repeats) > 0 {
@@ -220,8 +215,8 @@ func (d *dispatcher) wait() time.Duration {
 	return max(wait, 0)
 }
 
-// shutdown cancels what runs and waits for it, but not for ever: a handler
-// that ignores its context must not keep the process.
+// shutdown cancels the running turns and waits for them, but only for stopGrace: a handler that ignores its context
+// must not keep the process alive.
 func (d *dispatcher) shutdown() {
 	for _, x := range d.running {
 		x.cancel(errStopping)
@@ -241,8 +236,8 @@ func (d *dispatcher) shutdown() {
 func (d *dispatcher) take(in dispatchInput) {
 	switch {
 	case in.changes != nil:
-		// What waited here while the lanes were rebuilt from a newer state is in
-		// it: an entry that is done by now must not be added again.
+		// Skip changes that the last rebuild of the lanes already covers: an entry that is done by now must not be
+		// added again.
 		if in.index > d.upTo {
 			d.cancel(d.lanes.Apply(*in.changes))
 		}
@@ -294,8 +289,8 @@ func (d *dispatcher) begin() {
 	}
 	generation := d.m.generation()
 	if generation != d.lanes.Generation() {
-		// Positions may be other events' now: what is known of the journal is
-		// void, and the acknowledgements of what runs will be too.
+		// Positions may belong to other events now. The lanes are stale, and the log will refuse the acknowledgements
+		// of running turns.
 		d.take(dispatchInput{restored: true})
 	}
 	start, record := d.lanes.Next(d.m.now())
@@ -313,9 +308,8 @@ func (d *dispatcher) begin() {
 // maxIdle bounds the workers that wait for work.
 const maxIdle = 256
 
-// execute has an idle worker run x, or a new one. Workers stay: a fresh
-// goroutine's stack is too small for most handlers and is copied on the way. One
-// whose handler never returns is lost.
+// execute hands x to an idle worker, or starts a new one. Workers are reused because a new goroutine's stack is too
+// small for most handlers and would be copied as it grows. A worker whose handler never returns is lost.
 func (d *dispatcher) execute(x *execution) {
 	select {
 	case d.work <- x:
@@ -345,9 +339,8 @@ func (d *dispatcher) finish(v *verdict) {
 	v.tell(d.lanes, d.m.now())
 }
 
-// acknowledge proposes a command until its outcome is known or the entry is
-// somebody else's. The generation is that in which the entry was read: in
-// another one its position may be another event's.
+// acknowledge proposes a command until its outcome is known or the entry has another runner. generation is the one in
+// which the entry was read; in another, its position may belong to another event.
 func (d *dispatcher) acknowledge(e protocol.EntryKey, generation uint64, cmd fsm.Command) {
 	d.submit(e, fsm.Encode(generation, cmd))
 }
@@ -360,7 +353,7 @@ func (d *dispatcher) submit(e protocol.EntryKey, cmd []byte) {
 	})
 }
 
-// repeatDue proposes again what had no definite answer, with the same bytes.
+// repeatDue retries proposals that had no definite answer, with the same bytes.
 func (d *dispatcher) repeatDue() {
 	now := d.m.now()
 	for len(d.repeats) > 0 && d.repeats[0].at <= now {

@@ -17,26 +17,26 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// execution is a turn that is under way.
+// execution is a running turn.
 type execution struct {
 	d      *dispatcher
 	turn   *protocol.Turn
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// over is set by who ends the execution: its own goroutine, or the watchdog
-	// that abandons it while the handler runs.
+	// over is set by whichever ends the execution first: its own goroutine, or the watchdog that abandons a hanging
+	// handler.
 	over atomic.Bool
-	// acked: everything is proposed; there is nothing left to cancel.
+	// acked means that everything is proposed, and nothing is left to cancel.
 	acked atomic.Bool
 
-	// current is the run of the handler that is under way. Who takes it away ends it.
+	// current is the handler's run in progress. The goroutine that swaps it for nil ends the run.
 	current atomic.Pointer[attempt]
 
-	generation uint64 // in which the entry was read
-	ran        bool   // its handler has, and had a conflict
+	generation uint64 // the generation in which the entry was read
+	ran        bool   // the handler has already run in this turn, and had a conflict
 }
 
-// verdict is what an execution came to, for the loop.
+// verdict carries an execution's outcome to the dispatcher's loop.
 type verdict struct {
 	x *execution
 	// tell gives the lanes the outcome.
@@ -49,7 +49,7 @@ func newExecution(d *dispatcher, t *protocol.Turn, generation uint64) *execution
 	return x
 }
 
-// postponedError ends a turn that waits for a time that is known.
+// postponedError ends a turn that has to wait for a known time.
 type postponedError struct {
 	error
 	wait time.Duration
@@ -103,7 +103,7 @@ func (x *execution) timeout() time.Duration {
 // behind; its writes are refused.
 func (x *execution) abandon(t *attempt) {
 	if !x.current.CompareAndSwap(t, nil) || x.over.Swap(true) {
-		return // it has returned in the same moment
+		return // the handler returned at the same moment
 	}
 	x.measure(t, ResultTimedOut)
 	x.cancel(errDeadline)
@@ -111,9 +111,8 @@ func (x *execution) abandon(t *attempt) {
 	x.fail(errDeadline)
 }
 
-// excused reports whether an error is not the handler's fault. A node that has
-// lost its leader starts the entry again once one answers; whoever runs the
-// entry instead starts it afresh.
+// excused reports whether an error is not the handler's fault. A node that has lost its leader restarts the entry
+// once a leader answers; a new runner starts it from scratch.
 func (x *execution) excused(err error) bool {
 	cause := context.Cause(x.ctx)
 	return errors.Is(err, ErrNotFresh) || errors.Is(cause, ErrNotRunner) || errors.Is(cause, errStopping) || x.d.m.ctx.Err() != nil
@@ -131,7 +130,7 @@ func (x *execution) fail(err error) {
 	over := spent && x.turn.Entry.Type == discord.EventInteractionCreate && p.Window > 0
 	x.tellFailed(f.Err, spent, over)
 	if over {
-		// As a dead letter it could be retried by nobody: the handler has no use for it by then.
+		// A dead letter would be useless: the interaction would be too old by the time of a retry.
 		x.pass(&Outcome{})
 		x.end(func(l *protocol.Lanes, _ protocol.Time) { l.Passed(x.turn) })
 		return
@@ -141,7 +140,7 @@ func (x *execution) fail(err error) {
 	x.end(func(l *protocol.Lanes, now protocol.Time) { l.Failed(x.turn, f, spent, now+wait) })
 }
 
-// maxAttempts returns how often a bot's handlers are tried where they don't say.
+// maxAttempts returns the bot's default number of attempts for a handler.
 func (m *Manager) maxAttempts(bot string) (n uint32) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(bot); b != nil {
@@ -158,9 +157,8 @@ func clip(s string, n int) string {
 	return s
 }
 
-// handle runs the handler, and runs it again after a conflict while its time
-// lasts. plain means that the acknowledgement depends on nothing that the
-// handler read: once it is on its way it can't be refused, and counts as done.
+// handle runs the handler, and reruns it after conflicts until its time is used up. plain means that the
+// acknowledgement depends on no reads: it can't conflict, so it counts as done once it is in flight.
 func (x *execution) handle() (plain bool, err error) {
 	var out Outcome
 	name := x.turn.Handler
@@ -214,7 +212,7 @@ func (x *execution) handle() (plain bool, err error) {
 				return false, fmt.Errorf("handler %s: its keys changed under it for all of its time", name)
 			}
 		case fsm.Refused, fsm.Malformed:
-			// Nothing will change about that by itself.
+			// A retry of the commit would be refused too.
 			return false, fmt.Errorf("handler %s: its writes were refused: %s", name, res.Msg)
 		default:
 			return false, errRefused
@@ -223,8 +221,7 @@ func (x *execution) handle() (plain bool, err error) {
 	return false, fmt.Errorf("handler %s: its keys changed under it %d times", name, conflictTries)
 }
 
-// pass acknowledges the entry for the handler, with an outcome that can't be refused for
-// what was read.
+// pass acknowledges the entry for the handler, with an outcome that has no reads and so can't conflict.
 func (x *execution) pass(out *Outcome) {
 	done := x.done(out)
 	x.d.acknowledgeLater(protocol.EntryKey{Bot: done.Bot, Pos: done.Pos}, x.generation, done)
@@ -233,7 +230,7 @@ func (x *execution) pass(out *Outcome) {
 	}
 }
 
-// named puts the name of the function that failed before an error, if the handler has many.
+// named prefixes an error with the name of the failed function, if the handler has several.
 func (x *execution) named(err string) string {
 	if command := x.d.m.command(x.turn.Entry, x.turn.Handler); command != "" {
 		return command + ": " + err
@@ -249,7 +246,7 @@ func (x *execution) done(out *Outcome) *fsm.Done {
 	}
 }
 
-// again makes an outcome anew after a conflict, where that needs no run.
+// again rebuilds an outcome after a conflict, if that is possible without running the handler.
 func (o *Outcome) again() (Outcome, bool) {
 	if o.Again == nil {
 		return Outcome{}, false
@@ -257,7 +254,7 @@ func (o *Outcome) again() (Outcome, bool) {
 	return o.Again()
 }
 
-// end tells whoever made an outcome what became of its writes, once.
+// end calls End, at most once.
 func (o *Outcome) end(committed bool) {
 	if o.End != nil {
 		o.End(committed)
@@ -265,9 +262,9 @@ func (o *Outcome) end(committed bool) {
 	}
 }
 
-// pause waits after a conflict until this node has applied something more: the
-// change that it was about may not be here yet. It also waits longer with each
-// try, so that not all who want a key meet again at once.
+// pause waits after a conflict. The first tries wake as soon as this node applies another entry, since the
+// conflicting change may not be here yet. The random wait grows with each try, so that turns which compete for a key
+// don't collide again.
 func (x *execution) pause(try int) error {
 	var changed <-chan struct{}
 	if try < 2 {
@@ -303,7 +300,7 @@ func (x *execution) once() (out Outcome, err error) {
 	case panicked:
 		result = ResultPanicked
 	case x.ctx.Err() != nil, errors.Is(out.Err, ErrNotFresh), errors.Is(out.Err, ErrNotRunner):
-		result = ResultCancelled // as run has it
+		result = ResultCancelled // run excuses these, too
 	case out.Err != nil && out.Postpone > 0:
 		result, out.Err = ResultPostponed, postponedError{out.Err, out.Postpone}
 	case out.Err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -378,7 +375,7 @@ func (x *execution) protect(ctx context.Context) (out Outcome, panicked bool) {
 	}), false
 }
 
-// gate is asked before every write to Discord.
+// gate is called before every write to Discord.
 func (x *execution) gate() error {
 	if x.ctx.Err() != nil {
 		return context.Cause(x.ctx)

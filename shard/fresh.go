@@ -13,10 +13,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// freshUntil returns the end of the time in which this node may act. Only
-// answers to questions for freshness count: the leader notes those, and by
-// them it judges when a node that has fallen silent has stopped acting. The
-// answer to a proposal shows that a leader leads, too, but no leader notes it.
+// freshUntil returns the time until which this node may act. Only answers to requests for freshness count: the leader
+// records those, and judges by them when a silent node has stopped acting. The answer to a proposal also proves that
+// there is a leader, but the leader doesn't record it.
 func (m *Manager) freshUntil() protocol.Time {
 	if m.quiet.Load() {
 		return 0
@@ -24,18 +23,16 @@ func (m *Manager) freshUntil() protocol.Time {
 	return protocol.Time(m.fresh.Load())
 }
 
-// Quiet has this node act no more, whatever a leader answers: it is never fresh
-// again. It doesn't block.
+// Quiet stops this node from acting: it is never fresh again, whatever a leader answers. It doesn't block.
 func (m *Manager) Quiet() { m.quiet.Store(true) }
 
-// Fresh reports whether a leader has answered this node of late. A node that
-// is not fresh writes nothing to Discord and starts no handler.
+// Fresh reports whether a leader has answered this node recently. A node that is not fresh writes nothing to Discord
+// and starts no handler.
 func (m *Manager) Fresh() bool { return m.now() < m.freshUntil() }
 
-// freshLoop asks the leader five times per Fresh whether it leads, and ten times
-// as often while this node isn't fresh and so can do nothing. What counts is when
-// the question was sent, not when the answer came. A question to a leader that is
-// being replaced is taken back, since it may hang.
+// freshLoop asks the leader whether it still leads, five times per Fresh, and ten times as often while this node
+// isn't fresh and so can do nothing. Freshness counts from when the request was sent, not from the answer. A change
+// of leadership cancels the request, since it may hang.
 func (m *Manager) freshLoop() {
 	for {
 		ctx, cancel := context.WithTimeout(m.ctx, m.o.Timing.Fresh/2)
@@ -82,7 +79,7 @@ func (m *Manager) askFresh(ctx context.Context) {
 		return
 	}
 	m.heardLeader(answer)
-	was := m.Fresh() // it may have ended while the question was on its way
+	was := m.Fresh() // freshness may have expired while the request was in flight
 	m.fresh.Store(int64(sent + m.o.Timing.Fresh))
 	if !was {
 		m.log.Info("this node is fresh")
@@ -90,8 +87,7 @@ func (m *Manager) askFresh(ctx context.Context) {
 	}
 }
 
-// heardLeader takes what a leader's answer says beside its index: the nodes that
-// the bots' first start waits for.
+// heardLeader handles the part of a leader's answer after the index: the nodes that the bots' first start waits for.
 func (m *Manager) heardLeader(answer []byte) {
 	m.lead.heard()
 	_, n := binary.Uvarint(answer)
@@ -117,11 +113,9 @@ func (m *Manager) Waiting() []string {
 	return nil
 }
 
-// catchUp waits until this node has applied what the leader had when it
-// answered. A node that was stopped and goes on is answered before it has heard
-// of what was granted meanwhile: on its old state it would resume sessions that
-// are another's. While a node is fresh nothing is granted behind its back, so
-// that one is not asked for it again.
+// catchUp waits until this node has applied what the leader had when it answered. A node that resumes after a pause
+// gets its answer before it learns of the Grants made meanwhile, and on its stale state it would resume other nodes'
+// sessions. A fresh node needn't wait, since nothing is granted behind its back.
 func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 	index, n := binary.Uvarint(answer)
 	if n <= 0 {
@@ -140,7 +134,7 @@ func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 	}
 }
 
-// wakeAll has everybody look again who may have waited for freshness.
+// wakeAll wakes every loop that may have been waiting for freshness.
 func (m *Manager) wakeAll() {
 	m.disp.mail.poke()
 	m.mu.RLock()

@@ -8,12 +8,12 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// errPartsLost says that a late part of another command has replaced those that were committed. As after
-// any error, the owner proposes the command again.
+// errPartsLost means that a late part of another command has replaced this command's committed parts. As after any
+// error, the owner proposes the command again.
 var errPartsLost = errors.New("the command's parts were replaced")
 
-// submit proposes one of the owner's commands. A large event goes in parts, between which the commands of
-// other shards pass.
+// submit proposes one of the owner's commands. A large event is split into parts, so that other shards' commands can
+// pass in between.
 func (r *runner) submit(generation uint64, cmd fsm.Command, done func(fsm.Result, error)) {
 	encoded := fsm.Encode(generation, cmd)
 	events, split := cmd.(*fsm.Events)
@@ -41,7 +41,7 @@ func (r *runner) commitParts(generation uint64, events *fsm.Events, encoded []by
 	return res, err
 }
 
-// tooLarge reports a command that no log takes.
+// tooLarge logs a command that is too large for the replicated log.
 func (r *runner) tooLarge(cmd fsm.Command, err error) {
 	what := zap.Skip()
 	if c, ok := cmd.(*fsm.Events); ok {

@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// complaint is a warning that would be given at each attempt.
+// complaint is a logged warning, kept so that it isn't repeated at every attempt.
 type complaint struct {
 	text string
 	at   time.Time
@@ -23,11 +23,10 @@ type complaint struct {
 // complainEvery is how often the same warning is given.
 const complainEvery = time.Minute
 
-// notRead warns that Discord gave no session start limit, once a minute for as
-// long as it is for the same reason.
+// notRead warns that the session start limit could not be read, at most once a minute for the same error.
 func (l *leaderLoop) notRead(bot string, err error) {
 	if errors.Is(err, ErrTokenRefused) {
-		l.m.log.Debug("session start limit not read", zap.String("bot", bot), zap.Error(err)) // the node warns, with what helps
+		l.m.log.Debug("session start limit not read", zap.String("bot", bot), zap.Error(err)) // package node warns
 		return
 	}
 	l.mu.Lock()
@@ -42,9 +41,8 @@ func (l *leaderLoop) notRead(bot string, err error) {
 	}
 }
 
-// reads notes that a leader begins to read a bot's session start limit, and
-// returns false if it is doing so already: the rules ask for it again every
-// few seconds.
+// reads marks a bot's session start limit as being read by led. It returns false if led is already reading it, since
+// the rules repeat their request every few seconds.
 func (l *leaderLoop) reads(led *protocol.Leader, bot string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,7 +53,7 @@ func (l *leaderLoop) reads(led *protocol.Leader, bot string) bool {
 	return true
 }
 
-// hasRead takes back what reads has noted.
+// hasRead removes the mark that reads has set.
 func (l *leaderLoop) hasRead(led *protocol.Leader, bot string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,8 +62,7 @@ func (l *leaderLoop) hasRead(led *protocol.Leader, bot string) {
 	}
 }
 
-// readBudget asks Discord for the session start limit and proposes it, and
-// the layout where there is none.
+// readBudget asks Discord for the session start limit and proposes it, along with a layout if the bot has none.
 func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	b := l.m.bots[bot]
 	if b == nil || !l.reads(led, bot) {
@@ -113,8 +110,7 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	})
 }
 
-// permitted counts the permits of a bot that are out: Discord may not have counted their
-// IDENTIFYs yet.
+// permitted counts a bot's outstanding permits. Discord may not have counted their IDENTIFYs yet.
 func (m *Manager) permitted(bot string) (n int) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(bot)
@@ -142,8 +138,7 @@ func layoutOf(bot, setting string, recommended int) (*fsm.Layout, error) {
 	return &fsm.Layout{Bot: bot, Total: set.Total, From: set.From, To: set.To}, nil
 }
 
-// ErrAnswered is wrapped by an error of BotOptions.Info if Discord has answered,
-// and not with what was asked for.
+// ErrAnswered is wrapped by an error of BotOptions.Info if Discord answered, but not with the information.
 var ErrAnswered = errors.New("discord has answered")
 
 // ErrTokenRefused is wrapped by an error of BotOptions.Info if Discord refuses the bot's token.
@@ -152,14 +147,12 @@ var ErrTokenRefused = errors.New("discord refuses the bot's token")
 // ownInfo is how long a node tries to reach Discord by itself.
 const ownInfo = 5 * time.Second
 
-// infoApart is how long a leader waits for one node's answer before it asks the
-// next one, too.
+// infoApart is how long a leader waits for one node's answer before it also asks the next node.
 const infoApart = time.Second
 
-// gatewayInfo asks Discord for a bot's gateway, by way of another node where
-// this one doesn't reach it: a leader that is cut off Discord would give no
-// permits, though all the others could use them. What Discord refuses it
-// refuses to all.
+// gatewayInfo asks Discord for a bot's gateway information, through another node if this one doesn't reach Discord.
+// Otherwise a leader that is cut off from Discord would give no permits, though the other nodes could use them. A
+// rejection by Discord is final, since every node would get the same.
 func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, error) {
 	own, cancel := context.WithTimeout(ctx, ownInfo)
 	info, err := b.Info(own)
@@ -184,9 +177,8 @@ func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, 
 // names reports whether the answer names a gateway and a number of shards.
 func (i GatewayInfo) names() bool { return i.URL != "" && i.Shards > 0 }
 
-// infoByWayOf asks nodes one after the other, and the next one before the last
-// has answered if that takes a while: several may be cut off. It returns the first
-// good answer, or none.
+// infoByWayOf asks nodes in turn. Several may be cut off, so it waits only infoApart before it also asks the next. It
+// returns the first good answer, or the zero value.
 func (m *Manager) infoByWayOf(ctx context.Context, ids []string, bot string) GatewayInfo {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -216,8 +208,7 @@ func (m *Manager) infoByWayOf(ctx context.Context, ids []string, bot string) Gat
 	return GatewayInfo{}
 }
 
-// infoOf has another node read a bot's gateway information. What it returns
-// names no gateway if that came to nothing.
+// infoOf has another node read a bot's gateway information. It returns the zero value on failure.
 func (m *Manager) infoOf(ctx context.Context, id, bot string) (info GatewayInfo) {
 	answer, err := m.send(ctx, id, message{Kind: msgInfo, Bot: bot})
 	if err == nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// planEvery is how often a leader plans without being told of a change: some
-// of its rules wait for time to pass.
+// planEvery is how often a leader plans when nothing has changed, since some of its rules depend on time.
 const planEvery = 50 * time.Millisecond
 
 // leaderLoop carries out the Leader's actions while this node leads.
@@ -22,19 +21,19 @@ type leaderLoop struct {
 	wake    chan struct{} // holds a token if there may be something to plan
 	changed chan struct{} // holds a token after a change of leadership
 
-	// mu guards what follows. It is held for a step of the rules, never while a
-	// proposal waits for room: questions for freshness must go on meanwhile.
+	// mu guards what follows. It is held for a step of the rules, but never while a proposal waits for room: requests
+	// for freshness must be answered meanwhile.
 	mu     sync.Mutex
 	term   uint64
 	leader *protocol.Leader // nil unless this node leads an established term
-	// begun: the run has begun, as far as this process knows.
+	// begun means that the run has begun, as far as this process knows.
 	begun bool
-	told  []string // the nodes that the log was last told to be waited for
-	// awaitUntil is when the wait for others ends, 0 until a leader was heard of.
+	told  []string // the awaited nodes that were last logged
+	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
 	awaitUntil protocol.Time
-	killed     map[fsm.NodeRef]bool        // processes whose death is confirmed, for terms to come
-	unread     map[string]complaint        // what the log was last told of Discord, by bot
-	reading    map[string]*protocol.Leader // who reads a bot's session start limit
+	killed     map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
+	unread     map[string]complaint        // the last warning about an unread session start limit, by bot
+	reading    map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
 
 func newLeaderLoop(m *Manager) *leaderLoop {
@@ -53,23 +52,22 @@ func (l *leaderLoop) newLeader() *protocol.Leader {
 	return led
 }
 
-// awaits begins the time for which this node waits for others: once a leader
-// was heard of, since there is no quorum before. The lock is held.
+// awaits starts the sync timeout, unless it is running. It is called once there is a leader, since before that there
+// is no quorum. The lock is held.
 func (l *leaderLoop) awaits() {
 	if l.awaitUntil == 0 {
 		l.awaitUntil = l.m.now() + l.m.o.SyncTimeout
 	}
 }
 
-// heard says that a leader has answered this node.
+// heard records that a leader has answered this node.
 func (l *leaderLoop) heard() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.awaits()
 }
 
-// begins notes whether the run has begun, and tells of the nodes that it waits
-// for. The lock is held.
+// begins records whether the run has begun, and logs the nodes that it waits for. The lock is held.
 func (l *leaderLoop) begins(led *protocol.Leader) {
 	waiting := led.Waiting()
 	switch {
@@ -109,8 +107,7 @@ func (l *leaderLoop) set(term uint64, established bool) {
 	l.poke()
 }
 
-// death records that a process is dead, or that it lives after all: a refused
-// dial may have been a firewall's doing.
+// death records that a process is dead, or that it is alive after all: a firewall may have refused the dial.
 func (l *leaderLoop) death(ref fsm.NodeRef, dead bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,7 +137,7 @@ func (l *leaderLoop) with(f func(*protocol.Leader) error) error {
 	return err
 }
 
-// hear calls f with the leader's rules, which need not plan at once.
+// hear calls f with the leader's rules, without having them plan at once.
 func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -151,10 +148,9 @@ func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
 	return nil
 }
 
-// fresh answers a node's question whether this one leads. The round that verifies
-// the leadership begins after the question came, and in the term in which these
-// rules began. Otherwise a node that was deposed and leads again could answer
-// without having applied what was granted in between.
+// fresh answers a node's request for freshness. Leadership is verified by a round that begins after the request
+// arrived, and in the term of the current Leader. Otherwise a node that was deposed and reelected could answer
+// without having applied the Grants made in between.
 func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving bool) error {
 	l.mu.Lock()
 	led, term := l.leader, l.term
@@ -187,13 +183,13 @@ func (l *leaderLoop) run() {
 		if l.plan() {
 			tick.Reset(planEvery)
 		} else {
-			tick.Stop() // until this node leads, which wakes the loop
+			tick.Stop() // set wakes the loop when this node becomes leader
 		}
 	}
 }
 
-// plan steps the rules and carries out what they want, if this node leads. Only the
-// loop does that, so that proposals keep their order.
+// plan steps the rules and carries out their actions, if this node leads. Only the loop calls it, so that proposals
+// keep their order.
 func (l *leaderLoop) plan() (leads bool) {
 	l.mu.Lock()
 	led, term := l.leader, l.term
@@ -211,8 +207,7 @@ func (l *leaderLoop) plan() (leads bool) {
 	return true
 }
 
-// layouts asks for the shard count of bots that have none in force yet. The
-// lock is held.
+// layouts asks Discord for the shard count of bots that have no layout yet. The lock is held.
 func (l *leaderLoop) layouts() {
 	var missing []string
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
@@ -252,8 +247,7 @@ func (l *leaderLoop) tell(to fsm.NodeRef, about fsm.ShardRef, msg message) {
 	})
 }
 
-// log tells of a decision once it is committed: without a majority it is proposed again
-// and again.
+// log logs a committed decision. Proposals aren't logged, since without a majority they are retried endlessly.
 func (l *leaderLoop) log(a protocol.LeaderPropose) {
 	switch c := a.Cmd.(type) {
 	case *fsm.Grant:

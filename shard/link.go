@@ -20,10 +20,10 @@ type link struct {
 	stop context.CancelFunc
 	gone chan struct{}
 	conn atomic.Pointer[gateway.Conn]
-	next atomic.Bool // it isn't the shard's yet
+	next atomic.Bool // it is a successor's connection, not yet the shard's
 
 	identified protocol.Time // when IDENTIFY was written
-	presence   []byte        // that it carried
+	presence   []byte        // the presence sent in IDENTIFY
 }
 
 func (r *runner) speak(conn uint64, f func(*gateway.Conn)) {
@@ -37,7 +37,7 @@ func (r *runner) speak(conn uint64, f func(*gateway.Conn)) {
 	}
 }
 
-// unlink lets go of the connection, and ends its session if asked.
+// unlink drops the shard's connection, and ends its session if end is set.
 func (r *runner) unlink(end bool) {
 	if r.link == nil {
 		return
@@ -48,7 +48,7 @@ func (r *runner) unlink(end bool) {
 	l.end(end)
 }
 
-// end lets go of a connection, and ends its session if asked.
+// end drops a connection, and ends its session if session is set.
 func (l *link) end(session bool) {
 	close(l.gone)
 	l.stop()
@@ -66,7 +66,7 @@ func (r *runner) dial(a protocol.Dial) {
 	l := &link{id: a.Conn, ctx: ctx, stop: stop, gone: make(chan struct{})}
 	if l.next.Store(a.Next); a.Next {
 		r.next = l
-		r.refused.Store(nil) // what Discord has said before is out of date
+		r.refused.Store(nil) // an earlier rejection is stale now
 	} else {
 		r.link = l
 	}

@@ -16,9 +16,8 @@ var ErrLockLost = errors.New("the lock is no longer this process's")
 // errReleased is the cause of a lock's end when its holder released it.
 var errReleased = errors.New("the lock was released")
 
-// lockLook is how often held and awaited locks are checked without news. A
-// node that has lost its leader gets none, and must notice within a quarter
-// of Fresh, which is how much longer the leader waits before it acts.
+// lockLook is how often held and awaited locks are polled. A node that has lost its leader sees no changes, and must
+// notice within a quarter of Fresh, which is the leader's margin before it frees the node's locks.
 const lockLook = 50 * time.Millisecond
 
 // lockID names a lock of a bot.
@@ -51,18 +50,17 @@ func (h *Held) Release() {
 	h.t.poke()
 }
 
-// lockTable brings what this process wants of locks in line with the applied
-// state. It is level-triggered: a lock that the state gives to this process and
-// that nobody here wants, as after a proposal that was repeated, is given back.
+// lockTable reconciles the locks that this process wants with the applied state. It is level-triggered: if the state
+// gives this process a lock that no caller wants, as after a retried proposal, the lock is released.
 type lockTable struct {
 	m    *Manager
 	wake chan struct{} // holds a token if there may be something to do
 
 	mu      sync.Mutex // guards what follows
 	held    map[lockID]*Held
-	waiting map[lockID][]chan *Held  // in order; each has room for one
-	sent    map[string]protocol.Time // proposals of late, by what they are for
-	given   map[lockID]uint64        // the fence that was given out last: never again
+	waiting map[lockID][]chan *Held  // waiters in order; each channel has capacity 1
+	sent    map[string]protocol.Time // recent proposals, by key
+	given   map[lockID]uint64        // the last fence handed out, which must not be reused
 }
 
 func newLockTable(m *Manager) *lockTable {
@@ -98,7 +96,7 @@ func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 	}
 	t.forget(id, ch)
 	select {
-	case h := <-ch: // in the same moment
+	case h := <-ch: // the lock arrived at the same moment
 		h.Release()
 	default:
 	}
@@ -147,7 +145,7 @@ func (t *lockTable) run() {
 type lockView struct {
 	generation uint64
 	mine       map[lockID]uint64 // fences of the locks that are this process's
-	taken      map[lockID]bool   // whoever holds them
+	taken      map[lockID]bool   // locks that any process holds
 }
 
 // view reads the state of this process's locks, and of those that it awaits.
@@ -168,10 +166,10 @@ func (t *lockTable) view() lockView {
 	return v
 }
 
-// look does what is to be done. It reports whether anything is held or awaited.
+// look reconciles the locks once. It reports whether any lock is held or awaited.
 func (t *lockTable) look() bool {
-	// Freshness first: it says that what is read after it holds nothing that was
-	// taken from this node while it was silent.
+	// Read freshness before the state. If the node is fresh, the state then shows every lock that was taken from it
+	// while it was silent.
 	fresh, now := t.m.Fresh(), t.m.now()
 	v := t.view()
 	t.mu.Lock()
@@ -209,7 +207,7 @@ func (t *lockTable) look() bool {
 	return len(t.held)+len(t.waiting)+len(v.mine) > 0
 }
 
-// give hands a lock to the first who waits for it.
+// give hands a lock to its first waiter.
 func (t *lockTable) give(id lockID, fence uint64) {
 	ctx, cancel := context.WithCancelCause(t.m.ctx)
 	h := &Held{Fence: fence, id: id, t: t, ctx: ctx, cancel: cancel}
@@ -221,8 +219,7 @@ func (t *lockTable) give(id lockID, fence uint64) {
 	ch <- h
 }
 
-// propose proposes a command, unless it was proposed of late. What is lost is
-// proposed again.
+// propose proposes a command, unless it was proposed recently. A later look retries a lost proposal.
 func (t *lockTable) propose(now protocol.Time, generation uint64, key string, cmd fsm.Command) {
 	for k, at := range t.sent {
 		if now >= at+t.m.o.Timing.Retry {
@@ -237,6 +234,6 @@ func (t *lockTable) propose(now protocol.Time, generation uint64, key string, cm
 		t.mu.Lock()
 		delete(t.sent, key)
 		t.mu.Unlock()
-		// Not at once after an error: the loop looks again in a moment.
+		// No poke, to avoid a tight loop on errors: the loop polls again soon.
 	})
 }

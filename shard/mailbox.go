@@ -2,8 +2,8 @@ package shard
 
 import "sync"
 
-// mailbox is an unbounded queue of things that a loop is told by callers who
-// must not block. What may grow without bound never goes through one.
+// mailbox is an unbounded queue to a loop, for senders that must not block. Don't use it for input that can grow
+// without bound.
 type mailbox[T any] struct {
 	mu    sync.Mutex // guards items
 	items []T

@@ -17,18 +17,16 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// ErrTooLarge is in a Proposer's error about a command that no log takes.
+// ErrTooLarge is wrapped in a Proposer's error if the command is too large for the log.
 var ErrTooLarge = errors.New("too large for the log")
 
 // Proposer brings commands to the leader.
 type Proposer interface {
-	// Submit blocks while too much waits. done is called once; ErrTooLarge means that
-	// the command never was and never will be taken, any other error that the outcome is
-	// unknown.
+	// Submit blocks while too much is queued. done is called once. ErrTooLarge means that the log has not accepted
+	// the command and never will; any other error means that the outcome is unknown.
 	Submit(cmd []byte, done func(res []byte, err error))
-	// Lead proposes to this node's own log and nowhere else, and only while it
-	// leads in term: what one leader decides is not for its successor to carry
-	// out. Commands are appended in the order of calls; wait brings the outcome.
+	// Lead proposes to this node's own log only, and only while it leads in term: a leader's decisions must not be
+	// carried out by its successor. Commands are appended in the order of the calls; wait returns the outcome.
 	Lead(term uint64, cmd []byte) (wait func(ctx context.Context) ([]byte, error))
 }
 
@@ -49,21 +47,21 @@ type GatewayInfo struct {
 	Remaining      int
 	Limit          int
 	MaxConcurrency int
-	ResetAfter     time.Duration // until Limit starts remain again
+	ResetAfter     time.Duration // time until Remaining is reset to Limit
 }
 
 // BotOptions are what a node knows of a bot besides its replicated state.
 type BotOptions struct {
 	Name string
-	// Token returns the bot's token as it is now, "" while there is none.
+	// Token returns the bot's current token, or "" while there is none.
 	Token func() string
 	// GatewayURL returns the general address of Discord's gateway.
 	GatewayURL func(ctx context.Context) (string, error)
-	// Warm, if it is set, is called when a connection to the gateway begins: the first answer then finds
-	// a connection to the API.
+	// Warm, if set, is called when a gateway dial begins, so that a handler's first request finds an open connection
+	// to the API.
 	Warm func(ctx context.Context)
-	// Info asks Discord for the bot's gateway and its session start limit. An
-	// error wraps ErrAnswered where Discord was reached.
+	// Info asks Discord for the bot's gateway and its session start limit. An error wraps ErrAnswered if Discord was
+	// reached.
 	Info func(ctx context.Context) (GatewayInfo, error)
 	// Compression of gateway connections.
 	Compression gateway.Compression
@@ -71,10 +69,10 @@ type BotOptions struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Handlers run journal entries; nil if the program has none.
 	Handlers Handlers
-	// Schedules are those of Handlers that are run at times.
+	// Schedules lists the handlers that run at set times.
 	Schedules []protocol.Schedule
-	// OnLive is told when a shard is live on this node after it came to it, and
-	// OnGone when it isn't this node's any more. They must not block. May be nil.
+	// OnLive is called when a shard that was granted to this node goes live, and OnGone when this node no longer owns
+	// it. They must not block, and may be nil.
 	OnLive func(fsm.ShardKey, Takeover)
 	OnGone func(fsm.ShardKey)
 }
@@ -87,25 +85,22 @@ type Options struct {
 	Cluster  Cluster
 	Timing   protocol.Timing
 	Bots     []*BotOptions
-	// SyncNodes have to be up before this node, if it leads, has the bots start
-	// in a cluster where none of them runs, but for no longer than SyncTimeout.
+	// SyncNodes must be up before this node, as leader, starts the bots in a cluster where none of them runs. It
+	// waits at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
-	// Clock is that on the wall; nil for the machine's.
+	// Clock is the wall clock; nil means time.Now.
 	Clock func() time.Time
-	// Workers bounds the turns of one handler at a time. Default 1,024.
+	// Workers bounds the concurrent turns of one handler. Default 1,024.
 	Workers int
 	// HandlerTimeout bounds one handler. Default 30 s.
 	HandlerTimeout time.Duration
-	// MaxBacklog is how much memory the events may take that wait for the bots'
-	// handlers, and their dead letters, in bytes: above it nothing is read. 0 for no
-	// bound.
+	// MaxBacklog bounds the bytes that the bots' pending events and dead letters may take in memory. Above it nothing
+	// is read from Discord. 0 means no bound.
 	MaxBacklog int64
-	// RenewSilent has a shard begin a new session if it gets no events of a kind that others
-	// still get.
+	// RenewSilent makes a shard begin a new session if it stops getting a kind of events that other shards still get.
 	RenewSilent bool
-	// OnFull is told when a bot's backlog has been full for a while. It must not block.
-	// May be nil.
+	// OnFull is called when a bot's backlog has been full for a while. It must not block, and may be nil.
 	OnFull func()
 	// Metrics may be nil.
 	Metrics Metrics
@@ -114,16 +109,14 @@ type Options struct {
 	Logger  *zap.Logger
 }
 
-// Stats count what a node has done since it started. What its operator wants to
-// see of that, and more, goes to Metrics.
+// Stats count what a node has done since it started. Figures for operators go to Metrics.
 type Stats struct {
 	Identifies atomic.Uint64
 	Started    atomic.Uint64 // entries whose handlers began, each attempt
 }
 
-// Manager runs a node's part of the ownership protocol: a runner for each
-// shard that this node has had to do with, the dispatcher, the requests for
-// freshness, and the leader's rules while this node leads.
+// Manager runs a node's part of the ownership protocol: a runner for each shard that this node has dealt with, the
+// dispatcher, the requests for freshness, and the leader's rules while this node leads.
 type Manager struct {
 	o     Options
 	log   *zap.Logger
@@ -138,14 +131,14 @@ type Manager struct {
 	locks *lockTable
 	ears  *ears
 
-	troubles seldom.Log[trouble] // what handlers put into the log
-	paused   chan struct{}       // capacity 1: a shard isn't read any more, since its bot's backlog is full
+	troubles seldom.Log[trouble] // rate-limits log lines about handlers
+	paused   chan struct{}       // capacity 1: a shard stopped reading because its bot's backlog is full
 
 	fresh   atomic.Int64 // Time until which this node is fresh
-	quiet   atomic.Bool  // it never is any more
+	quiet   atomic.Bool  // this node is never fresh again: see Quiet
 	waiting atomic.Pointer[[]string]
 	leaving atomic.Bool
-	started atomic.Bool // the log that is replayed before need not be kept
+	started atomic.Bool // Start was called; changes replayed before that needn't be queued
 
 	mu      sync.RWMutex // guards what follows
 	runners map[fsm.ShardRef]*runner
@@ -217,7 +210,7 @@ func (m *Manager) Stop() {
 // now is this node's monotonic time.
 func (m *Manager) now() protocol.Time { return time.Since(m.start) + startsAt }
 
-// startsAt is the time of a manager's start: 0 stands for never.
+// startsAt is the monotonic time at a manager's start. It is above 0, which stands for never.
 const startsAt = time.Hour
 
 // Stats returns the counters.
@@ -225,10 +218,10 @@ func (m *Manager) Stats() *Stats { return &m.stats }
 
 // Applied implements fsm.Observer.
 func (m *Manager) Applied(index uint64, c fsm.Changes) {
-	started := m.started.Load() // before that, Start has everybody look
+	started := m.started.Load() // Start makes every loop reread the state, so earlier changes can be skipped
 	if len(c.Events) > 0 {
 		m.ears.hear(m.o.Clock(), c.Events)
-		c.Events = nil // the changes are kept
+		c.Events = nil // c is queued below; don't retain the events
 	}
 	for _, ref := range c.Shards {
 		if r := m.known(ref); r != nil {
@@ -271,9 +264,8 @@ func (m *Manager) known(ref fsm.ShardRef) *runner {
 	return m.runners[ref]
 }
 
-// runner returns a shard's runner, which it makes and starts at need. It
-// returns nil for a bot that this node's program doesn't have, and once the
-// manager stops.
+// runner returns a shard's runner, and starts one if needed. It returns nil for a bot that this node's program
+// doesn't have, and once the manager stops.
 func (m *Manager) runner(ref fsm.ShardRef) *runner {
 	if r := m.known(ref); r != nil {
 		return r
@@ -303,7 +295,7 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View, ok bool) {
 		}
 		sh, found := b.Shard(ref.Shard)
 		if !found {
-			v.Generation, ok = s.Generation, true // one that is to come
+			v.Generation, ok = s.Generation, true // a future shard of a growing bot
 			return
 		}
 		ok = true
@@ -317,8 +309,8 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View, ok bool) {
 	return v, ok
 }
 
-// identify says what a shard's IDENTIFY carries. READY will say which intents
-// those were, so they are not read a second time.
+// identify returns a shard's IDENTIFY payload. The intents come from the Owner, which records the same value with
+// READY, so they must not be reread from the state.
 func (m *Manager) identify(ref fsm.ShardRef, intents uint64) (p gateway.Identify) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		if b := s.Bot(ref.Bot); b != nil {
@@ -340,7 +332,7 @@ func (m *Manager) submit(cmd []byte, done func(fsm.Result, error)) {
 	})
 }
 
-// await is submit, and waits for the outcome or the manager's end.
+// await proposes a command and waits for its outcome, or until the manager stops.
 func (m *Manager) await(cmd []byte) (fsm.Result, error) {
 	var res fsm.Result
 	answered := make(chan error, 1)
@@ -376,7 +368,7 @@ func (m *Manager) Killed(ref fsm.NodeRef) {
 	m.dialOrphans(ref)
 }
 
-// Alive takes Killed back: the process has answered since.
+// Alive retracts Killed: the process has answered since.
 func (m *Manager) Alive(ref fsm.NodeRef) { m.lead.death(ref, false) }
 
 // SetLeadership says whether this node leads a term whose Barrier has
@@ -386,8 +378,7 @@ func (m *Manager) SetLeadership(term uint64, established bool) { m.lead.set(term
 // SetLeaving asks the leader to move this node's shards away, as before a stop.
 func (m *Manager) SetLeaving(on bool) { m.leaving.Store(on) }
 
-// TokenReplaced has a bot's shards try again that Discord refused: Token returns
-// another one now.
+// TokenReplaced makes a bot's shards that Discord rejected try again, since Token now returns another token.
 func (m *Manager) TokenReplaced(bot string) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -412,7 +403,7 @@ func (m *Manager) Idle() bool {
 	return idle
 }
 
-// Status returns what this node knows of the shards that it has had to do with.
+// Status returns the status of every shard that this node has dealt with.
 func (m *Manager) Status() map[fsm.ShardRef]Status {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// messageTimeout bounds a message between nodes. None is needed for safety.
+// messageTimeout bounds a message between nodes. Safety never depends on a message arriving.
 const messageTimeout = time.Second
 
 // The kinds of message between the shard packages of two nodes.
@@ -30,7 +30,7 @@ const (
 	msgSpeak    = "speak"    // any node to owner: send a payload on the gateway connection
 )
 
-// message is sent from node to node. It is advice: state changes by commands.
+// message is sent from node to node. It is only advice: state changes only by commands.
 type message struct {
 	Kind    string       `json:"kind"`
 	Bot     string       `json:"bot,omitempty"`
@@ -45,8 +45,7 @@ type message struct {
 	Data json.RawMessage `json:"data,omitempty"`
 }
 
-// ErrNotLeading is answered by a node that is asked as the leader and isn't,
-// or whose term is not established yet.
+// ErrNotLeading is returned by a node that is asked as the leader but isn't, or whose term is not established yet.
 var ErrNotLeading = errors.New("this node does not lead the cluster")
 
 // send delivers a message to a node, or to the leader where to is "".
@@ -71,7 +70,7 @@ func (m *Manager) send(ctx context.Context, to string, msg message) ([]byte, err
 	return m.o.Cluster.Call(ctx, to, b)
 }
 
-// HandleMessage takes a message of another node.
+// HandleMessage handles a message from another node.
 func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]byte, error) {
 	var msg message
 	if err := json.Unmarshal(b, &msg); err != nil {
@@ -83,7 +82,7 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 	return m.receive(ctx, msg)
 }
 
-// receive takes a message. Questions for freshness, a permit and a bot's gateway have answers.
+// receive handles a message. Only msgFresh, msgAsk and msgInfo have answers.
 func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	if msg.Kind == msgFresh {
 		if err := m.lead.fresh(ctx, msg.Node, msg.Leaving); err != nil {
@@ -104,7 +103,7 @@ func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	return nil, m.take(msg)
 }
 
-// asked takes an owner's request for a permit, and answers how long it has to wait.
+// asked handles an owner's request for a permit, and answers how long the owner has to wait.
 func (m *Manager) asked(msg message) ([]byte, error) {
 	var wait permitWait
 	err := m.lead.with(func(l *protocol.Leader) error {
@@ -127,7 +126,7 @@ func (m *Manager) take(msg message) error {
 			return nil
 		})
 	case msgStranded:
-		// Each of its shards says so twice a second, which is no reason to plan.
+		// Each stranded shard reports twice a second, which is too often to plan each time.
 		return m.lead.hear(func(l *protocol.Leader) { l.Stranded(m.now(), msg.Node, msg.Bot, msg.Shard, msg.Epoch) })
 	case msgAnnounce, msgTry, msgReleased:
 		r := m.runner(ref)

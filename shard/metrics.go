@@ -6,14 +6,13 @@ import "time"
 type Metrics interface {
 	// HandlerEnded is called after each turn of a handler. result is one of the Result constants.
 	HandlerEnded(bot, handler, result string, took time.Duration)
-	// CommandEnded is called too where a handler has many functions, with the name of the one that it ran.
+	// CommandEnded is called as well if a handler has several functions, with the name of the one that ran.
 	CommandEnded(bot, command, result string)
-	// HandlerConflict is called when a turn counts for nothing, since what it read had changed meanwhile: the handler
-	// runs again.
+	// HandlerConflict is called when a run is discarded because what it read has changed. The handler runs again.
 	HandlerConflict(bot, handler string)
 	// InteractionSkipped is called when a handler is not run for an interaction that is too old to be answered.
 	InteractionSkipped(bot, handler string)
-	// EventsRead is called with how many events a bot's gateway connections have brought since the last call.
+	// EventsRead is called with the number of events that a bot's connections have read since the last call.
 	EventsRead(bot string, n uint64)
 	// Gateway is called for what happens to a gateway connection: one of the Gateway constants.
 	Gateway(bot, what string)
@@ -32,7 +31,7 @@ const (
 	ResultTimedOut = "timed_out"
 	// ResultCancelled: another node runs the entry now, or this one stops or has lost contact with the leader.
 	ResultCancelled = "cancelled"
-	// ResultPostponed: it waits for a limit of Discord's, and is tried when that is over.
+	// ResultPostponed: the handler waits for a rate limit of Discord's, and is retried when that ends.
 	ResultPostponed = "postponed"
 	ResultLate      = "late" // not run: an interaction that is too old to be answered
 )
@@ -44,7 +43,7 @@ const (
 	GatewayResume      = "resume"      // RESUME was sent
 	GatewayReconnect   = "reconnect"   // Discord asked for another connection (op 7)
 	GatewayInvalid     = "invalid"     // Discord refused the session (op 9)
-	GatewayUnreachable = "unreachable" // no connection came about
+	GatewayUnreachable = "unreachable" // the dial failed
 )
 
 type noMetrics struct{}

@@ -9,13 +9,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// permitWait is the leader's answer to an owner that asks for a permit. Leaders of older
-// versions give none.
+// permitWait is the leader's answer to a request for a permit. Leaders of older versions send no answer.
 type permitWait struct {
-	MS int64 `json:"wait_ms,omitempty"` // at least, until there is one
+	MS int64 `json:"wait_ms,omitempty"` // least wait until a permit
 }
 
-// longWait is how many distances of a key a wait for a permit has that is worth a line in the log.
+// longWait is the wait for a permit, in multiples of Timing.Identify, above which a warning is logged.
 const longWait = 2
 
 // askPermit asks the leader for a permit, and notes how long it will take.
@@ -28,15 +27,14 @@ func (r *runner) askPermit(msg message) {
 		d := time.Duration(wait.MS) * time.Millisecond
 		next := r.m.now() + d
 		before := protocol.Time(r.permitAt.Swap(int64(next)))
-		if d > longWait*r.m.o.Timing.Identify && next > before+time.Second { // the same wait ends at the same time
+		if d > longWait*r.m.o.Timing.Identify && next > before+time.Second { // warn only once for each wait
 			r.log.Warn("discord begins no session for the bot, or none is left for today; the next try follows",
 				zap.String("code", "identify_paused"), zap.Duration("in", d.Round(time.Second)))
 		}
 	})
 }
 
-// nextTry returns when a shard without a connection is tried next, zero if that is now or
-// nobody knows.
+// nextTry returns the time of a disconnected shard's next attempt, or zero if that is now or unknown.
 func (r *runner) nextTry() time.Time {
 	at := r.owner.NextTry(r.m.now(), protocol.Time(r.permitAt.Load()))
 	if at == 0 {

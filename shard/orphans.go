@@ -8,8 +8,8 @@ import (
 // maxEarlyDials bounds the connections that a node opens for shards which it may never get.
 const maxEarlyDials = 16
 
-// dialOrphans connects up to HELLO for the shards of a dead leader. That takes two or three round trips to
-// Discord, in which the next leader is elected and grants them. Nodes that don't get a shard hang up.
+// dialOrphans connects up to HELLO for the shards of a dead leader. That takes two or three round trips to Discord,
+// during which the next leader is elected and grants them. Nodes that don't get a shard hang up.
 func (m *Manager) dialOrphans(dead fsm.NodeRef) {
 	if leader, known := m.o.Cluster.Leader(); known && leader != dead.ID || !m.started.Load() || m.leaving.Load() {
 		return

@@ -11,12 +11,11 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// noPresence takes a presence back (events/gateway-events.mdx, "Update
-// Presence").
+// noPresence clears a presence (events/gateway-events.mdx, "Update Presence").
 var noPresence = []byte(`{"since":null,"activities":[],"status":"online","afk":false}`)
 
-// Discord takes so many changes of presence in so long a time on a connection, the one in
-// IDENTIFY perhaps included. Half a second is added, since payloads bunch up on their way.
+// Discord accepts presenceChanges changes per presenceWindow on a connection, perhaps counting the one in IDENTIFY.
+// The window has half a second added, since payloads can bunch up in transit.
 const (
 	presenceChanges = 5
 	presenceWindow  = 20*time.Second + 500*time.Millisecond
@@ -24,16 +23,16 @@ const (
 
 // showing is what a runner knows of the presence that its session shows.
 type showing struct {
-	raw    []byte          // what it was told last; nil if that isn't known
-	sent   []protocol.Time // when the last changes were, the oldest first
-	change *change         // under way, or nil
-	behind bool            // the session is to show another one, which has to wait
+	raw    []byte          // the presence last sent; nil if unknown
+	sent   []protocol.Time // times of the most recent changes, oldest first
+	change *change         // the change in flight, or nil
+	behind bool            // a newer presence is waiting to be sent
 }
 
-// change is an op 3 on its way.
+// change is an op 3 in flight.
 type change struct {
-	done chan struct{} // closed when it was sent, or can't be any more
-	at   protocol.Time // when that was
+	done chan struct{} // closed when the send has succeeded or failed
+	at   protocol.Time // when done was closed
 }
 
 // took notes a change.
@@ -58,14 +57,14 @@ func (s *showing) free(now protocol.Time) bool {
 			s.took(s.change.at)
 			s.change = nil
 		default:
-			return false // or an older one might be shown last
+			return false // one change at a time, or an older presence might arrive last
 		}
 	}
 	return len(s.sent) < presenceChanges || now >= s.sent[0]+presenceWindow
 }
 
-// presence returns what a shard is to show, in the form that Discord takes. An older version may
-// have kept one without activities, which would end each session with op 9.
+// presence returns a shard's presence in the form that Discord accepts. An older version may have stored one without
+// activities, which would end every session with op 9.
 func presence(b *fsm.Bot, shard uint32) []byte {
 	raw, _ := b.PresenceOf(shard)
 	if len(raw) == 0 {
@@ -78,8 +77,8 @@ func presence(b *fsm.Bot, shard uint32) []byte {
 	return whole
 }
 
-// showPresence brings a session's presence in line with the applied state. What comes and goes
-// while it may not be changed isn't shown: the newest is, once it may.
+// showPresence brings a session's presence in line with the applied state. While changes have to wait, intermediate
+// ones are skipped, and only the newest is sent.
 func (r *runner) showPresence() {
 	s := &r.showing
 	s.behind = false
@@ -109,7 +108,7 @@ func (r *runner) showPresence() {
 		defer r.touch() // there may be a newer one by now
 		defer close(x.done)
 		if err := c.Send(r.ctx, discord.OpPresenceUpdate, want); err != nil {
-			// The next connection shows it: a resumed one is told in any case.
+			// The next connection shows it, since a resumed session is always sent the presence.
 			r.log.Debug("presence not sent", zap.Error(err))
 		}
 		x.at = r.m.now()

@@ -29,28 +29,28 @@ type runner struct {
 	ctx context.Context
 
 	owner  *protocol.Owner
-	events chan protocol.Input      // from the connection; bounded: its fullness is the back-pressure
-	mail   *mailbox[protocol.Input] // from everybody else
+	events chan protocol.Input      // from the connection; bounded, for back-pressure
+	mail   *mailbox[protocol.Input] // from all other sources
 	wg     sync.WaitGroup           // the goroutines that the runner started
 	link   *link                    // the shard's connection, or nil
-	next   *link                    // that of the session that is to succeed its own, or nil
+	next   *link                    // the successor session's connection, or nil
 	takes  takeoverRecorder         // measures how long the shard was without events
 
-	latency atomic.Int64  // of the last heartbeat, in nanoseconds
+	latency atomic.Int64  // round trip of the last heartbeat, in nanoseconds
 	read    atomic.Uint64 // events read from the socket
 	moved   atomic.Bool   // the applied state of the shard may have changed
 	status  atomic.Pointer[Status]
 	beat    atomic.Pointer[heartbeat]
-	failure atomic.Pointer[string] // why Discord refused the bot for good
-	refused atomic.Pointer[string] // why Discord refused a session that was to succeed the shard's
+	failure atomic.Pointer[string] // why Discord rejected the bot permanently
+	refused atomic.Pointer[string] // why Discord rejected the successor session
 	conn    atomic.Pointer[gateway.Conn]
 
 	permitAt atomic.Int64 // Time until which the leader gives no permit
 
 	showing showing
-	here    bool          // OnLive was told of the shard, and OnGone was not yet
-	looked  protocol.Time // when a full backlog was last looked at
-	ended   uint64        // the last proposal that a session is over
+	here    bool          // OnLive was called for the shard, and OnGone not yet
+	looked  protocol.Time // when a full backlog was last checked
+	ended   uint64        // id of the last Lost proposal that was logged
 }
 
 // heartbeat is the sequence that a connection's heartbeats carry now.
@@ -63,16 +63,16 @@ type heartbeat struct {
 // Status is what a node knows of a shard that it runs.
 type Status struct {
 	Phase    protocol.Phase
-	Next     protocol.Phase // of the session that is to succeed the shard's
+	Next     protocol.Phase // phase of the successor session
 	Mine     bool
 	Full     bool // the bot's backlog keeps the shard from being read
 	Buffered int
 	Latency  time.Duration
 	Read     uint64
 	Fatal    string
-	Refused  string // why Discord takes no session that is to succeed the shard's
+	Refused  string // why Discord rejected the successor session
 	Takeover *Takeover
-	NextTry  time.Time // of a shard that is not connected, zero if that is now or unknown
+	NextTry  time.Time // a disconnected shard's next attempt; zero if that is now or unknown
 }
 
 func newRunner(m *Manager, bot *BotOptions, ref fsm.ShardRef) *runner {
@@ -97,7 +97,7 @@ func (r *runner) touch() {
 	r.mail.poke()
 }
 
-// fatal notes why Discord refuses the bot for good. The node tells of it, with what helps.
+// fatal records why Discord rejects the bot permanently. Package node reports it, with advice.
 func (r *runner) fatal(c gateway.Closure) {
 	why := c.Cause
 	if c.Code != 0 {
@@ -143,8 +143,7 @@ func (r *runner) run() {
 	}
 }
 
-// drain takes what else has been read, so that status and timers are not
-// worked out for every event.
+// drain handles the other queued inputs, so that status and timers are not recomputed for every event.
 func (r *runner) drain() {
 	for range cap(r.events) {
 		if !r.reading() {
@@ -214,7 +213,7 @@ func (r *runner) step(in protocol.Input) {
 
 // arrived and left tell the program whether the shard is this node's.
 func (r *runner) arrived(t Takeover) {
-	r.left() // it may have been away between two looks
+	r.left() // the shard may have left and returned between two refreshes
 	if r.here = true; r.bot.OnLive != nil {
 		r.bot.OnLive(r.ref.Shard, t)
 	}
@@ -248,7 +247,7 @@ func (r *runner) perform(a protocol.Action) {
 	case protocol.Resume:
 		r.log.Info("resuming session", zap.Int64("seq", a.Seq))
 		r.met(GatewayResume)
-		r.showing.raw = nil // what it shows is not known here
+		r.showing.raw = nil // the resumed session's presence is unknown
 		r.speak(a.Conn, func(c *gateway.Conn) { c.Resume(a.SID, a.Seq) })
 	case protocol.Identify:
 		r.log.Info("identifying")
@@ -264,7 +263,7 @@ func (r *runner) perform(a protocol.Action) {
 	case protocol.Propose:
 		id := a.ID
 		if _, lost := a.Cmd.(*fsm.Lost); lost && id != r.ended {
-			r.ended = id // a repeat is no news
+			r.ended = id // don't log retries
 			r.log.Warn("discord has ended the session, or doesn't resume it; a new one begins, and events in between are lost",
 				zap.String("code", "session_lost"))
 		}
@@ -293,11 +292,11 @@ func (r *runner) perform(a protocol.Action) {
 	}
 }
 
-// tell sends a message about the shard to a node, or to the leader where to is
-// "". Whoever needs it to arrive asks again.
+// tell sends a message about the shard to a node, or to the leader if to is "". Delivery is best effort: the rules
+// repeat what has to arrive.
 func (r *runner) tell(to string, msg message) { r.call(to, msg, func([]byte) {}) }
 
-// call is tell, and gives the answer to a function.
+// call is like tell, and passes the answer to answered.
 func (r *runner) call(to string, msg message, answered func([]byte)) {
 	msg.Bot, msg.Shard = r.ref.Bot, r.ref.Shard
 	r.wg.Go(func() {
@@ -313,7 +312,7 @@ func (r *runner) call(to string, msg message, answered func([]byte)) {
 	})
 }
 
-// met reports what happened to a connection.
+// met counts a connection event, one of the Gateway constants, in the metrics.
 func (r *runner) met(what string) { r.m.o.Metrics.Gateway(r.ref.Bot, what) }
 
 func (r *runner) publish() {
@@ -341,7 +340,7 @@ func (r *runner) publish() {
 	}
 	if st.Full && !old.Full {
 		select {
-		case r.m.paused <- struct{}{}: // the log is to say so at once
+		case r.m.paused <- struct{}{}: // have watchBacklog log it at once
 		default:
 		}
 	}

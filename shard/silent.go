@@ -13,17 +13,16 @@ import (
 	"github.com/botnode/botnode/shard/silence"
 )
 
-// ears hear the events of all shards out of the log, and tell which kinds a shard of this node
-// doesn't get.
+// ears watch the applied events of all shards, and find the kinds that a shard of this node has stopped getting.
 type ears struct {
 	mu     sync.Mutex // guards what follows
 	watch  *silence.Watch
 	shards map[fsm.ShardRef]*heard
 }
 
-// heard is what was found of a shard of this node.
+// heard holds the findings for one of this node's shards.
 type heard struct {
-	since   int64  // the minute since which it is connected with its session
+	since   int64  // the minute since which this session has been connected
 	session uint64 // the session's number
 	lacks   []string
 }
@@ -38,7 +37,7 @@ func shardOf(ref fsm.ShardRef) silence.Shard {
 	return silence.Shard{Bot: ref.Bot, Layout: ref.Shard.Layout, Index: ref.Shard.Index}
 }
 
-// hear takes events that were applied.
+// hear records applied events.
 func (e *ears) hear(now time.Time, batches []*fsm.Events) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -60,8 +59,8 @@ func (m *Manager) Lacks(ref fsm.ShardRef) []string {
 	return nil
 }
 
-// look returns what a shard lacks, and whether another session may help. Intents are those of its
-// session: a kind that it didn't ask for isn't missing.
+// look returns the kinds that a shard lacks, whether that list is news, and whether a new session may help. intents
+// are the session's: a kind that it didn't ask for isn't missing.
 func (e *ears) look(now int64, ref fsm.ShardRef, session, intents uint64) (lacks []string, fresh, curable bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -75,7 +74,7 @@ func (e *ears) look(now int64, ref fsm.ShardRef, session, intents uint64) (lacks
 	for _, l := range e.watch.Lacks(now, shardOf(ref), h.since, session) {
 		if discord.Intents(intents).Brings(l.Kind, true) {
 			h.lacks = append(h.lacks, l.Kind)
-			curable = curable || !l.Anew && session > 0 // 0 while a node's version doesn't know the number
+			curable = curable || !l.Anew && session > 0 // 0 while the cluster has an older version
 		}
 	}
 	return h.lacks, !slices.Equal(before, h.lacks) && len(h.lacks) > 0, curable
@@ -95,7 +94,7 @@ func (e *ears) keep(bot string, layout uint32) {
 	e.watch.Keep(bot, layout)
 }
 
-// listenEvery is how often a node looks whether another minute has begun.
+// listenEvery is how often a node checks whether a new minute has begun.
 const listenEvery = time.Second
 
 // listen looks once a minute for kinds of events that a shard of this node lacks.
@@ -140,8 +139,8 @@ func (m *Manager) listenTo(now int64) {
 	})
 }
 
-// renew announces another session for a shard, unless the bot is at one already or has no session
-// starts left beside its reserve. It is tried again in a minute.
+// renew announces a successor session for a shard, unless the bot is already replacing a session or has only its
+// reserve of session starts left. The caller retries every minute.
 func (m *Manager) renew(ref fsm.ShardRef) {
 	var cmd []byte
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {

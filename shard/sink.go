@@ -15,31 +15,31 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// sink turns one connection's reports into inputs of its runner. It blocks
-// while the runner has enough to do: then nothing is read from Discord.
+// sink turns one connection's callbacks into inputs of its runner. It blocks while the runner is behind, and then
+// nothing is read from Discord.
 type sink struct {
 	r    *runner
 	conn uint64
 	gone chan struct{} // closed when the runner has dropped the connection
 	next *atomic.Bool  // the session isn't the shard's yet
 
-	token [sha256.Size]byte // hash of the one that the connection shows
+	token [sha256.Size]byte // hash of the token that the connection uses
 
 	unmarked int           // bytes of the events that were pushed since the last mark
-	reached  chan struct{} // that of the last mark
+	reached  chan struct{} // the last mark's channel
 }
 
 // markBytes is how much of a connection's events lies between two marks.
 const markBytes = 256 << 10
 
-// mark stands among a runner's events. Its owner never sees it.
+// mark is a marker in a runner's queue of events. The Owner never sees it.
 type mark struct {
 	protocol.Input
-	reached chan struct{} // closed when the runner has taken all before it
+	reached chan struct{} // closed when the runner has handled everything before the mark
 }
 
-// pace keeps a connection from being more than two marks ahead of its runner. The queue between them
-// counts events, of which each may have megabytes when a session begins.
+// pace keeps a connection at most two marks ahead of its runner. The queue between them is bounded only by count, and
+// at the start of a session each event may have megabytes.
 func (s *sink) pace(bytes int) {
 	if s.unmarked += bytes; s.unmarked < markBytes {
 		return
@@ -90,7 +90,7 @@ func (s *sink) CaughtUp() { s.push(protocol.CaughtUp{Conn: s.conn}) }
 
 func (s *sink) Closed(c gateway.Closure) {
 	select {
-	case <-s.gone: // our own doing
+	case <-s.gone: // the runner dropped the connection itself
 	default:
 		s.r.m.o.Metrics.GatewayClosed(s.r.ref.Bot, int(c.Code))
 		s.r.log.Info("gateway connection closed", zap.Int("close_code", int(c.Code)),

@@ -15,9 +15,8 @@ import (
 // at the moment. It may have one soon.
 var ErrNoConnection = errors.New("the shard has no connection at the moment")
 
-// Speak sends a payload on a shard's gateway connection, whichever node has it.
-// It returns once the payload was handed to TCP; an error may mean that it was
-// sent all the same.
+// Speak sends a payload on a shard's gateway connection, whichever node has it. It returns once the payload was
+// handed to TCP. After an error the payload may still have been sent.
 func (m *Manager) Speak(ctx context.Context, bot string, k fsm.ShardKey, op discord.Opcode, data []byte) error {
 	k = m.speaker(bot, k, data)
 	v, ok := m.view(fsm.ShardRef{Bot: bot, Shard: k})
@@ -31,8 +30,7 @@ func (m *Manager) Speak(ctx context.Context, bot string, k fsm.ShardKey, op disc
 	return err
 }
 
-// speaker returns the shard that a payload goes to: while a bot grows a guild may be another's by
-// now.
+// speaker returns the shard that a payload goes to. While a bot grows, the guild may be on a new shard already.
 func (m *Manager) speaker(bot string, k fsm.ShardKey, data []byte) fsm.ShardKey {
 	guild := discord.Snowflake(jsonscan.ID(jsonscan.Get(data, "guild_id")))
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {

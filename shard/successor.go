@@ -8,8 +8,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// unlinkNext lets go of the connection of a session that was to succeed the shard's, and ends
-// that session if asked.
+// unlinkNext drops the successor session's connection, and ends that session if end is set.
 func (r *runner) unlinkNext(end bool) {
 	if l := r.next; l != nil {
 		r.next = nil
@@ -17,7 +16,7 @@ func (r *runner) unlinkNext(end bool) {
 	}
 }
 
-// inherit makes that connection the shard's.
+// inherit makes the successor's connection the shard's.
 func (r *runner) inherit() {
 	l := r.next
 	if l == nil {
@@ -34,7 +33,7 @@ func (r *runner) inherit() {
 	}
 }
 
-// refusedNext tells that Discord takes no new session as it is asked for now.
+// refusedNext reports that Discord rejects the successor session with the current settings.
 func (r *runner) refusedNext(c gateway.Closure) {
 	why := c.Cause
 	if c.Code != 0 {
@@ -45,9 +44,8 @@ func (r *runner) refusedNext(c gateway.Closure) {
 		zap.Int("close_code", int(c.Code)), zap.String("why", why), zap.String("code", "successor_refused"))
 }
 
-// prepare has the runner of a coming shard connect up to HELLO, so that it can take the
-// shard's session over at once. With gone it tells the runner that the session's old
-// connection has ended.
+// prepare has the runner of a future shard connect up to HELLO, so that it can take over the shard's session at once.
+// With gone it instead tells the runner that the session's old connection has ended.
 func (m *Manager) prepare(ref fsm.ShardRef, gone bool) {
 	r := m.runner(ref)
 	if r == nil {

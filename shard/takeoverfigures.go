@@ -43,8 +43,7 @@ func (t *takeoverRecorder) waiting() bool { return t.wait }
 
 func (t *takeoverRecorder) event(protocol.Time) { t.count++ }
 
-// live notes that events flow again, and returns the take-over that ends with
-// it, nil if the shard was live before.
+// live records that events flow again. It returns the take-over that this completes, or nil for a mere reconnect.
 func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 	if !t.wait {
 		return nil

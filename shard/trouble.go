@@ -10,18 +10,18 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// trouble is a kind of thing that goes wrong with one handler, perhaps at each event.
+// trouble identifies a problem of one handler, which may recur at every event.
 type trouble struct{ bot, handler, command, what string }
 
-// commander is implemented by Handlers of which one does the work of many functions, as that
-// of all commands does.
+// commander is implemented by Handlers in which one handler dispatches to many functions, as the handler of all
+// commands does.
 type commander interface {
-	// Command names the function that a handler has for an entry, "" for a handler that is
-	// one. The names are those that the program has registered, and so they are few.
+	// Command names the function that a handler runs for an entry, or "" if the handler has only one. It returns only
+	// names that the program has registered, so there are few.
 	Command(e *fsm.Entry, handler string) string
 }
 
-// command names the function that a handler has for an entry, "" if its own name says it.
+// command is commander.Command for the entry's bot, or "" if its Handlers don't implement it.
 func (m *Manager) command(e *fsm.Entry, handler string) string {
 	if b := m.bots[e.Bot]; b != nil {
 		if c, ok := b.Handlers.(commander); ok {
@@ -31,11 +31,11 @@ func (m *Manager) command(e *fsm.Entry, handler string) string {
 	return ""
 }
 
-// tellText bounds what an author's error or panic puts into a line of the log.
+// tellText bounds the bytes of an author's error or panic in a log line.
 const tellText = 500
 
-// tell logs what went wrong with a handler's turn: the first of its kind at once, and then a
-// line a minute, of the newest, with how many there were.
+// tell logs a problem with a handler's turn. The first of its kind is logged at once; after that, one line a minute
+// gives the newest and a count.
 func (m *Manager) tell(level zapcore.Level, what string, e *fsm.Entry, handler string, fields ...zap.Field) {
 	fields = append(fields, zap.String("bot", e.Bot), zap.String("handler", handler), zap.String("event", e.Type), zap.Uint64("pos", e.Pos))
 	command := m.command(e, handler)
@@ -47,8 +47,8 @@ func (m *Manager) tell(level zapcore.Level, what string, e *fsm.Entry, handler s
 	})
 }
 
-// tellFailed logs a failed attempt. One that was the last has a line of its own: its event is
-// a dead letter now, or over if no retry could be of use.
+// tellFailed logs a failed attempt. The last attempt has its own message: the event is now a dead letter, or is over
+// if no retry could help.
 func (x *execution) tellFailed(err string, last, over bool) {
 	what := "handler failed"
 	switch {
@@ -61,9 +61,8 @@ func (x *execution) tellFailed(err string, last, over bool) {
 		zap.Uint32("attempts", x.turn.Attempt), zap.Bool("last", last), zap.String("error", err))
 }
 
-// unanswerable reports whether a turn has failed at an interaction that the program can't
-// read. By the time that another program could, nobody would wait for the answer: it is no
-// dead letter, but over.
+// unanswerable reports whether a turn failed at an interaction that the program can't decode. The interaction would
+// expire before another program could decode it, so it is acknowledged instead of becoming a dead letter.
 func (x *execution) unanswerable(err error) bool {
 	if x.turn.Entry.Type != discord.EventInteractionCreate || !errors.Is(err, ErrUnreadable) {
 		return false

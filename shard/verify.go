@@ -16,28 +16,25 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Waits of the verification of members. Discord answers a request for a whole
-// guild once in 30 s, and takes 120 payloads a minute of a connection
-// (events/gateway-events.mdx, "Request Guild Members"; events/gateway.mdx,
-// "Rate Limiting"): a request a second at most leaves half of them to everybody
-// else.
+// Intervals for verifying members. Discord answers a request for a whole guild once in 30 s, and accepts 120 payloads
+// a minute per connection (events/gateway-events.mdx, "Request Guild Members"; events/gateway.mdx, "Rate Limiting").
+// At most one request a second leaves half of that for other senders.
 const (
 	verifyEvery = time.Second
-	verifyLook  = 10 * time.Second // between two looks for guilds to verify
+	verifyLook  = 10 * time.Second // between two scans for guilds to verify
 	verifyAgain = time.Minute      // until a request counts as unanswered
 )
 
-// verifier asks Discord for the member lists of a shard's guilds that have
-// unverified members, one guild at a time: after a new session somebody may
-// have left whom no event has named. What it asks for follows from the applied
-// state, so a new owner goes on where the last one stopped.
+// verifier asks Discord for the member lists of a shard's guilds that have unverified members, one guild at a time:
+// members may have left between two sessions without an event. Its requests follow from the applied state, so a new
+// owner continues where the last one stopped.
 type verifier struct {
 	r     *runner
 	conn  *gateway.Conn
-	queue []discord.Snowflake // guilds found at the last look and not asked for yet
-	look  time.Time           // the next look
+	queue []discord.Snowflake // guilds found by the last scan and not requested yet
+	look  time.Time           // time of the next scan
 	asked discord.Snowflake   // the guild whose list is awaited, 0 for none
-	until time.Time           // that it is awaited
+	until time.Time           // deadline for that list
 }
 
 // verifyMembers runs a connection's verifier until ctx or the connection ends.
@@ -57,7 +54,7 @@ func (r *runner) verifyMembers(ctx context.Context, c *gateway.Conn) {
 	}
 }
 
-// step asks for the next guild's list, if the one before has come.
+// step requests the next guild's list, once the previous list has arrived or timed out.
 func (v *verifier) step(ctx context.Context, now time.Time) error {
 	if v.conn.State() != gateway.Live || !v.r.m.Fresh() {
 		return nil
@@ -82,8 +79,8 @@ func (v *verifier) step(ctx context.Context, now time.Time) error {
 	return v.conn.Send(ctx, discord.OpRequestGuildMembers, memberListRequest(v.asked))
 }
 
-// memberListRequest is an op 8 for all members of a guild. Its nonce, at most 32
-// bytes, is like no other's: the chunks of two requests must not be confused.
+// memberListRequest is an op 8 for all members of a guild. Its nonce, at most 32 bytes, is unique, so that the chunks
+// of two requests can't be confused.
 func memberListRequest(guild discord.Snowflake) []byte {
 	b, _ := json.Marshal(struct { // can't fail
 		Guild discord.Snowflake `json:"guild_id"`

@@ -1,10 +1,10 @@
 // Package silence finds shards that get no events of a kind though others still get them.
 //
-// Discord may stop telling a session of one kind, as of interactions, and tell it of all others.
-// Its connection is good, and nothing fails: only the other shards show that something is
-// missing. docs/design/silence.md gives the reasons for the numbers.
+// Discord may stop sending a session one kind of events, such as interactions, while it still sends all others. The
+// connection is healthy and nothing fails: only a comparison with other shards shows that something is missing.
+// docs/design/silence.md gives the reasons for the numbers.
 //
-// Callers pass the time in, in minutes. It does no I/O.
+// Callers pass in the time, in minutes. The package does no I/O.
 package silence
 
 import (
@@ -15,16 +15,15 @@ import (
 const (
 	// Patience is for how many minutes a shard may lack a kind of events.
 	Patience = 10
-	// past is how many minutes before that are looked at, and often in how many of them there
-	// was an event.
+	// past is how many minutes before the silence are examined, and often is how many of them must have had an event.
 	past, often = 60, 54
-	// wide is from about how many guilds they came at least. One guild may fall silent at once.
+	// wide is roughly how many guilds the events must have come from. A single guild may go quiet at any time.
 	wide = 16
-	// still is in how many minutes of Patience another shard had an event, if it still gets them.
+	// still is how many of the last Patience minutes need an event for a shard to count as still getting a kind.
 	still = 8
 )
 
-// Shard names a shard of a bot. Only those of one number of shards are compared.
+// Shard names a shard of a bot. Only shards of the same layout are compared.
 type Shard struct {
 	Bot    string
 	Layout uint32
@@ -41,18 +40,18 @@ func New() *Watch { return &Watch{shards: make(map[Shard]*Kinds)} }
 // Kinds are the kinds of events that one shard has had.
 type Kinds struct {
 	kinds map[string]*record
-	name  string // of newest
-	// newest is the kind of the last event: most come in rows of one kind.
+	name  string // the name of newest
+	// newest caches the kind of the last event, since most events come in runs of one kind.
 	newest *record
 }
 
 // record is what is known of one kind on one shard.
 type record struct {
 	last    int64     // the minute of the newest event
-	minutes uint64    // bit i is set if there was one i minutes before that
-	guilds  [2]uint64 // a bit for some of all guilds: of the hour of the newest event, and of the one before
-	session uint64    // that brought the newest
-	found   uint64    // the session that lacks it, plus 1; 0 for none
+	minutes uint64    // bit i is set if there was an event i minutes before last
+	guilds  [2]uint64 // bitmaps of guild hashes: for the newest event's hour, and the hour before
+	session uint64    // the session that delivered the newest event
+	found   uint64    // the session that lacks the kind, plus 1; 0 for none
 	usual   int64     // twice the longest lack, in minutes, that has ended without a new session
 }
 
@@ -66,7 +65,7 @@ func (w *Watch) Of(s Shard) *Kinds {
 	return k
 }
 
-// Hear takes an event. Those of no guild are one shard's alone, and say nothing.
+// Hear records an event. Events without a guild are ignored, since only one shard gets them.
 func (k *Kinds) Hear(minute int64, session uint64, kind string, guild uint64) {
 	if guild == 0 {
 		return
@@ -83,7 +82,7 @@ func (k *Kinds) Hear(minute int64, session uint64, kind string, guild uint64) {
 }
 
 func (r *record) hear(minute int64, session, guild uint64) {
-	minute = max(minute, r.last) // the clock may be put back
+	minute = max(minute, r.last) // the clock may be set back
 	if hours := minute/60 - r.last/60; hours > 0 {
 		r.guilds[1], r.guilds[0] = r.guilds[0], 0
 		if hours > 1 {
@@ -98,7 +97,7 @@ func (r *record) hear(minute int64, session, guild uint64) {
 	r.guilds[0] |= 1 << (guild * 0x9e3779b97f4a7c15 >> 58)
 }
 
-// steady reports whether events of the kind came all the time up to the newest.
+// steady reports whether events of the kind came regularly, and from many guilds, up to the newest.
 func (r *record) steady() bool {
 	return bits.OnesCount64(r.minutes&(1<<past-1)) >= often && bits.OnesCount64(r.guilds[0]|r.guilds[1]) >= wide
 }
@@ -112,13 +111,13 @@ func (r *record) comes(now int64) bool {
 // Lack is a kind of events that a shard doesn't get.
 type Lack struct {
 	Kind string
-	// Anew says that the shard has begun another session since it had the last one.
+	// Anew means that the shard has begun another session since its last event of the kind.
 	Anew bool
 }
 
-// Lacks returns what a shard doesn't get though most of the others do that used to get it. The
-// shard has been connected since a minute. What was found once stays until an event comes, or
-// another session has begun: at night the others may get none either.
+// Lacks returns the kinds that a shard has stopped getting while most other shards that used to get them still do.
+// since is the minute in which the shard connected. A finding stays until an event arrives or another session begins,
+// since at night the other shards may get none either.
 func (w *Watch) Lacks(now int64, s Shard, since int64, session uint64) (out []Lack) {
 	for kind, r := range w.Of(s).kinds {
 		if r.found != session+1 && now-max(r.last, since) > max(Patience, r.usual) && r.steady() && w.othersGet(now, s, kind) {
@@ -137,7 +136,7 @@ func (w *Watch) Lacks(now int64, s Shard, since int64, session uint64) (out []La
 	return out
 }
 
-// othersGet reports whether most of the shards that used to get a kind still do, but for one.
+// othersGet reports whether most of the other shards that used to get a kind still get it.
 func (w *Watch) othersGet(now int64, but Shard, kind string) bool {
 	get, used := 0, 0
 	for s, k := range w.shards {
@@ -153,7 +152,7 @@ func (w *Watch) othersGet(now int64, but Shard, kind string) bool {
 	return 2*get > used
 }
 
-// Keep forgets a bot's shards but those of one number.
+// Keep forgets a bot's shards except those of the given layout.
 func (w *Watch) Keep(bot string, layout uint32) {
 	for s := range w.shards {
 		if s.Bot == bot && s.Layout != layout {
