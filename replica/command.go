@@ -15,12 +15,11 @@ const (
 	// leaderPatience bounds how long a command waits for a leader: longer than any
 	// election takes while a majority lives.
 	leaderPatience = 4 * time.Second
-	// changeAgain is the pause before a change is tried again that met another.
+	// changeAgain is the pause before a change is retried after a conflict.
 	changeAgain = 20 * time.Millisecond
 )
 
-// Propose proposes a command and returns what came of it. Its errors are those of
-// package consensus.
+// Propose proposes a command and returns its result. Its errors are those of package consensus.
 func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	return r.propose(ctx, func(*fsm.State) (fsm.Command, error) { return cmd, nil })
 }
@@ -55,12 +54,11 @@ func (r *Replica) Apply(ctx context.Context, build func(*fsm.State) fsm.Command)
 	if err != nil {
 		return res, err
 	}
-	// Whoever leads has applied it; this node waits for what was committed by then.
+	// The leader has applied the command. Wait until this node has, too.
 	return res, r.Sync(ctx)
 }
 
-// AwaitLeader waits a while for a leader to be known, so that a command without a
-// quorum says so soon.
+// AwaitLeader waits up to leaderPatience for a known leader, so that a command fails fast without a quorum.
 func (r *Replica) AwaitLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()
@@ -70,15 +68,14 @@ func (r *Replica) AwaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// Command proposes a command for somebody who waits for it. Unless it had its effect,
-// now or by an earlier attempt, the error is one of this package.
+// Command proposes a command for a waiting caller. It returns nil if the command took effect, now or in an earlier
+// attempt, and otherwise an error of this package.
 func (r *Replica) Command(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 	return r.command(ctx, func(*fsm.State) (fsm.Command, error) { return cmd, nil })
 }
 
-// Change is Command for a command that is made from the applied state. If the state has
-// changed meanwhile, so that the answer is a conflict, it is made anew from the newer
-// one. An error of build ends that.
+// Change is like Command, but builds the command from the applied state. After a conflict it builds the command again
+// from the newer state. An error from build ends the retries.
 func (r *Replica) Change(ctx context.Context, build func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
@@ -102,7 +99,7 @@ func (r *Replica) command(ctx context.Context, build func(*fsm.State) (fsm.Comma
 	if err := r.AwaitLeader(ctx); err != nil {
 		return fsm.Result{}, err
 	}
-	var refused error // by build
+	var refused error // build's error
 	res, err := r.propose(ctx, func(s *fsm.State) (cmd fsm.Command, err error) {
 		cmd, refused = build(s)
 		return cmd, refused
@@ -113,8 +110,7 @@ func (r *Replica) command(ctx context.Context, build func(*fsm.State) (fsm.Comma
 	return res, outcome(res, err)
 }
 
-// outcome makes an error of this package of what a proposal came to; nil if the
-// command has its effect.
+// outcome converts a proposal's result into an error of this package, or nil if the command took effect.
 func outcome(res fsm.Result, err error) error {
 	switch {
 	case errors.Is(err, consensus.ErrTooLarge):

@@ -11,7 +11,7 @@ var (
 	ErrConflict       = errors.New("conflict")             // a version or revision has changed
 	ErrRefused        = errors.New("refused")
 	ErrBadRequest     = errors.New("bad request")
-	// ErrFenced means that what a write depends on, such as a lock, belongs to another
-	// by now. It comes with ErrRefused.
+	// ErrFenced means that something a write depends on, such as a lock, has another holder by now. It comes with
+	// ErrRefused.
 	ErrFenced = errors.New("fenced")
 )

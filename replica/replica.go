@@ -3,7 +3,7 @@
 // waits until this node has what was committed. The admin API, the proxy and the node
 // itself work on the state through it.
 //
-// It decides nothing: what a command does is said in package fsm.
+// It decides nothing: package fsm defines what a command does.
 package replica
 
 import (
@@ -18,8 +18,7 @@ import (
 
 // Log is the cluster's log, as this node takes part in it.
 type Log interface {
-	// Propose returns the answer to a command that is committed. It tries until ctx
-	// ends, whoever leads.
+	// Propose returns the result of a committed command. It retries across changes of leader until ctx ends.
 	Propose(ctx context.Context, cmd []byte) ([]byte, error)
 	// LinearizableIndex returns an index that covers all that was committed before
 	// the call.
@@ -32,13 +31,13 @@ type Log interface {
 	Member() bool
 }
 
-// Options say what a Replica is of. All fields are required.
+// Options configure a Replica. All fields are required.
 type Options struct {
 	Machine *fsm.Machine
 	Log     Log
 	// ClusterID returns the id of the cluster that this node belongs to, "" for none.
 	ClusterID func() string
-	// Fresh reports whether a leader has answered this node of late.
+	// Fresh reports whether a leader has answered this node recently.
 	Fresh func() bool
 }
 
@@ -76,8 +75,8 @@ func (r *Replica) Bot(name string, f func(b *fsm.Bot)) (index uint64, err error)
 // Member reports whether this node is in a cluster.
 func (r *Replica) Member() bool { return r.o.Log.Member() }
 
-// Changed returns a channel that is closed after the next change of the state. Who
-// takes it before looking at the state misses nothing.
+// Changed returns a channel that is closed after the next change of the state. Call it before reading the state, so
+// that no change is missed.
 func (r *Replica) Changed() <-chan struct{} { return r.o.Machine.Changed() }
 
 // Await waits until ok is true of the applied state. It returns an error if ctx ends
@@ -99,8 +98,8 @@ func (r *Replica) Await(ctx context.Context, ok func(s *fsm.State) bool) error {
 
 // Freshness says how recent the state is that this node shows.
 type Freshness struct {
-	Index  uint64 // up to which the log is applied
-	Stale  bool   // no leader has answered this node of late
+	Index  uint64 // the applied index
+	Stale  bool   // no leader has answered this node recently
 	Leader string // id of the leader that this node knows, or ""
 }
 
@@ -113,7 +112,7 @@ func (r *Replica) Freshness() Freshness {
 	return f
 }
 
-// Patience bounds an operation for which somebody waits.
+// Patience is the timeout of an operation that a caller waits for.
 const Patience = 15 * time.Second
 
 // Sync waits until this node has applied everything that was committed before the
@@ -132,7 +131,6 @@ func (r *Replica) Sync(ctx context.Context) error {
 	return nil
 }
 
-// CaughtUp reports whether the state has been in step with the cluster since the
-// process began. Before that something may be missing. A node without a cluster has
-// nothing to catch up with.
+// CaughtUp reports whether Sync has succeeded at least once since the process began. Before that the state may be
+// incomplete. A node without a cluster has nothing to catch up with.
 func (r *Replica) CaughtUp() bool { return r.o.ClusterID() == "" || r.synced.Load() }

@@ -1,7 +1,6 @@
-// Package drafts lets the handlers of a node use the keys of a bot's store side by side: it runs
-// them, keeps what they have read and written until it is committed, and forecasts the order in
-// which it will be. It decides nothing: the log does.
-// docs/design/store.md says why it is so.
+// Package drafts lets a node's handlers use the keys of a bot's store concurrently. It runs the handlers, keeps their
+// reads and writes until they are committed, and predicts the order of the commits. It decides nothing: the log does.
+// docs/design/store.md gives the reasons.
 package drafts
 
 import (
@@ -12,43 +11,39 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// draftTime is how long a handler that is still running may hold up the commits
-// of those that came after it.
+// draftTime is how long a running handler may hold up the commits of the handlers behind it.
 const draftTime = 5 * time.Second
 
-// Drafts are what the handlers of this node have read and written in a bot's
-// store and not committed yet, in the order in which they are to commit. Each
-// handler reads what those before it wrote, so that any number may count with
-// one key while their requests to Discord are under way.
+// Drafts are the uncommitted reads and writes of this node's handlers in a bot's store, in their planned commit
+// order. Each handler reads what those before it wrote, so any number of handlers can increment one key while their
+// requests to Discord are in flight.
 //
-// The order is a forecast: the log judges each commit by the versions of what
-// was read, and knows nothing of drafts. Whoever turns out to have read what is
-// not so leaves the order, with all who built on it.
+// The order is only a forecast: the log knows nothing of drafts, and checks each commit by the versions that it read.
+// A turn whose reads prove stale leaves the order, along with all turns that built on it.
 type Drafts struct {
 	state   func(f func(*fsm.Bot)) // shows the state of this node
 	changed func() <-chan struct{} // closed at the next change of the state
 	now     func() time.Time
-	wall    func() time.Time // by which keys expire
-	time    time.Duration    // draftTime, but in tests
+	wall    func() time.Time // the clock by which keys expire
+	time    time.Duration    // draftTime, except in tests
 
 	mu    sync.Mutex // guards what follows, and every Turn
-	last  uint64     // place given last
+	last  uint64     // the last place given out
 	lines map[string]*line
-	gates map[string]*gate // those that somebody uses
+	gates map[string]*gate // gates in use
 	ended []*Turn          // committed, and perhaps not applied here yet
 	again queue
-	// listers are the turns that have listed keys: they stand in the lines of all
-	// that begin there.
+	// listers are the turns that have listed keys. They join every new line whose key their listings cover.
 	listers []*Turn
 }
 
-// New returns the drafts of a node. state shows the bot's state there, and changed returns a
-// channel that is closed at its next change; keys expire by the clock on the wall.
+// New returns the drafts of a node. state shows the bot's state on that node, changed returns a channel that is
+// closed at the state's next change, and wall is the clock by which keys expire.
 func New(state func(func(*fsm.Bot)), changed func() <-chan struct{}, wall func() time.Time) *Drafts {
 	return &Drafts{state: state, changed: changed, now: time.Now, wall: wall, time: draftTime, lines: make(map[string]*line), gates: make(map[string]*gate), again: newQueue()}
 }
 
-// place puts a turn behind all others, if what it has read is so there.
+// place puts a turn behind all others, if its reads are still valid there.
 func (d *Drafts) place(t *Turn) bool {
 	keys := t.keys()
 	for _, key := range keys {
@@ -92,7 +87,7 @@ func (d *Drafts) enter(t *Turn, key string) {
 	l.slots[i].after = t.effect(key, l.before(i))
 }
 
-// begin makes a key's line, of those who have listed the key.
+// begin creates a key's line, starting with the turns whose listings cover the key.
 func (d *Drafts) begin(key string) *line {
 	l := new(line)
 	l.base, l.version = d.committed(key)
@@ -112,8 +107,8 @@ func (d *Drafts) passed(t *Turn, l *line) bool {
 	return t.at < d.last && slices.ContainsFunc(l.slots, func(s slot) bool { return s.turn.rank() > t.at })
 }
 
-// reach readies a key's line for a turn that is about to use the key: with the
-// turn at its end, unless others have built on the turn.
+// reach prepares a key's line for a turn that is about to use the key. The turn goes to the end of the line, unless
+// others have built on it.
 func (d *Drafts) reach(t *Turn, key string) {
 	d.sync(key)
 	if !d.open(t) {
@@ -125,9 +120,8 @@ func (d *Drafts) reach(t *Turn, key string) {
 	d.enter(t, key)
 }
 
-// open reports whether a turn has a place. One that begins to use the store after
-// its first request gets one now: there is no run without requests any more that
-// could find out.
+// open reports whether a turn has a place. A turn that first uses the store after its first request gets a place now,
+// since a conflict can no longer be resolved by a cheap rerun without requests.
 func (d *Drafts) open(t *Turn) bool {
 	return t.placed || t.running && t.sent && t.idle() && d.place(t)
 }
@@ -147,10 +141,10 @@ func (d *Drafts) forward(t *Turn) bool {
 	return true
 }
 
-// show returns an item as a handler is shown it.
+// show returns an item as a handler sees it now.
 func (d *Drafts) show(it item) seen { return seen{item: it, live: it.live(d.wall())} }
 
-// peek is under without making the turn one of those who use the key.
+// peek is like under, but doesn't add the turn to the key's line unless its place requires that.
 func (d *Drafts) peek(t *Turn, key string) item {
 	d.sync(key)
 	l := d.lines[key]
@@ -169,7 +163,7 @@ func (d *Drafts) under(t *Turn, key string) item {
 	return d.tail(key)
 }
 
-// wrote gives a turn's write its effect on those behind it.
+// wrote passes a turn's write on to the turns behind it.
 func (d *Drafts) wrote(t *Turn, key string) {
 	if !t.placed {
 		return
@@ -220,11 +214,10 @@ func (d *Drafts) before(t *Turn) *Turn {
 	return nil
 }
 
-// drop takes a turn out of the order, and with it those who built on it.
+// drop takes a turn out of the order, along with the turns that built on it.
 func (d *Drafts) drop(t *Turn) { d.refresh(d.remove(t)...) }
 
-// remove takes a turn out of its lines, and returns the keys whose lines are to
-// be gone through again.
+// remove takes a turn out of its lines, and returns the keys whose lines need a refresh.
 func (d *Drafts) remove(t *Turn) (keys []string) {
 	if !t.placed {
 		return nil

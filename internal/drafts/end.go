@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// end takes out a turn whose fate is known. One that is committed stays until
-// this node has applied it: the state doesn't show its writes before that.
+// end removes a turn whose outcome is known. A committed turn stays until this node has applied it, since the state
+// doesn't show its writes before that.
 func (d *Drafts) end(t *Turn, committed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -18,7 +18,7 @@ func (d *Drafts) end(t *Turn, committed bool) {
 	}
 	if committed && t.placed {
 		t.committed = true
-		close(t.left) // whoever waits for it waits for the state from here on
+		close(t.left) // waiters now wait for the state to change instead
 		t.left = make(chan struct{})
 		d.ended = append(d.ended, t)
 		d.tidy()
@@ -27,7 +27,7 @@ func (d *Drafts) end(t *Turn, committed bool) {
 	d.drop(t)
 }
 
-// tidy takes out the turns that this node has applied.
+// tidy removes the turns that this node has applied.
 func (d *Drafts) tidy() {
 	if len(d.ended) == 0 {
 		return
@@ -47,13 +47,13 @@ func (d *Drafts) tidy() {
 	}
 }
 
-// await waits until a turn has left the order. It turns out one whose handler has
-// held up others for long enough.
+// await waits until t leaves the order or commits, or, once it has committed, until the state changes. It evicts t if
+// its handler has blocked others for too long.
 func (d *Drafts) await(ctx context.Context, t *Turn, changed <-chan struct{}) error {
 	d.mu.Lock()
 	left := t.left
 	if !t.committed {
-		changed = nil // what the state becomes says nothing about it
+		changed = nil // changes of the state don't concern an uncommitted turn
 	}
 	var limit <-chan time.Time
 	if t.running {

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// patience is how long a turn waits at a gate. Then it goes on beside whoever is inside, and waits at
-// no other gate: a function of the author's may take any time there, and hold many keys.
+// patience is how long a turn waits at a gate. Then it proceeds alongside the turn inside, and waits at no other
+// gate: the author's function inside may take any time, and hold many keys.
 const patience = 100 * time.Millisecond
 
-// gate lets one turn at a time work out what becomes of a key. Of a crowd that did so side by side,
-// each would find that another was quicker, over and over.
+// gate lets one turn at a time compute a key's new value. If many did so concurrently, each would find again and
+// again that another was quicker.
 type gate struct {
 	inside chan struct{} // holds one token while a turn is inside
 	users  int           // inside or waiting
 	since  time.Time     // when the turn that is inside came in
 }
 
-// pass waits until the turn is alone with a key among those who pass its gate. It reports whether the
-// turn is inside now and wasn't before. The drafts are unlocked meanwhile.
+// pass waits until the turn is inside a key's gate, or gives up after patience. It reports whether this call entered
+// the gate. The drafts are unlocked while it waits.
 func (t *Turn) pass(key string) bool {
 	if _, inside := t.gates[key]; inside {
 		return false
@@ -32,7 +32,7 @@ func (t *Turn) pass(key string) bool {
 	g.users++
 	if !t.wait(g) {
 		if t.d.gates[key] == g && t.d.now().Sub(g.since) >= patience {
-			delete(t.d.gates, key) // who comes from now on has another gate: whoever is inside may hang
+			delete(t.d.gates, key) // the turn inside may hang, so later turns get a new gate
 		}
 		t.d.quit(key, g)
 		return false
@@ -77,10 +77,10 @@ func (t *Turn) out(keys ...string) {
 	}
 }
 
-// outOfAll has the turn leave all gates: what it wrote counts for others now, or never will.
+// outOfAll has the turn leave all gates: its writes are visible to others now, or never will be.
 func (t *Turn) outOfAll() { t.out(slices.Collect(maps.Keys(t.gates))...) }
 
-// spoil says that the turn's run is in vain.
+// spoil marks the turn's run as stale.
 func (t *Turn) spoil() {
 	t.stale = true
 	t.outOfAll()

@@ -13,21 +13,20 @@ import (
 // start once it has returned, whatever it returns.
 var ErrStale = errors.New("botnode: what this handler read from the store has changed; it runs again")
 
-// Runs of a handler that cost no request to Discord, since what it had read
-// changed before its first one.
+// Thresholds for a handler's cheap runs: those whose reads went stale before its first request to Discord.
 const (
 	privateRuns = 1  // after which the handler takes its place before it begins
 	sharedRuns  = 2  // after which it runs alone with the keys of its last run
-	politeRuns  = 10 // after which it has others run again rather than itself
+	politeRuns  = 10 // after which it makes others rerun rather than itself
 	freeRuns    = 20 // after which it sends its requests whatever it has read
 )
 
 // errReturned is returned by a handler's Turn once the handler has returned.
 var errReturned = errors.New("botnode: the store of a handler that has returned")
 
-// Handle runs a handler at an entry, again where what it read has changed before its first request
-// to Discord, and returns what commits with its acknowledgement. f is one run; an outcome that is
-// late, or has an error, commits nothing. done is false if the handler failed or has to run again.
+// Handle runs a handler at an entry, and returns what commits with its acknowledgement. f is one run, and is repeated
+// if its reads go stale before its first request to Discord. An outcome that is late or has an error commits nothing.
+// done is false if the handler failed or has to run again.
 func (d *Drafts) Handle(ctx context.Context, e *fsm.Entry, handler string, f func(*Turn) shard.Outcome) (out shard.Outcome, done bool) {
 	var keys []string
 	for n, again := 1, true; again; n++ {
@@ -43,12 +42,12 @@ func (d *Drafts) Handle(ctx context.Context, e *fsm.Entry, handler string, f fun
 	return out, done
 }
 
-// handle runs a handler once. It answers again where the run counts for nothing.
+// handle runs a handler once. again means that the run was stale and can be repeated at once.
 func (t *Turn) handle(ctx context.Context, f func(*Turn) shard.Outcome) (out shard.Outcome, done, again bool) {
 	over := true
 	defer func() {
 		if over {
-			t.fail() // or the handler panics
+			t.fail() // also if the handler panics
 		}
 	}()
 	if out = f(t); out.Late {
@@ -66,8 +65,8 @@ func (t *Turn) handle(ctx context.Context, f func(*Turn) shard.Outcome) (out sha
 	return t.outcome(), true, false
 }
 
-// Request is called before each request to Discord: with the first one, the
-// handler's writes begin to count for the handlers after it.
+// Request is called before each request to Discord. With the first request, the handler's writes become visible to
+// the handlers after it.
 func (t *Turn) Request() error {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -75,7 +74,7 @@ func (t *Turn) Request() error {
 		if t.stale {
 			return ErrStale
 		}
-		return nil // of a goroutine that the handler left behind
+		return nil // a request from a goroutine that the handler left behind
 	}
 	if !t.stands() {
 		t.spoil()
@@ -86,8 +85,8 @@ func (t *Turn) Request() error {
 	return nil
 }
 
-// Gate returns what asks once more right before a write to Discord: it may have waited for
-// Discord's limits.
+// Gate wraps next so that Request is checked again right before a write to Discord, since the write may have waited
+// for a rate limit.
 func (t *Turn) Gate(next func() error) func() error {
 	return func() error {
 		if err := t.Request(); err != nil || next == nil {
@@ -97,18 +96,18 @@ func (t *Turn) Gate(next func() error) func() error {
 	}
 }
 
-// begin gives the turn its place before the handler begins, and until its first request the keys
-// that it is to be alone with.
+// begin gives the turn its place before the handler starts. The turn holds the gates of the keys in alone until its
+// first request.
 func (t *Turn) begin(alone []string) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
-	for _, key := range alone { // in their order: no two wait for each other
+	for _, key := range alone { // sorted, so that no two turns wait for each other
 		t.pass(key)
 	}
 	t.d.place(t)
 }
 
-// stands reports whether the run is good so far, and gives the turn a place.
+// stands reports whether the run is still valid, and gives the turn a place.
 func (t *Turn) stands() bool {
 	switch {
 	case t.stale:
@@ -122,25 +121,25 @@ func (t *Turn) stands() bool {
 	if t.placed || t.d.place(t) {
 		return true
 	}
-	// What updates were made from is made good at the end. As long as nothing was
-	// sent a new run costs less, and tells the user what becomes true.
+	// Stale updates can be recomputed at the end. But while nothing has been sent a rerun is cheaper, and tells the
+	// user the values that will be committed.
 	return t.sent && t.holds()
 }
 
-// finish ends the handler's run, and reports whether it was good.
+// finish ends the handler's run, and reports whether the run was valid.
 func (t *Turn) finish() bool {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
 	t.returned()
 	t.stale = t.stale || !t.lenient && !t.stands() && !t.holds()
-	if t.idle() && !t.stale { // there will be no commit that could do it
+	if t.idle() && !t.stale { // no commit will follow to clean up
 		t.d.drop(t)
 		t.d.release(t)
 	}
 	return !t.stale
 }
 
-// returned says that the handler does nothing more in this run.
+// returned records that the handler does nothing more in this run.
 func (t *Turn) returned() {
 	t.running = false
 	t.outOfAll()
@@ -154,7 +153,7 @@ func (t *Turn) leave() {
 	t.d.drop(t)
 }
 
-// fail ends a turn that came to nothing.
+// fail ends a turn that commits nothing.
 func (t *Turn) fail() {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -163,7 +162,7 @@ func (t *Turn) fail() {
 	t.d.release(t)
 }
 
-// outcome is what the handler's turn comes to, before it is settled what commits.
+// outcome returns the turn's provisional outcome, whose Settle decides what commits.
 func (t *Turn) outcome() shard.Outcome {
 	if t.idle() {
 		return shard.Outcome{}

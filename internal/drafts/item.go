@@ -15,12 +15,12 @@ type item struct {
 	there   bool
 }
 
-// live reports whether the item is there at a time, and its own not over.
+// live reports whether the item exists and hasn't expired.
 func (i item) live(now time.Time) bool {
 	return i.there && (i.expires == 0 || i.expires > now.UnixMilli())
 }
 
-// seen is an item that a handler was shown, and whether it was told that there is one.
+// seen is an item that a handler was shown, and whether it was live then.
 type seen struct {
 	item
 	live bool
@@ -35,7 +35,7 @@ func itemFrom(key string, i fsm.KVItem) item {
 	return item{value: i.Value, expires: expiry(key, i.Expires), there: i.Version > 0}
 }
 
-// expiry returns when a key goes by the clock: a timer fires instead.
+// expiry returns when a key expires, or 0 for never. A timer's key fires instead of expiring.
 func expiry(key string, at int64) int64 {
 	if fsm.IsTimer(key) {
 		return 0
@@ -55,7 +55,7 @@ func number(value []byte) (int64, error) {
 	return n, nil
 }
 
-// sumOf adds, and reports whether the sum is a number of 64 bits.
+// sumOf returns a + b, and whether the sum fits into 64 bits.
 func sumOf(a, b int64) (sum int64, ok bool) {
 	sum = a + b
 	return sum, (sum > a) == (b > 0) || b == 0

@@ -8,19 +8,19 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// line is who uses a key, in the order of their commits.
+// line holds the turns that use a key, in commit order.
 type line struct {
-	version uint64 // of the committed item that the line begins with
+	version uint64 // version of base, the committed item
 	base    item
 	slots   []slot
 }
 
 type slot struct {
 	turn  *Turn
-	after item // what the key holds once t is committed
+	after item // what the key holds once turn is committed
 }
 
-// sort brings a line's turns in order. What is on its way into the log comes first.
+// sort orders a line's turns by rank.
 func (l *line) sort() {
 	slices.SortStableFunc(l.slots, func(a, b slot) int { return cmp.Compare(a.turn.rank(), b.turn.rank()) })
 }
@@ -42,8 +42,7 @@ func (d *Drafts) committed(key string) (it item, version uint64) {
 	return it, version
 }
 
-// sync brings a key's line in accord with the state, and turns out handlers that
-// hold up the line for too long.
+// sync reconciles a key's line with the state, and evicts handlers that have blocked the line for too long.
 func (d *Drafts) sync(key string) {
 	for l := d.lines[key]; l != nil; l = d.lines[key] {
 		first := l.slots[0].turn
@@ -67,8 +66,7 @@ func (d *Drafts) tail(key string) item {
 	return it
 }
 
-// refresh goes through keys' lines from the state on, and turns out who has read
-// what is not so any more.
+// refresh replays the keys' lines from the committed state, and evicts turns whose reads are stale.
 func (d *Drafts) refresh(keys ...string) {
 	for len(keys) > 0 {
 		l := d.lines[keys[0]]
@@ -81,8 +79,7 @@ func (d *Drafts) refresh(keys ...string) {
 	}
 }
 
-// replay computes what a line's turns make of its key. It returns those that have
-// no place in it any more.
+// replay recomputes a key's value after each turn of its line. It returns the turns that must leave the line.
 func (d *Drafts) replay(l *line, key string) (out []*Turn) {
 	d.state(func(b *fsm.Bot) {
 		l.base, l.version = itemOf(b, key)
@@ -101,7 +98,7 @@ func (d *Drafts) replay(l *line, key string) (out []*Turn) {
 	return out
 }
 
-// same reports whether a handler that saw one item would be told the same of another.
+// same reports whether a handler that was shown was would get the same answer from is.
 func (d *Drafts) same(was seen, is item) bool {
 	if was.there == is.there && was.expires == is.expires && bytes.Equal(was.value, is.value) {
 		return true

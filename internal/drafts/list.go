@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// stretch is what a handler has listed: the keys with a prefix, up to and with to,
-// or all of them if to is empty.
+// stretch is a range that a handler has listed: the keys with a prefix, up to and including to, or all of them if to
+// is empty.
 type stretch struct{ prefix, to string }
 
 func (s *stretch) covers(key string) bool {
@@ -21,9 +21,8 @@ func (t *Turn) covers(key string) bool {
 	return slices.ContainsFunc(t.ranges, func(s *stretch) bool { return s.covers(key) })
 }
 
-// List returns the keys with a prefix and their values, in order of keys, with
-// what the handler wrote. The commit depends on the whole stretch that was
-// walked through.
+// List returns the keys with a prefix and their values, sorted by key and including the handler's own writes. The
+// commit depends on the whole range that was iterated over.
 func (t *Turn) List(prefix string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		all, s := t.list(prefix)
@@ -110,8 +109,8 @@ func (d *Drafts) list(t *Turn, prefix string) map[string]seen {
 	return shown
 }
 
-// listing has a placed turn stand in the lines of all keys that it has listed. It
-// joins those to come when they begin.
+// listing enters a placed turn into the lines of all keys that it has listed. It joins later lines when they are
+// created.
 func (d *Drafts) listing(t *Turn) {
 	if !t.placed || len(t.ranges) == 0 {
 		return
@@ -126,8 +125,8 @@ func (d *Drafts) listing(t *Turn) {
 	}
 }
 
-// sums returns what the log compares of a turn's listings, and whether they are
-// what the turn was shown. Keys that skip names are not looked at.
+// sums returns the checksums by which the log verifies a turn's listings, and whether the listed keys still hold what
+// the turn was shown. That comparison leaves out keys for which skip is true.
 func (d *Drafts) sums(b *fsm.Bot, t *Turn, skip func(key string) bool) (out []fsm.KVRange, same bool) {
 	same = true
 	for _, s := range t.ranges {
@@ -151,8 +150,7 @@ func (d *Drafts) sums(b *fsm.Bot, t *Turn, skip func(key string) bool) (out []fs
 	return out, same
 }
 
-// listed reports whether what a turn has listed is so still, for one that takes
-// its place now.
+// listed reports whether a turn's listings would still be valid if it took its place now.
 func (d *Drafts) listed(t *Turn) (same bool) {
 	if same = true; len(t.ranges) == 0 {
 		return same

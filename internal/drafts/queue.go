@@ -7,17 +7,16 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// queue is for handlers that have to run again although their requests went out.
-// The first time they do so side by side. Those that fail to agree even then use
-// the same keys between several requests, and undo each other's runs: of them one
-// runs at a time. The drafts' mutex guards it.
+// queue is for handlers that must rerun although their requests went out. The first rerun is concurrent. Handlers
+// that conflict even then use the same keys across several requests and undo each other's runs, so they run one at a
+// time. The drafts' mutex guards the queue.
 type queue struct {
 	losses map[turnID]loss
-	holds  map[string]turnID // whose the keys are, of those that run one at a time
+	holds  map[string]turnID // the turn that holds each key, among those that run one at a time
 	freed  chan struct{}     // closed and replaced when keys are free again
 }
 
-// turnID names a handler's turn at an event, in whatever run.
+// turnID names a handler's turn at an event, across all of its runs.
 type turnID struct {
 	shard   fsm.ShardKey
 	pos     uint64
@@ -25,8 +24,8 @@ type turnID struct {
 }
 
 type loss struct {
-	runs  int       // that were in vain
-	until time.Time // when it is forgotten: the handler may run elsewhere by now, or hang
+	runs  int       // number of discarded runs
+	until time.Time // expiry of this record: by then the handler may run elsewhere, or hang
 }
 
 func newQueue() queue {
@@ -35,7 +34,7 @@ func newQueue() queue {
 
 func (r *run) id() turnID { return turnID{r.entry.Shard, r.entry.Pos, r.handler} }
 
-// lost waits until a turn's handler may run again.
+// lost records a discarded run, and waits until the turn's handler may run again.
 func (d *Drafts) lost(ctx context.Context, t *Turn) error {
 	d.mu.Lock()
 	d.again.losses[t.id()] = loss{runs: d.again.losses[t.id()].runs + 1, until: d.now().Add(d.time)}
@@ -59,8 +58,8 @@ func (d *Drafts) lost(ctx context.Context, t *Turn) error {
 	}
 }
 
-// claim takes the keys of a turn for its next run, all or none, if it has to be
-// alone. It returns for how long one of them is another's at most.
+// claim takes a turn's keys for its next run, all or none, if it has to run alone. If another turn holds one of them,
+// claim returns the longest time to wait.
 func (d *Drafts) claim(t *Turn) (wait time.Duration) {
 	q, now, id := &d.again, d.now(), t.id()
 	mine := q.losses[id]
@@ -84,7 +83,7 @@ func (d *Drafts) claim(t *Turn) (wait time.Duration) {
 	return 0
 }
 
-// release forgets what a turn that is over has lost, and frees its keys.
+// release forgets a finished turn's losses, and frees its keys.
 func (d *Drafts) release(t *Turn) {
 	q, now := &d.again, d.now()
 	if len(q.losses) == 0 {

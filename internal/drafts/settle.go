@@ -7,11 +7,11 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// remakes bounds how often a turn's updates are made anew before its handler runs again.
+// remakes bounds how often a turn's updates are recomputed before its handler runs again.
 const remakes = 100
 
-// settle waits until those are committed on whose writes the turn depends, and
-// returns what commits then. It answers false if the handler has to run again.
+// settle waits until the turns that must commit before t have done so, and returns what t commits. It returns false
+// if the handler has to run again.
 func (t *Turn) settle(ctx context.Context) (shard.Outcome, bool) {
 	for remade := 0; ; {
 		changed := t.d.changed()
@@ -32,7 +32,7 @@ func (t *Turn) settle(ctx context.Context) (shard.Outcome, bool) {
 	}
 }
 
-// rerun is what settles a turn whose handler has to run again.
+// rerun is the Settle function of a turn whose handler has to run again.
 func (t *Turn) rerun(ctx context.Context) (shard.Outcome, bool) {
 	t.leave()
 	if err := t.d.lost(ctx, t); err != nil {
@@ -41,8 +41,8 @@ func (t *Turn) rerun(ctx context.Context) (shard.Outcome, bool) {
 	return shard.Outcome{}, false
 }
 
-// seal returns what is to commit, or who has to commit before; neither if what
-// the turn is made from has changed.
+// seal returns the outcome to commit, or a turn that has to commit first. It returns neither if the turn's reads are
+// stale.
 func (t *Turn) seal() (out shard.Outcome, first *Turn, ok bool) {
 	d := t.d
 	d.mu.Lock()
@@ -81,7 +81,7 @@ func (t *Turn) seal() (out shard.Outcome, first *Turn, ok bool) {
 	return out, nil, true
 }
 
-// again makes the outcome anew after a conflict at the commit.
+// again rebuilds the outcome after a conflict at the commit.
 func (t *Turn) again() (shard.Outcome, bool) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -91,13 +91,12 @@ func (t *Turn) again() (shard.Outcome, bool) {
 	return t.outcome(), true
 }
 
-// remake makes the writes anew from what is there now, by the functions of the
-// handler's updates. It answers false where what the handler read itself has
-// changed, so that it has to run again.
+// remake recomputes the writes from the current values, by rerunning the functions of the handler's updates. It
+// returns false if the handler's own reads are stale, so that the handler has to run again.
 func (t *Turn) remake() (ok bool) {
 	defer func() {
 		if recover() != nil {
-			ok = false // the handler's run will panic where somebody takes care of it
+			ok = false // the handler's rerun will panic again, where the dispatcher reports it
 		}
 	}()
 	t.d.mu.Lock()
@@ -107,7 +106,7 @@ func (t *Turn) remake() (ok bool) {
 		return false
 	}
 	if len(t.seen) == 0 {
-		return true // it is so again
+		return true // no updates to recompute, and the reads are valid again
 	}
 	t.view = newView()
 	for _, op := range t.log {

@@ -11,7 +11,7 @@ import (
 // place is where a turn stands among the drafts.
 type place struct {
 	placed    bool
-	sealed    bool // on its way into the log
+	sealed    bool // its commit is in flight
 	committed bool
 	at        uint64
 	since     time.Time
@@ -19,8 +19,7 @@ type place struct {
 	lines     map[string]struct{} // the keys in whose lines it stands
 }
 
-// rank is what lines are sorted by: what is on its way into the log waits for
-// nobody, and so comes first.
+// rank is the sort key of lines. A sealed turn can no longer wait for others, so it comes first.
 func (p *place) rank() uint64 {
 	if p.sealed {
 		return 0
@@ -28,19 +27,18 @@ func (p *place) rank() uint64 {
 	return p.at
 }
 
-// run is what is known of the handler's run.
+// run is the state of one run of a handler.
 type run struct {
-	entry   *fsm.Entry // whose handler it is
+	entry   *fsm.Entry // the entry being handled
 	handler string
 	running bool // the handler hasn't returned
 	sent    bool // a request to Discord has gone out
-	stale   bool // a request was refused
-	lenient bool // none is, since the handler has run in vain often enough
-	yields  bool // it runs again, as long as nothing is sent, before it has others do so
+	stale   bool // the run must be repeated; its requests are rejected
+	lenient bool // after freeRuns reruns, requests go out even if reads are stale
+	yields  bool // until it sends a request, it reruns itself rather than make others rerun
 }
 
-// applied reports whether the state has seen the last of the handler's turn at
-// its entry.
+// applied reports whether the state shows the handler as finished with its entry.
 func (r *run) applied(b *fsm.Bot) bool {
 	if r.entry == nil {
 		return false
@@ -49,7 +47,7 @@ func (r *run) applied(b *fsm.Bot) bool {
 	return !pending || !slices.Contains(e.Handlers, r.handler)
 }
 
-// saw returns what the turn depends on of a key.
+// saw returns the value of a key that the turn depends on, if it depends on the key.
 func (t *Turn) saw(key string) (was seen, depends bool) {
 	if was, depends = t.reads[key]; depends { // an older read decides
 		return was, true
@@ -60,7 +58,7 @@ func (t *Turn) saw(key string) (was seen, depends bool) {
 	if was, depends = t.listed[key]; depends {
 		return was, true
 	}
-	return seen{}, len(t.ranges) > 0 && t.covers(key) // it wasn't there
+	return seen{}, len(t.ranges) > 0 && t.covers(key) // a listing showed the key to be absent
 }
 
 // keys lists what the turn has read and written.
@@ -90,8 +88,8 @@ func conflicting(a, b *Turn, key string) bool {
 	return wrote && wroteToo || wrote && readToo || read && wroteToo
 }
 
-// holds reports whether what the handler has read is so still, for a turn that
-// takes its place now; updates are not asked for.
+// holds reports whether the handler's reads and listings would still be valid if the turn took its place now. It
+// ignores what updates have read.
 func (t *Turn) holds() bool {
 	for key, was := range t.reads {
 		t.d.sync(key)
@@ -102,8 +100,8 @@ func (t *Turn) holds() bool {
 	return t.d.listed(t)
 }
 
-// used is keys for who doesn't hold the drafts' mutex: a goroutine that the handler left behind may
-// be in an update still.
+// used is keys for callers that don't hold the drafts' mutex. A goroutine that the handler left behind may still be
+// in an update.
 func (t *Turn) used() []string {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -115,8 +113,7 @@ func (t *Turn) idle() bool {
 	return len(t.reads)+len(t.seen)+len(t.ranges)+len(t.writes) == 0
 }
 
-// Turn is the store as a handler sees it in one run, and what of it is to commit. It is not safe
-// for concurrent use.
+// Turn is the store as a handler sees it in one run, with the writes to commit. It is not safe for concurrent use.
 type Turn struct {
 	d *Drafts
 	run
@@ -124,19 +121,19 @@ type Turn struct {
 
 	reads  map[string]seen // what the commit depends on
 	ranges []*stretch
-	listed map[string]seen  // what was there, in all of them
+	listed map[string]seen  // the items shown by all ranges
 	rev    uint64           // the version of the store at the first listing
-	log    []action         // what the handler did, in order
-	gates  map[string]*gate // that it is inside of
-	hasty  bool             // it has waited at one in vain
+	log    []action         // the handler's writes, in order
+	gates  map[string]*gate // gates that the turn is inside
+	hasty  bool             // a wait at a gate has timed out, so it waits at no other
 	view
 }
 
-// view is what a handler's writes come to.
+// view is the net effect of a handler's writes.
 type view struct {
 	writes map[string]fsm.KVChange
-	order  []string        // of the first write of each key
-	seen   map[string]seen // what updates were made from
+	order  []string        // keys in the order of their first write
+	seen   map[string]seen // the values that updates were computed from
 }
 
 func newTurn(d *Drafts, r run) *Turn {

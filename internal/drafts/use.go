@@ -14,10 +14,10 @@ var ErrNotFound = errors.New("botnode: no such key")
 // ErrTooLarge is returned for a key or value that exceeds the store's limits.
 var ErrTooLarge = fmt.Errorf("botnode: a key has 1 to %d bytes, a value at most %d", fsm.MaxKey, fsm.MaxValue)
 
-// errNoNumber is returned for a key to which nothing can be added.
+// errNoNumber is returned for an addition to a key that holds no number.
 var errNoNumber = errors.New("botnode: the key holds no number")
 
-// errSum is returned for an addition that leaves the numbers of 64 bits.
+// errSum is returned for an addition that overflows 64 bits.
 var errSum = errors.New("botnode: the sum is too large")
 
 // Get returns a key's value, which must not be changed.
@@ -38,12 +38,12 @@ func (t *Turn) read(key string) ([]byte, error) {
 	})
 }
 
-// get reads a key under the handler's own writes. note is told what the value
-// depends on, if it depends on something.
+// get reads a key, including the handler's own writes. If the value depends on an underlying item, get passes that
+// item to note.
 func (t *Turn) get(key string, note func(seen)) ([]byte, error) {
 	if w, written := t.writes[key]; written && w.Add == 0 {
 		if was, made := t.seen[key]; made {
-			note(was) // the value was made from what was there
+			note(was) // an update computed the value from was
 		}
 		if w.Delete {
 			return nil, ErrNotFound
@@ -55,7 +55,7 @@ func (t *Turn) get(key string, note func(seen)) ([]byte, error) {
 	return t.over(key, was)
 }
 
-// under returns what a key holds without the handler's own writes: the same each time.
+// under returns what a key holds without the handler's own writes. Repeated reads get the same item.
 func (t *Turn) under(key string) seen {
 	if was, again := t.saw(key); again {
 		return was
@@ -84,14 +84,14 @@ func (t *Turn) Put(key string, value []byte) error {
 	return t.put(key, value, 0)
 }
 
-// PutFor writes a key that goes by itself after a while, by this node's clock.
+// PutFor writes a key that expires after ttl, by this node's clock.
 func (t *Turn) PutFor(key string, value []byte, ttl time.Duration) error {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
 	return t.put(key, value, t.d.wall().Add(ttl).UnixMilli())
 }
 
-// Change makes a write that comes ready.
+// Change makes a write that the caller has already built.
 func (t *Turn) Change(ch fsm.KVChange) error {
 	if len(ch.Key) == 0 || len(ch.Key) > fsm.MaxKey || len(ch.Value) > fsm.MaxValue {
 		return ErrTooLarge
@@ -108,7 +108,7 @@ func (t *Turn) put(key string, value []byte, expires int64) error {
 	return t.do(action{change: fsm.KVChange{Key: key, Value: append([]byte{}, value...), Expires: expires}})
 }
 
-// Delete removes a key, if there is such a one.
+// Delete removes a key, if it exists.
 func (t *Turn) Delete(key string) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
@@ -117,8 +117,7 @@ func (t *Turn) Delete(key string) {
 	}
 }
 
-// Add adds to the decimal number that a key holds, absent meaning 0, without
-// depending on it.
+// Add adds to the decimal number in a key; an absent key counts as 0. The commit doesn't depend on the old value.
 func (t *Turn) Add(key string, delta int64) error {
 	if len(key) == 0 || len(key) > fsm.MaxKey {
 		return ErrTooLarge
@@ -131,7 +130,7 @@ func (t *Turn) Add(key string, delta int64) error {
 	return t.do(action{change: fsm.KVChange{Key: key, Add: delta}})
 }
 
-// Increment is Add for who needs to know the sum, and so depends on it.
+// Increment is like Add, but returns the sum, so the commit depends on the old value.
 func (t *Turn) Increment(key string, delta int64) (int64, error) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()

@@ -10,14 +10,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// action is one write: a change, or an update that is made from what is there.
+// action is one write: a fixed change, or an update that is computed from the old value.
 type action struct {
 	change fsm.KVChange
 	update func(old []byte) ([]byte, error)
 }
 
-// Update changes a key by a function of its value, nil where it is absent. On a conflict with
-// another writer only the function runs again, not the handler.
+// Update changes a key by a function of its value, which is nil if the key is absent. On a conflict with another
+// writer only the function runs again, not the handler.
 func (t *Turn) Update(key string, f func([]byte) ([]byte, error)) error {
 	if len(key) == 0 || len(key) > fsm.MaxKey {
 		return ErrTooLarge
@@ -27,7 +27,7 @@ func (t *Turn) Update(key string, f func([]byte) ([]byte, error)) error {
 	return t.do(action{change: fsm.KVChange{Key: key}, update: f})
 }
 
-// JSON makes a function of a key's JSON value one of its bytes. last has what it came to last.
+// JSON turns a function on a key's decoded JSON value into an update function. The latest result is stored in last.
 func JSON[T any](key string, f func(*T) error, last *T) func(old []byte) ([]byte, error) {
 	return func(old []byte) ([]byte, error) {
 		var v T
@@ -56,13 +56,12 @@ func (t *Turn) do(op action) error {
 	return nil
 }
 
-// play gives an operation its effect on the view, and on the handlers that read
-// what this one writes.
+// play applies an action to the view, and passes it on to the turns that read this turn's writes.
 func (t *Turn) play(op action) error {
 	ch := op.change
 	if op.update != nil {
 		var err error
-		running := t.running // else a remake plays it
+		running := t.running // false during a remake
 		if ch.Value, err = t.make(ch.Key, op.update); err != nil {
 			return err
 		}
@@ -82,12 +81,11 @@ func (t *Turn) play(op action) error {
 	return nil
 }
 
-// updateTries is how often the function of an update runs at once for values that somebody else has
-// written over when it returns. After that the commit has to tell.
+// updateTries is how often an update's function is run in a row because another turn overwrote the key meanwhile.
+// After that, the conflict is left for the commit to detect.
 const updateTries = 10
 
-// make returns what an update's function makes of a key. Others go on meanwhile:
-// the function is the author's.
+// make runs an update's function on a key's value. The function is the author's, so it runs with the drafts unlocked.
 func (t *Turn) make(key string, f func([]byte) ([]byte, error)) (value []byte, err error) {
 	if _, written := t.writes[key]; !written && t.pass(key) {
 		defer t.out(key)
@@ -112,8 +110,8 @@ func (t *Turn) make(key string, f func([]byte) ([]byte, error)) (value []byte, e
 	}
 }
 
-// peek is get for a function that takes its time. was is set to what the value
-// depends on, if the turn doesn't depend on it already.
+// peek is get for an update's function, which may be slow. It sets was to the item that the value depends on, unless
+// the turn already depends on the key.
 func (t *Turn) peek(key string, was **seen) ([]byte, error) {
 	w, written := t.writes[key]
 	if _, again := t.saw(key); again || written && w.Add == 0 {
