@@ -137,9 +137,5 @@ func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 // wakeAll wakes every loop that may have been waiting for freshness.
 func (m *Manager) wakeAll() {
 	m.disp.mail.poke()
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for _, r := range m.runners {
-		r.touch()
-	}
+	m.touchAll()
 }

@@ -19,3 +19,15 @@ func identifyOf(b *fsm.Bot, k fsm.ShardKey) gateway.Identify {
 		LargeThreshold: largeThreshold,
 	}
 }
+
+// identify returns a shard's IDENTIFY payload. The intents come from the Owner, which records the same value with
+// READY, so they must not be reread from the state.
+func (m *Manager) identify(ref fsm.ShardRef, intents uint64) (p gateway.Identify) {
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		if b := s.Bot(ref.Bot); b != nil {
+			p = identifyOf(b, ref.Shard)
+		}
+	})
+	p.Intents = discord.Intents(intents)
+	return p
+}

@@ -81,12 +81,7 @@ func (l *leaderLoop) begins(led *protocol.Leader) {
 	l.m.setWaiting(waiting)
 }
 
-func (l *leaderLoop) poke() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *leaderLoop) poke() { signal(l.wake) }
 
 func (l *leaderLoop) set(term uint64, established bool) {
 	l.mu.Lock()
@@ -100,10 +95,7 @@ func (l *leaderLoop) set(term uint64, established bool) {
 		}
 	}
 	l.mu.Unlock()
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	signal(l.changed)
 	l.poke()
 }
 
@@ -240,11 +232,7 @@ func (l *leaderLoop) perform(led *protocol.Leader, term uint64, actions []protoc
 
 // tell sends a node a message about a shard.
 func (l *leaderLoop) tell(to fsm.NodeRef, about fsm.ShardRef, msg message) {
-	r := &runner{m: l.m, ref: about, ctx: l.m.ctx, log: l.m.log}
-	l.m.wg.Go(func() {
-		r.tell(to.ID, msg)
-		r.wg.Wait()
-	})
+	l.m.wg.Go(func() { l.m.sendAbout(about, to.ID, msg, l.m.log) })
 }
 
 // log logs a committed decision. Proposals aren't logged, since without a majority they are retried endlessly.

@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,12 +72,7 @@ func newLockTable(m *Manager) *lockTable {
 	}
 }
 
-func (t *lockTable) poke() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
+func (t *lockTable) poke() { signal(t.wake) }
 
 // Lock waits until this process holds a named lock of a bot.
 func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
@@ -106,14 +102,8 @@ func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 func (t *lockTable) forget(id lockID, ch chan *Held) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var left []chan *Held
-	for _, w := range t.waiting[id] {
-		if w != ch {
-			left = append(left, w)
-		}
-	}
-	t.waiting[id] = left
-	if len(left) == 0 {
+	t.waiting[id] = slices.DeleteFunc(t.waiting[id], func(w chan *Held) bool { return w == ch })
+	if len(t.waiting[id]) == 0 {
 		delete(t.waiting, id)
 	}
 }

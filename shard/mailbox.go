@@ -20,12 +20,7 @@ func (m *mailbox[T]) push(v T) {
 }
 
 // poke wakes the loop even if there is no item.
-func (m *mailbox[T]) poke() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *mailbox[T]) poke() { signal(m.wake) }
 
 func (m *mailbox[T]) take() []T {
 	m.mu.Lock()
@@ -33,4 +28,12 @@ func (m *mailbox[T]) take() []T {
 	items := m.items
 	m.items = nil
 	return items
+}
+
+// signal puts a token into a channel of capacity 1, unless one is there already.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
 }

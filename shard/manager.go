@@ -10,7 +10,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/seldom"
@@ -250,11 +249,7 @@ func (m *Manager) Applied(index uint64, c fsm.Changes) {
 func (m *Manager) Restored(uint64) {
 	m.disp.mail.push(dispatchInput{restored: true})
 	m.locks.poke()
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for _, r := range m.runners {
-		r.touch()
-	}
+	m.touchAll()
 	m.lead.poke()
 }
 
@@ -307,18 +302,6 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View, ok bool) {
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})
 	return v, ok
-}
-
-// identify returns a shard's IDENTIFY payload. The intents come from the Owner, which records the same value with
-// READY, so they must not be reread from the state.
-func (m *Manager) identify(ref fsm.ShardRef, intents uint64) (p gateway.Identify) {
-	m.o.Machine.View(func(_ uint64, s *fsm.State) {
-		if b := s.Bot(ref.Bot); b != nil {
-			p = identifyOf(b, ref.Shard)
-		}
-	})
-	p.Intents = discord.Intents(intents)
-	return p
 }
 
 // submit proposes a command. A malformed answer counts as unknown.

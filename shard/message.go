@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
@@ -70,6 +72,18 @@ func (m *Manager) send(ctx context.Context, to string, msg message) ([]byte, err
 	return m.o.Cluster.Call(ctx, to, b)
 }
 
+// sendAbout is send for a message about a shard, with a timeout. A failure is only logged.
+func (m *Manager) sendAbout(ref fsm.ShardRef, to string, msg message, log *zap.Logger) (answer []byte, ok bool) {
+	ctx, cancel := context.WithTimeout(m.ctx, messageTimeout)
+	defer cancel()
+	msg.Bot, msg.Shard = ref.Bot, ref.Shard
+	answer, err := m.send(ctx, to, msg)
+	if err != nil && m.ctx.Err() == nil {
+		log.Debug("message not delivered", zap.String("kind", msg.Kind), zap.Error(err))
+	}
+	return answer, err == nil
+}
+
 // HandleMessage handles a message from another node.
 func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]byte, error) {
 	var msg message
@@ -84,20 +98,18 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 
 // receive handles a message. Only msgFresh, msgAsk and msgInfo have answers.
 func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
-	if msg.Kind == msgFresh {
+	switch msg.Kind {
+	case msgFresh:
 		if err := m.lead.fresh(ctx, msg.Node, msg.Leaving); err != nil {
 			return nil, err
 		}
 		answer := binary.AppendUvarint(nil, m.o.Machine.Index())
 		return append(answer, strings.Join(m.Waiting(), ",")...), nil
-	}
-	if msg.Kind == msgAsk {
+	case msgAsk:
 		return m.asked(msg)
-	}
-	if msg.Kind == msgInfo {
+	case msgInfo:
 		return m.infoFor(ctx, msg.Bot)
-	}
-	if msg.Kind == msgSpeak {
+	case msgSpeak:
 		return nil, m.speak(ctx, msg)
 	}
 	return nil, m.take(msg)

@@ -99,11 +99,15 @@ func (r *runner) touch() {
 
 // fatal records why Discord rejects the bot permanently. Package node reports it, with advice.
 func (r *runner) fatal(c gateway.Closure) {
-	why := c.Cause
+	r.failure.Store(new(reasonOf(c)))
+}
+
+// reasonOf names why a connection was closed.
+func reasonOf(c gateway.Closure) string {
 	if c.Code != 0 {
-		why = c.Code.String()
+		return c.Code.String()
 	}
-	r.failure.Store(&why)
+	return c.Cause
 }
 
 func (r *runner) run() {
@@ -177,7 +181,7 @@ func (r *runner) refresh() {
 	if !ok {
 		return
 	}
-	r.takes.applied(r.m.now(), v, r.m.o.Self, r.owner.Phase())
+	r.takes.applied(r.m.now(), v, r.m.o.Self)
 	r.step(protocol.Applied{View: v, FreshUntil: r.m.freshUntil()})
 	if v.Owner != r.m.o.Self {
 		r.left()
@@ -194,8 +198,8 @@ func (r *runner) step(in protocol.Input) {
 	for _, a := range r.owner.Step(r.m.now(), in) {
 		r.perform(a)
 	}
-	if _, ok := in.(protocol.EventRead); ok && r.takes.waiting() {
-		r.takes.event(r.m.now())
+	if _, ok := in.(protocol.EventRead); ok && r.takes.wait {
+		r.takes.count++
 	}
 	if after := r.owner.Phase(); after != before {
 		r.log.Debug("shard connection changed", zap.Stringer("phase", after))
@@ -298,16 +302,9 @@ func (r *runner) tell(to string, msg message) { r.call(to, msg, func([]byte) {})
 
 // call is like tell, and passes the answer to answered.
 func (r *runner) call(to string, msg message, answered func([]byte)) {
-	msg.Bot, msg.Shard = r.ref.Bot, r.ref.Shard
 	r.wg.Go(func() {
-		ctx, cancel := context.WithTimeout(r.ctx, messageTimeout)
-		defer cancel()
-		answer, err := r.m.send(ctx, to, msg)
-		switch {
-		case err == nil:
+		if answer, ok := r.m.sendAbout(r.ref, to, msg, r.log); ok {
 			answered(answer)
-		case r.ctx.Err() == nil:
-			r.log.Debug("message not delivered", zap.String("kind", msg.Kind), zap.Error(err))
 		}
 	})
 }
@@ -339,9 +336,6 @@ func (r *runner) publish() {
 		r.status.Store(&st)
 	}
 	if st.Full && !old.Full {
-		select {
-		case r.m.paused <- struct{}{}: // have watchBacklog log it at once
-		default:
-		}
+		signal(r.m.paused) // have watchBacklog log it at once
 	}
 }

@@ -35,10 +35,7 @@ func (r *runner) inherit() {
 
 // refusedNext reports that Discord rejects the successor session with the current settings.
 func (r *runner) refusedNext(c gateway.Closure) {
-	why := c.Cause
-	if c.Code != 0 {
-		why = c.Code.String()
-	}
+	why := reasonOf(c)
 	r.refused.Store(&why)
 	r.log.Error("discord refuses a new session for the shard, which goes on with the one that it has",
 		zap.Int("close_code", int(c.Code)), zap.String("why", why), zap.String("code", "successor_refused"))

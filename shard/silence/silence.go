@@ -8,6 +8,7 @@
 package silence
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 )
@@ -127,12 +128,7 @@ func (w *Watch) Lacks(now int64, s Shard, since int64, session uint64) (out []La
 			out = append(out, Lack{Kind: kind, Anew: r.session != session})
 		}
 	}
-	slices.SortFunc(out, func(a, b Lack) int {
-		if a.Kind < b.Kind {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(out, func(a, b Lack) int { return cmp.Compare(a.Kind, b.Kind) })
 	return out
 }
 

@@ -30,7 +30,7 @@ type takeoverRecorder struct {
 }
 
 // applied notes a Grant to this node.
-func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.NodeRef, _ protocol.Phase) {
+func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.NodeRef) {
 	if v.Epoch <= t.epoch {
 		return
 	}
@@ -38,10 +38,6 @@ func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.
 	t.wait = v.Owner == self
 	t.since, t.count, t.why, t.from = now, 0, v.Why, v.From
 }
-
-func (t *takeoverRecorder) waiting() bool { return t.wait }
-
-func (t *takeoverRecorder) event(protocol.Time) { t.count++ }
 
 // live records that events flow again. It returns the take-over that this completes, or nil for a mere reconnect.
 func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
