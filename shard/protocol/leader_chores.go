@@ -53,3 +53,13 @@ func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 		}
 	})
 }
+
+// sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
+const sweepObjects = 400
+
+// planSweep proposes the next step of an incremental sweep of a bot's caches.
+func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
+	if b.Sweeping() {
+		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{Bot: b.Name, Step: b.Sweeps, Most: sweepObjects})
+	}
+}

@@ -48,31 +48,3 @@ func (l *Leader) mayIdentify(now Time, s *fsm.State, b *fsm.Bot, k fsm.ShardKey)
 	}
 	return l.withinBudget(now, b)
 }
-
-// withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
-// read it yet.
-func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
-	if !l.budgets[b.Name] {
-		l.WantBudget(now, b.Name)
-		return false
-	}
-	p := l.pace(b.Name)
-	if p.spent = b.Budget.Remaining <= b.Config.IdentifyReserve; !p.spent {
-		return true
-	}
-	// Discord renews the budget once a day, and polling is the only way to find out.
-	if now >= l.asked[b.Name]+exhaustedEvery {
-		l.WantBudget(now, b.Name)
-	}
-	return false
-}
-
-// sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
-const sweepObjects = 400
-
-// planSweep proposes the next step of an incremental sweep of a bot's caches.
-func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
-	if b.Sweeping() {
-		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{Bot: b.Name, Step: b.Sweeps, Most: sweepObjects})
-	}
-}

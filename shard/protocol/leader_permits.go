@@ -167,3 +167,21 @@ func (l *Leader) WantBudget(now Time, bot string) {
 		l.out = append(l.out, ReadBudget{Bot: bot})
 	}
 }
+
+// withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
+// read it yet.
+func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
+	if !l.budgets[b.Name] {
+		l.WantBudget(now, b.Name)
+		return false
+	}
+	p := l.pace(b.Name)
+	if p.spent = b.Budget.Remaining <= b.Config.IdentifyReserve; !p.spent {
+		return true
+	}
+	// Discord renews the budget once a day, and polling is the only way to find out.
+	if now >= l.asked[b.Name]+exhaustedEvery {
+		l.WantBudget(now, b.Name)
+	}
+	return false
+}

@@ -391,16 +391,3 @@ func (o *Owner) BufferedBytes() int { return o.bufBytes }
 
 // Conn returns the id of the current connection.
 func (o *Owner) Conn() uint64 { return o.conn.id }
-
-// NextTry returns the time of a disconnected shard's next attempt, or 0 if that is now or unknown. A new session
-// waits until permit, the earliest time at which the leader gives one.
-func (o *Owner) NextTry(now, permit Time) Time {
-	at := o.retryAt
-	if o.Phase() == Hello && o.view.SID == "" {
-		at = permit
-	}
-	if !o.Mine() || o.stopped || o.Phase() > Hello || at <= now+time.Second {
-		return 0
-	}
-	return at
-}

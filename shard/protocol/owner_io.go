@@ -374,7 +374,7 @@ func (o *Owner) trim(c int64) {
 		i++
 	}
 	o.forget(i)
-	if ev, ok := o.flightEvents(); ok && ev.last <= c {
+	if o.flight.events() != nil && o.flight.last <= c {
 		o.flight = nil
 	}
 }
@@ -394,16 +394,13 @@ func (o *Owner) forget(n int) {
 	o.buf = o.buf[:left]
 }
 
-func (o *Owner) flightEvents() (*flight, bool) {
-	return eventsOf(o.flight)
-}
-
-func eventsOf(f *flight) (*flight, bool) {
+// events returns the batch that f proposes, or nil if f is nil or proposes another command.
+func (f *flight) events() *fsm.Events {
 	if f == nil {
-		return nil, false
+		return nil
 	}
-	_, ok := f.cmd.(*fsm.Events)
-	return f, ok
+	cmd, _ := f.cmd.(*fsm.Events)
+	return cmd
 }
 
 // pump proposes buffered events if nothing is in flight. The next batch accumulates while the previous one is in

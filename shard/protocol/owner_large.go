@@ -1,10 +1,6 @@
 package protocol
 
-import (
-	"time"
-
-	"github.com/botnode/botnode/fsm"
-)
+import "time"
 
 // largeRetry is the wait before retrying an oversized proposal that is not an event, such as a READY. A program with
 // a higher limit may be started meanwhile.
@@ -14,11 +10,10 @@ const largeRetry = time.Minute
 // event is marked as a jump, which the state records as a gap. passOver reports false if the proposal in flight is
 // anything but that single event.
 func (o *Owner) passOver() bool {
-	f, ok := o.flightEvents()
-	if !ok || len(o.buf) == 0 {
+	cmd := o.flight.events()
+	if cmd == nil || len(o.buf) == 0 {
 		return false
 	}
-	cmd, _ := f.cmd.(*fsm.Events)
 	first := o.buf[0]
 	if len(cmd.Evs) != 1 || cmd.Evs[0].S != first.S {
 		return false

@@ -20,7 +20,7 @@ func (o *Owner) lost() {
 	if n := &o.next; n.overlap != nil {
 		n.alone = n.overlap.End(o.lostAt)
 	}
-	if _, ok := eventsOf(f); ok {
+	if f.events() != nil {
 		o.flight = f
 	}
 }
@@ -28,8 +28,8 @@ func (o *Owner) lost() {
 // finish proposes the remaining events of a session that Discord has ended, or discards them once they can't be
 // committed any more.
 func (o *Owner) finish() {
-	_, under := o.flightEvents()
-	if len(o.buf) == 0 && !under {
+	inFlight := o.flight.events() != nil
+	if len(o.buf) == 0 && !inFlight {
 		return
 	}
 	if o.lostSID != "" && o.view.SID == o.lostSID && o.Mine() && o.view.Epoch == o.lostEpoch {
@@ -37,7 +37,7 @@ func (o *Owner) finish() {
 		return
 	}
 	o.forget(len(o.buf))
-	if under {
+	if inFlight {
 		o.flight = nil
 	}
 }

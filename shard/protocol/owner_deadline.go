@@ -1,0 +1,62 @@
+package protocol
+
+import "time"
+
+// Deadline returns the next instant at which the owner wants a Tick, and
+// whether there is one.
+func (o *Owner) Deadline(now Time) (Time, bool) {
+	next := Time(-1)
+	sooner := func(t Time) {
+		if t > now && (next < 0 || t < next) {
+			next = t
+		}
+	}
+	for _, f := range []*flight{o.flight, o.clear} {
+		if f != nil && f.waiting {
+			sooner(f.retryAt)
+		}
+	}
+	if at := o.strandedAt(); at >= 0 {
+		sooner(at)
+	}
+	if at, waits := o.patience(); waits {
+		sooner(at)
+		if c := &o.conn; c.phase == Identifying && !c.late {
+			sooner(c.since + o.Timing.Late)
+		}
+	}
+	for _, deadline := range []func() (Time, bool){o.successorAt, o.settleAt} {
+		if at, waits := deadline(); waits {
+			sooner(at)
+		}
+	}
+	switch o.conn.phase {
+	case Idle:
+		sooner(o.retryAt)
+	case Hello:
+		sooner(o.prepareEnd)
+		if o.doubtful() {
+			sooner(now + o.Timing.Retry)
+		}
+		if o.granted > 0 {
+			sooner(o.granted + o.Timing.Handoff)
+		}
+		if n := len(o.asks); n > 0 {
+			sooner(o.asks[n-1].at + o.Timing.Ask)
+		}
+	}
+	return next, next >= 0
+}
+
+// NextTry returns the time of a disconnected shard's next attempt, or 0 if that is now or unknown. A new session
+// waits until permit, the earliest time at which the leader gives one.
+func (o *Owner) NextTry(now, permit Time) Time {
+	at := o.retryAt
+	if o.Phase() == Hello && o.view.SID == "" {
+		at = permit
+	}
+	if !o.Mine() || o.stopped || o.Phase() > Hello || at <= now+time.Second {
+		return 0
+	}
+	return at
+}
