@@ -30,7 +30,7 @@ type takeoverRecorder struct {
 }
 
 // applied notes a Grant to this node.
-func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.NodeRef, _ protocol.Phase) {
+func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.NodeRef) {
 	if v.Epoch <= t.epoch {
 		return
 	}
@@ -39,12 +39,7 @@ func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.
 	t.since, t.count, t.why, t.from = now, 0, v.Why, v.From
 }
 
-func (t *takeoverRecorder) waiting() bool { return t.wait }
-
-func (t *takeoverRecorder) event(protocol.Time) { t.count++ }
-
-// live notes that events flow again, and returns the take-over that ends with
-// it, nil if the shard was live before.
+// live records that events flow again. It returns the take-over that this completes, or nil for a mere reconnect.
 func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 	if !t.wait {
 		return nil
