@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Abort ends the server as the death of its process would: connections and requests break
-// without a word, and the sessions of clients can be resumed. It is there to try that.
+// Abort simulates the death of the server's process: connections and requests break without notice, and
+// the clients' sessions can be resumed. It exists to try out that case.
 func (s *Server) Abort() {
 	s.mu.Lock()
 	s.closing = true

@@ -11,23 +11,21 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// What an IDENTIFY waits for besides this node. READY names the guilds that a bot
-// is in, and each GUILD_CREATE of another one means to a library that the bot has
-// been invited. So READY comes when Discord has told the cluster of all of them.
+// Reasons why an IDENTIFY waits for the bot. READY lists the bot's guilds, and a library takes a GUILD_CREATE of any
+// other guild for an invitation. So READY waits until Discord has listed all of them to the cluster.
 var (
 	// errNoSelf means that the bot has had no READY of its own yet.
 	errNoSelf = errors.New("the bot has no session of its own yet; connect again in a while")
-	// errNoSession means that a shard which may share guilds with the client's has
-	// none now; those of the last one are known.
+	// errNoSession means that a shard that may share guilds with the client has no session now. The guilds
+	// of its last session are known.
 	errNoSession = errors.New("a shard of the bot has no session")
 )
 
-// awaitBot waits until the cache knows the bot's own user, which READY shows, and
-// the guilds of all the bot's shards that may share some with the session's.
+// awaitBot waits until the cache has the bot's own user, which READY carries, and the guilds of every
+// shard of the bot that may share guilds with the session.
 //
-// A shard that has lost its session ends those of clients when it gets the next
-// one, so that it is waited for, too, but nobody is refused for it. One that an
-// operator has disconnected is not waited for.
+// It also waits for a shard that has lost its session, since that shard's next session ends the clients'
+// sessions; but a timeout there rejects no client. It doesn't wait for a parked shard.
 func (c *conn) awaitBot(ctx context.Context, sess *session) *ending {
 	err := poll(ctx, c.s.o.times.serve, func() (err error) {
 		err = errNoSelf
@@ -44,7 +42,7 @@ func (c *conn) awaitBot(ctx context.Context, sess *session) *ending {
 	return nil
 }
 
-// lacking returns what keeps a session from beginning, or nil.
+// lacking returns why a session can't begin yet, or nil.
 func lacking(b *fsm.Bot, f *filter) (err error) {
 	for _, sh := range b.Shards() {
 		if sh.Parked || !sh.Key.Shares(uint32(f.shard), uint32(f.shards)) {
@@ -60,10 +58,9 @@ func lacking(b *fsm.Bot, f *filter) (err error) {
 	return err
 }
 
-// awaitGuilds waits for the guilds that Discord has named and not sent yet, for
-// as long as they come: a library that has READY has them all at once then. Those
-// of an outage don't come, and nothing tells them from the others; a GUILD_DELETE
-// says of them that they are unavailable, and their GUILD_CREATE is no surprise.
+// awaitGuilds waits for guilds that Discord has listed but not sent yet, as long as they keep arriving, so that the
+// client gets them all right after READY. Guilds in an outage never arrive, and look no different. The client gets a
+// GUILD_DELETE that marks them unavailable, so it expects their later GUILD_CREATE.
 func (c *conn) awaitGuilds(ctx context.Context, sess *session) {
 	ctx, cancel := context.WithTimeout(ctx, c.s.o.times.guilds)
 	defer cancel()
@@ -96,12 +93,12 @@ func (c *conn) awaitGuilds(ctx context.Context, sess *session) {
 	}
 }
 
-// viewBot looks at the session's bot, if there is one.
+// viewBot calls f with the session's bot, if the bot exists.
 func (c *conn) viewBot(sess *session, f func(b *fsm.Bot)) {
 	c.viewState(sess.client.Bot, func(_ *fsm.State, b *fsm.Bot) { f(b) })
 }
 
-// viewState looks at a bot, if there is one, and at the state that it is in.
+// viewState calls f with the state and a bot, if the bot exists.
 func (c *conn) viewState(bot string, f func(st *fsm.State, b *fsm.Bot)) {
 	c.s.o.Backend.View(func(st *fsm.State) {
 		if b := st.Bot(bot); b != nil {

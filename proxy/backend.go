@@ -9,23 +9,21 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// ErrLeaving is wrapped by the errors of Backend.Serving that no wait will cure:
-// the node is drained, or stops.
+// ErrLeaving is wrapped by those errors of Backend.Serving that waiting won't fix: the node is drained or is stopping.
 var ErrLeaving = errors.New("this node is leaving")
 
-// Replica is the node's copy of the cluster's state, as package replica has it.
+// Replica is the node's copy of the cluster's state; see package replica.
 type Replica interface {
-	// View shows the applied state, and returns the index up to which it was applied.
-	// f must be quick and keep nothing but what package fsm allows.
+	// View calls f with the applied state, and returns the applied index. f must be quick and keep only
+	// what package fsm allows.
 	View(f func(s *fsm.State)) (index uint64)
-	// Sync returns once this node has applied everything that was committed before the
-	// call, as a quorum says; an error means that none could be asked in time.
+	// Sync returns once this node has applied everything committed before the call, as confirmed by a
+	// quorum. An error means that no quorum answered in time.
 	Sync(ctx context.Context) error
 	// Changed is closed after the next change of the state.
 	Changed() <-chan struct{}
-	// Apply proposes a command that is made from the applied state, and returns
-	// its answer once it is committed and this node has applied it. Any
-	// error means that the outcome is unknown.
+	// Apply proposes a command built from the applied state, and returns its result once it is committed
+	// and applied on this node. After any error the outcome is unknown.
 	Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error)
 }
 
@@ -35,14 +33,13 @@ type Backend interface {
 	Replica
 	// Self names this process.
 	Self() fsm.NodeRef
-	// Serving returns nil if this node may serve clients, else why it may not: it
-	// isn't fresh, it drains or stops (ErrLeaving), or the cluster doesn't count on
-	// it.
+	// Serving returns nil if this node may serve clients, or else the reason: the node isn't fresh, is
+	// draining or stopping (ErrLeaving), or the cluster doesn't consider it up.
 	Serving() error
 	// Speak sends a payload on the gateway connection of the bot's shard with this
 	// index, whichever node has it.
 	Speak(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) error
-	// REST returns a bot's way to Discord's API, through the limiter, and the
-	// API's base URL. The RoundTripper adds the bot's token.
+	// REST returns a bot's rate-limited transport to Discord's API, and the API's base URL. The
+	// RoundTripper adds the bot's token.
 	REST(bot string) (http.RoundTripper, string, error)
 }

@@ -9,24 +9,24 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// burst is what a session begins with: READY, then each guild, all as they were
-// at one moment. Numbers count up from 1, but for the last: it has the number of
-// the position of that moment, so that a client that has it has everything.
+// burst is the start of a session: READY, then each guild, all from one snapshot. Sequence numbers count
+// up from 1, except that the last event gets the number of the snapshot's journal position. So a client
+// that has that number has everything.
 type burst struct {
 	frozen      *cache.Cache
-	application []byte // the bot's, as READY has it
+	application []byte // the bot's application, as in READY
 	guilds      []discord.Snowflake
 	threshold   int       // large_threshold of IDENTIFY
 	named       bool      // IDENTIFY named a shard
-	sent        int       // guilds so far
-	until       time.Time // when all must have been read
+	sent        int       // guilds sent so far
+	until       time.Time // deadline for the client to read the burst
 	ready       bool      // READY was sent
 }
 
-// burstSize is how much goes out before the loop looks around again, in bytes.
+// burstSize is how many bytes are sent before the loop checks for other work.
 const burstSize = 256 << 10
 
-// sendGuilds sends a part of what the session begins with.
+// sendGuilds sends the next part of the burst.
 func (c *conn) sendGuilds() {
 	b, s := c.burst, c.sess
 	c.batch(func() {
@@ -54,7 +54,7 @@ func (c *conn) sendGuilds() {
 	}
 }
 
-// size returns how many events there are.
+// size returns the number of events in the burst.
 func (b *burst) size(s *session) int64 {
 	if !s.intents.Has(discord.IntentGuilds) {
 		return 1
@@ -62,8 +62,7 @@ func (b *burst) size(s *session) int64 {
 	return int64(len(b.guilds)) + 1
 }
 
-// number returns the number of the event that is sent next or, once it is taken
-// off the list, now.
+// number returns the sequence number of the event being sent; b.sent already includes that event.
 func (b *burst) number(s *session) int64 {
 	s.lastS = int64(b.sent) + 1
 	if b.sent == len(b.guilds) {
@@ -88,7 +87,7 @@ const (
 	maxThreshold = 250
 )
 
-// view says what a session sees of a guild.
+// view selects what a session sees of a guild.
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	v := cache.GuildView{
 		Members: cache.AllMembers, Presences: s.intents.Has(discord.IntentGuildPresences),
@@ -105,8 +104,7 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	return v
 }
 
-// readyData is the d of READY (events/gateway-events.mdx, "Ready"), with what
-// libraries expect besides.
+// readyData returns the d of READY (events/gateway-events.mdx, "Ready"), plus the other fields that libraries expect.
 func (c *conn) readyData() []byte {
 	b, s := c.burst, c.sess
 	type unavailable struct {
@@ -144,11 +142,11 @@ func (c *conn) readyData() []byte {
 		ready.Guilds = append(ready.Guilds, unavailable{g, true})
 	}
 	if !s.intents.Has(discord.IntentGuilds) {
-		b.guilds = nil // READY names them; events of guilds need the intent
+		b.guilds = nil // READY lists them, but guild events need the intent
 	}
 	d, err := json.Marshal(ready)
 	if err != nil {
-		panic(err) // what the state keeps is JSON
+		panic(err) // the state holds valid JSON
 	}
 	return d
 }

@@ -14,14 +14,13 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// command is something to do for a client beside its loop, in the order in which
-// the client asked.
+// command is work for a client that runs outside the connection's loop, in the order of the client's requests.
 type command func(ctx context.Context)
 
-// maxCommands is how many may wait: a client may send no more in a minute.
+// maxCommands bounds the queued commands; a client may not send more in a minute.
 const maxCommands = maxSends
 
-// enqueue has the connection's worker do something.
+// enqueue queues a command for the connection's worker, and starts the worker if needed.
 func (c *conn) enqueue(do command) {
 	if c.cmds == nil {
 		c.cmds = make(chan command, maxCommands)
@@ -89,9 +88,9 @@ func (c *conn) command(f frame) {
 	}
 }
 
-// inOurWords writes what a client asks for anew, from the fields that Discord
-// documents (events/gateway-events.mdx, "Send Events"): what Discord can't read
-// ends the connection that the bot has for everybody.
+// inOurWords re-encodes a client's payload from the fields that Discord documents
+// (events/gateway-events.mdx, "Send Events"). A payload that Discord can't read would end the bot's
+// connection, which all clients share.
 func inOurWords(op discord.Opcode, d []byte) (out []byte, ok bool) {
 	var fields any
 	switch op {
@@ -138,7 +137,7 @@ func guildsOf(d []byte) []discord.Snowflake {
 	return nil
 }
 
-// snowflakes reads an id or a list of ids; what is none is left out.
+// snowflakes reads an id or a list of ids, and skips invalid ones.
 func snowflakes(val []byte) []discord.Snowflake {
 	if len(val) == 0 || val[0] != '[' {
 		if id := jsonscan.ID(val); id != 0 {
@@ -178,8 +177,8 @@ func (c *conn) speak(ctx context.Context, bot string, f frame, guilds []discord.
 	}
 }
 
-// say sends a payload on a shard's connection. A payload that can't be sent is
-// lost, as it is with a connection to Discord that breaks.
+// say sends a payload on a shard's connection. If that fails the payload is lost, as when a direct
+// connection to Discord breaks.
 func (c *conn) say(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) {
 	if err := c.s.o.Backend.Speak(ctx, bot, shard, op, d); err != nil {
 		c.log.Warn("a client's payload was not sent to Discord", zap.String("code", "proxy_not_sent"),
@@ -197,15 +196,15 @@ func (c *conn) layout(bot string) (n int) {
 	return n
 }
 
-// presenceTries bounds how often setPresence meets another's change.
+// presenceTries bounds the tries of setPresence when concurrent changes conflict.
 const presenceTries = 20
 
-// setPresence shows a presence on the bot's shard that the client's stands for:
-// the same one if the client has as many shards as the bot, else all.
+// setPresence sets the presence of the bot's shard with the client's index if both have the same shard
+// count, and else of all shards.
 func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
 	raw, err := discord.CompletePresence(raw)
 	if err != nil {
-		return // of an IDENTIFY; it is not worth a session
+		return // a bad presence in IDENTIFY isn't worth ending the session
 	}
 	for range presenceTries {
 		same := false
@@ -233,8 +232,7 @@ func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []
 	}
 }
 
-// proposeUnless proposes a command, unless making it shows that there is
-// nothing to do.
+// proposeUnless builds a command and proposes it, unless build has set *same.
 func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	c.s.o.Backend.View(func(st *fsm.State) { build(st) })
 	if *same {
@@ -243,8 +241,8 @@ func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.St
 	return c.s.o.Backend.Apply(ctx, build)
 }
 
-// nonceOf reads a nonce of a client's; one of more than 32 bytes is none
-// (events/gateway-events.mdx, "Request Guild Members").
+// nonceOf reads a client's nonce, and ignores one of more than 32 bytes (events/gateway-events.mdx,
+// "Request Guild Members").
 func nonceOf(val []byte) string {
 	n := jsonscan.String(val)
 	if len(n) > 32 || strings.ContainsRune(n, 0) {

@@ -8,25 +8,24 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// packer turns messages into WebSocket messages. A message comes in two parts,
-// since the second one, with what closes it, may have been compressed before.
+// packer turns gateway messages into WebSocket messages. A message comes as a head and a body, since the
+// body may already have been compressed for another client.
 type packer interface {
 	// pack returns the WebSocket message; it is valid until the next call.
 	pack(head []byte, b *body) ([]byte, error)
-	// binary tells which kind of WebSocket message it is.
+	// binary reports whether the WebSocket messages are binary, not text.
 	binary() bool
 	close()
 }
 
-// body is the part of a message that clients share: the d of a dispatch with the
-// brace after it, or a whole other payload.
+// body is the part of a message that clients share: a dispatch's d with the closing brace, or the whole of any other
+// payload.
 type body struct {
 	d      []byte
-	closed bool       // d has what closes the message
-	shared *deflation // nil for what only one client gets
+	closed bool       // d includes the closing brace
+	shared *deflation // nil if only one client gets the body
 }
 
-// append appends the body.
 func (b *body) append(dst []byte) []byte {
 	dst = append(dst, b.d...)
 	if !b.closed {
@@ -49,10 +48,10 @@ func (s *Server) newPacker(name string) (packer, error) {
 	return nil, fmt.Errorf("compress=%.20q is not known here: leave it out, or use zlib-stream or zstd-stream", name)
 }
 
-// keepBytes is how large a buffer may be that is kept for the next message.
+// keepBytes is the largest buffer that is reused for the next message.
 const keepBytes = 16 << 10
 
-// recycle returns b to be written again, unless it has grown large.
+// recycle empties b for reuse, or drops it if it has grown large.
 func recycle(b []byte) []byte {
 	if cap(b) > keepBytes {
 		return nil
@@ -70,9 +69,9 @@ func (p *plainPacker) pack(head []byte, b *body) ([]byte, error) {
 func (*plainPacker) binary() bool { return false }
 func (*plainPacker) close()       {}
 
-// zlibPacker writes a zlib stream that never looks back: the head of a message
-// as a stored block, the rest compressed by itself. So a client takes no memory
-// for a window, and what is compressed once serves all clients.
+// zlibPacker writes a zlib stream without references to earlier messages: the head is a stored block, and
+// the body is compressed on its own. So a client needs no memory for a window, and one compressed body
+// serves all clients.
 type zlibPacker struct {
 	begun bool
 	buf   []byte
@@ -101,7 +100,7 @@ func (p *zlibPacker) pack(head []byte, b *body) ([]byte, error) {
 func (*zlibPacker) binary() bool { return true }
 func (*zlibPacker) close()       {}
 
-// deflated returns the body in deflate blocks that begin and end on a byte.
+// deflated returns the body as byte-aligned deflate blocks.
 func (b *body) deflated() ([]byte, error) {
 	if b.shared == nil {
 		return deflate(b.append(nil))

@@ -13,27 +13,24 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Times of a connection.
+// Intervals and timeouts of a connection.
 const (
 	heartbeatInterval = 41250 * time.Millisecond
-	// helloPause is what lies between the upgrade and HELLO: enough for a client to have
-	// read the one before the other comes.
+	// helloPause is the delay between the upgrade and HELLO, so that a client reads the two separately.
 	helloPause = 50 * time.Millisecond
-	// firstDeadline is how long a connection may say nothing at all, and
-	// beatDeadline how long it may go without a heartbeat after one.
+	// firstDeadline is the time allowed for the first heartbeat, and beatDeadline for each later one.
 	firstDeadline = 45 * time.Second
 	beatDeadline  = heartbeatInterval * 3 / 2
-	// writeTimeout bounds a write: whoever doesn't read for so long is dropped.
+	// writeTimeout bounds a write: a client that doesn't read for this long is dropped.
 	writeTimeout = 30 * time.Second
 	// closeTimeout is how long a client may take to answer a close frame.
 	closeTimeout = time.Second
-	// actTimeout bounds what needs the cluster's consent.
+	// actTimeout bounds an operation that waits for the cluster.
 	actTimeout = 15 * time.Second
 )
 
-// conn is one gateway connection. A reader takes its payloads apart; everything
-// else is its loop's, which alone writes. What takes time runs beside the loop and
-// hands its outcome to it.
+// conn is one gateway connection. A reader goroutine parses payloads. The loop does everything else, and
+// is the only writer. Slow work runs in other goroutines, which hand their results to the loop.
 type conn struct {
 	s       *Server
 	ws      *websocket.Conn
@@ -41,25 +38,25 @@ type conn struct {
 	pack    packer
 	version int
 	self    string // the address that the client used, for resume_gateway_url
-	addr    string // the client's, for limits
+	addr    string // the client's address, for limits
 	seat    *seat
 	log     *zap.Logger
 
 	inbox   chan input
 	results chan func()
-	ends    chan *ending  // from outside; what doesn't fit is said again
+	ends    chan *ending  // from other goroutines; if it is full, an ending is dropped and repeated later
 	done    chan struct{} // closed when the loop has ended
 	gone    chan struct{} // closed when the reader has ended
 	ctx     context.Context
 	cancel  context.CancelFunc
-	wg      sync.WaitGroup // what runs beside the loop
+	wg      sync.WaitGroup // the loop's helper goroutines
 
-	// The loop's own.
+	// Owned by the loop.
 	phase   phase
 	sess    *session
 	burst   *burst
 	asked   requests
-	held    []frame         // commands that came before the session was there
+	held    []frame         // commands received while the session was opening
 	answers []*memberAnswer // requests for members that are being answered
 	cmds    chan command    // to the worker that speaks to Discord; nil until it is needed
 	over    *ending
@@ -67,31 +64,30 @@ type conn struct {
 	head    []byte // scratch
 }
 
-// phase is where a connection is on its way.
+// phase is the state of a connection.
 type phase uint8
 
 const (
 	waiting phase = iota // for IDENTIFY or RESUME
-	opening              // the cluster is asked
+	opening              // waiting for the cluster
 	sending              // READY and the guilds
-	live                 // events, of a resumed session first those that were missed
+	live                 // events; after a RESUME the missed ones first
 )
 
-// input is what the reader hands on: a payload, or the reason for which it ended.
+// input is what the reader passes to the loop: a payload, or why reading ended.
 type input struct {
 	frame frame
 	end   *ending
 }
 
-// always is a channel that is ready.
+// always is a channel that is always ready.
 var always = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// run serves the connection until it ends. It returns when all that belongs to
-// it has ended.
+// run serves the connection, and returns once it and all its goroutines have ended.
 func (c *conn) run() {
 	go c.read() // ends before hangUp does
 	c.loop()
@@ -133,8 +129,8 @@ func (c *conn) loop() {
 	}
 }
 
-// beforeHello waits a moment: some clients lose a HELLO that comes in one piece with the
-// answer to the upgrade, and wait for it for ever. One that speaks first isn't kept waiting.
+// beforeHello delays HELLO: some clients lose a HELLO that arrives together with the upgrade response, and
+// then wait forever. The delay ends early if the client sends something.
 func (c *conn) beforeHello() (first *input) {
 	pause := time.NewTimer(helloPause)
 	defer pause.Stop()
@@ -147,7 +143,6 @@ func (c *conn) beforeHello() (first *input) {
 	return nil
 }
 
-// take handles what the reader hands on.
 func (c *conn) take(in input) {
 	if in.end != nil {
 		c.end(in.end)
@@ -156,7 +151,7 @@ func (c *conn) take(in input) {
 	c.handle(in.frame)
 }
 
-// recovered turns a panic into an end of this connection alone.
+// recovered confines a panic to this connection, which it ends.
 func (c *conn) recovered() {
 	if p := recover(); p != nil {
 		c.log.Error("a gateway client's connection panicked", zap.String("code", "proxy_panic"),
@@ -174,7 +169,7 @@ func (c *conn) stop(e *ending) {
 	}
 }
 
-// end ends the connection, or its session alone.
+// end ends the connection, or only its session.
 func (c *conn) end(e *ending) {
 	switch {
 	case c.over != nil, e.of != nil && (c.sess == nil || e.of != &c.sess.follower), e.settled && !c.settled():
@@ -191,7 +186,7 @@ func (c *conn) settled() bool {
 	return c.sess != nil && (c.phase == sending || c.phase == live && !c.sess.replay)
 }
 
-// forget lets go of the session. The state keeps it as long as it has time.
+// forget detaches the session from the connection. The state keeps the session until it expires.
 func (c *conn) forget() {
 	c.phase, c.burst, c.asked, c.held, c.answers = waiting, nil, nil, nil, nil
 	if c.sess != nil {
@@ -202,7 +197,7 @@ func (c *conn) forget() {
 	}
 }
 
-// beside runs f beside the loop, and then what f returns in the loop.
+// beside runs f in a goroutine, and then runs the function that f returns in the loop.
 func (c *conn) beside(f func(ctx context.Context) func()) {
 	c.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(c.ctx, actTimeout)
@@ -240,7 +235,7 @@ func (c *conn) handle(f frame) {
 		discord.OpRequestSoundboardSounds, discord.OpRequestChannelInfo:
 		switch {
 		case c.phase == opening:
-			c.held = append(c.held, f) // a client may send 120 of them
+			c.held = append(c.held, f) // bounded by the client's rate limit (maxSends)
 			return
 		case c.sess == nil:
 			c.end(closing(discord.CloseNotAuthenticated, "IDENTIFY or RESUME comes first"))
@@ -261,8 +256,7 @@ func (c *conn) beat(d []byte) {
 	}
 }
 
-// advance sends a part of what there is to send, and returns a channel to wait
-// for before it is called again.
+// advance sends some of the pending output, and returns a channel to wait on before the next call.
 func (c *conn) advance() <-chan struct{} {
 	switch c.phase {
 	case sending:
@@ -279,12 +273,12 @@ func (c *conn) advance() <-chan struct{} {
 	return nil
 }
 
-// payload sends a payload that is no dispatch.
+// payload sends a payload other than a dispatch.
 func (c *conn) payload(op discord.Opcode, d string) {
 	c.write(nil, &body{d: appendPayload(nil, op, d), closed: true})
 }
 
-// dispatch sends an event under a number.
+// dispatch sends an event with sequence number s.
 func (c *conn) dispatch(event string, s int64, b *body) {
 	c.head = appendHead(c.head[:0], event, s)
 	c.write(c.head, b)
@@ -309,11 +303,11 @@ func (c *conn) write(head []byte, b *body) {
 	}
 }
 
-// lost ends a connection whose socket takes nothing more.
+// lost ends a connection after a failed write.
 func (c *conn) lost() { c.over = &ending{quiet: true} }
 
-// batch sends what f sends in as few pieces as it takes; what f has sent goes out
-// even if it panics, and what is sent after it isn't collected.
+// batch buffers f's writes and sends them in as few system calls as possible. It flushes and stops
+// buffering even if f panics.
 func (c *conn) batch(f func()) {
 	c.cork.cork()
 	defer func() {
@@ -324,7 +318,7 @@ func (c *conn) batch(f func()) {
 	f()
 }
 
-// hangUp tells the client why, waits a moment for its answer, and ends TCP.
+// hangUp sends the close frame, waits briefly for the client's reply, and closes the socket.
 func (c *conn) hangUp() {
 	e := c.over
 	if !e.quiet {

@@ -6,15 +6,13 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// contentless is what a message shows in place of its content to an app without
-// the MESSAGE_CONTENT intent (events/gateway.mdx, "Message Content Intent"); a
-// poll is left out.
+// contentless has the values that replace a message's content for an app without the MESSAGE_CONTENT
+// intent (events/gateway.mdx, "Message Content Intent"). A poll is left out.
 var contentless = map[string][]byte{
 	"content": []byte(`""`), "embeds": []byte(`[]`), "attachments": []byte(`[]`), "components": []byte(`[]`),
 }
 
-// content returns the d that a session gets of an event, and whether it is the
-// event's own.
+// content returns an event's d as the session may see it, and whether it is unchanged.
 func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 	switch e.Type {
 	case discord.EventMessageCreate, discord.EventMessageUpdate:
@@ -31,7 +29,7 @@ func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 	return e.Raw, true
 }
 
-// guild empties the lists of a guild that need an intent.
+// guild empties those lists of a guild whose intent the session lacks.
 func (f *filter) guild(d []byte) (out []byte, same bool) {
 	var patch []byte
 	for _, list := range []struct {
@@ -79,13 +77,13 @@ func (f *filter) blank(message []byte) (d []byte, same bool) {
 		return true
 	})
 	if err != nil {
-		return []byte("{}"), false // no message: rather nothing than too much
+		return []byte("{}"), false // unreadable: reveal nothing
 	}
 	return append(out, '}'), false
 }
 
-// escapeKey returns a member's name as it may stand in JSON: names of Discord's
-// have nothing that needs escaping, and any other is not worth passing on.
+// escapeKey returns a key that is safe to write as JSON. Discord's keys need no escaping, so a key that does is
+// replaced.
 func escapeKey(key []byte) []byte {
 	for _, c := range key {
 		if c < ' ' || c == '"' || c == '\\' {
@@ -95,7 +93,7 @@ func escapeKey(key []byte) []byte {
 	return key
 }
 
-// shown reports whether a message's content is the bot's to see in any case.
+// shown reports whether the bot may see a message's content without the intent.
 func (f *filter) shown(message []byte) bool {
 	if f.isSelf(jsonscan.Get(jsonscan.Get(message, "author"), "id")) {
 		return true

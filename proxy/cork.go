@@ -8,23 +8,22 @@ import (
 	"time"
 )
 
-// flushSize is how much is collected before it goes to the socket: a system call
-// costs as much as the rest of a small event.
+// flushSize is how much is buffered before a write to the socket: a system call costs as much as all other
+// work for a small event.
 const flushSize = 64 << 10
 
-// corkConn collects what is written to it between cork and flush. It keeps the
-// deadlines of writes itself: those of control frames, which the reader may have
-// to write, are not to cut short a message that is on its way.
+// corkConn buffers writes between cork and flush. It sets write deadlines itself, so that the deadline of
+// a control frame, which the reader may write, doesn't cut short a message in flight.
 type corkConn struct {
 	net.Conn
 
 	mu      sync.Mutex // guards what follows; held while the socket is written to
-	buf     []byte     // nil unless something was collected
+	buf     []byte     // nil unless something is buffered
 	corked  bool
-	timeout time.Duration // of a write
+	timeout time.Duration // for each write
 }
 
-// buffers hold what connections are about to write; a quiet one has none.
+// buffers is the pool of write buffers; an idle connection holds none.
 var buffers = sync.Pool{New: func() any { b := make([]byte, 0, flushSize); return &b }}
 
 // SetWriteDeadline implements net.Conn: it does nothing.
@@ -57,11 +56,11 @@ func (c *corkConn) Write(p []byte) (int, error) {
 
 // send writes to the socket. The lock is held.
 func (c *corkConn) send(p []byte) (int, error) {
-	_ = c.Conn.SetWriteDeadline(time.Now().Add(c.timeout)) // a closed connection says so at the write
+	_ = c.Conn.SetWriteDeadline(time.Now().Add(c.timeout)) // if the connection is closed, Write reports it
 	return c.Conn.Write(p)
 }
 
-// drain sends what was collected. The lock is held.
+// drain sends the buffer. The lock is held.
 func (c *corkConn) drain() error {
 	if len(c.buf) == 0 {
 		return nil
@@ -77,7 +76,7 @@ func (c *corkConn) cork() {
 	c.corked = true
 }
 
-// flush sends what was collected, and has writes go to the socket again.
+// flush sends the buffer and stops buffering.
 func (c *corkConn) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,14 +90,14 @@ func (c *corkConn) flush() error {
 	return err
 }
 
-// hurry bounds the writes to come.
+// hurry sets the timeout of later writes.
 func (c *corkConn) hurry(timeout time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timeout = timeout
 }
 
-// corkWriter makes the connection that an upgrade takes over a corkConn.
+// corkWriter wraps the connection that an upgrade hijacks in a corkConn.
 type corkWriter struct {
 	http.ResponseWriter
 	conn *corkConn // set by Hijack

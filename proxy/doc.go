@@ -1,8 +1,7 @@
-// Package proxy lets bots in any language use the cluster as if it were Discord. It
-// has the port and a gateway whose sessions survive the node that serves them; the
-// REST API is in package api below it. docs/design/proxy.md says why it is as it is.
+// Package proxy lets bots in any language use the cluster as if it were Discord. It serves the port and a
+// gateway whose sessions survive the node that serves them; the REST API is in package api below it.
+// docs/design/proxy.md explains the design.
 //
-// Clients show a client key instead of the bot's token, which never leaves the
-// node. The guarantees cover an event until it is written to the
-// client's connection.
+// Clients present a client key instead of the bot's token, which never leaves the node. The guarantees
+// cover an event until it is written to the client's connection.
 package proxy

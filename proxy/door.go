@@ -2,36 +2,34 @@ package proxy
 
 import "sync"
 
-// Limits of connections: in all, without a session, and without a session from one address.
+// Limits on connections: in total, without a session, and without a session per address.
 const (
 	maxConns          = 20_000
 	maxUnknown        = 1024
 	maxUnknownPerAddr = 128
 )
 
-// door bounds the connections. At maxConns it refuses new ones. When too many have no session, it
-// closes the oldest of these, since a real client sends its IDENTIFY at once. It picks from the address
-// that is over its limit, or else from the one with the most, so that nobody can keep others out.
+// door bounds the connections. At maxConns it refuses new ones. When too many have no session, it closes
+// the oldest of these, since a real client sends its IDENTIFY at once. It picks from the address that is
+// over its limit, or else from the address with the most, so that no address can keep others out.
 type door struct {
 	mu      sync.Mutex // guards what follows, and the seats
 	all     int
 	unknown int
 	byAddr  map[string]map[*seat]struct{}
-	count   uint64 // of the seats that were ever taken
+	count   uint64 // seats ever taken
 }
 
-// seat is the place of a connection. It is counted as unknown until it is
-// recognised, evicted or left.
+// seat is a connection's slot. It counts as unknown until the connection gets a session, is evicted or ends.
 type seat struct {
 	addr  string
 	order uint64 // the lowest has waited for longest
-	known bool   // it counts as unknown no more
+	known bool   // not counted in door.unknown
 	busy  bool   // its IDENTIFY or RESUME is being handled, so it isn't evicted
-	end   func() // ends the connection; nil until there is one
+	end   func() // ends the connection; nil before the upgrade
 }
 
-// enter admits a connection that nobody knows, if there is room or some can be
-// made, else it returns nil.
+// enter admits a new connection, and evicts another if needed. It returns nil if there is no room.
 func (d *door) enter(addr string) *seat {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,8 +67,7 @@ func (d *door) crowd() (addr string) {
 	return addr
 }
 
-// evict ends the connection of an address that has been waiting for longest. The
-// lock is held.
+// evict ends an address's oldest connection that has no session and isn't busy. The lock is held.
 func (d *door) evict(addr string) bool {
 	var oldest *seat
 	for s := range d.byAddr[addr] {
@@ -86,14 +83,14 @@ func (d *door) evict(addr string) bool {
 	return true
 }
 
-// seated notes how a seat's connection is ended. end must not block.
+// seated records the function that ends a seat's connection. end must not block.
 func (d *door) seated(s *seat, end func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s.end = end
 }
 
-// busy notes whether a seat's client has been heard and waits for an answer.
+// busy records whether a seat's IDENTIFY or RESUME is being handled.
 func (d *door) busy(s *seat, is bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -107,7 +104,7 @@ func (d *door) recognise(s *seat) {
 	d.forget(s)
 }
 
-// forget counts a seat as unknown no more. The lock is held.
+// forget stops counting a seat as unknown. The lock is held.
 func (d *door) forget(s *seat) {
 	if s.known {
 		return

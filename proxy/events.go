@@ -4,8 +4,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// sendEvents sends a page of what the session has still to get, and returns a
-// channel to wait for.
+// sendEvents sends a page of the session's pending events, and returns a channel to wait on.
 func (c *conn) sendEvents() <-chan struct{} {
 	s := c.sess
 	if s.replay && s.next > s.upTo {

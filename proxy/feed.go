@@ -11,17 +11,15 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// The sizes of a feed: entries that are read while the state is held still, and
-// those that are kept for all, in number and in bytes. Whoever is behind these
-// reads the journal, so that more would save little.
+// The sizes of a feed: the entries read in one View, and the entries and bytes buffered for all connections. A
+// connection that is further behind reads the journal itself, so a larger buffer would save little.
 const (
 	feedPage  = 256
 	feedKeep  = 4096
 	feedBytes = 4 << 20
 )
 
-// deflation is a body that is compressed once for all that want it, in each of
-// the two ways.
+// deflation caches a body's zlib and zstd forms, each computed once for all connections.
 type deflation struct {
 	zlib sync.Once
 	z    []byte
@@ -31,57 +29,56 @@ type deflation struct {
 	blocks []byte
 }
 
-// item is a journal entry with what its readers share.
+// item is a journal entry with its shared compressed forms.
 type item struct {
 	*fsm.Entry
 	deflation deflation
 }
 
-// feed reads a bot's journal once for all connections of this node, and tells
-// them of it. One that lags behind what is kept reads the journal by itself.
+// feed reads a bot's journal once for all connections of this node, and wakes them. A connection that lags
+// behind the feed's buffer reads the journal itself.
 type feed struct {
 	s      *Server
 	bot    string
 	cancel context.CancelFunc
 	users  int // guarded by Server.mu
 
-	judged verdict // run's own: when all followers were judged last
+	judged verdict // owned by run: the version at which all followers were last checked
 
 	retain atomic.Int64 // how much the journal holds, in bytes
 
 	mu         sync.Mutex // guards what follows
 	items      []*item    // consecutive; the last one is before next
-	bytes      int        // of their payloads
+	bytes      int        // total size of the items' payloads
 	next       uint64     // the position to read next
-	generation uint64     // in which the positions count
+	generation uint64     // the generation that the positions belong to
 	wake       chan struct{}
 	followers  map[*follower]struct{}
 }
 
-// verdict is a version of all clients' sessions. While it is the same, connections needn't be
-// checked again.
+// verdict is a version of all clients' sessions. Connections need another check only when it changes.
 type verdict struct{ generation, rev uint64 }
 
-// follower is a connection that serves a session as long as the state says so.
+// follower is a connection that serves a session for as long as the state allows.
 type follower struct {
 	sid        string
 	attach     uint64
 	key        [32]byte // the hash of its client key
-	generation uint64   // in which its positions count
+	generation uint64   // the generation that its positions belong to
 	end        func(*ending)
-	// ended is why the connection may not go on. It is set before anything that was
-	// committed later can be read from the feed, and read after that.
+	// ended is why the connection must stop. The feed sets it before it offers any later commit, and the
+	// connection checks it after each read from the feed.
 	ended atomic.Pointer[ending]
 }
 
-// finish has the connection end.
+// finish ends the follower's session or connection.
 func (w *follower) finish(e *ending) {
 	e.of = w
 	w.ended.Store(e)
 	w.end(e)
 }
 
-// follow returns the bot's feed; leave gives it back.
+// follow returns the bot's feed; leave releases it.
 func (s *Server) follow(bot string) *feed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +124,7 @@ func (f *feed) remove(w *follower) {
 // run reads the journal until ctx ends.
 func (f *feed) run(ctx context.Context) {
 	for {
-		changed := f.s.o.Backend.Changed() // before the look, so that nothing is missed
+		changed := f.s.o.Backend.Changed() // before the read, so that no change is missed
 		for again := true; again; {
 			if ctx.Err() != nil {
 				return
@@ -142,15 +139,14 @@ func (f *feed) run(ctx context.Context) {
 	}
 }
 
-// read takes the next page and looks who may go on. It reports whether there
-// may be more.
+// read reads the next page and ends the followers that must stop. It reports whether there may be more.
 func (f *feed) read() bool {
 	f.mu.Lock()
 	next := f.next
 	f.mu.Unlock()
 	var entries []*fsm.Entry
 	last := next - 1
-	replaced := false // the state by another, in which positions mean something else
+	replaced := false // the state was replaced, so old positions are meaningless
 	now := f.judged
 	f.s.o.Backend.View(func(st *fsm.State) {
 		now = verdict{st.Generation, st.ClientsRev()}
@@ -175,7 +171,7 @@ func (f *feed) read() bool {
 	return f.take(entries)
 }
 
-// restart forgets what was read: the positions are those of another state.
+// restart drops the buffer, whose positions belong to another state.
 func (f *feed) restart(next, generation uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -183,9 +179,8 @@ func (f *feed) restart(next, generation uint64) {
 	f.broadcast()
 }
 
-// judge ends the connections that may not go on: all whose numbers went back.
-// It is called only when something has changed for them; one that comes later
-// judges itself.
+// judge ends the connections that must stop; all of them if positions went back. It runs only when the
+// verdict or the state was replaced, so a connection that joins later checks itself (conn.start).
 func (f *feed) judge(rewound bool) {
 	f.mu.Lock()
 	watched := slices.Collect(maps.Keys(f.followers))
@@ -205,7 +200,7 @@ func (f *feed) judge(rewound bool) {
 	}
 }
 
-// judge returns why a connection may not go on, or nil.
+// judge returns why a connection must stop, or nil.
 func (w *follower) judge(st *fsm.State, bot string) *ending {
 	b := st.Bot(bot)
 	if b == nil || st.Generation != w.generation {
@@ -223,7 +218,7 @@ func (w *follower) judge(st *fsm.State, bot string) *ending {
 	return nil
 }
 
-// page returns entries from a position on, a page at most. The state is held still.
+// page returns at most feedPage entries from a position on. It is called inside View.
 func page(b *fsm.Bot, from uint64) []*fsm.Entry {
 	var entries []*fsm.Entry
 	for e := range b.RetainedFrom(from) {
@@ -235,7 +230,7 @@ func page(b *fsm.Bot, from uint64) []*fsm.Entry {
 	return entries
 }
 
-// take adds what was read.
+// take appends entries to the buffer.
 func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -244,7 +239,7 @@ func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	}
 	for _, e := range entries {
 		if e.Pos != f.next {
-			f.items, f.bytes = nil, 0 // a hole: whoever is before it finds it in the journal
+			f.items, f.bytes = nil, 0 // a hole: a connection that is before it detects it in the journal
 		}
 		f.items = append(f.items, &item{Entry: e})
 		f.bytes += len(e.Raw)
@@ -255,7 +250,7 @@ func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	return len(entries) == feedPage
 }
 
-// trim lets go of the older half of what is kept once that is too much.
+// trim cuts the buffer to half its bounds once it exceeds them, oldest first.
 func (f *feed) trim() {
 	if len(f.items) <= feedKeep && f.bytes <= feedBytes {
 		return
@@ -274,15 +269,14 @@ func (f *feed) broadcast() {
 	f.wake = make(chan struct{})
 }
 
-// after returns the entries from a position on, as far as they are known, and a
-// channel that is closed when there are more. lost means that the journal has
-// let go of the position, or that it is one of another generation.
+// after returns the known entries from a position on, and a channel that is closed when there are more.
+// lost means that the journal has dropped the position, or that the position is of an older generation.
 func (f *feed) after(w *follower, next uint64) (items []*item, wake <-chan struct{}, lost bool) {
 	f.mu.Lock()
 	items, wake, behind := f.items, f.wake, next < f.next
 	if w.generation != f.generation {
 		f.mu.Unlock()
-		return nil, wake, w.generation < f.generation // else the feed is about to see it
+		return nil, wake, w.generation < f.generation // if newer, the feed is about to catch up
 	}
 	if behind && len(items) > 0 && next >= items[0].Pos {
 		items = items[next-items[0].Pos:]
@@ -297,8 +291,8 @@ func (f *feed) after(w *follower, next uint64) (items []*item, wake <-chan struc
 	return items, wake, lost
 }
 
-// lagging reads for one connection alone, which may not go on with what it finds:
-// the state may be ahead of the feed.
+// lagging reads the journal for one connection. It checks the connection first, since the state may be ahead of the
+// feed.
 func (f *feed) lagging(w *follower, next uint64) (items []*item, lost bool) {
 	var entries []*fsm.Entry
 	var over *ending

@@ -6,9 +6,9 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// filter says which events a session gets. In a counted session an event that it lets
-// pass takes a number, on whichever node: what it says of an event may change only for
-// sessions that are opened under new rules (fsm.Counting).
+// filter decides which events a session gets. In a counted session each event that passes takes a sequence
+// number, the same on every node. So the filter's decisions may change only for sessions opened under new
+// rules (fsm.Counting).
 type filter struct {
 	shard, shards int
 	intents       discord.Intents
@@ -17,26 +17,25 @@ type filter struct {
 	teller uint32
 }
 
-// owns reports whether events of a guild, or of none, go to the session's shard
+// owns reports whether a guild's events (for guild 0, those without a guild) go to the session's shard
 // (events/gateway.mdx, "Sharding").
 func (f *filter) owns(guild discord.Snowflake) bool {
 	return discord.ShardOf(guild, f.shards) == f.shard
 }
 
-// passes reports whether the session gets an event. The answers to requests are
-// not judged here: they go to whoever asked.
+// passes reports whether the session gets an event. Answers to requests never pass: they go only to the
+// connection that asked.
 func (f *filter) passes(e *fsm.Entry) bool {
 	switch e.Type {
 	case discord.EventReady, discord.EventResumed:
-		return false // of the bot's own sessions
+		return false // these belong to the bot's own sessions
 	case fsm.EventTick, fsm.EventTimer:
 		return false
 	case discord.EventGuildMembersChunk, discord.EventRateLimited:
 		return false // see forRequester
 	case discord.EventUserUpdate:
-		// It is about no guild and about every shard: libraries show the bot's user by
-		// it, each session apart. So each gets one, whether Discord sends it on one
-		// shard or on all (no document says).
+		// USER_UPDATE has no guild, but every session needs it to update its copy of the bot's user. So each session
+		// gets exactly one, whether Discord sends it on one shard or on all (which is undocumented).
 		return e.Shard.Index == f.teller
 	}
 	if !f.owns(e.Guild) {
@@ -45,8 +44,8 @@ func (f *filter) passes(e *fsm.Entry) bool {
 	if f.intents.Has(discord.IntentGuildMembers) {
 		return f.intents.Brings(e.Type, e.Guild != 0)
 	}
-	// What happens to the bot itself as a member comes without the intent
-	// (events/gateway.mdx, "List of Intents", the notes below the list).
+	// Member events about the bot itself come without the intent (events/gateway.mdx, "List of Intents",
+	// the notes below the list).
 	switch e.Type {
 	case discord.EventGuildMemberUpdate:
 		return f.isSelf(jsonscan.Get(jsonscan.Get(e.Raw, "user"), "id"))
@@ -77,7 +76,7 @@ func (f *filter) joinsOrLeaves(d []byte) (yes bool) {
 	return yes
 }
 
-// forRequester reports whether an event answers somebody's request.
+// forRequester reports whether an event is the answer to a request.
 func forRequester(event string) bool {
 	return event == discord.EventGuildMembersChunk || event == discord.EventRateLimited
 }

@@ -22,7 +22,7 @@ type frame struct {
 	d  []byte // raw JSON, null if the payload had none
 }
 
-// parseFrame reads a payload. What it returns refers to p.
+// parseFrame reads a payload. The result aliases p.
 func parseFrame(p []byte) (frame, error) {
 	if len(p) > maxFrame || !json.Valid(p) {
 		return frame{}, errFrame
@@ -38,7 +38,7 @@ func parseFrame(p []byte) (frame, error) {
 	return f, nil
 }
 
-// appendPayload appends a payload that is no dispatch.
+// appendPayload appends a payload other than a dispatch.
 func appendPayload(dst []byte, op discord.Opcode, d string) []byte {
 	dst = append(dst, `{"t":null,"s":null,"op":`...)
 	dst = strconv.AppendInt(dst, int64(op), 10)

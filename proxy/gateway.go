@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// upgrader accepts any origin: a client shows its key, not a cookie.
+// upgrader accepts any origin: clients authenticate with a key, not a cookie.
 var upgrader = websocket.Upgrader{
 	ReadBufferSize: 1024, WriteBufferPool: new(sync.Pool),
 	CheckOrigin: func(*http.Request) bool { return true },
@@ -61,7 +61,7 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	c.run()
 }
 
-// enlist makes a connection one that Close waits for; false once the server ends.
+// enlist registers a connection for Close to wait for. It returns false once the server is closing.
 func (s *Server) enlist(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,8 +81,8 @@ func (s *Server) delist(c *conn) {
 	s.serving.Done()
 }
 
-// query reads what a client asks of a connection. What can't be had is refused
-// by a close frame, which libraries show.
+// query parses the connection's query parameters. Unsupported values are refused with a close frame, which libraries
+// display.
 func (s *Server) query(r *http.Request) (version int, p packer, refusal *ending) {
 	q := r.URL.Query()
 	version = 10

@@ -18,16 +18,15 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// leavingWait is how long an IDENTIFY or RESUME waits at a node that will not be
-// able to answer it, and refusedWait how long the cluster's refusal takes to reach a
-// client, which is likely to try again.
+// leavingWait is how long an IDENTIFY or RESUME waits at a node that is leaving. refusedWait delays the
+// cluster's refusal, since the client is likely to retry.
 const (
 	leavingWait = time.Second
 	refusedWait = 2 * time.Second
 )
 
-// identifyData is the d of an op 2 (events/gateway-events.mdx, "Identify"). That
-// a payload be compressed by itself may be ignored, so compress isn't read.
+// identifyData is the d of an op 2 (events/gateway-events.mdx, "Identify"). A server may ignore the
+// request for payload compression, so compress isn't read.
 type identifyData struct {
 	Token          string          `json:"token"`
 	Intents        *int64          `json:"intents"`
@@ -67,7 +66,7 @@ func (c *conn) identify(d []byte) {
 	})
 }
 
-// refused is what happens in the loop when a session isn't begun.
+// refused returns what the loop runs when an IDENTIFY or RESUME has failed.
 func (c *conn) refused(e *ending) func() {
 	return func() {
 		c.phase, c.held = waiting, nil
@@ -77,9 +76,8 @@ func (c *conn) refused(e *ending) func() {
 	}
 }
 
-// authenticate finds out whose key a token is. A wrong one is answered the
-// later, the more of them its address has shown; it is one that the cluster doesn't
-// know, and not this node alone.
+// authenticate looks up a token's client key. A key counts as wrong only after the cluster has confirmed
+// that. The more wrong keys an address has sent, the longer the answer is delayed.
 func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, *ending) {
 	if e := c.awaitServing(ctx); e != nil {
 		return clients.Client{}, e
@@ -107,8 +105,8 @@ func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, 
 	return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the token is no client key of this cluster")
 }
 
-// vouch lets the client's address send what libraries send without a key: a bot
-// that has only just come to this node may have nothing to say but the answer to an interaction.
+// vouch allows the client's address to send the requests that libraries send without a key. A bot that has
+// just moved to this node may send nothing but answers to interactions.
 func (c *conn) vouch(client clients.Client) {
 	c.s.api.Vouch(tries.NetOf(c.ws.RemoteAddr().String()), client, time.Now())
 }
@@ -129,7 +127,7 @@ func (c *conn) intend(ctx context.Context, sess *session, want *int64) (refusal 
 
 // awaitServing waits until this node may serve clients.
 func (c *conn) awaitServing(ctx context.Context) *ending {
-	// Not at once: a client that knows no other node would be back at once, too.
+	// Wait even if the node is leaving: a client that knows no other node would reconnect at once.
 	err := poll(ctx, leavingWait, c.s.o.Backend.Serving)
 	if err != nil && !errors.Is(err, ErrLeaving) {
 		err = poll(ctx, c.s.o.times.serve, c.s.o.Backend.Serving)
@@ -140,18 +138,18 @@ func (c *conn) awaitServing(ctx context.Context) *ending {
 	return nil
 }
 
-// pollEvery is how often a condition is looked at again.
+// pollEvery is the interval at which a condition is checked.
 const pollEvery = 50 * time.Millisecond
 
-// poll waits until cond returns nil, for a time at most.
+// poll waits until cond returns nil, or returns cond's last error after the timeout.
 func poll(ctx context.Context, most time.Duration, cond func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	return pause.Try(ctx, pollEvery, cond)
 }
 
-// open has the cluster open a session, and begins it from the state in which it
-// was opened: from there on the journal has what the session wants.
+// open commits a new session, and then takes its snapshot. In that order, because the journal keeps the
+// events that the session wants only from the commit on.
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
 	cs := fsm.ClientSession{
 		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard), Shards: uint32(sess.shards), Intents: uint64(sess.intents),
@@ -193,12 +191,11 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	return func() { c.start(sess, b, sending) }
 }
 
-// openTries is how often a session is proposed: a gap of the bot's may come
-// between its making and its effect, and so may the end of another session.
+// openTries bounds the proposals of a session. A proposal conflicts if the bot has a gap, or another
+// session ends, before it is applied.
 const openTries = 20
 
-// refusal turns what the cluster answers into an end, nil if it did as it was
-// asked.
+// refusal turns a command's failure into an ending. It returns nil for success.
 func (c *conn) refusal(ctx context.Context, res fsm.Result, err error) *ending {
 	if err == nil && res.Code == fsm.OK {
 		return nil
@@ -214,8 +211,8 @@ func (c *conn) refusal(ctx context.Context, res fsm.Result, err error) *ending {
 	return elsewhere("the cluster refused: " + res.Msg)
 }
 
-// room returns how many numbers a session needs for what it begins with; more
-// than that, since guilds may come before it is opened.
+// room returns how many sequence numbers to reserve for a session's burst. It includes a margin, since
+// guilds may arrive before the session is opened.
 func room(c *cache.Cache, f *filter) uint32 {
 	n := uint32(0)
 	c.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
@@ -227,11 +224,11 @@ func room(c *cache.Cache, f *filter) uint32 {
 	return 2*n + spareRoom
 }
 
-// spareRoom is the least number of numbers that are kept for a session's begin.
+// spareRoom is the least that room reserves.
 const spareRoom = 64
 
-// begin takes the state that a session begins with. It reports false if the
-// session is gone already, or has got too many guilds.
+// begin takes the snapshot for a session's burst. It reports false if the session is gone already, or has
+// more guilds than reserved numbers.
 func (c *conn) begin(sess *session, burst *burst) (ok bool) {
 	c.s.o.Backend.View(func(st *fsm.State) {
 		b := st.Bot(sess.client.Bot)
@@ -259,7 +256,7 @@ func (c *conn) begin(sess *session, burst *burst) (ok bool) {
 	return sess.counted || int64(len(burst.guilds)+1) <= sess.first
 }
 
-// take notes what the state says of a session and of its bot.
+// take copies a session's numbering and filter settings from the state.
 func (s *session) take(cs *fsm.ClientSession, b *fsm.Bot, generation uint64) {
 	s.generation = generation
 	s.base, s.first = cs.Base, int64(cs.First)-cs.Base
@@ -271,14 +268,13 @@ func (s *session) take(cs *fsm.ClientSession, b *fsm.Bot, generation uint64) {
 	s.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
 }
 
-// start makes a session the connection's.
+// start installs a session on the connection.
 func (c *conn) start(sess *session, b *burst, p phase) {
 	sess.key, sess.end = sess.client.Hash, c.stop
 	sess.feed = c.s.follow(sess.client.Bot)
 	sess.feed.add(&sess.follower)
 	c.s.o.Backend.View(func(st *fsm.State) {
-		// Another connection may have got the session since; the feed looks at the
-		// next change only.
+		// Another connection may have taken the session meanwhile, and the feed checks only at the next change.
 		if e := sess.judge(st, sess.client.Bot); e != nil {
 			sess.finish(e)
 		}

@@ -17,18 +17,18 @@ import (
 // Members").
 const (
 	chunkSize = 1000
-	mostFound = 100 // of a prefix, or of a list of users
+	mostFound = 100 // most results for a prefix or a list of users
 )
 
-// requests are the requests for members that Discord is to answer, and the
-// client's own nonces, by the nonces that they were sent with.
+// requests are the member requests that Discord has yet to answer. It maps the nonce sent to Discord to
+// the client's own nonce.
 type requests map[string]string
 
-// mostAsked bounds requests: those that Discord never answers are forgotten.
+// mostAsked bounds requests, since Discord may never answer some.
 const mostAsked = 256
 
-// answer turns an event that answers a request into what the client that asked
-// gets; mine is false if it was another.
+// answer rewrites Discord's answer to a request for the client that asked. mine is false if the request
+// wasn't this connection's.
 func (r requests) answer(event string, d []byte) (out []byte, mine bool) {
 	at := d
 	if event == discord.EventRateLimited {
@@ -52,7 +52,7 @@ func (r requests) answer(event string, d []byte) (out []byte, mine bool) {
 	return at, true
 }
 
-// withNonce returns an object with another nonce, or without one.
+// withNonce replaces an object's nonce; "" removes it.
 func withNonce(obj []byte, nonce string) []byte {
 	if nonce == "" {
 		return jsonscan.Merge(nil, []byte("{}"), obj, func(key []byte) bool { return string(key) == "nonce" })
@@ -90,8 +90,8 @@ func parseMemberRequest(d []byte) (r memberRequest, ok bool) {
 	return r, true
 }
 
-// ask returns the d of the op 8 that Discord gets: what was understood and may be
-// had, since a payload that Discord can't read ends the bot's own connection.
+// ask returns the d of the op 8 for Discord. It has only parsed and permitted fields, since a payload that
+// Discord can't read ends the bot's own connection.
 func (r *memberRequest) ask(nonce string) []byte {
 	d := append([]byte(`{"guild_id":`), quoted(r.guild)...)
 	if r.byID {
@@ -111,8 +111,7 @@ func (r *memberRequest) ask(nonce string) []byte {
 // whole reports whether all members of the guild are asked for.
 func (r *memberRequest) whole() bool { return !r.byID && r.query == "" && r.limit == 0 }
 
-// requestMembers answers an op 8: from the cache if that knows for certain, else
-// Discord is asked.
+// requestMembers answers an op 8 from the cache if the cache has the full answer, and else asks Discord.
 func (c *conn) requestMembers(d []byte) {
 	r, ok := parseMemberRequest(d)
 	s := c.sess
@@ -166,8 +165,7 @@ func (c *conn) frozen(bot string) (frozen *cache.Cache, layout int) {
 	return frozen, layout
 }
 
-// knows reports whether a cache has all that a request asks for, if the bot is told of
-// each change.
+// knows reports whether a cache can fully answer a request, provided that the bot gets all member events.
 func knows(ca *cache.Cache, r *memberRequest) bool {
 	if _, kept := ca.Count(cache.Presences); r.presences && !kept {
 		return false
@@ -196,18 +194,17 @@ type memberAnswer struct {
 	sent, chunks   int
 }
 
-// sendMembers sends a chunk of an answer, if there is one to give, and reports
-// whether there are more. Events go out between two chunks, and heartbeats are answered.
+// sendMembers sends the next pending chunk, if any, and reports whether there are more. Between two chunks
+// events go out and heartbeats are answered.
 //
-// Chunks are no part of the journal, so they have no number of their own: they
-// repeat the one that was sent last.
+// These chunks aren't in the journal, so they have no sequence number of their own and repeat the last one.
 func (c *conn) sendMembers() (more bool) {
 	if len(c.answers) == 0 {
 		return false
 	}
 	a := c.answers[0]
-	// As it is now: a member that is gone since, and whose event was sent, isn't
-	// brought back, and no copy of the cache is kept for a client that is slow.
+	// Read the current cache, so that a member whose removal was already sent doesn't come back, and a
+	// slow client pins no old copy.
 	frozen, _ := c.frozen(c.sess.client.Bot)
 	if frozen == nil {
 		c.answers = nil // without the bot the session ends
@@ -222,7 +219,7 @@ func (c *conn) sendMembers() (more bool) {
 	return len(c.answers) > 0
 }
 
-// find returns the members that a request asks for, and the users that are none.
+// find returns the members that a request asks for, and the requested users that aren't members.
 func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake) {
 	if r.byID {
 		for _, id := range r.users {
@@ -250,7 +247,7 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 	return found, nil
 }
 
-// named reports whether a member's name begins with a prefix, in lower case.
+// named reports whether one of a member's names begins with prefix, which is in lower case.
 func named(ca *cache.Cache, id discord.Snowflake, member []byte, prefix string) bool {
 	user, _ := ca.User(id)
 	for _, name := range [][]byte{jsonscan.Get(user, "username"), jsonscan.Get(user, "global_name"), jsonscan.Get(member, "nick")} {
@@ -282,7 +279,7 @@ func (r *memberRequest) chunk(ca *cache.Cache, part, missing []discord.Snowflake
 	return append(d, '}')
 }
 
-// appendList appends a member of an object that is a list of what get returns.
+// appendList appends a JSON field whose value is the list of get's results.
 func appendList(d []byte, name string, ids []discord.Snowflake, get func(discord.Snowflake) ([]byte, bool)) []byte {
 	d = append(append(append(d, `,"`...), name...), `":[`...)
 	begun := false

@@ -6,28 +6,28 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// counter numbers the events of a counted session. Those that pass its filter are the
-// same on each node, and so are their numbers.
+// counter numbers the events of a counted session. The same events pass the session's filter on every
+// node, so they get the same numbers.
 type counter struct {
 	counted bool  // if not, a number is a position less base
 	count   int64 // the number of the last event before next, whether it was sent or not
 
-	passed int64 // of the journal since the cluster was told of a place, in bytes
+	passed int64 // bytes of the journal read since the last reported place
 }
 
-// placeShare is the part of the journal after which the cluster is told of a session's
-// place again: one that resumes the session after a node's death counts from there.
+// placeShare makes a session report its place after each 1/placeShare of the journal. After a node's
+// death, the node that resumes the session counts from the last place.
 const placeShare = 8
 
-// tellPlace tells the cluster of the session's place if it is time.
+// tellPlace reports the session's place to the cluster when that is due.
 func (c *conn) tellPlace(s *session) {
 	if s.counted && s.passed >= s.feed.retain.Load()/placeShare && c.s.touches.add(s.place()) {
 		s.passed = 0
 	}
 }
 
-// place says where the session is in the journal, and that its client was there at its
-// last heartbeat.
+// place returns a touch with the session's number and journal position. Its expiry counts from the last
+// reported heartbeat.
 func (s *session) place() *touch {
 	return &touch{
 		bot: s.client.Bot, sid: s.sid, attach: s.attach, until: s.touch.Add(sessionLife).UnixMilli(),
@@ -35,7 +35,7 @@ func (s *session) place() *touch {
 	}
 }
 
-// number gives the event at a position its number. It reports false if the client has it.
+// number assigns the next sequence number to the event at pos. It reports false if the client already has the event.
 func (s *session) number(pos uint64) bool {
 	if !s.counted {
 		s.lastS = s.seq(pos)
@@ -49,21 +49,19 @@ func (s *session) number(pos uint64) bool {
 	return true
 }
 
-// answered gives an answer to the client's own request its number. Nobody else is sent it,
-// so that a counted session repeats the last one.
+// answered numbers an answer to the client's own request. Other nodes can't count such an answer, so a
+// counted session repeats the last number.
 func (s *session) answered(pos uint64) {
 	if !s.counted {
 		s.lastS = s.seq(pos)
 	}
 }
 
-// invented reports whether the client has resumed with a higher number than the session has
-// had events.
+// invented reports whether the client resumed with a number that the session hasn't reached.
 func (s *session) invented() bool { return s.counted && s.count < s.lastS }
 
-// stepBack leads a session from the newest place that the cluster knows to the number that
-// its client has, if that is lower. It reports false if the journal has let go of what the
-// client lacks.
+// stepBack rewinds a session from the newest place in the state to the client's number, if that is lower.
+// It reports false if the journal has dropped events that the client lacks.
 func (c *conn) stepBack(s *session) bool {
 	at, lost := fsm.ClientPlace{Number: s.count, Pos: s.next - 1}, false
 	for at.Number > s.lastS && !lost {
@@ -78,8 +76,8 @@ func (c *conn) stepBack(s *session) bool {
 	return !lost
 }
 
-// beginCounted tells the cluster what a counted session begins with, before its client is
-// sent anything: a node that resumes it counts from there.
+// beginCounted commits a counted session's first place before the client is sent anything. A node that
+// resumes the session counts from there.
 func (c *conn) beginCounted(ctx context.Context, s *session, b *burst) *ending {
 	if !s.counted {
 		return nil

@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// activitiesOf returns a presence with its activity where Discord has it today: some
-// libraries still write it as `game`, a single one or null.
+// activitiesOf moves a presence's legacy field `game` (one activity, or null), which some libraries still
+// send, into `activities`.
 func activitiesOf(raw []byte) []byte {
 	game := jsonscan.Get(raw, "game")
 	if len(game) == 0 || game[0] != '{' || jsonscan.Get(raw, "activities") != nil {
@@ -16,7 +16,7 @@ func activitiesOf(raw []byte) []byte {
 	return jsonscan.Merge(nil, raw, slices.Concat([]byte(`{"activities":[`), game, []byte("]}")), nil)
 }
 
-// firstPresence is activitiesOf for an IDENTIFY: who names an activity alone is online.
+// firstPresence is activitiesOf for an IDENTIFY, where a missing status means online.
 func firstPresence(raw []byte) []byte {
 	if status := jsonscan.Get(raw, "status"); status == nil || jsonscan.IsNull(status) {
 		raw = jsonscan.Merge(nil, raw, []byte(`{"status":"online"}`), nil)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// PublicURL normalises the address that clients are told to come to: http and
-// https become ws and wss, and there is nothing after the host. "" stays "".
+// PublicURL normalizes the address that is advertised to clients: http and https become ws and wss, and
+// nothing may follow the host. "" stays "".
 func PublicURL(text string) (string, error) {
 	if text == "" {
 		return "", nil
@@ -29,8 +29,8 @@ func PublicURL(text string) (string, error) {
 	return scheme + "://" + u.Host, nil
 }
 
-// gatewayURL is where a client finds the gateway: the public address, else the
-// one under which it reached this node.
+// gatewayURL returns the gateway's address for a client: the public address, or else the address at which
+// the client reached this node.
 func (s *Server) gatewayURL(r *http.Request) string {
 	if s.o.PublicURL != "" {
 		return s.o.PublicURL

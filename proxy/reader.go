@@ -33,8 +33,7 @@ func (s *sends) another(now time.Time) bool {
 	return s.n <= maxSends
 }
 
-// read takes payloads off the socket until it ends. While the loop is behind,
-// it doesn't read.
+// read reads payloads until the socket ends. It blocks while the loop is behind.
 func (c *conn) read() {
 	defer close(c.gone)
 	_ = c.ws.SetReadDeadline(time.Now().Add(firstDeadline)) // never fails
@@ -53,7 +52,7 @@ func (c *conn) read() {
 			if err != nil {
 				in.end = closing(discord.CloseDecodeError, "a payload is a JSON object with op and d, of 4096 bytes at most")
 			}
-			f.d = append([]byte(nil), f.d...) // buf is read into again
+			f.d = append([]byte(nil), f.d...) // buf is reused
 			in.frame = f
 		}
 		if in.end == nil && in.frame.op == discord.OpHeartbeat {
@@ -82,7 +81,7 @@ func (c *conn) drain(err error) {
 	}
 }
 
-// readFrame reads a message, as much of it as may be one.
+// readFrame reads a message, and stops early once it exceeds maxFrame.
 func (c *conn) readFrame(buf []byte) ([]byte, error) {
 	_, r, err := c.ws.NextReader()
 	if err != nil {
@@ -91,7 +90,7 @@ func (c *conn) readFrame(buf []byte) ([]byte, error) {
 	buf = buf[:0]
 	for {
 		if len(buf) > maxFrame {
-			return buf, nil // no payload: its length says so
+			return buf, nil // too long: parseFrame rejects it
 		}
 		if len(buf) == cap(buf) {
 			buf = append(buf, 0)[:len(buf)]
@@ -107,7 +106,7 @@ func (c *conn) readFrame(buf []byte) ([]byte, error) {
 	}
 }
 
-// readEnding says what the end of reading means.
+// readEnding turns a read error into an ending.
 func readEnding(err error) *ending {
 	var frame *websocket.CloseError
 	var timeout net.Error

@@ -33,7 +33,7 @@ func (c *conn) resume(d []byte) {
 			return c.refused(refusal)
 		}
 		if p.Seq == nil {
-			return c.refused(invalid()) // it has had nothing yet
+			return c.refused(invalid()) // the client has received no event yet
 		}
 		sess, refusal := c.attach(ctx, client, &p)
 		if refusal != nil {
@@ -43,11 +43,11 @@ func (c *conn) resume(d []byte) {
 	})
 }
 
-// attachTries bounds how often an attachment meets another connection's.
+// attachTries bounds the tries of attach when it conflicts with another connection.
 const attachTries = 5
 
-// attach has the cluster give a session to this connection. That this node has
-// applied it means that it has everything that the client was sent elsewhere.
+// attach has the cluster assign a session to this connection. Once this node has applied that command, it
+// has every event that other nodes sent to the client.
 func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData) (*session, *ending) {
 	cmd := &fsm.AttachClient{
 		Bot: client.Bot, SID: p.SID, Conn: rand.Uint64(), Node: c.s.o.Backend.Self(),
@@ -56,8 +56,8 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 	for range attachTries {
 		strange := false
 		res, err := c.s.o.Backend.Apply(ctx, func(st *fsm.State) fsm.Command {
-			// 0 if this node doesn't know the session (yet): no session has had
-			// no connection, so that the command only finds out.
+			// Stays 0 if this node doesn't know the session (yet). No session has Attach 0, so the command
+			// then only tells whether the session exists.
 			cmd.Attach = 0
 			if b := st.Bot(client.Bot); b != nil {
 				if cs, ok := b.ClientSession(p.SID); ok {
@@ -83,7 +83,7 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 	return nil, elsewhere("the session is being resumed on other connections; connect again")
 }
 
-// resumed returns an attached session from where its client goes on.
+// resumed returns an attached session, positioned where its client continues.
 func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*session, *ending) {
 	sess := &session{follower: follower{sid: p.SID, attach: attach}, client: client, replay: true, lastS: *p.Seq}
 	place := fsm.ResumeLost

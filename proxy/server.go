@@ -18,15 +18,14 @@ import (
 
 // Options configure a Server.
 type Options struct {
-	// Listener is where clients come; the server closes it. It is TLS or not as
-	// its owner made it.
+	// Listener accepts the clients; the server closes it. For TLS the caller passes a TLS listener.
 	Listener net.Listener
 	Backend  Backend
-	// PublicURL is the address that clients are told to come to, such as
-	// wss://bots.example.org, one for all nodes: resume_gateway_url and the answer
-	// of Get Gateway. Empty: the address under which the client reached this node.
+	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
+	// wss://bots.example.org. It is the same for all nodes. If empty, each client is told the address at
+	// which it reached this node.
 	PublicURL string
-	// TLS says that Listener is TLS, for the addresses that are told without PublicURL.
+	// TLS says that Listener is TLS. It sets the advertised scheme if PublicURL is empty.
 	TLS bool
 	// Metrics may be nil.
 	Metrics api.Metrics
@@ -36,19 +35,19 @@ type Options struct {
 	times times // the zero value stands for usualTimes
 }
 
-// ErrInsecureBind refuses a proxy that others reach and whose keys anyone could
-// read on the way.
+// ErrInsecureBind refuses a proxy that other hosts can reach without TLS, which would expose the client keys in
+// transit.
 var ErrInsecureBind = errors.New("refusing to serve the proxy beyond loopback without TLS")
 
-// Limits of what an unknown peer may ask of the node.
+// Limits for unauthenticated peers.
 const (
 	headerTimeout  = 10 * time.Second
 	idleTimeout    = 2 * time.Minute
 	maxHeaderBytes = 16 << 10
 	maxPeers       = 12_000          // connections in all
-	unreadTimeout  = 2 * time.Second // for the rest of a body that nobody wants
+	unreadTimeout  = 2 * time.Second // for discarding the unread rest of a body
 	maxSilent      = 512             // connections that have not sent a whole request yet
-	// breakTimeout bounds how long it takes to tell those that wait still.
+	// breakTimeout is the time allowed at Close for failing the requests that still wait.
 	breakTimeout = time.Second
 )
 
@@ -63,7 +62,7 @@ type Server struct {
 	keys   *clients.Keys
 	ctx    context.Context // ends with the server
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // what the server has to wait for: the accept loop, what serves all connections
+	wg     sync.WaitGroup // the accept loop and the goroutines that all connections share
 
 	door     door
 	attempts attempts
@@ -75,7 +74,7 @@ type Server struct {
 	mu      sync.Mutex // guards what follows
 	closing bool
 	conns   map[*conn]struct{}
-	feeds   map[string]*feed // of bots that clients follow
+	feeds   map[string]*feed // by bot, while it has clients
 }
 
 // New starts a server.
@@ -122,21 +121,21 @@ func (s *Server) Clients() int {
 	return len(s.conns)
 }
 
-// Close tells the clients to come back elsewhere, lets requests finish for a
-// moment, ends what is still under way, and waits for it.
+// Close tells the clients to reconnect elsewhere, gives requests a moment to finish, cancels the rest, and waits for
+// them.
 func (s *Server) Close() error {
 	s.mu.Lock()
 	s.closing = true
 	s.mu.Unlock()
-	_ = s.o.Listener.Close() // whoever comes back goes elsewhere
+	_ = s.o.Listener.Close() // first, so that clients reconnect elsewhere
 	s.endConns()
 	s.cancel()
 	err := s.shutdown(s.o.times.finish)
 	s.api.GiveUp()
-	if err != nil { // some wait for limits still
+	if err != nil { // some requests still wait for rate limits
 		err = s.shutdown(breakTimeout)
 	}
-	if err != nil { // some don't read
+	if err != nil { // some clients don't read their answers
 		err = s.http.Close()
 	}
 	s.wg.Wait()
@@ -154,8 +153,8 @@ func (s *Server) shutdown(d time.Duration) error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.peers.Spoke(r.Context())
 	if r.ContentLength != 0 {
-		// What is left of a body when its answer is out is read without a bound on
-		// time otherwise; a connection whose body is not read to its end ends.
+		// Without a deadline, net/http would read the rest of the body after the answer for an unbounded
+		// time. If the deadline passes, the connection is closed.
 		defer func() { _ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(unreadTimeout)) }()
 	}
 	switch {

@@ -15,7 +15,7 @@ import (
 // sessionLife is how long a session without a heartbeat can be resumed.
 const sessionLife = 10 * time.Minute
 
-// touchEvery is how often a session's heartbeats reach the cluster at most.
+// touchEvery is the least time between two heartbeats of a session that are reported to the cluster.
 const touchEvery = 15 * time.Second
 
 // session is what a connection knows of the session that it serves.
@@ -27,16 +27,16 @@ type session struct {
 	feed   *feed
 
 	base   int64
-	first  int64  // a client that has a lower number is in the middle of what the session began with
+	first  int64  // a client with a lower number is still in the burst
 	next   uint64 // the position to look at next
 	lastS  int64  // the number that was sent last
 	replay bool   // RESUMED is due once next is above upTo
 	upTo   uint64
 
-	touch time.Time // that of the last heartbeat of which the cluster was told
+	touch time.Time // time of the last heartbeat reported to the cluster
 }
 
-// newSID draws the id of a session.
+// newSID returns a random session id.
 func newSID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails
@@ -71,15 +71,13 @@ func checkIntents(want *int64, has discord.Intents) (discord.Intents, *ending) {
 	return 0, closing(discord.CloseInvalidIntents, fmt.Sprintf("the bot's own session has not: %v", missing))
 }
 
-// seq is the number of a position, in a session that isn't counted; in one that is, that
-// of the last event of its begin, at the position of that.
+// seq returns the sequence number of a position. In a counted session it is valid only for the position of
+// the burst, where it gives the number of the burst's last event.
 func (s *session) seq(pos uint64) int64 { return int64(pos) - s.base }
 
-// touched returns what a heartbeat says of a session, nil if the cluster has
-// been told of late. d is the heartbeat's.
+// touched returns the touch for a heartbeat with payload d, or nil if one was reported recently.
 //
-// A client that has confirmed the last event that it was sent has everything up
-// to the position that was looked at last.
+// A client that has confirmed the last event sent to it has everything up to the last position read.
 func (s *session) touched(d []byte, now time.Time) *touch {
 	if now.Sub(s.touch) < touchEvery {
 		return nil

@@ -2,24 +2,23 @@ package proxy
 
 import "time"
 
-// times are how long clients may take for what they have to do.
+// times are the server's timeouts.
 type times struct {
-	// identify is how long it may be without a session, beating or not: as long as a
-	// client may wait for its first heartbeat. Libraries that start many shards have
-	// them wait for their turn, but not here: Get Gateway Bot tells them not to.
+	// identify is how long a connection may be without a session, even if it sends heartbeats. It equals
+	// the time allowed for the first heartbeat. Libraries may delay a shard's IDENTIFY until its turn, but
+	// our Get Gateway Bot tells them not to.
 	identify time.Duration
-	// serve is how long an IDENTIFY or RESUME waits for this node to be able to
-	// answer it: to be fresh, and to know the bot. Libraries give up on READY after 15
-	// seconds.
+	// serve is how long an IDENTIFY or RESUME waits for this node to be fresh and to know the bot.
+	// Libraries give up on READY after 15 seconds.
 	serve time.Duration
-	// guilds is how long it waits besides for guilds that are named and not there,
-	// and pause how long for the next of them.
+	// guilds is how much longer an IDENTIFY waits for guilds that are listed but haven't arrived, and
+	// pause how long it waits for each next one.
 	guilds, pause time.Duration
-	// begin is how long READY and the guilds may take to be read.
+	// begin is how long a client may take to read READY and the guilds.
 	begin time.Duration
-	// finish is for the requests that are under way when the server closes.
+	// finish is how long requests in flight may take when the server closes.
 	finish time.Duration
 }
 
-// usualTimes is what a server allows.
+// usualTimes are the defaults.
 var usualTimes = times{identify: 45 * time.Second, serve: 10 * time.Second, guilds: 3 * time.Second, pause: time.Second, begin: 3 * time.Minute, finish: 5 * time.Second}

@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// touch says that a session lives.
+// touch reports to the cluster that a session is alive, and how far it has got.
 type touch struct {
 	bot, sid string
 	attach   uint64
@@ -16,16 +16,15 @@ type touch struct {
 	until    int64
 }
 
-// The bounds of toucher: what waits, and how many are on their way. Those that are go
-// in one entry of the log.
+// The bounds of toucher: touches queued, and touches in flight. Those in flight share one entry of the log.
 const (
 	touchQueue   = 4096
 	touchWorkers = 64
 	touchTimeout = 5 * time.Second
 )
 
-// toucher tells the cluster of heartbeats. What doesn't fit is left to the next
-// heartbeat: a session lives for many of them.
+// toucher reports heartbeats to the cluster. If the queue is full, a touch is left to a later heartbeat: a
+// session lives for many heartbeats.
 type toucher struct{ queue chan *touch }
 
 // add reports whether there was room.
@@ -61,15 +60,14 @@ func (s *Server) startTouches() {
 func (s *Server) tell(t *touch) {
 	ctx, cancel := context.WithTimeout(s.ctx, touchTimeout)
 	defer cancel()
-	// An answer would change nothing: whether the session still is this
-	// connection's is seen in the state.
+	// The result is ignored: the feed sees in the state whether this connection still has the session.
 	_, _ = s.o.Backend.Apply(ctx, func(*fsm.State) fsm.Command {
 		return &fsm.TouchClient{Bot: t.bot, SID: t.sid, Attach: t.attach, Seq: t.seq, Through: t.through, Until: t.until}
 	})
 }
 
-// endSession tells the cluster of a client that has closed its session for good, or where
-// it was when it went: all that came since is what it will need.
+// endSession tells the cluster that the client has closed its session for good, or else reports the
+// session's place, so that a RESUME needs only the journal after it.
 func (c *conn) endSession(e *ending) {
 	switch {
 	case c.sess == nil:
@@ -83,6 +81,6 @@ func (c *conn) endSession(e *ending) {
 	cmd := &fsm.CloseClient{Bot: c.sess.client.Bot, SID: c.sess.sid, Attach: c.sess.attach}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), touchTimeout)
 	defer cancel()
-	// Without an answer the session ends when its time is over.
+	// If this fails, the session expires later.
 	_, _ = c.s.o.Backend.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// lookEvery is how often the server looks whether this node may serve, and
-// patience how long it may not before its clients are sent away.
+// lookEvery is how often the server checks whether this node may serve. patience is how long the node may
+// be unable to before its clients are sent away.
 const (
 	lookEvery = 250 * time.Millisecond
 	patience  = 1500 * time.Millisecond
@@ -17,7 +17,7 @@ const (
 func (s *Server) watch() {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	var since time.Time // that it may not; zero while it may
+	var since time.Time // when the node became unable to serve; zero while it can
 	for {
 		select {
 		case <-s.ctx.Done():
@@ -39,16 +39,15 @@ func (s *Server) watch() {
 	}
 }
 
-// admits reports whether this node may take a connection. It waits a moment for
-// what passes by itself, such as an election, and so that a client that knows no
-// other node isn't back at once. One that isn't let in keeps its session: libraries
-// take a connection that ends before READY or RESUMED for their session's end.
+// admits returns nil if this node may take a connection. It waits briefly, to ride out an election and to
+// slow down a client that knows no other node. A client refused before the upgrade keeps its session,
+// whereas libraries give theirs up if a connection ends before READY or RESUMED.
 func (s *Server) admits(ctx context.Context) error {
 	return poll(ctx, patience, s.o.Backend.Serving)
 }
 
-// sendAway tells clients to come back elsewhere: all, or those whose session is
-// under way.
+// sendAway tells clients to reconnect elsewhere: all of them or, if settled, those that have been sent READY or
+// RESUMED.
 func (s *Server) sendAway(reason string, settled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,17 +58,17 @@ func (s *Server) sendAway(reason string, settled bool) {
 	}
 }
 
-// closeGrace is how long clients have to take the news that the server ends.
+// closeGrace is how long connections have to close in order when the server ends.
 const closeGrace = 2 * time.Second
 
-// endConns ends all connections: in order, then not.
+// endConns closes all connections in order, and by force after closeGrace.
 func (s *Server) endConns() {
 	s.sendAway("this node stops; connect again", false)
 	late := time.AfterFunc(closeGrace, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for c := range s.conns {
-			_ = c.cork.Close() // whoever is blocked in it finds out
+			_ = c.cork.Close() // unblocks reads and writes
 		}
 	})
 	defer late.Stop()

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Slowing down of wrong keys: so many are free, then each takes longer than the
-// one before. After a while without any all is forgotten.
+// Throttling of wrong keys: the first few are answered at once, and each further one later than the last.
+// An address is forgotten after attemptMemory without a wrong key.
 const (
 	freeAttempts  = 5
 	attemptStep   = 250 * time.Millisecond
@@ -17,7 +17,7 @@ const (
 	maxAddrs      = 10_000
 )
 
-// attempts counts the wrong keys that addresses have shown.
+// attempts counts wrong keys by address.
 type attempts struct {
 	mu     sync.Mutex // guards byAddr
 	byAddr map[string]attempt
@@ -28,7 +28,7 @@ type attempt struct {
 	last time.Time
 }
 
-// wrong counts a wrong key and returns how long its answer is to wait.
+// wrong counts a wrong key and returns how long to delay the answer.
 func (a *attempts) wrong(addr string, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -47,7 +47,7 @@ func (a *attempts) wrong(addr string, now time.Time) time.Duration {
 	return min(max(0, time.Duration(at.n-freeAttempts)*attemptStep), mostDelay)
 }
 
-// forget makes room for many: what is old goes, else anything.
+// forget drops expired addresses, then arbitrary ones until a quarter of the table is free.
 func (a *attempts) forget(now time.Time) {
 	for addr, at := range a.byAddr {
 		if now.Sub(at.last) > attemptMemory {
@@ -62,8 +62,8 @@ func (a *attempts) forget(now time.Time) {
 	}
 }
 
-// peer returns the address that limits are kept by: of IPv6 the network, since
-// who has one address of it mostly has all.
+// peer returns the address that limits are counted by. For IPv6 that is the /64 network, since one host
+// usually controls all of it.
 func peer(remote string) string {
 	host, _, err := net.SplitHostPort(remote)
 	if err != nil {

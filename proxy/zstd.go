@@ -13,16 +13,16 @@ import (
 // memory and finds what the last few events had in common.
 const zstdWindow = 32 << 10
 
-// maxZstdHistories is how many zstd streams of a server look back over a message.
-// Each takes half a megabyte for it.
+// maxZstdHistories is how many of a server's zstd streams may refer to earlier messages. Each such stream
+// takes half a megabyte.
 const maxZstdHistories = 32
 
 // zstdStreams makes the zstd streams of a server's connections: the first ones
 // with a history, which compresses best, the others without one.
 type zstdStreams struct {
-	most      int64 // how many have a history
+	most      int64 // most streams with a history
 	histories atomic.Int64
-	enc       *zstd.Encoder // of bodies by themselves; safe for concurrent use
+	enc       *zstd.Encoder // compresses single bodies; safe for concurrent use
 }
 
 func newZstdStreams() (*zstdStreams, error) {
@@ -31,7 +31,7 @@ func newZstdStreams() (*zstdStreams, error) {
 	return &zstdStreams{most: maxZstdHistories, enc: enc}, err
 }
 
-// choose returns how a connection is served.
+// choose returns a packer with a history if the limit allows, and else one without.
 func (z *zstdStreams) choose() packer {
 	if z.histories.Add(1) > z.most {
 		z.histories.Add(-1)
@@ -40,8 +40,7 @@ func (z *zstdStreams) choose() packer {
 	return &zstdHistoryPacker{streams: z}
 }
 
-// zstdPacker is one zstd frame for the whole connection. How it is made is chosen
-// when it is first needed.
+// zstdPacker writes one zstd frame for the whole connection. It chooses its kind of stream at the first message.
 type zstdPacker struct {
 	streams *zstdStreams
 	chosen  packer
@@ -62,7 +61,7 @@ func (p *zstdPacker) close() {
 	}
 }
 
-// zstdHistoryPacker writes a zstd stream that looks back.
+// zstdHistoryPacker writes a zstd stream that refers to earlier messages.
 type zstdHistoryPacker struct {
 	streams *zstdStreams
 	enc     *zstd.Encoder
@@ -103,13 +102,11 @@ func (p *zstdHistoryPacker) close() {
 	}
 }
 
-// zstdBlockPacker writes a zstd stream that never looks back: the head of a
-// message as a raw block, the rest as blocks that were compressed by themselves,
-// once for all such clients.
+// zstdBlockPacker writes a zstd stream without references to earlier messages: the head is a raw block,
+// and the body is compressed on its own, once for all such clients.
 //
-// One thing passes from block to block all the same: the last three offsets,
-// which a block may use by their place. What was compressed by itself takes them
-// for those of a frame's begin. So zstdSeam comes before it.
+// The decoder still carries the last three offsets from block to block (the repeat offsets). A body
+// compressed on its own assumes their initial values, so zstdSeam precedes it and resets them.
 type zstdBlockPacker struct {
 	streams *zstdStreams
 	begun   bool
@@ -120,9 +117,8 @@ type zstdBlockPacker struct {
 // checksum (RFC 8878, 3.1.1).
 var zstdHeader = []byte{0x28, 0xb5, 0x2f, 0xfd, 0x00, (15 - 10) << 3}
 
-// zstdSeam is two blocks of 19 spaces in all, which JSON allows before a value.
-// They are put together from matches at the distances 8, then 4 and 1: with that
-// the offsets are 1, 4 and 8, as where a frame begins (RFC 8878, 3.1.1.5).
+// zstdSeam is two blocks that decode to 19 spaces, which JSON allows before a value. They use matches at the distances
+// 8, 4 and 1, which leaves the repeat offsets at their initial values 1, 4 and 8 (RFC 8878, 3.1.1.5).
 var zstdSeam = []byte{
 	// A compressed block of 8 bytes: 8 times a space; one sequence, whose three
 	// codes are RLE: 8 literals, then a match of 3 (code 0) at the offset 8 (code 3 and
@@ -140,7 +136,7 @@ func (p *zstdBlockPacker) pack(head []byte, b *body) ([]byte, error) {
 	if !p.begun {
 		p.buf, p.begun = append(p.buf, zstdHeader...), true
 	}
-	if len(head) == 0 { // no dispatch, and small
+	if len(head) == 0 { // not a dispatch, so it is small
 		p.buf = appendRaw(p.buf, b.append(nil))
 		return p.buf, nil
 	}
@@ -179,7 +175,7 @@ func (z *zstdStreams) blocks(b *body) ([]byte, error) {
 	return b.shared.blocks, err
 }
 
-// errZstd means that a frame doesn't have the shape that it must have.
+// errZstd means that the encoder's output isn't the expected kind of frame.
 var errZstd = errors.New("not a zstd frame")
 
 // blocksOf returns the blocks of a frame, none of them marked as the last
@@ -188,11 +184,11 @@ func blocksOf(frame []byte) ([]byte, error) {
 	if len(frame) < 6 || !bytes.HasPrefix(frame, zstdHeader[:4]) || frame[4]&0b111 != 0 {
 		return nil, errZstd // with a checksum, or a dictionary
 	}
-	size := []int{0, 2, 4, 8}[frame[4]>>6] // of the content's size
+	size := []int{0, 2, 4, 8}[frame[4]>>6] // length of the field Frame_Content_Size
 	single := frame[4]&0b10_0000 != 0
 	switch {
 	case !single:
-		size++ // the window's
+		size++ // Window_Descriptor
 	case size == 0:
 		size = 1
 	}
@@ -206,7 +202,7 @@ func blocksOf(frame []byte) ([]byte, error) {
 		}
 		head := uint32(rest[0]) | uint32(binary.LittleEndian.Uint16(rest[1:]))<<8
 		n := int(head >> 3)
-		if head>>1&3 == 1 { // RLE: a byte stands for all
+		if head>>1&3 == 1 { // an RLE block stores one byte
 			n = 1
 		}
 		if len(rest) < 3+n {

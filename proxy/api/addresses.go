@@ -8,24 +8,23 @@ import (
 )
 
 const (
-	// maxAddresses bounds what is remembered of addresses, in each table.
+	// maxAddresses bounds each table of addresses.
 	maxAddresses = 4096
-	// vouchTime is how long an address that showed a key may send requests that carry
-	// a token of their own: as long as an interaction's token lives
-	// (interactions/receiving-and-responding.mdx, "Followup Messages").
+	// vouchTime is how long after presenting a key an address may send requests that carry their own
+	// token. It is the lifetime of an interaction's token (interactions/receiving-and-responding.mdx,
+	// "Followup Messages").
 	vouchTime = 15 * time.Minute
-	// A stranger may show wrong keys this often at once, and then one each strangerEvery.
+	// An address may send a burst of strangerBurst wrong keys, and then one every strangerEvery.
 	strangerBurst = 20
 	strangerEvery = 3 * time.Second
 )
 
-// addresses is what the server remembers of those who connect. Time comes in as
-// an argument.
+// addresses is what the server remembers about remote addresses. It reads no clock.
 type addresses struct {
 	mu      sync.Mutex // guards what follows
 	vouched *recent[vouched]
-	wrong   *recent[time.Time] // when the last wrong key would be forgiven
-	refused *recent[time.Time] // the same of tokens that Discord refused
+	wrong   *recent[time.Time] // when all of an address's wrong keys are forgiven
+	refused *recent[time.Time] // the same for tokens that Discord refused
 }
 
 // vouched is a key that an address has shown.
@@ -45,7 +44,7 @@ func (a *addresses) vouch(addr netip.Prefix, hash [32]byte, now time.Time) {
 	a.vouched.put(addr, vouched{hash, now.Add(vouchTime)})
 }
 
-// vouchedFor returns the hash of the key that an address showed of late.
+// vouchedFor returns the hash of the key that an address presented recently.
 func (a *addresses) vouchedFor(addr netip.Prefix, now time.Time) (hash [32]byte, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,24 +52,22 @@ func (a *addresses) vouchedFor(addr netip.Prefix, now time.Time) (hash [32]byte,
 	return v.hash, ok && now.Before(v.until)
 }
 
-// fail counts a wrong key and returns how long the address has to wait now, 0
-// while it need not.
+// fail counts a wrong key and returns how long the address must wait, or 0.
 func (a *addresses) fail(addr netip.Prefix, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return count(a.wrong, addr, now)
 }
 
-// refuse counts a token of an interaction or a webhook that Discord refused. It
-// is apart from wrong keys: these come from anyone, and must not keep from
-// answering interactions who shares the address.
+// refuse counts an interaction or webhook token that Discord refused. These are counted apart from wrong keys, which
+// anyone can send and which must not stop a client at the same address from answering interactions.
 func (a *addresses) refuse(addr netip.Prefix, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	count(a.refused, addr, now)
 }
 
-// refusedFor returns how long an address may send no such token, 0 if it may.
+// refusedFor returns how long an address must wait before it sends such a token again, or 0.
 func (a *addresses) refusedFor(addr netip.Prefix, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -78,7 +75,7 @@ func (a *addresses) refusedFor(addr netip.Prefix, now time.Time) time.Duration {
 	return wait
 }
 
-// count notes a mistake of an address, unless it has to wait with that.
+// count records a failure of an address, unless the address is over its rate. It returns the wait, or 0.
 func count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duration {
 	forgiven, wait := due(of, addr, now)
 	if wait == 0 {
@@ -87,8 +84,8 @@ func count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duratio
 	return wait
 }
 
-// due returns when an address's next mistake would be forgiven, and how long it
-// has to wait before it may make one.
+// due returns when an address's next failure would be forgiven, and how long the address must wait until
+// its rate allows that failure.
 func due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time.Time, wait time.Duration) {
 	forgiven, _ = of.get(addr)
 	if forgiven.Before(now) {
@@ -98,7 +95,7 @@ func due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time
 	return forgiven, max(0, forgiven.Sub(now)-strangerBurst*strangerEvery)
 }
 
-// recent is a map of bounded size: what was put longest ago goes first.
+// recent is a bounded map that evicts the least recently written key.
 type recent[V any] struct {
 	most  int
 	order *list.List // of recentItem, the oldest first

@@ -12,23 +12,22 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// client is in whose name a request is sent.
+// client is the identity under which a request is sent.
 type client struct {
 	clients.Client
-	// vouched: the key was not shown; the request's address had shown it before.
+	// vouched means that the request had no key, but its address presented one earlier.
 	vouched bool
 }
 
-// shown returns whose key a text shows.
+// shown looks up the key in an Authorization header.
 func (h *Handler) shown(text string) (c client, ok bool) {
 	c.Client, ok = h.o.Keys.Shown(text)
 	return c, ok
 }
 
-// authenticate returns whose request it is: by the client key that it shows or,
-// for a route that carries a token of its own and that libraries call without
-// Authorization, by that token if it is that of an interaction which the bot was
-// sent, else by the key that its address showed of late.
+// authenticate identifies a request's client by its key. Libraries call routes that carry their own token
+// without Authorization. Such a request is identified by that token, if it belongs to one of the bot's
+// interactions, or else by the key that its address presented recently.
 func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) (client, *apiError) {
 	addr, now := tries.NetOf(r.RemoteAddr), time.Now()
 	shown := r.Header.Get("Authorization")
@@ -43,8 +42,8 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 		}
 	}
 	if h.o.Backend.Serving() != nil {
-		// This node may not know the key yet, as one that has just started: a
-		// 401 would have discord.js forget its token.
+		// This node may not know the key yet, for instance right after its start, and a 401 would make
+		// discord.js forget its token.
 		return client{}, errNotFresh
 	}
 	if wait := h.addresses.fail(addr, now); wait > 0 {
@@ -58,8 +57,7 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 	return h.newClient(r.Context(), shown, addr)
 }
 
-// newClient is client for a key that this node doesn't know, and that may be newer
-// than what it has applied.
+// newClient authenticates a key that this node doesn't know, but that may be newer than its applied state.
 func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix) (c client, e *apiError) {
 	known, err := h.o.Keys.Surely(ctx, func() (ok bool) { c, ok = h.shown(shown); return ok })
 	switch {
@@ -72,16 +70,16 @@ func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix
 	return c, nil
 }
 
-// Vouch notes that an address has shown a key, here or at the gateway: it may send then
-// what libraries send without one.
+// Vouch records that an address has presented a key, here or at the gateway. The address may then send the
+// requests that libraries send without a key.
 func (h *Handler) Vouch(addr netip.Prefix, c clients.Client, now time.Time) {
 	if c.Rights.Has(fsm.RightREST) {
 		h.addresses.vouch(addr, c.Hash, now)
 	}
 }
 
-// refuses says why a client may not send a request of a method, nil if it may: its
-// key may have been given more rights than this node has heard of.
+// refuses returns why a client may not use a method, or nil. It asks the cluster before it refuses, since
+// the key may have gained rights that this node hasn't applied yet.
 func (h *Handler) refuses(ctx context.Context, c client, method string) *apiError {
 	if allowed(c.Rights, method) {
 		return nil
@@ -122,13 +120,11 @@ func (h *Handler) keyless(r *http.Request, path apiPath, route rest.Route, addr 
 	return c, ok, nil
 }
 
-// ofBrowser reports whether a web page sent a request: one that runs beside a
-// client has its address.
+// ofBrowser reports whether a web page sent a request. A page on a client's machine shares the client's address.
 func ofBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Sec-Fetch-Site") != "" }
 
-// noteVouched counts against an address what Discord refuses of its requests
-// without a key: a few thousand of these, and Discord would refuse the node's
-// address (topics/rate-limits.mdx, "Invalid Request Limit").
+// noteVouched counts Discord's refusals of keyless requests against their address. After some thousands of
+// them Discord would ban the node's address (topics/rate-limits.mdx, "Invalid Request Limit").
 func (h *Handler) noteVouched(r *http.Request, c client, status int) {
 	if c.vouched && (status == http.StatusUnauthorized || status == http.StatusForbidden) {
 		h.addresses.refuse(tries.NetOf(r.RemoteAddr), time.Now())

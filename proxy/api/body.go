@@ -19,24 +19,24 @@ import (
 // Limits of bodies.
 const (
 	maxBody    = 512 << 20 // more than Discord takes
-	maxMessage = 8 << 20   // of a message that is held to get a nonce; larger forms get it on their way
-	maxHeld    = 1 << 20   // of other bodies that are held, to be sent again after a 429
+	maxMessage = 8 << 20   // largest message buffered to add a nonce; larger forms get it while streaming
+	maxHeld    = 1 << 20   // largest other body buffered for a retry after a 429
 )
 
-// pace is how slowly a client may send and read, and Discord answer. Of a body is
-// counted the time in which it is waited for.
+// pace bounds how slowly a client may send and read, and Discord may answer. For a body, only the time
+// spent waiting for its bytes counts.
 type pace struct {
 	pause  time.Duration // between two pieces of a body
-	grace  time.Duration // for a body in all, and more with every piece:
-	rate   int64         // bytes a second
-	answer time.Duration // that a piece of an answer may lie unread
-	api    time.Duration // for Discord's answer, repeats included, to a request that was held
+	grace  time.Duration // total for a body, plus a second for every rate bytes received
+	rate   int64         // bytes per second
+	answer time.Duration // for the client to read a piece of an answer
+	api    time.Duration // for Discord's answer to a buffered request, retries included
 }
 
-// usualPace is what a server allows.
+// usualPace is the default.
 var usualPace = pace{pause: 20 * time.Second, grace: 30 * time.Second, rate: 16 << 10, answer: 30 * time.Second, api: 2 * time.Minute}
 
-// source is a body as it comes from its client: bounded, and not too slow.
+// source reads a client's body, and enforces its maximum size and minimum pace.
 type source struct {
 	r    io.ReadCloser
 	rc   *http.ResponseController
@@ -45,8 +45,8 @@ type source struct {
 	mu     sync.Mutex // guards what follows; the transport reads in a goroutine of its own
 	n      int64
 	waited time.Duration
-	err    error // why it ended before its end
-	ended  bool  // it was read to its end, or can't be
+	err    error // the first read error other than EOF
+	ended  bool  // a read has returned EOF or an error
 	closed bool
 }
 
@@ -63,7 +63,7 @@ func (s *source) Read(p []byte) (int, error) {
 	}
 	left := s.pace.grace + time.Duration(s.n/s.pace.rate)*time.Second - s.waited
 	begun := time.Now()
-	// A connection without deadlines is a test's; there is nothing to bound then.
+	// Only tests have connections without deadlines, so the error is ignored.
 	_ = s.rc.SetReadDeadline(begun.Add(min(left, s.pace.pause)))
 	s.mu.Unlock()
 
@@ -78,7 +78,7 @@ func (s *source) Read(p []byte) (int, error) {
 	}
 	s.ended = s.ended || err != nil
 	if err != nil && !s.closed {
-		_ = s.rc.SetReadDeadline(time.Time{}) // the connection is watched from here on for its client's end
+		_ = s.rc.SetReadDeadline(time.Time{}) // from here on net/http reads the connection to detect a disconnect
 	}
 	return n, err
 }
@@ -91,8 +91,7 @@ func (s *source) Close() error {
 	return nil
 }
 
-// interrupt ends a read that waits, unless there can be none. The connection
-// can't be used after it.
+// interrupt unblocks a pending read, unless the body has ended. The connection is unusable afterwards.
 func (s *source) interrupt() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,7 +100,7 @@ func (s *source) interrupt() {
 	}
 }
 
-// failure says what a client did wrong with its body, nil for nothing.
+// failure returns the client's error in sending the body, or nil.
 func (s *source) failure() *apiError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,11 +127,10 @@ type payload struct {
 	safe      bool // it may be sent twice
 	held      int64
 	streaming bool
-	form      *formPipe // of a form that gets its nonce on the way
+	form      *formPipe // set if a form gets its nonce while streaming
 }
 
-// load reads the body as far as it is to be held, and leaves the rest to be
-// streamed.
+// load buffers the body if it is small enough, and else sets it up for streaming.
 func (p *payload) load(r *http.Request) *apiError {
 	if r.ContentLength > maxBody {
 		return errTooLarge
@@ -171,10 +169,9 @@ func (p *payload) load(r *http.Request) *apiError {
 	return nil
 }
 
-// hold reads up to most bytes into memory that is accounted for. It returns what
-// it read, and whether that is all.
+// hold buffers up to most bytes, charged to the memory budget. It returns them, and whether they are the whole body.
 func (p *payload) hold(most, length int64) (head []byte, whole bool, e *apiError) {
-	size := length + 1 // to see the end
+	size := length + 1 // one more, to detect the end
 	if length < 0 {
 		size = most + 1
 	}
@@ -196,7 +193,7 @@ func (p *payload) hold(most, length int64) (head []byte, whole bool, e *apiError
 	return buf.Bytes(), n < size, nil
 }
 
-// stream sends the body while it comes. It can't be sent twice then.
+// stream forwards the body as it arrives. Such a request can't be retried.
 func (p *payload) stream(head []byte, length int64) *apiError {
 	p.streaming = true
 	body := io.MultiReader(bytes.NewReader(head), p.src)
@@ -217,7 +214,7 @@ func (p *payload) stream(head []byte, length int64) *apiError {
 	return nil
 }
 
-// failure says what was wrong with the body, nil for nothing.
+// failure returns what was wrong with the body, or nil.
 func (p *payload) failure() *apiError {
 	if e := p.src.failure(); e != nil {
 		return e
@@ -228,7 +225,7 @@ func (p *payload) failure() *apiError {
 	return nil
 }
 
-// close lets go of all that the body took, and waits for who reads it.
+// close releases the body's resources, and waits for the goroutine that copies a form.
 func (p *payload) close() {
 	_ = p.src.Close()
 	if p.streaming {
@@ -247,13 +244,13 @@ type formPipe struct {
 	*io.PipeReader
 	src  *source
 	done chan struct{} // closed when the copying goroutine has ended
-	bad  atomic.Bool   // the form itself was wrong; set before the reader hears of it
+	bad  atomic.Bool   // the form was malformed; set before the reader gets the error
 }
 
 func newFormPipe(body io.Reader, src *source, boundary, nonce string) *formPipe {
 	pr, pw := io.Pipe()
 	f := &formPipe{PipeReader: pr, src: src, done: make(chan struct{})}
-	go func() { // ends with end
+	go func() { // f.end stops it
 		defer close(f.done)
 		_, err := rest.AddNonceForm(pw, body, boundary, nonce)
 		f.bad.Store(err != nil && !errors.Is(err, io.ErrClosedPipe))

@@ -1,5 +1,5 @@
 // Package api is Discord's REST API as the proxy's clients see it: a request is
 // authenticated by a client key, bounded, and sent through the bot's own limiter.
 //
-// It knows nothing of gateway sessions. docs/design/proxy-api.md says why it is as it is.
+// It knows nothing of gateway sessions. docs/design/proxy-api.md explains the design.
 package api

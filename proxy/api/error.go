@@ -14,23 +14,23 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// apiError is an answer of the proxy's own, in the form of Discord's errors
-// (reference.mdx, "Error Messages") and with what is botnode's below it.
+// apiError is an error that the proxy itself answers with. It has the form of Discord's errors
+// (reference.mdx, "Error Messages"), plus a field "botnode".
 type apiError struct {
 	status  int
 	message string
-	code    int    // Discord's, 0 for general errors
-	own     string // botnode's name of it, docs/errors.md
+	code    int    // Discord's error code; 0 for general errors
+	own     string // botnode's error code; see docs/errors.md
 	retry   bool   // the same request may succeed later, and does no harm
 
 	after  time.Duration // of a 429
 	scope  rest.Scope    // of a 429
 	global bool          // of a 429
-	hangUp bool          // the connection ends with it
+	hangUp bool          // close the connection after the answer
 }
 
-// The errors that need no more than their name. Messages and codes are Discord's
-// where Discord has one (topics/opcodes-and-status-codes.mdx, "JSON").
+// The errors without parameters. Messages and codes are Discord's where Discord has one
+// (topics/opcodes-and-status-codes.mdx, "JSON").
 var (
 	errNotFound     = &apiError{status: http.StatusNotFound, message: "404: Not Found", own: "not_found"}
 	errVersion      = &apiError{status: http.StatusBadRequest, message: "Invalid API version specified", code: 50041, own: "api_version"}
@@ -52,18 +52,18 @@ var (
 	errPanic        = &apiError{status: http.StatusInternalServerError, message: "500: Internal Server Error", own: "proxy_panic"}
 )
 
-// tooMany is a 429 of the proxy's own.
+// tooMany returns a 429 decided by the proxy.
 func tooMany(after time.Duration, own string) *apiError {
 	return &apiError{status: http.StatusTooManyRequests, own: own, retry: true, after: after, scope: rest.ScopeUser}
 }
 
-// ofError says what a client is told of a request that got no answer. The text
-// of err isn't shown: it may hold addresses of the inside.
+// ofError turns the error of a request that got no answer into the client's answer. The text of err is
+// withheld, since it may hold internal addresses.
 func ofError(err error, repeatable bool) *apiError {
 	if limit, ok := errors.AsType[*rest.RateLimitError](err); ok {
 		e := tooMany(limit.RetryAfter, "rate_limited")
 		e.scope, e.global = limit.Scope, limit.Scope == rest.ScopeGlobal
-		if limit.Scope == rest.ScopeEdge { // it is about everything that this node sends
+		if limit.Scope == rest.ScopeEdge { // this scope blocks everything that this node sends
 			e.scope, e.global = rest.ScopeGlobal, true
 		}
 		return e
@@ -83,10 +83,10 @@ func ofError(err error, repeatable bool) *apiError {
 	return &apiError{status: http.StatusBadGateway, message: "Discord can't be reached, or broke the connection off", own: "discord_unreachable", retry: repeatable}
 }
 
-// write answers with the error. A header that is out already can't be changed.
+// write answers with the error. The response's header must not have been sent yet.
 func (e *apiError) write(w http.ResponseWriter) {
 	h := w.Header()
-	clear(h) // what an answer of Discord's left there
+	clear(h) // drop any headers copied from Discord's answer
 	h.Set("Content-Type", "application/json")
 	h.Set("Cache-Control", "no-store")
 	// discord.py takes a 429 without Via for a ban of the address.

@@ -8,14 +8,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// starts is how many sessions a client is told that it may start: the proxy has
-// no such limit, but libraries refuse to start when fewer are left than they
-// have shards.
+// starts is the advertised number of session starts. The proxy has no such limit, but libraries refuse to
+// start when fewer are left than they have shards.
 const starts = 1000
 
-// A client is told that it may start so many shards in five seconds, and all of
-// them in so many times five: some libraries connect all at once and have them
-// wait for their turn, and the gateway lets them wait for 45 seconds.
+// The advertised max_concurrency is at least concurrency, and high enough to start all shards in turns
+// periods of five seconds. Some libraries connect all shards at once and let each wait for its turn, and
+// the gateway allows only 45 seconds for that.
 const (
 	concurrency = 64
 	turns       = 4

@@ -27,12 +27,12 @@ type Backend interface {
 	Changed() <-chan struct{}
 	// Serving returns nil if this node may serve clients, else why it may not.
 	Serving() error
-	// REST returns a bot's way to Discord's API, through the limiter, and the
-	// API's base URL. The RoundTripper adds the bot's token.
+	// REST returns a bot's rate-limited transport to Discord's API, and the API's base URL. The
+	// RoundTripper adds the bot's token.
 	REST(bot string) (http.RoundTripper, string, error)
 }
 
-// Metrics receives what is measured; its methods must not block.
+// Metrics receives measurements; its methods must not block.
 type Metrics interface {
 	// ProxyRequest counts a request: the class of its answer's status, such as
 	// "2xx", or "none", and the time to the end of the answer.
@@ -49,7 +49,7 @@ func (noMetrics) ProxyRequest(string, time.Duration) {}
 type Options struct {
 	Keys    *clients.Keys
 	Backend Backend
-	// GatewayURL returns the address that Get Gateway tells who asks.
+	// GatewayURL returns the address that Get Gateway answers a request with.
 	GatewayURL func(*http.Request) string
 	Metrics    Metrics // may be nil
 	Logger     *zap.Logger
@@ -60,10 +60,10 @@ type Handler struct {
 	o         Options
 	addresses *addresses
 	requests  *slots
-	waits     *slots // of answers to interactions, by address
+	waits     *slots // requests that wait for their interaction, by address
 	buffered  *budget
 	pace      pace
-	ctx       context.Context // ends when requests that wait must not wait any more
+	ctx       context.Context // canceled by GiveUp
 	cancel    context.CancelFunc
 }
 
@@ -81,15 +81,14 @@ func New(o Options) *Handler {
 	return h
 }
 
-// GiveUp tells the clients whose requests wait that this node stops.
+// GiveUp cancels the requests that still wait, and tells their clients that this node is stopping.
 func (h *Handler) GiveUp() { h.cancel() }
 
 // Headers that a client may send for the proxy itself.
 const (
 	// headerMaxWait is how long the request may wait for limits: a duration, "2.5s".
 	headerMaxWait = "Botnode-Max-Wait"
-	// headerIdempotency makes a repeat of a Create Message, to whichever node, the
-	// same message.
+	// headerIdempotency makes all repeats of a Create Message, at any node, yield one message.
 	headerIdempotency = "Botnode-Idempotency-Key"
 )
 
@@ -121,8 +120,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// faultText says what a panic was about. Only the runtime's own words are shown:
-// others may hold what a client sent.
+// faultText describes a panic for the log. Only runtime errors are quoted: other values may hold what a client sent.
 func faultText(p any) string {
 	if err, ok := p.(runtime.Error); ok {
 		return err.Error()
@@ -130,8 +128,7 @@ func faultText(p any) string {
 	return fmt.Sprintf("%T", p)
 }
 
-// forward brings a request to Discord and its answer back. An error is the answer
-// then.
+// forward sends a request to Discord and copies the answer back. The caller answers with the error, if there is one.
 func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	path, e := parsePath(r.URL.EscapedPath())
 	if e != nil && e != errNotFound {
@@ -145,7 +142,7 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 	c, refused := h.authenticate(r, path, rest.ParseRoute(r.Method, path.rest))
 	switch {
 	case refused != nil:
-		return refused // before anything else: strangers learn nothing
+		return refused // first, so that unauthenticated callers learn nothing
 	case e != nil:
 		return e
 	case gatewayRoute(path.rest):
@@ -227,20 +224,20 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	return a.copy(res)
 }
 
-// tokenRefused reports whether Discord refuses the bot's token, and not only one route to bots.
+// tokenRefused reports whether Discord rejects the bot's token itself; some routes answer 401 to every bot.
 func tokenRefused(trip http.RoundTripper) bool {
 	t, ok := trip.(*rest.RoundTripper)
 	return !ok || t.TokenRefused()
 }
 
-// unanswered says what a client is told of a request that has no answer.
+// unanswered returns the client's error for a request that got no answer from Discord.
 func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 	repeatable := p.safe || r.Method != http.MethodPost && r.Method != http.MethodPatch
 	switch e := p.failure(); {
 	case e != nil:
 		return e
 	case r.Context().Err() != nil:
-		return nil // nobody is there any more
+		return nil // the client is gone
 	case h.ctx.Err() != nil && errors.Is(err, context.Canceled):
 		e := *errClosing
 		e.retry = repeatable
@@ -253,7 +250,7 @@ func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 	return e
 }
 
-// maxWait reads the client's patience.
+// maxWait returns how long the client allows the request to wait for rate limits.
 func maxWait(h http.Header) (time.Duration, *apiError) {
 	text := h.Get(headerMaxWait)
 	if text == "" {
@@ -266,8 +263,8 @@ func maxWait(h http.Header) (time.Duration, *apiError) {
 	return d, nil
 }
 
-// nonceFor returns the nonce for a message that has none: by the client's key for
-// it, the same on every node, else by chance.
+// nonceFor returns the nonce for a message that has none. With an idempotency key it is the same on every
+// node; without one it is random.
 func nonceFor(r *http.Request, path apiPath, c client) (string, *apiError) {
 	values, ok := r.Header[headerIdempotency]
 	if !ok {
@@ -282,8 +279,8 @@ func nonceFor(r *http.Request, path apiPath, c client) (string, *apiError) {
 // answer is a response that remembers its status.
 type answer struct {
 	http.ResponseWriter
-	status int           // 0 while none is out
-	pause  time.Duration // that a piece of it may lie unread
+	status int           // 0 until the header is written
+	pause  time.Duration // time for the client to read each piece
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -310,16 +307,16 @@ func (a *answer) class() string {
 	return strconv.Itoa(a.status/100) + "xx"
 }
 
-// deadline bounds the time that the next piece may lie unread.
+// deadline sets the write deadline for the next piece.
 func (a *answer) deadline() {
-	// A connection without deadlines is a test's; there is nothing to bound then.
+	// Only tests have connections without deadlines, so the error is ignored.
 	_ = http.NewResponseController(a.ResponseWriter).SetWriteDeadline(time.Now().Add(a.pause))
 }
 
 // pieces are buffers that answers are copied with.
 var pieces = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
-// copy copies an answer of Discord's.
+// copy copies Discord's answer to the client.
 func (a *answer) copy(res *http.Response) *apiError {
 	copyResponseHeader(a.Header(), res.Header)
 	a.deadline()
@@ -334,7 +331,7 @@ func (a *answer) copy(res *http.Response) *apiError {
 				return nil // the client is gone, or doesn't read
 			}
 			if res.ContentLength < 0 {
-				_ = http.NewResponseController(a.ResponseWriter).Flush() // whoever streams has a reason
+				_ = http.NewResponseController(a.ResponseWriter).Flush() // pass a streamed answer on without delay
 			}
 		}
 		switch {

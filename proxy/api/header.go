@@ -6,19 +6,18 @@ import (
 	"strings"
 )
 
-// hopByHop are the headers of one connection (RFC 9110, 7.6.1).
+// hopByHop are the headers that apply to a single connection (RFC 9110, 7.6.1).
 var hopByHop = []string{
 	"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
 }
 
-// notForDiscord are what a client says to the proxy, and what says where it comes from.
+// notForDiscord are the request headers that are meant for the proxy or reveal the client's origin.
 var notForDiscord = []string{
 	"Authorization", "Cookie", "Expect", "Host", "Origin", "Referer", "Forwarded", "Via", "X-Real-Ip",
 	headerMaxWait, headerIdempotency,
 }
 
-// notForClients are what Discord's servers say of their own address, which would
-// be taken for the proxy's.
+// notForClients are the response headers about Discord's own host, which a client would apply to the proxy's.
 var notForClients = []string{"Set-Cookie", "Alt-Svc", "Strict-Transport-Security", "Nel", "Report-To", "Reporting-Endpoints", "Location"}
 
 // requestHeader returns the headers that go on to Discord.
@@ -43,8 +42,7 @@ func copyResponseHeader(dst, src http.Header) {
 	maps.Copy(dst, src)
 }
 
-// dropHeaders drops the headers of one connection, those that Connection names,
-// and those of a list.
+// dropHeaders drops the hop-by-hop headers, those that Connection lists, and those in names.
 func dropHeaders(h http.Header, names []string) {
 	for _, line := range h.Values("Connection") {
 		for name := range strings.SplitSeq(line, ",") {

@@ -12,22 +12,21 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// interactionWait is how long an answer to an interaction waits for this node to
-// hear of the interaction: the client may have been told by one that is ahead. A
-// node that is behind for longer isn't fresh, and says so.
+// interactionWait is how long an answer to an interaction waits for this node to apply the interaction: the client may
+// have got it from a node that is ahead. A node that lags longer isn't fresh, and reports that.
 const interactionWait = time.Second
 
-// The most requests that wait so, in all and of an address.
+// Limits on such waiting requests: in total, and per address.
 const (
 	maxInteractionWaits   = 256
 	maxInteractionWaitsOf = 64
 )
 
-// maxToken bounds what is taken for an interaction's token at all, in bytes.
+// maxToken is the length in bytes above which an interaction's token isn't even looked up.
 const maxToken = 1024
 
-// interactionPath is what a path says of an interaction: its token, and the
-// interaction's id (of a callback) or its application's (of its webhook).
+// interactionPath is the part of a path that identifies an interaction: its token, and the interaction's
+// id (for a callback) or the application's (for a webhook).
 type interactionPath struct {
 	callback bool
 	id       discord.Snowflake
@@ -48,8 +47,8 @@ func parseInteraction(path string) (p interactionPath, ok bool) {
 	return interactionPath{callback: segs[1] == "interactions", id: id, token: token}, true
 }
 
-// answering returns in whose name an interaction is answered: its token is all
-// that Discord itself asks for, and only who was sent the interaction has it.
+// answering authenticates a request by its interaction's token. Discord itself requires no more, and only
+// a receiver of the interaction has the token.
 func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool) {
 	h.o.Backend.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
@@ -71,8 +70,7 @@ func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool
 	return c, ok
 }
 
-// awaitInteraction is answering for an interaction that this node may be about to
-// hear of.
+// awaitInteraction is like answering, but waits for this node to apply the interaction.
 func (h *Handler) awaitInteraction(ctx context.Context, addr netip.Prefix, p interactionPath) (c client, ok bool) {
 	free := h.waits.take(clients.HashKey(addr.String()))
 	if free == nil {
@@ -83,7 +81,7 @@ func (h *Handler) awaitInteraction(ctx context.Context, addr netip.Prefix, p int
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
 	for {
-		changed := h.o.Backend.Changed() // before the look, so that nothing is missed
+		changed := h.o.Backend.Changed() // before the lookup, so that no change is missed
 		if c, ok = h.answering(p, time.Now()); ok {
 			return c, true
 		}

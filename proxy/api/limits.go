@@ -2,8 +2,8 @@ package api
 
 import "fmt"
 
-// Limits returns the rows of the manual's table, as those of package proxy. The limits themselves:
-// those of requests and of what is held are in underway.go, of bodies in body.go, of keys in handler.go.
+// Limits returns rows of the manual's table, like proxy.Limits. The limits are defined in underway.go
+// (requests, buffered bytes), body.go (bodies) and handler.go (idempotency keys).
 func Limits() [][3]string {
 	return [][3]string{
 		{"a request's body", fmt.Sprintf("%d MiB; a message without files %d MiB", maxBody>>20, maxMessage>>20), "Request entity too large"},

@@ -7,15 +7,14 @@ import (
 	limits "github.com/botnode/botnode/discord/rest"
 )
 
-// apiPath is what a request's path says.
+// apiPath is a request's parsed path.
 type apiPath struct {
 	version string // "v9" or "v10"; "" if the path has none
-	rest    string // the escaped path behind it, with the slash
+	rest    string // the escaped path after the version, with its leading slash
 }
 
-// parsePath reads the escaped path of a request to the API. What is passed on is
-// put together from its segments, so none may be one that a server takes for the
-// way up, or that holds a slash of its own.
+// parsePath parses the escaped path of an API request. The forwarded path is rebuilt from the segments, so
+// it rejects any segment that a server could read as ".." or as containing a slash.
 func parsePath(escaped string) (p apiPath, problem *apiError) {
 	rest, ok := strings.CutPrefix(escaped, "/api")
 	if !ok || rest != "" && rest[0] != '/' {
@@ -43,8 +42,8 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 	return p, nil
 }
 
-// target is where a request goes: below the API's address, in the version that
-// the client asked for. It returns nil if that would be elsewhere.
+// target returns the URL to forward to: below the API's address, in the version that the client asked for.
+// It returns nil if the URL would point elsewhere.
 func (p apiPath) target(base string, rawQuery string) *url.URL {
 	prefix := strings.TrimSuffix(base, "/")
 	if i := strings.LastIndexByte(prefix, '/'); p.version != "" && i >= 0 {

@@ -2,14 +2,14 @@ package api
 
 import "sync"
 
-// Limits of requests that are under way. Waiting for a limit of Discord's counts.
+// Limits on requests in progress, including those that wait for a rate limit.
 const (
 	maxRequests       = 2048
 	maxRequestsOfAKey = 1024
-	maxBuffered       = 256 << 20 // bytes of bodies that are held to be sent again
+	maxBuffered       = 256 << 20 // bytes of bodies buffered for retries
 )
 
-// slots bounds requests that are under way, in all and of each key.
+// slots bounds the requests in progress, in total and per key.
 type slots struct {
 	most, each int
 
@@ -22,7 +22,7 @@ func newSlots(most, each int) *slots {
 	return &slots{most: most, each: each, of: make(map[[32]byte]int)}
 }
 
-// take counts a request in. free counts it out; it is nil if there are too many.
+// take takes a slot and returns the function that releases it, or nil if no slot is free.
 func (s *slots) take(key [32]byte) (free func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +58,7 @@ func (b *budget) take(n int64) bool {
 	return true
 }
 
-// give gives n bytes back.
+// give releases n bytes.
 func (b *budget) give(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,32 +8,30 @@ import (
 )
 
 const (
-	// askTimeout bounds how long a refusal waits for the cluster's word: longer than
-	// an election by raft's timers mostly takes.
+	// askTimeout bounds how long a refusal waits for the cluster's confirmation. It is longer than most
+	// elections by Raft's timers.
 	askTimeout = 2 * time.Second
 	// AskEvery is the least time between two questions of a node to the cluster.
 	AskEvery = 50 * time.Millisecond
 )
 
-// errAskStops is what those are told who wait when the server ends.
+// errAskStops is returned to waiting callers when the server ends.
 var errAskStops = errors.New("the proxy stops")
 
-// asker brings this node up to what the cluster has committed, before a client is
-// refused for what the node doesn't know: a key may have been made at another node
-// a moment ago, and libraries take a refusal for final.
+// asker catches this node up with the cluster before a client is refused: its key may have been created at
+// another node a moment ago, and libraries treat a refusal as final.
 //
-// Anyone can show what nobody knows. So all who wait share a question, one is on
-// its way at a time, and they are at least AskEvery apart: a flood of wrong keys
-// costs the leader no more than a few of them do.
+// Anyone can send unknown keys. So all waiting callers share one question, only one is in flight at a time, and
+// questions are at least AskEvery apart. A flood of wrong keys costs the leader no more than a few do.
 type asker struct {
-	ctx  context.Context // whoever waits is told when it ends
+	ctx  context.Context // waiting callers fail when it ends
 	wake chan struct{}   // holds a token if there is a next question
 
 	mu   sync.Mutex // guards next
-	next *question  // that whoever comes now waits for; nil if nobody does
+	next *question  // the question that new callers join; nil if none is pending
 }
 
-// question is one that is not on its way yet, or is, or has its answer.
+// question is one call of Sync, shared by all callers that wait for it.
 type question struct {
 	done chan struct{} // closed when err is final
 	err  error
@@ -43,14 +41,13 @@ func newAsker(ctx context.Context) *asker {
 	return &asker{ctx: ctx, wake: make(chan struct{}, 1)}
 }
 
-// join returns the question that is asked next. One that is on its way proves
-// nothing of what was committed since it was sent.
+// join returns the next question. The one in flight won't do: it misses what was committed after it was sent.
 func (a *asker) join() *question {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.next == nil {
 		a.next = &question{done: make(chan struct{})}
-		a.wake <- struct{}{} // there is room: take has emptied it, or nobody has filled it yet
+		a.wake <- struct{}{} // never blocks: run takes the token before it clears next
 	}
 	return a.next
 }
@@ -63,10 +60,9 @@ func (a *asker) take() *question {
 	return q
 }
 
-// Run asks the cluster whenever somebody needs it, until the keys' context ends.
+// Run asks the cluster on behalf of waiting callers, until the context given to New ends.
 func (k *Keys) Run() { k.asker.run(k.replica.Sync) }
 
-// run asks by sync.
 func (a *asker) run(sync func(context.Context) error) {
 	pause := time.NewTimer(0)
 	defer pause.Stop()
@@ -90,8 +86,8 @@ func (a *asker) run(sync func(context.Context) error) {
 	}
 }
 
-// ask waits until the state has what was committed before the call. It asks again
-// while there is no answer, as during an election, for askTimeout in all.
+// ask waits until the state has everything committed before the call. It retries after a failure, as
+// during an election, for up to askTimeout.
 func (a *asker) ask(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -110,9 +106,8 @@ func (a *asker) ask(ctx context.Context) error {
 	}
 }
 
-// Surely reports whether look finds in the state what a client needs. That it
-// doesn't counts only on a state that has what was committed before the call; an
-// error means that there was none such in time, and nothing is sure.
+// Surely reports whether look finds what a client needs in the state. If look fails, Surely catches up
+// with the cluster and calls it again. An error means that catching up failed, so the answer is unknown.
 func (k *Keys) Surely(ctx context.Context, look func() bool) (found bool, err error) {
 	if look() {
 		return true, nil

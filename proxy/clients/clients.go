@@ -1,5 +1,5 @@
-// Package clients tells whose client key was shown. Before somebody is refused for
-// what this node doesn't know, it asks the cluster.
+// Package clients looks up client keys. Before a client is refused for something that this node doesn't
+// know, it asks the cluster.
 package clients
 
 import (
@@ -10,22 +10,22 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// maxKey bounds what is taken for a client key at all, in bytes.
+// maxKey is the length in bytes above which a text isn't even looked up.
 const maxKey = 256
 
-// HashKey returns what the state keeps of a client key. The key is a number of
-// 256 bits by chance, so a plain hash gives nothing away.
+// HashKey returns the hash of a client key that the state stores. A key has 256 random bits, so a plain
+// hash gives nothing away.
 func HashKey(key string) [32]byte { return sha256.Sum256([]byte(key)) }
 
-// Client is whose key was shown.
+// Client is the holder of a client key.
 type Client struct {
 	Bot    string
-	Name   string // of the key
+	Name   string // the key's name
 	Rights fsm.Rights
-	Hash   [32]byte // of the key: whether it still holds is looked up again
+	Hash   [32]byte // the key's hash, to check later that the key is still valid
 }
 
-// Replica is the node's copy of the cluster's state, as package replica has it.
+// Replica is the node's copy of the cluster's state; see package replica.
 type Replica interface {
 	// View shows the applied state.
 	View(f func(s *fsm.State)) (index uint64)
@@ -40,12 +40,11 @@ type Keys struct {
 	asker   *asker
 }
 
-// New returns the keys that a replica has. Run has to run until ctx ends, with which
-// all end who wait.
+// New returns the keys in a replica. The caller must call Run. When ctx ends, Run returns and waiting calls fail.
 func New(ctx context.Context, r Replica) *Keys { return &Keys{r, newAsker(ctx)} }
 
-// Shown returns whose key an Authorization header or an IDENTIFY shows, with or
-// without "Bot " or "Bearer " before it; ok is false for a key that nobody has.
+// Shown looks up the key in an Authorization header or an IDENTIFY, with or without the prefix "Bot " or
+// "Bearer ". ok is false for an unknown key.
 func (k *Keys) Shown(shown string) (c Client, ok bool) {
 	if len(shown) > maxKey {
 		return Client{}, false
@@ -56,7 +55,7 @@ func (k *Keys) Shown(shown string) (c Client, ok bool) {
 	return k.Of(HashKey(strings.TrimSpace(shown)))
 }
 
-// Of returns whose key has a hash.
+// Of looks up a key by its hash.
 func (k *Keys) Of(hash [32]byte) (c Client, ok bool) {
 	k.replica.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
