@@ -9,9 +9,8 @@ type CloseCode int
 
 // The close codes of RFC 6455 that a gateway connection meets.
 const (
-	// CloseNormal, when *sent by the client*, ends the session for good
-	// (events/gateway.mdx, "Initiating a Disconnect"). Never send it on a
-	// session that is to live. See EndsSession.
+	// CloseNormal, when *sent by the client*, ends the session for good (events/gateway.mdx, "Initiating a
+	// Disconnect"). Never send it if the session is to be resumed. See EndsSession.
 	CloseNormal CloseCode = 1000
 	// CloseGoingAway, when sent by the client, ends the session as CloseNormal does.
 	CloseGoingAway CloseCode = 1001
@@ -51,8 +50,7 @@ const (
 // Verdict is what the end of a connection means for its session.
 type Verdict int
 
-// The verdicts. Their zero value is the one that loses nothing: a RESUME of a
-// dead session costs one op 9 and no identify.
+// The verdicts. The zero value is the safe one: a RESUME of a dead session costs one op 9 and no identify.
 const (
 	// VerdictResume: the session may live, reconnect and RESUME.
 	VerdictResume Verdict = iota
@@ -75,10 +73,9 @@ func (v Verdict) String() string {
 	return "verdict " + strconv.Itoa(int(v))
 }
 
-// Verdict judges a code *received from Discord*. Codes that are not documented
-// resume. So do 1000 and 1001, which kill a session only when the client sends
-// them. 4001 is judged a lost session although the table says "reconnect": it is
-// never resumable.
+// Verdict judges a code *received from Discord*. Undocumented codes resume. So do 1000 and 1001, which
+// kill a session only when the client sends them. 4001 means a new session although Discord's table says
+// "reconnect": it is never resumable.
 func (c CloseCode) Verdict() Verdict {
 	switch c {
 	case CloseAuthenticationFailed, CloseInvalidShard, CloseShardingRequired,

@@ -1,11 +1,11 @@
 package discord
 
-// groups says which intents bring an event: one of guild for an event of a
-// guild, one of direct for an event of a private channel.
+// groups has the intents that bring an event: any of guild for an event in a guild, any of direct for an
+// event in a private channel.
 type groups struct{ guild, direct Intents }
 
-// eventGroups is the list of events/gateway.mdx, "List of Intents". An event that
-// isn't here comes whatever the intents are, and so does one that is unknown.
+// eventGroups is the list of events/gateway.mdx, "List of Intents". An event that isn't listed, known or
+// not, comes regardless of intents.
 var eventGroups = func() map[string]groups {
 	m := make(map[string]groups)
 	add := func(guild, direct Intents, events ...string) {
@@ -47,9 +47,8 @@ var eventGroups = func() map[string]groups {
 	return m
 }()
 
-// Brings reports whether a session with these intents is sent an event of a
-// guild, or of a private channel. An event that no intent is about always comes,
-// and so does one that this package doesn't know.
+// Brings reports whether a session with these intents is sent an event in a guild or, if guild is false,
+// in a private channel. Events that need no intent always come, and so do unknown ones.
 func (i Intents) Brings(event string, guild bool) bool {
 	g, ok := eventGroups[event]
 	switch {
@@ -61,9 +60,9 @@ func (i Intents) Brings(event string, guild bool) bool {
 	return i&g.direct != 0
 }
 
-// BringsAny reports whether a session with these intents may be sent events of a
-// type, of guilds or of private channels. GUILD_MEMBER_UPDATE of the bot itself
-// comes whatever they are (events/gateway.mdx, "List of Intents", the notes).
+// BringsAny reports whether a session with these intents may be sent events of a type, in guilds or in
+// private channels. The bot's own GUILD_MEMBER_UPDATE comes regardless of intents (events/gateway.mdx,
+// "List of Intents", the notes).
 func (i Intents) BringsAny(event string) bool {
 	return event == EventGuildMemberUpdate || i.Brings(event, true) || i.Brings(event, false)
 }

@@ -126,15 +126,13 @@ func (i Intents) String() string {
 	return strings.Join(names, ",")
 }
 
-// ParseIntents reads a list of names, sets ("all", "default", "privileged",
-// "none") and numbers, joined by commas, in any case; dashes count as
-// underscores. A name after a "-" is taken out of what stands before it:
-// "all,-guild_presences". The empty text is an error, since a set
-// that was forgotten is not the empty set.
+// ParseIntents reads a comma-separated list of names, sets ("all", "default", "privileged", "none") and numbers. Case
+// is ignored, and dashes count as underscores. A name after a "-" is removed from the set so far:
+// "all,-guild_presences". The empty text is an error, so that a forgotten setting isn't taken for the empty set.
 func ParseIntents(s string) (Intents, error) { return ParseIntentsFor(s, 0) }
 
-// ParseIntentsFor is ParseIntents for a bot whose handlers need privileged intents: they
-// are in "default", too.
+// ParseIntentsFor is like ParseIntents, but "default" also includes needed, the privileged intents that
+// the bot's handlers need.
 func ParseIntentsFor(s string, needed Intents) (Intents, error) {
 	var set Intents
 	for part := range strings.SplitSeq(s, ",") {

@@ -2,8 +2,8 @@ package discord
 
 import "strings"
 
-// Switches names what has to be switched on for the privileged intents of the set, on the page
-// "Bot" of an application in Discord's developer portal; "" for nothing.
+// Switches names the switches that the set's privileged intents need, on the application's page "Bot" in
+// Discord's developer portal. It returns "" if there are none.
 func (i Intents) Switches() string {
 	var names []string
 	for _, s := range []struct {
@@ -24,8 +24,7 @@ func (i Intents) Switches() string {
 	return strings.Join(names, "")
 }
 
-// Setting writes the set so that ParseIntents reads it back, and ParseIntentsFor with what
-// the bot's handlers need, too.
+// Setting formats the set so that both ParseIntents and ParseIntentsFor with needed read it back.
 func (i Intents) Setting(needed Intents) string {
 	text := i.Short()
 	if without := needed &^ i; i.Has(IntentsDefault) && without != 0 {
@@ -34,8 +33,8 @@ func (i Intents) Setting(needed Intents) string {
 	return text
 }
 
-// Privileged returns the privileged intents without which events of a type don't come, or,
-// for messages, come without their content.
+// Privileged returns the privileged intents that are needed to receive events of a type or, for messages, their
+// content.
 func Privileged(event string) Intents {
 	switch event {
 	case EventMessageCreate, EventMessageUpdate:
@@ -47,8 +46,8 @@ func Privileged(event string) Intents {
 	return eventGroups[event].guild & IntentsPrivileged
 }
 
-// IntentsOf returns the intents that bring an event of guilds, or of private channels where
-// guilds have none. It is 0 for what comes anyway.
+// IntentsOf returns the intents that bring an event in guilds or, if there are none, in private channels.
+// It is 0 for an event that needs no intent.
 func IntentsOf(event string) Intents {
 	g := eventGroups[event]
 	if g.guild != 0 {

@@ -12,8 +12,8 @@ import (
 // "Status Types").
 var statuses = []string{"online", "dnd", "idle", "invisible", "offline"}
 
-// MaxPresence bounds the d of an op 3, in bytes: a payload may have 4,096, and that of
-// IDENTIFY has a token and more beside the presence.
+// MaxPresence bounds the d of an op 3, in bytes. A payload may have 4,096, and IDENTIFY needs room for the
+// token and other fields beside the presence.
 const MaxPresence = 3500
 
 // presence is the d of an op 3 (events/gateway-events.mdx, "Update Presence").
@@ -24,15 +24,14 @@ type presence struct {
 	AFK        bool              `json:"afk"`
 }
 
-// CheckPresence looks at the d of an op 3: one that Discord would not take ends the
-// connection that it is sent on.
+// CheckPresence validates the d of an op 3. Discord ends a connection that sends an invalid one.
 func CheckPresence(raw []byte) error {
 	_, err := CompletePresence(raw)
 	return err
 }
 
-// CompletePresence is CheckPresence, and returns the presence with all fields that
-// Discord wants, and with no others.
+// CompletePresence validates like CheckPresence, and returns the presence with exactly the fields that Discord
+// requires.
 func CompletePresence(raw []byte) ([]byte, error) {
 	var p presence
 	if err := json.Unmarshal(raw, &p); err != nil {
@@ -49,7 +48,7 @@ func CompletePresence(raw []byte) ([]byte, error) {
 	if p.Activities == nil {
 		p.Activities = []json.RawMessage{}
 	}
-	done, err := json.Marshal(p) // as an IDENTIFY has it: some characters take six bytes
+	done, err := json.Marshal(p) // encoded as in IDENTIFY, where an escaped character takes six bytes
 	if err != nil {
 		return nil, fmt.Errorf("the presence: %w", err)
 	}
@@ -59,7 +58,7 @@ func CompletePresence(raw []byte) ([]byte, error) {
 	return done, nil
 }
 
-// checkActivity looks at what every activity has ("Activity Structure").
+// checkActivity validates the fields that every activity has ("Activity Structure").
 func checkActivity(raw []byte) error {
 	var a struct {
 		Name *string `json:"name"`

@@ -79,7 +79,7 @@ func (s *Snowflake) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// clip bounds what an error repeats of its input.
+// clip shortens input that an error quotes.
 func clip(s string) string {
 	const most = 32
 	if len(s) <= most {

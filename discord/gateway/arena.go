@@ -1,7 +1,6 @@
 package gateway
 
-// chunkSize is what an arena allocates at once. It bounds what one small event
-// that is kept for long can pin.
+// chunkSize is how much an arena allocates at once. It bounds the memory that one small, long-lived event can pin.
 const chunkSize = 32 << 10
 
 // arena copies small byte slices into shared chunks: one allocation in about
@@ -12,7 +11,7 @@ type arena struct{ free []byte }
 // copy returns a part of a message in memory that nothing else will write to.
 func (a *arena) copy(b []byte) []byte {
 	if len(b) > keepCapacity {
-		return b // a buffer of that size isn't used again
+		return b // a buffer this large is never reused, so no copy is needed
 	}
 	if len(b) > chunkSize/4 {
 		return append(make([]byte, 0, len(b)), b...)

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Errors of Send. Nothing was sent, or, with ErrClosed, perhaps it was.
+// Errors of Send. After ErrClosed the payload may have been sent; after the others it wasn't.
 var (
 	// ErrClosed means that the connection ended before the payload was written.
 	ErrClosed = errors.New("gateway connection closed")
@@ -44,8 +44,8 @@ type Conn struct {
 
 	mu        sync.Mutex // guards what follows; held for a step, never across I/O or a call
 	machine   *Machine
-	paused    time.Duration // ended pauses
-	sinkSince time.Duration // start of the pause in progress, never if there is none
+	paused    time.Duration // total length of the finished pauses
+	sinkSince time.Duration // start of the current pause, or never
 	armed     time.Duration // when the writer's timer will fire
 	urgent    urgent
 
@@ -108,7 +108,7 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 		NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			nc, err := o.NetDial(ctx, network, addr)
 			if err == nil {
-				// The dialer itself looks at the deadline, not at a cancel.
+				// The dialer honors the context's deadline, but not its cancellation.
 				stop = context.AfterFunc(ctx, func() { _ = nc.Close() })
 			}
 			return nc, err
@@ -140,7 +140,7 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 func (c *Conn) Run() {
 	stop := make(chan struct{})
 	c.wrote.Go(func() { c.write(stop) })
-	// The reason comes first, before the writer finds its socket closed.
+	// Record the reason first, before the writer fails on the closed socket.
 	c.apply(Input{Kind: InFail, Closure: c.read()}, nil)
 	close(stop)
 	close(c.over)
@@ -149,8 +149,8 @@ func (c *Conn) Run() {
 	c.apply(Input{Kind: InEnded}, nil)
 }
 
-// Resume orders op 6. It has an effect once, after Hello or in wait for it; after
-// an InvalidSession once more.
+// Resume orders op 6. Only the first order after Hello, or after an InvalidSession, takes effect. An order
+// before Hello is held until then.
 func (c *Conn) Resume(sid string, seq int64) {
 	c.order(InResume, discord.OpResume, resumeData{Token: string(c.token), SessionID: sid, Seq: seq})
 }
@@ -181,8 +181,8 @@ func (c *Conn) Drop() { c.apply(Input{Kind: InDrop}, nil) }
 // arrive after it are not reported.
 func (c *Conn) CloseSession() { c.apply(Input{Kind: InCloseSession}, nil) }
 
-// CatchUp sends a heartbeat out of turn. Its answer comes behind all that Discord had sent by
-// then, and is reported to a CatchUpSink. Few fit into a minute: the others need the room.
+// CatchUp sends an extra heartbeat. Its answer follows everything that Discord had sent by then, and is reported to a
+// CatchUpSink. Call it only a few times a minute: it shares the room reserved for heartbeats.
 func (c *Conn) CatchUp() { c.apply(Input{Kind: InCatchUp}, nil) }
 
 // State is the present state, for status pages.
@@ -192,8 +192,7 @@ func (c *Conn) State() State {
 	return c.machine.State()
 }
 
-// endTCP ends the connection without a word: no close frame, and under TLS no
-// alert either, since writing one could block.
+// endTCP closes the socket without a close frame, and without a TLS alert, whose write could block.
 func (c *Conn) endTCP() {
 	nc := c.ws.NetConn()
 	if t, ok := nc.(*tls.Conn); ok {
@@ -252,8 +251,8 @@ func (c *Conn) apply(in Input, f *frame) {
 	}
 }
 
-// absorb moves the writer's outputs to where it finds them, in the same step, so
-// that two goroutines cannot swap their order. c.mu is held.
+// absorb queues the writer's outputs in c.urgent. It runs under the same lock as the step, so that two
+// goroutines cannot reorder them. c.mu is held.
 func (c *Conn) absorb(outs []Output) (wake bool) {
 	for i := range outs {
 		switch outs[i].Do {

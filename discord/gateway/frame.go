@@ -14,11 +14,11 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// MaxDepth is how deep a payload may nest before it is marked Deep. Discord's
-// own nest about a dozen levels; a recursive reader of 256 is still cheap.
+// MaxDepth is how deep a payload may nest before it is marked Deep. Discord's payloads nest about a dozen
+// levels; recursing through 256 is still cheap.
 const MaxDepth = 256
 
-// stdlibDepth is how deep encoding/json follows before it refuses.
+// stdlibDepth is the nesting limit of encoding/json.
 const stdlibDepth = 10000
 
 // ErrMalformed is the reason of a Closure whose frame was not a gateway payload.
@@ -31,15 +31,14 @@ type frame struct {
 	seq    int64
 	data   []byte
 	deep   bool
-	fields []jsonscan.Field // of data, if they are known
+	fields []jsonscan.Field // the fields of data, if known
 }
 
 // null stands for a d that is absent, so that every event has JSON.
 var null = []byte("null")
 
-// parseFrame reads one decoded message. An error means that the stream cannot be
-// trusted any more: a frame without a readable sequence number would be a hole
-// that nobody sees. It uses the memory of fields.
+// parseFrame reads one decoded message. After an error the stream cannot be trusted: skipping a frame
+// without a readable sequence number would leave an unnoticed hole. It reuses the memory of fields.
 func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
 	var f frame
 	env, fields, usual := jsonscan.Frame(msg, fields)
@@ -66,8 +65,7 @@ func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
 	case discord.OpHello:
 		f.in = Input{Kind: InHello, Interval: helloInterval(f.data)}
 	case discord.OpInvalidSession:
-		// Anything but true is taken for false: to resume in vain costs a round
-		// trip, to believe in a dead session costs its events.
+		// Anything but true counts as false, so a session is resumed only if Discord says that it can be.
 		resumable, _ := jsonscan.Bool(f.data)
 		f.in = Input{Kind: InInvalid, Resumable: resumable}
 	case discord.OpHeartbeat:
@@ -88,8 +86,7 @@ func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
 // validate checks that msg is JSON, once for the whole cluster, and tells
 // whether it nests too deep. gjson's validator recurses, so depth comes first.
 func validate(msg []byte) (deep bool, err error) {
-	// As many openings as that cannot nest deeper, and counting them is far
-	// cheaper than following them.
+	// With so few opening brackets it cannot nest too deep, and counting them is far cheaper than tracking the depth.
 	if bytes.Count(msg, []byte{'{'})+bytes.Count(msg, []byte{'['}) <= MaxDepth {
 		return false, valid(gjson.ValidBytes(msg))
 	}
@@ -103,8 +100,8 @@ func validate(msg []byte) (deep bool, err error) {
 	if jsonscan.Depth(msg, stdlibDepth) == nil {
 		return true, valid(json.Valid(msg))
 	}
-	// Nothing that does not recurse validates more levels than these. Balanced
-	// brackets must do: such an event is kept as bytes and read by nobody.
+	// No validator here handles more levels without recursion. Balanced brackets must do: such an event is
+	// stored as bytes and never parsed.
 	if err := jsonscan.Depth(msg, math.MaxInt); err != nil {
 		return true, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
@@ -118,8 +115,8 @@ func valid(ok bool) error {
 	return nil
 }
 
-// helloInterval is the heartbeat interval of a HELLO, 0 if it has none. One too
-// large to be a duration counts as the largest.
+// helloInterval is the heartbeat interval of a HELLO, or 0 if it has none. An integer is capped at
+// MaxInt32 ms; a larger float counts as none.
 func helloInterval(d []byte) time.Duration {
 	if len(d) == 0 || d[0] != '{' {
 		return 0

@@ -38,8 +38,7 @@ func (c Compression) String() string {
 var (
 	// ErrTooBig means that a message is larger than Options.MaxMessage.
 	ErrTooBig = errors.New("message too big")
-	// ErrStream means that the compressed stream is corrupt. It cannot be
-	// picked up again on the same connection.
+	// ErrStream means that the compressed stream is corrupt. The connection cannot recover from that.
 	ErrStream = errors.New("bad compressed stream")
 )
 
@@ -47,7 +46,7 @@ const (
 	deflateWindow = 32 << 10  // what the next zlib message may refer back to
 	zstdBlock     = 128 << 10 // the largest output of one zstd block
 	zstdWindow    = 32 << 20  // the largest window we are ready to hold
-	keepCapacity  = 1 << 20   // buffers above are given back after a large message
+	keepCapacity  = 1 << 20   // larger buffers are released after use
 )
 
 // zlibSuffix ends each message of a zlib-stream, a sync flush.
@@ -55,8 +54,8 @@ var zlibSuffix = []byte{0x00, 0x00, 0xff, 0xff}
 
 // inflater turns the WebSocket messages of one connection into gateway messages.
 type inflater interface {
-	// inflate returns the gateway message that ends with p, or nil if it goes
-	// on in the next one. It is valid until the next call. Errors are final.
+	// inflate returns the gateway message that ends with p, or nil if the message continues. The result is
+	// valid until the next call. Errors are final.
 	inflate(p []byte) ([]byte, error)
 	close()
 }
@@ -81,7 +80,7 @@ func (plain) close()                           {}
 // zlibStream is one deflate context for the whole connection.
 type zlibStream struct {
 	limit   int
-	partial []byte       // of a message that spans WebSocket messages
+	partial []byte       // start of a message that spans WebSocket messages
 	src     bytes.Reader // an io.ByteReader, or flate would read ahead
 	r       io.ReadCloser
 	out     []byte // the window before the message, then the message
@@ -96,7 +95,7 @@ func (z *zlibStream) inflate(p []byte) ([]byte, error) {
 			return nil, ErrTooBig
 		}
 		z.partial = append(z.partial, p...)
-		// The suffix itself may be torn.
+		// The suffix itself may be split.
 		if !bytes.HasSuffix(z.partial, zlibSuffix) {
 			return nil, nil
 		}
@@ -129,9 +128,8 @@ func (z *zlibStream) message(p []byte) ([]byte, error) {
 		z.out = z.out[:len(z.out)+n]
 		switch {
 		case errors.Is(err, io.ErrUnexpectedEOF) && z.src.Len() == 0:
-			// Dry: the reader went past the end of the message for more. It
-			// does when the window filled exactly there. Its error is sticky,
-			// so it begins anew with the window that it had.
+			// The decoder read past the end of the message, which happens when its window fills exactly
+			// there. Its error is sticky, so restart it with the same window.
 			return z.out[start:], z.restart()
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", ErrStream, err)
@@ -143,9 +141,8 @@ func (z *zlibStream) message(p []byte) ([]byte, error) {
 	}
 }
 
-// slide keeps the last window of output at the front when the buffer is nearly
-// full, so that the window before a message is always in one piece. A buffer
-// that a large message made large is given back.
+// slide moves the last window of output to the front when the buffer is nearly full, so that the window
+// before a message is always contiguous. It releases a buffer that a large message has grown.
 func (z *zlibStream) slide() {
 	if cap(z.out) <= keepCapacity && cap(z.out)-len(z.out) >= deflateWindow {
 		return
@@ -158,8 +155,7 @@ func (z *zlibStream) slide() {
 	z.out = z.out[:copy(z.out[:deflateWindow], window)]
 }
 
-// grow makes room for more of the message that begins at start, but for no more
-// than one byte above the limit.
+// grow makes room for more of the message that begins at start, up to one byte above the limit.
 func (z *zlibStream) grow(start int) error {
 	if len(z.out) < cap(z.out) {
 		return nil
@@ -180,8 +176,7 @@ func (z *zlibStream) restart() error {
 	return nil
 }
 
-// zstdStream is one frame that never ends, one message of it in each WebSocket
-// message.
+// zstdStream decodes one endless frame, in which each WebSocket message carries one gateway message.
 type zstdStream struct {
 	limit int
 	src   bytes.Reader
@@ -191,7 +186,7 @@ type zstdStream struct {
 
 func newZstdStream(limit int) (*zstdStream, error) {
 	z := &zstdStream{limit: limit}
-	// One goroutine: more would read ahead of the message and find it dry.
+	// One goroutine: more would read past the message and hit EOF.
 	r, err := zstd.NewReader(&z.src,
 		zstd.WithDecoderConcurrency(1),
 		zstd.WithDecoderLowmem(true),
@@ -205,15 +200,14 @@ func newZstdStream(limit int) (*zstdStream, error) {
 
 func (z *zstdStream) close() { z.r.Close() }
 
-// inflate never asks the decoder for a block that is not there: with more free
-// space than a block has, a read that empties the source is the last one. An
-// error of the source would stick to the decoder.
+// inflate never lets the decoder read past the message, since the source's EOF would be sticky. The buffer
+// always has room for more than a block, so the read that empties the source returns all remaining output.
 func (z *zstdStream) inflate(p []byte) ([]byte, error) {
 	z.src.Reset(p)
 	z.out = recycle(z.out)
 	for z.src.Len() > 0 {
 		if cap(z.out)-len(z.out) <= zstdBlock {
-			// By append's small steps a message of megabytes would be copied five times.
+			// With append's small steps, a message of megabytes would be copied five times.
 			more := min(3*len(z.out), z.limit-len(z.out)) + zstdBlock + 1
 			z.out = bigbuf.Grow(z.out, more)
 		}
@@ -229,7 +223,7 @@ func (z *zstdStream) inflate(p []byte) ([]byte, error) {
 	return z.out, nil
 }
 
-// recycle empties a buffer for reuse, or lets it go if a large message made it large.
+// recycle empties a buffer for reuse, or drops it if it has grown large.
 func recycle(b []byte) []byte {
 	if cap(b) > keepCapacity {
 		return nil

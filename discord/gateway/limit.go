@@ -24,9 +24,8 @@ type limiter struct {
 	room int                      // how many may be in a window
 }
 
-// reserve sets aside what heartbeats of this interval need in a window, and four
-// more for those that the server asks for. At least half is left for payloads:
-// an interval that short is not Discord's.
+// reserve sets aside what heartbeats at this interval need in a window, plus four for those that the server asks for.
+// At least half stays for other payloads; Discord's interval is never short enough to need more.
 func (l *limiter) reserve(interval time.Duration) {
 	beats := sendLimit / 2
 	if interval > 0 {

@@ -57,7 +57,7 @@ func (at Moment) reading() time.Duration { return at.Now - at.Paused }
 type Config struct {
 	HelloTimeout   time.Duration // from the start to HELLO
 	ReadyTimeout   time.Duration // from IDENTIFY to READY
-	ResumedTimeout time.Duration // from RESUME, or the last replayed event, to the next or RESUMED
+	ResumedTimeout time.Duration // from RESUME or a replayed event to the next event or RESUMED
 	CloseTimeout   time.Duration // from our close frame to the end of the connection
 	Jitter         float64       // in [0, 1): the part of an interval before the first heartbeat
 }
@@ -72,10 +72,10 @@ type Machine struct {
 
 	due      time.Duration // reading time by which the state must have been left
 	interval time.Duration // 0 before HELLO
-	beatDue  time.Duration // Now of the next heartbeat; never before HELLO
+	beatDue  time.Duration // Now of the next heartbeat; the constant never until HELLO
 	ackDue   time.Duration // reading time by which the oldest unanswered heartbeat must be answered
 	sent     time.Duration // reading time of the newest heartbeat
-	closeDue time.Duration // Now by which Closing must have ended; never in other states
+	closeDue time.Duration // Now by which Closing must have ended; the constant never in other states
 	held     Input         // an order that came before HELLO; Kind 0 if there is none
 	closure  Closure       // meaningful in Closing and Closed
 	reported bool          // Closed was reported
@@ -83,16 +83,16 @@ type Machine struct {
 	inFlight int // heartbeats whose answers may still be read
 }
 
-// catchUp is how far a wish for a CaughtUp has come.
+// catchUp is the progress of a CatchUp.
 type catchUp uint8
 
 const (
-	caughtUp   catchUp = iota // nobody waits for one
+	caughtUp   catchUp = iota // none is pending
 	beatBefore                // earlier heartbeats have to be answered first
-	beatSent                  // the next answer is the one
+	beatSent                  // the next ACK completes it
 )
 
-// NewMachine is a connection whose handshake ended at moment zero.
+// NewMachine returns the machine of a connection whose handshake ended at moment zero.
 func NewMachine(cfg Config) *Machine {
 	return &Machine{cfg: cfg, due: cfg.HelloTimeout, beatDue: never, ackDue: never, closeDue: never}
 }
@@ -103,8 +103,8 @@ func (m *Machine) State() State { return m.state }
 // Interval is the heartbeat interval, 0 before HELLO.
 func (m *Machine) Interval() time.Duration { return m.interval }
 
-// NextDeadline is the earliest Now at which a Tick may have an effect. It assumes
-// that no more time is paused; a Tick that finds it was too early costs nothing.
+// NextDeadline is the earliest Now at which a Tick may have an effect. It assumes no further pauses; a
+// Tick that comes too early is harmless.
 func (m *Machine) NextDeadline(paused time.Duration) time.Duration {
 	next := min(m.beatDue, m.closeDue)
 	for _, d := range [...]time.Duration{m.due, m.ackDue} {
@@ -255,7 +255,7 @@ func (m *Machine) closing(c Closure) {
 	m.closure = c
 	m.beatDue, m.ackDue = never, never
 	m.enter(Closing, never)
-	// On the whole clock, or a Sink that blocks would keep the socket.
+	// In plain time, not reading time, or a blocked Sink would keep the socket open.
 	m.closeDue = m.at.Now + m.cfg.CloseTimeout
 }
 
@@ -280,7 +280,7 @@ func (m *Machine) stepClosing(in Input) {
 
 func (m *Machine) stepClosed(in Input) { m.report(in.Kind) }
 
-// tick lets heartbeats and their answers fall due.
+// tick ends a zombie connection, or sends a heartbeat if one is due.
 func (m *Machine) tick() {
 	if m.at.reading() >= m.ackDue {
 		m.end(Closure{Cause: CauseZombie})
@@ -298,7 +298,7 @@ func (m *Machine) tick() {
 
 func (m *Machine) beat() {
 	if m.at.reading()-m.sent > m.interval/2 {
-		m.inFlight = 0 // there was time to read their answers
+		m.inFlight = 0 // there was time to read the earlier answers
 	}
 	m.inFlight++
 	m.sent = m.at.reading()
@@ -310,7 +310,7 @@ func (m *Machine) beat() {
 
 func (m *Machine) ack() {
 	m.inFlight = max(m.inFlight-1, 0)
-	if m.ackDue != never { // else nobody asked, or an earlier answer has done
+	if m.ackDue != never { // else the ACK is unsolicited, or an earlier ACK has cleared the deadline
 		m.ackDue = never
 		m.emit(Output{Do: DoLatency, Duration: m.at.reading() - m.sent})
 	}
@@ -332,7 +332,7 @@ func (m *Machine) end(c Closure) {
 	m.emit(Output{Do: DoDrop})
 }
 
-// report says Closed, once, when the reader has ended and nothing can follow.
+// report emits DoClosed once, when the reader has ended and nothing can follow.
 func (m *Machine) report(k InputKind) {
 	if k == InEnded && !m.reported {
 		m.reported = true

@@ -23,16 +23,16 @@ type Options struct {
 	Compression Compression
 	// Token authenticates IDENTIFY and RESUME. It is in no log and no error.
 	Token string
-	// Seq is the sequence number that heartbeats carry, the committed one;
-	// without ok they carry null. It is called often and must not block.
+	// Seq returns the committed sequence number, which heartbeats carry; if ok is false they carry null.
+	// It is called often and must not block.
 	Seq func() (seq int64, ok bool)
 	// Sink receives the reports.
 	Sink Sink
 
 	// HelloTimeout is how long HELLO may take after the handshake. Default 15 s.
 	HelloTimeout time.Duration
-	// ReadyTimeout is how long READY may take after IDENTIFY. Default 10 min:
-	// an IDENTIFY is dear, and in an outage READY is late.
+	// ReadyTimeout is how long READY may take after IDENTIFY. Default 10 min: an IDENTIFY is expensive,
+	// and in an outage READY is late.
 	ReadyTimeout time.Duration
 	// ResumedTimeout is how long a RESUME may go without an event or RESUMED.
 	// Default 30 s.
@@ -140,7 +140,7 @@ func (o Options) String() string { return "gateway options for " + o.URL }
 // GoString leaves the token out.
 func (o Options) GoString() string { return o.String() }
 
-// secret is a text that prints as dots. Only encoding a payload looks inside.
+// secret is a text that prints as "[redacted]". Only the encoding of a payload reads it.
 type secret string
 
 // String hides the text.

@@ -25,7 +25,7 @@ func newReceiver(ws *websocket.Conn, inf inflater, limit int64) *receiver {
 
 func (r *receiver) close() { r.inf.close() }
 
-// next is the next gateway message, valid until the call after.
+// next returns the next gateway message, which is valid until the following call.
 func (r *receiver) next() ([]byte, error) {
 	for {
 		kind, src, err := r.ws.NextReader()
@@ -36,7 +36,7 @@ func (r *receiver) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Compressed messages are binary; a text in between is what it says.
+		// Compressed messages are binary; a text message is uncompressed.
 		if kind == websocket.BinaryMessage {
 			if p, err = r.inf.inflate(p); err != nil {
 				return nil, err

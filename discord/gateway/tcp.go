@@ -6,24 +6,23 @@ import (
 	"time"
 )
 
-// A way to Discord that has gone without a word, as when a cable is pulled, is found by the zombie rule within two
-// heartbeats: 82 s at Discord's interval of 41.25 s (events/gateway.mdx, "Sending Heartbeats"). The kernel
-// finds it sooner, since it needs no answer of Discord's but the acknowledgement of any of its hosts' kernels. The
-// price of a mistake is a RESUME.
+// If the network path to Discord dies silently, as when a cable is pulled, the zombie rule notices within
+// two heartbeats: 82 s at Discord's interval of 41.25 s (events/gateway.mdx, "Sending Heartbeats"). TCP
+// keepalive notices sooner, since it needs only an ACK from the peer's kernel, not an answer from Discord.
+// A false alarm costs a RESUME.
 const (
-	// probeAfter is how long a connection is silent before the kernel asks for an acknowledgement, and probeEvery how
-	// long after that it asks again.
+	// probeAfter is the idle time before the first keepalive probe, and probeEvery the time between probes.
 	probeAfter = 4 * time.Second
 	probeEvery = 2 * time.Second
-	// probes is how many unanswered ones end the connection.
+	// probes is how many unanswered probes end the connection.
 	probes = 2
-	// unackedMost is how long what was sent may stay without an acknowledgement, where the kernel can be told so. While
-	// something is under way nothing else is asked, and it may have been sent in the last moment of a silence: both
-	// times may be needed.
+	// unackedMost is how long sent data may stay unacknowledged, where the kernel supports that. No probes
+	// are sent while data is in flight, and data may be sent just before the probes would give up, so the
+	// two times can add up.
 	unackedMost = probeAfter + probes*probeEvery
 )
 
-// dialTCP opens a connection that ends 8 to 16 s after its way has gone.
+// dialTCP opens a connection that fails 8 to 16 s after its network path has died.
 func dialTCP(ctx context.Context, network, addr string) (net.Conn, error) {
 	d := net.Dialer{
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: probeAfter, Interval: probeEvery, Count: probes},

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// boundUnacked has the kernel end a connection on which what was sent stays without an acknowledgement.
+// boundUnacked has the kernel end a connection whose sent data stays unacknowledged for unackedMost.
 func boundUnacked(_, _ string, c syscall.RawConn) error {
 	var set error
 	err := c.Control(func(fd uintptr) {

@@ -4,5 +4,5 @@ package gateway
 
 import "syscall"
 
-// boundUnacked does nothing: what was sent waits for the kernel's own bound, or for the zombie rule.
+// boundUnacked does nothing here: unacknowledged data is left to the kernel's own timeout and the zombie rule.
 func boundUnacked(string, string, syscall.RawConn) error { return nil }

@@ -27,11 +27,10 @@ const (
 	InTick                              // time passed
 	InWriteFailed                       // the writer failed; Closure
 	InFail                              // end the connection for the reason in Closure
-	InEnded                             // the reader has ended; Closure says why, if nobody did before
+	InEnded                             // the reader has ended; Closure counts unless a reason is known
 )
 
-// Input is one thing that happens to a connection. Which fields count is said at
-// its kind.
+// Input is one thing that happens to a connection. The comment on each kind names the fields that it uses.
 type Input struct {
 	Kind      InputKind
 	Interval  time.Duration
@@ -52,7 +51,7 @@ const (
 	DoReconnect               //
 	DoLatency                 // Duration: a heartbeat's round trip
 	DoOther                   // the payload that was stepped
-	DoCaughtUp                // report it
+	DoCaughtUp                // the answer to InCatchUp
 	DoClosed                  // Closure; the last output of all
 	DoBeat                    // write a heartbeat, ahead of everything
 	DoResume                  // write op 6; Order
@@ -107,17 +106,16 @@ type Dispatch struct {
 	Type string
 	// Data is the raw JSON of d, owned by the receiver.
 	Data []byte
-	// Deep says that Data nests deeper than MaxDepth. It is JSON, but no
-	// recursive reader may be let near it: store it, give it no effect.
+	// Deep says that Data nests deeper than MaxDepth. It is JSON, but must not be given to a recursive
+	// parser: store it, and give it no effect.
 	Deep bool
-	// Fields are the members of Data, good during the call; empty where they aren't known.
+	// Fields are the members of Data, or empty if unknown. They are valid only during the call.
 	Fields []jsonscan.Field
 }
 
-// Sink receives the reports of a Conn, one after another, on the reader's
-// goroutine. A Sink that blocks is the back-pressure: nothing is read meanwhile,
-// heartbeats go on, and no deadline runs. It must end when its owner drops the
-// connection, because Run returns only after Closed.
+// Sink receives the reports of a Conn, one after another, on the reader's goroutine. Blocking is
+// back-pressure: nothing is read meanwhile, heartbeats go on, and no deadline runs. A blocked call must
+// return when the owner drops the connection, because Run returns only after Closed.
 type Sink interface {
 	// Hello says that the connection is usable and an order is awaited.
 	Hello(interval time.Duration)
@@ -142,13 +140,13 @@ type OpSink interface {
 
 // CatchUpSink is implemented by a Sink that uses Conn.CatchUp.
 type CatchUpSink interface {
-	// CaughtUp says that all has been read that Discord had sent by the time of CatchUp.
+	// CaughtUp says that everything Discord had sent before CatchUp has been read.
 	CaughtUp()
 }
 
 // Identify is what IDENTIFY carries besides the token.
 type Identify struct {
-	Shard          [2]int // shard and number of shards; a number of 0 leaves the pair out
+	Shard          [2]int // index and count; a count of 0 omits the field
 	Intents        discord.Intents
 	Properties     Properties
 	Presence       []byte // raw JSON object, nil for none

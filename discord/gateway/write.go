@@ -15,9 +15,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// late is how much later than asked the timer may fire before the difference
-// counts as a pause: the process was stopped or starved, and what it did not
-// read may lie in the socket. As much again is granted to read it.
+// late is how late the timer may fire before the delay counts as a pause: the process was stopped or starved, and
+// unread data may be in the socket. The pause is extended by late, to give time to read that data.
 const late = time.Second
 
 // request is one payload that waits for the writer.
@@ -50,8 +49,7 @@ func (c *Conn) Send(ctx context.Context, op discord.Opcode, data []byte) error {
 	return <-r.done
 }
 
-// write serves the writer until stop. It alone writes to the socket, and it
-// alone lets time pass for the machine.
+// write runs the writer until stop is closed. Only the writer writes to the socket and ticks the machine.
 func (c *Conn) write(stop <-chan struct{}) {
 	var lim limiter
 	timer := time.NewTimer(0)
@@ -97,22 +95,22 @@ func (c *Conn) arm(lim *limiter) (deadline time.Duration, live bool) {
 	at := c.moment(c.now())
 	deadline = c.machine.NextDeadline(at.Paused)
 	if at.Paused > c.paused {
-		// A pause is in progress: a deadline of reading time that is nearly
-		// reached would stay nearly reached, and the timer would spin.
+		// During a pause reading time stands still, so a deadline that is nearly due would stay so, and
+		// the timer would spin.
 		deadline = max(deadline, at.Now+grain)
 	}
 	c.armed = deadline
 	return deadline, c.machine.State() == Live
 }
 
-// grain is the least time between two looks at the deadlines during a pause.
+// grain is the least time between two checks of the deadlines during a pause.
 const grain = 20 * time.Millisecond
 
 // tick lets time pass for the machine.
 func (c *Conn) tick(asked time.Duration) {
 	if over := c.now() - asked; over > late {
 		c.mu.Lock()
-		if c.sinkSince == never { // or the pause in progress counts it already
+		if c.sinkSince == never { // else the current pause already includes the delay
 			c.paused += over + late
 		}
 		c.mu.Unlock()
@@ -191,7 +189,7 @@ func encode(op discord.Opcode, data []byte) ([]byte, error) {
 func encodeOrder(op discord.Opcode, data any) ([]byte, error) {
 	b, err := json.Marshal(data)
 	if err != nil {
-		// Only the presence can be at fault, and its bytes are the owner's.
+		// Only the presence, which the owner supplied, can fail to marshal.
 		return nil, fmt.Errorf("%w: %v", ErrPayload, op)
 	}
 	return encode(op, b)

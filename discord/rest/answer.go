@@ -15,7 +15,7 @@ type Scope string
 const (
 	ScopeUser   Scope = "user"   // the bot's own limit in one bucket
 	ScopeGlobal Scope = "global" // the bot's limit over all buckets
-	ScopeShared Scope = "shared" // the resource's limit, used up by whomever; not an invalid request
+	ScopeShared Scope = "shared" // the resource's limit, shared with other users; not an invalid request
 	ScopeEdge   Scope = "edge"   // no scope: the answer comes from in front of the API, for the IP address
 )
 
@@ -29,8 +29,7 @@ const (
 	Unsent               // never sent: it counts for nothing
 )
 
-// Answer is what a Limiter learns from a request's end. It is plain data, so
-// that it can be sent to where the limit is kept.
+// Answer is what a Limiter learns when a request ends. It is plain data, so that it can be sent to the leader.
 type Answer struct {
 	Fate   Fate
 	Status int
@@ -38,21 +37,21 @@ type Answer struct {
 	Bucket string
 	// Limit and Remaining are the bucket's counts after this request.
 	Limit, Remaining int
-	// Reset is Discord's clock at the window's end in Unix milliseconds, or 0. It
-	// is compared with other values of Discord's only, never with a clock of ours.
+	// Reset is the window's end by Discord's clock, in Unix milliseconds, or 0. It is compared only with
+	// other times from Discord, never with a local clock.
 	Reset int64
-	// ResetAfter is how far away that was when the answer was written.
+	// ResetAfter is the time that was left until Reset when the answer was written.
 	ResetAfter time.Duration
 	// RetryAfter is set on a 429.
 	RetryAfter time.Duration
 	// Scope is set on a 429.
 	Scope Scope
-	// orphan is set on a Lost of a process that is gone: what it has sent may arrive yet.
+	// orphan marks a Lost request of a process that is gone; the request may still reach Discord.
 	orphan bool
 }
 
-// edgePause is how long everything waits after a 429 that says nothing at all:
-// most likely the address is banned, and asking on doesn't shorten that.
+// edgePause is how long everything waits after a 429 without any details: most likely the address is
+// banned, and more requests won't shorten the ban.
 const edgePause = time.Minute
 
 // ParseAnswer reads the limits out of an answer's headers (topics/rate-limits.mdx, "Header Format").

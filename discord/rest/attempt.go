@@ -5,9 +5,8 @@ import (
 	"sync"
 )
 
-// Attempt is one run of one handler for one event. Its requests carry it in
-// their context; the RoundTripper gives their messages nonces that a later
-// attempt repeats, and asks its gate before each write.
+// Attempt is one run of one handler for one event. Its requests carry it in their context. The RoundTripper gives
+// their messages nonces that a later attempt repeats, and checks the attempt's gate before each write.
 type Attempt struct {
 	bot, sid, handler string
 	seq               uint64
@@ -38,9 +37,8 @@ func NewAttempt(o AttemptOptions) *Attempt {
 	}
 }
 
-// Wait returns when every request of the attempt has its answer, or the context
-// is done. Done of an entry is proposed after it: a request on its way is an
-// effect whose outcome nobody knows yet.
+// Wait returns when every request of the attempt has its answer, or the context is done. An entry's Done
+// is proposed only afterwards, since the outcome of a request in flight is unknown.
 func (a *Attempt) Wait(ctx context.Context) error {
 	a.mu.Lock()
 	if a.pending == 0 {
@@ -60,7 +58,7 @@ func (a *Attempt) Wait(ctx context.Context) error {
 	}
 }
 
-// begin counts a request in. It works on nil.
+// begin counts a request as pending. It accepts a nil receiver.
 func (a *Attempt) begin() {
 	if a == nil {
 		return
@@ -70,7 +68,7 @@ func (a *Attempt) begin() {
 	a.pending++
 }
 
-// end counts it out.
+// end undoes begin.
 func (a *Attempt) end() {
 	if a == nil {
 		return
@@ -119,9 +117,8 @@ func AttemptFrom(ctx context.Context) *Attempt {
 	return a
 }
 
-// WithNonceKey returns a context whose messages take their nonce from the
-// author's key in place of the order of the calls: for handlers that don't call
-// in the same order each time. Two messages under one key to one channel are one message.
+// WithNonceKey returns a context whose messages derive their nonce from key instead of the order of the calls. It is
+// for handlers whose order varies between runs. Two messages with one key to one channel are one message.
 func WithNonceKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, nonceKey, key)
 }

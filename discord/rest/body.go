@@ -12,22 +12,21 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// maxBody bounds what is read of a message to put a nonce in: ten files of 10 MiB
-// and more (reference.mdx, "Uploading Files"). A larger one passes without.
+// maxBody bounds the message that is buffered to add a nonce. It fits more than ten files of 10 MiB
+// (reference.mdx, "Uploading Files"). A larger message is sent without a nonce.
 const maxBody = 128 << 20
 
-// maxField bounds the fields of a form that are read into memory by themselves.
+// maxField bounds each field of a form that is read into memory.
 const maxField = 8 << 20
 
-// enforced is what became of a message's nonce.
+// enforced is a message's body after the attempt to add a nonce.
 type enforced struct {
 	body []byte
 	safe bool // the body has a nonce that Discord enforces, so it may be sent twice
 }
 
-// addNonce puts nonce() and enforce_nonce into the body of a Create Message
-// request, unless it has a nonce, and makes the body repeatable. A body that it
-// can't read passes as it is: the API answers for it.
+// addNonce puts nonce() and enforce_nonce into the body of a Create Message request, unless it has a nonce, and makes
+// the body repeatable. A body that can't be parsed passes unchanged, for the API to reject.
 func addNonce(req *http.Request, nonce func() string) (safe bool, err error) {
 	if req.Body == nil || req.Body == http.NoBody {
 		return false, nil
@@ -58,7 +57,7 @@ func addNonce(req *http.Request, nonce func() string) (safe bool, err error) {
 	return done.safe, nil
 }
 
-// prefixed is a body of which the beginning was read already.
+// prefixed is a body with its already read start put back in front.
 type prefixed struct {
 	io.Reader
 	io.Closer
@@ -83,7 +82,7 @@ func addNonceJSON(raw []byte, nonce func() string) enforced {
 		return enforced{body: raw, safe: enforce.Bool()}
 	}
 	if enforce.Type == gjson.False && enforce.Exists() {
-		return enforced{body: raw} // the author says no
+		return enforced{body: raw} // the caller has opted out
 	}
 	if own.Exists() || enforce.Exists() {
 		return replaceNonce(body, nonce())
@@ -98,7 +97,7 @@ func addNonceJSON(raw []byte, nonce func() string) enforced {
 	return enforced{body: out, safe: true}
 }
 
-// replaceNonce sets the two fields where one of them is there already, empty.
+// replaceNonce sets the two fields in a body that has an empty nonce or an enforce_nonce already.
 func replaceNonce(body []byte, nonce string) enforced {
 	fields := map[string]json.RawMessage{}
 	if err := json.Unmarshal(body, &fields); err != nil {
@@ -124,8 +123,7 @@ func addNonceForm(raw []byte, boundary string, nonce func() string) (enforced, e
 	return enforced{body: out.Bytes(), safe: safe}, nil
 }
 
-// copyForm copies a form with a nonce added. Of its parts it holds in memory
-// those that may have one, up to maxField bytes.
+// copyForm copies a form and adds a nonce. It buffers only the parts that may hold a nonce, up to maxField bytes each.
 func copyForm(dst io.Writer, src io.Reader, boundary string, nonce func() string) (safe bool, err error) {
 	f := formNonce{w: multipart.NewWriter(dst), nonce: nonce}
 	if err := f.w.SetBoundary(boundary); err != nil {

@@ -12,19 +12,19 @@ type knowledge uint8
 
 const (
 	learning knowledge = iota // nothing yet: one request at a time until an answer tells
-	free                      // an answer came without limits: none are kept
+	free                      // an answer came without limits, so none are enforced
 	known                     // an answer told the counts
 )
 
-// flightTime is how long a request that was sent may take to be counted: what
-// a process sent that is gone is not known to have arrived before.
+// flightTime is how long a sent request may take until Discord counts it. The requests of a process that
+// is gone may arrive for this long.
 const flightTime = 500 * time.Millisecond
 
-// bucket keeps one limit: a bucket of Discord's for one top-level resource, or a
-// route for one resource while its bucket isn't known. It is pure: time comes in.
+// bucket enforces one limit: a Discord bucket for one top-level resource, or a route for one resource
+// while the route's bucket is unknown. It reads no clock.
 //
-// It is counted as a window and as one that refills, and the kind says which count
-// holds; both while that isn't known.
+// It is counted both as a window and as a refilling bucket. Its kind selects the count that applies; while
+// the kind is unknown, both do.
 type bucket struct {
 	key      bucketKey
 	state    knowledge
@@ -32,32 +32,32 @@ type bucket struct {
 	window   window
 	refill   refill
 	inflight int
-	stops    map[string]stop // by 429s: of the routes, or of all under ""
-	used     time.Time       // for the sweep
-	mode     *mode           // of the limiter
-	seen     time.Time       // the newest answer is to a request that was sent then or later
+	stops    map[string]stop // 429s in force, by route; "" for the whole bucket
+	used     time.Time       // last use, for the sweep
+	mode     *mode           // shared with the limiter
+	seen     time.Time       // earliest time at which the newest answered request was sent
 
 	queue []*waiter
 	timer *time.Timer
-	into  *bucket // the bucket that this one turned out to be
+	into  *bucket // the bucket that absorbed this one, or nil
 }
 
-// mode is what binds all buckets of a limiter for a while.
+// mode holds temporary restrictions on all buckets of a limiter.
 type mode struct {
-	held  bool // nothing goes before the cluster has told what it knows
-	alone bool // others count for themselves, too, so one request goes at a time
-	// sure: until a request has its answer that was sent after this, one goes at a time:
-	// a process that is gone may have used more than is known.
+	held  bool // nothing is sent until the other nodes have reported
+	alone bool // other nodes count separately, so send one request at a time
+	// A bucket sends one request at a time until a request sent after sure is answered, since a process
+	// that is gone may have used more than is known.
 	sure time.Time
 }
 
-// stop is a 429 that is obeyed.
+// stop is a wait imposed by a 429.
 type stop struct {
 	until time.Time
 	scope Scope
 }
 
-// bucketKey finds a bucket. Name is Discord's, or the route while that is unknown.
+// bucketKey identifies a bucket. name is Discord's name for it, or the route while that is unknown.
 type bucketKey struct {
 	name, major string
 	identity    Identity
@@ -91,13 +91,12 @@ func (b *bucket) room(now time.Time) int {
 	return min(b.window.places(now), b.refill.places(now)) - b.inflight
 }
 
-// next is the place in the queue of who goes next: the oldest whose route isn't stopped.
-// It is -1 if there is none.
+// next returns the index in the queue of the oldest waiter whose route isn't stopped, or -1.
 func (b *bucket) next(now time.Time) int {
 	return slices.IndexFunc(b.queue, func(w *waiter) bool { return !now.Before(b.stops[w.req.Route].until) })
 }
 
-// wakeAt is when waiting requests have a chance again without an answer coming; zero if unknown.
+// wakeAt is when a waiting request may next be sent if no answer arrives; zero if unknown.
 func (b *bucket) wakeAt(now time.Time) time.Time {
 	var at time.Time
 	later := func(t time.Time) {
@@ -143,7 +142,7 @@ func (b *bucket) earliest(now time.Time, n int, w *waiter) time.Time {
 		return at
 	}
 	if len(b.stops) > 0 {
-		n = 0 // those before it may be stopped, and this one not
+		n = 0 // the waiters ahead may be stopped while this one isn't
 	}
 	var next time.Time
 	if *b.kind == refilling || *b.kind == unsure && b.inflight > 0 { // an answer may tell that it refills
@@ -165,7 +164,7 @@ func (b *bucket) why(now time.Time, w *waiter) Scope {
 	return ScopeUser
 }
 
-// stopOf returns the 429 that binds a request for longest.
+// stopOf returns the longest stop that applies to a request.
 func (b *bucket) stopOf(r Request) stop {
 	all, own := b.stops[""], b.stops[r.Route]
 	if own.until.After(all.until) {
@@ -174,7 +173,7 @@ func (b *bucket) stopOf(r Request) stop {
 	return all
 }
 
-// observe takes in the end of a request of this bucket. The caller has lowered inflight.
+// observe records the end of a request of this bucket. The caller has lowered inflight.
 func (b *bucket) observe(now time.Time, w *waiter, a Answer) {
 	b.used = now
 	switch {
@@ -196,7 +195,7 @@ func (b *bucket) observe(now time.Time, w *waiter, a Answer) {
 	}
 }
 
-// uncounted takes in a request of which Discord's count isn't known.
+// uncounted records a request that ended without the bucket's headers.
 func (b *bucket) uncounted(now time.Time, a Answer) {
 	switch b.state {
 	case learning:
@@ -211,14 +210,14 @@ func (b *bucket) uncounted(now time.Time, a Answer) {
 	}
 }
 
-// lose takes in a request that may have been counted, at the latest at a moment.
+// lose records a request that Discord may have counted, no later than by.
 func (b *bucket) lose(by time.Time) {
 	b.window.lose(by)
 	b.refill.lose(by)
 }
 
-// aside is true for a 429 of a bucket with places left. It is about something else, such
-// as a channel's name, which only its route may change.
+// aside is true for a 429 from a bucket that has places left. Such a 429 is about another limit, such as
+// that on renaming a channel, and affects only its own route.
 func (a Answer) aside() bool {
 	return a.Status == http.StatusTooManyRequests && a.Bucket != "" && a.Remaining > 0
 }
@@ -232,7 +231,7 @@ func (b *bucket) block(now time.Time, r Request, a Answer) {
 	b.stop(route, stop{now.Add(a.RetryAfter + pad), a.Scope})
 }
 
-// stop has a route wait, or all.
+// stop makes a route wait, or the whole bucket if route is "".
 func (b *bucket) stop(route string, s stop) {
 	if b.stops == nil {
 		b.stops = map[string]stop{}
@@ -248,7 +247,7 @@ func (b *bucket) idle(now time.Time) bool {
 	return len(b.queue) == 0 && b.inflight == 0 && now.Sub(b.used) > keep && b.whole(now)
 }
 
-// whole is true if nothing that was counted binds the bucket any more.
+// whole is true if the bucket is fully replenished and not stopped.
 func (b *bucket) whole(now time.Time) bool {
 	for _, s := range b.stops {
 		if now.Before(s.until) {
@@ -258,7 +257,7 @@ func (b *bucket) whole(now time.Time) bool {
 	return now.After(b.window.resetAt) && now.After(b.refill.wholeAt) && b.window.places(now) == b.window.limit
 }
 
-// push puts a waiter into the queue, the oldest request first, and returns its place.
+// push inserts a waiter into the queue, oldest request first, and returns its index.
 func (b *bucket) push(w *waiter) int {
 	i, _ := slices.BinarySearchFunc(b.queue, w, func(a, b *waiter) int {
 		return a.req.Since.Compare(b.req.Since)
@@ -289,7 +288,7 @@ func (b *bucket) absorb(o *bucket) {
 	}
 }
 
-// self follows the way of a bucket that was absorbed.
+// self returns the bucket that has absorbed b, or else b.
 func (b *bucket) self() *bucket {
 	for b.into != nil {
 		b = b.into

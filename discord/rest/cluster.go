@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// Unlimited is a global limit that nothing reaches: from it on none is kept.
+// Unlimited is the value at and above which the global limit is not enforced.
 const Unlimited = 1 << 20
 
 const (
-	// retryTime is between two tries to reach the leader.
+	// retryTime is the delay between two tries to reach the leader.
 	retryTime = 20 * time.Millisecond
-	// aloneTime is how long there may be no leader to ask before a node counts for itself.
+	// aloneTime is how long a node waits for a reachable leader before it counts for itself.
 	aloneTime = time.Second
 )
 
-// errMoved says that somebody else counts by now.
+// errMoved means that the counting node has changed, so the request must ask again.
 var errMoved = errors.New("rest: another node counts by now")
 
 // Member is one process of the cluster.
@@ -26,13 +26,13 @@ type Member struct {
 	Inc uint64 // tells the processes of one node apart; rises
 }
 
-// Leader is the node that counts for all, as another one sees it.
+// Leader is a node's view of the leader, which counts for all nodes.
 type Leader struct {
 	Term uint64 // rises with each leader
 	ID   string // "" while none is known
-	// None says that nobody counts for others, now and not only for a moment.
+	// None says that no node counts for the others, and not just briefly as in an election.
 	None bool
-	// Nodes are those of the cluster that are up.
+	// Nodes are the cluster's nodes that are up.
 	Nodes []string
 }
 
@@ -49,7 +49,7 @@ type ClusterOptions struct {
 	Self Member
 	// Peers reaches the others.
 	Peers Peers
-	// GlobalPerSecond is the global limit of the whole cluster; from Unlimited on none is kept.
+	// GlobalPerSecond is the global limit of the whole cluster; Unlimited or more turns it off.
 	GlobalPerSecond int
 }
 
@@ -63,37 +63,37 @@ type Cluster struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	// here counts what this node sends, and all that the cluster sends if it leads. Its
-	// lock guards all that follows; nobody waits or calls a peer under it.
+	// here counts this node's requests and, on the leader, those of the whole cluster. Its lock also
+	// guards the fields below, and is never held while waiting or calling a peer.
 	here    *localLimiter
 	limit   int // the cluster's global limit
 	leader  Leader
 	role    role
-	changed chan struct{}   // closed and replaced when another one counts for this node
-	reach   context.Context // ends then, and when the leader is out of reach
+	changed chan struct{}   // closed and replaced when the leader or its reachability changes
+	reach   context.Context // canceled at such a change, and while the leader is unreachable
 	cut     context.CancelFunc
-	without time.Time            // since when there is no leader to ask; zero while there is
-	lost    map[string]time.Time // which nodes are out of reach, since when
+	without time.Time            // when the node lost its leader; zero while it has one
+	lost    map[string]time.Time // unreachable nodes, and since when
 
-	ids  uint64             // of the newest request
+	ids  uint64             // id of the newest request
 	out  map[uint64]*permit // requests that wait or are on the wire
-	ends []ended            // what the leader must hear
-	full bool               // it must hear all that this node knows
+	ends []ended            // ended requests not yet reported to the leader
+	full bool               // the leader needs a full report
 	wake chan struct{}      // capacity 1
 
 	guests  map[string]*guest // the other nodes, if this one leads
-	missing map[string]bool   // who hasn't told this leader yet what it knows
-	before  uint64            // the newest term known in which another one led before
-	led     uint64            // the newest term known whose leader has told what it knows
+	missing map[string]bool   // nodes that haven't reported to this leader yet
+	before  uint64            // the newest known term of a previous leader
+	led     uint64            // the newest known term whose leader's counts were handed on
 	barrier *time.Timer
 
 	invalid func(time.Time) int // invalid requests of this node; nil until bound
-	others  int                 // those of the other nodes
+	others  int                 // invalid requests of the other nodes
 
-	old map[string]time.Time // what limiters of the version before were granted
+	old map[string]time.Time // last grant to a limiter of the first release, by resource
 }
 
-// role is who counts for a node.
+// role says which node counts this node's requests.
 type role uint8
 
 const (
@@ -104,8 +104,8 @@ const (
 
 var _ Limiter = (*Cluster)(nil)
 
-// NewCluster returns the limiter of a node that knows no leader yet. Requests wait
-// for one for a second; then they are counted by this node for itself.
+// NewCluster returns the limiter of a node that knows no leader yet. Requests wait up to a second for a
+// leader; after that the node counts for itself.
 func NewCluster(o ClusterOptions) *Cluster {
 	c := &Cluster{
 		o: o, here: newLocalLimiter(0), changed: make(chan struct{}), lost: map[string]time.Time{},
@@ -119,8 +119,7 @@ func NewCluster(o ClusterOptions) *Cluster {
 	return c
 }
 
-// Close fails all requests that wait, of this node with ErrClosed, and waits for
-// the limiter's goroutines.
+// Close fails all waiting requests, this node's with ErrClosed, and waits for the limiter's goroutines.
 func (c *Cluster) Close() {
 	c.cancel()
 	c.here.close()
@@ -144,16 +143,15 @@ func (c *Cluster) SetGlobalPerSecond(n int) {
 // count returns how many buckets this node knows.
 func (c *Cluster) count() int { return c.here.count() }
 
-// bind says where this node's count of invalid requests is.
+// bind sets the function that returns this node's count of invalid requests.
 func (c *Cluster) bind(count func(time.Time) int) {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
 	c.invalid = count
 }
 
-// othersInvalid is how many invalid requests the other nodes have sent in the
-// last ten minutes. The limit is the address's (topics/rate-limits.mdx); the
-// nodes may share one, and a count that is too high is the safe mistake.
+// othersInvalid is how many invalid requests the other nodes have sent in the last ten minutes. The limit is per
+// address (topics/rate-limits.mdx). The nodes may share an address, and overcounting is the safe error.
 func (c *Cluster) othersInvalid() int {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
@@ -168,16 +166,16 @@ type permit struct {
 	c   *Cluster
 	id  uint64
 	req Request
-	w   *waiter // in this node's books; nil while it waits for the leader's answer
+	w   *waiter // its waiter in c.here; nil until the leader has answered
 }
 
 var _ Permit = (*permit)(nil)
 
-// flies is true if the request may be sent, or is.
+// flies is true if the request has been granted, so that it may be in flight.
 func (p *permit) flies() bool { return p.w != nil && p.w.stage == settled && p.w.err == nil }
 
-// Acquire implements Limiter. Interactions are this node's own business: they
-// have no global limit, and each has buckets that nobody else uses.
+// Acquire implements Limiter. Interactions are counted locally: they have no global limit, and each has
+// buckets of its own.
 func (c *Cluster) Acquire(ctx context.Context, r Request) (Permit, error) {
 	if r.Exempt {
 		return c.here.Acquire(ctx, r)
@@ -197,7 +195,7 @@ func (c *Cluster) Acquire(ctx context.Context, r Request) (Permit, error) {
 	}
 }
 
-// try asks who counts for this node now.
+// try asks the node that currently counts for a permit, once.
 func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 	c.here.mu.Lock()
 	if c.here.closed {
@@ -217,7 +215,7 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 		return p, c.unless(err, p)
 	}
 	if until, scope := c.here.stopped(r); until.After(now) {
-		// The question could overtake what the leader is told of this node's own 429.
+		// Wait out this node's own 429 here: the ask could reach the leader before the report of the 429.
 		w := c.here.waiter(ctx, r)
 		late := w.tooLate(now, until, scope)
 		c.here.mu.Unlock()
@@ -238,7 +236,7 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 	return p, c.unless(c.ask(ctx, reach, leader, term, p), p)
 }
 
-// unless forgets a request that failed to get its place.
+// unless forgets the request if err is set, and returns err.
 func (c *Cluster) unless(err error, p *permit) error {
 	if err != nil {
 		c.here.mu.Lock()
@@ -283,7 +281,7 @@ func (c *Cluster) ask(ctx, reach context.Context, leader string, term uint64, p 
 	return errMoved
 }
 
-// end has the leader hear of a request's end.
+// end queues the report of a request's end for the leader.
 func (c *Cluster) end(p *permit, a Answer) {
 	if len(c.ends) < maxEnds {
 		c.ends = append(c.ends, ended{p.id, p.req, a})
@@ -311,7 +309,7 @@ func (p *permit) Done(a Answer) {
 	}
 }
 
-// await waits for some time, or until another one counts.
+// await waits for d, or until the leader or its reachability changes.
 func (c *Cluster) await(ctx context.Context, d time.Duration) {
 	c.here.mu.Lock()
 	changed := c.changed

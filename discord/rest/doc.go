@@ -1,7 +1,6 @@
-// Package rest is an [http.RoundTripper] for Discord's REST API. It keeps the
-// limits that Discord publishes before Discord has to: buckets that are learnt
-// from the answers' headers, the global limit, and the count of invalid
-// requests that ends in a ban of the IP address (topics/rate-limits.mdx).
+// Package rest is an [http.RoundTripper] for Discord's REST API. It enforces Discord's published limits
+// before Discord has to: the buckets, learned from the answers' headers; the global limit; and the count
+// of invalid requests that ends in a ban of the IP address (topics/rate-limits.mdx).
 //
 // One request passes, in this order:
 //
@@ -12,8 +11,7 @@
 // The decision "may this request go now" is behind [Limiter], so that a limiter
 // for the whole cluster can take the place of the one for this node.
 //
-// What the package refuses to do: it knows no route by heart (an unknown one
-// passes like any other), it decodes no answer for the caller, it repeats no
-// request whose repetition could act twice, it sends the bot's token to no
-// other host than the API's, and it never shows a token in an error or a log.
+// The package has no list of routes (an unknown one passes like any other), decodes no answer for the
+// caller, retries no request that could then act twice, sends the bot's token only to the API's host, and
+// never shows a token in an error or a log.
 package rest

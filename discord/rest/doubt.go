@@ -8,16 +8,16 @@ import (
 	"go.uber.org/zap"
 )
 
-// selfPath is the route that answers 401 to a bad token only. Others do so for reasons
-// of their own: GET /oauth2/@me to every bot (api-docs#3945).
+// selfPath is the route that answers 401 only to a bad token. Other routes may do so for other reasons:
+// GET /oauth2/@me does for every bot (api-docs#3945).
 const selfPath = "/users/@me"
 
-// askAgain is the least time between two questions about a token: a client that keeps
-// using a route which refuses bots costs no more than that.
+// askAgain is the least time between two checks of the token. It bounds the cost of a client that keeps
+// calling a route that refuses bots.
 const askAgain = 10 * time.Second
 
-// unauthorized draws the conclusion of a 401: the token is given up if Discord refuses
-// it by itself. The caller gets its answer after that is known.
+// unauthorized handles a 401: the token is given up only if selfPath refuses it too. The caller gets its
+// answer after that check.
 func (c *call) unauthorized(now time.Time) {
 	t := c.t
 	if c.route.Method == http.MethodGet && c.route.Template == selfPath {
@@ -38,7 +38,7 @@ func (c *call) unauthorized(now time.Time) {
 	}
 }
 
-// askNow reports whether it is time to ask about a token, and notes that it is done.
+// askNow reports whether a check of the token is due, and if so records it as made.
 func (r *refusals) askNow(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -24,8 +24,8 @@ var ErrRateLimited = errors.New("rest: rate limited")
 // Discord bans the address for too many invalid ones.
 var ErrInvalidLimit = errors.New("rest: too many invalid requests")
 
-// ErrWebhookGone is returned, without anything being sent, for a webhook that
-// Discord has called unknown: using it again leads to a restriction.
+// ErrWebhookGone is returned, without anything being sent, for a webhook that Discord has reported as
+// unknown. Discord restricts clients that keep using one.
 var ErrWebhookGone = errors.New("rest: unknown webhook")
 
 // RateLimitError says that a request was not sent, or not repeated, because it
@@ -37,7 +37,7 @@ type RateLimitError struct {
 	Route string
 	// Scope says which limit is meant.
 	Scope Scope
-	// Invalid is true if it is the count of invalid requests that stands in the way.
+	// Invalid is true if the limit on invalid requests is the cause.
 	Invalid bool
 }
 

@@ -7,12 +7,10 @@ import (
 	"time"
 )
 
-// What is in this file serves requests that somebody else made and that are only
-// passed on: the proxy's.
+// This file serves the proxy, which forwards requests that its clients have made.
 
-// WithWaitUntil returns a context whose requests wait for limits until a moment
-// and no longer, however long their answers may take then. A request that would
-// have to wait longer fails at once with a [RateLimitError].
+// WithWaitUntil returns a context whose requests wait for limits no later than until; the answer may take
+// longer. A request that would have to wait longer fails at once with a [RateLimitError].
 func WithWaitUntil(ctx context.Context, until time.Time) context.Context {
 	return context.WithValue(ctx, waitKey, until)
 }
@@ -23,17 +21,16 @@ func waitUntil(ctx context.Context) time.Time {
 	return until
 }
 
-// AddNonce puts a nonce and enforce_nonce into the body of a Create Message
-// request, JSON or a form, and makes the body repeatable. It reads the body into
-// memory. A body with a nonce of its own, one that says enforce_nonce: false, and
-// one that can't be read pass as they are. It returns whether the message may be
-// sent twice and appear once.
+// AddNonce puts a nonce and enforce_nonce into the body of a Create Message request, JSON or a form, and
+// makes the body repeatable. It reads the body into memory. The body stays unchanged if it has its own
+// nonce, has enforce_nonce: false, or can't be parsed. safe reports whether the message appears once even
+// if it is sent twice.
 func AddNonce(req *http.Request, nonce string) (safe bool, err error) {
 	return addNonce(req, func() string { return nonce })
 }
 
-// AddNonceForm is AddNonce for a form that is copied while it is read; dst gets
-// it under the same boundary. Its files are not held in memory.
+// AddNonceForm is AddNonce for a streamed form, which it copies to dst with the same boundary. Files are
+// not held in memory.
 func AddNonceForm(dst io.Writer, src io.Reader, boundary, nonce string) (safe bool, err error) {
 	return copyForm(dst, src, boundary, func() string { return nonce })
 }

@@ -8,14 +8,14 @@ import (
 
 // guest is another node, as the leader sees it.
 type guest struct {
-	inc      uint64             // its process
-	heard    time.Time          // when it last said anything
-	taught   time.Time          // when it last heard of the buckets
-	requests map[uint64]*waiter // that wait here or are on the wire
+	inc      uint64             // incarnation of its process
+	heard    time.Time          // time of its last message
+	taught   time.Time          // when it was last sent the changed buckets
+	requests map[uint64]*waiter // its requests that wait here or are in flight
 	invalid  int                // its invalid requests of the last ten minutes
 }
 
-// granted returns those of its requests that may be on the wire.
+// granted returns the guest's requests that may be in flight.
 func (g *guest) granted() []*waiter {
 	var out []*waiter
 	for _, w := range g.requests {
@@ -26,8 +26,7 @@ func (g *guest) granted() []*waiter {
 	return out
 }
 
-// Handle takes in a message of another process's limiter. reply is called once,
-// at once or later, and must not block.
+// Handle handles a message from another process's limiter. reply is called once, at once or later, and must not block.
 func (c *Cluster) Handle(from Member, msg []byte, reply func([]byte, error)) {
 	var m message
 	if err := json.Unmarshal(msg, &m); err != nil || !m.valid() {
@@ -62,8 +61,8 @@ func (c *Cluster) Handle(from Member, msg []byte, reply func([]byte, error)) {
 	}
 }
 
-// guest returns what is known of another process; nil if this node doesn't lead, or
-// the process isn't its node's newest.
+// guest returns the record of another process, and creates it if needed. It returns nil if this node
+// doesn't lead, or if the node has a newer process.
 func (c *Cluster) guest(m Member, now time.Time) *guest {
 	g := c.guests[m.ID]
 	switch {
@@ -104,7 +103,7 @@ func (c *Cluster) admit(g *guest, q *ask, now time.Time, reply func([]byte, erro
 	c.here.enter(w, now)
 }
 
-// hear takes in what a guest tells.
+// hear applies a guest's tell.
 func (c *Cluster) hear(id string, g *guest, t *tell, now time.Time) {
 	g.invalid = t.Invalid
 	if t.Known != nil {
@@ -119,7 +118,7 @@ func (c *Cluster) hear(id string, g *guest, t *tell, now time.Time) {
 	for _, e := range t.Ends {
 		if w := g.requests[e.ID]; w != nil {
 			c.forget(g, e.ID, w, e.Answer, now)
-		} else if e.Answer.Bucket != "" { // another leader granted it: what it teaches counts
+		} else if e.Answer.Bucket != "" { // granted by another leader; its headers still count
 			w := c.here.book(e.Request, time.Time{})
 			c.here.done(w, e.Answer, now)
 		}
@@ -130,7 +129,7 @@ func (c *Cluster) hear(id string, g *guest, t *tell, now time.Time) {
 			open[id] = true
 		}
 		for id, w := range g.requests {
-			if id <= t.Newest && !open[id] { // its end was never heard of
+			if id <= t.Newest && !open[id] { // the report of its end was lost
 				c.forget(g, id, w, Answer{Fate: Lost}, now)
 			}
 		}
@@ -152,8 +151,8 @@ func (c *Cluster) forget(g *guest, id uint64, w *waiter, a Answer, now time.Time
 	w.settle(errMoved)
 }
 
-// dismiss ends what some of the guests have here. One that lives all the same and has
-// been silent counts for itself, or asks again.
+// dismiss drops the guests that gone selects, with their requests. A guest that was only silent counts for
+// itself or asks again.
 func (c *Cluster) dismiss(gone func(string, *guest) bool, now time.Time) {
 	for id, g := range c.guests {
 		if gone(id, g) {
@@ -163,7 +162,7 @@ func (c *Cluster) dismiss(gone func(string, *guest) bool, now time.Time) {
 	}
 }
 
-// drop ends all requests of a process that is gone: what it has sent may arrive yet.
+// drop ends all requests of a process that is gone. Those that it has sent may still reach Discord.
 func (c *Cluster) drop(g *guest, now time.Time) {
 	for id, w := range g.requests {
 		if w.stage != settled {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// invalidSlot is how finely the ten minutes of the invalid limit are counted.
+	// invalidSlot is the granularity at which the invalid limit's ten minutes are counted.
 	invalidSlot = 10 * time.Second
 	// invalidSlots is one more than ten minutes need: a request leaves the count late, never early.
 	invalidSlots = 61
@@ -20,15 +20,14 @@ type refusals struct {
 
 	mu     sync.Mutex // guards all below
 	slots  [invalidSlots]int
-	alarm  alarm // the last one
+	alarm  alarm // the level last reached
 	newest int64 // number of the newest slot, counted from start
 	start  time.Time
 	dead   [sha256.Size]byte // hash of the token that was refused
-	asked  time.Time         // when Discord was last asked about a token
+	asked  time.Time         // when the token was last checked
 	gone   map[string]time.Time
 }
 
-// newRefusals returns a count of nothing.
 func newRefusals(limit int) *refusals {
 	return &refusals{limit: limit, start: time.Now(), gone: map[string]time.Time{}}
 }
@@ -68,7 +67,7 @@ func (r *refusals) count(now time.Time) int {
 	return r.sum()
 }
 
-// alarm is how far the count has come.
+// alarm is the level that the count has reached.
 type alarm uint8
 
 const (
@@ -77,8 +76,8 @@ const (
 	invalidAll        // the limit
 )
 
-// rise returns the alarm that a count is the first to reach, else invalidNone. A
-// count that has fallen may reach it again.
+// rise returns the level that count n has newly reached, or invalidNone. After the count has fallen, a
+// level can be reported again.
 func (r *refusals) rise(n int) alarm {
 	level := invalidNone
 	switch {
@@ -97,9 +96,8 @@ func (r *refusals) rise(n int) alarm {
 	return level
 }
 
-// wait returns how long no request may be sent: until the count, with what other
-// nodes count, is below the limit. How theirs falls is their business: where ours
-// can't bring it down, it is looked at again after a slot.
+// wait returns how long no request may be sent: until this node's count plus others is below the limit.
+// When others will fall is unknown, so if the local count alone can't get there, wait returns one slot.
 func (r *refusals) wait(now time.Time, others int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -127,7 +125,7 @@ func (r *refusals) refuseToken(token string) {
 	r.dead = sha256.Sum256([]byte(token))
 }
 
-// tokenRefused is true for a token that Discord has refused by itself.
+// tokenRefused is true for a token that Discord has refused on selfPath.
 func (r *refusals) tokenRefused(token string) bool {
 	sum := sha256.Sum256([]byte(token))
 	r.mu.Lock()

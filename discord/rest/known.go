@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// names is what is the same for all resources.
+// names is what the limiter has learned that holds for all resources.
 type names struct {
-	Routes map[string]string // what Discord calls the bucket of a route
-	Kinds  map[string]kind   // of the buckets of a name, if known
+	Routes map[string]string // Discord's bucket name, by route
+	Kinds  map[string]kind   // kind by bucket name, where known
 }
 
-// named says how much this node knows of them.
+// named returns how many routes and kinds this node knows.
 func (l *localLimiter) named() int {
 	n := len(l.routes)
 	for _, of := range l.kinds {
@@ -23,7 +23,7 @@ func (l *localLimiter) named() int {
 	return n
 }
 
-// names returns what this node knows of them.
+// names returns the routes and kinds that this node knows.
 func (l *localLimiter) names() names {
 	n := names{Routes: maps.Clone(l.routes), Kinds: map[string]kind{}}
 	for name, of := range l.kinds {
@@ -34,7 +34,7 @@ func (l *localLimiter) names() names {
 	return n
 }
 
-// hearNames takes in what another node knows of them.
+// hearNames merges the routes and kinds that another node knows.
 func (l *localLimiter) hearNames(n names, now time.Time) {
 	for route, name := range n.Routes {
 		if _, ok := l.routes[route]; !ok {
@@ -48,18 +48,18 @@ func (l *localLimiter) hearNames(n names, now time.Time) {
 	}
 }
 
-// report is what a node tells a new leader. Times are from the sending on.
+// report is what a node tells a new leader. Times are relative to the moment of sending.
 type report struct {
 	Names   names
 	Buckets []bucketReport
 	Flights []flight
-	Before  uint64          // the newest term of another leader that the node knew
-	Led     uint64          // the newest in which it led itself, or was told all by who did
-	Resting [identities]int // places of the global limit that requests have had within a second
-	Sure    time.Duration   `json:",omitempty"` // how long ago that was, see mode; 0 for never
+	Before  uint64          // the newest term of a previous leader that the node knew
+	Led     uint64          // the newest term in which it led, or that it got a full report on
+	Resting [identities]int // places of the global limit that ended requests still hold
+	Sure    time.Duration   `json:",omitempty"` // age of mode.sure; 0 if unset
 }
 
-// bucketReport is what a node knows of a bucket, in both counts.
+// bucketReport is what a node knows of a bucket, both as a window and as a refilling bucket.
 type bucketReport struct {
 	Name, Major          string
 	Identity             Identity
@@ -70,17 +70,16 @@ type bucketReport struct {
 	Lost                 []time.Duration `json:",omitempty"`
 	WholeIn, Least, Most time.Duration
 	Unseen               int           `json:",omitempty"`
-	Seen                 time.Duration `json:",omitempty"` // how long ago that was, see bucket; 0 for never
+	Seen                 time.Duration `json:",omitempty"` // age of bucket.seen; 0 if unset
 }
 
-// stopReport is a 429 that is obeyed.
+// stopReport is a stop in a report.
 type stopReport struct {
 	For   time.Duration
 	Scope Scope
 }
 
-// tell returns what this node's buckets and lanes say. Buckets that are whole are
-// learnt anew with the next request.
+// tell reports this node's buckets and lanes. It omits whole buckets, which the next request learns again.
 func (l *localLimiter) tell(now time.Time) *report {
 	k := &report{Names: l.names()}
 	for _, b := range l.buckets {
@@ -95,7 +94,7 @@ func (l *localLimiter) tell(now time.Time) *report {
 	return k
 }
 
-// ago tells a moment to another node, whose clock is another.
+// ago turns a time into an age, since nodes share no clock. Only the zero time gives 0.
 func ago(now, at time.Time) time.Duration {
 	if at.IsZero() {
 		return 0
@@ -112,7 +111,7 @@ func (b *bucket) tell(now time.Time) bucketReport {
 		WholeIn: r.wholeAt.Sub(now), Least: r.least, Most: r.most, Unseen: len(r.lost), Seen: ago(now, b.seen),
 	}
 	if w.ours {
-		k.Reset = 0 // our clock says nothing to another node
+		k.Reset = 0 // the local clock means nothing to another node
 	}
 	for _, at := range w.lost {
 		k.Lost = append(k.Lost, at.Sub(now))
@@ -125,7 +124,7 @@ func (b *bucket) tell(now time.Time) bucketReport {
 	return k
 }
 
-// hear takes in what another node knows.
+// hear merges another node's report.
 func (l *localLimiter) hear(k *report, now time.Time) {
 	l.hearNames(k.Names, now)
 	l.hearBuckets(k.Buckets, now)
@@ -137,7 +136,7 @@ func (l *localLimiter) hear(k *report, now time.Time) {
 	}
 }
 
-// hearBuckets takes in what another node knows of buckets.
+// hearBuckets merges another node's reports of buckets.
 func (l *localLimiter) hearBuckets(known []bucketReport, now time.Time) {
 	for _, b := range known {
 		if b.Identity < identities && b.Limit > 0 {
@@ -146,8 +145,8 @@ func (l *localLimiter) hearBuckets(known []bucketReport, now time.Time) {
 	}
 }
 
-// changed returns the buckets in which something has ended since. It leaves out the lost,
-// which would count once more each time.
+// changed reports the buckets used since a time. It omits lost requests, which the receiver would count
+// again with each report.
 func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	var out []bucketReport
 	for _, b := range l.buckets {
@@ -160,8 +159,7 @@ func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	return out
 }
 
-// hear takes in what another node knows of the bucket: in each count what leaves the
-// least room.
+// hear merges another node's report of the bucket. For each count it keeps the value that leaves less room.
 func (b *bucket) hear(now time.Time, k bucketReport) {
 	for route, s := range k.Stops {
 		b.stop(route, stop{now.Add(s.For), s.Scope})
@@ -186,7 +184,7 @@ func (w *window) hear(now time.Time, k bucketReport) {
 	switch {
 	case k.Reset > w.reset+sameWindow:
 		w.limit, w.remaining, w.reset, w.resetAt, w.rolled = k.Limit, k.Remaining, k.Reset, resetAt, false
-	case w.rolled || k.Reset < w.reset-sameWindow: // of a window that is over, as in count
+	case w.rolled || k.Reset < w.reset-sameWindow: // a past window; ignored, as in count
 	default:
 		w.remaining = min(w.remaining, k.Remaining)
 	}

@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// lane keeps the global limit of one identity. It is pure: time comes in.
+// lane enforces the global limit of one identity. It reads no clock.
 //
-// A place is taken while its request is in flight and for a second after its
-// answer. Discord counts the request somewhere between the two, so no second of
-// Discord's clock, wherever it begins, sees more than limit requests; a window
-// counted from the sending would let a slow request and the next window's first
-// fall together. The price is the latency: limit/(1 s + latency) requests a second.
+// A request holds a place while it is in flight and for a second after its answer. Discord counts the
+// request some time between sending and answer, so no second on Discord's clock sees more than limit
+// requests. A window counted from the sending would let a slow request and the next window's first one
+// arrive together. The price is throughput: limit/(1 s + latency) requests a second.
 type lane struct {
-	none     bool // no limit is kept
+	none     bool // no limit is enforced
 	limit    int  // how many places there are
 	inflight int
-	spare    int         // places that are left for the next leader, which needs them when this one dies
-	heir     time.Time   // until when this one uses them itself
-	cooling  []time.Time // when the places of the answered are free again, ascending
+	spare    int         // places reserved for the next leader, in case this one dies
+	heir     time.Time   // until then this leader, being new, may use the spare places
+	cooling  []time.Time // when the places of ended requests become free, ascending
 	blocked  time.Time
 	scope    Scope
 
@@ -43,7 +42,7 @@ func (l *lane) available(now time.Time) int {
 	}
 }
 
-// wakeAt is when waiting requests have a chance again without an answer coming; zero if unknown.
+// wakeAt is when a waiting request may next be sent if no answer arrives; zero if unknown.
 func (l *lane) wakeAt(now time.Time) time.Time {
 	switch {
 	case now.Before(l.blocked):
@@ -83,7 +82,7 @@ func (l *lane) done(now time.Time, a Answer) {
 	}
 }
 
-// rest takes places that are free again at a moment.
+// rest holds n places until a time.
 func (l *lane) rest(n int, until time.Time) {
 	if !l.none && n > 0 {
 		i, _ := slices.BinarySearchFunc(l.cooling, until, time.Time.Compare)

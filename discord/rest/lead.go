@@ -8,12 +8,11 @@ import (
 )
 
 const (
-	// barrierTime bounds how long a new leader waits for what the others know. They
-	// tell at once, but a lost packet or a slow disk takes its time, and what isn't
-	// waited for costs a 429. Nodes that are out of reach are not waited for.
+	// barrierTime bounds how long a new leader waits for the other nodes' reports. They report at once,
+	// but a lost packet or a slow disk delays a report, and a missed one can cost a 429. Unreachable nodes
+	// are not waited for.
 	barrierTime = 250 * time.Millisecond
-	// laneRest is how long the second may last in which Discord counts what a
-	// process has sent that is gone.
+	// laneRest is how long the requests of a process that is gone may still count against the global limit.
 	laneRest = flightTime + laneWindow + pad
 )
 
@@ -40,8 +39,8 @@ func (c *Cluster) SetLeader(l Leader) {
 	}
 }
 
-// SetReachable says whether a node answers. Requests don't wait for one that
-// doesn't. Nodes are taken to be in reach until they are said not to be.
+// SetReachable says whether a node answers. Requests don't wait for a node that doesn't. Nodes are
+// reachable by default.
 func (c *Cluster) SetReachable(id string, ok bool) {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
@@ -62,19 +61,18 @@ func (c *Cluster) SetReachable(id string, ok bool) {
 	if c.role != leading {
 		return
 	}
-	if ok && now.Sub(since) >= aloneTime { // it has counted for itself
+	if ok && now.Sub(since) >= aloneTime { // the node has been counting for itself
 		for _, l := range c.here.lanes[:identities] {
 			l.rest(c.share(), now.Add(laneRest))
 		}
 	}
 	if !ok {
-		c.lower(now) // the barrier may have waited for it
+		c.lower(now) // the barrier may be waiting for that node
 	}
 	c.setLanes(now)
 }
 
-// renew takes in that there is another leader, or that the same one came in or out
-// of reach.
+// renew handles a change of the leader, or of the leader's reachability.
 func (c *Cluster) renew(now time.Time) {
 	c.cut()
 	c.reach, c.cut = context.WithCancel(c.ctx)
@@ -93,7 +91,7 @@ func (c *Cluster) renew(now time.Time) {
 	c.nudge()
 }
 
-// look finds out who counts for this node.
+// look updates this node's role.
 func (c *Cluster) look(now time.Time) {
 	next := following
 	switch {
@@ -115,7 +113,7 @@ func (c *Cluster) look(now time.Time) {
 	c.setLanes(now)
 }
 
-// resign lets go of what others have on the wire: they tell the next leader.
+// resign ends a leadership. It forgets the guests' requests in flight, which they report to the next leader.
 func (c *Cluster) resign(now time.Time) {
 	c.here.mode.held = false
 	c.dismiss(func(id string, _ *guest) bool { return !slices.Contains(c.leader.Nodes, id) || !c.lost[id].IsZero() }, now)
@@ -128,8 +126,7 @@ func (c *Cluster) resign(now time.Time) {
 	c.barrier.Stop()
 }
 
-// takeOver begins a leadership: nothing goes before the others have told what they
-// know, for a moment.
+// takeOver begins a leadership. It holds all requests until the other nodes have reported, for at most barrierTime.
 func (c *Cluster) takeOver(now time.Time) {
 	c.missing = map[string]bool{}
 	for _, id := range c.leader.Nodes {
@@ -147,7 +144,7 @@ func (c *Cluster) takeOver(now time.Time) {
 	c.lower(now)
 }
 
-// lower lifts the barrier if nobody in reach is missing.
+// lower lifts the barrier if every reachable node has reported.
 func (c *Cluster) lower(now time.Time) {
 	for id := range c.missing {
 		if _, lost := c.lost[id]; !lost {
@@ -157,7 +154,7 @@ func (c *Cluster) lower(now time.Time) {
 	c.lift(now)
 }
 
-// lift lets requests go.
+// lift lifts the barrier and releases the held requests.
 func (c *Cluster) lift(now time.Time) {
 	if !c.here.mode.held || c.here.closed {
 		return
@@ -173,10 +170,10 @@ func (c *Cluster) lift(now time.Time) {
 	}
 }
 
-// doubt takes in that somebody hasn't told what it knows, or the last leader hasn't. It may
-// be dead: what it has sent may arrive yet, and has used nobody knows how much.
+// doubt handles a missing report, from a node or from the last leader. That node may be dead: its requests
+// may still reach Discord, and have used an unknown part of the limits.
 func (c *Cluster) doubt(now time.Time) {
-	again := c.here.mode.sure.Add(laneRest).After(now) // whoever led before may have used the spare places, too
+	again := c.here.mode.sure.Add(laneRest).After(now) // the previous leader may have used the spare places, too
 	c.here.mode.sure = now.Add(flightTime)
 	for _, l := range c.here.lanes[:identities] {
 		n := c.limit - l.used(now)
@@ -188,8 +185,8 @@ func (c *Cluster) doubt(now time.Time) {
 	}
 }
 
-// share is how many places of a lane a node takes that can't ask for any: less
-// than its part, since the others go on.
+// share is how many places of a lane a node takes when it can't ask the leader. It is less than an equal
+// part, since the other nodes keep sending.
 func (c *Cluster) share() int { return max(c.limit/(len(c.leader.Nodes)+1), 1) }
 
 // setLanes sets how much of the global limit this node hands out.

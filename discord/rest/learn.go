@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// find returns the bucket of a request: Discord's if the route's is known, else
-// one of the route's own until an answer names it. The caller holds the lock.
+// find returns a request's bucket: Discord's if it is known for the route, or else a provisional one for
+// the route alone. The caller holds the lock.
 func (l *localLimiter) find(r Request) *bucket {
 	key := bucketKey{name: r.Route, major: r.Major, identity: r.Identity, exempt: r.Exempt, provisional: true}
 	if hash, ok := l.routes[r.Route]; ok {
@@ -28,7 +28,7 @@ func (l *localLimiter) get(key bucketKey) *bucket {
 	return b
 }
 
-// kindOf returns the kind of the buckets that have a name.
+// kindOf returns the kind shared by all buckets with the key's name.
 func (l *localLimiter) kindOf(key bucketKey) *kind {
 	if key.provisional {
 		return new(kind)
@@ -44,8 +44,8 @@ func (l *localLimiter) kindOf(key bucketKey) *kind {
 	return k
 }
 
-// learn takes in that a request of bucket b was counted in the bucket that
-// Discord calls hash, and returns that one. Routes that share it share a queue from then on.
+// learn records that Discord counted a request of b in the bucket named hash, and returns that bucket.
+// Routes that share a bucket share its queue from then on.
 func (l *localLimiter) learn(b *bucket, r Request, hash string, now time.Time) *bucket {
 	key := bucketKey{name: hash, major: r.Major, identity: r.Identity, exempt: r.Exempt}
 	if b.key == key {
@@ -86,7 +86,7 @@ func (l *localLimiter) settleRoute(route, hash string, now time.Time) {
 		learnt := bucketKey{name: hash, major: key.major, identity: key.identity, exempt: key.exempt}
 		if other, ok := l.buckets[learnt]; ok {
 			other.absorb(b)
-			l.pump(other, now) // its timer is for both now
+			l.pump(other, now) // its timer now serves both queues
 			continue
 		}
 		b.key, b.kind = learnt, l.kindOf(learnt)
@@ -106,8 +106,8 @@ func (l *localLimiter) moveRoute(from, to *bucket, route string) {
 	})
 }
 
-// sweep forgets idle buckets once there are many: each webhook and each
-// interaction has its own. The wait for the next sweep grows with what is kept.
+// sweep forgets idle buckets once there are many: each webhook and each interaction has its own. The next
+// sweep comes when the number of buckets has doubled.
 func (l *localLimiter) sweep(now time.Time) {
 	if len(l.buckets) < l.sweepAt {
 		return

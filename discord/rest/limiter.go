@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// Limiter decides when a request may go on the wire. The one of this package
-// counts for one node; a cluster's asks the leader.
+// Limiter decides when a request may go on the wire. The default one counts for a single node; [Cluster] asks the
+// leader.
 type Limiter interface {
-	// Acquire returns once the request may be sent. It keeps the order of the
-	// requests' ages within a bucket, and lets no bucket wait for another. If the wait
-	// would outlast the context's deadline it returns a *RateLimitError at once.
-	// It is safe for concurrent use.
+	// Acquire returns once the request may be sent. Within a bucket the oldest request goes first, and no
+	// bucket waits for another. If the wait would outlast the context's deadline it returns a
+	// *RateLimitError at once. It is safe for concurrent use.
 	Acquire(ctx context.Context, r Request) (Permit, error)
 }
 
@@ -21,8 +20,8 @@ type Permit interface {
 	Done(a Answer)
 }
 
-// Identity is whose limits a request counts for: limits are counted by what
-// authorizes the request (topics/rate-limits.mdx).
+// Identity selects the limits that a request counts against: Discord counts them per credential
+// (topics/rate-limits.mdx).
 type Identity uint8
 
 // The identities of a request.
@@ -35,17 +34,16 @@ const (
 
 // Request is what a Limiter needs to know of a request.
 type Request struct {
-	// Route names the method and template: what a bucket is learnt for.
+	// Route is the method and template. Buckets are learned per Route.
 	Route string
 	// Major is the top-level resource.
 	Major string
-	// Identity is whose limits count.
+	// Identity selects the limits that apply.
 	Identity Identity
-	// Exempt is true for what the global limit doesn't bind.
+	// Exempt is true if the global limit doesn't apply.
 	Exempt bool `json:"-"`
-	// Since is when the request began to wait: who has waited for longest goes
-	// first. A repeated request keeps it, and so its place. No two requests of one
-	// RoundTripper have the same. Another node is told the age, never the time.
+	// Since is when the request began to wait; the oldest goes first. A retry keeps it, and so keeps its
+	// position. It is unique within a RoundTripper. Other nodes are sent the age, never the time.
 	Since time.Time `json:"-"`
 	// Template is shown in errors.
 	Template string `json:"-"`

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// maxRoutes bounds what is learnt of routes: foreign clients may ask for any path.
+	// maxRoutes bounds the learned routes, since the proxy's clients may ask for any path.
 	maxRoutes = 4096
-	// firstSweep is the count of buckets at which idle ones are first looked for.
+	// firstSweep is the number of buckets that triggers the first sweep.
 	firstSweep = 1024
-	// exemptLane is the lane of what no global limit binds.
+	// exemptLane is the lane of requests that are exempt from the global limit.
 	exemptLane = identities
 )
 
@@ -46,7 +46,7 @@ func newLocalLimiter(globalPerSecond int) *localLimiter {
 	return l
 }
 
-// setGlobal changes the global limit. Who waits may go at once if it has risen.
+// setGlobal changes the global limit. If it has risen, waiting requests may go at once.
 func (l *localLimiter) setGlobal(perSecond int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,8 +97,7 @@ func (l *localLimiter) wait(ctx context.Context, w *waiter) (Permit, error) {
 	return w, nil
 }
 
-// enter puts a waiter into its bucket's queue, unless it would wait there in
-// vain. The caller holds the lock.
+// enter puts a waiter into its bucket's queue, or fails it if it would miss its deadline. The caller holds the lock.
 func (l *localLimiter) enter(w *waiter, now time.Time) {
 	if l.closed {
 		w.settle(ErrClosed)
@@ -126,7 +125,7 @@ func (l *localLimiter) leave(w *waiter) bool {
 	return true
 }
 
-// withdraw takes a waiter out that isn't settled.
+// withdraw removes an unsettled waiter from its queue.
 func (l *localLimiter) withdraw(w *waiter, now time.Time) {
 	b := w.bucket.self()
 	if w.stage == inLane {
@@ -156,7 +155,7 @@ func (l *localLimiter) book(r Request, placed time.Time) *waiter {
 	return w
 }
 
-// evict has all who wait ask whoever counts now, but those who need no other node.
+// evict fails all waiters with errMoved, so that they ask the node that counts now. Exempt waiters stay.
 func (l *localLimiter) evict() {
 	var out []*waiter
 	for key, b := range l.buckets {
@@ -185,14 +184,14 @@ func (w *waiter) Done(a Answer) {
 	l.done(w, a, time.Now())
 }
 
-// done takes in the end of a request.
+// done records the end of a request.
 func (l *localLimiter) done(w *waiter, a Answer, now time.Time) {
 	l.counted(w, a, now)
 	l.leaveLane(w.lane, a, now)
 	l.sweep(now)
 }
 
-// counted takes in the end of a request in its bucket.
+// counted records the end of a request in its bucket.
 func (l *localLimiter) counted(w *waiter, a Answer, now time.Time) {
 	b := w.bucket.self()
 	b.inflight--
@@ -208,7 +207,7 @@ func (l *localLimiter) counted(w *waiter, a Answer, now time.Time) {
 	l.pump(b.self(), now)
 }
 
-// leaveLane gives the place of a request back that has its answer.
+// leaveLane records the end of a request in its lane.
 func (l *localLimiter) leaveLane(own *lane, a Answer, now time.Time) {
 	own.done(now, a)
 	if a.Status == http.StatusTooManyRequests {
@@ -217,13 +216,13 @@ func (l *localLimiter) leaveLane(own *lane, a Answer, now time.Time) {
 	l.pumpLane(own, now)
 }
 
-// limited obeys a 429 that is about more than a bucket, and fails at once
-// whoever would have to wait too long after it.
+// limited obeys a 429 that is about more than a bucket, and at once fails the waiters that would now miss their
+// deadlines.
 func (l *localLimiter) limited(own *lane, a Answer, now time.Time) {
 	switch a.Scope {
 	case ScopeGlobal:
 		own.block(now, a)
-	case ScopeEdge: // the address is meant, so nobody is exempt
+	case ScopeEdge: // applies to the address, so no lane is exempt
 		for _, lane := range l.lanes {
 			lane.block(now, a)
 		}
@@ -247,8 +246,7 @@ func (l *localLimiter) pump(b *bucket, now time.Time) {
 	l.arm(&b.timer, len(b.queue) > 0 && !b.mode.held, b.wakeAt(now), now, func(now time.Time) { l.pump(b.self(), now) })
 }
 
-// enterLane puts a waiter that has its place in a bucket into its lane, unless
-// it would wait there in vain.
+// enterLane moves a waiter that has its place in a bucket to its lane, or fails it if it would miss its deadline.
 func (l *localLimiter) enterLane(w *waiter, now time.Time) {
 	w.stage = inLane
 	if w.tooLate(now, w.lane.earliest(now, len(w.lane.queue), w), w.lane.scope) {
@@ -266,11 +264,11 @@ func (l *localLimiter) pumpLane(lane *lane, now time.Time) {
 		lane.inflight++
 		w.settle(nil)
 	}
-	lane.used(now) // forgets the places that are free again: no timer is for them
+	lane.used(now) // drops the places that are free again, so that no timer is set for them
 	l.arm(&lane.timer, len(lane.queue) > 0, lane.wakeAt(now), now, func(now time.Time) { l.pumpLane(lane, now) })
 }
 
-// arm sets a queue's timer for when it has a chance again, or stops it.
+// arm sets a queue's timer to at, or stops it if there is nothing to wait for.
 func (l *localLimiter) arm(t **time.Timer, waiting bool, at, now time.Time, pump func(time.Time)) {
 	if !waiting || at.IsZero() || l.closed {
 		if *t != nil {
@@ -289,7 +287,7 @@ func (l *localLimiter) arm(t **time.Timer, waiting bool, at, now time.Time, pump
 	})
 }
 
-// close fails all who wait.
+// close fails all waiters.
 func (l *localLimiter) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"encoding/binary"
 )
 
-// NonceParts is what makes a message's nonce. The body isn't in it: when a
-// handler runs again and words its answer differently, the first message stands.
+// NonceParts are the inputs of a message's nonce. The body isn't one of them: if a handler runs again and
+// words its answer differently, the first message stands.
 type NonceParts struct {
 	Bot     string // the bot's name in the cluster
 	SID     string // the gateway session that the event came from

@@ -5,24 +5,23 @@ import (
 	"time"
 )
 
-// This file answers limiters of the version before, in which each node kept some of the
-// buckets: so much that none of their requests waits for ever. Once no such node can be
-// in a cluster it can go.
+// This file answers limiters of the first release, in which each node kept some of the buckets. It does
+// just enough that none of their requests waits forever. It can go once no such node can be in a cluster.
 
 const (
-	// oldPatience is after how long one hears that a bucket isn't here. It asks again until
-	// a second is over, and counts for itself then.
+	// oldPatience delays the answer that a bucket isn't here. The old limiter retries for a second, and
+	// then counts for itself.
 	oldPatience = 200 * time.Millisecond
-	// oldPace is between two requests to one resource that are granted to them.
+	// oldPace is the least time between two grants to old limiters for one resource.
 	oldPace = time.Second
 )
 
-// AnswerOld answers a message of such a limiter. If it returns something, that is to be
-// told to it: that this node is there, and takes its share of the global limit.
+// AnswerOld answers a message from a limiter of the first release. A non-nil result is a message that the
+// caller must send to that limiter: this node is up, and takes its share of the global limit.
 func (c *Cluster) AnswerOld(msg []byte, reply func([]byte, error)) []byte {
 	const (
 		acquire, tell, lane = 1, 2, 3 // kinds of messages
-		inform              = 3       // what is told at a change of the nodes
+		inform              = 3       // the tell that is sent when the nodes change
 		granted, moved      = 0, 2    // kinds of answers
 	)
 	if len(msg) == 0 {
@@ -47,8 +46,8 @@ func (c *Cluster) AnswerOld(msg []byte, reply func([]byte, error)) []byte {
 	return nil
 }
 
-// oldQuestion returns what a question says of the asker's view of the cluster, and for
-// which resource it is; "" if it can't be read.
+// oldQuestion returns the asker's view of the cluster and the resource that it asks for. The resource is
+// "" if the question can't be read.
 func oldQuestion(b []byte) (view []byte, resource string) {
 	_, n := binary.Uvarint(b)
 	if n <= 0 || len(b) < n+8 {
@@ -62,7 +61,7 @@ func oldQuestion(b []byte) (view []byte, resource string) {
 	return view, string(b) // the route is in it, too
 }
 
-// oldMay is true if no request like this was granted a moment ago.
+// oldMay grants a request, unless one for the same resource was granted within oldPace.
 func (c *Cluster) oldMay(resource string) bool {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
@@ -82,10 +81,10 @@ func (c *Cluster) informOld() []byte {
 	c.here.mu.Lock()
 	share := uint64(c.share())
 	c.here.mu.Unlock()
-	b := binary.AppendUvarint([]byte{2}, uint64(time.Now().UnixNano())) // numbers rise, over all processes
-	b = append(b, 3, 0)                                                 // an inform, of no view
+	b := binary.AppendUvarint([]byte{2}, uint64(time.Now().UnixNano())) // rises across processes
+	b = append(b, 3, 0)                                                 // an inform with an empty view
 	b = append(b, make([]byte, 8)...)
-	b = binary.AppendUvarint(b, uint64((10 * time.Minute).Microseconds())) // nobody has died since
+	b = binary.AppendUvarint(b, uint64((10 * time.Minute).Microseconds())) // time since the last death
 	b = append(b, 0, byte(identities))
 	for i := range identities {
 		b = append(b, byte(i), 1)

@@ -32,28 +32,26 @@ type Options struct {
 	// Dial replaces the TCP dial of the default Transport if it is set.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Limiter decides when a request may go; by default one for this node alone.
-	// Its owner closes it.
+	// The caller closes it.
 	Limiter Limiter
 	// GlobalPerSecond is the bot's global limit; by default 50.
 	GlobalPerSecond int
 	// UserAgent must begin with "DiscordBot" (reference.mdx, "User Agent").
 	UserAgent string
-	// MaxRetries is how often a request that may be repeated is repeated after a
-	// 5xx or a broken connection; by default 3, and none if negative.
+	// MaxRetries is how often a repeatable request is retried after a 5xx or a broken connection; by
+	// default 3, and never if negative.
 	MaxRetries int
-	// MaxWait bounds the wait for a limit of requests whose context has no
-	// deadline. Zero: no bound.
+	// MaxWait bounds how long a request waits for limits if its context has no deadline. Zero: no bound.
 	MaxWait time.Duration
 	// InvalidLimit is the count of invalid requests in ten minutes at which
 	// requests stop; by default 9,000, since others may share the address.
 	InvalidLimit int
-	// Gate is asked right before each write (anything but GET and HEAD) goes on
-	// the wire. Its error fails the request, unsent: a node that isn't fresh is quiet.
+	// Gate is called right before each write (anything but GET and HEAD) goes on the wire. Its error fails
+	// the request unsent, which keeps a node that isn't fresh from writing.
 	Gate func(context.Context) error
-	// OnAnswer, if set, is told of each request that went on the wire, repeated ones
-	// included: the answer's status, or 0 if none came, the time from the sending to the
-	// answer's headers, and for how long the request had waited for limits before. It
-	// must not block.
+	// OnAnswer, if set, is called for each request that went on the wire, retries included. It gets the
+	// answer's status (0 if none came), the time from sending to the answer's headers, and the time spent
+	// waiting for limits. It must not block.
 	OnAnswer func(status int, took, waited time.Duration)
 	// Logger gets a warning about 429s, one a minute for each scope; by default nothing
 	// is logged.

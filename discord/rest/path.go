@@ -7,16 +7,15 @@ import (
 	"strings"
 )
 
-// ErrPath is returned, without anything being sent, for a path whose values would make
-// it that of another route: an emoji, a code or a token with a slash or a question mark,
-// or one that is empty.
+// ErrPath is returned, without anything being sent, for a path whose values would turn it into another
+// route: an emoji, code or token that is empty or has a slash or a question mark.
 var ErrPath = errors.New("rest: a value can't be a part of a path")
 
-// CheckPath compares a path, which may have a query, with the route that it was made of,
-// such as "/invites/{code}", and returns it as it can be sent. Its error names the value
-// that isn't one segment, and doesn't show it: it may be a token.
+// CheckPath checks a path, which may have a query, against the route that it was built from, such as
+// "/invites/{code}", and returns the path to send. Its error names the placeholder whose value isn't one
+// segment, but not the value, which may be a token.
 func CheckPath(route, path string) (string, error) {
-	path = strings.ReplaceAll(path, "#", "%23") // some emojis begin with it
+	path = strings.ReplaceAll(path, "#", "%23") // some emojis begin with #
 	route, _, _ = strings.Cut(route, "?")
 	whole := path
 	path, query, asks := strings.Cut(path, "?")
@@ -44,7 +43,7 @@ func valueAt(route []string, i int) string {
 	return route[i]
 }
 
-// isQuery reports whether a text is made of names with values, and not the rest of a path.
+// isQuery reports whether a text consists of name=value pairs, and isn't the rest of a path.
 func isQuery(text string) bool {
 	for pair := range strings.SplitSeq(text, "&") {
 		if !strings.Contains(pair, "=") || strings.ContainsAny(pair, "/?") {
@@ -54,8 +53,8 @@ func isQuery(text string) bool {
 	return true
 }
 
-// PlainSegment reports whether a segment of a path names something below the one
-// before, as it is and to whoever decodes it once or twice.
+// PlainSegment reports whether a path segment is a plain name: not empty, "." or "..", and without a
+// slash, backslash or control character. That must also hold after decoding it once or twice.
 func PlainSegment(seg string) bool {
 	for range 3 {
 		if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, func(r rune) bool { return r < ' ' || r == 0x7f || r == '/' || r == '\\' }) {
@@ -63,7 +62,7 @@ func PlainSegment(seg string) bool {
 		}
 		plain, err := url.PathUnescape(seg)
 		if err != nil {
-			return true // it has no encoding any more
+			return true // it can't be decoded further
 		}
 		seg = plain
 	}

@@ -7,23 +7,22 @@ import (
 	"time"
 )
 
-// refill counts a bucket whose places come back one after the other, which most of
-// Discord's do. Each request moves the moment at which the bucket is whole by one
-// place, so that moment says all.
+// refill counts a bucket whose places come back one at a time, as in most of Discord's buckets. Each
+// request delays the time at which the bucket is whole (fully replenished) by one place's refill time, so
+// that time is all the state needed.
 //
-// Invariant: the bucket is whole at wholeAt at the latest, once what is in flight has
-// moved that by a place each. wholeAt only rises, so answers may overtake each other.
-// A request without an answer moves it as if it had been counted, and goes on moving
-// what other answers say, until one comes that was sent later and so has it counted.
+// Invariant: the bucket is whole no later than wholeAt plus one refill time for each request in flight. wholeAt only
+// rises, so answers may arrive out of order. A lost request advances wholeAt as if it had been counted. It is also
+// added to what other answers report, until the answer to a later request includes it.
 type refill struct {
 	limit   int
 	wholeAt time.Time
 	// least and most bound the time until one place is back.
 	least, most time.Duration
-	lost        []time.Time // by when requests without an answer were counted, if no answer shows it yet
+	lost        []time.Time // for each lost request that no answer includes yet, when it was counted at the latest
 }
 
-// places is how many requests Discord would accept, less those in flight.
+// places is how many requests Discord would accept; the caller subtracts those in flight.
 func (r *refill) places(now time.Time) int {
 	left := r.wholeAt.Sub(now)
 	switch {
@@ -40,7 +39,7 @@ func (r *refill) wakeAt(n int) time.Time {
 	return r.wholeAt.Add(-time.Duration(r.limit-n) * r.least)
 }
 
-// lose takes in a request that may have been counted, at the latest at a moment.
+// lose records a request that Discord may have counted, no later than by.
 func (r *refill) lose(by time.Time) {
 	if by.After(r.wholeAt) {
 		r.wholeAt = by
@@ -49,8 +48,7 @@ func (r *refill) lose(by time.Time) {
 	r.lost = append(r.lost, by)
 }
 
-// count takes in an answer that has the bucket's headers, to a request that was sent
-// at a moment or later.
+// count records an answer that has the bucket's headers. Its request was sent no earlier than sent.
 func (r *refill) count(now, sent time.Time, a Answer) {
 	least, most := a.each()
 	r.bound(max(a.Limit, 1), least, most)
@@ -66,17 +64,17 @@ func (r *refill) bound(limit int, least, most time.Duration) {
 	r.least, r.most = max(r.least, least), min(r.most, most)
 }
 
-// whole takes in when the bucket was said to be whole, without the lost.
+// whole records a reported time at which the bucket is whole, and adds the lost requests to it.
 func (r *refill) whole(at time.Time) {
 	if at = at.Add(time.Duration(len(r.lost)) * r.most); at.After(r.wholeAt) {
 		r.wholeAt = at
 	}
 }
 
-// each bounds how long one place takes to come back, if places do so one after the
-// other: the newest of those that are used is not back in the least yet.
+// each bounds the refill time of one place, assuming that the bucket refills. The newest used place hasn't
+// begun to refill, and the oldest may be almost back.
 func (a Answer) each() (least, most time.Duration) {
-	const rounded = 2 * time.Millisecond // by Discord and by us
+	const rounded = 2 * time.Millisecond // rounding by Discord and by us
 	used := time.Duration(max(a.Limit-a.Remaining, 1))
 	return max(a.ResetAfter-rounded, 0) / used, (a.ResetAfter + rounded) / max(used-1, 1)
 }
@@ -85,14 +83,13 @@ func (a Answer) each() (least, most time.Duration) {
 type kind uint8
 
 const (
-	unsure    kind = iota // no two answers have told yet: what both kinds allow holds
+	unsure    kind = iota // not known yet: the stricter count applies
 	windowed              // all at once
 	refilling             // one after the other
 )
 
-// judge says what an answer tells of its bucket's kind beside the newest one before. If
-// the bucket refills, each request moves the reset; that of a window stands still, and
-// moves once it is over.
+// judge infers a bucket's kind by comparing an answer with the newest earlier one. In a refilling bucket
+// each request moves the reset; a window's reset moves only once the window is over.
 func (k kind) judge(before window, a Answer) kind {
 	each, _ := a.each()
 	written := a.Reset - a.ResetAfter.Milliseconds()

@@ -50,7 +50,7 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	return c, nil
 }
 
-// resolve puts a path of the API behind the base's, and leaves alone one that has it already.
+// resolve makes a URL absolute, and prefixes its path with the base's unless it has that prefix already.
 func resolve(base, u *url.URL) *url.URL {
 	out := *u
 	out.Scheme, out.Host = base.Scheme, base.Host

@@ -15,7 +15,7 @@ import (
 const (
 	// maxLimited is how many 429s one request obeys before it gives up.
 	maxLimited = 8
-	// maxDrain bounds what is read of an answer that nobody gets.
+	// maxDrain bounds how much is read of an answer that is discarded.
 	maxDrain = 64 << 10
 	// firstBackoff is the wait before the first repetition; it doubles each time.
 	firstBackoff = 250 * time.Millisecond
@@ -96,8 +96,8 @@ func drain(res *http.Response) []byte {
 	return body
 }
 
-// unknownWebhook reads a 404's error code: 10015 means the webhook itself
-// (topics/opcodes-and-status-codes.mdx, "JSON"). The answer can still be read.
+// unknownWebhook reports whether a 404 has the error code 10015, which means that the webhook itself is
+// unknown (topics/opcodes-and-status-codes.mdx, "JSON"). The answer can still be read.
 func unknownWebhook(res *http.Response) bool {
 	head, err := io.ReadAll(io.LimitReader(res.Body, maxDrain))
 	res.Body = prefixed{io.MultiReader(bytes.NewReader(head), res.Body), res.Body}
@@ -113,7 +113,7 @@ func backoff(n int) time.Duration {
 	return d/2 + rand.N(d/2)
 }
 
-// timeFor is true if the context allows for a wait.
+// timeFor is true if the context's deadline leaves time to wait for d.
 func timeFor(ctx context.Context, d time.Duration) bool {
 	deadline, ok := ctx.Deadline()
 	return !ok || time.Until(deadline) > d

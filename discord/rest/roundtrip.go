@@ -87,18 +87,17 @@ func (t *RoundTripper) Close() {
 	}
 }
 
-// SetGlobalPerSecond changes the bot's global limit; n must be above 0. It has no
-// effect where the options brought a limiter.
+// SetGlobalPerSecond changes the bot's global limit; n must be above 0. It has no effect if
+// Options.Limiter was set.
 func (t *RoundTripper) SetGlobalPerSecond(n int) {
 	if t.local != nil && n > 0 {
 		t.local.setGlobal(n)
 	}
 }
 
-// RoundTrip implements [http.RoundTripper]. It returns the API's answer, whatever
-// its status, save a 429 that it obeys. The errors that are its own are
-// ErrRateLimited, ErrInvalidLimit, ErrUnauthorized, ErrNoToken, ErrWebhookGone,
-// ErrClosed, and those of the gates.
+// RoundTrip implements [http.RoundTripper]. It returns the API's answer whatever its status, except for a
+// 429 that it waits out and retries. Its own errors are ErrRateLimited, ErrInvalidLimit, ErrUnauthorized,
+// ErrNoToken, ErrWebhookGone, ErrPath, ErrClosed, and those of the gates.
 func (t *RoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.closed.Load() {
 		closeBody(req)
@@ -134,8 +133,7 @@ func (t *RoundTripper) passThrough(req *http.Request) (*http.Response, error) {
 	return t.transport.RoundTrip(req)
 }
 
-// since returns the time now, or a little after the newest request if clocks
-// don't tell them apart: what began first stays first.
+// since returns the current time, made strictly later than its last result, so that requests keep their order.
 func (t *RoundTripper) since() time.Time {
 	for {
 		newest := t.newest.Load()
@@ -158,7 +156,7 @@ type call struct {
 	safe     bool // may be repeated after an unknown outcome
 }
 
-// run sends the request, again where that is allowed and does any good.
+// run sends the request, and retries where that is safe and useful.
 func (c *call) run() (*http.Response, error) {
 	for limited, failed := 0, 0; ; {
 		res, again, err := c.try(limited)
@@ -168,7 +166,7 @@ func (c *call) run() (*http.Response, error) {
 		case again == againFailed && failed < c.t.opts.MaxRetries:
 			wait := backoff(failed)
 			if !timeFor(c.original.Context(), wait) {
-				return res, err // what is known is worth more than a deadline's error
+				return res, err // this result is more useful than a deadline error
 			}
 			if res != nil {
 				drain(res)
@@ -227,7 +225,7 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	return c.answered(a, res, limited)
 }
 
-// send puts the request on the wire after a wait.
+// send puts the request on the wire. waited is only reported to OnAnswer.
 func (c *call) send(waited time.Duration) (*http.Response, error) {
 	c.t.stats.inflight.Add(1)
 	defer c.t.stats.inflight.Add(-1)
@@ -271,8 +269,8 @@ func (c *call) acquire() (Permit, error) {
 	return permit, err
 }
 
-// allowed asks, right before the wire, all who may forbid the request: what held
-// when it began to wait may not hold any more.
+// allowed runs all checks that may forbid the request. It runs right before sending, since things may have
+// changed during the wait.
 func (c *call) allowed() error {
 	if err := c.original.Context().Err(); err != nil {
 		return err
@@ -310,8 +308,7 @@ func (t *RoundTripper) refused(c *call) error {
 	return nil
 }
 
-// othersInvalid is how many invalid requests other nodes count, as far as they
-// are taken to share the address.
+// othersInvalid is how many invalid requests the other nodes have sent; they are assumed to share the address.
 func (t *RoundTripper) othersInvalid() int {
 	if t.cluster == nil {
 		return 0
@@ -319,7 +316,7 @@ func (t *RoundTripper) othersInvalid() int {
 	return t.cluster.othersInvalid()
 }
 
-// warnInvalid is loud when half of what may be sent wrongly is used up, and when all is.
+// warnInvalid logs a warning when the invalid requests reach half of the limit, and when they reach the limit.
 func (t *RoundTripper) warnInvalid(own int) {
 	n := own + t.othersInvalid()
 	switch t.refusals.rise(n) {
@@ -332,7 +329,7 @@ func (t *RoundTripper) warnInvalid(own int) {
 	}
 }
 
-// note counts an answer and draws the conclusions that outlive the request.
+// note records what an answer means for later requests: invalid requests, 429s, a bad token, a deleted webhook.
 func (c *call) note(a Answer, res *http.Response) {
 	t, now := c.t, time.Now()
 	if a.Invalid() {

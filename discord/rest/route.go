@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// Route is what the limiter knows of a request: enough to find its bucket, and
-// never a token. Two requests with equal Key share a limit for certain; with
-// different keys they may, which only the answer's headers tell.
+// Route is what the limiter knows of a request: enough to find its bucket, and never a token. Requests with the same
+// Key are in the same bucket. Requests with different keys may be, which only the answers' headers tell.
 type Route struct {
 	// Method is the HTTP method.
 	Method string
@@ -17,7 +16,7 @@ type Route struct {
 	// Major is the top-level resource, such as "channels/123", or "" (topics/rate-limits.mdx).
 	// A token in it is replaced by a hash.
 	Major string
-	// Key is Method and Template: what Discord's bucket hash is learnt for.
+	// Key is Method and Template. Discord's bucket hash is learned per Key.
 	Key string
 	// Interaction is true for the endpoints that answer an interaction: they are
 	// exempt from the global limit and carry their own token.
@@ -39,9 +38,8 @@ func (r Route) CreateMessage() bool {
 // same path (interactions/receiving-and-responding.mdx, "Endpoints").
 const interactionToken = "aW50ZXJhY3Rpb246"
 
-// ParseRoute finds the route of a request. The path is the escaped one, with or
-// without the "/api/v10" before it. It accepts every path: what it doesn't know
-// keeps its words and loses its numbers.
+// ParseRoute finds the route of a request. The path is escaped, with or without the prefix "/api/v10". It
+// accepts every path: in an unknown one, words stay and numbers become {id}.
 func ParseRoute(method, path string) Route {
 	segs := segments(path)
 	r := Route{Method: method}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Stats is a snapshot of what a RoundTripper has done and does.
+// Stats is a snapshot of a RoundTripper's counters.
 type Stats struct {
 	Requests int64           // requests of callers
 	Waiting  int64           // those that wait for a limit now
@@ -14,7 +14,7 @@ type Stats struct {
 	Limited  map[Scope]int64 // 429s, by scope
 	Invalid  int             // invalid requests of the last ten minutes
 	Others   int             // those of the cluster's other nodes
-	Buckets  int             // buckets kept, if the limiter is this node's own
+	Buckets  int             // buckets that this node's limiter keeps
 }
 
 // counters holds the live numbers.

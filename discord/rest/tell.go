@@ -10,21 +10,21 @@ import (
 const (
 	// tellEvery is how often a node tells the leader which of its requests are open.
 	tellEvery = time.Second
-	// goneAfter is how long a node may say nothing before its places are the others'.
+	// goneAfter is how long a node may be silent before the leader frees its places.
 	goneAfter = 2*tellEvery + tellEvery/2
-	// teachEvery is how often a node hears at most what has changed in the buckets.
+	// teachEvery is the least time between two updates on changed buckets to a node.
 	teachEvery = 100 * time.Millisecond
-	// tellTime is how long the leader may take to hear it.
+	// tellTime is the timeout of a tell.
 	tellTime = 2 * time.Second
-	// maxEnds bounds what waits for a leader that is out of reach.
+	// maxEnds bounds the ended requests queued for an unreachable leader.
 	maxEnds = 4096
 )
 
 // errMessage is a message that can't be read.
 var errMessage = errors.New("rest: unreadable message of another node's limiter: is it of another version?")
 
-// message is what one limiter sends another, as JSON: one of these. Names never
-// change, and unknown ones are skipped. No token is ever in one: Request holds hashes.
+// message is what one limiter sends another, as JSON; exactly one field is set. Field names never change,
+// and unknown ones are skipped. A message never holds a token: Request has only hashes.
 type message struct {
 	Ask  *ask  `json:",omitempty"`
 	Tell *tell `json:",omitempty"`
@@ -35,34 +35,34 @@ type ask struct {
 	Term     uint64
 	ID       uint64
 	Age      time.Duration // how long the request has waited
-	Patience time.Duration `json:",omitempty"` // how long it will wait on; 0 for ever
+	Patience time.Duration `json:",omitempty"` // how much longer it may wait; 0 for no limit
 	Request
 }
 
-// asked is the answer: a place, unless a field is set.
+// asked is the answer to an ask. With no field set it grants a place.
 type asked struct {
 	Moved bool          `json:",omitempty"` // the node doesn't lead in this term
-	Wait  time.Duration `json:",omitempty"` // there will be a place after so long, which is too late
+	Wait  time.Duration `json:",omitempty"` // the wait for a place, which exceeds Patience
 	Scope Scope         `json:",omitempty"`
 }
 
-// tell is what the leader hears of a node. It may come twice, or late.
+// tell is a node's update to the leader. It may arrive twice, or late.
 type tell struct {
 	Term    uint64
 	Invalid int     `json:",omitempty"`
 	Ends    []ended `json:",omitempty"`
-	// Open are the requests that wait or are on the wire, of all up to Newest.
+	// Open lists the requests up to Newest that wait or are in flight.
 	Open   []uint64 `json:",omitempty"`
-	Newest uint64   `json:",omitempty"` // 0 if that isn't told
+	Newest uint64   `json:",omitempty"` // 0 if Open isn't reported
 	Known  *report  `json:",omitempty"` // told to a new leader
-	Names  int      // how much the node knows of names, see names
+	Names  int      // how many routes and kinds the node knows; see named
 }
 
-// told is the answer.
+// told is the answer to a tell.
 type told struct {
 	Others int    // invalid requests of the others
 	Names  *names `json:",omitempty"` // if the leader knows more
-	// Buckets are what has changed: if the leader dies, others know what was used.
+	// Buckets are the changed buckets, so that other nodes know what was used if the leader dies.
 	Buckets []bucketReport `json:",omitempty"`
 }
 
@@ -79,7 +79,7 @@ type flight struct {
 	Request
 }
 
-// valid is true if nothing in a message can do harm.
+// valid is true if a message is well formed and its identities are in range.
 func (m message) valid() bool {
 	if m.Ask != nil {
 		return m.Tell == nil && m.Ask.Identity < identities
@@ -111,8 +111,7 @@ func (c *Cluster) call(ctx context.Context, to string, m message, into any) erro
 	return json.Unmarshal(b, into)
 }
 
-// teller tells the leader what it must hear, one message at a time: what gathers
-// meanwhile forms the next.
+// teller sends updates to the leader, one at a time; what accumulates meanwhile forms the next.
 func (c *Cluster) teller() {
 	tick := time.NewTicker(tellEvery)
 	defer tick.Stop()
@@ -126,12 +125,12 @@ func (c *Cluster) teller() {
 		case <-c.wake:
 		}
 		for c.tell(open) {
-			_ = pause(c.ctx, retryTime) // the context's end shows above
+			_ = pause(c.ctx, retryTime) // tell returns false once the context has ended
 		}
 	}
 }
 
-// tell tells once. It returns true if that has to be repeated.
+// tell sends one update. It returns true if it has to be retried.
 func (c *Cluster) tell(open bool) bool {
 	t, leader, reach := c.news(open)
 	if t == nil {
@@ -167,7 +166,7 @@ func (c *Cluster) tell(open bool) bool {
 	return false
 }
 
-// news returns what the leader must hear, or nil.
+// news returns the next update for the leader, or nil.
 func (c *Cluster) news(open bool) (*tell, string, context.Context) {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()

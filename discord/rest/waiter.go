@@ -7,7 +7,7 @@ type waiter struct {
 	limiter  *localLimiter
 	req      Request
 	deadline time.Time // zero: none
-	bucket   *bucket   // follow self: it may have been absorbed
+	bucket   *bucket   // use bucket.self(): it may have been absorbed
 	placed   time.Time // when it got its place in the bucket; zero if that isn't known
 	// told, if set, is called in place of closing ready, under the limiter's lock.
 	told  func(error)
@@ -48,7 +48,7 @@ func (w *waiter) tooLate(now, at time.Time, scope Scope) bool {
 	return true
 }
 
-// keep returns those of a queue who need not wait beyond their deadlines, and fails the others.
+// keep fails the waiters of a queue that would miss their deadlines, and returns the others.
 func keep(queue []*waiter, now time.Time, why func(time.Time, *waiter) Scope, earliest func(time.Time, int, *waiter) time.Time) []*waiter {
 	kept := queue[:0]
 	for _, w := range queue {

@@ -7,16 +7,15 @@ import (
 )
 
 const (
-	// warmFor is how long after a request its connection is taken to be open. Transports keep idle ones
-	// for 90 s.
+	// warmFor is how long a connection is assumed to stay open after a request. Transports keep idle ones for 90 s.
 	warmFor = time.Minute
-	// warmWait bounds the attempt: who needs the connection then makes another one.
+	// warmWait bounds the attempt; if it fails, the next request opens its own connection.
 	warmWait = 5 * time.Second
 )
 
-// Warm opens a connection to the API where none has been used of late, so that the next request
-// needn't wait for TCP and TLS: at a distance they take longer than the request. What it asks for needs
-// no token and counts for no limit of the bot's (events/gateway.mdx, "Get Gateway").
+// Warm opens a connection to the API unless one was used recently, so that the next request needn't wait for the TCP
+// and TLS handshakes, which over a distance take longer than the request. It calls Get Gateway, which needs no token
+// and counts against none of the bot's limits (events/gateway.mdx, "Get Gateway").
 func (t *RoundTripper) Warm(ctx context.Context) {
 	now, used := int64(time.Since(t.start)), t.used.Load()
 	if t.closed.Load() || used > 0 && now-used < int64(warmFor) || !t.used.CompareAndSwap(used, now) {
@@ -29,7 +28,7 @@ func (t *RoundTripper) Warm(ctx context.Context) {
 		return
 	}
 	req.Header.Set("User-Agent", t.opts.UserAgent)
-	if res, err := t.transport.RoundTrip(req); err == nil { // else the next request says what is wrong
+	if res, err := t.transport.RoundTrip(req); err == nil { // an error is left for the next request to report
 		drain(res)
 	}
 }

@@ -12,29 +12,27 @@ const (
 	pad = 10 * time.Millisecond
 )
 
-// window counts a bucket that is whole again all at once, when its window ends.
+// window counts a bucket that is replenished all at once, when its window ends.
 //
-// Invariant: what Discord would still accept in its present window is at least
-// remaining - len(lost), less what is in flight. Every request in flight is taken as not
-// yet counted, whichever window it lands in, and one without an answer as counted
-// in each window that it may have landed in. So a reset needs no agreement on
-// when it happened: the estimate of it is late by the way back, never early.
+// Invariant: in its current window Discord would still accept at least remaining - len(lost) requests,
+// less those in flight. A request in flight is treated as not yet counted, whichever window it lands in,
+// and a lost one as counted in every window that it may have landed in. So the exact time of a reset
+// doesn't matter: the estimate is late by the answer's travel time, never early.
 type window struct {
 	limit int
 	// remaining is the least that Discord reported in this window, or limit after it.
 	remaining int
-	// lost holds, for each request that may have been counted unseen, when the
-	// window that it was counted in is over for certain; ascending.
+	// lost has, for each lost request, the time by which its window is certainly over; ascending.
 	lost []time.Time
 	// reset is the window's end in Discord's own milliseconds; it only rises.
 	reset   int64
-	ours    bool          // reset stands for Discord's clock, which the answers lack
+	ours    bool          // reset is by the local clock, since the answers lack Discord's
 	resetAt time.Time     // when the window is over for certain
 	length  time.Duration // the longest reset that was seen
-	rolled  bool          // the window is over and no answer of the next is here
+	rolled  bool          // the window is over, and no answer from the next has arrived
 }
 
-// roll starts the next window if the present one is over, and forgets the lost that are.
+// roll starts the next window if the current one is over, and forgets expired lost requests.
 func (w *window) roll(now time.Time) {
 	if !w.rolled && !now.Before(w.resetAt) {
 		w.rolled = true
@@ -45,13 +43,13 @@ func (w *window) roll(now time.Time) {
 	}
 }
 
-// places is how many requests Discord would accept, less those in flight.
+// places is how many requests Discord would accept; the caller subtracts those in flight.
 func (w *window) places(now time.Time) int {
 	w.roll(now)
 	return w.remaining - len(w.lost)
 }
 
-// wakeAt is when there are more places without an answer coming; zero if unknown.
+// wakeAt is when there will be more places if no answer arrives; zero if unknown.
 func (w *window) wakeAt() time.Time {
 	var at time.Time
 	if !w.rolled {
@@ -63,7 +61,7 @@ func (w *window) wakeAt() time.Time {
 	return at
 }
 
-// earliest is a lower bound of when the request may be sent that has n others before it.
+// earliest is a lower bound of when a request with n others before it may be sent.
 func (w *window) earliest(now time.Time, n int) time.Time {
 	if n < 0 || w.rolled {
 		return now
@@ -71,14 +69,14 @@ func (w *window) earliest(now time.Time, n int) time.Time {
 	return w.resetAt.Add(time.Duration(n/max(w.limit, 1)) * w.length)
 }
 
-// lose takes in a request that may have been counted, at the latest at a moment.
+// lose records a request that Discord may have counted, no later than by.
 func (w *window) lose(by time.Time) {
 	until := by.Add(w.length + pad)
 	i, _ := slices.BinarySearchFunc(w.lost, until, time.Time.Compare)
 	w.lost = slices.Insert(w.lost, i, until)
 }
 
-// count takes in an answer that has the bucket's headers.
+// count records an answer that has the bucket's headers.
 func (w *window) count(now time.Time, a Answer) {
 	resetAt, reset := now.Add(a.ResetAfter+pad), a.Reset
 	w.ours = reset == 0
