@@ -1,11 +1,9 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"go.uber.org/zap"
 
@@ -74,7 +72,7 @@ func (c *conn) command(f frame) {
 	case discord.OpRequestGuildMembers:
 		c.requestMembers(f.d)
 	default:
-		d, ok := inOurWords(f.op, f.d)
+		d, ok := reencode(f.op, f.d)
 		if !ok {
 			c.end(closing(discord.CloseDecodeError, "the d of this opcode lacks a field, or has one of a wrong type"))
 			return
@@ -88,10 +86,10 @@ func (c *conn) command(f frame) {
 	}
 }
 
-// inOurWords re-encodes a client's payload from the fields that Discord documents
+// reencode rebuilds a client's payload from the fields that Discord documents
 // (events/gateway-events.mdx, "Send Events"). A payload that Discord can't read would end the bot's
 // connection, which all clients share.
-func inOurWords(op discord.Opcode, d []byte) (out []byte, ok bool) {
+func reencode(op discord.Opcode, d []byte) (out []byte, ok bool) {
 	var fields any
 	switch op {
 	case discord.OpVoiceStateUpdate:
@@ -188,65 +186,6 @@ func (c *conn) say(ctx context.Context, bot string, shard int, op discord.Opcode
 
 // layout returns the bot's own shard count.
 func (c *conn) layout(bot string) (n int) {
-	c.s.o.Backend.View(func(st *fsm.State) {
-		if b := st.Bot(bot); b != nil {
-			n = int(b.Layout)
-		}
-	})
-	return n
-}
-
-// presenceTries bounds the tries of setPresence when concurrent changes conflict.
-const presenceTries = 20
-
-// setPresence sets the presence of the bot's shard with the client's index if both have the same shard
-// count, and else of all shards.
-func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
-	raw, err := discord.CompletePresence(raw)
-	if err != nil {
-		return // a bad presence in IDENTIFY isn't worth ending the session
-	}
-	for range presenceTries {
-		same := false
-		res, err := c.proposeUnless(ctx, &same, func(st *fsm.State) fsm.Command {
-			cmd := &fsm.Presence{Bot: bot, Shard: fsm.AllShards, Raw: raw}
-			b := st.Bot(bot)
-			if b == nil {
-				return cmd
-			}
-			if len(pair) == 2 && pair[1] == int64(b.Layout) && b.Layout > 1 {
-				cmd.Shard = uint32(pair[0])
-			}
-			cmd.Rev = b.PresenceRev()
-			shown, _ := b.PresenceOf(cmd.Shard)
-			same = bytes.Equal(shown, raw)
-			return cmd
-		})
-		if same || err == nil && res.Code != fsm.Conflict {
-			return
-		}
-		if err != nil {
-			c.log.Warn("a client's presence was not set", zap.String("code", "proxy_not_sent"), zap.Error(err))
-			return
-		}
-	}
-}
-
-// proposeUnless builds a command and proposes it, unless build has set *same.
-func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
-	c.s.o.Backend.View(func(st *fsm.State) { build(st) })
-	if *same {
-		return fsm.Result{}, nil
-	}
-	return c.s.o.Backend.Apply(ctx, build)
-}
-
-// nonceOf reads a client's nonce, and ignores one of more than 32 bytes (events/gateway-events.mdx,
-// "Request Guild Members").
-func nonceOf(val []byte) string {
-	n := jsonscan.String(val)
-	if len(n) > 32 || strings.ContainsRune(n, 0) {
-		return ""
-	}
+	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) { n = int(b.Layout) })
 	return n
 }

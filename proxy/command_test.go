@@ -89,7 +89,7 @@ func TestInOurWords(t *testing.T) {
 		{discord.OpRequestChannelInfo, `{"guild_id":"1","fields":[]}`, ""},
 		{14, `{"guild_id":"1","typing":true}`, ""},
 	} {
-		got, ok := inOurWords(x.op, []byte(x.d))
+		got, ok := reencode(x.op, []byte(x.d))
 		if ok != (x.want != "") || string(got) != x.want && ok {
 			t.Errorf("%v %s: %s, %t; want %s", x.op, x.d, got, ok, x.want)
 		}

@@ -43,7 +43,7 @@ type feed struct {
 	cancel context.CancelFunc
 	users  int // guarded by Server.mu
 
-	judged verdict // owned by run: the version at which all followers were last checked
+	judged sessionsRev // owned by run: the version at which all followers were last checked
 
 	retain atomic.Int64 // how much the journal holds, in bytes
 
@@ -56,8 +56,8 @@ type feed struct {
 	followers  map[*follower]struct{}
 }
 
-// verdict is a version of all clients' sessions. Connections need another check only when it changes.
-type verdict struct{ generation, rev uint64 }
+// sessionsRev is a version of all clients' sessions. Connections need another check only when it changes.
+type sessionsRev struct{ generation, rev uint64 }
 
 // follower is a connection that serves a session for as long as the state allows.
 type follower struct {
@@ -87,7 +87,7 @@ func (s *Server) follow(bot string) *feed {
 		ctx, cancel := context.WithCancel(s.ctx)
 		f = &feed{s: s, bot: bot, cancel: cancel, wake: make(chan struct{}), followers: make(map[*follower]struct{})}
 		s.o.Backend.View(func(st *fsm.State) {
-			f.judged, f.generation = verdict{st.Generation, st.ClientsRev()}, st.Generation
+			f.judged, f.generation = sessionsRev{st.Generation, st.ClientsRev()}, st.Generation
 			if b := st.Bot(bot); b != nil {
 				f.next = b.LastPos + 1
 				f.retain.Store(b.Config.RetainBytes)
@@ -149,7 +149,7 @@ func (f *feed) read() bool {
 	replaced := false // the state was replaced, so old positions are meaningless
 	now := f.judged
 	f.s.o.Backend.View(func(st *fsm.State) {
-		now = verdict{st.Generation, st.ClientsRev()}
+		now = sessionsRev{st.Generation, st.ClientsRev()}
 		b := st.Bot(f.bot)
 		if b == nil {
 			return
@@ -180,7 +180,7 @@ func (f *feed) restart(next, generation uint64) {
 }
 
 // judge ends the connections that must stop; all of them if positions went back. It runs only when the
-// verdict or the state was replaced, so a connection that joins later checks itself (conn.start).
+// sessions have changed or the state was replaced, so a later connection checks itself (conn.start).
 func (f *feed) judge(rewound bool) {
 	f.mu.Lock()
 	watched := slices.Collect(maps.Keys(f.followers))
@@ -239,7 +239,7 @@ func (f *feed) take(entries []*fsm.Entry) (more bool) {
 	}
 	for _, e := range entries {
 		if e.Pos != f.next {
-			f.items, f.bytes = nil, 0 // a hole: a connection that is before it detects it in the journal
+			f.items, f.bytes = nil, 0 // a hole: lagging detects it for connections that are behind
 		}
 		f.items = append(f.items, &item{Entry: e})
 		f.bytes += len(e.Raw)

@@ -95,10 +95,7 @@ func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, 
 	case err != nil:
 		return clients.Client{}, elsewhere("this node doesn't know the client key, and no majority answers for it now; connect again")
 	}
-	select {
-	case <-time.After(c.s.attempts.wrong(c.addr, time.Now())):
-	case <-ctx.Done():
-	}
+	_ = pause.For(ctx, c.s.attempts.wrong(c.addr, time.Now()))
 	if known {
 		return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the client key has no right to events")
 	}
@@ -181,14 +178,12 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	if refusal := c.beginCounted(ctx, sess, b); refusal != nil {
 		return c.refused(refusal)
 	}
-	if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
-		pair := p.Shard
-		return func() {
-			c.start(sess, b, sending)
-			c.enqueue(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, pair, firstPresence(p.Presence)) })
+	return func() {
+		c.start(sess, b, sending)
+		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
+			c.enqueue(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, firstPresence(p.Presence)) })
 		}
 	}
-	return func() { c.start(sess, b, sending) }
 }
 
 // openTries bounds the proposals of a session. A proposal conflicts if the bot has a gap, or another
@@ -200,10 +195,7 @@ func (c *conn) refusal(ctx context.Context, res fsm.Result, err error) *ending {
 	if err == nil && res.Code == fsm.OK {
 		return nil
 	}
-	select {
-	case <-time.After(refusedWait):
-	case <-ctx.Done():
-	}
+	_ = pause.For(ctx, refusedWait)
 	if err != nil {
 		c.log.Warn("the cluster didn't answer for a client's session", zap.String("code", "proxy_no_answer"), zap.Error(err))
 		return elsewhere("the cluster didn't answer; connect again")
@@ -230,11 +222,7 @@ const spareRoom = 64
 // begin takes the snapshot for a session's burst. It reports false if the session is gone already, or has
 // more guilds than reserved numbers.
 func (c *conn) begin(sess *session, burst *burst) (ok bool) {
-	c.s.o.Backend.View(func(st *fsm.State) {
-		b := st.Bot(sess.client.Bot)
-		if b == nil {
-			return
-		}
+	c.viewState(sess.client.Bot, func(st *fsm.State, b *fsm.Bot) {
 		cs, found := b.ClientSession(sess.sid)
 		if !found {
 			return

@@ -90,6 +90,16 @@ func parseMemberRequest(d []byte) (r memberRequest, ok bool) {
 	return r, true
 }
 
+// nonceOf reads a client's nonce, and ignores one of more than 32 bytes (events/gateway-events.mdx,
+// "Request Guild Members").
+func nonceOf(val []byte) string {
+	n := jsonscan.String(val)
+	if len(n) > 32 || strings.ContainsRune(n, 0) {
+		return ""
+	}
+	return n
+}
+
 // ask returns the d of the op 8 for Discord. It has only parsed and permitted fields, since a payload that
 // Discord can't read ends the bot's own connection.
 func (r *memberRequest) ask(nonce string) []byte {
@@ -157,11 +167,7 @@ func (c *conn) requestMembers(d []byte) {
 // frozen returns a bot's cache as it is now, nil if there is no such bot, and
 // its shard count.
 func (c *conn) frozen(bot string) (frozen *cache.Cache, layout int) {
-	c.s.o.Backend.View(func(st *fsm.State) {
-		if b := st.Bot(bot); b != nil {
-			frozen, layout = b.Cache().Freeze(), int(b.Layout)
-		}
-	})
+	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) { frozen, layout = b.Cache().Freeze(), int(b.Layout) })
 	return frozen, layout
 }
 

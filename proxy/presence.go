@@ -1,8 +1,14 @@
 package proxy
 
 import (
+	"bytes"
+	"context"
 	"slices"
 
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -22,4 +28,49 @@ func firstPresence(raw []byte) []byte {
 		raw = jsonscan.Merge(nil, raw, []byte(`{"status":"online"}`), nil)
 	}
 	return activitiesOf(raw)
+}
+
+// presenceTries bounds the tries of setPresence when concurrent changes conflict.
+const presenceTries = 20
+
+// setPresence sets the presence of the bot's shard with the client's index if both have the same shard
+// count, and else of all shards.
+func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
+	raw, err := discord.CompletePresence(raw)
+	if err != nil {
+		return // a bad presence in IDENTIFY isn't worth ending the session
+	}
+	for range presenceTries {
+		same := false
+		res, err := c.proposeUnless(ctx, &same, func(st *fsm.State) fsm.Command {
+			cmd := &fsm.Presence{Bot: bot, Shard: fsm.AllShards, Raw: raw}
+			b := st.Bot(bot)
+			if b == nil {
+				return cmd
+			}
+			if len(pair) == 2 && pair[1] == int64(b.Layout) && b.Layout > 1 {
+				cmd.Shard = uint32(pair[0])
+			}
+			cmd.Rev = b.PresenceRev()
+			shown, _ := b.PresenceOf(cmd.Shard)
+			same = bytes.Equal(shown, raw)
+			return cmd
+		})
+		if same || err == nil && res.Code != fsm.Conflict {
+			return
+		}
+		if err != nil {
+			c.log.Warn("a client's presence was not set", zap.String("code", "proxy_not_sent"), zap.Error(err))
+			return
+		}
+	}
+}
+
+// proposeUnless builds a command and proposes it, unless build has set *same.
+func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
+	c.s.o.Backend.View(func(st *fsm.State) { build(st) })
+	if *same {
+		return fsm.Result{}, nil
+	}
+	return c.s.o.Backend.Apply(ctx, build)
 }

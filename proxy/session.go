@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -97,4 +96,4 @@ func (s *session) touched(d []byte, now time.Time) *touch {
 }
 
 // quoted is a snowflake as JSON.
-func quoted(id discord.Snowflake) string { return `"` + strconv.FormatUint(uint64(id), 10) + `"` }
+func quoted(id discord.Snowflake) string { return `"` + id.String() + `"` }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // lookEvery is how often the server checks whether this node may serve. patience is how long the node may
@@ -15,28 +17,17 @@ const (
 
 // watch sends the clients away while this node may not serve them.
 func (s *Server) watch() {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
 	var since time.Time // when the node became unable to serve; zero while it can
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case now := <-tick.C:
-			err := s.o.Backend.Serving()
-			switch {
-			case err == nil:
-				since = time.Time{}
-			case since.IsZero() && !errors.Is(err, ErrLeaving):
-				since = now
-			default:
-				if now.Sub(since) < patience {
-					break
-				}
-				s.sendAway("this node can't serve now: "+err.Error(), true)
-			}
+	pause.Every(s.ctx, lookEvery, func(now time.Time) {
+		switch err := s.o.Backend.Serving(); {
+		case err == nil:
+			since = time.Time{}
+		case since.IsZero() && !errors.Is(err, ErrLeaving):
+			since = now
+		case now.Sub(since) >= patience: // true at once with ErrLeaving, where since stays zero
+			s.sendAway("this node can't serve now: "+err.Error(), true)
 		}
-	}
+	})
 }
 
 // admits returns nil if this node may take a connection. It waits briefly, to ride out an election and to

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	limits "github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/discord/rest"
 )
 
 // apiPath is a request's parsed path.
@@ -16,12 +16,12 @@ type apiPath struct {
 // parsePath parses the escaped path of an API request. The forwarded path is rebuilt from the segments, so
 // it rejects any segment that a server could read as ".." or as containing a slash.
 func parsePath(escaped string) (p apiPath, problem *apiError) {
-	rest, ok := strings.CutPrefix(escaped, "/api")
-	if !ok || rest != "" && rest[0] != '/' {
+	tail, ok := strings.CutPrefix(escaped, "/api")
+	if !ok || tail != "" && tail[0] != '/' {
 		return p, errNotFound
 	}
-	segs := strings.Split(strings.TrimPrefix(rest, "/"), "/")
-	if v := segs[0]; len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == "" {
+	segs := strings.Split(strings.TrimPrefix(tail, "/"), "/")
+	if v := segs[0]; isVersion(v) {
 		if v != "v9" && v != "v10" {
 			return p, errVersion
 		}
@@ -31,7 +31,7 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 		segs = segs[:len(segs)-1] // a slash at the end
 	}
 	for _, seg := range segs {
-		if !limits.PlainSegment(seg) {
+		if !rest.PlainSegment(seg) {
 			return p, errNotFound
 		}
 	}
@@ -42,14 +42,17 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 	return p, nil
 }
 
+// isVersion reports whether a segment is an API version, such as "v10".
+func isVersion(v string) bool {
+	return len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == ""
+}
+
 // target returns the URL to forward to: below the API's address, in the version that the client asked for.
 // It returns nil if the URL would point elsewhere.
 func (p apiPath) target(base string, rawQuery string) *url.URL {
 	prefix := strings.TrimSuffix(base, "/")
-	if i := strings.LastIndexByte(prefix, '/'); p.version != "" && i >= 0 {
-		if v := prefix[i+1:]; len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == "" {
-			prefix = prefix[:i+1] + p.version
-		}
+	if i := strings.LastIndexByte(prefix, '/'); p.version != "" && i >= 0 && isVersion(prefix[i+1:]) {
+		prefix = prefix[:i+1] + p.version
 	}
 	b, err := url.Parse(prefix)
 	if err != nil || strings.ContainsFunc(rawQuery, func(r rune) bool { return r <= ' ' || r == 0x7f || r == '#' }) {
