@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/discord"
 )
 
 func TestIdleBucketsAreForgotten(t *testing.T) {
@@ -74,7 +76,7 @@ func TestRoutesOfOneBucketShareIt(t *testing.T) {
 func TestDeletesAreToldApartByAge(t *testing.T) {
 	now := time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
 	for age, want := range map[time.Duration]string{time.Second: " (new)", time.Hour: "", 15 * 24 * time.Hour: " (old)"} {
-		path := fmt.Sprintf("/channels/1/messages/%d", uint64(now.Add(-age).UnixMilli()-discordEpoch)<<22)
+		path := fmt.Sprintf("/channels/1/messages/%d", uint64(now.Add(-age).UnixMilli()-discord.Epoch)<<22)
 		if got := ageClass(ParseRoute("DELETE", path), path, now); got != want {
 			t.Errorf("age %s: %q, want %q", age, got, want)
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/discord"
 )
 
 // DefaultBaseURL is where Discord's REST API is.
@@ -67,7 +69,7 @@ func (o Options) withDefaults() Options {
 		o.GlobalPerSecond = 50
 	}
 	if o.UserAgent == "" {
-		o.UserAgent = "DiscordBot (https://github.com/botnode/botnode, 0)"
+		o.UserAgent = discord.UserAgent("0")
 	}
 	if o.MaxRetries == 0 {
 		o.MaxRetries = 3

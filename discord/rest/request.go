@@ -5,9 +5,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/botnode/botnode/discord"
 )
 
 // prepare turns a caller's request into the one that is sent. It leaves the
@@ -97,9 +98,6 @@ func isBotAuth(h http.Header) bool {
 	return strings.EqualFold(scheme, "Bot")
 }
 
-// discordEpoch is the first millisecond of snowflakes (reference.mdx, "Snowflakes").
-const discordEpoch = 1_420_070_400_000
-
 // ageClass tells apart the buckets that Discord has for deleting a message, by the
 // message's age (api-docs#1295): one route, three buckets. The limits' edges
 // needn't be met exactly; a wrong guess is corrected by the answer.
@@ -108,11 +106,11 @@ func ageClass(r Route, path string, now time.Time) string {
 		return ""
 	}
 	segs := segments(path)
-	id, err := strconv.ParseUint(segs[len(segs)-1], 10, 64)
+	id, err := discord.ParseSnowflake(segs[len(segs)-1])
 	if err != nil {
 		return ""
 	}
-	switch age := now.Sub(time.UnixMilli(int64(id>>22) + discordEpoch)); {
+	switch age := now.Sub(id.Time()); {
 	case age < 10*time.Second:
 		return " (new)"
 	case age > 14*24*time.Hour:

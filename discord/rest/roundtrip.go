@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/seldom"
 )
 
@@ -171,8 +172,8 @@ func (c *call) run() (*http.Response, error) {
 			if res != nil {
 				drain(res)
 			}
-			if err := pause(c.original.Context(), wait); err != nil {
-				return nil, err
+			if ctx := c.original.Context(); pause.For(ctx, wait) != nil {
+				return nil, ctx.Err()
 			}
 			failed++
 		default:
@@ -215,10 +216,8 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	}
 	res.Request = c.original // ours holds the token
 	a := ParseAnswer(res.StatusCode, res.Header)
-	var body []byte
 	if res.StatusCode == http.StatusTooManyRequests {
-		body = drain(res)
-		a.readLimitBody(body)
+		a.readLimitBody(drain(res))
 	}
 	permit.Done(a)
 	c.note(a, res)

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"time"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 const (
@@ -125,7 +127,7 @@ func (c *Cluster) teller() {
 		case <-c.wake:
 		}
 		for c.tell(open) {
-			_ = pause(c.ctx, retryTime) // tell returns false once the context has ended
+			_ = pause.For(c.ctx, retryTime) // tell returns false once the context has ended
 		}
 	}
 }
