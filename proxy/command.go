@@ -1,11 +1,9 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"go.uber.org/zap"
 
@@ -14,14 +12,13 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// command is something to do for a client beside its loop, in the order in which
-// the client asked.
+// command is work for a client that runs outside the connection's loop, in the order of the client's requests.
 type command func(ctx context.Context)
 
-// maxCommands is how many may wait: a client may send no more in a minute.
+// maxCommands bounds the queued commands; a client may not send more in a minute.
 const maxCommands = maxSends
 
-// enqueue has the connection's worker do something.
+// enqueue queues a command for the connection's worker, and starts the worker if needed.
 func (c *conn) enqueue(do command) {
 	if c.cmds == nil {
 		c.cmds = make(chan command, maxCommands)
@@ -75,7 +72,7 @@ func (c *conn) command(f frame) {
 	case discord.OpRequestGuildMembers:
 		c.requestMembers(f.d)
 	default:
-		d, ok := inOurWords(f.op, f.d)
+		d, ok := reencode(f.op, f.d)
 		if !ok {
 			c.end(closing(discord.CloseDecodeError, "the d of this opcode lacks a field, or has one of a wrong type"))
 			return
@@ -89,10 +86,10 @@ func (c *conn) command(f frame) {
 	}
 }
 
-// inOurWords writes what a client asks for anew, from the fields that Discord
-// documents (events/gateway-events.mdx, "Send Events"): what Discord can't read
-// ends the connection that the bot has for everybody.
-func inOurWords(op discord.Opcode, d []byte) (out []byte, ok bool) {
+// reencode rebuilds a client's payload from the fields that Discord documents
+// (events/gateway-events.mdx, "Send Events"). A payload that Discord can't read would end the bot's
+// connection, which all clients share.
+func reencode(op discord.Opcode, d []byte) (out []byte, ok bool) {
 	var fields any
 	switch op {
 	case discord.OpVoiceStateUpdate:
@@ -138,7 +135,7 @@ func guildsOf(d []byte) []discord.Snowflake {
 	return nil
 }
 
-// snowflakes reads an id or a list of ids; what is none is left out.
+// snowflakes reads an id or a list of ids, and skips invalid ones.
 func snowflakes(val []byte) []discord.Snowflake {
 	if len(val) == 0 || val[0] != '[' {
 		if id := jsonscan.ID(val); id != 0 {
@@ -178,8 +175,8 @@ func (c *conn) speak(ctx context.Context, bot string, f frame, guilds []discord.
 	}
 }
 
-// say sends a payload on a shard's connection. A payload that can't be sent is
-// lost, as it is with a connection to Discord that breaks.
+// say sends a payload on a shard's connection. If that fails the payload is lost, as when a direct
+// connection to Discord breaks.
 func (c *conn) say(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) {
 	if err := c.s.o.Backend.Speak(ctx, bot, shard, op, d); err != nil {
 		c.log.Warn("a client's payload was not sent to Discord", zap.String("code", "proxy_not_sent"),
@@ -189,66 +186,6 @@ func (c *conn) say(ctx context.Context, bot string, shard int, op discord.Opcode
 
 // layout returns the bot's own shard count.
 func (c *conn) layout(bot string) (n int) {
-	c.s.o.Backend.View(func(st *fsm.State) {
-		if b := st.Bot(bot); b != nil {
-			n = int(b.Layout)
-		}
-	})
-	return n
-}
-
-// presenceTries bounds how often setPresence meets another's change.
-const presenceTries = 20
-
-// setPresence shows a presence on the bot's shard that the client's stands for:
-// the same one if the client has as many shards as the bot, else all.
-func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
-	raw, err := discord.CompletePresence(raw)
-	if err != nil {
-		return // of an IDENTIFY; it is not worth a session
-	}
-	for range presenceTries {
-		same := false
-		res, err := c.proposeUnless(ctx, &same, func(st *fsm.State) fsm.Command {
-			cmd := &fsm.Presence{Bot: bot, Shard: fsm.AllShards, Raw: raw}
-			b := st.Bot(bot)
-			if b == nil {
-				return cmd
-			}
-			if len(pair) == 2 && pair[1] == int64(b.Layout) && b.Layout > 1 {
-				cmd.Shard = uint32(pair[0])
-			}
-			cmd.Rev = b.PresenceRev()
-			shown, _ := b.PresenceOf(cmd.Shard)
-			same = bytes.Equal(shown, raw)
-			return cmd
-		})
-		if same || err == nil && res.Code != fsm.Conflict {
-			return
-		}
-		if err != nil {
-			c.log.Warn("a client's presence was not set", zap.String("code", "proxy_not_sent"), zap.Error(err))
-			return
-		}
-	}
-}
-
-// proposeUnless proposes a command, unless making it shows that there is
-// nothing to do.
-func (c *conn) proposeUnless(ctx context.Context, same *bool, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
-	c.s.o.Backend.View(func(st *fsm.State) { build(st) })
-	if *same {
-		return fsm.Result{}, nil
-	}
-	return c.s.o.Backend.Apply(ctx, build)
-}
-
-// nonceOf reads a nonce of a client's; one of more than 32 bytes is none
-// (events/gateway-events.mdx, "Request Guild Members").
-func nonceOf(val []byte) string {
-	n := jsonscan.String(val)
-	if len(n) > 32 || strings.ContainsRune(n, 0) {
-		return ""
-	}
+	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) { n = int(b.Layout) })
 	return n
 }

@@ -4,25 +4,24 @@ import (
 	"net/url"
 	"strings"
 
-	limits "github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/discord/rest"
 )
 
-// apiPath is what a request's path says.
+// apiPath is a request's parsed path.
 type apiPath struct {
 	version string // "v9" or "v10"; "" if the path has none
-	rest    string // the escaped path behind it, with the slash
+	rest    string // the escaped path after the version, with its leading slash
 }
 
-// parsePath reads the escaped path of a request to the API. What is passed on is
-// put together from its segments, so none may be one that a server takes for the
-// way up, or that holds a slash of its own.
+// parsePath parses the escaped path of an API request. The forwarded path is rebuilt from the segments, so
+// it rejects any segment that a server could read as ".." or as containing a slash.
 func parsePath(escaped string) (p apiPath, problem *apiError) {
-	rest, ok := strings.CutPrefix(escaped, "/api")
-	if !ok || rest != "" && rest[0] != '/' {
+	tail, ok := strings.CutPrefix(escaped, "/api")
+	if !ok || tail != "" && tail[0] != '/' {
 		return p, errNotFound
 	}
-	segs := strings.Split(strings.TrimPrefix(rest, "/"), "/")
-	if v := segs[0]; len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == "" {
+	segs := strings.Split(strings.TrimPrefix(tail, "/"), "/")
+	if v := segs[0]; isVersion(v) {
 		if v != "v9" && v != "v10" {
 			return p, errVersion
 		}
@@ -32,7 +31,7 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 		segs = segs[:len(segs)-1] // a slash at the end
 	}
 	for _, seg := range segs {
-		if !limits.PlainSegment(seg) {
+		if !rest.PlainSegment(seg) {
 			return p, errNotFound
 		}
 	}
@@ -43,14 +42,17 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 	return p, nil
 }
 
-// target is where a request goes: below the API's address, in the version that
-// the client asked for. It returns nil if that would be elsewhere.
+// isVersion reports whether a segment is an API version, such as "v10".
+func isVersion(v string) bool {
+	return len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == ""
+}
+
+// target returns the URL to forward to: below the API's address, in the version that the client asked for.
+// It returns nil if the URL would point elsewhere.
 func (p apiPath) target(base string, rawQuery string) *url.URL {
 	prefix := strings.TrimSuffix(base, "/")
-	if i := strings.LastIndexByte(prefix, '/'); p.version != "" && i >= 0 {
-		if v := prefix[i+1:]; len(v) > 1 && v[0] == 'v' && strings.Trim(v[1:], "0123456789") == "" {
-			prefix = prefix[:i+1] + p.version
-		}
+	if i := strings.LastIndexByte(prefix, '/'); p.version != "" && i >= 0 && isVersion(prefix[i+1:]) {
+		prefix = prefix[:i+1] + p.version
 	}
 	b, err := url.Parse(prefix)
 	if err != nil || strings.ContainsFunc(rawQuery, func(r rune) bool { return r <= ' ' || r == 0x7f || r == '#' }) {
