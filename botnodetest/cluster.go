@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// Cluster is a bot on its nodes, and the Discord that they are connected to. Its
-// methods are for the goroutine of the test.
+// Cluster is a bot running on its nodes, together with the simulated Discord. Call its methods only
+// from the test's goroutine.
 type Cluster struct {
 	t    testing.TB
 	o    options
@@ -27,14 +27,13 @@ type Cluster struct {
 	taken    map[int]bool
 	sent     []string // what was sent, for the report
 	reported bool
-	failed   []string // what nodes couldn't survive
-	dead     int      // dead letters that the test knows of
+	failed   []string // fatal errors of nodes
+	dead     int      // number of dead letters that DeadLetters has returned
 }
 
-// Start starts a cluster and waits until its bot is connected and has handled
-// what Discord sends at first. bot makes a node's own instance of the bot; it is
-// called for each node, and again for each Restart. The cluster ends with the
-// test.
+// Start starts a cluster and waits until the bot is connected and has handled Discord's initial
+// events. bot builds one node's instance of the bot; it is called for each node, and again for each
+// Restart. The cluster stops when the test ends.
 func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, o: collect(opts), logs: &logbook{}, taken: make(map[int]bool)}
@@ -65,7 +64,7 @@ func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	return c
 }
 
-// end stops everything, and shows the state of a test that has failed.
+// end stops everything, and logs the report if the test has failed.
 func (c *Cluster) end() {
 	c.t.Helper()
 	c.mu.Lock()
@@ -80,12 +79,12 @@ func (c *Cluster) end() {
 	if err := c.lab.Close(); err != nil {
 		c.t.Errorf("botnodetest: stopping: %v", err)
 	}
-	for _, why := range c.failed { // nobody else is left
+	for _, why := range c.failed { // no lock: all nodes have stopped
 		c.t.Error(why)
 	}
 }
 
-// fatal notes what a node can't survive; it isn't on the test's goroutine.
+// fatal records a node's fatal error. It doesn't run on the test's goroutine.
 func (c *Cluster) fatal(id string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,8 +104,8 @@ func (c *Cluster) fail(format string, args ...any) {
 	c.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), c.report())
 }
 
-// Discord returns the simulated Discord: what it has seen is in its Ledger, and
-// Inject makes things go wrong.
+// Discord returns the simulated Discord. Its Ledger records the traffic, and its Inject method
+// injects faults.
 func (c *Cluster) Discord() *sim.Server { return c.lab.Discord() }
 
 // Nodes returns the names of all nodes, dead or alive.
@@ -141,8 +140,8 @@ func (c *Cluster) Owner(shard int) string {
 	return id
 }
 
-// Kill ends a node at once, as kill -9 does: it hands nothing over, and nothing
-// that it does from here on reaches anybody.
+// Kill ends a node at once, as kill -9 does: the node hands nothing over, and is cut off from its
+// peers and from Discord.
 func (c *Cluster) Kill(id string) {
 	c.t.Helper()
 	if !c.lab.Kill(id) {
@@ -158,8 +157,8 @@ func (c *Cluster) KillLeader() string {
 	return id
 }
 
-// Stop stops a node in order, as SIGTERM does: its shards and its leadership are
-// handed over first.
+// Stop stops a node gracefully, as SIGTERM does: the node first hands over its shards and its
+// leadership.
 func (c *Cluster) Stop(id string) {
 	c.t.Helper()
 	ctx, cancel := c.deadline()
@@ -169,9 +168,8 @@ func (c *Cluster) Stop(id string) {
 	}
 }
 
-// Restart starts a node again that was killed or stopped, on what it had stored,
-// and waits until it has caught up with the others. Without a majority of the
-// nodes up it doesn't wait.
+// Restart starts a killed or stopped node from its stored state, and waits until the node has
+// caught up. It doesn't wait unless a majority of the nodes is up.
 func (c *Cluster) Restart(id string) {
 	c.t.Helper()
 	ctx, cancel := c.deadline()
@@ -193,10 +191,9 @@ func (c *Cluster) MoveShard(shard int, to string) {
 	}
 }
 
-// Settle waits until every shard is connected and every event that Discord has
-// sent has been handled, with what the handlers wrote committed. It fails if a
-// handler has given up on an event, after its last attempt, and the test has not
-// asked DeadLetters.
+// Settle waits until every shard is connected, every event that Discord has sent is handled, and
+// the handlers' writes are committed. It fails the test on a dead letter (an event whose handler
+// failed its last attempt) that DeadLetters hasn't returned.
 func (c *Cluster) Settle() {
 	c.t.Helper()
 	c.settle()
@@ -225,7 +222,7 @@ func (c *Cluster) DeadLetters() []string {
 }
 
 func (c *Cluster) deadLetters() (letters []string) {
-	_ = c.lab.View(func(b *fsm.Bot) { // without a node there is nothing to tell
+	_ = c.lab.View(func(b *fsm.Bot) { // fails only if no node is up
 		for _, d := range b.DeadLetters() {
 			letters = append(letters, d.Entry.Type+": "+d.Err)
 		}
@@ -233,7 +230,7 @@ func (c *Cluster) deadLetters() (letters []string) {
 	return letters
 }
 
-// Wait waits until cond returns true. what says what is waited for.
+// Wait waits until cond returns true. what describes the condition in the failure message.
 func (c *Cluster) Wait(what string, cond func() bool) {
 	c.t.Helper()
 	if !c.within(cond) {
@@ -241,7 +238,7 @@ func (c *Cluster) Wait(what string, cond func() bool) {
 	}
 }
 
-// within reports whether a condition comes to hold in the time that a wait has.
+// within reports whether cond becomes true before the timeout.
 func (c *Cluster) within(cond func() bool) bool {
 	for end := time.Now().Add(c.o.timeout); !cond(); {
 		if time.Now().After(end) {
@@ -252,8 +249,8 @@ func (c *Cluster) within(cond func() bool) bool {
 	return true
 }
 
-// KV returns what the bot's replicated store has under a key, "" if there is
-// nothing, once everything that was sent before has been handled.
+// KV waits like Settle, and returns a key's value in the bot's replicated store, or "" if the key
+// is missing.
 func (c *Cluster) KV(key string) string {
 	c.t.Helper()
 	c.Settle()

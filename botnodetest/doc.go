@@ -11,15 +11,13 @@
 //		}
 //	}
 //
-// Nothing is mocked: the nodes are those that run in production, with their
-// log, their elections and their take-overs, and the simulated Discord numbers,
-// replays and forgets events as Discord does. Only sockets and disks are in
-// memory, so that three nodes take some tens of milliseconds to start and no
-// port of the machine. Tests may run in parallel.
+// Nothing is mocked: the nodes run the production code, with its log, elections and take-overs, and
+// the simulated Discord numbers, replays and forgets events as Discord does. Only sockets and disks
+// are in memory, so three nodes start in some tens of milliseconds and use no port of the machine.
+// Tests may run in parallel.
 //
-// Every step waits for what it is about to say, by looking and not by sleeping,
-// and fails the test with a description of the cluster when it doesn't come.
-// Everything that was started ends with the test.
+// Every step polls for its condition instead of sleeping, and on a timeout fails the test with a
+// description of the cluster. Everything stops when the test ends.
 //
 // A killed node is cut off from its peers and from Discord in one instant, like
 // a process under kill -9. But it shares the process of the test: a handler that

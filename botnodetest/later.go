@@ -8,10 +8,10 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Advance puts the clock of all nodes forward: timers and schedules run at their times, one
-// after the other, and keys expire. It waits for each to be done, but for what is due in the last
-// second: so a test can kill a node at that moment. Handlers see it as [botnode.Bot.Now]; time.Now stays as it
-// is. Answers are whatever the bot writes, in any channel.
+// Advance moves the clock of all nodes forward: timers and schedules fire in order, and keys
+// expire. It waits for each to finish, except for those due in the last second, so that a test can
+// kill a node at that moment. The change shows in [botnode.Bot.Now], not in time.Now. Any message
+// of the bot, in any channel, counts as an answer.
 func (c *Cluster) Advance(d time.Duration) *Sent {
 	c.t.Helper()
 	s := c.sending(fmt.Sprintf("the clock that went %v forward", d))
@@ -30,23 +30,23 @@ func (c *Cluster) SayAs(user, channel discord.Snowflake, content string) *Sent {
 	return c.say(sim.Say{User: sim.ID(user), Channel: sim.ID(channel), Content: content})
 }
 
-// CommandAs is [Cluster.CommandIn] for a certain user.
+// CommandAs is [Cluster.CommandIn] for the given user.
 func (c *Cluster) CommandAs(user, channel discord.Snowflake, name string, options map[string]any) *Sent {
 	c.t.Helper()
 	return c.command(sim.Interact{User: sim.ID(user), Channel: sim.ID(channel), Name: name}, options)
 }
 
-// Click has a user click a button, or choose values in a menu, by its custom_id. The message is
-// the newest one that has it.
+// Click has a user click a button, or choose values in a menu, on the newest message that has a
+// component with this custom_id.
 func (c *Cluster) Click(customID string, values ...string) *Sent {
 	c.t.Helper()
 	return c.ClickAs(0, customID, values...)
 }
 
-// ClickAs is Click by a certain user.
+// ClickAs is Click for the given user.
 func (c *Cluster) ClickAs(user discord.Snowflake, customID string, values ...string) *Sent {
 	c.t.Helper()
-	c.within(func() bool { // else Click says which there are
+	c.within(func() bool { // on a timeout, lab.Click's error lists the known ids
 		_, message := c.Discord().Component(customID)
 		return message != 0
 	})
@@ -59,7 +59,7 @@ func (c *Cluster) Submit(customID string, inputs map[string]string) *Sent {
 	return c.interaction("the modal "+customID, func() (*sim.Interacted, error) { return c.lab.Submit(0, customID, inputs) })
 }
 
-// Join has a new user join a guild. Answers are whatever the bot writes, in any channel.
+// Join has a new user join a guild. Any message of the bot, in any channel, counts as an answer.
 func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined *Sent) {
 	c.t.Helper()
 	joined = c.sending("a member who joined")
@@ -71,7 +71,7 @@ func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined 
 	return discord.Snowflake(id), joined
 }
 
-// interaction has a user do something that the bot has three seconds to answer.
+// interaction sends an interaction with do, and fails the test if no session receives it.
 func (c *Cluster) interaction(what string, do func() (*sim.Interacted, error)) *Sent {
 	c.t.Helper()
 	s := c.sending(what)

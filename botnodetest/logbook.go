@@ -17,7 +17,7 @@ type logbook struct {
 	lines []string
 }
 
-// logger makes the log of a node.
+// logger returns a node's logger, which writes to b.
 func (b *logbook) logger(string) *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
 	enc.EncodeTime = zapcore.TimeEncoderOfLayout("15:04:05.000")
@@ -36,7 +36,7 @@ func (b *logbook) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// report appends what was kept.
+// report appends the kept lines.
 func (b *logbook) report(to *strings.Builder) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

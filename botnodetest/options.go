@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Option changes what Start starts.
+// Option configures Start.
 type Option func(*options)
 
 type options struct {
@@ -17,35 +17,34 @@ type options struct {
 	discord []func(*sim.Options)
 }
 
-// Nodes sets the number of nodes; 1 if it isn't given. They are named node1,
-// node2 and so on. Of three, one may be killed at a time.
+// Nodes sets the number of nodes; the default is 1. They are named node1, node2 and so on. A
+// cluster of three survives one dead node at a time.
 func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
 
-// Shards sets the number of shards; 1 if it isn't given. Guild i belongs to
-// shard i modulo n, so that with as many guilds each shard has one.
+// Shards sets the number of shards; the default is 1. Guild i belongs to shard i modulo n, so with
+// n guilds each shard has one.
 func Shards(n int) Option { return func(o *options) { o.shards = n } }
 
 // OnDisk keeps the nodes' state in temporary directories, as in production,
 // rather than in memory. It is slower by the time of the disk's fsync.
 func OnDisk() Option { return func(o *options) { o.disk = true } }
 
-// Timeout sets how long a step may take before it fails the test; 10 s if it
-// isn't given.
+// Timeout sets how long a step may take before it fails the test; the default is 10 s.
 func Timeout(d time.Duration) Option { return func(o *options) { o.timeout = d } }
 
-// Latency sets how long each REST request of the bot takes; no time if it isn't
-// given, so that tests take milliseconds. Discord takes 50 to 250 ms: with as much,
-// a test shows what a handler does while it waits for an answer.
+// Latency sets how long each REST request of the bot takes. The default is zero, so that tests take
+// milliseconds. Discord takes 50 to 250 ms; use such a value to test what a handler does while it
+// waits for a response.
 func Latency(d time.Duration) Option {
 	if d <= 0 {
-		d = -1 // to the simulator zero is its default
+		d = -1 // the simulator reads 0 as its default latency
 	}
 	return Discord(func(o *sim.Options) { o.Latency = d })
 }
 
-// Discord changes the simulated Discord: the size of its guilds, its limits, and
-// how it behaves where Discord's documents leave it open. Without it there are
-// two guilds of ten members or, with more shards, one for each, and no limits.
+// Discord configures the simulated Discord: the size of its guilds, its limits, and behavior that
+// Discord leaves undocumented. By default there are no limits, and two guilds (one per shard if
+// there are more shards) of ten members each.
 func Discord(f func(*sim.Options)) Option {
 	return func(o *options) { o.discord = append(o.discord, f) }
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// How much of what happened a report shows.
+// How many recent items of each kind a report shows.
 const (
 	lastSent    = 20
 	lastPosted  = 30
 	lastRefused = 10
 )
 
-// report describes the cluster and what has crossed the simulated Discord.
+// report describes the cluster and the simulated Discord's traffic.
 func (c *Cluster) report() string {
 	var b strings.Builder
 	c.reportNodes(&b)

@@ -11,16 +11,15 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// Sent is a message, a command or an event that the bot was sent, and the way to
-// its answers. Each message of the bot is an answer once: of ten messages that
-// were said, each finds its own.
+// Sent is a message, command or event that was sent to the bot; its methods wait for the answers.
+// Each message of the bot counts as an answer only once, so ten Sents need ten answers.
 type Sent struct {
 	c    *Cluster
-	what string // for messages of failure
-	from int    // the bot's messages before it
+	what string // description for failure messages
+	from int    // number of messages that the bot had posted earlier
 	own  func(sim.Posted) bool
 
-	id, channel discord.Snowflake // of the message or interaction
+	id, channel discord.Snowflake // ids of the message or interaction, and of a message's channel
 }
 
 // ID returns the id of the message that was said, or of the command's
@@ -55,9 +54,9 @@ func (c *Cluster) say(what sim.Say) *Sent {
 	return s
 }
 
-// Command has a user run a slash command, with options by name: strings, bools,
-// integers and floats, a discord.Snowflake for a user, or a map of options for a
-// subcommand. Answers are what the bot makes of the interaction's token.
+// Command has a user run a slash command, with options by name: strings, bools, integers and
+// floats, a discord.Snowflake for a user, or a map of options for a subcommand. Messages sent with
+// the interaction's token count as answers.
 //
 //	tb.Command("ban", map[string]any{"user": id, "days": 7}).Expect("banned")
 func (c *Cluster) Command(name string, options map[string]any) *Sent {
@@ -92,13 +91,12 @@ func (c *Cluster) command(in sim.Interact, options map[string]any) *Sent {
 	return s
 }
 
-// Emit sends the bot an event of any type, such as "GUILD_MEMBER_ADD". data is
-// encoded as JSON and goes to the shard of the guild in its guild_id, or to shard
-// 0 without one; it is up to the test to have it look like Discord's. Answers are
-// whatever the bot writes, in any channel.
+// Emit sends the bot an event of any type, such as "GUILD_MEMBER_ADD". data is encoded as JSON and
+// goes to the shard of its guild_id, or to shard 0 if it has none. The test is responsible for
+// making data look like Discord's. Any message of the bot, in any channel, counts as an answer.
 //
-// The guild itself stays as it is. To have it change as well, use Discord: Mutate
-// has members join and leave, and more.
+// The simulated guild doesn't change. To change it as well, use Discord().Mutate, which has members
+// join and leave, and more.
 func (c *Cluster) Emit(event string, data any) *Sent {
 	c.t.Helper()
 	s := c.sending("the event " + event)
@@ -124,8 +122,8 @@ func (c *Cluster) sending(what string) *Sent {
 	return s
 }
 
-// Expect waits for an answer of this text. It doesn't mind others, which may be
-// expected as well.
+// Expect waits for an answer with this text. It ignores other answers, which later calls can still
+// expect.
 func (s *Sent) Expect(content string) *Sent {
 	s.c.t.Helper()
 	s.await(fmt.Sprintf("the answer %q to %s", content, s.what), func(p sim.Posted) bool { return p.Content == content })
@@ -138,8 +136,8 @@ func (s *Sent) Answer() string {
 	return s.await("an answer to "+s.what, func(sim.Posted) bool { return true })
 }
 
-// ExpectNone waits until everything that was sent so far has been handled, and
-// fails if there is an answer that nobody expected.
+// ExpectNone waits until everything sent so far has been handled, and fails if there is an answer
+// that no Expect or Answer has taken.
 func (s *Sent) ExpectNone() {
 	s.c.t.Helper()
 	s.c.Settle()
@@ -148,8 +146,8 @@ func (s *Sent) ExpectNone() {
 	}
 }
 
-// grace is how long an answer may come after everything has been handled: from a
-// goroutine that a handler has left behind.
+// grace is how long to keep waiting after everything has been handled: a goroutine that a handler
+// left running may still answer.
 const grace = 250 * time.Millisecond
 
 func (s *Sent) await(what string, match func(sim.Posted) bool) string {
@@ -193,7 +191,7 @@ func (s *Sent) find(match func(sim.Posted) bool) (index int, content string, fou
 	return 0, "", false
 }
 
-// instead says what was answered in place of what was waited for.
+// instead lists the bot's actual answers, for a failure message.
 func (s *Sent) instead() string {
 	var got []string
 	for _, p := range s.c.Discord().Ledger().PostedFrom(s.from) {
@@ -207,9 +205,8 @@ func (s *Sent) instead() string {
 	return "; the bot has written " + strings.Join(got, ", ")
 }
 
-// Tick has a schedule of Bot.Every or Bot.Cron run now, besides its own times:
-// tests need not wait for the morning. Answers are whatever the bot writes, in
-// any channel.
+// Tick runs a schedule of Bot.Every or Bot.Cron now, in addition to its regular times. Any message
+// of the bot, in any channel, counts as an answer.
 func (c *Cluster) Tick(schedule string) *Sent {
 	c.t.Helper()
 	s := c.sending("the schedule " + schedule)

@@ -37,8 +37,8 @@ func (c *Cluster) Banned(guild discord.Snowflake) []discord.Snowflake {
 	return snowflakes(truth.Bans)
 }
 
-// Messages returns what the bot has written so far, in the order of Discord. A
-// message that was sent twice under one nonce is there once, as on Discord.
+// Messages returns what the bot has written so far, in the order in which Discord received it. A
+// message sent twice with one nonce appears once, as on Discord.
 func (c *Cluster) Messages() (contents []string) {
 	for _, p := range c.Discord().Ledger().Posted() {
 		if !p.Deduped {
@@ -48,9 +48,8 @@ func (c *Cluster) Messages() (contents []string) {
 	return contents
 }
 
-// Shown returns what somebody sees who opens a channel: the texts of its last
-// messages, whoever wrote them, edited ones as they are now, and none that was
-// deleted. Unlike Messages it is for bots that edit and delete.
+// Shown returns what a user sees in a channel: the current text of its recent messages, by any
+// author, without deleted ones. Use it instead of Messages for bots that edit and delete.
 func (c *Cluster) Shown(channel discord.Snowflake) (contents []string) {
 	c.t.Helper()
 	for _, raw := range c.Discord().History(sim.ID(channel)) {
@@ -65,8 +64,8 @@ func (c *Cluster) Shown(channel discord.Snowflake) (contents []string) {
 	return contents
 }
 
-// React has a user react to a message that was said, with an emoji such as "⭐".
-// The event is all there is of it: Discord's copy of the message counts none.
+// React has a user react to a message that was said, with an emoji such as "⭐". Only the event is
+// sent: the simulated message doesn't count the reaction.
 func (c *Cluster) React(message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
 	return c.reaction("MESSAGE_REACTION_ADD", message, user, emoji)
