@@ -14,25 +14,24 @@ import (
 	kinds "github.com/botnode/botnode/cache"
 )
 
-// turn is what an event's turn adds to the caches. disgo's handlers read an old
-// object out of the cache, put the new one in, and call the listeners. Here the
-// cache is ahead of them: it has the event's effect already. So until the new
-// object is put in, the one from before the event is shown.
+// turn overlays the caches while one event is handled. disgo's handlers read the old object from
+// the cache, put the new one in, and call the listeners. But the replicated cache has already
+// applied the event, so turn shows the old object until the handler puts the new one in.
 type turn struct {
-	kind   kinds.Kind // of the object from before the event
-	before []byte     // nil: there is none, or it has been replaced
+	kind   kinds.Kind // kind of the object in before
+	before []byte     // the object before the event; nil if there is none, or once replaced
 	guild  snowflake.ID
-	// unready: the GUILD_CREATE is of a guild that the bot has been in.
+	// unready is set for a GUILD_CREATE of a guild that the bot was already in.
 	unready bool
-	// leaving: the GUILD_DELETE's handler is still clearing the caches.
+	// leaving is set while disgo's GUILD_DELETE handler is clearing the caches.
 	leaving bool
 }
 
-// joinedRecently is how long after a guild's joined_at its GUILD_CREATE means
-// that the bot has just joined. Later it is a new session, or an outage is over.
+// joinedRecently bounds the time from joined_at to a GUILD_CREATE that means the bot has just
+// joined. A later GUILD_CREATE comes from a new session or the end of an outage.
 const joinedRecently = time.Minute
 
-// kindOf says which kind of object the events of update and deletion are about.
+// kindOf maps update and delete events to the kind of object that they change.
 var kindOf = map[gateway.EventType]kinds.Kind{
 	gateway.EventTypeGuildUpdate: kinds.Guilds, gateway.EventTypeGuildDelete: kinds.Guilds,
 	gateway.EventTypeGuildRoleUpdate: kinds.Roles, gateway.EventTypeGuildRoleDelete: kinds.Roles,
@@ -60,7 +59,7 @@ func newTurn(c *botnode.Context, data gateway.EventData) *turn {
 	return t
 }
 
-// ids are the fields by which objects name what they are cached under.
+// ids holds the fields that can be an object's cache key.
 type ids struct {
 	ID      snowflake.ID `json:"id"`
 	UserID  snowflake.ID `json:"user_id"`
@@ -101,8 +100,8 @@ func (t *turn) replaced(kind kinds.Kind) {
 	}
 }
 
-// grouped is a cache of disgo over one kind of the replicated caches. Writes
-// have no effect but on what the turn shows.
+// grouped implements disgo's GroupedCache over one kind of the replicated caches. Writes only
+// affect what the turn shows.
 type grouped[T any] struct {
 	v    *botnode.Cache
 	t    *turn
@@ -188,7 +187,7 @@ func (c *grouped[T]) All() iter.Seq2[snowflake.ID, T] {
 // GroupAll implements cache.GroupedCache.
 func (c *grouped[T]) GroupAll(group snowflake.ID) iter.Seq[T] { return good(c.list(group)) }
 
-// good leaves out what can't be read.
+// good skips the elements that have an error.
 func good[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for v, err := range seq {

@@ -24,8 +24,7 @@ import (
 var ErrNoGateway = errors.New("disgobot: the client has no gateway: give bot.WithDefaultGateway, " +
 	"bot.WithGatewayConfigOpts or bot.WithShardManagerConfigOpts")
 
-// handlerPrefix begins the names of the handlers that feed a client, one for
-// each type of event.
+// handlerPrefix prefixes the names of the handlers that feed a client, one per event type.
 const handlerPrefix = "disgo/"
 
 // adapter feeds a client from a bot's journal.
@@ -35,25 +34,24 @@ type adapter struct {
 	handlers map[gateway.EventType]bot.GatewayEventHandler
 }
 
-// New builds a client as disgo.New does and has b run it: b gets a handler for
-// every event that disgo knows and the intents allow, under names that begin
-// with "disgo/". b may have handlers of its own beside.
+// New builds a client as disgo.New does and has b run it: b gets a handler, named "disgo/...", for
+// every event that disgo knows and the intents allow. b may also have handlers of its own.
 //
 // The intents are those of the gateway's options, GUILDS if there are none; a
 // client with a shard manager takes b.Intents. Shards and their number are the
 // cluster's configuration, whatever the options say. Caches and the gateway in
 // the options are replaced.
 //
-// The token is the one that the node uses; it may be empty for commands that
-// only speak to a node, and the client's ApplicationID is then 0. Until b's node
-// has started the client's REST calls go to Discord directly.
+// token is the token that the node uses. It may be empty for commands that only talk to a node; the
+// client's ApplicationID is then 0. Until b's node has started, the client's REST calls go to
+// Discord directly.
 func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, error) {
 	a := &adapter{b: b, handlers: handlers.GetGatewayHandlers()}
 	if token == "" {
 		token = noToken
 	}
-	// Once for the client of the API that the options describe: with a gateway
-	// given, nothing is asked over the network.
+	// This first client only supplies the REST client that the options describe. Because it is
+	// given a gateway, disgo makes no network request.
 	nowhere := newGateway(b, allShards, nil)
 	plain, err := disgo.New(token, append(slices.Clone(opts), bot.WithGateway(nowhere), bot.WithShardManager(&shardManager{b: b}))...)
 	if err != nil {
@@ -78,7 +76,7 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	case client.Gateway != nil:
 		b.Intents = discord.Intents(client.Gateway.Intents())
 		if b.Intents == 0 {
-			b.Intents = discord.IntentGuilds // what the cluster's caches live on
+			b.Intents = discord.IntentGuilds // the replicated caches need it
 		}
 		client.Gateway = newGateway(b, allShards, client.Gateway.Presence())
 	case client.ShardManager != nil:
@@ -94,12 +92,12 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	return client, nil
 }
 
-// noToken is a token whose application is 0, for the commands of a program that
-// is only a client of a node and needs none. Without a token no node starts.
+// noToken is a placeholder token with application id 0, for commands that only talk to a node. No
+// node starts without a real token.
 const noToken = "MA"
 
-// noGateway answers where the gateway is without asking Discord, since nobody
-// will connect there: a node must start also while Discord can't be reached.
+// noGateway returns the gateway's URL without asking Discord. The client never connects to it, and
+// a node must be able to start while Discord is unreachable.
 type noGateway struct{ rest.Rest }
 
 // GetGateway implements rest.Rest.
@@ -112,9 +110,8 @@ func (noGateway) GetGatewayBot(...rest.RequestOpt) (*dgo.GatewayBot, error) {
 	return &dgo.GatewayBot{URL: gateway.URL, Shards: 1, SessionStartLimit: dgo.SessionStartLimit{MaxConcurrency: 1}}, nil
 }
 
-// wanted reports whether the journal is to bring events of a type: what only a
-// connection has is left out, and so is what Discord sends much of and the
-// intents don't ask for.
+// wanted reports whether to register a handler for an event type. It excludes events that only a
+// connection sees, and high-volume events that the intents don't ask for.
 func (a *adapter) wanted(t gateway.EventType) bool {
 	switch t {
 	case gateway.EventTypeRaw, gateway.EventTypeHeartbeatAck, gateway.EventTypeResumed:
@@ -124,11 +121,11 @@ func (a *adapter) wanted(t gateway.EventType) bool {
 	case gateway.EventTypeTypingStart:
 		return a.b.Intents&(discord.IntentGuildMessageTyping|discord.IntentDirectMessageTyping) != 0
 	}
-	return strings.ToUpper(string(t)) == string(t) // disgo's own events have other names
+	return strings.ToUpper(string(t)) == string(t) // disgo's internal events aren't upper case
 }
 
-// handle gives one event to disgo's handlers and, through them, to the
-// listeners, with a client that belongs to the event.
+// handle passes one event to disgo's handlers, which call the listeners, with a copy of the client
+// that is bound to the event.
 func (a *adapter) handle(c *botnode.Context) error {
 	t := gateway.EventType(c.Event())
 	data, err := c.Decode()
@@ -136,7 +133,7 @@ func (a *adapter) handle(c *botnode.Context) error {
 		return err
 	}
 	if _, unknown := data.(gateway.EventUnknown); unknown {
-		return nil // listed by disgo, but not read by it
+		return nil // disgo lists the type but doesn't decode it
 	}
 	api, err := c.REST()
 	if err != nil {
@@ -158,13 +155,13 @@ func (a *adapter) handle(c *botnode.Context) error {
 	return nil
 }
 
-// turnClient makes requests under an event's turn, and outside of any once the
-// turn is over: goroutines that a listener left behind may go on.
+// turnClient sends requests as part of an event's turn. Once the turn is over it sends them outside
+// any turn, because goroutines that a listener started may still run.
 type turnClient struct {
 	rest.Client
 	after   rest.Client
 	over    atomic.Bool
-	refused atomic.Pointer[error] // why a request was not sent, which another turn will send
+	refused atomic.Pointer[error] // error of the first refused request; a later turn sends it again
 }
 
 // Do implements rest.Client.
@@ -179,8 +176,8 @@ func (t *turnClient) Do(endpoint *rest.CompiledEndpoint, body, into any, opts ..
 	return err
 }
 
-// outsideClient makes requests that belong to no event: through the node once
-// it has started, as the client was built before that.
+// outsideClient sends requests that belong to no event: through the node once it has started, and
+// through the original client before that.
 type outsideClient struct {
 	rest.Client
 	b *botnode.Bot

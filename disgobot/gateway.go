@@ -17,10 +17,10 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// allShards is the shard of a gateway that stands for every shard of the bot.
+// allShards is the shard index of a gateway that stands for all shards.
 const allShards = -1
 
-// clusterGateway is a gateway of disgo whose connection the cluster has.
+// clusterGateway implements disgo's Gateway; the cluster owns the connection.
 type clusterGateway struct {
 	b     *botnode.Bot
 	shard int
@@ -84,8 +84,8 @@ func (g *clusterGateway) Presence() *gateway.MessageDataPresenceUpdate {
 	return &p
 }
 
-// Send implements gateway.Gateway: to the shard's owner, whichever node that
-// is. Payloads of a guild go to the guild's shard.
+// Send implements gateway.Gateway. It sends through the shard's owner, on any node. A payload that
+// names a guild goes to the guild's shard.
 func (g *clusterGateway) Send(ctx context.Context, op gateway.Opcode, data gateway.MessageData) error {
 	shard := g.shard
 	switch op {
@@ -109,8 +109,8 @@ func (g *clusterGateway) Send(ctx context.Context, op gateway.Opcode, data gatew
 	return g.b.SendGateway(ctx, shard, discord.Opcode(op), data)
 }
 
-// whole fills in what disgo's options leave out. Discord wants a status, and the
-// presence is kept: every later session would end by one without it.
+// whole fills in the fields that disgo's options leave out. Discord requires a status, and the
+// presence is stored: an incomplete one would end every later session.
 func whole(p gateway.MessageDataPresenceUpdate) gateway.MessageDataPresenceUpdate {
 	if p.Status == "" {
 		p.Status = dgo.OnlineStatusOnline
@@ -164,7 +164,7 @@ func (g *clusterGateway) requestSounds(ctx context.Context, data gateway.Message
 	return nil
 }
 
-// shardManager is a shard manager of disgo whose shards the cluster runs.
+// shardManager implements disgo's ShardManager; the cluster runs the shards.
 type shardManager struct {
 	b *botnode.Bot
 

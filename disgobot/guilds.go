@@ -12,8 +12,7 @@ import (
 	kinds "github.com/botnode/botnode/cache"
 )
 
-// flat is a cache of disgo without groups over one kind of the replicated
-// caches: grouped with another face.
+// flat adapts grouped to disgo's ungrouped Cache interface.
 type flat[T any] struct {
 	grouped[T]
 	all func() iter.Seq2[T, error]
@@ -34,7 +33,7 @@ func (c *flat[T]) RemoveIf(cache.FilterFunc[T]) {}
 // All implements cache.Cache.
 func (c *flat[T]) All() iter.Seq[T] { return good(c.all()) }
 
-// The embedded interfaces have methods of their own names, so they need others.
+// Aliases for embedding: each interface has a method of its own name, which the field would hide.
 type (
 	guildsBelow   = cache.GuildCache
 	channelsBelow = cache.ChannelCache
@@ -56,8 +55,8 @@ func newGuildCache(v *botnode.Cache, t *turn) cache.GuildCache {
 	return &guildCache{guildsBelow: cache.NewGuildCache(guilds, none, none), v: v, t: t}
 }
 
-// IsGuildUnready implements cache.GuildCache: whether the GUILD_CREATE of this
-// turn is of a guild that the bot has been in.
+// IsGuildUnready implements cache.GuildCache: it reports whether this turn's GUILD_CREATE is for a
+// guild that the bot was already in.
 func (c *guildCache) IsGuildUnready(id snowflake.ID) bool {
 	return c.t != nil && c.t.unready && c.t.guild == id
 }
@@ -65,8 +64,8 @@ func (c *guildCache) IsGuildUnready(id snowflake.ID) bool {
 // SetGuildUnready implements cache.GuildCache.
 func (c *guildCache) SetGuildUnready(snowflake.ID, bool) {}
 
-// UnreadyGuildIDs implements cache.GuildCache: the guilds that haven't come yet
-// are those that are unavailable.
+// UnreadyGuildIDs implements cache.GuildCache: guilds that haven't arrived yet are cached as
+// unavailable.
 func (c *guildCache) UnreadyGuildIDs() []snowflake.ID { return c.UnavailableGuildIDs() }
 
 // IsGuildUnavailable implements cache.GuildCache.

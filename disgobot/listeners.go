@@ -6,26 +6,26 @@ import (
 	"github.com/disgoorg/disgo/bot"
 )
 
-// listeners is the client's EventManager. disgo's own runs the listeners of one event
-// at a time, however long they take; this one has as many of disgo's as events are under
-// way, each with the same listeners.
+// listeners is the client's EventManager. disgo's manager dispatches one event at a time, however
+// long the listeners take. So this type keeps a pool of them, one per event in flight, all with the
+// same listeners.
 type listeners struct {
-	bot.EventManager                                  // for what isn't dispatched here
-	build            func() (bot.EventManager, error) // with the listeners of the options
+	bot.EventManager                                  // the first manager; serves the methods not overridden here
+	build            func() (bot.EventManager, error) // builds a manager with the options' listeners
 
 	mu      sync.Mutex // guards what follows
 	free    []*manager
-	changes []func(bot.EventManager) // listeners that came and went since
+	changes []func(bot.EventManager) // additions and removals of listeners since New
 }
 
-// manager is one of disgo's, with the first of the changes.
+// manager is a pooled disgo manager. changes counts the listeners.changes applied to it.
 type manager struct {
 	bot.EventManager
 	changes int
-	shared  bool // the program's own, which says itself what runs beside what
+	shared  bool // the first manager, used outside the pool; it does its own locking
 }
 
-// newListeners returns an EventManager that begins with one of disgo's.
+// newListeners returns a pool that starts with the manager first.
 func newListeners(first bot.EventManager, build func() (bot.EventManager, error)) *listeners {
 	return &listeners{EventManager: first, build: build, free: []*manager{{EventManager: first}}}
 }
@@ -53,7 +53,7 @@ func (l *listeners) change(f func(bot.EventManager)) {
 	l.changes = append(l.changes, f)
 }
 
-// take returns a manager that nobody uses, with the listeners as they are now.
+// take returns an idle manager whose listeners are up to date.
 func (l *listeners) take() *manager {
 	l.mu.Lock()
 	var m *manager
@@ -74,8 +74,8 @@ func (l *listeners) take() *manager {
 	return m
 }
 
-// another makes a manager. Options that could be used once can be used again; should
-// that fail all the same, the event waits for the first one.
+// another builds a manager. If the options supply their own, or the build fails although it
+// succeeded in New, the event shares the first manager.
 func (l *listeners) another() *manager {
 	made, err := l.build()
 	if err != nil || made == l.EventManager {
