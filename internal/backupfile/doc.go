@@ -1,15 +1,13 @@
 // Package backupfile is the format of a backup: a header that says what is in
 // it, and a payload of which every byte is checked.
 //
-// A file is the magic and the format's version, the header with its length
-// before it and its checksum behind it, the payload in chunks with their lengths
-// and checksums, and an end mark with the payload's size and the checksum of all
-// before it. Nothing may follow. So a file that was cut off at any byte, or of
-// which any bit was flipped, is found out; a checksum is no defence against
-// forgery, which is what Seal is for.
+// A file consists of the magic and the format's version; the header, between its length and its
+// checksum; the payload in chunks, each with a length and a checksum; and an end mark with the
+// payload's size and the checksum of everything before it. Nothing may follow. So any truncation or
+// flipped bit is detected. Checksums don't protect against forgery; Seal does.
 //
-// The package knows nothing of the payload. It refuses to hand out the end of
-// one that isn't whole: Reader returns io.EOF only once everything held.
+// The package doesn't interpret the payload. Reader returns io.EOF only after the whole file has
+// been verified.
 package backupfile
 
 import (
@@ -26,24 +24,24 @@ const Format = 1
 
 const (
 	magic = "BNBACKUP"
-	// maxHeader bounds what is believed of a header's length.
+	// maxHeader is the largest header length that a reader accepts.
 	maxHeader = 1 << 20
-	// chunkSize is how a payload is cut.
+	// chunkSize is the largest size of a chunk.
 	chunkSize = 256 << 10
 	// None is the Encryption of a header whose payload is in clear.
 	None = "none"
 )
 
-// Header says what is in a backup. It is in clear whatever the payload is.
+// Header describes a backup. It is never encrypted.
 type Header struct {
 	Cluster    string    `json:"cluster"`
-	Node       string    `json:"node"`    // that wrote the backup
-	Version    string    `json:"version"` // of that node's program
+	Node       string    `json:"node"`    // the node that wrote the backup
+	Version    string    `json:"version"` // that node's program version
 	Created    time.Time `json:"created"` // by that node's clock
-	Index      uint64    `json:"index"`   // of the last command in the state
-	Term       uint64    `json:"term"`    // when the backup was taken
+	Index      uint64    `json:"index"`   // log index of the state's last command
+	Term       uint64    `json:"term"`    // Raft term at the time of the backup
 	Generation uint64    `json:"generation"`
-	Digest     string    `json:"digest"` // of the state
+	Digest     string    `json:"digest"` // the state's digest
 	Counts     Counts    `json:"counts"`
 	// Encryption is None, or the id of the key that the payload is sealed with.
 	Encryption string `json:"encryption"`
@@ -62,8 +60,8 @@ type Counts struct {
 // Seal encrypts a payload. The zero Seal leaves it in clear.
 type Seal struct {
 	KeyID string
-	// Wrap returns what the payload is written to, in clear. Closing it ends the
-	// payload and leaves to open. header is to be authenticated with the payload.
+	// Wrap returns a writer that encrypts the payload into to. Closing it ends the payload but
+	// doesn't close to. header must be authenticated with the payload.
 	Wrap func(to io.Writer, header []byte) (io.WriteCloser, error)
 }
 
@@ -71,11 +69,11 @@ type Seal struct {
 // called for files with a key id in their header.
 type Unseal func(keyID string, from io.Reader, header []byte) (io.Reader, error)
 
-// Errors of a file.
+// Errors from reading a file.
 var (
 	// ErrNotBackup means that the file is something else.
 	ErrNotBackup = errors.New("not a backup")
-	// ErrFormat means that the file is of a format that this version doesn't read.
+	// ErrFormat means that this version can't read the file's format.
 	ErrFormat = errors.New("a backup of a newer format")
 	// ErrDamaged means that bytes are missing or aren't those that were written.
 	ErrDamaged = errors.New("the backup is damaged")

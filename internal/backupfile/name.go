@@ -9,7 +9,7 @@ import (
 
 const nameTime = "20060102T150405Z"
 
-// FileName is how nodes call a backup in a folder, which may have those of other clusters, too.
+// FileName returns the backup's file name. It includes the cluster, because clusters may share a folder.
 func (h Header) FileName() string {
 	return fmt.Sprintf("botnode-%s-%d-%s.backup", h.Cluster, h.Index, h.Created.UTC().Format(nameTime))
 }
@@ -22,8 +22,8 @@ func NamesOf(cluster string) Names {
 	return Names{regexp.MustCompile(`^botnode-` + regexp.QuoteMeta(cluster) + `-(\d+)-(\d{8}T\d{6}Z)\.backup$`)}
 }
 
-// Parse returns the index of the backup that a file has by its name, and when it was made. ok is
-// false for any other name.
+// Parse returns the index and creation time in a backup's file name. ok is false for any other
+// name.
 func (n Names) Parse(name string) (index uint64, at time.Time, ok bool) {
 	m := n.scheme.FindStringSubmatch(name)
 	if m == nil {

@@ -11,17 +11,15 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Reader reads a backup's payload, and io.EOF behind it once all of the file
-// held. Whoever acts on a part of a payload before that acts on what may be
-// damaged.
+// Reader reads a backup's payload. It returns io.EOF only after the whole file has been verified;
+// until then, the data read may belong to a damaged file.
 type Reader struct {
 	Header Header
 	chunks *chunkReader
 	clear  io.Reader // the payload in clear; nil if it is sealed and there is no key
 }
 
-// NewReader reads the header. unseal may be nil: then the payload of an
-// encrypted backup can be verified and not be read.
+// NewReader reads the header. If unseal is nil, an encrypted payload can be verified but not read.
 func NewReader(from io.Reader, unseal Unseal) (*Reader, error) {
 	c := &chunkReader{from: bufio.NewReaderSize(from, 64<<10), hash: xxh3.New()}
 	lead, err := c.take(len(magic) + 1)
@@ -59,14 +57,13 @@ func (r *Reader) Read(b []byte) (int, error) {
 	n, err := r.clear.Read(b)
 	if errors.Is(err, io.EOF) && r.clear != io.Reader(r.chunks) {
 		if end := r.Verify(); end != nil {
-			return n, end // a seal that ended before its payload did
+			return n, end // the encrypted stream ended, but the rest of the file is damaged
 		}
 	}
 	return n, err
 }
 
-// Verify reads what is left, encrypted or not, and reports whether the whole
-// file held.
+// Verify reads the rest of the file, encrypted or not, and returns an error if the file is damaged.
 func (r *Reader) Verify() error {
 	_, err := io.Copy(io.Discard, r.chunks)
 	return err
@@ -75,19 +72,18 @@ func (r *Reader) Verify() error {
 // Size returns the size of the payload in the file, as far as it was read.
 func (r *Reader) Size() uint64 { return r.chunks.size }
 
-// chunkReader is the payload of the chunks. Its first error sticks.
+// chunkReader reads the payload out of the chunks. Its first error is sticky.
 type chunkReader struct {
 	from   *bufio.Reader
 	hash   *xxh3.Hasher
-	buf    []byte // of the chunk, what nobody has read yet
+	buf    []byte // unread part of chunk
 	chunk  []byte
 	number uint64
 	size   uint64
 	err    error
 }
 
-// take reads n bytes into a buffer that grows with what there is: a length in a
-// damaged file is not believed.
+// take reads n bytes. The buffer grows as data arrives, because n may come from a damaged file.
 func (c *chunkReader) take(n int) ([]byte, error) {
 	var b bytes.Buffer
 	if got, err := io.CopyN(&b, c.from, int64(n)); err != nil {
@@ -162,8 +158,7 @@ func (c *chunkReader) next() error {
 	return nil
 }
 
-// end checks the end mark, and that nothing follows. It returns io.EOF if all
-// held.
+// end checks the end mark, and that nothing follows. It returns io.EOF on success.
 func (c *chunkReader) end() error {
 	b, err := c.take(8)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Writer writes a backup. What was written is one only once Close returned nil.
+// Writer writes a backup. The output is valid only after Close has returned nil.
 type Writer struct {
 	chunks *chunkWriter
 	seal   io.WriteCloser // nil without encryption
@@ -50,7 +50,7 @@ func (w *Writer) Write(b []byte) (int, error) {
 	return w.chunks.Write(b)
 }
 
-// Close ends the backup. It doesn't close what it is written to.
+// Close ends the backup. It doesn't close the underlying writer.
 func (w *Writer) Close() error {
 	if w.seal != nil {
 		if err := w.seal.Close(); err != nil {
@@ -63,7 +63,7 @@ func (w *Writer) Close() error {
 // chunkWriter cuts a stream into chunks.
 type chunkWriter struct {
 	to     io.Writer
-	hash   *xxh3.Hasher // of everything before the end mark's own sum
+	hash   *xxh3.Hasher // hash of everything before the final checksum
 	buf    []byte       // the chunk that is being filled
 	number uint64
 	size   uint64
@@ -106,7 +106,7 @@ func (c *chunkWriter) flush() error {
 	return err
 }
 
-// end writes the end mark: a length of 0, the payload's size, the sum of all.
+// end writes the end mark: a length of 0, the payload's size, and the file's checksum.
 func (c *chunkWriter) end() error {
 	if err := c.flush(); err != nil {
 		return err

@@ -14,16 +14,16 @@ import (
 // step is how much is cleared or copied at once.
 const step = 256 << 10
 
-// Grow is slices.Grow, but leaves the room in a large buffer uncleared: write to it before reading it.
+// Grow is slices.Grow, but doesn't zero a large buffer's spare capacity: write to it before reading it.
 func Grow(b []byte, n int) []byte {
 	size := len(b) + n
 	if size <= cap(b) || size <= 4*step {
 		return slices.Grow(b, n)
 	}
 	size = max(size, cap(b)+cap(b)/4)
-	var room strings.Builder // the standard library's only way to uncleared memory
+	var room strings.Builder // the standard library's only source of unzeroed memory
 	room.Grow(size)
-	room.WriteByte(0) // an empty string needn't point to it
+	room.WriteByte(0) // an empty string needn't point to the buffer
 	return Append(unsafe.Slice(unsafe.StringData(room.String()), size)[:0], b)
 }
 

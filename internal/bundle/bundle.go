@@ -1,5 +1,5 @@
-// Package bundle packs what nodes tell of themselves into an archive that may be shown to
-// others: it takes out what is a secret, or looks like one.
+// Package bundle packs nodes' diagnostics into an archive that is safe to share: it removes secrets
+// and anything that looks like one.
 package bundle
 
 import (
@@ -9,17 +9,17 @@ import (
 	"strings"
 )
 
-// File is a part of what a node tells of itself.
+// File is one file of a node's diagnostics.
 type File struct {
 	Name string
 	Data []byte
 }
 
-// profile is how the names of files end that Hide leaves alone: they hold names of functions
-// and numbers, and are compressed.
+// profile is the suffix of files that aren't redacted: they hold only function names and numbers,
+// and are compressed.
 const profile = ".pprof"
 
-// Pack makes an archive of files, in a folder of it, without the secrets.
+// Pack returns a zip archive with the files in folder, and their secrets hidden.
 func Pack(folder string, files []File, secrets []string) ([]byte, error) {
 	var out bytes.Buffer
 	z := zip.NewWriter(&out)

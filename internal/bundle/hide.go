@@ -9,24 +9,23 @@ import (
 // hidden stands for a secret.
 const hidden = "[hidden]"
 
-// shortest is the length below which a value is no secret, but a word that a text may have
-// anywhere.
+// shortest is the minimum length of a secret. A shorter value could occur anywhere as an ordinary
+// word.
 const shortest = 6
 
-// shapes are what secrets look like that nobody has named. What stands in the first group
-// stays.
+// shapes match secrets that the caller didn't list. The first group of each is kept.
 var shapes = []*regexp.Regexp{
-	// Tokens of Discord's bots, and those that botnode makes.
+	// Discord bot tokens, and botnode's own tokens.
 	regexp.MustCompile(`()\b[\w-]{18,}\.[\w-]{6,7}\.[\w-]{27,}`),
 	regexp.MustCompile(`(\bbn(?:admin|join|backup|client)[\w-]*\.)[\w.~-]+`),
-	// Who has the address of a webhook or of an interaction can use it.
+	// The URL of a webhook or an interaction is a credential.
 	regexp.MustCompile(`(/(?:webhooks|interactions)/\d+/)[\w-]+`),
 	regexp.MustCompile(`(\b[a-z][a-z0-9+.-]*://)[^/\s"'@]+@`),
-	// Values that are called secrets, as in token=..., "api_key":"..." or Authorization: Bearer ...
+	// Values labeled as secrets, as in token=..., "api_key":"..." or Authorization: Bearer ...
 	regexp.MustCompile(`(?i)((?:authorization|token|secret|passw(?:or)?d|api[_-]?key|credentials?)\\?["']?\s*[:=]\s*\\?["']?(?:(?:bot|bearer|basic)\s+)?)[^\s"'\\,;&}\[]{6,}`),
 }
 
-// Hide takes secrets out of a text: those that are named, and what looks like one.
+// Hide redacts the given secrets from text, and anything else that looks like a secret.
 func Hide(text []byte, secrets []string) []byte {
 	for _, s := range secrets {
 		if len(s) >= shortest {
@@ -39,11 +38,11 @@ func Hide(text []byte, secrets []string) []byte {
 	return text
 }
 
-// secretName tells variables that hold a secret by their names. One that names a file doesn't.
+// secretName matches the names of variables that hold a secret. Secrets skips those that name a file.
 var secretName = regexp.MustCompile(`(?i)(token|secret|passw|key|credential|auth|dsn|_url$)`)
 
-// Secrets returns the values in an environment, as os.Environ has it, that are secrets by
-// their names.
+// Secrets returns the values of the variables in environ (as from os.Environ) whose names suggest a
+// secret.
 func Secrets(environ []string) (out []string) {
 	for _, e := range environ {
 		name, value, _ := strings.Cut(e, "=")

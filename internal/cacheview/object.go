@@ -14,19 +14,18 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Look runs a function on caches while nothing changes them.
+// Look runs a function on the caches while they can't change.
 type Look func(func(*cache.Cache)) error
 
 var (
 	// ErrNotCached is returned for an object that the cache doesn't have.
 	ErrNotCached = errors.New("botnode: not in the cache")
-	// ErrCacheOff is returned for objects of a kind that the bot's
-	// configuration keeps nothing of.
+	// ErrCacheOff is returned for objects of a kind that the bot is configured not to cache.
 	ErrCacheOff = fmt.Errorf("%w: the bot's configuration turns this cache off", ErrNotCached)
 )
 
-// Kept returns ErrCacheOff if nothing of a kind is kept. Users are kept with
-// the members that refer to them.
+// Kept returns ErrCacheOff if a kind isn't cached. Users are cached only with the members that
+// refer to them.
 func Kept(c *cache.Cache, kind cache.Kind) error {
 	_, on := c.Count(kind)
 	if on && kind == cache.Users {
@@ -68,8 +67,7 @@ func Object[T any](l Look, kind cache.Kind, group, id snowflake.ID) (T, error) {
 	return out, err
 }
 
-// Decode decodes an object. What Discord sends and disgo can't read is an error
-// that doesn't quote it.
+// Decode decodes an object. If disgo can't decode it, the error doesn't quote the object.
 func Decode(kind cache.Kind, raw []byte, into any) error {
 	if json.Unmarshal(raw, into) != nil {
 		return fmt.Errorf("botnode: an object of the cache of %s doesn't decode into %T; Cache.Raw has its JSON", kind, into)
@@ -90,7 +88,7 @@ func Channel(guild snowflake.ID, raw []byte) (dgo.GuildChannel, error) {
 	return dgo.ApplyGuildIDToChannel(ch, guild), nil
 }
 
-// Member puts a member and its user together, which are cached apart.
+// Member decodes a member and its user, which are cached separately.
 func Member(guild, user snowflake.ID, raw, about []byte) (m dgo.Member, err error) {
 	if err := Decode(cache.Members, raw, &m); err != nil {
 		return m, err

@@ -10,18 +10,18 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// Page is how many objects an iterator reads under the state machine's
-// lock at a time: some tenths of a millisecond, while which no entry is applied.
+// Page is how many objects an iterator reads per hold of the state machine's lock. That takes some
+// tenths of a millisecond, during which no entry is applied.
 const Page = 1000
 
-// Item is an object as an iterator reads it: slices of what the cache holds.
+// Item is an undecoded object. Its slices point into the cache.
 type Item struct {
 	Ref  cache.Ref
 	Raw  []byte
-	User []byte // of a member
+	User []byte // a member's user
 }
 
-// Walk reads objects of a kind page by page: from one on, as long as in allows.
+// Walk reads objects of a kind page by page, starting at from, while in returns true.
 func (l Look) Walk(kind cache.Kind, from cache.Ref, in func(cache.Ref) bool) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		var page []Item
@@ -108,7 +108,7 @@ func List[T any](l Look, kind cache.Kind, group snowflake.ID, fix func(*T)) iter
 	})
 }
 
-// Filter leaves out what want doesn't want. Errors pass.
+// Filter yields the items that want accepts, and all errors.
 func Filter(seq iter.Seq2[Item, error], want func(Item) bool) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		for x, err := range seq {
@@ -147,7 +147,7 @@ func (l Look) Memberships(user snowflake.ID) iter.Seq2[Item, error] {
 	}
 }
 
-// MemberOf decodes a member that a walk has come to.
+// MemberOf decodes a member from an Item.
 func MemberOf(x Item) (dgo.Member, error) {
 	return Member(snowflake.ID(x.Ref.Group), snowflake.ID(x.Ref.ID), x.Raw, x.User)
 }

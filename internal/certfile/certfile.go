@@ -1,5 +1,5 @@
-// Package certfile serves TLS with a certificate that follows its files, or with
-// one that somebody else keeps.
+// Package certfile serves TLS with a certificate that is reloaded when its files change, or with
+// one that the caller supplies.
 package certfile
 
 import (
@@ -19,12 +19,11 @@ import (
 // Err is returned for a certificate or key that can't be used.
 var Err = errors.New("the certificate can't be used")
 
-// every is how often the files of a certificate are looked at, at most.
+// every is the minimum time between two checks of the files.
 const every = 10 * time.Second
 
-// Certificate is a TLS certificate that follows its files: whoever renews it
-// replaces them, and the next handshakes show the new one. It is safe for
-// concurrent use.
+// Certificate is a TLS certificate that is reloaded when its files are replaced, so later
+// handshakes use the renewed one. It is safe for concurrent use.
 type Certificate struct {
 	certFile, keyFile string
 	log               *zap.Logger
@@ -39,14 +38,13 @@ type Certificate struct {
 // maxFile bounds a certificate with its chain, in bytes.
 const maxFile = 1 << 20
 
-// fileMark tells a file from what replaces it.
+// fileMark identifies a version of a file.
 type fileMark struct {
 	at   time.Time
 	size int64
 }
 
-// Load reads a certificate with its chain and its key, both PEM.
-// Errors are of Err.
+// Load reads a certificate with its chain and its key, both PEM. Errors wrap Err.
 func Load(certFile, keyFile string, log *zap.Logger) (*Certificate, error) {
 	if log == nil {
 		log = zap.NewNop()
@@ -63,7 +61,7 @@ func Load(certFile, keyFile string, log *zap.Logger) (*Certificate, error) {
 	return c, nil
 }
 
-// marks looks at both files.
+// marks stats both files.
 func (c *Certificate) marks() (marks [2]fileMark, err error) {
 	for i, name := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(name)
@@ -93,8 +91,8 @@ func (c *Certificate) read(marks [2]fileMark) error {
 	return nil
 }
 
-// get returns the certificate for a handshake. While the files can't be read, as
-// between the replacement of one and the other, the one before goes on.
+// get returns the certificate for a handshake. While the files are unusable, as when only one of
+// them has been replaced, it returns the previous certificate.
 func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +112,7 @@ func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.current, nil
 }
 
-// NotAfter returns the end of the certificate that handshakes are shown now.
+// NotAfter returns the expiry time of the current certificate.
 func (c *Certificate) NotAfter() time.Time {
 	pair, _ := c.get(nil) // there is always one
 	return pair.Leaf.NotAfter

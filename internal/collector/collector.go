@@ -1,5 +1,5 @@
-// Package collector has Go's garbage collector keep less memory free where that costs little time. By
-// default it lets the heap grow to twice of what lives, so a node with a gigabyte of caches takes two.
+// Package collector tunes Go's garbage collector to keep less free memory when that costs little time. By
+// default the heap grows to twice the live data, so a node with a gigabyte of caches takes two.
 package collector
 
 import (
@@ -11,22 +11,22 @@ import (
 )
 
 const (
-	// period is how often the setting is looked at.
+	// period is the time between two adjustments.
 	period = 5 * time.Second
-	// enough is the share of one core that collections may take before they get rarer. Below half of it
-	// they get more frequent.
+	// enough is the collector's budget, as a share of one core. Above it collections are made
+	// rarer; below half of it, more frequent.
 	enough = 0.03
-	// idle is how much free memory a quiet program keeps from the system, in percent of what it uses: a
-	// burst leaves more, and the runtime returns that only after further collections, minutes apart.
+	// idle is how much free memory a quiet program may keep, in percent of the memory in use. A
+	// burst leaves more, which the runtime returns only after further collections, minutes apart.
 	idle = 15
-	// least and most are the bounds of the setting, in percent of what lives: most is Go's default.
+	// least and most bound the setting, in percent of the live heap; most is Go's default.
 	least, most = 10, 100
 	// slack is how much free memory isn't worth a collection, however small the heap is.
 	slack = 16 << 20
 )
 
-// Tune sets the collector's percentage by what collections cost, until ctx ends. It leaves the
-// setting alone where GOGC is set, or where the program sets it.
+// Tune adjusts the GC percentage to the cost of collections, until ctx ends. It leaves the setting
+// alone if GOGC is set or the program changes it.
 func Tune(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -51,7 +51,7 @@ func Tune(ctx context.Context) {
 		}
 		if percent == floor(objects) && now-used < enough/2*period.Seconds() && tooMuch(objects, free) {
 			debug.FreeOSMemory()
-			now = spent() // which is worth it, and no reason to collect less
+			now = spent() // don't count the forced collection against the budget
 		}
 		used = now
 	}
@@ -60,11 +60,11 @@ func Tune(ctx context.Context) {
 // tooMuch reports whether so much memory is free that it is worth a collection to return it.
 func tooMuch(objects, free uint64) bool { return free > objects*idle/100 && free > 2*slack }
 
-// floor returns the lowest percentage for a heap with so many bytes of objects.
+// floor returns the lowest percentage for a heap whose objects take that many bytes.
 func floor(objects uint64) int { return max(least, int(most*slack/max(objects, slack))) }
 
-// heap returns how much memory has objects, and how much is free and not returned to the system. What
-// is free between objects can't be returned.
+// heap returns the bytes taken by objects, and the free bytes not yet returned to the system. The
+// latter exclude gaps between objects, which can't be returned.
 func heap() (objects, free uint64) {
 	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(s)
@@ -94,10 +94,10 @@ func spent() float64 {
 	if s[0].Value.Kind() != metrics.KindFloat64 || s[1].Value.Kind() != metrics.KindFloat64 {
 		return 0
 	}
-	return s[0].Value.Float64() - s[1].Value.Float64() // what nobody else wanted costs nothing
+	return s[0].Value.Float64() - s[1].Value.Float64() // marking on idle cores costs nothing
 }
 
-// inForce returns the percentage that the collector goes by.
+// inForce returns the current GC percentage.
 func inForce() int {
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	metrics.Read(s)

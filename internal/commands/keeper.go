@@ -1,5 +1,5 @@
-// Package commands keeps the commands at Discord those of the program. Every leader does, so it is
-// done whoever dies; by one at a time, since a deposed leader's writes are refused.
+// Package commands keeps the commands registered at Discord in sync with the program's. Every leader does
+// this, so it survives any node's death. Only one acts at a time: a deposed leader's writes are refused.
 package commands
 
 import (
@@ -24,47 +24,45 @@ import (
 	"github.com/botnode/botnode/internal/restclient"
 )
 
-// commandsKey begins the keys of the replicated store that say what was last
-// registered at Discord: the scope follows, "global" or a guild's id. The value
-// is what commandSet.note makes.
+// commandsKey prefixes the store's keys that record what was last registered at Discord. The scope
+// follows: "global" or a guild's id. The value comes from commandSet.note.
 const commandsKey = "botnode/commands/"
 
 const globalScope = "global"
 
-// notRegistered is the status's code of commands that Discord hasn't taken. The log's is the same.
+// notRegistered is the problem code, in the status and the log, for commands that Discord hasn't accepted.
 const notRegistered = "commands_not_registered"
 
-// Waits between two attempts to register the commands. What Discord refuses it
-// will refuse again, until the day's quota is back or the program has changed.
+// Delays between attempts to register the commands. A request that Discord rejects fails again
+// until the daily quota resets or the program changes.
 const (
 	registerRetry    = time.Second
 	registerRetryMax = time.Minute
 	registerRefused  = 10 * time.Minute
 )
 
-// changesLook is the time between two looks whether the bot has come to a guild, or speaks to
-// another Discord.
+// changesLook is the interval of checks for a newly joined guild or a changed API address.
 const changesLook = time.Second
 
-// Node is what is asked of the node that does it.
+// Node is what a Keeper needs from its node.
 type Node interface {
-	// Bot shows a bot's state on this node.
+	// Bot calls f with a bot's state on this node.
 	Bot(name string, f func(*fsm.Bot)) (uint64, error)
 	// WriteKV writes to a bot's store.
 	WriteKV(ctx context.Context, w *fsm.KVWrite) (uint64, error)
-	// REST returns what sends requests with a bot's token, and where the API is.
+	// REST returns a transport that sends with a bot's token, and the API's address.
 	REST(bot string) (http.RoundTripper, string, error)
-	// Tell has the node's status show a problem of a bot.
+	// Tell sets a bot's problem in the node's status; a problem without a message clears it.
 	Tell(bot string, p admin.Problem)
 }
 
-// Keeper keeps the commands at Discord those of a program.
+// Keeper keeps the commands registered at Discord in sync with a program's.
 type Keeper struct {
-	Bot     string // its name
+	Bot     string // the bot's name
 	Node    Node
 	Log     *zap.Logger
 	Defined []dgo.ApplicationCommandCreate
-	Guilds  []snowflake.ID // where they are registered; nil for globally
+	Guilds  []snowflake.ID // guilds to register in; nil to register globally
 }
 
 // Run works until ctx ends.
@@ -97,9 +95,8 @@ func (k *Keeper) api() (addr string) {
 	return addr
 }
 
-// awaitChange waits until the commands have to be looked at again: after a time, if it is
-// above 0, when the bot has come to a guild that they are for, or when it speaks to another
-// Discord than api.
+// awaitChange returns when the commands need another check: after wait, if it is positive, when the
+// bot has joined one of k.Guilds, or when the API address differs from api.
 func (k *Keeper) awaitChange(ctx context.Context, before map[snowflake.ID]string, api string, wait time.Duration) {
 	var again <-chan time.Time
 	if wait > 0 {
@@ -121,14 +118,14 @@ func (k *Keeper) awaitChange(ctx context.Context, before map[snowflake.ID]string
 				if at != "" && at != before[guild] {
 					return
 				}
-				before[guild] = at // it has left, and may come back
+				before[guild] = at // the bot may have left; notice a rejoin
 			}
 		}
 	}
 }
 
-// joined says since when the bot has been in each guild of CommandsIn, "" for one that it
-// isn't in. A guild that it is thrown out of loses its commands.
+// joined returns the bot's join time for each of k.Guilds, or "" if the bot isn't in the guild. A
+// guild loses its commands when it removes the bot.
 func (k *Keeper) joined() map[snowflake.ID]string {
 	if len(k.Guilds) == 0 {
 		return nil
@@ -162,10 +159,9 @@ func (k *Keeper) sets() map[string][]dgo.ApplicationCommandCreate {
 	return sets
 }
 
-// register has each scope's commands at Discord be the program's: they are
-// compared with what was registered last, and with what Discord has now. A scope that the
-// program has no commands for any more is emptied, if the program registered some there.
-// One that fails keeps no other from its turn.
+// register syncs each scope, comparing the program's commands with the last registration and with
+// Discord's current list. It empties a scope that the program registered earlier but has no
+// commands for now. A scope that fails doesn't block the others.
 func (k *Keeper) register(ctx context.Context) error {
 	want := k.sets()
 	have, err := k.registered()
@@ -219,7 +215,7 @@ func (k *Keeper) register(ctx context.Context) error {
 	return nil
 }
 
-// unregistered is the scopes whose commands Discord hasn't taken, and why.
+// unregistered lists the scopes whose registration failed, with the errors.
 type unregistered []scopeError
 
 type scopeError struct {
@@ -240,7 +236,7 @@ func (u unregistered) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// refused reports whether Discord will say no again.
+// refused reports whether Discord would reject a retry too.
 func refused(err error) bool {
 	if u, ok := errors.AsType[unregistered](err); ok {
 		return !slices.ContainsFunc(u, func(e scopeError) bool { return !isRefusal(e.error) })
@@ -248,7 +244,7 @@ func refused(err error) bool {
 	return isRefusal(err)
 }
 
-// registered returns what the replicated store says of each scope.
+// registered returns the stored note of each scope.
 func (k *Keeper) registered() (map[string]fsm.KVItem, error) {
 	have := make(map[string]fsm.KVItem)
 	_, err := k.Node.Bot(k.Bot, func(b *fsm.Bot) {

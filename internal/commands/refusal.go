@@ -15,14 +15,14 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// refusal is Discord's no to a request, in a line.
+// refusal is an error response from Discord, with a one-line message.
 type refusal struct {
 	error
 	status int
 }
 
-// explain says in a line what Discord has against a request: which fields, if it names any.
-// Other errors come back without the tokens of their URLs.
+// explain turns Discord's error response into one line that names the invalid fields, if any. Other
+// errors are returned with the tokens in their URLs redacted.
 func explain(err error) error {
 	var no *disgorest.Error
 	if !errors.As(err, &no) || no.Response == nil {
@@ -39,20 +39,20 @@ func explain(err error) error {
 	return refusal{fmt.Errorf("%s (%d): %s", no.Message, no.Code, strings.Join(fieldErrors(errs, sent, nil), "; ")), status}
 }
 
-// isRefusal reports whether Discord will say no to the same request again.
+// isRefusal reports whether Discord would reject the same request again.
 func isRefusal(err error) bool {
 	var no refusal
 	return errors.As(err, &no) && no.status/100 == 4 && no.status != http.StatusTooManyRequests
 }
 
-// outOfReach reports whether the bot isn't where a request led.
+// outOfReach reports whether the bot has no access to the request's target (403 or 404).
 func outOfReach(err error) bool {
 	var no *disgorest.Error
 	return errors.As(err, &no) && no.Response != nil && (no.Response.StatusCode == http.StatusForbidden || no.Response.StatusCode == http.StatusNotFound)
 }
 
-// fieldErrors lists what is wrong with the fields of a form (reference.mdx, "Error
-// Messages"). Elements of lists are called by their names in what was sent.
+// fieldErrors lists the errors of a form's fields (reference.mdx, "Error Messages"). List elements
+// are identified by their name in the request body.
 func fieldErrors(errs, sent any, path []string) (out []string) {
 	fields, _ := errs.(map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
@@ -69,7 +69,7 @@ func fieldErrors(errs, sent any, path []string) (out []string) {
 	return out
 }
 
-// below returns what a field or an element holds, and what people call it.
+// below returns the value of a field or list element, and its name for messages.
 func below(sent any, key string) (value any, name string) {
 	switch in := sent.(type) {
 	case map[string]any:

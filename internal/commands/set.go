@@ -23,8 +23,8 @@ type commandSet struct {
 	defs   []dgo.ApplicationCommandCreate
 }
 
-// register has Discord's commands of the scope be the program's, and returns what to note
-// of that: noted, if they are already, or "" if the program has none there.
+// register syncs the scope's commands and returns the note to store: noted if they were in sync
+// already, or "" if the program has none in the scope.
 func (s commandSet) register(ctx context.Context, noted string) (string, error) {
 	hash, err := hashOf(s.app, s.defs)
 	if err != nil {
@@ -54,17 +54,17 @@ func (s commandSet) register(ctx context.Context, noted string) (string, error) 
 	return s.note(hash, has), nil
 }
 
-// foreign reports whether a command stays though the program doesn't define it: the Entry
-// Point command of an Activity, which Discord makes, and without which it refuses a bulk
-// overwrite (interactions/application-commands.mdx, "Entry Point Commands").
+// foreign reports whether a command must be kept although the program doesn't define it. That is an
+// Activity's Entry Point command: Discord creates it, and rejects a bulk overwrite that omits it
+// (interactions/application-commands.mdx, "Entry Point Commands").
 func (s commandSet) foreign(c registeredCommand) bool {
 	return c.Type == dgo.ApplicationCommandTypePrimaryEntryPoint && !slices.ContainsFunc(s.defs, func(def dgo.ApplicationCommandCreate) bool {
 		return def.Type() == dgo.ApplicationCommandTypePrimaryEntryPoint
 	})
 }
 
-// note identifies the definitions, and the commands that Discord made of them: one that
-// somebody deletes, makes anew or changes there has another id or version.
+// note fingerprints the definitions and the commands that Discord created from them. A command that
+// is deleted, recreated or edited at Discord changes the ids or versions.
 func (s commandSet) note(hash string, has []registeredCommand) string {
 	var made []string
 	for _, c := range has {

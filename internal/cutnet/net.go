@@ -14,14 +14,14 @@ import (
 // patience bounds the wait for a dialler's name.
 const patience = 10 * time.Second
 
-// ErrCut is why a node can't be dialled.
+// ErrCut is returned for a dial from or to a node that is cut off.
 var ErrCut = errors.New("cut off")
 
-// Net knows who may talk to whom.
+// Net tracks the nodes' addresses and connections, and which nodes are cut off.
 type Net struct {
 	mu    sync.Mutex
 	addrs map[string]string // address -> id
-	cut   map[string]bool   // ids that are alone
+	cut   map[string]bool   // ids of the nodes that are cut off
 	conns map[*conn]bool
 	// held, if set, holds answers back until it is closed; holds counts them.
 	held  <-chan struct{}
@@ -45,14 +45,14 @@ func (n *Net) Listen(id, addr string) (*Node, error) {
 	return &Node{l, id, n}, nil
 }
 
-// Owner returns the node that has listened on an address last, "" for none.
+// Owner returns the node that last listened on addr, or "".
 func (n *Net) Owner(addr string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.addrs[addr]
 }
 
-// Connected reports whether none of some nodes is cut off.
+// Connected reports whether none of the given nodes is cut off.
 func (n *Net) Connected(ids ...string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -78,7 +78,7 @@ func (n *Net) Heal(id string) {
 	delete(n.cut, id)
 }
 
-// Hold holds back what nodes are answered, until release is closed.
+// Hold delays the data that nodes read on connections they dialled, until release is closed.
 func (n *Net) Hold(release <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -99,7 +99,7 @@ type Node struct {
 	net *Net
 }
 
-// Dial connects to another node, and tells it who dials.
+// Dial connects to another node and sends this node's id first.
 func (l *Node) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	to := l.net.Owner(addr)
 	if !l.net.Connected(l.id, to) {
@@ -129,7 +129,7 @@ type conn struct {
 	from, to string
 }
 
-// Read reads. While the network holds answers back, what was read waits.
+// Read reads, and during a Hold blocks before it returns the data.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.net.mu.Lock()
@@ -152,20 +152,20 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// accepted is a connection whose other end has said who it is, as nodes do.
+// accepted is an incoming connection, with the id that the dialler sent.
 type accepted struct {
 	net.Conn
 	dialler string
 }
 
-// Dialler returns who made a connection that was accepted, "" if that wasn't said.
+// Dialler returns the id of the node that dialled an accepted connection, or "" if it sent none.
 func Dialler(c net.Conn) string {
 	a, _ := c.(accepted)
 	return a.dialler
 }
 
-// Accept waits for a connection and the dialler's name, which is as long as its first byte says. Whoever ends the connection
-// before that stays unnamed.
+// Accept waits for a connection and reads the dialler's id, which has a one-byte length prefix. A
+// connection that ends before that has no id.
 func (l *Node) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {

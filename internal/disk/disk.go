@@ -1,5 +1,5 @@
-// Package disk asks the system about the disk that a folder is on, and makes files
-// that leave nothing behind. It knows nothing of what is kept there.
+// Package disk reports the space on a folder's disk, and creates temporary files that remove
+// themselves.
 package disk
 
 import (
@@ -7,8 +7,7 @@ import (
 	"os"
 )
 
-// Space is the room on a disk, in bytes: what this process may still write, and all
-// that there is.
+// Space is a disk's space in bytes: what this process may still write, and the total.
 type Space struct {
 	Free  uint64 `json:"free"`
 	Total uint64 `json:"total"`
@@ -17,12 +16,11 @@ type Space struct {
 // Scratch is a file that is gone once it is closed.
 type Scratch struct {
 	*os.File
-	listed bool // its name couldn't be removed while it is open: Windows allows none of that
+	listed bool // still in its directory: Windows can't remove an open file
 }
 
-// NewScratch makes a file in dir, or in the system's folder for such files if dir is
-// "", with a name by pattern (see os.CreateTemp). Where the system allows it, it is
-// gone with the process, too.
+// NewScratch creates a file named by pattern in dir, or in the system's temporary folder if dir is
+// "" (see os.CreateTemp). Where the system allows, the file also disappears when the process ends.
 func NewScratch(dir, pattern string) (*Scratch, error) {
 	f, err := os.CreateTemp(dir, pattern)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The kernel's requests: linux/fs.h, and fs/ext4/ext4.h for the last one, which
-// takes one of three ways to shut down.
+// Ioctl requests from linux/fs.h. ext4Shutdown is from fs/ext4/ext4.h, and takes one of three
+// shutdown modes.
 const (
 	fiFreeze     = 0xc0045877
 	fiThaw       = 0xc0045878
@@ -25,17 +25,17 @@ const (
 
 // Disk is a file system that fails. Its methods are for one goroutine.
 type Disk struct {
-	// Dir is where it is.
+	// Dir is the mount point.
 	Dir string
 
 	image   string
 	ballast string         // the file that fills it
-	janitor *exec.Cmd      // takes the file system away if we can't
+	janitor *exec.Cmd      // unmounts the file system if this process dies
 	leash   io.WriteCloser // ends the janitor
 }
 
-// New makes a file system of some bytes and mounts it on dir, which it creates.
-// Its file is beside dir.
+// New creates a file system of size bytes and mounts it on dir, which it creates. The image file is
+// next to dir.
 func New(dir string, size int64) (d *Disk, err error) {
 	d = &Disk{Dir: dir, image: dir + ".img", ballast: filepath.Join(dir, ".ballast")}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -75,18 +75,18 @@ func run(name string, args ...string) error {
 
 func (d *Disk) mount() error { return run("mount", "-o", "loop", d.image, d.Dir) }
 
-// guard starts a process that waits for our end, and then thaws and unmounts.
+// guard starts a process that waits for this one to end, and then thaws and unmounts.
 func (d *Disk) guard() (err error) {
 	d.janitor = exec.Command("sh", "-c", `cat >/dev/null; fsfreeze -u "$0"; umount -l "$0"`, d.Dir)
-	d.janitor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // what is sent to our group isn't meant for it
+	d.janitor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep signals to our process group from it
 	if d.leash, err = d.janitor.StdinPipe(); err != nil {
 		return err
 	}
 	return d.janitor.Start()
 }
 
-// control makes one request to the file system. Its folder can be opened in any
-// state but gone.
+// control sends one ioctl to the file system. The mount point can be opened even while frozen or
+// shut down.
 func (d *Disk) control(what string, request uint, argument int) error {
 	f, err := os.Open(d.Dir)
 	if err != nil {
@@ -109,11 +109,11 @@ func (d *Disk) Thaw() error { return d.control("thaw", fiThaw, 0) }
 // as if the power had gone.
 func (d *Disk) Fail() error { return d.control("shut down", ext4Shutdown, noLogFlush) }
 
-// replugLimit is how long the last process may take to let go of its files.
+// replugLimit is how long Replug waits for processes to close their files.
 const replugLimit = 10 * time.Second
 
-// Replug has a disk that failed work again, with what had been synced. The
-// processes that had files on it must have ended.
+// Replug remounts a failed disk, with the data that had been synced. Processes that had files open
+// on it must have ended.
 func (d *Disk) Replug() error {
 	end := time.Now().Add(replugLimit)
 	for {
@@ -135,7 +135,7 @@ func (d *Disk) unmount() error {
 	return nil
 }
 
-// Fill leaves no room.
+// Fill uses up all free space.
 func (d *Disk) Fill() error {
 	f, err := os.OpenFile(d.ballast, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -159,12 +159,11 @@ func (d *Disk) Fill() error {
 // Free ends Fill.
 func (d *Disk) Free() error { return os.Remove(d.ballast) }
 
-// Close takes the file system and its file away. Files that are open on it stay
-// readable to those who have them.
+// Close unmounts the file system and removes its image. Open files stay readable.
 func (d *Disk) Close() error {
 	_ = d.Thaw() // if it is frozen
 	err := unix.Unmount(d.Dir, unix.MNT_DETACH)
 	_ = d.leash.Close()
-	_ = d.janitor.Wait() // it finds nothing to unmount, and says so by its exit code
+	_ = d.janitor.Wait() // it has nothing left to unmount, and exits with an error
 	return errors.Join(err, os.Remove(d.image), os.Remove(d.Dir))
 }

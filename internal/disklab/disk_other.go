@@ -4,7 +4,7 @@ package disklab
 
 // Disk is a file system that fails; here there is none.
 type Disk struct {
-	// Dir is where it is.
+	// Dir is the mount point.
 	Dir string
 }
 

@@ -1,15 +1,11 @@
-// Package disklab is a disk that fails on command: it hangs, it errs, its power
-// goes with all that was not synced, or it is full, while the process that writes
-// to it knows of nothing.
+// Package disklab is a disk that fails on command: it hangs, returns errors, loses unsynced data as
+// in a power cut, or fills up. The process that writes to it needs no changes.
 //
-// A disk is an ext4 file system in a sparse file, on a loop device. What fails it
-// is the kernel: a frozen file system has every write wait, a shut down one has
-// each call return EIO and forgets what had not reached the device, and a full
-// one returns ENOSPC. A library between the process and its files can't do that:
-// it would fail what the process does through it, and not the page cache, the
-// journal and what the process maps.
+// A disk is an ext4 file system in a sparse file, on a loop device. The kernel produces the faults:
+// a frozen file system blocks every write, a shut-down one returns EIO and drops what had not
+// reached the device, and a full one returns ENOSPC. A wrapper around the process's file calls
+// can't do that: it wouldn't affect the page cache, the journal or mapped memory.
 //
-// The package needs Linux, root, loop devices, and the commands mkfs.ext4 and
-// mount. A process of its own takes the file systems away when the one that made
-// them ends, however it ends.
+// The package needs Linux, root, loop devices, and the commands mkfs.ext4 and mount. A separate
+// process unmounts each file system when its creator ends, however it ends.
 package disklab

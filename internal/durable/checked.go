@@ -14,8 +14,7 @@ import (
 // ErrDamaged means that a file isn't what was written.
 var ErrDamaged = errors.New("its checksum is wrong")
 
-// WriteChecked is WriteFile of a payload without line ends and, on a line of its
-// own, its checksum.
+// WriteChecked is WriteFile for a one-line payload, and adds a second line with its checksum.
 func WriteChecked(dir, name string, payload []byte) error {
 	if bytes.IndexByte(payload, '\n') >= 0 {
 		return fmt.Errorf("%s: a payload of several lines", name)

@@ -1,5 +1,5 @@
-// Package durable changes files of a directory so that a crash leaves the old
-// or the new, whole. It refuses to report success before the disk has it.
+// Package durable changes files atomically: a crash leaves either the old or the new version. Its
+// functions report success only once the change is on disk.
 package durable
 
 import (
@@ -9,8 +9,7 @@ import (
 	"runtime"
 )
 
-// WriteFile replaces dir/name. After a crash it is the old or the new one, and
-// after a return without an error the new one.
+// WriteFile replaces dir/name atomically. If it returns nil, the new content is on disk.
 func WriteFile(dir, name string, b []byte) error {
 	return Create(dir, name+".*.tmp", func(f *os.File) (string, error) {
 		_, err := f.Write(b)
@@ -18,10 +17,9 @@ func WriteFile(dir, name string, b []byte) error {
 	})
 }
 
-// Create makes, or replaces, a file of dir whose content write gives, and whose
-// name may follow from it. Until write has returned without an error, and the disk
-// has all of it, the file has a name of its own by pattern (see os.CreateTemp), and
-// it goes if that never comes.
+// Create creates or replaces a file in dir. write fills the file and returns its name, which may
+// depend on the content. Until write has succeeded and the content is on disk, the file has a
+// temporary name from pattern (see os.CreateTemp). On failure it is removed.
 func Create(dir, pattern string, write func(f *os.File) (name string, err error)) error {
 	tmp, err := os.CreateTemp(dir, pattern)
 	if err != nil {
@@ -38,8 +36,7 @@ func Create(dir, pattern string, write func(f *os.File) (name string, err error)
 	return Rename(tmp.Name(), filepath.Join(dir, name))
 }
 
-// Rename moves a file, whose content is on disk already, to a name in a
-// directory.
+// Rename renames a file whose content is already on disk, and syncs the target directory.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
@@ -55,7 +52,7 @@ func Remove(dir, name string) error {
 	return Sync(dir)
 }
 
-// Sync makes what a directory lists durable. Windows refuses it, and does it by itself.
+// Sync makes a directory's entries durable. Windows rejects the call, and doesn't need it.
 func Sync(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil

@@ -1,5 +1,5 @@
-// Package faket stands in for a *testing.T where there is none, as in examples,
-// and where a test is to fail so that another can look at its failure.
+// Package faket stands in for a *testing.T in examples, and in tests that inspect another test's
+// failure.
 package faket
 
 import (
@@ -13,7 +13,7 @@ import (
 
 // T is a test inside a test or an example.
 type T struct {
-	testing.TB // nil: what isn't below isn't used
+	testing.TB // nil: only the methods defined here may be called
 
 	mu       sync.Mutex // guards what follows
 	cleanups []func()
@@ -38,8 +38,8 @@ func (t *T) Run(test func()) {
 	<-done
 }
 
-// End runs the cleanups, and prints why the test has failed: an example's output
-// shows it.
+// End runs the cleanups and prints the log of a failed test, so that it shows in an example's
+// output.
 func (t *T) End() {
 	for _, f := range slices.Backward(t.cleanups) {
 		f()
@@ -52,7 +52,7 @@ func (t *T) End() {
 // Helper does nothing.
 func (*T) Helper() {}
 
-// Cleanup notes what End is to do.
+// Cleanup registers a function for End to run.
 func (t *T) Cleanup(f func()) { t.cleanups = append(t.cleanups, f) }
 
 // Failed reports whether the test has failed.
@@ -86,7 +86,7 @@ func (t *T) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// Noted returns what was noted.
+// Noted returns the log.
 func (t *T) Noted() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

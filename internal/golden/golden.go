@@ -1,7 +1,6 @@
-// Package golden holds formats to the bytes that they had: those on disks, and
-// those between nodes of different versions. `go test PACKAGE -update` rewrites
-// the files, which is right for a format that nobody has on a disk yet, and for
-// no other.
+// Package golden pins the bytes of formats that are stored on disk or sent between nodes of
+// different versions. `go test PACKAGE -update` rewrites the files; use it only for a format that
+// no user has on disk yet.
 package golden
 
 import (

@@ -9,9 +9,9 @@ import (
 	"sync"
 )
 
-// Peers bounds the connections of strangers. Who connects and says nothing is
-// bounded apart, and the one that has been silent for longest makes room: a
-// client that means it sends its request at once.
+// Peers bounds the connections of untrusted clients. Silent connections, which haven't sent a
+// request yet, have a separate limit, and the oldest is closed first: a real client sends its
+// request at once.
 type Peers struct {
 	max, maxSilent int
 
@@ -21,8 +21,7 @@ type Peers struct {
 	place  map[net.Conn]*list.Element
 }
 
-// New bounds connections to so many in all, and so many that have not sent a whole
-// request yet.
+// New allows most connections in total, of which maxSilent may not have sent a whole request yet.
 func New(most, maxSilent int) *Peers {
 	return &Peers{max: most, maxSilent: maxSilent, all: make(map[net.Conn]struct{}), silent: list.New(), place: make(map[net.Conn]*list.Element)}
 }
@@ -42,7 +41,7 @@ func (ps *Peers) State(c net.Conn, state http.ConnState) {
 		if over := ps.add(c); over != nil {
 			_ = over.Close() // its goroutine sees it, and ends
 		}
-	case http.StateClosed, http.StateHijacked: // a gateway connection is counted by itself
+	case http.StateClosed, http.StateHijacked: // gateway connections are counted separately
 		ps.mu.Lock()
 		defer ps.mu.Unlock()
 		delete(ps.all, c)
@@ -51,7 +50,7 @@ func (ps *Peers) State(c net.Conn, state http.ConnState) {
 	}
 }
 
-// add counts a connection in, and returns the one to close, nil for none.
+// add registers a connection, and returns the connection to close, or nil.
 func (ps *Peers) add(c net.Conn) net.Conn {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -84,7 +83,7 @@ func (ps *Peers) Counts() (all, silent int) {
 	return len(ps.all), ps.silent.Len()
 }
 
-// heard takes a connection off the silent ones. The caller holds the lock.
+// heard removes a connection from the silent list. The caller holds the lock.
 func (ps *Peers) heard(c net.Conn) {
 	if e := ps.place[c]; e != nil {
 		ps.silent.Remove(e)

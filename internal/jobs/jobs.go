@@ -1,5 +1,5 @@
-// Package jobs runs what a program does outside of its handlers: hooks at the coming and going of
-// shards, and work that is to be done again until it succeeds. All of it ends with the node.
+// Package jobs runs a program's work outside its handlers: hooks for shards that arrive or leave,
+// and jobs that are retried after a failure. All of it ends with the node.
 package jobs
 
 import (
@@ -17,13 +17,13 @@ import (
 // stopTimeout bounds a hook that runs when a shard goes.
 const stopTimeout = 5 * time.Second
 
-// Waits of Repeat after an error.
+// Bounds of Repeat's backoff after an error.
 const (
 	retryFirst = time.Second
 	retryMost  = time.Minute
 )
 
-// Jobs are those of one bot on one node.
+// Jobs runs the hooks and jobs of one bot on one node.
 type Jobs struct {
 	log  func() *zap.Logger
 	ctx  context.Context // ends with the node
@@ -34,7 +34,7 @@ type Jobs struct {
 	here map[fsm.ShardKey]context.CancelFunc
 }
 
-// New returns jobs of which none has begun. log returns their logger.
+// New returns an idle Jobs. log returns the logger to use.
 func New(log func() *zap.Logger) *Jobs {
 	j := &Jobs{log: log, here: make(map[fsm.ShardKey]context.CancelFunc)}
 	j.ctx, j.stop = context.WithCancel(context.Background())
@@ -47,7 +47,7 @@ func (j *Jobs) Go(f func()) { j.wg.Go(f) }
 // Hook is a function of the program that runs when a shard comes or goes.
 type Hook func(context.Context) error
 
-// Live runs hooks for a shard that has come to this node. Their context ends when it goes.
+// Live runs hooks for a shard that has arrived on this node. Their context ends when the shard leaves.
 func (j *Jobs) Live(k fsm.ShardKey, hooks []Hook) {
 	ctx, cancel := context.WithCancel(j.ctx)
 	j.mu.Lock()
@@ -82,7 +82,7 @@ func (j *Jobs) hook(ctx context.Context, what string, f Hook) {
 	}
 }
 
-// Repeat runs f again and again until the node ends, after a wait where it failed.
+// Repeat runs f in a loop until the node ends, with a backoff after each failure.
 func (j *Jobs) Repeat(job string, f func(context.Context) error) {
 	j.wg.Go(func() {
 		for wait := retryFirst; j.ctx.Err() == nil; {
@@ -102,8 +102,8 @@ func (j *Jobs) Repeat(job string, f func(context.Context) error) {
 	})
 }
 
-// Once runs f, and returns when it has failed, or when ctx has ended: until then nobody else is to
-// do what is done.
+// Once runs f and returns its error. If f succeeds, Once blocks until ctx ends, so that the job
+// isn't started again before then.
 func Once(ctx context.Context, job string, f func() error) error {
 	err := guard("leader job "+job, f)
 	if err == nil {
@@ -122,8 +122,8 @@ func guard(what string, f func() error) (err error) {
 	return f()
 }
 
-// Close ends all jobs and waits for them, but not for ever: a hook that ignores its context must
-// not keep the process.
+// Close cancels all jobs and waits for them, with a timeout: a hook that ignores its context must
+// not keep the process alive.
 func (j *Jobs) Close() {
 	j.stop()
 	all := make(chan struct{})

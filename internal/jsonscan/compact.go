@@ -15,7 +15,7 @@ func at(b []byte, i int) byte {
 
 // compactValue also refuses what is nested more than 63 levels.
 func compactValue(b []byte, i int) int {
-	levels := uint64(1) // below its highest bit, one for each open bracket: 1 for an object
+	levels := uint64(1) // a bit stack under a leading 1; per open bracket, 1 for an object
 	for {
 		switch c := at(b, i); {
 		case c == '"':
@@ -76,8 +76,8 @@ func compactString(b []byte, i int) int {
 	}
 }
 
-// plainRun returns the index of the first quote, backslash or control character from i on, else one
-// outside of b.
+// plainRun returns the index of the first quote, backslash or control character at or after i, or
+// an index outside b if there is none.
 func plainRun(b []byte, i int) int {
 	for ; i+word <= len(b); i += word {
 		x := binary.LittleEndian.Uint64(b[i : i+word])

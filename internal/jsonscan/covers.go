@@ -2,13 +2,13 @@ package jsonscan
 
 import "bytes"
 
-// Covers reports whether overlaying patch on base would change nothing: base has
-// every member of patch that skip lets pass, with the same bytes. It is the
-// cheap way out before a Merge, for the many events that repeat what is known.
+// Covers reports whether overlaying patch on base would change nothing: base has every member of
+// patch that isn't skipped, with the same bytes. It is a cheap check that saves a Merge for the
+// many events that repeat known data.
 //
-// It may answer false where a Merge would change nothing after all (names
-// written differently, duplicates in patch), never true where it would change
-// something, provided that base holds no name twice, as Merge's results don't.
+// It may return false although Merge would change nothing (differently escaped names, duplicates in
+// patch). It never returns true wrongly, provided that base has no duplicate names, which holds for
+// Merge's results.
 func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 	p, b := enter(patch), enter(base)
 	for {
@@ -29,8 +29,8 @@ func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 	}
 }
 
-// seek returns the value of the next member of this name, going round once:
-// Discord writes the same fields in the same order, so it is mostly the next.
+// seek returns the value of the next member with this name, wrapping around once. Discord keeps its
+// fields in the same order, so the match is usually the next member.
 func (m *members) seek(obj, name []byte) (val []byte, ok bool) {
 	for range 2 {
 		for {

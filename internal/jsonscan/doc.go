@@ -4,12 +4,11 @@
 // members at apply), so it allocates nothing: what it returns are slices of its
 // input. A caller that keeps one must copy it, or a small value pins its frame.
 //
-// The scanner is total: on any input it ends, never panics, never recurses and
-// reports truncation. Only Frame validates: all else checks the structure of the
-// one level that it walks and only balances brackets and quotes below. The
-// owner of a session validates a frame once, before it proposes it; after that
-// the bytes are trusted to be JSON but not to have any shape.
+// On any input the scanner terminates, never panics, never recurses, and reports truncation. Only
+// Frame validates. The other functions check the structure of the level that they walk, and below
+// it only balance brackets and quotes. A session's owner validates a frame once, before proposing
+// it; after that the bytes are trusted to be JSON, but not to have any particular shape.
 //
-// On input that encoding/json accepts the two agree, duplicates included (the
-// last one wins). Names are compared exactly, not folded by case.
+// On input that encoding/json accepts, this package agrees with it, including on duplicates (the
+// last one wins). Unlike there, names are case-sensitive.
 package jsonscan

@@ -2,8 +2,8 @@ package jsonscan
 
 import "bytes"
 
-// Field is where a member stands in its object: the name, without quotes or escapes, is
-// obj[Name:Value-2], and the value obj[Value:End].
+// Field is a member's position in its object: the name, without quotes or escapes, is
+// obj[Name:Value-2], and the value is obj[Value:End].
 type Field struct{ Name, Value, End int }
 
 // In returns the member's name and value.
@@ -17,8 +17,8 @@ const maxFields = 256
 // Frame validates a gateway frame, slices its envelope and lists the members of its d, all in one pass.
 // The list uses the memory of fields.
 //
-// It knows only frames as Discord writes them: without white space, without escapes in the names that
-// it reads, and nested less than 70 levels. For any other it answers false, which says nothing about it.
+// It accepts only frames as Discord writes them: no white space, no escapes in the names that it reads, and
+// fewer than 70 levels of nesting. For any other frame ok is false, even if the frame is valid.
 func Frame(frame []byte, fields []Field) (env Env, _ []Field, ok bool) {
 	env, fields = Env{Op: -1}, fields[:0]
 	end := compactObject(frame, func(name, value int) (end int) {
@@ -52,8 +52,8 @@ func compactFields(b []byte, fields []Field) (end int, _ []Field) {
 	return end, fields
 }
 
-// compactObject walks an object that has members. It tells member where a name and its value begin, and
-// is told where the value ends.
+// compactObject walks a non-empty object. It calls member with the start of each name and value;
+// member returns the end of the value.
 func compactObject(b []byte, member func(name, value int) (end int)) int {
 	for i, before := 0, byte('{'); at(b, i) == before; before = ',' {
 		name := i + len(`,"`)

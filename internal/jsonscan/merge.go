@@ -8,13 +8,12 @@ const inlineMembers = 48
 // member is one member of a patch.
 type member struct {
 	raw, val []byte
-	used     bool // already written in the place of a member of base
-	escaped  bool // raw isn't the name itself
+	used     bool // already written in place of a member of base
+	escaped  bool // raw contains escapes
 }
 
-// patchSet holds the members of a patch, once each with the last value. The
-// short list is an array by value: a slice of one, stored through a pointer,
-// would move it to the heap.
+// patchSet holds the members of a patch; of duplicates, the last value. inline is an array because
+// a slice of a local array, stored through a pointer, would move that array to the heap.
 type patchSet struct {
 	inline [inlineMembers]member
 	n      int            // members in inline
@@ -33,16 +32,14 @@ func (s *patchSet) at(i int) *member {
 	return &s.more[i-inlineMembers]
 }
 
-// Merge appends to dst the object base overlaid with the top-level members of
-// patch: a member that both have keeps base's place and takes patch's value, a
-// member that only patch has follows in patch's order, and nested values are
-// replaced as a whole. skip, if not nil, names members of patch to leave out
-// (guild_id, say). Members of base that patch doesn't name survive, known to us
-// or not: partial updates must not lose fields that Discord adds later.
+// Merge appends to dst the object base overlaid with the top-level members of patch. A member of
+// both keeps its position in base and takes patch's value; members only in patch follow in patch's
+// order; nested values are replaced whole. skip, if not nil, selects members of patch to leave out
+// (guild_id, say). All other members of base are kept: partial updates must not lose fields that
+// Discord adds later.
 //
-// A base that is no object counts as empty; a patch that is no object changes
-// nothing. If neither is one, base is appended as it stands. dst must not share
-// memory with base or patch.
+// A base that isn't an object counts as empty; a patch that isn't an object changes nothing. If
+// neither is an object, base is appended unchanged. dst must not share memory with base or patch.
 func Merge(dst, base, patch []byte, skip func(key []byte) bool) []byte {
 	var over patchSet
 	patched := over.collect(patch, skip)
@@ -62,8 +59,8 @@ func Merge(dst, base, patch []byte, skip func(key []byte) bool) []byte {
 	return append(dst, '}')
 }
 
-// collect lists the members that skip lets pass. It returns false, and lists
-// none, if patch isn't an object.
+// collect lists the members that aren't skipped. It returns false, and lists none, if patch isn't
+// an object.
 func (s *patchSet) collect(patch []byte, skip func(key []byte) bool) bool {
 	m := enter(patch)
 	for {
@@ -131,11 +128,11 @@ func (s *patchSet) find(key []byte) int {
 
 // name returns the member's name without escapes.
 func (m *member) name() []byte {
-	name, _ := unescaped(m.raw) // collect listed it, so it reads
+	name, _ := unescaped(m.raw) // collect has checked the escapes
 	return name
 }
 
-// overlay writes base's members with the patch's values where it names them.
+// overlay writes base's members, with the patch's value for those that the patch has.
 func (s *patchSet) overlay(dst, base []byte) (_ []byte, ok bool) {
 	start := len(dst) - 1
 	m := enter(base)
@@ -151,7 +148,7 @@ func (s *patchSet) overlay(dst, base []byte) (_ []byte, ok bool) {
 		if i := s.find(key); i >= 0 {
 			m := s.at(i)
 			if m.used {
-				continue // a duplicate in base: its place is taken
+				continue // a duplicate in base, already written
 			}
 			m.used = true
 			val = m.val

@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// ID returns the snowflake in `"123"` or `123`, or 0 if there is none. Numbers
-// that don't fit 64 bits are none.
+// ID returns the snowflake in `"123"` or `123`, or 0 if val isn't one or doesn't fit 64 bits.
 func ID(val []byte) uint64 {
 	if len(val) >= 2 && val[0] == '"' && val[len(val)-1] == '"' {
 		val = val[1 : len(val)-1]

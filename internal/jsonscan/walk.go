@@ -51,7 +51,7 @@ func (m *members) next() (raw, val []byte, ok bool) {
 	return raw, m.b[start:m.i], true
 }
 
-// fail records why the byte at i can't stand there.
+// fail records a syntax error at i, or truncation if i is past the end.
 func (m *members) fail(i int) (raw, val []byte, ok bool) {
 	m.err = ErrSyntax
 	if i >= len(m.b) {
@@ -124,8 +124,8 @@ func Elements(arr []byte, yield func(val []byte) bool) error {
 	return err
 }
 
-// ElementsFrom is Elements from a place on: 0, or what an earlier call returned. It returns
-// where to go on after yield has returned false, and 0 when nothing is left.
+// ElementsFrom is Elements starting at from: 0, or the result of an earlier call. It returns the
+// offset to resume at if yield returned false, and 0 at the end of the array.
 func ElementsFrom(arr []byte, from int, yield func(val []byte) bool) (next int, err error) {
 	i := from
 	if from == 0 {

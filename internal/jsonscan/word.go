@@ -6,9 +6,9 @@ import (
 	"math/bits"
 )
 
-// Names and values in Discord's objects are a dozen bytes long, too short for a
-// vector search to pay for its call, and long enough for eight at a time to beat
-// one at a time.
+// Names and values in Discord's objects are about a dozen bytes long. That is too short to pay for
+// the call of a vector search, but long enough that reading eight bytes at a time beats reading
+// one.
 
 const (
 	word  = 8
@@ -16,8 +16,8 @@ const (
 	highs = 0x8080808080808080
 )
 
-// zeroBytes has the high bit set of the lowest byte of x that is zero. Bits of
-// higher bytes mean nothing.
+// zeroBytes returns a mask with the high bit set in the lowest zero byte of x. The bits of higher
+// bytes are meaningless.
 func zeroBytes(x uint64) uint64 { return (x - ones) &^ x & highs }
 
 // lowest returns the number of the lowest byte that is marked in mask.

@@ -1,5 +1,5 @@
-// Package logtail keeps the end of a log in memory, so that a node can show it to whoever
-// helps, wherever the log itself goes.
+// Package logtail keeps the end of a log in memory, so that a node can include it in diagnostics
+// wherever the log itself goes.
 package logtail
 
 import (
@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Tail holds the newest lines that were written to it, up to a number of bytes. Each call of
-// Write brings whole lines.
+// Tail holds the most recent lines written to it, up to a limit in bytes. Each Write must pass
+// whole lines.
 type Tail struct {
 	limit int
 
@@ -17,7 +17,7 @@ type Tail struct {
 	text []byte     // at most twice the limit, so that it is seldom moved
 }
 
-// New returns an empty Tail of so many bytes.
+// New returns an empty Tail that keeps limit bytes.
 func New(limit int) *Tail { return &Tail{limit: limit} }
 
 // Write implements io.Writer. It never fails.

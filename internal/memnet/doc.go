@@ -7,11 +7,10 @@
 //	c, err := b.DialContext(ctx, "tcp", ln.Addr().String())
 //	a.Kill()
 //
-// A Host is what a process is on a real network: what it has opened ends with
-// it, all at once. After Kill its peers read what was sent and then the end of
-// the stream, and whoever dials its addresses is refused, with the error values
-// that the kernel gives; so a death in memory is found out by the same code as
-// kill -9 of a process.
+// A Host corresponds to a process on a real network: everything it has opened ends with it, at
+// once. After Kill its peers read the data already sent and then EOF, and dials to its addresses
+// are refused with the kernel's error values. So the code that detects kill -9 of a process also
+// detects a death in memory.
 //
 // The package has no losses, delays or partitions, and no names: addresses are
 // IP:port, and all hosts share one address space, as processes on one machine do.

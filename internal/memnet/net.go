@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// firstPort is where ports for those who ask for none in particular begin.
+// firstPort is the start of the range of automatically assigned ports.
 const firstPort = 10_000
 
 // Net is one network. Nothing passes between two of them.
@@ -31,11 +31,11 @@ func New() *Net {
 // Host returns a new host of the network.
 func (n *Net) Host() *Host { return &Host{net: n, open: make(map[closer]struct{})} }
 
-// closer is what a host has open. shut is called without the network's lock.
+// closer is a listener or connection of a host. shut is called without the network's lock.
 type closer interface{ shut() }
 
-// Host opens what one process opens. Its methods have the signatures of
-// package net's dialer and listeners.
+// Host owns the sockets of one simulated process. Its methods have the signatures of package net's
+// dialer and listeners.
 type Host struct {
 	net  *Net
 	dead bool
@@ -85,7 +85,7 @@ func (h *Host) bind(network, addr string, taken func(netip.AddrPort) bool) (neti
 		return at, opError("listen", network, net.TCPAddrFromAddrPort(at), os.NewSyscallError("bind", syscall.EADDRINUSE))
 	}
 	for at.Port() == 0 {
-		// A port that was taken once isn't given out again before all others were.
+		// Ports are assigned round-robin, so a freed port isn't reused soon.
 		if p := netip.AddrPortFrom(at.Addr(), h.net.port()); !taken(p) {
 			at = p
 		}
@@ -102,8 +102,7 @@ func (n *Net) port() uint16 {
 	return n.next
 }
 
-// DialContext opens a stream to a listener of any host, or is refused at once:
-// there is nothing here that could make it wait.
+// DialContext opens a stream to a listener of any host, or fails at once. It never blocks.
 func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, opError("dial", network, nil, err)
@@ -133,8 +132,8 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return near, nil
 }
 
-// Kill ends all that the host has open, and refuses it to open anything else.
-// When it returns, nothing that the host's program does reaches anybody.
+// Kill closes everything that the host has open, and makes later listens and dials fail. Once it
+// returns, the host's program can't reach any peer.
 func (h *Host) Kill() {
 	h.net.mu.Lock()
 	h.dead = true
@@ -144,8 +143,7 @@ func (h *Host) Kill() {
 		h.net.unbind(c)
 	}
 	h.net.mu.Unlock()
-	// The addresses refuse by now: whoever sees a stream end and dials again
-	// learns that nobody is there.
+	// The addresses are unbound first, so a peer that sees its stream end and redials is refused.
 	for c := range open {
 		c.shut()
 	}

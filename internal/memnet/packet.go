@@ -32,7 +32,7 @@ type datagram struct {
 
 var _ net.PacketConn = (*packetConn)(nil)
 
-// ReadFrom waits for the next datagram; what p has no room for is cut off.
+// ReadFrom waits for the next datagram, and truncates it to fit p.
 func (c *packetConn) ReadFrom(p []byte) (int, net.Addr, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,7 +51,7 @@ func (c *packetConn) ReadFrom(p []byte) (int, net.Addr, error) {
 	}
 }
 
-// WriteTo sends a datagram. Where nobody listens it is lost, without a word.
+// WriteTo sends a datagram. It is silently dropped if nothing listens at addr.
 func (c *packetConn) WriteTo(p []byte, addr net.Addr) (int, error) {
 	to, err := netip.ParseAddrPort(addr.String())
 	if err != nil {

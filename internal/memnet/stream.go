@@ -22,7 +22,7 @@ type pipe struct {
 	buf    []byte // buf[head:] is unread
 	head   int
 	ended  bool // the writer will write no more
-	gone   bool // the reader is closed: nobody reads what comes
+	gone   bool // the reader is closed
 	read   limit
 	write  limit
 }
@@ -33,7 +33,7 @@ func newPipe() *pipe {
 	return p
 }
 
-// limit is a deadline. A timer wakes those who wait when it is due.
+// limit is a deadline. Its timer wakes blocked callers when it expires.
 type limit struct {
 	at    time.Time
 	timer *time.Timer
@@ -60,7 +60,7 @@ func (p *pipe) wake() {
 	p.change.Broadcast()
 }
 
-// take reads what there is, or waits for something.
+// take reads buffered data, and blocks while there is none.
 func (p *pipe) take(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,7 +86,7 @@ func (p *pipe) take(b []byte) (int, error) {
 	}
 }
 
-// put writes all of b, as far as the window allows at a time.
+// put writes all of b, and blocks while the window is full.
 func (p *pipe) put(b []byte) (n int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,7 +14,7 @@ func Of(word string, known []string) string {
 	return best
 }
 
-// fold takes off what people mistake without meaning anything by it.
+// fold normalizes case, and dashes to underscores.
 func fold(s string) string { return strings.ReplaceAll(strings.ToLower(s), "-", "_") }
 
 // distance is the number of letters to insert, delete or replace.

@@ -76,7 +76,7 @@ func (h *Host) plug() error {
 
 func up(r *unix.Ifreq) error { r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING); return nil }
 
-// set changes one thing of an interface.
+// set changes one attribute of an interface.
 func set(ctl int, what uint, name string, value func(*unix.Ifreq) error) error {
 	r, err := unix.NewIfreq(name)
 	if err != nil {
@@ -91,7 +91,7 @@ func set(ctl int, what uint, name string, value func(*unix.Ifreq) error) error {
 	return nil
 }
 
-// write hands a packet to the host. One that it doesn't take is lost.
+// write hands a packet to the host. On an error the packet is lost.
 func (h *Host) write(packet []byte) { _, _ = h.tun.Write(packet) }
 
 func (h *Host) close() {
@@ -102,8 +102,8 @@ func (h *Host) close() {
 	}
 }
 
-// Enter moves the calling thread to the host. The caller has locked its goroutine
-// to the thread, and never unlocks it: the thread ends with the goroutine.
+// Enter moves the calling thread into the host's namespace. The caller must have locked its
+// goroutine to the thread, and must never unlock it, so that the thread ends with the goroutine.
 func (h *Host) Enter() error {
 	if err := unix.Setns(int(h.ns.Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("netlab: %w", err)
@@ -115,7 +115,7 @@ func (h *Host) Enter() error {
 func onThread(f func() error) error {
 	res := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // for good
+		runtime.LockOSThread() // never unlocked
 		res <- f()
 	}()
 	return <-res
@@ -133,8 +133,8 @@ func (h *Host) Listen(network, address string) (l net.Listener, err error) {
 	return l, err
 }
 
-// DialContext connects from the host. address has an IP address: a name would be
-// looked up on another thread, in another namespace.
+// DialContext connects from the host. address must be an IP address and a port: a name would be
+// resolved on another thread, in another namespace.
 func (h *Host) DialContext(ctx context.Context, network, address string) (c net.Conn, err error) {
 	err = onThread(func() (err error) {
 		if err := h.Enter(); err != nil {

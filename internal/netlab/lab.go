@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// ErrUnavailable is returned by New where the machine has no such network: not
-// Linux, not root, or no TUN device.
+// ErrUnavailable is returned by New if the machine can't create the network: not Linux, not root,
+// or no TUN device.
 var ErrUnavailable = errors.New("netlab: not available here")
 
-// mtu is that of the hosts' interfaces.
+// mtu is the MTU of the hosts' interfaces.
 const mtu = 1500
 
 // prefix is the hosts' network. Nothing routes it but the package.
@@ -35,15 +35,15 @@ type Lab struct {
 	next   int
 }
 
-// Fault is a link between some hosts, in the directions From to To. Several at a
-// time add up.
+// Fault applies Link to the packets from the hosts in From to those in To. Simultaneous faults add
+// up.
 type Fault struct {
 	From, To []int
 	Link     Link
 }
 
-// New makes a network of so many hosts. Equal seeds lose equal packets, as far as
-// equal packets are sent.
+// New creates a network with that many hosts. With the same seed and traffic, the same packets are
+// lost.
 func New(hosts int, seed uint64) (*Lab, error) {
 	if hosts < 1 || hosts > maxHosts {
 		return nil, fmt.Errorf("netlab: %d hosts", hosts)
@@ -80,10 +80,10 @@ func (l *Lab) Close() {
 	l.wg.Wait()
 }
 
-// Host is one of the hosts, counted from 0.
+// Host returns host i, counted from 0.
 func (l *Lab) Host(i int) *Host { return l.hosts[i] }
 
-// Break adds a fault and returns what ends it.
+// Break adds a fault and returns a function that removes it.
 func (l *Lab) Break(f Fault) (heal func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +130,7 @@ func (l *Lab) Lost() (n int) {
 	return n
 }
 
-// forward takes what a host sends to where it goes, until the host is closed.
+// forward routes a host's outgoing packets until the host is closed.
 func (l *Lab) forward(from int) {
 	buf := make([]byte, mtu+64)
 	for {

@@ -11,12 +11,12 @@ import (
 type Link struct {
 	// Cut delivers nothing.
 	Cut bool
-	// Delay holds each packet back, and up to Jitter longer by chance. Packets
-	// don't overtake each other.
+	// Delay delays each packet, and Jitter is the maximum of an added random delay. Packets stay in
+	// order.
 	Delay, Jitter time.Duration
 	// Loss is the share of packets that are lost, 0 to 1.
 	Loss float64
-	// Rate is how many bytes a second pass; 0 is no bound.
+	// Rate is the bandwidth in bytes per second; 0 is unlimited.
 	Rate int
 }
 
@@ -31,8 +31,8 @@ func (l Link) and(o Link) Link {
 	return l
 }
 
-// queued bounds the packets that a direction holds back; more are lost, as they
-// are by a router's queue.
+// queued bounds the delayed packets of one direction; further ones are dropped, as by a router's
+// queue.
 const queued = 4096
 
 // late is a packet that is held back.
@@ -57,15 +57,14 @@ func newPipe(seed1, seed2 uint64, deliver func([]byte)) *pipe {
 	return &pipe{deliver: deliver, queue: make(chan late, queued), rng: rand.New(rand.NewPCG(seed1, seed2))}
 }
 
-// set changes the direction's faults. What is held back is delivered when it was
-// due to be.
+// set changes the direction's faults. Packets already queued keep their due times.
 func (p *pipe) set(l Link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.link = l
 }
 
-// send delivers a packet, holds a copy of it back, or loses it.
+// send delivers a packet, queues a copy of it, or drops it.
 func (p *pipe) send(packet []byte, now time.Time) {
 	due, ok := p.judge(len(packet), now)
 	switch {

@@ -21,14 +21,14 @@ import (
 // Options configure a Copier.
 type Options struct {
 	Target Target
-	// Dir has the backups, and Cluster says whose are meant.
+	// Dir holds the backups. Cluster returns the cluster whose backups are copied.
 	Dir     string
 	Cluster func() string
-	// Keep is how many of the cluster's backups stay there; 0 for all.
+	// Keep is how many of the cluster's backups to keep in the bucket; 0 keeps all.
 	Keep int
 	// Retry is how long to wait after a failure.
 	Retry time.Duration
-	// Copied is told what came of each copy.
+	// Copied is called with the result of each copy.
 	Copied func(error)
 	Log    *zap.Logger
 }
@@ -36,15 +36,14 @@ type Options struct {
 // Copier copies backups.
 type Copier struct {
 	o    Options
-	wake chan struct{} // has room for one
-	last string        // the file that was there when Run last looked
+	wake chan struct{} // capacity 1
+	last string        // newest local backup at the last successful pass
 }
 
 // New returns a Copier that waits for Run.
 func New(o Options) *Copier { return &Copier{o: o, wake: make(chan struct{}, 1)} }
 
-// Wake says that there may be a new backup, which the caller has made or found. It doesn't
-// block.
+// Wake signals that there may be a new backup. It doesn't block.
 func (c *Copier) Wake() {
 	select {
 	case c.wake <- struct{}{}:
@@ -78,7 +77,7 @@ func (c *Copier) Run(ctx context.Context) {
 	}
 }
 
-// copy copies the newest backup, unless one as new is there. It returns its name if it did.
+// copy uploads the newest backup and returns its name, or "" if the bucket is up to date.
 func (c *Copier) copy(ctx context.Context) (string, error) {
 	scheme := backupfile.NamesOf(c.o.Cluster())
 	entries, err := os.ReadDir(c.o.Dir)
@@ -130,7 +129,7 @@ func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfi
 	return newest(scheme, names), nil
 }
 
-// prune removes what is more than Keep. Only names of the scheme are ever removed.
+// prune removes all but the newest Keep backups. It never removes a file with another kind of name.
 func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backup) error {
 	if c.o.Keep <= 0 || len(there) <= c.o.Keep {
 		return nil
@@ -143,13 +142,13 @@ func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backup
 	return nil
 }
 
-// backup is a name of the scheme by which nodes name backups.
+// backup is a backup's file name and the index in that name.
 type backup struct {
 	name  string
 	index uint64
 }
 
-// newest finds the backups among names, the newest first: the index never goes back.
+// newest returns the backups among names, newest first. It sorts by index, which never decreases.
 func newest(scheme backupfile.Names, names []string) (out []backup) {
 	for _, name := range names {
 		if index, _, ok := scheme.Parse(name); ok {

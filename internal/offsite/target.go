@@ -15,20 +15,20 @@ import (
 
 // Target is a place in a bucket.
 type Target struct {
-	Host   string // with a port, if it isn't the usual one
-	Plain  bool   // without TLS: on loopback alone
+	Host   string // includes the port unless it is the default
+	Plain  bool   // no TLS; allowed only on loopback
 	Bucket string
-	Prefix string // of the names; "" for none
+	Prefix string // prefix of the object names, or ""
 }
 
-// ErrCredentials means that nothing gives credentials.
+// ErrCredentials means that no credentials were found.
 var ErrCredentials = errors.New("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE to a file that has them")
 
 // ParseTarget reads https://HOST/BUCKET/PREFIX.
 func ParseTarget(text string) (Target, error) {
 	u, err := url.Parse(text)
 	if err != nil {
-		return Target{}, errors.New("it is no URL like https://HOST/BUCKET/PREFIX") // the error has the text, which may have a password
+		return Target{}, errors.New("it is no URL like https://HOST/BUCKET/PREFIX") // err quotes the text, which may hold a password
 	}
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	t := Target{Host: u.Host, Plain: u.Scheme == "http", Bucket: bucket, Prefix: prefix}
@@ -59,8 +59,8 @@ func (t *Target) String() string {
 
 func (t *Target) key(name string) string { return path.Join(t.Prefix, name) }
 
-// Credentials finds them in the environment, else in the file that the environment names.
-// No service is asked for them.
+// Credentials reads credentials from the environment, or else from the file that the environment
+// names. It never asks a service.
 func Credentials() (credentials.Value, error) {
 	v, err := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}).GetWithContext(nil)
 	if err != nil || v.AccessKeyID == "" || v.SecretAccessKey == "" {

@@ -1,8 +1,8 @@
-// Package packed holds JSON objects in a third of their bytes. Objects of a kind have the same
-// keys in the same order, so a text is kept as the number of its shape and the values that stood
-// in it: ids, hashes and times as numbers. What comes out is what went in, byte for byte.
+// Package packed stores JSON objects in a third of their bytes. Objects of a kind have the same
+// keys in the same order, so a text is stored as the number of its shape plus its values, with ids,
+// hashes and times in binary. Unpacking restores the text byte for byte.
 //
-// Shapes are this process's own. Packed texts aren't for disks or other processes.
+// Shape numbers are local to the process. Never write a packed text to disk or send it elsewhere.
 package packed
 
 import (
@@ -26,56 +26,56 @@ const (
 	other             // anything else between quotes
 )
 
-// mark is what a packed text begins with. JSON doesn't.
+// mark is the first byte of a packed text. No JSON text starts with it.
 const mark = 0
 
 const (
 	maxShapes = 1 << 15
 	// maxShape bounds a shape: longer ones are rarely seen again.
 	maxShape = 4 << 10
-	// worth is the part of its bytes, in percent, that a text must save.
+	// worth is the minimum saving, in percent, for a text to be packed.
 	worth = 25
 )
 
-// shapes are those that were seen twice. Readers take the list without a lock; it only grows.
+// shapes holds the shapes that were seen twice. list only grows, and is read without the lock.
 var shapes struct {
 	sync.Mutex // guards all, but for reads of list
 	of         map[string]uint64
 	list       atomic.Pointer[[][]part]
-	once       [1 << 13]uint64 // hashes of names that were seen once, as far as there is room
+	once       [1 << 13]uint64 // hashes of shape names seen once; a collision overwrites
 }
 
 var seed = maphash.MakeSeed()
 
-// part is a literal of a shape and the kind of what stands behind it: 0 for nothing, at the end.
+// part is a literal piece of a shape, and the kind of the value that follows it (0 in the last part).
 type part struct {
 	text  string
 	value byte
 }
 
-// packer takes a text apart: what its shape keeps, where values were cut out of it, and these.
+// packer splits a text into the shape's literal, the places where values were cut out, and the values.
 type packer struct{ literal, places, values []byte }
 
-// packers are those that nobody uses, with their room.
+// packers pools packers for their buffers.
 var packers = sync.Pool{New: func() any { return new(packer) }}
 
-// cut notes a value behind what is literal so far.
+// cut records a value at the current end of the literal.
 func (p *packer) cut(kind byte) {
 	p.places = append(binary.LittleEndian.AppendUint16(p.places, uint16(min(len(p.literal), maxShape))), kind)
 }
 
-// Pack appends the bytes of a Text to dst: those of its shorter form, if it has one.
+// Pack appends text to dst as the bytes of a Text, packed if that saves enough.
 func Pack(dst, text []byte) []byte {
 	p, _ := packers.Get().(*packer)
 	defer packers.Put(p)
 	p.literal, p.places, p.values = p.literal[:0], p.places[:0], p.values[:0]
-	from := 0 // what isn't in the literal yet
+	from := 0 // start of the part not yet copied to the literal
 	for i := 0; i < len(text); {
 		switch c := text[i]; {
 		case c == '"':
 			end := closing(text, i+1)
 			if end < 0 {
-				return plain(dst, text) // no JSON
+				return plain(dst, text) // not JSON
 			}
 			if end+1 < len(text) && text[end+1] == ':' { // a key
 				i = end + 2
@@ -134,14 +134,14 @@ func closing(text []byte, from int) int {
 	return -1
 }
 
-// take packs what stands between quotes.
+// take packs the content of a string.
 func (p *packer) take(s []byte) {
 	if n, ok := decimal(s); ok {
 		p.cut(id)
 		p.values = binary.AppendUvarint(p.values, n)
 		return
 	}
-	if len(s) == 2*hashBytes+2 && s[0] == 'a' && s[1] == '_' { // the hash of a moving picture
+	if len(s) == 2*hashBytes+2 && s[0] == 'a' && s[1] == '_' { // the hash of an animated image
 		p.literal, s = append(p.literal, s[:2]...), s[2:]
 	}
 	if h, ok := digits(s); ok {
@@ -158,8 +158,8 @@ func (p *packer) take(s []byte) {
 	p.values = append(binary.AppendUvarint(p.values, uint64(len(s))), s...)
 }
 
-// shape returns the number of the text's shape. Its name is the literal, the places, and how
-// long these are: no two shapes share one.
+// shape returns the number of the text's shape. A shape's unique name is its literal, its places,
+// and the length of the places.
 func (p *packer) shape() (n uint64, ok bool) {
 	if len(p.literal) >= maxShape || len(p.places) >= maxShape {
 		return 0, false
@@ -185,13 +185,13 @@ func (p *packer) shape() (n uint64, ok bool) {
 	}
 	list = append(list, parts(name[:size], p.places))
 	s.list.Store(&list)
-	n = uint64(len(list)) // 0 is that of plain
+	n = uint64(len(list)) // 0 is reserved for plain
 	s.of[string(name)] = n
 	return n, true
 }
 
-// seenAgain notes the name of a new shape, and reports whether it was noted before. A shape that
-// one text has takes more room than it saves. The lock is held.
+// seenAgain records the name of a new shape, and reports whether it was recorded before. A shape
+// used by only one text costs more than it saves. The lock is held.
 func seenAgain(name []byte) bool {
 	sum := maphash.Bytes(seed, name)
 	slot := &shapes.once[sum%uint64(len(shapes.once))]
@@ -200,7 +200,7 @@ func seenAgain(name []byte) bool {
 	return again
 }
 
-// parts cuts a shape up.
+// parts splits a shape's literal at its places.
 func parts(literal, places []byte) (out []part) {
 	text, from := string(literal), 0
 	for ; len(places) > 0; places = places[3:] {
@@ -210,7 +210,7 @@ func parts(literal, places []byte) (out []part) {
 	return append(out, part{text: text[from:]})
 }
 
-// plain appends a text as it is. One that looks packed is packed whole.
+// plain appends a text unpacked. A text that starts with mark is wrapped as the only value of shape 0.
 func plain(dst, text []byte) []byte {
 	if len(text) == 0 || text[0] != mark {
 		return append(dst, text...)
@@ -222,10 +222,10 @@ func plain(dst, text []byte) []byte {
 // packed reports whether the text is in its shorter form.
 func (t Text) packed() bool { return len(t) > 0 && t[0] == mark }
 
-// whole is the shape of a text that is its only value.
+// whole is shape 0: the entire text is one value.
 var whole = []part{{value: other}}
 
-// head reads what a packed text begins with.
+// head reads the header of a packed text.
 func (t Text) head() (shape []part, size int, values string) {
 	n, rest := uvarint(string(t[1:]))
 	long, rest := uvarint(rest)
@@ -235,7 +235,7 @@ func (t Text) head() (shape []part, size int, values string) {
 	return (*shapes.list.Load())[n-1], int(long), rest
 }
 
-// Len returns the length of the text as it was.
+// Len returns the length of the original text.
 func (t Text) Len() int {
 	if !t.packed() {
 		return len(t)
@@ -244,13 +244,13 @@ func (t Text) Len() int {
 	return size
 }
 
-// String returns the text as it was, in memory of its own.
+// String returns a copy of the original text.
 func (t Text) String() string {
 	out := t.Append(make([]byte, 0, t.Len()))
-	return unsafe.String(unsafe.SliceData(out), len(out)) // nobody else has the bytes
+	return unsafe.String(unsafe.SliceData(out), len(out)) // out has no other reference
 }
 
-// Append appends the text as it was.
+// Append appends the original text.
 func (t Text) Append(out []byte) []byte {
 	if !t.packed() {
 		return append(out, t...)

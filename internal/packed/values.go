@@ -2,7 +2,7 @@ package packed
 
 import "encoding/binary"
 
-// decimal reads a number that is written without a sign or a zero in front.
+// decimal parses a number that has no sign and no leading zero.
 func decimal(s []byte) (n uint64, ok bool) {
 	if len(s) == 0 || len(s) > 19 || s[0] == '0' && len(s) > 1 {
 		return 0, false
@@ -18,7 +18,7 @@ func decimal(s []byte) (n uint64, ok bool) {
 
 const hashBytes = 16
 
-// digits reads 32 hexadecimal digits in small letters.
+// digits parses 32 lower-case hexadecimal digits.
 func digits(s []byte) (h [hashBytes]byte, ok bool) {
 	if len(s) != 2*len(h) {
 		return h, false
@@ -48,10 +48,10 @@ func appendDigits(to []byte, h string) []byte {
 // form is how Discord writes times. Each 0 is any digit.
 const form = "0000-00-00T00:00:00.000000+00:00"
 
-// firstYear and years bound the times that fit into 64 bits, a digit after the other.
+// firstYear and years bound the times whose digits, read as one decimal number, fit 64 bits.
 const firstYear, years = 1900, 1800
 
-// timeOf reads a time's digits, whether or not there is such a time.
+// timeOf reads a time's digits as one number. It doesn't check that the date exists.
 func timeOf(s []byte) (n uint64, ok bool) {
 	const zone = len(form) - len("+00:00")
 	if len(s) != len(form) || string(s[zone:]) != form[zone:] {
@@ -80,7 +80,7 @@ func timeOf(s []byte) (n uint64, ok bool) {
 
 func appendTime(to []byte, at string) []byte {
 	n := binary.LittleEndian.Uint64([]byte(at[:8]))
-	const second = 1e6 // what is below it
+	const second = 1e6 // in microseconds
 	micros, n := n%second, n/second
 	from := len(to)
 	to = append(to, form...)

@@ -6,10 +6,10 @@ import (
 )
 
 const (
-	// siblings is how many pages share their entries when one is full. To split that one alone would
-	// leave up to half of all pages empty.
+	// siblings is how many pages redistribute their entries when one is full. Splitting only the
+	// full page would leave pages up to half empty.
 	siblings = 3
-	// brim is how far sharing fills pages: if they were full, the next write would have to share again.
+	// brim is how far redistribution fills a page: if it were full, the next write would redistribute again.
 	brim = room * 15 / 16
 )
 
@@ -18,7 +18,7 @@ type entry struct {
 	val string
 }
 
-// scratch holds the entries of pages while these are written anew.
+// scratch holds the entries of pages while the pages are rewritten.
 type scratch struct {
 	data    [siblings][pageSize]byte
 	entries []entry
@@ -53,7 +53,7 @@ func (p *page) load(l layout, entries []entry) {
 	}
 }
 
-// widen lays a leaf out so that it takes an entry, and reports whether there is room for that.
+// widen changes a leaf's layout to fit the key of e, and reports whether the leaf has room for e.
 func (n *node) widen(e entry) bool {
 	l := n.with(e.key)
 	if (n.len()+1)*l.rowSize()+n.before(n.len())+len(inline(e.val)) > room {
@@ -93,8 +93,8 @@ func (t *Tree) balance(n *node, i int, added ...entry) {
 	n.kids, n.keys = slices.Replace(n.kids, from, to, leaves...), slices.Replace(n.keys, from, to-1, keys[1:]...)
 }
 
-// share takes the entries of the next of so many pages, which are to hold size bytes together. A page
-// before an added entry is filled to the brim, since ids mostly come in rising order.
+// share picks the entries for the next of count pages, which together hold size bytes. A page
+// before an added entry is filled to the brim, because ids mostly arrive in ascending order.
 func share(entries []entry, size, count int, added []entry) (rows, bytes int, l layout) {
 	if count <= 1 {
 		return fit(entries, room)
@@ -107,7 +107,7 @@ func share(entries []entry, size, count int, added []entry) (rows, bytes int, l 
 	return fit(entries, max(1, size/count))
 }
 
-// needs returns how many pages some entries fill to the brim, and their size in these.
+// needs returns how many pages the entries fill to the brim, and their total size in those pages.
 func needs(entries []entry) (count, size int) {
 	for len(entries) > 0 {
 		rows, bytes, _ := fit(entries, brim)

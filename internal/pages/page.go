@@ -10,7 +10,7 @@ import (
 const (
 	// pageSize is the same for all pages, so that the memory of one fits any other.
 	pageSize = 4096
-	// room is what entries may take. The rest lets a key of any width be read as eight bytes.
+	// room is the space for entries. The remaining bytes let a key of any width be read as eight bytes.
 	room = pageSize - 8
 	// maxInline is the longest value that is kept in its page.
 	maxInline = pageSize / 8
@@ -19,8 +19,8 @@ const (
 
 var order = binary.LittleEndian
 
-// page holds entries in the order of their keys. Their rows grow from its front and their values from
-// its back. A row has the low bytes of A and of B, and how far from the back its value ends.
+// page holds entries in key order. Rows grow from the front of the page, and values from the back. A row has
+// the low bytes of A and B, and the distance from the page's end to the start of its value.
 type page struct {
 	data *[pageSize]byte
 	layout
@@ -30,11 +30,11 @@ type page struct {
 
 // layout says how keys are written in a page: the high bytes that all of them share are left out.
 type layout struct {
-	like           Key // has those high bytes
+	like           Key // a key with the shared high bytes
 	widthA, widthB uint8
 }
 
-// with returns the narrowest layout that takes k as well.
+// with returns the narrowest layout that also fits k.
 func (l layout) with(k Key) layout {
 	l.widthA = max(l.widthA, uint8(bits.Len64(k.A^l.like.A)+7)/8)
 	l.widthB = max(l.widthB, uint8(bits.Len64(k.B^l.like.B)+7)/8)
@@ -79,7 +79,7 @@ func (p *page) value(i int) string {
 	return text(p.data[pageSize-p.before(i+1) : pageSize-p.before(i)])
 }
 
-// text shows bytes as a string, without a copy.
+// text returns b as a string, without a copy.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // search returns the row of k, or where it would be.
@@ -99,12 +99,12 @@ func (p *page) search(k Key) (i int, found bool) {
 	return lo, false
 }
 
-// takes reports whether there is room for a new entry, as the page is laid out.
+// takes reports whether a new entry fits the page in its current layout.
 func (p *page) takes(k Key, val string) bool {
 	return p.with(k) == p.layout && p.used()+p.rowSize()+len(inline(val)) <= room
 }
 
-// push adds an entry that the page takes behind all others.
+// push appends an entry. The page must take it.
 func (p *page) push(k Key, val string) {
 	i, short := p.len(), inline(val)
 	end := p.before(i) + len(short)
@@ -117,14 +117,14 @@ func (p *page) push(k Key, val string) {
 	p.setLong(i, val)
 }
 
-// writeRow writes a row, and spoils up to six bytes behind it.
+// writeRow writes a row, and overwrites up to six bytes after it.
 func (l layout) writeRow(to []byte, k Key, end int) {
 	order.PutUint64(to, k.A)
 	order.PutUint64(to[l.widthA:], k.B)
 	order.PutUint16(to[l.widthA+l.widthB:], uint16(end))
 }
 
-// insert adds an entry that the page takes as its i-th.
+// insert adds an entry at row i. The page must take it.
 func (p *page) insert(i int, k Key, val string) {
 	size := p.rowSize()
 	var row [16 + endSize]byte

@@ -2,7 +2,7 @@
 // bytes. An entry takes about a dozen bytes besides its value, and the garbage collector has no
 // pointer to follow for it. A copy of the whole tree takes one step.
 //
-// A value that the tree returns is a part of its page, so it is good only until the next write.
+// A returned value points into its page, so it is valid only until the next write.
 package pages
 
 import (
@@ -23,7 +23,7 @@ func (k Key) Compare(o Key) int {
 	return cmp.Compare(k.B, o.B)
 }
 
-// Tree maps keys to strings. The zero Tree is empty. A write must not run beside any other call.
+// Tree maps keys to strings. The zero Tree is empty. A write must not run concurrently with any other call.
 type Tree struct {
 	root  *node // an inner node, or nil
 	n     int
@@ -103,12 +103,12 @@ func (n *node) ascend(from Key, yield func(Key, string) bool) bool {
 	return true
 }
 
-// Capture returns a copy to read, which no later write to t changes. It may run beside reads and other
-// captures.
+// Capture returns a read-only copy that later writes to t don't change. It may run concurrently
+// with reads and other captures.
 func (t *Tree) Capture() Tree {
 	atomic.AddUint64(&t.epoch, 1)
 	return t.View()
 }
 
-// View returns a copy to read that is good until the next write to t, and costs that write nothing.
+// View returns a read-only copy that is valid until the next write to t. Unlike Capture, it adds no cost to that write.
 func (t *Tree) View() Tree { return Tree{root: t.root, n: t.n} }

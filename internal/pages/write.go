@@ -8,12 +8,12 @@ import (
 const (
 	// fanout is the most children of an inner node.
 	fanout = 64
-	// scant is how little a page may hold before its neighbours share their entries with it.
+	// scant is the fill below which a page is rebalanced with its neighbours.
 	scant = room * 2 / 5
 )
 
-// Set stores a copy of a value, which must not be one that this tree has returned. It returns the one
-// that it replaces.
+// Set stores a copy of val and returns the value that it replaces. val must not be a value that
+// this tree has returned.
 func (t *Tree) Set(k Key, val string) (old string, had bool) {
 	if len(val) > maxInline {
 		val = strings.Clone(val)
@@ -32,7 +32,7 @@ func (t *Tree) Set(k Key, val string) (old string, had bool) {
 	return old, had
 }
 
-// setBelow is Set below an inner node that may be written. last says that no node is to its right.
+// setBelow is Set below the writable inner node n. last is true if n is the rightmost node of its level.
 func (t *Tree) setBelow(n *node, e entry, last bool) (old string, had bool) {
 	i := n.child(e.key)
 	kid := t.ownChild(n, i)
@@ -95,7 +95,7 @@ func (t *Tree) Delete(k Key) (old string, had bool) {
 	return old, true
 }
 
-// deleteBelow removes a key that is below an inner node which may be written.
+// deleteBelow removes k, which must exist below the writable inner node n.
 func (t *Tree) deleteBelow(n *node, k Key) {
 	i := n.child(k)
 	kid := t.ownChild(n, i)
@@ -116,7 +116,7 @@ func (t *Tree) deleteBelow(n *node, k Key) {
 	}
 }
 
-// keep returns a value that is about to be overwritten, good until the next write.
+// keep saves a value that is about to be overwritten. The result is valid until the next write.
 func (t *Tree) keep(val string) string {
 	if len(val) > maxInline {
 		return val
@@ -155,7 +155,7 @@ func (t *Tree) split(n *node, i int) {
 	left.keys, left.kids = slices.Clone(left.keys[:mid-1]), slices.Clone(left.kids[:mid])
 }
 
-// merge makes one of the i-th child of n and the next, which are inner nodes, if both are small.
+// merge joins the inner nodes n.kids[i] and n.kids[i+1] if both are small.
 func (t *Tree) merge(n *node, i int) {
 	right := n.kids[i+1]
 	if len(n.kids[i].kids)+len(right.kids) > fanout/2 {

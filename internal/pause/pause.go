@@ -18,14 +18,14 @@ func For(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// look is how often Until asks.
+// look is the polling interval of Until.
 const look = 5 * time.Millisecond
 
-// Until waits until ok returns true, or returns why ctx has ended. It is for what nobody
-// announces.
+// Until polls until ok returns true, or returns why ctx has ended. It is for conditions that have
+// no notification.
 func Until(ctx context.Context, ok func() bool) error { return Asking(ctx, look, ok) }
 
-// Asking is Until for what shouldn't be asked that often.
+// Asking is Until with the given polling interval.
 func Asking(ctx context.Context, period time.Duration, ok func() bool) error {
 	for !ok() {
 		if err := For(ctx, period); err != nil {
@@ -35,17 +35,16 @@ func Asking(ctx context.Context, period time.Duration, ok func() bool) error {
 	return nil
 }
 
-// Try calls f every so often until it returns nil. When ctx has ended it returns f's last
-// error.
+// Try calls f once per period until f returns nil. If ctx ends first, it returns f's last error.
 func Try(ctx context.Context, period time.Duration, f func() error) (err error) {
-	_ = Asking(ctx, period, func() bool { // err says more than that ctx has ended
+	_ = Asking(ctx, period, func() bool { // err is more informative than ctx's error
 		err = f()
 		return err == nil
 	})
 	return err
 }
 
-// Every calls f every so often until ctx ends.
+// Every calls f once per period until ctx ends.
 func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
 	tick := time.NewTicker(period)
 	defer tick.Stop()

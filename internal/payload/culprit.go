@@ -6,10 +6,10 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// culpritDepth bounds how deep the field is looked for that disgo can't read.
+// culpritDepth bounds the depth of the search for the field that disgo can't read.
 const culpritDepth = 6
 
-// culprit names the field without which an object could be read, or with another type.
+// culprit returns the path of a field whose removal, or change to another type, makes obj readable.
 func culprit(obj []byte, reads func([]byte) bool) string { return search(obj, reads, culpritDepth) }
 
 func search(obj []byte, reads func([]byte) bool, depth int) string {
@@ -27,7 +27,7 @@ func search(obj []byte, reads func([]byte) bool, depth int) string {
 	}); path != "" {
 		return path
 	}
-	// What can't be missed altogether may still hold the field.
+	// A required member can't be removed, but may contain the field.
 	if path := first(obj, func(name string, val []byte) string {
 		if inner := within(name, val); inner != "" {
 			return name + "." + inner
@@ -36,7 +36,7 @@ func search(obj []byte, reads func([]byte) bool, depth int) string {
 	}); path != "" {
 		return path
 	}
-	// Nor can a type be missed: another one takes its place.
+	// A type can't be removed either: try other values.
 	return first(obj, func(name string, _ []byte) string {
 		if strings.HasSuffix(name, "type") && (reads(with(obj, name, []byte("1"))) || reads(with(obj, name, []byte("2")))) {
 			return name
@@ -45,7 +45,7 @@ func search(obj []byte, reads func([]byte) bool, depth int) string {
 	})
 }
 
-// first returns the first answer for a member of an object that isn't empty.
+// first calls ask for each member of obj, and returns the first non-empty answer.
 func first(obj []byte, ask func(name string, val []byte) string) (answer string) {
 	_ = jsonscan.Fields(obj, func(key, val []byte) bool {
 		answer = ask(string(key), val)

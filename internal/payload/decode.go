@@ -1,6 +1,6 @@
-// Package payload decodes Discord's events into disgo's types. Discord adds kinds of
-// channels and the like at any time, and disgo refuses a whole event for one that it
-// doesn't know: here the event comes without it, as far as that misleads nobody.
+// Package payload decodes Discord's events into disgo's types. Discord adds kinds of channels and
+// the like at any time, and disgo rejects a whole event that contains an unknown one. This package
+// drops the unknown part instead, where that can't mislead a handler.
 package payload
 
 import (
@@ -10,12 +10,12 @@ import (
 	"github.com/disgoorg/disgo/gateway"
 )
 
-// UnreadableError says that disgo can't read an event, with nothing in it that could be
-// left out. It never quotes a value.
+// UnreadableError says that disgo can't read an event, even without the parts that may be dropped.
+// It never quotes a value.
 type UnreadableError struct {
 	Event string // its gateway name
 	Into  string // the Go type
-	Field string // that disgo stumbles over, such as "member.roles"; empty if that isn't clear
+	Field string // the field that disgo fails on, such as "member.roles"; empty if unknown
 }
 
 // Error implements error.
@@ -27,9 +27,9 @@ func (e *UnreadableError) Error() string {
 	return text
 }
 
-// Decode decodes the d of an event. What disgo doesn't know of is left out where that is
-// allowed (see mendRoles, mendLists and mendChannel); else the error is an UnreadableError. A panic
-// of disgo's is an error like others.
+// Decode decodes the d of an event. Parts that disgo can't read are dropped or repaired where that
+// is safe (see mendRoles, mendLists and mendChannel); otherwise the error is an UnreadableError. A
+// panic in disgo counts as a decoding error.
 func Decode(event string, d []byte) (gateway.EventData, error) {
 	interaction := event == string(gateway.EventTypeInteractionCreate)
 	if interaction {
@@ -75,6 +75,6 @@ func Sample(event string) gateway.EventData {
 	case gateway.EventTypeIntegrationCreate, gateway.EventTypeIntegrationUpdate:
 		least = `{"type":"twitch"}`
 	}
-	v, _ := decode(event, []byte(least)) // what it decodes into tells the type, whatever the error
+	v, _ := decode(event, []byte(least)) // v has the right type even after an error
 	return v
 }

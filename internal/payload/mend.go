@@ -8,16 +8,16 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// lists are those of an event whose elements stand for themselves: without one that disgo
-// doesn't know, the others are still true. A list of roles or of a command's options isn't
-// one: who has "no roles" may do what the missing one forbids.
+// lists names the lists whose elements are independent: dropping one leaves the others true. A
+// member's roles and a command's options don't qualify: without a role, a member might be allowed
+// what that role forbids.
 var lists = []string{
 	"channels", "threads", "members", "presences", "voice_states", "stage_instances",
 	"guild_scheduled_events", "soundboard_sounds", "emojis", "stickers",
 }
 
-// mendLists leaves out the elements of lists that disgo can't read. If the event can't be
-// read without them all, they aren't to blame: it is returned without any.
+// mendLists drops the list elements that disgo can't read. If the event is unreadable even with
+// empty lists, the cause lies elsewhere, and the event is returned with empty lists.
 func mendLists(d []byte, reads func([]byte) bool) []byte {
 	full := make(map[string][]byte)
 	base := d
@@ -45,7 +45,7 @@ func mendLists(d []byte, reads func([]byte) bool) []byte {
 	return out
 }
 
-// readable returns the elements that can be read, by halves: most can.
+// readable returns the elements that can be read. It bisects, because most can.
 func readable(all [][]byte, read func([][]byte) bool) [][]byte {
 	switch {
 	case len(all) == 0 || read(all):
@@ -57,9 +57,9 @@ func readable(all [][]byte, read func([][]byte) bool) [][]byte {
 	return slices.Concat(readable(all[:half], read), readable(all[half:], read))
 }
 
-// mendChannel has an interaction come with a channel that disgo can read. It takes only
-// those that have messages, but commands are used in forums and categories, too: such a
-// channel comes as a text channel, whose id, name and permissions are right.
+// mendChannel gives an interaction a channel that disgo can read. disgo accepts only message
+// channels, but commands also run in forums and categories. Such a channel becomes a text channel
+// with the same id, name and permissions.
 func mendChannel(d []byte, reads func([]byte) bool) []byte {
 	channel := jsonscan.Get(d, "channel")
 	if channel == nil || reads(d) || !reads(without(d, "channel")) {
@@ -75,8 +75,8 @@ func mendChannel(d []byte, reads func([]byte) bool) []byte {
 	return without(d, "channel")
 }
 
-// nameRecipient gives an interaction's private channel somebody without a name where
-// Discord names nobody: disgo's DMChannel.Name panics without a recipient.
+// nameRecipient adds an empty recipient to an interaction's private channel that has none: disgo's
+// DMChannel.Name panics without a recipient.
 func nameRecipient(d []byte) []byte {
 	const private = 1
 	channel := jsonscan.Get(d, "channel")
@@ -98,7 +98,7 @@ func every([]byte) bool { return false }
 
 // with returns an object with a member set.
 func with(obj []byte, name string, val []byte) []byte {
-	key, _ := json.Marshal(name) // a text always has a form in JSON
+	key, _ := json.Marshal(name) // a string always encodes
 	patch := slices.Concat([]byte("{"), key, []byte(":"), val, []byte("}"))
 	return jsonscan.Merge(nil, obj, patch, every)
 }

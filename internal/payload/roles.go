@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// mendRoles names the roles of members by their ids, as Discord does, where the event has
-// the roles themselves: some servers that speak its protocol send them so.
+// mendRoles replaces role objects in members by role ids, which is what Discord sends. Some other
+// servers that speak its protocol send the objects.
 func mendRoles(event string, d []byte) []byte {
 	in := json.NewDecoder(bytes.NewReader(d))
 	in.UseNumber()
@@ -23,8 +23,8 @@ func mendRoles(event string, d []byte) []byte {
 	return mended
 }
 
-// nameRoles does so in a value, which is a member, a list of them, or them by their ids,
-// if member says so. It reports whether it has changed anything.
+// nameRoles is mendRoles for a decoded value, and reports whether it changed anything. member is
+// true if v is a member, a list of members, or a map of members by id.
 func nameRoles(v any, member bool) (changed bool) {
 	switch v := v.(type) {
 	case []any:
@@ -44,8 +44,8 @@ func nameRoles(v any, member bool) (changed bool) {
 	return changed
 }
 
-// roleIDs returns the ids of a list of roles, if each has one. A member that lacked one of
-// his roles might be allowed what that one forbids.
+// roleIDs returns the ids of a list of roles, and fails unless each has one: without a role, a
+// member might be allowed what that role forbids.
 func roleIDs(roles any) (ids []any, ok bool) {
 	list, _ := roles.([]any)
 	for _, r := range list {

@@ -1,6 +1,6 @@
-// Package rendezvous is the hashing by which the nodes of a cluster agree, without
-// a word, on who is responsible for a key: each scores every node for the key, and
-// the highest score wins. A node that leaves moves only its own keys.
+// Package rendezvous implements rendezvous hashing, by which nodes agree without messages on who is
+// responsible for a key: each scores every node for the key, and the highest score wins. When a
+// node leaves, only its own keys move.
 package rendezvous
 
 import "github.com/zeebo/xxh3"
@@ -13,8 +13,8 @@ func Score(node string, key []byte) uint64 {
 	return xxh3.Hash(append(b, key...))
 }
 
-// Best returns the index of the node that scores highest for a key, the one with
-// the lower name where two score alike, or -1 if there are none.
+// Best returns the index of the node with the highest score for a key, or -1 if there are no nodes.
+// The lower name wins a tie.
 func Best(nodes []string, key []byte) int {
 	best, score := -1, uint64(0)
 	for i, n := range nodes {

@@ -20,13 +20,13 @@ func isCallback(req *http.Request) bool {
 // Discord's errors for answers to interactions
 // (topics/opcodes-and-status-codes.mdx, "JSON Error Codes").
 const (
-	codeAcknowledged       = 40060 // it has been answered
-	codeUnknownInteraction = 10062 // it is too old to be answered, or never was
+	codeAcknowledged       = 40060 // already answered
+	codeUnknownInteraction = 10062 // too old to be answered, or never existed
 )
 
-// answer turns Discord's refusal of a second answer into success, if this turn
-// has not given one: a handler that answers twice hears of its mistake. That an
-// interaction is too old is kept in mind.
+// answer turns Discord's rejection of a second answer into success, unless the first came from this
+// turn too: a handler that answers twice gets the error. It also records that an interaction has
+// expired.
 func (t *turnTransport) answer(req *http.Request, res *http.Response) (*http.Response, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package restclient has disgo's clients of Discord's REST API, over a node's limiter: one for a
-// handler's turn, whose requests are known again when they are repeated, and one for all else.
+// Package restclient builds disgo REST clients on top of a node's limiter: one for a handler's
+// turn, whose repeated requests are recognized as repeats, and one for everything else.
 package restclient
 
 import (
@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// New returns a client for what belongs to no handler. trip adds the bot's token, and api is where
-// the API is.
+// New returns a client for requests outside handlers. trip adds the bot's token, and api is the
+// API's address.
 func New(trip http.RoundTripper, api string) disgorest.Rest {
 	return disgorest.New(plainClient{disgorest.NewClient("",
 		disgorest.WithHTTPClient(&http.Client{Transport: plainTransport{trip}}),
@@ -20,7 +20,7 @@ func New(trip http.RoundTripper, api string) disgorest.Rest {
 	)})
 }
 
-// plainClient refuses what would be another route than the one that is called.
+// plainClient rejects requests whose parameters would change the route.
 type plainClient struct{ disgorest.Client }
 
 // Do implements disgo's rest.Client.
@@ -32,7 +32,7 @@ func (p plainClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any, op
 	return p.Client.Do(endpoint, body, into, opts...)
 }
 
-// plainTransport lets the next one add the bot's token.
+// plainTransport removes the Authorization header; the next transport adds the bot's token.
 type plainTransport struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
@@ -42,8 +42,8 @@ func (t plainTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.next.RoundTrip(req)
 }
 
-// fitting returns a request as its path can be sent, or says why it can't: disgo puts
-// values into paths as they are, and some would make it another route.
+// fitting returns the endpoint with a path that is safe to send, or an error. disgo inserts values
+// into paths unescaped, so some values would select another route.
 func fitting(endpoint *disgorest.CompiledEndpoint) (*disgorest.CompiledEndpoint, error) {
 	out := *endpoint
 	var err error

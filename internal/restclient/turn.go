@@ -11,13 +11,13 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// Turn is a handler's use of Discord's API in one turn. Its client is made when the handler first
-// asks. One for the whole node would save half a microsecond a turn and could not
-// tell whose requests it sends: disgo's callers pass no context.
+// Turn is a handler's use of Discord's API in one turn. Its client is created on first use. One
+// client for the whole node would save half a microsecond per turn, but couldn't tell which turn a
+// request belongs to: disgo's callers pass no context.
 type Turn struct {
 	// Context is the turn's, with its rest.Attempt.
 	Context context.Context
-	// Node returns what sends requests with the bot's token, and where the API is.
+	// Node returns a transport that sends with the bot's token, and the API's address.
 	Node func() (http.RoundTripper, string, error)
 	// Request is called before each request, and may refuse it.
 	Request func() error
@@ -26,15 +26,15 @@ type Turn struct {
 	client disgorest.Rest
 	err    error
 	late   atomic.Bool  // Discord has said that an interaction is too old to be answered
-	reply  atomic.Bool  // an interaction has its answer
-	before atomic.Bool  // it had one before this turn
+	reply  atomic.Bool  // an interaction has been answered
+	before atomic.Bool  // it was answered before this turn
 	wait   atomic.Int64 // see note
 }
 
 // Late reports whether Discord has said that the event's interaction is too old to be answered.
 func (t *Turn) Late() bool { return t.late.Load() }
 
-// Answered reports whether the event's interaction has its answer.
+// Answered reports whether the event's interaction has been answered.
 func (t *Turn) Answered() bool { return t.reply.Load() }
 
 // AnsweredBefore reports whether Discord had an answer already when this turn gave one.
@@ -86,15 +86,15 @@ type turnTransport struct {
 func (t *turnTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := t.turn.Request(); err != nil {
 		if req.Body != nil {
-			_ = req.Body.Close() // a RoundTripper must
+			_ = req.Body.Close() // required of a RoundTripper
 		}
 		return nil, err
 	}
 	req = req.Clone(rest.WithAttempt(req.Context(), rest.AttemptFrom(t.turn.Context)))
-	req.Header.Del("Authorization") // the next one adds the bot's
+	req.Header.Del("Authorization") // the next transport adds the bot's token
 	callback := isCallback(req)
 	if callback {
-		// To repeat one whose outcome is unknown does no harm: there is one answer.
+		// A callback is safe to retry when its outcome is unknown: Discord accepts only one answer.
 		req = req.WithContext(rest.Safe(req.Context()))
 	}
 	res, err := t.next.RoundTrip(req)

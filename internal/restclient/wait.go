@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 )
 
-// note keeps in mind whether the turn's newest request has to wait for a limit of
-// Discord's for longer than the turn may take. Authors' errors don't always say so.
+// note records the wait that a rate limit imposed on the turn's latest request, if the request
+// failed for that reason. The error that a handler returns doesn't always carry it.
 func (t *Turn) note(res *http.Response, err error) {
 	var wait time.Duration
 	var limited *rest.RateLimitError
@@ -24,6 +24,6 @@ func (t *Turn) note(res *http.Response, err error) {
 	t.wait.Store(int64(wait))
 }
 
-// Postponed returns for how long a handler that has failed had better wait, 0 if
-// its last request met no limit.
+// Postponed returns how long to wait before retrying a failed handler, or 0 if its last request
+// wasn't rate limited.
 func (t *Turn) Postponed() time.Duration { return time.Duration(t.wait.Load()) }

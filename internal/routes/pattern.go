@@ -22,7 +22,7 @@ func variable(seg string) (name string, ok bool) {
 	return "", false
 }
 
-// addPattern adds a pattern, the more particular ones first.
+// addPattern adds a pattern to a list that is sorted with the most specific first.
 func addPattern[F any](list []pattern[F], text string, f F) []pattern[F] {
 	p := pattern[F]{text: text, segs: strings.Split(text, "/"), f: f}
 	if text == "" {
@@ -38,8 +38,8 @@ func addPattern[F any](list []pattern[F], text string, f F) []pattern[F] {
 	return list
 }
 
-// compare orders patterns: a segment that is a variable comes after one that
-// isn't. Those that match the same are equal.
+// compare orders patterns: a variable segment sorts after a literal one. Patterns that match the
+// same ids are equal.
 func (p pattern[F]) compare(o pattern[F]) int {
 	for i := range min(len(p.segs), len(o.segs)) {
 		_, a := variable(p.segs[i])

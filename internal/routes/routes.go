@@ -1,5 +1,5 @@
-// Package routes finds the function that a program has registered for an interaction. Like all
-// registrations, those here panic on what can't be meant.
+// Package routes finds the function that a program has registered for an interaction. As elsewhere
+// in botnode, an invalid registration panics.
 package routes
 
 import (
@@ -24,8 +24,8 @@ type Table[F any] struct {
 // Route is what was found for an interaction.
 type Route[F any] struct {
 	Do   F
-	Name string            // under which it is registered; with its kind, where that isn't a command
-	Vars map[string]string // what stood in the custom id for the variables of its pattern
+	Name string            // registered name, prefixed with the kind unless it is a command
+	Vars map[string]string // values of the pattern's variables in the custom id
 }
 
 // New returns a table without functions.

@@ -1,5 +1,4 @@
-// Package seldom keeps what happens again and again from flooding a log, without hiding how
-// often it does.
+// Package seldom keeps repeated events from flooding a log, without hiding how often they occur.
 package seldom
 
 import (
@@ -7,12 +6,12 @@ import (
 	"time"
 )
 
-// Every is the time between two lines about things of one kind.
+// Every is the time between two log lines about events of one kind.
 const Every = time.Minute
 
-// Log has the first thing of a kind logged at once, and those that follow in one line a
-// minute, until a minute has none. Kinds must be few: each that is under way has a timer. The
-// zero value is ready, and safe for concurrent use.
+// Log logs the first event of a kind at once, and later ones in one line per minute, until a minute
+// passes without any. Keep the kinds few: each active kind has a timer. The zero value is ready,
+// and safe for concurrent use.
 type Log[K comparable] struct {
 	mu     sync.Mutex // guards what follows
 	kinds  map[K]*pending
@@ -22,19 +21,19 @@ type Log[K comparable] struct {
 // pending is what has happened since the last line about a kind.
 type pending struct {
 	times int
-	write func(times int) // the newest one's
+	write func(times int) // from the latest Add
 	timer *time.Timer
 }
 
-// Add counts a thing. write logs it, with how many there were since the line before, itself
-// included. It is called now, or at the end of the minute unless a newer one takes its place.
+// Add counts an event. write logs it; times is the number of events since the previous line, including this
+// one. write is called now, or at the end of the minute unless a later Add replaces it.
 func (t *Log[K]) Add(kind K, write func(times int)) {
 	if !t.keep(kind, write) {
 		write(1)
 	}
 }
 
-// keep reports whether a thing waits for its minute's line.
+// keep records an event, and reports whether its line is deferred to the end of the minute.
 func (t *Log[K]) keep(kind K, write func(times int)) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,7 +52,7 @@ func (t *Log[K]) keep(kind K, write func(times int)) bool {
 	return false
 }
 
-// minute logs what a minute has brought of a kind, or forgets the kind.
+// minute logs a kind's pending events, or forgets the kind if there are none.
 func (t *Log[K]) minute(kind K) {
 	t.mu.Lock()
 	p := t.kinds[kind]
@@ -73,7 +72,7 @@ func (t *Log[K]) minute(kind K) {
 	}
 }
 
-// Close logs what waits for the end of its minute. What comes later is logged at once.
+// Close logs all pending events. Later events are logged at once.
 func (t *Log[K]) Close() {
 	t.mu.Lock()
 	kinds := t.kinds

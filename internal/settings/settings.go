@@ -1,5 +1,5 @@
 // Package settings reads a program's own settings from a section of the configuration file and from
-// the environment, which goes first.
+// the environment, which takes precedence.
 package settings
 
 import (
@@ -18,8 +18,8 @@ import (
 // prefix begins the environment variables of a program's own settings.
 const prefix = "APP_"
 
-// Read fills v, a pointer to a struct or nil, with the keys of a file that the environment has
-// nothing for, and with what it has.
+// Read fills v, a pointer to a struct or nil, from the file's section app and from environ. A
+// variable overrides the file's key.
 func Read(v any, app []*ast.MappingValueNode, environ []string) error {
 	if v == nil {
 		if len(app) > 0 {
@@ -43,13 +43,13 @@ func Read(v any, app []*ast.MappingValueNode, environ []string) error {
 	return nil
 }
 
-// variable is the variable of a field.
+// variable returns the name of a field's environment variable.
 func variable(field string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(field, "-", "_"))
 }
 
-// given returns what the environment has for fields, by their names. Others
-// have variables of this prefix as well: APP_ENV is a custom.
+// given returns the values that the environment sets, by field name. Unknown variables are ignored:
+// other software uses the prefix too, as in APP_ENV.
 func given(fields map[string]reflect.Type, environ []string) map[string]*ast.MappingValueNode {
 	vars := make(map[string]string)
 	for _, pair := range environ {

@@ -15,12 +15,11 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// patience is how long a pipe may take: somebody may have to type a password for
-// what comes out of it.
+// patience is the timeout for reading a pipe; its writer may be waiting for a password.
 const patience = time.Minute
 
-// Read returns the text of a file of at most most bytes, as Decode does. The errors
-// name the file, and never hold what is in it.
+// Read returns the text of a file, limited to most bytes and decoded as by Decode. Errors name the
+// file, and never quote its content.
 func Read(path string, most int64) ([]byte, error) { return read(path, most, patience) }
 
 func read(path string, most int64, patience time.Duration) ([]byte, error) {
@@ -61,9 +60,8 @@ func read(path string, most int64, patience time.Duration) ([]byte, error) {
 	}
 }
 
-// Decode returns the text that r has, of at most most bytes: in UTF-8, without a
-// byte-order mark, its lines ended by \n alone. Its errors go on after the name of
-// what was read, and don't hold the text.
+// Decode returns the text of r, limited to most bytes, as UTF-8 with \n line ends and no byte-order
+// mark. Its errors are worded to follow the source's name, and don't quote the text.
 func Decode(r io.Reader, most int64) ([]byte, error) {
 	limited := &io.LimitedReader{R: r, N: most + 1}
 	text, err := io.ReadAll(Reader(limited))
@@ -91,8 +89,8 @@ func Decode(r io.Reader, most int64) ([]byte, error) {
 	return text, nil
 }
 
-// Reader decodes r if it begins with the byte-order mark of UTF-16, and takes off
-// that of UTF-8.
+// Reader decodes r from UTF-16 if it begins with that byte-order mark, and strips a UTF-8
+// byte-order mark.
 func Reader(r io.Reader) io.Reader {
 	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
 }

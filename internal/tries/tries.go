@@ -1,5 +1,5 @@
-// Package tries bounds how often one address may be wrong about a secret. It
-// knows no secret and no protocol: whoever checks tells it of what was wrong.
+// Package tries limits failed authentication attempts per address. It knows no secret and no
+// protocol: the caller reports the failures.
 package tries
 
 import (
@@ -9,22 +9,20 @@ import (
 	"time"
 )
 
-// PerMinute is how often an address may be wrong in a minute.
+// PerMinute is how many failed attempts an address gets in a minute.
 const PerMinute = 10
 
 // maxAddrs bounds the addresses that are told apart; those beyond share one count.
 const maxAddrs = 10_000
 
-// Wrong counts what was wrong, by address. The zero value is ready for use, also
-// by several goroutines.
+// Wrong counts failed attempts by address. The zero value is ready, and safe for concurrent use.
 type Wrong struct {
 	mu    sync.Mutex // guards what follows
-	since time.Time  // of the minute that is counted
+	since time.Time  // start of the current minute
 	byNet map[netip.Prefix]int
 }
 
-// May reports whether an address may try: it was wrong less than PerMinute times
-// in this minute.
+// May reports whether an address may try: it has failed fewer than PerMinute times in this minute.
 func (w *Wrong) May(remote string, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -32,8 +30,8 @@ func (w *Wrong) May(remote string, now time.Time) bool {
 	return w.byNet[w.key(remote)] < PerMinute
 }
 
-// Count counts a try that was wrong. It reports whether it is the first of the
-// minute, of all addresses: worth a line in the log.
+// Count records a failed attempt. first is true for the minute's first failure from any address,
+// which is worth a line in the log.
 func (w *Wrong) Count(remote string, now time.Time) (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -58,9 +56,9 @@ func (w *Wrong) key(remote string) netip.Prefix {
 	return p
 }
 
-// NetOf returns whose address it is, with or without a port: of IPv6 the network,
-// since a host has as many addresses in it as it likes. It is zero for what is no
-// IP address.
+// NetOf returns the network that identifies a client, given its address with or without a port. For
+// IPv6 that is the /64, in which a host can pick any address. It is zero if remote isn't an IP
+// address.
 func NetOf(remote string) netip.Prefix {
 	host, _, err := net.SplitHostPort(remote)
 	if err != nil {

@@ -14,12 +14,12 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// Decode fills v, a pointer, with a node of a YAML file. What the fields are decides
-// what the values mean, not how they look: 0123 is a text in a field for texts, and
-// 123 in one for numbers. Errors say where, and don't hold the values.
+// Decode fills v, a pointer, from a YAML node. The field's type decides what a value means, not the
+// value's look: 0123 is a text in a string field, and 123 in a number field. Errors give the
+// position and don't quote values.
 func Decode(n ast.Node, v any) error { return DecodeAs(n, reflect.TypeOf(v).Elem(), v, yaml.Strict()) }
 
-// DecodeAs is Decode for a v of another type than t, which decides what values mean.
+// DecodeAs is Decode with the values interpreted for type t instead of v's type.
 func DecodeAs(n ast.Node, t reflect.Type, v any, opts ...yaml.DecodeOption) error {
 	n, err := fit(n, t)
 	if err != nil {
@@ -72,8 +72,8 @@ func ownYAML(t reflect.Type) bool {
 	return ok
 }
 
-// fit makes a node of a file into one that the decoder takes as it was meant. It
-// changes none: another program may read it as something else.
+// fit converts a node so that the decoder reads it as intended for type t. It never modifies n,
+// which another program may read as another type.
 func fit(n ast.Node, t reflect.Type) (ast.Node, error) {
 	if t.Kind() == reflect.Pointer {
 		if n.Type() == ast.NullType {
@@ -140,7 +140,7 @@ func pair(n *ast.MappingValueNode, t reflect.Type) (_ *ast.MappingValueNode, err
 	return &c, err
 }
 
-// tagged fits a value with a tag. To who writes a text, ! is a character.
+// tagged fits a value with a tag. In a text field, the author meant ! as a character, not as a tag.
 func tagged(n *ast.TagNode, t reflect.Type) (ast.Node, error) {
 	switch {
 	case !IsText(t):

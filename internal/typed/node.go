@@ -27,8 +27,8 @@ func typedText(text string) *ast.StringNode {
 	return textNode(token.New(text, text, new(token.Position)), text)
 }
 
-// Variable is what a variable of the environment says to a field of a type: a text
-// as it is, else a value as in a file, where a list needs no brackets.
+// Variable converts an environment variable's text into a node for a field of type t. A text field
+// gets it unchanged. Otherwise it is parsed as YAML, and a list needs no brackets.
 func Variable(text string, t reflect.Type) ast.Node {
 	if IsText(t) {
 		return typedText(text)
@@ -51,7 +51,7 @@ func Variable(text string, t reflect.Type) ast.Node {
 	return list
 }
 
-// Where tells an error of YAML apart: its line, 0 for none, and its words.
+// Where splits a YAML error into its line (0 if unknown) and its message.
 func Where(err error) (line int, why string) {
 	if err == nil {
 		return 0, ""

@@ -15,12 +15,11 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 )
 
-// maxNodes bounds what a file may grow to by aliases, which stand for whatever their
-// anchors have.
+// maxNodes bounds the size of a document after its aliases are expanded.
 const maxNodes = 1 << 20
 
-// Parse reads a file of one YAML document; nil for one that says nothing. The parser
-// isn't the decoder's own: that takes a time that grows with the square of the keys.
+// Parse parses a single YAML document, and returns nil for an empty one. It doesn't use the
+// decoder's own parser, whose time is quadratic in the number of keys.
 func Parse(text []byte) (ast.Node, error) {
 	dec := yaml3.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml3.Node
@@ -50,7 +49,7 @@ func syntax(line, column int, why string) error {
 
 var atLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
-// unreadable says where a text is no YAML, and names what people don't see there.
+// unreadable locates a syntax error, and points out invisible causes: tabs and no-break spaces.
 func unreadable(text []byte, err error) error {
 	m := atLine.FindStringSubmatch(err.Error())
 	if m == nil {
@@ -58,10 +57,10 @@ func unreadable(text []byte, err error) error {
 	}
 	line, _ := strconv.Atoi(m[1])
 	if line == 0 && !strings.Contains(err.Error(), "unknown anchor") {
-		line = 1 // the only one that the parser doesn't name
+		line = 1 // the parser omits only line 1
 	}
 	lines := strings.Split(string(text), "\n")
-	for n := max(line-1, 1); n <= min(line+1, len(lines)); n++ { // the parser counts some from 0
+	for n := max(line-1, 1); n <= min(line+1, len(lines)); n++ { // the parser counts some errors' lines from 0
 		if blank := lines[n-1][:len(lines[n-1])-len(strings.TrimLeft(lines[n-1], " \t"))]; strings.Contains(blank, "\t") {
 			return syntax(n, 1, "the line begins with a tab: YAML is indented with spaces")
 		}
@@ -72,20 +71,19 @@ func unreadable(text []byte, err error) error {
 	return syntax(line, 1, strings.TrimPrefix(err.Error(), m[0]))
 }
 
-// converted is a node for the decoder, and how many nodes it makes.
+// converted is a node for the decoder, and its size with aliases expanded.
 type converted struct {
 	node ast.Node
 	size int
 }
 
-// converter makes the parser's nodes into the decoder's. What an anchor names is
-// converted once.
+// converter converts the parser's nodes into the decoder's. An anchored node is converted once.
 type converter struct {
 	done map[*yaml3.Node]converted
 	lone map[[2]int]bool // line and column of each lone !, which the parser drops
 }
 
-// loneTags finds each ! with nothing behind it. Most are in texts, where no value begins.
+// loneTags finds each ! before white space or the end. Most are inside texts, and match no value's position.
 func loneTags(text []byte) map[[2]int]bool {
 	out := make(map[[2]int]bool)
 	line, column := 1, 0
@@ -152,7 +150,7 @@ func (c converter) convert(n *yaml3.Node) (converted, error) {
 	return got, nil
 }
 
-// single converts a value that isn't made of others.
+// single converts a scalar.
 func (c converter) single(n *yaml3.Node, pos *token.Position) ast.Node {
 	name := ""
 	if n.Style&yaml3.TaggedStyle != 0 {

@@ -19,8 +19,8 @@ var (
 // decimals or an exponent.
 const precision = 256
 
-// Whole reads a whole number: 42, 0042, 1_000, 1e3 or 0x2a. A leading zero means
-// nothing. Errors don't hold the text.
+// Whole reads a whole number: 42, 0042, 1_000, 1e3 or 0x2a. A leading zero doesn't mean octal.
+// Errors don't quote the text.
 func Whole(text string) (*big.Int, error) {
 	f, _, err := big.ParseFloat(strings.TrimSpace(text), 0, precision, big.ToNearestEven)
 	switch {
@@ -45,7 +45,7 @@ func Int(text string) (int, error) {
 	return int(n.Int64()), nil
 }
 
-// Truth reads true, yes, on, 1 and their opposites, in small and capital letters.
+// Truth reads true, yes, on, 1 and their opposites, in any case.
 func Truth(text string) (bool, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	switch text {

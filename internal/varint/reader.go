@@ -1,16 +1,16 @@
-// Package varint reads messages of nodes: numbers as uvarints, and texts with their length before them.
+// Package varint reads messages between nodes: numbers as uvarints, and texts with a length prefix.
 package varint
 
 import "encoding/binary"
 
-// Reader takes fields off a message until one is malformed. From then on all are zero, so that it is enough to look at Bad
-// once, at the end.
+// Reader reads the fields of a message. After a malformed field all reads return zero, so checking
+// Bad once at the end is enough.
 type Reader struct {
 	Rest []byte
 	Bad  bool
 }
 
-// Uint reads a number of at most so many bits.
+// Uint reads a number that must fit the given number of bits.
 func (r *Reader) Uint(bits int) uint64 {
 	v, n := binary.Uvarint(r.Rest)
 	if r.Bad || n <= 0 || bits < 64 && v>>bits != 0 {

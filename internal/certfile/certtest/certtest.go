@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// Write writes a certificate for a name and for 127.0.0.1, which signs itself, and
-// its key.
+// Write writes a self-signed certificate for name and 127.0.0.1, and its key.
 func Write(t testing.TB, dir, name string, serial int64) (certFile, keyFile string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
