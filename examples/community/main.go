@@ -1,8 +1,8 @@
 // Command community is a bot for a server with people in it: /remind, /giveaway with a button,
 // /ban for a while or for good, a welcome for newcomers, and /top of those who write most.
 //
-// What is to happen later is set with After and outlives every node. What is said about the
-// store is announced, so that it is what the store has.
+// Later work is scheduled with After, and survives the death of any node. A message about the
+// store's content is sent with Announce, so it goes out only after the write has committed.
 package main
 
 import (
@@ -113,7 +113,7 @@ func unban(c *botnode.Context, who banned) error {
 	if err == nil {
 		err = api.DeleteBan(who.Guild, who.User)
 	}
-	if rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownBan) { // somebody was faster
+	if rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownBan) { // already unbanned
 		return nil
 	}
 	return err

@@ -1,6 +1,5 @@
-// Command disgobot is a bot written against disgo's client, as its examples
-// are, that runs on a cluster: New stands where disgo.New stood, and Main where
-// the wait for a signal stood. Its listeners know nothing of it.
+// Command disgobot is an ordinary disgo bot that runs on a cluster: disgobot.New replaces
+// disgo.New, and botnode.Main replaces the wait for a signal. The listeners need no changes.
 package main
 
 import (

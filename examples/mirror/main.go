@@ -3,10 +3,9 @@
 //
 //	mirror -file events.tsv http://127.0.0.1:7201 http://127.0.0.1:7202 http://127.0.0.1:7203
 //
-// A line is position, kind (event or gap) and JSON, with tabs between. The last
-// line says where to go on, whichever node is read and whatever has died: no
-// event is lost or there twice. A gap line says which positions the cluster no
-// longer had when they were asked for (retain_bytes): only those are missing.
+// A line has the position, the kind (event or gap) and the JSON, separated by tabs. The last line
+// says where to resume, on any node and after any crash, so no event is lost or duplicated. A gap
+// line lists positions that the cluster had already dropped (retain_bytes); only those are missing.
 package main
 
 import (
@@ -37,7 +36,7 @@ func main() {
 	os.Exit(1)
 }
 
-// mirror is the file and how far it is.
+// mirror is the output file and the position that it has reached.
 type mirror struct {
 	bot   string
 	nodes []string
@@ -45,7 +44,7 @@ type mirror struct {
 	last  uint64 // position of the last line
 }
 
-// run reads from a node until that ends, then from the next. It may be killed at
+// run reads from one node until its stream ends, then from the next. The process may be killed at
 // any time.
 func (m *mirror) run(path string) (err error) {
 	if m.file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644); err != nil {
@@ -66,7 +65,7 @@ func (m *mirror) run(path string) (err error) {
 	}
 }
 
-// resume finds the last whole line; what follows it was cut off.
+// resume finds the last complete line, and truncates any partial line after it.
 func (m *mirror) resume() error {
 	in := bufio.NewReader(m.file)
 	whole := int64(0)
@@ -88,9 +87,9 @@ func (m *mirror) resume() error {
 	return errors.Join(err, m.file.Truncate(whole))
 }
 
-type writeError struct{ error } // of the mirror's own file
+type writeError struct{ error } // a failed write to the output file
 
-const silence = 40 * time.Second // a node that lives says something sooner
+const silence = 40 * time.Second // a live node sends something sooner
 
 // read copies a node's stream of server-sent events until it breaks off.
 func (m *mirror) read(node string) error {
@@ -122,7 +121,7 @@ func (m *mirror) read(node string) error {
 	for id, kind, data := uint64(0), "event", ""; ; {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
-			return err // in the middle of a block perhaps: only a whole one counts
+			return err // drops a partial block, if any
 		}
 		idle.Reset(silence)
 		name, value, _ := strings.Cut(string(bytes.TrimSpace(line)), ": ")
@@ -136,7 +135,7 @@ func (m *mirror) read(node string) error {
 		case "data":
 			data = value
 		case "":
-			if data != "" { // a block without data only says that the stream lives
+			if data != "" { // a block without data is a keep-alive
 				if _, err := fmt.Fprintf(m.file, "%d\t%s\t%s\n", id, kind, data); err != nil {
 					return &writeError{err}
 				}

@@ -1,11 +1,9 @@
-// Command moderation is a bot that keeps order: /warn counts warnings in the
-// replicated store, the third one of a member brings a time-out, /warnings lists
-// them, and /timeout and /kick do what they say.
+// Command moderation is a moderation bot: /warn counts warnings in the replicated store, a member's
+// third warning brings a time-out, /warnings lists them, and /timeout and /kick do what they say.
 //
-// The count is exact whatever dies meanwhile, since it commits with the handler's
-// acknowledgement. What is done at Discord is worded so that doing it again, after
-// a death, changes nothing: a time-out ends at a moment that the command fixes,
-// and to kick somebody who is gone is no error.
+// The count is exact even if a node dies, because it commits with the handler's acknowledgement.
+// The requests to Discord are idempotent, so a repeat after a death changes nothing: a time-out's
+// end is derived from the command's time, and kicking a member who is gone is not an error.
 package main
 
 import (
@@ -62,8 +60,8 @@ func targetOf(i *botnode.Interaction) target {
 	return target{guild: *i.GuildID(), user: i.Options().User("user")}
 }
 
-// count is the key of a member's number of warnings; reasons is the prefix of
-// those of their reasons, in order.
+// count is the key of a member's number of warnings. reasons is the prefix of the keys of their
+// reasons, which sort in order.
 func (t target) count() string   { return fmt.Sprintf("warnings/%d/%d", t.guild, t.user.ID) }
 func (t target) reasons() string { return fmt.Sprintf("reasons/%d/%d/", t.guild, t.user.ID) }
 
@@ -83,7 +81,7 @@ func warn(i *botnode.Interaction) error {
 		}
 		answer += fmt.Sprintf("; silenced for %v", penalty)
 	}
-	return i.Announce(answer) // the number that is stored, whatever dies before that
+	return i.Announce(answer) // sent after the commit, so it shows the stored number
 }
 
 func warnings(i *botnode.Interaction) error {

@@ -1,9 +1,9 @@
 // Command poster is a bot that posts a numbered tip every morning into the
 // channels that have subscribed by /tips on, until /tips off.
 //
-// A time of the schedule is an entry of the cluster's journal: whichever node
-// dies, it is handled, and once. The number of the tip commits with it, and each
-// channel's message has a nonce.
+// Each firing of the schedule is an entry of the cluster's journal, so it takes effect once,
+// whichever node dies. The number of the tip commits with it, and each channel's message has a
+// nonce.
 package main
 
 import (
@@ -60,8 +60,8 @@ func unsubscribe(i *botnode.Interaction) error {
 	return i.Announce("No more tips here.")
 }
 
-// post writes the next tip into all channels that have subscribed. Those that it
-// has written to before its node died are recognised by their nonces.
+// post writes the next tip into all subscribed channels. If its node dies and it runs again,
+// Discord recognizes the repeated messages by their nonces.
 func post(c *botnode.Context) error {
 	n, err := c.KV().Increment("tips", 1)
 	if err != nil {

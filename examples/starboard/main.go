@@ -1,10 +1,9 @@
 // Command starboard is a bot that copies messages which enough members have
 // starred into a channel, which /starboard chooses.
 //
-// Who has starred a message is kept in the replicated store, as is the post that
-// a message has on the board. The post commits with the reaction that made it, and
-// carries a nonce: a message has one post, also if a node dies between writing it
-// and noting it.
+// The replicated store keeps who has starred a message, and the id of the message's post on the
+// board. That id commits with the reaction that caused the post, and the post carries a nonce. So a
+// message has one post, even if a node dies between sending the post and storing its id.
 package main
 
 import (
@@ -65,18 +64,18 @@ func choose(i *botnode.Interaction) error {
 // board is the key of the channel that is a guild's board.
 func board(guild snowflake.ID) string { return fmt.Sprintf("board/%d", guild) }
 
-// message is one that somebody may have starred.
+// message identifies a message that may have stars.
 type message struct{ guild, channel, id snowflake.ID }
 
-// star is the key that says that a user has starred the message. It makes a star
-// count once, however often Discord or a repeat says it.
+// star is the key that records a user's star on the message. With one key per user, a duplicate
+// event or a repeated handler doesn't count twice.
 func (m message) star(user snowflake.ID) string { return m.stars() + user.String() }
 func (m message) stars() string                 { return fmt.Sprintf("stars/%d/", m.id) }
 
 // post is the key of the message's post on the board.
 func (m message) post() string { return fmt.Sprintf("post/%d", m.id) }
 
-// show brings the message's post up to date, and makes it if it is time.
+// show updates the message's post, or creates it once there are enough stars.
 func (m message) show(c *botnode.Context) error {
 	to, err := id(c.KV(), board(m.guild))
 	if err != nil || to == 0 {
