@@ -10,18 +10,18 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// unlimited is the limit that headers show where there is none: nobody reaches it.
+// unlimited is the limit that headers show for a bucket without one. No client reaches it.
 const unlimited = 1 << 20
 
-// bucket is a limit at work.
+// bucket is the state of one rate limit.
 type bucket struct {
 	Limit
-	// whole is when all places are free again; in a fixed window it stands still.
+	// whole is when all places are free again. In a fixed window, requests don't move it.
 	whole time.Time
-	used  int // in a fixed window
+	used  int // places taken; fixed windows only
 }
 
-// each is the time in which a place comes back.
+// each is the refill time of one place.
 func (b *bucket) each() time.Duration { return b.Window / time.Duration(b.Requests) }
 
 // take takes a place or, if none is free, returns how long it is until one is.
@@ -59,7 +59,7 @@ func (b *bucket) left(now time.Time) int {
 	return int((b.Window - b.whole.Sub(now)) / b.each())
 }
 
-// header shows the bucket to the client (topics/rate-limits.mdx, "Header Format").
+// header returns the bucket's rate limit headers (topics/rate-limits.mdx, "Header Format").
 func (b *bucket) header(now time.Time, name string) map[string]string {
 	hash := xxh3.HashString128(name)
 	return map[string]string{
@@ -71,17 +71,17 @@ func (b *bucket) header(now time.Time, name string) map[string]string {
 	}
 }
 
-// upMillis rounds up to milliseconds, which is as precise as Discord is: who
-// waits as long as it says isn't too early.
+// upMillis returns d in seconds, at Discord's precision of a millisecond. It rounds up, so that a
+// client that waits this long isn't early.
 func upMillis(d time.Duration) float64 {
 	return float64((d+time.Millisecond-1)/time.Millisecond) / 1000
 }
 
 func seconds(d time.Duration) string { return strconv.FormatFloat(upMillis(d), 'f', 3, 64) }
 
-// tooMany is a 429 with the headers of its bucket, if it has one. A bucket tells
-// when it is whole again, but wait is the time until the next request may come
-// (topics/rate-limits.mdx, "Exceeding A Rate Limit").
+// tooMany returns a 429 with its bucket's headers, if any. The headers say when the bucket is full
+// again, while wait is the time until the next request is allowed (topics/rate-limits.mdx,
+// "Exceeding A Rate Limit").
 func tooMany(scope string, wait time.Duration, header map[string]string) *reply {
 	if header == nil {
 		header = map[string]string{}

@@ -16,10 +16,10 @@ func (s *Server) Join(guild ID) (user ID, err error) {
 	return s.changes.memberAdd(g), nil
 }
 
-// Component finds the newest message that has a component of a custom_id, and its channel; 0 for
-// none.
+// Component returns the newest message that has a component with this custom_id, and its channel.
+// Both are 0 if there is none.
 func (s *Server) Component(customID string) (channel, message ID) {
-	id, _ := json.Marshal(customID) // a string always goes into JSON
+	id, _ := json.Marshal(customID) // a string always encodes
 	want := append([]byte(`"custom_id":`), id...)
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// changes alter the true state and dispatch the event; the caller holds the
-// world's lock. Their names are those of the events.
+// changes applies changes to the true state and dispatches their events. Most methods are named
+// after their event. The caller holds the world's lock.
 type changes struct {
 	opts  *Options
 	world *world
@@ -39,8 +39,8 @@ func (c *changes) channelUpdate(g *guild, id ID, fields obj) raw {
 	return r
 }
 
-// channelDelete also empties it: those in voice leave, its threads go with it.
-// THREAD_DELETE for those is undocumented, hence a switch.
+// channelDelete also disconnects the channel's voice users and deletes its threads. Whether Discord
+// sends THREAD_DELETE for those is undocumented, so it is a switch.
 func (c *changes) channelDelete(g *guild, id ID) raw {
 	r := g.channels.rows[id]
 	for _, u := range sortedKeys(g.voice) {
@@ -108,9 +108,9 @@ func (c *changes) roleUpdate(g *guild, id ID, fields obj) raw {
 	return r
 }
 
-// roleDelete takes the role from its members first, each with an event: whether
-// Discord sends those isn't documented, but a cache that ignores the role's
-// deletion is then still right.
+// roleDelete first removes the role from its members, with an event for each. Discord doesn't
+// document whether it sends those; with them, even a cache that ignores the role's deletion stays
+// correct.
 func (c *changes) roleDelete(g *guild, id ID) {
 	q := quoted(id)
 	g.members.each(func(u ID, r raw) bool {
@@ -177,7 +177,7 @@ func (c *changes) presenceUpdate(g *guild, id ID, status string) {
 	c.hub.emit(g.id, "PRESENCE_UPDATE", g.in(r))
 }
 
-// putVoice puts a user in a voice channel; 0 takes it out.
+// putVoice puts a user in a voice channel; channel 0 disconnects the user.
 func (c *changes) putVoice(g *guild, user, channel ID, session string, mute, deaf bool) {
 	r := voiceObject(user, channel, session, mute, deaf)
 	if channel == 0 {
@@ -197,7 +197,7 @@ func (c *changes) emojisUpdate(g *guild) {
 	c.hub.emit(g.id, "GUILD_EMOJIS_UPDATE", encode(obj{"guild_id": g.id, "emojis": g.emojis.array()}))
 }
 
-// guildRemove is the bot being thrown out.
+// guildRemove removes the bot from a guild.
 func (c *changes) guildRemove(g *guild) {
 	delete(c.world.byID, g.id)
 	c.apps.drop(g.id)
@@ -209,15 +209,15 @@ func (c *changes) guildRemove(g *guild) {
 	c.hub.emit(g.id, "GUILD_DELETE", encode(obj{"id": g.id}))
 }
 
-// guildAdd is the bot being invited: the sessions get GUILD_CREATE without
-// having seen the guild as unavailable.
+// guildAdd invites the bot to a new guild. The sessions get GUILD_CREATE without having seen the
+// guild as unavailable.
 func (c *changes) guildAdd(members int) *guild {
 	g := c.world.addGuild(c.opts, members)
 	c.greet(g)
 	return g
 }
 
-// guildReturn is the bot being invited once more.
+// guildReturn invites the bot back to a guild that it was removed from.
 func (c *changes) guildReturn(g *guild) {
 	c.world.byID[g.id] = g
 	for _, t := range []*table{&g.channels, &g.threads} {

@@ -21,14 +21,13 @@ const (
 	maxCommandTotal = 8000 // of all names, descriptions and values together
 )
 
-// commandName is what a slash command and each option is called ("Application Command
-// Naming").
+// commandName matches the valid names of slash commands and options ("Application Command Naming").
 var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
 
 // commandForm is a command as a bot defines it.
 type commandForm struct {
 	Name        string       `json:"name"`
-	Type        int          `json:"type"` // 0 is 1, a slash command
+	Type        int          `json:"type"` // 0 means 1, a slash command
 	Description string       `json:"description"`
 	Options     []optionForm `json:"options"`
 }
@@ -53,7 +52,7 @@ type choiceForm struct {
 	Value any    `json:"value"`
 }
 
-// formProblem is what is wrong with a field of a form, and where that is.
+// formProblem is a validation error of a form's field, with the field's path.
 type formProblem struct {
 	path          []string
 	code, message string
@@ -63,7 +62,7 @@ func problem(code, message string, path ...string) *formProblem {
 	return &formProblem{path, code, message}
 }
 
-// under moves a problem below the field that it was found in.
+// under prefixes a problem's path with the enclosing fields.
 func (p *formProblem) under(path ...string) *formProblem {
 	if p != nil {
 		p.path = append(path, p.path...)
@@ -71,7 +70,7 @@ func (p *formProblem) under(path ...string) *formProblem {
 	return p
 }
 
-// reply is the problem as Discord tells it (reference.mdx, "Error Messages").
+// reply returns the problem as Discord's error response (reference.mdx, "Error Messages").
 func (p *formProblem) reply() reply {
 	errs := obj{"_errors": []obj{{"code": p.code, "message": p.message}}}
 	for _, field := range slices.Backward(p.path) {
@@ -80,7 +79,7 @@ func (p *formProblem) reply() reply {
 	return reply{status: http.StatusBadRequest, body: obj{"code": 50035, "message": "Invalid Form Body", "errors": errs}}
 }
 
-// readCommand reads a command and says what is wrong with it.
+// readCommand parses and validates a command.
 func readCommand(r []byte) (f commandForm, p *formProblem) {
 	if json.Unmarshal(r, &f) != nil {
 		return f, problem("DICT_TYPE_CONVERT", "Only dictionaries may be used in a DictType")

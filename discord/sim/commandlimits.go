@@ -12,7 +12,7 @@ import (
 // (interactions/application-commands.mdx, "Registering a Command").
 var mostCommands = map[int]int{1: 100, 2: 5, 3: 5, 4: 1}
 
-// mostCreates is how many commands may be made in a scope a day.
+// mostCreates is how many commands may be created per scope and day.
 const mostCreates = 200
 
 // creates counts the commands that were made in a scope in a day.
@@ -21,8 +21,7 @@ type creates struct {
 	n     int
 }
 
-// readCommands reads the commands that a scope is to have, and says what is wrong with
-// them.
+// readCommands parses and validates the full list of a scope's commands.
 func readCommands(list []json.RawMessage) (forms []commandForm, wanted map[commandKey]ID, p *formProblem) {
 	most := 0
 	for _, n := range mostCommands {
@@ -47,8 +46,8 @@ func readCommands(list []json.RawMessage) (forms []commandForm, wanted map[comma
 	return forms, wanted, nil
 }
 
-// refuses says why a scope can't have these commands, of which some are new, nil if it
-// can. The new ones are counted then. The lock is held.
+// refuses returns an error response if a scope can't have the commands in all, of which fresh are
+// new. Otherwise it counts the new ones and returns nil. The lock is held.
 func (a *apps) refuses(scope string, all map[commandKey]ID, fresh int) *reply {
 	count := map[int]int{}
 	for key := range all {

@@ -156,7 +156,7 @@ func (c *conn) requestMembers(s *session, d json.RawMessage) int {
 	return 0
 }
 
-// memberWait is how long a request for all members of the guild is too early.
+// memberWait returns the time until a request for all members of the guild is allowed again.
 func (c *conn) memberWait(g *guild, s *session, whole bool) time.Duration {
 	if !whole {
 		return 0
@@ -211,8 +211,8 @@ func memberName(r raw) string {
 	return strings.ToLower(m.User.Username)
 }
 
-// sendChunks renders each chunk from the state of its own moment, between other
-// events, and no faster than the socket takes them.
+// sendChunks sends chunks no faster than the socket takes them. Each is rendered from the current
+// state, and other events may come in between.
 func (c *conn) sendChunks(s *session, g *guild, p *memberRequest, found []ID, missing []string, presences bool) {
 	count := max(1, (len(found)+chunkSize-1)/chunkSize)
 	for i := range count {

@@ -5,9 +5,9 @@ import "slices"
 // Component is a button or a menu of a message, as a user sees it.
 type Component struct {
 	CustomID string
-	Label    string   // of a button, or what a menu shows before something is chosen
-	Menu     bool     // it takes values
-	Values   []string // that a menu offers; none for those of members, roles and channels
+	Label    string   // a button's label, or a menu's placeholder
+	Menu     bool     // a menu rather than a button
+	Values   []string // a menu's options; none for menus of members, roles and channels
 }
 
 // Components lists the buttons and menus of a message, in its order.
@@ -32,11 +32,11 @@ func (s *Server) CustomIDs() (ids []string) {
 	return slices.Compact(ids)
 }
 
-// buttonType is a component's that takes no values.
+// buttonType is the component type of a button.
 const buttonType = "2"
 
-// componentsIn finds what has a custom_id, however deep: rows, sections and containers have
-// components in them.
+// componentsIn finds the components with a custom_id at any depth: rows, sections and containers
+// nest.
 func componentsIn(v any) (out []Component) {
 	switch v := v.(type) {
 	case []any:

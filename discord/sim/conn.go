@@ -11,7 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// out is one thing that a connection's writer sends.
+// out is one message in a connection's send queue.
 type out struct {
 	event  event
 	frame  []byte // sent as it is instead of the event, if set
@@ -26,7 +26,7 @@ type conn struct {
 	ws       *websocket.Conn
 	net      *corkConn
 	remote   string
-	host     string // that it asked for
+	host     string // the request's Host
 	viaURL   bool   // came by the resume URL
 	version  int
 	squeeze  *compressor
@@ -43,9 +43,9 @@ type conn struct {
 	killer *time.Timer
 
 	sess atomic.Pointer[session]
-	// sent are the times of the payloads of the last minute; only the reader uses it.
+	// sent holds the times of the last minute's payloads. Only the reader uses it.
 	sent []time.Time
-	// shown are those of its changes of presence in the last 20 s; likewise.
+	// shown holds the times of the last 20 s of presence updates. Only the reader uses it.
 	shown []time.Time
 }
 
@@ -105,8 +105,8 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	_ = c.net.Close()
 }
 
-// enqueue hands something to the writer. It never blocks: it is called under the
-// locks of world and session.
+// enqueue queues a message for the writer. It must not block: callers hold the world's and
+// session's locks.
 func (c *conn) enqueue(o out) {
 	c.mu.Lock()
 	if !c.ending {
@@ -151,7 +151,7 @@ func (c *conn) cut() {
 	c.nudge()
 }
 
-// waitRoom blocks until fewer than n things are queued; false at the end.
+// waitRoom blocks until fewer than n messages are queued. It returns false if the connection is ending.
 func (c *conn) waitRoom(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -53,8 +53,7 @@ type MutateRequest struct {
 	N    int    `json:"n,omitempty"`
 }
 
-// LatencyRequest is POST /_sim/latency: how long REST requests take from here
-// on, as SetLatency says.
+// LatencyRequest is POST /_sim/latency: the latency of later REST requests, as in SetLatency.
 type LatencyRequest struct {
 	MS    float64 `json:"ms"`
 	MaxMS float64 `json:"max_ms,omitempty"`
@@ -90,8 +89,8 @@ var controlRoutes = map[string]func(*Server, http.ResponseWriter, *http.Request)
 	"POST intents":  controlIntents,
 }
 
-// serveControl is the control API. It has no authentication: the server is for
-// loopback, and everything in it is make-believe.
+// serveControl serves the control API. It has no authentication: the server is meant for loopback,
+// and all its data is simulated.
 func (s *Server) serveControl(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/_sim/")
 	var out any

@@ -9,9 +9,8 @@ import (
 // whose shard has the guild, and whose intents cover the type. Events of guild 0
 // go to shard 0. data is encoded as JSON; raw JSON passes as it is.
 //
-// The true state of the guild does not change, and data isn't checked: what
-// Discord would really send is up to the caller. It returns how many sessions
-// took the event.
+// The guild's true state doesn't change, and data isn't validated: the caller is responsible for
+// making it look like Discord's. Dispatch returns how many sessions took the event.
 func (s *Server) Dispatch(guild ID, kind string, data any) (int, error) {
 	b, err := json.Marshal(data)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// relay is the way to a server that is far away: all that crosses it arrives half a round trip later.
+// relay simulates a distant server: it forwards TCP and delays each direction by half a round trip.
 type relay struct {
 	trip   time.Duration
 	to     string
@@ -18,8 +18,8 @@ type relay struct {
 	wg     sync.WaitGroup
 }
 
-// newRelay serves what a listener accepts with the server at an address. close ends it, after the
-// listener was closed.
+// newRelay forwards the connections of a listener to the address to. To stop it, close the listener
+// and then call close.
 func newRelay(from net.Listener, to string, trip time.Duration) *relay {
 	r := &relay{trip: trip, to: to, conns: make(map[net.Conn]struct{})}
 	r.wg.Go(func() {
@@ -44,7 +44,7 @@ func (r *relay) close() {
 	r.wg.Wait()
 }
 
-// keep notes a connection for close. It answers false if that has come before.
+// keep registers a connection for close. It returns false if the relay is already closed.
 func (r *relay) keep(c net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,24 +72,24 @@ func (r *relay) join(near net.Conn) {
 		return
 	}
 	var both sync.WaitGroup
-	// The kernel has accepted at once what would have taken a round trip.
+	// The kernel accepted at once, so add the handshake's round trip.
 	both.Go(func() { r.carry(far, near, r.trip) })
 	both.Go(func() { r.carry(near, far, 0) })
 	both.Wait()
 }
 
-// parcel is what arrives at a time: data, or the end of the connection.
+// parcel is one read in flight: data, or the end of the connection.
 type parcel struct {
 	due  time.Time
 	data []byte
 	err  error
 }
 
-// underWay is how many parcels may be under way in one direction.
+// underWay bounds the parcels in flight in one direction.
 const underWay = 1 << 10
 
-// carry copies what comes from one end to the other until the connection ends. What comes first takes
-// longer by a time.
+// carry copies one direction until the connection ends. Data read during the initial period first
+// is also held until that period is over.
 func (r *relay) carry(to, from net.Conn, first time.Duration) {
 	way := make(chan parcel, underWay)
 	go func() {
@@ -121,7 +121,7 @@ func (r *relay) carry(to, from net.Conn, first time.Duration) {
 	}
 }
 
-// end tells one end how the other has ended: in order, or broken off.
+// end passes the other side's end on to c: a half-close for EOF, otherwise a reset.
 func end(c net.Conn, err error) {
 	t, ok := c.(*net.TCPConn)
 	switch {

@@ -6,14 +6,14 @@
 //	defer srv.Close()
 //	// point a bot at srv.APIURL() with srv.Token()
 //
-// The judge must not share a fault with the judged. So this package imports
-// nothing of the project, neither the gateway client nor the limiter nor the
-// scanners, and reads with encoding/json only. What it claims about Discord is
-// in turn judged by discord.js and discordgo (test/clients).
+// The simulator must not share a bug with the code that it tests. So it imports only the types of
+// package discord, and neither the gateway client, the limiter nor the scanners; it parses with
+// encoding/json only. Its own behavior is in turn checked against discord.js and discordgo
+// (test/clients).
 //
-// What Discord does not document is a field of Switches; the zero value is what
-// the project assumes. See docs/design/sim.md.
+// Behavior that Discord doesn't document is a field of Switches; the zero value is what the project
+// assumes. See docs/design/sim.md.
 //
-// The package refuses to be a Discord for people: it has no permissions model,
-// keeps messages in bounded memory, speaks no ETF, and carries no voice media.
+// The package is for tests only: it has no permissions model, keeps a bounded number of messages,
+// speaks no ETF, and carries no voice media.
 package sim

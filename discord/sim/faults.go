@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Fault is something that goes wrong on command.
+// Fault is a failure that Inject simulates.
 type Fault struct {
 	// Kind is one of the names in the table of Inject.
 	Kind string `json:"kind"`
@@ -18,23 +18,23 @@ type Fault struct {
 	Code int `json:"code,omitempty"`
 	// Resumable is the d of "invalid" (op 9).
 	Resumable bool `json:"resumable,omitempty"`
-	// MS is a length in milliseconds: of a delay, or of the time a fault lasts.
+	// MS is the length of a delay or of a lasting fault, in milliseconds.
 	MS int `json:"ms,omitempty"`
 	// Count is how many times a counted fault happens; 0 is once.
 	Count int `json:"count,omitempty"`
 	// On switches a lasting fault on or off.
 	On bool `json:"on,omitempty"`
-	// Guild is the guild of "guild_outage"; 0 is all. It is also that of
-	// "delete_commands"; 0 is none.
+	// Guild is the guild of "guild_outage", where 0 means all guilds, and of "delete_commands",
+	// where 0 means the global commands.
 	Guild ID `json:"guild,omitempty"`
-	// Status is the status of "rest_error"; default 502. With 401 and a Bucket it is a
-	// route that refuses a good token.
+	// Status is the status of "rest_error"; default 502. 401 with a Bucket simulates a route that
+	// rejects a valid token.
 	Status int `json:"status,omitempty"`
 	// Scope is the scope of "rest_429": user, which is the default, global or shared.
 	Scope string `json:"scope,omitempty"`
 	// Bucket limits REST faults to one bucket, e.g. "messages.create".
 	Bucket string `json:"bucket,omitempty"`
-	// Event is the type of "withhold".
+	// Event is the event type of "withhold".
 	Event string `json:"event,omitempty"`
 	// After makes a REST error come after the request has had its effect.
 	After bool `json:"after,omitempty"`
@@ -46,7 +46,7 @@ var ErrFault = errors.New("sim: unknown fault")
 // faults is the state of the lasting and the counted faults.
 type faults struct {
 	mu        sync.Mutex
-	outage    time.Time // no gateway and no REST before it
+	outage    time.Time // end of the outage of gateway and REST
 	noAck     bool
 	deafened  bool
 	delay     time.Duration
@@ -78,12 +78,12 @@ type restFault struct {
 //	delay            write to gateways MS later
 //	outage           no gateway and no REST for MS; connections are cut
 //	guild_outage     (On) the guild becomes unavailable, or is back
-//	no_ready         (On) IDENTIFYs get no answer before it is off; heartbeats do
+//	no_ready         (On) delay the answers to IDENTIFYs until it is off; heartbeats still work
 //	refuse_identify  answer the next Count IDENTIFYs with op 9 false
 //	refuse_resume    answer the next Count RESUMEs with op 9 false
-//	withhold         (On) don't tell the sessions that there are of events of the type Event
+//	withhold         (On) drop events of the type Event for the existing sessions
 //	delete_commands  delete the commands of Guild, or the global ones
-//	expire           end the sessions, without a word
+//	expire           end the sessions without telling the clients
 //	rest_error       answer the next Count requests with Status
 //	rest_cut         drop the connection of the next Count requests
 //	rest_429         answer the next Count requests with a 429 of Scope
@@ -106,7 +106,7 @@ func (s *Server) Inject(f Fault) error {
 	return fmt.Errorf("%w: %q", ErrFault, f.Kind)
 }
 
-// gatewayFault does the faults that happen at once.
+// gatewayFault applies a fault that takes effect at once, and reports whether f is of such a kind.
 func (s *Server) gatewayFault(f Fault) bool {
 	switch f.Kind {
 	case "cut":
@@ -185,7 +185,7 @@ func (s *Server) guildOutage(id ID, on bool) {
 	}
 }
 
-// setPending closes the sessions to a guild's events, or opens them with a GUILD_CREATE.
+// setPending blocks a guild's events in all sessions, or unblocks them with a GUILD_CREATE.
 func (s *Server) setPending(g *guild, on bool) {
 	for _, sess := range s.hub.live(-1) {
 		if !sess.owns(g.id) {
@@ -251,10 +251,10 @@ func (f *faults) writeDelay() time.Duration { f.mu.Lock(); defer f.mu.Unlock(); 
 
 func (f *faults) answerDelay() time.Duration { f.mu.Lock(); defer f.mu.Unlock(); return f.restDelay }
 
-// refuseResume takes one of the refusals that were asked for.
+// refuseResume consumes one pending "refuse_resume" fault.
 func (f *faults) refuseResume() bool { return f.countdown(&f.refuse) }
 
-// noHello takes one of the op 7s that come instead of HELLO.
+// noHello consumes one pending "reconnect_first" fault.
 func (f *faults) noHello() bool { return f.countdown(&f.greet) }
 
 func (f *faults) countdown(n *int) bool {

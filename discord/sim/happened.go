@@ -2,14 +2,14 @@ package sim
 
 import "slices"
 
-// Happening is an event of a guild, in the form in which a session was to be told of it.
+// Happening is an event of a guild, as it was dispatched to a session.
 type Happening struct {
 	Kind string
 	Data []byte
 }
 
-// Happened returns what happened in a guild while a session was there that it concerned, in
-// order. It needs Options.KeepHappened. What a session begins with isn't in it.
+// Happened returns, in order, the events of a guild that at least one session took. It needs
+// Options.KeepHappened. A session's initial events aren't included.
 func (s *Server) Happened(guild ID) []Happening {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()

@@ -19,9 +19,9 @@ type hub struct {
 	nextID   int
 	used     int               // IDENTIFYs of the day
 	last     map[int]time.Time // by identify key
-	salt     uint64            // of this server's session ids: they are nobody else's
-	token    string            // the one that is asked for, empty for any
-	reset    bool              // Discord has reset it: none is good
+	salt     uint64            // makes session ids unique to this server
+	token    string            // the required token; empty accepts any
+	reset    bool              // the token was reset: none is valid
 	happened map[ID][]Happening
 }
 
@@ -82,7 +82,7 @@ func (h *hub) replaceToken(token string) []*conn {
 	return h.connList()
 }
 
-// budget is the rest of the session starts.
+// budget returns the remaining session starts.
 func (h *hub) budget() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -138,7 +138,7 @@ func (h *hub) open(c *conn, shard [2]int64, intents int64, threshold, guilds int
 	return s
 }
 
-// find returns a live session; those without a connection for too long are gone.
+// find returns a live session, or nil. A session expires after ResumeWindow without a connection.
 func (h *hub) find(id string) *session {
 	h.mu.Lock()
 	defer h.mu.Unlock()

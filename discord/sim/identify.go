@@ -65,7 +65,7 @@ func (c *conn) identify(d json.RawMessage) int {
 	return 0
 }
 
-// answered is what becomes of an IDENTIFY that is within the limits.
+// answered returns the result of an IDENTIFY that is within the limits.
 func (c *conn) answered(p *identifyData) string {
 	f := c.srv.faults
 	switch {
@@ -83,7 +83,7 @@ func (c *conn) answered(p *identifyData) string {
 	return "ok"
 }
 
-// checkIdentify is what can be wrong with an IDENTIFY by itself.
+// checkIdentify validates an IDENTIFY and returns the code to close with, or 0.
 func (c *conn) checkIdentify(p *identifyData) int {
 	o := &c.srv.opts
 	switch {
@@ -113,7 +113,7 @@ func (c *conn) start(p *identifyData, rec Identify, enter func(Identify)) {
 	s := srv.hub.open(c, shard, *p.Intents, p.LargeThreshold, srv.guildsLocked(shard[0], shard[1]))
 	s.log = srv.ledger.session(s)
 	rec.Session = s.id
-	enter(rec) // before its READY: who has that may look here
+	enter(rec) // before READY: a test that has seen READY may read the ledger
 	c.mu.Lock()
 	c.payload = p.Compress && c.squeeze == nil
 	c.mu.Unlock()
@@ -165,7 +165,7 @@ func (s *Server) load(sess *session, guilds []ID) {
 		case g == nil:
 			sess.forget(id)
 		case g.unavailable:
-			// It stays pending: its return is what makes it available.
+			// The guild stays pending until its outage ends.
 			sess.outage(id)
 		case sess.intents&intentGuilds == 0:
 			sess.forget(id)
@@ -206,7 +206,7 @@ func (c *conn) resume(d json.RawMessage) int {
 	}
 	rec := Resume{Remote: c.remote, Session: p.SessionID, Seq: p.Seq, ViaResumeURL: c.viaURL}
 	code := c.tryResume(&rec, strings.TrimPrefix(p.Token, "Bot "))
-	c.srv.ledger.resume(rec) // before the refusal: who hears it may look here at once
+	c.srv.ledger.resume(rec) // before the refusal: a test that has seen it may read the ledger
 	if code == sayInvalid {
 		c.op(opInvalid, "false")
 		return 0

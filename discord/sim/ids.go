@@ -13,7 +13,7 @@ import (
 // ID is a snowflake.
 type ID = discord.Snowflake
 
-// ParseID reads a decimal snowflake; what is none is 0.
+// ParseID parses a decimal snowflake, and returns 0 if s isn't one.
 func ParseID(s string) ID {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
@@ -26,12 +26,12 @@ func ParseID(s string) ID {
 // (reference.mdx, "Snowflakes").
 const epochMS = 1_420_070_400_000
 
-// The fixed inhabitants of the world. Guild i has the millisecond guildMS+i, so
-// that (id >> 22) % n deals guilds to shards in turn whatever n is.
+// Fixed ids. Guild i has the timestamp guildMS+i, so that (id >> 22) % n assigns guilds to shards
+// round-robin for any n.
 const (
 	guildMS = 100_000_000_000
 	userMS  = 50_000_000_000
-	// userStep spreads user ids; a prime, so that no modulus of them is even.
+	// userStep is the distance between user ids; a prime, so that they spread evenly under a modulus.
 	userStep = 4099
 
 	// BotID is the id of the bot's user, and of its application.
@@ -56,8 +56,8 @@ func (g *idGen) next() ID {
 	}
 }
 
-// applicationOf reads who a token is of, 0 if it doesn't say so. That is all that the
-// server wants of a token which it doesn't ask for.
+// applicationOf returns the application id in a token's first part, or 0. The server reads nothing
+// else from a token unless it requires a specific one.
 func applicationOf(token string) ID {
 	first, _, _ := strings.Cut(token, ".")
 	id, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(first, "="))

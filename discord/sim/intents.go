@@ -21,7 +21,7 @@ const (
 	knownIntents = 1<<17 - 1 | 3<<20 | 3<<24
 )
 
-// intentOf is the intent that an event needs; events that aren't in it always come.
+// intentOf maps events to the intent that they need. Unlisted events are always sent.
 var intentOf = map[string]int64{
 	"GUILD_CREATE": intentGuilds, "GUILD_UPDATE": intentGuilds, "GUILD_DELETE": intentGuilds,
 	"GUILD_ROLE_CREATE": intentGuilds, "GUILD_ROLE_UPDATE": intentGuilds, "GUILD_ROLE_DELETE": intentGuilds,

@@ -19,7 +19,7 @@ type interaction struct {
 	original    ID // the message of the answer, 0 while deferred
 }
 
-// interactions is all of them. A token is never reused.
+// interactions indexes all interactions. A token is never reused.
 type interactions struct {
 	mu    sync.Mutex // guards the maps and the interactions in them
 	byID  map[ID]*interaction
@@ -35,14 +35,14 @@ type Interact struct {
 	// Guild and Channel are as in Say.
 	Guild   ID `json:"guild,omitempty"`
 	Channel ID `json:"channel,omitempty"`
-	// User is the one who runs it; 0 is one of the members.
+	// User is the user who runs the command; 0 picks a member.
 	User ID `json:"user,omitempty"`
 	// Name is the command's name; its id is that of a registered command, if any.
 	Name string `json:"name"`
 	// Options are the options, as Discord writes them.
 	Options []map[string]any `json:"options,omitempty"`
-	// Type is the interaction's type; 0 is 2, a command. A component (3) and a
-	// modal (5) have their Data as Discord writes it, and no name.
+	// Type is the interaction's type; 0 means 2, a command. A component (3) or a modal (5) needs
+	// Data in Discord's format, and no Name.
 	Type int            `json:"type,omitempty"`
 	Data map[string]any `json:"data,omitempty"`
 	// Message is the message whose component is used.
@@ -66,8 +66,8 @@ func (i *Interacted) Answer(ctx context.Context) (Posted, error) {
 	return i.ledger.WaitPosted(ctx, i.from, func(p Posted) bool { return p.Interaction == i.ID })
 }
 
-// Interact lets a user run a slash command. As a client of Discord's does, it refuses
-// options that a registered command doesn't have, and a lack of those that it needs.
+// Interact lets a user run a slash command. Like Discord's client, it rejects unknown options and
+// missing required options of a registered command.
 func (s *Server) Interact(in Interact) (*Interacted, error) {
 	w := s.world
 	w.mu.Lock()

@@ -21,7 +21,7 @@ func (s *Server) interactionLoad(l *Load) (func(i int), error) {
 	}, nil
 }
 
-// turn fills in who is next, and where; false if there is nobody.
+// turn fills in the user and channel of event i. It returns false if either doesn't exist.
 func (s *Server) turn(in Interact, i, users int) (Interact, bool) {
 	w := s.world
 	w.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// ErrOptions says that a command was run as no client of Discord's would run it.
+// ErrOptions is returned for options that Discord's client would reject.
 var ErrOptions = errors.New("sim: the command has other options")
 
 // givenOption is an option as an interaction has it.
@@ -20,9 +20,8 @@ type givenOption struct {
 	Options []givenOption `json:"options,omitempty"`
 }
 
-// invoked compares the options that a user gives with those of the registered slash
-// command, and gives them the types that those have. One that isn't registered is left to
-// the bot.
+// invoked checks the given options against the registered slash command, and fills in their types.
+// An unregistered command goes to the bot unchecked.
 func (a *apps) invoked(in *Interact) error {
 	if in.Type > 2 || in.Data != nil {
 		return nil
@@ -42,7 +41,7 @@ func (a *apps) invoked(in *Interact) error {
 	return json.Unmarshal(encode(given), &in.Options)
 }
 
-// slash returns the slash command of a name: the guild's own goes first.
+// slash returns the slash command with this name, preferring the guild's over the global one.
 func (a *apps) slash(name string, guild ID) (f commandForm, found bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -97,8 +96,8 @@ func optionNamed(known []optionForm, name string) *optionForm {
 // sub reports whether an option stands for a subcommand or a group of them.
 func (o *optionForm) sub() bool { return o.Type == optionSubCommand || o.Type == optionSubCommandGroup }
 
-// takes reports whether a value, as it is in JSON, may be the option's. One that isn't there is
-// left to the bot.
+// takes reports whether a decoded JSON value is valid for the option. A missing value goes to the
+// bot unchecked.
 func (o *optionForm) takes(value any) bool {
 	if value == nil {
 		return true
@@ -128,7 +127,7 @@ func between(n float64, least, most *float64) bool {
 	return (least == nil || n >= *least) && (most == nil || n <= *most)
 }
 
-// bounds describes what limits an option's values, or their length.
+// bounds describes the limits of an option's value or length.
 func bounds(of string, least, most *float64) string {
 	switch {
 	case least != nil && most != nil:

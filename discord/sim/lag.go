@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// lateEvent is an event that a session is told of some time after it has happened.
+// lateEvent is an event whose delivery to a session is delayed.
 type lateEvent struct {
 	at   time.Time
 	kind string
 	data raw
 }
 
-// postpone lets the session know of an event later: by its lag, or by half of it. The lock is
-// held.
+// postpone delays an event by a random time between half the session's lag and all of it, keeping
+// each guild's events in order. The lock is held.
 func (s *session) postpone(g ID, kind string, data raw) {
 	at := time.Now().Add(s.lag/2 + time.Duration(s.rng.Int64N(int64(s.lag/2)+1)))
 	if last := s.due[g]; at.Before(last) {
@@ -24,13 +24,13 @@ func (s *session) postpone(g ID, kind string, data raw) {
 		if e.at.After(at) {
 			return 1
 		}
-		return -1 // behind those of the same time
+		return -1 // after events with the same time
 	})
 	s.late = slices.Insert(s.late, i, lateEvent{at: at, kind: kind, data: data})
 	time.AfterFunc(time.Until(at), s.catchUp)
 }
 
-// catchUp tells the session of what is due.
+// catchUp pushes the delayed events that are due.
 func (s *session) catchUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,7 +36,6 @@ func (l *latency) next() time.Duration {
 	return l.min + time.Duration(l.rng.Int64N(int64(l.max-l.min)+1))
 }
 
-// SetLatency changes the time that REST requests take, for those that come from
-// here on: a random time between the two or, if most isn't larger, always the
-// least. Zero is none.
+// SetLatency sets the latency of later REST requests: a random time between least and most, or
+// always least if most isn't larger. Zero means no latency.
 func (s *Server) SetLatency(least, most time.Duration) { s.latency.set(least, most) }

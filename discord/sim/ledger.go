@@ -67,7 +67,7 @@ type FaultRecord struct {
 	Fault
 }
 
-// keepRequests bounds the list of requests; counts go on above it.
+// keepRequests bounds the list of requests; counting continues beyond it.
 const keepRequests = 1 << 17
 
 // Ledger records what crossed the server. All methods may be called from any
@@ -109,7 +109,7 @@ func (l *Ledger) identify(r Identify) {
 	l.wakeLocked()
 }
 
-// identified says that an IDENTIFY which was unanswered has its READY.
+// identified records that an unanswered IDENTIFY has now got its READY.
 func (l *Ledger) identified(r Identify) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -13,7 +13,7 @@ type GuildScore struct {
 	AnsweredOnce int     `json:"answered_once"`
 	Unanswered   int     `json:"unanswered"`
 	Duplicated   int     `json:"duplicated"`
-	MaxMS        float64 `json:"max_ms"` // from a ping to its first answer
+	MaxMS        float64 `json:"max_ms"` // longest time from a ping to its first answer
 	// LongestSilenceMS is the longest time between two first answers.
 	LongestSilenceMS float64 `json:"longest_silence_ms"`
 }

@@ -13,10 +13,10 @@ type InteractionRecord struct {
 	Channel ID        `json:"channel"`
 	User    ID        `json:"user"`
 	Name    string    `json:"name,omitempty"`
-	// Answered is when the first answer came, a deferred or a late one too; zero if
-	// none did.
+	// Answered is the time of the first answer, even a deferred or late one; zero if there was
+	// none.
 	Answered time.Time `json:"answered,omitzero"`
-	// Acked says that Discord took an answer.
+	// Acked says that Discord accepted an answer.
 	Acked bool `json:"acked"`
 }
 
@@ -26,24 +26,24 @@ func (r *InteractionRecord) took() time.Duration { return r.Answered.Sub(r.At) }
 // interactionLog is the records and the score; the ledger's lock guards it.
 type interactionLog struct {
 	list  []InteractionRecord
-	index map[ID]int // of list
+	index map[ID]int // positions in list
 	again int        // 40060: acknowledged before
 	late  int        // 10062: too late, or never known
 }
 
 // InteractionSummary is the score of the interactions at one moment.
 type InteractionSummary struct {
-	// Sent is the number of interactions, Acked of those acknowledged.
+	// Sent is the number of interactions; Acked is how many were acknowledged.
 	Sent  int `json:"sent"`
 	Acked int `json:"acked"`
 	// Unacked lists those that weren't.
 	Unacked []ID `json:"unacked"`
-	// Unanswered is the number of those to which no answer came, not even a late one.
+	// Unanswered counts the interactions that got no answer, not even a late one.
 	Unanswered int `json:"unanswered"`
-	// In3s is the number of those whose first answer came within 3 s, whatever
-	// Options.AckWindow is.
+	// In3s counts the interactions whose first answer came within 3 s, regardless of
+	// Options.AckWindow.
 	In3s int `json:"in_3s"`
-	// P50MS, P99MS and MaxMS are of the time to the first answer, late ones included.
+	// P50MS, P99MS and MaxMS describe the time to the first answer, late ones included.
 	P50MS float64 `json:"p50_ms"`
 	P99MS float64 `json:"p99_ms"`
 	MaxMS float64 `json:"max_ms"`
@@ -80,7 +80,7 @@ func (a *interactionLog) summary(began time.Time) InteractionSummary {
 	return s
 }
 
-// interact enters an interaction, and returns how many messages were posted before it.
+// interact records an interaction, and returns how many messages were posted before it.
 func (l *Ledger) interact(r InteractionRecord) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,8 +92,8 @@ func (l *Ledger) interact(r InteractionRecord) int {
 	return len(l.posted)
 }
 
-// ack enters an answer to an interaction, and the error that Discord had for it;
-// id is 0 if there is no such interaction.
+// ack records an answer to an interaction, with Discord's error code or 0. id is 0 for an unknown
+// interaction.
 func (l *Ledger) ack(id ID, code int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -85,7 +85,7 @@ type Summary struct {
 	Unanswered []int `json:"unanswered"`
 	// Duplicated lists the pings with more than one visible answer.
 	Duplicated []int `json:"duplicated"`
-	// Deduped is the number of answers that the nonce made invisible.
+	// Deduped is the number of repeated answers that the nonce suppressed.
 	Deduped int `json:"deduped"`
 	// Strays is the number of pongs that answer no ping.
 	Strays int `json:"strays"`
@@ -99,7 +99,7 @@ type Summary struct {
 	Events int `json:"events"`
 	// LongestSilenceMS is the longest time without a first answer while load ran.
 	LongestSilenceMS float64 `json:"longest_silence_ms"`
-	// P50MS, P99MS and MaxMS are of the time from ping to first answer.
+	// P50MS, P99MS and MaxMS describe the time from ping to first answer.
 	P50MS float64 `json:"p50_ms"`
 	P99MS float64 `json:"p99_ms"`
 	MaxMS float64 `json:"max_ms"`
@@ -116,8 +116,8 @@ func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 // Summary counts what is in the ledger now.
 func (l *Ledger) Summary() Summary { return l.SummarySince(time.Time{}) }
 
-// SummarySince is Summary with the scores of only those pings and interactions
-// that were sent since a moment, so that a warm-up doesn't count.
+// SummarySince is Summary, but scores only the pings and interactions sent since began, so that a
+// warm-up doesn't count.
 func (l *Ledger) SummarySince(began time.Time) Summary {
 	events := 0
 	for _, s := range l.sessionLogs() {
@@ -185,7 +185,7 @@ func (p *pings) score(s *Summary, began time.Time) {
 	s.LongestSilenceMS = millis(p.silence(began, time.Now()))
 }
 
-// percentiles returns the 50th and the 99th, and the longest, in milliseconds.
+// percentiles returns the 50th and 99th percentiles and the maximum, in milliseconds.
 func percentiles(times []time.Duration) (p50, p99, longest float64) {
 	n := len(times)
 	if n == 0 {
@@ -195,9 +195,9 @@ func percentiles(times []time.Duration) (p50, p99, longest float64) {
 	return millis(times[n/2]), millis(times[n*99/100]), millis(times[n-1])
 }
 
-// silence is the longest time without a first answer inside a span of load that
-// began since a moment. It begins at the first ping, and an unfinished silence
-// counts as far as it goes.
+// silence returns the longest time without a first answer within any span of load that started at
+// or after began. It counts from the span's first ping, and an unfinished silence counts up to now
+// or the span's end.
 func (p *pings) silence(began, now time.Time) time.Duration {
 	var longest time.Duration
 	for _, sp := range p.spans {

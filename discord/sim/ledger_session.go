@@ -14,8 +14,8 @@ type Sent struct {
 	Replay bool      `json:"replay,omitempty"`
 }
 
-// Made is when an event came into a session's stream, whether it was written to a
-// connection or not.
+// Made records when an event entered a session's stream, whether or not it was written to a
+// connection.
 type Made struct {
 	S  int64
 	At time.Time
@@ -50,8 +50,8 @@ type SessionRecord struct {
 	Made []Made `json:"-"`
 }
 
-// sessionLog is the part of the ledger that a connection's writer fills. It has
-// its own lock: at 40,000 events a second the ledger's would be in the way.
+// sessionLog is the part of the ledger that a connection's writer fills. It has its own lock: at
+// 40,000 events a second the ledger's lock would be contended.
 type sessionLog struct {
 	id    string
 	shard [2]int64

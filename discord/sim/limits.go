@@ -24,7 +24,7 @@ var defaultLimits = map[string]Limit{
 
 var anyLimit = Limit{Requests: 30, Window: time.Second}
 
-// limits are the buckets, the global one, and the invalid requests of addresses.
+// limits holds the route buckets, the global bucket, and each address's count of invalid requests.
 type limits struct {
 	opts *Options
 
@@ -57,7 +57,7 @@ func (l *limits) limitOf(name string) Limit {
 	return lim
 }
 
-// bucketKey is a bucket and the top-level resource of the path
+// bucketKey returns the route's bucket name plus the top-level resource of the path
 // (topics/rate-limits.mdx).
 func bucketKey(rt *route, segs []string) string {
 	k := rt.bucket

@@ -12,15 +12,15 @@ import (
 type Load struct {
 	// Kind is "ping", "message", "firehose", "interaction", or a kind of Mutate.
 	Kind string `json:"kind"`
-	// Rate is events per second; it means nothing to a firehose.
+	// Rate is events per second; a firehose ignores it.
 	Rate float64 `json:"rate"`
-	// Seconds is how long; 0 is until N, or until it is stopped.
+	// Seconds is the duration; with 0 the load runs until N is reached or it is stopped.
 	Seconds float64 `json:"seconds,omitempty"`
 	// N is the number of events; 0 is no bound.
 	N int `json:"n,omitempty"`
-	// Interact is what users do in an "interaction" load; nil is the command "ping".
-	// Without a guild or channel it goes round all, and without a user members of
-	// the guild take turns.
+	// Interact is what users do in an "interaction" load; nil is the command "ping". Without a
+	// guild or channel the load cycles through all of them, and without a user through the guild's
+	// members.
 	Interact *Interact `json:"interact,omitempty"`
 	// Users is how many members take turns in an "interaction" load; 0 is all.
 	Users int `json:"users,omitempty"`
@@ -31,7 +31,7 @@ type Load struct {
 // ErrLoad is returned for a load that can't run.
 var ErrLoad = errors.New("sim: bad load")
 
-// RunLoad makes load until it is done or the context is.
+// RunLoad generates load until the load is finished or ctx ends.
 func (s *Server) RunLoad(ctx context.Context, l Load) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -87,8 +87,8 @@ func (s *Server) loadStep(l *Load) (func(i int), error) {
 	return func(int) { _ = s.Mutate(l.Kind, 1) }, nil
 }
 
-// pace calls step at an even rate. What is late is caught up with, so that the
-// number of events doesn't depend on the scheduler.
+// pace calls step at an even rate. It catches up on late steps, so that the number of events
+// doesn't depend on the scheduler.
 func pace(ctx context.Context, l Load, step func(i int)) error {
 	if l.Rate <= 0 {
 		return fmt.Errorf("%w: rate %v", ErrLoad, l.Rate)
@@ -145,7 +145,7 @@ func (s *Server) StartLoad(l Load) *Running {
 	return r
 }
 
-// templates are the rendered authors of the text channels.
+// templates caches a message template for each text channel.
 type templates struct {
 	mu   sync.Mutex // guards the map; taken under the world's lock
 	rows map[ID]*template

@@ -9,13 +9,13 @@ import (
 // memberSet is the members of a guild. Members that never changed are not
 // stored but rendered from their number, so that a guild may have a million.
 type memberSet struct {
-	first   int64 // number, in the whole world, of member 0
+	first   int64 // world-wide user number of member 0
 	n       int   // members 0 <= i < n were there from the start; 0 is the bot
 	roles   []ID
 	gone    map[int]bool
 	changed map[ID]raw // members that changed, and later ones
 	extra   []ID       // members that joined later
-	// version rises with every change: rendered authors are stale then.
+	// version increases with every change, which makes cached templates stale.
 	version int
 }
 
@@ -185,8 +185,8 @@ func (m *memberSet) pick(rng *rand.Rand) ID {
 	return 0
 }
 
-// author is the first original member that is still there and isn't the bot,
-// counted from i, or 0.
+// author returns a member other than the bot: a remaining original member, searching from i, else
+// the first who joined later, else 0.
 func (m *memberSet) author(i int) ID {
 	for k := range min(m.n, 64) {
 		j := 1 + (i+k)%max(1, m.n-1)

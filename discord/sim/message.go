@@ -13,8 +13,8 @@ import (
 // keepMessages bounds the messages that a channel remembers.
 const keepMessages = 500
 
-// history is the messages of a channel, the oldest first. Deleted ones are told
-// from forgotten ones, since their nonces behave differently.
+// history holds a channel's messages, oldest first. It distinguishes deleted messages from evicted
+// ones, because their nonces behave differently.
 type history struct {
 	table
 	gone map[ID]bool
@@ -42,14 +42,14 @@ func (h *history) add(id ID, r raw) {
 	}
 }
 
-// template is a MESSAGE_CREATE of one author in one channel, rendered but for
-// what differs from message to message. Rendering a message is then three
-// copies, which is what lets one core make tens of thousands a second.
+// template is a pre-rendered MESSAGE_CREATE of one author in one channel, without the parts that
+// differ per message. Rendering a message then takes three copies, so one core can make tens of
+// thousands a second.
 type template struct {
 	guild   ID
 	channel ID
 	author  ID
-	version int // of the guild's members when it was rendered
+	version int // the member set's version at rendering
 	head    []byte
 	mid     []byte
 	tail    []byte
@@ -99,9 +99,8 @@ func (t *template) render(id ID, at time.Time, content string) raw {
 	return b
 }
 
-// proseText is where the padding of messages comes from: words in no order, so
-// that it compresses about as well as what people write, and not as well as one
-// word repeated.
+// proseText is the source of message padding: random words, which compress about as well as real
+// text. One repeated word would compress too well.
 var proseText = sync.OnceValue(func() string {
 	words := strings.Fields("the of and to in is you that it he was for on are as with his they at be this have from or " +
 		"one had by word but not what all were we when your can said there use an each which she do how their if will " +
@@ -128,8 +127,8 @@ func prose(seed uint64, n int) string {
 	return text[at : at+n]
 }
 
-// stripped is a message as a session without the message content intent sees it
-// (events/gateway.mdx, "Message Content Intent"); nil means as it is.
+// stripped returns a message as a session without the message content intent sees it
+// (events/gateway.mdx, "Message Content Intent"), or nil if it stays unchanged.
 func stripped(r raw) raw {
 	if bytes.Contains(r, []byte(`"mentions":[{"id":"`+BotID.String())) {
 		return nil

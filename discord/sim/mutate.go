@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// mutations are the random changes by kind. Each is given a random guild and
-// holds the world's lock.
+// mutations are the random changes by kind. Each is called with a random guild, under the world's
+// lock.
 var mutations = map[string]func(*Server, *guild){
 	"member":   mutateMember,
 	"join":     func(s *Server, g *guild) { s.changes.memberAdd(g) },
@@ -21,12 +21,12 @@ var mutations = map[string]func(*Server, *guild){
 	"guild":    mutateGuild,
 }
 
-// mixed is the order from which "mixed" draws; guilds don't come and go in it.
+// mixed lists the kinds that "mixed" draws from, in a fixed order. None adds or removes a guild.
 var mixed = []string{"member", "join", "leave", "rejoin", "role", "channel", "thread", "presence", "voice", "emoji", "guild"}
 
-// Mutate makes n random changes of a kind: member, join, leave, rejoin, role,
-// channel, thread, presence, voice, emoji, guild, or mixed. Equal seeds and equal calls
-// make equal changes, but for the ids of what is created.
+// Mutate makes n random changes of a kind: member, join, leave, rejoin, role, channel, thread,
+// presence, voice, emoji, guild, or mixed. The same seed and calls give the same changes, except
+// for the ids of created objects.
 func (s *Server) Mutate(kind string, n int) error {
 	w := s.world
 	for range n {
@@ -123,7 +123,7 @@ func mutatePresence(s *Server, g *guild) {
 	}
 }
 
-// mutateVoice makes a voice channel if there is none: every change is an event.
+// mutateVoice creates a voice channel if there is none, so that the mutation still yields an event.
 func mutateVoice(s *Server, g *guild) {
 	rng := s.world.rng
 	id := g.members.pick(rng)
@@ -161,14 +161,14 @@ func mutateGuild(s *Server, g *guild) {
 	s.changes.guildUpdate(g, obj{"name": fmt.Sprintf("Guild %d.%d", g.index, s.world.rng.IntN(1000))})
 }
 
-// AddGuild lets the bot be invited to a new guild and returns its id.
+// AddGuild invites the bot to a new guild and returns its id.
 func (s *Server) AddGuild(members int) ID {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	return s.changes.guildAdd(max(1, members)).id
 }
 
-// Invite lets the bot be invited again to a guild that it was thrown out of.
+// Invite invites the bot back to a guild that it was removed from.
 func (s *Server) Invite(id ID) error {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
@@ -188,7 +188,7 @@ func (s *Server) inGuild(id ID) bool {
 	return s.world.guildOf(id) != nil
 }
 
-// RemoveGuild lets the bot be thrown out of a guild. Its commands there go with it.
+// RemoveGuild removes the bot from a guild, and deletes its commands there.
 func (s *Server) RemoveGuild(id ID) error {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()

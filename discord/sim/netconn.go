@@ -70,7 +70,7 @@ func (c *corkConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// cut drops the connection without a goodbye, as a dying machine does.
+// cut drops the connection with a TCP reset, as a dying machine does.
 func (c *corkConn) cut() {
 	if t, ok := c.Conn.(*net.TCPConn); ok {
 		_ = t.SetLinger(0)

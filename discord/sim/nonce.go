@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// nonces remembers the bot's nonces (resources/message.mdx, enforce_nonce):
-// equal nonces of one author within the window are one message, in whatever
-// channel. Every message with a nonce is remembered; only enforce_nonce looks.
+// nonces remembers the bot's nonces (resources/message.mdx, enforce_nonce): within the window,
+// messages with the same author and nonce are one message, in any channel. Every nonce is stored,
+// but only requests with enforce_nonce are checked.
 type nonces struct {
 	opts *Options
 

@@ -1,7 +1,7 @@
 package sim
 
-// Gateway opcodes (topics/opcodes-and-status-codes.mdx). They are repeated here
-// so that the judge shares nothing with the judged.
+// Gateway opcodes (topics/opcodes-and-status-codes.mdx). They are repeated here so that the
+// simulator doesn't share them with the client that it tests.
 const (
 	opDispatch  = 0
 	opHeartbeat = 1
@@ -26,8 +26,8 @@ var closeReason = map[int]string{
 	4011: "Sharding required.", 4012: "Invalid API version.", 4013: "Invalid intent(s).", 4014: "Disallowed intent(s).",
 }
 
-// endsSession are the codes after which a new session is needed (same page and
-// the fatal ones): when the server closes with one, the session is gone.
+// endsSession holds the close codes that end the session when the server sends them: the fatal
+// ones, and those for which the same page demands a new session.
 var endsSession = map[int]bool{
 	1000: true, 1001: true, 4003: true, 4004: true, 4007: true, 4009: true,
 	4010: true, 4011: true, 4012: true, 4013: true, 4014: true,

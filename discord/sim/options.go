@@ -13,10 +13,10 @@ type Options struct {
 	Addr string
 	// Listener is used in place of Addr if it is set; Close closes it.
 	Listener net.Listener
-	// Token is the bot token without "Bot ", which is asked for then. By default any
-	// token is taken, and none is kept.
+	// Token, if set, is the only bot token that is accepted, without "Bot ". By default any token
+	// is accepted, and none is stored.
 	Token string
-	// OneToken asks for one token though Token names none: that of Server.Token.
+	// OneToken accepts only Server.Token, even if Token is empty.
 	OneToken bool
 
 	// Guilds is the number of guilds; default 2.
@@ -42,7 +42,7 @@ type Options struct {
 
 	// Shards is what GET /gateway/bot recommends; default 1.
 	Shards int
-	// GuildsPerShard, if set, has it recommend more where one would have more guilds than that.
+	// GuildsPerShard, if set, raises the recommendation so that shards average at most that many guilds.
 	GuildsPerShard int
 	// ShardMultiple, above 1, closes with 4010 when a shard count isn't a
 	// multiple of it, as for large bots.
@@ -53,20 +53,20 @@ type Options struct {
 	MaxConcurrency int
 	// IdentifyWindow is the time between two IDENTIFYs of a key; default 5 s.
 	IdentifyWindow time.Duration
-	// IdentifyLate is how much later than it came an IDENTIFY counts, at most; default 0.
+	// IdentifyLate is the maximum random delay before an IDENTIFY is counted; default 0.
 	IdentifyLate time.Duration
 	// SessionStarts is the daily budget of IDENTIFYs; default 1,000.
 	SessionStarts int
-	// SessionStartsUsed is how many of them are gone at the start.
+	// SessionStartsUsed is how much of that budget is already used at the start.
 	SessionStartsUsed int
 	// DisallowedIntents closes with 4014 when one of its bits is asked for.
 	DisallowedIntents int64
-	// NewApplication disallows the privileged intents, as for each application in which
-	// nobody has switched them on.
+	// NewApplication disallows the privileged intents, as Discord does until they are switched on
+	// for an application.
 	NewApplication bool
 
-	// SessionLag is by how much a session may be told later than another of what happens. Each
-	// has a lag of its own below it; a guild's events stay in order, those of two guilds don't.
+	// SessionLag bounds the delay of events. Each session gets its own random lag below it. One
+	// guild's events stay in order; events of different guilds may be reordered.
 	SessionLag time.Duration
 
 	// HeartbeatInterval is sent in HELLO; default 41.25 s.
@@ -86,27 +86,26 @@ type Options struct {
 	// guild; default 30 s.
 	MemberRequestWindow time.Duration
 
-	// Latency is the time that a REST request takes; default 100 ms, negative none.
-	// The request has its effect in the middle of it. The gateway and the control
-	// API have none.
+	// Latency is the time that a REST request takes; default 100 ms, negative for none. The request
+	// takes effect halfway through. The gateway and the control API have no latency.
 	Latency time.Duration
-	// TLS, if it is set, has the server speak TLS, and HTTP/2 where the client does. It holds the
-	// certificate.
+	// TLS, if set, makes the server speak TLS, and HTTP/2 with clients that support it. It must
+	// hold the certificate.
 	TLS *tls.Config
-	// LatencyMax, if it is larger, lets each request take a random time between the two.
+	// LatencyMax, if above Latency, makes each request take a random time between the two.
 	LatencyMax time.Duration
-	// RoundTrip is how far away the server is: each connection, TLS handshake and answer takes so much
-	// longer. Latency is the server's own time.
+	// RoundTrip is the network's round-trip time, which is added to each connect, TLS handshake and
+	// response. Latency is the server's own time.
 	RoundTrip time.Duration
-	// EntryPoint gives the application the command of type 4 that one with an Activity
-	// has. A bulk overwrite is refused without it.
+	// EntryPoint gives the application the Entry Point command (type 4) of an Activity. A bulk
+	// overwrite that omits it is rejected.
 	EntryPoint bool
 	// GlobalLimit is the number of REST requests per second; default 50.
 	GlobalLimit int
 	// Limits overrides the limit of buckets by name, e.g. "messages.create".
 	Limits map[string]Limit
-	// NoRouteLimits switches the limits of all buckets off (headers stay, with a
-	// limit nobody reaches).
+	// NoRouteLimits switches off the limits of all buckets that aren't in Limits. The headers
+	// remain, with an unreachable limit.
 	NoRouteLimits bool
 	// InvalidLimit is the number of 401, 403 and 429 in InvalidWindow after which
 	// an address is banned; default 10,000 in 10 min.
@@ -122,19 +121,19 @@ type Options struct {
 
 	// PadMessages is the size in bytes that message events are padded to.
 	PadMessages int
-	// KeepSent is the number of events, made and sent, that the ledger keeps for each
-	// session; default 1<<20. Counts go on above it.
+	// KeepSent is the number of events, made and sent, that the ledger keeps for each session;
+	// default 1<<20. Counting continues beyond it.
 	KeepSent int
 
-	// KeepHappened has Server.Happened keep every event that a session was to be told.
+	// KeepHappened records every dispatched event for Server.Happened.
 	KeepHappened bool
 
 	// Switches are the behaviours that Discord doesn't document.
 	Switches
 }
 
-// Switches are the behaviours of Discord that its documents leave open, or that
-// a test wants otherwise. False and zero are what the project assumes.
+// Switches select behavior that Discord leaves undocumented, or that a test wants to vary. The zero
+// values are what the project assumes.
 type Switches struct {
 	// SeqHoles is the percentage of events before which a sequence number is skipped.
 	SeqHoles int
@@ -153,8 +152,8 @@ type Switches struct {
 	ExpiredCode int
 	// ExpiredSilent doesn't answer a RESUME of an unknown session at all.
 	ExpiredSilent bool
-	// SameSessionID gives each session of a shard the id of the one before. Its numbers
-	// begin again, as ever.
+	// SameSessionID gives all sessions of a shard the same id. Sequence numbers still restart with
+	// each session.
 	SameSessionID bool
 	// HeartbeatCode closes a connection that missed its beats; default 4000.
 	HeartbeatCode int
@@ -172,7 +171,7 @@ type Switches struct {
 	NoEcho bool
 	// NonceOff ignores enforce_nonce.
 	NonceOff bool
-	// NoncePerChannel makes nonces unique in a channel instead of an author.
+	// NoncePerChannel scopes nonces to a channel instead of an author.
 	NoncePerChannel bool
 	// DeletedNonceFree lets a nonce whose message was deleted create a new one.
 	DeletedNonceFree bool
@@ -182,20 +181,19 @@ type Switches struct {
 	ThreadDeletes bool
 	// ThreadChannels sends CHANNEL_UPDATE, too, when a thread changes.
 	ThreadChannels bool
-	// ChannelType, if set, is the type of the channels that random changes make besides voice
-	// channels: one that no document names, for instance.
+	// ChannelType, if set, is the type of the non-voice channels that random changes create, such
+	// as an undocumented type.
 	ChannelType int
-	// ChannelInfoFields closes with 4002 a request for channel info (op 43) that names no
-	// fields. Discord's documents ask for them.
+	// ChannelInfoFields closes with 4002 when a request for channel info (op 43) names no fields.
+	// Discord's documentation requires them.
 	ChannelInfoFields bool
 }
 
-// Limit is that of a bucket: a number of requests in a time.
+// Limit is a bucket's rate limit: a number of requests per window.
 type Limit struct {
 	// Requests is the number of places; negative is no limit.
 	Requests int
-	// Window is the time in which an empty bucket gets all its places back: one
-	// after the other, at even intervals.
+	// Window is the time in which an empty bucket refills, one place at a time at even intervals.
 	Window time.Duration
 	// Fixed gives the places back all at once, a Window after the first request, as
 	// Discord still does on some routes.

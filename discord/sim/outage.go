@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// withheld are the IDENTIFYs that wait for their READY until an outage is over.
+// withheld holds the delayed answers to IDENTIFYs that arrived during "no_ready".
 type withheld []func()
 
 // withhold keeps an IDENTIFY's READY back while "no_ready" is on.
@@ -30,26 +30,26 @@ func (f *faults) release() (all withheld) {
 	return all
 }
 
-// refuseIdentify takes one of the refusals that were asked for.
+// refuseIdentify consumes one pending "refuse_identify" fault.
 func (f *faults) refuseIdentify() bool { return f.countdown(&f.strict) }
 
-// outlast waits until an IDENTIFY counts, which is up to IdentifyLate after it came.
+// outlast delays the counting of an IDENTIFY by a random time up to IdentifyLate.
 func (s *Server) outlast() {
 	if most := s.opts.IdentifyLate; most > 0 {
 		s.sleep(rand.N(most))
 	}
 }
 
-// presenceLimit and presenceWindow: at most so many changes in so long a time on a
-// connection (events/gateway-events.mdx, "Update Presence").
+// A connection may send presenceLimit presence updates per presenceWindow
+// (events/gateway-events.mdx, "Update Presence").
 const (
 	presenceLimit  = 5
 	presenceWindow = 20 * time.Second
 )
 
-// badPresence reports whether a presence has something else than a list for its activities,
-// null for instance: op 9 answers it (discord-api-docs issue 2559). Older libraries, which
-// send a game, have none, and are taken.
+// badPresence reports whether a presence's activities isn't a list, null for instance. Discord
+// answers that with op 9 (discord-api-docs issue 2559). Older libraries send game and no
+// activities, which is accepted.
 func badPresence(d json.RawMessage) bool {
 	var p map[string]json.RawMessage
 	if json.Unmarshal(d, &p) != nil {

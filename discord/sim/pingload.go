@@ -30,8 +30,8 @@ func (s *Server) Ping() int {
 	return s.ping(i)
 }
 
-// ping sends the next ping to slot i. It is entered in the ledger before it is
-// dispatched: the answer may come before deliver returns.
+// ping sends the next ping to slot i. It records the ping before dispatching it, because the answer
+// may arrive before deliver returns.
 func (s *Server) ping(i int) int {
 	w, led := s.world, s.ledger
 	w.mu.Lock()
@@ -118,7 +118,7 @@ func (s *Server) guildsOfShard(shard *int) []*guild {
 	return out
 }
 
-// firehoseRoom waits until every connection has room; false if there is none.
+// firehoseRoom waits until every connection has room. It returns false if there is no connection.
 func (s *Server) firehoseRoom(shard *int) bool {
 	room := false
 	for _, sess := range s.hub.live(shardOf(shard)) {

@@ -8,14 +8,14 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// privileged are the intents that an application has only once somebody has switched them on.
+// privileged are the intents that must be switched on for an application.
 const privileged = intentMembers | intentPresences | intentContent
 
-// DisallowIntents says which intents the application may not ask for from here on, as the
-// switches of Discord's developer portal do. Sessions that live go on.
+// DisallowIntents sets the intents that later IDENTIFYs may not ask for, like the switches in
+// Discord's developer portal. Existing sessions continue.
 func (s *Server) DisallowIntents(intents int64) { s.disallowed.Store(intents) }
 
-// errDisallowed says what controlIntents wants.
+// errDisallowed is the usage message of controlIntents.
 var errDisallowed = errors.New(`sim: which intents may the application not ask for? {"disallowed":"message_content"}, or "privileged", or "none"`)
 
 // controlIntents is POST /_sim/intents: names as in --intents, or the number.

@@ -18,7 +18,7 @@ type payload struct {
 // maxPayload is the largest payload a client may send (events/gateway.mdx, "Sending Events").
 const maxPayload = 4096
 
-// read is the reader: it lives until the connection ends, however it ends.
+// read is the reader's loop. It runs until the connection ends.
 func (c *conn) read() {
 	c.ws.SetReadLimit(1 << 20)
 	c.ws.SetPingHandler(func(string) error { return nil })
@@ -51,7 +51,7 @@ func (c *conn) fail(code int) {
 	c.stop(code)
 }
 
-// lost is told why reading ended. Only the client's own 1000 and 1001 end the
+// lost handles the error that ended reading. Only a client's close with 1000 or 1001 ends the
 // session (events/gateway.mdx, "Initiating a Disconnect").
 func (c *conn) lost(err error) {
 	var timeout net.Error

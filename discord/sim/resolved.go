@@ -2,7 +2,7 @@ package sim
 
 import "encoding/json"
 
-// allPermissions is what everybody may do in this world.
+// allPermissions is the permission set that every user has.
 const allPermissions = "2248473465835073"
 
 // Types of a command's options (interactions/application-commands.mdx).
@@ -25,12 +25,12 @@ type option struct {
 	Options []option `json:"options"`
 }
 
-// resolve is the objects that the options of a command name by their ids, as
-// Discord sends them along (interactions/receiving-and-responding.mdx, "Resolved
-// Data Structure"); empty for none. The caller holds the world's lock.
+// resolve returns the objects that a command's options refer to by id, as Discord includes them
+// (interactions/receiving-and-responding.mdx, "Resolved Data Structure"). The caller holds the
+// world's lock.
 func (g *guild) resolve(options []map[string]any) obj {
 	out, list := obj{}, []option(nil)
-	if json.Unmarshal(encode(options), &list) == nil { // what is no list of options names nothing
+	if json.Unmarshal(encode(options), &list) == nil { // malformed options resolve to nothing
 		g.resolveInto(out, list)
 	}
 	return out
@@ -45,7 +45,7 @@ func (g *guild) resolveInto(out obj, options []option) {
 			g.resolveInto(out, o.Options)
 		case optionUser:
 			r, found := g.members.get(id)
-			if !found { // of somebody who is no member there is the user alone
+			if !found { // a non-member has only a user object
 				put(out, "users", id, renderUser(id, 0))
 				continue
 			}

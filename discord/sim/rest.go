@@ -48,7 +48,7 @@ type attached struct {
 	kind string
 }
 
-// token is the bot's token that came with the request. A header loses the blank at its end.
+// token returns the request's bot token. HTTP trims a trailing space, so an empty token arrives as "Bot".
 func (c *call) token() string {
 	return strings.TrimSpace(strings.TrimPrefix(c.r.Header.Get("Authorization")+" ", "Bot "))
 }
@@ -79,7 +79,7 @@ func ok(body any) reply      { return reply{status: http.StatusOK, body: body} }
 func created(body any) reply { return reply{status: http.StatusCreated, body: body} }
 func noContent() reply       { return reply{status: http.StatusNoContent} }
 
-// plainText is an answer from in front of the API.
+// plainText is a response from the proxy in front of the API.
 func plainText(status int, text string) reply { return reply{status: status, body: text} }
 
 // apiError is an error as Discord writes it (topics/opcodes-and-status-codes.mdx, "JSON").
@@ -113,7 +113,7 @@ func on(method, path, bucket string, h func(*call) reply) route {
 	return route{method: method, path: strings.Split(strings.Trim(path, "/"), "/"), bucket: bucket, handle: h}
 }
 
-// find matches a path. Literal segments win over parameters by standing first.
+// find matches a path. The first match wins, so literal routes must be listed before those with parameters.
 func (x *rest) find(method string, segs []string) (*route, []string) {
 	for _, r := range x.routes[routeKey(method, len(segs))] {
 		if p, ok := r.match(segs); ok {
@@ -151,16 +151,16 @@ func segments(u *url.URL) []string {
 	return parts
 }
 
-// ServeHTTP answers one request. Half of its time passes before the request has
-// its effect, half before the client reads the answer. The body is read first and
-// the request's context isn't heeded: who breaks off doesn't take back what was sent.
+// ServeHTTP answers one request. Half of the latency passes before the request takes effect, and
+// half after. The body is read first and the request's context is ignored: a client that gives up
+// doesn't undo what it has sent.
 func (x *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s := x.srv
 	s.wg.Add(1)
 	defer s.wg.Done()
 	sent, err := io.ReadAll(io.LimitReader(r.Body, maxBody))
 	if err != nil {
-		panic(http.ErrAbortHandler) // half a request never arrives
+		panic(http.ErrAbortHandler) // an incomplete request has no effect
 	}
 	way := s.latency.next()
 	s.sleep(way / 2)
@@ -172,8 +172,8 @@ func (x *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rep.write(w)
 }
 
-// arrived is the request at Discord's door: banned addresses don't get past it.
-// False drops the connection instead of answering.
+// arrived handles outages and banned addresses, and routes other requests. It returns false to drop
+// the connection instead of answering.
 func (x *rest) arrived(c *call) (reply, bool) {
 	s := x.srv
 	if s.faults.inOutage() {
@@ -198,7 +198,7 @@ func (x *rest) arrived(c *call) (reply, bool) {
 	return rep, alive
 }
 
-// logged enters the request and its answer in the ledger.
+// logged records the request and its response in the ledger.
 func (c *call) logged(bucket string, rep reply) reply {
 	c.srv.ledger.request(Request{
 		Remote: c.r.RemoteAddr, Method: c.r.Method, Path: c.r.URL.Path, Bucket: bucket, Status: rep.status, Scope: rep.scope,
@@ -206,8 +206,8 @@ func (c *call) logged(bucket string, rep reply) reply {
 	return rep
 }
 
-// answer is everything between the request and its answer; false drops the
-// connection instead.
+// answer applies authentication, faults and limits, and runs the route's handler. It returns false
+// to drop the connection instead of answering.
 func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool) {
 	s := x.srv
 	if d := s.faults.answerDelay(); d > 0 {
@@ -259,8 +259,8 @@ func (x *rest) faulty(f Fault, ip string) (reply, bool) {
 	return apiError(status, 0, http.StatusText(status)), true
 }
 
-// faulty429 is a 429 out of the blue. One of the scope "shared" is for what others
-// did: the bot's own bucket has places.
+// faulty429 returns an injected 429. The scope "shared" means that other clients caused it, so the
+// bot's own bucket still has places.
 func (x *rest) faulty429(f Fault, rt *route, ip string) reply {
 	now, wait, scope := time.Now(), time.Duration(max(f.MS, 50))*time.Millisecond, cmp.Or(f.Scope, "user")
 	b := bucket{Limit: Limit{Requests: 5, Window: wait, Fixed: true}, whole: now.Add(wait), used: 5}

@@ -20,7 +20,7 @@ type apps struct {
 func newApps(entryPoint bool) *apps {
 	a := &apps{scopes: map[string]*table{}, perms: map[string]raw{}, days: map[string]*creates{}}
 	if entryPoint {
-		// As Discord makes it when an Activity is switched on.
+		// Discord creates this command when an Activity is switched on.
 		a.upsert("", 0, commandForm{Type: typeEntryPoint}, encode(obj{
 			"name": "launch", "description": "Launch simbot", "handler": 2, "integration_types": []int{0, 1}, "contexts": []int{0, 1, 2},
 		}), a.scope(""))
@@ -87,7 +87,7 @@ func listCommands(c *call) reply {
 	return c.inApp(false, func(t *table, _ string, _ ID) reply { return ok(t.array()) })
 }
 
-// commandKey is what a command is told apart by in its scope.
+// commandKey identifies a command within its scope.
 type commandKey struct {
 	name string
 	kind int
@@ -105,7 +105,7 @@ func (t *table) commands() map[commandKey]ID {
 	return out
 }
 
-// upsert makes a command in a table, or overwrites the one that is known by the same name and type.
+// upsert creates a command in t, or overwrites the command id if id isn't 0.
 func (a *apps) upsert(scope string, id ID, f commandForm, given raw, t *table) raw {
 	if id == 0 {
 		id = a.ids.next()

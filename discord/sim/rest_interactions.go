@@ -27,7 +27,7 @@ const (
 	callbackDeferred = 5
 )
 
-// callback is the first answer to an interaction: in 3 s, and once.
+// callback handles the first answer to an interaction, which is accepted once and within 3 s.
 func callback(c *call) reply {
 	var b struct {
 		Type int         `json:"type"`
@@ -68,7 +68,7 @@ func callback(c *call) reply {
 	return ok(c.callbackResponse(x, b.Type))
 }
 
-// answerInteraction creates the message of an answer. Interaction tokens know no nonce.
+// answerInteraction creates the message of an answer. Interaction messages have no nonce.
 func (c *call) answerInteraction(x *interaction, b *messageBody) raw {
 	w := c.srv.world
 	id := w.ids.next()
@@ -121,7 +121,7 @@ func (c *call) withToken(f func(*interaction) reply) reply {
 	return f(x)
 }
 
-// followUp is a further message; after a deferred answer the first one fills it.
+// followUp posts a follow-up message. After a deferred answer, the first one becomes the original.
 func followUp(c *call) reply {
 	var b messageBody
 	if !c.json(&b) {

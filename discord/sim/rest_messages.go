@@ -65,7 +65,7 @@ func invalidForm(field, code, message string) reply {
 	}}
 }
 
-// check is what can be wrong with a message by itself (resources/message.mdx).
+// check validates a message's body (resources/message.mdx).
 func (b *messageBody) check(files []attached) (reply, bool) {
 	switch {
 	case len([]rune(b.Content)) > 2000:
@@ -109,7 +109,7 @@ func createMessage(c *call) reply {
 	return ok(r)
 }
 
-// record enters a posted message in the ledger.
+// record adds a posted message to the ledger.
 func (c *call) record(id, channel ID, b *messageBody, deduped bool, interaction ID) {
 	c.srv.ledger.post(Posted{
 		Remote: c.r.RemoteAddr, UserAgent: c.r.UserAgent(), ID: id, Channel: channel, Content: b.Content,
@@ -117,8 +117,8 @@ func (c *call) record(id, channel ID, b *messageBody, deduped bool, interaction 
 	})
 }
 
-// echo is the event of the bot's own message, which keeps its content whatever
-// the intents.
+// echo dispatches the event for the bot's own message, which keeps its content regardless of
+// intents.
 func (s *Server) echo(g *guild, kind string, r raw) {
 	if s.opts.NoEcho && kind == "MESSAGE_CREATE" {
 		return

@@ -10,8 +10,8 @@ func miscRoutes() []route {
 	}
 }
 
-// roots are the first segments of Discord's API. A route that the table doesn't
-// know answers something plausible below them, and 404 elsewhere.
+// roots are the first path segments of Discord's API. A route that isn't in the table gets a
+// plausible response below them, and 404 elsewhere.
 var roots = map[string]bool{
 	"applications": true, "channels": true, "guilds": true, "users": true, "webhooks": true, "invites": true,
 	"stickers": true, "stage-instances": true, "soundboard-default-sounds": true, "sticker-packs": true, "skus": true,

@@ -47,7 +47,7 @@ func (s *Server) Recommended() int {
 	return max(s.opts.Shards, (len(s.GuildIDs())+s.opts.GuildsPerShard-1)/s.opts.GuildsPerShard)
 }
 
-// refuseBots answers a route that is for OAuth2 tokens alone: 401 to every bot's
+// refuseBots serves a route that is only for OAuth2 tokens: every bot token gets 401
 // (discord-api-docs issue 3945).
 func refuseBots(*call) reply { return apiError(http.StatusUnauthorized, 0, "401: Unauthorized") }
 

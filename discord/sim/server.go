@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// ErrClosed is returned by what needs a running Server.
+// ErrClosed means that the Server isn't running.
 var ErrClosed = errors.New("sim: server is not running")
 
 // Server is one simulated Discord. New makes it, Start serves it, Close ends it.
@@ -36,7 +36,7 @@ type Server struct {
 	disallowed atomic.Int64 // intents
 
 	listener net.Listener
-	relay    *relay // nil if the server isn't far away
+	relay    *relay // nil without Options.RoundTrip
 	http     *http.Server
 	done     chan struct{} // closed when Close begins
 	once     sync.Once
@@ -96,7 +96,7 @@ func (s *Server) Close() {
 		return
 	}
 	s.hub.close()
-	// Requests under way are given a moment; those that sleep wake by done.
+	// Give requests in flight a moment to finish; closing done has woken those that sleep.
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	if s.http.Shutdown(ctx) != nil {
@@ -137,7 +137,7 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 // URL is the root of the server, which also has the control API under /_sim/.
 func (s *Server) URL() string { return s.scheme("http") + s.Addr() }
 
-// scheme is how an address begins, with TLS or without.
+// scheme returns a URL's prefix, such as "ws://" or, with TLS, "wss://".
 func (s *Server) scheme(name string) string {
 	if s.opts.TLS != nil {
 		name += "s"
@@ -151,8 +151,8 @@ func (s *Server) APIURL() string { return s.URL() + "/api/v10" }
 // GatewayURL is what GET /gateway answers.
 func (s *Server) GatewayURL() string { return s.scheme("ws") + s.Addr() }
 
-// gatewayFor is GatewayURL for a client that asked for a host. A server that listens on
-// all addresses has none of its own to tell, but the client has found one.
+// gatewayFor is GatewayURL for a request with this Host. A server that listens on all addresses has
+// no single address to report, so it reuses the one by which the client reached it.
 func (s *Server) gatewayFor(host string) string {
 	if a, ok := s.listener.Addr().(*net.TCPAddr); ok && a.IP.IsUnspecified() && host != "" {
 		return s.scheme("ws") + host
@@ -165,13 +165,12 @@ func (s *Server) resumeFor(host string) string { return s.gatewayFor(host) + "/r
 
 func isResumePath(p string) bool { return strings.HasPrefix(p, "/resume") }
 
-// Token is a token, without "Bot ", that the server took when it began: the one that it
-// asks for, if it does.
+// Token returns a token, without "Bot ", that the server accepted at its start: the required token,
+// if there is one.
 func (s *Server) Token() string { return cmp.Or(s.opts.Token, defaultToken()) }
 
-// ReplaceToken makes another token the bot's: the one before is refused from here
-// on. Whoever is connected is sent away with 4004; sessions can be resumed with
-// the new token.
+// ReplaceToken replaces the bot's token; the old one is rejected from now on. All connections are
+// closed with 4004, and their sessions can be resumed with the new token.
 func (s *Server) ReplaceToken(token string) {
 	for _, c := range s.hub.replaceToken(token) {
 		c.stop(4004)

@@ -35,20 +35,20 @@ type session struct {
 	// lost is the highest sequence that is no longer kept.
 	lost int64
 	conn *conn
-	// detached is when the last connection went; it means something while conn is nil.
+	// detached is when the last connection ended; valid only while conn is nil.
 	detached time.Time
 	// pending holds the guilds that haven't become available to this session: it
 	// gets none of their events before their GUILD_CREATE.
 	pending map[ID]bool
-	// late holds what the session hasn't been told of yet, by the time at which it will be.
+	// late holds the delayed events, sorted by due time.
 	late []lateEvent
 	lag  time.Duration
-	due  map[ID]time.Time // by guild, when its newest event comes
-	// withheld are the types of events that the session isn't told of.
+	due  map[ID]time.Time // by guild, the due time of its latest event
+	// withheld holds the event types that the session doesn't get.
 	withheld map[string]bool
 }
 
-// withhold keeps events of a type from the session, or tells it of them again.
+// withhold stops or resumes the session's events of a type.
 func (s *session) withhold(kind string, on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,8 +63,8 @@ func (s *session) wants(g ID, kind string, dm bool) bool {
 	return s.owns(g)
 }
 
-// owns says whether the guild is dealt to the session's shard; what belongs to
-// no guild goes to shard 0 (events/gateway.mdx, "Sharding").
+// owns reports whether the guild belongs to the session's shard. Events without a guild go to shard
+// 0 (events/gateway.mdx, "Sharding").
 func (s *session) owns(g ID) bool {
 	if g == 0 {
 		return s.shard[0] == 0
@@ -72,8 +72,8 @@ func (s *session) owns(g ID) bool {
 	return int64(g>>22)%s.shard[1] == s.shard[0]
 }
 
-// push numbers an event, keeps it and queues it for the connection. It returns
-// false when the guild isn't available to the session yet.
+// push numbers an event, keeps it and queues it for the connection. It returns false if the guild
+// isn't available to the session yet, or the event's type is withheld.
 func (s *session) push(g ID, kind string, data raw) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,7 +125,7 @@ func (s *session) dropOldest() {
 	s.head++
 }
 
-// beat is told the sequence in a heartbeat.
+// beat trims the replay buffer up to a heartbeat's sequence, if TrimOnHeartbeat is set.
 func (s *session) beat(seq int64) {
 	if !s.trim {
 		return

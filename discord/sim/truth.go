@@ -77,8 +77,8 @@ func (s *Server) ChannelGuild(channel ID) (ID, bool) {
 	return 0, false
 }
 
-// History is the messages that a channel shows: edited ones as they are now, and
-// none that was deleted, the oldest first.
+// History returns the messages that a channel shows, oldest first: with edits applied, and without
+// deleted ones.
 func (s *Server) History(channel ID) []json.RawMessage {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
@@ -108,7 +108,7 @@ type SessionState struct {
 	Pending int `json:"pending"`
 	// Intents are those of its IDENTIFY.
 	Intents int64 `json:"intents"`
-	// Late counts the events that have happened and that the session is told of only later.
+	// Late counts the events that Options.SessionLag is still holding back.
 	Late int `json:"late,omitempty"`
 }
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Typed has a user run a slash command as it is typed, in a channel: its name, the names of a
-// subcommand, and options as KEY=VALUE. A value is what the registered option is: members, channels
-// and roles may be given by name.
+// Typed has a user run a slash command in a channel. words are the command's name, any subcommand
+// names, and options as KEY=VALUE. Values are parsed by the registered option's type; members,
+// channels and roles may be given by name.
 func (s *Server) Typed(channel ID, words []string) (*Interacted, error) {
 	guild := s.world.guildOfChannel(channel)
 	in := Interact{Channel: channel, Name: words[0]}
-	f, _ := s.apps.slash(in.Name, guild) // one that isn't registered is left to the bot
+	f, _ := s.apps.slash(in.Name, guild) // an unregistered command goes to the bot unchecked
 	given, err := s.world.typed(guild, f.Options, words[1:])
 	if err != nil {
 		return nil, fmt.Errorf("/%s: %w", in.Name, err)
@@ -33,8 +33,8 @@ func (w *world) guildOfChannel(channel ID) ID {
 	return 0
 }
 
-// typed reads the options of a command or subcommand. Those that aren't known are refused later,
-// if the command is registered.
+// typed parses the options of a command or subcommand. Interact later rejects unknown ones, if the
+// command is registered.
 func (w *world) typed(guild ID, known []optionForm, words []string) ([]givenOption, error) {
 	if len(words) > 0 {
 		if o := optionNamed(known, words[0]); o != nil && o.sub() {
@@ -59,7 +59,7 @@ func (w *world) typed(guild ID, known []optionForm, words []string) ([]givenOpti
 	return out, nil
 }
 
-// valueOf reads a value for an option: the text itself where it is none, which is refused then.
+// valueOf parses an option's value. It returns an unparsable text unchanged, for Interact to reject.
 func (w *world) valueOf(guild ID, o *optionForm, text string) any {
 	for _, c := range o.Choices {
 		if strings.EqualFold(c.Name, text) {
@@ -113,7 +113,7 @@ func (w *world) idOf(guild ID, kind int, name string) (found ID) {
 	return 0
 }
 
-// guess takes a value for what it looks like.
+// guess infers an option's type from its text.
 func guess(text string) (kind int, value any) {
 	if n, err := strconv.ParseInt(text, 10, 53); err == nil {
 		return optionInteger, n

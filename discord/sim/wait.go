@@ -2,8 +2,7 @@ package sim
 
 import "context"
 
-// Wait blocks until cond is true, which it tries after every record. cond may
-// use the Ledger.
+// Wait blocks until cond is true, checking it after every new record. cond may use the Ledger.
 func (l *Ledger) Wait(ctx context.Context, cond func() bool) error {
 	for {
 		l.mu.Lock()
@@ -21,8 +20,8 @@ func (l *Ledger) Wait(ctx context.Context, cond func() bool) error {
 	}
 }
 
-// WaitPosted blocks until the bot has posted a message that match accepts,
-// looking at those from number from on.
+// WaitPosted blocks until the bot has posted a message that match accepts, skipping the first from
+// messages.
 func (l *Ledger) WaitPosted(ctx context.Context, from int, match func(Posted) bool) (Posted, error) {
 	var hit Posted
 	err := l.Wait(ctx, func() bool {

@@ -7,10 +7,9 @@ import (
 	"time"
 )
 
-// world is the true state. Its lock is also what orders events: whoever changes
-// the state dispatches the event before letting go of it, so every session sees
-// changes in the order in which they were made. Lock order: world, hub, session,
-// conn; no I/O happens under any of them.
+// world is the true state. Its lock also orders events: code that changes the state dispatches the
+// event before unlocking, so every session sees changes in the order in which they were made. Lock
+// order: world, hub, session, conn; no I/O happens under any of them.
 type world struct {
 	mu     sync.Mutex
 	guilds []*guild

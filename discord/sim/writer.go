@@ -32,8 +32,8 @@ func (c *conn) write() {
 			if code != dropTCP {
 				msg := websocket.FormatCloseMessage(code, closeReason[code])
 				_ = c.ws.WriteControl(websocket.CloseMessage, msg, time.Now().Add(time.Second))
-				// Closing now could reset the connection before the client has read
-				// the frame; the reader waits for the client's end, the killer for both.
+				// Closing now could reset the connection before the client has read the frame. The
+				// reader waits for the client to close, and the killer timer bounds that wait.
 				c.net.closeWrite()
 				c.bury()
 				return

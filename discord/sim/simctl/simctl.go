@@ -1,6 +1,5 @@
-// Package simctl is the client of a simulator's control API, for tests and
-// demonstrations that run cmd/discordsim as a process of its own. What it can
-// do, and the types it speaks, are those of package sim.
+// Package simctl is the client of a simulator's control API, for tests and demonstrations that run
+// cmd/discordsim as a separate process. Its operations and types are those of package sim.
 package simctl
 
 import (
@@ -75,8 +74,7 @@ func (c *Client) Inject(ctx context.Context, f sim.Fault) error {
 	return err
 }
 
-// SetLatency changes the time that REST requests take from here on, as
-// sim.Server's method of the same name.
+// SetLatency sets the latency of later REST requests, like sim.Server's method of the same name.
 func (c *Client) SetLatency(ctx context.Context, least, most time.Duration) error {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	_, err := post[struct{}](ctx, c, "latency", sim.LatencyRequest{MS: ms(least), MaxMS: ms(most)})
@@ -89,7 +87,7 @@ func (c *Client) Mutate(ctx context.Context, kind string, n int) error {
 	return err
 }
 
-// AddGuild lets the bot be invited to a new guild.
+// AddGuild invites the bot to a new guild.
 func (c *Client) AddGuild(ctx context.Context, members int) (sim.ID, error) {
 	out, err := post[struct {
 		ID sim.ID `json:"id"`
@@ -97,7 +95,7 @@ func (c *Client) AddGuild(ctx context.Context, members int) (sim.ID, error) {
 	return out.ID, err
 }
 
-// RemoveGuild lets the bot be thrown out of a guild.
+// RemoveGuild removes the bot from a guild.
 func (c *Client) RemoveGuild(ctx context.Context, id sim.ID) error {
 	_, err := post[struct{}](ctx, c, "guild", map[string]sim.ID{"remove": id})
 	return err
