@@ -1,8 +1,8 @@
 // Command community is a bot for a server with people in it: /remind, /giveaway with a button,
 // /ban for a while or for good, a welcome for newcomers, and /top of those who write most.
 //
-// Later work is scheduled with After, and survives the death of any node. A message about the
-// store's content is sent with Announce, so it goes out only after the write has committed.
+// Later work is scheduled with After, and survives the death of any node. A message that reports a
+// write is sent with Announce, so it goes out only after the write has committed.
 package main
 
 import (
