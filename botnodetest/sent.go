@@ -218,3 +218,43 @@ func (c *Cluster) Tick(schedule string) *Sent {
 	}
 	return s
 }
+
+// Advance moves the clock of all nodes forward: timers and schedules fire in order, and keys
+// expire. It waits for each to finish, except for those due in the last second, so that a test can
+// kill a node at that moment. The change shows in [botnode.Bot.Now], not in time.Now. Any message
+// of the bot, in any channel, counts as an answer.
+func (c *Cluster) Advance(d time.Duration) *Sent {
+	c.t.Helper()
+	s := c.sending(fmt.Sprintf("the clock that went %v forward", d))
+	s.own = func(sim.Posted) bool { return true }
+	ctx, cancel := c.deadline()
+	defer cancel()
+	if err := c.lab.Advance(ctx, d); err != nil {
+		c.fail("before the clock can go on: %v", err)
+	}
+	return s
+}
+
+// SayAs has a user write a message in a channel; 0 is as in [Cluster.SayIn].
+func (c *Cluster) SayAs(user, channel discord.Snowflake, content string) *Sent {
+	c.t.Helper()
+	return c.say(sim.Say{User: sim.ID(user), Channel: sim.ID(channel), Content: content})
+}
+
+// CommandAs is [Cluster.CommandIn] for the given user.
+func (c *Cluster) CommandAs(user, channel discord.Snowflake, name string, options map[string]any) *Sent {
+	c.t.Helper()
+	return c.command(sim.Interact{User: sim.ID(user), Channel: sim.ID(channel), Name: name}, options)
+}
+
+// Join has a new user join a guild. Any message of the bot, in any channel, counts as an answer.
+func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined *Sent) {
+	c.t.Helper()
+	joined = c.sending("a member who joined")
+	joined.own = func(sim.Posted) bool { return true }
+	id, err := c.Discord().Join(sim.ID(guild))
+	if err != nil {
+		c.fail("joining guild %d: Guilds lists those that the bot is in", guild)
+	}
+	return discord.Snowflake(id), joined
+}

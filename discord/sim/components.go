@@ -1,6 +1,10 @@
 package sim
 
-import "slices"
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+)
 
 // Component is a button or a menu of a message, as a user sees it.
 type Component struct {
@@ -66,4 +70,21 @@ func componentOf(id string, v map[string]any) Component {
 		}
 	}
 	return c
+}
+
+// Component returns the newest message that has a component with this custom_id, and its channel.
+// Both are 0 if there is none.
+func (s *Server) Component(customID string) (channel, message ID) {
+	id, _ := json.Marshal(customID) // a string always encodes
+	want := append([]byte(`"custom_id":`), id...)
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	for in, h := range s.world.msgs {
+		for key, m := range h.rows {
+			if key > message && bytes.Contains(m, want) {
+				channel, message = in, key
+			}
+		}
+	}
+	return channel, message
 }

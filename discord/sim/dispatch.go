@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // Dispatch sends an event of any type to the sessions that would get it: those
@@ -22,4 +23,18 @@ func (s *Server) Dispatch(guild ID, kind string, data any) (int, error) {
 		return 0, ErrUnknown
 	}
 	return s.hub.emit(guild, kind, b), nil
+}
+
+// Happening is an event of a guild, as it was dispatched to a session.
+type Happening struct {
+	Kind string
+	Data []byte
+}
+
+// Happened returns, in order, the events of a guild that at least one session took. It needs
+// Options.KeepHappened. A session's initial events aren't included.
+func (s *Server) Happened(guild ID) []Happening {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	return slices.Clone(s.hub.happened[guild])
 }

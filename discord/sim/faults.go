@@ -285,3 +285,29 @@ func (f *faults) forRequest(bucket string) (Fault, bool) {
 	}
 	return Fault{}, false
 }
+
+// refuseIdentify consumes one pending "refuse_identify" fault.
+func (f *faults) refuseIdentify() bool { return f.countdown(&f.strict) }
+
+// withheld holds the delayed answers to IDENTIFYs that arrived during "no_ready".
+type withheld []func()
+
+// withhold keeps an IDENTIFY's READY back while "no_ready" is on.
+func (f *faults) withhold(answer func()) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.unready {
+		f.waiting = append(f.waiting, answer)
+	}
+	return f.unready
+}
+
+// release returns what was withheld, once "no_ready" is off.
+func (f *faults) release() (all withheld) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.unready {
+		all, f.waiting = f.waiting, nil
+	}
+	return all
+}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/json"
+	"math/rand/v2"
 	"strings"
 )
 
@@ -260,4 +261,11 @@ func (c *conn) tryResume(rec *Resume, token string) int {
 		old.stop(max(o.ReplacedCode, dropTCP))
 	}
 	return 0
+}
+
+// outlast delays the counting of an IDENTIFY by a random time up to IdentifyLate.
+func (s *Server) outlast() {
+	if most := s.opts.IdentifyLate; most > 0 {
+		s.sleep(rand.N(most))
+	}
 }

@@ -199,3 +199,14 @@ func (s *Server) RemoveGuild(id ID) error {
 	s.changes.guildRemove(g)
 	return nil
 }
+
+// Join has a new user join a guild.
+func (s *Server) Join(guild ID) (user ID, err error) {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	g := s.world.guildOf(guild)
+	if g == nil {
+		return 0, ErrUnknown
+	}
+	return s.changes.memberAdd(g), nil
+}

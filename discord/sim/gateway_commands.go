@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -278,4 +279,37 @@ func (c *conn) requestChannelInfo(s *session, d json.RawMessage) int {
 	}
 	s.push(p.GuildID, "CHANNEL_INFO", encode(obj{"guild_id": p.GuildID, "channels": []any{}}))
 	return 0
+}
+
+// A connection may send presenceLimit presence updates per presenceWindow
+// (events/gateway-events.mdx, "Update Presence").
+const (
+	presenceLimit  = 5
+	presenceWindow = 20 * time.Second
+)
+
+// badPresence reports whether a presence's activities isn't a list, null for instance. Discord
+// answers that with op 9 (discord-api-docs issue 2559). Older libraries send game and no
+// activities, which is accepted.
+func badPresence(d json.RawMessage) bool {
+	var p map[string]json.RawMessage
+	if json.Unmarshal(d, &p) != nil {
+		return true
+	}
+	activities, said := p["activities"]
+	return said && !bytes.HasPrefix(activities, []byte("["))
+}
+
+// shows counts a change of presence, and reports whether it is within the limit. Only the
+// connection's reader calls it.
+func (c *conn) shows() bool {
+	now := time.Now()
+	for len(c.shown) > 0 && now.Sub(c.shown[0]) > presenceWindow {
+		c.shown = c.shown[1:]
+	}
+	if len(c.shown) >= presenceLimit {
+		return false
+	}
+	c.shown = append(c.shown, now)
+	return true
 }
