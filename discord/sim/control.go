@@ -188,7 +188,7 @@ func (s *Server) waited(r *http.Request, ms int, out SayResponse, start time.Tim
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(ms)*time.Millisecond)
 	defer cancel()
-	stop := context.AfterFunc(s.closing(), cancel)
+	stop := context.AfterFunc(s.closing, cancel)
 	defer stop()
 	p, err := answer(ctx)
 	if err != nil {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -59,13 +60,7 @@ func (h *hub) close() {
 	}
 }
 
-func (h *hub) connList() []*conn {
-	out := make([]*conn, 0, len(h.conns))
-	for c := range h.conns {
-		out = append(out, c)
-	}
-	return out
-}
+func (h *hub) connList() []*conn { return slices.Collect(maps.Keys(h.conns)) }
 
 // authentic says whether the token is the bot's, and wasn't reset.
 func (h *hub) authentic(token string) bool {
@@ -127,7 +122,7 @@ func (h *hub) open(c *conn, shard [2]int64, intents int64, threshold, guilds int
 	}
 	s := &session{
 		id: fmt.Sprintf("%016x%016x", h.salt, id*0x9e3779b97f4a7c15), shard: shard, intents: intents,
-		threshold: threshold, starter: c.remote, capacity: h.opts.replaySize(guilds), trim: h.opts.TrimOnHeartbeat,
+		threshold: threshold, capacity: h.opts.replaySize(guilds), trim: h.opts.TrimOnHeartbeat,
 		holes: h.opts.SeqHoles, repeats: h.opts.SeqRepeats, rng: newRand(h.opts.Seed + int64(h.nextID)), conn: c,
 		pending: map[ID]bool{}, due: map[ID]time.Time{}, withheld: map[string]bool{},
 	}

@@ -154,10 +154,10 @@ const loadAhead = 64
 func (s *Server) load(sess *session, guilds []ID) {
 	defer s.wg.Done()
 	for _, id := range guilds {
-		if c, _ := sess.current(); c != nil {
+		if c := sess.current(); c != nil {
 			c.waitRoom(loadAhead)
 		}
-		if s.stopped() {
+		if s.closing.Err() != nil {
 			return
 		}
 		s.world.mu.Lock()

@@ -12,7 +12,6 @@ type interaction struct {
 	id, channel ID
 	guild       ID
 	user        ID
-	name        string
 	token       string
 	at          time.Time
 	acked       bool
@@ -101,7 +100,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 func (s *Server) sendInteraction(g *guild, in *Interact, member raw) *Interacted {
 	id := s.world.ids.next()
 	x := &interaction{
-		id: id, channel: in.Channel, guild: g.id, user: in.User, name: in.Name, at: time.Now(),
+		id: id, channel: in.Channel, guild: g.id, user: in.User, at: time.Now(),
 		token: fmt.Sprintf("aW50ZXJhY3Rpb246%d", id),
 	}
 	s.acts.mu.Lock()

@@ -90,7 +90,7 @@ type Ledger struct {
 }
 
 func newLedger(keep int) *Ledger {
-	return &Ledger{keepSent: keep, changed: make(chan struct{}), statuses: map[int]int{}, pings: newPings()}
+	return &Ledger{keepSent: keep, changed: make(chan struct{}), statuses: map[int]int{}}
 }
 
 // wakeLocked tells waiters that something was recorded.
@@ -216,9 +216,7 @@ func (l *Ledger) Faults() []FaultRecord {
 
 // Sessions is every session there ever was, with what was sent to it.
 func (l *Ledger) Sessions() []SessionRecord {
-	l.mu.Lock()
-	logs := slices.Clone(l.sessions)
-	l.mu.Unlock()
+	logs := l.sessionLogs()
 	out := make([]SessionRecord, len(logs))
 	for i, s := range logs {
 		out[i] = s.record()

@@ -47,8 +47,6 @@ type pings struct {
 	answered      []time.Time // first answers, in order
 }
 
-func newPings() pings { return pings{} }
-
 // answer matches a posted message to its ping: "pong N" in the same channel.
 func (p *pings) answer(m *Posted) {
 	n, ok := strings.CutPrefix(m.Content, "pong ")

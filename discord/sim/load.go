@@ -35,7 +35,7 @@ var ErrLoad = errors.New("sim: bad load")
 func (s *Server) RunLoad(ctx context.Context, l Load) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := context.AfterFunc(s.closing(), cancel)
+	stop := context.AfterFunc(s.closing, cancel)
 	defer stop()
 	if l.Seconds > 0 {
 		var end context.CancelFunc
@@ -53,24 +53,6 @@ func (s *Server) RunLoad(ctx context.Context, l Load) error {
 		return err
 	}
 	return pace(ctx, l, step)
-}
-
-// closing is a context that ends when the server closes.
-func (s *Server) closing() context.Context { return doneContext{s.done} }
-
-// doneContext adapts the server's done channel.
-type doneContext struct{ done <-chan struct{} }
-
-func (d doneContext) Deadline() (time.Time, bool) { return time.Time{}, false }
-func (d doneContext) Done() <-chan struct{}       { return d.done }
-func (d doneContext) Value(any) any               { return nil }
-func (d doneContext) Err() error {
-	select {
-	case <-d.done:
-		return context.Canceled
-	default:
-		return nil
-	}
 }
 
 // loadStep is what one event of a load does.

@@ -46,9 +46,6 @@ func (h *history) add(id ID, r raw) {
 // differ per message. Rendering a message then takes three copies, so one core can make tens of
 // thousands a second.
 type template struct {
-	guild   ID
-	channel ID
-	author  ID
 	version int // the member set's version at rendering
 	head    []byte
 	mid     []byte
@@ -65,7 +62,7 @@ func newTemplate(g *guild, channel, author ID, pad int) *template {
 	m := decode(member)
 	user := encode(m["user"])
 	delete(m, "user")
-	t := &template{guild: g.id, channel: channel, author: author, version: g.members.version}
+	t := &template{version: g.members.version}
 	t.head = []byte(`{"type":0,"tts":false,"pinned":false,"mentions":[],"mention_roles":[],"mention_everyone":false,"member":`)
 	t.head = append(t.head, encode(m)...)
 	t.head = append(t.head, `,"flags":0,"edited_timestamp":null,"components":[],"channel_type":0,"channel_id":"`+channel.String()+

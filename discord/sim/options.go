@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"time"
@@ -200,29 +201,13 @@ type Limit struct {
 	Fixed bool
 }
 
-func orInt(v *int, def int) {
-	if *v == 0 {
-		*v = def
-	}
-}
-
-func orDur(v *time.Duration, def time.Duration) {
-	if *v == 0 {
-		*v = def
-	}
-}
-
 // withDefaults fills the zero fields.
 func (o Options) withDefaults() Options {
-	if o.Addr == "" {
-		o.Addr = "127.0.0.1:0"
-	}
+	o.Addr = cmp.Or(o.Addr, "127.0.0.1:0")
 	if o.Token == "" && o.OneToken {
 		o.Token = defaultToken()
 	}
-	if o.Seed == 0 {
-		o.Seed = 1
-	}
+	o.Seed = cmp.Or(o.Seed, 1)
 	for _, f := range []struct {
 		v   *int
 		def int
@@ -234,21 +219,21 @@ func (o Options) withDefaults() Options {
 		{&o.InvalidLimit, 10_000}, {&o.KeepSent, 1 << 20},
 		{&o.HeartbeatCode, 4000}, {&o.ReplacedCode, 4000},
 	} {
-		orInt(f.v, f.def)
+		*f.v = cmp.Or(*f.v, f.def)
 	}
 	if o.NewApplication {
 		o.DisallowedIntents |= privileged
 	}
-	orDur(&o.Latency, 100*time.Millisecond)
-	orDur(&o.IdentifyWindow, 5*time.Second)
-	orDur(&o.HeartbeatInterval, 41250*time.Millisecond)
-	orDur(&o.HeartbeatTolerance, o.HeartbeatInterval/2)
-	orDur(&o.ResumeWindow, 3*time.Minute)
-	orDur(&o.MemberRequestWindow, 30*time.Second)
-	orDur(&o.InvalidWindow, 10*time.Minute)
-	orDur(&o.NonceWindow, 5*time.Minute)
-	orDur(&o.AckWindow, 3*time.Second)
-	orDur(&o.TokenWindow, 15*time.Minute)
+	o.Latency = cmp.Or(o.Latency, 100*time.Millisecond)
+	o.IdentifyWindow = cmp.Or(o.IdentifyWindow, 5*time.Second)
+	o.HeartbeatInterval = cmp.Or(o.HeartbeatInterval, 41250*time.Millisecond)
+	o.HeartbeatTolerance = cmp.Or(o.HeartbeatTolerance, o.HeartbeatInterval/2)
+	o.ResumeWindow = cmp.Or(o.ResumeWindow, 3*time.Minute)
+	o.MemberRequestWindow = cmp.Or(o.MemberRequestWindow, 30*time.Second)
+	o.InvalidWindow = cmp.Or(o.InvalidWindow, 10*time.Minute)
+	o.NonceWindow = cmp.Or(o.NonceWindow, 5*time.Minute)
+	o.AckWindow = cmp.Or(o.AckWindow, 3*time.Second)
+	o.TokenWindow = cmp.Or(o.TokenWindow, 15*time.Minute)
 	return o
 }
 

@@ -122,7 +122,7 @@ func (s *Server) guildsOfShard(shard *int) []*guild {
 func (s *Server) firehoseRoom(shard *int) bool {
 	room := false
 	for _, sess := range s.hub.live(shardOf(shard)) {
-		if c, _ := sess.current(); c != nil && c.waitRoom(firehoseAhead) {
+		if c := sess.current(); c != nil && c.waitRoom(firehoseAhead) {
 			room = true
 		}
 	}

@@ -59,10 +59,7 @@ func (b *messageBody) empty(files []attached) bool {
 
 // invalidForm is Discord's answer to a field that breaks a rule (50035).
 func invalidForm(field, code, message string) reply {
-	return reply{status: http.StatusBadRequest, body: obj{
-		"code": 50035, "message": "Invalid Form Body",
-		"errors": obj{field: obj{"_errors": []obj{{"code": code, "message": message}}}},
-	}}
+	return problem(code, message, field).reply()
 }
 
 // check validates a message's body (resources/message.mdx).

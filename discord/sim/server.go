@@ -38,14 +38,15 @@ type Server struct {
 	listener net.Listener
 	relay    *relay // nil without Options.RoundTrip
 	http     *http.Server
-	done     chan struct{} // closed when Close begins
-	once     sync.Once
+	closing  context.Context // ends when Close begins
+	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 }
 
 // New makes a Server. It starts nothing.
 func New(o Options) *Server {
-	s := &Server{opts: o.withDefaults(), faults: &faults{}, done: make(chan struct{})}
+	s := &Server{opts: o.withDefaults(), faults: &faults{}}
+	s.closing, s.cancel = context.WithCancel(context.Background())
 	s.disallowed.Store(s.opts.DisallowedIntents)
 	s.world = newWorld(&s.opts)
 	s.hub = newHub(&s.opts)
@@ -91,12 +92,12 @@ func (s *Server) Start() error {
 // Close ends all connections and waits for every goroutine. It may be called
 // more than once.
 func (s *Server) Close() {
-	s.once.Do(func() { close(s.done) })
+	s.cancel()
 	if s.http == nil {
 		return
 	}
 	s.hub.close()
-	// Give requests in flight a moment to finish; closing done has woken those that sleep.
+	// Give requests in flight a moment to finish; those that sleep are awake by now.
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	if s.http.Shutdown(ctx) != nil {
@@ -109,15 +110,6 @@ func (s *Server) Close() {
 	s.wg.Wait()
 }
 
-func (s *Server) stopped() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}
-
 // sleep waits, but not beyond Close.
 func (s *Server) sleep(d time.Duration) {
 	if d <= 0 {
@@ -127,7 +119,7 @@ func (s *Server) sleep(d time.Duration) {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-s.done:
+	case <-s.closing.Done():
 	}
 }
 

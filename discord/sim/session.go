@@ -20,7 +20,6 @@ type session struct {
 	shard     [2]int64
 	intents   int64
 	threshold int
-	starter   string // remote address of the IDENTIFY
 	capacity  int
 	trim      bool // TrimOnHeartbeat
 	holes     int
@@ -198,9 +197,9 @@ func (s *session) expired(window time.Duration) bool {
 	return s.conn == nil && time.Since(s.detached) > window
 }
 
-// current is the connection and the last sequence.
-func (s *session) current() (*conn, int64) {
+// current returns the session's connection, or nil.
+func (s *session) current() *conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.conn, s.seq
+	return s.conn
 }

@@ -11,7 +11,7 @@ import (
 // names, and options as KEY=VALUE. Values are parsed by the registered option's type; members,
 // channels and roles may be given by name.
 func (s *Server) Typed(channel ID, words []string) (*Interacted, error) {
-	guild := s.world.guildOfChannel(channel)
+	guild, _ := s.ChannelGuild(channel)
 	in := Interact{Channel: channel, Name: words[0]}
 	f, _ := s.apps.slash(in.Name, guild) // an unregistered command goes to the bot unchecked
 	given, err := s.world.typed(guild, f.Options, words[1:])
@@ -22,15 +22,6 @@ func (s *Server) Typed(channel ID, words []string) (*Interacted, error) {
 		return nil, err
 	}
 	return s.Interact(in)
-}
-
-func (w *world) guildOfChannel(channel ID) ID {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if g := w.owner[channel]; g != nil {
-		return g.id
-	}
-	return 0
 }
 
 // typed parses the options of a command or subcommand. Interact later rejects unknown ones, if the
