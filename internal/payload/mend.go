@@ -94,13 +94,11 @@ func nameRecipient(d []byte) []byte {
 	return with(d, "channel", with(channel, "recipients", []byte("[{}]")))
 }
 
-func every([]byte) bool { return false }
-
 // with returns an object with a member set.
 func with(obj []byte, name string, val []byte) []byte {
 	key, _ := json.Marshal(name) // a string always encodes
 	patch := slices.Concat([]byte("{"), key, []byte(":"), val, []byte("}"))
-	return jsonscan.Merge(nil, obj, patch, every)
+	return jsonscan.Merge(nil, obj, patch, nil)
 }
 
 // without returns an object without a member.

@@ -39,3 +39,15 @@ func TestKeysAreSpread(t *testing.T) {
 		}
 	}
 }
+
+// Best returns the index of the node with the highest score for a key, or -1 if there are no nodes.
+// The lower name wins a tie.
+func Best(nodes []string, key []byte) int {
+	best, score := -1, uint64(0)
+	for i, n := range nodes {
+		if s := Score(n, key); best < 0 || s > score || s == score && n < nodes[best] {
+			best, score = i, s
+		}
+	}
+	return best
+}

@@ -76,15 +76,12 @@ func Decode(r io.Reader, most int64) ([]byte, error) {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, errors.New("is no text, or is in UTF-16 without a byte-order mark: save it as UTF-8")
 	}
-	for at, line := 0, 1; at < len(text); line++ {
-		end := bytes.IndexByte(text[at:], '\n') + 1
-		if end == 0 {
-			end = len(text) - at
-		}
-		if !utf8.Valid(text[at : at+end]) {
+	line := 0
+	for b := range bytes.Lines(text) {
+		line++
+		if !utf8.Valid(b) {
 			return nil, fmt.Errorf("is not in UTF-8: see its line %d, and save it as UTF-8", line)
 		}
-		at += end
 	}
 	return text, nil
 }
