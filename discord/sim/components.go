@@ -1,13 +1,17 @@
 package sim
 
-import "slices"
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+)
 
 // Component is a button or a menu of a message, as a user sees it.
 type Component struct {
 	CustomID string
-	Label    string   // of a button, or what a menu shows before something is chosen
-	Menu     bool     // it takes values
-	Values   []string // that a menu offers; none for those of members, roles and channels
+	Label    string   // a button's label, or a menu's placeholder
+	Menu     bool     // a menu rather than a button
+	Values   []string // a menu's options; none for menus of members, roles and channels
 }
 
 // Components lists the buttons and menus of a message, in its order.
@@ -32,11 +36,11 @@ func (s *Server) CustomIDs() (ids []string) {
 	return slices.Compact(ids)
 }
 
-// buttonType is a component's that takes no values.
+// buttonType is the component type of a button.
 const buttonType = "2"
 
-// componentsIn finds what has a custom_id, however deep: rows, sections and containers have
-// components in them.
+// componentsIn finds the components with a custom_id at any depth: rows, sections and containers
+// nest.
 func componentsIn(v any) (out []Component) {
 	switch v := v.(type) {
 	case []any:
@@ -66,4 +70,21 @@ func componentOf(id string, v map[string]any) Component {
 		}
 	}
 	return c
+}
+
+// Component returns the newest message that has a component with this custom_id, and its channel.
+// Both are 0 if there is none.
+func (s *Server) Component(customID string) (channel, message ID) {
+	id, _ := json.Marshal(customID) // a string always encodes
+	want := append([]byte(`"custom_id":`), id...)
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	for in, h := range s.world.msgs {
+		for key, m := range h.rows {
+			if key > message && bytes.Contains(m, want) {
+				channel, message = in, key
+			}
+		}
+	}
+	return channel, message
 }

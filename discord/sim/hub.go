@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -19,9 +20,9 @@ type hub struct {
 	nextID   int
 	used     int               // IDENTIFYs of the day
 	last     map[int]time.Time // by identify key
-	salt     uint64            // of this server's session ids: they are nobody else's
-	token    string            // the one that is asked for, empty for any
-	reset    bool              // Discord has reset it: none is good
+	salt     uint64            // makes session ids unique to this server
+	token    string            // the required token; empty accepts any
+	reset    bool              // the token was reset: none is valid
 	happened map[ID][]Happening
 }
 
@@ -59,13 +60,7 @@ func (h *hub) close() {
 	}
 }
 
-func (h *hub) connList() []*conn {
-	out := make([]*conn, 0, len(h.conns))
-	for c := range h.conns {
-		out = append(out, c)
-	}
-	return out
-}
+func (h *hub) connList() []*conn { return slices.Collect(maps.Keys(h.conns)) }
 
 // authentic says whether the token is the bot's, and wasn't reset.
 func (h *hub) authentic(token string) bool {
@@ -82,7 +77,7 @@ func (h *hub) replaceToken(token string) []*conn {
 	return h.connList()
 }
 
-// budget is the rest of the session starts.
+// budget returns the remaining session starts.
 func (h *hub) budget() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -127,7 +122,7 @@ func (h *hub) open(c *conn, shard [2]int64, intents int64, threshold, guilds int
 	}
 	s := &session{
 		id: fmt.Sprintf("%016x%016x", h.salt, id*0x9e3779b97f4a7c15), shard: shard, intents: intents,
-		threshold: threshold, starter: c.remote, capacity: h.opts.replaySize(guilds), trim: h.opts.TrimOnHeartbeat,
+		threshold: threshold, capacity: h.opts.replaySize(guilds), trim: h.opts.TrimOnHeartbeat,
 		holes: h.opts.SeqHoles, repeats: h.opts.SeqRepeats, rng: newRand(h.opts.Seed + int64(h.nextID)), conn: c,
 		pending: map[ID]bool{}, due: map[ID]time.Time{}, withheld: map[string]bool{},
 	}
@@ -138,7 +133,7 @@ func (h *hub) open(c *conn, shard [2]int64, intents int64, threshold, guilds int
 	return s
 }
 
-// find returns a live session; those without a connection for too long are gone.
+// find returns a live session, or nil. A session expires after ResumeWindow without a connection.
 func (h *hub) find(id string) *session {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -67,7 +67,7 @@ type FaultRecord struct {
 	Fault
 }
 
-// keepRequests bounds the list of requests; counts go on above it.
+// keepRequests bounds the list of requests; counting continues beyond it.
 const keepRequests = 1 << 17
 
 // Ledger records what crossed the server. All methods may be called from any
@@ -90,7 +90,7 @@ type Ledger struct {
 }
 
 func newLedger(keep int) *Ledger {
-	return &Ledger{keepSent: keep, changed: make(chan struct{}), statuses: map[int]int{}, pings: newPings()}
+	return &Ledger{keepSent: keep, changed: make(chan struct{}), statuses: map[int]int{}}
 }
 
 // wakeLocked tells waiters that something was recorded.
@@ -109,7 +109,7 @@ func (l *Ledger) identify(r Identify) {
 	l.wakeLocked()
 }
 
-// identified says that an IDENTIFY which was unanswered has its READY.
+// identified records that an unanswered IDENTIFY has now got its READY.
 func (l *Ledger) identified(r Identify) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -216,9 +216,7 @@ func (l *Ledger) Faults() []FaultRecord {
 
 // Sessions is every session there ever was, with what was sent to it.
 func (l *Ledger) Sessions() []SessionRecord {
-	l.mu.Lock()
-	logs := slices.Clone(l.sessions)
-	l.mu.Unlock()
+	logs := l.sessionLogs()
 	out := make([]SessionRecord, len(logs))
 	for i, s := range logs {
 		out[i] = s.record()

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -156,7 +157,7 @@ func (c *conn) requestMembers(s *session, d json.RawMessage) int {
 	return 0
 }
 
-// memberWait is how long a request for all members of the guild is too early.
+// memberWait returns the time until a request for all members of the guild is allowed again.
 func (c *conn) memberWait(g *guild, s *session, whole bool) time.Duration {
 	if !whole {
 		return 0
@@ -211,8 +212,8 @@ func memberName(r raw) string {
 	return strings.ToLower(m.User.Username)
 }
 
-// sendChunks renders each chunk from the state of its own moment, between other
-// events, and no faster than the socket takes them.
+// sendChunks sends chunks no faster than the socket takes them. Each is rendered from the current
+// state, and other events may come in between.
 func (c *conn) sendChunks(s *session, g *guild, p *memberRequest, found []ID, missing []string, presences bool) {
 	count := max(1, (len(found)+chunkSize-1)/chunkSize)
 	for i := range count {
@@ -278,4 +279,37 @@ func (c *conn) requestChannelInfo(s *session, d json.RawMessage) int {
 	}
 	s.push(p.GuildID, "CHANNEL_INFO", encode(obj{"guild_id": p.GuildID, "channels": []any{}}))
 	return 0
+}
+
+// A connection may send presenceLimit presence updates per presenceWindow
+// (events/gateway-events.mdx, "Update Presence").
+const (
+	presenceLimit  = 5
+	presenceWindow = 20 * time.Second
+)
+
+// badPresence reports whether a presence's activities isn't a list, null for instance. Discord
+// answers that with op 9 (discord-api-docs issue 2559). Older libraries send game and no
+// activities, which is accepted.
+func badPresence(d json.RawMessage) bool {
+	var p map[string]json.RawMessage
+	if json.Unmarshal(d, &p) != nil {
+		return true
+	}
+	activities, said := p["activities"]
+	return said && !bytes.HasPrefix(activities, []byte("["))
+}
+
+// shows counts a change of presence, and reports whether it is within the limit. Only the
+// connection's reader calls it.
+func (c *conn) shows() bool {
+	now := time.Now()
+	for len(c.shown) > 0 && now.Sub(c.shown[0]) > presenceWindow {
+		c.shown = c.shown[1:]
+	}
+	if len(c.shown) >= presenceLimit {
+		return false
+	}
+	c.shown = append(c.shown, now)
+	return true
 }
