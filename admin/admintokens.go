@@ -19,11 +19,11 @@ type Token struct {
 	Right     string `json:"right"` // read, operator or admin
 	CreatedMS int64  `json:"created_ms"`
 	ExpiresMS int64  `json:"expires_ms"` // Unix milliseconds, 0 for never
-	// Token is the token itself. Only the answer that makes it has it.
+	// Token is the secret itself. Only the response that creates it includes it.
 	Token string `json:"token,omitempty"`
 }
 
-// MaxAdminTokenLife bounds the life of a token that expires.
+// MaxAdminTokenLife is the longest lifetime of a token that expires.
 const MaxAdminTokenLife = 10 * 365 * 24 * time.Hour
 
 // adminTokenRequest is the body that asks for a token.
@@ -100,8 +100,7 @@ func (t *clusterTokens) revoke(q *request) error {
 	return q.done(err)
 }
 
-// right returns the right of an admin token, if the cluster has it as far as this
-// node knows.
+// right returns an admin token's right, and whether the token is valid in this node's applied state.
 func (t *clusterTokens) right(text string) (fsm.AdminRight, bool) {
 	shown, ok := trust.ParseAdminToken(text)
 	if !ok {
@@ -120,9 +119,9 @@ func (t *clusterTokens) any() (yes bool) {
 	return yes
 }
 
-// made reports whether the cluster has made a token. Such a token is worth what
-// the cluster says: nothing once it was revoked. A node that hasn't caught up takes every
-// token of that form for one.
+// made reports whether text counts as a token issued by the cluster: it has that form, and the
+// cluster has issued tokens or this node hasn't caught up. Only the replicated state can validate
+// such a token, so that revoking it works.
 func (t *clusterTokens) made(text string) bool {
 	if _, ok := trust.ParseAdminToken(text); !ok {
 		return false
@@ -137,14 +136,13 @@ func (c *Client) AdminTokens(ctx context.Context) (out []Token, err error) {
 	return out, c.get(ctx, "/admin-tokens", nil, &out)
 }
 
-// CreateAdminToken makes an admin token and returns it; it is shown this once. A
-// life of 0 is one without end. After ErrUnknownOutcome it may exist, and nobody
-// knows it: revoke it, and make another.
+// CreateAdminToken creates an admin token and returns it; it is shown only once. A life of 0 means no
+// expiry. After ErrUnknownOutcome the token may exist with its secret lost: revoke it and create another.
 func (c *Client) CreateAdminToken(ctx context.Context, name string, right fsm.AdminRight, life time.Duration) (out Token, err error) {
 	return out, c.create(ctx, "/admin-tokens", adminTokenRequest{Name: name, Right: right.String(), TTLSeconds: int64(life / time.Second)}, &out)
 }
 
-// RevokeAdminToken makes an admin token worthless.
+// RevokeAdminToken invalidates an admin token.
 func (c *Client) RevokeAdminToken(ctx context.Context, name string) error {
 	return c.command(ctx, http.MethodDelete, "/admin-tokens/"+segment(name), nil)
 }

@@ -17,20 +17,19 @@ import (
 	"github.com/botnode/botnode/internal/tries"
 )
 
-// door knows who may come in.
+// door authenticates and authorizes requests.
 type door struct {
 	own      string // ServerOptions.Token
 	insecure bool
 	tokens   *clusterTokens
-	wrong    tries.Wrong // tokens
+	wrong    tries.Wrong // wrong tokens, counted by address
 }
 
-// guard lets only requests through whose sender has a right.
+// guard rejects requests whose sender lacks the given right.
 //
-// Who shows the node's own token, or a token of the cluster, has that one's right.
-// Without any token a node answers as long as it has no token of its own and the
-// cluster has none either: then whoever reaches its address may do everything, as
-// far as no web page made him.
+// A request with the node's own token, or with one of the cluster's, has that token's right. If
+// neither the node nor the cluster has a token, any client that reaches the address has all rights,
+// unless another site's web page caused the request.
 func (d *door) guard(right fsm.AdminRight, next http.Handler) http.Handler {
 	open := sameSite(next)
 	if !d.insecure {
@@ -61,8 +60,7 @@ func forbidden(right fsm.AdminRight) error {
 		"`botnode admin-token list` shows what each token may do; somebody with the right admin can make another")
 }
 
-// rightOf returns what the sender of a request may do, and whether he has shown a
-// token for it.
+// rightOf returns the sender's right, and whether it comes from a token.
 func (d *door) rightOf(r *http.Request) (right fsm.AdminRight, shown bool, err error) {
 	header := r.Header.Get("Authorization")
 	if header == "" {
@@ -76,13 +74,13 @@ func (d *door) rightOf(r *http.Request) (right fsm.AdminRight, shown bool, err e
 	if !strings.EqualFold(scheme, "Bearer") {
 		return 0, false, WithHint(ErrUnauthorized, hintToken)
 	}
-	// A token of the cluster can't be guessed: whoever has one isn't kept out by
-	// others who guess at its address.
+	// The cluster's tokens can't be guessed, so they skip the rate limit: wrong guesses from the
+	// same address don't lock out a valid token.
 	if right, ok := d.tokens.right(token); ok {
 		return right, true, nil
 	}
 	if d.own == "" && !d.tokens.any() {
-		return fsm.AdminAll, false, nil // any token is good where none is needed
+		return fsm.AdminAll, false, nil // any token passes where none is required
 	}
 	now := time.Now()
 	if !d.wrong.May(r.RemoteAddr, now) {
@@ -118,13 +116,13 @@ func (d *door) newRight(r *http.Request, token string) (fsm.AdminRight, bool) {
 	return d.tokens.right(token)
 }
 
-// syncTimeout bounds how long a token that isn't known is looked for.
+// syncTimeout bounds the wait for catching up when a token is unknown.
 const syncTimeout = time.Second
 
 const hintToken = "set BOTNODE_ADMIN_TOKEN, or BOTNODE_ADMIN_TOKEN_FILE, to an admin token of the cluster, or to the token that the node was started with"
 
-// hintOwn is for the token that the node was started with, where the cluster made it:
-// it has the right that it was made with, as long as it holds.
+// hintOwn is for a node that was started with a token issued by the cluster. Such a token has only
+// the right it was issued with, and only while it is valid.
 const hintOwn = "the token that this node was started with is one of the cluster's, and was revoked or has expired: use another one; if there is none, start the node again without a token"
 
 // sameToken compares digests, so that not even the token's length can be measured.
@@ -140,7 +138,7 @@ func withRight(r *http.Request, right fsm.AdminRight) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), rightKey{}, right))
 }
 
-// needs refuses a request that takes more than its route does.
+// needs checks a right that this request requires beyond its route's.
 func (q *request) needs(right fsm.AdminRight) error {
 	if has, _ := q.Context().Value(rightKey{}).(fsm.AdminRight); !has.Covers(right) {
 		return forbidden(right)
@@ -148,9 +146,8 @@ func (q *request) needs(right fsm.AdminRight) error {
 	return nil
 }
 
-// byAddress lets only requests through that name the node by an address, as
-// loopback's are: a web page could have its own name point here, and its
-// requests would look as if they were of the same site.
+// byAddress accepts only requests whose Host is an IP address or localhost. Otherwise a web page
+// could point its own name at this node (DNS rebinding), and its requests would look same-site.
 func byAddress(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.Host)
@@ -166,8 +163,8 @@ func byAddress(next http.Handler) http.Handler {
 	})
 }
 
-// sameSite keeps web pages that the operator's browser shows from asking anything of a
-// node that needs no token: a browser says where a request comes from.
+// sameSite keeps other web pages in the operator's browser from sending requests to a node that
+// needs no token. It relies on the browser to report a request's origin.
 func sameSite(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if foreign(r) {
@@ -181,7 +178,7 @@ func sameSite(next http.Handler) http.Handler {
 // foreign reports whether a page of another site, or of another port, made a browser send
 // a request.
 func foreign(r *http.Request) bool {
-	// The library lets all pages read; here reading shows keys and values, too.
+	// net/http allows all cross-origin reads, but here reads expose keys and values, so check as a POST.
 	as := *r
 	as.Method = http.MethodPost
 	return http.NewCrossOriginProtection().Check(&as) != nil

@@ -2,9 +2,9 @@ package admin
 
 import "github.com/botnode/botnode/replica"
 
-// Backend is the node that the API shows. The routes read and change the cluster's state by
-// Replica. For everything else there is an interface, in the file of the routes that use it.
-// A field may be missing only if its routes are never called.
+// Backend is the node behind the API. Routes read and change the cluster's state through Replica.
+// Everything else has an interface, declared in the file of the routes that use it. A field may be
+// nil only if its routes are never called.
 type Backend struct {
 	Replica  *replica.Replica
 	Reporter Reporter

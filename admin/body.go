@@ -9,9 +9,8 @@ import (
 	"strings"
 )
 
-// body reads a JSON object into the struct that v points to; an empty body leaves it
-// alone. A field that the struct doesn't have is refused: a misspelt one would be one
-// that isn't given, and its default may allow more.
+// body decodes a JSON object into the struct that v points to; an empty body leaves it unchanged. Unknown
+// fields are rejected: a misspelled field would silently get its default, which may be more permissive.
 func (q *request) body(v any) error {
 	b, err := io.ReadAll(q.Body)
 	if err != nil {
@@ -36,7 +35,7 @@ func (q *request) body(v any) error {
 	return nil
 }
 
-// fieldsOf returns the names that the fields of a struct have in JSON.
+// fieldsOf returns the JSON names of a struct's fields.
 func fieldsOf(v any) []string {
 	var names []string
 	for f := range reflect.TypeOf(v).Elem().Fields() {
@@ -46,7 +45,7 @@ func fieldsOf(v any) []string {
 	return names
 }
 
-// unknownField names the known field that begins most like a given one.
+// unknownField returns an error that suggests the known field with the longest common prefix.
 func unknownField(name string, known []string) error {
 	best, most := "", 0
 	for _, k := range known {

@@ -11,13 +11,12 @@ import (
 type BotToken struct {
 	Bot    string `json:"bot"`
 	Sealed bool   `json:"sealed"` // the replicated state has it, encrypted
-	// Revision counts the tokens that there were.
+	// Revision counts the tokens that have been set so far.
 	Revision uint64 `json:"revision"`
-	Epoch    uint64 `json:"epoch"` // of the cluster's secret that it is encrypted with
-	// Uses says which token the node that was asked uses: sealed, own or none;
-	// damaged if it can't open the sealed one.
+	Epoch    uint64 `json:"epoch"` // epoch of the cluster secret that encrypts the token
+	// Uses says which token the answering node uses: sealed, own or none; damaged if it can't decrypt the sealed one.
 	Uses string `json:"uses"`
-	// Differs is set if the node has a token of its own that is another one.
+	// Differs is set if the node has its own token, and that differs from the sealed one.
 	Differs bool `json:"differs,omitempty"`
 }
 

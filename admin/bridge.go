@@ -14,21 +14,19 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// bridgeExpiry drops series that were not written for so long, those of a peer
-// that is gone say.
+// bridgeExpiry is how long an idle series is kept, for example that of a removed peer.
 const bridgeExpiry = 10 * time.Minute
 
-// deprecated begins the help of metrics that others have replaced.
+// deprecated is the prefix of the help text of a metric that has been replaced.
 const deprecated = "Deprecated: "
 
-// BridgeMetrics makes the metrics of raft and memberlist (hashicorp/go-metrics)
-// and of the log store of older versions (armon/go-metrics) part of a registry, under
-// botnode_raft_ and botnode_memberlist_. Where these libraries' names or units aren't
-// Prometheus's, a metric is there twice: as the table of bridged metrics has it, and under
-// the library's name, which is deprecated.
+// BridgeMetrics adds the metrics of raft and memberlist (hashicorp/go-metrics) and of the log store
+// of older versions (armon/go-metrics) to a registry, under botnode_raft_ and botnode_memberlist_.
+// A metric whose name or unit breaks Prometheus's conventions appears twice: converted as the table
+// of bridged metrics says, and under the library's name, which is deprecated.
 //
-// Both libraries write to a collector of the whole process, so the last registry
-// that was bridged has them, for all nodes of the process together.
+// Both libraries write to a process-wide collector, so the registry that was bridged last gets the
+// metrics of all nodes in the process.
 func BridgeMetrics(reg prometheus.Registerer) error {
 	inner := prometheus.NewRegistry()
 	h, err := hashiprom.NewPrometheusSinkFrom(hashiprom.PrometheusOpts{Expiration: bridgeExpiry, Registerer: inner, Name: "botnode_raft_sink"})
@@ -48,7 +46,7 @@ func BridgeMetrics(reg prometheus.Registerer) error {
 	return errors.Join(herr, aerr, reg.Register(newBridge(inner)))
 }
 
-// bridge sends the metrics of libraries under names and in units of Prometheus's.
+// bridge exports the libraries' metrics with Prometheus-style names and units.
 type bridge struct {
 	from prometheus.Gatherer
 	rows map[string]bridged // by the library's name, with the prefix
@@ -99,7 +97,7 @@ func oldHelp(old, name string) string {
 	return "A metric of a library's."
 }
 
-// translated is a sample under another name, with its value times scale.
+// translated returns a sample under another name, with its value multiplied by scale.
 func translated(m *dto.Metric, name, help string, scale float64, label func(string) string) prometheus.Metric {
 	var names, values []string
 	for _, l := range m.GetLabel() {

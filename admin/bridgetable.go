@@ -1,15 +1,15 @@
 package admin
 
-// bridged is a metric of a library's, by the library's name.
+// bridged describes a library's metric; old is the library's name for it.
 type bridged struct {
 	old    string
 	kind   string // summary, counter or gauge
 	unit   unit
-	labels string // the library's names, with a space between them
+	labels string // the library's label names, separated by spaces
 	help   string
 }
 
-// unit is what a library counts in, and how that becomes a unit of Prometheus's.
+// unit converts a library's unit to Prometheus's base unit.
 type unit struct {
 	suffix string
 	scale  float64

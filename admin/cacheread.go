@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// cachePage is how many objects are read while the state is held still. A list
-// that is longer is read in several steps, so that no reader holds up applying.
+// cachePage is how many objects are read under one lock of the state. Longer lists are read in
+// several steps, so that readers don't delay applying the log.
 const cachePage = 5000
 
 // guildKinds are the lists of a guild that the API shows.
@@ -53,10 +53,10 @@ func (q *request) object(what string, get func(*cache.Cache) ([]byte, bool)) err
 	return nil
 }
 
-// page is a step of reading a guild's list.
+// page is one part of a guild's list.
 type page struct {
 	objects [][]byte
-	next    discord.Snowflake // where the list goes on, if it does
+	next    discord.Snowflake // start of the next page, if more is set
 	more    bool
 	guild   bool // the guild is cached
 }
@@ -106,8 +106,8 @@ func getGuildList(q *request) error {
 	return q.list(bot, kind, guild, discord.Snowflake(cursor), int(min(limit, math.MaxInt)))
 }
 
-// list answers with an array of up to limit objects. Where it goes on is in the
-// header Botnode-Cursor, which only a list that was asked in pages can have.
+// list responds with an array of up to limit objects. The header Botnode-Cursor has the start of
+// the next page; it is set only if limit fits in one read.
 func (q *request) list(bot string, kind cache.Kind, guild, from discord.Snowflake, limit int) error {
 	p, err := q.readPage(bot, kind, guild, from, min(limit, q.page))
 	if err != nil {

@@ -20,14 +20,13 @@ import (
 // maxAnswer bounds an answer that the client holds in memory.
 const maxAnswer = 64 << 20
 
-// Client speaks to a node's admin API. Its errors match the sentinels of this
-// package: ErrUnreachable if nothing was done, ErrUnknownOutcome if a command
-// was sent and no answer came, and what the node answered otherwise.
+// Client calls a node's admin API. Its errors match this package's sentinels: ErrUnreachable if nothing was done,
+// ErrUnknownOutcome if a command was sent but not answered, and otherwise the error that the node returned.
 type Client struct {
 	// BaseURL is "http://host:port"; the scheme may be left out.
 	BaseURL string
 	Token   string
-	// Bot is the bot that requests are about; "" where there is one.
+	// Bot is the bot that requests refer to; it may be "" if there is only one.
 	Bot string
 	// HTTP is the client used, nil for http.DefaultClient. Requests are
 	// bounded by their contexts.
@@ -40,8 +39,8 @@ type call struct {
 	query        url.Values
 	header       http.Header
 	body         []byte
-	stream       io.Reader // in place of body, if it is set
-	size         int64     // of stream
+	stream       io.Reader // replaces body if set
+	size         int64     // length of stream
 	accept       string
 }
 
@@ -66,7 +65,7 @@ func (c *Client) url(r call) (string, error) {
 	return u.String(), nil
 }
 
-// open sends a request and returns the answer if it is one of success.
+// open sends a request and returns the response if its status is 2xx.
 func (c *Client) open(ctx context.Context, r call) (*http.Response, error) {
 	to, err := c.url(r)
 	if err != nil {
@@ -105,7 +104,7 @@ func (c *Client) open(ctx context.Context, r call) (*http.Response, error) {
 	return nil, c.refused(res)
 }
 
-// failed says what is known after a request without an answer.
+// failed classifies the error of a request that got no response.
 func (c *Client) failed(r call, err error) error {
 	var dial *net.OpError
 	reading := r.method == http.MethodGet || r.method == http.MethodHead
@@ -125,8 +124,8 @@ func (c *Client) failed(r call, err error) error {
 	return WithHint(fmt.Errorf("%w: no answer from %s: %w", ErrUnknownOutcome, c.BaseURL, err), "`botnode status` shows what came of it")
 }
 
-// tlsHint says what to do about TLS where one end has it and the other doesn't
-// believe it or hasn't. Nothing was sent then.
+// tlsHint returns a hint if err is an untrusted certificate or a server without TLS, else "". In
+// those cases nothing was sent.
 func tlsHint(err error) string {
 	var unknown x509.UnknownAuthorityError
 	var host x509.HostnameError
@@ -142,7 +141,7 @@ func tlsHint(err error) string {
 }
 
 func (c *Client) refused(res *http.Response) error {
-	body, _ := io.ReadAll(io.LimitReader(res.Body, 1<<16)) // what there is of it
+	body, _ := io.ReadAll(io.LimitReader(res.Body, 1<<16)) // a partial body will do
 	var e struct {
 		Error *APIError `json:"error"`
 	}
@@ -202,7 +201,7 @@ func (c *Client) command(ctx context.Context, method, path string, body any) err
 	return c.do(ctx, call{method: method, path: "/v1" + path, body: b}, nil)
 }
 
-// create posts what is to be made and reads what was.
+// create posts what as JSON and decodes the response into out.
 func (c *Client) create(ctx context.Context, path string, what, out any) error {
 	body, err := json.Marshal(what)
 	if err != nil {

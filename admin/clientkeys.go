@@ -12,19 +12,19 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// ClientKey is a key that clients of the proxy show in place of the bot's token.
+// ClientKey is a key that the proxy's clients present instead of the bot's token.
 type ClientKey struct {
 	Bot       string   `json:"bot"`
 	Name      string   `json:"name"`
 	Rights    []string `json:"rights"` // events, rest, read
 	CreatedMS int64    `json:"created_ms"`
-	// Sessions counts the gateway sessions that were opened with it and can go on.
+	// Sessions counts the key's gateway sessions that can still be continued.
 	Sessions int `json:"sessions"`
-	// Key is the key itself. Only the answer that makes it has it.
+	// Key is the secret itself. Only the response that creates it includes it.
 	Key string `json:"key,omitempty"`
 }
 
-// DefaultClientRights are those of a key for which none are named.
+// DefaultClientRights are the rights of a key that is created without any.
 const DefaultClientRights = fsm.RightEvents | fsm.RightREST
 
 // Accounts knows the bots' accounts at Discord.
@@ -131,14 +131,13 @@ func (c *Client) ClientKeys(ctx context.Context) (out []ClientKey, err error) {
 	return out, c.get(ctx, "/client-keys", nil, &out)
 }
 
-// CreateClientKey makes a client key and returns it. It is shown this once.
-// Without rights it has those of DefaultClientRights. After ErrUnknownOutcome it
-// may exist, and nobody knows it: revoke it, and make another.
+// CreateClientKey creates a client key and returns it; it is shown only once. Without rights it gets
+// DefaultClientRights. After ErrUnknownOutcome the key may exist with its secret lost: revoke it and create another.
 func (c *Client) CreateClientKey(ctx context.Context, name string, rights ...string) (out ClientKey, err error) {
 	return out, c.create(ctx, "/client-keys", clientKeyRequest{Name: name, Rights: rights}, &out)
 }
 
-// RevokeClientKey makes a client key worthless and ends its sessions.
+// RevokeClientKey invalidates a client key and ends its sessions.
 func (c *Client) RevokeClientKey(ctx context.Context, name string) error {
 	return c.command(ctx, http.MethodDelete, "/client-keys/"+segment(name), nil)
 }

@@ -23,17 +23,16 @@ func (c *Client) KVList(ctx context.Context, prefix string) ([]KVItem, error) {
 	}
 }
 
-// KVPage returns some of the keys that start with prefix, in their order: at most
-// limit, or as many as the node gives for 0. next is the cursor of the page after
-// it, "" after the last; the first page has the cursor "".
+// KVPage returns a page of the keys that start with prefix, in order: at most limit, or the node's maximum if limit
+// is 0. Pass the cursor "" for the first page. next is the cursor of the following page, or "" after the last.
 func (c *Client) KVPage(ctx context.Context, prefix, cursor string, limit int) (items []KVItem, next string, err error) {
 	q := url.Values{"prefix": {prefix}}
 	next, err = c.page(ctx, "/kv", q, cursor, limit, &items)
 	return items, next, err
 }
 
-// KVPageWithoutTimers is KVPage without the bot's timers, which are keys, too, and may be very
-// many. A prefix that only timers have shows them.
+// KVPageWithoutTimers is like KVPage but skips the bot's timers, which are stored as keys and may
+// be very many. A prefix that matches only timers still lists them.
 func (c *Client) KVPageWithoutTimers(ctx context.Context, prefix, cursor string, limit int) (items []KVItem, next string, err error) {
 	next, err = c.page(ctx, "/kv", url.Values{"prefix": {prefix}, "timers": {"false"}}, cursor, limit, &items)
 	return items, next, err
@@ -55,7 +54,7 @@ func (c *Client) pageHeader(ctx context.Context, path string, q url.Values, curs
 	return c.doHeader(ctx, call{method: http.MethodGet, path: "/v1" + path, query: q}, out)
 }
 
-// KV returns a key's item. consistency is Local or Linearizable, "" for Local.
+// KV returns a key's item. consistency is Local or Linearizable; "" means Local.
 func (c *Client) KV(ctx context.Context, key, consistency string) (out KVItem, err error) {
 	q := url.Values{}
 	if consistency != "" {
@@ -64,20 +63,18 @@ func (c *Client) KV(ctx context.Context, key, consistency string) (out KVItem, e
 	return out, c.get(ctx, "/kv/"+segment(key), q, &out)
 }
 
-// PutKV writes a key, if ifVersion is nil or its version, and returns the
-// key's new version.
+// PutKV writes a key and returns its new version. If ifVersion is not nil, it must match the key's current version.
 func (c *Client) PutKV(ctx context.Context, key string, value []byte, ifVersion *uint64) (uint64, error) {
 	return c.writeKV(ctx, http.MethodPut, key, value, nil, ifVersion)
 }
 
-// DeleteKV deletes a key, if ifVersion is nil or its version.
+// DeleteKV deletes a key. If ifVersion is not nil, it must match the key's current version.
 func (c *Client) DeleteKV(ctx context.Context, key string, ifVersion *uint64) error {
 	_, err := c.writeKV(ctx, http.MethodDelete, key, nil, nil, ifVersion)
 	return err
 }
 
-// CopyKV writes what a list of another store had: key, value, and when the key
-// goes. The version is a new one.
+// CopyKV writes an item that was listed from another store: its key, value and expiry. The item gets a new version.
 func (c *Client) CopyKV(ctx context.Context, it KVItem) error {
 	value, err := it.Bytes()
 	if err != nil {

@@ -23,7 +23,7 @@ func (c *Client) DisconnectShard(ctx context.Context, id string, drain time.Dura
 	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "disconnect"), body: body}, &out)
 }
 
-// ConnectShard connects a shard, and returns it as it is then.
+// ConnectShard connects a shard and returns its resulting state.
 func (c *Client) ConnectShard(ctx context.Context, id string, req ConnectRequest) (out Shard, err error) {
 	body, err := json.Marshal(req)
 	if err != nil {
@@ -32,14 +32,13 @@ func (c *Client) ConnectShard(ctx context.Context, id string, req ConnectRequest
 	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "connect"), body: body}, &out)
 }
 
-// RenewShard begins a new session for a shard, and returns the shard as it is then. What
-// Discord sends in between is lost to the bot.
+// RenewShard starts a new session for a shard and returns the shard's resulting state. Unless the
+// shard is connected, the bot loses what Discord sends in between.
 func (c *Client) RenewShard(ctx context.Context, id string) (out Shard, err error) {
 	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "renew")}, &out)
 }
 
-// ExportShard writes the cached guilds of a disconnected shard to w, an event of
-// Discord a line.
+// ExportShard writes the cached guilds of a disconnected shard to w, one Discord event per line.
 func (c *Client) ExportShard(ctx context.Context, id string, w io.Writer) error {
 	r := call{method: http.MethodGet, path: shardPath(id, "state")}
 	res, err := c.open(ctx, r)
@@ -53,11 +52,11 @@ func (c *Client) ExportShard(ctx context.Context, id string, w io.Writer) error 
 	return nil
 }
 
-// importPiece is about how much ImportShard sends at a time.
+// importPiece is roughly how many bytes ImportShard sends per request.
 const importPiece = 512 << 10
 
-// ImportShard brings what ExportShard wrote into the caches of a cluster in which
-// the shard is not connected. next returns io.EOF after the last event.
+// ImportShard loads what ExportShard wrote into the caches of a cluster in which the shard is not
+// connected. next returns io.EOF after the last event.
 func (c *Client) ImportShard(ctx context.Context, id string, of int, next func() (StateLine, error)) (count int, err error) {
 	var piece []byte
 	send := func() error {

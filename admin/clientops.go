@@ -11,15 +11,15 @@ import (
 	"strings"
 )
 
-// Init makes a cluster of the node, unless it belongs to one.
+// Init bootstraps a cluster on the node, unless the node already belongs to one.
 func (c *Client) Init(ctx context.Context) (InitResult, error) {
 	var res InitResult
 	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/init"}, &res)
 	return res, err
 }
 
-// Join makes the node join the cluster of the node at peer. token is a join
-// token, "" where none is needed. stage, which may be nil, is told of each step.
+// Join makes the node join the cluster of the node at peer. token is a join token, "" where none is
+// needed. stage, if not nil, is called at each step.
 func (c *Client) Join(ctx context.Context, peer, token string, stage func(string)) (JoinResult, error) {
 	req := map[string]string{"peer": peer}
 	if token != "" {
@@ -56,7 +56,7 @@ func (c *Client) Leave(ctx context.Context) error {
 	return c.command(ctx, http.MethodPost, "/leave", nil)
 }
 
-// Drain says whether a node is to have no shards.
+// Drain sets whether a node is kept free of shards.
 func (c *Client) Drain(ctx context.Context, id string, on bool) error {
 	method := http.MethodDelete
 	if on {
@@ -88,8 +88,8 @@ func (c *Client) TransferLeadership(ctx context.Context, to string) error {
 	return c.command(ctx, http.MethodPost, "/leader/transfer", target{To: to})
 }
 
-// MoveShard moves a shard to a node, where it stays; to "" the cluster may place
-// it again.
+// MoveShard moves a shard to a node and pins it there. If to is "", it removes the pin, so that the
+// cluster may place the shard again.
 func (c *Client) MoveShard(ctx context.Context, id, to string) error {
 	return c.command(ctx, http.MethodPost, "/shards/"+segment(id)+"/move", target{To: to, Release: to == ""})
 }
@@ -113,15 +113,14 @@ func (c *Client) Configure(ctx context.Context, rev uint64, config json.RawMessa
 
 // EventsQuery says which events to stream.
 type EventsQuery struct {
-	From   uint64 // the first position; 0 for what comes next, or with NoFollow the oldest
+	From   uint64 // first position; 0 means the next event with Follow, else the oldest retained
 	Type   string // only this type
 	Guild  string // only this guild
-	Follow bool   // go on when all that there is was read
+	Follow bool   // keep waiting for new events at the end
 }
 
-// StreamEvents calls event for each event, and gap where some are missing,
-// until the stream or ctx ends or a callback returns an error. It returns the
-// position to go on from.
+// StreamEvents calls event for each event, and gap where some are missing, until the stream or ctx
+// ends or a callback returns an error. It returns the position to resume from.
 func (c *Client) StreamEvents(ctx context.Context, q EventsQuery, event func(Event) error, gap func(Gap) error) (uint64, error) {
 	v := url.Values{}
 	for name, text := range map[string]string{"type": q.Type, "guild": q.Guild} {
@@ -158,7 +157,7 @@ func (c *Client) StreamEvents(ctx context.Context, q EventsQuery, event func(Eve
 // sseReader reads a stream of server-sent events line by line.
 type sseReader struct {
 	next  uint64
-	id    *uint64 // of the block that is being read
+	id    *uint64 // id of the current block
 	kind  string
 	data  string
 	event func(Event) error

@@ -121,7 +121,7 @@ func (c *Client) save(ctx context.Context, r call, w io.Writer) (int64, error) {
 	return n, nil
 }
 
-// Ready returns what the node says is missing; nothing if it is ready.
+// Ready returns the node's failed readiness checks, or none if it is ready.
 func (c *Client) Ready(ctx context.Context) ([]string, error) {
 	to, err := c.url(call{path: "/readyz", query: url.Values{"verbose": {""}}})
 	if err != nil {

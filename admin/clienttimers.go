@@ -8,15 +8,15 @@ import (
 	"strconv"
 )
 
-// TimerPage is a part of a bot's timers, in the order of their time.
+// TimerPage is a page of a bot's timers, ordered by due time.
 type TimerPage struct {
 	Timers []Timer
-	Next   string // cursor of the page after it, "" after the last
-	Total  int    // how many timers there are, with those of other pages
+	Next   string // cursor of the next page, "" after the last
+	Total  int    // number of timers on all pages
 }
 
-// Timers returns some of the bot's timers, or of a function's if that isn't "": at most limit,
-// or as many as the node gives for 0. The first page has the cursor "".
+// Timers returns a page of the bot's timers, only those of function unless that is "": at most
+// limit, or the node's maximum if limit is 0. Pass the cursor "" for the first page.
 func (c *Client) Timers(ctx context.Context, function, cursor string, limit int) (p TimerPage, err error) {
 	q := url.Values{}
 	if function != "" {
@@ -33,17 +33,17 @@ func (c *Client) Timers(ctx context.Context, function, cursor string, limit int)
 	return p, nil
 }
 
-// Timer returns a timer that waits.
+// Timer returns a pending timer.
 func (c *Client) Timer(ctx context.Context, function, key string) (out Timer, err error) {
 	return out, c.get(ctx, timerPath(function, key), nil, &out)
 }
 
-// RunTimer has a timer fire now.
+// RunTimer fires a timer now.
 func (c *Client) RunTimer(ctx context.Context, function, key string) error {
 	return c.command(ctx, http.MethodPost, timerPath(function, key)+"/run", nil)
 }
 
-// CancelTimer takes a timer back.
+// CancelTimer cancels a pending timer.
 func (c *Client) CancelTimer(ctx context.Context, function, key string) error {
 	return c.command(ctx, http.MethodDelete, timerPath(function, key), nil)
 }

@@ -61,8 +61,8 @@ func putConfig(q *request) error {
 	return q.json(map[string]any{"bot": bot, "revision": rev})
 }
 
-// mayConfigure wants all rights for a configuration that names another API: the
-// bot's token is sent there.
+// mayConfigure requires the admin right for a configuration that changes the API address, because
+// the bot's token is sent there.
 func (q *request) mayConfigure(bot string, config []byte) error {
 	next, err := fsm.ParseConfig(config)
 	if err != nil {
@@ -93,8 +93,8 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	return res.Version, err
 }
 
-// CheckConfig refuses values that no part of a node can do anything with, and
-// completes the presence. Seeds, files and requests are checked by it alike.
+// CheckConfig rejects values that a node can't use, and completes the presence. It checks seeds,
+// files and requests alike.
 func CheckConfig(c *fsm.Config) error {
 	if len(c.Presence) > 0 {
 		var err error

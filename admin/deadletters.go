@@ -26,9 +26,8 @@ type DeadLetter struct {
 	AtMS     int64    `json:"at_ms"`
 }
 
-// listDeadLetters lists dead letters from the position ?from= on, with ?handler= only
-// those that this handler gave up. Where the list goes on is in the header
-// Botnode-Cursor, to be given back as ?from=.
+// listDeadLetters lists dead letters starting at the position ?from=; ?handler= filters by the
+// handler that gave up. The header Botnode-Cursor has the ?from= of the next page.
 func listDeadLetters(q *request) error {
 	from, err := q.number("from")
 	if err != nil {
@@ -57,8 +56,8 @@ func listDeadLetters(q *request) error {
 	return q.json(out)
 }
 
-// readDeadLetters shows dead letters to a function until it has enough, or a page was
-// read. more says that there is one at next.
+// readDeadLetters passes dead letters to show until it returns false or a page has been read. more
+// reports that there is another dead letter at next.
 func (q *request) readDeadLetters(from uint64, show func(DeadLetter) bool) (next uint64, more bool, err error) {
 	read, enough := 0, false
 	err = q.view(func(b *fsm.Bot) {
@@ -99,8 +98,7 @@ func (q *request) deadLetter(retry bool) error {
 	return q.done(err)
 }
 
-// DeadLetters returns the bot's dead letters. DeadLetterPage is for those that may be
-// many.
+// DeadLetters returns all of the bot's dead letters. Use DeadLetterPage if there may be many.
 func (c *Client) DeadLetters(ctx context.Context) ([]DeadLetter, error) {
 	all := []DeadLetter{}
 	for from := uint64(0); ; {
@@ -118,9 +116,8 @@ func (c *Client) DeadLettersFrom(ctx context.Context, pos uint64, limit int) (ou
 	return out, c.get(ctx, "/dead-letters", url.Values{"from": {number(pos)}, "limit": {strconv.Itoa(limit)}}, &out)
 }
 
-// DeadLetterPage returns some of the bot's dead letters, from a position on, and where
-// to go on: 0 at the end. It may be empty before that. With a handler it returns only
-// those that this one gave up.
+// DeadLetterPage returns a page of the bot's dead letters starting at from, and the position of the next page, or 0
+// at the end. A page may be empty before the end. If handler is set, only that handler's dead letters are returned.
 func (c *Client) DeadLetterPage(ctx context.Context, handler string, from uint64) (page []DeadLetter, next uint64, err error) {
 	q := url.Values{"from": {number(from)}, "limit": {strconv.Itoa(MaxDeadLetterPage)}}
 	if handler != "" {
@@ -130,7 +127,7 @@ func (c *Client) DeadLetterPage(ctx context.Context, handler string, from uint64
 		return nil, 0, err
 	}
 	next = page[len(page)-1].Pos + 1
-	// A node of an older version lists those of all handlers.
+	// Older nodes ignore ?handler=, so filter here too.
 	return slices.DeleteFunc(page, func(d DeadLetter) bool { return handler != "" && !slices.Contains(d.Handlers, handler) }), next, nil
 }
 

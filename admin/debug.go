@@ -15,16 +15,14 @@ import (
 	runtimepprof "runtime/pprof"
 )
 
-// Debugger tells what is wrong inside of a cluster, in so far as a node can.
+// Debugger collects diagnostics of a cluster, as far as one node can.
 type Debugger interface {
-	// DebugBundle writes an archive (zip) with a folder for each node: its status, the end
-	// of its log, its goroutines, profiles, configuration and metrics, and no secret. The
-	// processor's profile takes as long as is said.
+	// DebugBundle writes an archive (zip) with a folder for each node: its status, the end of its log, its
+	// goroutines, profiles, configuration and metrics, and no secret. profile is the duration of the CPU profile.
 	DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) error
 }
 
-// maxProfile is the longest profile of a processor's time: the answer has to begin within
-// writeTimeout.
+// maxProfile is the longest CPU profile: the response has to begin within writeTimeout.
 const maxProfile = 30 * time.Second
 
 // seconds reads ?seconds=, how long to take a profile.
@@ -40,7 +38,7 @@ func (q *request) seconds(otherwise time.Duration) (time.Duration, error) {
 	return 0, fmt.Errorf("%w: seconds=%s is no number from 0 to %.0f", ErrBadRequest, text, maxProfile.Seconds())
 }
 
-// debugRoutes make bundles, where there is a Debugger.
+// debugRoutes serve bundles if there is a Debugger.
 type debugRoutes struct{ Debugger }
 
 func (r debugRoutes) bundle(q *request) error {
@@ -51,7 +49,7 @@ func (r debugRoutes) bundle(q *request) error {
 	if err != nil {
 		return err
 	}
-	var whole bytes.Buffer // some MiB at the most
+	var whole bytes.Buffer // a few MiB at most
 	if err := r.DebugBundle(q.Context(), &whole, profile); err != nil {
 		return err
 	}
@@ -61,8 +59,7 @@ func (r debugRoutes) bundle(q *request) error {
 	return err
 }
 
-// getProfile answers as net/http/pprof does, for `go tool pprof`. The command line isn't
-// among what it shows.
+// getProfile responds like net/http/pprof, for `go tool pprof`, but doesn't expose the command line.
 func getProfile(q *request) error {
 	name := q.PathValue("profile")
 	if name == "profile" || name == "trace" {
@@ -83,7 +80,7 @@ func getProfile(q *request) error {
 	return nil
 }
 
-// profiles lists those that the runtime keeps.
+// profiles lists the runtime's profiles, each preceded by a comma.
 func profiles() (list string) {
 	var names []string
 	for _, p := range runtimepprof.Profiles() {
@@ -96,8 +93,8 @@ func profiles() (list string) {
 	return list
 }
 
-// DebugBundle writes what all nodes tell of themselves to w, as an archive (zip). The node
-// watches its processor for as long as profile says, at most 30 s.
+// DebugBundle writes the diagnostics of all nodes to w as a zip archive. profile is the duration of
+// the CPU profile, at most 30 s.
 func (c *Client) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) (int64, error) {
 	return c.save(ctx, call{
 		method: http.MethodGet, path: "/v1/debug/bundle",

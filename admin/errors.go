@@ -6,8 +6,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// What keeps the API from doing what it was asked. The table in this package maps each
-// to an HTTP status, a stable code and an exit code.
+// The errors of the API. The table in this package maps each to an HTTP status, a stable code and an exit code.
 var (
 	ErrUnknownBot     = replica.ErrUnknownBot
 	ErrUnknownNode    = errors.New("no such node")

@@ -19,7 +19,7 @@ const (
 var (
 	// ErrUnreachable means that nothing was done: the node can't be reached.
 	ErrUnreachable = errors.New("the node can't be reached")
-	// ErrUnauthorized means that the API wants another token.
+	// ErrUnauthorized means that the token is missing or wrong.
 	ErrUnauthorized = errors.New("the admin API's token is missing or wrong")
 	// ErrForbidden means that the token may not do this.
 	ErrForbidden = errors.New("the token may not do this")
@@ -27,13 +27,13 @@ var (
 	ErrTooManyTries = errors.New("too many wrong tokens from this address")
 	// ErrBotRequired means that there are several bots and none was named.
 	ErrBotRequired = errors.New("several bots run here: name one")
-	// ErrNotHealthy is what a check ends with that found problems.
+	// ErrNotHealthy is returned by a check that found problems.
 	ErrNotHealthy = errors.New("not healthy")
 	// ErrClosed is returned by a server that was stopped.
 	ErrClosed = errors.New("the admin API is closed")
-	// ErrInsecureBind refuses an open API that others could reach.
+	// ErrInsecureBind rejects serving the API beyond loopback without a token.
 	ErrInsecureBind = errors.New("refusing to serve the admin API beyond loopback without a token")
-	// ErrPlainBind refuses an API whose tokens others could read on the way.
+	// ErrPlainBind rejects serving the API beyond loopback without TLS, which would expose tokens.
 	ErrPlainBind = errors.New("refusing to serve the admin API beyond loopback without TLS")
 )
 
@@ -44,7 +44,7 @@ type kind struct {
 	code      string
 	retryable bool
 	exit      int
-	hint      string // for an error that has none of its own
+	hint      string // default for an error without its own hint
 }
 
 const hintQuorum = "`botnode status` shows which nodes are missing"
@@ -94,7 +94,7 @@ func Codes() []string {
 	return codes
 }
 
-// ExitCode returns what a command that ends with err exits with.
+// ExitCode returns the exit code of a command that ends with err.
 func ExitCode(err error) int {
 	if err == nil {
 		return ExitDone

@@ -12,9 +12,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// eventPage is how many entries are read while the state is held still, unless
-// eventPageBytes are reached before, and keepAlive how often a quiet stream says that
-// it lives.
+// eventPage and eventPageBytes bound the entries that are read under one lock of the state.
+// keepAlive is the interval of keep-alives on an idle stream.
 const (
 	eventPage      = 512
 	eventPageBytes = 1 << 20
@@ -41,9 +40,8 @@ type eventStream struct {
 
 // getEvents streams the journal as server-sent events whose ids are positions.
 //
-// Last-Event-ID: N goes on after N; ?from=N begins with N. Without either the
-// stream begins with what comes next, or with the oldest that is retained if
-// ?follow=0 asks for what there is and no more.
+// Last-Event-ID: N resumes after N; ?from=N begins with N. Without either, the stream begins with the next
+// event. With ?follow=0 it defaults to the oldest retained event instead, and stops at the journal's end.
 func getEvents(q *request) error {
 	st, err := q.eventStream()
 	if err != nil {
@@ -86,20 +84,19 @@ func (q *request) eventStream() (*eventStream, error) {
 	return e, e.catchUp()
 }
 
-// catchUp waits until this node has the positions that the client has read. It may have
-// read them from a node that was further; to begin at this node's end would send them again.
+// catchUp waits until this node has the positions that the client has read. The client may have
+// read them from a node that was ahead; starting at this node's end would send duplicates.
 func (e *eventStream) catchUp() error {
 	ahead := false
 	look := func(b *fsm.Bot) { ahead = e.next > b.LastPos+1 }
 	if err := e.q.viewBot(e.bot, look); err != nil || !ahead {
 		return err
 	}
-	// Everything that any node has shown was committed: after this it is here,
-	// or the state is another one.
+	// Nodes only show committed events, so after Sync this node has them, unless the state was restored.
 	return e.q.state.Sync(e.q.Context())
 }
 
-// begin chooses where a stream begins that doesn't say it.
+// begin chooses the start position if the request gave none.
 func (e *eventStream) begin(b *fsm.Bot) {
 	switch {
 	case e.next > 0:
@@ -114,8 +111,8 @@ func (e *eventStream) run() error {
 	e.q.begun = true
 	beat := time.NewTicker(keepAlive)
 	defer beat.Stop()
-	// The first id tells where the stream stands, so that a client that breaks
-	// off before the first event misses nothing.
+	// The first id gives the stream's position, so that a client that disconnects before the first
+	// event misses nothing.
 	if err := e.write(fmt.Appendf(nil, ": botnode events\nid: %d\n\n", e.next-1)); err != nil {
 		return err
 	}
@@ -146,12 +143,12 @@ func (e *eventStream) run() error {
 	}
 }
 
-// step sends what there is, a page at most. It returns whether there is more.
+// step sends at most a page of the available events and reports whether there are more.
 func (e *eventStream) step() (bool, error) {
 	var entries []*fsm.Entry
 	var gap *Gap
 	more := false
-	e.changed = e.q.state.Changed() // before the look, so that nothing is missed
+	e.changed = e.q.state.Changed() // before reading, so that no change is missed
 	if err := e.q.viewBot(e.bot, func(b *fsm.Bot) { entries, gap, more = e.read(b) }); err != nil {
 		return false, err
 	}
@@ -173,8 +170,7 @@ func (e *eventStream) step() (bool, error) {
 	return more, e.write(out.Bytes())
 }
 
-// read returns a page of the entries from e.next on, what is missing before them, and
-// whether there are more.
+// read returns a page of the entries from e.next on, the gap before them, and whether there are more.
 func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *Gap, more bool) {
 	first := b.RetainedFirst()
 	if first == 0 {
@@ -185,7 +181,7 @@ func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *Gap, more boo
 		gap = &Gap{From: e.next, To: first - 1, Reason: "behind the retention"}
 		e.next = first
 	case e.next > b.LastPos+1:
-		// Positions only rise within a generation, so the state is another one.
+		// Positions only rise within a generation, so the state was restored.
 		gap = &Gap{From: b.LastPos + 1, To: e.next - 1, Reason: "the state was restored, or the position is none yet"}
 		e.next = b.LastPos + 1
 	}
@@ -199,7 +195,7 @@ func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *Gap, more boo
 	return entries, gap, false
 }
 
-// eventJSON is an entry on one line: what isn't JSON becomes a string.
+// eventJSON encodes an entry on one line. Data that isn't JSON becomes a string.
 func eventJSON(bot string, en *fsm.Entry) []byte {
 	ev := Event{Pos: en.Pos, Bot: bot, Shard: int(en.Shard.Index), Seq: en.S, Type: en.Type, AtMS: en.At, Data: en.Raw}
 	if en.Guild != 0 {

@@ -10,14 +10,14 @@ type Examination struct {
 	ID string `json:"id"`
 	// Error says why the node could not be asked; the rest is unset then.
 	Error string `json:"error,omitempty"`
-	// ClockAheadMS is how far the node's clock is ahead of that of the node which
-	// asked, and ClockWithinMS how exact that is: half of the question's way.
+	// ClockAheadMS is how far the node's clock is ahead of the asking node's. ClockWithinMS is the
+	// uncertainty of that: half the round trip.
 	ClockAheadMS  float64 `json:"clock_ahead_ms"`
 	ClockWithinMS float64 `json:"clock_within_ms"`
 	// SyncMS is how long its disk takes to write and sync 4 KiB in the data
 	// directory, the median of nine; -1 without a directory.
 	SyncMS float64 `json:"sync_ms"`
-	// FreeBytes is what is free on that disk, and FreePercent the same; -1 if unknown.
+	// FreeBytes and FreePercent are the free space on that disk; -1 if unknown.
 	FreeBytes   int64   `json:"free_bytes"`
 	FreePercent float64 `json:"free_percent"`
 	// LogStore is where it keeps its Raft log, "wal" or "bolt"; "" without a directory.
@@ -25,7 +25,7 @@ type Examination struct {
 	// Linked and Gossips are the other nodes that it reaches over TCP and UDP.
 	Linked  []string `json:"linked"`
 	Gossips []string `json:"gossips"`
-	// Lag is how many committed entries, as far as it knows, it hasn't applied.
+	// Lag is how many entries the node knows to be committed but hasn't applied.
 	Lag uint64 `json:"lag"`
 	// CertificateEnds is zero in a cluster without TLS.
 	CertificateEnds time.Time `json:"certificate_ends"`

@@ -6,14 +6,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Host is what a node's process knows of itself beside its cluster.
+// Host is what a node's process knows about itself, apart from the cluster.
 type Host struct {
-	// Storage is nil if the data directory can't be read: a scrape must not fail with a disk.
+	// Storage is nil if the data directory can't be read: a failing disk must not fail the scrape.
 	Storage *Storage
-	// Disk is the room on the data directory's disk, nil where that isn't known.
+	// Disk is the space on the data directory's disk, or nil if unknown.
 	Disk *Disk
-	// Certificates are the ends of the certificates in use, by what they are shown for:
-	// cluster, admin_api or proxy.
+	// Certificates are the expiry times of the certificates in use, by listener: cluster, admin_api or proxy.
 	Certificates map[string]time.Time
 }
 
@@ -23,7 +22,7 @@ type Storage struct {
 	NewestSnapshot          time.Time // zero for none
 }
 
-// Disk is the room on a disk, in bytes.
+// Disk is the space on a disk, in bytes.
 type Disk struct{ Free, Size uint64 }
 
 var hostMetrics = []metric[*Host]{
@@ -47,7 +46,7 @@ var hostMetrics = []metric[*Host]{
 		}},
 }
 
-// storage reads a number of the data directory, if it can be read.
+// storage samples a figure of the data directory, if the directory is readable.
 func storage(read func(*Storage) float64) func(*Host, sample) {
 	return func(h *Host, out sample) {
 		if h.Storage != nil {
@@ -80,5 +79,5 @@ func (read hostCollector) Collect(ch chan<- prometheus.Metric) {
 	sendAll(newScrape(ch), hostMetrics, &h)
 }
 
-// timestamp is a time as Prometheus has it.
+// timestamp returns t in Unix seconds, as Prometheus expects.
 func timestamp(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

@@ -7,11 +7,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// issued is a kind of secret that the cluster hands out once, and of which it keeps a
-// name and a hash.
+// issued is a kind of secret that the cluster shows once, keeping only its name and hash.
 type issued struct {
-	kind string // as errors call it
-	noun string // its last word
+	kind string // its name in error messages
+	noun string // last word of kind
 }
 
 var (
@@ -20,10 +19,10 @@ var (
 	joinTokens  = issued{"join token", "token"}
 )
 
-// command is the command of the command line that deals with them.
+// command returns the CLI command that manages this kind of secret.
 func (i issued) command() string { return "botnode " + strings.ReplaceAll(i.kind, " ", "-") }
 
-// taken refuses a name that another one has.
+// taken returns the error for a name that is already in use.
 func (i issued) taken(name string) error {
 	return WithHint(fmt.Errorf("%w: there is %s of that name; revoke it first", ErrConflict, article(i.kind)),
 		"`"+i.command()+" revoke "+name+"` first, or choose another name")
@@ -40,7 +39,7 @@ func article(noun string) string {
 	return "a " + noun
 }
 
-// change proposes a command that is made of all that was committed before, at any node.
+// change catches up with everything committed so far, then builds a command from the state and proposes it.
 func (q *request) change(build func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
 	ctx, cancel := q.command()
 	defer cancel()
@@ -50,8 +49,7 @@ func (q *request) change(build func(*fsm.State) (fsm.Command, error)) (fsm.Resul
 	return q.state.Change(ctx, build)
 }
 
-// revoke takes one back by the command that drop makes of the state, which also says
-// whether there is one of that name.
+// revoke revokes the named secret. drop builds the command from the state, and reports whether the secret exists.
 func (q *request) revoke(i issued, name string, drop func(*fsm.State) (fsm.Command, bool)) error {
 	res, err := q.change(func(st *fsm.State) (fsm.Command, error) {
 		cmd, known := drop(st)
@@ -66,7 +64,7 @@ func (q *request) revoke(i issued, name string, drop func(*fsm.State) (fsm.Comma
 	return err
 }
 
-// checkName wants a name that can stand in a path, a log and a table.
+// checkName accepts only names that are safe in a path, a log and a table.
 func checkName(name, of string) error {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 	if strings.Trim(name, plain) != "" || name == "" || name == "." || name == ".." || len(name) > fsm.MaxClientKeyName {

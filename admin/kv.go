@@ -10,8 +10,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// A list of keys is answered in pages: of at most MaxKVPage keys, whose keys and
-// values end soon after MaxKVPageBytes.
+// Keys are listed in pages of at most MaxKVPage keys. A page also ends once its keys and values reach MaxKVPageBytes.
 const (
 	MaxKVPage      = 10_000
 	MaxKVPageBytes = 4 << 20
@@ -20,8 +19,8 @@ const (
 // kvPath is where keys begin in a path.
 const kvPath = "/v1/kv/"
 
-// anyKey lets a key be any text. It shows the key to the router as one segment, since the
-// router cleans paths, and keys with slashes or dots would change.
+// anyKey lets a key be any text by presenting it to the router as one escaped segment. The router
+// cleans paths, which would change keys with slashes or dots.
 func anyKey(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if key, ok := strings.CutPrefix(r.URL.Path, kvPath); ok {
@@ -32,15 +31,15 @@ func anyKey(next http.Handler) http.Handler {
 	})
 }
 
-// kvPage is a page of keys with what they hold.
+// kvPage is a page of keys with their items.
 type kvPage struct {
 	keys  []string
 	items []fsm.KVItem
-	next  string // the key at which the list goes on, "" at its end
+	next  string // first key of the next page, "" after the last
 }
 
-// readKV reads a page, with ?timers=false without timers. Values are immutable, so they are
-// encoded after the state was let go.
+// readKV reads a page; ?timers=false skips timers. Values are immutable, so they can be encoded
+// after the state's lock is released.
 func (q *request) readKV(prefix, from string, limit int) (p kvPage, err error) {
 	scan := (*fsm.Bot).KVScan
 	switch timers := q.URL.Query().Get("timers"); timers {
@@ -64,8 +63,7 @@ func (q *request) readKV(prefix, from string, limit int) (p kvPage, err error) {
 	return p, err
 }
 
-// listKV answers with a page of keys. Where the list goes on is in the header
-// Botnode-Cursor, to be given back as ?cursor=.
+// listKV responds with a page of keys. The header Botnode-Cursor has the ?cursor= of the next page.
 func listKV(q *request) error {
 	limit, err := q.limit(MaxKVPage)
 	if err != nil {
@@ -104,8 +102,7 @@ func getKV(q *request) error {
 	return q.json(kvItem(key, it))
 }
 
-// putKV writes the body as it is, whatever it is. With ?expires_ms= the key goes by
-// itself at that time.
+// putKV stores the body unchanged as the value. With ?expires_ms= the key expires at that time.
 func putKV(q *request) error {
 	expires, err := q.number("expires_ms")
 	if err != nil {
@@ -120,7 +117,7 @@ func putKV(q *request) error {
 
 func deleteKV(q *request) error { return q.writeKV(fsm.KVChange{Delete: true}) }
 
-// writeKV makes a change of the key that the request names.
+// writeKV applies a change to the key that the request names.
 func (q *request) writeKV(change fsm.KVChange) error {
 	bot, err := q.bot()
 	if err != nil {

@@ -13,16 +13,15 @@ import (
 // where it is JSON, else a JSON string of base64 with Base64 set.
 type KVItem struct {
 	Key string `json:"key"`
-	// KeyBase64 is the key where it isn't UTF-8, which JSON can't say. Key is right
-	// in Go, too.
+	// KeyBase64 carries a key that isn't UTF-8, which a JSON string can't hold. In Go, Key always has the exact key.
 	KeyBase64 []byte          `json:"key_base64,omitempty"`
 	Value     json.RawMessage `json:"value"`
 	Base64    bool            `json:"base64,omitempty"`
-	// ValueBase64 is a value that is JSON with blanks or new lines between its
-	// parts, as it was written: Value may have lost them.
+	// ValueBase64 has the exact bytes of a JSON value that contains white space between its tokens,
+	// which Value may have lost.
 	ValueBase64 []byte `json:"value_base64,omitempty"`
 	Version     uint64 `json:"version"`
-	// ExpiresMS is when the key goes by itself, in Unix milliseconds; 0 for never.
+	// ExpiresMS is when the key expires, in Unix milliseconds; 0 for never.
 	ExpiresMS int64 `json:"expires_ms,omitempty"`
 }
 
@@ -53,7 +52,7 @@ func (k KVItem) Bytes() ([]byte, error) {
 	return compact(k.Value)
 }
 
-// compact takes the blanks out that were put between the parts of a JSON text.
+// compact removes the white space between the tokens of a JSON text.
 func compact(text []byte) ([]byte, error) {
 	var out bytes.Buffer
 	err := json.Compact(&out, text)

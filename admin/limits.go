@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/internal/tries"
 )
 
-// Limits lists what a cluster's store and its admin API bound: of what, how much, and
-// what whoever goes beyond it is told.
+// Limits lists the limits of a cluster's store and admin API. Each row has what is limited, the
+// limit, and part of the error message for exceeding it.
 func Limits() [][3]string {
 	days := func(d time.Duration) string { return fmt.Sprint(int(d/(24*time.Hour)), " days") }
 	return [][3]string{

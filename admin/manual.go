@@ -18,9 +18,8 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Resume is what it takes to go on with the session of a shard that was
-// disconnected, in its own cluster or in another one. Who has it and the bot's
-// token has the session.
+// Resume holds what is needed to resume the session of a disconnected shard, in the same cluster or
+// another. Together with the bot's token it gives control of the session.
 type Resume struct {
 	Schema    int    `json:"schema"` // 1
 	ClusterID string `json:"cluster_id"`
@@ -37,10 +36,10 @@ type Resume struct {
 	Intents uint64 `json:"intents"`
 	// User is Discord's object of the bot's account, which only READY brings.
 	User json.RawMessage `json:"user,omitempty"`
-	// Undone counts the events that are committed and that handlers still want.
-	// They stay in the cluster that names them, which goes on with them.
+	// Undone counts the committed events that handlers haven't finished. They stay in the original
+	// cluster, which goes on handling them.
 	Undone       int           `json:"undone"`
-	UndoneEvents []UndoneEvent `json:"undone_events,omitempty"` // the oldest
+	UndoneEvents []UndoneEvent `json:"undone_events,omitempty"` // the oldest of them
 	At           time.Time     `json:"at"`
 }
 
@@ -55,8 +54,7 @@ type UndoneEvent struct {
 
 // DisconnectRequest is the body of POST /v1/shards/{id}/disconnect.
 type DisconnectRequest struct {
-	// DrainMS is how long to wait for events that are not handled yet; nil for
-	// the usual time, 20 s.
+	// DrainMS is how long to wait for events that are not handled yet; nil for the default, 20 s.
 	DrainMS *int64 `json:"drain_ms,omitempty"`
 }
 
@@ -64,40 +62,37 @@ type DisconnectRequest struct {
 type ConnectRequest struct {
 	Of     int     `json:"of,omitempty"`     // how many shards the bot has in all
 	To     string  `json:"to,omitempty"`     // the node that gets it; "" for any
-	Resume *Resume `json:"resume,omitempty"` // the session that goes on; nil for the one on record, or a new one
+	Resume *Resume `json:"resume,omitempty"` // session to resume; nil for the recorded one, or a new one
 	Check  bool    `json:"check,omitempty"`  // only say whether it would be refused
 }
 
-// Sessions begins and ends the sessions of shards at Discord by an operator's order.
+// Sessions starts and ends shards' sessions at Discord at an operator's request.
 type Sessions interface {
-	// DisconnectShard takes a shard off Discord without ending its session, waits
-	// for its events to be handled, drain at most, and returns what it takes to go
-	// on with the session. What is disconnected already is answered alike.
+	// DisconnectShard takes a shard off Discord without ending its session, waits up to drain for
+	// its events to be handled, and returns what is needed to resume the session. A shard that is
+	// already disconnected gets the same answer.
 	DisconnectShard(ctx context.Context, bot string, index int, drain time.Duration) (Resume, error)
-	// ConnectShard connects a shard that is disconnected or not known yet, and
-	// returns it once it is ready, or after a while as it is. With req.Check it
-	// only says whether it would be refused.
+	// ConnectShard connects a shard that is disconnected or not known yet. It returns the shard once it is ready, or
+	// its current state after a timeout. With req.Check it only reports whether the request would be rejected.
 	ConnectShard(ctx context.Context, bot string, index int, req ConnectRequest) (Shard, error)
-	// RenewShard begins a new session for a shard, and returns it once it is ready, or
-	// after a while as it is. While a shard is connected its session goes on until the new one
-	// has taken over; else what Discord sends in between is lost to the bot.
+	// RenewShard starts a new session for a shard. It returns the shard once it is ready, or its
+	// current state after a timeout. A connected shard keeps its old session until the new one has
+	// taken over; otherwise the bot loses what Discord sends in between.
 	RenewShard(ctx context.Context, bot string, index int) (Shard, error)
-	// Reshard has a bot get more shards while it runs, and returns what that takes, or how far
-	// it is if it is under way.
+	// Reshard raises a running bot's shard count. It returns the cost, or the progress if
+	// resharding is already under way.
 	Reshard(ctx context.Context, bot string, req ReshardRequest) (Reshard, error)
-	// ImportShard puts guilds into the caches. They come with a shard that isn't
-	// connected yet.
+	// ImportShard loads the guilds of a shard that isn't connected yet into the caches.
 	ImportShard(ctx context.Context, bot string, index, of int, evs []fsm.Imported) error
 }
 
-// Waits of a disconnect.
+// How long a disconnect waits for handlers: by default, and at most.
 const (
 	drainTime = 20 * time.Second
 	drainMost = 40 * time.Second
 )
 
-// maxState bounds a piece of a shard's guilds that is imported: the largest
-// event is a guild with everything in it.
+// maxState bounds one request of a shard's import. It must fit the largest event, a complete guild.
 const maxState = 32 << 20
 
 func (q *request) shardID() (int, error) {
@@ -157,7 +152,7 @@ func (r sessionRoutes) connect(q *request) error {
 	if err := body.check(bot, index); err != nil {
 		return err
 	}
-	if body.Resume != nil { // names the address to which the bot's token is sent
+	if body.Resume != nil { // Resume names the address that the bot's token is sent to
 		if err := q.needs(fsm.AdminAll); err != nil {
 			return err
 		}
@@ -185,8 +180,7 @@ func (r sessionRoutes) renew(q *request) error {
 	return q.json(out)
 }
 
-// check says what is wrong with a request before anything is asked of the
-// cluster.
+// check validates a request without consulting the cluster. It fills in Of from Resume.
 func (c *ConnectRequest) check(bot string, index int) error {
 	if c.Of < 0 || c.Of > fsm.MaxShards {
 		return fmt.Errorf("%w: a bot has 1 to %d shards", ErrBadRequest, fsm.MaxShards)
@@ -221,8 +215,8 @@ type StateLine struct {
 	D json.RawMessage `json:"d"`
 }
 
-// exportState writes the cached guilds of a disconnected shard, as the events
-// that bring them into another cluster, one a line.
+// exportState writes the cached guilds of a disconnected shard as events that another cluster can
+// import, one per line.
 func exportState(q *request) error {
 	index, err := q.shardID()
 	if err != nil {
@@ -232,7 +226,7 @@ func exportState(q *request) error {
 	if err != nil {
 		return err
 	}
-	err = q.state.Await(q.Context(), func(st *fsm.State) bool { // no guild is exported by halves
+	err = q.state.Await(q.Context(), func(st *fsm.State) bool { // don't export a partly loaded guild
 		b := st.Bot(bot)
 		return b == nil || !b.Arriving(fsm.ShardKey{Layout: b.Layout, Index: uint32(index)})
 	})
@@ -267,7 +261,7 @@ func exportState(q *request) error {
 	return nil
 }
 
-// exportGuild writes one guild. The state is held still for an event at a time.
+// exportGuild writes one guild, locking the state for one event at a time.
 func (q *request) exportGuild(bot string, guild discord.Snowflake) error {
 	x := cache.NewExport(guild)
 	for {
@@ -291,11 +285,10 @@ func (q *request) exportGuild(bot string, guild discord.Snowflake) error {
 	}
 }
 
-// maxDepth bounds how deep an imported object nests, as the gateway does it for
-// events.
+// maxDepth bounds the nesting of an imported object, as the gateway does for events.
 const maxDepth = 256
 
-// importState takes lines of exportState into a shard that is not connected.
+// importState loads the output of exportState into a shard that is not connected.
 func (r sessionRoutes) importState(q *request) error {
 	bot, index, err := q.shard()
 	if err != nil {
@@ -317,7 +310,7 @@ func (r sessionRoutes) importState(q *request) error {
 	return q.done(r.ImportShard(ctx, bot, index, int(of), evs))
 }
 
-// readState reads lines of exportState, and makes sure that they are the shard's.
+// readState parses the output of exportState and checks that each guild belongs to the shard.
 func readState(r io.Reader, index, of int) ([]fsm.Imported, error) {
 	var evs []fsm.Imported
 	lines := json.NewDecoder(bufio.NewReader(r))

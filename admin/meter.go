@@ -96,14 +96,14 @@ func (m *Meter) gauge(name, help string) prometheus.Gauge {
 	return g
 }
 
-// CopiesBackups begins to count copies, so that the first one is seen as an increase.
+// CopiesBackups initializes the copy counters to 0, so that the first copy shows as an increase.
 func (m *Meter) CopiesBackups() {
 	for _, result := range []string{"ok", "failed"} {
 		m.copies.WithLabelValues(result)
 	}
 }
 
-// BackupCopied notes what came of the copy of a backup.
+// BackupCopied counts the outcome of copying a backup.
 func (m *Meter) BackupCopied(err error) {
 	result := "ok"
 	if err != nil {
@@ -112,7 +112,7 @@ func (m *Meter) BackupCopied(err error) {
 	m.copies.WithLabelValues(result).Inc()
 }
 
-// Backup notes the newest backup and what came of the newest attempt.
+// Backup records the latest backup and the outcome of the latest attempt.
 func (m *Meter) Backup(last time.Time, bytes int64, err error) {
 	if err != nil {
 		m.backupBad.Inc()
@@ -212,7 +212,7 @@ func (m *Meter) RESTAnswered(bot string, status int, took, waited time.Duration)
 	m.restWaited.WithLabelValues(bot).Observe((waited + took).Seconds())
 }
 
-// statusClass has few values, whatever an answer says.
+// statusClass maps any status to one of a few label values.
 func statusClass(status int) string {
 	switch {
 	case status == http.StatusTooManyRequests:

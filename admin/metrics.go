@@ -22,9 +22,8 @@ const prefix = "botnode_"
 // sample sends one sample of a metric, with the values of its labels.
 type sample func(v float64, labels ...string)
 
-// metric is one row of a table of metrics that are read out of a T at each
-// scrape: its name after the prefix, what it says, and its labels. Guilds, users and
-// channels are never labels: there are too many, and they are nobody's business.
+// metric is a row in a table of metrics that are read from a T at each scrape; name excludes the
+// prefix. Guilds, users and channels are never labels: there are too many, and they are private.
 type metric[T any] struct {
 	name, help string
 	kind       prometheus.ValueType
@@ -51,8 +50,7 @@ func RegisterMetrics(reg prometheus.Registerer, b Backend) error {
 	return nil
 }
 
-// collector reads the backend. It is unchecked: what it sends depends on what
-// there is.
+// collector reads the backend. It is an unchecked collector, because its series depend on the state.
 type collector struct{ b Backend }
 
 // Describe implements prometheus.Collector.
@@ -94,8 +92,7 @@ func newScrape(ch chan<- prometheus.Metric) scrape {
 	return scrape{ch: ch, descs: make(map[string]*prometheus.Desc)}
 }
 
-// sendAll sends all samples of a table. first are the values of the labels that each row
-// begins with.
+// sendAll sends all samples of a table. first holds the leading label values of every row.
 func sendAll[T any](to scrape, table []metric[T], from T, first ...string) {
 	for _, m := range table {
 		desc := to.descs[m.name]

@@ -14,12 +14,12 @@ type MetricDoc struct {
 	// Labels are the names of its labels.
 	Labels []string
 	Help   string
-	// Old is a deprecated name under which it is there as well; "" if there is none.
+	// Old is a deprecated name under which the metric is also exported, or "".
 	Old string
 }
 
-// Metrics lists the metrics of a node, but for those of the Go runtime and the process: its
-// own, and those of its libraries.
+// Metrics lists a node's own metrics and those of its libraries. It leaves out those of the Go
+// runtime and the process.
 func Metrics() (own, libraries []MetricDoc) {
 	own = slices.Concat(docs(nodeMetrics), docs(botMetrics), docs(shardMetrics), docs(cacheMetrics), docs(hostMetrics), NewMeter().docs)
 	for _, row := range bridgedMetrics {

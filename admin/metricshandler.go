@@ -12,8 +12,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// MetricsHandler answers /metrics with what a registry has. With ?deprecated=false it leaves
-// out the metrics whose names others have replaced.
+// MetricsHandler serves a registry at /metrics. With ?deprecated=false it leaves out the deprecated names.
 func MetricsHandler(reg prometheus.Gatherer) http.Handler {
 	o := promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 20 * time.Second}
 	all, current := promhttp.HandlerFor(reg, o), promhttp.HandlerFor(currentOnly{reg}, o)
@@ -34,7 +33,7 @@ func MetricsHandler(reg prometheus.Gatherer) http.Handler {
 	})
 }
 
-// currentOnly has no deprecated metrics.
+// currentOnly filters out deprecated metrics.
 type currentOnly struct{ prometheus.Gatherer }
 
 // Gather implements prometheus.Gatherer.

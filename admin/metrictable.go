@@ -43,7 +43,7 @@ var nodeMetrics = []metric[*Status]{
 	{"proxy_clients", "Gateway connections of the proxy's clients to this node.", gauge, nil, self(func(n *Node) float64 { return float64(n.Clients) })},
 }
 
-// self reads a number of the node that a status is of.
+// self samples a figure of the node that reported the status.
 func self(read func(*Node) float64) func(*Status, sample) {
 	return func(st *Status, out sample) {
 		for _, n := range st.Nodes {
@@ -54,7 +54,7 @@ func self(read func(*Node) float64) func(*Status, sample) {
 	}
 }
 
-// ofBot are the labels of metrics that have no more than their bot's.
+// ofBot are the labels of per-bot metrics.
 var ofBot = []string{"bot"}
 
 var botMetrics = []metric[*Bot]{
@@ -86,7 +86,7 @@ var botMetrics = []metric[*Bot]{
 		func(b *Bot, out sample) { out(float64(b.RESTInvalid)) }},
 }
 
-// ofShard are the labels of metrics that have no more than their shard's.
+// ofShard are the labels of per-shard metrics.
 var ofShard = []string{"bot", "shard"}
 
 var shardMetrics = []metric[*Shard]{
@@ -101,7 +101,7 @@ var shardMetrics = []metric[*Shard]{
 		}},
 }
 
-// ofKind are the labels of metrics that have no more than their kind of cached objects.
+// ofKind are the labels of metrics per kind of cached object.
 var ofKind = []string{"bot", "kind"}
 
 var cacheMetrics = []metric[*cache.KindStats]{

@@ -11,20 +11,18 @@ import (
 
 // Member takes the node into a cluster, and out of it.
 type Member interface {
-	// Init makes a cluster of this node, unless it belongs to one, or a node that it is
-	// to join does.
+	// Init bootstraps a cluster on this node, unless this node or one that it is to join already belongs to one.
 	Init(ctx context.Context) (InitResult, error)
-	// Join makes this node join the cluster of the node at peer. stage, if set, is told
-	// of each step that is reached. token is a join token, "" where this node has a
-	// certificate or the cluster no TLS.
+	// Join makes this node join the cluster of the node at peer. stage, if set, is called at each step.
+	// token is a join token; it is "" if this node has a certificate or the cluster has no TLS.
 	Join(ctx context.Context, peer, token string, stage func(string)) (JoinResult, error)
 	// Leave hands everything over and removes this node from its cluster.
 	Leave(ctx context.Context) error
 }
 
-// Nodes changes what the nodes of the cluster do in it.
+// Nodes changes the roles of the cluster's nodes.
 type Nodes interface {
-	// Drain says whether a node is to have no shards.
+	// Drain sets whether a node is kept free of shards.
 	Drain(ctx context.Context, id string, on bool) error
 	// RemoveNode removes a node that is gone from the cluster; with force also one
 	// that is up.
@@ -37,8 +35,8 @@ type Nodes interface {
 
 // Placer moves shards to where an operator wants them.
 type Placer interface {
-	// MoveShard moves a shard as planned, keeps it there, and returns when its new
-	// owner has it. To "" it may be placed by the cluster again.
+	// MoveShard makes a planned move of a shard, pins it, and returns when the new owner has it. If
+	// to is "", it removes the pin, so that the cluster may place the shard again.
 	MoveShard(ctx context.Context, bot string, index int, to string) error
 	// Takeover is MoveShard for all shards of a bot.
 	Takeover(ctx context.Context, bot, to string) error
@@ -51,14 +49,14 @@ const (
 	joinTimeout    = 10 * time.Minute
 )
 
-// command bounds a command, and lets it go on when its client has gone: half
-// of it may have happened.
+// command returns a command's context. It has a timeout, but outlives the client's connection,
+// because the command may be half done.
 func (q *request) command() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(q.Context()), commandTimeout)
 }
 
-// target is the body of the commands that name a node. Release stands for none:
-// the cluster places the shards again.
+// target is the body of the commands that name a node. Release names no node: it lets the cluster
+// place the shards again.
 type target struct {
 	To      string `json:"to"`
 	Release bool   `json:"release,omitempty"`
@@ -117,15 +115,14 @@ func (r memberRoutes) join(q *request) error {
 	return r.joinLines(ctx, q, b.Peer, b.Token)
 }
 
-// joinLine is a line of the answer to a join that shows its progress. One
-// field is set.
+// joinLine is one line of a join's streamed response. Exactly one field is set.
 type joinLine struct {
 	Stage  string      `json:"stage,omitempty"`
 	Result *JoinResult `json:"result,omitempty"`
 	Error  *APIError   `json:"error,omitempty"`
 }
 
-// joinLines answers with a line a stage. The last has the result or the error.
+// joinLines responds with one line per stage. The last line has the result or the error.
 func (r memberRoutes) joinLines(ctx context.Context, q *request, peer, token string) error {
 	line := func(l joinLine) {
 		if !q.begun {
@@ -156,7 +153,7 @@ func (r memberRoutes) leave(q *request) error {
 	return q.done(r.Leave(ctx))
 }
 
-// nodeRoutes change what nodes do in the cluster.
+// nodeRoutes change the roles of nodes.
 type nodeRoutes struct{ Nodes }
 
 func (r nodeRoutes) drain(on bool) func(*request) error {

@@ -17,20 +17,19 @@ type Overview struct {
 	Timeline []Happening `json:"timeline"` // the newest first
 }
 
-// Activity is what the nodes did lately for a bot.
+// Activity is what the nodes recently did for a bot.
 type Activity struct {
 	Bot string `json:"bot"`
-	// Events counts those that came from Discord in each of the last 60 seconds, the
-	// oldest first. Answers counts the turns of handlers that ended well, and Failures
-	// those that didn't.
+	// Events counts the events from Discord in each of the last 60 seconds, oldest first. Likewise,
+	// Answers counts the handlers' successful turns, and Failures the failed ones.
 	Events   []uint32 `json:"events"`
 	Answers  []uint32 `json:"answers"`
 	Failures []uint32 `json:"failures"`
 	// Handlers are the handlers and commands of the last five minutes, the busiest first.
 	Handlers []HandlerActivity `json:"handlers"`
-	// Waiting requests to Discord have to wait for one of its limits.
+	// Waiting counts the requests to Discord that are waiting for a rate limit.
 	Waiting int64 `json:"waiting"`
-	// Limited counts the answers 429 since the nodes started, by the scope of the limit.
+	// Limited counts the 429 responses since the nodes started, by the scope of the limit.
 	Limited map[string]int64 `json:"limited"`
 }
 
@@ -38,8 +37,8 @@ type Activity struct {
 type HandlerActivity struct {
 	Name   string `json:"name"`
 	Count  uint64 `json:"count"`
-	Failed uint64 `json:"failed"` // of Count
-	// P50MS and P95MS are the time from an event to the end of its turn, to a tenth.
+	Failed uint64 `json:"failed"` // included in Count
+	// P50MS and P95MS are percentiles of the time from an event to the end of its turn, accurate to about 10%.
 	P50MS float64 `json:"p50_ms"`
 	P95MS float64 `json:"p95_ms"`
 }
@@ -47,8 +46,8 @@ type HandlerActivity struct {
 // The kinds of happenings.
 const (
 	HappenedStart    = "started"  // a node's process began
-	HappenedDeath    = "died"     // it ended, and said nothing before
-	HappenedStop     = "stopped"  // it ended in order
+	HappenedDeath    = "died"     // the process ended without notice
+	HappenedStop     = "stopped"  // the process shut down cleanly
 	HappenedLeader   = "leader"   // a node leads
 	HappenedPlaced   = "placed"   // shards without an owner got one
 	HappenedTakeover = "takeover" // shards of a dead node got another owner
@@ -57,45 +56,43 @@ const (
 	HappenedWarning  = "warning"  // a line of a node's log, with its code
 )
 
-// Happening is something that happened in the cluster. What its kind has no use for is
-// left out.
+// Happening is an item of the cluster's timeline. Fields that don't apply to its kind are omitted.
 type Happening struct {
 	ID   string `json:"id"` // the same on every node
 	AtMS int64  `json:"at_ms"`
 	Kind string `json:"kind"`
-	Node string `json:"node,omitempty"` // that it happened to, or that has the shards
-	From string `json:"from,omitempty"` // that had them before
+	Node string `json:"node,omitempty"` // the affected node, or the shards' new owner
+	From string `json:"from,omitempty"` // the shards' previous owner
 	Bot  string `json:"bot,omitempty"`
-	// Shards are the shards that changed their owner within a few seconds, and
-	// SilenceMS is how long the one heard nothing that was silent for longest.
+	// Shards are the shards that changed owner within a few seconds of each other. SilenceMS is the
+	// longest time that any of them was silent.
 	Shards    []int   `json:"shards,omitempty"`
 	SilenceMS float64 `json:"silence_ms,omitempty"`
-	Version   string  `json:"version,omitempty"` // of the program that began
+	Version   string  `json:"version,omitempty"` // version of the program that started
 	Code      string  `json:"code,omitempty"`
 	Message   string  `json:"message,omitempty"`
-	Handler   string  `json:"handler,omitempty"` // or command
+	Handler   string  `json:"handler,omitempty"` // handler or command
 	Error     string  `json:"error,omitempty"`
 	Stack     string  `json:"stack,omitempty"`
-	Times     int     `json:"times,omitempty"` // that a warning came; AtMS is when it last did
+	Times     int     `json:"times,omitempty"` // occurrences of a warning; AtMS is the latest
 }
 
-// overviewFor is how long an overview serves whoever asks, and overviewTimeout bounds
-// making one.
+// overviewFor is how long an overview is cached, and overviewTimeout bounds building one.
 const (
 	overviewFor     = 900 * time.Millisecond
 	overviewTimeout = 3 * time.Second
 )
 
-// overviews makes one overview for all who look at the same time.
+// overviews shares one overview among concurrent requests.
 type overviews struct {
 	read  func(context.Context) (Overview, error)
-	turn  chan struct{} // holds a token while nobody uses what follows
+	turn  chan struct{} // lock for the fields below; holds a token while free
 	at    time.Time
 	plain []byte
 	small []byte // plain, compressed
 }
 
-// newOverviews makes overviews by read, or of the status alone where nobody has more.
+// newOverviews builds overviews with read, or from the status alone if read is nil.
 func newOverviews(read func(context.Context) (Overview, error), reporter Reporter) *overviews {
 	if read == nil {
 		read = func(ctx context.Context) (Overview, error) {
@@ -119,7 +116,7 @@ func (o *overviews) get(ctx context.Context) (plain, small []byte, err error) {
 	if time.Since(o.at) < overviewFor {
 		return o.plain, o.small, nil
 	}
-	// Others may wait for it, too: it is made even if the one who asked first has gone.
+	// Other requests may be waiting for this overview, so finish it even if this client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), overviewTimeout)
 	defer cancel()
 	v, err := o.read(ctx)
@@ -133,13 +130,13 @@ func (o *overviews) get(ctx context.Context) (plain, small []byte, err error) {
 
 func compressed(b []byte) []byte {
 	var out bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // a level that there is
+	w, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is valid
 	_, _ = w.Write(b)                                 // to memory
 	_ = w.Close()
 	return out.Bytes()
 }
 
-// serve answers with what may be a second old.
+// serve responds with an overview that may be up to a second old.
 func (o *overviews) serve(q *request) error {
 	plain, small, err := o.get(q.Context())
 	if err != nil {

@@ -8,12 +8,10 @@ import (
 	"strings"
 )
 
-// cursorHeader says where a list goes on that was answered in part: its value is
-// given back as ?cursor=.
+// cursorHeader marks where a partial list continues. The client passes its value as ?cursor=.
 const cursorHeader = "Botnode-Cursor"
 
-// toCursor writes a key so that a header can carry it. One that is plain text
-// stays as it is.
+// toCursor escapes a key for use in a header. Plain text stays unchanged.
 func toCursor(key string) string {
 	var b strings.Builder
 	for i := range len(key) {
@@ -26,7 +24,7 @@ func toCursor(key string) string {
 	return b.String()
 }
 
-// fromCursor reads a key that toCursor wrote. What isn't written so is a key as it is.
+// fromCursor reverses toCursor. Text that isn't validly escaped is taken as the key itself.
 func fromCursor(text string) string {
 	if key, err := url.PathUnescape(text); err == nil {
 		return key
@@ -34,7 +32,7 @@ func fromCursor(text string) string {
 	return text
 }
 
-// limit returns how many objects a page is to have: ?limit=, or most.
+// limit returns the page size: ?limit=, with most as both the default and the maximum.
 func (q *request) limit(most int) (int, error) {
 	n, err := q.number("limit")
 	if n == 0 || n > uint64(most) {

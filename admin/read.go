@@ -18,25 +18,25 @@ const (
 	worstShards = 10
 )
 
-// Reporter says how the node and its cluster are.
+// Reporter reports the condition of the node and its cluster.
 type Reporter interface {
-	// Status collects what this node and, as far as they answer, the others know.
+	// Status collects the status of this node and of the others that respond.
 	Status(ctx context.Context) (Status, error)
 	// Live returns an error if the node's loops make no progress.
 	Live() error
-	// Ready lists what a node needs to be of use, and what is wrong with each.
+	// Ready returns the node's readiness checks with their results.
 	Ready() []Check
 	// Examine has every node examine itself: its disk, its clock, whom it reaches.
 	Examine(ctx context.Context) []Examination
 }
 
-// Check is one thing that a node needs to be of use.
+// Check is one readiness check of a node.
 type Check struct {
 	Name    string
 	Problem string // what is wrong, "" if nothing is
 }
 
-// reportRoutes are those that tell how the cluster is.
+// reportRoutes report the cluster's condition.
 type reportRoutes struct{ Reporter }
 
 // read reads the status and sets the headers that go with it.
@@ -162,8 +162,8 @@ func getDigest(q *request) error {
 	return q.json(d)
 }
 
-// snapshotWriter begins the answer with the first byte, so that an error
-// before it is still answered as one.
+// snapshotWriter delays the response's header until the first byte, so that an earlier error can
+// still be sent as an error response.
 type snapshotWriter struct{ q *request }
 
 func (w snapshotWriter) Write(b []byte) (int, error) {

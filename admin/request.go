@@ -24,8 +24,8 @@ type request struct {
 	page  int             // see cachePage
 	ends  context.Context // done when streams are to end
 	w     http.ResponseWriter
-	begun bool          // the answer's header is out
-	whole io.ReadCloser // the body without the usual bound
+	begun bool          // the response's header has been sent
+	whole io.ReadCloser // the body without the maxBody limit
 }
 
 // serve turns a route's function into a handler: it bounds the body, makes
@@ -85,7 +85,7 @@ func (q *request) botNames() (names []string) {
 	return names
 }
 
-// unknownBot says that there is no bot of a name, if this node can know.
+// unknownBot returns the error for an unknown bot, or errBehind if this node hasn't caught up.
 func (q *request) unknownBot(name string) error {
 	if !q.state.CaughtUp() {
 		return errBehind()
@@ -93,7 +93,7 @@ func (q *request) unknownBot(name string) error {
 	return WithHint(fmt.Errorf("%w: %s", ErrUnknownBot, name), "the bots are: "+strings.Join(q.botNames(), ", "))
 }
 
-// errBehind is the answer where there may be what this node doesn't have yet.
+// errBehind is the error for something that may exist in entries that this node hasn't applied yet.
 func errBehind() error {
 	return WithHint(fmt.Errorf("%w: this node has started and hasn't caught up with its cluster yet", ErrNotReady),
 		"ask again, or another node; without a quorum it can't catch up, which `botnode status` shows")
@@ -123,7 +123,7 @@ func (q *request) viewBot(bot string, f func(*fsm.Bot)) error {
 // Read says how fresh the state is that a read sees.
 type Read struct {
 	Index  uint64 // applied index of the state that was read
-	Stale  bool   // the node has had no answer of a leader of late
+	Stale  bool   // no leader has answered the node recently
 	Leader string // id of the leader that the node knows, or ""
 }
 
@@ -134,7 +134,7 @@ func (q *request) freshness(read Read) {
 	h.Set("Botnode-Leader", read.Leader)
 }
 
-// snowflake returns an id of the path.
+// snowflake parses a path parameter as an id.
 func (q *request) snowflake(name string) (discord.Snowflake, error) {
 	id, err := discord.ParseSnowflake(q.PathValue(name))
 	if err != nil {
@@ -143,7 +143,7 @@ func (q *request) snowflake(name string) (discord.Snowflake, error) {
 	return id, nil
 }
 
-// number returns a number of the query, 0 if it isn't there.
+// number parses a query parameter as a number, 0 if it is absent.
 func (q *request) number(name string) (uint64, error) {
 	text := q.URL.Query().Get(name)
 	if text == "" {
@@ -185,7 +185,7 @@ func (q *request) done(err error) error {
 
 // piece bounds the time that the next piece of a stream may take.
 func (q *request) piece() {
-	// A writer without deadlines is a test's; there is nothing to bound then.
+	// Only a test's writer lacks deadlines, so ignore the error.
 	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Now().Add(streamTimeout))
 }
 

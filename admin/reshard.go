@@ -8,26 +8,26 @@ import (
 
 // ReshardRequest is the body of POST /v1/reshard.
 type ReshardRequest struct {
-	// To is the number of shards that the bot is to get: a multiple of the present one.
+	// To is the new number of shards: a multiple of the current number.
 	To int `json:"to"`
-	// DryRun only says what it would take.
+	// DryRun only reports the cost.
 	DryRun bool `json:"dry_run,omitempty"`
-	// Abort gives it up, as long as no new shard has taken over its guilds.
+	// Abort cancels resharding, as long as no new shard has taken over its guilds.
 	Abort bool `json:"abort,omitempty"`
 }
 
-// Reshard is the answer to it: how far a bot is in getting more shards, or what that takes.
+// Reshard is the answer to POST /v1/reshard: the progress or the cost of resharding a bot.
 type Reshard struct {
 	Bot  string `json:"bot"`
 	From int    `json:"from"`
-	To   int    `json:"to"` // 0 if it isn't getting any
+	To   int    `json:"to"` // 0 if the bot isn't resharding
 	// Done is how many of the new shards have their guilds.
 	Done int `json:"done"`
-	// Starts is how many of the day's session starts the others take, of Left that aren't in
-	// reserve.
+	// Starts is how many of today's session starts the remaining shards need. Left is how many are
+	// available, not counting the reserve.
 	Starts int `json:"starts"`
 	Left   int `json:"left"`
-	// RestMS is about how long the others take, in milliseconds.
+	// RestMS estimates how long the remaining shards take, in milliseconds.
 	RestMS int64 `json:"rest_ms"`
 }
 
@@ -49,8 +49,7 @@ func (r sessionRoutes) reshard(q *request) error {
 	return q.json(out)
 }
 
-// Reshard has the bot get more shards while it runs, and returns at once: the status shows how
-// far it is.
+// Reshard raises the running bot's shard count. It returns at once; the status shows the progress.
 func (c *Client) Reshard(ctx context.Context, req ReshardRequest) (out Reshard, err error) {
 	body, err := json.Marshal(req)
 	if err != nil {

@@ -14,15 +14,15 @@ import (
 type RestoreOptions struct {
 	// ClusterID, if set, must be the id of the cluster that is restored into.
 	ClusterID string
-	// KeepSessions has the shards go on with the sessions in the backup.
+	// KeepSessions makes the shards resume the sessions in the backup.
 	KeepSessions bool
 }
 
 // RestoreResult is the answer to POST /v1/restore.
 type RestoreResult struct {
-	Generation   uint64    `json:"generation"`   // that has begun
-	ClusterID    string    `json:"cluster_id"`   // of the cluster, which stays the same
-	FromCluster  string    `json:"from_cluster"` // that the backup is of
+	Generation   uint64    `json:"generation"`   // the new generation
+	ClusterID    string    `json:"cluster_id"`   // this cluster's id, which a restore keeps
+	FromCluster  string    `json:"from_cluster"` // id of the cluster that made the backup
 	BackupIndex  uint64    `json:"backup_index"`
 	Created      time.Time `json:"created"` // when the backup was made
 	SessionsKept bool      `json:"sessions_kept"`
@@ -37,14 +37,13 @@ type Backups interface {
 	RestoreSnapshot(ctx context.Context, from io.Reader, o RestoreOptions) (RestoreResult, error)
 }
 
-// pacedBody bounds the time that each piece of a large body may take, in place
-// of the whole.
+// pacedBody applies a deadline to each read of a large body instead of to the whole body.
 type pacedBody struct {
 	q *request
 }
 
 func (b pacedBody) Read(p []byte) (int, error) {
-	_ = http.NewResponseController(b.q.w).SetReadDeadline(time.Now().Add(streamTimeout)) // a writer without deadlines is a test's
+	_ = http.NewResponseController(b.q.w).SetReadDeadline(time.Now().Add(streamTimeout)) // only a test's writer lacks deadlines
 	return b.q.whole.Read(p)
 }
 
@@ -66,8 +65,7 @@ func (r backupRoutes) restore(q *request) error {
 	return q.json(res)
 }
 
-// RestoreSnapshot sends a backup of a size, which replaces the state of the whole
-// cluster.
+// RestoreSnapshot uploads a backup of size bytes, which replaces the state of the whole cluster.
 func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, size int64, o RestoreOptions) (out RestoreResult, err error) {
 	q := url.Values{"keep_sessions": {strconv.FormatBool(o.KeepSessions)}}
 	if o.ClusterID != "" {

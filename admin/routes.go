@@ -10,11 +10,11 @@ import (
 // route is one row of the table of routes.
 type route struct {
 	pattern string
-	right   fsm.AdminRight // that it takes; some requests take more, see needs
+	right   fsm.AdminRight // the right required; some requests require more, see needs
 	serve   func(*request) error
 }
 
-// Route is one row of the API as others see it.
+// Route describes one route of the API.
 type Route struct {
 	Pattern string // a method and a path below /v1
 	Right   fsm.AdminRight
@@ -29,10 +29,9 @@ func Routes() []Route {
 	return out
 }
 
-// routes lists the API, below /v1. The right read is for what shows no secret and
-// changes nothing; operator for what runs the cluster, and for events, since those
-// of interactions have tokens that answer them; admin for what hands out or
-// changes a secret, shows all that is stored, or changes for good who is a node.
+// routes lists the API below /v1. The right read covers routes that show no secret and change nothing. operator
+// covers running the cluster, and events, because an interaction's event has the token that answers it. admin
+// covers routes that issue or change a secret, expose all stored data, or permanently change the membership.
 func (s *Server) routes() []route {
 	b := &s.o.Backend
 	reports, accounts, backups := reportRoutes{b.Reporter}, accountRoutes{b.Accounts}, backupRoutes{b.Backups}
@@ -134,7 +133,7 @@ func (s *Server) handler() http.Handler {
 	return mux
 }
 
-// health adds what an orchestrator asks, which needs no token.
+// health adds the orchestrator's probes, which need no token.
 func (s *Server) health(mux *http.ServeMux) {
 	reports := reportRoutes{s.o.Backend.Reporter}
 	mux.HandleFunc("GET /livez", reports.livez)

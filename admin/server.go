@@ -23,26 +23,24 @@ const (
 	maxBody       = 1 << 20
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 20 * time.Second
-	writeTimeout  = 60 * time.Second // of an answer; streams set their own, piece by piece
-	streamTimeout = 15 * time.Second // of one piece of a stream
+	writeTimeout  = 60 * time.Second // for a response; streams set their own, piece by piece
+	streamTimeout = 15 * time.Second // for one piece of a stream
 	idleTimeout   = 2 * time.Minute
 	maxConns      = 1024 // connections in all, each with one request at a time
-	maxSilent     = 64   // of them that have not sent a whole request yet
+	maxSilent     = 64   // connections that haven't sent a complete request yet
 )
 
 // ServerOptions configure a Server.
 type ServerOptions struct {
 	// Addr is the host:port to listen on; an empty host is loopback.
 	Addr string
-	// Listener is used in place of Addr if it is set. The server closes it. It is
-	// TLS or not as its owner made it.
+	// Listener is used instead of Addr if set. The server closes it. The server adds no TLS; the caller does that.
 	Listener net.Listener
 	Backend  Backend
-	// Token, if set, is one that gives all rights on this node. Requests must carry
-	// it, or one of the cluster's admin tokens, as "Authorization: Bearer". /livez
-	// and /readyz never need one.
+	// Token, if set, gives all rights on this node. Requests must carry it, or one of the cluster's
+	// admin tokens, as "Authorization: Bearer". /livez and /readyz never need one.
 	Token string
-	// Insecure allows to serve beyond loopback without a token.
+	// Insecure allows serving beyond loopback without a token.
 	Insecure bool
 	// Metrics answers /metrics; nil for 404.
 	Metrics http.Handler
@@ -51,12 +49,12 @@ type ServerOptions struct {
 	MetricsOnly bool
 	// Debugger makes bundles; nil for none.
 	Debugger Debugger
-	// Root answers what no route of the API has: the console; nil for 404.
+	// Root serves the paths outside the API, that is, the console; nil for 404.
 	Root http.Handler
 	// Overview makes what the console shows; nil for the status alone.
 	Overview func(context.Context) (Overview, error)
-	// Sealer is what the nodes have in common to encrypt logins with. If it is nil, or has
-	// no key, a login at this node is good at this one alone, and ends with its process.
+	// Sealer encrypts logins with a key that all nodes share. If it is nil or has no key, a login
+	// is valid only at this node, and only until its process ends.
 	Sealer Sealer
 	Logger *zap.Logger
 }
@@ -116,8 +114,8 @@ func NewServer(o ServerOptions) (*Server, error) {
 	return s, nil
 }
 
-// counted notes whose connection has sent a whole request: those that have not make
-// room for others.
+// counted marks connections that have sent a complete request. Unmarked connections are closed to
+// make room for new ones.
 func (s *Server) counted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.peers.Spoke(r.Context())
@@ -125,8 +123,8 @@ func (s *Server) counted(next http.Handler) http.Handler {
 	})
 }
 
-// Listen binds the address that a flag gave. Beyond loopback it does so only if
-// open is allowed: whoever reaches the API commands the cluster.
+// Listen binds the address that flag gave. It binds beyond loopback only if open is set, because
+// any client that reaches an unprotected API controls the cluster.
 func Listen(flag, addr string, open bool) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -149,7 +147,7 @@ func Listen(flag, addr string, open bool) (net.Listener, error) {
 	return ln, nil
 }
 
-// Loopback reports whether a host is this machine alone.
+// Loopback reports whether host is localhost or a loopback address.
 func Loopback(host string) bool {
 	if strings.EqualFold(host, "localhost") {
 		return true

@@ -12,9 +12,9 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// The console's page logs in with an admin token. The browser keeps it as a cookie, and
-// there it is encrypted: neither the page nor whoever reads the browser's files has the
-// token. Each request is judged by the token itself, so that it can be revoked at any time.
+// The console logs in with an admin token. The browser keeps the token in an encrypted cookie, so
+// neither the page nor a reader of the browser's files learns it. Each request is checked against
+// the token itself, so revoking the token takes effect at once.
 
 // How long a login lasts, and how long a page may take to go to another node.
 const (
@@ -28,8 +28,8 @@ const (
 	inPass   = "pass"
 )
 
-// Sealer encrypts with a key that all nodes have. ok is false while there is none, or if a
-// box wasn't sealed for that place.
+// Sealer encrypts with a key that all nodes share. ok is false while there is no key, or if the box
+// wasn't sealed for the given place.
 type Sealer interface {
 	Seal(place string, plain []byte) (box []byte, ok bool)
 	Unseal(place string, box []byte) (plain []byte, ok bool)
@@ -38,27 +38,26 @@ type Sealer interface {
 // Session says what the sender of a request may do.
 type Session struct {
 	Right string `json:"right"` // read, operator or admin
-	// Token says that he has shown a token, or is logged in with one.
+	// Token is set if the sender presented a token or is logged in with one.
 	Token bool `json:"token"`
-	// Pass logs him in at another node for the next two minutes, "" where that has no key
-	// to read it.
+	// Pass logs the sender in at another node within the next two minutes. It is "" if the nodes share no key.
 	Pass string `json:"pass,omitempty"`
 }
 
-// login is what is sealed.
+// login is the content of a sealed cookie or pass.
 type login struct {
 	Token string `json:"token"`
 	Until int64  `json:"until"` // Unix seconds
 }
 
-// logins are those of the console's page.
+// logins manages the console's logins.
 type logins struct {
 	door   *door
 	sealer Sealer       // may be nil
 	secret trust.Secret // encrypts where there is no sealer
 }
 
-// seal encrypts a token. own permits the key that other nodes don't have.
+// seal encrypts a token. own allows falling back to this node's private key.
 func (l *logins) seal(place, token string, life time.Duration, own bool) string {
 	plain, _ := json.Marshal(login{token, time.Now().Add(life).Unix()}) // plain fields
 	if l.sealer != nil {
@@ -72,7 +71,7 @@ func (l *logins) seal(place, token string, life time.Duration, own bool) string 
 	return base64.RawURLEncoding.EncodeToString(l.secret.Seal("login", place, plain))
 }
 
-// unseal returns the token in what seal made, "" if that is over or isn't good.
+// unseal returns the token that seal encrypted, or "" if text is invalid or has expired.
 func (l *logins) unseal(place, text string) string {
 	box, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
@@ -100,7 +99,7 @@ func cookieName(r *http.Request) string {
 	return "botnode_" + port
 }
 
-// byCookie has a request of the console's page carry the token that it is logged in with.
+// byCookie turns the console's login cookie into an Authorization header.
 func (l *logins) byCookie(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, err := r.Cookie(cookieName(r))

@@ -19,10 +19,10 @@ type Status struct {
 	Quorum       Quorum    `json:"quorum"`
 	Stale        bool      `json:"stale"`
 	Insecure     bool      `json:"insecure"`
-	// Rules is the number that selects the effects of commands, in force on all nodes.
+	// Rules is the version of the commands' effects that is in force on all nodes.
 	Rules uint64 `json:"rules"`
-	// StateHash is what a majority of the voters agreed that the state was, at the
-	// newest entry at which they compared.
+	// StateHash is the state's digest that a majority of the voters agreed on, at the latest entry
+	// where they compared.
 	StateHash Digest  `json:"state_hash"`
 	Nodes     []Node  `json:"nodes"`
 	Bots      []Bot   `json:"bots"`
@@ -65,7 +65,7 @@ type Node struct {
 	EventsPerS    float64 `json:"events_per_s"`
 	MemoryBytes   uint64  `json:"memory_bytes"`
 	Fresh         bool    `json:"fresh"`
-	// CatchingUp: its process is up, and the cluster doesn't count on it yet.
+	// CatchingUp is set if the node's process is up but the cluster doesn't count on it yet.
 	CatchingUp bool   `json:"catching_up,omitempty"`
 	Weight     int    `json:"weight"`     // share of the shards
 	MaxShards  int    `json:"max_shards"` // 0 for no bound
@@ -78,7 +78,7 @@ type Bot struct {
 	Name          string         `json:"name"`
 	Guilds        int            `json:"guilds"`
 	Layout        int            `json:"layout"`               // the shard count in force
-	GrowingTo     int            `json:"growing_to,omitempty"` // the one that the bot is getting
+	GrowingTo     int            `json:"growing_to,omitempty"` // the target shard count while resharding
 	Grown         int            `json:"grown,omitempty"`      // how many of those shards have their guilds
 	Manual        bool           `json:"manual"`               // shards are connected by hand
 	Placement     string         `json:"placement"`
@@ -92,20 +92,18 @@ type Bot struct {
 	Gaps          uint64         `json:"gaps"`
 	LastPos       uint64         `json:"last_pos"`
 	RESTPerS      float64        `json:"rest_per_s"`
-	// RESTInvalid is the invalid requests of the last ten minutes, of all nodes, as
-	// the node that answers knows them.
+	// RESTInvalid counts all nodes' invalid requests in the last ten minutes, as known to the answering node.
 	RESTInvalid int `json:"rest_invalid"`
-	// OldIntents counts the sessions that have other intents than the
-	// configuration and wait for their turn to be replaced.
+	// OldIntents counts the sessions whose intents differ from the configuration and that are waiting to be replaced.
 	OldIntents int `json:"old_intents,omitempty"`
 	// Fullest is how many guilds the fullest shard has.
 	Fullest int `json:"fullest,omitempty"`
-	// RefusedSession is why Discord takes no session that is to succeed a shard's; "" if none
-	// was refused.
+	// RefusedSession is why Discord rejected a session that was to succeed a shard's current one;
+	// "" if none was rejected.
 	RefusedSession string `json:"refused_session,omitempty"`
 	// Backlog is what waits for the bot's handlers.
 	Backlog Backlog `json:"backlog"`
-	// Timers is what is to run at its time.
+	// Timers sums up the bot's pending timers.
 	Timers BotTimers `json:"timers"`
 }
 
@@ -113,8 +111,8 @@ type Bot struct {
 type BotTimers struct {
 	Waiting int   `json:"waiting"`
 	NextMS  int64 `json:"next_ms,omitempty"` // when the next one is due, Unix milliseconds
-	// Stuck are the functions of timers that have been due for more than a minute, and which
-	// no program of a node with shards has.
+	// Stuck lists the functions whose timers are more than a minute overdue and that no node with
+	// shards has in its program.
 	Stuck []string `json:"stuck,omitempty"`
 }
 
@@ -122,12 +120,11 @@ type BotTimers struct {
 type Backlog struct {
 	Bytes     int64 `json:"bytes"`
 	DeadBytes int64 `json:"dead_bytes"` // the dead letters' part of Bytes
-	Bound     int64 `json:"bound"`      // of Bytes, by --max-backlog; 0 for none
-	// Paused: the bound was reached, and nothing is read from Discord until Bytes is
-	// three quarters of it.
+	Bound     int64 `json:"bound"`      // limit on Bytes, from --max-backlog; 0 for none
+	// Paused is set once Bound is reached. Nothing is read from Discord until Bytes falls to three quarters of Bound.
 	Paused bool `json:"paused"`
-	// Handler is the one with the most events, "" for none: Pending that it has not
-	// finished and DeadLetters that it gave up.
+	// Handler is the handler with the most events, or "". Pending counts its unfinished events, and
+	// DeadLetters those that it gave up.
 	Handler     string `json:"handler"`
 	Pending     int    `json:"pending"`
 	DeadLetters int    `json:"dead_letters"`
@@ -154,12 +151,11 @@ type Shard struct {
 	Unacked      int       `json:"unacked"`
 	Pin          string    `json:"pin"` // node that an operator wants it on, "" for none
 	LastTakeover *Takeover `json:"last_takeover"`
-	// Paused: the shard isn't read, since the bot's backlog is full.
+	// Paused is set while the shard isn't read because the bot's backlog is full.
 	Paused bool `json:"paused,omitempty"`
-	// NextTryMS is when the shard is tried next, in milliseconds from now, if it isn't
-	// connected and has to wait.
+	// NextTryMS is the time in milliseconds until the next connection attempt, if the shard is waiting to reconnect.
 	NextTryMS int64 `json:"next_try_ms,omitempty"`
-	// Succeeding: a new session is to take over from the shard's, which goes on until then.
+	// Succeeding is set while a new session prepares to take over; the current one runs until then.
 	Succeeding bool `json:"succeeding,omitempty"`
 	// Lacks are the kinds of events that the shard doesn't get any more though others do.
 	Lacks []string `json:"lacks,omitempty"`
@@ -174,8 +170,7 @@ type Takeover struct {
 	At       time.Time `json:"at"`
 }
 
-// Digest is the answer to GET /v1/digest: at the same index the same digest on
-// every node.
+// Digest is the answer to GET /v1/digest. All nodes have the same digest at the same index.
 type Digest struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	Digest       string `json:"digest"`

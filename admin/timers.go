@@ -13,22 +13,22 @@ import (
 	"github.com/botnode/botnode/internal/nearest"
 )
 
-// MaxTimerPage is how many timers are listed at a time: of a million each takes microseconds,
-// for which the state waits. Fewer are if their values are large, by MaxKVPageBytes.
+// MaxTimerPage is the most timers on a page. With a million timers, listing each one blocks the
+// state for microseconds. A page also ends once its values reach MaxKVPageBytes.
 const MaxTimerPage = 1000
 
-// totalHeader says how many there are of what a page shows a part.
+// totalHeader has the number of items on all pages of a list.
 const totalHeader = "Botnode-Total"
 
 // Timer is a function that is to run at a time, and has not begun.
 type Timer struct {
 	Bot      string `json:"bot"`
 	Function string `json:"function"`
-	Key      string `json:"key"` // tells it from the function's others
+	Key      string `json:"key"` // unique among the function's timers
 	DueMS    int64  `json:"due_ms"`
 	Guild    string `json:"guild_id,omitempty"`
 	Channel  string `json:"channel_id,omitempty"`
-	// Value is what the function is given; a text where that isn't JSON.
+	// Value is the function's argument, as a JSON string if it isn't valid JSON.
 	Value json.RawMessage `json:"value"`
 }
 
@@ -49,7 +49,7 @@ func timerOf(bot string, t fsm.Timer) Timer {
 	return out
 }
 
-// timerCursor names the timer at which a list goes on.
+// timerCursor returns the cursor of a page that begins with t.
 func timerCursor(t fsm.Timer) string {
 	return toCursor(strconv.FormatInt(t.Due, 10) + "/" + t.Function + "/" + t.ID)
 }
@@ -66,9 +66,8 @@ func fromTimerCursor(text string) (t fsm.Timer, err error) {
 	return t, nil
 }
 
-// listTimers lists timers in the order of their time, with ?function= only those of one. Where
-// the list goes on is in the header Botnode-Cursor, to be given back as ?cursor=, and how many
-// there are in all is in Botnode-Total.
+// listTimers lists timers by due time; ?function= filters by function. The header Botnode-Cursor
+// has the ?cursor= of the next page, and Botnode-Total the number of timers on all pages.
 func listTimers(q *request) error {
 	limit, err := q.limit(MaxTimerPage)
 	if err != nil {
@@ -102,11 +101,11 @@ func listTimers(q *request) error {
 type timerPage struct {
 	bot    string
 	timers []fsm.Timer
-	next   string // cursor of the timer at which the list goes on, "" at its end
+	next   string // cursor of the next page, "" after the last
 	total  int
 }
 
-// readTimers reads a page. Values are immutable, so they are encoded after the state was let go.
+// readTimers reads a page. Values are immutable, so they can be encoded after the state's lock is released.
 func (q *request) readTimers(function string, from fsm.Timer, limit int) (p timerPage, err error) {
 	size := 0
 	err = q.view(func(b *fsm.Bot) {
@@ -124,7 +123,7 @@ func (q *request) readTimers(function string, from fsm.Timer, limit int) (p time
 	return p, err
 }
 
-// checkFunction refuses the name of a function that no program has and no timer waits for.
+// checkFunction rejects a function name that is in no program and in no pending timer.
 func checkFunction(st *fsm.State, bot, function string) error {
 	b := st.Bot(bot)
 	if b == nil {
@@ -168,8 +167,8 @@ func getTimer(q *request) error {
 	return q.json(timerOf(bot, t))
 }
 
-// runTimer has a timer fire now. It is set anew, to a time that is now: so it fires with the
-// command, or not at all if it has fired before.
+// runTimer fires a timer now by resetting its due time to now. The timer then fires with that
+// command, or not again if it has already fired.
 func runTimer(q *request) error {
 	return q.changeTimer(func(st *fsm.State, bot string, t fsm.Timer) (ch fsm.KVChange, err error) {
 		if !st.HasFunction(st.Bot(bot), t.Function) {
@@ -184,7 +183,7 @@ func cancelTimer(q *request) error {
 	return q.changeTimer(func(*fsm.State, string, fsm.Timer) (fsm.KVChange, error) { return fsm.KVChange{Delete: true}, nil })
 }
 
-// changeTimer changes the item of the timer that the request names, as it is by then.
+// changeTimer changes the store's item of the requested timer, based on the item's latest version.
 func (q *request) changeTimer(change func(*fsm.State, string, fsm.Timer) (fsm.KVChange, error)) error {
 	bot, err := q.bot()
 	if err != nil {

@@ -15,18 +15,18 @@ type JoinToken struct {
 	ID        string `json:"id"`
 	ExpiresMS int64  `json:"expires_ms"` // Unix milliseconds
 	Used      uint64 `json:"used"`       // nodes that were admitted with it
-	// Outdated is set for one that was made before the cluster's keys were rotated:
-	// it names the authority of then, and a machine that has it trusts no other.
+	// Outdated is set if the token predates a rotation of the cluster's keys. It names the old
+	// authority, and a machine that uses it trusts no other.
 	Outdated bool `json:"outdated,omitempty"`
-	// Token is the token itself. Only the answer that makes it has it.
+	// Token is the secret itself. Only the response that creates it includes it.
 	Token string `json:"token,omitempty"`
 }
 
-// TLS is what the cluster's nodes prove themselves with.
+// TLS describes the certificates that authenticate the cluster's nodes.
 type TLS struct {
 	Enabled bool   `json:"enabled"`
-	Epoch   uint64 `json:"epoch"` // of the keys in use
-	// Next is the epoch of the keys that a rotation brings, 0 while there is none.
+	Epoch   uint64 `json:"epoch"` // epoch of the keys in use
+	// Next is the epoch of the new keys during a rotation, else 0.
 	Next        uint64         `json:"next"`
 	Authorities []TLSAuthority `json:"authorities"`
 	Members     []TLSMember    `json:"members"`
@@ -49,16 +49,15 @@ type TLSMember struct {
 	Behind bool `json:"behind,omitempty"`
 }
 
-// The life of a join token.
+// The default and the maximum lifetime of a join token.
 const (
 	DefaultJoinTokenLife = time.Hour
 	MaxJoinTokenLife     = 30 * 24 * time.Hour
 )
 
-// Secrets are what the nodes prove themselves with, and encrypt with.
+// Secrets manages the nodes' credentials and encryption keys.
 type Secrets interface {
-	// CreateJoinToken makes a join token that holds for a while. The cluster keeps its
-	// hash alone.
+	// CreateJoinToken creates a join token with the given lifetime. The cluster keeps only its hash.
 	CreateJoinToken(ctx context.Context, life time.Duration) (JoinToken, error)
 	// TLS shows the nodes' certificates.
 	TLS() TLS
@@ -72,7 +71,7 @@ type joinTokenRequest struct {
 	TTLSeconds int64 `json:"ttl_s"`
 }
 
-// secretRoutes deal with what the nodes prove themselves with.
+// secretRoutes manage the nodes' credentials and encryption keys.
 type secretRoutes struct{ Secrets }
 
 func (r secretRoutes) createJoinToken(q *request) error {
@@ -106,7 +105,7 @@ func listJoinTokens(q *request) error {
 	return q.json(out)
 }
 
-// JoinTokenOf describes a join token where the authority in use is that of an epoch.
+// JoinTokenOf describes a join token. inUse is the epoch of the current authority.
 func JoinTokenOf(t fsm.JoinToken, inUse uint64) JoinToken {
 	return JoinToken{ID: t.ID, ExpiresMS: t.Expires, Used: t.Used, Outdated: trust.JoinTokenEpoch(t.ID) < inUse}
 }
@@ -144,12 +143,12 @@ func (c *Client) JoinTokens(ctx context.Context) (out []JoinToken, err error) {
 	return out, c.get(ctx, "/join-tokens", nil, &out)
 }
 
-// CreateJoinToken makes a join token and returns it; it is shown this once.
+// CreateJoinToken makes a join token and returns it; it is shown only once.
 func (c *Client) CreateJoinToken(ctx context.Context, life time.Duration) (out JoinToken, err error) {
 	return out, c.create(ctx, "/join-tokens", joinTokenRequest{TTLSeconds: int64(life / time.Second)}, &out)
 }
 
-// RevokeJoinToken makes a join token worthless. Nodes that joined with it stay.
+// RevokeJoinToken invalidates a join token. Nodes that joined with it stay.
 func (c *Client) RevokeJoinToken(ctx context.Context, id string) error {
 	return c.command(ctx, http.MethodDelete, "/join-tokens/"+segment(id), nil)
 }

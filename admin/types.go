@@ -30,7 +30,7 @@ type CacheStats struct {
 	Count   int    `json:"count"`
 	Bytes   int64  `json:"bytes"`
 	Evicted uint64 `json:"evicted"`
-	// Sweeping: the policy has changed, and not all objects follow it yet.
+	// Sweeping is set while a changed policy hasn't been applied to all objects yet.
 	Sweeping bool `json:"sweeping,omitempty"`
 }
 

@@ -1,6 +1,5 @@
-// Package console is the page that each node shows at its admin API: plain HTML, CSS and
-// JavaScript modules, embedded as they are written. It has no data: the page asks the API,
-// so whoever may load it sees no more than the API tells him.
+// Package console is the page that each node shows at its admin API: plain HTML, CSS and JavaScript modules, embedded
+// as they are written. The files hold no data: the page queries the API, so a visitor sees only what the API allows.
 package console
 
 import (
@@ -17,19 +16,19 @@ import (
 //go:embed page
 var files embed.FS
 
-// policy lets the page run its own modules and speak to its own node, and nothing else. What
-// a user has written can't become markup either: browsers that know trusted types refuse it.
+// policy lets the page run its own modules and call its own node, and nothing else. User input
+// can't become markup either: browsers that support Trusted Types reject that.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; worker-src 'self'; " +
 	"manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types doors"
 
-// doors is the policy of the worker that looks for another node when the page's own has
-// died: it may ask any address whether somebody is there. It sees nothing of the page.
+// doors is the policy of the worker that looks for another node when the page's node has died: it
+// may probe any address. The worker has no access to the page.
 const (
 	doorsFile = "doors.js"
 	doors     = "default-src 'none'; connect-src http: https:"
 )
 
-// types are those that a machine may know by another name, or not at all.
+// types pins the MIME types that a machine's own table may lack or name differently.
 var types = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".html": "text/html; charset=utf-8", ".svg": "image/svg+xml"}
 
 // Handler serves the page at / and its parts below /console/.
@@ -59,7 +58,7 @@ func serve(w http.ResponseWriter, r *http.Request, name string) {
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	// After an upgrade a browser must not go on with an old part beside new ones.
+	// After an upgrade a browser must not mix cached old files with new ones.
 	h.Set("Cache-Control", "no-cache")
 	sum := sha256.Sum256(body)
 	h.Set("ETag", `"`+base64.RawURLEncoding.EncodeToString(sum[:12])+`"`)

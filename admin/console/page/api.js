@@ -1,6 +1,6 @@
-// What the page asks of its node.
+// Requests from the page to its node.
 
-// Refused is an answer of the API that says no.
+// Refused is an error response of the API.
 export class Refused extends Error {
   constructor(status, e) {
     super(e?.message ?? `the node answers ${status}`)
@@ -11,7 +11,7 @@ export class Refused extends Error {
 export const session = { right: 'read', token: false, pass: '' }
 
 const rights = ['read', 'operator', 'admin']
-// may says whether the reader's token allows what takes a right.
+// may reports whether the user's token covers a right.
 export const may = (right) => rights.indexOf(session.right) >= rights.indexOf(right)
 
 // request returns the answer's object and its headers.
@@ -36,7 +36,7 @@ export async function loadSession() {
   Object.assign(session, { pass: '' }, await get('/session', 4000))
 }
 
-// path puts a path together: parts that come from data are escaped.
+// path is a template tag that escapes the values in a path.
 export function path(strings, ...values) {
   return strings.reduce((all, s, i) => all + encodeURIComponent(values[i - 1]) + s)
 }

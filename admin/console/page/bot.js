@@ -1,4 +1,4 @@
-// The view for whoever writes the bot.
+// The view for the bot's author.
 import { h } from './dom.js'
 import { clock, full, ms, number, rate } from './text.js'
 import { letters } from './letters.js'

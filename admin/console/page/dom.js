@@ -1,5 +1,5 @@
-// A page is described anew each second, and only what has changed of it is changed in the
-// document: so focus, selection and open details stay. Text is always text, never markup.
+// The page is rebuilt every second, and only the differences are applied to the document, which
+// preserves focus, selection and open details. Text is never parsed as markup.
 
 const drawn = new Set(['svg', 'path', 'line', 'text', 'title', 'g'])
 
@@ -20,7 +20,7 @@ const nodes = (children) => children.flat(Infinity).filter((c) => c != null && c
 
 const handlers = ['onclick', 'onsubmit', 'oninput', 'onchange', 'onkeydown']
 
-// show makes an element have these children.
+// show updates an element's children to match the given ones.
 export function show(parent, ...children) {
   const keyed = new Map([...parent.childNodes].filter((n) => n.key != null).map((n) => [n.key, n]))
   let old = parent.firstChild
@@ -67,7 +67,7 @@ export function dialog(...children) {
   return box
 }
 
-// ask wants a yes before something that can't be taken back.
+// ask asks for confirmation before an irreversible action.
 export function ask(question, detail, yes) {
   return new Promise((answer) => {
     const box = dialog(
@@ -80,7 +80,7 @@ export function ask(question, detail, yes) {
 }
 
 let quiet
-// say tells the outcome of what the reader did.
+// say shows the outcome of the user's action.
 export function say(text, bad) {
   const el = document.getElementById('said')
   el.className = bad ? 'bad shown' : 'shown'

@@ -1,5 +1,5 @@
-// Finds out behind which of some addresses a node answers. It learns no more than that: the
-// answers themselves are closed to it.
+// Finds the first of the given addresses at which a node responds. The responses themselves are
+// opaque to this worker.
 onmessage = async ({ data: doors }) => {
   const tries = doors.map(async (door) => {
     await fetch(`${door.url}/livez`, { mode: 'no-cors', credentials: 'omit', cache: 'no-store', signal: AbortSignal.timeout(2000) })

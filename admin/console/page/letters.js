@@ -12,7 +12,7 @@ async function load(b) {
   try {
     shown.list = b.dead_letters ? await get(path`/dead-letters?limit=50&bot=${b.name}`) : []
   } catch {
-    shown.count = -1 // at the next look
+    shown.count = -1 // retry at the next poll
   }
 }
 

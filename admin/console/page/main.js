@@ -1,4 +1,4 @@
-// The page: it asks its node each second, and draws what it hears.
+// The page polls its node every second and draws the result.
 import { h, say, show } from './dom.js'
 import { get, loadSession, request, session } from './api.js'
 import { bot } from './bot.js'
@@ -13,9 +13,9 @@ const top = document.getElementById('top')
 const main = document.getElementById('main')
 
 let seen = null // the newest overview
-let lost = null // since when the node doesn't answer, and what was done about it
-let chosen = '' // bot
-let from = '' // the node whose page this was before
+let lost = null // when the node stopped responding, and whether another was searched for
+let chosen = '' // the selected bot
+let from = '' // the node whose console redirected here
 let timer
 
 const view = () => (views[location.hash.slice(1)] ? location.hash.slice(1) : 'now')
@@ -76,7 +76,7 @@ const overview = () => get('/overview', 4000)
 
 async function poll(answer) {
   clearTimeout(timer)
-  if (document.hidden) return // visibilitychange goes on
+  if (document.hidden) return // visibilitychange resumes polling
   try {
     seen = await (answer ?? overview())
     lost = null
@@ -117,12 +117,12 @@ async function logout() {
   begin()
 }
 
-// begin finds out who looks, and starts.
+// begin loads the user's session and starts polling.
 async function begin() {
   clearTimeout(timer)
-  // Both at once, as the document has asked for them: what it got before a login is used up so.
+  // Request both at once, as the document preloads them. This also consumes responses preloaded before a login.
   const first = overview()
-  first.catch(() => {}) // poll looks at it, unless a login is wanted
+  first.catch(() => {}) // poll handles the error, unless a login is required
   try {
     await loadSession()
   } catch (e) {
@@ -135,10 +135,10 @@ const said = came()
 from = said.from ?? ''
 addEventListener('hashchange', draw)
 document.addEventListener('visibilitychange', () => poll())
-// The pass to another node holds for two minutes.
+// The pass to another node expires after two minutes.
 setInterval(() => session.token && !document.hidden && !lost && loadSession().catch(() => {}), 60000)
 if (said.pass) {
-  // What the document has asked for was refused, without the login, and is used up here.
+  // The document's preloads were rejected for lack of a login; consume them here.
   await Promise.allSettled([request('POST', '/session', { pass: said.pass }), get('/session'), overview()])
 }
 begin()

@@ -1,8 +1,7 @@
-// Where to go on when the page's node has died.
+// Switches to another node's console when the page's node has died.
 import { session } from './api.js'
 
-// A worker may ask other nodes whether they are there, which the page itself may not. It is
-// loaded while the node lives.
+// The worker may probe other nodes, which the page's own policy forbids. It is loaded now, while the node is alive.
 const policy = window.trustedTypes?.createPolicy('doors', { createScriptURL: (url) => (url === '/console/doors.js' ? url : '') })
 const url = '/console/doors.js'
 const worker = new Worker(policy ? policy.createScriptURL(url) : url)
@@ -21,15 +20,15 @@ export function doors(st) {
     .sort((a, b) => b.alive - a.alive)
     .map((n) => {
       let [host, port] = split(n.http_addr)
-      // A node that listens everywhere is where other nodes reach it.
+      // For a wildcard address, use the host at which other nodes reach the node.
       if (anywhere(host)) host = split(n.cluster_addr)[0]
-      // Whoever came by another name of this machine stays with it.
+      // Keep the loopback name that the user came by.
       if (loopback(host) && loopback(location.hostname)) host = location.hostname
       return { id: n.id, url: `${location.protocol}//${host}:${port}` }
     })
 }
 
-// find returns the first door behind which somebody answers, or null.
+// find returns the first door at which a node responds, or null.
 export function find(list) {
   return new Promise((answer) => {
     worker.onmessage = (e) => answer(e.data)
@@ -44,7 +43,7 @@ export function go(door, view, from) {
   location.replace(`${door.url}/#${view}?${query}`)
 }
 
-// came returns what another node's page has left in the address, and takes it out.
+// came returns the parameters that another node's page put in the URL, and removes them.
 export function came() {
   const [view, query] = location.hash.slice(1).split('?')
   const said = Object.fromEntries(new URLSearchParams(query))

@@ -1,11 +1,11 @@
-// The view for whoever runs the cluster: what is wrong, who does what, what happened.
+// The view for the cluster's operator: what is wrong, who does what, what happened.
 import { ask, h, say } from './dom.js'
 import { may, path, request } from './api.js'
 import { bytes, number, plural, rate, since } from './text.js'
 import { cells, legend } from './shards.js'
 import { timeline } from './timeline.js'
 
-// act sends an order and says what came of it.
+// act sends a command and shows its outcome.
 export async function act(method, to, body, done) {
   try {
     await request(method, to, body)
@@ -20,7 +20,7 @@ export async function act(method, to, body, done) {
 export async function copy(text) {
   try {
     await navigator.clipboard.writeText(text)
-  } catch { // over plain HTTP there is no clipboard but this one
+  } catch { // plain HTTP has no clipboard API
     const area = document.createElement('textarea')
     area.value = text
     document.body.append(area)
@@ -35,17 +35,17 @@ export const command = (text) =>
   h('span', { class: 'command' }, h('code', {}, text),
     h('button', { class: 'copy', title: 'Copy the command', 'aria-label': `Copy ${text}`, onclick: () => copy(text) }, 'Copy'))
 
-// hint shows the commands in a hint so that they can be copied. One that begins with the
-// program's name is a command as a whole.
+// hint renders the commands in a hint with a copy button. A hint that begins with the program's
+// name is one command as a whole.
 export function hint(text) {
   if (/^botnode [^,;:()]*$/.test(text)) return command(text)
   return text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? (/^botnode (?!join$)/.test(part) ? command(part) : h('code', {}, part)) : part))
 }
 
-// look leads to the view with more about a problem, which takes no right.
+// look opens the view with a problem's details; it requires no right.
 const look = () => ['Show them', () => (location.hash = 'bot')]
 
-// cures are the problems that a button can end: nothing is lost by them.
+// cures are the problems that a button can fix without losing anything.
 const cures = {
   node_draining: (p, st) => {
     const node = st.nodes.find((n) => n.draining && p.message.startsWith(`node ${n.id} `))

@@ -1,10 +1,10 @@
-// Shards as cells: a few are large and have their number, hundreds are small.
+// Shards as cells: large and numbered if there are few, small if there are hundreds.
 import { ask, dialog, h } from './dom.js'
 import { may, path } from './api.js'
 import { act } from './now.js'
 import { full, ms, number } from './text.js'
 
-// kinds sorts a shard's states into those that look different.
+// kinds maps a shard's state to its look.
 const kinds = { ready: 'ready', manual: 'manual', unassigned: 'none', refused: 'none' }
 const kind = (s) => (s.paused ? 'way' : kinds[s.state] ?? 'way')
 

@@ -23,7 +23,7 @@ async function load(bot, prefix, cursor = '') {
 
 let redraw = () => {}
 
-// text shows a value as it is read best.
+// text returns a value in its most readable form.
 function text(item) {
   if (!item.base64) return JSON.stringify(item.value, null, 2)
   const raw = Uint8Array.from(atob(item.value), (c) => c.charCodeAt(0))

@@ -9,7 +9,7 @@ const gaps = {
 
 const name = (text) => h('b', {}, text)
 
-// sentences say what a happening of each kind is.
+// sentences describe each kind of happening.
 const sentences = {
   started: (x) => [name(x.node), ' started', x.version && `, version ${x.version}`],
   died: (x) => [name(x.node), ' died'],
@@ -28,7 +28,7 @@ const capital = (parts) => {
   return list
 }
 
-// Lines of handlers are among the bot's errors.
+// Handlers' warnings are shown among the bot's errors instead.
 const ofHandler = (x) => x.kind === 'warning' && x.handler
 
 export function timeline(list) {

@@ -6,8 +6,8 @@ import { full, plural, since } from './text.js'
 const page = 50
 const shown = { bot: '', state: '', list: [] }
 
-// load reads the next timers when their number or the first one has changed, and every ten
-// seconds, since others may have.
+// load reads the next timers when their number or the first one has changed, and every ten seconds,
+// since later timers may have changed.
 async function load(b) {
   const state = `${b.timers.waiting} ${b.timers.next_ms} ${Math.floor(Date.now() / 10000)}`
   if (shown.bot === b.name && shown.state === state) return
@@ -15,7 +15,7 @@ async function load(b) {
   try {
     shown.list = b.timers.waiting ? (await request('GET', path`/timers?limit=${page}&bot=${b.name}`)).value : []
   } catch {
-    shown.state = '' // at the next look
+    shown.state = '' // retry at the next poll
   }
 }
 
