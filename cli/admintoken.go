@@ -40,8 +40,7 @@ func (a secretCommands) adminTokens() *cobra.Command {
 	return group("admin-token", "Tokens for the admin API: who may do what", []string{"admin-tokens"}, a.createAdminToken(), list, revoke)
 }
 
-// createAdminToken prints the token alone on standard output, so that a script can
-// take it, and what a person should know on standard error.
+// createAdminToken prints only the token on standard output, for scripts. Notes go to standard error.
 func (a secretCommands) createAdminToken() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create NAME", Short: "Make an admin token and print it, this once", Args: exactly("NAME"),
@@ -54,7 +53,7 @@ func (a secretCommands) createAdminToken() *cobra.Command {
 	}
 	name := c.Flags().String("right", "", "the token's `RIGHT`: read, operator or admin")
 	life := c.Flags().Duration("ttl", 0, "how long the token holds (default: until it is revoked)")
-	_ = c.RegisterFlagCompletionFunc("right", cobra.FixedCompletions([]string{"read", "operator", "admin"}, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	_ = c.RegisterFlagCompletionFunc("right", cobra.FixedCompletions([]string{"read", "operator", "admin"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
 		right, ok := fsm.ParseAdminRight(*name)
 		if !ok {

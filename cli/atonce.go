@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 )
 
-// atOnce is how many commands are sent at a time where there are many: each is an entry
-// of the log, and those that come together share one.
+// atOnce is how many commands of a bulk operation are in flight at a time. Each needs an entry of
+// the log, and concurrent commands share one.
 const atOnce = 32
 
-// eachOf sends a command for each item of a list, and returns how many did something. It
-// stops at the first error; what is done by then stays done.
+// eachOf sends a command for each item and returns how many had an effect. It stops at the first
+// error, and undoes nothing.
 func eachOf[T any](ctx context.Context, items []T, send func(context.Context, T) (did bool, err error)) (int, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

@@ -19,7 +19,7 @@ const keyFileUsage = "`FILE` with the backup key of the cluster that made the fi
 // maxKeyFile bounds a file of keys or certificates, in bytes.
 const maxKeyFile = 1 << 20
 
-// readBackupKeys reads backup keys, one a line; nil for no file.
+// readBackupKeys reads backup keys, one per line. It returns nil if path is "".
 func readBackupKeys(path string) (backupfile.Unseal, error) {
 	if path == "" {
 		return nil, nil
@@ -46,11 +46,11 @@ func readBackupKeys(path string) (backupfile.Unseal, error) {
 	return unsealWithAny(keys), nil
 }
 
-// firstChunk is more than an encrypted stream needs to show whether a key fits.
+// firstChunk is enough of an encrypted stream to test whether a key fits.
 const firstChunk = 128 << 10
 
-// unsealWithAny decrypts with the key that fits. Two clusters count their epochs alike, so
-// a file may have several keys of one.
+// unsealWithAny decrypts with the key that fits. Different clusters use the same epoch numbers, so
+// a file may have several keys for one epoch.
 func unsealWithAny(keys []trust.BackupKey) backupfile.Unseal {
 	return func(keyID string, from io.Reader, header []byte) (io.Reader, error) {
 		in := bufio.NewReaderSize(from, firstChunk)
@@ -62,7 +62,7 @@ func unsealWithAny(keys []trust.BackupKey) backupfile.Unseal {
 		for _, k := range keys {
 			r, err := trust.NewReader(bytes.NewReader(begins), only(k), header)
 			if err != nil {
-				continue // of another epoch
+				continue // the key is for another epoch
 			}
 			best = k
 			if _, err := r.Read(make([]byte, 1)); err == nil || errors.Is(err, io.EOF) {
@@ -73,13 +73,13 @@ func unsealWithAny(keys []trust.BackupKey) backupfile.Unseal {
 	}
 }
 
-// only has one key.
+// only returns a key lookup that knows just k.
 func only(k trust.BackupKey) func(epoch uint64) (trust.BackupKey, bool) {
 	return func(epoch uint64) (trust.BackupKey, bool) { return k, k.Epoch == epoch }
 }
 
-// withKey returns the lines of a file of backup keys, with one more if it isn't there: old
-// backups need the old keys.
+// withKey returns the contents of a file of backup keys, with key added if it is missing. The old
+// keys stay, because old backups need them.
 func withKey(path, key string) (string, error) {
 	old, err := textfile.Read(path, maxKeyFile)
 	if errors.Is(err, fs.ErrNotExist) {

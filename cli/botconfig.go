@@ -24,18 +24,18 @@ import (
 type botKey struct {
 	name  string
 	usage string
-	// set puts the value into a configuration; nil for keys of this node alone.
+	// set puts the value into a configuration. It is nil for keys that are local to this node or use decode.
 	set func(c botConfig, value string) error
-	// decode reads a structure; for keys whose value isn't plain.
+	// decode reads a structured value.
 	decode func(c *fsm.Config, n ast.Node) error
 	// effect says how a change takes effect while the bot runs.
 	effect string
 }
 
-// botConfig is a bot's configuration that is being made.
+// botConfig is a bot's configuration under construction.
 type botConfig struct {
 	*fsm.Config
-	// needed are the privileged intents that the bot's handlers need: "default" has them.
+	// needed are the privileged intents that the bot's handlers need; "default" includes them.
 	needed discord.Intents
 }
 
@@ -63,11 +63,11 @@ var botKeyTable = []botKey{
 		decode: decodeCaches, effect: "at once for what comes; what is cached follows in steps (`botnode cache stats`)"},
 }
 
-// effectAtOnce is the effect of what is read whenever it is needed.
+// effectAtOnce is the effect of a key that is read on every use.
 const effectAtOnce = "at once"
 
-// appKey is the author's own settings, for all bots or for one: whatever the
-// author's program makes of it.
+// appKey is the section with the author's own settings, for all bots or for one. Only the author's
+// program interprets it.
 const appKey = "app"
 
 func botKeys() []string {
@@ -135,7 +135,7 @@ func setShards(c botConfig, v string) error {
 		if err != nil || total < 1 || total > fsm.MaxShards {
 			return fmt.Errorf("%q: a bot has 1 to %d shards", v, fsm.MaxShards)
 		}
-		lo, _ := strconv.Atoi(m[1]) // "" is 0, what is too long fails below
+		lo, _ := strconv.Atoi(m[1]) // "" gives 0; a number that overflows fails below
 		hi, _ := strconv.Atoi(m[2])
 		if m[1] != "" && (lo > hi || hi >= total) {
 			return fmt.Errorf("%q: a range lies in 0 to N-1", v)
@@ -201,7 +201,7 @@ func setJournal(c botConfig, v string) error {
 	return nil
 }
 
-// presence is what a file may say of one. The rest of an activity is taken as it is.
+// presence has the fields that a file may set. Other fields of an activity pass through unchanged.
 type presence struct {
 	Since      *int64     `json:"since"`
 	Activities []activity `json:"activities"`

@@ -57,7 +57,7 @@ func kindNames() (names []string) {
 	return names
 }
 
-// unknownWord is the error of a word that is none of the known ones.
+// unknownWord returns the error for an unknown word, with a suggestion or the list of known words.
 func unknownWord(what, word string, known []string) error {
 	if near := nearest.Of(word, known); near != "" {
 		return fmt.Errorf("unknown %s %q: did you mean %q?", what, word, near)
@@ -121,7 +121,7 @@ func parseBytes(raw json.RawMessage) (n int64, err error) {
 		return n, nil
 	}
 	var text string
-	_ = json.Unmarshal(raw, &text) // what isn't a text doesn't match
+	_ = json.Unmarshal(raw, &text) // a non-string fails the match below
 	m := sizeText.FindStringSubmatch(text)
 	if m == nil {
 		return 0, errors.New("a number of bytes is wanted, as in 1000000 or 64MiB")

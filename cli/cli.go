@@ -18,18 +18,16 @@ import (
 
 // Program is a bot's own code.
 type Program struct {
-	// Name is the bot's name in the cluster. "" is the name of the only bot in the
-	// configuration file, for the only program of a binary, else DefaultBot.
+	// Name is the bot's name in the cluster. If it is "", a binary's only program takes the name of
+	// the only bot in the configuration file; otherwise it is DefaultBot.
 	Name string
-	// Named, if set, is told the name once it is settled, before all else.
+	// Named, if set, is called with the final name, before the other callbacks.
 	Named func(name string)
-	// Settings, if set, is given the author's own settings before the node is
-	// made: the app: section of the configuration file, with the app: of the bot's
-	// section over it. Its error is one of configuration.
+	// Settings, if set, receives the author's own settings before the node is created: the app: section of the
+	// configuration file, overridden by the app: of the bot's section. An error from it is a configuration error.
 	Settings func(app map[string]any) error
-	// Configure, if set, is given what Settings is, as it stands in the file: what a
-	// value means, the program's own types decide. It may wrap an error of YAML, which
-	// knows its line.
+	// Configure, if set, receives the same settings as raw YAML nodes, so that the program's own
+	// types decide what a value means. Its error may wrap a YAML error, which carries the line.
 	Configure func(app []*ast.MappingValueNode) error
 	node.Program
 }
@@ -37,23 +35,23 @@ type Program struct {
 // DefaultBot is the name of the bot where there is only one.
 const DefaultBot = "default"
 
-// Options are what the command line is made of.
+// Options configure the command line.
 type Options struct {
-	Name    string   // of the program, "botnode" by default
-	Version string   // of the program
-	Library string   // the version of botnode that is in it; "" where that is the program's own
+	Name    string   // the program's name, "botnode" by default
+	Version string   // the program's version
+	Library string   // version of the botnode library; "" if it is the program's own version
 	Args    []string // without the program's name
 	Stdin   io.Reader
 	Stdout  io.Writer
 	Stderr  io.Writer
 	// LookupEnv reads the environment; nil is os.LookupEnv.
 	LookupEnv func(string) (string, bool)
-	// Programs are the bots of this program. Without any, it runs one of
-	// Builtins, by --builtin, for each bot of the configuration.
+	// Programs are the bots of this program. If there are none, each configured bot runs the entry
+	// of Builtins that --builtin names.
 	Programs []Program
 	// Builtins are the bots that --builtin names. "none" needs no entry.
 	Builtins map[string]func() Program
-	// Extra are more commands.
+	// Extra are additional commands.
 	Extra []*cobra.Command
 }
 
@@ -105,7 +103,7 @@ func newApp(o Options) *app {
 		o.Stderr = io.Discard
 	}
 	if o.Args == nil {
-		o.Args = []string{} // cobra would take the process's own for nil
+		o.Args = []string{} // with nil, cobra would use os.Args
 	}
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
@@ -174,7 +172,7 @@ func (a *app) command() *cobra.Command {
 	return root
 }
 
-// group is a command that only has others.
+// group returns a command that only has subcommands.
 func group(use, short string, aliases []string, subs ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use: use, Short: short, Aliases: aliases, Args: cobra.ArbitraryArgs,
@@ -201,7 +199,7 @@ func bare(cmd *cobra.Command) error {
 	return cmd.Help()
 }
 
-// exactly wants n arguments, and names what is missing.
+// exactly requires one argument for each name, and lists the names in its error.
 func exactly(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == len(names) {

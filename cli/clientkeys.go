@@ -31,8 +31,7 @@ func (a secretCommands) clientKeys() *cobra.Command {
 	return group("client-key", "Keys for the proxy's clients: bots in any language", []string{"client-keys"}, a.createClientKey(), list, revoke)
 }
 
-// createClientKey prints the key alone on standard output, so that a script can
-// take it, and what a person should know on standard error.
+// createClientKey prints only the key on standard output, for scripts. Notes go to standard error.
 func (a secretCommands) createClientKey() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create NAME", Short: "Make a client key and print it, this once", Args: exactly("NAME"),
@@ -41,7 +40,7 @@ func (a secretCommands) createClientKey() *cobra.Command {
 		Example: "  botnode client-key create web --out web.key\n  botnode client-key create dashboard --rights read",
 	}
 	rights := c.Flags().String("rights", admin.DefaultClientRights.String(), "what the key allows: events, rest, read, with commas between")
-	_ = c.RegisterFlagCompletionFunc("rights", cobra.FixedCompletions([]string{"events,rest", "events,read", "rest", "read", "events"}, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	_ = c.RegisterFlagCompletionFunc("rights", cobra.FixedCompletions([]string{"events,rest", "events,read", "rest", "read", "events"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
 		words := strings.Split(*rights, ",")
 		for i := range words {

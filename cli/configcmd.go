@@ -21,10 +21,10 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// configCommands are those for the configuration of a bot, and for start's file.
+// configCommands manage a bot's configuration and check start's configuration file.
 type configCommands struct {
 	*asker
-	start *starter // checks a file as it reads one
+	start *starter // checks a file exactly as start does
 }
 
 func (a configCommands) command() *cobra.Command {
@@ -63,8 +63,7 @@ func (a configCommands) command() *cobra.Command {
 	return group("config", "The bot's replicated configuration", nil, a.withOut(show), check, diff, apply, set)
 }
 
-// configLine is a key of a bot's section and its value; a kind of the caches is
-// a key of its own.
+// configLine is a key of a bot's section with its value. Each kind of cache has its own key.
 type configLine struct{ key, value string }
 
 func (l configLine) String() string { return l.key + ": " + l.value }
@@ -154,8 +153,8 @@ func (a configCommands) checkFile(path string) error {
 	return nil
 }
 
-// missingFiles says which files that the configuration names aren't here. The node may
-// be meant for another machine, and may not need them any more.
+// missingFiles warns about files that the configuration names and that don't exist here. That is no
+// error: the configuration may be for another machine, or the node may no longer need them.
 func (a configCommands) missingFiles(f *file, fs *pflag.FlagSet) {
 	named := make(map[string]string)
 	for _, d := range flags(scopeStart) {
@@ -165,7 +164,7 @@ func (a configCommands) missingFiles(f *file, fs *pflag.FlagSet) {
 	}
 	for name, section := range f.bots {
 		if e, ok := section["token_file"]; ok {
-			named["bots: "+name+": token_file"], _ = f.words(e) // a value that is none was refused
+			named["bots: "+name+": token_file"], _ = f.words(e) // invalid values were already rejected
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(named)) {
@@ -226,8 +225,7 @@ func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path
 	return now, next, err
 }
 
-// diff prints what a change comes to, and returns the configuration to put in the
-// replicated one's place, nil if they are the same.
+// diff prints the effect of a change and returns the new configuration, or nil if nothing changes.
 func (a configCommands) diff(now admin.BotConfig, change func(*fsm.Config) error) (json.RawMessage, error) {
 	c, err := decodeConfig(now.Config)
 	if err != nil {
@@ -257,7 +255,7 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 		next[l.key] = l.value
 	}
 	var changed []string
-	for _, l := range append(before, after...) { // the keys that go stand where they were
+	for _, l := range append(before, after...) { // removed keys keep their position
 		was, had := old[l.key]
 		is, has := next[l.key]
 		if slices.Contains(changed, l.key) || had && has && was == is {
@@ -282,7 +280,7 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 	return len(changed) > 0
 }
 
-// configure puts a configuration in the place of the one that was read.
+// configure replaces the configuration now by next, unless its revision has changed.
 func (a configCommands) configure(ctx context.Context, client *admin.Client, now admin.BotConfig, next json.RawMessage, err error) error {
 	if err != nil || next == nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/node/backup"
 )
 
-// The ways on from a directory that no node may start on.
+// Hints for a data directory that a node can't start on.
 const (
 	hintDamaged = "move the directory aside, start the node with an empty one and the same --id, and `botnode join` it: the cluster has what it held. " +
 		"If it was the only node: `botnode start --bootstrap` with an empty directory, then `botnode snapshot restore`"
@@ -21,8 +21,7 @@ const (
 	hintRecover = "it goes on where it was cut off"
 )
 
-// unfit explains why a node can't start on its directory, to the log and to whoever
-// typed the command.
+// unfit logs why a node can't start on its data directory, and adds a hint to the error.
 func unfit(log *zap.Logger, err error) error {
 	why := func(code, hint string, is ...error) bool {
 		for _, cause := range is {

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// deadLetterCommands are those for events that were given up.
+// deadLetterCommands manage events that handlers gave up.
 type deadLetterCommands struct{ *asker }
 
 func (a deadLetterCommands) command() *cobra.Command {
@@ -108,17 +108,17 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 	})
 }
 
-// all acts on each dead letter once, in order of their positions, and says
-// how many it were. It stops at the first error; what is done by then stays done.
+// all retries or drops each dead letter once, in order of position, and prints the count. It stops
+// at the first error, and undoes nothing.
 //
-// A dead letter is one for all handlers that gave the event up. So one that others gave
-// up as well isn't dropped for the sake of one of them.
+// All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
+// other handlers gave up too.
 func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handler, done string, retry bool) error {
 	count, kept := 0, 0
 	act := func(ctx context.Context, d admin.DeadLetter) (bool, error) {
 		err := client.DeadLetter(ctx, d.Pos, retry)
 		if errors.Is(err, admin.ErrNotFound) {
-			return false, nil // somebody else was first
+			return false, nil // already retried or dropped by another client
 		}
 		return err == nil, err
 	}

@@ -101,8 +101,8 @@ func (d *doctor) versions(st *admin.Status) {
 	}
 }
 
-// likeOwn returns the URL of another node's API: with TLS where the node that is
-// asked has it. A token isn't tried without TLS because it failed with it.
+// likeOwn returns the URL of another node's API, with TLS if own has it. There is no fallback to
+// plain HTTP, which would expose the token.
 func likeOwn(own, addr string) string {
 	if strings.HasPrefix(own, "https://") {
 		return "https://" + addr

@@ -9,9 +9,9 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// What is worth a finding.
+// Thresholds for findings.
 const (
-	clockApart   = 2 * time.Second // join tokens, schedules and the ages of events go by clocks; certificates bear an hour
+	clockApart   = 2 * time.Second // join tokens, schedules and event ages depend on clocks; certificates tolerate an hour
 	slowSync     = 25 * time.Millisecond
 	littleSpace  = 1 << 30 // bytes
 	lowPercent   = 5

@@ -14,8 +14,7 @@ import (
 // environ reads a variable of the environment.
 type environ func(name string) (value string, ok bool)
 
-// fill sets the flags of scopes that weren't given out of the
-// environment.
+// fill sets the unset flags of the given scopes from the environment.
 func (e environ) fill(fs *pflag.FlagSet, scopes ...scope) error {
 	for _, d := range flags(scopes...) {
 		text, ok := e(d.env())
@@ -29,7 +28,7 @@ func (e environ) fill(fs *pflag.FlagSet, scopes ...scope) error {
 	return nil
 }
 
-// dataDir returns the directory that is meant where none is named.
+// dataDir returns named, or the default data directory if named is "".
 func (e environ) dataDir(named string) string {
 	if named != "" {
 		return named

@@ -44,7 +44,7 @@ func (a eventCommands) command() *cobra.Command {
 				return nil
 			}
 			if next == q.From && err != nil {
-				return err // nothing came at all: it won't get better by itself
+				return err // no progress at all, so retrying won't help
 			}
 			q.From = next
 			select {

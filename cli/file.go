@@ -21,10 +21,10 @@ type file struct {
 	path string
 	keys map[string]entry
 	bots map[string]map[string]entry
-	app  entry // the author's own settings for all bots; no node if there are none
+	app  entry // the author's own settings for all bots; app.node is nil without any
 }
 
-// entry is a value of the file and where it stands.
+// entry is a value of the file with its line.
 type entry struct {
 	node ast.Node
 	line int
@@ -174,8 +174,8 @@ func (f *file) words(e entry) (string, error) {
 	return "", usagef("%s:%d: a plain value is wanted", f.path, e.line)
 }
 
-// settings returns the author's own settings for a bot: the keys of the file's app:
-// section that the bot's own doesn't have, and those of the bot's own.
+// settings returns the author's own settings for a bot: the file's app: section, overridden key by
+// key by the bot's own app: section.
 func (f *file) settings(bot string) ([]*ast.MappingValueNode, error) {
 	var out []*ast.MappingValueNode
 	for _, e := range []entry{f.app, f.bots[bot][appKey]} {
@@ -216,7 +216,7 @@ func (f *file) configure(p Program) error {
 	return nil
 }
 
-// wrong says where in the file an error of YAML is.
+// wrong turns err into a usage error, with its position in the file if it is a YAML error.
 func (f *file) wrong(where string, err error) error {
 	line, why := typed.Where(err)
 	switch {

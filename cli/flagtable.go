@@ -16,7 +16,7 @@ type scope uint8
 
 const (
 	scopeGlobal scope = iota // every command that speaks to a node
-	scopeStart               // start: this node's own
+	scopeStart               // start: settings of this node
 	scopeSeed                // start: seeds of a bot's replicated configuration
 )
 
@@ -24,15 +24,15 @@ const (
 type flagDef struct {
 	scope  scope
 	name   string
-	value  string // what stands for the value in texts; "" for a switch
+	value  string // the value's placeholder in help; "" for a switch
 	def    any    // string, bool, int, time.Duration or []string
 	usage  string
 	noFile bool     // not a key of the file
-	words  []string // completion
+	words  []string // values for shell completion
 }
 
-// flagTable is the one list of flags. The default of a seed is what holds
-// where nothing is given: a bot that exists keeps its replicated configuration.
+// flagTable is the only list of flags. A seed's default applies only to a new bot: an existing bot
+// keeps its replicated configuration.
 var flagTable = []flagDef{
 	{scope: scopeGlobal, name: "http", value: "URL", def: "http://127.0.0.1:7201", usage: "admin API of the node that is spoken to"},
 	{scope: scopeGlobal, name: "http-ca", value: "FILE", def: "", usage: "certificates (PEM) of the authorities that are believed about https, such as what botnode tls ca prints (default: the system's)"},
@@ -81,7 +81,7 @@ var flagTable = []flagDef{
 	{scope: scopeSeed, name: "failback-after", value: "DURATION", def: "10s", usage: "how long that node must have been up before, without a break"},
 }
 
-// env returns the variable that stands for a flag.
+// env returns the name of the flag's environment variable.
 func (d flagDef) env() string {
 	return "BOTNODE_" + strings.ToUpper(strings.ReplaceAll(d.name, "-", "_"))
 }
@@ -118,12 +118,12 @@ func addFlags(fs *pflag.FlagSet, scopes ...scope) {
 		}
 		if f := fs.Lookup(d.name); d.value != "" {
 			f.Value = named{f.Value, d.value}
-			f.DefValue = strings.TrimSuffix(f.DefValue, "[]") // an empty list is no default worth saying
+			f.DefValue = strings.TrimSuffix(f.DefValue, "[]") // don't show an empty list as a default
 		}
 	}
 }
 
-// named is a flag's value that help texts call by a name of its own.
+// named gives a flag's value its own placeholder in help texts.
 type named struct {
 	pflag.Value
 	name string
@@ -132,7 +132,7 @@ type named struct {
 // Type implements pflag.Value.
 func (n named) Type() string { return n.name }
 
-// countValue is a number as people write it: the flags' library takes 010 for 8.
+// countValue parses a number as people write it; pflag would read 010 as octal.
 type countValue struct{ n int }
 
 func (v *countValue) String() string { return strconv.Itoa(v.n) }
@@ -143,7 +143,7 @@ func (v *countValue) Set(text string) (err error) {
 	return err
 }
 
-// truthValue is a switch that takes yes and on, too.
+// truthValue is a boolean flag that also accepts yes and on.
 type truthValue struct{ yes bool }
 
 func (v *truthValue) String() string { return strconv.FormatBool(v.yes) }

@@ -29,9 +29,8 @@ func loadHTTPCert(c *startConfig, log *zap.Logger) (*certfile.Certificate, error
 	return cert, nil
 }
 
-// secureHTTP makes the admin API's listener TLS: with the certificate that was
-// given, else, beyond loopback, with the node's own. Plain it leaves loopback with
-// --insecure alone. The listener that it returns is never nil.
+// secureHTTP wraps the admin API's listener in TLS, using the given certificate or, beyond loopback, the
+// node's own. Plain HTTP beyond loopback requires --insecure. The returned listener is never nil.
 func secureHTTP(c *startConfig, ln net.Listener, cert *certfile.Certificate, n *node.Node) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(c.httpAddr)
 	switch {
@@ -50,7 +49,7 @@ func secureHTTP(c *startConfig, ln net.Listener, cert *certfile.Certificate, n *
 		"a cluster with TLS between its nodes has it here, too; or give --http-tls-cert and --http-tls-key, listen on 127.0.0.1, or accept with --insecure that tokens are read on the way")
 }
 
-// believing returns an HTTP client that believes the authorities of a file alone.
+// believing returns an HTTP client that trusts only the authorities in a file.
 func believing(file string) (*http.Client, error) {
 	pem, err := textfile.Read(file, maxKeyFile)
 	if err != nil {
@@ -63,7 +62,7 @@ func believing(file string) (*http.Client, error) {
 	t, _ := http.DefaultTransport.(*http.Transport)
 	t = t.Clone()
 	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	t.DisableKeepAlives = true // nobody would close what is left idle
+	t.DisableKeepAlives = true // nothing would close idle connections
 	return &http.Client{Transport: t}, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// startTime is what `init` gives a node that was started just before it.
+// startTime is how long `init` waits for a node that is still starting.
 const startTime = 10 * time.Second
 
 func (a nodeCommands) init() *cobra.Command {
@@ -36,7 +36,7 @@ func (a nodeCommands) init() *cobra.Command {
 	})
 }
 
-// makeCluster asks a node for a cluster, again and again while nobody listens at its address.
+// makeCluster asks a node to bootstrap a cluster, retrying while the connection is refused.
 func makeCluster(ctx context.Context, client *admin.Client) (admin.InitResult, error) {
 	tick := time.NewTicker(waitEvery)
 	defer tick.Stop()

@@ -20,17 +20,16 @@ import (
 // maxLogTail is how much of its log a node keeps in memory, in bytes.
 const maxLogTail = 1 << 20
 
-// inspector tells what a process knows of itself, for `botnode debug bundle`.
+// inspector collects the process's diagnostics for `botnode debug bundle`.
 type inspector struct {
 	log      *logtail.Tail
 	settings []byte
-	secrets  []string     // that the process was given
+	secrets  []string     // secrets given to the process, to be redacted
 	metrics  http.Handler // set before the node starts
 }
 
-// newInspector notes the settings as they came out of flags, environment and file. None of
-// them is a secret; what the file says beside them, the author's own settings above all, is
-// left out.
+// newInspector records the flags' final values, after the environment and the file were applied.
+// None of them is a secret. The rest of the file, above all the author's own settings, is left out.
 func newInspector(c *startConfig, fs *pflag.FlagSet) inspector {
 	i := inspector{secrets: append(bundle.Secrets(os.Environ()), c.adminToken, c.node.JoinToken)}
 	var text bytes.Buffer
@@ -60,7 +59,7 @@ func (i *inspector) files(ctx context.Context, profile time.Duration) ([]bundle.
 	return files, i.secrets
 }
 
-// program says what was built, and what it runs on.
+// program describes the build and the platform.
 func program() []byte {
 	text := fmt.Sprintf("%s/%s, %d processors, GOMAXPROCS %d, GOMEMLIMIT %d MiB\n",
 		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)>>20)
@@ -70,14 +69,14 @@ func program() []byte {
 	return []byte(text)
 }
 
-// lookup is a profile that the runtime keeps.
+// lookup returns one of the runtime's profiles.
 func lookup(name string, form int) []byte {
 	var out bytes.Buffer
-	_ = pprof.Lookup(name).WriteTo(&out, form) // memory takes it
+	_ = pprof.Lookup(name).WriteTo(&out, form) // writing to memory can't fail
 	return out.Bytes()
 }
 
-// processor watches where the processor's time goes.
+// processor records a CPU profile for d.
 func processor(ctx context.Context, d time.Duration) bundle.File {
 	var out bytes.Buffer
 	if err := pprof.StartCPUProfile(&out); err != nil {
@@ -100,7 +99,7 @@ type page struct {
 func (p *page) Header() http.Header { return p.header }
 func (*page) WriteHeader(int)       {}
 
-// answer is what a handler says to GET.
+// answer returns a handler's response body for GET /metrics.
 func answer(ctx context.Context, h http.Handler) []byte {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "/metrics", http.NoBody)
 	if err != nil {

@@ -59,7 +59,7 @@ func (a kvCommands) table() func([]admin.KVItem, bool) error {
 // importPage is how many keys are read from a file before they are written.
 const importPage = 500
 
-// load writes what list printed as JSON.
+// load is `kv import`: it writes the keys that `kv list --json` printed.
 func (a kvCommands) load() *cobra.Command {
 	c := &cobra.Command{
 		Use: "import FILE|-", Short: "Write the keys that kv list --json printed, of this cluster or another one", Args: exactly("FILE"),

@@ -119,8 +119,8 @@ func (a shardCommands) connectCommand() *cobra.Command {
 	})
 }
 
-// bring reads what `shard disconnect` printed into a request, and sends the
-// guilds in it ahead: they have to be there when the first event comes.
+// bring reads the output of `shard disconnect` into req. It imports the guilds in that output
+// first, because they must be cached before the first event arrives.
 func (a shardCommands) bring(ctx context.Context, client *admin.Client, shard, path string, req *admin.ConnectRequest) error {
 	in := a.stdin
 	if path != "-" {
@@ -146,7 +146,7 @@ func (a shardCommands) bring(ctx context.Context, client *admin.Client, shard, p
 		}
 		return nil
 	}
-	// Before anything is brought: what would be refused leaves nothing behind.
+	// Check before importing, so that a rejected request leaves nothing behind.
 	check := *req
 	check.Check = true
 	if _, err := client.ConnectShard(ctx, shard, check); err != nil {

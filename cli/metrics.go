@@ -14,11 +14,11 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// host is where the metrics find what a process knows of itself.
+// host is the source of the process's host metrics.
 type host struct {
 	node  *node.Node
 	dir   string
-	http  *certfile.Certificate // of --http-tls-cert, or nil
+	http  *certfile.Certificate // from --http-tls-cert, or nil
 	https bool                  // the admin API has TLS
 	proxy *proxyServer
 }

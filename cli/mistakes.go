@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/nearest"
 )
 
-// mistakes makes usage errors of what cobra finds wrong with a command's
-// arguments, in commands of an author's and of cobra's own, too.
+// mistakes turns cobra's argument errors into usage errors for c and its subcommands, including an
+// author's commands and cobra's own.
 func mistakes(c *cobra.Command) {
 	if args := c.Args; args != nil {
 		c.Args = func(cmd *cobra.Command, given []string) error {
@@ -36,7 +36,7 @@ func mistakes(c *cobra.Command) {
 	}
 }
 
-// wrongCommand is the error of a command that there isn't.
+// wrongCommand returns the error for an unknown command.
 func wrongCommand(cmd *cobra.Command, word string) error {
 	if near := guess(cmd, word); near != "" {
 		return usagef("unknown command %q for %q: did you mean %q?", word, cmd.CommandPath(), near)
@@ -53,8 +53,8 @@ func guess(cmd *cobra.Command, word string) string {
 	return near[0]
 }
 
-// wrongFlag is the error of a flag that can't be read. It doesn't repeat what was given
-// with a flag that there isn't: that may be a token.
+// wrongFlag returns the error for a flag that can't be parsed. It never echoes the value of an
+// unknown flag, which may be a token.
 func wrongFlag(cmd *cobra.Command, err error) error {
 	missing, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
@@ -76,7 +76,7 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 	return usagef("unknown flag: %s%s", dashes, name)
 }
 
-// tokenWay says how a command takes the token that was given as a flag's value.
+// tokenWay explains the safe way to pass a token that was given as a flag's value.
 func tokenWay(cmd *cobra.Command, name string) string {
 	for _, flag := range []string{name + "-file", "token-file", "join-token-file", "file"} {
 		if cmd.Flags().Lookup(flag) != nil {

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// stockName is how all texts call the program: those of this package, and those that
-// nodes send, which don't know whose command line shows them.
+// stockName is the program's name in all texts: this package's, and those from nodes, which don't
+// know which program will print them.
 const stockName = "botnode"
 
-// nameIn finds the program's name before one of its commands.
+// nameIn returns a pattern that matches stockName followed by one of root's commands.
 func nameIn(root *cobra.Command) *regexp.Regexp {
 	var words []string
 	for _, c := range root.Commands() {
@@ -22,7 +22,7 @@ func nameIn(root *cobra.Command) *regexp.Regexp {
 	return regexp.MustCompile(`\b` + stockName + ` (` + strings.Join(words, "|") + `)\b`)
 }
 
-// own has a text speak of this program: `botnode join` is `mybot join` in mybot.
+// own puts this program's name into a text: `botnode join` becomes `mybot join`.
 func (p *printer) own(text string) string {
 	if p.name == stockName || p.named == nil {
 		return text
@@ -30,7 +30,7 @@ func (p *printer) own(text string) string {
 	return p.named.ReplaceAllString(text, strings.ReplaceAll(p.name, "$", "$$")+" $1")
 }
 
-// ownHelp does it for the help of a command and of those below it.
+// ownHelp applies own to the help of a command and its subcommands.
 func (p *printer) ownHelp(c *cobra.Command) {
 	c.Short, c.Long, c.Example = p.own(c.Short), p.own(c.Long), p.own(c.Example)
 	for _, fs := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
@@ -41,7 +41,7 @@ func (p *printer) ownHelp(c *cobra.Command) {
 	}
 }
 
-// ownWriter does it for the lines of a log.
+// ownWriter applies own to the lines of a log.
 type ownWriter struct {
 	p *printer
 	w io.Writer

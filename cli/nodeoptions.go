@@ -71,8 +71,8 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	return o, checkAddrs(fs, o)
 }
 
-// nodeID returns the id that is given, else that of the node whose directory it is, else the
-// host's short name: a host may be renamed, and a container has another name each time.
+// nodeID returns the given id, else the id stored in the data directory, else the host's short name. The
+// stored id comes first because a host may be renamed, and a container gets a new name each time.
 func nodeID(given, dir string) (string, error) {
 	if given != "" {
 		if !membership.ValidID(given) {
@@ -94,8 +94,8 @@ func nodeID(given, dir string) (string, error) {
 	return short, nil
 }
 
-// leastBacklog is the smallest bound of the backlog, in MiB: events come in batches, and
-// one event may have some MiB.
+// leastBacklog is the smallest allowed backlog limit, in MiB: events come in batches, and one event
+// may have several MiB.
 const leastBacklog = 16
 
 // maxBacklog returns the bound of the backlog in bytes.
@@ -106,7 +106,7 @@ func maxBacklog(mib int) (int64, error) {
 	return int64(mib) << 20, nil
 }
 
-// checkAddr looks at an address to listen on, or at one to dial.
+// checkAddr validates an address to listen on or to dial.
 func checkAddr(flag, addr string, dialled bool) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

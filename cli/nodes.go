@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// nodeCommands are those for who is in the cluster, and what the nodes do there.
+// nodeCommands manage the cluster's membership and the nodes' roles.
 type nodeCommands struct{ *asker }
 
 func (a nodeCommands) command() *cobra.Command {
@@ -117,7 +117,7 @@ func proxyText(n admin.Node) string {
 	return n.ProxyAddr + ", " + plural.Of(n.Clients, "client")
 }
 
-// limitText shows a bound, of which 0 is none.
+// limitText formats a limit, where 0 means none.
 func limitText(n int) string {
 	if n == 0 {
 		return "-"

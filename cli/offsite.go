@@ -28,15 +28,15 @@ func offsiteTarget(fs *pflag.FlagSet, backups backup.Schedule) (*offsite.Target,
 	return &t, nil
 }
 
-// copies are a node's copies of backups. A nil one makes none.
+// copies uploads a node's backups to --backup-s3. A nil value does nothing.
 type copies struct {
 	copier *offsite.Copier
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the copier has ended
 }
 
-// openCopies returns what copies the backups of a node, and the metrics which tell it of
-// them: only the leader, which makes backups, hears of any.
+// openCopies returns the node's backup copier and the metrics that notify it of new backups. Only
+// the leader makes backups, so only its copier is notified.
 func openCopies(c *startConfig, r *running, meter *admin.Meter) (*copies, node.Metrics) {
 	if c.offsite == nil {
 		return nil, meter
@@ -62,7 +62,7 @@ func (c *copies) start() {
 	}()
 }
 
-// stop ends it. What is on its way is cut off, and the next leader copies it.
+// stop ends copying. An upload in flight is aborted, and the next leader copies that backup.
 func (c *copies) stop() {
 	if c != nil && c.cancel != nil {
 		c.cancel()
@@ -70,7 +70,7 @@ func (c *copies) stop() {
 	}
 }
 
-// backupMetrics tell the copier of a backup as well.
+// backupMetrics also wakes the copier after each successful backup.
 type backupMetrics struct {
 	*admin.Meter
 	copier *offsite.Copier

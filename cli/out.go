@@ -33,13 +33,12 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// painted is text that a terminal may be given: what it says is visible, and the only
-// control sequences in it are this program's own.
+// painted is text that is safe for a terminal: all its characters are visible, and its only control
+// sequences are this program's own.
 type painted string
 
-// visible writes what a terminal would obey or hide instead of showing it as an
-// escape: control characters, new lines, marks that turn the direction of writing,
-// blanks without a width, bytes that are no text.
+// visible escapes what a terminal would interpret or hide: control characters, newlines,
+// bidirectional marks, zero-width spaces and invalid UTF-8.
 func visible(text string) painted {
 	if !strings.ContainsFunc(text, unseen) {
 		return painted(text)
@@ -58,7 +57,7 @@ func visible(text string) painted {
 	return painted(b.String())
 }
 
-// unseen reports whether a character isn't to be seen as it is.
+// unseen reports whether a character needs escaping.
 func unseen(r rune) bool {
 	return r == utf8.RuneError || !unicode.IsPrint(r) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
@@ -109,8 +108,7 @@ func newTable(s style, headings ...string) *table {
 	return t
 }
 
-// add adds a row. Cells are painted, or shown as they are with what can't be seen
-// escaped.
+// add adds a row. Cells that aren't painted are escaped with visible.
 func (t *table) add(cells ...any) {
 	row := make([]painted, len(cells))
 	for i, c := range cells {
@@ -126,8 +124,7 @@ func (t *table) add(cells ...any) {
 // String lays the table out, two blanks between columns.
 func (t *table) String() string { return t.indent("") }
 
-// page lays out the rows that were added since the last page, and lets go of them.
-// Columns become no narrower.
+// page lays out the rows added since the last page, and discards them. Columns never shrink between pages.
 func (t *table) page() string {
 	text := t.String()
 	t.rows = nil
@@ -159,7 +156,7 @@ func (t *table) indent(prefix string) string {
 	return b.String()
 }
 
-// width counts the characters that are seen.
+// width counts a cell's visible characters.
 func width(cell painted) int {
 	n := 0
 	for s := string(cell); s != ""; {

@@ -12,14 +12,13 @@ import (
 	"github.com/botnode/botnode/internal/durable"
 )
 
-// outFlag is the flag of a command whose output others may not read. A shell's > empties
-// the file first, and keeps its mode: a command that fails would take the old secret away.
+// outFlag adds --out to a command whose output is confidential. A shell's > keeps the file's mode
+// and truncates it first, so a failing command would destroy the old secret.
 func outFlag(c *cobra.Command) *string {
 	return c.Flags().String("out", "", "write to a `FILE` that only you may read, in place of standard output; it stays as it is if the command fails")
 }
 
-// output has a command write to standard output, or to the file of --out. The file is
-// replaced once all of it is written.
+// output calls write with standard output, or with the file of --out. The file is replaced only once it is complete.
 func (p *printer) output(path string, write func(w io.Writer) error) error {
 	if path == "" {
 		return write(p.out)
@@ -48,7 +47,7 @@ func (p *printer) withOut(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// shownOnce says where a secret is that nobody can read again.
+// shownOnce tells the user where a secret went that can't be shown again.
 func (p *printer) shownOnce() string {
 	if p.file != "" {
 		return "it is in " + p.file + ", and nowhere else"

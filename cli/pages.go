@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// jsonArray prints pages as one array, as printJSON does it for a whole one.
+// jsonArray returns a function that prints pages as one JSON array, formatted as by printJSON.
 func jsonArray[T any](p *printer) func(items []T, last bool) error {
 	sep := "["
 	return func(items []T, last bool) error {
@@ -15,7 +15,7 @@ func jsonArray[T any](p *printer) func(items []T, last bool) error {
 		enc.SetEscapeHTML(false)
 		enc.SetIndent("  ", "  ")
 		for _, it := range items {
-			_, _ = out.WriteString(sep + "\n  ") // Flush has the error
+			_, _ = out.WriteString(sep + "\n  ") // Flush reports the error
 			if err := enc.Encode(it); err != nil {
 				return err
 			}
@@ -31,7 +31,7 @@ func jsonArray[T any](p *printer) func(items []T, last bool) error {
 	}
 }
 
-// cutEnd leaves out the new line that an encoder ends each object with.
+// cutEnd drops the newline that an encoder writes after each object.
 type cutEnd struct{ w io.Writer }
 
 func (c cutEnd) Write(b []byte) (int, error) {

@@ -10,12 +10,12 @@ import (
 
 // printer is where a run of the command line writes, and how.
 type printer struct {
-	name   string         // of the program
-	named  *regexp.Regexp // the stock program's name before a command
+	name   string         // the program's name
+	named  *regexp.Regexp // matches the stock program's name before a command
 	out    io.Writer
 	errOut io.Writer
-	file   string // of --out, which takes the place of standard output
-	style  style  // of out
+	file   string // path of --out, which replaces standard output
+	style  style  // style for out
 }
 
 func (p *printer) printf(format string, args ...any) {
@@ -26,8 +26,7 @@ func (p *printer) warnf(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.errOut, p.own("note: "+format), args...)
 }
 
-// screen returns a text of several lines as it is to a program, and made visible to a
-// terminal.
+// screen escapes a multiline text if the output is a terminal, and otherwise returns it unchanged.
 func (p *printer) screen(text string) string {
 	if !isTerminal(p.out) {
 		return text

@@ -51,8 +51,8 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 	return nil
 }
 
-// needed returns the privileged intents that a bot's handlers need, by the program in this binary.
-// The stock binary has none of its own, and doesn't know what its nodes run.
+// needed returns the privileged intents that a bot's handlers need, according to this binary's
+// program. The stock binary has no program, and doesn't know what the nodes run.
 func (a *starter) needed(bot string) discord.Intents {
 	for i := range a.o.Programs {
 		if p := &a.o.Programs[i]; cmp.Or(p.Name, DefaultBot) == bot || len(a.o.Programs) == 1 {

@@ -21,7 +21,7 @@ type proxyConfig struct {
 	cert, key string
 }
 
-// proxyOptions reads the proxy's flags. All its errors are of usage.
+// proxyOptions reads the proxy's flags. It returns only usage errors.
 func proxyOptions(fs *pflag.FlagSet) (c proxyConfig, err error) {
 	c = proxyConfig{
 		addr: text(fs, "proxy-addr"), publicURL: text(fs, "proxy-public-url"),
@@ -59,8 +59,8 @@ type proxyServer struct {
 	server *proxy.Server
 }
 
-// openProxy binds the proxy's address, so that a node which can't have it doesn't
-// start; nothing is served yet. It returns nil without --proxy-addr.
+// openProxy binds the proxy's address, so that the node doesn't start if that fails. Nothing is
+// served yet. It returns nil without --proxy-addr.
 func openProxy(c *startConfig, m api.Metrics, log *zap.Logger) (*proxyServer, error) {
 	p := c.proxy
 	if p.addr == "" {
@@ -75,7 +75,7 @@ func openProxy(c *startConfig, m api.Metrics, log *zap.Logger) (*proxyServer, er
 		}
 		o.TLS = true
 	}
-	ln, err := admin.Listen("--proxy-addr", p.addr, true) // proxyOptions has refused what is open to others
+	ln, err := admin.Listen("--proxy-addr", p.addr, true) // proxyOptions has already rejected an insecure address
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (p *proxyServer) addr() string {
 	return p.o.Listener.Addr().String()
 }
 
-// close sends the clients elsewhere.
+// close stops the proxy, which sends its clients to other nodes.
 func (p *proxyServer) close() error {
 	switch {
 	case p == nil:

@@ -12,19 +12,19 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// Waits for a node's answers.
+// Timeouts of requests to a node.
 const (
 	readTimeout    = 20 * time.Second
 	commandTimeout = 60 * time.Second
 )
 
-// asker is what the commands have in common that ask a node.
+// asker is the shared base of the commands that call a node.
 type asker struct {
 	*printer
-	version string // of the program
+	version string // the program's version
 	stdin   io.Reader
 	env     environ
-	flags   func() *pflag.FlagSet // those of every command
+	flags   func() *pflag.FlagSet // the global flags
 }
 
 // client speaks to the node that --http names.
@@ -43,7 +43,7 @@ func (a *asker) client() (*admin.Client, error) {
 	return c, nil
 }
 
-// remote makes a command out of what it asks a node.
+// remote makes c call run with a client, and with a timeout unless that is 0.
 func (a *asker) remote(c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *admin.Client, args []string) error) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		client, err := a.client()
@@ -92,7 +92,7 @@ func (a *asker) act(c *cobra.Command, done string, run func(context.Context, *ad
 	})
 }
 
-// interrupted tells the end of a command by a person from a failure.
+// interrupted reports whether err comes from the user's interrupt rather than a failure.
 func interrupted(ctx context.Context, err error) bool {
 	return errors.Is(err, context.Canceled) && ctx.Err() != nil
 }

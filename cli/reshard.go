@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// reshardEvery is how often the progress is asked for.
+// reshardEvery is how often the progress is polled.
 const reshardEvery = time.Second
 
 func (a shardCommands) reshard() *cobra.Command {
@@ -48,11 +48,11 @@ func (a shardCommands) reshard() *cobra.Command {
 	})
 }
 
-// followReshard tells how far it is, until it is done.
+// followReshard prints the progress until resharding is done.
 func (a shardCommands) followReshard(ctx context.Context, client *admin.Client, req admin.ReshardRequest) error {
 	begun, last := time.Now(), -1
 	for {
-		got, err := client.Reshard(ctx, req) // what is under way is only reported
+		got, err := client.Reshard(ctx, req) // repeating the request only reports the progress
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// shardCommands are those for where shards run, and for their sessions.
+// shardCommands manage the placement and the sessions of shards.
 type shardCommands struct{ *asker }
 
 func (a shardCommands) command() *cobra.Command {
@@ -67,7 +67,7 @@ func (a shardCommands) renew() *cobra.Command {
 	})
 }
 
-// refusedSession says why Discord refuses the session that a shard was to get, nil if it doesn't.
+// refusedSession returns why Discord rejects a shard's new session, or nil.
 func (a shardCommands) refusedSession(ctx context.Context, client *admin.Client, sh *admin.Shard) error {
 	code := "bot_refused"
 	switch {

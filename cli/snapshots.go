@@ -21,7 +21,7 @@ import (
 	"github.com/botnode/botnode/node/backup"
 )
 
-// snapshotCommands save and bring back the state of a cluster.
+// snapshotCommands save and restore the state of a cluster.
 type snapshotCommands struct{ *asker }
 
 func (a snapshotCommands) command() *cobra.Command {
@@ -52,12 +52,11 @@ func (a snapshotCommands) command() *cobra.Command {
 	return group("snapshot", "Backups of the replicated state", nil, save, inspect, a.restore())
 }
 
-// saveSnapshot writes beside the file and renames, so that the name never
-// stands for half a backup.
+// saveSnapshot writes a temporary file and renames it, so that path never holds a partial backup.
 func saveSnapshot(ctx context.Context, c *admin.Client, path string) (h backupfile.Header, n int64, err error) {
 	err = durable.Create(filepath.Dir(path), ".botnode-snapshot-*", func(f *os.File) (string, error) {
 		if n, err = c.SaveSnapshot(ctx, f); err == nil {
-			h, err = verified(f) // that the answer came to its end is in the file alone
+			h, err = verified(f) // only the file's checksums show that the download is complete
 		}
 		return filepath.Base(path), err
 	})
@@ -104,7 +103,7 @@ func (a snapshotCommands) inspect(path string, unseal backupfile.Unseal) error {
 	return nil
 }
 
-// fileError is a mistake in what was named: another try won't cure it.
+// fileError reports a bad file as a usage error, since a retry won't help.
 func fileError(path string, err error) error { return &usageError{fmt.Errorf("%s: %w", path, err)} }
 
 func (a snapshotCommands) header(h backupfile.Header, size int64) {
@@ -205,8 +204,8 @@ func (a snapshotCommands) restore() *cobra.Command {
 	})
 }
 
-// opened writes a backup in clear to a file that is gone once it is closed: the
-// key of another cluster isn't told to this one.
+// opened decrypts a backup into a temporary file that disappears when closed. So another cluster's
+// key is never sent to this cluster.
 func opened(f io.ReadSeeker, keyFile string) (_ *disk.Scratch, err error) {
 	unseal, err := readBackupKeys(keyFile)
 	if err != nil {
@@ -238,8 +237,7 @@ func opened(f io.ReadSeeker, keyFile string) (_ *disk.Scratch, err error) {
 	return out, w.Close()
 }
 
-// confirm has a person at a terminal type a word. Without a terminal --yes is
-// needed.
+// confirm asks the user to type word. It fails without a terminal, where --yes is required.
 func (a *asker) confirm(what, word string) error {
 	unconfirmed := admin.WithHint(usagef("this is not done without a confirmation"), "--yes, or a terminal to type it at")
 	in, ok := a.stdin.(*os.File)
@@ -252,7 +250,7 @@ func (a *asker) confirm(what, word string) error {
 		return err
 	}
 	if line == "" {
-		return unconfirmed // nobody is there: /dev/null looks like a terminal
+		return unconfirmed // no user: /dev/null looks like a terminal
 	}
 	if strings.TrimSpace(line) != word {
 		return fmt.Errorf("%w: not confirmed; nothing was changed", admin.ErrRefused)

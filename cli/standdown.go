@@ -18,25 +18,25 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// elsewhereFile is left in a data directory whose cluster has stood down for another:
-// the next start joins that one, whatever its flags say of making a cluster.
+// elsewhereFile marks a data directory whose cluster has stood down for another. The next start
+// joins that other cluster, even if its flags say to bootstrap.
 const elsewhereFile = "elsewhere.json"
 
 // elsewhere is what the file holds.
 type elsewhere struct {
 	Cluster string `json:"cluster"`
-	Addr    string `json:"addr"`            // of one of its nodes
-	Aside   string `json:"aside,omitempty"` // where the state goes that the node has; "" once it is there
+	Addr    string `json:"addr"`            // address of one of that cluster's nodes
+	Aside   string `json:"aside,omitempty"` // folder to move the node's state to; "" once it is moved
 }
 
 // errStoodDown ends a node that has to start again, to join the cluster that it belongs to.
 var errStoodDown = errors.New("this node belongs to another cluster and has to start again: it then joins that one")
 
-// yield ends a node whose cluster has stood down. What that cluster has is kept.
+// yield ends a node whose cluster has stood down. That cluster's state is set aside, not deleted.
 func (r *running) yield(dir string) error {
 	to := r.node.Elsewhere()
 	e := elsewhere{Cluster: to.Cluster, Addr: to.Addr, Aside: "stood-down-" + r.node.ClusterID()}
-	if err := e.write(dir); err != nil { // first, so that it holds however this process ends
+	if err := e.write(dir); err != nil { // first, so that it survives a crash
 		return err
 	}
 	if err := r.unlessFatal(func() error { return r.stop(context.Background()) }); err != nil {
@@ -48,8 +48,7 @@ func (r *running) yield(dir string) error {
 	return fmt.Errorf("%w (cluster %s, %s)", errStoodDown, e.Cluster, e.Addr)
 }
 
-// settle clears the directory for the other cluster. After a crash in its middle it is
-// done again.
+// settle clears the directory for the other cluster. It is repeated after a crash midway.
 func (e *elsewhere) settle(dir string) error {
 	if err := e.write(dir); err != nil {
 		return err
@@ -87,7 +86,7 @@ func setAside(dir, to string) error {
 	return durable.Sync(dir)
 }
 
-// heed has a node join the cluster for which the one in its directory has stood down.
+// heed makes the node join the cluster that elsewhereFile names, if that file exists.
 func heed(o *node.Options, log *zap.Logger) error {
 	b, err := os.ReadFile(filepath.Join(o.DataDir, elsewhereFile))
 	if errors.Is(err, os.ErrNotExist) {

@@ -27,11 +27,11 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// stopTimeout bounds an orderly end; the node bounds its hand-over by less.
+// stopTimeout bounds a graceful shutdown. The node's own timeout for its hand-over is shorter.
 const stopTimeout = 25 * time.Second
 
-// sameWish is how long after the first signal others say the same: `timeout`, and some
-// supervisors, send two at once, to the process and to its group.
+// sameWish is how long after the first signal further signals count as duplicates. `timeout` and
+// some supervisors send two at once, to the process and to its group.
 const sameWish = time.Second
 
 // configErrors are those that a restart can't cure.
@@ -68,7 +68,7 @@ func (a *starter) command() *cobra.Command {
 	addFlags(c.Flags(), scopeStart, scopeSeed)
 	for _, d := range flags(scopeStart, scopeSeed) {
 		if d.words != nil {
-			_ = c.RegisterFlagCompletionFunc(d.name, cobra.FixedCompletions(d.words, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+			_ = c.RegisterFlagCompletionFunc(d.name, cobra.FixedCompletions(d.words, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 		}
 	}
 	return c
@@ -81,7 +81,7 @@ func notify() (<-chan os.Signal, func()) {
 	return c, func() { signal.Stop(c) }
 }
 
-// running is a node with what serves it.
+// running is a node with its servers.
 type running struct {
 	log    *zap.Logger
 	node   *node.Node
@@ -130,8 +130,8 @@ func (a *starter) begin(c *startConfig, r *running) error {
 	return nil
 }
 
-// unlessFatal runs f, but waits for it no longer once the node must not go on:
-// whoever says so waits for the end of the process, and may be f itself.
+// unlessFatal runs f, but stops waiting for it after a fatal error. The goroutine that reports the
+// error blocks until the process ends (see die), and that may be f's.
 func (r *running) unlessFatal(f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -143,15 +143,15 @@ func (r *running) unlessFatal(f func() error) error {
 	}
 }
 
-// broken says why the node can't go on. No orderly end: whoever reported it may
-// hold the state's lock.
+// broken logs a fatal error. There is no graceful shutdown, because the goroutine that reported it
+// may hold the state's lock.
 func (r *running) broken(err error) error {
 	r.log.Error("the node can't go on", zap.String("code", "node_fatal"), zap.Error(err))
-	_ = r.log.Sync() // standard error may not know how to
+	_ = r.log.Sync() // standard error may not support Sync
 	return err
 }
 
-// severed is broken for a node that runs: the others are to know at once.
+// severed is like broken for a running node: it first cuts the node off, so that its peers notice at once.
 func (r *running) severed(err error) error {
 	if r.node != nil {
 		r.node.Sever()
@@ -210,8 +210,7 @@ func (a *starter) open(c *startConfig, r *running) error {
 	return nil
 }
 
-// die takes the news that the node must not go on. Its caller may hold locks,
-// and must not go on either: it waits here for the end of the process.
+// die reports a fatal error and blocks until the process ends. Its caller may hold locks, and must not continue.
 func (r *running) die(err error) {
 	select {
 	case r.fatal <- err:
@@ -243,8 +242,8 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, dir string
 	}
 }
 
-// gone ends a node that has left its cluster. Whoever says meanwhile that the node must
-// not go on waits for the end of the process, and what stops the node may wait for it.
+// gone ends a node that has left its cluster. It uses unlessFatal because stop may wait for a
+// goroutine that is blocked in die.
 func (r *running) gone(stop func(context.Context) error, dir string) error {
 	if err := r.unlessFatal(func() error { return stop(context.Background()) }); err != nil {
 		return err
@@ -252,7 +251,7 @@ func (r *running) gone(stop func(context.Context) error, dir string) error {
 	return wipe(dir)
 }
 
-// endOrBreak ends in order, unless a second signal or a fatal error comes.
+// endOrBreak shuts down gracefully, unless a second signal or a fatal error arrives.
 func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context) error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -276,8 +275,8 @@ func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context
 	}
 }
 
-// stop ends the proxy first: its clients go elsewhere while the node can still
-// speak for them. Then the node, so that its API answers while it hands over.
+// stop closes the proxy first, so that its clients move while the node can still act for them. The
+// node stops before the admin API, so that the API responds during the hand-over.
 func (r *running) stop(ctx context.Context) error {
 	err := r.proxy.close()
 	r.copies.stop()
@@ -294,8 +293,8 @@ func (r *running) stop(ctx context.Context) error {
 // stateFiles are what a node keeps in its data directory.
 var stateFiles = []string{"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding", trust.FileName, elsewhereFile}
 
-// wipe makes the data directory of a node that has left its cluster fresh. Only
-// what nodes make is removed, and not the lock: another process may hold it.
+// wipe clears the data directory of a node that has left its cluster. It removes only the files
+// that nodes create, and not the lock, which another process may hold.
 func wipe(dir string) error {
 	var errs []error
 	for _, name := range stateFiles {

@@ -26,12 +26,12 @@ type startConfig struct {
 	logLevel    zapcore.Level
 	logFormat   string
 	attach      []func(*node.Node)
-	notes       []string        // what the log is to say of the configuration
+	notes       []string        // notes on the configuration, logged at startup
 	offsite     *offsite.Target // nil for none
 	self        inspector
 }
 
-// config puts together what start runs. All its errors are of usage.
+// config puts together what start runs. It returns only usage errors.
 func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	seeded, err := a.resolve(fs)
 	if err != nil {
@@ -67,8 +67,8 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	return c, nil
 }
 
-// resolve fills in the environment. It returns the seeds that were given by
-// flag or environment, which go before the file.
+// resolve fills flags from the environment. It returns the seeds that were given by flag or
+// environment, which override the file.
 func (a *starter) resolve(fs *pflag.FlagSet) (map[string]bool, error) {
 	if err := a.env.fill(fs, scopeStart, scopeSeed); err != nil {
 		return nil, err
@@ -80,8 +80,8 @@ func (a *starter) resolve(fs *pflag.FlagSet) (map[string]bool, error) {
 	return seeded, nil
 }
 
-// settle puts flags and a file together, and checks all that can be checked without
-// the machine that the node is to run on: `config check` refuses what start does.
+// settle merges the flags and a file, and runs every check that doesn't need the node's machine, so
+// that `config check` rejects what start rejects.
 func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*startConfig, error) {
 	if err := f.fill(fs); err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*s
 	return c, a.addBots(c, fs, f, seeded)
 }
 
-// logLevel reads one of the levels that there are for a node.
+// logLevel parses one of the log levels that a node supports.
 func logLevel(text string) (zapcore.Level, error) {
 	levels := []string{"debug", "info", "warn", "error"}
 	level, err := zapcore.ParseLevel(text)
@@ -119,14 +119,14 @@ func logLevel(text string) (zapcore.Level, error) {
 	return level, nil
 }
 
-// say writes what the log is to say of the configuration.
+// say logs the notes on the configuration.
 func (c *startConfig) say(log *zap.Logger) {
 	for _, note := range c.notes {
 		log.Info(note)
 	}
 }
 
-// logger makes the node's log, on standard error. Its end is kept in memory.
+// logger makes the node's log, on standard error. Its tail is kept in memory.
 func (a *starter) logger(c *startConfig) *zap.Logger {
 	enc := zap.NewProductionEncoderConfig()
 	enc.EncodeTime = zapcore.RFC3339NanoTimeEncoder
@@ -143,7 +143,7 @@ func (a *starter) logger(c *startConfig) *zap.Logger {
 	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(out), c.logLevel))
 }
 
-// classify tells errors of configuration from those that a restart may cure.
+// classify marks configuration errors, which a restart can't cure, as usage errors.
 func classify(err error) error {
 	for _, cause := range configErrors {
 		if errors.Is(err, cause) {

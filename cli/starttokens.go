@@ -17,19 +17,19 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// errNoToken means that nothing names a token of the bot.
+// errNoToken means that no token is configured for the bot.
 var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file")
 
-// noTokenError is errNoToken in other words.
+// noTokenError matches errNoToken but has its own message.
 type noTokenError struct{ words string }
 
 func (e noTokenError) Error() string { return e.words }
 
-// Is implements what errors.Is asks.
+// Is supports errors.Is.
 func (noTokenError) Is(target error) bool { return target == errNoToken }
 
-// member reports whether a data directory belongs to a cluster already. Of one that
-// can't be opened the node says why.
+// member reports whether a data directory already belongs to a cluster. It also returns true if the
+// directory can't be opened, and leaves that error to the node.
 func member(dir string) bool {
 	id, err := membership.OpenExisting(dir)
 	if err != nil {
@@ -39,9 +39,9 @@ func member(dir string) bool {
 	return id.ClusterID() != ""
 }
 
-// joinToken has the node read its join token when it joins. A node of a cluster has its
-// certificate, and starts with the same flags after the file was deleted; one that is to
-// join may start before the file is there.
+// joinToken makes the node read its join token when it joins. The file may be missing in two cases:
+// a member already has its certificate and may restart with the same flags after the file was
+// deleted, and a node that is to join may start before the file exists.
 func (c *startConfig) joinToken(path string) error {
 	if path == "" {
 		return nil
@@ -78,8 +78,8 @@ func (a *starter) giveTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 	return nil
 }
 
-// mayHaveKeys reports whether a node may have TLS to the others: then it may get
-// the bots' tokens from the cluster. The node itself knows for sure.
+// mayHaveKeys reports whether a node may use TLS with its peers, and so may get the bots' tokens
+// from the cluster. Only the node itself knows for sure.
 func mayHaveKeys(o *node.Options) bool {
 	host, _, err := net.SplitHostPort(o.ClusterAddr)
 	if o.ClusterTLS || err == nil && !o.Insecure && !transport.IsLoopback(host) {
@@ -89,8 +89,8 @@ func mayHaveKeys(o *node.Options) bool {
 	return err == nil
 }
 
-// tokenOf finds the token of one of so many bots: in its file, else in the
-// environment. It is never in an error.
+// tokenOf finds a bot's token in its file, else in the environment; bots is the number of bots.
+// Errors never contain the token.
 func (a *starter) tokenOf(bot string, flags *pflag.FlagSet, f *file, bots int) (string, error) {
 	path := ""
 	if e, ok := f.bots[bot]["token_file"]; ok {

@@ -16,7 +16,7 @@ import (
 // watchEvery is how often a watched status is read.
 const watchEvery = time.Second
 
-// viewCommands show how a cluster is, and change nothing.
+// viewCommands show the cluster's condition and change nothing.
 type viewCommands struct{ *asker }
 
 func (a viewCommands) statusCommand() *cobra.Command {
@@ -149,7 +149,7 @@ func staleText(s style, st *admin.Status) painted {
 	return ""
 }
 
-// hidden says that not all shards are listed.
+// hidden returns a note if not all shards are listed.
 func hidden(s style, st *admin.Status) painted {
 	total := 0
 	for _, b := range st.Bots {
@@ -171,11 +171,11 @@ func nodeTable(s style, st *admin.Status) *table {
 	}
 	versions := make(map[string]bool)
 	for _, n := range st.Nodes {
-		versions[n.Version] = n.Version != "" // that of a dead node may not be known
+		versions[n.Version] = n.Version != "" // a dead node's version may be unknown
 	}
 	delete(versions, "")
 	mixed := len(versions) > 1
-	if mixed { // the program is being replaced
+	if mixed { // an upgrade is in progress
 		headings = append(headings, "version")
 	}
 	t := newTable(s, headings...)
@@ -320,7 +320,7 @@ func shardTable(s style, shards []admin.Shard, bots bool) *table {
 	return t
 }
 
-// status asks a node for its status, with the problems in this program's words.
+// status asks a node for its status, and puts this program's name into the problems.
 func (a *asker) status(ctx context.Context, c *admin.Client, all bool) (admin.Status, error) {
 	st, err := c.Status(ctx, all)
 	for i, p := range st.Problems {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// timerCommands are those for functions that are to run at a time.
+// timerCommands manage a bot's timers.
 type timerCommands struct{ *asker }
 
 func (a timerCommands) command() *cobra.Command {
@@ -63,8 +63,8 @@ func (a timerCommands) list() *cobra.Command {
 	})
 }
 
-// eachTimers shows the first timers of a function, "" for all, page by page: at most limit, or
-// each one for 0. It returns the last page.
+// eachTimers passes a function's timers (all timers for "") to show, page by page, up to limit
+// unless that is 0. It returns the last page.
 func eachTimers(ctx context.Context, client *admin.Client, function string, limit int, show func(timers []admin.Timer, last bool) error) (admin.TimerPage, error) {
 	for cursor, shown := "", 0; ; {
 		once, cancel := context.WithTimeout(ctx, readTimeout)
@@ -139,15 +139,14 @@ func (a timerCommands) cancel() *cobra.Command {
 	})
 }
 
-// cancelAll takes all timers of a function back, and says how many it were. What is done
-// before an error stays done.
+// cancelAll cancels all timers of a function and prints the count. An error undoes nothing.
 func (a timerCommands) cancelAll(ctx context.Context, client *admin.Client, function string) error {
 	count := 0
 	_, err := eachTimers(ctx, client, function, 0, func(timers []admin.Timer, _ bool) error {
 		n, err := eachOf(ctx, timers, func(ctx context.Context, t admin.Timer) (bool, error) {
 			err := client.CancelTimer(ctx, t.Function, t.Key)
 			if errors.Is(err, admin.ErrNotFound) {
-				return false, nil // it has fired, or somebody else was first
+				return false, nil // already fired, or canceled by another client
 			}
 			return err == nil, err
 		})

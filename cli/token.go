@@ -31,12 +31,12 @@ func readSecret(path string) (string, error) {
 // quotes are what people and editors put around a token.
 var quotes = []string{`""`, "''", "``", "“”", "‘’", "„“"}
 
-// assignment is how a file of variables begins.
+// assignment matches the start of a NAME=value line, as in an environment file.
 var assignment = regexp.MustCompile(`^(export\s+)?[A-Z0-9_]*(TOKEN|KEY|SECRET)[A-Z0-9_]*=[^=\s]`)
 
 var errEmptyToken = errors.New("the token is empty")
 
-// unwrap takes off what people copy along with a token or a key.
+// unwrap strips the white space and quotes that people copy along with a token or a key.
 func unwrap(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	for _, pair := range quotes {

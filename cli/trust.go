@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// secretCommands are those for tokens, keys and certificates.
+// secretCommands manage tokens, keys and certificates.
 type secretCommands struct{ *asker }
 
 func (a secretCommands) joinTokens() *cobra.Command {

@@ -69,7 +69,7 @@ func parseCondition(text string) (condition, error) {
 func fewer(st *admin.Status, want int) string {
 	have := 0
 	for _, n := range st.Nodes {
-		if n.Alive && n.Voter && !n.CatchingUp && n.LastContactMS >= 0 { // gossip alone may be late
+		if n.Alive && n.Voter && !n.CatchingUp && n.LastContactMS >= 0 { // gossip alone may be stale
 			have++
 		}
 	}
@@ -96,7 +96,7 @@ func notReady(st *admin.Status) string {
 			return "bot " + b.Name + " has no shards yet"
 		}
 		for state, n := range b.ShardsByState {
-			if state != "ready" && state != "manual" { // what is disconnected by hand isn't waited for
+			if state != "ready" && state != "manual" { // don't wait for manually disconnected shards
 				return fmt.Sprintf("%s of bot %s: %s", plural.Of(n, "shard"), b.Name, state)
 			}
 		}
@@ -104,8 +104,7 @@ func notReady(st *admin.Status) string {
 	return ""
 }
 
-// waitFor reads the status until the condition holds. What it fails with is the
-// last thing that was missing.
+// waitFor polls the status until the condition holds. On timeout it returns the last unmet condition or error.
 func waitFor(ctx context.Context, client *admin.Client, holds condition) error {
 	tick := time.NewTicker(waitEvery)
 	defer tick.Stop()

@@ -52,13 +52,13 @@ func (s *show) sparkline() []string {
 	if !s.res.load.to.IsZero() {
 		until = s.res.load.to
 	}
-	// Without the bucket that isn't full yet: it would look like a dip.
+	// Leave out the current, partial bucket: it would look like a dip.
 	n := min(int(until.Sub(s.res.load.from)/bucket), chartWidth)
 	return chart(s.screen.p, "answers per 100 ms", perShard(s.answers(), s.res.load.from, bucket, n),
 		axis(marks, s.res.load.from, bucket, chartWidth))
 }
 
-// closeUp draws the time around the kill, four times as fine.
+// closeUp draws the time around the kill, at four times the resolution.
 func (s *show) closeUp() []string {
 	const before = 20
 	from := s.res.kill.window.from.Add(-before * zoom)
@@ -70,7 +70,7 @@ func (s *show) closeUp() []string {
 type series struct {
 	name   string
 	counts []int
-	par    float64 // what a bucket has when every ping is answered at once
+	par    float64 // a bucket's count when every ping is answered at once
 }
 
 // perShard counts answers by bucket: all of them, then those of each shard.
@@ -91,7 +91,7 @@ const (
 	chartWidth = 88
 )
 
-// chart is sparklines below a title and above their axis.
+// chart draws sparklines between a title and their axis.
 func chart(p palette, title string, rows []series, axis []string) []string {
 	out := []string{"  " + p.bold(title) + p.dim(fmt.Sprintf("   %c none   %c as many as there are pings", none, levels[parLevel-1]))}
 	for _, r := range rows {

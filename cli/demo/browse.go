@@ -45,13 +45,13 @@ func (s *show) open(ctx context.Context) error {
 	url := "http://" + s.c.byID(st.Leader.ID).http
 	text := "its console, in your browser: %s"
 	if err := s.browse(url); err != nil {
-		text = "open its console in a browser: %s" // there may be none on this machine
+		text = "open its console in a browser: %s" // this machine may have no browser
 	}
 	s.screen.event(time.Now(), st.Leader.ID, text, url)
 	return s.wait(ctx, opening)
 }
 
-// look leaves time for the page. Whoever interrupts it has seen enough.
+// look gives the user time to look at the console. An interrupt during that time is no error.
 func (s *show) look(ctx context.Context) {
 	if s.browse == nil {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Command is `botnode demo`. It shows itself in colours, and lively, on a
-// terminal, and in plain text elsewhere or with NO_COLOR.
+// Command is `botnode demo`. On a terminal it uses colors and redraws live; elsewhere, or with
+// NO_COLOR, it prints plain text.
 func Command() *cobra.Command {
 	open := false
 	c := &cobra.Command{

@@ -56,24 +56,23 @@ func (o *Options) fill() (err error) {
 const (
 	rate      = 200 // pings a second
 	shards    = 3
-	guilds    = 90                      // a bot answers those of a guild one by one: a few a second
-	request   = 100 * time.Millisecond  // what Discord takes for one
+	guilds    = 90                      // a bot answers a guild's pings serially, a few per second
+	request   = 100 * time.Millisecond  // Discord's latency per request
 	calm      = 2500 * time.Millisecond // load before the kill
 	down      = 2200 * time.Millisecond // until the killed node is started again
 	rejoin    = 1800 * time.Millisecond // until the planned move
 	after     = 2000 * time.Millisecond // until the load ends
-	aftermath = 500 * time.Millisecond  // in which a move may still show
-	grace     = 5 * time.Second         // for answers that are late
-	spreading = 4 * time.Second         // for the shards to spread over the nodes
-	settled   = 300 * time.Millisecond  // for answers that are too many
-	limit     = 60 * time.Second        // for everything
+	aftermath = 500 * time.Millisecond  // how long a move may still affect answers
+	grace     = 5 * time.Second         // wait for late answers
+	spreading = 4 * time.Second         // wait for the shards to spread over the nodes
+	settled   = 300 * time.Millisecond  // wait for duplicate answers
+	limit     = 60 * time.Second        // timeout of the whole demo
 	bucket    = 100 * time.Millisecond
 	zoom      = 25 * time.Millisecond
 )
 
-// simulated is the Discord of the demo. Its REST limits are off, since Discord
-// allows a bot 50 requests a second and 5 messages a channel in 5 s, and its
-// identify keys are as many as the shards, so that start-up doesn't take 10 s.
+// simulated returns the demo's Discord. Its REST limits are off, since Discord allows a bot 50 requests a second and
+// 5 messages per channel in 5 s. It has one identify key per shard, so that startup doesn't take 10 s.
 func simulated() *sim.Server {
 	return sim.New(sim.Options{
 		Guilds: guilds, Shards: shards, MaxConcurrency: shards, GlobalLimit: -1, NoRouteLimits: true, Latency: request,
@@ -118,7 +117,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return err
 }
 
-// ended cleans up, and adds to a failure where the logs are.
+// ended cleans up. After a failure it adds the location of the logs to the error.
 func ended(c *cluster, err error) error {
 	interrupted := errors.Is(err, context.Canceled)
 	keep := err != nil && !interrupted

@@ -13,11 +13,11 @@ import (
 type incident struct {
 	node   string // the node that was killed, or that a shard moved to
 	from   string // the node that a shard moved from
-	shards []int  // the shards that it was about
+	shards []int  // the affected shards
 	window span   // when its effect shows
 
 	silence time.Duration // longest time without any answer
-	own     time.Duration // longest silence of a single shard of these
+	own     time.Duration // longest silence of any one affected shard
 	resumes int
 	replays int // events that Discord sent again on RESUME
 }
@@ -88,7 +88,7 @@ func (r *result) problems() []string {
 	return out
 }
 
-// some shows the first of a list.
+// some formats the first few numbers of a list.
 func some(list []int) string {
 	const most = 8
 	text := make([]string, 0, most)
@@ -111,12 +111,11 @@ func intro(p palette) []string {
 	}
 }
 
-// busy is a typical answer's time above which the machine, or its disk, has
-// other things to do: besides the way to Discord, three commits and a few messages
-// on loopback take less.
+// busy is the median answer time above which the machine or its disk must be under other load:
+// three commits and a few loopback messages add less than that to the trip to Discord.
 const busy = onWay + 15.0 // ms
 
-// onWay is how long an answer is on its way until users see it: half of a request.
+// onWay is how long an answer is in flight until users see it: half of a request's latency.
 const onWay = float64(request/time.Millisecond) / 2
 
 // busyNote explains uneven bars.

@@ -30,11 +30,11 @@ func firstAnswers(posted []sim.Posted, shardOf map[sim.ID]int) []answer {
 	return out
 }
 
-// span is a time from a moment to another.
+// span is an interval of time.
 type span struct{ from, to time.Time }
 
-// silence is the longest time without an answer of one of the shards (nil for
-// all of them) that touches window; load is when pings were sent at all.
+// silence returns the longest interval that overlaps window and has no answer from any of shards
+// (nil for all). load is the interval in which pings were sent.
 func silence(list []answer, load, window span, shards []int) time.Duration {
 	var longest time.Duration
 	last := load.from

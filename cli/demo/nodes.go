@@ -28,10 +28,10 @@ type cluster struct {
 	dir      string
 	http     *http.Client
 	env      []string
-	args     []string // of every node
+	args     []string // arguments common to all nodes
 	spawner  *spawner
 	nodes    []*node
-	interval time.Duration // between two looks at the nodes
+	interval time.Duration // polling interval
 }
 
 // newCluster makes the folder and finds addresses. It starts nothing; close
@@ -50,7 +50,7 @@ func newCluster(program, discord, token string) (*cluster, error) {
 		program: program, dir: dir, env: childEnv(os.Environ(), token), spawner: newSpawner(),
 		args:     []string{"start", "--builtin", "ping", "--discord-api", discord, "--log-format", "json"},
 		interval: 10 * time.Millisecond,
-		// A connection for each call: those to a killed node are of no use.
+		// No keep-alive: connections to a killed node would be stale.
 		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 	for i, id := range ids {
@@ -141,8 +141,7 @@ func (c *cluster) running() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.proc == nil })
 }
 
-// waitStatus asks a node again and again until its status satisfies ok. It ends
-// with an error when a node ends or the context does.
+// waitStatus polls a node until its status satisfies ok. It fails if a node exits or the context ends.
 func (c *cluster) waitStatus(ctx context.Context, n *node, what string, ok func(*admin.Status) bool) (admin.Status, error) {
 	for {
 		st, err := c.status(ctx, n)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// quoted is a measurement of another library that was made before, elsewhere.
+// quoted is an earlier measurement of another library, made elsewhere.
 type quoted struct{ what, outage, lost string }
 
 // nostrumKill is what kill -9 of the active node costs a bot that follows
@@ -16,8 +16,7 @@ var nostrumKill = [...]quoted{
 	{"nostrum, timeout 0: the fair bar", "0.36-0.39 s", "69-74"},
 }
 
-// nostrumLines sets this run beside them. It says plainly which figures are
-// from now and which aren't.
+// nostrumLines compares this run with nostrumKill, and marks which figures are quoted.
 func nostrumLines(p palette, r *result) []string {
 	row := func(what, outage, lost, session string) string {
 		return "  " + pad(what, 36) + padLeft(outage, 13) + padLeft(lost, 15) + "   " + session
@@ -41,7 +40,7 @@ func nostrumLines(p palette, r *result) []string {
 	return out
 }
 
-// conditions are those of both measurements, so that nobody takes them for one.
+// conditions describes both setups, so that readers don't take the figures for one measurement.
 func conditions(cpus int) []string {
 	return strings.Split(fmt.Sprintf(`nostrum: commit e63a62f, OTP 25, three BEAM nodes on one 2-core machine, a fake gateway on
 loopback with TLS, 1 shard, 200 events/s; time from kill -9 of the active node to the first event

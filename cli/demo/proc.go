@@ -15,7 +15,7 @@ import (
 // forked it ends, not when the process does.
 type spawner struct {
 	work chan func()
-	done chan struct{} // closed when the thread is given up
+	done chan struct{} // closed when run has returned
 }
 
 func newSpawner() *spawner { return &spawner{work: make(chan func()), done: make(chan struct{})} }
@@ -59,7 +59,7 @@ func startProcess(s *spawner, program string, args, env []string, dir, logFile s
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = log.Close() }() // the child has its own
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	p := &process{cmd: exec.Command(program, args...), done: make(chan struct{})}
 	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = dir, env, log, log
 	p.cmd.SysProcAttr = childAttr()
@@ -77,7 +77,7 @@ func (p *process) pid() int { return p.cmd.Process.Pid }
 
 // kill ends the process and what it may have started, at once, and waits.
 func (p *process) kill() {
-	if p.ended() == nil { // else its id may be another process's by now
+	if p.ended() == nil { // otherwise its pid may have been reused
 		killGroup(p.cmd.Process)
 	}
 	<-p.done

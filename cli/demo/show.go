@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// show plays the scenes and notes what the ledger will be read for.
+// show plays the scenes and records the incidents to look up in the ledger.
 type show struct {
 	srv    *sim.Server
 	c      *cluster
@@ -60,7 +60,7 @@ func (s *show) begin(ctx context.Context) error {
 
 func (s *show) pid(n *node) string { return s.screen.p.dim("pid " + strconv.Itoa(n.proc.pid())) }
 
-// join makes a cluster of them: the first is idle and makes one when asked.
+// join forms the cluster. The first node is idle, and bootstraps when another asks to join it.
 func (s *show) join(ctx context.Context) error {
 	first := s.c.nodes[0]
 	for _, n := range s.c.nodes[1:] {
@@ -73,15 +73,14 @@ func (s *show) join(ctx context.Context) error {
 	return nil
 }
 
-// settle waits until every shard has a session, and sees to it that the leader
-// owns one of them: it is to be missed.
+// settle waits until every shard has a session, and makes sure that the leader owns one, so that
+// killing it has an effect.
 func (s *show) settle(ctx context.Context) error {
 	st, err := s.spread(ctx)
 	if err != nil {
 		return err
 	}
-	// Shards follow the nodes that joined; a cluster that has another idea of
-	// how to place them is shown as it is.
+	// Shards spread to the nodes that joined. If the cluster places them otherwise, show it as it is.
 	for end := time.Now().Add(spreading); !even(&st) && time.Now().Before(end); {
 		if err := s.wait(ctx, bucket); err != nil {
 			return err
@@ -135,7 +134,7 @@ func (s *show) ping(ctx context.Context) error {
 	return s.wait(ctx, calm)
 }
 
-// kill is kill -9 of the leader, and what the others make of it.
+// kill sends SIGKILL to the leader and shows how the other nodes react.
 func (s *show) kill(ctx context.Context) error {
 	st, err := s.c.waitStatus(ctx, s.c.nodes[0], "a quiet moment", func(st *admin.Status) bool {
 		return ready(st, len(s.c.nodes), shards) && len(owned(st, st.Leader.ID)) > 0
@@ -263,7 +262,7 @@ func (s *show) finish(ctx context.Context) error {
 	}
 	s.res.load.to = time.Now()
 	late, cancel := context.WithTimeout(ctx, grace)
-	_ = s.srv.Ledger().WaitAnswered(late) // what is missing then is lost
+	_ = s.srv.Ledger().WaitAnswered(late) // pings that are still unanswered count as lost
 	cancel()
 	if err := s.wait(ctx, settled); err != nil {
 		return err
@@ -272,7 +271,7 @@ func (s *show) finish(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// wait lets time pass while it watches the nodes.
+// wait sleeps for d, but fails early if a node exits or the output fails.
 func (s *show) wait(ctx context.Context, d time.Duration) error {
 	end := time.NewTimer(max(0, d))
 	defer end.Stop()

@@ -4,5 +4,5 @@ package demo
 
 import "os"
 
-// endSignals end the demo in good order.
+// endSignals end the demo cleanly.
 var endSignals = []os.Signal{os.Interrupt}

@@ -7,6 +7,5 @@ import (
 	"syscall"
 )
 
-// endSignals end the demo in good order. A broken pipe is one of them, or
-// `botnode demo | head` would leave its folder behind.
+// endSignals end the demo cleanly. They include SIGPIPE, or `botnode demo | head` would leave its folder behind.
 var endSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE}

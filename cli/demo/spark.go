@@ -6,14 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// levels are the heights of a bar. Nothing at all has a sign of its own: the
-// difference between few answers and none is what the demo is about.
+// levels are the heights of a bar. Zero has its own symbol, because the demo is about the
+// difference between few answers and none.
 var levels = []rune("▁▂▃▄▅▆▇█")
 
 const none = '·'
 
-// parLevel is the height of a bucket that has what was asked for in its time.
-// It is below the top, so that catching up shows above it.
+// parLevel is the height of a bucket in which every ping was answered at once. It is below the top,
+// so that catching up shows above it.
 const parLevel = 6
 
 // spark draws one character a bucket. par is the count of a bucket in which
@@ -56,9 +56,8 @@ type mark struct {
 	text string
 }
 
-// axis writes marks below a sparkline that begins at start and has one column
-// a bucket. A mark that would cover the one before it, or that is outside,
-// goes to the next line or is left out.
+// axis writes marks below a sparkline that begins at start and has one column per bucket. A mark
+// that would overlap the previous one goes to the next line. Marks out of range are left out.
 func axis(marks []mark, start time.Time, bucket time.Duration, width int) []string {
 	var lines [][]rune
 	for _, m := range marks {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// short writes a duration as one would say it.
+// short formats a duration for people.
 func short(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
@@ -18,7 +18,7 @@ func short(d time.Duration) string {
 	return fmt.Sprintf("%.2f s", d.Seconds())
 }
 
-// millis is short for the simulator's figures.
+// millis is like short, for the simulator's figures in milliseconds.
 func millis(ms float64) string { return short(time.Duration(ms * float64(time.Millisecond))) }
 
 // count writes a number of things.

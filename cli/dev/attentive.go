@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// attentive is a log that notes whether a handler has given up: for a script that is a failure.
+// attentive is a log core that records whether a handler has given up, which makes a script fail.
 type attentive struct {
 	zapcore.Core
 	failed *atomic.Bool
@@ -17,7 +17,7 @@ func (a attentive) With(fields []zapcore.Field) zapcore.Core {
 	return attentive{a.Core.With(fields), a.failed}
 }
 
-// Check has the log write what is of its level.
+// Check accepts the entries whose level is enabled.
 func (a attentive) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if a.Enabled(e.Level) {
 		return ce.AddCore(e, a)
@@ -25,7 +25,7 @@ func (a attentive) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Che
 	return ce
 }
 
-// Write looks at a line and writes it.
+// Write checks an entry for a handler's failure, then writes it.
 func (a attentive) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	for _, f := range fields {
 		last := f.Key == "last" && f.Type == zapcore.BoolType && f.Integer == 1

@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/cli"
 )
 
-// Command is `botnode dev` for the bot that program makes. beside makes what runs
-// on the node when clients of its proxy are to be tried; nil stands for program.
+// Command is `botnode dev` for the bot that program makes. With --proxy the node runs beside
+// instead, unless that is nil.
 func Command(program, beside func() cli.Program) *cobra.Command {
 	var addr string
 	var fresh bool
@@ -78,7 +78,7 @@ type Options struct {
 	Stdin   io.Reader
 	Stdout  io.Writer
 	Stderr  io.Writer
-	// Prompt asks for each line, for a person.
+	// Prompt prints a prompt before each line, for interactive use.
 	Prompt bool
 	// Patience bounds how long one line may take to be handled.
 	Patience time.Duration
@@ -102,7 +102,7 @@ func Run(ctx context.Context, o Options) error {
 	return err
 }
 
-// errFailed ends a script in which something went wrong that was told of.
+// errFailed ends a script after failures that were already printed.
 var errFailed = errors.New("dev: a line was refused, or a handler gave up: see above")
 
 func (s *session) run(ctx context.Context) error {

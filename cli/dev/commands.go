@@ -27,7 +27,7 @@ type command struct {
 	run              func(s *session, ctx context.Context, rest string) error
 }
 
-// commands returns all of them; a function, since :help lists what it is in.
+// commands returns all commands. It is a function because :help refers back to the list.
 func commands() []command {
 	return []command{
 		{"help", "", "list the commands", (*session).help},
@@ -112,7 +112,7 @@ func (s *session) restart(ctx context.Context, _ string) error {
 	defer cancel()
 	addr := ""
 	if s.proxy != nil {
-		addr = s.proxy.Addr().String() // the same again
+		addr = s.proxy.Addr().String() // reopen at the same address
 		s.proxy.Abort()
 		s.proxy = nil
 	}

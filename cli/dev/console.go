@@ -22,7 +22,7 @@ func (s *session) openConsole(addr string) error {
 	return err
 }
 
-// closeConsole cuts its pages off; they come back when there is a console again.
+// closeConsole disconnects open pages; they reconnect when the console is back.
 func (s *session) closeConsole() error {
 	if s.console == nil {
 		return nil

@@ -65,7 +65,7 @@ func (s *session) time(ctx context.Context, rest string) error {
 	return nil
 }
 
-// ahead reads how far the clock is to go: a duration of Go's, or days.
+// ahead parses how far to advance the clock: a Go duration, or a number of days.
 func ahead(text string) (d time.Duration, err error) {
 	word := strings.TrimPrefix(text, "+")
 	if days, ok := strings.CutSuffix(word, "d"); ok {

@@ -14,9 +14,8 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// clientKey is what a bot in another language shows. It has the form of a real one,
-// and is the same each time: whoever can reach the proxy may use it, and it opens
-// nothing but a simulated Discord.
+// clientKey returns the key for the proxy's clients. It has the form of a real key but never
+// changes, so anyone who reaches the proxy can use it. It only gives access to a simulated Discord.
 func clientKey() string {
 	return base64.RawURLEncoding.EncodeToString([]byte(sim.BotID.String())) + ".client.dev"
 }
@@ -51,8 +50,7 @@ func (s *session) openProxy(ctx context.Context, addr string) error {
 	return err
 }
 
-// closeProxy ends the connections of clients; they come back when there is a proxy
-// again.
+// closeProxy disconnects the clients; they reconnect when the proxy is back.
 func (s *session) closeProxy() {
 	if s.proxy == nil {
 		return
@@ -63,7 +61,7 @@ func (s *session) closeProxy() {
 	s.proxy = nil
 }
 
-// introduce says how a bot in another language reaches the proxy.
+// introduce prints how a bot in another language reaches the proxy.
 func (s *session) introduce() {
 	addr := s.proxy.Addr()
 	s.printf("PROXY=http://%s   REST below /api/v10, gateway ws://%s\nKEY=%s   in place of the bot's token\n", addr, addr, clientKey())

@@ -33,13 +33,13 @@ type session struct {
 	o     Options
 	lab   *lab.Lab
 	guild sim.ID
-	// channels are those of the guild, in their order; current is written to.
+	// channels are the guild's channels in order; current is the one that the user writes in.
 	channels []channel
 	current  channel
 	fatal    chan error    // capacity 1
 	proxy    *proxy.Server // nil for none
 	console  *admin.Server // nil for none
-	switches string        // what the bot needs at the real Discord, "" for nothing
+	switches string        // privileged intents to switch on at the real Discord, or ""
 	begun    time.Time     // when the bot was connected
 	failed   atomic.Bool   // a line was refused, or a handler has given up
 
@@ -126,7 +126,7 @@ func (s *session) connected(ctx context.Context) error {
 // refusal waits for Discord to refuse the bot. It returns nil if ctx ends before that.
 func (s *session) refusal(ctx context.Context) (err error) {
 	_ = pause.Until(ctx, func() bool {
-		st, _ := s.lab.Node(nodeID).Status(ctx) // a status without problems, if there is none
+		st, _ := s.lab.Node(nodeID).Status(ctx) // on error the status has no problems
 		for _, p := range st.Problems {
 			if p.Code == "bot_refused" {
 				err = admin.WithHint(errors.New(p.Message), p.Hint)
@@ -151,8 +151,8 @@ func (s *session) logger() *zap.Logger {
 	return zap.New(attentive{zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.Lock(zapcore.AddSync(s.o.Stderr)), zapcore.WarnLevel), &s.failed})
 }
 
-// lines reads the input on a goroutine that outlives the session if nobody
-// closes the input: a read from a terminal can't be taken back.
+// lines reads the input on a goroutine. That goroutine outlives the session unless the input is
+// closed, because a read from a terminal can't be interrupted.
 func lines(ctx context.Context, r io.Reader) <-chan string {
 	ch := make(chan string)
 	go func() {
@@ -173,7 +173,7 @@ func lines(ctx context.Context, r io.Reader) <-chan string {
 // errQuit ends the session.
 var errQuit = errors.New("quit")
 
-// serve does what the lines say. Meanwhile it shows what the bot does by itself.
+// serve executes the input's lines, and meanwhile prints what the bot does on its own.
 func (s *session) serve(ctx context.Context, in <-chan string) error {
 	watch, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -192,7 +192,7 @@ func (s *session) serve(ctx context.Context, in <-chan string) error {
 				return s.settle(ctx)
 			}
 			if !ok {
-				in = nil // clients go on
+				in = nil // keep serving the proxy's clients
 				continue
 			}
 			if err := s.line(ctx, strings.TrimRight(line, "\r")); errors.Is(err, errQuit) {
@@ -205,7 +205,7 @@ func (s *session) serve(ctx context.Context, in <-chan string) error {
 	}
 }
 
-// line does what one line says, and waits until the bot has handled it.
+// line executes one line and waits until the bot has handled it.
 func (s *session) line(ctx context.Context, line string) error {
 	if strings.TrimSpace(line) == "" {
 		return nil
@@ -232,7 +232,7 @@ func (s *session) line(ctx context.Context, line string) error {
 	return s.settle(ctx)
 }
 
-// settle waits until everything has been handled, and shows what came of it.
+// settle waits until everything has been handled, and prints the results.
 func (s *session) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
 	defer cancel()

@@ -34,7 +34,7 @@ func (s *session) greet() {
 // follow shows what the bot does, as it happens.
 func (s *session) follow(ctx context.Context) {
 	l := s.lab.Discord().Ledger()
-	_ = l.Wait(ctx, func() bool { // until ctx ends: it is called after every record
+	_ = l.Wait(ctx, func() bool { // runs after every record, until ctx ends
 		s.show()
 		return false
 	})
@@ -61,8 +61,7 @@ func (s *session) show() {
 	}
 }
 
-// messageLine is a message of the bot; where it isn't in the current channel it
-// says where.
+// messageLine formats a message of the bot, naming its channel unless that is the current one.
 func (s *session) messageLine(p sim.Posted) string {
 	where := ""
 	if p.Channel != s.current.id {
@@ -78,7 +77,7 @@ func (s *session) messageLine(p sim.Posted) string {
 	return fmt.Sprintf("bot%s: %s", where, strings.ReplaceAll(text, "\n", "\n     "))
 }
 
-// componentLine is a button or a menu with what uses it.
+// componentLine formats a button or a menu with the command that operates it.
 func componentLine(c sim.Component) string {
 	if !c.Menu {
 		return fmt.Sprintf("[%s] :click %s", c.Label, c.CustomID)
@@ -90,8 +89,8 @@ func componentLine(c sim.Component) string {
 	return fmt.Sprintf("[%s ...] :click %s %s", c.Label, c.CustomID, values)
 }
 
-// requestLine is a request that changes something, other than a message, or one
-// that Discord refused; "" for the rest.
+// requestLine formats a request that Discord rejected, or that changed something other than by
+// posting a message. It returns "" for other requests.
 func requestLine(r sim.Request) string {
 	done := r.Status/100 == 2
 	switch {

@@ -29,12 +29,12 @@ func (s *session) slash(ctx context.Context, rest string) error {
 	return heard(s.lab.Discord().Typed(s.current.id, words))
 }
 
-// offered lists the commands that Discord offers to users. To a bot that has registered none it
-// brings every command.
+// offered lists the commands that Discord offers to users. If the bot has registered none, the
+// simulator delivers any command to it.
 func (s *session) offered(ctx context.Context) (all []string) {
 	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(registration))
 	defer cancel()
-	_ = pause.Until(ctx, func() bool { // else it has none
+	_ = pause.Until(ctx, func() bool { // a timeout means that the bot has no commands
 		d := s.lab.Discord()
 		all = slices.Concat(d.Commands(s.guild), d.Commands(0))
 		return len(all) > 0
@@ -49,7 +49,7 @@ func unknown(name string, all []string) error {
 	return fmt.Errorf("there is no command /%s, only /%s", name, strings.Join(all, ", /"))
 }
 
-// cutSlash cuts the slash off a line that is a command, as Discord's client takes it.
+// cutSlash strips the slash from a line that Discord's client would treat as a command.
 func cutSlash(line string) (rest string, ok bool) {
 	rest, ok = strings.CutPrefix(line, "/")
 	return rest, ok && rest != "" && !strings.ContainsAny(rest[:1], " /")

@@ -14,7 +14,7 @@ import (
 // errArgs says that the arguments don't make sense.
 var errArgs = errors.New("bad arguments")
 
-// options reads the flags. The token isn't one: process lists show those.
+// options parses the flags. The token is not a flag, because process lists show flags.
 func options(args []string) (o sim.Options, jsonLog bool, err error) {
 	o.Token = os.Getenv("DISCORDSIM_TOKEN")
 	f := flag.NewFlagSet("discordsim", flag.ContinueOnError)
@@ -87,7 +87,7 @@ func options(args []string) (o sim.Options, jsonLog bool, err error) {
 		return o, false, fmt.Errorf("%w: -latency and -latency-max can't be negative; 0 is none", errArgs)
 	}
 	if o.Latency == 0 {
-		o.Latency = -1 // to Options zero is the default
+		o.Latency = -1 // in Options, zero means the default
 	}
 	return o, jsonLog, nil
 }
@@ -103,8 +103,7 @@ Flags:
 	f.PrintDefaults()
 }
 
-// driving says how to be a user of the simulated Discord at a URL, and what else can be
-// done there.
+// driving returns help on acting as a user of the simulated Discord at url, and on its other controls.
 func driving(url string) string {
 	return fmt.Sprintf(`Write a message, run a slash command, and see the answer:
   curl -d '{"content":"!ping","wait_ms":3000}' %[1]s/_sim/say

@@ -44,7 +44,7 @@ func run(args []string) int {
 	}
 	defer srv.Close()
 	fmt.Println(srv.APIURL())
-	fmt.Fprint(os.Stderr, driving(srv.URL())) // programs read the first line of the other
+	fmt.Fprint(os.Stderr, driving(srv.URL())) // not on standard output, whose first line programs read
 	log.Info("serving", zap.String("api", srv.APIURL()), zap.String("gateway", srv.GatewayURL()),
 		zap.Int("guilds", len(srv.GuildIDs())))
 	<-ctx.Done()
