@@ -139,7 +139,7 @@ func (c *Client) AdminTokens(ctx context.Context) (out []Token, err error) {
 // CreateAdminToken creates an admin token and returns it; it is shown only once. A life of 0 means no
 // expiry. After ErrUnknownOutcome the token may exist with its secret lost: revoke it and create another.
 func (c *Client) CreateAdminToken(ctx context.Context, name string, right fsm.AdminRight, life time.Duration) (out Token, err error) {
-	return out, c.create(ctx, "/admin-tokens", adminTokenRequest{Name: name, Right: right.String(), TTLSeconds: int64(life / time.Second)}, &out)
+	return out, c.post(ctx, "/admin-tokens", adminTokenRequest{Name: name, Right: right.String(), TTLSeconds: int64(life / time.Second)}, &out)
 }
 
 // RevokeAdminToken invalidates an admin token.

@@ -70,9 +70,10 @@ func (b *bridge) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.NewInvalidMetric(prometheus.NewDesc("botnode_raft_sink", "The metrics of libraries.", nil, nil), err)
 	}
 	for _, f := range families {
-		old, row, known := f.GetName(), b.rows[f.GetName()], false
+		old := f.GetName()
+		row, known := b.rows[old]
 		name := old
-		if _, known = b.rows[old]; known {
+		if known {
 			name = row.name()
 		}
 		for _, m := range f.GetMetric() {

@@ -117,7 +117,7 @@ func (q *request) list(bot string, kind cache.Kind, guild, from discord.Snowflak
 		return WithHint(fmt.Errorf("%w: guild %s is not cached", ErrNotFound, guild), "`botnode cache stats` shows what is cached")
 	}
 	if p.more && limit <= q.page {
-		q.w.Header().Set("Botnode-Cursor", strconv.FormatUint(uint64(p.next), 10))
+		q.w.Header().Set(cursorHeader, strconv.FormatUint(uint64(p.next), 10))
 	}
 	q.w.Header().Set("Content-Type", "application/json")
 	q.begun = true

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -89,11 +90,7 @@ func (c *Client) open(ctx context.Context, r call) (*http.Response, error) {
 	if c.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	client := c.HTTP
-	if client == nil {
-		client = http.DefaultClient
-	}
-	res, err := client.Do(req)
+	res, err := c.httpClient().Do(req)
 	if err != nil {
 		return nil, c.failed(r, err)
 	}
@@ -103,6 +100,8 @@ func (c *Client) open(ctx context.Context, r call) (*http.Response, error) {
 	defer func() { _ = res.Body.Close() }()
 	return nil, c.refused(res)
 }
+
+func (c *Client) httpClient() *http.Client { return cmp.Or(c.HTTP, http.DefaultClient) }
 
 // failed classifies the error of a request that got no response.
 func (c *Client) failed(r call, err error) error {
@@ -201,8 +200,8 @@ func (c *Client) command(ctx context.Context, method, path string, body any) err
 	return c.do(ctx, call{method: method, path: "/v1" + path, body: b}, nil)
 }
 
-// create posts what as JSON and decodes the response into out.
-func (c *Client) create(ctx context.Context, path string, what, out any) error {
+// post sends what as JSON and decodes the response into out.
+func (c *Client) post(ctx context.Context, path string, what, out any) error {
 	body, err := json.Marshal(what)
 	if err != nil {
 		return err

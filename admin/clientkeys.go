@@ -134,7 +134,7 @@ func (c *Client) ClientKeys(ctx context.Context) (out []ClientKey, err error) {
 // CreateClientKey creates a client key and returns it; it is shown only once. Without rights it gets
 // DefaultClientRights. After ErrUnknownOutcome the key may exist with its secret lost: revoke it and create another.
 func (c *Client) CreateClientKey(ctx context.Context, name string, rights ...string) (out ClientKey, err error) {
-	return out, c.create(ctx, "/client-keys", clientKeyRequest{Name: name, Rights: rights}, &out)
+	return out, c.post(ctx, "/client-keys", clientKeyRequest{Name: name, Rights: rights}, &out)
 }
 
 // RevokeClientKey invalidates a client key and ends its sessions.

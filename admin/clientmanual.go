@@ -16,40 +16,24 @@ import (
 // how long to wait for events that are not handled yet.
 func (c *Client) DisconnectShard(ctx context.Context, id string, drain time.Duration) (out Resume, err error) {
 	ms := drain.Milliseconds()
-	body, err := json.Marshal(DisconnectRequest{DrainMS: &ms})
-	if err != nil {
-		return out, err
-	}
-	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "disconnect"), body: body}, &out)
+	return out, c.post(ctx, shardPath(id, "disconnect"), DisconnectRequest{DrainMS: &ms}, &out)
 }
 
 // ConnectShard connects a shard and returns its resulting state.
 func (c *Client) ConnectShard(ctx context.Context, id string, req ConnectRequest) (out Shard, err error) {
-	body, err := json.Marshal(req)
-	if err != nil {
-		return out, err
-	}
-	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "connect"), body: body}, &out)
+	return out, c.post(ctx, shardPath(id, "connect"), req, &out)
 }
 
 // RenewShard starts a new session for a shard and returns the shard's resulting state. Unless the
 // shard is connected, the bot loses what Discord sends in between.
 func (c *Client) RenewShard(ctx context.Context, id string) (out Shard, err error) {
-	return out, c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "renew")}, &out)
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1" + shardPath(id, "renew")}, &out)
 }
 
 // ExportShard writes the cached guilds of a disconnected shard to w, one Discord event per line.
 func (c *Client) ExportShard(ctx context.Context, id string, w io.Writer) error {
-	r := call{method: http.MethodGet, path: shardPath(id, "state")}
-	res, err := c.open(ctx, r)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = res.Body.Close() }()
-	if _, err := io.Copy(w, res.Body); err != nil {
-		return c.failed(r, err)
-	}
-	return nil
+	_, err := c.save(ctx, call{method: http.MethodGet, path: "/v1" + shardPath(id, "state")}, w)
+	return err
 }
 
 // importPiece is roughly how many bytes ImportShard sends per request.
@@ -64,7 +48,7 @@ func (c *Client) ImportShard(ctx context.Context, id string, of int, next func()
 			return nil
 		}
 		q := url.Values{"of": {strconv.Itoa(of)}}
-		err := c.do(ctx, call{method: http.MethodPost, path: shardPath(id, "state"), query: q, body: piece}, nil)
+		err := c.do(ctx, call{method: http.MethodPost, path: "/v1" + shardPath(id, "state"), query: q, body: piece}, nil)
 		piece = piece[:0]
 		return err
 	}
@@ -90,4 +74,4 @@ func (c *Client) ImportShard(ctx context.Context, id string, of int, next func()
 	}
 }
 
-func shardPath(id, verb string) string { return "/v1/shards/" + segment(id) + "/" + verb }
+func shardPath(id, verb string) string { return "/shards/" + segment(id) + "/" + verb }

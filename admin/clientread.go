@@ -131,11 +131,7 @@ func (c *Client) Ready(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	client := c.HTTP
-	if client == nil {
-		client = http.DefaultClient
-	}
-	res, err := client.Do(req)
+	res, err := c.httpClient().Do(req)
 	if err != nil {
 		return nil, c.failed(call{method: http.MethodGet}, err)
 	}

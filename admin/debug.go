@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -82,13 +81,8 @@ func getProfile(q *request) error {
 
 // profiles lists the runtime's profiles, each preceded by a comma.
 func profiles() (list string) {
-	var names []string
-	for _, p := range runtimepprof.Profiles() {
-		names = append(names, p.Name())
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		list += ", " + name
+	for _, p := range runtimepprof.Profiles() { // sorted by name
+		list += ", " + p.Name()
 	}
 	return list
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strconv"
 	"time"
 
@@ -78,7 +77,7 @@ func (q *request) eventStream() (*eventStream, error) {
 		}
 		e.next = max(e.next, 1)
 	}
-	if err := q.viewBot(bot, func(b *fsm.Bot) { e.begin(b) }); err != nil {
+	if err := q.viewBot(bot, e.begin); err != nil {
 		return nil, err
 	}
 	return e, e.catchUp()
@@ -217,5 +216,5 @@ func (e *eventStream) write(b []byte) error {
 	if _, err := e.q.w.Write(b); err != nil {
 		return err
 	}
-	return http.NewResponseController(e.q.w).Flush()
+	return e.q.flush()
 }

@@ -105,11 +105,7 @@ func (m *Meter) CopiesBackups() {
 
 // BackupCopied counts the outcome of copying a backup.
 func (m *Meter) BackupCopied(err error) {
-	result := "ok"
-	if err != nil {
-		result = "failed"
-	}
-	m.copies.WithLabelValues(result).Inc()
+	m.copies.WithLabelValues(outcome(err)).Inc()
 }
 
 // Backup records the latest backup and the outcome of the latest attempt.

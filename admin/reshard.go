@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"context"
-	"encoding/json"
-	"net/http"
-)
+import "context"
 
 // ReshardRequest is the body of POST /v1/reshard.
 type ReshardRequest struct {
@@ -51,9 +47,5 @@ func (r sessionRoutes) reshard(q *request) error {
 
 // Reshard raises the running bot's shard count. It returns at once; the status shows the progress.
 func (c *Client) Reshard(ctx context.Context, req ReshardRequest) (out Reshard, err error) {
-	body, err := json.Marshal(req)
-	if err != nil {
-		return out, err
-	}
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/reshard", body: body}, &out)
+	return out, c.post(ctx, "/reshard", req, &out)
 }

@@ -145,7 +145,7 @@ func (c *Client) JoinTokens(ctx context.Context) (out []JoinToken, err error) {
 
 // CreateJoinToken makes a join token and returns it; it is shown only once.
 func (c *Client) CreateJoinToken(ctx context.Context, life time.Duration) (out JoinToken, err error) {
-	return out, c.create(ctx, "/join-tokens", joinTokenRequest{TTLSeconds: int64(life / time.Second)}, &out)
+	return out, c.post(ctx, "/join-tokens", joinTokenRequest{TTLSeconds: int64(life / time.Second)}, &out)
 }
 
 // RevokeJoinToken invalidates a join token. Nodes that joined with it stay.
