@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/nearest"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // reconnectAfter is how long a followed stream waits after it broke.
@@ -47,10 +48,8 @@ func (a eventCommands) command() *cobra.Command {
 				return err // no progress at all, so retrying won't help
 			}
 			q.From = next
-			select {
-			case <-time.After(reconnectAfter):
-			case <-ctx.Done():
-				return nil
+			if pause.For(ctx, reconnectAfter) != nil {
+				return nil //nolint:nilerr // an interrupt is how following ends
 			}
 		}
 	})

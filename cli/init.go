@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // startTime is how long `init` waits for a node that is still starting.
@@ -37,21 +38,12 @@ func (a nodeCommands) init() *cobra.Command {
 }
 
 // makeCluster asks a node to bootstrap a cluster, retrying while the connection is refused.
-func makeCluster(ctx context.Context, client *admin.Client) (admin.InitResult, error) {
-	tick := time.NewTicker(waitEvery)
-	defer tick.Stop()
-	late := time.After(startTime)
-	for {
-		res, err := client.Init(ctx)
-		if !errors.Is(err, syscall.ECONNREFUSED) {
-			return res, err
-		}
-		select {
-		case <-tick.C:
-		case <-late:
-			return res, err
-		case <-ctx.Done():
-			return res, err
-		}
-	}
+func makeCluster(ctx context.Context, client *admin.Client) (res admin.InitResult, err error) {
+	retry, cancel := context.WithTimeout(ctx, startTime) // bounds the retries, not a request in flight
+	defer cancel()
+	_ = pause.Asking(retry, waitEvery, func() bool { // on timeout, err is the last refusal
+		res, err = client.Init(ctx)
+		return !errors.Is(err, syscall.ECONNREFUSED)
+	})
+	return res, err
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/logtail"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // maxLogTail is how much of its log a node keeps in memory, in bytes.
@@ -82,10 +83,7 @@ func processor(ctx context.Context, d time.Duration) bundle.File {
 	if err := pprof.StartCPUProfile(&out); err != nil {
 		return bundle.File{Name: "cpu-error.txt", Data: []byte(err.Error() + "\n")}
 	}
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	_ = pause.For(ctx, d) // a profile that is cut short is still useful
 	pprof.StopCPUProfile()
 	return bundle.File{Name: "cpu.pprof", Data: out.Bytes()}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // reshardEvery is how often the progress is polled.
@@ -64,9 +65,7 @@ func (a shardCommands) followReshard(ctx context.Context, client *admin.Client, 
 			last = got.Done
 			a.printf("%d of %d new shards have their guilds; the others take about %s\n", got.Done, got.To, durationText(time.Duration(got.RestMS)*time.Millisecond))
 		}
-		select {
-		case <-time.After(reshardEvery):
-		case <-ctx.Done():
+		if pause.For(ctx, reshardEvery) != nil {
 			return fmt.Errorf("it goes on: `botnode status` shows how far it is: %w", ctx.Err())
 		}
 	}

@@ -1,12 +1,15 @@
 package demo
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // animate draws the live area ten times a second until the function that it
@@ -15,23 +18,12 @@ func (s *show) animate() (stop func()) {
 	if !s.screen.live {
 		return func() {}
 	}
-	end, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(bucket)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				s.screen.refresh()
-			case <-end:
-				return
-			}
-		}
-	}()
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() { pause.Every(ctx, bucket, func(time.Time) { s.screen.refresh() }) })
 	return func() {
-		close(end)
-		<-ended
+		cancel()
+		wg.Wait()
 	}
 }
 

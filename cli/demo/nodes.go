@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // node is one node of the demo and, while it runs, its process.
@@ -24,14 +25,13 @@ type node struct {
 
 // cluster is the three nodes, their folder and how to speak to them.
 type cluster struct {
-	program  string
-	dir      string
-	http     *http.Client
-	env      []string
-	args     []string // arguments common to all nodes
-	spawner  *spawner
-	nodes    []*node
-	interval time.Duration // polling interval
+	program string
+	dir     string
+	http    *http.Client
+	env     []string
+	args    []string // arguments common to all nodes
+	spawner *spawner
+	nodes   []*node
 }
 
 // newCluster makes the folder and finds addresses. It starts nothing; close
@@ -48,8 +48,7 @@ func newCluster(program, discord, token string) (*cluster, error) {
 	}
 	c := &cluster{
 		program: program, dir: dir, env: childEnv(os.Environ(), token), spawner: newSpawner(),
-		args:     []string{"start", "--builtin", "ping", "--discord-api", discord, "--log-format", "json"},
-		interval: 10 * time.Millisecond,
+		args: []string{"start", "--builtin", "ping", "--discord-api", discord, "--log-format", "json"},
 		// No keep-alive: connections to a killed node would be stale.
 		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
@@ -141,6 +140,9 @@ func (c *cluster) running() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.proc == nil })
 }
 
+// pollEvery is how often waitStatus asks.
+const pollEvery = 10 * time.Millisecond
+
 // waitStatus polls a node until its status satisfies ok. It fails if a node exits or the context ends.
 func (c *cluster) waitStatus(ctx context.Context, n *node, what string, ok func(*admin.Status) bool) (admin.Status, error) {
 	for {
@@ -151,10 +153,8 @@ func (c *cluster) waitStatus(ctx context.Context, n *node, what string, ok func(
 		if dead := c.alive(); dead != nil {
 			return st, dead
 		}
-		select {
-		case <-time.After(c.interval):
-		case <-ctx.Done():
-			return st, fmt.Errorf("waited for %s in vain: %w (%s)", what, context.Cause(ctx), describe(&st, err))
+		if cause := pause.For(ctx, pollEvery); cause != nil {
+			return st, fmt.Errorf("waited for %s in vain: %w (%s)", what, cause, describe(&st, err))
 		}
 	}
 }
