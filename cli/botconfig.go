@@ -235,6 +235,3 @@ func decodePresence(c *fsm.Config, n ast.Node) error {
 	}
 	return err
 }
-
-// configJSON is a configuration as the API takes it.
-func configJSON(c fsm.Config) (json.RawMessage, error) { return json.Marshal(c) }

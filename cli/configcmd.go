@@ -241,7 +241,7 @@ func (a configCommands) diff(now admin.BotConfig, change func(*fsm.Config) error
 	if !a.printDiff(before, configLines(c)) {
 		return nil, nil
 	}
-	return configJSON(c)
+	return json.Marshal(c)
 }
 
 // printDiff prints the keys that differ and how each change takes effect. It

@@ -61,18 +61,7 @@ func (a viewCommands) cache() *cobra.Command {
 
 // guildList prints a list of a guild page by page: some guilds have a million members.
 func (a viewCommands) guildList(ctx context.Context, c *admin.Client, id, kind string) error {
-	show := jsonArray[json.RawMessage](a.printer)
-	for cursor, more := "", true; more; more = cursor != "" {
-		once, cancel := context.WithTimeout(ctx, readTimeout)
-		page, next, err := c.GuildListPage(once, id, kind, cursor)
-		cancel()
-		if err != nil {
-			return err
-		}
-		if err := show(page, next == ""); err != nil {
-			return err
-		}
-		cursor = next
-	}
-	return nil
+	return eachPage(ctx, func(ctx context.Context, cursor string) ([]json.RawMessage, string, error) {
+		return c.GuildListPage(ctx, id, kind, cursor)
+	}, jsonArray[json.RawMessage](a.printer))
 }

@@ -36,7 +36,7 @@ func (a deadLetterCommands) list() *cobra.Command {
 		if *asJSON {
 			show = jsonArray[admin.DeadLetter](a.printer)
 		}
-		return eachPage(ctx, client, *handler, show)
+		return eachDeadLetters(ctx, client, *handler, show)
 	})
 }
 
@@ -51,21 +51,11 @@ func (a deadLetterCommands) table() func([]admin.DeadLetter, bool) error {
 	}
 }
 
-// eachPage shows the dead letters of a handler, "" for all, page by page.
-func eachPage(ctx context.Context, client *admin.Client, handler string, show func(page []admin.DeadLetter, last bool) error) error {
-	for from, more := uint64(0), true; more; more = from != 0 {
-		once, cancel := context.WithTimeout(ctx, readTimeout)
-		letters, next, err := client.DeadLetterPage(once, handler, from)
-		cancel()
-		if err != nil {
-			return err
-		}
-		if err := show(letters, next == 0); err != nil {
-			return err
-		}
-		from = next
-	}
-	return nil
+// eachDeadLetters shows the dead letters of a handler, "" for all, page by page.
+func eachDeadLetters(ctx context.Context, client *admin.Client, handler string, show func(page []admin.DeadLetter, last bool) error) error {
+	return eachPage(ctx, func(ctx context.Context, from uint64) ([]admin.DeadLetter, uint64, error) {
+		return client.DeadLetterPage(ctx, handler, from)
+	}, show)
 }
 
 // retryOrDrop is a command for some dead letters, or for all.
@@ -122,7 +112,7 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 		}
 		return err == nil, err
 	}
-	err := eachPage(ctx, client, handler, func(letters []admin.DeadLetter, _ bool) error {
+	err := eachDeadLetters(ctx, client, handler, func(letters []admin.DeadLetter, _ bool) error {
 		listed := len(letters)
 		if handler != "" && !retry {
 			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })

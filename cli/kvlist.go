@@ -29,19 +29,9 @@ func (a kvCommands) list() *cobra.Command {
 		if *asJSON {
 			show, read = jsonArray[admin.KVItem](a.printer), client.KVPage
 		}
-		for cursor, more := "", true; more; more = cursor != "" {
-			once, cancel := context.WithTimeout(ctx, readTimeout)
-			items, next, err := read(once, *prefix, cursor, 0)
-			cancel()
-			if err != nil {
-				return err
-			}
-			if err := show(items, next == ""); err != nil {
-				return err
-			}
-			cursor = next
-		}
-		return nil
+		return eachPage(ctx, func(ctx context.Context, cursor string) ([]admin.KVItem, string, error) {
+			return read(ctx, *prefix, cursor, 0)
+		}, show)
 	})
 }
 

@@ -2,9 +2,29 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"io"
 )
+
+// eachPage reads a list page by page, each within readTimeout, and passes the pages to show.
+// The zero cursor asks for the first page, and as next it marks the last.
+func eachPage[T any, C comparable](ctx context.Context, read func(ctx context.Context, cursor C) (page []T, next C, err error), show func(page []T, last bool) error) error {
+	var cursor, zero C
+	for {
+		once, cancel := context.WithTimeout(ctx, readTimeout)
+		page, next, err := read(once, cursor)
+		cancel()
+		if err != nil {
+			return err
+		}
+		last := next == zero
+		if err := show(page, last); err != nil || last {
+			return err
+		}
+		cursor = next
+	}
+}
 
 // jsonArray returns a function that prints pages as one JSON array, formatted as by printJSON.
 func jsonArray[T any](p *printer) func(items []T, last bool) error {

@@ -36,7 +36,7 @@ const sameWish = time.Second
 
 // configErrors are those that a restart can't cure.
 var configErrors = []error{
-	admin.ErrInsecureBind, transport.ErrInsecureBind,
+	admin.ErrBadRequest, admin.ErrInsecureBind, transport.ErrInsecureBind,
 	membership.ErrOtherNode, membership.ErrBadID, membership.ErrCorruptIdentity,
 	membership.ErrJoining, membership.ErrDiverged, membership.ErrOtherCluster,
 	trust.ErrCorruptKeychain, trust.ErrOtherNode, trust.ErrNoKey, keys.ErrGone, keys.ErrPlain, node.ErrExpectTLS,

@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/offsite"
 	"github.com/botnode/botnode/node"
@@ -149,9 +148,6 @@ func classify(err error) error {
 		if errors.Is(err, cause) {
 			return &usageError{err}
 		}
-	}
-	if errors.Is(err, admin.ErrBadRequest) {
-		return &usageError{err}
 	}
 	return err
 }

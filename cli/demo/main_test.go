@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"go.uber.org/goleak"
 )
@@ -32,7 +33,7 @@ func golden(t *testing.T, name string, lines []string) {
 		t.Errorf("%s differs; got:\n%s\nwant:\n%s", file, got, want)
 	}
 	for _, l := range lines {
-		if n := columns(l); n > 100 && !strings.Contains(l, "\x1b") {
+		if n := utf8.RuneCountInString(l); n > 100 && !strings.Contains(l, "\x1b") {
 			t.Errorf("%d columns: %s", n, l)
 		}
 	}

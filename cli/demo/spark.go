@@ -3,7 +3,6 @@ package demo
 import (
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // levels are the heights of a bar. Zero has its own symbol, because the demo is about the
@@ -103,6 +102,3 @@ func bucketed(list []answer, start time.Time, bucket time.Duration, n int) []int
 	}
 	return out
 }
-
-// columns is the number of columns that a line without colours takes.
-func columns(s string) int { return utf8.RuneCountInString(s) }

@@ -2,7 +2,6 @@ package dev
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/botnode/botnode/admin"
@@ -31,8 +30,5 @@ func (s *session) closeConsole() error {
 	defer cancel()
 	err := s.console.Stop(ctx)
 	s.console = nil
-	if errors.Is(err, context.DeadlineExceeded) {
-		return nil
-	}
 	return err
 }
