@@ -21,8 +21,8 @@ const (
 	hintRecover = "it goes on where it was cut off"
 )
 
-// unfit logs why a node can't start on its data directory, and adds a hint to the error.
-func unfit(log *zap.Logger, err error) error {
+// explainDataDir logs why a node can't start on its data directory, and adds a hint to the error.
+func explainDataDir(log *zap.Logger, err error) error {
 	why := func(code, hint string, is ...error) bool {
 		for _, cause := range is {
 			if errors.Is(err, cause) {

@@ -49,8 +49,8 @@ func secureHTTP(c *startConfig, ln net.Listener, cert *certfile.Certificate, n *
 		"a cluster with TLS between its nodes has it here, too; or give --http-tls-cert and --http-tls-key, listen on 127.0.0.1, or accept with --insecure that tokens are read on the way")
 }
 
-// believing returns an HTTP client that trusts only the authorities in a file.
-func believing(file string) (*http.Client, error) {
+// clientTrusting returns an HTTP client that trusts only the authorities in a file.
+func clientTrusting(file string) (*http.Client, error) {
 	pem, err := textfile.Read(file, maxKeyFile)
 	if err != nil {
 		return nil, usagef("--http-ca: %w", err)

@@ -55,7 +55,7 @@ func (i *inspector) files(ctx context.Context, profile time.Duration) ([]bundle.
 		{Name: "heap.pprof", Data: lookup("heap", 0)},
 	}
 	if profile > 0 {
-		files = append(files, processor(ctx, profile))
+		files = append(files, cpuProfile(ctx, profile))
 	}
 	return files, i.secrets
 }
@@ -77,8 +77,8 @@ func lookup(name string, form int) []byte {
 	return out.Bytes()
 }
 
-// processor records a CPU profile for d.
-func processor(ctx context.Context, d time.Duration) bundle.File {
+// cpuProfile records a CPU profile for d.
+func cpuProfile(ctx context.Context, d time.Duration) bundle.File {
 	var out bytes.Buffer
 	if err := pprof.StartCPUProfile(&out); err != nil {
 		return bundle.File{Name: "cpu-error.txt", Data: []byte(err.Error() + "\n")}

@@ -99,7 +99,7 @@ func (a shardCommands) connectCommand() *cobra.Command {
 		}
 		req := admin.ConnectRequest{Of: *of, To: *to}
 		if *resume != "" {
-			if err := a.bring(ctx, client, shard, *resume, &req); err != nil {
+			if err := a.loadResume(ctx, client, shard, *resume, &req); err != nil {
 				return err
 			}
 		}
@@ -119,9 +119,9 @@ func (a shardCommands) connectCommand() *cobra.Command {
 	})
 }
 
-// bring reads the output of `shard disconnect` into req. It imports the guilds in that output
+// loadResume reads the output of `shard disconnect` into req. It imports the guilds in that output
 // first, because they must be cached before the first event arrives.
-func (a shardCommands) bring(ctx context.Context, client *admin.Client, shard, path string, req *admin.ConnectRequest) error {
+func (a shardCommands) loadResume(ctx context.Context, client *admin.Client, shard, path string, req *admin.ConnectRequest) error {
 	in := a.stdin
 	if path != "-" {
 		f, err := os.Open(path)

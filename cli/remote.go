@@ -36,7 +36,7 @@ func (a *asker) client() (*admin.Client, error) {
 	}
 	c := &admin.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token}
 	if ca := text(fs, "http-ca"); ca != "" {
-		if c.HTTP, err = believing(ca); err != nil {
+		if c.HTTP, err = clientTrusting(ca); err != nil {
 			return nil, err
 		}
 	}

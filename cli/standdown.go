@@ -86,8 +86,8 @@ func setAside(dir, to string) error {
 	return durable.Sync(dir)
 }
 
-// heed makes the node join the cluster that elsewhereFile names, if that file exists.
-func heed(o *node.Options, log *zap.Logger) error {
+// joinElsewhere makes the node join the cluster that elsewhereFile names, if that file exists.
+func joinElsewhere(o *node.Options, log *zap.Logger) error {
 	b, err := os.ReadFile(filepath.Join(o.DataDir, elsewhereFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

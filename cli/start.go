@@ -30,9 +30,9 @@ import (
 // stopTimeout bounds a graceful shutdown. The node's own timeout for its hand-over is shorter.
 const stopTimeout = 25 * time.Second
 
-// sameWish is how long after the first signal further signals count as duplicates. `timeout` and
+// duplicateSignal is how long after the first signal further signals count as duplicates. `timeout` and
 // some supervisors send two at once, to the process and to its group.
-const sameWish = time.Second
+const duplicateSignal = time.Second
 
 // configErrors are those that a restart can't cure.
 var configErrors = []error{
@@ -102,7 +102,7 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 	defer stopTuning()
 	go collector.Tune(tuning)
 	if err := r.unlessFatal(func() error { return a.begin(c, r) }); err != nil {
-		return classify(unfit(r.log, err))
+		return classify(explainDataDir(r.log, err))
 	}
 	r.admin.Start()
 	if r.extra != nil {
@@ -174,7 +174,7 @@ func (a *starter) open(c *startConfig, r *running) error {
 		return errors.Join(err, ln.Close())
 	}
 	o := c.node
-	if err := heed(&o, r.log); err != nil {
+	if err := joinElsewhere(&o, r.log); err != nil {
 		return errors.Join(err, r.proxy.close(), ln.Close())
 	}
 	o.HTTPAddr, o.Logger, o.Fatal = ln.Addr().String(), r.log, r.die
@@ -267,7 +267,7 @@ func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context
 		case err := <-r.fatal:
 			return r.severed(err)
 		case <-signals:
-			if time.Since(begun) >= sameWish {
+			if time.Since(begun) >= duplicateSignal {
 				r.log.Warn("ended at once by a second signal", zap.String("code", "stopped_hard"))
 				return exitError{admin.ExitFailed}
 			}

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -133,4 +135,35 @@ func (s *session) restart(ctx context.Context, _ string) error {
 		}
 	}
 	return s.openProxy(ctx, addr)
+}
+
+// time puts the clock of the node forward.
+func (s *session) time(ctx context.Context, rest string) error {
+	d, err := ahead(rest)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
+	defer cancel()
+	if err := s.lab.Advance(ctx, d); err != nil {
+		return err
+	}
+	s.printf("It is %s.\n", s.lab.Now().Format(time.DateTime))
+	return nil
+}
+
+// ahead parses how far to advance the clock: a Go duration, or a number of days.
+func ahead(text string) (d time.Duration, err error) {
+	word := strings.TrimPrefix(text, "+")
+	if days, ok := strings.CutSuffix(word, "d"); ok {
+		var n float64
+		n, err = strconv.ParseFloat(days, 64)
+		d = time.Duration(n * 24 * float64(time.Hour))
+	} else {
+		d, err = time.ParseDuration(word)
+	}
+	if err != nil || d <= 0 {
+		return 0, errors.New(":time +DURATION, such as: :time +3d, :time +90m")
+	}
+	return d, nil
 }

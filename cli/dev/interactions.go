@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/nearest"
 	"github.com/botnode/botnode/internal/pause"
 )
@@ -81,4 +82,43 @@ func split(line string) (words []string, err error) {
 		words = append(words, word.String())
 	}
 	return words, nil
+}
+
+var errUnheard = errors.New("the bot doesn't get it")
+
+func (s *session) click(_ context.Context, rest string) error {
+	words, err := split(rest)
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 {
+		return errors.New(":click CUSTOM_ID [VALUE ...]")
+	}
+	return heard(s.lab.Click(0, words[0], words[1:]...))
+}
+
+func (s *session) submit(_ context.Context, rest string) error {
+	words, err := split(rest)
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 {
+		return errors.New(":submit CUSTOM_ID [INPUT=TEXT ...]")
+	}
+	inputs := make(map[string]string)
+	for _, w := range words[1:] {
+		key, text, ok := strings.Cut(w, "=")
+		if !ok || key == "" {
+			return fmt.Errorf("%q is not INPUT=TEXT", w)
+		}
+		inputs[key] = text
+	}
+	return heard(s.lab.Submit(s.current.id, words[0], inputs))
+}
+
+func heard(x *sim.Interacted, err error) error {
+	if err == nil && x.Delivered == 0 {
+		err = errUnheard
+	}
+	return err
 }
