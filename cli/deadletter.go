@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// deadLetterCommands are those for events that were given up.
+// deadLetterCommands manage events that handlers gave up.
 type deadLetterCommands struct{ *asker }
 
 func (a deadLetterCommands) command() *cobra.Command {
@@ -36,7 +36,7 @@ func (a deadLetterCommands) list() *cobra.Command {
 		if *asJSON {
 			show = jsonArray[admin.DeadLetter](a.printer)
 		}
-		return eachPage(ctx, client, *handler, show)
+		return eachDeadLetters(ctx, client, *handler, show)
 	})
 }
 
@@ -51,21 +51,11 @@ func (a deadLetterCommands) table() func([]admin.DeadLetter, bool) error {
 	}
 }
 
-// eachPage shows the dead letters of a handler, "" for all, page by page.
-func eachPage(ctx context.Context, client *admin.Client, handler string, show func(page []admin.DeadLetter, last bool) error) error {
-	for from, more := uint64(0), true; more; more = from != 0 {
-		once, cancel := context.WithTimeout(ctx, readTimeout)
-		letters, next, err := client.DeadLetterPage(once, handler, from)
-		cancel()
-		if err != nil {
-			return err
-		}
-		if err := show(letters, next == 0); err != nil {
-			return err
-		}
-		from = next
-	}
-	return nil
+// eachDeadLetters shows the dead letters of a handler, "" for all, page by page.
+func eachDeadLetters(ctx context.Context, client *admin.Client, handler string, show func(page []admin.DeadLetter, last bool) error) error {
+	return eachPage(ctx, func(ctx context.Context, from uint64) ([]admin.DeadLetter, uint64, error) {
+		return client.DeadLetterPage(ctx, handler, from)
+	}, show)
 }
 
 // retryOrDrop is a command for some dead letters, or for all.
@@ -108,21 +98,21 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 	})
 }
 
-// all acts on each dead letter once, in order of their positions, and says
-// how many it were. It stops at the first error; what is done by then stays done.
+// all retries or drops each dead letter once, in order of position, and prints the count. It stops
+// at the first error, and undoes nothing.
 //
-// A dead letter is one for all handlers that gave the event up. So one that others gave
-// up as well isn't dropped for the sake of one of them.
+// All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
+// other handlers gave up too.
 func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handler, done string, retry bool) error {
 	count, kept := 0, 0
 	act := func(ctx context.Context, d admin.DeadLetter) (bool, error) {
 		err := client.DeadLetter(ctx, d.Pos, retry)
 		if errors.Is(err, admin.ErrNotFound) {
-			return false, nil // somebody else was first
+			return false, nil // already retried or dropped by another client
 		}
 		return err == nil, err
 	}
-	err := eachPage(ctx, client, handler, func(letters []admin.DeadLetter, _ bool) error {
+	err := eachDeadLetters(ctx, client, handler, func(letters []admin.DeadLetter, _ bool) error {
 		listed := len(letters)
 		if handler != "" && !retry {
 			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })

@@ -29,19 +29,9 @@ func (a kvCommands) list() *cobra.Command {
 		if *asJSON {
 			show, read = jsonArray[admin.KVItem](a.printer), client.KVPage
 		}
-		for cursor, more := "", true; more; more = cursor != "" {
-			once, cancel := context.WithTimeout(ctx, readTimeout)
-			items, next, err := read(once, *prefix, cursor, 0)
-			cancel()
-			if err != nil {
-				return err
-			}
-			if err := show(items, next == ""); err != nil {
-				return err
-			}
-			cursor = next
-		}
-		return nil
+		return eachPage(ctx, func(ctx context.Context, cursor string) ([]admin.KVItem, string, error) {
+			return read(ctx, *prefix, cursor, 0)
+		}, show)
 	})
 }
 
@@ -59,7 +49,7 @@ func (a kvCommands) table() func([]admin.KVItem, bool) error {
 // importPage is how many keys are read from a file before they are written.
 const importPage = 500
 
-// load writes what list printed as JSON.
+// load is `kv import`: it writes the keys that `kv list --json` printed.
 func (a kvCommands) load() *cobra.Command {
 	c := &cobra.Command{
 		Use: "import FILE|-", Short: "Write the keys that kv list --json printed, of this cluster or another one", Args: exactly("FILE"),

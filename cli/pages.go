@@ -2,11 +2,31 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"io"
 )
 
-// jsonArray prints pages as one array, as printJSON does it for a whole one.
+// eachPage reads a list page by page, each within readTimeout, and passes the pages to show.
+// The zero cursor asks for the first page, and as next it marks the last.
+func eachPage[T any, C comparable](ctx context.Context, read func(ctx context.Context, cursor C) (page []T, next C, err error), show func(page []T, last bool) error) error {
+	var cursor, zero C
+	for {
+		once, cancel := context.WithTimeout(ctx, readTimeout)
+		page, next, err := read(once, cursor)
+		cancel()
+		if err != nil {
+			return err
+		}
+		last := next == zero
+		if err := show(page, last); err != nil || last {
+			return err
+		}
+		cursor = next
+	}
+}
+
+// jsonArray returns a function that prints pages as one JSON array, formatted as by printJSON.
 func jsonArray[T any](p *printer) func(items []T, last bool) error {
 	sep := "["
 	return func(items []T, last bool) error {
@@ -15,7 +35,7 @@ func jsonArray[T any](p *printer) func(items []T, last bool) error {
 		enc.SetEscapeHTML(false)
 		enc.SetIndent("  ", "  ")
 		for _, it := range items {
-			_, _ = out.WriteString(sep + "\n  ") // Flush has the error
+			_, _ = out.WriteString(sep + "\n  ") // Flush reports the error
 			if err := enc.Encode(it); err != nil {
 				return err
 			}
@@ -31,7 +51,7 @@ func jsonArray[T any](p *printer) func(items []T, last bool) error {
 	}
 }
 
-// cutEnd leaves out the new line that an encoder ends each object with.
+// cutEnd drops the newline that an encoder writes after each object.
 type cutEnd struct{ w io.Writer }
 
 func (c cutEnd) Write(b []byte) (int, error) {

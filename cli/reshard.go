@@ -8,9 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
 )
 
-// reshardEvery is how often the progress is asked for.
+// reshardEvery is how often the progress is polled.
 const reshardEvery = time.Second
 
 func (a shardCommands) reshard() *cobra.Command {
@@ -48,11 +49,11 @@ func (a shardCommands) reshard() *cobra.Command {
 	})
 }
 
-// followReshard tells how far it is, until it is done.
+// followReshard prints the progress until resharding is done.
 func (a shardCommands) followReshard(ctx context.Context, client *admin.Client, req admin.ReshardRequest) error {
 	begun, last := time.Now(), -1
 	for {
-		got, err := client.Reshard(ctx, req) // what is under way is only reported
+		got, err := client.Reshard(ctx, req) // repeating the request only reports the progress
 		if err != nil {
 			return err
 		}
@@ -64,9 +65,7 @@ func (a shardCommands) followReshard(ctx context.Context, client *admin.Client, 
 			last = got.Done
 			a.printf("%d of %d new shards have their guilds; the others take about %s\n", got.Done, got.To, durationText(time.Duration(got.RestMS)*time.Millisecond))
 		}
-		select {
-		case <-time.After(reshardEvery):
-		case <-ctx.Done():
+		if pause.For(ctx, reshardEvery) != nil {
 			return fmt.Errorf("it goes on: `botnode status` shows how far it is: %w", ctx.Err())
 		}
 	}

@@ -2,7 +2,6 @@ package dev
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/botnode/botnode/admin"
@@ -22,7 +21,7 @@ func (s *session) openConsole(addr string) error {
 	return err
 }
 
-// closeConsole cuts its pages off; they come back when there is a console again.
+// closeConsole disconnects open pages; they reconnect when the console is back.
 func (s *session) closeConsole() error {
 	if s.console == nil {
 		return nil
@@ -31,8 +30,5 @@ func (s *session) closeConsole() error {
 	defer cancel()
 	err := s.console.Stop(ctx)
 	s.console = nil
-	if errors.Is(err, context.DeadlineExceeded) {
-		return nil
-	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/nearest"
 	"github.com/botnode/botnode/internal/pause"
 )
@@ -29,12 +30,12 @@ func (s *session) slash(ctx context.Context, rest string) error {
 	return heard(s.lab.Discord().Typed(s.current.id, words))
 }
 
-// offered lists the commands that Discord offers to users. To a bot that has registered none it
-// brings every command.
+// offered lists the commands that Discord offers to users. If the bot has registered none, the
+// simulator delivers any command to it.
 func (s *session) offered(ctx context.Context) (all []string) {
 	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(registration))
 	defer cancel()
-	_ = pause.Until(ctx, func() bool { // else it has none
+	_ = pause.Until(ctx, func() bool { // a timeout means that the bot has no commands
 		d := s.lab.Discord()
 		all = slices.Concat(d.Commands(s.guild), d.Commands(0))
 		return len(all) > 0
@@ -49,7 +50,7 @@ func unknown(name string, all []string) error {
 	return fmt.Errorf("there is no command /%s, only /%s", name, strings.Join(all, ", /"))
 }
 
-// cutSlash cuts the slash off a line that is a command, as Discord's client takes it.
+// cutSlash strips the slash from a line that Discord's client would treat as a command.
 func cutSlash(line string) (rest string, ok bool) {
 	rest, ok = strings.CutPrefix(line, "/")
 	return rest, ok && rest != "" && !strings.ContainsAny(rest[:1], " /")
@@ -81,4 +82,43 @@ func split(line string) (words []string, err error) {
 		words = append(words, word.String())
 	}
 	return words, nil
+}
+
+var errUnheard = errors.New("the bot doesn't get it")
+
+func (s *session) click(_ context.Context, rest string) error {
+	words, err := split(rest)
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 {
+		return errors.New(":click CUSTOM_ID [VALUE ...]")
+	}
+	return heard(s.lab.Click(0, words[0], words[1:]...))
+}
+
+func (s *session) submit(_ context.Context, rest string) error {
+	words, err := split(rest)
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 {
+		return errors.New(":submit CUSTOM_ID [INPUT=TEXT ...]")
+	}
+	inputs := make(map[string]string)
+	for _, w := range words[1:] {
+		key, text, ok := strings.Cut(w, "=")
+		if !ok || key == "" {
+			return fmt.Errorf("%q is not INPUT=TEXT", w)
+		}
+		inputs[key] = text
+	}
+	return heard(s.lab.Submit(s.current.id, words[0], inputs))
+}
+
+func heard(x *sim.Interacted, err error) error {
+	if err == nil && x.Delivered == 0 {
+		err = errUnheard
+	}
+	return err
 }
