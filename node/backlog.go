@@ -9,12 +9,11 @@ import (
 	"github.com/botnode/botnode/consensus"
 )
 
-// backlogWatch takes a snapshot whenever a backlog has reached its bound. A node that starts
-// has much of the log above its snapshot in memory, beside the state: with a full backlog
-// there may be no room for both.
+// backlogWatch takes a snapshot whenever a backlog reaches its bound. A starting node holds much of the
+// log above its snapshot in memory, beside the state: with a full backlog, both may not fit.
 type backlogWatch chan struct{} // capacity 1
 
-// full is told that a backlog has reached its bound. It doesn't block.
+// full signals that a backlog has reached its bound. It doesn't block.
 func (w backlogWatch) full() {
 	select {
 	case w <- struct{}{}:

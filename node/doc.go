@@ -8,8 +8,8 @@
 //	  |      |                             |
 //	gateway  handlers, rest            transport (one port) --- membership
 //
-// It holds no rules: who may do what is decided in packages shard/protocol (ownership),
-// membership (joining) and fsm (what a command does). The folders below it are the parts of
-// a node that have a life of their own. None of them knows the Node: each gets the parts, or
-// the few functions, that it needs, from the files open.go, place.go and reports.go.
+// It holds no rules: who may do what is decided in packages shard/protocol (ownership), membership
+// (joining) and fsm (what a command does). The subpackages are the self-contained parts of a node. None
+// of them knows the Node: open.go, place.go and reports.go hand each one the parts or functions that
+// it needs.
 package node

@@ -10,16 +10,15 @@ import (
 	"github.com/botnode/botnode/membership"
 )
 
-// fatal ends a node that must not go on. If the next start would go on with what is wrong, it
-// is marked on the disk.
+// fatal ends a node that must not go on. A fault that would survive a restart is marked on disk.
 type fatal struct {
 	identity *membership.Identity
 	end      func(error) // Options.Fatal
 	log      *zap.Logger
 }
 
-// raft is told that Raft must not go on. After a log that a leader contradicts, the next start
-// would give up what was committed.
+// raft handles a fatal error of Raft. A log that a leader contradicts is marked, because the next start
+// would discard committed entries.
 func (f *fatal) raft(err error) {
 	if errors.Is(err, consensus.ErrContradicted) {
 		f.mark(err)
@@ -27,8 +26,7 @@ func (f *fatal) raft(err error) {
 	f.end(err)
 }
 
-// state is told that the state machine must not go on, as with a state that differs from the
-// others'.
+// state handles a fatal error of the state machine, such as a state that differs from the other nodes'.
 func (f *fatal) state(err error) {
 	if diverged := new(fsm.DivergedError); errors.As(err, &diverged) {
 		f.log.Error("this node's state differs from the majority's", zap.String("code", "state_diverged"),

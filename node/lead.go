@@ -13,7 +13,7 @@ import (
 
 // followLeadership tells the shard manager when this node leads.
 func (n *Node) followLeadership(life context.Context, changes <-chan consensus.LeadershipChange) {
-	end := func() {} // the work of this node's leadership
+	end := func() {} // cancels the work of the current leadership
 	defer func() { end() }()
 	for {
 		select {
@@ -37,7 +37,7 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 	}
 }
 
-// lead does what the programs want done by one node, once this one leads.
+// lead runs the leader's duties and the programs' Lead functions until ctx ends.
 func (n *Node) lead(ctx context.Context, term uint64) {
 	if !n.leader.Begin(ctx, term) {
 		return
@@ -52,16 +52,16 @@ func (n *Node) lead(ctx context.Context, term uint64) {
 	}
 }
 
-// interestsTimeout bounds awaitInterests: a bot that runs goes before its readers.
+// interestsTimeout bounds awaitInterests: running the bot matters more than serving its journal's readers.
 const interestsTimeout = 5 * time.Second
 
-// awaitInterests waits, for a bot that has just been made, until the log says what its journal
-// takes. No session begins before: what it brought would be missing for whoever reads the
-// journal, for example the answer that RequestMembers waits for.
+// awaitInterests waits until the log says which events a new bot's journal keeps. No session begins
+// earlier, or the journal's readers would miss its first events, such as the answer that RequestMembers
+// waits for.
 func awaitInterests(ctx context.Context, r *replica.Replica, bot string) {
 	ctx, cancel := context.WithTimeout(ctx, interestsTimeout)
 	defer cancel()
-	_ = r.Await(ctx, func(s *fsm.State) bool { // else it goes on without
+	_ = r.Await(ctx, func(s *fsm.State) bool { // on timeout, go on without them
 		b := s.Bot(bot)
 		return b != nil && b.InterestsRev > 0
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// onLink is told of the connections to the other nodes' processes.
+// onLink handles changes of the links to the other nodes' processes.
 func (n *Node) onLink(e transport.LinkEvent) {
 	n.rememberLink(e)
 	peer := fsm.NodeRef{ID: e.Peer.ID, Inc: e.Peer.Incarnation}
@@ -42,7 +42,7 @@ func (n *Node) onLink(e transport.LinkEvent) {
 	}
 }
 
-// rememberLink notes what the end of a link to another node says of it.
+// rememberLink records a link event for the console's timeline.
 func (n *Node) rememberLink(e transport.LinkEvent) {
 	if e.State == transport.Up {
 		n.recorder.Heard(e.Peer.ID)

@@ -14,12 +14,12 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// lateProposer is the cluster's log before it is open, and then the way to it: the
-// state machine has observers before Raft begins to apply.
+// lateProposer forwards to the cluster's log, and fails until that is open. It exists because the state
+// machine needs its observers before Raft begins to apply.
 type lateProposer struct {
-	id   string // of this node
+	id   string // this node's id
 	p    atomic.Pointer[forward.Proposer]
-	raft func() *consensus.Raft // nil before there is one
+	raft func() *consensus.Raft // returns nil until Raft is open
 }
 
 // Propose implements replica.Log, as do the methods that follow.
@@ -40,7 +40,7 @@ func (l *lateProposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 
 // WaitApplied waits until the state covers an index.
 func (l *lateProposer) WaitApplied(ctx context.Context, index uint64) error {
-	return l.raft().WaitApplied(ctx, index) // who has an index has raft
+	return l.raft().WaitApplied(ctx, index) // a caller has an index only once Raft is open
 }
 
 // Leader returns the leader that this node knows.
@@ -66,7 +66,7 @@ func (l *lateProposer) Submit(cmd []byte, done func([]byte, error)) {
 	done(nil, peers.ErrStarting)
 }
 
-// SubmitRider submits a command that may wait for a batch to ride in.
+// SubmitRider submits a command that may wait to be sent with the next batch.
 func (l *lateProposer) SubmitRider(cmd []byte, done func([]byte, error)) {
 	if p := l.p.Load(); p != nil {
 		p.SubmitRider(cmd, refusals(done))
@@ -75,7 +75,7 @@ func (l *lateProposer) SubmitRider(cmd []byte, done func([]byte, error)) {
 	done(nil, peers.ErrStarting)
 }
 
-// refusals tells package shard what will never be taken.
+// refusals translates consensus.ErrTooLarge for package shard: such a command will never be accepted.
 func refusals(done func([]byte, error)) func([]byte, error) {
 	return func(res []byte, err error) {
 		if errors.Is(err, consensus.ErrTooLarge) {
@@ -85,7 +85,7 @@ func refusals(done func([]byte, error)) func([]byte, error) {
 	}
 }
 
-// FlushRiders sends what waits for a batch.
+// FlushRiders sends the commands that wait for a batch.
 func (l *lateProposer) FlushRiders() {
 	if p := l.p.Load(); p != nil {
 		p.FlushRiders()

@@ -3,7 +3,7 @@ package node
 // purposeLogin is the purpose of the key that logins at the admin API are sealed with.
 const purposeLogin = "admin login"
 
-// Seal implements admin.Sealer, by the cluster's secret.
+// Seal implements admin.Sealer with the cluster's secret.
 func (n *Node) Seal(place string, plain []byte) (box []byte, ok bool) {
 	if !n.keys.Enabled() {
 		return nil, false
@@ -15,7 +15,7 @@ func (n *Node) Seal(place string, plain []byte) (box []byte, ok bool) {
 	return secret.Seal(purposeLogin, place, plain), true
 }
 
-// Unseal implements admin.Sealer. While the secret is being replaced, both are good.
+// Unseal implements admin.Sealer. During a rotation, the old and the new secret are both valid.
 func (n *Node) Unseal(place string, box []byte) (plain []byte, ok bool) {
 	if !n.keys.Enabled() {
 		return nil, false

@@ -17,7 +17,7 @@ type Memory struct {
 	trust    *trust.Memory
 }
 
-// NewMemory returns the Memory of a node that never was.
+// NewMemory returns the Memory of a node that has never run.
 func NewMemory() *Memory {
 	return &Memory{identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory)}
 }
@@ -25,12 +25,11 @@ func NewMemory() *Memory {
 // Clone returns a copy of what is stored now: what the node would find after a
 // crash. A node that still runs goes on with the original.
 func (m *Memory) Clone() *Memory {
-	// The identity first: an identity that is ahead of its log would say that
-	// the log was lost.
+	// Copy the identity first: an identity that is ahead of its log would look like a lost log.
 	return &Memory{identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone()}
 }
 
-// log returns the part that is consensus's, nil for a nil Memory.
+// log returns Raft's store, or nil for a nil Memory.
 func (m *Memory) log() *store.Memory {
 	if m == nil {
 		return nil
@@ -53,7 +52,7 @@ func (o *Options) stateDir() string {
 	return o.DataDir
 }
 
-// dialer returns the network's dial, nil for the machine's own.
+// dialer returns the dial function of Options.Network, or nil for the machine's network.
 func (o *Options) dialer() func(ctx context.Context, network, addr string) (net.Conn, error) {
 	if o.Network == nil {
 		return nil

@@ -38,7 +38,7 @@ import (
 
 // Node is one process of a cluster.
 type Node struct {
-	*replica.Replica // of the cluster's state
+	*replica.Replica // this node's copy of the cluster's state
 
 	o    Options
 	log  *zap.Logger
@@ -58,12 +58,12 @@ type Node struct {
 	peers     *peers.Peers
 	bots      *bots.Bots
 	backups   *backup.Keeper
-	past      backup.Past // what a recovery has done to its directory
+	past      backup.Past // record of a recovery of the data directory
 	hashes    *statehash.Comparer
-	recorder  *watch.Recorder // of what the console shows
+	recorder  *watch.Recorder // data for the console
 	backlog   backlogWatch
 
-	// Who is in the cluster, and how this node gets there and leaves.
+	// Membership: founding, joining and leaving.
 	claims    *claim.Claims
 	founding  *found.Founding
 	founder   *found.Founder
@@ -74,7 +74,7 @@ type Node struct {
 	removal   *leave.Removal
 	leader    *lead.Leader
 
-	// What the node tells of itself and of the cluster.
+	// Reports on the node and the cluster.
 	told     report.Told
 	report   *report.Cluster
 	history  *history.History
@@ -86,7 +86,7 @@ type Node struct {
 	wg       sync.WaitGroup
 	cleanups []cleanup
 	joins    sync.Mutex // held while this node joins, or answers a join
-	rules    sync.Mutex // held while a joiner is judged by the rules and admitted, or they are raised; after joins
+	rules    sync.Mutex // held while a joiner is checked and admitted, or rules are raised; lock after joins
 	stopOnce sync.Once
 	stopErr  error
 }
@@ -97,7 +97,7 @@ type cleanup struct {
 	f    func() error
 }
 
-// New acquires what the node needs and starts nothing that acts.
+// New acquires the node's resources. Nothing runs until Start.
 func New(o Options) (_ *Node, err error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func (n *Node) unwind() error {
 	return errors.Join(errs...)
 }
 
-// identify opens the data directory and draws this process's incarnation.
+// identify opens the data directory and allocates this process's incarnation.
 func (n *Node) identify() error {
 	n.self = fsm.NodeRef{ID: n.o.ID}
 	id, err := n.o.openIdentity()
@@ -190,7 +190,7 @@ func (n *Node) identify() error {
 // ClusterID returns the id of the cluster that the node belongs to, "" for none.
 func (n *Node) ClusterID() string { return n.cluster.Get() }
 
-// Start starts serving: the port first, then what acts.
+// Start opens the cluster port, then starts the background work.
 func (n *Node) Start() error {
 	n.transport.Start()
 	if err := n.members.Start(); err != nil {
@@ -228,7 +228,7 @@ func (n *Node) Start() error {
 // run runs a function whose context ends with the node.
 func (n *Node) run(f func(context.Context)) { n.wg.Go(func() { f(n.ctx) }) }
 
-// Keys returns what the node proves itself with.
+// Keys returns the node's certificate and secrets.
 func (n *Node) Keys() *keys.Keys { return n.keys }
 
 // Self names this process of the node, as the cluster's state does.
@@ -237,15 +237,14 @@ func (n *Node) Self() fsm.NodeRef { return n.self }
 // Addr returns the address under which other nodes reach this one.
 func (n *Node) Addr() string { return n.transport.Addr() }
 
-// Registered reports whether the cluster, as far as this node has applied its
-// log, counts on this process.
+// Registered reports whether this process is up in the state that this node has applied.
 func (n *Node) Registered() bool { return n.registrar.Registered() }
 
 // Committed returns the index up to which this node knows the log to be committed.
 func (n *Node) Committed() uint64 { return n.raft.Load().CommitIndex() }
 
-// Linked reports whether this node has a link to a peer's process, so that it
-// would notice the end of it at once.
+// Linked reports whether this node has a link to a peer's process, and so would notice its death at
+// once.
 func (n *Node) Linked(peer fsm.NodeRef) bool { return n.peers.Linked(peer) }
 
 // StoodDown is closed when the node turns out to belong to an older cluster than the

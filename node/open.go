@@ -33,14 +33,14 @@ func (n *Node) openBackups() (err error) {
 	return err
 }
 
-// ErrExpectTLS is returned by New: nodes that have no certificates yet can't agree on who
-// makes the cluster.
+// ErrExpectTLS is returned by New: nodes without certificates can't agree on which of them founds the
+// cluster.
 var ErrExpectTLS = errors.New("--bootstrap-expect makes clusters without TLS between the nodes alone: start the nodes without it, " +
 
 	"run `botnode init` on one, and give the others a join token with --join-token-file")
 
-// openKeys opens this node's keys if it is to speak TLS to the others: beyond loopback it
-// does unless --insecure is given.
+// openKeys opens this node's keys if it uses TLS to the others, which it does beyond loopback unless
+// --insecure is given.
 func (n *Node) openKeys() (err error) {
 	var place trust.Place = trust.Directory(n.o.DataDir)
 	if n.o.Memory != nil {
@@ -118,7 +118,7 @@ func (n *Node) listen() error {
 	return nil
 }
 
-// openBots makes the bots' ways to Discord.
+// openBots creates the bots' REST clients.
 func (n *Node) openBots() {
 	o := bots.Options{
 		Self: n.self, Version: n.o.Version, State: n.Replica, Keys: n.keys, Node: botsView{n},
@@ -140,7 +140,7 @@ func (n *Node) openBots() {
 	n.acquired("bots", n.bots.Close)
 }
 
-// runOptions are what package shard is told of a bot.
+// runOptions returns a bot's options for package shard.
 func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 	own := n.bots.Bot(b.Name)
 	return &shard.BotOptions{

@@ -25,12 +25,12 @@ import (
 type Bot struct {
 	// Name keys the bot's replicated state; "default" when there is one.
 	Name string
-	// Token is Discord's token of the bot. It is never logged. A sealed one in the
-	// replicated state goes before it. It may be "" for a node with TLS to the
-	// others: then it waits until there is a sealed one.
+	// Token is the bot's Discord token. It is never logged. A sealed token in the replicated state
+	// takes precedence. With TLS between the nodes it may be "": the node then waits for a sealed
+	// token.
 	Token string
-	// Seed is the configuration that the bot gets at its first start in the
-	// cluster. Later the replicated one holds.
+	// Seed is the bot's configuration at its first start in the cluster. Afterwards the replicated
+	// configuration applies.
 	Seed fsm.Config
 	Program
 }
@@ -41,8 +41,8 @@ type Program struct {
 	Intents discord.Intents
 	// Interests are the event types that have handlers.
 	Interests []fsm.Interest
-	// Listening names handlers that can do without their events: the status says nothing
-	// if the bot's intents don't bring them.
+	// Listening names handlers whose events are optional: the status doesn't warn if the bot's intents
+	// exclude them.
 	Listening []string
 	// Handlers run journal entries; nil if the program has none.
 	Handlers shard.Handlers
@@ -56,10 +56,9 @@ type Program struct {
 	OnGone func(fsm.ShardKey)
 	// Close is called once everything else of the node has stopped. May be nil.
 	Close func()
-	// Lead, if set, is run whenever this node has begun to lead the cluster and the
-	// bot is set up. Its context ends with the leadership; it may return before. It
-	// may run on two nodes for a moment, since an old leader can learn late of the new
-	// one. So what must happen only once has to be committed.
+	// Lead, if set, runs whenever this node has become the leader and the bot is set up. Its context
+	// ends with the leadership; it may return earlier. It may briefly run on two nodes, since an old
+	// leader can learn late of the new one. So anything that must happen only once has to be committed.
 	Lead func(context.Context, *Node, *zap.Logger)
 	// Attach, if set, is given the node after it was made and before it starts,
 	// for handlers that read the node's state.
@@ -78,11 +77,10 @@ func (p *Program) Needs() (out discord.Intents) {
 type Metrics interface {
 	consensus.Metrics
 	shard.Metrics
-	// Backup tells of the newest backup, the zero time for none, and what came of
-	// the newest attempt.
+	// Backup reports the newest backup (the zero time for none) and the result of the last attempt.
 	Backup(last time.Time, bytes int64, err error)
-	// RESTAnswered tells of a request to Discord: the status of its answer, 0 for none, the
-	// time to the answer, and how long the request had waited for limits before.
+	// RESTAnswered reports a request to Discord: the response's status (0 for none), its latency, and
+	// how long the request waited for rate limits.
 	RESTAnswered(bot string, status int, took, waited time.Duration)
 }
 
@@ -96,21 +94,21 @@ type Options struct {
 	HTTPAddr      string     // host:port of the admin API
 	// Bootstrap makes a cluster of one out of a fresh directory.
 	Bootstrap bool
-	// Join lists cluster addresses of nodes to join, tried in turn. A member finds the
-	// others there, too, whose addresses may have changed since it has seen them.
+	// Join lists cluster addresses of nodes to join, tried in turn. A member also uses them to find
+	// peers whose addresses have changed.
 	Join []string
-	// FoundingPause is how long a cluster that this node has just made waits before it
-	// runs its bots, so that an older one which counts on this node can claim it.
+	// FoundingPause is how long a cluster that this node has just founded waits before it runs its
+	// bots, so that an older cluster with this node as a member can claim it.
 	FoundingPause time.Duration
-	// BootstrapExpect makes a cluster as soon as so many of the nodes in Join,
-	// this one included, are up and none belongs to a cluster.
+	// BootstrapExpect founds a cluster as soon as this many of the nodes in Join, this one included,
+	// are up and none belongs to a cluster.
 	BootstrapExpect int
-	// SyncNodes have to be up before the bots start, if none of them runs in the
-	// cluster and this node leads it, but for no longer than SyncTimeout.
+	// SyncNodes must be up before the bots start. This applies if this node leads and no bot runs in
+	// the cluster yet, and for at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
-	// Clock is that on the wall, by which timers fire, schedules run and keys expire; nil for
-	// the machine's.
+	// Clock is the wall clock by which timers fire, schedules run and keys expire; nil for the
+	// machine's.
 	Clock func() time.Time
 	// Weight is the node's share of the shards relative to the others'. A node of weight
 	// 0 gets only shards that no node with a weight can have.
@@ -119,13 +117,13 @@ type Options struct {
 	MaxShards uint32
 	// Insecure permits plain TCP to other nodes beyond loopback.
 	Insecure bool
-	// ClusterTLS has the nodes speak TLS on loopback, too. Beyond it they do
-	// unless Insecure.
+	// ClusterTLS enables TLS between the nodes on loopback, too. Beyond loopback TLS is on unless
+	// Insecure is set.
 	ClusterTLS bool
 	// JoinToken gets this node a certificate when it joins; it implies ClusterTLS.
 	JoinToken string
-	// ReadJoinToken, if set, is asked for the token at each attempt to join by Join, in
-	// place of JoinToken.
+	// ReadJoinToken, if set, replaces JoinToken. It is called at each attempt to join an address in
+	// Join.
 	ReadJoinToken func() (string, error)
 	Version       string
 	Bots          []*Bot
@@ -133,16 +131,16 @@ type Options struct {
 	Timeouts      consensus.Timeouts
 	// Memory, if set, takes the place of DataDir: for tests of a bot.
 	Memory *Memory
-	// Network makes the sockets to other nodes and to Discord; nil is the
-	// machine's own. The admin API isn't the node's, and not on it.
+	// Network makes the sockets to other nodes and to Discord; nil for the machine's network. The admin
+	// API isn't part of the node and doesn't use it.
 	Network transport.Network
-	// MaxBacklog bounds, in bytes, what may wait for the bots' handlers before nothing
-	// more is read from Discord; 0 for no bound. Equal on all nodes.
+	// MaxBacklog bounds the bytes that wait for the bots' handlers; at the bound, reading from Discord
+	// pauses. 0 is no bound. It must be equal on all nodes.
 	MaxBacklog int64
-	// RenewSilent has a shard of this node begin a new session if it gets no events of a kind that
-	// others still get.
+	// RenewSilent makes a shard of this node begin a new session if it stops getting a kind of event
+	// that other shards still get.
 	RenewSilent bool
-	// Workers bounds the turns of one handler at a time; 0 for the default.
+	// Workers bounds the concurrent turns of one handler; 0 for the default.
 	Workers        int
 	HandlerTimeout time.Duration
 	// StopTimeout bounds how long Stop waits for shards to move away.
@@ -154,7 +152,7 @@ type Options struct {
 	HashEvery uint64
 	// Metrics may be nil.
 	Metrics Metrics
-	// Inspect adds to what the node tells of itself in a bundle (DebugBundle). May be nil.
+	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.
 	Inspect examine.Inspector
 	Logger  *zap.Logger
 	// Fatal is called when the node must not go on: its log can't be written,
@@ -162,8 +160,7 @@ type Options struct {
 	Fatal func(error)
 }
 
-// ErrNoToken is returned by New for a bot whose token isn't given, where it can't
-// come from the cluster either.
+// ErrNoToken is returned by New for a bot without a token, if the cluster can't supply one either.
 var ErrNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file; " +
 	"the nodes of a cluster with TLS can get it from there (`botnode bot-token set`)")
 
@@ -208,8 +205,7 @@ func (o *Options) validate() error {
 	return nil
 }
 
-// hashLook is how often a leader looks for a hash point: often where they are
-// close together.
+// hashLook is how often a leader polls for a hash point: more often if tests have set HashEvery.
 func (o *Options) hashLook() time.Duration {
 	if o.HashEvery > 0 {
 		return time.Second / 20

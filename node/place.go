@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/node/register"
 )
 
-// openEntry makes what takes this node, and others, into a cluster.
+// openEntry creates the parts that bring this node, and others, into a cluster.
 func (n *Node) openEntry() {
 	r := n.raft.Load()
 	advice := found.Advice{Keys: n.keys, HTTPAddr: n.o.HTTPAddr}
@@ -44,7 +44,7 @@ func (n *Node) openEntry() {
 	})
 }
 
-// openLeader makes what this node does while it leads.
+// openLeader creates the part that carries out the leader's duties.
 func (n *Node) openLeader() {
 	duties := lead.Options{
 		ID: n.o.ID, ClusterID: n.ClusterID, State: n.Replica, Raft: n.raft.Load(), Members: n.members, Keys: n.keys,
@@ -62,7 +62,7 @@ func (n *Node) established() (term uint64, ok bool) {
 	return term, ok && n.leader.Founded()
 }
 
-// openExit makes what takes this node out of its cluster.
+// openExit creates the parts that take this node out of its cluster.
 func (n *Node) openExit() {
 	r := n.raft.Load()
 	n.leaver = leave.New(leave.Options{

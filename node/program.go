@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// What is in this file is for the programs of bots, besides what they do in handlers.
+// This file has what bots' programs use outside of handlers.
 
 // Lock waits until this process holds a named lock of a bot.
 func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) {
@@ -28,8 +28,8 @@ func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) 
 	return n.manager.Lock(ctx, bot, name)
 }
 
-// Speak sends a payload on the gateway connection of the shard with this index,
-// whichever node has it. While the shard has none, it waits for one.
+// Speak sends a payload on the gateway connection of the shard with this index, whichever node owns it.
+// It waits while the shard has no connection.
 func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opcode, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
 	defer cancel()
@@ -49,10 +49,10 @@ func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opco
 	}
 }
 
-// Logger returns the node's log, for what its programs have to say.
+// Logger returns the node's logger, for use by its programs.
 func (n *Node) Logger() *zap.Logger { return n.log }
 
-// Now returns the time by the clock on the wall that the node was given.
+// Now returns the time by the node's wall clock (Options.Clock).
 func (n *Node) Now() time.Time {
 	if n.o.Clock != nil {
 		return n.o.Clock()
@@ -60,7 +60,7 @@ func (n *Node) Now() time.Time {
 	return time.Now()
 }
 
-// REST returns a bot's way to Discord's REST API and the API's base URL.
+// REST returns a bot's transport for Discord's REST API, and the API's base URL.
 func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 	b := n.bots.Bot(bot)
 	if b == nil {
@@ -69,7 +69,6 @@ func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 	return b.Client()
 }
 
-// botNames are the names of this node's bots.
 func (o *Options) botNames() (out []string) {
 	for _, b := range o.Bots {
 		out = append(out, b.Name)
@@ -85,7 +84,7 @@ func (o *Options) programs() (out []status.Program) {
 	return out
 }
 
-// handlers says which handlers a process has.
+// handlers returns the command that registers a process's handlers.
 func (o *Options) handlers(self fsm.NodeRef) *fsm.Program {
 	p := &fsm.Program{Node: self}
 	for _, b := range o.Bots {

@@ -43,8 +43,7 @@ func (n *Node) Serving() error {
 	return err
 }
 
-// ServesProxy tells the node of its proxy, for the status: the address that it
-// listens on, and how many clients it has.
+// ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (n *Node) ServesProxy(addr string, clients func() int) {
 	n.report.ServesProxy(addr, clients)
 }

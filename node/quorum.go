@@ -11,15 +11,15 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// quorumPatience is how long no leader may answer before the log says so: longer than
-// an election takes.
+// quorumPatience is how long the node goes without a leader's answer before it warns: longer than an
+// election takes.
 const quorumPatience = 5 * time.Second
 
-// silence is how long no leader has answered this node, and when that was last said.
+// silence tracks since when no leader has answered this node, and when that was last logged.
 type silence struct{ since, said time.Time }
 
-// step takes what holds now, and returns what there is to say: that it is silent, or for
-// how long it was.
+// step records whether a leader answers now. It returns whether a warning is due, or the length of a
+// logged silence that has just ended.
 func (s *silence) step(now time.Time, answers bool) (silent bool, over time.Duration) {
 	switch {
 	case answers:
@@ -35,7 +35,7 @@ func (s *silence) step(now time.Time, answers bool) (silent bool, over time.Dura
 	return silent, over
 }
 
-// followQuorum says once a minute that there is no majority, as long as there is none.
+// followQuorum warns once a minute while there is no majority.
 func followQuorum(ctx context.Context, r *replica.Replica, log *zap.Logger) {
 	var s silence
 	pause.Every(ctx, time.Second, func(now time.Time) {

@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/node/statehash"
 )
 
-// openReports makes what tells of this node and of its cluster.
+// openReports creates the parts that report on this node and its cluster.
 func (n *Node) openReports() {
 	r := n.raft.Load()
 	n.hashes = &statehash.Comparer{State: n.Replica, Machine: n.machine, Look: n.o.hashLook(), Log: n.log}
@@ -39,7 +39,7 @@ func (n *Node) openReports() {
 	}
 }
 
-// handlers are who answers what other nodes ask this one, by the kind of request.
+// handlers returns the handlers of other nodes' requests, by kind.
 func (n *Node) handlers() map[string]peers.Handler {
 	return map[string]peers.Handler{
 		"join": n.gate.Admit, "promote": n.gate.Promote, "demote": n.gate.Demote, "remove": n.gate.Expel, "transfer": n.gate.Transfer,
@@ -52,7 +52,7 @@ func (n *Node) handlers() map[string]peers.Handler {
 	}
 }
 
-// Admin returns what the node's admin API works with.
+// Admin returns the backend of the node's admin API.
 func (n *Node) Admin() admin.Backend {
 	shards := shardops.New(shardops.Options{
 		State: n.Replica, ClusterID: n.ClusterID, Bots: n.bots, Node: shardsView{n.peers, n.report, n.manager}, Log: n.log,
@@ -84,6 +84,6 @@ func (n *Node) DebugBundle(ctx context.Context, w io.Writer, profile time.Durati
 	return n.examiner.DebugBundle(ctx, w, profile)
 }
 
-// Tell has the status of every node show a problem of a bot's program, in place of the one
-// of the same code that was told before. Without a message it takes that one back.
+// Tell shows a problem of a bot's program in every node's status, replacing an earlier one with the
+// same code. An empty message clears that problem.
 func (n *Node) Tell(bot string, p admin.Problem) { n.told.Tell(bot, p) }

@@ -14,9 +14,8 @@ func (n *Node) Kill() error {
 	return n.stopErr
 }
 
-// Stop hands the node's shards and its leadership over, then ends it. It stays
-// a member. Stop is idempotent; ctx bounds the hand-over, which ends sooner if nobody
-// takes anything.
+// Stop hands the node's shards and its leadership over, then ends the node. It stays a member. Stop is
+// idempotent. ctx bounds the hand-over, which ends sooner if it makes no progress.
 func (n *Node) Stop(ctx context.Context) error {
 	n.stopOnce.Do(func() {
 		hand, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
@@ -32,17 +31,17 @@ func (n *Node) Stop(ctx context.Context) error {
 	return n.stopErr
 }
 
-// severTimeout bounds the wait for the end of what serves connections.
+// severTimeout bounds the wait for the transport to close.
 const severTimeout = 200 * time.Millisecond
 
-// Sever has the node act no more, and cuts it off all others. It is for a process
-// that must end but may not be able to: while a thread waits for a disk that
-// hangs, the process can't be killed, and the kernel keeps its connections open.
-// Without this the others would go on waiting for it instead of taking its place.
+// Sever stops the node from acting and closes its connections to the other nodes. It is for a process
+// that must end but may be unable to: while a thread waits for a hung disk, the process can't be
+// killed, and the kernel keeps its connections open. The other nodes would keep waiting for it instead
+// of taking over.
 func (n *Node) Sever() {
 	n.manager.Quiet()
 	closed := make(chan struct{})
-	go func() { // it ends with the process if not before
+	go func() { // ends with the process at the latest
 		defer close(closed)
 		_ = n.transport.Close()
 	}()

@@ -70,7 +70,7 @@ func (v botsView) Call(ctx context.Context, id string, m transport.Method, msg [
 	return v.n.peers.Call(ctx, id, m, msg)
 }
 
-// TokenReplaced tells the shards.
+// TokenReplaced notifies the shard manager.
 func (v botsView) TokenReplaced(bot string) { v.n.manager.TokenReplaced(bot) }
 
 // backupView is what the backups see of their node.
@@ -87,7 +87,7 @@ func (v backupView) Establish(term uint64) bool { return v.n.leader.SetUp(v.n.ct
 // KnownRules returns the newest rules that all nodes know.
 func (v backupView) KnownRules() (uint64, bool) { return v.n.leader.KnownRules() }
 
-// electionTime is longer than it takes a node to be elected, while a majority lives.
+// electionTime is longer than an election takes while a majority is up.
 const electionTime = 4 * time.Second
 
 // Lead makes this node the leader, and returns its term once it is
@@ -121,7 +121,7 @@ func (v backupView) Lead(ctx context.Context) (term uint64, err error) {
 	}
 }
 
-// shardsView is what orders for shards see of the node.
+// shardsView is what package shardops sees of the node.
 type shardsView struct {
 	*peers.Peers
 	*report.Cluster
@@ -139,7 +139,7 @@ type claimView struct {
 
 var _ claim.Node = claimView{}
 
-// hashView is how the states of other nodes are asked for.
+// hashView is how package statehash reaches the other nodes.
 type hashView struct {
 	*consensus.Raft
 	peers *peers.Peers

@@ -13,11 +13,11 @@ const (
 	methodElection transport.Method = 2
 	methodShard    transport.Method = 3
 	methodCluster  transport.Method = 4
-	methodREST     transport.Method = 5 // of limiters of the version before; see package bots
-	methodLimits   transport.Method = 6 // a bot's name with its length before it, then a message of package rest
+	methodREST     transport.Method = 5 // for limiters of the previous version; see package bots
+	methodLimits   transport.Method = 6 // a length-prefixed bot name, then a message of package rest
 )
 
-// peerOf names the node that made a connection of the transport.
+// peerOf returns the id of the node that opened a transport connection.
 func peerOf(c net.Conn) string {
 	if c, ok := c.(*transport.Conn); ok {
 		return c.Peer().ID
@@ -25,7 +25,7 @@ func peerOf(c net.Conn) string {
 	return ""
 }
 
-// encodeResults encodes what the machine answers to an entry.
+// encodeResults encodes the state machine's results for a log entry.
 func encodeResults(res any) []byte {
 	rs, _ := res.([]fsm.Result)
 	return fsm.EncodeResults(rs)

@@ -99,9 +99,9 @@ func (g *Gate) joinState(req peers.Request) membership.JoinState {
 	return s
 }
 
-// taken reports whether a joiner that knows no cluster asks under the id of a
-// voter at another address: a second process, as a rule, and not that voter
-// after the loss of its disk. To let it in would take the voter's vote.
+// taken reports whether a joiner without a cluster uses the id of a voter at another address. That is
+// usually a second process, not the voter after the loss of its disk. Admitting it would take away the
+// voter's vote.
 func taken(servers []consensus.Server, req peers.Request) (addr string, yes bool) {
 	for _, s := range servers {
 		if s.ID == req.ID && s.Voter && s.Addr != req.Addr && req.ClusterID == "" {
@@ -111,8 +111,8 @@ func taken(servers []consensus.Server, req peers.Request) (addr string, yes bool
 	return "", false
 }
 
-// Taken returns an error if an id belongs to a voter that may come back, for a machine at addr
-// that already belongs to cluster, "" for none.
+// Taken returns an error if id belongs to a voter that may come back. addr is the new machine's
+// address, and cluster the cluster that it already belongs to, or "".
 func (g *Gate) Taken(id, addr, cluster string) error {
 	owner, taken := taken(g.o.Raft.Servers(), peers.Request{ID: id, Addr: addr, ClusterID: cluster})
 	if !taken {
@@ -129,8 +129,8 @@ func refuseTaken(id, owner string) peers.Answer {
 	}
 }
 
-// unsaidRules are the rules that a joiner is taken to know if it doesn't say. Only
-// early versions don't, and even the first of them knows these.
+// unsaidRules are the rules assumed for a joiner that reports none. Only early versions report none,
+// and all of them know these rules.
 const unsaidRules = 2
 
 // knows returns the newest rules that a joiner knows.
@@ -145,15 +145,15 @@ func refuseOlder(req peers.Request, rules uint64) peers.Answer {
 	}
 }
 
-// addServer adds a joiner as a non-voter. A server of that id that is in the
-// configuration already has lost its log: it must not keep its vote.
+// addServer adds a joiner as a non-voter. If its id is already in the configuration, that server has
+// lost its log and must not keep its vote.
 func (g *Gate) addServer(ctx context.Context, req peers.Request) error {
 	for _, s := range g.o.Raft.Servers() {
 		var err error
 		switch {
 		case s.ID == req.ID:
 			err = g.o.Raft.Remove(ctx, req.ID)
-		case s.Addr == req.Addr: // the joiner is there now
+		case s.Addr == req.Addr: // the joiner has that address now
 			err = peers.Displace(ctx, g.o.Raft, s)
 		}
 		if err != nil {
@@ -167,7 +167,7 @@ func (g *Gate) addServer(ctx context.Context, req peers.Request) error {
 func (g *Gate) Expel(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	id := req.ID
 	member := g.o.Peers.IsMember(id)
-	registered := false // it still is if an earlier removal was cut off halfway
+	registered := false // stays true after an interrupted removal
 	g.o.State.View(func(s *fsm.State) {
 		_, registered = s.Node(id)
 		_, trusted := s.Trust().Member(id)

@@ -17,10 +17,10 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// Options say what a Gate works with.
+// Options configure a Gate.
 type Options struct {
 	ID       string
-	Addr     func() string // of this node
+	Addr     func() string // this node's cluster address
 	Cluster  *found.ClusterID
 	Founder  *found.Founder
 	State    *replica.Replica
@@ -28,13 +28,13 @@ type Options struct {
 	Raft     *consensus.Raft
 	Members  *membership.Membership
 	Peers    *peers.Peers
-	// Joins is held while this node joins, or answers a join, and Rules while a joiner is
-	// judged by the rules in force and admitted. Who needs both takes Joins first.
+	// Joins is held while this node joins or answers a join. Rules is held while a joiner is checked
+	// against the rules in force and admitted. Lock Joins first.
 	Joins, Rules *sync.Mutex
 	Log          *zap.Logger
 }
 
-// Gate answers what nodes ask the leader about being in the cluster.
+// Gate answers the membership requests that nodes send to the leader.
 type Gate struct {
 	o      Options
 	closed atomic.Bool
@@ -43,11 +43,11 @@ type Gate struct {
 // New returns the Gate of a node.
 func New(o Options) *Gate { return &Gate{o: o} }
 
-// closing bounds the wait for the end of a join.
+// closing bounds Close's wait for a join in progress.
 const closing = time.Second
 
-// Close refuses whoever asks to join from now on: a cluster that grows while its
-// only voter stops would have no majority. A join that is being answered comes first.
+// Close refuses all later joins: a cluster that grows while its only voter stops would have no
+// majority. It waits for a join in progress.
 func (g *Gate) Close(ctx context.Context) {
 	g.closed.Store(true)
 	bounded, cancel := context.WithTimeout(ctx, closing)
@@ -66,7 +66,7 @@ func (g *Gate) Promote(ctx context.Context, req peers.Request) (peers.Answer, er
 	return peers.Answer{}, g.o.Raft.AddVoter(ctx, req.ID, addr)
 }
 
-// Demote takes a node's vote.
+// Demote takes a node's vote away.
 func (g *Gate) Demote(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	if !g.o.Peers.OtherVoter(req.ID) {
 		return peers.Answer{Refused: "it is the only voter: a cluster needs one", Hint: "promote another node first"}, nil
@@ -77,10 +77,10 @@ func (g *Gate) Demote(ctx context.Context, req peers.Request) (peers.Answer, err
 	return peers.Answer{}, g.o.Raft.Demote(ctx, req.ID)
 }
 
-// Transfer gives the leadership to a node, or to any other than this one.
+// Transfer gives the leadership to the node req.ID, or to any other node if that is "".
 func (g *Gate) Transfer(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	if req.ID == g.o.ID {
-		return peers.Answer{}, nil // it has become the leader meanwhile
+		return peers.Answer{}, nil // the target has become the leader meanwhile
 	}
 	if !g.o.Peers.OtherVoter(g.o.ID) {
 		return peers.Answer{Refused: "no other voter could lead", Hint: "`botnode node list` shows the voters"}, nil

@@ -27,8 +27,8 @@ func (g *Gate) Remainder(ctx context.Context, id string) (refused, hint string) 
 		"start what is down, join what has lost its disk, or `botnode node remove` it first if it is gone for good"
 }
 
-// awaitMajority asks who is missing until a majority is there. If it never is, it returns those missing in the
-// best round: a node that was slow to answer once isn't the one that the operator has to start.
+// awaitMajority polls until a majority is up. On timeout it returns the voters that were missing in the
+// best round, so that the operator isn't told to start a node that was merely slow once.
 func awaitMajority(ctx context.Context, ask func() (voters int, missing []string)) (needed []string, ok bool) {
 	for begun := time.Now(); ; {
 		voters, missing := ask()
@@ -44,7 +44,7 @@ func awaitMajority(ctx context.Context, ask func() (voters int, missing []string
 	}
 }
 
-// missing counts the voters without one, if that is a voter, and names those that take no part.
+// missing counts the voters that remain without the given node, and names those that take no part.
 func (g *Gate) missing(ctx context.Context, without string) (voters int, missing []string) {
 	servers := slices.DeleteFunc(g.o.Raft.Servers(), func(s consensus.Server) bool { return !s.Voter })
 	others := slices.DeleteFunc(slices.Clone(servers), func(s consensus.Server) bool { return s.ID == without })
@@ -65,8 +65,8 @@ func (g *Gate) missing(ctx context.Context, without string) (voters int, missing
 	return len(others), missing
 }
 
-// takesPart reports whether a node hears this cluster's leader. One that has lost its disk
-// answers, too, and has no vote to give.
+// takesPart reports whether a node hears this cluster's leader. An answer alone isn't enough: a node
+// that has lost its disk answers, but can't vote.
 func (g *Gate) takesPart(ctx context.Context, id string) bool {
 	addr, ok := g.o.Peers.Reach(id)
 	if !ok {

@@ -1,6 +1,6 @@
-// Package backup keeps a cluster's state outside of its nodes. It saves backups, by
-// itself and when an operator asks, and restores them. When a majority is lost, it
-// makes a new cluster out of a remaining node's directory.
+// Package backup keeps a cluster's state outside of its nodes. It saves backups, by schedule and on
+// request, and restores them. When a majority is lost, it makes a new cluster out of a remaining node's
+// directory.
 package backup
 
 import (
@@ -23,8 +23,8 @@ import (
 
 // Options configure a Keeper.
 type Options struct {
-	ID, Version string // of the node
-	Dir         string // of the node's state, where a backup lies that is restored; "" for the machine's own
+	ID, Version string // the node's id and version
+	Dir         string // state directory, where a restore spools its file; "" for the temporary directory
 	ClusterID   func() string
 	State       *replica.Replica
 	Machine     *fsm.Machine
@@ -32,29 +32,28 @@ type Options struct {
 	Keys        *trust.Keychain // nil without TLS between the nodes
 	Node        Node
 	Schedule    Schedule
-	// Saved is told of the newest backup, the zero time for none, and what came of the
-	// newest attempt. May be nil.
+	// Saved receives the newest backup (the zero time for none) and the result of the last attempt. May
+	// be nil.
 	Saved func(last time.Time, bytes int64, err error)
 	Log   *zap.Logger
 }
 
-// Node is what a restore asks of the node that it is done on.
+// Node is what a restore needs from the node that runs it.
 type Node interface {
 	// Voter reports whether the node has a vote.
 	Voter() bool
 	// Lead makes the node the leader, and returns its term once the cluster is set up.
 	Lead(ctx context.Context) (term uint64, err error)
-	// Establish sets the cluster up, as the leader of a term does when it begins.
+	// Establish sets the cluster up, as a new leader does.
 	Establish(term uint64) bool
-	// KnownRules returns the newest rules that all nodes know, and false while one of
-	// them isn't up to say.
+	// KnownRules returns the newest rules that all nodes know, and false while a node is down.
 	KnownRules() (rules uint64, all bool)
 }
 
 // Keeper saves and restores the backups of a node.
 type Keeper struct {
 	o         Options
-	auto      *saver     // nil if it saves none by itself
+	auto      *saver     // nil without a schedule
 	restoring sync.Mutex // held while a backup is restored
 }
 
@@ -80,7 +79,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// Report returns what there is to tell of the backups, nil if this node makes none.
+// Report returns the status of scheduled backups, or nil if this node has no schedule.
 func (k *Keeper) Report() *Report { return k.auto.report() }
 
 // SaveSnapshot implements admin.Backups.

@@ -9,18 +9,17 @@ import (
 )
 
 const (
-	// diskReserve is what a file that comes from outside leaves free of the disk that
-	// the node's log is on.
+	// diskReserve is the space that an uploaded file must leave free on the disk of the node's log.
 	diskReserve = 256 << 20
-	// diskLook is how many bytes are written between two looks at what is free.
+	// diskLook is how many bytes are written between two checks of the free space.
 	diskLook = 16 << 20
 )
 
-// diskRoom writes to a file as long as the disk has room beside it.
+// diskRoom is a writer that fails when the disk is nearly full.
 type diskRoom struct {
 	to   io.Writer
 	free func() (bytes uint64, known bool)
-	left int64 // that may be written before the next look
+	left int64 // bytes until the next check
 }
 
 // Write implements io.Writer.
@@ -35,7 +34,7 @@ func (d *diskRoom) Write(b []byte) (int, error) {
 	return d.to.Write(b)
 }
 
-// freeOf returns what is free of the disk that a folder is on.
+// freeOf returns the free space on the disk that holds dir.
 func freeOf(dir string) (bytes uint64, known bool) {
 	s, known := disk.SpaceOf(dir)
 	return s.Free, known

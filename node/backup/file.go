@@ -34,7 +34,7 @@ func (k *Keeper) write(to io.Writer) (h backupfile.Header, err error) {
 	return h, w.Close()
 }
 
-// sealWith encrypts backups where the cluster has a secret.
+// sealWith encrypts backups if the cluster has a secret.
 func sealWith(keys *trust.Keychain) backupfile.Seal {
 	if keys == nil {
 		return backupfile.Seal{}
@@ -59,8 +59,7 @@ func Unseal(key func(epoch uint64) (trust.BackupKey, bool)) backupfile.Unseal {
 	}
 }
 
-// unsealed says of what can't be decrypted that it is sealed with another key:
-// damage is found by the file's checksums.
+// unsealed reports a decryption failure as a wrong key: damage would be caught by the file's checksums.
 type unsealed struct{ io.Reader }
 
 // Read implements io.Reader.
@@ -72,18 +71,18 @@ func (u unsealed) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Backup is a backup that was read and of which all held.
+// Backup is a backup that has been read and verified.
 type Backup struct {
 	Header backupfile.Header
-	Size   uint64 // of the payload
+	Size   uint64 // payload size
 	State  *fsm.State
 	Index  uint64
 }
 
-// Read reads a whole backup and verifies it: its checksums, the state's own,
-// and that the header is the state's.
+// Read reads a whole backup and verifies the file's checksums, the state's digest, and that the header
+// matches the state.
 //
-// One that unpacks to more than this machine can hold is refused (admin.ErrRefused).
+// A backup that unpacks to more than this machine can hold is refused (admin.ErrRefused).
 func Read(from io.Reader, unseal backupfile.Unseal) (*Backup, error) {
 	return read(from, unseal, machineMemory())
 }
@@ -97,7 +96,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, e
 	if errors.Is(err, backupfile.ErrSealed) || errors.Is(err, admin.ErrRefused) {
 		return nil, err
 	}
-	if bad := r.Verify(); bad != nil { // what the file's checksums say comes first: it is what a reader stumbled over
+	if bad := r.Verify(); bad != nil { // a checksum error comes first: it is the cause of any decoding error
 		return nil, bad
 	}
 	if err != nil {
@@ -110,7 +109,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, e
 	return &Backup{Header: h, Size: r.Size(), State: s, Index: index}, nil
 }
 
-// backupErr makes an error of package admin of one of a file.
+// backupErr translates an error of reading a backup into an error of package admin.
 func backupErr(err error) error {
 	var newer *fsm.NewerRulesError
 	switch {

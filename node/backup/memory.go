@@ -14,23 +14,20 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// memoryRoom bounds what a backup may unpack to. A small file can unpack to any
-// number of bytes, and a node that runs out of memory over it would be lost to the
-// cluster. Its number is the memory of the machine, in bytes.
+// memoryRoom is the machine's memory in bytes, and bounds what a backup may unpack to. A small file can
+// unpack to any size, and the cluster would lose a node that runs out of memory.
 type memoryRoom uint64
 
 const (
-	// unpackedTimes is how many times as large as in memory a state may be in a file:
-	// an event that waits for its handler and is also kept for clients is there twice,
-	// but only once in memory.
+	// unpackedTimes is how much larger a state may be unpacked than in memory: an event that waits for
+	// its handler and is also kept for clients is written twice, but held only once.
 	unpackedTimes = 2
-	// fallbackMemory is taken for the memory of a machine that doesn't say.
+	// fallbackMemory is assumed if the machine's memory is unknown.
 	fallbackMemory = 16 << 30
 )
 
-// check returns an error once more has been unpacked than a node's state can have,
-// or three quarters of the memory are in use. A state that is unpacked lies beside
-// the node's own.
+// check returns an error once more has been unpacked than a node's state can hold, or three quarters of
+// the memory are in use. The unpacked state is held in addition to the node's own.
 func (m memoryRoom) check(unpacked int64) error {
 	if uint64(unpacked) > unpackedTimes*uint64(m) { //nolint:gosec // a count
 		return m.refusal(unpacked)
@@ -39,7 +36,7 @@ func (m memoryRoom) check(unpacked int64) error {
 	if heapBytes() <= most {
 		return nil
 	}
-	runtime.GC() // what nobody needs any more counts, too
+	runtime.GC() // heapBytes includes garbage
 	if heapBytes() <= most {
 		return nil
 	}
@@ -51,7 +48,7 @@ func (m memoryRoom) refusal(unpacked int64) error {
 		"if the file is known to be good, use a machine with more memory; where it comes from a stranger, don't")
 }
 
-// heapBytes returns how many bytes the process's objects have.
+// heapBytes returns the size of the heap's objects.
 func heapBytes() uint64 {
 	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(s)
@@ -61,8 +58,8 @@ func heapBytes() uint64 {
 	return s[0].Value.Uint64()
 }
 
-// machineMemory returns how much memory this process may have at most: the least of
-// what the machine has, what its control groups are allowed, and GOMEMLIMIT.
+// machineMemory returns how much memory this process may use: the minimum of the machine's memory, its
+// control groups' limits, and GOMEMLIMIT.
 func machineMemory() memoryRoom {
 	least := uint64(math.MaxUint64)
 	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
@@ -89,8 +86,8 @@ func machineMemory() memoryRoom {
 	return memoryRoom(least)
 }
 
-// memoryLimits names the files with the limits of the process's control group and of
-// those above it: of version 2 all, of version 1 the outermost that it sees.
+// memoryLimits lists the files with the memory limits of the process's control group and its ancestors:
+// all of them for cgroup v2, the outermost visible one for v1.
 func memoryLimits(own, root string) []string {
 	files := []string{filepath.Join(root, "memory", "memory.limit_in_bytes")}
 	b, _ := os.ReadFile(own) //nolint:gosec // the system's own; without it there is no more to see
@@ -106,14 +103,14 @@ func memoryLimits(own, root string) []string {
 	return files
 }
 
-// LimitHeap tells the garbage collector how much memory this process may have, unless
-// GOMEMLIMIT does. Without a limit the heap grows to twice of what is in use, and a node
-// with a full backlog would be killed for its garbage. It returns the limit, in bytes.
+// LimitHeap sets the garbage collector's memory limit, unless GOMEMLIMIT does. Without a limit the heap
+// grows to twice the live data, and a node with a full backlog would be killed for its garbage. It
+// returns the limit in bytes.
 func LimitHeap() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		return limit
 	}
-	// The rest is for what Go doesn't count, and for the moment that a collection takes.
+	// Leave a tenth for memory that Go doesn't count, and for growth during a collection.
 	limit := int64(min(machineMemory(), math.MaxInt64)) / 10 * 9 //nolint:gosec // it fits now
 	debug.SetMemoryLimit(limit)
 	return limit

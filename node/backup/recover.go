@@ -25,21 +25,20 @@ var (
 	// ErrRecovering refuses to start a node on a directory whose recovery was not
 	// finished.
 	ErrRecovering = errors.New("a recovery of this data directory was begun and not finished: run `botnode recover --data-dir` again")
-	// ErrRecovered refuses to recover what was recovered.
+	// ErrRecovered refuses a second recovery of a directory.
 	ErrRecovered = errors.New("this data directory has been recovered already")
 )
 
-// recoveryName is in the data directory from the first step of a recovery on, for
-// good.
+// recoveryName is the file that a recovery writes first. It stays in the data directory.
 const recoveryName = "recovery.json"
 
-// Past says what a recovery is to do, or has done. It is written before
-// anything changes, so that one that was cut off goes on as it began.
+// Past is the plan of a recovery, and later its record. It is written before anything changes, so that
+// an interrupted recovery resumes with the same plan.
 type Past struct {
 	Done       bool      `json:"done"`
 	OldCluster string    `json:"old_cluster"`
 	NewCluster string    `json:"new_cluster"`
-	Index      uint64    `json:"index"` // of the snapshot that the new cluster begins with
+	Index      uint64    `json:"index"` // index of the new cluster's first snapshot
 	Term       uint64    `json:"term"`
 	Generation uint64    `json:"generation"`
 	BegunAt    time.Time `json:"begun_at"`
@@ -70,8 +69,8 @@ func (p Past) write(dir string) error {
 // begun reports whether a recovery was begun at all.
 func (p Past) begun() bool { return p.NewCluster != "" }
 
-// PastOf reads what a recovery has done to a data directory. One that isn't finished is an
-// error, ErrRecovering.
+// PastOf reads a data directory's recovery record. It returns ErrRecovering if the recovery is
+// unfinished.
 func PastOf(dir string) (p Past, err error) {
 	if p, err = readPast(dir); err == nil && p.begun() && !p.Done {
 		err = ErrRecovering
@@ -79,8 +78,8 @@ func PastOf(dir string) (p Past, err error) {
 	return p, err
 }
 
-// Former tells a node of the cluster that this one was recovered from what to do, "" for
-// any other.
+// Former returns the advice for a node of the cluster that this one was recovered from, and "" for any
+// other cluster.
 func (p Past) Former(cluster string) string {
 	if !p.begun() || cluster != p.OldCluster {
 		return ""
@@ -89,17 +88,17 @@ func (p Past) Former(cluster string) string {
 		cluster, p.NewCluster)
 }
 
-// Recovery makes a cluster of one out of the data directory of a node that is left
-// where a majority is lost. The directory is locked until Close.
+// Recovery makes a cluster of one out of a surviving node's data directory after a majority is lost.
+// The directory is locked until Close.
 type Recovery struct {
-	// NodeID and Cluster are whose directory it is.
+	// NodeID and Cluster identify the directory's owner.
 	NodeID, Cluster string
 	Survey          consensus.Survey
 	Generation      uint64
 	Counts          fsm.Counts
 	Digest          string
-	Index           uint64 // of the last command
-	// Resumes says that it was begun before, and cut off.
+	Index           uint64 // index of the last command
+	// Resumes is true if an earlier recovery was interrupted.
 	Resumes bool
 
 	dir      string
@@ -176,7 +175,7 @@ func (r *Recovery) replay() error {
 	return nil
 }
 
-// check refuses what needs no recovery, or had one.
+// check refuses a directory that needs no recovery, or has had one.
 func (r *Recovery) check() error {
 	r.Resumes = r.file.begun() && !r.file.Done
 	others := 0
@@ -205,9 +204,9 @@ type Result struct {
 	Generation uint64
 }
 
-// Run makes the cluster. Each step may be cut off: the next Run goes on. Before the
-// first, the plan is on the disk, and no node starts on the directory until the
-// last is done. Once ctx has ended no other step begins.
+// Run makes the cluster. Any step may be interrupted: the next Run resumes. The first step writes the
+// plan to disk, and no node starts on the directory until the last step is done. No step begins after
+// ctx has ended.
 func (r *Recovery) Run(ctx context.Context, keepSessions bool) (Result, error) {
 	for _, step := range r.steps(keepSessions) {
 		if err := ctx.Err(); err != nil {
@@ -234,7 +233,7 @@ func (r *Recovery) steps(keepSessions bool) []func() error {
 	}
 }
 
-// plan writes what is going to be done.
+// plan writes the recovery's plan, unless it resumes one.
 func (r *Recovery) plan() error {
 	if r.Resumes {
 		return nil
@@ -246,8 +245,8 @@ func (r *Recovery) plan() error {
 	return r.file.write(r.dir)
 }
 
-// rekey makes this node's certificate one of the new cluster. The authority and
-// the secret stay; the others' certificates are the old cluster's.
+// rekey reissues this node's certificate for the new cluster. The authority and the secret stay; the
+// other nodes' certificates still name the old cluster.
 func (r *Recovery) rekey() error {
 	if r.keys == nil || r.keys.Holder().ClusterID == r.file.NewCluster {
 		return nil

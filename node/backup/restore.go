@@ -19,16 +19,15 @@ import (
 	"github.com/botnode/botnode/node/keys"
 )
 
-// restoreTimeout bounds a restore once its file has come.
+// restoreTimeout bounds a restore once its file has been received.
 const restoreTimeout = 10 * time.Minute
 
-// restoreRoom is how many entries may come while a restore is being prepared: the
-// restored state's index is above them all.
+// restoreRoom is how many entries may be appended while a restore is being prepared: the restored
+// state's index is above them all.
 const restoreRoom = 1 << 20
 
-// RestoreSnapshot implements admin.Backups. The whole file is on this node and
-// verified before anything changes. This node then becomes the leader, if it
-// isn't, rather than carry the file to whoever is.
+// RestoreSnapshot implements admin.Backups. The whole file is received and verified before anything
+// changes. This node then becomes the leader, which saves sending the file to the current one.
 func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.RestoreOptions) (admin.RestoreResult, error) {
 	var none admin.RestoreResult
 	switch {
@@ -46,7 +45,7 @@ func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.Re
 	if err != nil {
 		return none, err
 	}
-	// Half of it may happen, whoever waits for it.
+	// A restore must not stop halfway because its client has gone.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
 	term, err := k.o.Node.Lead(ctx)
@@ -59,7 +58,7 @@ func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.Re
 // spool returns a file that is gone once it is closed or the process ends.
 func (k *Keeper) spool() (*disk.Scratch, error) { return disk.NewScratch(k.o.Dir, "restore-*.tmp") }
 
-// receive brings a backup onto this node and reads it.
+// receive spools a backup to this node's disk and reads it.
 func (k *Keeper) receive(from io.Reader) (*Backup, error) {
 	f, err := k.spool()
 	if err != nil {
@@ -91,7 +90,7 @@ func (k *Keeper) restore(ctx context.Context, b *Backup, o admin.RestoreOptions,
 		return admin.RestoreResult{}, err
 	}
 	k.o.Log.Info("restored", zap.Uint64("generation", p.renewal.Generation))
-	// What a new leader does. If this one isn't any more, the next one does it.
+	// Set the cluster up as a new leader does. If this node no longer leads, its successor does that.
 	k.o.Node.Establish(term)
 	return admin.RestoreResult{
 		Generation: p.renewal.Generation, ClusterID: p.renewal.ClusterID, FromCluster: b.Header.Cluster, BackupIndex: b.Index,
@@ -105,10 +104,10 @@ type prepared struct {
 	size     int64
 	index    uint64
 	renewal  fsm.Renewal
-	standing fsm.Standing // of the cluster when it was made
+	standing fsm.Standing // the cluster's standing when the snapshot was prepared
 }
 
-// prepare makes of a backup the state that this cluster goes on with.
+// prepare turns a backup into the state that this cluster continues with.
 func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	r := k.o.Raft
 	p := &prepared{renewal: fsm.Renewal{ClusterID: k.o.ClusterID(), Index: r.LastIndex() + restoreRoom, KeepSessions: o.KeepSessions}}
@@ -120,7 +119,7 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	k.o.State.View(func(s *fsm.State) {
 		p.standing = s.Standing()
 		p.renewal.Generation = max(s.Generation, b.State.Generation) + 1
-		b.State.Transplant(s) // the nodes' certificates are this cluster's
+		b.State.Transplant(s) // keep this cluster's certificates
 	})
 	if err := rulesAllow(rules, p.standing.Rules, known, all); err != nil {
 		return nil, err
@@ -147,8 +146,8 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	return p, nil
 }
 
-// install has raft replace the state. It doesn't if this node has lost the
-// leadership, or if the cluster has changed since the state was prepared.
+// install has Raft replace the state, unless this node has lost the leadership or the cluster has
+// changed since the state was prepared.
 func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 	r := k.o.Raft
 	if leads, ok := r.Established(); !ok || leads != term {
@@ -171,12 +170,12 @@ func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 	return nil
 }
 
-// errStanding keeps a restore from undoing what was committed while it was
-// prepared, and what nodes' own disks may follow already.
+// errStanding keeps a restore from undoing changes that were committed while it was prepared, and that
+// nodes may already have written to their own disks.
 var errStanding = errors.New("the cluster's keys, tokens or rules have changed meanwhile: try again")
 
-// rulesAllow refuses a state of newer rules than are in force, unless every node
-// knows them: a node that doesn't would stop.
+// rulesAllow refuses a state with newer rules than those in force, unless every node knows them: a node
+// that doesn't would stop.
 func rulesAllow(rules, inForce, known uint64, all bool) error {
 	switch {
 	case rules <= inForce || all && known >= rules:
@@ -189,8 +188,7 @@ func rulesAllow(rules, inForce, known uint64, all bool) error {
 		"upgrade all nodes to the version that wrote it, or a newer one")
 }
 
-// Finish waits for the end of a restore that this node leads: the node that
-// ends in its middle can't start again.
+// Finish waits for a restore on this node to end: a node that stops during a restore can't start again.
 func (k *Keeper) Finish(ctx context.Context) {
-	_ = pause.Until(ctx, k.restoring.TryLock) // kept: none begins any more
+	_ = pause.Until(ctx, k.restoring.TryLock) // never unlocked, so no further restore begins
 }

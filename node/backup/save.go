@@ -18,8 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// Schedule has a node save backups by itself while it leads. Each node that may lead wants
-// one.
+// Schedule makes a node save backups while it leads. Every node that may lead needs one.
 type Schedule struct {
 	Dir   string // "" for none
 	Every time.Duration
@@ -32,24 +31,23 @@ type saver struct {
 	o  Schedule
 
 	mu     sync.Mutex // guards what follows
-	last   time.Time  // of the newest file of the cluster in the directory
-	size   int64      // of it
-	failed string     // why the newest attempt failed, "" if it didn't
+	last   time.Time  // time of the cluster's newest file in the directory
+	size   int64      // size of that file
+	failed string     // error of the last attempt, or ""
 }
 
-// Report is what a node tells of its backups.
+// Report is the status of a node's scheduled backups.
 type Report struct {
 	EveryMS int64  `json:"every_ms"`
 	LastMS  int64  `json:"last_ms,omitempty"`
 	Failed  string `json:"failed,omitempty"`
 }
 
-// retry is how long to wait after a failure, if that is less than the
-// interval.
+// retry is the wait after a failure, unless the schedule's interval is shorter.
 const retry = time.Minute
 
-// run saves backups until the node ends. The directory says when the last one
-// was: it may be shared by nodes, and the leadership moves.
+// run saves backups until the node ends. The time of the last backup is read from the directory,
+// because nodes may share it and the leadership moves.
 func (a *saver) run(ctx context.Context) {
 	look := min(a.o.Every/10, time.Second)
 	next := time.Time{}
@@ -73,21 +71,20 @@ func (a *saver) run(ctx context.Context) {
 	}
 }
 
-// file is a file of the cluster that this scheme named.
+// file is a scheduled backup of this cluster.
 type file struct {
 	name  string
 	index uint64
-	at    time.Time // zero if it says that it was made in the future
+	at    time.Time // zero if the name has a time in the future
 	size  int64
 }
 
 // Skew is how far ahead another node's clock may be.
 const Skew = time.Minute
 
-// files lists the cluster's files in the directory, the newest first. The index says
-// which is newer, since it never goes back. A clock may: a file from a day when it
-// was years ahead would stay the newest, and no other would be made or kept. Only
-// names of this scheme count: nothing else is ever removed.
+// files lists the cluster's backups in the directory, newest first. It orders by index, which never
+// goes back. A clock may: a file saved while it was years ahead would stay the newest, and no other
+// would be made or kept. Only names in the backup format count, so nothing else is ever removed.
 func (a *saver) files() ([]file, error) {
 	entries, err := os.ReadDir(a.o.Dir)
 	if err != nil {
@@ -113,8 +110,8 @@ func (a *saver) files() ([]file, error) {
 	return files, nil
 }
 
-// save writes a backup beside its name, and renames: a name never stands for half
-// a backup. Then it removes those that are too many.
+// save writes a backup to a temporary file and renames it, so that a backup's name never refers to a
+// partial file. Then it prunes old backups.
 func (a *saver) save() error {
 	if err := a.sweep(); err != nil {
 		return err
@@ -140,14 +137,13 @@ func (a *saver) save() error {
 	return a.prune()
 }
 
-// temporary is how the names of this node's unfinished files begin. The directory
-// may be shared, with other clusters even.
+// temporary returns the name prefix of this node's unfinished files. The directory may be shared, even
+// with other clusters.
 func (a *saver) temporary() string {
 	return ".botnode-" + a.of.o.ClusterID() + "-" + a.of.o.ID + "-"
 }
 
-// sweep removes what this node's earlier processes were writing when they ended.
-// Each is as large as a backup.
+// sweep removes the unfinished files of this node's earlier processes. Each is as large as a backup.
 func (a *saver) sweep() error {
 	entries, err := os.ReadDir(a.o.Dir)
 	if err != nil {
@@ -180,7 +176,7 @@ func (a *saver) prune() error {
 	return errors.Join(errs...)
 }
 
-// note remembers what came of the newest look.
+// note records the result of the last check or attempt.
 func (a *saver) note(f file, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

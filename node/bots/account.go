@@ -15,8 +15,8 @@ import (
 
 var _ admin.Accounts = (*Bots)(nil)
 
-// AccountID implements admin.Accounts. The cache has the id once the bot has had a
-// session, a token of the usual form begins with it, and else Discord is asked.
+// AccountID implements admin.Accounts. It tries the cache (filled by the bot's first session), then the
+// token (which usually begins with the id), then Discord.
 func (a *Bots) AccountID(ctx context.Context, bot string) (discord.Snowflake, error) {
 	var self []byte
 	a.o.State.View(func(s *fsm.State) {
@@ -47,8 +47,8 @@ func (a *Bots) AccountID(ctx context.Context, bot string) (discord.Snowflake, er
 	return user.ID, nil
 }
 
-// UserID returns the account that this node has a token of, "" if that isn't known: a
-// token begins with the account's id, in base64.
+// UserID returns the account id in this node's token of a bot, or "" if unknown. A token begins with
+// that id in base64.
 func (a *Bots) UserID(bot string) string {
 	b := a.named[bot]
 	if b == nil {
@@ -57,7 +57,7 @@ func (a *Bots) UserID(bot string) string {
 	return userOf(b.TokenNow())
 }
 
-// userOf returns the id of the user that a token is of, "" if it doesn't say.
+// userOf returns the user id that a token begins with, or "".
 func userOf(token string) string {
 	first, _, _ := strings.Cut(token, ".")
 	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(first, "="))

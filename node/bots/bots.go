@@ -23,8 +23,8 @@ import (
 // Spec is a bot as the node's program and flags describe it.
 type Spec struct {
 	Name  string
-	Token string     // "" if it is to come from the cluster
-	Seed  fsm.Config // that holds until the cluster has one
+	Token string     // "" if the cluster supplies it
+	Seed  fsm.Config // used until the cluster has a configuration
 }
 
 // Options configure the bots of a node.
@@ -35,27 +35,26 @@ type Options struct {
 	State   *replica.Replica
 	Keys    *keys.Keys
 	Node    Node
-	// Limits is the method by which limiters call each other, and OldLimits that of
-	// those of the version before.
+	// Limits is the method by which limiters call each other. OldLimits is the previous version's.
 	Limits, OldLimits transport.Method
 	// Dial is nil for the machine's own network.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// OnAnswer is told of each request to Discord. May be nil.
+	// OnAnswer is called for each request to Discord. May be nil.
 	OnAnswer func(bot string, status int, took, waited time.Duration)
 	Log      *zap.Logger
 }
 
 // Node is what the bots need of the node that they are on.
 type Node interface {
-	// Fresh reports whether a leader has answered the node of late.
+	// Fresh reports whether a leader has answered the node recently.
 	Fresh() bool
 	// Leader returns the leader that the node knows.
 	Leader() consensus.Leader
-	// Linked reports whether the node has a link to a process of another one.
+	// Linked reports whether the node has a link to a peer's process.
 	Linked(peer fsm.NodeRef) bool
 	// Call asks another node.
 	Call(ctx context.Context, id string, m transport.Method, msg []byte) ([]byte, error)
-	// TokenReplaced is told that a bot has another token from now on.
+	// TokenReplaced is called when a bot's token has changed.
 	TokenReplaced(bot string)
 }
 
@@ -68,10 +67,10 @@ type Bots struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
-	oldLimits sync.Map // node id -> incarnation of a process whose limiter is of the version before
+	oldLimits sync.Map // node id -> incarnation of a process with the previous version's limiter
 }
 
-// Bot is one of them.
+// Bot holds one bot's token, REST client and limiter.
 type Bot struct {
 	Spec
 	of     *Bots
@@ -84,7 +83,7 @@ type Bot struct {
 	gateway string // the general gateway address, as Discord last gave it
 }
 
-// New returns the bots of a node. They ask nobody anything yet.
+// New returns the bots of a node. It sends no requests.
 func New(o Options) *Bots {
 	a := &Bots{o: o, named: make(map[string]*Bot)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
@@ -95,7 +94,7 @@ func New(o Options) *Bots {
 	return a
 }
 
-// Close ends what the bots have under way.
+// Close stops the bots' background work and closes their clients.
 func (a *Bots) Close() error {
 	a.cancel()
 	a.wg.Wait()
@@ -116,16 +115,16 @@ func (b *Bot) close() {
 	}
 }
 
-// Bot returns the bot of a name, nil if the program has none.
+// Bot returns the named bot, or nil if the program doesn't have it.
 func (a *Bots) Bot(name string) *Bot { return a.named[name] }
 
-// Use is what the bots use of Discord's REST API.
+// Use sums up the bots' use of Discord's REST API.
 type Use struct {
-	Requests uint64            // of this node, since it has started
+	Requests uint64            // requests of this node since its start
 	Refused  map[string]string // by bot, why Discord refuses it; nil if it refuses none
 }
 
-// Use returns what the bots have used until now.
+// Use returns the bots' use so far.
 func (a *Bots) Use() (u Use) {
 	for _, b := range a.all {
 		u.Requests += b.requests()
@@ -148,7 +147,7 @@ func (b *Bot) requests() uint64 {
 	return uint64(b.trip.Stats().Requests)
 }
 
-// Invalid returns the bot's invalid requests of all nodes, as this one knows them.
+// Invalid returns the bot's count of invalid requests on all nodes, as far as this node knows it.
 func (b *Bot) Invalid() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,11 +158,10 @@ func (b *Bot) Invalid() int {
 	return s.Invalid + s.Others
 }
 
-// Client returns the way to Discord's API, through the limiter, and the API's base URL.
+// Client returns the rate-limited transport for Discord's API, and the API's base URL.
 func (b *Bot) Client() (http.RoundTripper, string, error) { return b.client() }
 
-// reconfigure has requests that are made from now on keep the limit that is configured,
-// and go to the address that is.
+// reconfigure applies the configured rate limit and API address to later requests.
 func (b *Bot) reconfigure() error {
 	b.mu.Lock()
 	none := b.trip == nil

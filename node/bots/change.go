@@ -45,7 +45,7 @@ func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch u
 		return err
 	}
 	dropped := false
-	_, err := a.o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) { // again if it meets a rotation
+	_, err := a.o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) { // retried if it races with a rotation
 		epoch, box, err := seal()
 		dropped = len(box) == 0
 		return &fsm.SetBotToken{Bot: bot, Rev: s.BotToken(bot).Rev, Epoch: epoch, Box: box}, err
@@ -59,7 +59,7 @@ func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch u
 // maxToken bounds a token's length; Discord's have about 70 bytes.
 const maxToken = 512
 
-// checkToken judges a token's form. Errors don't hold it.
+// checkToken validates a token's form and account. Errors never contain the token.
 func (a *Bots) checkToken(bot, token string) error {
 	bad := func(why string) error { return fmt.Errorf("%w: the token %s", admin.ErrBadRequest, why) }
 	switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// LacksToken names a bot that this node can't speak to Discord for, "" for none.
+// LacksToken names a bot for which this node has no token, or "".
 func (a *Bots) LacksToken() string {
 	for _, b := range a.all {
 		if b.TokenNow() == "" {
@@ -22,8 +22,8 @@ func (a *Bots) LacksToken() string {
 	return ""
 }
 
-// FollowTokens tells of the sealed tokens that come and go, and keeps them sealed
-// under the secret in use.
+// FollowTokens logs and applies changes of the sealed tokens, and keeps them sealed under the secret in
+// use.
 func (a *Bots) FollowTokens(ctx context.Context) {
 	if !a.o.Keys.Enabled() {
 		return // nothing is sealed, and nothing could be opened
@@ -49,14 +49,14 @@ func (a *Bots) FollowTokens(ctx context.Context) {
 	}
 }
 
-// tokenSeen is what this node has told of a bot's token.
+// tokenSeen is what this node has logged about a bot's token.
 type tokenSeen struct {
 	rev  uint64
-	said bool // that there is none, or that it can't be opened
+	said bool // logged that the token is missing or can't be opened
 }
 
-// waitTokens waits until something about tokens has changed, and looks from time
-// to time: who leads may have changed.
+// waitTokens waits until a token or the secret's epoch changes. It also times out, because the leader
+// may have changed.
 func (a *Bots) waitTokens(ctx context.Context, seen map[string]tokenSeen, epoch uint64) {
 	most := 10 * time.Second
 	if !a.o.State.CaughtUp() {
@@ -64,7 +64,7 @@ func (a *Bots) waitTokens(ctx context.Context, seen map[string]tokenSeen, epoch 
 	}
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	_ = a.o.State.Await(ctx, func(s *fsm.State) bool { // else there is another look
+	_ = a.o.State.Await(ctx, func(s *fsm.State) bool { // on timeout, the caller checks again
 		other := s.Trust().Epoch != epoch
 		for _, b := range a.all {
 			other = other || s.BotToken(b.Name).Rev != seen[b.Name].rev
@@ -73,8 +73,8 @@ func (a *Bots) waitTokens(ctx context.Context, seen map[string]tokenSeen, epoch 
 	})
 }
 
-// noteToken looks at a bot's token, and says what there is to say. It reports
-// whether there is nothing left to find out.
+// noteToken logs a change of a bot's token and notifies the node. It returns false if it must be
+// retried.
 func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	was := seen[b.Name]
 	text, of, err := b.sealedNow()
@@ -109,8 +109,8 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	return true
 }
 
-// resealTokens seals all tokens anew that aren't sealed under the secret in use,
-// if this node leads. It reports whether nothing is left to do for it.
+// resealTokens reseals the tokens that aren't sealed under the secret in use, if this node leads. It
+// returns false if it must be retried.
 func (a *Bots) resealTokens(ctx context.Context, epoch uint64) bool {
 	if !a.o.Keys.Enabled() || a.o.Node.Leader().ID != a.o.Self.ID {
 		return true
@@ -148,21 +148,21 @@ func (a *Bots) reseal(ctx context.Context, bot string, epoch uint64) error {
 	box := secret.Seal(sealBotToken, bot, []byte(text))
 	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
 	defer cancel()
-	_, err = a.o.State.Propose(ctx, &fsm.SetBotToken{Bot: bot, Rev: of.Rev, Epoch: epoch, Box: box}) // who was faster has a newer token
+	_, err = a.o.State.Propose(ctx, &fsm.SetBotToken{Bot: bot, Rev: of.Rev, Epoch: epoch, Box: box}) // a newer token wins
 	return err
 }
 
-// configLook is how often the bots look whether their configuration has changed.
+// configLook is how often the bots' configurations are polled for changes.
 const configLook = 200 * time.Millisecond
 
-// FollowConfigs has requests to Discord keep the limits that are configured, and go to the
-// address that is, until ctx ends.
+// FollowConfigs applies the configured rate limits and API addresses to the REST clients, until ctx
+// ends.
 func (a *Bots) FollowConfigs(ctx context.Context) {
 	done := make(map[string]uint64) // revision of the configuration, by bot
 	pause.Every(ctx, configLook, func(time.Time) {
 		for _, b := range a.all {
 			rev := uint64(0)
-			_, _ = a.o.State.Bot(b.Name, func(have *fsm.Bot) { rev = have.ConfigRev }) // 0 before it is made
+			_, _ = a.o.State.Bot(b.Name, func(have *fsm.Bot) { rev = have.ConfigRev }) // 0 until the bot exists
 			if rev != done[b.Name] && b.reconfigure() == nil {
 				done[b.Name] = rev
 			}

@@ -1,7 +1,7 @@
 package bots
 
-// Limited returns how many of the bot's requests to Discord wait on this node for a limit, and
-// how often Discord has answered 429, by the scope of the limit.
+// Limited returns how many of the bot's requests wait for a rate limit on this node, and how often
+// Discord has answered 429, by the limit's scope.
 func (b *Bot) Limited() (waiting int64, by map[string]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -25,7 +25,7 @@ func (p peers) Call(ctx context.Context, to string, msg []byte) ([]byte, error) 
 	return p.of.o.Node.Call(ctx, to, p.of.o.Limits, forBot(p.bot, msg))
 }
 
-// forBot puts a bot's name before a message.
+// forBot prefixes a message with a bot's name.
 func forBot(bot string, msg []byte) []byte {
 	b := binary.AppendUvarint(make([]byte, 0, len(bot)+len(msg)+binary.MaxVarintLen64), uint64(len(bot)))
 	return append(append(b, bot...), msg...)
@@ -68,7 +68,7 @@ func (b *Bot) clusterLimiter() *rest.Cluster {
 	return b.limiter
 }
 
-// leader returns who counts for the REST limits, as far as this node knows.
+// leader returns the leader and the nodes that share the REST limits, as far as this node knows.
 func (a *Bots) leader() rest.Leader {
 	var l rest.Leader
 	known := a.o.Node.Leader()
@@ -89,7 +89,7 @@ func (a *Bots) leader() rest.Leader {
 // FollowLeader tells the limiters who leads, and when a process has come or gone.
 func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.LeadershipChange) {
 	for _, b := range a.all {
-		_, _, _ = b.client() // it counts for others, before it has sent anything; an API that is wrong fails requests
+		_, _, _ = b.client() // the limiter serves other nodes even before a first request; a bad API fails requests later
 	}
 	var last rest.Leader
 	for {

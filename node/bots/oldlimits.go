@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// What is in this file lets nodes of the version before take part in a cluster while it
-// is upgraded: their limiters have another protocol.
+// This file lets nodes of the previous version, whose limiters use another protocol, take part in a
+// cluster during an upgrade.
 
 // HandleOldLimits answers such a limiter. It doesn't block.
 func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byte, error)) {
@@ -27,15 +27,15 @@ func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byt
 		return
 	}
 	if was, _ := a.oldLimits.Swap(from.ID, from.Incarnation); was != from.Incarnation {
-		l.SetLeader(a.leader()) // there is none as long as that one doesn't know it
+		l.SetLeader(a.leader()) // no limiter leads while an old one is connected
 	}
 	if back := l.AnswerOld(msg, reply); back != nil {
 		a.wg.Go(func() { a.tellOldLimiter(from, bot, back) })
 	}
 }
 
-// tellOldLimiter tries to bring a message for a few seconds. A limiter that doesn't get it
-// gives its node fewer requests.
+// tellOldLimiter retries sending a message for a few seconds. A limiter that misses it allows its node
+// fewer requests.
 func (a *Bots) tellOldLimiter(to transport.Peer, bot string, msg []byte) {
 	ctx, cancel := context.WithTimeout(a.ctx, 5*time.Second)
 	defer cancel()
@@ -48,7 +48,7 @@ func (a *Bots) tellOldLimiter(to transport.Peer, bot string, msg []byte) {
 	}
 }
 
-// hasOldLimiters is true while a node of the version before is connected.
+// hasOldLimiters reports whether a node of the previous version is connected.
 func (a *Bots) hasOldLimiters() bool {
 	found := false
 	a.oldLimits.Range(func(id, inc any) bool {

@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// client returns the way to the API that the replicated configuration names.
+// client returns the transport for the API that the replicated configuration names.
 func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	api, perSecond := b.Seed.API, b.Seed.RESTPerSecond
 	b.of.o.State.View(func(s *fsm.State) {
@@ -30,8 +30,8 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.limiter == nil {
-		// One for as long as the process lives, whatever becomes of the API: the other
-		// nodes have its requests and its places in their books.
+		// One limiter for the life of the process, even if the API changes: the other nodes keep
+		// account of its requests and its places.
 		b.limiter = rest.NewCluster(rest.ClusterOptions{
 			Self: rest.Member{ID: b.of.o.Self.ID, Inc: b.of.o.Self.Inc}, Peers: peers{b.of, b.Name},
 			GlobalPerSecond: globalLimit(api, perSecond),
@@ -69,9 +69,9 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	return trip, api, nil
 }
 
-// globalLimit is the number of requests a second that the cluster sends at most.
-// Discord's own limit is 50 (topics/rate-limits.mdx, "Global Rate Limit"); what
-// another address allows is found out by its answers.
+// globalLimit is the cluster's maximum of requests a second. Discord's own limit is 50
+// (topics/rate-limits.mdx, "Global Rate Limit"); the limit of another address is learned from its
+// responses.
 func globalLimit(api string, setting int) int {
 	switch u, err := url.Parse(api); {
 	case setting > 0:
@@ -93,7 +93,7 @@ func (b *Bot) get(ctx context.Context, path string, into any) error {
 		return err
 	}
 	res, err := trip.RoundTrip(req)
-	if err != nil && trip.TokenRefused() { // nothing is sent with it any more
+	if err != nil && trip.TokenRefused() { // the transport sends nothing more with this token
 		return fmt.Errorf("%w: %w", shard.ErrTokenRefused, rest.Redact(err))
 	}
 	if err != nil {
@@ -113,7 +113,7 @@ func (b *Bot) get(ctx context.Context, path string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// answered is an error of a request that Discord has answered.
+// answered marks the error of a request that Discord has answered.
 type answered struct{ error }
 
 func (e answered) Unwrap() error      { return e.error }

@@ -12,16 +12,15 @@ import (
 // bot's name.
 const sealBotToken = "bot token"
 
-// sealedToken is what a bot's sealed token opened to.
+// sealedToken caches a bot's unsealed token.
 type sealedToken struct {
 	mu   sync.Mutex // guards what follows
 	of   fsm.BotToken
-	text string // "" where of isn't, or could not be opened
-	err  error  // why it could not
+	text string // "" if there is no sealed token, or it can't be opened
+	err  error  // error of opening it
 }
 
-// TokenNow returns the bot's token: the sealed one of the state that this node has
-// applied, else its own, else "".
+// TokenNow returns the bot's token: the sealed one in the applied state, else the node's own, else "".
 func (b *Bot) TokenNow() string {
 	if text, _, _ := b.sealedNow(); text != "" {
 		return text
@@ -29,7 +28,7 @@ func (b *Bot) TokenNow() string {
 	return b.Token
 }
 
-// sealedNow opens the bot's sealed token, once for each that the state has had.
+// sealedNow opens the bot's sealed token, once per revision.
 func (b *Bot) sealedNow() (text string, of fsm.BotToken, err error) {
 	if !b.of.o.Keys.Enabled() {
 		return "", of, nil

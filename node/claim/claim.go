@@ -1,7 +1,7 @@
-// Package claim keeps two clusters from running one bot. A node that has lost its disk may make a
-// new cluster at its next start, although the old one has it as a member. The old cluster's nodes
-// find it and claim it. If its cluster is new, it gives that up. If both clusters have been in use,
-// the operator is told.
+// Package claim keeps two clusters from running one bot. A node that has lost its disk may found a new
+// cluster at its next start, although it is a member of the old one. The old cluster's nodes find it
+// and claim it. If its cluster is new, the node abandons that cluster. If both clusters have been in
+// use, the operator is told.
 package claim
 
 import (
@@ -25,13 +25,13 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// claim is what a node says to a member of its cluster that belongs to another one by
-// now: its disk was lost, say, and it was started with --bootstrap again. Both clusters
-// run the same bot then, and answer everything twice.
+// claim is the message to a member that now belongs to another cluster, for example because it lost its
+// disk and was started with --bootstrap again. Both clusters then run the same bot, and answer
+// everything twice.
 type claim struct {
-	Cluster string `json:"cluster"`          // that claims
-	Member  string `json:"member"`           // the node that is claimed
-	Addr    string `json:"addr"`             // of the node that says it
+	Cluster string `json:"cluster"`          // the claiming cluster
+	Member  string `json:"member"`           // the claimed node
+	Addr    string `json:"addr"`             // the sender's address
 	Quorum  bool   `json:"quorum,omitempty"` // a majority of the cluster's voters answers
 	// Proofs show that the cluster has the tokens of its bots; see proof.
 	Proofs [][]byte `json:"proofs,omitempty"`
@@ -39,12 +39,12 @@ type claim struct {
 
 // Answer answers a claim.
 type Answer struct {
-	Cluster  string `json:"cluster"`            // that the claimed node belongs to, "" for none
-	Founding bool   `json:"founding,omitempty"` // it was made just now, and has run nothing
+	Cluster  string `json:"cluster"`            // the claimed node's cluster, or ""
+	Founding bool   `json:"founding,omitempty"` // that cluster is new and has run nothing
 }
 
-// proof is made with a bot's token, for one claimed cluster alone: it is of no use
-// against another, and doesn't tell the token.
+// proof is an HMAC under a bot's token. It is valid against one claimed cluster only, and doesn't
+// reveal the token.
 func (c *claim) proof(token, against string) []byte {
 	m := hmac.New(sha256.New, []byte(token))
 	m.Write([]byte(strings.Join([]string{"botnode claim", c.Cluster, against, c.Member, c.Addr, strconv.FormatBool(c.Quorum)}, "\x00")))
@@ -60,62 +60,61 @@ const (
 	claimEvery  = time.Second
 	claimSoon   = look
 	claimSeldom = 30 * time.Second
-	// claimWords and claimProofs bound what a stranger has this node compute with.
+	// claimWords and claimProofs bound the work that an unauthenticated claim can cause.
 	claimWords  = 512
 	claimProofs = 64
-	// claimTimeout bounds a claim, its look for a quorum included.
+	// claimTimeout bounds a claim, including its quorum check.
 	claimTimeout = 3 * time.Second
-	// freshFor is how long a cluster that has stayed alone stands down for an older one.
-	// Later it has a life of its own, and people decide.
+	// freshFor is how long after its founding a single-node cluster stands down for an older one. After
+	// that, operators decide.
 	freshFor = time.Hour
 	// rivalLasts is how long the status shows a cluster that has claimed this node.
 	rivalLasts = 15 * time.Second
 )
 
-// Elsewhere is the cluster that a node belongs to which has founded another.
+// Elsewhere is the cluster that a node really belongs to, although it has founded another.
 type Elsewhere struct {
 	Cluster string
-	Addr    string // of one of its nodes
+	Addr    string // address of one of its nodes
 }
 
-// Options say whose claims they are.
+// Options configure Claims.
 type Options struct {
 	ID        string
 	ClusterID func() string
 	State     *replica.Replica
 	Transport *transport.Transport
 	Raft      *consensus.Raft
-	// Tokens returns the tokens that this node has of its bots.
+	// Tokens returns this node's bot tokens.
 	Tokens func() []string
 	Node   Node
 	Log    *zap.Logger
 }
 
-// Node is what claims ask of the node that makes them, or is claimed.
+// Node is what Claims needs from its node.
 type Node interface {
 	// AddrOf returns where another node is reached.
 	AddrOf(id string) (string, bool)
-	// Held reports whether the cluster that this node has made waits before it runs its
-	// bots.
+	// Held reports whether the cluster that this node has founded is still waiting to run its bots.
 	Held() bool
-	// FoundedAt returns when this process has made a cluster, the zero time if it hasn't.
+	// FoundedAt returns when this process founded a cluster, or the zero time.
 	FoundedAt() time.Time
-	// Quiet ends what the node does for its bots.
+	// Quiet stops the node's work for its bots.
 	Quiet()
 }
 
-// Claims are those that this node has made, and what was claimed of it.
+// Claims sends this node's claims and answers those of other clusters.
 type Claims struct {
 	o  Options
 	wg sync.WaitGroup
 
 	mu        sync.Mutex           // guards what follows
-	next      map[string]time.Time // by address, when it may be claimed again
-	rival     Elsewhere            // that last claimed this node, which didn't stand down
+	next      map[string]time.Time // earliest time of the next claim, by address
+	rival     Elsewhere            // the last claimant that this node didn't stand down for
 	rivalAt   time.Time
 	elsewhere Elsewhere          // the cluster that this node has stood down for
 	standDown chan struct{}      // closed when the node stands down
-	told      seldom.Log[string] // of second clusters
+	told      seldom.Log[string] // throttles the log of second clusters
 }
 
 // New returns the claims of a node.
@@ -128,7 +127,7 @@ func (s *Claims) Close() error {
 	return nil
 }
 
-// may reports whether what answers at addr is to be claimed now.
+// may reports whether a claim to addr is due, and if so schedules the next.
 func (s *Claims) may(addr string, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +138,7 @@ func (s *Claims) may(addr string, now time.Time) bool {
 	return true
 }
 
-// rest has what answers at addr claimed no earlier than at. The lock is held.
+// rest delays the next claim to addr until at. mu is held.
 func (s *Claims) rest(addr string, at time.Time) {
 	if s.next == nil || len(s.next) > maxClaimed {
 		s.next = make(map[string]time.Time)
@@ -193,7 +192,7 @@ func (s *Claims) claim(ctx context.Context, addr, id string) {
 	for _, token := range s.o.Tokens() {
 		c.Proofs = append(c.Proofs, c.proof(token, a.Cluster))
 	}
-	_, _ = s.tell(ctx, addr, c) // made again in a while if need be
+	_, _ = s.tell(ctx, addr, c) // repeated later if needed
 }
 
 func (s *Claims) tell(ctx context.Context, addr string, c claim) (a Answer, err error) {
@@ -208,10 +207,10 @@ func (s *Claims) tell(ctx context.Context, addr string, c claim) (a Answer, err 
 	return a, json.Unmarshal(res, &a)
 }
 
-// Handle answers a node that says it is of another cluster.
+// Handle answers a node of another cluster.
 //
-// The claim may name another id than this node has: a container that has lost its disk has
-// another name, too. It is at the address of a member.
+// The claim may name an id other than this node's: a container that has lost its disk also has a new
+// name. What counts is that this node has a member's address.
 func (s *Claims) Handle(b []byte) []byte {
 	var c claim
 	mine := s.o.ClusterID()
@@ -222,7 +221,7 @@ func (s *Claims) Handle(b []byte) []byte {
 	return out
 }
 
-// proven reports whether a claim is of a cluster that runs a bot of this one.
+// proven reports whether a claim comes from a cluster that has the token of one of this node's bots.
 func (s *Claims) proven(c *claim, mine string) bool {
 	if len(c.Cluster)+len(c.Member)+len(c.Addr) > claimWords || len(c.Proofs) > claimProofs {
 		return false
@@ -236,8 +235,8 @@ func (s *Claims) proven(c *claim, mine string) bool {
 	return false
 }
 
-// claimed stands down for a cluster that counts on this node, if this one is fresh and
-// has no other node. Else two clusters run one bot, and people are told.
+// claimed stands down for the claiming cluster if this node's cluster is new and has no other node.
+// Otherwise two clusters run one bot, and operators are told.
 func (s *Claims) claimed(c *claim) {
 	fresh := c.Quorum && time.Since(s.o.Node.FoundedAt()) < freshFor
 	if len(s.o.Raft.Servers()) < 2 && (s.o.Node.Held() || fresh) {
@@ -245,7 +244,7 @@ func (s *Claims) claimed(c *claim) {
 		return
 	}
 	if !c.Quorum {
-		return // that cluster does nothing
+		return // without a quorum, the claimant runs no bot
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -256,7 +255,7 @@ func (s *Claims) claimed(c *claim) {
 	})
 }
 
-// StandDown ends what this node does for the cluster that it has founded.
+// StandDown stops this node's work for the cluster that it has founded.
 func (s *Claims) StandDown(to Elsewhere) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -281,14 +280,14 @@ func (s *Claims) Elsewhere() Elsewhere {
 	return s.elsewhere
 }
 
-// Rival returns a second cluster of this node's bots that has claimed it of late.
+// Rival returns a second cluster that runs this node's bots and has claimed the node recently.
 func (s *Claims) Rival() (Elsewhere, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.rival, time.Since(s.rivalAt) < rivalLasts
 }
 
-// Ask asks what answers at addr which cluster it belongs to, and claims nothing.
+// Ask asks the node at addr which cluster it belongs to, without claiming it.
 func (s *Claims) Ask(ctx context.Context, addr string) (Answer, error) {
 	return s.tell(ctx, addr, claim{})
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
-// Inspector tells what a process knows of itself beside its node, and which secrets it was
-// given. It watches the processor for as long as profile says.
+// Inspector returns the process's own files for a bundle, and the secrets that it was given. It records
+// a CPU profile for the given duration.
 type Inspector func(ctx context.Context, profile time.Duration) (files []bundle.File, secrets []string)
 
 var _ admin.Debugger = (*Examiner)(nil)
@@ -26,7 +26,7 @@ var _ admin.Debugger = (*Examiner)(nil)
 func (x *Examiner) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, profile+10*time.Second)
 	defer cancel()
-	ids := []string{x.ID} // without a cluster, too
+	ids := []string{x.ID} // even without a cluster
 	for _, s := range x.Raft.Servers() {
 		ids = append(ids, s.ID)
 	}
@@ -41,13 +41,13 @@ func (x *Examiner) DebugBundle(ctx context.Context, w io.Writer, profile time.Du
 	return bundle.Join(w, parts)
 }
 
-// partOf asks a node for its part of a bundle. Of one that doesn't answer the part says why.
+// partOf asks a node for its part of a bundle. If the node doesn't answer, the part holds the error.
 func (x *Examiner) partOf(ctx context.Context, id string, profile time.Duration) []byte {
 	part, err := x.askPart(ctx, id, profile)
 	if err == nil {
 		return part
 	}
-	part, _ = bundle.Pack(id, []bundle.File{{Name: "error.txt", Data: []byte(err.Error() + "\n")}}, nil) // memory takes it
+	part, _ = bundle.Pack(id, []bundle.File{{Name: "error.txt", Data: []byte(err.Error() + "\n")}}, nil) // can't fail
 	return part
 }
 
@@ -66,13 +66,13 @@ func (x *Examiner) askPart(ctx context.Context, id string, profile time.Duration
 	return a.Debug, nil
 }
 
-// AnswerPart gives another node this one's part of a bundle.
+// AnswerPart answers a request for this node's part of a bundle.
 func (x *Examiner) AnswerPart(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	part, err := x.part(ctx, time.Duration(req.Seconds)*time.Second)
 	return peers.Answer{Debug: part}, err
 }
 
-// part packs what this node tells of itself.
+// part packs this node's part of a bundle.
 func (x *Examiner) part(ctx context.Context, profile time.Duration) ([]byte, error) {
 	var files []bundle.File
 	var secrets []string
@@ -98,7 +98,7 @@ func (x *Examiner) part(ctx context.Context, profile time.Duration) ([]byte, err
 	return bundle.Pack(x.ID, files, secrets)
 }
 
-// configurations are the replicated ones of all bots.
+// configurations returns the replicated configurations of all bots.
 func (x *Examiner) configurations() map[string]json.RawMessage {
 	out := make(map[string]json.RawMessage)
 	x.State.View(func(s *fsm.State) {

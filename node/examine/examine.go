@@ -1,5 +1,5 @@
-// Package examine has all nodes look at themselves, for an operator who asks what is wrong: an
-// examination measures, a bundle takes along what is needed to find a fault later.
+// Package examine collects diagnostics from all nodes. An examination takes measurements; a bundle
+// packs what is needed to find a fault later.
 package examine
 
 import (
@@ -25,17 +25,17 @@ import (
 // required.
 type Examiner struct {
 	ID      string
-	Dir     string // of the node's state, "" for memory
+	Dir     string // state directory, "" for memory
 	State   *replica.Replica
 	Raft    *consensus.Raft
 	Members *membership.Membership
 	Peers   *peers.Peers
 	Keys    *keys.Keys
-	// Tokens returns the bots' tokens, which no bundle may have.
+	// Tokens returns the bots' tokens, which must not appear in a bundle.
 	Tokens func() []string
-	// Status is the cluster's.
+	// Status returns the cluster's status.
 	Status func(context.Context) (admin.Status, error)
-	// Inspect adds to what the node tells of itself in a bundle. May be nil.
+	// Inspect adds files to this node's part of a bundle. May be nil.
 	Inspect Inspector
 }
 
@@ -59,8 +59,8 @@ func (x *Examiner) Examine(ctx context.Context) []admin.Examination {
 	return out
 }
 
-// ask has a node examine itself. Its clock is asked for alone, so that the
-// disk's time isn't in the answer's.
+// ask has a node examine itself. The clock is a separate request, so that the disk test doesn't add to
+// its round trip.
 func (x *Examiner) ask(ctx context.Context, id string) admin.Examination {
 	if id == x.ID {
 		return x.own(ctx).Examination
@@ -87,18 +87,18 @@ func (x *Examiner) ask(ctx context.Context, id string) admin.Examination {
 	return e
 }
 
-// Answer tells another node what this one sees of itself.
+// Answer answers a request for this node's examination.
 func (x *Examiner) Answer(ctx context.Context, _ peers.Request) (peers.Answer, error) {
 	e := x.own(ctx)
 	return peers.Answer{Examined: &e}, nil
 }
 
-// AnswerClock tells another node the time alone.
+// AnswerClock answers with this node's time only.
 func (*Examiner) AnswerClock(context.Context, peers.Request) (peers.Answer, error) {
 	return peers.Answer{Examined: &peers.Examination{ClockMS: time.Now().UnixMilli()}}, nil
 }
 
-// own looks at this node.
+// own examines this node.
 func (x *Examiner) own(ctx context.Context) peers.Examination {
 	r := x.Raft
 	e := peers.Examination{ClockMS: time.Now().UnixMilli()}
@@ -132,7 +132,7 @@ func (x *Examiner) own(ctx context.Context) peers.Examination {
 	return e
 }
 
-// syncTime measures a disk as the log uses it, in milliseconds; -1 if it can't be written.
+// syncTime returns the median time of a small write and fsync in dir, in milliseconds; -1 on failure.
 func syncTime(ctx context.Context, dir string) float64 {
 	f, err := os.CreateTemp(dir, "examine-*.tmp")
 	if err != nil {
@@ -158,7 +158,7 @@ func syncTime(ctx context.Context, dir string) float64 {
 	return took[len(took)/2]
 }
 
-// orNoAnswer names the answer of a node that knows the request but not this one.
+// orNoAnswer returns err, or errOtherVersion if the node answered without the requested field.
 func orNoAnswer(err error) error {
 	if err == nil {
 		return errOtherVersion

@@ -7,14 +7,14 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Advice says what takes a node that belongs to no cluster into one.
+// Advice tells operators how to bring a node without a cluster into one.
 type Advice struct {
 	Keys     *keys.Keys
 	HTTPAddr string
 }
 
-// Any is what takes the node into any cluster. Its admin API speaks TLS beyond loopback, by a
-// certificate that it doesn't have before.
+// Any returns the advice for joining any cluster. Beyond loopback the admin API needs TLS, and the node
+// has no certificate for it until it has joined.
 func (a Advice) Any() string {
 	host, _, err := net.SplitHostPort(a.HTTPAddr)
 	if err == nil && a.Keys.Lacking() && !transport.IsLoopback(host) {
@@ -23,7 +23,7 @@ func (a Advice) Any() string {
 	return "botnode join --http http://" + a.HTTPAddr + " PEER_HOST:PORT"
 }
 
-// At is what takes the node into the cluster of the node at peer.
+// At returns the advice for joining the cluster of the node at peer.
 func (a Advice) At(peer string) string {
 	if a.Keys.Lacking() {
 		return "`botnode join-token create` there, and put the token into the file that --join-token-file names here: then this node joins by itself"

@@ -1,6 +1,6 @@
-// Package found makes a cluster of one node. Another node may be making one at the same moment, or
-// this node may have lost the disk on which it belonged to one. So a new cluster waits before it
-// runs its bots, and gives way to an older one.
+// Package found makes a cluster of one node. Another node may be founding one at the same moment, or
+// this node may be a member that has lost its disk. So a new cluster waits before it runs its bots, and
+// gives way to an older one.
 package found
 
 import (
@@ -22,11 +22,11 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// ErrLogMissing refuses to go on with an identity whose log is gone, and with it
-// the vote: such a node would be taken for the voter that it was.
+// ErrLogMissing refuses an identity whose log and vote are gone: the others would still count such a
+// node as the voter that it was.
 var ErrLogMissing = errors.New("the data directory belongs to a cluster, but its log is gone")
 
-// CheckLog refuses a directory that says it is a cluster's and has no log.
+// CheckLog refuses a directory that belongs to a cluster but has no log.
 func CheckLog(identity *membership.Identity, r *consensus.Raft) error {
 	if identity.ClusterID() == "" || identity.AwaitsVote() {
 		return nil
@@ -50,7 +50,7 @@ func (c *ClusterID) Get() string {
 // Set sets the id.
 func (c *ClusterID) Set(id string) { c.id.Store(id) }
 
-// Options say what a Founder works with.
+// Options configure a Founder.
 type Options struct {
 	Cluster   *ClusterID
 	Founding  *Founding
@@ -62,8 +62,8 @@ type Options struct {
 	Claims    *claim.Claims
 	Advice    Advice
 	Joins     *sync.Mutex // held while this node joins, or answers a join
-	// Ready reports whether the cluster that this node leads is set up, and Counted whether
-	// it counts on this process.
+	// Ready reports whether this node leads a cluster that is set up. Counted reports whether this
+	// process is registered.
 	Ready, Counted func() bool
 	// Go runs a function whose context ends with the node.
 	Go  func(func(context.Context))
@@ -104,7 +104,7 @@ func (f *Founder) Found() error {
 	return nil
 }
 
-// Resume completes what was cut off: the way from the log to the identity, and the pause.
+// Resume completes an interrupted founding: it records the cluster's id in the identity, and restarts the pause.
 func (f *Founder) Resume() error {
 	if f.o.Cluster.Get() == "" {
 		if err := f.adopt(); err != nil {
@@ -115,7 +115,7 @@ func (f *Founder) Resume() error {
 	return nil
 }
 
-// adopt gives the node the identity that its log is of.
+// adopt records the cluster id of the node's log in its identity.
 func (f *Founder) adopt() error {
 	id, _, err := f.o.Identity.Bootstrap()
 	if err != nil {
@@ -128,11 +128,11 @@ func (f *Founder) adopt() error {
 	return nil
 }
 
-// foundersLook is how often a founder asks the others whether they have made a cluster, too.
+// foundersLook is how often a founder asks its peers whether they have founded a cluster, too.
 const foundersLook = 200 * time.Millisecond
 
-// yield has one cluster stay where several of the nodes that are to join each other have
-// made one at the same moment: the one whose id is the smallest.
+// yield stands down if a node in --join has another cluster. Of clusters that were founded at the same
+// moment, the one with the smallest id stays.
 func (f *Founder) yield(ctx context.Context) {
 	mine := f.o.Cluster.Get()
 	for f.o.Founding.Held() && f.o.Claims.Elsewhere().Cluster == "" {
@@ -151,9 +151,9 @@ func (f *Founder) yield(ctx context.Context) {
 	}
 }
 
-// Await waits until others may join: this node leads a cluster that is set up, and an older
-// one would have claimed it. A member that came earlier would delay the cluster's rules until
-// gossip had told which rules it knows.
+// Await waits until others may join: this node leads a cluster that is set up, and an older cluster has
+// had time to claim it. A member that joined earlier would delay the cluster's rules until gossip had
+// reported which rules it knows.
 func (f *Founder) Await(ctx context.Context) error {
 	if err := f.awaitLead(ctx); err != nil {
 		return err
@@ -168,7 +168,7 @@ func (f *Founder) Await(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	// The founder is the first that the shards may go to: they would stay with the joiner.
+	// The founder must register first, or the shards would go to the joiner and stay there.
 	counted := func() bool {
 		return f.o.Counted() || f.o.Founding.Lacks() != "" || f.o.Claims.Elsewhere().Cluster != ""
 	}

@@ -11,22 +11,21 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// foundingFile is in a node's directory from when it makes a cluster until that cluster
-// runs its bots. So a process that ends in between waits again after its restart.
+// foundingFile exists in a node's directory from the founding of a cluster until that cluster runs its
+// bots. So a process that ends in between repeats the pause after its restart.
 const foundingFile = "founding"
 
-// Founding is when this process has made a cluster, and the pause that this cluster makes
-// before it runs its bots.
+// Founding tracks when this process founded a cluster, and the pause before that cluster runs its bots.
 type Founding struct {
 	State *replica.Replica
-	Dir   string        // of the node's state; "" for memory
+	Dir   string        // state directory; "" for memory
 	Pause time.Duration // 0 for none
-	// Lacks names a bot that the node has no token of, "" for none.
+	// Lacks names a bot for which the node has no token, or "".
 	Lacks func() string
 
 	mu     sync.Mutex // guards what follows
-	at     time.Time  // zero if it has made none
-	ready  time.Time  // when it had the bots' tokens, so that only the pause was left
+	at     time.Time  // time of the founding, or zero
+	ready  time.Time  // start of the pause: when all bot tokens were available
 	marked bool       // foundingFile is in Dir
 }
 
@@ -43,7 +42,7 @@ func (f *Founding) begin() error {
 	return nil
 }
 
-// resume begins the pause anew that an earlier process didn't get through.
+// resume restarts a pause that an earlier process didn't finish.
 func (f *Founding) resume() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -61,18 +60,18 @@ func (f *Founding) Over() {
 	}
 }
 
-// FoundedAt returns when this process has made a cluster, the zero time if it hasn't.
+// FoundedAt returns when this process founded a cluster, or the zero time.
 func (f *Founding) FoundedAt() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.at
 }
 
-// Held reports whether the cluster that this node has made still waits before it runs its
-// bots. If an older cluster counts on this node, its nodes dial it several times a second,
-// and claim it in that time.
+// Held reports whether the cluster that this node has founded is still waiting to run its bots. If this
+// node is a member of an older cluster, that cluster's nodes dial it several times a second, and claim
+// it during the pause.
 func (f *Founding) Held() bool {
-	used := false // a process has been registered: it has run the bots, whatever it lacks now
+	used := false // a process has registered, so the cluster has run its bots, even if a token is missing now
 	f.State.View(func(s *fsm.State) { used = len(s.Nodes()) > 0 })
 	if used {
 		return false

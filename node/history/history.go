@@ -1,5 +1,5 @@
-// Package history makes the console's timeline. Each node remembers what it saw (package watch);
-// this package collects that from all nodes, and has the leader store it.
+// Package history makes the console's timeline. Each node records what it sees (package watch); this
+// package collects the records from all nodes, and has the leader store them.
 package history
 
 import (
@@ -22,31 +22,31 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// askTimeout bounds how long the others may take to say what they remember.
+// askTimeout bounds the wait for the other nodes' reports.
 const askTimeout = 400 * time.Millisecond
 
 // gapsShown is how many of a bot's newest gaps are shown.
 const gapsShown = 50
 
-// History is what the nodes remember together. All fields are required.
+// History merges the records of all nodes. All fields are required.
 type History struct {
 	ID, Version string
-	Own         *watch.Recorder // of what this node sees
+	Own         *watch.Recorder // this node's records
 	State       *replica.Replica
 	Raft        *consensus.Raft
 	Manager     *shard.Manager
 	Bots        *bots.Bots
-	Names       []string // of the bots
+	Names       []string // the bots' names
 	Peers       *peers.Peers
-	// Status is the cluster's.
+	// Status returns the cluster's status.
 	Status func(context.Context) (admin.Status, error)
 	Log    *zap.Logger
 
 	book watch.Book
 }
 
-// Overview returns what the console shows: the status, and what all nodes that answer soon
-// remember.
+// Overview returns what the console shows: the status, and the records of all nodes that answer in
+// time.
 func (h *History) Overview(ctx context.Context) (admin.Overview, error) {
 	var reports []watch.Report
 	var wg sync.WaitGroup
@@ -62,7 +62,7 @@ func (h *History) Overview(ctx context.Context) (admin.Overview, error) {
 	}, nil
 }
 
-// recollect asks all nodes what they remember, and notes what is new.
+// recollect asks all nodes for their reports, and adds the news to the book.
 func (h *History) recollect(ctx context.Context) []watch.Report {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -74,7 +74,7 @@ func (h *History) recollect(ctx context.Context) []watch.Report {
 		place := h.book.Place(id)
 		a, err := h.Peers.Ask(ctx, addr, peers.Request{Kind: "watch", After: &place})
 		if err != nil || a.Watch == nil {
-			return // it is down, or of a version that remembers nothing
+			return // the node is down, or its version keeps no records
 		}
 		h.book.Take(id, *a.Watch)
 		mu.Lock()
@@ -84,7 +84,7 @@ func (h *History) recollect(ctx context.Context) []watch.Report {
 	return out
 }
 
-// Answer tells another node what this one remembers.
+// Answer answers a request for this node's report.
 func (h *History) Answer(_ context.Context, req peers.Request) (peers.Answer, error) {
 	var after watch.Place
 	if req.After != nil {
@@ -94,7 +94,7 @@ func (h *History) Answer(_ context.Context, req peers.Request) (peers.Answer, er
 	return peers.Answer{Watch: &r}, nil
 }
 
-// remembered is what this node tells of itself.
+// remembered returns this node's report, with the news after a place.
 func (h *History) remembered(after watch.Place) watch.Report {
 	r := h.Own.Report(after)
 	for _, name := range h.Names {
@@ -105,7 +105,7 @@ func (h *History) remembered(after watch.Place) watch.Report {
 	return r
 }
 
-// gaps returns the newest ones of which the replicated state has a record.
+// gaps returns the newest gaps in the replicated state.
 func (h *History) gaps() (out []admin.Happening) {
 	h.State.View(func(s *fsm.State) {
 		for _, name := range s.BotNames() {

@@ -9,20 +9,20 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// The leader writes what happened into the store of the first bot, so that it can be told after
-// all nodes have been restarted.
+// The leader writes the timeline into the first bot's store, so that it survives a restart of all
+// nodes.
 const (
 	timelineKeys = fsm.TimelinePrefix
-	// timelineLife is for how long something is told of.
+	// timelineLife is how long a stored happening is kept.
 	timelineLife = 14 * 24 * time.Hour
-	// keepEvery is how often the leader writes what is new, and keepMost how much of it at a time.
+	// keepEvery is how often the leader stores new happenings, and keepMost how many at a time.
 	keepEvery = 5 * time.Second
 	keepMost  = 20
-	// keepAgain is how old the record of a warning is that is brought up to date.
+	// keepAgain is the minimum time between two stored versions of a repeated warning.
 	keepAgain = 10 * time.Minute
 )
 
-// Keep writes what happened into the store while this node leads, until ctx ends.
+// Keep stores the timeline while this node leads, until ctx ends.
 func (h *History) Keep(ctx context.Context) {
 	tick := time.NewTicker(keepEvery)
 	defer tick.Stop()
@@ -44,7 +44,7 @@ func (h *History) Keep(ctx context.Context) {
 	}
 }
 
-// keepNews writes the happenings of which the store has no record, or one that is out of date.
+// keepNews stores the happenings whose record is missing or stale. It returns false if a write fails.
 func (h *History) keepNews(ctx context.Context) bool {
 	bot, kept := h.kept()
 	if bot == "" {
@@ -66,13 +66,13 @@ func (h *History) keepNews(ctx context.Context) bool {
 			return false
 		}
 		if written++; written == keepMost {
-			break // the rest follows
+			break // the rest follows in the next round
 		}
 	}
 	return true
 }
 
-// kept returns what the store has a record of, and the bot whose store that is.
+// kept returns the stored happenings by id, and the bot whose store holds them.
 func (h *History) kept() (bot string, kept map[string]admin.Happening) {
 	var records [][]byte
 	h.State.View(func(s *fsm.State) {

@@ -37,7 +37,7 @@ func (j *Joiner) Begin() error {
 			j.o.Log.Info("--bootstrap has no effect: the data directory already belongs to a cluster")
 		}
 	case j.o.Bootstrap:
-		return j.found() // the port is open: a request to join may be bootstrapping already
+		return j.found() // the port is open, so a join request may be founding the cluster already
 	case len(j.o.Join) > 0:
 		j.o.Go(j.loop)
 	default:
@@ -94,8 +94,7 @@ func (j *Joiner) loop(ctx context.Context) {
 	}
 }
 
-// byItself joins peer with the join token that there is now: its file may come later
-// than the node.
+// byItself joins peer with the current join token, whose file may appear after the node has started.
 func (j *Joiner) byItself(ctx context.Context, peer string) error {
 	token := j.o.Token
 	if j.o.ReadToken != nil && !j.o.Keys.Ready() {
@@ -111,9 +110,9 @@ func (j *Joiner) byItself(ctx context.Context, peer string) error {
 	return err
 }
 
-// founds decides, for --bootstrap-expect, whether to ask peer. A peer that
-// belongs to a cluster is always asked. While nobody does, only the lowest of
-// the listed addresses may be asked to make one, once enough nodes answer.
+// founds decides, for --bootstrap-expect, whether to join peer. If a listed node belongs to a cluster,
+// that node is joined. Otherwise, once enough nodes answer, the node with the lowest address founds the
+// cluster, which may be this one.
 func (j *Joiner) founds(ctx context.Context, peer string) bool {
 	up, lowest := 1, j.o.Transport.Addr()
 	asked := ""
@@ -148,8 +147,8 @@ func (j *Joiner) founds(ctx context.Context, peer string) bool {
 	return peer == lowest
 }
 
-// reenrol gets a member whose certificate has expired a new one, with a join
-// token: no other node would speak to it.
+// reenrol uses a join token to replace a member's expired certificate, which all other nodes would
+// reject.
 func (j *Joiner) reenrol(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := errors.New("no node to ask: give one with --join")

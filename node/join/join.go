@@ -1,5 +1,5 @@
-// Package join makes a node a voter of another node's cluster. Which one, it reads from its data
-// directory, from its flags, or an operator says it.
+// Package join makes a node a voter of another node's cluster. The data directory, the flags or an
+// operator say which cluster.
 package join
 
 import (
@@ -24,7 +24,7 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Options say who joins, and with what.
+// Options configure a Joiner.
 type Options struct {
 	Self fsm.NodeRef
 	// Bootstrap, Join, Expect and Token are the flags --bootstrap, --join, --bootstrap-expect
@@ -33,7 +33,7 @@ type Options struct {
 	Join      []string
 	Expect    int
 	Token     string
-	// ReadToken, if set, is asked for the token at each attempt to join by Join.
+	// ReadToken, if set, supplies the token at each attempt to join an address in Join.
 	ReadToken func() (string, error)
 
 	Cluster   *found.ClusterID
@@ -46,7 +46,7 @@ type Options struct {
 	Transport *transport.Transport
 	Peers     *peers.Peers
 	Joins     *sync.Mutex // held while this node joins, or answers a join
-	// Life ends with the node, and Go runs a function whose context it is.
+	// Life ends with the node. Go runs a function with Life as its context.
 	Life context.Context
 	Go   func(func(context.Context))
 	Log  *zap.Logger
@@ -58,7 +58,7 @@ type Joiner struct {
 	trouble atomic.Pointer[Trouble]
 }
 
-// Trouble is why a node could not join a peer when it last tried.
+// Trouble is a failed attempt to join a peer.
 type Trouble struct {
 	Peer string
 	Err  error
@@ -67,7 +67,7 @@ type Trouble struct {
 // New returns the Joiner of a node.
 func New(o Options) *Joiner { return &Joiner{o: o} }
 
-// Trouble returns why the node could not join when it last failed by itself, nil if it never has.
+// Trouble returns the last failure to join by --join, or nil.
 func (j *Joiner) Trouble() *Trouble { return j.trouble.Load() }
 
 // Join implements admin.Member.
@@ -96,7 +96,7 @@ func (j *Joiner) Join(ctx context.Context, peer, token string, stage func(string
 	}
 	a, err := j.request(ctx, peer)
 	if had && token != "" && errors.Is(err, transport.ErrUntrusted) {
-		// It is of a join that failed, and void by now.
+		// The certificate is left over from a failed join, and has been revoked.
 		if err = j.o.Keys.EnrolAnew(ctx, peer, token); err == nil {
 			a, err = j.request(ctx, peer)
 		}
@@ -106,8 +106,7 @@ func (j *Joiner) Join(ctx context.Context, peer, token string, stage func(string
 	}
 	reached("contacted")
 	result.ClusterID = a.ClusterID
-	// From here on the cluster counts on this node. A caller who has gone must
-	// not leave it a member without a vote.
+	// From here on the node is a member. A caller that goes away must not leave it without a vote.
 	finish, cancel := context.WithTimeout(j.o.Life, joinTimeout)
 	defer cancel()
 	if err := j.complete(finish, a, reached); err != nil {
@@ -118,8 +117,8 @@ func (j *Joiner) Join(ctx context.Context, peer, token string, stage func(string
 	return result, nil
 }
 
-// request asks peer first for the cluster's id, so that the leader's first
-// connection finds this node in it, and then to be admitted.
+// request first asks peer for the cluster's id, so that this node accepts the leader's first
+// connection. Then it asks to be admitted.
 func (j *Joiner) request(ctx context.Context, peer string) (peers.Answer, error) {
 	req := peers.Request{
 		Kind: "join", ID: j.o.Self.ID, Addr: j.o.Transport.Addr(), Incarnation: j.o.Self.Inc, ClusterID: j.o.Cluster.Get(), Prepare: true,
@@ -157,7 +156,7 @@ func (j *Joiner) insist(ctx context.Context, peer string, req peers.Request) (pe
 			case <-ctx.Done():
 			}
 		}
-		// Nothing of this node is in a configuration unless the answer was lost.
+		// This node is in no configuration, unless the answer was lost.
 		if !errors.Is(err, transport.ErrUnknownOutcome) {
 			err = errors.Join(err, j.o.Identity.ClearJoining())
 		}
@@ -173,8 +172,8 @@ func (j *Joiner) insist(ctx context.Context, peer string, req peers.Request) (pe
 	}
 }
 
-// joinTimeout bounds how long a join takes from its admission on. What is not
-// done by then is resumed at the node's next start.
+// joinTimeout bounds a join from its admission on. An unfinished join is resumed at the node's next
+// start.
 const joinTimeout = time.Minute
 
 // complete makes this node a part of the cluster that has admitted it.
@@ -186,7 +185,7 @@ func (j *Joiner) complete(ctx context.Context, a peers.Answer, reached func(stri
 	return j.becomeVoter(ctx, a, reached)
 }
 
-// resume completes a join that was cut off after its admission.
+// resume completes a join that was interrupted after its admission.
 func (j *Joiner) resume(ctx context.Context) {
 	j.o.Joins.Lock()
 	defer j.o.Joins.Unlock()

@@ -20,12 +20,12 @@ type Request struct {
 	Token  string `json:"token"`
 	Secret string `json:"secret"`
 	ID     string `json:"id"`
-	// Cluster is what the machine belongs to already: its certificate has expired.
+	// Cluster is set if the machine is already a member and its certificate has expired.
 	Cluster string `json:"cluster,omitempty"`
 	CSR     []byte `json:"csr"`
 }
 
-// answer answers an Request: a grant, or why there is none.
+// answer is the reply to a Request: a grant or a refusal.
 type answer struct {
 	Grant     *trust.Grant `json:"grant,omitempty"`
 	Refused   string       `json:"refused,omitempty"`
@@ -49,7 +49,7 @@ func (k *Keys) Enrol(ctx context.Context, peer, token string) error {
 	return k.EnrolAnew(ctx, peer, token)
 }
 
-// EnrolAnew gets this node a certificate, whatever it has.
+// EnrolAnew gets this node a new certificate, even if it has one.
 func (k *Keys) EnrolAnew(ctx context.Context, peer, token string) error {
 	if token == "" {
 		return admin.WithHint(fmt.Errorf("%w: the nodes of a cluster with TLS need a join token", admin.ErrRefused),
@@ -78,8 +78,8 @@ func (k *Keys) EnrolAnew(ctx context.Context, peer, token string) error {
 	}
 }
 
-// askGrant shows the token to the node at peer, once that has shown that it is of
-// the token's cluster.
+// askGrant sends the token to the node at peer, after that node has proved that it belongs to the
+// token's cluster.
 func (k *Keys) askGrant(ctx context.Context, peer string, t trust.JoinToken, r *trust.Request) (trust.Grant, error) {
 	req, err := json.Marshal(Request{Token: t.ID, Secret: t.Secret, ID: k.o.ID, Cluster: k.o.ClusterID(), CSR: r.CSR})
 	if err != nil {
@@ -95,7 +95,7 @@ func (k *Keys) askGrant(ctx context.Context, peer string, t trust.JoinToken, r *
 	}
 	var a answer
 	if err := json.Unmarshal(res, &a); err != nil {
-		return trust.Grant{}, errors.New("an answer that can't be read") // it may hold secrets
+		return trust.Grant{}, errors.New("an answer that can't be read") // omit err: it may quote secrets
 	}
 	switch {
 	case a.Refused != "" && a.Retryable:

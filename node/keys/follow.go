@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// renewCheck is how often a node looks whether its certificate ends soon.
+// renewCheck is how often a node checks whether its certificate expires soon.
 const renewCheck = 10 * time.Minute
 
 // Follow keeps this node's keys in line with the replicated state: it takes
@@ -45,8 +45,7 @@ func (k *Keys) Follow(ctx context.Context) {
 	}
 }
 
-// expectNone ends a node without keys as it learns, by its log, that its
-// cluster has TLS.
+// expectNone ends a node without keys as soon as its log shows that the cluster has TLS.
 func (k *Keys) expectNone(ctx context.Context) {
 	for !k.Missing() {
 		if !k.wait(ctx, 0, renewCheck) {
@@ -57,12 +56,12 @@ func (k *Keys) expectNone(ctx context.Context) {
 	k.o.Fatal(ErrGone)
 }
 
-// farewell is how long a node that was removed keeps its connections: one that leaves has
-// asked for it, and is to get the answer.
+// farewell is how long a removed node keeps its connections, so that a leaving node gets the answer to
+// its own removal.
 const farewell = 200 * time.Millisecond
 
-// CloseRemoved closes the connections to and from nodes as they are removed:
-// nobody asks for a certificate again once a connection stands.
+// CloseRemoved closes the connections to and from removed nodes, since certificates are checked only
+// when a connection is made.
 func (k *Keys) CloseRemoved(ctx context.Context) {
 	if !k.Enabled() {
 		return
@@ -80,12 +79,12 @@ func (k *Keys) CloseRemoved(ctx context.Context) {
 	}
 }
 
-// wait waits until the trust has another revision than rev, or for a time. It reports
-// false once ctx has ended.
+// wait waits until the trust's revision differs from rev, or the duration has passed. It returns false
+// once ctx has ended.
 func (k *Keys) wait(ctx context.Context, rev uint64, wait time.Duration) bool {
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_ = k.state.Await(bounded, func(s *fsm.State) bool { return s.Trust().Rev != rev }) // else there is another look
+	_ = k.state.Await(bounded, func(s *fsm.State) bool { return s.Trust().Rev != rev }) // a timeout is fine
 	return ctx.Err() == nil
 }
 
@@ -115,9 +114,9 @@ func (k *Keys) certificateEnds() bool {
 	return k.Ready() && time.Until(k.NotAfter()) < trust.RenewBefore
 }
 
-// keepUp takes what the state has and this node has not, and reports it. A state
-// of before this node's enrolment, or of before what its keys follow, is one that
-// is being replayed: what it says of certificates holds no more.
+// keepUp brings this node's keys up to date with the state, and reports them to the cluster. It ignores
+// a state that predates the node's enrolment or keys: that state is being replayed, and its
+// certificates are stale.
 func (k *Keys) keepUp(ctx context.Context, t trustView) error {
 	if t.epoch == 0 || !k.Ready() || t.rev < k.Rev() || !t.known || t.member.Enrolment != k.Holder().Enrolment {
 		return nil
@@ -141,9 +140,9 @@ func (k *Keys) keepUp(ctx context.Context, t trustView) error {
 	return k.sealSnapshot(ctx, t)
 }
 
-// sealSnapshot replaces this node's snapshot once a rotation is through. A quiet
-// cluster takes one seldom: it would outlive the secret that opens it, of which a
-// node keeps so many.
+// sealSnapshot takes a new snapshot once a rotation is complete. A quiet cluster seldom takes one, and
+// a node keeps only a limited number of secrets: the old snapshot would outlive the secret that opens
+// it.
 func (k *Keys) sealSnapshot(ctx context.Context, t trustView) error {
 	if t.next != 0 || t.epoch == k.sealed {
 		return nil
@@ -157,8 +156,7 @@ func (k *Keys) sealSnapshot(ctx context.Context, t trustView) error {
 	return nil
 }
 
-// renew makes out a new certificate for this node: whoever holds the secret can
-// open the authority's key.
+// renew issues a new certificate for this node. Any holder of the secret can open the authority's key.
 func (k *Keys) renew(t trustView) error {
 	a, err := k.authority(t.authority)
 	if err != nil {
@@ -185,7 +183,7 @@ func (k *Keys) authority(a fsm.Authority) (*trust.Authority, error) {
 	return trust.OpenAuthority(secret, a.Cert, a.Key)
 }
 
-// reportHold tells the cluster what this node has on its disk.
+// reportHold tells the cluster which secret and certificate this node has on disk.
 func (k *Keys) reportHold(ctx context.Context, t trustView, signed bool) error {
 	secrets, _ := k.Secrets()
 	cmd := &fsm.Hold{

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// HandleStranger serves an Request.
+// HandleStranger serves a Request.
 func (k *Keys) HandleStranger(ctx context.Context, from transport.Peer, host string, b []byte) []byte {
 	say := func(a answer) []byte {
 		out, _ := json.Marshal(a) // plain fields
@@ -45,12 +45,12 @@ func (k *Keys) HandleStranger(ctx context.Context, from transport.Peer, host str
 	return say(answer{Grant: &grant})
 }
 
-// clip shortens what a stranger said, for the log.
+// clip shortens untrusted input for the log.
 func clip(s string) string { return s[:min(len(s), 32)] }
 
 var errWrongToken = errors.New("the join token is unknown, wrong, or has expired")
 
-// Grant admits a machine at addr whose join token is good.
+// Grant issues a certificate to the machine at addr if its join token is valid.
 func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant, error) {
 	if !membership.ValidID(req.ID) {
 		return trust.Grant{}, fmt.Errorf("%w: %w", admin.ErrRefused, membership.ErrBadID)
@@ -59,18 +59,18 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 		return trust.Grant{}, admin.ErrNotInCluster
 	}
 	if !k.tokenIsGood(req) {
-		if err := k.state.Sync(ctx); err != nil { // it may be newer than what this node has applied
+		if err := k.state.Sync(ctx); err != nil { // the token may be newer than the applied state
 			return trust.Grant{}, err
 		}
 		if !k.tokenIsGood(req) {
 			return trust.Grant{}, errWrongToken
 		}
 	}
-	// Before the certificates of the node that is down are made void: a machine
-	// that would not be let in afterwards must not shut that node out.
+	// Check before the enrolment revokes the certificates of a node that is down: a machine that would
+	// be refused afterwards must not lock that node out.
 	up := false
 	k.state.View(func(s *fsm.State) { have, ok := s.Node(req.ID); up = ok && have.Up })
-	if up { // Enrol's guard judges in the end
+	if up { // Enrol's guard has the last word
 		return trust.Grant{}, fmt.Errorf("%w: a node of that id is up", admin.ErrRefused)
 	}
 	if err := k.node.Taken(req.ID, addr, req.Cluster); err != nil {
@@ -87,8 +87,8 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 			return g, fmt.Errorf("%w: %w", admin.ErrNoQuorum, err)
 		case res.Code == fsm.OK:
 			return g, nil
-		// Old may be the answer to another machine of that id, which has a
-		// certificate by this number: two must not have it.
+		// Old may mean that another machine with this id got this enrolment number. Two must not share
+		// it, so retry as for a conflict.
 		case res.Code != fsm.Conflict && res.Code != fsm.Old:
 			return g, fmt.Errorf("%w: %s", admin.ErrRefused, res.Msg)
 		}
@@ -105,8 +105,7 @@ func (k *Keys) tokenIsGood(req Request) bool {
 	return trust.Shown(req.Secret, t.Hash) && known && time.Now().UnixMilli() < t.Expires
 }
 
-// makeGrant signs a certificate and the command without which it must not be
-// handed out.
+// makeGrant signs a certificate, and returns the command that must commit before it is handed out.
 func (k *Keys) makeGrant(req Request) (trust.Grant, *fsm.Enrol, error) {
 	var t trustView
 	var enrolment uint64

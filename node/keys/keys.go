@@ -23,15 +23,13 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// ErrPlain is returned by New for a directory whose cluster has no TLS,
-// where TLS is wanted.
+// ErrPlain is returned by Open if TLS is wanted and the directory's cluster has none.
 var ErrPlain = errors.New("this directory belongs to a cluster without TLS between its nodes: start it with --insecure, " +
 	"or save a snapshot there and restore it into a new cluster that has TLS. If that cluster has TLS, this node's trust.json is gone: " +
 	"restore the file, or remove the node from its cluster, empty its --data-dir and join again with a join token")
 
-// ErrGone is returned by New, and given to Options.Fatal, for a directory
-// whose cluster has TLS and whose keys are gone: the node would serve the
-// cluster's state to anybody.
+// ErrGone is returned by node.New, and given to Options.Fatal, if the directory's cluster has TLS and
+// the node's keys are gone: the node would serve the cluster's state to anybody.
 var ErrGone = errors.New("this directory belongs to a cluster with TLS between its nodes, and this node's trust.json is gone: " +
 	"restore the file, or remove the node from its cluster, empty its --data-dir and join again with a join token")
 
@@ -39,7 +37,7 @@ var ErrGone = errors.New("this directory belongs to a cluster with TLS between i
 type Options struct {
 	ID    string
 	Place trust.Place
-	// Wanted has a node speak TLS that has no certificate yet.
+	// Wanted enables TLS for a node that has no certificate yet.
 	Wanted    bool
 	Replica   *replica.Replica
 	ClusterID func() string
@@ -47,11 +45,11 @@ type Options struct {
 	// from. For any other cluster it returns "".
 	Former func(cluster string) string
 	Log    *zap.Logger
-	// Fatal is told that the node must not go on.
+	// Fatal is called when the node must not go on.
 	Fatal func(error)
 }
 
-// Node is what the keys need of their node, which is put together after them.
+// Node is what the keys need from their node, which is assembled after them.
 type Node struct {
 	Transport *transport.Transport
 	Members   *membership.Membership
@@ -69,11 +67,11 @@ type Keys struct {
 	o      Options
 	state  *replica.Replica
 	node   Node
-	wrong  tries.Wrong // join tokens
-	sealed uint64      // the epoch that the node's snapshot is of, or a later one; Follow's
+	wrong  tries.Wrong // wrong join tokens, by address
+	sealed uint64      // upper bound of the epoch of the node's snapshot; owned by Follow
 }
 
-// Open opens the keys of a node, if it is to speak TLS to the others.
+// Open opens a node's keys, if the node uses TLS to the others.
 func Open(o Options) (*Keys, error) {
 	chain, err := trust.OpenKeychain(o.Place, o.ID)
 	if err != nil {
@@ -92,7 +90,7 @@ func Open(o Options) (*Keys, error) {
 	return k, nil
 }
 
-// Attach gives the keys their node, before that starts.
+// Attach connects the keys to their node, before the node starts.
 func (k *Keys) Attach(n Node) error {
 	k.node = n
 	return k.useForGossip()
@@ -104,7 +102,7 @@ func (k *Keys) Enabled() bool { return k.Keychain != nil }
 // Ready reports whether this node has a certificate.
 func (k *Keys) Ready() bool { return k.Enabled() && k.Keychain.Ready() }
 
-// Lacking reports whether this node is to have a certificate, and has none yet.
+// Lacking reports whether this node needs a certificate and has none yet.
 func (k *Keys) Lacking() bool { return k.Enabled() && !k.Keychain.Ready() }
 
 // Certificate returns this node's certificate with its chain; an error while it
@@ -116,7 +114,7 @@ func (k *Keys) Certificate() (*tls.Certificate, error) {
 	return k.Keychain.Certificate()
 }
 
-// Missing reports that the cluster has TLS and this node has no keys.
+// Missing reports whether the cluster has TLS and this node has no keys.
 func (k *Keys) Missing() (yes bool) {
 	k.state.View(func(s *fsm.State) { yes = !k.Enabled() && s.Trust().Epoch != 0 })
 	return yes
@@ -135,7 +133,7 @@ func (k *Keys) refuseHolder(h trust.Holder) error {
 	return nil
 }
 
-// Credentials are the node's for the transport; nil without TLS.
+// Credentials returns the node's credentials for the transport, or nil without TLS.
 func (k *Keys) Credentials() transport.Credentials {
 	if !k.Enabled() {
 		return nil // not a nil *Keychain in an interface
@@ -174,8 +172,8 @@ func (k *Keys) useForGossip() error {
 	return k.node.Members.SetKeys(keys)
 }
 
-// gossips reports whether others may still, or already, gossip with the secret
-// of an epoch: while a rotation goes on, that before and that after it.
+// gossips reports whether other nodes may be gossiping with an epoch's secret: during a rotation, the
+// old and the new one.
 func (k *Keys) gossips(epoch uint64) (yes bool) {
 	k.state.View(func(s *fsm.State) {
 		t := s.Trust()

@@ -14,7 +14,7 @@ import (
 
 var _ admin.Secrets = (*Keys)(nil)
 
-// errNoTLS refuses what needs certificates.
+// errNoTLS refuses an operation that needs certificates.
 func errNoTLS() error {
 	return admin.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes", admin.ErrRefused),
 		"a cluster has TLS if its first node was started with an address beyond loopback, or with --cluster-tls")
@@ -23,8 +23,8 @@ func errNoTLS() error {
 // foundingTime is longer than a founder takes to record the cluster's authority.
 const foundingTime = 4 * time.Second
 
-// AwaitAuthority waits a while for the authority of a cluster that was only just
-// founded to be recorded.
+// AwaitAuthority waits briefly until the cluster's authority is recorded, which in a new cluster may
+// take a moment.
 func (k *Keys) AwaitAuthority(ctx context.Context) error {
 	if !k.state.Member() {
 		return admin.WithHint(admin.ErrNotInCluster, "`botnode join PEER` first, or `botnode init` for a new cluster")

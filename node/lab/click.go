@@ -15,8 +15,8 @@ const (
 	componentRow, componentButton, componentMenu, componentText = 1, 2, 3, 4
 )
 
-// Click has a user click a button, or choose values in a menu, of the newest message that has it.
-// User 0 is one of the members.
+// Click has a user click a button, or choose values in a menu, in the newest message with that custom
+// id. User 0 is one of the members.
 func (l *Lab) Click(user sim.ID, customID string, values ...string) (*sim.Interacted, error) {
 	channel, message := l.discord.Component(customID)
 	if message == 0 {

@@ -9,18 +9,18 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Now returns the time by the clock of all nodes: the machine's, and what Advance has added.
+// Now returns the time on the nodes' clock: the machine's, plus what Advance and Skip have added.
 func (l *Lab) Now() time.Time { return time.Now().Add(time.Duration(l.ahead.Load())) }
 
-// Skip puts the nodes' clock forward at once, whatever is due meanwhile.
+// Skip moves the nodes' clock forward at once, without stopping for timers or schedules.
 func (l *Lab) Skip(d time.Duration) { l.ahead.Add(int64(max(0, d))) }
 
-// maxStops bounds the moments at which Advance stops: a schedule of every second would
-// have it stop for ever.
+// maxStops bounds how often Advance stops: with a schedule that runs every second, it would never
+// finish.
 const maxStops = 1000
 
-// Advance puts the nodes' clock forward. It stops whenever a timer or a schedule is due, until
-// what that has begun is done. What is due in the last second is under way when it returns.
+// Advance moves the nodes' clock forward. It stops whenever a timer or a schedule is due, and waits for
+// the handlers. Those due in the last second may still be running when it returns.
 func (l *Lab) Advance(ctx context.Context, d time.Duration) error {
 	end := l.Now().Add(d)
 	for stop := 0; ; stop++ {
@@ -62,7 +62,7 @@ func (l *Lab) next(end time.Time) (at time.Time, due bool) {
 	return at, due
 }
 
-// first returns the first time of a schedule in a stretch, or the stretch's end.
+// first returns the first time between after and end at which a schedule is due, or end.
 func first(s protocol.Schedule, after, end time.Time) time.Time {
 	ms := sort.Search(int(end.Sub(after).Milliseconds()), func(ms int) bool {
 		_, is := s.Due(after, after.Add(time.Duration(ms)*time.Millisecond))
@@ -71,7 +71,7 @@ func first(s protocol.Schedule, after, end time.Time) time.Time {
 	return after.Add(time.Duration(ms) * time.Millisecond)
 }
 
-// schedules returns those of the program on some living node.
+// schedules returns the schedules of any living node's program.
 func (l *Lab) schedules() []protocol.Schedule {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -83,7 +83,7 @@ func (l *Lab) schedules() []protocol.Schedule {
 	return nil
 }
 
-// overdue names what is due and hasn't begun, "" for nothing.
+// overdue names a timer or schedule that is due and hasn't begun, or "".
 func overdue(st *fsm.State, b *fsm.Bot, schedules []protocol.Schedule, now time.Time) string {
 	for function, next := range st.TimerFunctions(b) {
 		if next.Known && next.Due <= now.UnixMilli() {

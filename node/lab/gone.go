@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// labelled runs f so that the goroutines that it starts, and those that they
-// start, can be told from all others.
+// labelled runs f with the lab's pprof label, which all goroutines that it starts inherit.
 func (l *Lab) labelled(f func()) {
 	pprof.Do(context.Background(), pprof.Labels(labelKey, l.label), func(context.Context) { f() })
 }
@@ -22,13 +21,12 @@ var labs atomic.Uint64
 
 func newLabel() string { return fmt.Sprintf("lab-%d-", labs.Add(1)) }
 
-// goneTimeout is how long Close waits for goroutines that nobody waits for:
-// gossip's last probe takes up to a second if its peer is gone, and a handler
-// may have left some behind for good.
+// goneTimeout is how long Close waits for detached goroutines: gossip's last probe takes up to a second
+// if its peer is gone, and a handler may have leaked some.
 const goneTimeout = 2 * time.Second
 
-// waitGone waits until no labelled goroutine is left, so that a test which looks
-// for leaks finds its own.
+// waitGone waits until no labelled goroutine is left, so that a test's leak check finds only the test's
+// own.
 func (l *Lab) waitGone() {
 	label := []byte(l.label)
 	for end := time.Now().Add(goneTimeout); time.Now().Before(end); {

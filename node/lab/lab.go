@@ -1,11 +1,10 @@
-// Package lab runs the nodes of a cluster inside one process, against a
-// simulated Discord: on a network in memory, and on directories in memory unless
-// it is told otherwise. What nodes do there is what they do as processes; only
-// the sockets and the disks are others.
+// Package lab runs the nodes of a cluster inside one process, against a simulated Discord. The network
+// is in memory, and so are the data directories by default. The nodes run the same code as in
+// production; only the sockets and the disks differ.
 //
-// Kill ends a node as kill -9 ends a process. Its sockets are closed first, so
-// nothing that it still does reaches anybody, and its peers notice as they notice
-// a dead process. Its next start finds what it had stored by then.
+// Kill ends a node as kill -9 ends a process. Its sockets are closed first, so nothing that it still
+// does has an effect, and its peers see a dead process. Its next start finds what it had stored by
+// then.
 //
 // Package botnodetest is the lab with an author's unit test around it, and
 // `botnode dev` is the lab with a prompt. The lab itself knows of neither.
@@ -48,18 +47,18 @@ type Options struct {
 	Tune func(id string, o *node.Options)
 	// Logger, if set, makes a node's log.
 	Logger func(id string) *zap.Logger
-	// Fatal is told of a node, other than a killed one, that must not go on.
+	// Fatal is called when a node must not go on, unless it was killed or stopped.
 	Fatal   func(id string, err error)
 	Version string
 }
 
-// Lab is a simulated Discord and the nodes that were started. All methods may be
-// called from any goroutine, but one node is killed and started by one at a time.
+// Lab is a simulated Discord and the nodes that were started. All methods may be called from any
+// goroutine, but don't kill or start the same node concurrently.
 type Lab struct {
 	o       Options
 	net     *memnet.Net
 	discord *sim.Server
-	label   string // of its goroutines
+	label   string // pprof label of its goroutines
 	ahead   atomic.Int64
 
 	mu    sync.Mutex // guards what follows
@@ -67,14 +66,14 @@ type Lab struct {
 	nodes map[string]*machine
 }
 
-// patient are raft's timers in a lab. Its nodes share one process, and often a
-// busy machine, so that all of them are late at once and none for a reason. A
-// death needs no timer: it is confirmed by the end of its sockets.
+// patient are Raft's timeouts in a lab. Its nodes share one process, often on a busy machine, so they
+// all stall together without any having failed. Detecting a death needs no timeout: the closed sockets
+// confirm it.
 var patient = consensus.Timeouts{
 	Heartbeat: 1500 * time.Millisecond, Election: 1500 * time.Millisecond, Lease: 1200 * time.Millisecond, Commit: 50 * time.Millisecond,
 }
 
-// machine is a node with what outlives its processes: a disk and an address.
+// machine is the part of a node that outlives its processes: a disk and an address.
 type machine struct {
 	addr   string
 	memory *node.Memory // nil with Options.Dir
@@ -86,11 +85,11 @@ type machine struct {
 type process struct {
 	node      *node.Node
 	host      *memnet.Host
-	want      []fsm.Interest // of its program
+	want      []fsm.Interest // the program's interests
 	schedules []protocol.Schedule
 	over      atomic.Bool   // it was killed or stopped
-	gone      chan struct{} // closed when a killed process has been cleared away
-	err       error         // of clearing it away; set before gone is closed
+	gone      chan struct{} // closed when a killed process has been cleaned up
+	err       error         // error of the cleanup; set before gone is closed
 }
 
 // New starts the simulated Discord, and no node.
@@ -115,8 +114,8 @@ func New(o Options) (*Lab, error) {
 // Discord returns the simulated Discord.
 func (l *Lab) Discord() *sim.Server { return l.discord }
 
-// Add starts a new node. The first one makes the cluster, each other joins it
-// and is a voter when Add returns.
+// Add starts a new node. The first founds the cluster; later ones join it and are voters when Add
+// returns.
 func (l *Lab) Add(ctx context.Context, id string) error {
 	peer := l.peer()
 	m := &machine{}
@@ -158,9 +157,8 @@ func (l *Lab) joinToken(ctx context.Context) (string, error) {
 	return t.Token, err
 }
 
-// TryJoin starts a process on a fresh disk under an id, which others may have,
-// has it join with a join token, and kills it. The cluster is as before unless
-// the join succeeds.
+// TryJoin starts a process on a fresh disk, has it join with a join token, and kills it. The id may be
+// in use already. The cluster is unchanged unless the join succeeds.
 func (l *Lab) TryJoin(ctx context.Context, id, token string) error {
 	n, end, err := l.Outside(id)
 	if err != nil {
@@ -248,8 +246,8 @@ func (l *Lab) Kill(id string) bool {
 	}
 	p := m.proc
 	p.over.Store(true)
-	// First the network, then the disk: what the process had answered for is
-	// on the disk.
+	// Cut the network before copying the disk, so that the copy has everything that the process
+	// acknowledged.
 	p.host.Kill()
 	if m.memory != nil {
 		m.memory = m.memory.Clone()
@@ -262,8 +260,8 @@ func (l *Lab) Kill(id string) bool {
 	return true
 }
 
-// Stop stops a node in order, as SIGTERM does: its shards and its leadership are
-// handed over. It stays a member and can be started again.
+// Stop stops a node gracefully, as SIGTERM does: its shards and its leadership are handed over. It
+// stays a member and can be started again.
 func (l *Lab) Stop(ctx context.Context, id string) error {
 	l.mu.Lock()
 	m := l.nodes[id]
@@ -282,8 +280,8 @@ func (l *Lab) Stop(ctx context.Context, id string) error {
 	return err
 }
 
-// Restart starts a node again that was killed or stopped. With a majority up it
-// waits until the node has caught up and the cluster counts on it.
+// Restart starts a killed or stopped node. If a majority is up, it waits until the node has caught up
+// and is registered.
 func (l *Lab) Restart(ctx context.Context, id string) error {
 	m := l.machine(id)
 	if m == nil || l.Node(id) != nil {

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// untilOver is a log that ends with its process: what a killed one finds out
-// about its sockets is nobody's business.
+// untilOver returns a logger that falls silent when its process ends: a killed process's socket errors
+// are noise.
 func untilOver(log *zap.Logger, over *atomic.Bool) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return &processCore{c, over} }))
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-// interval is how often a condition is looked at again.
+// interval is how often a condition is polled.
 const interval = time.Millisecond
 
-// poll waits until cond returns nil. When ctx ends it returns the last reason.
+// poll waits until cond returns nil. When ctx ends it returns cond's last error.
 func poll(ctx context.Context, cond func() error) error {
 	if err := pause.Try(ctx, interval, cond); err != nil {
 		return fmt.Errorf("%w: %w", ctx.Err(), err)
@@ -25,7 +25,7 @@ func poll(ctx context.Context, cond func() error) error {
 	return nil
 }
 
-// waitCounted waits until the cluster counts on a node that has just started.
+// waitCounted waits until a node that has just started is registered.
 func (l *Lab) waitCounted(ctx context.Context, id string, n *node.Node) error {
 	return poll(ctx, func() error {
 		if err := n.Sync(ctx); err != nil {
@@ -38,9 +38,9 @@ func (l *Lab) waitCounted(ctx context.Context, id string, n *node.Node) error {
 	})
 }
 
-// waitLinked waits until every living node is linked to every other, has what the
-// leader has committed, and may act. Before that a death would be noticed by a
-// timeout, a voter might not know of another, and nobody could take over at once.
+// waitLinked waits until every living node is linked to every other, has what the leader has committed,
+// and is fresh. Until then a death would be detected only by timeout, a voter might not know of
+// another, and no node could take over at once.
 func (l *Lab) waitLinked(ctx context.Context) error {
 	living := make(map[string]*node.Node)
 	for _, id := range l.Living() {
@@ -75,8 +75,8 @@ func (l *Lab) Leader() (id string, n *node.Node, ok bool) {
 	return "", nil, false
 }
 
-// state shows the state of the leader, or of another living node while there is
-// none, with the bot in it.
+// state calls f with the state and the bot on the leader, or on another living node while there is no
+// leader.
 func (l *Lab) state(f func(*fsm.State, *fsm.Bot)) error {
 	_, n, ok := l.Leader()
 	if living := l.Living(); !ok && len(living) > 0 {
@@ -95,21 +95,19 @@ func (l *Lab) state(f func(*fsm.State, *fsm.Bot)) error {
 	return err
 }
 
-// What state has nothing to show for.
+// Errors of state.
 var (
 	errNoNode = errors.New("no node is up")
 	errNoBot  = errors.New("the cluster doesn't know the bot yet")
 )
 
-// View shows the bot's state on the leader, or on another living node while
-// there is none.
+// View calls f with the bot's state on the leader, or on another living node while there is no leader.
 func (l *Lab) View(f func(*fsm.Bot)) error {
 	return l.state(func(_ *fsm.State, b *fsm.Bot) { f(b) })
 }
 
-// Serving returns nil if every shard is connected to Discord by a living node,
-// with all its guilds there, and all that Discord has sent is committed; else it
-// says what is missing.
+// Serving returns nil if a living node has every shard connected to Discord, all guilds have arrived,
+// and all that Discord has sent is committed. Otherwise it says what is missing.
 func (l *Lab) Serving() error { return l.check(false) }
 
 // Settled returns nil if Serving does and every event that was sent has been
@@ -117,8 +115,8 @@ func (l *Lab) Serving() error { return l.check(false) }
 func (l *Lab) Settled() error { return l.check(true) }
 
 func (l *Lab) check(handled bool) error {
-	// The sessions first: what the state shows afterwards includes them. And
-	// one look at the state: two might be at two nodes.
+	// Read the sessions first, so that the state is at least as recent. Read the state only once: two
+	// reads might go to different nodes.
 	sessions := make(map[string]sim.SessionState)
 	for _, s := range l.discord.LiveSessions() {
 		sessions[s.ID] = s
@@ -178,7 +176,7 @@ func (l *Lab) unheard(st *fsm.State, owner fsm.NodeRef) string {
 	return ""
 }
 
-// unhandled describes an event that handlers still want.
+// unhandled describes an event that still waits for handlers.
 func unhandled(b *fsm.Bot) error {
 	for e := range b.PendingEntries() {
 		return fmt.Errorf("%s at position %d is not handled yet: %v wait, on %s, %d attempts failed",
@@ -245,8 +243,7 @@ func (l *Lab) Move(ctx context.Context, index int, to string) error {
 	}
 }
 
-// moveAgain is when a move is asked for anew: a leader that is deposed meanwhile
-// takes it along.
+// moveAgain is how soon a move is retried: the request is lost if its leader is deposed.
 const moveAgain = 2 * time.Second
 
 // Owner returns the node that owns a shard, "" if none does.

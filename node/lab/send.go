@@ -20,13 +20,13 @@ func (l *Lab) Emit(event string, data any) (int, error) {
 	return l.discord.Dispatch(guildOf(event, raw), event, json.RawMessage(raw))
 }
 
-// guildOf reads which guild an event is of.
+// guildOf returns the guild that an event belongs to.
 func guildOf(event string, raw []byte) sim.ID {
 	var d struct {
 		ID    sim.ID `json:"id"`
 		Guild sim.ID `json:"guild_id"`
 	}
-	_ = json.Unmarshal(raw, &d) // what doesn't fit stays 0
+	_ = json.Unmarshal(raw, &d) // fields that don't parse stay 0
 	switch event {
 	case discord.EventGuildCreate, discord.EventGuildUpdate, discord.EventGuildDelete:
 		return d.ID

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// tellDifference says in what this node's flags and program differ from a bot's replicated
-// configuration, which holds. Each node tells of the intents and of Discord's address by itself.
+// tellDifference logs where this node's flags and program differ from a bot's replicated configuration,
+// which takes precedence. Every node logs differences in the intents and Discord's address itself.
 func (l *Leader) tellDifference(b *Bot, current *fsm.Config) {
 	if keys := differing(*current, b.Seed); len(keys) > 0 {
 		l.Log.Info("flags differ from the bot's replicated configuration, which holds; `botnode config set` changes it",
@@ -19,8 +19,8 @@ func (l *Leader) tellDifference(b *Bot, current *fsm.Config) {
 	}
 }
 
-// differing lists the keys in which two configurations differ, but for those of which each
-// node tells.
+// differing lists the keys in which two configurations differ, except for the intents and Discord's
+// address.
 func differing(a, b fsm.Config) (keys []string) {
 	a.Intents, b.Intents, a.API, b.API = 0, 0, "", ""
 	x, y := fieldsOf(a), fieldsOf(b)
@@ -38,7 +38,7 @@ func differing(a, b fsm.Config) (keys []string) {
 	return keys
 }
 
-// KeyOf returns the key that people type for a field of a configuration's JSON.
+// KeyOf returns the user-facing key for a field of a configuration's JSON.
 func KeyOf(field string) string {
 	switch field {
 	case "api":
@@ -51,7 +51,7 @@ func KeyOf(field string) string {
 
 func fieldsOf(c fsm.Config) (out map[string]json.RawMessage) {
 	if b, err := json.Marshal(c); err == nil {
-		_ = json.Unmarshal(b, &out) // it was written just now
+		_ = json.Unmarshal(b, &out) // just marshaled
 	}
 	return out
 }

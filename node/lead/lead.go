@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// Options say what a Leader works with.
+// Options configure a Leader.
 type Options struct {
 	ID        string
 	ClusterID func() string
@@ -27,27 +27,27 @@ type Options struct {
 	Members   *membership.Membership
 	Keys      *keys.Keys
 	Bots      []Bot
-	// Propose proposes a command if this node leads in a term.
+	// Propose proposes a command if this node still leads in the given term.
 	Propose func(term uint64, cmd []byte) func(context.Context) ([]byte, error)
-	// Joins is held while a machine is admitted, and Rules while it is judged by the
-	// rules in force. Who needs both takes Joins first.
+	// Joins is held while a machine is admitted, and Rules while it is checked against the rules in
+	// force. Lock Joins first.
 	Joins, Rules *sync.Mutex
 	Log          *zap.Logger
 }
 
-// Bot is a bot with the configuration that it gets when it is made.
+// Bot is a bot with its initial configuration.
 type Bot struct {
 	Name string
 	Seed fsm.Config
 }
 
-// Leader has the duties of a node that leads.
+// Leader carries out a node's duties while it leads.
 type Leader struct {
 	Options
 	grace atomic.Int64 // see SetGrace
 }
 
-// New returns the duties of a node.
+// New returns the Leader of a node.
 func New(o Options) *Leader {
 	l := &Leader{Options: o}
 	l.SetGrace(enrolGrace)
@@ -57,7 +57,7 @@ func New(o Options) *Leader {
 // SetGrace sets how long a machine that has got a certificate has to become a member.
 func (l *Leader) SetGrace(d time.Duration) { l.grace.Store(int64(d)) }
 
-// again is the pause before a leader tries again to set the cluster up.
+// again is the pause between attempts to set the cluster up.
 const again = time.Second
 
 // Begin sets the cluster up, and reports false if ctx ended before that. ctx ends with
@@ -71,7 +71,7 @@ func (l *Leader) Begin(ctx context.Context, term uint64) bool {
 	return true
 }
 
-// Run has the duties done until ctx ends, with the leadership.
+// Run carries out the duties until ctx ends with the leadership.
 func (l *Leader) Run(ctx context.Context, term uint64) {
 	var wg sync.WaitGroup
 	wg.Go(func() { l.followRules(ctx) })
@@ -81,17 +81,17 @@ func (l *Leader) Run(ctx context.Context, term uint64) {
 	wg.Wait()
 }
 
-// interestsLook is how often a leader looks whether a configuration has changed.
+// interestsLook is how often a leader polls the configurations for changes.
 const interestsLook = 200 * time.Millisecond
 
-// followInterests has the journal take what changed configurations say.
+// followInterests updates which events the journal keeps when a bot's configuration changes.
 func (l *Leader) followInterests(ctx context.Context) {
 	done := make(map[string]uint64) // revision of the configuration, by bot
 	pause.Every(ctx, interestsLook, func(time.Time) {
 		for i := range l.Bots {
 			b := &l.Bots[i]
 			rev := uint64(0)
-			_, _ = l.State.Bot(b.Name, func(have *fsm.Bot) { rev = have.ConfigRev }) // 0 before it is made
+			_, _ = l.State.Bot(b.Name, func(have *fsm.Bot) { rev = have.ConfigRev }) // 0 until the bot exists
 			if rev == 0 || rev == done[b.Name] {
 				continue
 			}

@@ -17,17 +17,16 @@ import (
 const (
 	// placementCheck is how often a leader compares the placements with the members.
 	placementCheck = time.Second
-	// placementGrace is how long a placement may name a node that there isn't before
-	// the leader says so: a cluster's nodes don't join all at once.
+	// placementGrace is how long a placement may name an unknown node before the leader warns: a
+	// cluster's nodes don't all join at once.
 	placementGrace = 30 * time.Second
 )
 
-// misplaced is a bot whose placement names strangers, with commas between them.
+// misplaced is a bot whose placement names unknown nodes. names is comma-separated.
 type misplaced struct{ bot, names string }
 
-// followPlacement warns, while this node leads, of placements that name nodes
-// which don't exist. A misspelt name has no effect, and nothing else would
-// tell.
+// followPlacement warns, while this node leads, of placements that name unknown nodes. A misspelt name
+// has no effect, and would otherwise go unnoticed.
 func (l *Leader) followPlacement(ctx context.Context) {
 	since := make(map[misplaced]time.Time)
 	pause.Every(ctx, placementCheck, func(now time.Time) {
@@ -53,8 +52,8 @@ func (l *Leader) misplaced() (out []misplaced) {
 	return out
 }
 
-// misplacedSince returns those that have been misplaced for the grace, each once.
-// since is when each was first seen; the zero time marks what was told.
+// misplacedSince returns each entry of have once, when it has lasted for placementGrace. since holds
+// when each was first seen; the zero time marks those already returned.
 func misplacedSince(since map[misplaced]time.Time, have []misplaced, now time.Time) (due []misplaced) {
 	for m := range since {
 		if !slices.Contains(have, m) {

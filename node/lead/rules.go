@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/membership"
 )
 
-// rulesCheck is how often a leader looks whether all nodes know newer rules.
+// rulesCheck is how often a leader checks whether all nodes know newer rules.
 const rulesCheck = time.Second
 
 // followRules raises the rules in force once every node knows newer ones, while
@@ -20,11 +20,10 @@ func (l *Leader) followRules(ctx context.Context) {
 	pause.Every(ctx, rulesCheck, func(time.Time) { l.raiseRules(ctx) })
 }
 
-// raiseRules brings into force the newest rules that every node of the cluster
-// knows. Dead nodes count, too: one may come back with the version that it
-// had.
+// raiseRules brings into force the newest rules that every node of the cluster knows. Dead nodes count,
+// too: they may come back with their old version.
 func (l *Leader) raiseRules(ctx context.Context) {
-	// None may come into force between the look at a joiner's rules and its admission.
+	// The rules must not rise between the check of a joiner's rules and its admission.
 	l.Rules.Lock()
 	defer l.Rules.Unlock()
 	known, ok := l.KnownRules()
@@ -39,8 +38,7 @@ func (l *Leader) raiseRules(ctx context.Context) {
 	}
 }
 
-// KnownRules is the newest rules that all nodes know; false while one of them
-// isn't up to say.
+// KnownRules returns the newest rules that all nodes know, and false while a node is down.
 func (l *Leader) KnownRules() (uint64, bool) {
 	lowest := uint64(fsm.KnownRules)
 	for _, s := range l.Raft.Servers() {

@@ -17,9 +17,8 @@ import (
 // setUpTime bounds one attempt to set the cluster up.
 const setUpTime = 10 * time.Second
 
-// SetUp brings the cluster's settings in line with this node's program,
-// once it leads: the cluster's id, the bots that don't exist yet, and what
-// their handlers want to hear of.
+// SetUp brings the cluster in line with the leader's program: it records the cluster's id, creates
+// missing bots, and sets which events their journals keep.
 func (l *Leader) SetUp(ctx context.Context, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, setUpTime)
 	defer cancel()
@@ -42,8 +41,8 @@ func (l *Leader) SetUp(ctx context.Context, term uint64) bool {
 	return true
 }
 
-// writeFirst writes the first entry of a new cluster's log: its id, and the newest rules
-// that its founder knows. There is no other node yet that might not know them.
+// writeFirst writes the first entry of a new cluster's log: its id, and the newest rules that its
+// founder knows. No other node exists yet that might not know them.
 func (l *Leader) writeFirst(ctx context.Context) error {
 	var first []byte
 	l.State.View(func(s *fsm.State) {
@@ -51,7 +50,7 @@ func (l *Leader) writeFirst(ctx context.Context) error {
 			return
 		}
 		batch := [][]byte{fsm.Encode(s.Generation, &fsm.Init{ClusterID: l.ClusterID()})}
-		if len(l.Raft.Servers()) < 2 { // an older version may have made it, and have let others in
+		if len(l.Raft.Servers()) < 2 { // an older version may have founded the cluster and admitted others
 			batch = append(batch, fsm.Encode(s.Generation, &fsm.Rules{N: fsm.KnownRules}))
 		}
 		first = fsm.EncodeBatch(batch)
@@ -63,8 +62,8 @@ func (l *Leader) writeFirst(ctx context.Context) error {
 	return err
 }
 
-// Founded reports whether the state has all that a founder writes into it and that
-// others count on: the cluster's id, its rules, and the authority of its certificates.
+// Founded reports whether the state has all that a founder writes and other nodes rely on: the
+// cluster's id, its rules, and the certificate authority.
 func (l *Leader) Founded() (ok bool) {
 	l.State.View(func(s *fsm.State) { ok = s.ClusterID != "" })
 	if ok && l.Keys.Enabled() {
@@ -96,8 +95,8 @@ func (l *Leader) establishBot(ctx context.Context, b *Bot) error {
 	return l.establishInterests(ctx, b)
 }
 
-// establishInterests brings what the journal takes in line with this node's
-// program and the replicated configuration.
+// establishInterests makes the journal keep the events that the bot's replicated configuration names,
+// or its seed while there is none.
 func (l *Leader) establishInterests(ctx context.Context, b *Bot) error {
 	var have []fsm.Interest
 	want := interestsOf(b.Seed.Journal)
@@ -113,14 +112,14 @@ func (l *Leader) establishInterests(ctx context.Context, b *Bot) error {
 	cmd.List = want
 	res, err := l.State.Propose(ctx, cmd)
 	if err == nil && res.Code != fsm.OK {
-		return fmt.Errorf("interests not recorded: %s", res.Msg) // somebody else was at it
+		return fmt.Errorf("interests not recorded: %s", res.Msg) // a concurrent change won
 	}
 	return err
 }
 
-// interestsOf lists the events that the journal keeps for whoever reads it: the configured
-// types, else all but two that are frequent and seldom wanted. What handlers want is in the
-// program of each node.
+// interestsOf lists the events that the journal keeps for its readers: the configured types, else all
+// but two that are frequent and seldom wanted. The handlers' interests are in each node's program
+// instead.
 func interestsOf(configured []string) []fsm.Interest {
 	types := slices.Clone(configured)
 	if len(types) == 0 {

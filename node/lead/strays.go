@@ -13,21 +13,21 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// enrolGrace is how long a machine that has got a certificate has to become a member. A
-// join asks for that at once, and gives up sooner.
+// enrolGrace is how long a machine with a new certificate has to become a member. A join asks for
+// admission at once, and times out sooner.
 const enrolGrace = 10 * time.Minute
 
 // enrolCheck is how often a leader looks for such machines.
 const enrolCheck = time.Second
 
-// enrolment is one admission to a certificate.
+// enrolment identifies one grant of a certificate.
 type enrolment struct {
 	id     string
 	number uint64
 }
 
-// followStrays forgets machines that got a certificate and were never admitted,
-// while this node leads: a rotation waits for all that have one.
+// followStrays forgets machines that got a certificate and were never admitted, while this node leads:
+// a rotation waits for every certificate holder.
 func (l *Leader) followStrays(ctx context.Context, term uint64) {
 	if !l.Keys.Enabled() {
 		return
@@ -40,8 +40,8 @@ func (l *Leader) followStrays(ctx context.Context, term uint64) {
 	})
 }
 
-// overdue returns those of the strays that have been some for as long as grace.
-// since is when each was first seen.
+// overdue returns the strays that have lasted for grace or longer. since holds when each was first
+// seen.
 func overdue(since map[enrolment]time.Time, strays []enrolment, now time.Time, grace time.Duration) (out []enrolment) {
 	for e := range since {
 		if !slices.Contains(strays, e) {
@@ -73,12 +73,11 @@ func (l *Leader) strays() (out []enrolment) {
 	return out
 }
 
-// forgetStray makes a certificate void. Nobody is admitted meanwhile, and the entry
-// goes into this leader's log or into none: none of its successors can have admitted
-// that machine before it.
+// forgetStray revokes a stray's certificate. Joins blocks admissions meanwhile, and the entry is
+// proposed in this term only, so no later leader can have admitted the machine before the entry.
 func (l *Leader) forgetStray(ctx context.Context, term uint64, e enrolment) {
 	if !l.Joins.TryLock() {
-		return // somebody is being admitted; there is another look
+		return // a join is in progress; retry at the next tick
 	}
 	defer l.Joins.Unlock()
 	if !slices.Contains(l.strays(), e) {
@@ -89,7 +88,7 @@ func (l *Leader) forgetStray(ctx context.Context, term uint64, e enrolment) {
 	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
 	defer cancel()
 	if _, err := l.Propose(term, cmd)(ctx); err != nil {
-		return // the next leader looks, too
+		return // retried by this leader or the next
 	}
 	l.Log.Warn("a machine got a certificate and never became a member; the certificate is void",
 		zap.String("code", "enrolment_forgotten"), zap.String("joiner", e.id), zap.Uint64("enrolment", e.number))

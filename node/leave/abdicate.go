@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// abdicatePatience bounds the wait for another leader, and abdicateAgain is the
-// pause between two attempts to make one.
+// abdicatePatience bounds the wait for another leader. abdicateAgain is the pause between two transfer
+// attempts.
 const (
 	abdicatePatience = 15 * time.Second
 	abdicateAgain    = 100 * time.Millisecond
@@ -19,15 +19,14 @@ const (
 
 var errNoSuccessor = fmt.Errorf("no other node has taken the leadership for %v", abdicatePatience)
 
-// office is what there is to know and to do about the leadership.
+// office is the part of consensus.Raft that abdicate uses.
 type office interface {
 	Leader() consensus.Leader
 	TransferLeadership(ctx context.Context, to string) error
 }
 
-// abdicate gives this node's leadership away and waits until another node leads. It
-// tries again and again, since a transfer fails while nobody has caught up, or
-// while a backup is being restored.
+// abdicate gives this node's leadership away and waits until another node leads. It retries, since a
+// transfer fails while no follower has caught up, or while a backup is being restored.
 func abdicate(ctx context.Context, self string, r office) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, abdicatePatience, errNoSuccessor)
 	defer cancel()

@@ -10,11 +10,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Supervisors kill a process that hasn't ended ten seconds after SIGTERM. A killed node
-// hands nothing over, so a node that stops gives up sooner what nobody takes.
+// Supervisors kill a process that hasn't ended ten seconds after SIGTERM. A killed node hands nothing
+// over, so a stopping node gives up earlier on a hand-over that makes no progress.
 const (
-	// movePatience is how long none of the node's shards may have gone to another node:
-	// there is no majority, or the others are stopping, too.
+	// movePatience is how long to wait for the next shard to move. If none does, there is no majority,
+	// or the other nodes are stopping, too.
 	movePatience = 3 * time.Second
 	// runPatience is how long handlers may go on once the shards are gone. Then they are
 	// cancelled, and run again on another node.
@@ -23,8 +23,8 @@ const (
 	leadPatience = time.Second
 )
 
-// HandOver hands the node's shards over until shards ends, and then its leadership.
-// It does nothing on a node that is alone.
+// HandOver hands the node's shards over until the context shards ends, and then its leadership. It does
+// nothing on a node that is alone.
 func (l *Leaver) HandOver(ctx, shards context.Context) {
 	if l.o.Peers.Alone() {
 		return
@@ -61,13 +61,13 @@ func (l *Leaver) giveLead(ctx context.Context) {
 	}
 }
 
-// progress is how far a node has come with handing over.
+// progress tracks a hand-over.
 type progress struct {
-	last   time.Time // when a shard went, or the beginning
-	shards int       // that the node had then
+	last   time.Time // when the last shard moved, or the hand-over began
+	shards int       // the node's shard count at that time
 }
 
-// stuck reports whether to give up, given what the node has now.
+// stuck reports whether to give up, given the node's current shard count.
 func (p *progress) stuck(now time.Time, shards int) bool {
 	if shards < p.shards {
 		p.shards, p.last = shards, now

@@ -23,8 +23,7 @@ import (
 )
 
 const (
-	// leaveQuorum bounds the wait for a word of a quorum before a node that is to
-	// leave lets go of anything.
+	// leaveQuorum bounds the quorum check that a leaving node makes before it hands anything over.
 	leaveQuorum = 5 * time.Second
 	// leavePatience is how long a node that is leaving waits for a leader's answer
 	// before it gives up: longer than any election takes while a majority lives.
@@ -36,7 +35,7 @@ var errQuorumLost = fmt.Errorf("no leader has answered for %v", leavePatience)
 const hintLeave = "nodes that are missing: `botnode status` shows them; start them again, or `botnode node remove` those that are gone for good while a majority is left. " +
 	"To end this process alone, stop it: it stays a member and can come back. Where the majority is gone for good: `botnode recover`"
 
-// Options say who leaves.
+// Options configure a Leaver.
 type Options struct {
 	Self    fsm.NodeRef
 	State   *replica.Replica
@@ -49,14 +48,14 @@ type Options struct {
 	Log       *zap.Logger
 }
 
-// Leaver hands over what its node has.
+// Leaver hands over its node's shards and leadership.
 type Leaver struct {
 	o        Options
 	left     chan struct{} // closed when the node has left its cluster
 	leftOnce sync.Once
 
 	mu      sync.Mutex   // held while handing changes
-	handing atomic.Int32 // how many leaves and stops hand this node's shards over
+	handing atomic.Int32 // leaves and stops in progress
 }
 
 // New returns the Leaver of a node.
@@ -65,12 +64,11 @@ func New(o Options) *Leaver { return &Leaver{o: o, left: make(chan struct{})} }
 // Left is closed when the node has left its cluster and should end.
 func (l *Leaver) Left() <-chan struct{} { return l.left }
 
-// UnderWay is how many leaves and stops hand this node's shards over. There can be two, since
-// a leave goes on here after its client has given up.
+// UnderWay returns how many leaves and stops are handing this node's shards over. There can be two,
+// since a leave continues after its client has given up.
 func (l *Leaver) UnderWay() int32 { return l.handing.Load() }
 
-// add notes that one more leave or stop hands this node's shards over, or that
-// one has given up. The node gets no shards while any is under way.
+// add adjusts the count of leaves and stops in progress. The node gets no shards while it is positive.
 func (l *Leaver) add(by int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +96,7 @@ func (l *Leaver) Leave(ctx context.Context) error {
 	defer end()
 	l.add(1)
 	if err := l.remove(during); err != nil && l.o.State.Member() {
-		l.add(-1) // or it would stay a member that gets nothing to do
+		l.add(-1) // otherwise the node would stay a member without shards
 		if cause := context.Cause(during); cause != nil {
 			err = cause
 		}
@@ -110,7 +108,7 @@ func (l *Leaver) Leave(ctx context.Context) error {
 	return nil
 }
 
-// leavable asks a quorum whether there is one.
+// leavable checks that a quorum answers.
 func (l *Leaver) leavable(ctx context.Context) error {
 	if err := l.o.State.AwaitLeader(ctx); err != nil {
 		return err
@@ -141,8 +139,7 @@ func (l *Leaver) whileQuorum(ctx context.Context) (_ context.Context, end func()
 	})
 }
 
-// while returns a context that ends when on returns an error, which is then its cause, or
-// with end.
+// while polls on, and returns a context that is cancelled with on's first error, or by end.
 func while(ctx context.Context, on func(now time.Time) error) (_ context.Context, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watch sync.WaitGroup

@@ -17,8 +17,8 @@ import (
 // removedLook is how often a node without a leader asks whether it was removed.
 const removedLook = time.Second
 
-// Removal finds out that a node was removed. Its own log may not say so if it was
-// down then, and without TLS nobody refuses it: it would wait for a leader for ever.
+// Removal detects that this node was removed. If the node was down at the time, its own log may not say
+// so, and without TLS no peer refuses it: it would wait for a leader forever.
 type Removal struct {
 	ClusterID func() string
 	State     *replica.Replica
@@ -35,14 +35,14 @@ func (r *Removal) Known() bool { return r.known.Load() }
 
 // Follow looks for a removal until ctx ends.
 func (r *Removal) Follow(ctx context.Context) {
-	var since time.Time // when it began to look like that
+	var since time.Time // since when the node has looked removed
 	pause.Every(ctx, removedLook, func(now time.Time) {
 		member := r.State.Member()
 		switch {
 		case r.ClusterID() == "" || r.Identity.AwaitsVote() || r.Identity.Joining() != "" || member && r.Raft.Leader().Known:
 			since = time.Time{}
 			r.known.Store(false)
-		case since.IsZero(): // nodes without a leader find one, and who joins again is taken out first
+		case since.IsZero(): // wait a tick: an election may end, and a rejoining node is briefly removed
 			since = now
 		case !r.Known() && (!member || r.ask(ctx)):
 			r.known.Store(true)
@@ -69,8 +69,8 @@ func (r *Removal) ask(ctx context.Context) (removed bool) {
 	return false
 }
 
-// Answer says whether another node was removed. Only a node that knows all that is
-// committed can: to one that lags a newer member is unknown, too.
+// Answer says whether another node was removed. It syncs first: a lagging node wouldn't know a new
+// member either.
 func (r *Removal) Answer(ctx context.Context, req peers.Request) (peers.Answer, error) {
 	if r.State.Sync(ctx) != nil {
 		return peers.Answer{}, nil

@@ -1,2 +1,2 @@
-// Package nodeops carries out what operators say of the cluster's nodes.
+// Package nodeops carries out operators' commands on the cluster's nodes.
 package nodeops

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// Ops changes what the nodes of a cluster do in it.
+// Ops changes the roles of a cluster's nodes.
 type Ops struct {
 	State *replica.Replica
 	Raft  *consensus.Raft
@@ -33,7 +33,7 @@ func (o *Ops) Drain(ctx context.Context, id string, on bool) error {
 	return err
 }
 
-// RemoveNode removes a node, this one by leaving.
+// RemoveNode removes a node. If that is this node, it leaves.
 func (o *Ops) RemoveNode(ctx context.Context, id string, force bool) error {
 	if id == o.Raft.ID() {
 		return o.Leave(ctx)
@@ -60,7 +60,7 @@ func (o *Ops) answers(ctx context.Context, id string) bool {
 	return err == nil
 }
 
-// SetVoter gives a node a vote, or takes it.
+// SetVoter promotes or demotes a node.
 func (o *Ops) SetVoter(ctx context.Context, id string, voter bool) error {
 	if err := o.Peers.Known(id); err != nil {
 		return err

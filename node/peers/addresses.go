@@ -11,9 +11,9 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// FollowAddresses keeps the addresses in the cluster's configuration right while this
-// node leads. Containers come back with others, and whoever starts with all of them
-// changed has only the configuration to find the cluster by.
+// FollowAddresses keeps the addresses in Raft's configuration current while this node leads. Containers
+// restart with new addresses, and a starting node may have only the configuration to find the cluster
+// by.
 func (p *Peers) FollowAddresses(ctx context.Context) {
 	pause.Every(ctx, time.Second, func(time.Time) {
 		r := p.o.Raft()
@@ -56,12 +56,12 @@ func nextMove(servers []consensus.Server, present func(id string) (string, bool)
 	return away(*blocked), true
 }
 
-// Displace takes the address of a server from it, for another node that is there.
+// Displace frees a server's address for another node that now listens there.
 func Displace(ctx context.Context, r *consensus.Raft, s consensus.Server) error {
 	return readdress(ctx, r, away(s))
 }
 
-// away returns a server with an address that nobody has: another node is at its own.
+// away returns s with a placeholder address, because another node has taken its own.
 func away(s consensus.Server) consensus.Server {
 	s.Addr = s.ID + ".moved.invalid:1"
 	return s

@@ -13,33 +13,33 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// ErrStarting is answered while a node is being put together.
+// ErrStarting is returned while a node is being assembled.
 var ErrStarting = errors.New("the node is starting")
 
 // Request is a request from node to node about the cluster itself.
 type Request struct {
-	Kind        string `json:"kind"` // the Handler that is asked
+	Kind        string `json:"kind"` // selects the Handler
 	ID          string `json:"id,omitempty"`
 	Addr        string `json:"addr,omitempty"`
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	ClusterID   string `json:"cluster_id,omitempty"`
 	Forwarded   bool   `json:"forwarded,omitempty"`
-	Prepare     bool   `json:"prepare,omitempty"` // of join: decide, and name the cluster, but admit nobody yet
-	Index       uint64 `json:"index,omitempty"`   // of hash
-	Rules       uint64 `json:"rules,omitempty"`   // of join: the newest that the joiner knows; 0 of a version that doesn't say
-	Seconds     int    `json:"seconds,omitempty"` // of debug: how long to watch the processor
+	Prepare     bool   `json:"prepare,omitempty"` // join: decide and name the cluster, but don't admit yet
+	Index       uint64 `json:"index,omitempty"`   // hash: the hash point
+	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows; 0 from early versions
+	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
 
-	After *watch.Place `json:"after,omitempty"` // of watch
+	After *watch.Place `json:"after,omitempty"` // watch: return the news after this place
 }
 
 // Answer answers a Request. A refusal is an answer, too.
 type Answer struct {
 	ClusterID string         `json:"cluster_id,omitempty"`
-	Index     uint64         `json:"index,omitempty"` // what a joiner has to have applied
+	Index     uint64         `json:"index,omitempty"` // log index that a joiner must apply
 	Refused   string         `json:"refused,omitempty"`
 	Hint      string         `json:"hint,omitempty"`
 	Retryable bool           `json:"retryable,omitempty"`
-	Removed   bool           `json:"removed,omitempty"` // to "member": the node isn't one any more
+	Removed   bool           `json:"removed,omitempty"` // member: the node has been removed
 	Report    *status.Report `json:"report,omitempty"`
 	Hash      *fsm.Digest    `json:"hash,omitempty"`
 	Examined  *Examination   `json:"examined,omitempty"`
@@ -56,7 +56,7 @@ type Examination struct {
 // Handler answers requests of one kind.
 type Handler func(context.Context, Request) (Answer, error)
 
-// Serve has requests answered from now on, each by the handler of its kind.
+// Serve starts answering requests, each with the handler for its kind.
 func (p *Peers) Serve(handlers map[string]Handler) { p.handlers.Store(&handlers) }
 
 // Ask asks the node at addr. A refusal is returned as an error.
@@ -103,7 +103,7 @@ func (p *Peers) AskLeader(ctx context.Context, req Request) (Answer, error) {
 	return p.Ask(ctx, addr, req)
 }
 
-// AskReport asks the node at addr how it is.
+// AskReport asks the node at addr for its status report.
 func (p *Peers) AskReport(ctx context.Context, addr string) (status.Report, error) {
 	a, err := p.Ask(ctx, addr, Request{Kind: "report"})
 	if err != nil || a.Report == nil {

@@ -21,7 +21,7 @@ func (p *Peers) Votes() bool {
 	return slices.ContainsFunc(p.servers(), func(s consensus.Server) bool { return s.Voter && s.ID == p.o.ID })
 }
 
-// OtherVoter reports whether there is a voter that isn't id.
+// OtherVoter reports whether there is a voter other than id.
 func (p *Peers) OtherVoter(id string) bool { return p.o.Raft().OtherVoter(id) }
 
 // IsMember reports whether there is a node of that id.
@@ -37,7 +37,7 @@ func (p *Peers) Known(id string) error {
 	return admin.WithHint(fmt.Errorf("%w: %s", admin.ErrUnknownNode, id), "`botnode node list` shows the nodes")
 }
 
-// Each calls f for each other node that has an address, for all at the same time.
+// Each calls f concurrently for each other node that has an address, and waits.
 func (p *Peers) Each(f func(id, addr string)) {
 	var wg sync.WaitGroup
 	for _, s := range p.servers() {
@@ -48,7 +48,7 @@ func (p *Peers) Each(f func(id, addr string)) {
 	wg.Wait()
 }
 
-// Dead reports whether gossip takes a node for dead.
+// Dead reports whether gossip considers a node dead.
 func (p *Peers) Dead(id string) bool {
 	m, ok := p.members.Load().Lookup(id)
 	return ok && (m.Status == membership.Dead || m.Status == membership.Left)

@@ -1,5 +1,5 @@
-// Package peers has a node find the others of its cluster, keep links to them, and ask them
-// about the cluster itself.
+// Package peers finds the other nodes of a cluster, keeps links to them, and carries requests about the
+// cluster itself.
 package peers
 
 import (
@@ -18,22 +18,22 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Options say whose peers they are.
+// Options configure Peers.
 type Options struct {
 	ID        string
 	Join      []string // --join
 	ClusterID func() string
 	Transport *transport.Transport
-	Method    transport.Method       // by which nodes ask each other
-	Raft      func() *consensus.Raft // nil before there is one
+	Method    transport.Method       // method of the requests between nodes
+	Raft      func() *consensus.Raft // returns nil until Raft is open
 	Log       *zap.Logger
 }
 
-// Peers is where a node finds the others, and its links to them.
+// Peers tracks the other nodes' addresses and this node's links to them.
 type Peers struct {
 	o        Options
-	members  atomic.Pointer[membership.Membership] // nil before there is one
-	handlers atomic.Pointer[map[string]Handler]    // nil before they are known
+	members  atomic.Pointer[membership.Membership] // nil until Attach
+	handlers atomic.Pointer[map[string]Handler]    // nil until Serve
 	watched  sync.Map                              // node id -> watched address
 	linked   sync.Map                              // node id -> incarnation of the process that a link reaches
 	look     chan struct{}                         // capacity 1: the peers may have changed
@@ -51,7 +51,7 @@ func (p *Peers) SetLink(peer fsm.NodeRef) { p.linked.Store(peer.ID, peer.Inc) }
 // DropLink notes that the link to a node has ended.
 func (p *Peers) DropLink(id string) { p.linked.Delete(id) }
 
-// Links reports whether there is a link to a node, whichever of its processes that is.
+// Links reports whether there is a link to any process of a node.
 func (p *Peers) Links(id string) bool {
 	_, linked := p.linked.Load(id)
 	return linked
@@ -63,8 +63,8 @@ func (p *Peers) Linked(peer fsm.NodeRef) bool {
 	return ok && inc == peer.Inc
 }
 
-// AddrOf returns where a node is reached: as gossip says if the node is up, else as
-// Raft's configuration does. Of a node that is down gossip may have an old address.
+// AddrOf returns a node's address: from gossip if the node is up, else from Raft's configuration.
+// Gossip's address of a node that is down may be stale.
 func (p *Peers) AddrOf(id string) (string, bool) {
 	if id == p.o.ID {
 		return p.o.Transport.Addr(), true
@@ -86,7 +86,7 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 	return last, last != ""
 }
 
-// Reach is AddrOf for requests that are meant for that node alone.
+// Reach is AddrOf for requests that no other node at that address may answer.
 func (p *Peers) Reach(id string) (string, bool) {
 	addr, ok := p.AddrOf(id)
 	return transport.To(id, addr), ok
@@ -101,8 +101,8 @@ func (p *Peers) Call(ctx context.Context, id string, m transport.Method, msg []b
 	return p.o.Transport.Call(ctx, addr, m, msg)
 }
 
-// Follow keeps a link to every other node of the cluster, and gossip
-// going with those that it doesn't know yet.
+// Follow keeps a link to every other node of the cluster, and starts gossip with those that gossip
+// doesn't know yet.
 func (p *Peers) Follow(ctx context.Context) {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
@@ -118,7 +118,7 @@ func (p *Peers) Follow(ctx context.Context) {
 	}
 }
 
-// LookAround has this node look for its peers now: it has become one of them.
+// LookAround makes Follow check the peers now. It is called when this node has become a member.
 func (p *Peers) LookAround() {
 	select {
 	case p.look <- struct{}{}:
@@ -158,7 +158,7 @@ func (p *Peers) watchPeers() {
 	}
 }
 
-// present returns where a node is, if its process is known to live there.
+// present returns a node's address, and whether its process is known to be alive there.
 func (p *Peers) present(id string) (addr string, ok bool) {
 	if id == p.o.ID {
 		return p.o.Transport.Addr(), true
@@ -168,22 +168,22 @@ func (p *Peers) present(id string) (addr string, ok bool) {
 	return m.ClusterAddr, linked && inc == m.Incarnation && m.Status == membership.Alive
 }
 
-// findEvery is how often Find looks.
+// findEvery is how often Find checks.
 const findEvery = time.Second
 
-// Find looks for members that aren't known to live, until ctx ends.
+// Find searches for members that aren't known to be alive, until ctx ends.
 func (p *Peers) Find(ctx context.Context) {
 	pause.Every(ctx, findEvery, func(time.Time) { p.find(ctx) })
 }
 
-// find asks the nodes in --join for those members that aren't known to live. It
-// costs nothing while all do.
+// find gossips with the nodes in --join if a member isn't known to be alive. Otherwise it sends
+// nothing.
 func (p *Peers) find(ctx context.Context) {
 	if len(p.o.Join) == 0 || p.o.ClusterID() == "" {
 		return
 	}
 	servers := p.o.Raft().Servers()
-	missing := len(servers) == 0 // it was admitted, and has heard nothing since
+	missing := len(servers) == 0 // this node was admitted, but has no configuration yet
 	for _, s := range servers {
 		m, _ := p.members.Load().Lookup(s.ID)
 		missing = missing || s.ID != p.o.ID && m.Status != membership.Alive

@@ -16,22 +16,21 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// ErrDeclaredDead is given to Options.Fatal when the cluster has recorded the
-// death of this very process, as after a firewall that refuses connections. Its
-// name is used up: it gets nothing to do until it starts again, which gives it
-// another incarnation.
+// ErrDeclaredDead is given to Options.Fatal when the cluster has recorded this process as dead, for
+// example after a firewall refused connections to it. The process gets no more work until it restarts
+// with a new incarnation.
 var ErrDeclaredDead = errors.New("the cluster has declared this process dead: it has to start again")
 
-// Options say who is registered.
+// Options configure a Registrar.
 type Options struct {
-	Up       fsm.Up       // the process, and how much it takes
+	Up       fsm.Up       // the process, its weight and its shard limit
 	Program  *fsm.Program // its handlers
 	State    *replica.Replica
 	Raft     *consensus.Raft
 	Founding *found.Founding
-	// Lacks names a bot that this node has no token of, "" for none.
+	// Lacks names a bot for which this node has no token, or "".
 	Lacks func() string
-	// Fatal is told that the process must end.
+	// Fatal is called when the process must end.
 	Fatal func(error)
 	Log   *zap.Logger
 }
@@ -42,15 +41,13 @@ type Registrar struct{ o Options }
 // New returns the Registrar of a process.
 func New(o Options) *Registrar { return &Registrar{o} }
 
-// Registered reports whether the cluster, as far as this node has applied its
-// log, counts on the process.
+// Registered reports whether the process is up in the state that this node has applied.
 func (r *Registrar) Registered() (ok bool) {
 	r.o.State.View(func(s *fsm.State) { ok = s.IsUp(r.o.Up.Node) })
 	return ok
 }
 
-// CatchingUp reports whether the process is of a member, and isn't one that the
-// cluster counts on yet.
+// CatchingUp reports whether the node is a member whose process has yet to catch up or register.
 func (r *Registrar) CatchingUp() bool {
 	return r.o.State.Member() && r.due()
 }
@@ -65,7 +62,7 @@ func (r *Registrar) Follow(ctx context.Context) {
 	for {
 		changed, look := r.o.State.Changed(), time.Second
 		if r.due() {
-			look = 100 * time.Millisecond // who leads, and who is a member, is no part of the state
+			look = 100 * time.Millisecond // leader and membership changes don't signal Changed
 			if r.o.Raft.Leader().Known && r.o.State.Member() {
 				r.register(ctx)
 			}
@@ -88,7 +85,7 @@ func (r *Registrar) register(life context.Context) {
 	if err := r.o.State.Sync(ctx); err != nil || r.o.Lacks() != "" || r.o.Founding.Held() {
 		return
 	}
-	// Its handlers first: once it is up it may get a shard, and with it events.
+	// Register the handlers first: once the process is up, it may get a shard and its events.
 	res, err := r.o.State.Propose(ctx, r.o.Program)
 	if err == nil && res.Code == fsm.OK {
 		res, err = r.o.State.Propose(ctx, &r.o.Up)
@@ -96,7 +93,7 @@ func (r *Registrar) register(life context.Context) {
 	switch {
 	case err != nil:
 	case res.Code == fsm.OK:
-		_ = pause.Until(ctx, r.Registered) // else the next turn of the loop proposes it again
+		_ = pause.Until(ctx, r.Registered) // on timeout, Follow proposes again
 		r.o.Founding.Over()
 	case res.Code == fsm.Refused && res.Version == r.o.Up.Node.Inc:
 		r.o.Log.Error("this process was declared dead and must start again", zap.String("code", "declared_dead"))

@@ -1,4 +1,4 @@
-// Package report answers `botnode status`: own.go has what a node tells of itself, status.go what it
-// tells of the cluster after it has asked the others. Package status puts the two together, and
-// decides what is a problem.
+// Package report answers `botnode status`. own.go makes a node's own report, and status.go makes the
+// cluster's status from all nodes' reports. Package status computes the parts, and decides what is a
+// problem.
 package report

@@ -19,11 +19,11 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// Own makes a node's report of itself. All fields but Dir are required.
+// Own makes a node's own report. All fields but Dir are required.
 type Own struct {
 	Self      fsm.NodeRef
 	Version   string
-	Dir       string // of its state, "" for memory
+	Dir       string // state directory, "" for memory
 	Started   time.Time
 	ClusterID func() string
 	State     *replica.Replica
@@ -33,12 +33,12 @@ type Own struct {
 	Bots      *bots.Bots
 	Backups   *backup.Keeper
 	Peers     *peers.Peers
-	// CatchingUp reports whether the cluster doesn't count on this process yet.
+	// CatchingUp reports whether this process has yet to catch up or register.
 	CatchingUp func() bool
 	Told       *Told
 
 	proxy        atomic.Pointer[proxy] // nil without one
-	events, rest rate                  // as the reports show them
+	events, rest rate                  // events and REST requests a second
 }
 
 // proxy is what the node knows of its proxy.
@@ -47,11 +47,10 @@ type proxy struct {
 	clients func() int
 }
 
-// ServesProxy tells the node of its proxy, for the status: the address that it
-// listens on, and how many clients it has.
+// ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (o *Own) ServesProxy(addr string, clients func() int) { o.proxy.Store(&proxy{addr, clients}) }
 
-// place names what this node is in its cluster.
+// place names this node's role in its cluster.
 func (o *Own) place() string {
 	switch {
 	case !o.State.Member():
@@ -69,13 +68,13 @@ func (o *Own) place() string {
 	return "candidate"
 }
 
-// Answer tells another node how this one is.
+// Answer answers a request for this node's report.
 func (o *Own) Answer(context.Context, peers.Request) (peers.Answer, error) {
 	rep := o.Report()
 	return peers.Answer{Report: &rep}, nil
 }
 
-// Report says how this node is.
+// Report returns this node's report.
 func (o *Own) Report() status.Report {
 	var mem runtime.MemStats
 	runtime.ReadMemStats(&mem)
@@ -108,7 +107,7 @@ func (o *Own) Report() status.Report {
 	return rep
 }
 
-// untilMS is how far away a time is, 0 if it has passed.
+// untilMS returns the milliseconds until t, or 0 if it has passed.
 func untilMS(t time.Time) int64 { return max(time.Until(t).Milliseconds(), 0) }
 
 // rate turns a counter into a rate over at least a second.
@@ -133,7 +132,7 @@ func (r *rate) per(count uint64) float64 {
 	return r.value
 }
 
-// space returns the room on the disk of this node's state, nil if that isn't known.
+// space returns the size and free space of the state directory's disk, or nil if unknown.
 func (o *Own) space() *disk.Space {
 	if o.Dir == "" {
 		return nil

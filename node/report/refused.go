@@ -11,11 +11,10 @@ import (
 	"github.com/botnode/botnode/node/status"
 )
 
-// refusalLook is how often the node looks whether Discord refuses one of its bots.
+// refusalLook is how often the node checks whether Discord refuses one of its bots.
 const refusalLook = time.Second
 
-// TellRefusals says in the log, in the words of the status, why Discord refuses a bot to this
-// node, until ctx ends.
+// TellRefusals logs why Discord refuses a bot on this node, in the words of the status, until ctx ends.
 func (c *Cluster) TellRefusals(ctx context.Context) {
 	told := make(map[string]string)
 	pause.Every(ctx, refusalLook, func(time.Time) {
@@ -29,7 +28,7 @@ func (c *Cluster) TellRefusals(ctx context.Context) {
 	})
 }
 
-// refused says by bot why Discord refuses it to this node for good.
+// refused returns, by bot, why Discord permanently refuses it on this node.
 func (c *Cluster) refused() map[string]string {
 	out := make(map[string]string)
 	for ref, s := range c.Manager.Status() {

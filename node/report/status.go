@@ -34,13 +34,12 @@ type Cluster struct {
 	Claims    *claim.Claims
 	Joiner    *join.Joiner
 	Removal   *leave.Removal
-	Programs  []status.Program // of this node
-	Clock     func() time.Time // on the wall
+	Programs  []status.Program // this node's programs
+	Clock     func() time.Time // wall clock
 	Log       *zap.Logger
 }
 
-// startGrace is how long a node that has started may take to catch up before its status
-// shows what it knows.
+// startGrace is how long after its start a node that is catching up hides the cluster's problems.
 const startGrace = 30 * time.Second
 
 // Status implements admin.Reporter.
@@ -50,7 +49,7 @@ func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	st.Problems = status.Problems(c.facts(&st, reports))
 	st.Health = status.Health(&st)
 	if c.State.Member() && !c.State.CaughtUp() && time.Since(c.Started) < startGrace {
-		// What its disk has of the cluster's problems is old.
+		// The problems found in the node's old state may be stale.
 		st.Problems = []admin.Problem{{
 			Code: "catching_up", Message: "this node has just started, and hasn't caught up with its cluster yet", Hint: "wait a moment: `botnode wait --for ready`",
 		}}
@@ -58,7 +57,7 @@ func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	return st, nil
 }
 
-// Reports collects the reports of all nodes that answer soon, by id.
+// Reports collects the reports of all nodes that answer in time, by id.
 func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 	ctx, cancel := context.WithTimeout(ctx, 400*time.Millisecond)
 	defer cancel()
@@ -74,7 +73,7 @@ func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 	return out
 }
 
-// by is the status by some nodes' reports, without its problems.
+// by builds the status from the given reports, without its problems.
 func (c *Cluster) by(reports map[string]status.Report) admin.Status {
 	st := c.top()
 	st.Nodes = c.nodes(reports)
@@ -138,7 +137,7 @@ func quorumOf(nodes []admin.Node) (q admin.Quorum) {
 	return q
 }
 
-// facts gathers what the problems are found in.
+// facts gathers the input of status.Problems.
 func (c *Cluster) facts(st *admin.Status, reports map[string]status.Report) status.Facts {
 	f := status.Facts{
 		Status: st, Reports: reports, Now: time.Now(), Waiting: c.Manager.Waiting(), Refusal: c.Transport.Refusal,
@@ -170,7 +169,7 @@ func begunWith(b *fsm.Bot) discord.Intents {
 	return all
 }
 
-// stateHash shows a hash point, and nothing before the first.
+// stateHash converts a hash point for the status. It is empty before the first hash point.
 func stateHash(p fsm.HashPoint) admin.Digest {
 	if p.Index == 0 {
 		return admin.Digest{}

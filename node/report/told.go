@@ -8,14 +8,14 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// Told is what a node's programs want operators to know.
+// Told holds the problems that a node's programs report to operators.
 type Told struct {
 	mu  sync.Mutex // guards all
 	all map[string]admin.Problem
 }
 
-// Tell has the status of every node show a problem of a bot's program, in place of the one
-// of the same code that was told before. Without a message it takes that one back.
+// Tell shows a problem of a bot's program in every node's status, replacing an earlier one with the
+// same code. An empty message clears that problem.
 func (t *Told) Tell(bot string, p admin.Problem) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/node/status"
 )
 
-// TellUnfit says in the log, once this process counts as one of the cluster, where a bot's
-// configuration and this node's program differ in their intents, or in Discord's address.
+// TellUnfit waits until this process is registered, then logs where a bot's configuration and this
+// node's program differ in their intents or in Discord's address.
 func (c *Cluster) TellUnfit(ctx context.Context) {
 	for _, p := range c.Programs {
 		var have discord.Intents
@@ -25,7 +25,7 @@ func (c *Cluster) TellUnfit(ctx context.Context) {
 			return true
 		})
 		if err != nil {
-			return // the node ends
+			return // the node is stopping
 		}
 		log := c.Log.With(zap.String("bot", p.Bot))
 		if problem, ok := status.Elsewhere(&p, api); ok {

@@ -47,7 +47,7 @@ func (o *Ops) connectable(bot string, r *admin.Resume) error {
 	return nil
 }
 
-// connect has a shard connected, and returns its key.
+// connect connects a shard, and returns its key.
 func (o *Ops) connect(ctx context.Context, bot string, index int, req admin.ConnectRequest) (key fsm.ShardKey, err error) {
 	for {
 		sh, key, err := o.unconnected(bot, index, req.Of)
@@ -125,12 +125,12 @@ func (o *Ops) connectCommand(bot string, key fsm.ShardKey, sh fsm.Shard, req adm
 	return cmd, err
 }
 
-// awaitReady waits a while for a shard to be ready, or for Discord to refuse it, and returns it as
-// it is then.
+// awaitReady waits up to readyTime until a shard is ready or Discord refuses it, and returns its
+// status.
 func (o *Ops) awaitReady(ctx context.Context, bot string, key fsm.ShardKey) (out admin.Shard) {
 	ctx, cancel := context.WithTimeout(ctx, readyTime)
 	defer cancel()
-	_ = pause.Asking(ctx, askEvery, func() bool { // else the answer shows what it is doing
+	_ = pause.Asking(ctx, askEvery, func() bool { // on timeout, the answer shows the shard's state
 		out = o.shardNow(ctx, bot, key)
 		return out.State == "ready" || out.State == "refused"
 	})
@@ -160,7 +160,7 @@ func (o *Ops) ImportShard(ctx context.Context, bot string, index, of int, evs []
 	return o.importEvents(ctx, bot, key, sh.Epoch, evs)
 }
 
-// importBatch is about how large an Import is; an event is never split.
+// importBatch is the approximate size of an Import; an event is never split.
 const importBatch = fsm.MaxBatch
 
 // importEvents proposes events for the caches, in order.

@@ -14,14 +14,14 @@ import (
 	"github.com/botnode/botnode/node/status"
 )
 
-// Waits of commands about shards that are connected by hand.
+// Timeouts of the commands that disconnect and connect shards.
 const (
-	// dropTime bounds the wait for the owner's word that it has let go of its
-	// connection. One that can't be asked has no say any more in any case.
+	// dropTime bounds the wait for the old owner to confirm that it has closed its connection. An owner
+	// that doesn't answer is fenced anyway.
 	dropTime = 2 * time.Second
 	// readyTime bounds the wait for a shard that was connected to be ready.
 	readyTime = 20 * time.Second
-	// askEvery is how often other nodes are asked meanwhile.
+	// askEvery is how often the other nodes are polled meanwhile.
 	askEvery = 20 * time.Millisecond
 )
 
@@ -61,7 +61,7 @@ func (o *Ops) DisconnectShard(ctx context.Context, bot string, index int, drain 
 	return out, nil
 }
 
-// park has a shard parked, and returns who owned it.
+// park parks a shard, and returns its previous owner.
 func (o *Ops) park(ctx context.Context, bot string, key fsm.ShardKey) (owner fsm.NodeRef, err error) {
 	for {
 		sh, err := o.shardOf(bot, int(key.Index))
@@ -79,8 +79,8 @@ func (o *Ops) park(ctx context.Context, bot string, key fsm.ShardKey) (owner fsm
 	}
 }
 
-// awaitEpoch waits until this node has applied an epoch of a shard: the leader
-// has, when it answers.
+// awaitEpoch waits until this node has applied a shard's epoch. The leader's answer shows only that the
+// leader has.
 func (o *Ops) awaitEpoch(ctx context.Context, bot string, key fsm.ShardKey, epoch uint64) error {
 	gone := false
 	err := o.State.Await(ctx, func(s *fsm.State) bool {
@@ -100,16 +100,16 @@ func (o *Ops) awaitEpoch(ctx context.Context, bot string, key fsm.ShardKey, epoc
 	return nil
 }
 
-// awaitDrop waits for the owner before to have let go of its connection.
+// awaitDrop waits until the previous owner has closed its connection.
 func (o *Ops) awaitDrop(ctx context.Context, bot string, key fsm.ShardKey, owner fsm.NodeRef) {
 	up := false
 	o.State.View(func(s *fsm.State) { up = s.IsUp(owner) })
 	if !up {
-		return // its sockets went with it
+		return // its sockets closed with the process
 	}
 	ctx, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
-	_ = pause.Asking(ctx, askEvery, func() bool { // else it has no say any more
+	_ = pause.Asking(ctx, askEvery, func() bool { // on timeout, the owner is fenced anyway
 		reports := o.Node.Reports(ctx)
 		if _, answers := reports[owner.ID]; !answers {
 			return false
@@ -123,7 +123,7 @@ func (o *Ops) awaitDrop(ctx context.Context, bot string, key fsm.ShardKey, owner
 func (o *Ops) awaitDrained(ctx context.Context, bot string, key fsm.ShardKey, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	_ = o.State.Await(ctx, func(s *fsm.State) bool { // else the answer says what is left undone
+	_ = o.State.Await(ctx, func(s *fsm.State) bool { // on timeout, the answer lists the unhandled events
 		b := s.Bot(bot)
 		if b == nil {
 			return true
@@ -133,7 +133,7 @@ func (o *Ops) awaitDrained(ctx context.Context, bot string, key fsm.ShardKey, li
 	})
 }
 
-// undoneNamed is how many of the events that are left undone are named.
+// undoneNamed bounds the unhandled events that the answer lists.
 const undoneNamed = 20
 
 // resumeOf describes a parked shard's session.

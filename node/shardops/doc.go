@@ -1,3 +1,3 @@
-// Package shardops does what an operator orders for single shards: it moves them to a node,
-// disconnects and connects them, and begins their sessions anew.
+// Package shardops carries out operators' commands on shards: it moves them to a node, disconnects and
+// connects them, renews their sessions, and raises their number.
 package shardops

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// Options say on which node the orders are given.
+// Options configure Ops.
 type Options struct {
 	State     *replica.Replica
 	ClusterID func() string
@@ -22,20 +22,19 @@ type Options struct {
 	Log       *zap.Logger
 }
 
-// Node is what the orders need of the node.
+// Node is what Ops needs from its node.
 type Node interface {
 	// Known returns an error unless a node of that id is a member of the cluster.
 	Known(id string) error
-	// Dead reports whether gossip takes a node for dead.
+	// Dead reports whether gossip considers a node dead.
 	Dead(id string) bool
-	// Reports asks all nodes how they are, and returns what those say that answer soon.
+	// Reports returns the reports of all nodes that answer in time.
 	Reports(ctx context.Context) map[string]status.Report
-	// BacklogBound is how many bytes may wait for handlers before no session begins; 0
-	// for no bound.
+	// BacklogBound is the size of the backlog, in bytes, at which no session begins; 0 for no bound.
 	BacklogBound(s *fsm.State) int64
 }
 
-// Ops carries orders out.
+// Ops carries out the commands.
 type Ops struct{ Options }
 
 var (
@@ -43,7 +42,7 @@ var (
 	_ admin.Sessions = (*Ops)(nil)
 )
 
-// New returns the orders of a node.
+// New returns the Ops of a node.
 func New(o Options) *Ops { return &Ops{o} }
 
 // KeyOf returns the key of a bot's shard under the shard count in force.

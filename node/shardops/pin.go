@@ -12,11 +12,11 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// targetTimeout bounds how long a move waits for a node that is about to be up:
-// one that has joined a moment ago registers once it has caught up.
+// targetTimeout bounds how long a move waits for its target to be up: a node that has just joined
+// registers only after it has caught up.
 const targetTimeout = 8 * time.Second
 
-// perShard is what a move of many shards gets beyond replica.Patience for each.
+// perShard is the time that a move gets for each shard, on top of replica.Patience.
 const perShard = 250 * time.Millisecond
 
 // MoveShard implements admin.Placer.
@@ -37,8 +37,7 @@ func (o *Ops) Takeover(ctx context.Context, bot, to string) error {
 	return o.pin(ctx, pinning{bot: bot, shards: shards, to: to, why: fsm.WhyTakeover})
 }
 
-// shardsOf returns a bot's shards, and waits a while for their number to be
-// known.
+// shardsOf returns a bot's shards that aren't parked. It waits up to targetTimeout for there to be any.
 func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, targetTimeout)
 	defer cancel()
@@ -64,15 +63,15 @@ func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, 
 	return shards, nil
 }
 
-// pinning is what an operator wants of shards.
+// pinning is an operator's request to pin or unpin shards.
 type pinning struct {
 	bot    string
-	shards []fsm.ShardKey // of the layout in force
+	shards []fsm.ShardKey // keys in the current layout
 	to     string         // "" to take the pins away
 	why    fsm.Why
 }
 
-// command returns the command that does it.
+// command returns the request as an fsm.Pin.
 func (p *pinning) command(s *fsm.State) fsm.Command {
 	c := &fsm.Pin{Bot: p.bot, To: p.to, Why: p.why}
 	if b := s.Bot(p.bot); b != nil {
@@ -129,14 +128,14 @@ func (o *Ops) proposePin(ctx context.Context, p *pinning) error {
 	o.State.View(func(s *fsm.State) { cmd = p.command(s) })
 	_, err := o.State.Command(ctx, cmd)
 	if errors.Is(err, admin.ErrConflict) {
-		return nil // somebody else has changed pins: look again
+		return nil // the pins changed concurrently: the caller retries
 	}
 	if err != nil {
 		return err
 	}
 	applied, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_ = o.State.Await(applied, func(s *fsm.State) bool { // else it is proposed again
+	_ = o.State.Await(applied, func(s *fsm.State) bool { // on timeout, the caller proposes again
 		pinned, _ := p.done(s)
 		return pinned
 	})
@@ -166,7 +165,7 @@ var (
 	errParked   = errors.New("the shard is disconnected")
 )
 
-// unable says why the node can't have the shards now, nil if it can.
+// unable returns why the target can't take the shards now, or nil.
 func (o *Ops) unable(p *pinning) (err error) {
 	o.State.View(func(s *fsm.State) {
 		node, ok := s.Node(p.to)
@@ -196,7 +195,7 @@ func (o *Ops) unable(p *pinning) (err error) {
 	return err
 }
 
-// awaitTarget waits a while for the node to be up.
+// awaitTarget waits up to targetTimeout for the target to be up.
 func (o *Ops) awaitTarget(ctx context.Context, p *pinning) error {
 	limit, cancel := context.WithTimeout(ctx, targetTimeout)
 	defer cancel()
@@ -207,7 +206,7 @@ func (o *Ops) awaitTarget(ctx context.Context, p *pinning) error {
 			select {
 			case <-changed:
 				continue
-			case <-time.After(200 * time.Millisecond): // gossip may have news of it
+			case <-time.After(200 * time.Millisecond): // gossip may have declared the target dead
 				continue
 			case <-limit.Done():
 			}
@@ -216,7 +215,7 @@ func (o *Ops) awaitTarget(ctx context.Context, p *pinning) error {
 	}
 }
 
-// refusedTarget turns a node's inability into an error with a hint.
+// refusedTarget turns an error of unable into a refusal with a hint.
 func refusedTarget(id string, err error) error {
 	refuse := func(hint string) error {
 		return admin.WithHint(fmt.Errorf("%w: %s %w", admin.ErrRefused, id, err), hint)

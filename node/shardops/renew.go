@@ -48,14 +48,14 @@ func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (admin.Shar
 // refusalEvery is how often an owner is asked whether Discord refuses the new session.
 const refusalEvery = time.Second
 
-// awaitSession waits for a shard to have had more sessions than so many, or for Discord to refuse
-// the next.
+// awaitSession waits until a shard's session count exceeds sessions, or Discord refuses the new
+// session.
 func (o *Ops) awaitSession(ctx context.Context, bot string, key fsm.ShardKey, sessions uint64) {
 	for ctx.Err() == nil {
 		var sh record
 		look, cancel := context.WithTimeout(ctx, refusalEvery)
-		_ = pause.Until(look, func() bool { // else the owner is asked
-			sh, _ = o.shardOf(bot, int(key.Index)) // it was there a moment ago
+		_ = pause.Until(look, func() bool { // on timeout, ask the owner
+			sh, _ = o.shardOf(bot, int(key.Index)) // the shard existed a moment ago
 			return sh.Sessions > sessions
 		})
 		cancel()
@@ -65,19 +65,19 @@ func (o *Ops) awaitSession(ctx context.Context, bot string, key fsm.ShardKey, se
 	}
 }
 
-// succeedTime bounds the wait for a new session to take over: it has to be given its guilds,
-// and is then compared with the present one for some seconds.
+// succeedTime bounds the wait for a new session to take over: it has to receive its guilds, and is then
+// compared with the current session for some seconds.
 const succeedTime = 40 * time.Second
 
-// succeedable reports whether a shard's session can go on until a new one takes over: it is
-// connected, and every node knows how.
+// succeedable reports whether a shard's session can continue until a new one takes over: the shard is
+// connected, and the rules in force allow successions.
 func (o *Ops) succeedable(ctx context.Context, bot string, key fsm.ShardKey) (yes bool) {
 	o.State.View(func(s *fsm.State) { yes = s.Allows(fsm.KindSuccession) })
 	return yes && o.shardNow(ctx, bot, key).State == "ready"
 }
 
-// succeedSession announces that another session is to succeed a shard's, and returns how many
-// the shard has had. Announced once more, it is tried at once where Discord had refused it.
+// succeedSession announces a successor for a shard's session, and returns the shard's session count. If
+// Discord has refused a successor, announcing again retries it at once.
 func (o *Ops) succeedSession(ctx context.Context, bot string, key fsm.ShardKey) (sessions uint64, err error) {
 	for {
 		sh, err := o.shardOf(bot, int(key.Index))
@@ -94,14 +94,14 @@ func (o *Ops) succeedSession(ctx context.Context, bot string, key fsm.ShardKey) 
 			}
 			return c, nil
 		})
-		if !errors.Is(err, replica.ErrConflict) { // or there is another announcement: look again
+		if !errors.Is(err, replica.ErrConflict) { // on conflict with another announcement, retry
 			return sh.Sessions, err
 		}
 	}
 }
 
-// endSession ends a shard's session, and returns how many the shard has had. A shard without one
-// is granted to its owner again, which begins its tries anew.
+// endSession ends a shard's session, and returns the shard's session count. A shard without a session
+// is granted to its owner again, which restarts the owner's attempts.
 func (o *Ops) endSession(ctx context.Context, bot string, key fsm.ShardKey) (sessions uint64, err error) {
 	for {
 		sh, err := o.shardOf(bot, int(key.Index))

@@ -17,7 +17,7 @@ const ownerTime = 5 * time.Second
 func (o *Ops) awaitOwner(ctx context.Context, bot string, key fsm.ShardKey) {
 	ctx, cancel := context.WithTimeout(ctx, ownerTime)
 	defer cancel()
-	_ = o.State.Await(ctx, func(s *fsm.State) bool { // else renewable says so
+	_ = o.State.Await(ctx, func(s *fsm.State) bool { // on timeout, renewable reports it
 		b := s.Bot(bot)
 		if b == nil {
 			return true
@@ -27,9 +27,9 @@ func (o *Ops) awaitOwner(ctx context.Context, bot string, key fsm.ShardKey) {
 	})
 }
 
-// renewable returns an error if a session that ends would have no successor, or if it may be
-// another cluster's. beside means that the session goes on until its successor takes over,
-// whenever there is room for both.
+// renewable returns an error if no new session could follow the shard's current one, or if that session
+// may belong to another cluster. beside means that the current session continues until its successor
+// takes over, which waits until there is room for both.
 func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	refused := func(hint, format string, args ...any) {
 		err = admin.WithHint(fmt.Errorf("%w: "+format, append([]any{admin.ErrRefused}, args...)...), hint)
@@ -56,8 +56,8 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	return err
 }
 
-// refusedWith lists the other shards that Discord refuses for good, if it refuses this one:
-// once it allows what this one asks for, the others can go on, too.
+// refusedWith lists the other shards that Discord permanently refuses, if it refuses this one: once
+// Discord accepts this shard, the others can be retried, too.
 func (o *Ops) refusedWith(ctx context.Context, bot string, key fsm.ShardKey) (others []fsm.ShardKey) {
 	reports, itself := o.Node.Reports(ctx), false
 	o.State.View(func(s *fsm.State) {

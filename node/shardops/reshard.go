@@ -29,7 +29,7 @@ func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest)
 			return c, nil
 		})
 		if errors.Is(err, replica.ErrConflict) {
-			continue // another announcement came first: look again
+			continue // another announcement came first: retry
 		}
 		if err == nil {
 			o.Log.Info("a bot's number of shards changes by an operator's order", zap.String("bot", bot))
@@ -38,8 +38,8 @@ func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest)
 	}
 }
 
-// reshardPlan says what a change of the number of shards takes, whether it is under way or done
-// already, or why it can't be.
+// reshardPlan returns what a change of the shard count takes, or why it is refused. done means that it
+// is already under way or complete.
 func (o *Ops) reshardPlan(bot string, req admin.ReshardRequest) (out admin.Reshard, done bool, err error) {
 	refused := func(hint, format string, args ...any) {
 		err = admin.WithHint(fmt.Errorf("%w: "+format, append([]any{admin.ErrRefused}, args...)...), hint)
@@ -69,8 +69,8 @@ func (o *Ops) reshardPlan(bot string, req admin.ReshardRequest) (out admin.Resha
 	return out, done, err
 }
 
-// growthOf says how far a bot is on its way to so many shards. Each present one gives its guilds
-// away to one after the other, each of which is compared with it for two spans and a bit.
+// growthOf estimates a bot's progress toward a shard count. Each current shard hands its guilds to its
+// new shards one at a time, and each is compared with it for a little over twice Timing.Apart.
 func growthOf(b *fsm.Bot, to int) admin.Reshard {
 	t := protocol.DefaultTiming()
 	out := admin.Reshard{Bot: b.Name, From: int(b.Layout), To: to, Left: max(0, b.Budget.Remaining-b.Config.IdentifyReserve)}

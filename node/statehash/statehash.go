@@ -1,6 +1,6 @@
-// Package statehash has the nodes compare their states. Each remembers the digest of its
-// state at certain entries of the log; the leader asks all voters for it, and writes what a
-// majority has into the log. A node that has something else stops.
+// Package statehash has the nodes compare their states. Each remembers the digest of its state at
+// certain log entries, the hash points. The leader asks all voters for their digests, and writes the
+// majority's into the log. A node with a different digest stops.
 package statehash
 
 import (
@@ -18,9 +18,9 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// Answer is what a node has of a hash point.
+// Answer is a node's answer about a hash point.
 type Answer struct {
-	Digest *fsm.Digest // nil if it hasn't passed the point, or remembers it no more
+	Digest *fsm.Digest // nil if the node hasn't passed the point, or has forgotten it
 	Newest uint64      // the newest hash point that it has passed
 }
 
@@ -37,7 +37,7 @@ type Comparer struct {
 	State   *replica.Replica
 	Machine *fsm.Machine
 	Node    Node
-	// Look is how often it looks whether the state has passed a hash point.
+	// Look is how often to check whether the state has passed a hash point.
 	Look time.Duration
 	Log  *zap.Logger
 
@@ -47,7 +47,7 @@ type Comparer struct {
 // Differs returns the hash point at which no majority agrees; nil if there is none.
 func (c *Comparer) Differs() *uint64 { return c.differs.Load() }
 
-// Own returns what this node has of a hash point.
+// Own returns this node's answer about a hash point.
 func (c *Comparer) Own(index uint64) Answer {
 	a := Answer{Newest: c.Machine.NewestHash().Index}
 	if p, ok := c.Machine.HashAt(index); ok {
@@ -102,17 +102,16 @@ func (c *Comparer) agree(ctx context.Context, index uint64) {
 	}
 }
 
-// recordHash proposes what a majority has.
+// recordHash proposes the majority's digest.
 func (c *Comparer) recordHash(ctx context.Context, p fsm.HashPoint) {
 	c.differs.Store(nil)
 	if _, err := c.State.Propose(ctx, &fsm.StateHash{HashPoint: p}); err != nil {
-		c.Log.Debug("state hash not recorded", zap.Error(err)) // the next look finds the same point again
+		c.Log.Debug("state hash not recorded", zap.Error(err)) // retried at the next tick
 	}
 }
 
-// digestsAt returns the digests at a hash point, by voter, of those that answer
-// in time, and how many voters there are. It waits no longer than a majority
-// that agrees needs, or than ctx.
+// digestsAt returns the digests at a hash point, by voter, and the number of voters. It returns as soon
+// as a majority agrees, all have answered, or ctx ends.
 func (c *Comparer) digestsAt(ctx context.Context, index uint64) (map[string]fsm.Digest, int) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -168,6 +167,6 @@ func (c *Comparer) digestOf(ctx context.Context, id string, index uint64) (fsm.D
 	}
 }
 
-// errHashGone is returned for a hash point that a node remembers no more, or
-// passed before it came to its state by a snapshot.
+// errHashGone is returned for a hash point that a node has forgotten, or skipped by installing a
+// snapshot.
 var errHashGone = errors.New("the hash point is no more")

@@ -6,8 +6,8 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// Elsewhere says that a bot speaks to another Discord than its node was started for: somebody has
-// tried it with a simulated one, most often. ok is false if it doesn't.
+// Elsewhere returns a problem if a bot's configured Discord address differs from the one that its node
+// was started with, usually after a trial with a simulated Discord. Otherwise ok is false.
 func Elsewhere(p *Program, api string) (problem admin.Problem, ok bool) {
 	if p.API == "" || api == p.API {
 		return problem, false

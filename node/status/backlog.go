@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// Backlog describes what waits for a bot's handlers. Whether that keeps the
-// shards from being read their owners say.
+// Backlog describes what waits for a bot's handlers. Whether reading is paused comes from the shards'
+// owners.
 func Backlog(b *fsm.Bot, bound int64, shards []admin.Shard) admin.Backlog {
 	load := b.Backlog()
 	out := admin.Backlog{
@@ -22,11 +22,11 @@ func Backlog(b *fsm.Bot, bound int64, shards []admin.Shard) admin.Backlog {
 	return out
 }
 
-// backlogProblem says that a bot's backlog has stopped the reading, or how near it is to
-// that from half of its bound on. Its code is "" where there is nothing to say.
+// backlogProblem reports a backlog that is full, or at least half full. Otherwise the problem's code is
+// "".
 func backlogProblem(bot *admin.Bot) (p admin.Problem) {
 	b := &bot.Backlog
-	if b.Bound <= 0 || b.Bytes < b.Bound/2 { // if a shard isn't read, very large guilds are being cached
+	if b.Bound <= 0 || b.Bytes < b.Bound/2 { // a shard that is paused here is caching very large guilds
 		return p
 	}
 	full := b.Paused || b.Bytes >= b.Bound

@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/node/backup"
 )
 
-// overdueBackup says why the cluster's backups are overdue, "" if they aren't or
-// no node has any to make. What counts is the newest of all nodes'.
+// overdueBackup says why the cluster's backups are overdue, or "" if they aren't or no node has a
+// schedule. The newest backup of any node counts.
 func overdueBackup(reports map[string]Report, leader *admin.LeaderID, now time.Time) (why string) {
 	var newest, every, since int64
 	for _, r := range reports {
@@ -17,7 +17,7 @@ func overdueBackup(reports map[string]Report, leader *admin.LeaderID, now time.T
 				newest = max(newest, b.LastMS)
 			}
 			every = max(every, b.EveryMS)
-			since = max(since, now.UnixMilli()-r.UptimeS*1000) // the last one that could have made it known
+			since = max(since, now.UnixMilli()-r.UptimeS*1000) // the latest start of a node with a schedule
 		}
 	}
 	age := now.UnixMilli() - max(newest, since)

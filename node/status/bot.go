@@ -76,8 +76,8 @@ func OwnerReport(reports map[string]Report, owner, bot string, k fsm.ShardKey) (
 	return ownersOf(reports, bot).of(owner, k)
 }
 
-// owners are the owners' reports of a bot's shards. Looking for each shard in all of its owner's
-// would hold up the state of a bot with a thousand shards.
+// owners indexes the owners' reports of a bot's shards. A linear search for each shard would hold the
+// state's lock too long for a bot with a thousand shards.
 type owners map[owned]*ShardReport
 
 type owned struct {
@@ -98,7 +98,7 @@ func ownersOf(reports map[string]Report, bot string) owners {
 }
 
 func (o owners) of(owner string, k fsm.ShardKey) (ShardReport, bool) {
-	for _, layout := range []uint32{k.Layout, 0} { // older versions don't say
+	for _, layout := range []uint32{k.Layout, 0} { // older versions report no layout
 		if s := o[owned{owner, fsm.ShardKey{Layout: layout, Index: k.Index}}]; s != nil {
 			return *s, true
 		}
@@ -106,7 +106,7 @@ func (o owners) of(owner string, k fsm.ShardKey) (ShardReport, bool) {
 	return ShardReport{}, false
 }
 
-// shardState turns an owner's phase into the contract's words.
+// shardState maps an owner's phase to a shard state of the admin API.
 func shardState(phase, sid string) string {
 	switch phase {
 	case "live":

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// diskLow is when a disk has so little left that somebody should act; of a small one
-	// it is a tenth.
+	// diskLow is the free space below which an operator should act. For a small disk the threshold is a
+	// tenth of its size.
 	diskLow = 1 << 30
-	// diskLeast is what any node needs: the next two files of its log.
+	// diskLeast is the minimum for any node: the next two files of its log.
 	diskLeast = 128 << 20
 )
 
@@ -22,8 +22,8 @@ func low(s *disk.Space) bool {
 	return s != nil && s.Free < max(diskLeast, min(diskLow, s.Total/10))
 }
 
-// diskProblems says whose disk is about to be full. A node ends when it can't write its
-// log, so that has to be seen before.
+// diskProblems reports the nodes whose disks are nearly full. A node ends when it can't write its log,
+// so operators need an early warning.
 func diskProblems(reports map[string]Report) (out []admin.Problem) {
 	for id, rep := range reports {
 		if !low(rep.Disk) {

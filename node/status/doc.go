@@ -1,4 +1,4 @@
-// Package status works out the parts of the cluster's status from the nodes' reports and the
-// replicated state: how each bot and shard is, and what an operator should know. It asks nobody and
-// changes nothing. Package report asks the nodes, and makes the whole of it.
+// Package status computes the parts of the cluster's status from the nodes' reports and the replicated
+// state: the condition of each bot and shard, and the problems that an operator should know of. It does
+// no I/O. Package report asks the nodes and assembles the status.
 package status

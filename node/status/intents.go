@@ -14,17 +14,17 @@ import (
 type Program struct {
 	Bot       string
 	Interests []fsm.Interest
-	Listening []string // handlers that take what comes, and miss nothing if it doesn't
+	Listening []string // handlers whose events are optional
 	// Asks are the intents that a new cluster would have, by the node's flags, file and program.
 	Asks discord.Intents
-	// Needs are the privileged ones that the handlers need.
+	// Needs are the privileged intents that the handlers need.
 	Needs discord.Intents
-	// API is Discord's address that a new cluster would have.
+	// API is the Discord address that a new cluster would have.
 	API string
 }
 
-// Unfit says what a bot's configured intents lack for a program: those without which handlers
-// hear nothing, and others that it asks for.
+// Unfit reports the intents that a program wants and the bot's configuration lacks: those without which
+// a handler gets no events, and the others that the program asks for.
 func Unfit(p *Program, have discord.Intents) (out []admin.Problem) {
 	var what []string
 	var deaf discord.Intents
@@ -52,7 +52,7 @@ func Unfit(p *Program, have discord.Intents) (out []admin.Problem) {
 	return out
 }
 
-// unheard lists, by event, the handlers whose events never come with some intents.
+// unheard lists, by event, the handlers whose events never come with the intents in have.
 func unheard(p *Program, have discord.Intents) (out []fsm.Interest) {
 	for _, i := range p.Interests {
 		if have.BringsAny(i.Type) {

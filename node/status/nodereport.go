@@ -33,7 +33,7 @@ type Report struct {
 	Disk        *disk.Space    `json:"disk,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
-	// Problems are what the node's programs tell.
+	// Problems are those that the node's programs have reported.
 	Problems []admin.Problem `json:"problems,omitempty"`
 }
 
@@ -46,10 +46,10 @@ type ShardReport struct {
 	LatencyMS float64         `json:"latency_ms"`
 	Fatal     string          `json:"fatal,omitempty"`
 	Takeover  *admin.Takeover `json:"takeover,omitempty"`
-	Full      bool            `json:"full,omitempty"`    // it isn't read: the backlog is full
+	Full      bool            `json:"full,omitempty"`    // reading is paused: the backlog is full
 	Refused   string          `json:"refused,omitempty"` // why its session gets no successor
 	NextTryMS int64           `json:"next_try_ms,omitempty"`
-	Lacks     []string        `json:"lacks,omitempty"` // kinds of events that it doesn't get, though others do
+	Lacks     []string        `json:"lacks,omitempty"` // kinds of events that only other shards get
 }
 
 // TakeoverOf describes how a shard came to its owner; nil for nil.
@@ -62,7 +62,7 @@ func TakeoverOf(t *shard.Takeover) *admin.Takeover {
 	}
 }
 
-// toldProblems gathers what the programs of all nodes tell.
+// toldProblems gathers the problems that the programs of all nodes have reported, without duplicates.
 func toldProblems(reports map[string]Report) (out []admin.Problem) {
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		for _, p := range reports[id].Problems {

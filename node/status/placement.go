@@ -10,7 +10,7 @@ import (
 func Strangers(placement string, member func(id string) bool) []string {
 	p, err := fsm.ParsePlacement(placement)
 	if err != nil {
-		return nil // what a newer version takes, say
+		return nil // for example, the syntax of a newer version
 	}
 	return slices.DeleteFunc(p.Names(), member)
 }

@@ -14,19 +14,18 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Facts are what the problems are found in: the status, and what this node alone knows.
+// Facts are the input of Problems: the status, and what only this node knows.
 type Facts struct {
 	Status  *admin.Status
 	Reports map[string]Report
 	Now     time.Time
 	// Waiting are the nodes without which the bots don't start yet.
 	Waiting []string
-	// Refusal says why the node at an address and this one don't speak, if one of them
-	// refuses.
+	// Refusal returns the error if this node or the node at addr refuses the other's connections.
 	Refusal func(addr string) error
 	// Differs is the hash point at which no majority agrees; nil if there is none.
 	Differs *uint64
-	// Lacks is a bot that this node has no token of, "" for none.
+	// Lacks names a bot for which this node has no token, or "".
 	Lacks string
 	// TLS: the nodes speak TLS, so that the cluster can keep a bot's token.
 	TLS bool
@@ -34,13 +33,12 @@ type Facts struct {
 	Removed bool
 	// Rival is another cluster that runs the same bot, and one of its addresses; zero for none.
 	Rival struct{ Cluster, Addr string }
-	// JoinPeer is whom this node could not join when it last tried, "" for nobody, and
-	// JoinError why.
+	// JoinPeer is the peer of this node's last failed join, or "". JoinError is its error.
 	JoinPeer  string
 	JoinError error
 	// Configs are the bots' replicated configurations.
 	Configs map[string]fsm.Config
-	// Begun are the intents that each of a bot's sessions has.
+	// Begun holds, by bot, the intents that all of its sessions have.
 	Begun map[string]discord.Intents
 	// Programs are the bots that this node runs.
 	Programs []Program
@@ -235,8 +233,8 @@ func (f *finder) membership() {
 	}
 }
 
-// silent reports whether Discord refuses a bot, and no other one has a shard that is connected:
-// nobody gets an answer.
+// silent reports whether Discord refuses a bot and no bot has a connected shard, so that no user gets
+// an answer.
 func silent(bots []admin.Bot) bool {
 	refused := false
 	for _, b := range bots {

@@ -12,13 +12,13 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// refused explains why Discord refuses a bot for good.
+// refused explains why Discord permanently refuses a bot.
 func (f *finder) refused(b *admin.Bot) {
 	message, hint := f.refusal(b, b.Fatal, 0)
 	f.add("bot_refused", hint, "%s", message)
 }
 
-// Refusal says why Discord refuses a bot for good, and what helps. ok is false if it doesn't.
+// Refusal says why Discord permanently refuses a bot, and what helps. ok is false if it doesn't.
 func Refusal(facts Facts, bot string) (p admin.Problem, ok bool) {
 	f := finder{Facts: facts}
 	for i := range f.Status.Bots {
@@ -30,14 +30,14 @@ func Refusal(facts Facts, bot string) (p admin.Problem, ok bool) {
 	return p, false
 }
 
-// successorRefused explains why Discord takes no session that is to succeed one of the bot's.
+// successorRefused explains why Discord refuses the successor of one of the bot's sessions.
 func (f *finder) successorRefused(b *admin.Bot) {
 	message, hint := f.refusal(b, b.RefusedSession, f.Begun[b.Name])
 	f.add("successor_refused", hint, "%s; the shards go on with the sessions that they have", message)
 }
 
-// refusal says what Discord doesn't take, and what helps. The reason begins with the gateway's
-// close code, if it was the gateway that refused. Discord has allowed the intents in have.
+// refusal explains a refusal and what helps. why begins with the close code if the gateway refused.
+// have are the intents that Discord has already allowed.
 func (f *finder) refusal(b *admin.Bot, why string, have discord.Intents) (message, hint string) {
 	first, _, _ := strings.Cut(why, " ")
 	code, _ := strconv.Atoi(first) // 0 is no close code
@@ -58,8 +58,8 @@ func (f *finder) refusal(b *admin.Bot, why string, have discord.Intents) (messag
 	return message, "give the cluster the bot's right token: `botnode bot-token set`; the bot's page in Discord's developer portal makes a new one"
 }
 
-// otherShards says how a bot gets another number of shards: beside its sessions while it has
-// them all, else in place of them.
+// otherShards returns the hint for changing a bot's shard count: a reshard if every shard has a
+// session, else a fresh start with another count.
 func (f *finder) otherShards(b *admin.Bot) string {
 	var live []string
 	for _, sh := range f.Status.Shards {
@@ -84,13 +84,13 @@ func (f *finder) otherShards(b *admin.Bot) string {
 	return hint
 }
 
-// disallowed says which of the intents that a bot asks for its application may not have,
-// which handlers need them, and how to do without.
+// disallowed says which requested intents the bot's application isn't allowed, which handlers need
+// them, and how to do without them.
 func (f *finder) disallowed(b *admin.Bot, have discord.Intents) (message, hint string) {
 	asked := discord.Intents(f.Configs[b.Name].Intents)
 	refused := asked & discord.IntentsPrivileged &^ have
 	if refused == 0 {
-		refused = asked & discord.IntentsPrivileged // one was switched off since
+		refused = asked & discord.IntentsPrivileged // an allowed intent has been switched off since
 	}
 	p := f.program(b.Name)
 	message = fmt.Sprintf("discord refuses the intents %v of bot %s, which its application may not have", refused, b.Name)
@@ -127,7 +127,7 @@ func (p *Program) needing(privileged discord.Intents) (out []string) {
 	return out
 }
 
-// refusedShard names the first shard that Discord begins no session for.
+// refusedShard names the first shard whose session Discord refuses.
 func (f *finder) refusedShard(b *admin.Bot) string {
 	told := ownersOf(f.Reports, b.Name)
 	for _, sh := range f.Status.Shards {

@@ -11,8 +11,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// withoutRoom counts the shards that no node may have: those without an owner,
-// if every node that could have one is full.
+// withoutRoom counts the shards without an owner, if every eligible node is at its --max-shards.
 func withoutRoom(st *admin.Status) int {
 	up := 0
 	for _, node := range st.Nodes {
@@ -35,7 +34,7 @@ func withoutRoom(st *admin.Status) int {
 // unconnected says which shards of a bot are not served, "" if all are.
 func unconnected(b *admin.Bot) string {
 	if b.Layout == 0 && b.Manual {
-		return "" // nobody has connected one yet
+		return "" // no shard has been connected yet
 	}
 	if b.Layout == 0 {
 		return "its shard count is not known yet: Discord has not been asked with success"
@@ -53,8 +52,7 @@ func unconnected(b *admin.Bot) string {
 	return fmt.Sprintf("%d of %d shards are not connected to Discord", waiting, all)
 }
 
-// soon is how long a shard waits at most for its turn to identify, if Discord begins sessions: a
-// longer wait is in the log.
+// soon is the longest normal wait of a shard for its turn to identify. A longer wait is logged.
 const soon = 10 * time.Second
 
 // beginning reports whether all shards of a bot that aren't connected have reached Discord, and
@@ -76,7 +74,7 @@ func (f *finder) beginning(b *admin.Bot) bool {
 	return true
 }
 
-// nextTry says when the first of a bot's shards is tried again that have to wait.
+// nextTry says when the next of a bot's waiting shards is retried.
 func nextTry(st *admin.Status, bot string) string {
 	first := int64(0)
 	for _, sh := range st.Shards {

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// stuckAfter is how long a timer may be due before somebody should know. While the versions of a
-// program are replaced node by node, timers wait for a while, too.
+// stuckAfter is how long a timer may be overdue before it is reported. Timers also wait for a while
+// during a rolling upgrade of the program.
 const stuckAfter = time.Minute
 
 // Timers sums up a bot's timers. None is stuck while no node has the bot's shards: then other
@@ -29,7 +29,7 @@ func Timers(s *fsm.State, b *fsm.Bot, now time.Time) (out admin.BotTimers) {
 	return out
 }
 
-// timers finds those that can't fire, since their function is gone.
+// timers finds timers that can't fire because their function is gone.
 func (f *finder) timers(b *admin.Bot) {
 	if stuck := b.Timers.Stuck; len(stuck) > 0 {
 		f.add("timers_stuck", "start the version of the program that has the function; or `botnode timer cancel "+stuck[0]+" --all`",

@@ -7,22 +7,22 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// What is kept of handlers: the turns of each in the last minutes. Their names are those
-// that the program has registered; a bound keeps a mistake there from using up memory.
+// Limits of the handlers' statistics, which cover the last minutes. The program chooses the handlers'
+// names; maxHandlers keeps a mistake there from using up memory.
 const (
 	window      = 60 // seconds
 	minutes     = 5
 	maxHandlers = 500
 )
 
-// bot is what a node did for a bot.
+// bot holds a node's counters for one bot.
 type bot struct {
 	read                     uint64 // events, since the process began
 	events, answers, failure seconds
 	handlers                 map[string]*handler
 }
 
-// seconds counts something in each of the last seconds.
+// seconds is a ring of counts, one for each recent second.
 type seconds struct {
 	at    int64 // the newest second that is counted, as Unix time
 	count [window + 2]uint32
@@ -34,7 +34,7 @@ func (s *seconds) add(now int64, n uint32) {
 	s.count[now%int64(len(s.count))] += n
 }
 
-// forward forgets the seconds that are too long ago.
+// forward advances the ring to now, clearing expired seconds.
 func (s *seconds) forward(now int64) {
 	for at := max(s.at+1, now-window-1); at <= now; at++ {
 		s.count[at%int64(len(s.count))] = 0
@@ -42,8 +42,8 @@ func (s *seconds) forward(now int64) {
 	s.at = max(s.at, now)
 }
 
-// list returns the seconds up to the last but one, the oldest first: of that one all has been
-// counted.
+// list returns the last window of counts, oldest first. It omits the current and the previous second,
+// which may be incomplete.
 func (s *seconds) list(now int64) []uint32 {
 	s.forward(now)
 	out := make([]uint32, window)
@@ -53,19 +53,19 @@ func (s *seconds) list(now int64) []uint32 {
 	return out
 }
 
-// handler is what a handler did in the last minutes.
+// handler holds a handler's turns in the last minutes.
 type handler [minutes]turns
 
-// turns are those of a handler in a minute, or in several.
+// turns sums up a handler's turns in one or more minutes.
 type turns struct {
 	Minute        int64 `json:"-"`
 	Count, Failed uint64
-	// Took counts the turns by their time from the event: Took[i] those that took
-	// less than step to the power of i, in milliseconds, but not less than the one before.
+	// Took is a histogram of the time from the event to the turn's end: Took[i] counts the turns that
+	// took more than step^(i-1) and at most step^i milliseconds.
 	Took [60]uint32
 }
 
-// step is the factor between two bounds of times: with it a quantile is right to a tenth.
+// step is the ratio between neighboring buckets. It makes a quantile accurate to a tenth.
 const step = 1.2
 
 func (t *turns) add(failed bool, age time.Duration) {
@@ -85,7 +85,7 @@ func (t *turns) merge(o *turns) {
 	}
 }
 
-// quantile returns the time that a part of the turns took at most, in milliseconds.
+// quantile returns the time within which the given fraction of the turns ended, in milliseconds.
 func (t *turns) quantile(part float64) float64 {
 	left := part * float64(t.Count)
 	for i, n := range t.Took {
@@ -105,14 +105,13 @@ func (r *Recorder) bot(name string) *bot {
 	return b
 }
 
-// Read tells how many events of a bot this process has read so far. It is called each
-// second.
+// Read records how many events of a bot this process has read so far. It is called each second.
 func (r *Recorder) Read(name string, total uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b := r.bot(name)
 	if total > b.read {
-		// They came in the second that is over.
+		// The events arrived in the previous second.
 		b.events.add(time.Now().Unix()-1, uint32(total-b.read))
 	}
 	b.read = total
@@ -122,7 +121,7 @@ func (r *Recorder) Read(name string, total uint64) {
 func (r *Recorder) TurnEnded(name, handled, result string, age time.Duration) {
 	failed := result != shard.ResultOK
 	if failed && result != shard.ResultFailed && result != shard.ResultPanicked && result != shard.ResultTimedOut {
-		return // it will be run again, and nothing is wrong with it
+		return // the turn didn't fail, and will be run again
 	}
 	now := time.Now().Unix()
 	r.mu.Lock()

@@ -12,15 +12,14 @@ import (
 // maxTimeline is how many happenings a book keeps.
 const maxTimeline = 400
 
-// Book puts together what the nodes report. It keeps what it has heard of a node that has
-// died since.
+// Book merges the nodes' reports. It keeps the happenings of nodes that have died since.
 type Book struct {
 	mu     sync.Mutex // guards what follows
 	places map[string]Place
 	all    map[string]admin.Happening // by id
 }
 
-// Place returns up to where a node has been heard.
+// Place returns how far a node's news have been read.
 func (b *Book) Place(node string) Place {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,8 +35,8 @@ func (b *Book) Take(node string, r Report) {
 	}
 	b.places[node] = r.Place
 	for _, h := range r.News {
-		// Of what several have seen, the first one knew best when it was. A warning that
-		// comes again is of the last time.
+		// If several nodes saw a happening, the earliest time is the most accurate. A repeated warning
+		// takes the latest time.
 		if was, known := b.all[h.ID]; known && was.AtMS < h.AtMS && h.Kind != admin.HappenedWarning {
 			h.AtMS = was.AtMS
 		}
@@ -45,8 +44,8 @@ func (b *Book) Take(node string, r Report) {
 	}
 }
 
-// Timeline returns the newest happenings, the newest first, and forgets the others. more
-// are those that the state has a record of.
+// Timeline returns the newest happenings, newest first, and forgets the others. more adds happenings
+// from the replicated state.
 func (b *Book) Timeline(more []admin.Happening) []admin.Happening {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,7 +60,7 @@ func (b *Book) Timeline(more []admin.Happening) []admin.Happening {
 	return list[:min(maxTimeline, len(list))]
 }
 
-// Activity puts together what the nodes did.
+// Activity sums up the nodes' counters, by bot.
 func Activity(reports []Report) []admin.Activity {
 	sums := make(map[string]*admin.Activity)
 	handlers := make(map[string]map[string]*turns)

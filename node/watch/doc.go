@@ -1,4 +1,4 @@
-// Package watch remembers what a node sees happen and what its handlers do, for the
-// console. It keeps that in memory, within bounds: a node that ends forgets it. Whichever
-// node is asked for the console puts together what all of them remember (Book).
+// Package watch records what a node sees happen and what its handlers do, for the console. The records
+// are bounded and in memory, so they end with the process. The node that serves the console merges the
+// records of all nodes (Book).
 package watch

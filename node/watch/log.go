@@ -10,16 +10,16 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// maxText bounds a text of a warning.
+// maxText bounds each text field of a warning.
 const maxText = 4 << 10
 
-// Log returns a core that writes to another one, and has the recorder remember the warnings
-// and errors that have a code.
+// Log returns a core that writes to the given one, and also records the warnings and errors that have a
+// code.
 func (r *Recorder) Log(to zapcore.Core) zapcore.Core {
 	return zapcore.NewTee(to, &warnings{r: r})
 }
 
-// warnings is the core that remembers.
+// warnings is the core that records warnings.
 type warnings struct {
 	r      *Recorder
 	fields []zapcore.Field
@@ -76,7 +76,7 @@ func (w *warnings) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	return nil
 }
 
-// warn notes a warning. One that comes again and again is one happening.
+// warn records a warning. Repeats are merged into one happening.
 func (r *Recorder) warn(h admin.Happening) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

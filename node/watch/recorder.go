@@ -11,15 +11,15 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// What a recorder keeps. Warnings have a ring of their own, so that many of them don't
-// push out a death.
+// Sizes of a recorder's rings. Warnings have their own ring, so that a flood of them doesn't push out a
+// node's death.
 const (
 	maxHappenings = 300
 	maxWarnings   = 100
 )
 
-// together is how close take-overs of the same kind are to be one happening: after a death
-// they come a few milliseconds apart, and with many sessions some seconds.
+// together is the window within which take-overs of the same kind count as one happening. After a death
+// they come milliseconds apart, or seconds with many sessions.
 const together = 5 * time.Second
 
 // Recorder remembers what one process of a node sees. Its methods may be called from any
@@ -28,10 +28,10 @@ type Recorder struct {
 	self fsm.NodeRef
 
 	mu       sync.Mutex // guards what follows
-	seq      uint64     // of the newest change of a ring
+	seq      uint64     // number of the last change to either ring
 	seen     ring
 	warnings ring
-	silent   map[string]time.Time // since when this node has had no link to another
+	silent   map[string]time.Time // by node id, since when its link has been down
 	bots     map[string]*bot
 }
 
@@ -62,7 +62,7 @@ func (r *ring) add(n noted) {
 	r.list = append(r.list, n)
 }
 
-// add notes a happening. Without an id it gets one of this process.
+// add records a happening. If it has no id, it gets one that is unique to this process.
 func (r *Recorder) add(to *ring, h admin.Happening) {
 	r.seq++
 	if h.ID == "" {
@@ -71,7 +71,7 @@ func (r *Recorder) add(to *ring, h admin.Happening) {
 	to.add(noted{r.seq, h})
 }
 
-// happened notes what several nodes may see: it has the same id on all of them.
+// happened records a happening that several nodes may see, under an id that is the same on all of them.
 func (r *Recorder) happened(h admin.Happening, about any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,12 +87,12 @@ func (r *Recorder) Started(version string) {
 	r.happened(admin.Happening{AtMS: time.Now().UnixMilli(), Kind: admin.HappenedStart, Node: r.self.ID, Version: version}, r.self)
 }
 
-// Leads notes that a node leads since a term.
+// Leads notes that a node leads in a term.
 func (r *Recorder) Leads(id string, term uint64) {
 	r.happened(admin.Happening{AtMS: time.Now().UnixMilli(), Kind: admin.HappenedLeader, Node: id}, term)
 }
 
-// Ended notes the end of another process; planned says that it had announced it.
+// Ended notes the end of another process. planned means that the process had announced it.
 func (r *Recorder) Ended(peer fsm.NodeRef, planned bool, at time.Time) {
 	kind := admin.HappenedDeath
 	if planned {
@@ -101,8 +101,7 @@ func (r *Recorder) Ended(peer fsm.NodeRef, planned bool, at time.Time) {
 	r.happened(admin.Happening{AtMS: at.UnixMilli(), Kind: kind, Node: peer.ID}, peer)
 }
 
-// Silent notes since when this node hears nothing of another one, and Heard that it does
-// again.
+// Silent notes since when the link to a node has been down.
 func (r *Recorder) Silent(id string, since time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,7 +110,7 @@ func (r *Recorder) Silent(id string, since time.Time) {
 	}
 }
 
-// Heard takes back what Silent noted.
+// Heard notes that the link to a node is up again.
 func (r *Recorder) Heard(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,14 +125,14 @@ func (r *Recorder) Arrived(ref fsm.ShardRef, t shard.Takeover) {
 		AtMS: t.At.UnixMilli(), Kind: kindOf(t.Why), Node: r.self.ID, From: t.From.ID, Bot: ref.Bot,
 		Shards: []int{int(ref.Shard.Index)}, SilenceMS: milliseconds(t.Gap),
 	}
-	// The silence after a death begins with it, not with the grant that follows.
+	// After a death, the silence counts from the death, not from the grant that follows.
 	if since, ok := r.silent[t.From.ID]; ok && t.Why == fsm.WhyFailover {
 		h.SilenceMS = max(h.SilenceMS, milliseconds(t.At.Sub(since)))
 	}
 	if last := r.sameMove(&h); last != nil {
 		r.seq++
 		last.seq = r.seq
-		// Reports may be reading the slice that was there.
+		// Copy: reports may still be reading the old slice.
 		last.Shards = append(slices.Clone(last.Shards), h.Shards...)
 		last.SilenceMS = max(last.SilenceMS, h.SilenceMS)
 		return

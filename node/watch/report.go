@@ -6,23 +6,23 @@ import (
 	"github.com/botnode/botnode/admin"
 )
 
-// Place says up to where somebody has heard a process.
+// Place is a reader's position in a process's happenings.
 type Place struct {
 	Incarnation uint64 `json:"incarnation"`
 	Seq         uint64 `json:"seq"`
 }
 
-// Report is what a node tells the one that is asked for the console.
+// Report is a node's data for the console.
 type Report struct {
-	Place Place `json:"place"` // from which the next report goes on
+	Place Place `json:"place"` // where the next report continues
 	// News are the happenings that were added or have changed.
 	News []admin.Happening    `json:"news,omitempty"`
 	Bots map[string]BotReport `json:"bots"`
 }
 
-// BotReport is what a node did for a bot.
+// BotReport holds a node's counters for one bot.
 type BotReport struct {
-	Events   []uint32         `json:"events"` // of the last seconds, as in admin.Activity
+	Events   []uint32         `json:"events"` // counts of the last seconds, as in admin.Activity
 	Answers  []uint32         `json:"answers"`
 	Failures []uint32         `json:"failures"`
 	Handlers map[string]turns `json:"handlers,omitempty"`
@@ -30,13 +30,13 @@ type BotReport struct {
 	Limited  map[string]int64 `json:"limited,omitempty"`
 }
 
-// Report tells what is new after a place, and what was done lately.
+// Report returns the happenings after a place, and the recent counters.
 func (r *Recorder) Report(after Place) Report {
 	now := time.Now().Unix()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if after.Incarnation != r.self.Inc {
-		after.Seq = 0 // of another process
+		after.Seq = 0 // the place refers to another process
 	}
 	out := Report{Place: Place{r.self.Inc, r.seq}, Bots: make(map[string]BotReport)}
 	for _, list := range [][]noted{r.seen.list, r.warnings.list} {
