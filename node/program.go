@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/replica"
@@ -41,9 +42,7 @@ func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opco
 		if err = n.manager.Speak(ctx, bot, key, op, data); err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if pause.For(ctx, 50*time.Millisecond) != nil {
 			return fmt.Errorf("shard %d: %w", index, err)
 		}
 	}

@@ -39,13 +39,11 @@ func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byt
 func (a *Bots) tellOldLimiter(to transport.Peer, bot string, msg []byte) {
 	ctx, cancel := context.WithTimeout(a.ctx, 5*time.Second)
 	defer cancel()
-	for ctx.Err() == nil {
+	_ = pause.Try(ctx, 100*time.Millisecond, func() error {
 		b := append(binary.AppendUvarint(nil, to.Incarnation), forBot(bot, msg)...)
-		if _, err := a.o.Node.Call(ctx, to.ID, a.o.OldLimits, b); err == nil {
-			return
-		}
-		_ = pause.For(ctx, 100*time.Millisecond)
-	}
+		_, err := a.o.Node.Call(ctx, to.ID, a.o.OldLimits, b)
+		return err
+	})
 }
 
 // hasOldLimiters reports whether a node of the previous version is connected.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // The leader writes the timeline into the first bot's store, so that it survives a restart of all
@@ -24,24 +25,17 @@ const (
 
 // Keep stores the timeline while this node leads, until ctx ends.
 func (h *History) Keep(ctx context.Context) {
-	tick := time.NewTicker(keepEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+	pause.Every(ctx, keepEvery, func(time.Time) {
+		if h.State.Freshness().Leader != h.ID {
 			return
 		}
-		if h.State.Freshness().Leader != h.ID {
-			continue
-		}
 		once, cancel := context.WithTimeout(ctx, keepEvery)
+		defer cancel()
 		h.recollect(once)
 		if !h.keepNews(once) {
 			h.Log.Debug("the timeline isn't kept: the cluster takes no writes")
 		}
-		cancel()
-	}
+	})
 }
 
 // keepNews stores the happenings whose record is missing or stale. It returns false if a write fails.

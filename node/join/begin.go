@@ -86,11 +86,8 @@ func (j *Joiner) loop(ctx context.Context) {
 				j.o.Log.Info("not joined yet; trying again", fields...)
 			})
 		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, 5*time.Second)
-		case <-ctx.Done():
-		}
+		_ = pause.For(ctx, wait) // the loop checks ctx
+		wait = min(2*wait, 5*time.Second)
 	}
 }
 

@@ -149,12 +149,8 @@ func (j *Joiner) insist(ctx context.Context, peer string, req peers.Request) (pe
 		if err == nil {
 			return a, nil
 		}
-		if errors.Is(err, admin.ErrNotReady) && try < 20 && !errors.Is(ctx.Err(), context.Canceled) {
-			select {
-			case <-time.After(100 * time.Millisecond):
-				continue
-			case <-ctx.Done():
-			}
+		if errors.Is(err, admin.ErrNotReady) && try < 20 && pause.For(ctx, 100*time.Millisecond) == nil {
+			continue
 		}
 		// This node is in no configuration, unless the answer was lost.
 		if !errors.Is(err, transport.ErrUnknownOutcome) {
@@ -214,14 +210,12 @@ func (j *Joiner) becomeVoter(ctx context.Context, a peers.Answer, reached func(s
 		return fmt.Errorf("%w: not caught up yet: %w", admin.ErrNotReady, err)
 	}
 	reached("caught_up")
-	for {
+	err := pause.Try(ctx, 50*time.Millisecond, func() error {
 		_, err := j.o.Peers.AskLeader(ctx, peers.Request{Kind: "promote", ID: j.o.Self.ID})
-		if err == nil {
-			break
-		}
-		if pause.For(ctx, 50*time.Millisecond) != nil {
-			return fmt.Errorf("%w: a non-voter for now: %w", admin.ErrNotReady, err)
-		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: a non-voter for now: %w", admin.ErrNotReady, err)
 	}
 	if err := pause.Until(ctx, j.o.Peers.Votes); err != nil {
 		return err

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
 )
 
@@ -18,13 +18,11 @@ func (l *Lab) RunSchedule(ctx context.Context, name string) error {
 	for {
 		err := errNoNode
 		if _, n, ok := l.Leader(); ok {
-			if err = l.tick(ctx, n, name); err == nil || !errors.Is(err, errNotBegun) {
+			if err = l.tick(ctx, n, name); !errors.Is(err, errNotBegun) {
 				return err
 			}
 		}
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
+		if pause.For(ctx, interval) != nil {
 			return err
 		}
 	}

@@ -63,12 +63,7 @@ const again = time.Second
 // Begin sets the cluster up, and reports false if ctx ended before that. ctx ends with
 // the leadership.
 func (l *Leader) Begin(ctx context.Context, term uint64) bool {
-	for !l.SetUp(ctx, term) {
-		if pause.For(ctx, again) != nil {
-			return false
-		}
-	}
-	return true
+	return pause.Asking(ctx, again, func() bool { return l.SetUp(ctx, term) }) == nil
 }
 
 // Run carries out the duties until ctx ends with the leadership.

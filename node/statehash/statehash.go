@@ -63,23 +63,15 @@ const patience = 10 * time.Second
 // node leads. The hash that a majority has goes into the log. A node with
 // another one stops when it applies that entry, even if it is the leader.
 func (c *Comparer) Follow(ctx context.Context) {
-	look := time.NewTicker(c.Look)
-	defer look.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-look.C:
-		}
+	pause.Every(ctx, c.Look, func(time.Time) {
 		point := c.Machine.NewestHash()
 		var agreed fsm.HashPoint
 		allowed := false
 		c.State.View(func(s *fsm.State) { agreed, allowed = s.Agreed(), s.Allows(fsm.KindStateHash) })
-		if !allowed || point.Index <= agreed.Index {
-			continue
+		if allowed && point.Index > agreed.Index {
+			c.agree(ctx, point.Index)
 		}
-		c.agree(ctx, point.Index)
-	}
+	})
 }
 
 // agree asks all voters for their digest at a hash point.
