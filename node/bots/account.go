@@ -18,13 +18,7 @@ var _ admin.Accounts = (*Bots)(nil)
 // AccountID implements admin.Accounts. It tries the cache (filled by the bot's first session), then the
 // token (which usually begins with the id), then Discord.
 func (a *Bots) AccountID(ctx context.Context, bot string) (discord.Snowflake, error) {
-	var self []byte
-	a.o.State.View(func(s *fsm.State) {
-		if b := s.Bot(bot); b != nil {
-			self = b.Cache().Self()
-		}
-	})
-	if id := jsonscan.ID(jsonscan.Get(self, "id")); id != 0 {
+	if id := a.cachedID(bot); id != 0 {
 		return discord.Snowflake(id), nil
 	}
 	if id, err := discord.ParseSnowflake(a.UserID(bot)); err == nil && id != 0 {
@@ -45,6 +39,17 @@ func (a *Bots) AccountID(ctx context.Context, bot string) (discord.Snowflake, er
 			"a client key begins with the bot's id; `botnode status` says what keeps the bot from Discord")
 	}
 	return user.ID, nil
+}
+
+// cachedID returns the bot's user id from the cache, or 0 before its first session.
+func (a *Bots) cachedID(bot string) uint64 {
+	var self []byte
+	a.o.State.View(func(s *fsm.State) {
+		if b := s.Bot(bot); b != nil {
+			self = b.Cache().Self()
+		}
+	})
+	return jsonscan.ID(jsonscan.Get(self, "id"))
 }
 
 // UserID returns the account id in this node's token of a bot, or "" if unknown. A token begins with

@@ -11,7 +11,6 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -70,13 +69,7 @@ func (a *Bots) checkToken(bot, token string) error {
 	case strings.ContainsFunc(token, func(r rune) bool { return r > unicode.MaxASCII || unicode.IsSpace(r) || unicode.IsControl(r) }):
 		return bad("has a blank or another character in it that no token has")
 	}
-	var self []byte
-	a.o.State.View(func(s *fsm.State) {
-		if b := s.Bot(bot); b != nil {
-			self = b.Cache().Self()
-		}
-	})
-	known, says := jsonscan.ID(jsonscan.Get(self, "id")), userOf(token)
+	known, says := a.cachedID(bot), userOf(token)
 	if known != 0 && says != "" && says != fmt.Sprint(known) {
 		return admin.WithHint(fmt.Errorf("%w: the token is of another bot account than the one that runs here", admin.ErrRefused),
 			"its first part is the id of its account; --bot names the bot that is meant")

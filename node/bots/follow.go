@@ -112,7 +112,7 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 // resealTokens reseals the tokens that aren't sealed under the secret in use, if this node leads. It
 // returns false if it must be retried.
 func (a *Bots) resealTokens(ctx context.Context, epoch uint64) bool {
-	if !a.o.Keys.Enabled() || a.o.Node.Leader().ID != a.o.Self.ID {
+	if a.o.Node.Leader().ID != a.o.Self.ID {
 		return true
 	}
 	done := true

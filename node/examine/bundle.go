@@ -61,7 +61,7 @@ func (x *Examiner) askPart(ctx context.Context, id string, profile time.Duration
 	}
 	a, err := x.Peers.Ask(ctx, addr, peers.Request{Kind: "debug", Seconds: int(profile.Seconds())})
 	if err != nil || a.Debug == nil {
-		return nil, orNoAnswer(err)
+		return nil, cmp.Or(err, errOtherVersion)
 	}
 	return a.Debug, nil
 }

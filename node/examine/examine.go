@@ -3,6 +3,7 @@
 package examine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -72,14 +73,14 @@ func (x *Examiner) ask(ctx context.Context, id string) admin.Examination {
 	}
 	a, err := x.Peers.Ask(ctx, addr, peers.Request{Kind: "examine"})
 	if err != nil || a.Examined == nil {
-		return failed(orNoAnswer(err))
+		return failed(cmp.Or(err, errOtherVersion))
 	}
 	e := a.Examined.Examination
 	sent := time.Now()
 	a, err = x.Peers.Ask(ctx, addr, peers.Request{Kind: "clock"})
 	way := time.Since(sent)
 	if err != nil || a.Examined == nil {
-		return failed(orNoAnswer(err))
+		return failed(cmp.Or(err, errOtherVersion))
 	}
 	middle := sent.Add(way / 2)
 	e.ClockAheadMS = float64(a.Examined.ClockMS) - float64(middle.UnixMicro())/1000
@@ -158,12 +159,5 @@ func syncTime(ctx context.Context, dir string) float64 {
 	return took[len(took)/2]
 }
 
-// orNoAnswer returns err, or errOtherVersion if the node answered without the requested field.
-func orNoAnswer(err error) error {
-	if err == nil {
-		return errOtherVersion
-	}
-	return err
-}
-
+// errOtherVersion is the error for an answer that lacks the requested field.
 var errOtherVersion = errors.New("it doesn't know the question: it is of another version")

@@ -127,14 +127,12 @@ func (k *Keys) keepUp(ctx context.Context, t trustView) error {
 	if err := k.useForGossip(); err != nil {
 		return err
 	}
-	signed := k.SignedBy(t.authority.Cert)
-	if !signed || k.certificateEnds() {
+	if !k.SignedBy(t.authority.Cert) || k.certificateEnds() {
 		if err := k.renew(t); err != nil {
 			return err
 		}
-		signed = true
 	}
-	if err := k.reportHold(ctx, t, signed); err != nil {
+	if err := k.reportHold(ctx, t); err != nil {
 		return err
 	}
 	return k.sealSnapshot(ctx, t)
@@ -183,15 +181,13 @@ func (k *Keys) authority(a fsm.Authority) (*trust.Authority, error) {
 	return trust.OpenAuthority(secret, a.Cert, a.Key)
 }
 
-// reportHold tells the cluster which secret and certificate this node has on disk.
-func (k *Keys) reportHold(ctx context.Context, t trustView, signed bool) error {
+// reportHold tells the cluster which secret and certificate this node has on disk. The
+// certificate is signed by the authority in use.
+func (k *Keys) reportHold(ctx context.Context, t trustView) error {
 	secrets, _ := k.Secrets()
 	cmd := &fsm.Hold{
-		Node: k.o.ID, Enrolment: k.Holder().Enrolment,
+		Node: k.o.ID, Enrolment: k.Holder().Enrolment, Cert: t.authority.Epoch,
 		Holds: min(secrets[len(secrets)-1].Epoch, max(t.epoch, t.next)), NotAfter: k.NotAfter().Unix(),
-	}
-	if signed {
-		cmd.Cert = t.authority.Epoch
 	}
 	if t.member.Holds >= cmd.Holds && t.member.Cert >= cmd.Cert && t.member.NotAfter >= cmd.NotAfter {
 		return nil

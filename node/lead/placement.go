@@ -2,6 +2,7 @@ package lead
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -55,11 +56,7 @@ func (l *Leader) misplaced() (out []misplaced) {
 // misplacedSince returns each entry of have once, when it has lasted for placementGrace. since holds
 // when each was first seen; the zero time marks those already returned.
 func misplacedSince(since map[misplaced]time.Time, have []misplaced, now time.Time) (due []misplaced) {
-	for m := range since {
-		if !slices.Contains(have, m) {
-			delete(since, m)
-		}
-	}
+	maps.DeleteFunc(since, func(m misplaced, _ time.Time) bool { return !slices.Contains(have, m) })
 	for _, m := range have {
 		switch first, seen := since[m]; {
 		case !seen:

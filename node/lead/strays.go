@@ -2,6 +2,7 @@ package lead
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,11 +44,7 @@ func (l *Leader) followStrays(ctx context.Context, term uint64) {
 // overdue returns the strays that have lasted for grace or longer. since holds when each was first
 // seen.
 func overdue(since map[enrolment]time.Time, strays []enrolment, now time.Time, grace time.Duration) (out []enrolment) {
-	for e := range since {
-		if !slices.Contains(strays, e) {
-			delete(since, e)
-		}
-	}
+	maps.DeleteFunc(since, func(e enrolment, _ time.Time) bool { return !slices.Contains(strays, e) })
 	for _, e := range strays {
 		if _, seen := since[e]; !seen {
 			since[e] = now

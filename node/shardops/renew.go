@@ -87,17 +87,23 @@ func (o *Ops) succeedSession(ctx context.Context, bot string, key fsm.ShardKey) 
 		if err != nil {
 			return 0, err
 		}
-		_, err = o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
-			c := &fsm.Succession{Bot: bot, Total: key.Layout, Shards: []uint32{key.Index}, On: true}
-			if b := s.Bot(bot); b != nil {
-				c.Rev = b.SuccessionRev
-			}
-			return c, nil
-		})
+		err = o.announce(ctx, fsm.Succession{Bot: bot, Total: key.Layout, Shards: []uint32{key.Index}, On: true})
 		if !errors.Is(err, replica.ErrConflict) { // on conflict with another announcement, retry
 			return sh.Sessions, err
 		}
 	}
+}
+
+// announce proposes a succession at the bot's current revision.
+func (o *Ops) announce(ctx context.Context, c fsm.Succession) error {
+	_, err := o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
+		cmd := c
+		if b := s.Bot(c.Bot); b != nil {
+			cmd.Rev = b.SuccessionRev
+		}
+		return &cmd, nil
+	})
+	return err
 }
 
 // endSession ends a shard's session, and returns the shard's session count. A shard without a session

@@ -21,13 +21,7 @@ func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest)
 		if err != nil || done || req.DryRun {
 			return out, err
 		}
-		_, err = o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
-			c := &fsm.Succession{Bot: bot, Total: uint32(out.To), On: !req.Abort}
-			if b := s.Bot(bot); b != nil {
-				c.Rev = b.SuccessionRev
-			}
-			return c, nil
-		})
+		err = o.announce(ctx, fsm.Succession{Bot: bot, Total: uint32(out.To), On: !req.Abort})
 		if errors.Is(err, replica.ErrConflict) {
 			continue // another announcement came first: retry
 		}
