@@ -10,6 +10,6 @@
 //
 // It holds no rules: who may do what is decided in packages shard/protocol (ownership), membership
 // (joining) and fsm (what a command does). The subpackages are the self-contained parts of a node. None
-// of them knows the Node: open.go, place.go and reports.go hand each one the parts or functions that
+// of them knows the Node: open.go, membership.go and reports.go hand each one the parts or functions that
 // it needs.
 package node

@@ -158,6 +158,24 @@ func (b *Bot) Invalid() int {
 	return s.Invalid + s.Others
 }
 
+// Limited returns how many of the bot's requests wait for a rate limit on this node, and how often
+// Discord has answered 429, by the limit's scope.
+func (b *Bot) Limited() (waiting int64, by map[string]int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.trip == nil {
+		return 0, nil
+	}
+	s := b.trip.Stats()
+	by = make(map[string]int64)
+	for scope, times := range s.Limited {
+		if times > 0 {
+			by[string(scope)] = times
+		}
+	}
+	return s.Waiting, by
+}
+
 // Client returns the rate-limited transport for Discord's API, and the API's base URL.
 func (b *Bot) Client() (http.RoundTripper, string, error) { return b.client() }
 

@@ -134,12 +134,12 @@ func (s *Claims) may(addr string, now time.Time) bool {
 	if now.Before(s.next[addr]) {
 		return false
 	}
-	s.rest(addr, now.Add(claimEvery))
+	s.postpone(addr, now.Add(claimEvery))
 	return true
 }
 
-// rest delays the next claim to addr until at. mu is held.
-func (s *Claims) rest(addr string, at time.Time) {
+// postpone delays the next claim to addr until at. mu is held.
+func (s *Claims) postpone(addr string, at time.Time) {
 	if s.next == nil || len(s.next) > maxClaimed {
 		s.next = make(map[string]time.Time)
 	}
@@ -180,9 +180,9 @@ func (s *Claims) claim(ctx context.Context, addr, id string) {
 		defer s.mu.Unlock()
 		switch {
 		case err == nil && a.Cluster == "":
-			s.rest(addr, time.Now().Add(claimSoon))
+			s.postpone(addr, time.Now().Add(claimSoon))
 		case err == nil:
-			s.rest(addr, time.Now().Add(claimSeldom))
+			s.postpone(addr, time.Now().Add(claimSeldom))
 		}
 		return
 	}

@@ -1,3 +1,4 @@
+// Package nodeops carries out operators' commands on the cluster's nodes.
 package nodeops
 
 import (

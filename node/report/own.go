@@ -50,8 +50,8 @@ type proxy struct {
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (o *Own) ServesProxy(addr string, clients func() int) { o.proxy.Store(&proxy{addr, clients}) }
 
-// place names this node's role in its cluster.
-func (o *Own) place() string {
+// role names this node's role in its cluster.
+func (o *Own) role() string {
 	switch {
 	case !o.State.Member():
 		if o.Identity.Joining() != "" {
@@ -80,7 +80,7 @@ func (o *Own) Report() status.Report {
 	runtime.ReadMemStats(&mem)
 	st := o.Manager.Stats()
 	rep := status.Report{
-		ClusterID: o.ClusterID(), ID: o.Self.ID, State: o.place(), Applied: o.Raft.AppliedIndex(), Commit: o.Raft.CommitIndex(),
+		ClusterID: o.ClusterID(), ID: o.Self.ID, State: o.role(), Applied: o.Raft.AppliedIndex(), Commit: o.Raft.CommitIndex(),
 		UptimeS: int64(time.Since(o.Started).Seconds()), Memory: mem.Sys - mem.HeapReleased,
 		Fresh: o.Manager.Fresh(), CatchingUp: o.CatchingUp(), Version: o.Version, Identifies: st.Identifies.Load(), HandlersRun: st.Started.Load(),
 		Backup: o.Backups.Report(), Disk: o.space(), Problems: o.Told.list(),

@@ -42,7 +42,7 @@ func (c *Cluster) refused() map[string]string {
 
 func (c *Cluster) tellRefusal(bot string) {
 	reports := map[string]status.Report{c.Self.ID: c.Report()}
-	st := c.by(reports)
+	st := c.statusFrom(reports)
 	if p, ok := status.Refusal(c.facts(&st, reports), bot); ok {
 		c.Log.Error("discord refuses the bot, which stays stopped until that is mended",
 			zap.String("bot", bot), zap.String("code", p.Code), zap.String("problem", p.Message), zap.String("hint", p.Hint))

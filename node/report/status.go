@@ -45,7 +45,7 @@ const startGrace = 30 * time.Second
 // Status implements admin.Reporter.
 func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	reports := c.Reports(ctx)
-	st := c.by(reports)
+	st := c.statusFrom(reports)
 	st.Problems = status.Problems(c.facts(&st, reports))
 	st.Health = status.Health(&st)
 	if c.State.Member() && !c.State.CaughtUp() && time.Since(c.Started) < startGrace {
@@ -73,8 +73,8 @@ func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 	return out
 }
 
-// by builds the status from the given reports, without its problems.
-func (c *Cluster) by(reports map[string]status.Report) admin.Status {
+// statusFrom builds the status from the given reports, without its problems.
+func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 	st := c.top()
 	st.Nodes = c.nodes(reports)
 	st.Quorum = quorumOf(st.Nodes)
@@ -108,7 +108,7 @@ func (c *Cluster) by(reports map[string]status.Report) admin.Status {
 // top is the part of the status that raft and the node's options know.
 func (c *Cluster) top() admin.Status {
 	st := admin.Status{
-		Schema: 1, Version: c.Version, ClusterID: c.ClusterID(), ID: c.Self.ID, State: c.place(),
+		Schema: 1, Version: c.Version, ClusterID: c.ClusterID(), ID: c.Self.ID, State: c.role(),
 		CommitIndex: c.Raft.CommitIndex(), Stale: !c.Manager.Fresh(), Insecure: c.Insecure,
 		Nodes: []admin.Node{}, Bots: []admin.Bot{}, Shards: []admin.Shard{},
 	}

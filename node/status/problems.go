@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -172,22 +171,6 @@ func (f *finder) shards(b *admin.Bot) {
 		f.add("sessions_outdated", "wait: they are replaced one by one while session starts are left; `botnode status --watch`",
 			"bot %s: %d of %d sessions were begun with other intents than the configuration has now", b.Name, b.OldIntents, b.Layout)
 	}
-}
-
-// placement finds nodes that a bot's placement names and the cluster doesn't have.
-func (f *finder) placement(b *admin.Bot) {
-	names := Strangers(b.Placement, func(id string) bool {
-		return slices.ContainsFunc(f.Status.Nodes, func(n admin.Node) bool { return n.ID == id })
-	})
-	if len(names) == 0 {
-		return
-	}
-	others := ""
-	if p, _ := fsm.ParsePlacement(b.Placement); len(names) == len(p.Names()) {
-		others = ", and no other node"
-	}
-	f.add("placement_unknown_node", "have them join, or change it: `botnode config apply`",
-		"the placement of bot %s names %s, which the cluster doesn't have%s", b.Name, strings.Join(names, ", "), others)
 }
 
 // nodes finds what concerns single nodes, and how they are run.

@@ -1,2 +1,0 @@
-// Package admit decides who is in this node's cluster, and who votes there.
-package admit

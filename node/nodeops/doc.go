@@ -1,2 +1,0 @@
-// Package nodeops carries out operators' commands on the cluster's nodes.
-package nodeops
