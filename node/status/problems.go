@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,19 +13,18 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Facts are what the problems are found in: the status, and what this node alone knows.
+// Facts are the input of Problems: the status, and what only this node knows.
 type Facts struct {
 	Status  *admin.Status
 	Reports map[string]Report
 	Now     time.Time
 	// Waiting are the nodes without which the bots don't start yet.
 	Waiting []string
-	// Refusal says why the node at an address and this one don't speak, if one of them
-	// refuses.
+	// Refusal returns the error if this node or the node at addr refuses the other's connections.
 	Refusal func(addr string) error
 	// Differs is the hash point at which no majority agrees; nil if there is none.
 	Differs *uint64
-	// Lacks is a bot that this node has no token of, "" for none.
+	// Lacks names a bot for which this node has no token, or "".
 	Lacks string
 	// TLS: the nodes speak TLS, so that the cluster can keep a bot's token.
 	TLS bool
@@ -34,13 +32,12 @@ type Facts struct {
 	Removed bool
 	// Rival is another cluster that runs the same bot, and one of its addresses; zero for none.
 	Rival struct{ Cluster, Addr string }
-	// JoinPeer is whom this node could not join when it last tried, "" for nobody, and
-	// JoinError why.
+	// JoinPeer is the peer of this node's last failed join, or "". JoinError is its error.
 	JoinPeer  string
 	JoinError error
 	// Configs are the bots' replicated configurations.
 	Configs map[string]fsm.Config
-	// Begun are the intents that each of a bot's sessions has.
+	// Begun holds, by bot, the intents that all of its sessions have.
 	Begun map[string]discord.Intents
 	// Programs are the bots that this node runs.
 	Programs []Program
@@ -176,22 +173,6 @@ func (f *finder) shards(b *admin.Bot) {
 	}
 }
 
-// placement finds nodes that a bot's placement names and the cluster doesn't have.
-func (f *finder) placement(b *admin.Bot) {
-	names := Strangers(b.Placement, func(id string) bool {
-		return slices.ContainsFunc(f.Status.Nodes, func(n admin.Node) bool { return n.ID == id })
-	})
-	if len(names) == 0 {
-		return
-	}
-	others := ""
-	if p, _ := fsm.ParsePlacement(b.Placement); len(names) == len(p.Names()) {
-		others = ", and no other node"
-	}
-	f.add("placement_unknown_node", "have them join, or change it: `botnode config apply`",
-		"the placement of bot %s names %s, which the cluster doesn't have%s", b.Name, strings.Join(names, ", "), others)
-}
-
 // nodes finds what concerns single nodes, and how they are run.
 func (f *finder) nodes() {
 	voters := 0
@@ -235,8 +216,8 @@ func (f *finder) membership() {
 	}
 }
 
-// silent reports whether Discord refuses a bot, and no other one has a shard that is connected:
-// nobody gets an answer.
+// silent reports whether Discord refuses a bot and no bot has a connected shard, so that no user gets
+// an answer.
 func silent(bots []admin.Bot) bool {
 	refused := false
 	for _, b := range bots {

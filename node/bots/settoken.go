@@ -11,7 +11,6 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -45,7 +44,7 @@ func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch u
 		return err
 	}
 	dropped := false
-	_, err := a.o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) { // again if it meets a rotation
+	_, err := a.o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) { // retried if it races with a rotation
 		epoch, box, err := seal()
 		dropped = len(box) == 0
 		return &fsm.SetBotToken{Bot: bot, Rev: s.BotToken(bot).Rev, Epoch: epoch, Box: box}, err
@@ -59,7 +58,7 @@ func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch u
 // maxToken bounds a token's length; Discord's have about 70 bytes.
 const maxToken = 512
 
-// checkToken judges a token's form. Errors don't hold it.
+// checkToken validates a token's form and account. Errors never contain the token.
 func (a *Bots) checkToken(bot, token string) error {
 	bad := func(why string) error { return fmt.Errorf("%w: the token %s", admin.ErrBadRequest, why) }
 	switch {
@@ -70,13 +69,7 @@ func (a *Bots) checkToken(bot, token string) error {
 	case strings.ContainsFunc(token, func(r rune) bool { return r > unicode.MaxASCII || unicode.IsSpace(r) || unicode.IsControl(r) }):
 		return bad("has a blank or another character in it that no token has")
 	}
-	var self []byte
-	a.o.State.View(func(s *fsm.State) {
-		if b := s.Bot(bot); b != nil {
-			self = b.Cache().Self()
-		}
-	})
-	known, says := jsonscan.ID(jsonscan.Get(self, "id")), userOf(token)
+	known, says := a.cachedID(bot), userOf(token)
 	if known != 0 && says != "" && says != fmt.Sprint(known) {
 		return admin.WithHint(fmt.Errorf("%w: the token is of another bot account than the one that runs here", admin.ErrRefused),
 			"its first part is the id of its account; --bot names the bot that is meant")

@@ -1,2 +1,0 @@
-// Package nodeops carries out what operators say of the cluster's nodes.
-package nodeops
