@@ -5,6 +5,7 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/commands"

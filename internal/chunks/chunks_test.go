@@ -27,6 +27,7 @@ func newJournal(t *testing.T, config string) *journal {
 	j, joe := &journal{t: t, machine: fsm.NewMachine(), seq: 1}, fsm.NodeRef{ID: "joe", Inc: 1}
 	j.apply(
 		&fsm.Up{Node: joe}, &fsm.Configure{Bot: "b", Config: []byte(config)}, &fsm.Layout{Bot: "b", Total: 1},
+		&fsm.Interests{Bot: "b", List: []fsm.Interest{{Type: discord.EventGuildMembersChunk}, {Type: discord.EventRateLimited}}},
 		&fsm.Grant{Bot: "b", Shard: shard, To: joe},
 		&fsm.Ready{Bot: "b", Shard: shard, Epoch: 1, SID: "s", S: 1, Raw: []byte(`{"user":{"id":"9"},"guilds":[]}`)},
 	)
