@@ -123,11 +123,14 @@ func (c *Client) DeadLetterPage(ctx context.Context, handler string, from uint64
 	if handler != "" {
 		q.Set("handler", handler)
 	}
-	if err := c.get(ctx, "/dead-letters", q, &page); err != nil || len(page) == 0 {
+	if err := c.get(ctx, "/dead-letters", q, &page); err != nil {
 		return nil, 0, err
 	}
+	// Older nodes ignore ?from= and ?handler=, so filter here too.
+	if page = slices.DeleteFunc(page, func(d DeadLetter) bool { return d.Pos < from }); len(page) == 0 {
+		return nil, 0, nil
+	}
 	next = page[len(page)-1].Pos + 1
-	// Older nodes ignore ?handler=, so filter here too.
 	return slices.DeleteFunc(page, func(d DeadLetter) bool { return handler != "" && !slices.Contains(d.Handlers, handler) }), next, nil
 }
 
