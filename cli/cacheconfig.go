@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -127,7 +128,11 @@ func parseBytes(raw json.RawMessage) (n int64, err error) {
 		return 0, errors.New("a number of bytes is wanted, as in 1000000 or 64MiB")
 	}
 	n, err = strconv.ParseInt(m[1], 10, 64)
-	return n << map[string]int{"B": 0, "KiB": 10, "MiB": 20, "GiB": 30}[m[2]], err
+	shift := map[string]int{"B": 0, "KiB": 10, "MiB": 20, "GiB": 30}[m[2]]
+	if n > math.MaxInt64>>shift {
+		return 0, fmt.Errorf("%s is too large: leave the bound out to have none", text)
+	}
+	return n << shift, err
 }
 
 // policyLine writes a policy as decodePolicy reads it: JSON is YAML.
