@@ -29,18 +29,15 @@ func (a *Bots) FollowTokens(ctx context.Context) {
 		return // nothing is sealed, and nothing could be opened
 	}
 	seen := make(map[string]tokenSeen)
-	var epoch uint64
 	for ctx.Err() == nil {
+		var epoch uint64
+		a.o.State.View(func(s *fsm.State) { epoch = s.Trust().Epoch })
 		failed := false
 		for _, b := range a.all {
 			failed = !a.noteToken(b, seen) || failed
 		}
-		var now uint64
-		a.o.State.View(func(s *fsm.State) { now = s.Trust().Epoch })
-		if now != epoch || failed {
-			failed = !a.resealTokens(ctx, now) || failed
-			epoch = now
-		}
+		// In every round, since an earlier leader may have died before it resealed them.
+		failed = !a.resealTokens(ctx, epoch) || failed
 		if !failed {
 			a.waitTokens(ctx, seen, epoch)
 		} else if pause.For(ctx, time.Second) != nil {
