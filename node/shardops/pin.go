@@ -34,10 +34,13 @@ func (o *Ops) Takeover(ctx context.Context, bot, to string) error {
 	if err != nil {
 		return err
 	}
+	if len(shards) == 0 {
+		return refusedTarget(to, errAllParked)
+	}
 	return o.pin(ctx, pinning{bot: bot, shards: shards, to: to, why: fsm.WhyTakeover})
 }
 
-// shardsOf returns a bot's shards that aren't parked. It waits up to targetTimeout for there to be any.
+// shardsOf returns a bot's shards that aren't parked. It waits up to targetTimeout for the shard count.
 func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, targetTimeout)
 	defer cancel()
@@ -52,7 +55,7 @@ func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, 
 				shards = append(shards, sh.Key)
 			}
 		}
-		return len(shards) > 0
+		return b.Layout > 0
 	})
 	switch {
 	case unknown:
@@ -159,10 +162,11 @@ func (p *pinning) done(s *fsm.State) (pinned, moved bool) {
 }
 
 var (
-	errNotUp    = errors.New("is not up")
-	errDraining = errors.New("is draining")
-	errNoRoom   = errors.New("has no room for so many shards")
-	errParked   = errors.New("the shard is disconnected")
+	errNotUp     = errors.New("is not up")
+	errDraining  = errors.New("is draining")
+	errNoRoom    = errors.New("has no room for so many shards")
+	errParked    = errors.New("the shard is disconnected")
+	errAllParked = errors.New("all shards are disconnected")
 )
 
 // unable returns why the target can't take the shards now, or nil.

@@ -179,6 +179,7 @@ func TestShardMovesToAnotherCluster(t *testing.T) {
 	a.figure("one comes back", r)
 	b.refused("anna", 1, []string{"is connected"}, "shard", "connect", "1", "--resume", files[1])
 	b.OK("anna", "shard", "disconnect", "1")
+	b.refused("anna", 1, []string{"all shards are disconnected", "shard connect"}, "takeover", "--to", "berta")
 	b.refused("anna", 1, []string{"ends at event"}, "shard", "connect", "1", "--resume", files[1])
 	b.OK("anna", "shard", "connect", "1")
 	a.Once()
