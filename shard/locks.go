@@ -3,12 +3,12 @@ package shard
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/shard/protocol"
 )
 
 // ErrLockLost ends the context of a lock that another process may hold now.
@@ -59,15 +59,15 @@ type lockTable struct {
 
 	mu      sync.Mutex // guards what follows
 	held    map[lockID]*Held
-	waiting map[lockID][]chan *Held  // waiters in order; each channel has capacity 1
-	sent    map[string]protocol.Time // recent proposals, by key
-	given   map[lockID]uint64        // the last fence handed out, which must not be reused
+	waiting map[lockID][]chan *Held // waiters in order; each channel has capacity 1
+	sent    map[string]bool         // proposals in flight, by key
+	given   map[lockID]uint64       // the last fence handed out, which must not be reused
 }
 
 func newLockTable(m *Manager) *lockTable {
 	return &lockTable{
 		m: m, wake: make(chan struct{}, 1),
-		held: make(map[lockID]*Held), waiting: make(map[lockID][]chan *Held), sent: make(map[string]protocol.Time),
+		held: make(map[lockID]*Held), waiting: make(map[lockID][]chan *Held), sent: make(map[string]bool),
 		given: make(map[lockID]uint64),
 	}
 }
@@ -76,6 +76,9 @@ func (t *lockTable) poke() { signal(t.wake) }
 
 // Lock waits until this process holds a named lock of a bot.
 func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
+	if len(name) > fsm.MaxKey { // the state would refuse it again and again
+		return nil, fmt.Errorf("a lock's name has at most %d bytes, and this one has %d", fsm.MaxKey, len(name))
+	}
 	t, id, ch := m.locks, lockID{bot, name}, make(chan *Held, 1)
 	t.mu.Lock()
 	t.waiting[id] = append(t.waiting[id], ch)
@@ -160,7 +163,7 @@ func (t *lockTable) view() lockView {
 func (t *lockTable) look() bool {
 	// Read freshness before the state. If the node is fresh, the state then shows every lock that was taken from it
 	// while it was silent.
-	fresh, now := t.m.Fresh(), t.m.now()
+	fresh := t.m.Fresh()
 	v := t.view()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -181,7 +184,7 @@ func (t *lockTable) look() bool {
 		case fresh && len(t.waiting[id]) > 0 && t.given[id] != fence:
 			t.give(id, fence)
 		default:
-			t.propose(now, v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
+			t.propose(v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
 		}
 	}
 	for id, fence := range t.given {
@@ -191,7 +194,7 @@ func (t *lockTable) look() bool {
 	}
 	for id := range t.waiting {
 		if !v.taken[id] && fresh {
-			t.propose(now, v.generation, "lock "+id.bot+"/"+id.name, &fsm.Lock{Bot: id.bot, Name: id.name, Node: t.m.o.Self})
+			t.propose(v.generation, "lock "+id.bot+"/"+id.name, &fsm.Lock{Bot: id.bot, Name: id.name, Node: t.m.o.Self})
 		}
 	}
 	return len(t.held)+len(t.waiting)+len(v.mine) > 0
@@ -209,21 +212,19 @@ func (t *lockTable) give(id lockID, fence uint64) {
 	ch <- h
 }
 
-// propose proposes a command, unless it was proposed recently. A later look retries a lost proposal.
-func (t *lockTable) propose(now protocol.Time, generation uint64, key string, cmd fsm.Command) {
-	for k, at := range t.sent {
-		if now >= at+t.m.o.Timing.Retry {
-			delete(t.sent, k)
-		}
-	}
-	if _, of := t.sent[key]; of {
+// propose proposes a command, unless it is in flight. A later look retries a failed proposal. t.mu is held.
+func (t *lockTable) propose(generation uint64, key string, cmd fsm.Command) {
+	if t.sent[key] {
 		return
 	}
-	t.sent[key] = now
-	t.m.submit(fsm.Encode(generation, cmd), func(fsm.Result, error) {
-		t.mu.Lock()
-		delete(t.sent, key)
-		t.mu.Unlock()
-		// No poke, to avoid a tight loop on errors: the loop polls again soon.
+	t.sent[key] = true
+	// submit blocks while the queue is full, and the loop must go on cancelling the locks of a node that isn't fresh.
+	t.m.wg.Go(func() {
+		t.m.submit(fsm.Encode(generation, cmd), func(fsm.Result, error) {
+			t.mu.Lock()
+			delete(t.sent, key)
+			t.mu.Unlock()
+			// No poke, to avoid a tight loop on errors: the loop polls again soon.
+		})
 	})
 }

@@ -3,6 +3,8 @@ package shard
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,6 +112,62 @@ func TestLockIsLost(t *testing.T) {
 			t.Errorf("it took %v: another may have the lock by then", took)
 		}
 	})
+}
+
+// stuckProposer stops taking commands once stuck is set: Submit calls it, and then fails at once.
+type stuckProposer struct {
+	*fakeProposer
+	stuck atomic.Pointer[func()]
+}
+
+func (p *stuckProposer) Submit(cmd []byte, done func([]byte, error)) {
+	if f := p.stuck.Load(); f != nil {
+		(*f)()
+		done(nil, errors.New("not taken"))
+		return
+	}
+	p.fakeProposer.Submit(cmd, done)
+}
+
+// A holder learns of its loss of contact also while the proposal for another lock is blocked, or refused.
+func TestLockIsLostWhileAProposalIsStuck(t *testing.T) {
+	t.Parallel()
+	for what, blocks := range map[string]bool{"the queue is full": true, "the proposer is closed": false} {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			m, fake := newTestManager(t)
+			p := &stuckProposer{fakeProposer: fake}
+			m.o.Proposer = p
+			p.do(&fsm.Configure{Bot: "default", Config: []byte(`{}`)})
+			m.Start()
+			t.Cleanup(m.Stop)
+			m.SetLeadership(1, true)
+			h := lockWithin(t, m, "x")
+			var submitted atomic.Bool
+			p.stuck.Store(new(func() {
+				if submitted.Store(true); blocks {
+					<-t.Context().Done()
+				}
+			}))
+			go func() { _, _ = m.Lock(t.Context(), "default", "y") }()
+			eventually(t, "the other lock is proposed", submitted.Load)
+			m.SetLeadership(1, false)
+			if err := ended(t, h); !errors.Is(err, ErrNotFresh) {
+				t.Errorf("ended by %v", err)
+			}
+		})
+	}
+}
+
+func TestLockWithTooLongAName(t *testing.T) {
+	t.Parallel()
+	m, _ := lockable(t)
+	lockWithin(t, m, strings.Repeat("x", fsm.MaxKey))
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	if _, err := m.Lock(ctx, "default", strings.Repeat("x", fsm.MaxKey+1)); err == nil || !strings.Contains(err.Error(), "at most 512 bytes") {
+		t.Errorf("got %v", err)
+	}
 }
 
 // A lock that the state gives to this process, and that nobody here wants, is
