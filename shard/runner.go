@@ -198,20 +198,23 @@ func (r *runner) step(in protocol.Input) {
 	for _, a := range r.owner.Step(r.m.now(), in) {
 		r.perform(a)
 	}
-	if _, ok := in.(protocol.EventRead); ok && r.takes.wait {
-		r.takes.count++
-	}
-	if after := r.owner.Phase(); after != before {
+	after := r.owner.Phase()
+	if after != before {
 		r.log.Debug("shard connection changed", zap.Stringer("phase", after))
-		if after == protocol.Live {
-			if t := r.takes.live(r.m.now(), r.log); t != nil {
-				r.m.o.Metrics.TookOver(r.ref.Bot, t.Why.String(), t.Gap, t.Replayed)
-				r.m.o.Witness.Arrived(r.ref, *t)
-				r.arrived(*t)
-			}
-			r.failure.Store(nil)
-			r.showPresence()
+	}
+	if after != protocol.Live {
+		return
+	}
+	if before != protocol.Live {
+		if t := r.takes.live(r.m.now(), r.log); t != nil {
+			r.m.o.Witness.Arrived(r.ref, *t)
 		}
+		r.failure.Store(nil)
+		r.showPresence()
+	}
+	if t := r.takes.replay(in, r.owner.Conn(), before == protocol.Identifying); t != nil {
+		r.m.o.Metrics.TookOver(r.ref.Bot, t.Why.String(), t.Gap, t.Replayed)
+		r.arrived(*t)
 	}
 }
 
