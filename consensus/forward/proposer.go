@@ -227,6 +227,9 @@ func (p *Proposer) failQueue(err error, before time.Time) (oldest time.Time) {
 	if len(p.queue) > 0 {
 		oldest = p.queue[0].at
 	}
+	if len(p.riders) > 0 && (oldest.IsZero() || p.riders[0].at.Before(oldest)) {
+		oldest = p.riders[0].at
+	}
 	p.mu.Unlock()
 	for _, c := range out {
 		p.deliver.add(func() { c.done(nil, err) })

@@ -149,6 +149,18 @@ func TestProposerErrors(t *testing.T) {
 	if err := <-outcome; !errors.Is(err, consensus.ErrNoLeader) || !consensus.NotAppended(err) {
 		t.Errorf("without a leader: %v", err)
 	}
+	ride := func() error {
+		p.SubmitRider([]byte("r 1"), func(_ []byte, err error) { outcome <- err })
+		select {
+		case err := <-outcome:
+			return err
+		case <-time.After(patience):
+			return errors.New("no outcome")
+		}
+	}
+	if err := ride(); !errors.Is(err, consensus.ErrNoLeader) {
+		t.Fatalf("a rider without a leader: %v", err)
+	}
 	c.net.Heal(n.ID())
 	c.leader()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -165,6 +177,9 @@ func TestProposerErrors(t *testing.T) {
 	}
 	if _, err := p.Propose(ctx, []byte("c 1")); !errors.Is(err, consensus.ErrClosed) {
 		t.Errorf("propose after Close: %v", err)
+	}
+	if err := ride(); !errors.Is(err, consensus.ErrClosed) {
+		t.Errorf("a rider after Close: %v", err)
 	}
 }
 

@@ -215,8 +215,12 @@ func newDeliverer() *deliverer {
 
 func (d *deliverer) add(f func()) {
 	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		go f() // run may have ended
+		return
+	}
 	d.list = append(d.list, f)
-	d.mu.Unlock()
 	d.poke()
 }
 
