@@ -22,11 +22,21 @@ func (m *Membership) SetKeys(keys [][]byte) error {
 			return fmt.Errorf("gossip key: %w", err)
 		}
 	}
-	if err := m.keys.UseKey(keys[0]); err != nil {
-		return fmt.Errorf("gossip key: %w", err)
+	if err := m.putFirst(keys, keys[:1]); err != nil || len(m.keys.GetKeys()) == len(keys) {
+		return err
 	}
-	// Remove only the last key: memberlist removes any other by shifting the ring in place, which races with concurrent
-	// decryption.
+	// This node has skipped a step of a rotation, and a retired key stands between wanted ones.
+	return m.putFirst(keys, keys)
+}
+
+// putFirst moves the keys of first to the front of the ring, and then removes the unwanted keys at its end. Memberlist
+// removes any other key by shifting the ring in place, which races with concurrent decryption.
+func (m *Membership) putFirst(keys, first [][]byte) error {
+	for _, k := range slices.Backward(first) {
+		if err := m.keys.UseKey(k); err != nil {
+			return fmt.Errorf("gossip key: %w", err)
+		}
+	}
 	for have := m.keys.GetKeys(); !containsKey(keys, have[len(have)-1]); have = m.keys.GetKeys() {
 		if err := m.keys.RemoveKey(have[len(have)-1]); err != nil {
 			return fmt.Errorf("gossip key: %w", err)

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 )
 
@@ -60,5 +61,18 @@ func TestKeysRotateWithoutABreak(t *testing.T) {
 	late := startWith(t, "c", 1, "127.0.0.1:0", old)
 	if got, err := late.Join([]string{a.t.Addr()}); got != 0 || err == nil {
 		t.Error("the old key still opens")
+	}
+}
+
+// TestRetiredKeysGo: the ring has the given keys and no others, whichever steps of a rotation were skipped.
+func TestRetiredKeysGo(t *testing.T) {
+	n := startWith(t, "a", 1, "127.0.0.1:0", key(1))
+	for _, step := range [][][]byte{{key(2), key(1)}, {key(2), key(3)}, {key(4), key(3)}, {key(5)}} {
+		if err := n.SetKeys(step); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.keys.GetKeys(); !slices.EqualFunc(got, step, bytes.Equal) {
+			t.Errorf("the ring has %x, want %x", got, step)
+		}
 	}
 }
