@@ -11,6 +11,7 @@ import (
 // same listeners.
 type listeners struct {
 	bot.EventManager                                  // the first manager; serves the methods not overridden here
+	first            *manager                         // the same, as a member of the pool
 	build            func() (bot.EventManager, error) // builds a manager with the options' listeners
 
 	mu      sync.Mutex // guards what follows
@@ -18,22 +19,32 @@ type listeners struct {
 	changes []func(bot.EventManager) // additions and removals of listeners since New
 }
 
-// manager is a pooled disgo manager. changes counts the listeners.changes applied to it.
+// manager is a pooled disgo manager.
 type manager struct {
 	bot.EventManager
-	changes int
-	shared  bool // the first manager, used outside the pool; it does its own locking
+
+	mu      sync.Mutex // guards applied, since events may share the first manager
+	applied int        // how many of listeners.changes it has
 }
 
 // newListeners returns a pool that starts with the manager first.
 func newListeners(first bot.EventManager, build func() (bot.EventManager, error)) *listeners {
-	return &listeners{EventManager: first, build: build, free: []*manager{{EventManager: first}}}
+	m := &manager{EventManager: first}
+	return &listeners{EventManager: first, first: m, build: build, free: []*manager{m}}
 }
 
 // DispatchEvent implements bot.EventManager.
 func (l *listeners) DispatchEvent(e bot.Event) {
-	m := l.take()
-	defer l.put(m)
+	m, changes := l.take()
+	if m == nil {
+		m = l.another()
+	}
+	if m == nil {
+		m = l.first // disgo's manager does its own locking
+	} else {
+		defer l.put(m)
+	}
+	m.update(changes)
 	m.DispatchEvent(e)
 }
 
@@ -53,44 +64,39 @@ func (l *listeners) change(f func(bot.EventManager)) {
 	l.changes = append(l.changes, f)
 }
 
-// take returns an idle manager whose listeners are up to date.
-func (l *listeners) take() *manager {
+// take returns an idle manager, or nil, and the changes that a manager must have.
+func (l *listeners) take() (m *manager, changes []func(bot.EventManager)) {
 	l.mu.Lock()
-	var m *manager
+	defer l.mu.Unlock()
 	if n := len(l.free); n > 0 {
 		m, l.free = l.free[n-1], l.free[:n-1]
 	}
-	changes := l.changes
-	l.mu.Unlock()
-	if m == nil {
-		m = l.another()
-	}
-	if !m.shared {
-		for _, f := range changes[m.changes:] {
-			f(m.EventManager)
-		}
-		m.changes = len(changes)
-	}
-	return m
+	return m, l.changes
 }
 
-// another builds a manager. If the options supply their own, or the build fails although it
-// succeeded in New, the event shares the first manager.
+// another builds a manager. It returns nil if the options supply their own, or if the build fails although it
+// succeeded in New.
 func (l *listeners) another() *manager {
 	made, err := l.build()
 	if err != nil || made == l.EventManager {
-		return &manager{EventManager: l.EventManager, shared: true}
+		return nil
 	}
 	return &manager{EventManager: made}
 }
 
 func (l *listeners) put(m *manager) {
-	if m.shared {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.free = append(l.free, m)
+}
+
+// update applies the changes that the manager lacks.
+func (m *manager) update(changes []func(bot.EventManager)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for ; m.applied < len(changes); m.applied++ {
+		changes[m.applied](m.EventManager)
+	}
 }
 
 var _ bot.EventManager = (*listeners)(nil)

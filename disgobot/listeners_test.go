@@ -39,3 +39,32 @@ func TestListenersRunSideBySide(t *testing.T) {
 		t.Errorf("%d events reached the second listener", n)
 	}
 }
+
+// ownManager is a program's own EventManager, which counts its listeners.
+type ownManager struct {
+	bot.EventManager
+	listeners int
+	dispatch  func()
+}
+
+func (m *ownManager) AddEventListeners(more ...bot.EventListener) { m.listeners += len(more) }
+func (m *ownManager) DispatchEvent(bot.Event)                     { m.dispatch() }
+
+// A listener hears the events that come after it was added, also while an earlier event is still being dispatched.
+func TestSharedManagerGetsNewListeners(t *testing.T) {
+	own := new(ownManager)
+	l := newListeners(own, func() (bot.EventManager, error) { return own, nil })
+	heard := -1
+	own.dispatch = func() {
+		own.dispatch = func() { heard = own.listeners }
+		l.AddEventListeners(bot.NewListenerFunc(func(*events.MessageCreate) {}))
+		l.DispatchEvent(nil)
+	}
+	l.DispatchEvent(nil)
+	if heard != 1 {
+		t.Errorf("the second event had %d listeners", heard)
+	}
+	if l.DispatchEvent(nil); heard != 1 {
+		t.Errorf("the third event had %d listeners", heard)
+	}
+}
