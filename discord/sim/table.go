@@ -29,7 +29,7 @@ func decode(r raw) obj {
 	o := obj{}
 	d := json.NewDecoder(bytes.NewReader(r))
 	d.UseNumber()
-	if d.Decode(&o) != nil {
+	if d.Decode(&o) != nil || o == nil {
 		return obj{}
 	}
 	return o
