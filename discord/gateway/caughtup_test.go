@@ -27,3 +27,17 @@ func TestOnlyItsOwnAnswerEndsACatchUp(t *testing.T) {
 		}
 	}
 }
+
+// TestCatchUpAfterMergedHeartbeats: two heartbeats that are due before the writer runs go out as one, and get one answer.
+func TestCatchUpAfterMergedHeartbeats(t *testing.T) {
+	c := &Conn{machine: NewMachine(Config{HelloTimeout: time.Hour, Jitter: 0.5})}
+	c.machine.Step(Moment{}, Input{Kind: InHello, Interval: 40 * time.Second})
+	step := func(kind InputKind) { c.absorb(c.machine.Step(Moment{Now: time.Second}, Input{Kind: kind})) }
+	step(InBeatRequest)
+	step(InBeatRequest)
+	c.urgent = urgent{} // the writer has sent it
+	step(InAck)
+	if step(InCatchUp); !c.urgent.beat {
+		t.Error("the catch-up waits for a second answer")
+	}
+}

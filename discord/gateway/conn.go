@@ -257,6 +257,9 @@ func (c *Conn) absorb(outs []Output) (wake bool) {
 	for i := range outs {
 		switch outs[i].Do {
 		case DoBeat:
+			if c.urgent.beat {
+				c.machine.MergeBeats()
+			}
 			c.urgent.beat = true
 		case DoResume, DoIdentify:
 			b, _ := outs[i].Order.([]byte)

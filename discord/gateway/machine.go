@@ -308,6 +308,10 @@ func (m *Machine) beat() {
 	m.emit(Output{Do: DoBeat})
 }
 
+// MergeBeats reports that the last two DoBeat become one heartbeat, since the first wasn't written yet. Otherwise a
+// catch-up would wait for an answer that never comes.
+func (m *Machine) MergeBeats() { m.inFlight = max(m.inFlight-1, 1) }
+
 func (m *Machine) ack() {
 	m.inFlight = max(m.inFlight-1, 0)
 	if m.ackDue != never { // else the ACK is unsolicited, or an earlier ACK has cleared the deadline
