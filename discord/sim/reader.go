@@ -119,6 +119,9 @@ func (c *conn) heartbeat(d json.RawMessage) int {
 	}
 	c.alive()
 	if s := c.sess.Load(); s != nil {
+		// The answer must not overtake events that are due: on a busy machine their timers are late, and the session
+		// would lag by more than Options.SessionLag.
+		s.catchUp()
 		s.log.beat(seq)
 		if seq != nil {
 			s.beat(*seq)
