@@ -12,7 +12,7 @@ func (o *Owner) settle(now Time) {
 	}
 }
 
-// owedUntil returns the time by which Discord has sent all that the session owes.
+// owedUntil returns the time by which Discord must have sent the owed events.
 func (o *Owner) owedUntil() Time { return o.conn.since + 2*o.Timing.Apart }
 
 // settleAt returns when settle has something to do.

@@ -9,57 +9,55 @@ import (
 	"github.com/botnode/botnode/shard/succession"
 )
 
-// successor is the connection of a session that is to succeed the shard's own, and what was
-// read of it. Until it has taken over nothing depends on it: it can be left at any moment.
+// successor is a new session that will replace the shard's current one: its connection and its
+// buffered events. Until it takes over nothing depends on it, so it can be dropped at any moment.
 type successor struct {
 	conn
-	to       fsm.ShardKey // whose session it is
-	prepared Time         // when its owner was last told to connect
+	to       fsm.ShardKey // the shard of the new session
+	prepared Time         // when that shard's owner was last told to connect
 	url      string
-	overlap  *succession.Overlap        // with the shard's session; nil before IDENTIFY and once Succeed is proposed
+	overlap  *succession.Overlap        // compares the sessions; nil before IDENTIFY and once Succeed is proposed
 	awaited  map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
-	had      uint64                     // the intents of the session that it is to succeed
-	before   int64                      // the number read last of that one when this one began
-	apart    bool                       // that session has no connection
-	alone    bool                       // Discord has ended it, and this one goes on without a gap
+	had      uint64                     // the old session's intents
+	before   int64                      // the old session's last read sequence when the new one began
+	apart    bool                       // the old session has no connection
+	alone    bool                       // Discord has ended the old session; the new one continues without a gap
 	look     Time                       // when the two are compared next
 	wake     Time                       // when a Tick is wanted
 	at       int64                      // when its newest event was read, Unix milliseconds
-	echo     echo                       // of both connections
-	buf      []bufEvent                 // from the first that may be needed
+	echo     echo                       // the catch-up of both connections
+	buf      []bufEvent                 // the new session's events, from the first that may be needed
 	bytes    int
 	asked    bool // Succeed was proposed: the session may be the shard's by now
 	failures int
 	retryAt  Time
 }
 
-// echo is what says that both connections have brought all that was on its way.
+// echo tracks the heartbeats that show both connections to be drained.
 type echo struct {
 	asked Time   // when both were asked, 0 for not yet
-	old   uint64 // the shard's connection of that time; 0 once it has answered
+	old   uint64 // the old session's connection at that time; 0 once it has answered
 	next  Time   // when they are asked again
-	wait  Time   // that grows, since a connection has few heartbeats to spare
+	wait  Time   // the interval; it grows, since heartbeats count against the send limit
 }
 
 const (
 	// compareEvery is how often a shard's two sessions are compared.
 	compareEvery = 50 * time.Millisecond
-	// refusedWait is how long a successor that Discord has refused isn't tried again, unless the
-	// configuration changes or it is announced once more.
+	// refusedWait is the wait after Discord has refused a successor. A new configuration or
+	// announcement ends it early.
 	refusedWait = time.Hour
-	// maxSuccessor bounds what is kept of a session that has not taken over.
+	// maxSuccessor bounds a successor's buffered bytes.
 	maxSuccessor = 64 << 20
 )
 
-// wanted reports whether the shard's session is to have a successor, and this node may see
-// to it.
+// wanted reports whether a successor is announced, and this node may start it.
 func (o *Owner) wanted() bool {
 	v := &o.view
 	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.full
 }
 
-// succeeds reports whether a session that Discord has ended needs no new one: its successor
-// has been told what came since.
+// succeeds reports whether the successor can replace a session that Discord has ended, without a gap.
 func (o *Owner) succeeds() bool { return o.next.alone }
 
 // planSuccessor brings the successor in line with the applied state.
@@ -96,17 +94,17 @@ func (o *Owner) planSuccessor(now Time) {
 	}
 }
 
-// leaveSuccessor lets go of the coming session, and ends it unless it may be the shard's.
+// leaveSuccessor drops the new session's connection. It ends the session too, unless Succeed was proposed.
 func (o *Owner) leaveSuccessor(now Time, failed bool) {
 	n := &o.next
 	o.do(Drop{Conn: n.id, End: !n.asked && n.sid != ""})
 	if n.asked && n.to != o.Shard {
-		o.do(PassOn{Shard: n.to}) // if the session is that shard's it goes on there
+		o.do(PassOn{Shard: n.to}) // if Succeed commits, that shard resumes the session
 	}
 	o.forgetSuccessor(now, failed)
 }
 
-// forgetSuccessor waits ever longer after failures: each costs one of the day's session starts.
+// forgetSuccessor resets the successor. It backs off after failures, since each costs a session start.
 func (o *Owner) forgetSuccessor(now Time, failed bool) {
 	failures, wait := 0, Time(0)
 	if failed {
@@ -180,7 +178,13 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	_ = jsonscan.Elements(jsonscan.Get(in.Raw, "guilds"), func(g []byte) bool {
 		n.awaited[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
 		return true
-	}) // what isn't a list names no guilds
+	}) // anything but a list names no guilds
+	n.overlap.Loading(now, n.loading())
+}
+
+// loading reports whether the new session still awaits guilds. Without the intent GUILDS none is sent.
+func (n *successor) loading() bool {
+	return len(n.awaited) > 0 && discord.Intents(n.intents).Has(discord.IntentGuilds)
 }
 
 func (o *Owner) successorRead(now Time, in *EventRead) {
@@ -204,8 +208,8 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 func (n *successor) enter(now Time, e *fsm.Event) {
 	switch {
 	case n.greets(e):
-		n.overlap.Again(now)
-		// The caches have the guild. Only if its place in the stream is needed it comes once more.
+		n.overlap.Loading(now, n.loading())
+		// The caches have the guild already, so keep only a stub that holds its place in the sequence.
 		e.Raw, e.Slices = []byte(`{"id":"`+e.Guild.String()+`"}`), nil
 		n.overlap.Own(e.S, e.Print())
 	case brings(n.intents, e) && !brings(n.had, e):
@@ -215,7 +219,7 @@ func (n *successor) enter(now Time, e *fsm.Event) {
 	}
 }
 
-// greets reports whether an event tells the session a guild that it began with.
+// greets reports whether an event delivers a guild that READY named, or reports it as unavailable.
 func (n *successor) greets(e *fsm.Event) bool {
 	if !n.awaited[e.Guild] || e.Type != discord.EventGuildCreate && e.Type != discord.EventGuildDelete {
 		return false
@@ -227,15 +231,18 @@ func (n *successor) greets(e *fsm.Event) bool {
 	return e.Type == discord.EventGuildCreate || away
 }
 
-// compare takes an event that was read of the shard's session.
+// compare enters an event of the old session into the comparison.
 func (n *successor) compare(now Time, e *fsm.Event) {
 	if n.overlap == nil || answers(e.Type) || !n.has(e.Guild) || brings(n.had, e) && !brings(n.intents, e) {
 		return
 	}
+	if n.awaited[e.Guild] && n.loading() {
+		n.overlap.Again(now) // the guild is available, and the new session doesn't get its events yet
+	}
 	n.overlap.Old(now, e.S, e.Print())
 }
 
-// Successor returns where the connection of the session is that is to succeed the shard's.
+// Successor returns the phase of the successor's connection.
 func (o *Owner) Successor() Phase { return o.next.phase }
 
 func brings(intents uint64, e *fsm.Event) bool {
@@ -247,7 +254,7 @@ func (n *successor) has(guild discord.Snowflake) bool {
 	return discord.ShardOf(guild, int(n.to.Layout)) == int(n.to.Index)
 }
 
-// answers reports whether events of a type answer what was sent on their own connection.
+// answers reports whether events of a type reply to a request, and so reach one session only.
 func answers(event string) bool {
 	switch event {
 	case discord.EventResumed, discord.EventGuildMembersChunk, discord.EventRateLimited, discord.EventSoundboardSounds:
@@ -256,7 +263,7 @@ func answers(event string) bool {
 	return false
 }
 
-// follow keeps the comparison up to date, and of the new session what may be needed.
+// follow updates the comparison, and drops the new session's events that are known to be applied.
 func (o *Owner) follow(now Time) {
 	n := &o.next
 	if n.overlap == nil {
@@ -276,7 +283,7 @@ func (o *Owner) follow(now Time) {
 	}
 }
 
-// hold has the comparison wait while the shard's session has no connection.
+// hold restarts the comparison as long as the old session has no connection.
 func (o *Owner) hold(now Time) {
 	n := &o.next
 	if n.apart = o.conn.phase != Live && !o.ended(); n.apart {
@@ -284,7 +291,7 @@ func (o *Owner) hold(now Time) {
 	}
 }
 
-// listen has both connections say that they have brought all that was on its way.
+// listen asks both connections for a catch-up at intervals, and passes the answers to the comparison.
 func (o *Owner) listen(now Time) {
 	n := &o.next
 	e := &n.echo
@@ -332,8 +339,7 @@ func (n *successor) forget(s int64) {
 	}
 }
 
-// committed returns how far the shard's session is committed while nothing of it is in
-// flight.
+// committed returns the old session's last committed sequence, not counting a batch in flight.
 func (o *Owner) committed() int64 {
 	switch {
 	case len(o.buf) > 0:
@@ -344,8 +350,7 @@ func (o *Owner) committed() int64 {
 	return o.lostAt
 }
 
-// takeOver proposes that the new session succeed the shard's, if nothing of that is in flight
-// and the two agree, or never will.
+// takeOver proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
 func (o *Owner) takeOver(now Time) {
 	n := &o.next
 	if n.overlap == nil || n.phase != Live || o.flight != nil || now < n.look || !o.ended() && (o.conn.phase != Live || o.conn.sid != o.view.SID) {
@@ -353,7 +358,7 @@ func (o *Owner) takeOver(now Time) {
 	}
 	n.overlap.Committed(o.committed())
 	if o.committed() < n.before {
-		return // the new session was never told of that
+		return // only the old session has these events
 	}
 	sure := n.overlap.Ready(now)
 	if !sure && now < n.since+o.Timing.Agree {
@@ -376,15 +381,15 @@ func (o *Owner) succeeded(now Time, f *flight, r fsm.Result) {
 		f.again(now + o.Timing.Ask) // unless the applied state shows it before
 		o.flight = f
 	case fsm.Gap, fsm.Refused:
-		o.next.asked = false // it never was the shard's, nor will it be
+		o.next.asked = false // Succeed was refused, so the session may be ended
 		if o.next.phase != Idle {
 			o.leaveSuccessor(now, true)
 		}
 	}
 }
 
-// inherit makes the successor's connection the shard's, once the applied state says that its
-// session is. What the old session still brings is the new one's, too.
+// inherit makes the successor's connection the shard's, once Succeed is applied. The old session's
+// uncommitted events are dropped, since the new session has them too.
 func (o *Owner) inherit(now Time) {
 	n := &o.next
 	if !n.asked || n.phase != Live || o.view.SID != n.sid || !o.Mine() || o.view.Epoch != n.epoch || o.view.Generation != n.gen {

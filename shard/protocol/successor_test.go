@@ -113,6 +113,43 @@ func TestSuccessorWaitsForWhatWasBefore(t *testing.T) {
 	}
 }
 
+// TestSuccessorWaitsForItsGuilds: a session gets no events of a guild that it hasn't got yet, so it doesn't take over
+// while Discord pauses between guilds. Only a guild that stays silent in both sessions counts as unavailable.
+func TestSuccessorWaitsForItsGuilds(t *testing.T) {
+	for what, x := range map[string]struct {
+		intents       discord.Intents
+		speaks, comes bool // guild 7: in the old session after 14 s, and in the new one then
+		before, by    Time // it takes over between these
+	}{
+		"the guild is unavailable": {discord.IntentsDefault, false, false, 14 * time.Second, 17 * time.Second},
+		"the guild comes late":     {discord.IntentsDefault, false, true, 18 * time.Second, 21 * time.Second},
+		"the guild has events":     {discord.IntentsDefault, true, false, 28 * time.Second, 31 * time.Second},
+		"no guilds are asked for":  {discord.IntentGuildMessages, false, false, 4 * time.Second, 7 * time.Second},
+	} {
+		t.Run(what, func(t *testing.T) {
+			b := identifyingBench(t)
+			b.o.next.intents, b.o.next.had = uint64(x.intents), uint64(x.intents)
+			began := b.now
+			b.step(ReadyRead{Conn: b.next(), SID: "new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)})
+			b.apply(func(v *View) { v.HasPermit = false })
+			for !b.o.next.asked && b.now < began+time.Minute {
+				if b.now-began == 14*time.Second && x.comes {
+					b.greet(2, `{"id":"7","members":[]}`)
+				}
+				if b.now-began == 14*time.Second && x.speaks {
+					b.say(b.conn(), 12, 1)
+					b.commit(12)
+				}
+				b.pass(time.Second)
+			}
+			c, ok := b.last().Cmd.(*fsm.Succeed)
+			if took := b.now - began; !ok || c.Unsure || took <= x.before || took > x.by {
+				t.Errorf("%T after %v", b.last().Cmd, took)
+			}
+		})
+	}
+}
+
 // TestSuccessorIsLeft at any moment before it has taken over: its session ends, the shard's goes on.
 func TestSuccessorIsLeft(t *testing.T) {
 	b := successorBench(t)

@@ -22,14 +22,15 @@ type Time = time.Duration
 type Overlap struct {
 	span   Time
 	sure   Time // bursts that began before may have begun before the new session did
-	heard  Time // all has been read that either session had been sent by then
+	heard  Time // both sessions are read up to what Discord had sent by then
 	bursts map[uint64]*burst
 	recent []moment // when events were read, the oldest first
-	old    []note   // of the old session, read and not committed yet
-	new    []note   // of the new session, from the first that isn't known to be applied
+	old    []note   // the old session's events that are read and not committed yet
+	new    []note   // the new session's events, from the first that isn't known to be applied
 	last   int64    // the number read last from the new session
 	read   int64    // the highest number read from the old one
 	lacks  bool     // the old session lacked an event that the new one had
+	awaits bool     // the new session hasn't got all of its guilds yet
 	ended  bool     // the old session brings nothing more
 }
 
@@ -53,26 +54,38 @@ type note struct {
 	at      Time
 	b       *burst // nil for what only the new session brings
 	n       int    // its place in the burst
-	own     uint64 // the print of what belongs to the new session itself
+	own     uint64 // the print of an event that only starts the new session, else 0
 }
 
-// New returns the overlap of a session that begins with a number. Span is by how much two
-// sessions may be apart. It has to be told what the old session brings from before the new one
-// is there: what the new one brings has then come from the old one, too, or never does.
+// New starts a comparison; s is the new session's first sequence, and span the largest lag between two
+// sessions. Call it before IDENTIFY, so that it sees the old session's copy of every event of the new one.
 func New(now, span Time, s int64) *Overlap {
 	return &Overlap{span: span, sure: now + span, heard: now, bursts: make(map[uint64]*burst), last: s}
 }
 
-// Begun says that the new session is there, and with which number it begins.
+// Begun reports the new session's READY and its sequence.
 func (o *Overlap) Begun(now Time, s int64) { o.sure, o.last = now+o.span, s }
 
-// Again has the comparison begin anew: the new session is still being told its guilds, or
-// the old one isn't connected.
+// guildPause is for how many spans Discord may pause between two guilds of a new session. A guild that hasn't come by
+// then counts as unavailable.
+const guildPause = 3
+
+// Loading reports that the new session has got READY or one of its guilds, and whether more guilds are to come. It
+// gets no events of a guild before the guild itself, so the comparison begins anew.
+func (o *Overlap) Loading(now Time, more bool) {
+	o.awaits = more
+	o.Again(now)
+}
+
+// Again restarts the comparison, because one of the sessions may be missing events for now.
 func (o *Overlap) Again(now Time) {
 	if o.ended {
-		return // the other way round it is certain: what comes is new
+		return // the old session is over, so every further event is new
 	}
 	o.sure = now + o.span
+	if o.awaits {
+		o.sure = now + guildPause*o.span
+	}
 	if !o.lacks {
 		return
 	}
@@ -84,19 +97,18 @@ func (o *Overlap) Again(now Time) {
 	}
 }
 
-// Heard says that all has been read that either session had been sent by a time. Nothing is
-// concluded from silence but by this: a connection may stand still, and so may the reader.
+// Heard reports that both sessions are read up to what Discord had sent by a time. Only this ends
+// a burst. The clock can't, since a connection or its reader may stall.
 func (o *Overlap) Heard(at Time) {
 	o.heard = max(o.heard, at)
 	o.advance()
 }
 
-// Sure returns the time that has to be heard of before the two can agree.
+// Sure returns the time that Heard must reach before the sessions can agree.
 func (o *Overlap) Sure() Time { return o.sure }
 
-// End says that the old session is over after a number: what it brought beyond that is never
-// committed. It reports whether the new one can go on for it without a gap: that must have been
-// there for long enough before.
+// End reports that the old session is over, and that its events after s will never be committed.
+// It returns whether the new session has run long enough to continue without a gap.
 func (o *Overlap) End(s int64) bool {
 	for len(o.old) > 0 && o.old[len(o.old)-1].s > s {
 		o.old[len(o.old)-1].b.old--
@@ -189,8 +201,8 @@ func (o *Overlap) quiet(b *burst) {
 	delete(o.bursts, b.print)
 }
 
-// Ready reports whether the new session may take over: each event of either is known to
-// be the other's, too, or to be on its way there.
+// Ready reports whether the new session may take over: each event that one session has delivered
+// has arrived on the other, or is certain to.
 func (o *Overlap) Ready(now Time) bool {
 	if o.heard < o.sure || len(o.old) > 0 && o.old[0].at+o.span/2 <= now {
 		return false
@@ -208,7 +220,7 @@ func (o *Overlap) applied(e *note) bool {
 	return e.b == nil || e.b.over || e.b.first >= o.sure && e.n <= e.b.done
 }
 
-// Settled returns the number of the new session up to which nobody needs its events any more.
+// Settled returns the new session's sequence up to which all events are applied, and can be dropped.
 func (o *Overlap) Settled() int64 {
 	n := 0
 	for n < len(o.new) && o.applied(&o.new[n]) {
@@ -231,7 +243,7 @@ type Cut struct {
 }
 
 // Cut returns where the new session takes over from the old one as it is committed now.
-// Before Ready it is a guess: what isn't certain and older than a span counts as applied.
+// Before Ready it is a guess: an uncertain event that is older than a span counts as applied.
 func (o *Overlap) Cut(now Time) Cut {
 	c := Cut{From: o.last, Owed: make(map[uint64]uint32)}
 	begun := false

@@ -187,6 +187,21 @@ func shardGuards() []guard {
 			test: "TestSuccessorWaitsForWhatWasBefore",
 		},
 		{
+			name: "succession/guilds", protects: "No session takes over while it lacks a guild that the old one has events of.",
+			file: "shard/protocol/successor.go",
+			cut:  "if n.awaited[e.Guild] && n.loading() {",
+			with: "if false {",
+			test: "TestSuccessorWaitsForItsGuilds/the_guild_has_events",
+		},
+		{
+			name: "succession/pause", protects: "A pause between two guilds of a new session is not taken for their end.",
+			file: "shard/succession/overlap.go",
+			cut:  "if o.awaits {",
+			with: "if false {",
+			pkg:  "shard/protocol",
+			test: "TestSuccessorWaitsForItsGuilds/the_guild_comes_late",
+		},
+		{
 			name: "succession/doubt", protects: "A session that may be the shard's by now is not ended.",
 			file: "shard/protocol/successor.go",
 			cut:  "End: !n.asked && n.sid != \"\"",
