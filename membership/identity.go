@@ -63,7 +63,7 @@ type record struct {
 	AwaitsVote  bool   `json:"awaits_vote,omitempty"`   // admitted, but not a voter yet
 	Incarnation uint64 `json:"incarnation"`             // the highest ever given out
 	Diverged    string `json:"diverged,omitempty"`      // why the node must not start any more
-	Sum         string `json:"sum,omitempty"`           // checksum of the other fields; not checked if absent
+	Sum         string `json:"sum,omitempty"`           // checksum of the other fields
 }
 
 // Identity records which node and which cluster a data directory belongs to. Every change is synced to disk before the
@@ -201,7 +201,7 @@ func decodeRecord(b []byte) (record, error) {
 	if err := d.Decode(&rec); err != nil {
 		return record{}, fmt.Errorf("%w: %w", ErrCorruptIdentity, err)
 	}
-	if rec.Sum != "" && rec.Sum != rec.sum() {
+	if rec.Sum != rec.sum() {
 		return record{}, fmt.Errorf("%w: its checksum is wrong", ErrCorruptIdentity)
 	}
 	marks := 0

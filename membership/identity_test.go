@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -124,7 +125,9 @@ func TestDirectoryRefusals(t *testing.T) {
 			t.Errorf("id %q: %v", id, err)
 		}
 	}
-	for _, text := range []string{"", "{", `{"format":2,"node_id":"joe"}`, `{"format":1}`, `{"format":1,"node_id":"joe","cluster_id":"c","joining":"h:1"}`} {
+	for _, text := range []string{
+		"", "{", summed(record{Format: 2, NodeID: "joe"}), summed(record{Format: 1}), summed(record{Format: 1, NodeID: "joe", ClusterID: "c", Joining: "h:1"}),
+	} {
 		path := filepath.Join(dir, identityFile)
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -148,8 +151,15 @@ func TestFailedWriteChangesNothing(t *testing.T) {
 	}
 }
 
+// summed returns a record's file with a correct checksum.
+func summed(rec record) string {
+	rec.Sum = rec.sum()
+	b, _ := json.Marshal(rec) // a record always marshals
+	return string(b)
+}
+
 func FuzzRecord(f *testing.F) {
-	f.Add([]byte(`{"format":1,"node_id":"joe","incarnation":5}`))
+	f.Add([]byte(summed(record{Format: 1, NodeID: "joe", Incarnation: 5})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rec, err := decodeRecord(b)
 		if err != nil {
@@ -193,8 +203,8 @@ func TestDamagedIdentityIsFound(t *testing.T) {
 			t.Errorf("cut off at %d: %+v", i, got)
 		}
 	}
-	old := []byte(`{"format":1,"node_id":"joe","cluster_id":"c1","incarnation":7}`)
-	if got, err := decodeRecord(old); err != nil || got.ClusterID != "c1" {
+	unsummed := []byte(`{"format":1,"node_id":"joe","cluster_id":"c1","incarnation":7}`)
+	if got, err := decodeRecord(unsummed); !errors.Is(err, ErrCorruptIdentity) {
 		t.Errorf("a file without a checksum: %+v, %v", got, err)
 	}
 }
