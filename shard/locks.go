@@ -61,7 +61,7 @@ type lockTable struct {
 	held    map[lockID]*Held
 	waiting map[lockID][]chan *Held // waiters in order; each channel has capacity 1
 	sent    map[string]bool         // proposals in flight, by key
-	given   map[lockID]uint64       // the last fence handed out, which must not be reused
+	given   map[lockID]uint64       // the last fence handed out or released, which must not be reused
 }
 
 func newLockTable(m *Manager) *lockTable {
@@ -184,6 +184,7 @@ func (t *lockTable) look() bool {
 		case fresh && len(t.waiting[id]) > 0 && t.given[id] != fence:
 			t.give(id, fence)
 		default:
+			t.given[id] = fence // the Unlock may commit at any moment, so nobody gets this fence any more
 			t.propose(v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
 		}
 	}

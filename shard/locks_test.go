@@ -159,6 +159,23 @@ func TestLockIsLostWhileAProposalIsStuck(t *testing.T) {
 	}
 }
 
+// A lock whose release is in flight isn't handed out: the release may commit while its holder works.
+func TestLockIsNotGivenWhileItIsReleased(t *testing.T) {
+	t.Parallel()
+	m, p := lockable(t)
+	var releases atomic.Int32
+	p.losing(func(c fsm.Command) bool {
+		_, release := c.(*fsm.Unlock)
+		return release && releases.Add(1) < 5
+	})
+	p.do(&fsm.Lock{Bot: "default", Name: "x", Node: refJoe})
+	stray, _ := holder(m, "x")
+	eventually(t, "its release is proposed", func() bool { return releases.Load() > 0 })
+	if h := lockWithin(t, m, "x"); h.Fence <= stray.Fence {
+		t.Errorf("fence %d is handed out while fence %d is being released", h.Fence, stray.Fence)
+	}
+}
+
 func TestLockWithTooLongAName(t *testing.T) {
 	t.Parallel()
 	m, _ := lockable(t)
