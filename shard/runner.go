@@ -194,28 +194,30 @@ func (r *runner) step(in protocol.Input) {
 		close(m.reached)
 		return
 	}
-	before := r.owner.Phase()
-	for _, a := range r.owner.Step(r.m.now(), in) {
+	before, now := r.owner.Phase(), r.m.now()
+	r.takes.read(in, r.owner.Conn())
+	for _, a := range r.owner.Step(now, in) {
 		r.perform(a)
 	}
-	after := r.owner.Phase()
-	if after != before {
+	if after := r.owner.Phase(); after != before {
 		r.log.Debug("shard connection changed", zap.Stringer("phase", after))
-	}
-	if after != protocol.Live {
-		return
-	}
-	if before != protocol.Live {
-		if t := r.takes.live(r.m.now(), r.log); t != nil {
-			r.m.o.Witness.Arrived(r.ref, *t)
+		if after == protocol.Live {
+			r.live(now)
 		}
-		r.failure.Store(nil)
-		r.showPresence()
 	}
-	if t := r.takes.replay(in, r.owner.Conn(), before == protocol.Identifying); t != nil {
+	if t := r.takes.complete(now); t != nil {
 		r.m.o.Metrics.TookOver(r.ref.Bot, t.Why.String(), t.Gap, t.Replayed)
 		r.arrived(*t)
 	}
+}
+
+// live is called when the shard's events begin to flow.
+func (r *runner) live(now protocol.Time) {
+	if t := r.takes.live(now, r.log); t != nil {
+		r.m.o.Witness.Arrived(r.ref, *t)
+	}
+	r.failure.Store(nil)
+	r.showPresence()
 }
 
 // arrived and left tell the program whether the shard is this node's.

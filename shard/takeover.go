@@ -15,30 +15,55 @@ type Takeover struct {
 	Why      fsm.Why
 	From     fsm.NodeRef
 	Gap      time.Duration // from the applied Grant to the first event or READY
-	Replayed int           // events that came before RESUMED
+	Replayed int           // events that came before RESUMED, within replayWait
 	At       time.Time
 }
 
+// replayWait bounds how long the report of a take-over, and so the program's OnStart, waits for RESUMED. A full
+// backlog stops the reading before it.
+const replayWait = time.Second
+
 // takeoverRecorder measures take-overs of one shard.
 type takeoverRecorder struct {
-	epoch     uint64
-	since     protocol.Time
+	generation, epoch uint64 // of the last Grant
+	why               fsm.Why
+	from              fsm.NodeRef
+	since             protocol.Time // when it was applied
+
 	wait      bool // granted, and not live yet
-	replaying bool // live, and RESUMED hasn't come yet
-	why       fsm.Why
-	from      fsm.NodeRef
-	count     int
+	replaying bool // RESUMED hasn't come yet
+	report    bool // live, and not reported yet
+	count     int  // replayed events
 	last      *Takeover
 }
 
-// applied notes a Grant to this node.
+// applied notes a new Grant.
 func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.NodeRef) {
-	if v.Epoch <= t.epoch {
+	if v.Epoch <= t.epoch && v.Generation == t.generation { // a restore turns epochs back
 		return
 	}
-	t.epoch = v.Epoch
-	t.wait, t.replaying = v.Owner == self, false
-	t.since, t.count, t.why, t.from = now, 0, v.Why, v.From
+	mine := v.Owner == self
+	*t = takeoverRecorder{
+		generation: v.Generation, epoch: v.Epoch, why: v.Why, from: v.From, since: now, wait: mine, replaying: mine, last: t.last,
+	}
+}
+
+// read counts the events that Discord replays on the connection conn. A new session has none.
+func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
+	if !t.replaying {
+		return
+	}
+	switch in := in.(type) {
+	case protocol.ReadyRead:
+		t.replaying = in.Conn != conn
+	case protocol.EventRead:
+		if in.Conn != conn {
+			return
+		}
+		if t.replaying = in.Event.Type != discord.EventResumed; t.replaying {
+			t.count++
+		}
+	}
 }
 
 // live records that events flow again. It returns the take-over so far, or nil for a mere reconnect.
@@ -46,31 +71,20 @@ func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 	if !t.wait {
 		return nil
 	}
-	t.wait, t.replaying = false, true
+	t.wait, t.report = false, true
 	t.last = &Takeover{Why: t.why, From: t.from, Gap: now - t.since, At: time.Now()}
 	log.Info("shard is live", zap.Uint64("epoch", t.epoch), zap.Stringer("why", t.why),
 		zap.Stringer("from", t.from), zap.Duration("gap", t.last.Gap))
 	return t.last
 }
 
-// replay counts the events that Discord replays on the live connection conn. It returns the complete take-over at
-// RESUMED, or at once for a new session, and else nil.
-func (t *takeoverRecorder) replay(in protocol.Input, conn uint64, newSession bool) *Takeover {
-	if !t.replaying {
+// complete returns the take-over once, when its replay is over or has taken replayWait. Otherwise it returns nil.
+func (t *takeoverRecorder) complete(now protocol.Time) *Takeover {
+	if !t.report || t.replaying && now < t.since+t.last.Gap+replayWait {
 		return nil
-	}
-	if !newSession {
-		e, ok := in.(protocol.EventRead)
-		if !ok || e.Conn != conn {
-			return nil
-		}
-		if e.Event.Type != discord.EventResumed {
-			t.count++
-			return nil
-		}
 	}
 	whole := *t.last // a copy, since the published status points to the old one
 	whole.Replayed = t.count
-	t.last, t.replaying = &whole, false
+	t.last, t.report, t.replaying = &whole, false, false
 	return t.last
 }
