@@ -33,7 +33,7 @@ var errGone = errors.New("botnode: the answer's chunks are no longer in the jour
 func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) error) ([]dgo.Member, error) {
 	var nonce [12]byte
 	_, _ = rand.Read(nonce[:]) // never fails
-	a := answer{nonce: hex.EncodeToString(nonce[:])}
+	a := answer{nonce: hex.EncodeToString(nonce[:]), seen: make(map[int]bool)}
 	_, _ = n.Bot(bot, func(b *fsm.Bot) { a.pos = b.LastPos })
 	if err := ask(a.nonce); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 		if err := a.read(n, bot); err != nil {
 			return nil, err
 		}
-		if a.total > 0 && a.seen >= a.total {
+		if a.total > 0 && len(a.seen) >= a.total {
 			return a.members, nil
 		}
 		if a.retry > 0 {
@@ -57,7 +57,7 @@ func Collect(ctx context.Context, n Node, bot string, ask func(nonce string) err
 				return nil, err
 			}
 		case <-ctx.Done():
-			return nil, fmt.Errorf("botnode: %d of the answer's chunks have come: %w", a.seen, context.Cause(ctx))
+			return nil, fmt.Errorf("botnode: %d of the answer's chunks have come: %w", len(a.seen), context.Cause(ctx))
 		}
 	}
 }
@@ -67,7 +67,7 @@ type answer struct {
 	nonce   string
 	retry   time.Duration // the wait that Discord has asked for, or 0
 	pos     uint64        // the last journal entry that was read
-	seen    int           // chunks so far
+	seen    map[int]bool  // the indexes of the chunks so far
 	total   int           // chunks in all; 0 until the first one arrives
 	members []dgo.Member
 }
@@ -104,6 +104,7 @@ func (a *answer) add(e *fsm.Entry) error {
 			Nonce string `json:"nonce"`
 		} `json:"meta"`
 		Nonce   string          `json:"nonce"`
+		Index   int             `json:"chunk_index"`
 		Count   int             `json:"chunk_count"`
 		Members json.RawMessage `json:"members"`
 	}
@@ -115,7 +116,7 @@ func (a *answer) add(e *fsm.Entry) error {
 			a.retry = time.Duration(max(chunk.RetryAfter, 0.1) * float64(time.Second))
 		}
 		return nil
-	case chunk.Nonce != a.nonce:
+	case chunk.Nonce != a.nonce, a.seen[chunk.Index]: // a request that was retried is answered twice
 		return nil
 	}
 	var members []dgo.Member
@@ -123,7 +124,7 @@ func (a *answer) add(e *fsm.Entry) error {
 		// The decoder's error is left out, since it quotes the payload.
 		return errors.New("botnode: the answer's members do not decode")
 	}
-	a.seen++
+	a.seen[chunk.Index] = true
 	a.total = max(1, chunk.Count)
 	a.members = append(a.members, members...)
 	return nil

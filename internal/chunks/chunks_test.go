@@ -48,8 +48,9 @@ func (j *journal) event(kind, raw string) {
 	j.apply(&fsm.Events{Bot: "b", Shard: shard, Epoch: 1, SID: "s", Prev: j.seq - 1, Evs: []fsm.Event{{S: j.seq, Type: kind, Raw: []byte(raw)}}})
 }
 
-func (j *journal) chunk(nonce string, count, user int) {
-	j.event(discord.EventGuildMembersChunk, fmt.Sprintf(`{"nonce":%q,"chunk_count":%d,"members":[{"user":{"id":"%d"}}]}`, nonce, count, user))
+func (j *journal) chunk(nonce string, index, count, user int) {
+	const raw = `{"nonce":%q,"chunk_index":%d,"chunk_count":%d,"members":[{"user":{"id":"%d"}}]}`
+	j.event(discord.EventGuildMembersChunk, fmt.Sprintf(raw, nonce, index, count, user))
 }
 
 func (j *journal) Bot(name string, f func(*fsm.Bot)) (uint64, error) {
@@ -60,7 +61,7 @@ func (j *journal) Bot(name string, f func(*fsm.Bot)) (uint64, error) {
 // Changed never fires: the events are committed by the time ask returns.
 func (j *journal) Changed() <-chan struct{} { return nil }
 
-// TestOwnChunksAreCollected: a request that is rate-limited once is sent again, and gets its own chunks only.
+// TestOwnChunksAreCollected: a request that is rate-limited once is sent again, and gets its own chunks, each once.
 func TestOwnChunksAreCollected(t *testing.T) {
 	t.Parallel()
 	j, asked := newJournal(t, "{}"), 0
@@ -72,9 +73,10 @@ func TestOwnChunksAreCollected(t *testing.T) {
 			j.event(discord.EventRateLimited, `{"retry_after":3600,"meta":{"nonce":"another"}}`)
 			return nil
 		}
-		j.chunk(nonce, 2, 11)
-		j.chunk("another", 1, 12)
-		j.chunk(nonce, 2, 13)
+		j.chunk(nonce, 0, 2, 11)
+		j.chunk("another", 1, 2, 12)
+		j.chunk(nonce, 0, 2, 11)
+		j.chunk(nonce, 1, 2, 13)
 		return nil
 	})
 	var users []string
@@ -91,7 +93,7 @@ func TestHalfAnAnswerIsAnError(t *testing.T) {
 	j := newJournal(t, "{}")
 	ctx, cancel := context.WithCancel(t.Context())
 	_, err := Collect(ctx, j, "b", func(nonce string) error {
-		j.chunk(nonce, 2, 11)
+		j.chunk(nonce, 0, 2, 11)
 		cancel()
 		return nil
 	})
@@ -107,7 +109,7 @@ func TestChunksThatLeftTheJournalAreAnError(t *testing.T) {
 	defer cancel()
 	_, err := Collect(ctx, j, "b", func(nonce string) error {
 		for user := range 100 {
-			j.chunk(nonce, 100, user+1)
+			j.chunk(nonce, user, 100, user+1)
 		}
 		return nil
 	})
