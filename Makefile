@@ -1,5 +1,5 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-race lint bench test-clients test-browser guards chaos load soak fuzz layout clean
+.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-model test-timing test-race lint bench test-clients test-browser guards chaos load soak fuzz layout clean
 
 # The packages whose concurrency matters most; .ci/run races them too.
 CORE = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... ./shard/... ./proxy/...
@@ -14,25 +14,38 @@ demo: build
 quick:
 	go test -short ./internal/... ./cache/... ./fsm/... ./shard/protocol/... ./shard/succession/... ./test/released
 
-# The packages that take longest have clusters of real processes, which mostly wait: they
-# run one after the other, beside all others.
-PROCESSES = ./test/integration ./test/chaos
-
 # Compilers and tests that collect garbage less often take a tenth less of the processors'
 # time. The nodes that are run as processes collect theirs as they do in production.
 test quick: export GOGC ?= 400
 
-# What both halves need is compiled first, or each would compile it at the same time.
+# Most tests wait, and waking up is most of their cost. On Linux this lets the kernel merge
+# wake-ups that are within a millisecond.
+SLACK = { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null;
+
+# The tests that assert how many milliseconds an answer takes. They need a quiet machine.
+TIMING = TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows
+
+# The slowest packages start first, so that none of them runs alone at the end.
+SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./proxy
+
+# The three parts run at once. What all of them need is compiled first, or each would compile it.
+# Compilers yield to the tests, which have timeouts. `make lint` vets.
 test:
 	go build . ./discord/sim
-	@$(MAKE) --no-print-directory -k -j2 test-processes test-packages
+	@$(MAKE) --no-print-directory -k -j3 test-processes test-packages test-model
 
-# `make lint` vets.
 test-processes:
-	go test -vet=off -timeout 24m -p 1 -parallel 4 $(PROCESSES)
+	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
 
 test-packages:
-	go test -vet=off -timeout 24m -parallel 4 $$(go list ./... | grep -vxF "$$(go list $(PROCESSES))")
+	$(SLACK) go test -vet=off -timeout 24m -p 4 -parallel 4 -toolexec nice $(SLOW) $$(go list ./... | grep -vE '/test/(integration|model)$$')
+
+# On a busy machine the model costs less on one thread, whose garbage collector waits for no other.
+test-model:
+	GOMAXPROCS=1 go test -vet=off -timeout 24m -toolexec nice ./test/model
+
+test-timing:
+	go test -vet=off -count=1 -run '$(TIMING)' ./test/integration
 
 test-race:
 	tools/race $(CORE)

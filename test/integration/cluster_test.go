@@ -152,7 +152,7 @@ func (c *cluster) Launch(n *member, bin string) {
 		args = append(args, "--config", c.config)
 	}
 	p, err := testproc.Start(testproc.Options{
-		Path: bin, Args: args, Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.token}, c.env, n.env), Log: n.log,
+		Path: bin, Args: args, Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.token}, coreShare(), c.env, n.env), Log: n.log,
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"sync"
 	"testing"
@@ -71,9 +72,18 @@ func build(t *testing.T, pkg, dir string, flags ...string) string {
 	return path
 }
 
-// atOnce is how many tests run beside each other, if -parallel lets so many: each has
-// three nodes or more under load, which sync to one disk.
-const atOnce = 4
+// atOnce is how many places there are for tests that run beside each other, if -parallel lets so many.
+// Each has three nodes or more under load, which sync to one disk.
+const atOnce = 7
+
+// coreShare returns the environment that gives a node a third of the cores, which saves a sixth of its
+// processor time on two of them. In the long form a node has all cores, as in production.
+func coreShare() []string {
+	if long() {
+		return nil
+	}
+	return []string{"GOMAXPROCS=" + strconv.Itoa(max(1, runtime.GOMAXPROCS(0)/3))}
+}
 
 var (
 	running = make(chan struct{}, atOnce)
@@ -87,21 +97,22 @@ func parallel(t *testing.T) {
 	beside(t, 1)
 }
 
-// timed has a test run beside others that asserts how fast something happens: beside
-// half as many.
+// timed is parallel for a test that asserts how fast something happens. It takes two places.
 func timed(t *testing.T) {
 	t.Helper()
-	beside(t, atOnce/2)
+	beside(t, 2)
 }
 
-// beside has a test run beside others once there are so many places. In the long form,
+// beside runs a test in parallel once the given number of places is free. In the long form,
 // whose figures are published, each test has the machine to itself.
 func beside(t *testing.T, places int) {
 	t.Helper()
 	if long() {
 		return
 	}
-	t.Parallel()
+	if t.Parallel(); places == 0 {
+		return
+	}
 	taking.Lock()
 	defer taking.Unlock()
 	for range places {
