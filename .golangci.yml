@@ -24,6 +24,7 @@ linters:
           files:
             - $all
             - "!**/context.go" # authors' handlers are given a slog.Logger
+            - "!**/task.go" # and so are their hooks
           deny:
             - pkg: log/slog
               desc: zap is the logger, and it is injected

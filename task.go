@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	disgorest "github.com/disgoorg/disgo/rest"
+	"go.uber.org/zap/exp/zapslog"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jobs"
@@ -35,6 +37,11 @@ func (t *Task) REST() (disgorest.Rest, error) { return t.bot.REST() }
 
 // Cache returns the bot's caches: see [Bot.Cache].
 func (t *Task) Cache() *Cache { return t.bot.Cache() }
+
+// Logger returns the node's log. Its lines name the bot.
+func (t *Task) Logger() *slog.Logger {
+	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core()))
+}
 
 // Fence returns the fencing token of the task's lock, 0 without a lock. If two tasks
 // believe that they hold a lock, the one with the higher token does.

@@ -24,7 +24,7 @@ var rules = []rule{
 	{"an init function", regexp.MustCompile(`(?m)^func init\(`), mayInit},
 	{"zap's global logger", regexp.MustCompile(`\bzap\.(L|S|ReplaceGlobals)\(`), nil},
 	{"log.Fatal", regexp.MustCompile(`\blog\.(Fatal|Panic)(f|ln)?\(`), nil},
-	{"slog", regexp.MustCompile(`(?m)^\s*(\w+ )?"log/slog"$`), []string{"context.go"}}, // which authors use
+	{"slog", regexp.MustCompile(`(?m)^\s*(\w+ )?"log/slog"$`), []string{"context.go", "task.go"}}, // which authors use
 }
 
 // broken returns the rules that a text breaks.
