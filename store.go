@@ -24,8 +24,8 @@ import (
 // concurrent use.
 //
 // Handlers that use one key at the same time need not wait for each other's
-// requests to Discord. A handler's first request fixes its place in the order of
-// commits: from then on other handlers read its writes, and commit after it. If
+// requests to Discord. Once a handler sends its first request, other handlers see
+// its writes, although they aren't committed yet, and must commit after it. If
 // another handler was faster, the request fails with [ErrStale], unsent, and the
 // handler runs again at once. So read and write first, and then tell Discord.
 //
@@ -63,7 +63,7 @@ func (kv *KV) PutFor(key string, value []byte, ttl time.Duration) error {
 	return kv.turn.PutFor(key, value, ttl)
 }
 
-// Delete removes a key, if there is such a one.
+// Delete removes a key. A missing key is no error.
 func (kv *KV) Delete(key string) { kv.turn.Delete(key) }
 
 // Add adds to the decimal number that a key holds, absent meaning 0. It depends
@@ -75,7 +75,7 @@ func (kv *KV) Add(key string, delta int64) error { return kv.turn.Add(key, delta
 // runs again if somebody else writes the key meanwhile.
 func (kv *KV) Increment(key string, delta int64) (int64, error) { return kv.turn.Increment(key, delta) }
 
-// PutIfAbsent writes a key that is absent, and reports whether it was.
+// PutIfAbsent writes a key unless it exists, and reports whether it wrote it.
 func (kv *KV) PutIfAbsent(key string, value []byte) (bool, error) {
 	return kv.turn.PutIfAbsent(key, value)
 }
@@ -93,8 +93,8 @@ type Updater interface {
 
 // Update changes the JSON value of a key by a function, which gets the zero
 // value where the key is absent, and returns the new value. On a conflict with
-// another writer it runs only the function again, not the handler: it must
-// depend on nothing but its argument, and may run several times. The committed
+// another writer only f runs again, not the handler. So f may run several times,
+// and must depend on nothing but its argument. The committed
 // value may then differ from the one that Update returned. So a handler that
 // tells somebody the value should do so from a later event, or use
 // [KV.Increment].
@@ -222,7 +222,7 @@ func (s *Store) PutFor(key string, value []byte, ttl time.Duration) error {
 	return s.write(fsm.KVChange{Key: key, Value: value, Expires: s.bot.Now().Add(ttl).UnixMilli()}, nil)
 }
 
-// Delete removes a key, if there is such a one.
+// Delete removes a key. A missing key is no error.
 func (s *Store) Delete(key string) error { return s.write(fsm.KVChange{Key: key, Delete: true}, nil) }
 
 // Add adds to the decimal number that a key holds, absent meaning 0.
@@ -233,7 +233,7 @@ func (s *Store) Add(key string, delta int64) error {
 	return s.write(fsm.KVChange{Key: key, Add: delta}, nil)
 }
 
-// PutIfAbsent writes a key that is absent, and reports whether it was.
+// PutIfAbsent writes a key unless it exists, and reports whether it wrote it.
 func (s *Store) PutIfAbsent(key string, value []byte) (bool, error) {
 	return s.CompareAndSwap(key, nil, value)
 }

@@ -77,7 +77,8 @@ func inChannel(id snowflake.ID) TimerOption {
 var ErrNotYet = errors.New("botnode: a node of the cluster runs an older version that doesn't know this: upgrade it")
 
 // After has a function of [OnTimer] run after a while, with a value. The timer is set when the
-// handler's writes commit, or not at all; it runs once. After 0 it runs right after the commit.
+// handler's writes commit, or not at all. It fires once, and its function is retried like any
+// handler. With d = 0 it fires right after the commit.
 func (c *Context) After(function string, d time.Duration, value any, opts ...TimerOption) error {
 	return c.At(function, c.Now().Add(d), value, opts...)
 }

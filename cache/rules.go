@@ -2,9 +2,9 @@ package cache
 
 import "github.com/botnode/botnode/internal/jsonscan"
 
-// Effects switch on what later rules have added. The caller sets them with Follow before each event; a
-// new cache has none. A new effect gets a field here and the next number in fsm/rules.go (raise
-// KnownRules), and is switched on in fsm/events.go.
+// Effects are the optional changes to the caches that newer rules have introduced. The caller sets them with
+// Follow before each event; a new cache has none. A new effect gets a field here and the next number in fsm/rules.go
+// (raise KnownRules), and is switched on in fsm/events.go.
 type Effects struct {
 	// Threads: a channel event about a thread changes the thread. Without it the
 	// thread becomes a channel.

@@ -8,8 +8,8 @@ import (
 )
 
 // Limits returns the rows of the manual's table: what is limited, the limit, and the text of the refusal.
-// The limits are defined where they apply: for connections in door.go, for payloads in frame.go and
-// reader.go, for sessions in package fsm.
+// A test looks for each quoted text in the source. The limits are defined where they apply: for connections
+// in door.go, for payloads in frame.go and reader.go, for sessions in package fsm.
 func Limits() [][3]string {
 	return append([][3]string{
 		{"gateway sessions of a client key", fmt.Sprintf("%d in use", fsm.MaxKeySessions), "the key has 2500 sessions in use"},

@@ -11,7 +11,7 @@ import (
 // settled is the uptime after which a node's count of deaths is reset.
 const settled = 5 * time.Minute
 
-// maxFalls bounds how often the damping time of a fail-back is doubled.
+// maxFalls bounds how often a node's repeated deaths double the wait before shards fail back to it.
 const maxFalls = 5
 
 // fell records that a process is no longer up. A planned shutdown doesn't count as a death.
@@ -88,7 +88,8 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			l.grant(now, s, b, sh, live[want[i]].ref)
 		case orphan[i]:
 		case l.adoptStrays(now, s, b, sh, live):
-		case ByHand(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh): // it stays where it was connected
+		case ByHand(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh):
+			// A manual shard moves only for a pin, a drain, or an owner that can't reach Discord.
 		case want[i] != "" && want[i] != sh.Owner.ID:
 			l.rebalance(now, b, sh, where, live[sh.Owner.ID], live[want[i]])
 		}
@@ -96,7 +97,7 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	l.planMoves(now, s, b, live)
 }
 
-// want places a bot's shards.
+// want returns the node that each of a bot's shards should be on.
 func (l *Leader) want(b *fsm.Bot, where fsm.Placement, placed []Placed, live map[string]liveNode) []string {
 	keep := len(where.Prefer) > 0 && !b.Config.Failback
 	want := Place(placed, l.capped(placed, l.targets(b, where, live)), keep)
@@ -171,7 +172,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 	}
 }
 
-// grant gives a shard without a living owner to a node, with all its entries.
+// grant gives a shard without a living owner to a node, with the journal entries that its handlers haven't finished.
 func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef) {
 	from, why := sh.Owner, fsm.WhyFailover
 	if from.None() {
@@ -185,8 +186,8 @@ func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.
 	})
 }
 
-// adoptStrays gives the owner those entries of its shard whose runner is gone, or has used up its drain time after a
-// planned move. It reports whether it proposes that.
+// adoptStrays hands unfinished journal entries from an earlier owner to the current one. It does so when the earlier
+// owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed that.
 func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
 	e := sh.Oldest()
 	if e == nil || e.Runner == sh.Owner {

@@ -234,8 +234,8 @@ func wanted(n int, level []Target, pinned map[string]int) (want map[string]float
 			want[t.ID] = min(max(w, float64(pinned[t.ID])), float64(t.Room))
 			off += want[t.ID] - w
 		}
-		// Fix the targets that are clamped in the direction with the larger total at their bound, and recompute the
-		// others without them.
+		// off is positive if clamping has added shards, and negative if it has removed some. The targets that were
+		// clamped in that direction keep their bound. The others share the rest in the next round.
 		low, high := off > -1e-9, off < 1e-9
 		var stay []Target
 		for _, t := range open {
