@@ -67,11 +67,8 @@ func TestDamagedDirectory(t *testing.T) {
 	for i, d := range damages {
 		victim := c.alive()[i%3]
 		if i == 0 {
-			// All that was appended has been answered: what was not is as good as cut off.
 			c.Load(pingRate, func() {})
-			c.Emptied()
-			c.SameDigests()
-			c.Kill9(victim)
+			c.killBetweenAppends(victim)
 		} else {
 			c.Load(pingRate, func() { c.Kill9(victim) })
 		}
@@ -89,6 +86,30 @@ func TestDamagedDirectory(t *testing.T) {
 	c.Unharmed()
 	c.Emptied()
 	c.SameDigests()
+}
+
+// killBetweenAppends kills a node that has acknowledged all of its log. An append that is in flight at the kill counts
+// as torn, so damage to it is rightly ignored. A late event can start one at any moment.
+func (c *cluster) killBetweenAppends(id string) {
+	c.t.Helper()
+	written := func(path string) time.Time {
+		info, err := os.Stat(path)
+		must(c.t, err)
+		return info.ModTime()
+	}
+	for range 5 {
+		c.Emptied()
+		c.SameDigests()
+		c.Kill9(id)
+		dir := c.nodes[id].dir
+		if !written(newestLog(c.t, dir)).After(written(filepath.Join(dir, "extent"))) { // which is written after each append
+			return
+		}
+		c.t.Logf("%s was killed during an append", id)
+		c.Restart(id)
+		c.WaitReady()
+	}
+	c.t.Fatalf("%s is always in the middle of an append", id)
 }
 
 // leaderBut is the leader by the word of the nodes other than one.
