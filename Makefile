@@ -1,5 +1,5 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-model test-timing test-race lint bench test-clients test-browser guards chaos load soak fuzz layout clean
+.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-browser guards chaos load soak fuzz layout clean
 
 # The packages whose concurrency matters most; .ci/run races them too.
 CORE = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... ./shard/... ./proxy/...
@@ -26,23 +26,19 @@ SLACK = { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null;
 TIMING = TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows
 
 # The slowest packages start first, so that none of them runs alone at the end.
-SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./proxy
+SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./test/model
 
-# The three parts run at once. What all of them need is compiled first, or each would compile it.
+# The two halves run at once. What both need is compiled first, or each would compile it.
 # Compilers yield to the tests, which have timeouts. `make lint` vets.
 test:
 	go build . ./discord/sim
-	@$(MAKE) --no-print-directory -k -j3 test-processes test-packages test-model
+	@$(MAKE) --no-print-directory -k -j2 test-processes test-packages
 
 test-processes:
 	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
 
 test-packages:
-	$(SLACK) go test -vet=off -timeout 24m -p 4 -parallel 4 -toolexec nice $(SLOW) $$(go list ./... | grep -vE '/test/(integration|model)$$')
-
-# On a busy machine the model costs less on one thread, whose garbage collector waits for no other.
-test-model:
-	GOMAXPROCS=1 go test -vet=off -timeout 24m -toolexec nice ./test/model
+	$(SLACK) go test -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice $(SLOW) $$(go list ./... | grep -v '/test/integration$$')
 
 test-timing:
 	go test -vet=off -count=1 -run '$(TIMING)' ./test/integration

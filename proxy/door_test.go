@@ -86,9 +86,8 @@ func TestDoorKeepsNobodyOut(t *testing.T) {
 }
 
 // TestHalfOpenConnectionsMakeRoom: who doesn't identify is hung up on when others
-// come, and in any case after a while.
+// come, and in any case after a while. It runs alone, since it must open all its connections in that while.
 func TestHalfOpenConnectionsMakeRoom(t *testing.T) {
-	t.Parallel()
 	q := usualTimes
 	q.identify = 10 * time.Second // longer than it takes to open so many connections, one after the other
 	b := newBed(t, bedOptions{guilds: 1, times: q})

@@ -74,7 +74,7 @@ func build(t *testing.T, pkg, dir string, flags ...string) string {
 
 // atOnce is how many places there are for tests that run beside each other, if -parallel lets so many.
 // Each has three nodes or more under load, which sync to one disk.
-const atOnce = 7
+const atOnce = 5
 
 // coreShare returns the environment that gives a node a third of the cores, which saves a sixth of its
 // processor time on two of them. In the long form a node has all cores, as in production.
