@@ -1,5 +1,5 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-browser guards chaos load soak fuzz layout clean
+.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-browser guards chaos load soak tickets refusals fuzz layout clean
 
 # The packages whose concurrency matters most; .ci/run races them too.
 CORE = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... ./shard/... ./proxy/...
@@ -22,8 +22,12 @@ test quick: export GOGC ?= 400
 # wake-ups that are within a millisecond.
 SLACK = { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null;
 
-# The tests that assert how many milliseconds an answer takes. They need a quiet machine.
-TIMING = TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows
+# The tests that assert how soon an answer comes. They need a quiet machine.
+TIMING := TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows|TestBotGoesOn|TestSilencesAreWhatUsersHad
+TIMING := $(TIMING)|ThatOwnsAShardIsKilled|TestLeaderIsKilledFarFromDiscord|TestOwnerIsKilledWhileItsShardResumes
+TIMING := $(TIMING)|TestLeaderIsTerminatedAndComesBack|TestLeaderIsStoppedAndGoesOn|TestShardIsMoved|TestTakeoverStays
+TIMING := $(TIMING)|TestPreferredNodeDiesAndGetsTheBotBack|TestRollingRestart|TestNewVersionIsRolledOut
+TIMING := $(TIMING)|TestClusterKeepsDiscordsLimits|TestPeopleGoBeforeACrowd
 
 # The slowest packages start first, so that none of them runs alone at the end.
 SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./test/model
@@ -38,16 +42,18 @@ test-processes:
 	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
 
 test-packages:
-	$(SLACK) go test -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice $(SLOW) $$(go list ./... | grep -v '/test/integration$$')
+	$(SLACK) go test -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice -skip '$(TIMING)' \
+		$(SLOW) $$(go list ./... | grep -v '/test/integration$$')
 
 test-timing:
-	go test -vet=off -count=1 -run '$(TIMING)' ./test/integration
+	go test -vet=off -count=1 -timeout 14m -p 1 -run '$(TIMING)' ./test/integration ./test/chaos
 
 test-race:
 	tools/race $(CORE)
 
 lint:
 	tools/lint
+	tools/lint-python
 
 layout:
 	go test ./internal/layout
@@ -83,6 +89,14 @@ load:
 # An hour of faults that end no process, which must not use more and more.
 soak:
 	go test ./test/chaos -run TestSoak -v -timeout 90m -chaos.soak 1h
+
+# 500 tickets whose handler fails once, and a kill every two seconds.
+tickets:
+	go test ./test/integration -run TestTicketsAreCreatedOnce -v -timeout 30m -tickets 500
+
+# An hour of 200 guilds, of which a tenth refuses the bot.
+refusals:
+	go test ./test/integration -run TestGuildsRefuse -v -timeout 90m -refusals 1h
 
 fuzz:
 	tools/fuzz 30

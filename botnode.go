@@ -11,7 +11,7 @@
 //   - Messages of one channel arrive in order, but none waits longer than a second for another ([Order]).
 //   - A handler runs at least once for each event. It runs again only after a death, an error or a conflict.
 //   - Writes to the replicated store through [KV] take effect exactly once.
-//   - Messages sent through [Context.Reply] or [Context.REST] appear once within Discord's nonce window.
+//   - Messages, channels and whatever else a handler creates through [Context.Reply] or [Context.REST] appear once.
 package botnode
 
 import (
@@ -19,6 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 	"github.com/spf13/cobra"
 
@@ -30,9 +32,6 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Version is the version of the library, and of the stock binary.
-const Version = "0.1.0"
-
 // Bot is a program's handlers. It is the same on every node. Register
 // everything before Main; a Bot is not safe for concurrent use before that.
 type Bot struct {
@@ -41,6 +40,21 @@ type Bot struct {
 	Intents discord.Intents
 	// Order is the order of events for handlers without the option InOrder. Zero is UsualOrder.
 	Order Order
+	// AllowedMentions says whom messages and edits ping, unless they have AllowedMentions of their own. Nil means
+	// the users that the text names and the author of a message that is replied to, but no role, @everyone or @here.
+	AllowedMentions *dgo.AllowedMentions
+	// RESTOptions are options for the clients that [Context.REST] and [Bot.REST] return: a user agent, which must
+	// begin with "DiscordBot", a logger, an HTTP client. The API's address and the rate limiter stay the node's.
+	RESTOptions []disgorest.ClientConfigOpt
+	// UnreservedPrefixes lets the program use keys with these prefixes although they begin with "botnode/". It is
+	// for a program that stored keys there before that was refused: see [ErrReservedKey].
+	UnreservedPrefixes []string
+	// ResendRequests has a handler that runs again send its requests again, instead of getting the answers of its
+	// earlier runs. It is for a program that checks by itself what an earlier run has created.
+	ResendRequests bool
+	// SkipVersionChecks runs a command whose options don't fit its definition, and a timer or an answer whose value
+	// seems to have a renamed field. What they lack reads as zero. It is for a program that deals with that itself.
+	SkipVersionChecks bool
 
 	handlers   map[string]*handler // by name
 	types      map[string][]string // event type -> names of its handlers
@@ -56,6 +70,9 @@ type Bot struct {
 	unrouted   func(*Interaction) error
 	questions  map[string]func(*Context, []byte, Answer) error // the functions of OnAnswer, by name
 	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
+
+	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
+	middlewareUsed   int // middleware[:middlewareUsed] is around something
 }
 
 // New returns a bot without handlers.
@@ -90,7 +107,7 @@ func (b *Bot) Cache() *Cache {
 }
 
 // Now returns the time that timers, schedules and expiring keys use. It is the machine's time,
-// unless a test has advanced the clock.
+// unless a majority of the nodes contradicts that, or a test has advanced the clock.
 func (b *Bot) Now() time.Time {
 	if rt := b.rt.Load(); rt != nil {
 		return rt.now()

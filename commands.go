@@ -22,21 +22,23 @@ const InteractionsHandler = "interactions"
 // subcommands has its functions registered by Subcommand, and f is nil.
 //
 // Like all registrations it panics on a mistake of the program, or on what Discord would refuse:
-// two commands of one name, a name with capitals, no description.
+// two commands of one name, a name with capitals, an option twice, 26 choices.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	r := b.routes()
-	if err := commands.Check(def, f != nil); err != nil {
+	if err := commands.Check(def, f != nil, r.Defined); err != nil {
 		panic(err)
 	}
 	r.Define(def)
 	if f != nil {
-		r.Command(def.Type(), def.CommandName(), f)
+		r.Command(def.Type(), def.CommandName(), b.wrapRoute(f))
 	}
 }
 
 // Subcommand registers the function of a subcommand by its path, such as
 // "config/set" or "config/roles/add". Its command has been registered before.
-func (b *Bot) Subcommand(path string, f func(*Interaction) error) { b.routes().Subcommand(path, f) }
+func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
+	b.routes().Subcommand(path, b.wrapRoute(f))
+}
 
 // Component registers a function for the message components whose custom_id
 // matches a pattern such as "vote/{poll}/{choice}". Slashes separate segments. A
@@ -44,27 +46,29 @@ func (b *Bot) Subcommand(path string, f func(*Interaction) error) { b.routes().S
 // If several patterns match, a literal segment wins over one in braces, from left
 // to right.
 func (b *Bot) Component(pattern string, f func(*Interaction) error) {
-	b.routes().Component(pattern, f)
+	b.routes().Component(pattern, b.wrapRoute(f))
 }
 
 // Modal registers a function for the modals whose custom_id matches a pattern,
 // as for Component.
-func (b *Bot) Modal(pattern string, f func(*Interaction) error) { b.routes().Modal(pattern, f) }
+func (b *Bot) Modal(pattern string, f func(*Interaction) error) {
+	b.routes().Modal(pattern, b.wrapRoute(f))
+}
 
 // Autocomplete registers a function that completes the options of a slash
 // command, by the command's path.
 func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
-	b.routes().Autocomplete(path, f)
+	b.routes().Autocomplete(path, b.wrapRoute(f))
 }
 
 // Unrouted registers the function for interactions that no other function is
-// registered for: commands of an older or newer version of the program,
+// registered for: commands of an older or newer version of the program, also if only their options differ,
 // components of old messages. Without it the user gets an ephemeral message that
 // the bot doesn't know this, unless the bot has other handlers of
 // INTERACTION_CREATE, which may answer.
 func (b *Bot) Unrouted(f func(*Interaction) error) {
 	b.routes()
-	b.unrouted = f
+	b.unrouted = b.wrapRoute(f)
 }
 
 // CommandsIn says in which guilds the commands are registered, in place of
@@ -78,6 +82,7 @@ func (b *Bot) CommandsIn(guilds ...snowflake.ID) {
 func (b *Bot) routes() *routes.Table[func(*Interaction) error] {
 	if b.router == nil {
 		b.router = routes.New[func(*Interaction) error]()
+		b.routerMiddleware = len(b.middleware)
 		OnRaw(b, InteractionsHandler, discord.EventInteractionCreate, b.route)
 	}
 	return b.router
@@ -99,6 +104,9 @@ func (b *Bot) route(c *Context) error {
 	}
 	if r, found := b.router.Find(e.Interaction); found {
 		c.command, i.vars = r.Name, r.Vars
+		if err := b.router.CheckOptions(e.Interaction); err != nil && !b.SkipVersionChecks {
+			return b.outdated(i, err)
+		}
 		return r.Do(i)
 	}
 	switch {

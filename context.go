@@ -33,14 +33,20 @@ type Context struct {
 	entry   *fsm.Entry
 	handler string
 	attempt uint32 // from 1
+	excused uint32 // earlier attempts that were no failures
+	urgent  bool   // a person waits for the event to be handled
 	repeat  bool   // an earlier attempt may have had an effect
-	kv      KV
+	kv      KV     // for botnode's own code: no key is reserved in it
 	api     restclient.Turn
 	command string // the registered name that an interaction was routed to
 	timers  int    // counts the timers of this run, for their default keys
-	// announced: the interaction gets its answer once this run has committed.
-	announced bool
-	rand      *rand.Rand // made by Rand
+	// answers are what the interaction gets once this run has committed.
+	answers []announcement
+	sending *announcement // set if this is the turn that sends one
+	rand    *rand.Rand    // made by Rand
+
+	late   time.Duration // see Late
+	routed *Interaction  // the interaction that passes the middleware of its function
 }
 
 var _ context.Context = (*Context)(nil)
@@ -87,10 +93,11 @@ func (c *Context) Shard() (index, total int) {
 // Age returns how long ago the event was read from Discord, by the clocks of
 // the node that read it and of this one.
 func (c *Context) Age() time.Duration {
-	return max(0, time.Since(time.UnixMilli(c.entry.At)))
+	return max(0, c.rt.wall().Sub(time.UnixMilli(c.entry.At)))
 }
 
-// Attempt returns 1 at the handler's first attempt at the event, and counts up.
+// Attempt returns 1 at the handler's first attempt at the event, and counts up. A move to another
+// node counts, too, but uses up none of the handler's [Retries].
 func (c *Context) Attempt() int { return int(c.attempt) }
 
 // Replayed reports whether an earlier turn of the handler at the event may have had
@@ -145,12 +152,13 @@ func (c *Context) Position() uint64 { return c.entry.Pos }
 
 // KV returns the bot's replicated store. What the handler writes takes effect
 // when the handler returns nil, at once and exactly once.
-func (c *Context) KV() *KV { return &c.kv }
+func (c *Context) KV() *KV { return &KV{turn: c.kv.turn, bot: c.rt.bot} }
 
 // ErrNoChannel is returned by Reply for an event that has no channel.
 var ErrNoChannel = errors.New("botnode: the event has no channel to reply to")
 
-// Reply sends a message to the channel of the event.
+// Reply sends a message to the channel of the event. If Discord refuses it, the error is that of
+// disgo's package rest, with Discord's code: see [Refused].
 func (c *Context) Reply(content string) error {
 	channel := jsonscan.ID(jsonscan.Get(c.entry.Raw, "channel_id"))
 	if channel == 0 {

@@ -50,11 +50,12 @@ func TestDevIsLikeDiscord(t *testing.T) {
 		"a member":         {`/remind what=5 whom=@user3`, strings.Replace(asked, "green tea", "user3: 5", 1), false},
 		"a click":          {"/remind what=\"green tea\"\n:click later/1", asked + "bot: later than 1\n", false},
 		"nothing to click": {"/remind what=\"green tea\"\n:click later", asked + "! no message has a button or a menu with the custom_id \"later\": there are later/1, when\n", true},
-		"a lack":           {"/remind hours=5", "! sim: the command has other options: /remind needs the option \"what\"\n", true},
-		"no number":        {"/remind what=tea hours=abc", "! sim: the command has other options: the option \"hours\" of /remind is a whole number, not \"abc\"\n", true},
-		"an open quote":    {`/remind what="tea`, "! a quote isn't closed\n", true},
-		"another command":  {"/remnd what=tea", "! there is no command /remnd: did you mean /remind?\n", true},
-		"a panic":          {"/break", "", true},
+		"a lack":           {"/remind hours=5", "! invalid options: /remind needs the option \"what\"\n", true},
+		"no number": {"/remind what=tea hours=abc",
+			"! invalid options: the option \"hours\" of /remind is a whole number, not \"abc\"\n", true},
+		"an open quote":   {`/remind what="tea`, "! a quote isn't closed\n", true},
+		"another command": {"/remnd what=tea", "! there is no command /remnd: did you mean /remind?\n", true},
+		"a panic":         {"/break", "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/disgoorg/disgo/gateway"
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -72,26 +73,18 @@ func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Conte
 				// The decoder's error is left out, since it quotes the payload.
 				return fmt.Errorf("%w: what was before %s at position %d does not decode into %T", shard.ErrUnreadable, c.Event(), c.Position(), *old)
 			}
+			payload.SetGuild(old, snowflake.ID(c.Guild()))
 		}
 		return f(c, old, e)
 	}, opts...)
 }
 
-// HandlerFunc is a handler as middleware sees it: the event is in the Context.
-type HandlerFunc func(*Context) error
-
-// Middleware wraps every turn of every handler that is registered after it, the
-// first one outermost. It may look at the Context, refuse the turn with an
-// error, or skip it by returning nil, which acknowledges the event.
-type Middleware func(next HandlerFunc) HandlerFunc
-
-// Use adds middleware for the handlers that are registered from here on.
-func (b *Bot) Use(mw ...Middleware) { b.middleware = append(b.middleware, mw...) }
-
 // Option is a setting of one handler.
 type Option func(*handler)
 
-// Timeout bounds one attempt of the handler; 30 s unless set. When it is over
+// Timeout bounds one attempt of the handler. Unless it is set, that is 30 s, or 15
+// minutes for a handler that has deferred its interaction. The time in which a
+// request waits for Discord's limits doesn't count. When it is over
 // the handler's context ends. One that doesn't return within 5 s more is
 // abandoned: its requests and writes are refused.
 func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeout = d } }
@@ -100,7 +93,8 @@ func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeou
 // first retry. The wait doubles each time, up to 100 times backoff. After the
 // last retry the event is a dead letter for this handler, which an
 // operator can list, retry and drop (`botnode dead-letter`). Without this
-// option the bot's max_attempts holds, with a wait of 100 ms.
+// option the bot's max_attempts holds, with a wait of 100 ms, and a refusal of
+// Discord's that will stay isn't retried.
 func Retries(n int, backoff time.Duration) Option {
 	return func(h *handler) { h.policy.Attempts, h.policy.Backoff = max(1, n+1), backoff }
 }
@@ -129,11 +123,19 @@ func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 // interaction has expired, no handler is retried.
 func (b *Bot) LateInteractions(handlers ...string) {
 	for _, name := range handlers {
-		h := b.handlers[name]
-		if h == nil {
-			panic(fmt.Errorf("botnode: no handler is named %q yet", name))
-		}
-		h.anyAge = true
+		b.SetOptions(name, AnyAge())
+	}
+}
+
+// SetOptions gives options to a handler that is registered already. That is how commands, components and
+// modals get [Retries] or a [Timeout]: together they are the handler named [InteractionsHandler].
+func (b *Bot) SetOptions(handler string, opts ...Option) {
+	h := b.handlers[handler]
+	if h == nil {
+		panic(fmt.Errorf("botnode: no handler is named %q yet", handler))
+	}
+	for _, o := range opts {
+		o(h)
 	}
 }
 
@@ -167,11 +169,7 @@ func InOrder(o Order) Option { return func(h *handler) { h.order = &o } }
 // commands, components and modals are the one named [InteractionsHandler].
 func (b *Bot) OrderHandlers(o Order, names ...string) {
 	for _, name := range names {
-		h := b.handlers[name]
-		if h == nil {
-			panic(fmt.Errorf("botnode: no handler is named %q yet", name))
-		}
-		h.order = &o
+		b.SetOptions(name, InOrder(o))
 	}
 }
 
@@ -185,6 +183,11 @@ type handler struct {
 	upcoming bool                  // this version may not know its event
 	policy   shard.HandlerPolicy
 	order    *Order // nil for the bot's
+
+	reads func(value []byte) error // whether a timer function can decode a value; nil for other handlers
+
+	due    func(after, until time.Time) (time.Time, bool) // a schedule's times; nil for other handlers
+	queued bool                                           // see QueueRuns
 }
 
 // skips reports whether an interaction is too old for the handler. A handler that may have
@@ -211,10 +214,8 @@ func (b *Bot) register(name, event string, run HandlerFunc, opts []Option) {
 	if run == nil {
 		panic(fmt.Errorf("botnode: handler %q has no function", name))
 	}
-	for _, mw := range slices.Backward(b.middleware) {
-		run = mw(run)
-	}
-	h := &handler{event: event, run: run}
+	b.middlewareUsed = len(b.middleware)
+	h := &handler{event: event, run: wrap(run, b.middleware)}
 	for _, o := range opts {
 		o(h)
 	}

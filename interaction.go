@@ -12,7 +12,7 @@ import (
 // RespondEphemeral, Modal, UpdateMessage, Choices, or Defer and DeferUpdate,
 // after which Edit fills the answer in. Each of these may be repeated by
 // another node after a death without showing twice. FollowUp sends further
-// messages, which have no such protection.
+// messages.
 type Interaction struct {
 	*Context
 	dgo.Interaction
@@ -80,7 +80,10 @@ func (i *Interaction) answer(t dgo.InteractionResponseType, data dgo.Interaction
 
 // Respond answers with a message.
 func (i *Interaction) Respond(m dgo.MessageCreate) error {
-	return i.answer(dgo.InteractionResponseTypeCreateMessage, m)
+	if err := i.answer(dgo.InteractionResponseTypeCreateMessage, m); err != nil {
+		return err
+	}
+	return i.fillInDeferred(m)
 }
 
 // Reply answers with a text. It shadows Context.Reply, which would send a
@@ -95,17 +98,20 @@ func (i *Interaction) RespondEphemeral(content string) error {
 }
 
 // Defer says that the answer takes longer, and whether only the user is to see
-// it. Edit gives it, within 15 minutes.
+// it. Edit gives it, within 15 minutes. The handler has that long, unless it has a Timeout.
 func (i *Interaction) Defer(ephemeral bool) error {
-	var data dgo.InteractionResponseData
-	if ephemeral {
-		data = dgo.MessageCreate{Flags: dgo.MessageFlagEphemeral}
+	if !ephemeral {
+		return i.answer(dgo.InteractionResponseTypeDeferredCreateMessage, nil)
 	}
-	return i.answer(dgo.InteractionResponseTypeDeferredCreateMessage, data)
+	private := dgo.MessageCreate{Flags: dgo.MessageFlagEphemeral}
+	if err := i.answer(dgo.InteractionResponseTypeDeferredCreateMessage, private); err != nil {
+		return err
+	}
+	return i.checkPrivate()
 }
 
 // DeferUpdate accepts the use of a component without showing anything. Edit may
-// change the component's message later.
+// change the component's message later; the handler has 15 minutes, as after Defer.
 func (i *Interaction) DeferUpdate() error {
 	return i.answer(dgo.InteractionResponseTypeDeferredUpdateMessage, nil)
 }
@@ -137,9 +143,8 @@ func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	return client.UpdateInteractionResponse(i.ApplicationID(), i.Token(), m)
 }
 
-// FollowUp sends a further message, within 15 minutes. If the handler runs
-// again after a death, the message may appear twice: Discord has no nonce for
-// it. What must not appear twice belongs into the answer.
+// FollowUp sends a further message, within 15 minutes. A later run of the handler doesn't send it again.
+// But Discord has no nonce for it: it appears twice if the node dies during the request.
 func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
 	client, err := i.REST()
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -60,7 +59,8 @@ func Program(b *Bot) cli.Program {
 	rt := newRuntime(b, cli.DefaultBot)
 	return cli.Program{Named: rt.named, Configure: b.settingsFrom, Program: node.Program{
 		Intents: b.intents(), Interests: b.interests(), Listening: b.listening(), Handlers: rt, Attach: rt.attach, Lead: rt.lead,
-		Schedules: b.schedules, Timers: b.timerFunctions(), OnLive: rt.onLive, OnGone: rt.onGone, Close: rt.close,
+		Schedules: b.allSchedules(), Timers: b.timerFunctions(),
+		OnLive: rt.onLive, OnGone: rt.onGone, Close: rt.close,
 	}}
 }
 
@@ -122,40 +122,10 @@ func pingBot() *Bot {
 	return b
 }
 
-// module is this library's path, and the stock binary's.
-const module = "github.com/botnode/botnode"
-
 // programName is what people type to run this program.
 func programName() string {
 	if len(os.Args) == 0 {
 		return ""
 	}
 	return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
-}
-
-// pseudoVersion is one that Go makes up where there is no tag.
-var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-[0-9a-f]{12}(\+.*)?$`)
-
-// programVersion returns the program's tag, or else its revision. library is the version
-// of botnode that it was built with, or "" for the stock binary.
-func programVersion(info *debug.BuildInfo) (version, library string) {
-	if info == nil || info.Main.Path == module || info.Main.Path == "" {
-		return Version, ""
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" && !pseudoVersion.MatchString(v) {
-		return v, Version
-	}
-	revision, changed := "", ""
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			revision = s.Value[:min(12, len(s.Value))]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			changed = "+dirty"
-		}
-	}
-	if revision == "" {
-		return "devel", Version
-	}
-	return revision + changed, Version
 }

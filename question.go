@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/questions"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -32,7 +33,8 @@ type Question struct {
 	Within time.Duration
 }
 
-// Answer is the outcome of a question. If both fields are nil, the question timed out.
+// Answer is the outcome of a question. If both fields are nil, the question timed out, or
+// Discord refused to show it.
 type Answer struct {
 	Message *dgo.Message
 	// Click is the use of a button or a menu. It wants an answer within three seconds.
@@ -61,18 +63,17 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 	}
 	b.listenForAnswers(h.clicks)
 	around := slices.Clone(b.middleware)
+	b.middlewareUsed = len(around)
 	b.questions[name] = func(c *Context, value []byte, a Answer) error {
-		v, err := valueOf[T](value)
+		v, err := valueOf[T](b, value)
 		if err != nil {
 			return fmt.Errorf("the answer to %q: %w", name, err)
 		}
 		run := func(c *Context) error { return f(c, v, a) }
-		if a.Click == nil { // a click has passed the middleware of InteractionsHandler
-			for _, mw := range slices.Backward(around) {
-				run = mw(run)
-			}
+		if a.Click != nil { // a click has passed the middleware of InteractionsHandler
+			return wrap(run, around[b.routerMiddleware:])(c)
 		}
-		return run(c)
+		return wrap(run, around)(c)
 	}
 }
 
@@ -89,6 +90,8 @@ type asked struct {
 	ID string `json:"id,omitempty"`
 	// After is the journal position of the event that asked. Only a later event can answer.
 	After uint64 `json:"after,omitempty"`
+	// Sent is the store key of the announcement that shows it.
+	Sent string `json:"sent,omitempty"`
 }
 
 const (
@@ -100,7 +103,7 @@ const (
 // question is sent when the handler's writes commit. A user has at most one open question in a
 // channel: a new one replaces it.
 func (c *Context) Ask(name string, q Question, value any) error {
-	return c.ask(name, q, value, c.announce)
+	return c.ask(name, q, value, c.toChannel)
 }
 
 // Ask is [Context.Ask]; the question is the interaction's answer, unless it goes to another channel.
@@ -108,10 +111,10 @@ func (i *Interaction) Ask(name string, q Question, value any) error {
 	if q.Channel != 0 {
 		return i.Context.Ask(name, q, value)
 	}
-	return i.ask(name, q, value, i.announceAnswer)
+	return i.ask(name, q, value, func(_ snowflake.ID, m dgo.MessageCreate) announcement { return i.toUser(m) })
 }
 
-func (c *Context) ask(name string, q Question, value any, send func(announcement) error) error {
+func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, dgo.MessageCreate) announcement) error {
 	if c.rt.bot.questions[name] == nil {
 		return fmt.Errorf("botnode: no function %q is registered with OnAnswer", name)
 	}
@@ -125,21 +128,23 @@ func (c *Context) ask(name string, q Question, value any, send func(announcement
 		q.User = 0
 	}
 	open := asked{Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos}
-	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, 10*time.Minute)
+	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, questions.DefaultWithin)
 	if len(open.Clicks) > 0 {
 		open.ID = key + "/" + c.Key()
 	}
+	a := to(q.Channel, q.Message)
+	if err := a.check(); err != nil {
+		return err
+	}
+	a.Asks, a.Question, open.Sent = key, open.ID, fsm.TimerKey(a.function, a.key)
 	if err := c.After(openQuestions, max(within, time.Millisecond), open, TimerKey(key), inChannel(q.Channel)); err != nil {
 		return err
 	}
-	return send(announcement{Channel: q.Channel, Message: q.Message, Question: open.ID})
+	return c.announce(a)
 }
 
 // askedBy returns the store key that holds the id of a question's message, once that is sent.
 func askedBy(question string) string { return "botnode/asked/" + question }
-
-// askedLife is how long that key lasts. Afterwards a click is matched by its custom_id alone.
-const askedLife = 30 * 24 * time.Hour
 
 // questionKey returns the timer key of the open question to a user in a channel. User 0 is anyone.
 func questionKey(channel, user snowflake.ID) string { return channel.String() + "/" + user.String() }
@@ -180,6 +185,8 @@ func (b *Bot) listenForAnswers(clicks bool) {
 			if !spoken(&e.Message) {
 				return nil
 			}
+			c.awaitShown(fsm.TimerKey(openQuestions, questionKey(e.ChannelID, e.Author.ID)))
+			c.awaitShown(fsm.TimerKey(openQuestions, questionKey(e.ChannelID, 0)))
 			return c.answered(e.ChannelID, e.Author.ID, "", Answer{Message: &e.Message})
 		}, Filter(b.isAsked))
 	}
@@ -238,7 +245,7 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 			continue // it has timed out, and its timer runs the function
 		}
 		open := jsonscan.Get(body, "value")
-		q, err := valueOf[asked](open)
+		q, err := valueOf[asked](c.rt.bot, open)
 		if err != nil {
 			return err
 		}

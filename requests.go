@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/chunks"
 	"github.com/botnode/botnode/internal/restclient"
@@ -20,9 +21,12 @@ import (
 )
 
 // REST returns disgo's client of Discord's REST API over this node's limiter.
-// Its requests belong to this handler's turn: messages get nonces by which
-// Discord recognises a repeat, writes are refused once another node runs the
+// Its requests belong to this handler's turn: writes are refused once another node runs the
 // event, and requests without a context of their own end with the turn's.
+//
+// A request that creates something happens once. A later run of the handler gets Discord's first
+// answer to it, and sends nothing. Requests are matched by their path and their order, unless
+// they have a [Context.RequestKey]. One that isn't a message may act twice if the node dies during it.
 //
 // The first answer to an interaction in a turn succeeds also if Discord says
 // that the interaction is already answered, since an earlier turn may have answered
@@ -31,24 +35,26 @@ import (
 // The client must not be used after the handler has returned.
 func (c *Context) REST() (disgorest.Rest, error) { return c.api.Client() }
 
+// RequestKey returns an option for a call of [Context.REST]. The request is then matched with those of earlier runs by
+// its path and this key, not by its order. Use it where the order may vary: in a loop over a map, in goroutines, or if
+// a later run skips what exists already.
+func (c *Context) RequestKey(key string) disgorest.RequestOpt {
+	return disgorest.WithCtx(rest.WithNonceKey(c, key))
+}
+
 // REST returns disgo's client of Discord's REST API over this node's limiter,
 // for use outside of handlers. Its messages have no nonces, and its requests are
 // neither fenced nor repeated when the node dies.
 func (b *Bot) REST() (disgorest.Rest, error) {
-	rt, n, err := b.running()
+	rt, _, err := b.running()
 	if err != nil {
 		return nil, err
 	}
-	return rt.plainREST(n)
-}
-
-// plainREST returns a client of Discord's API that belongs to no handler.
-func (rt *runtime) plainREST(n *node.Node) (disgorest.Rest, error) {
-	trip, api, err := n.REST(rt.name)
+	trip, api, err := rt.rest()
 	if err != nil {
 		return nil, err
 	}
-	return restclient.New(trip, api), nil
+	return restclient.New(trip, api, b.RESTOptions...), nil
 }
 
 // ErrNoMember is returned by FetchMember for a user who isn't in the guild.

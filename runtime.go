@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/interactions"
 	"github.com/botnode/botnode/internal/jobs"
 	"github.com/botnode/botnode/internal/payload"
+	"github.com/botnode/botnode/internal/refusal"
 	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/internal/seldom"
 	"github.com/botnode/botnode/node"
@@ -34,10 +35,16 @@ type runtime struct {
 	drafts *drafts.Drafts
 	// filters lists the handlers that have a filter, by event.
 	filters map[string][]string
-	// silent throttles the warnings about commands that return without an answer.
+	// silent throttles the warnings about commands that return without an answer, or are outdated.
 	silent seldom.Log[string]
 	// jobs is what the program does outside of handlers.
 	jobs *jobs.Jobs
+	// warnings throttles the warnings about the use of the store, by message.
+	warnings seldom.Log[string]
+	// mentions gives messages the bot's default of whom they ping.
+	mentions *restclient.Mentions
+	// httpClient is that of the bot's RESTOptions, or nil.
+	httpClient *http.Client
 }
 
 var _ shard.Handlers = (*runtime)(nil)
@@ -46,6 +53,8 @@ func newRuntime(b *Bot, name string) *runtime {
 	rt := &runtime{bot: b, name: name, filters: b.filtersByEvent()}
 	rt.drafts = drafts.New(rt.readBot, rt.changed, rt.now)
 	rt.jobs = jobs.New(rt.log)
+	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnHeldBack)
+	rt.httpClient = restclient.Options(b.RESTOptions).HTTPClient()
 	return rt
 }
 
@@ -56,23 +65,36 @@ func (rt *runtime) named(name string) { rt.name = name }
 func (rt *runtime) attach(n *node.Node) {
 	rt.node.Store(n)
 	rt.bot.rt.Store(rt)
+	rt.warnUnusedMiddleware()
 	rt.startJobs(n)
 }
 
 // close ends what the runtime started.
 func (rt *runtime) close() {
 	rt.silent.Close()
+	rt.warnings.Close()
 	rt.jobs.Close()
 }
 
 var errDetached = errors.New("botnode: the node is starting")
 
+// rest returns the transport that every request of the program passes, and the API's address.
 func (rt *runtime) rest() (http.RoundTripper, string, error) {
 	n := rt.node.Load()
 	if n == nil {
 		return nil, "", errDetached
 	}
-	return n.REST(rt.name)
+	trip, api, err := n.REST(rt.name)
+	if err != nil {
+		return nil, "", err
+	}
+	return rt.mentions.Wrap(restclient.Through(rt.httpClient, trip)), api, nil
+}
+
+func (rt *runtime) warnHeldBack() {
+	rt.log().Warn("a message names a role, @everyone or @here, and doesn't ping them; this is logged once",
+		zap.String("code", "mention_held_back"),
+		zap.String("hint", "if the ping is meant, set AllowedMentions of the message, or of the Bot for all messages"))
 }
 
 // readBot shows the bot's state on this node, if there is one.
@@ -80,6 +102,14 @@ func (rt *runtime) readBot(f func(*fsm.Bot)) {
 	if n := rt.node.Load(); n != nil {
 		_, _ = n.Bot(rt.name, func(b *fsm.Bot) { f(b) })
 	}
+}
+
+// wall reads the clock by which events get their age. Tests don't advance it.
+func (rt *runtime) wall() time.Time {
+	if n := rt.node.Load(); n != nil {
+		return n.Wall()
+	}
+	return time.Now()
 }
 
 // now reads the node's wall clock, which tests can advance.
@@ -167,43 +197,87 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	switch {
 	case !ok:
 		return shard.Outcome{Err: fmt.Errorf("%w: %q", shard.ErrNoHandler, d.Handler)}
-	case h.skips(d.Entry, d.Repeat, time.Now()):
+	case h.skips(d.Entry, d.Repeat, rt.wall()):
 		return shard.Outcome{Late: true}
 	case h.filter != nil && !h.filter(d.Entry.Raw):
 		return shard.Outcome{}
 	}
 	var c *Context
+	var attempt *rest.Attempt
+	failed := true
+	defer func() { // also if the handler panics
+		if failed {
+			keepAnswers(attempt)
+		}
+	}()
 	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Turn) shard.Outcome {
-		attempt := rest.NewAttempt(rest.AttemptOptions{
-			Bot: d.Entry.Bot, SID: stream(d.Entry), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
-		})
+		attempt = rt.newAttempt(d, t)
+		t.Committed = attempt.Discard
 		c = &Context{
 			Context: rest.WithAttempt(ctx, attempt), rt: rt, entry: d.Entry, handler: d.Handler,
-			attempt: d.Attempt, repeat: d.Repeat, kv: KV{t},
+			attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
 		}
-		c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request}
+		c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions}
+		c.api.Deferred = func() {
+			if d.Extend != nil {
+				d.Extend(interactions.TokenWindow - c.Age())
+			}
+		}
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})
+	if failed = !done; done && out.Settle == nil {
+		attempt.Discard() // nothing can refuse this outcome
+	}
 	if done {
 		rt.checkAnswered(c)
+	}
+	if c.givesUp(h, &out) {
+		if err := c.giveUp(out.Err); err != nil {
+			return shard.Outcome{Err: err, Postpone: time.Second}
+		}
 	}
 	return out
 }
 
+// newAttempt returns what names the requests of one run of a handler.
+func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Turn) *rest.Attempt {
+	o := rest.AttemptOptions{
+		Bot: d.Entry.Bot, SID: stream(d.Entry), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
+		Waits: d.Waits,
+	}
+	if !rt.bot.ResendRequests {
+		o.Event = d.Entry.Pos
+	}
+	return rest.NewAttempt(o)
+}
+
+// keepAnswers stores what a failed run has got from Discord. It waits a little for requests that are still on their
+// way, since the next run may be on another node.
+func keepAnswers(a *rest.Attempt) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = a.Wait(ctx) // later answers are stored when they come
+	a.Remember()
+}
+
 // run runs a handler once. settled waits until its requests have their answers.
 func (c *Context) run(h *handler, settled func() error) shard.Outcome {
+	c.late = c.overdue()
 	err := h.run(c)
 	if err != nil && c.api.Late() {
 		// A retry would be late too, and would hold up the events behind it.
 		return shard.Outcome{Late: true}
 	}
+	if err == nil {
+		err = c.announceAnswers()
+	}
 	if err == nil { // don't acknowledge while requests are in flight
 		err = settled()
 	}
 	if err != nil {
-		// The error is logged and stored with the entry, so tokens in URLs are removed.
-		return shard.Outcome{Err: rest.Redact(err), Postpone: c.api.Postponed()}
+		return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed()}
 	}
+	c.makeUp(h)
 	return shard.Outcome{}
 }
 
@@ -222,23 +296,25 @@ func (rt *runtime) Command(e *fsm.Entry, handler string) string {
 // checkAnswered warns of a command that returned without an answer. Repeated turns are exempt,
 // since an earlier turn may have answered.
 func (rt *runtime) checkAnswered(c *Context) {
-	if c.command == "" || c.repeat || c.announced || c.api.Answered() {
+	if c.command == "" || c.repeat || len(c.answers) > 0 || c.api.Answered() {
 		return
 	}
+	at := seldom.Now()
 	rt.silent.Add(c.command, func(times int) {
 		rt.log().Warn("a command returned without an answer: Discord tells its user that the bot did not respond",
-			zap.String("code", "interaction_unanswered"), zap.String("command", c.command), zap.Int("times", times))
+			zap.String("code", "interaction_unanswered"), zap.String("command", c.command), zap.Int("times", times), at)
 	})
 }
 
 // lead runs while this node leads the cluster. It registers the program's commands with
-// Discord, and drops the dead letters of expired interactions.
+// Discord, and drops the dead letters of expired interactions and old refusals.
 func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
 	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: func(name string, e *fsm.Entry, now time.Time) bool {
 		h := rt.bot.handlers[name]
 		return h != nil && h.skips(e, false, now)
 	}}
 	rt.jobs.Go(func() { sweeper.Run(ctx) })
+	rt.jobs.Go(func() { refusal.Sweep(ctx, n, rt.name) })
 	keeper := commands.Keeper{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds}
 	if r := rt.bot.router; r != nil {
 		keeper.Defined = r.Defined

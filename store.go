@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin"
@@ -32,7 +30,12 @@ import (
 // There are three ways to count. Add reads nothing and never conflicts. [Update]
 // reads, and on a conflict reruns only its function. A conflict on a key read by
 // Get or Increment reruns the whole handler.
-type KV struct{ turn *drafts.Turn }
+//
+// Keys that begin with "botnode/" are hidden and refused: see [ErrReservedKey].
+type KV struct {
+	turn *drafts.Turn
+	bot  *Bot // says which keys are reserved; nil for botnode's own code
+}
 
 var (
 	// ErrNotFound is returned for a key that is absent.
@@ -46,43 +49,86 @@ var (
 )
 
 // Get returns a key's value, which must not be changed.
-func (kv *KV) Get(key string) ([]byte, error) { return kv.turn.Get(key) }
+func (kv *KV) Get(key string) ([]byte, error) {
+	if err := kv.bot.checkKey(key); err != nil {
+		return nil, err
+	}
+	return kv.turn.Get(key)
+}
 
 // List returns the keys with a prefix and their values, in order of keys, with
 // the handler's own writes. The commit depends on the whole range that was read:
 // if another writer adds, changes or removes a key in it, the handler runs again.
 // The cost grows with the range, here and at the commit on every node.
-func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.turn.List(prefix) }
+func (kv *KV) List(prefix string) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for key, value := range kv.turn.List(prefix) {
+			if !kv.bot.hides(key) && !yield(key, value) {
+				return
+			}
+		}
+	}
+}
 
 // Put writes a key.
-func (kv *KV) Put(key string, value []byte) error { return kv.turn.Put(key, value) }
+func (kv *KV) Put(key string, value []byte) error {
+	if err := kv.bot.checkKey(key); err != nil {
+		return err
+	}
+	return kv.turn.Put(key, value)
+}
 
 // PutFor writes a key that expires after ttl, by this node's clock. The key is
 // removed within a second after that.
 func (kv *KV) PutFor(key string, value []byte, ttl time.Duration) error {
+	if err := kv.bot.checkKey(key); err != nil {
+		return err
+	}
 	return kv.turn.PutFor(key, value, ttl)
 }
 
-// Delete removes a key. A missing key is no error.
-func (kv *KV) Delete(key string) { kv.turn.Delete(key) }
+// Delete removes a key. A missing key is no error. A reserved key stays, and the log says so.
+func (kv *KV) Delete(key string) {
+	if kv.bot.reserved(key) {
+		kv.bot.warnReserved("a handler may not delete a reserved key", key)
+		return
+	}
+	kv.turn.Delete(key)
+}
 
 // Add adds to the decimal number that a key holds, absent meaning 0. It depends
 // on nothing that anybody else does, so that any number of handlers may add to
 // one key at a time. Where the key holds no number the handler fails.
-func (kv *KV) Add(key string, delta int64) error { return kv.turn.Add(key, delta) }
+func (kv *KV) Add(key string, delta int64) error {
+	if err := kv.bot.checkKey(key); err != nil {
+		return err
+	}
+	return kv.turn.Add(key, delta)
+}
 
 // Increment is Add that returns the sum. It reads the key, so the handler
 // runs again if somebody else writes the key meanwhile.
-func (kv *KV) Increment(key string, delta int64) (int64, error) { return kv.turn.Increment(key, delta) }
+func (kv *KV) Increment(key string, delta int64) (int64, error) {
+	if err := kv.bot.checkKey(key); err != nil {
+		return 0, err
+	}
+	return kv.turn.Increment(key, delta)
+}
 
 // PutIfAbsent writes a key unless it exists, and reports whether it wrote it.
 func (kv *KV) PutIfAbsent(key string, value []byte) (bool, error) {
+	if err := kv.bot.checkKey(key); err != nil {
+		return false, err
+	}
 	return kv.turn.PutIfAbsent(key, value)
 }
 
 // CompareAndSwap writes a key if it has the value old; a nil old means that it
 // is absent. It reports whether it did.
 func (kv *KV) CompareAndSwap(key string, old, value []byte) (bool, error) {
+	if err := kv.bot.checkKey(key); err != nil {
+		return false, err
+	}
 	return kv.turn.CompareAndSwap(key, old, value)
 }
 
@@ -96,15 +142,20 @@ type Updater interface {
 // another writer only f runs again, not the handler. So f may run several times,
 // and must depend on nothing but its argument. The committed
 // value may then differ from the one that Update returned. So a handler that
-// tells somebody the value should do so from a later event, or use
-// [KV.Increment].
+// tells somebody the value should use [Context.Announce]: after that, a conflict
+// reruns the whole handler.
 func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
 	var last T
 	err := kv.update(key, drafts.JSON(key, f, &last))
 	return last, err
 }
 
-func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error { return kv.turn.Update(key, f) }
+func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error {
+	if err := kv.bot.checkKey(key); err != nil {
+		return err
+	}
+	return kv.turn.Update(key, f)
+}
 
 // Store is the bot's replicated key-value store for code outside of handlers:
 // each write commits by itself, when its method returns nil. An error means
@@ -135,6 +186,9 @@ func (s *Store) read(f func(*fsm.Bot)) error {
 }
 
 func (s *Store) item(key string) (item fsm.KVItem, err error) {
+	if err := s.bot.checkKey(key); err != nil {
+		return item, err
+	}
 	err = s.read(func(b *fsm.Bot) { item, _ = b.KVGet(key) })
 	return item, err
 }
@@ -156,25 +210,12 @@ func (s *Store) Get(key string) ([]byte, error) {
 	return item.Value, nil
 }
 
-// List returns the keys with a prefix and their values, in order of keys, as
-// they are at one index of the state.
-func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		var keys []string
-		var values [][]byte
-		_ = s.read(func(b *fsm.Bot) {
-			for key, item := range b.KVScan(prefix, "") {
-				if s.live(item) {
-					keys, values = append(keys, key), append(values, item.Value)
-				}
-			}
-		})
-		for i, key := range keys {
-			if !yield(key, values[i]) {
-				return
-			}
-		}
+// change writes a key that the program has named.
+func (s *Store) change(ch fsm.KVChange) error {
+	if err := s.bot.checkKey(ch.Key); err != nil {
+		return err
 	}
+	return s.write(ch, nil)
 }
 
 func (s *Store) write(ch fsm.KVChange, ifVersion *uint64) error {
@@ -214,23 +255,23 @@ func (s *Store) applied(n *node.Node, bot string, version uint64) error {
 
 // Put writes a key.
 func (s *Store) Put(key string, value []byte) error {
-	return s.write(fsm.KVChange{Key: key, Value: value}, nil)
+	return s.change(fsm.KVChange{Key: key, Value: value})
 }
 
 // PutFor writes a key that expires after ttl: see [KV.PutFor].
 func (s *Store) PutFor(key string, value []byte, ttl time.Duration) error {
-	return s.write(fsm.KVChange{Key: key, Value: value, Expires: s.bot.Now().Add(ttl).UnixMilli()}, nil)
+	return s.change(fsm.KVChange{Key: key, Value: value, Expires: s.bot.Now().Add(ttl).UnixMilli()})
 }
 
 // Delete removes a key. A missing key is no error.
-func (s *Store) Delete(key string) error { return s.write(fsm.KVChange{Key: key, Delete: true}, nil) }
+func (s *Store) Delete(key string) error { return s.change(fsm.KVChange{Key: key, Delete: true}) }
 
 // Add adds to the decimal number that a key holds, absent meaning 0.
 func (s *Store) Add(key string, delta int64) error {
 	if delta == 0 {
 		return nil
 	}
-	return s.write(fsm.KVChange{Key: key, Add: delta}, nil)
+	return s.change(fsm.KVChange{Key: key, Add: delta})
 }
 
 // PutIfAbsent writes a key unless it exists, and reports whether it wrote it.
@@ -276,63 +317,4 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 			return context.Cause(s.ctx)
 		}
 	}
-}
-
-// KeyChange is a change of a key that a Watch reports.
-type KeyChange struct {
-	Key     string
-	Value   []byte // nil if the key was deleted
-	Deleted bool
-}
-
-// Watch reports the keys with a prefix as they are, and then every key that has
-// changed, until ctx ends or the loop is left. It reports states, not writes:
-// of several writes in quick succession it may show only the last. It costs a
-// walk through the prefix after each entry of the log that changed the store.
-func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
-	return func(yield func(KeyChange) bool) {
-		_, n, err := s.bot.running()
-		if err != nil {
-			return
-		}
-		known, rev := map[string]uint64{}, uint64(0)
-		for {
-			wake := n.Changed()
-			changes, now := s.changes(prefix, known, rev)
-			rev = now
-			for _, ch := range changes {
-				if !yield(ch) {
-					return
-				}
-			}
-			select {
-			case <-wake:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}
-}
-
-// changes returns what has changed since the store was at a revision, and brings
-// known up to date.
-func (s *Store) changes(prefix string, known map[string]uint64, rev uint64) (out []KeyChange, now uint64) {
-	_ = s.read(func(b *fsm.Bot) {
-		if now = b.KVRev(); now == rev {
-			return
-		}
-		gone := maps.Clone(known)
-		for key, item := range b.KVScan(prefix, "") {
-			delete(gone, key)
-			if known[key] != item.Version {
-				known[key] = item.Version
-				out = append(out, KeyChange{Key: key, Value: item.Value})
-			}
-		}
-		for _, key := range slices.Sorted(maps.Keys(gone)) {
-			delete(known, key)
-			out = append(out, KeyChange{Key: key, Deleted: true})
-		}
-	})
-	return out, now
 }

@@ -65,8 +65,8 @@ type Start struct {
 	From string
 	// Shard and Shards are the shard's number and how many there are.
 	Shard, Shards int
-	// Gap is how long the shard was without events, from this node's point of
-	// view; Replayed is how many events Discord sent again.
+	// Gap is how long the shard was without events: after a failover, since its
+	// previous owner failed. Replayed is how many events Discord sent again.
 	Gap      time.Duration
 	Replayed int
 }
@@ -128,6 +128,10 @@ func (rt *runtime) underLock(ctx context.Context, n *node.Node, name string, f f
 
 // startJobs starts what runs on one node at a time.
 func (rt *runtime) startJobs(n *node.Node) {
+	rt.jobs.Repeat("timers", func(ctx context.Context) error {
+		rt.watchTimers(ctx, n)
+		return nil
+	})
 	for _, job := range rt.bot.leaders {
 		rt.jobs.Repeat(job.name, func(ctx context.Context) error {
 			return rt.underLock(ctx, n, "leader/"+job.name, func(t *Task) error {

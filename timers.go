@@ -11,14 +11,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/disgoorg/snowflake/v2"
-	"github.com/robfig/cron/v3"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
-	"github.com/botnode/botnode/shard/protocol"
 )
 
 // OnTimer registers a function that runs later, at a time that a handler sets with
@@ -28,6 +26,10 @@ import (
 //
 // Its Context has the guild and the channel of the event at which the timer was set, so that
 // Reply answers there. [Context.Scheduled] is its time.
+//
+// A later version of the program may add fields to T, or remove some. A value whose field seems
+// renamed, or has another type, isn't run with zeros: it becomes a dead letter, and the status
+// says so from the start of that version (timers_unreadable).
 func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
 	if strings.Contains(name, "/") {
 		panic(fmt.Errorf("botnode: the name of the timer function %q has a slash", name))
@@ -36,18 +38,24 @@ func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opti
 		panic(fmt.Errorf("botnode: timer function %q is nil", name))
 	}
 	b.register(name, fsm.EventTimer, func(c *Context) error {
-		v, err := valueOf[T](jsonscan.Get(c.entry.Raw, "value"))
+		v, err := valueOf[T](b, jsonscan.Get(c.entry.Raw, "value"))
 		if err != nil {
 			return fmt.Errorf("timer %q: %w", name, err)
 		}
 		return f(c, v)
 	}, opts)
+	if !strings.HasPrefix(name, "botnode.") { // botnode's own functions read all that it has ever stored
+		b.handlers[name].reads = func(value []byte) error {
+			_, err := decodeStored[T](b, value)
+			return err
+		}
+	}
 }
 
 // valueOf decodes the stored argument of a function.
-func valueOf[T any](raw []byte) (v T, err error) {
-	if json.Unmarshal(raw, &v) != nil { // the decoder's error would quote the value
-		return v, fmt.Errorf("%w: what was stored for it is no %T", shard.ErrUnreadable, v)
+func valueOf[T any](b *Bot, raw []byte) (v T, err error) {
+	if v, err = decodeStored[T](b, raw); err != nil {
+		return v, fmt.Errorf("%w: what was stored for %w", shard.ErrUnreadable, err)
 	}
 	return v, nil
 }
@@ -59,6 +67,7 @@ type timerSetting struct {
 	key     string
 	guild   discord.Snowflake
 	channel discord.Snowflake
+	urgent  bool // a person waits for its function
 }
 
 // TimerKey names a timer. A new timer of the same function and key replaces it.
@@ -87,11 +96,21 @@ func (c *Context) After(function string, d time.Duration, value any, opts ...Tim
 func (c *Context) At(function string, t time.Time, value any, opts ...TimerOption) error {
 	c.timers++
 	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), guild: c.Guild(), channel: c.channel()}
+	s.urgent = c.passesUrgency(function) && !t.After(c.Now())
 	ch, err := c.rt.bot.timer(function, t, value, s, opts)
 	if err != nil {
 		return err
 	}
 	return c.kv.turn.Change(ch)
+}
+
+// maxUrgentTimers is how many timers of one run may be urgent. More are a crowd of their own.
+const maxUrgentTimers = 16
+
+// passesUrgency reports whether a person waits for a timer that the handler sets to fire at once. A timer passes
+// that on only to its announcements, or a chain of timers would stay urgent forever.
+func (c *Context) passesUrgency(function string) bool {
+	return c.urgent && c.timers <= maxUrgentTimers && (c.entry.Type != fsm.EventTimer || function == announcer)
 }
 
 // CancelTimer cancels a timer. After true its function won't run, or, if it is running, its
@@ -112,13 +131,16 @@ func (c *Context) CancelTimer(function, key string) (bool, error) {
 // Now is [Bot.Now]. Use it to compute the times of timers.
 func (c *Context) Now() time.Time { return c.rt.now() }
 
-// Late returns how overdue a timer or a schedule was when it fired. That can be long if the
-// cluster was down.
-func (c *Context) Late() time.Duration {
+// Late returns how overdue a timer or a schedule was when this attempt began. That can be long
+// if the cluster was down, or earlier attempts have failed.
+func (c *Context) Late() time.Duration { return c.late }
+
+// overdue returns how long ago a timer or a schedule was due; 0 for other events.
+func (c *Context) overdue() time.Duration {
 	if c.Scheduled().IsZero() {
 		return 0
 	}
-	return max(0, time.UnixMilli(c.entry.At).Sub(c.Scheduled()))
+	return max(0, c.Now().Sub(c.Scheduled()))
 }
 
 // channel returns the channel of the event, 0 for none.
@@ -145,7 +167,7 @@ func (s *Store) CancelTimer(function, key string) error {
 	if err := s.bot.checkTimer(function); err != nil {
 		return err
 	}
-	return s.Delete(fsm.TimerKey(function, key))
+	return s.write(fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}, nil)
 }
 
 // Timer is a pending timer.
@@ -186,14 +208,20 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 	body := struct {
 		Guild   discord.Snowflake `json:"guild_id,omitempty"`
 		Channel discord.Snowflake `json:"channel_id,omitempty"`
+		Urgent  bool              `json:"urgent,omitempty"`
 		Value   any               `json:"value"`
-	}{s.guild, s.channel, value}
+	}{s.guild, s.channel, s.urgent, value}
 	ch = fsm.KVChange{Key: fsm.TimerKey(function, s.key), Expires: t.UnixMilli()}
 	if !t.After(b.Now()) {
 		ch.Expires = -ch.Expires // it needn't wait for a leader to look at its clock
 	}
 	if ch.Value, err = json.Marshal(body); err != nil {
 		return ch, fmt.Errorf("botnode: timer %q: its value doesn't go into JSON: %w", function, err)
+	}
+	if reads := b.handlers[function].reads; reads != nil {
+		if err := reads(jsonscan.Get(ch.Value, "value")); err != nil {
+			return ch, fmt.Errorf("botnode: timer %q: its function couldn't read the value: %w", function, err)
+		}
 	}
 	return ch, nil
 }
@@ -224,59 +252,4 @@ func (b *Bot) timerFunctions() (names []string) {
 		}
 	}
 	return names
-}
-
-// Every runs f at each multiple of d since the Unix epoch, once in the whole
-// cluster. Each run is an entry of the journal, like an event,
-// with an acknowledgement, retries and a store that commits with it. It runs on
-// the node that owns the bot's first shard. What was missed while the cluster
-// was down is run once, not once for each time. The name identifies the schedule
-// and its handler. d is at least a second.
-func (b *Bot) Every(name string, d time.Duration, f func(*Context) error, opts ...Option) {
-	if d < time.Second {
-		panic(fmt.Errorf("botnode: schedule %q: the shortest interval is a second", name))
-	}
-	b.schedule(name, func(after, until time.Time) (time.Time, bool) {
-		at := time.UnixMilli(until.UnixMilli() - until.UnixMilli()%d.Milliseconds())
-		return at, at.After(after)
-	}, f, opts)
-}
-
-// Cron is Every for times that a cron expression of five fields gives, in UTC,
-// or in the zone that it names: "CRON_TZ=Europe/Berlin 0 8 * * mon". It panics
-// if the expression is invalid.
-func (b *Bot) Cron(name, spec string, f func(*Context) error, opts ...Option) {
-	s, err := cron.ParseStandard(spec)
-	if err != nil {
-		panic(fmt.Errorf("botnode: schedule %q: %w", name, err))
-	}
-	b.schedule(name, func(after, until time.Time) (last time.Time, found bool) {
-		return latest(s, after.UTC(), until.UTC())
-	}, f, opts)
-}
-
-// latest returns a schedule's last time in (after, until]. It searches the recent past
-// first, since a walk through a long interval is slow.
-func latest(s cron.Schedule, after, until time.Time) (last time.Time, found bool) {
-	for _, back := range []time.Duration{time.Hour, 24 * time.Hour, 31 * 24 * time.Hour, until.Sub(after)} {
-		from := until.Add(-back)
-		if from.Before(after) {
-			from = after
-		}
-		for at := s.Next(from); !at.IsZero() && !at.After(until); at = s.Next(at) {
-			last, found = at, true
-		}
-		if found || from.Equal(after) {
-			break
-		}
-	}
-	return last, found
-}
-
-func (b *Bot) schedule(name string, due func(after, until time.Time) (time.Time, bool), f HandlerFunc, opts []Option) {
-	if f == nil {
-		panic(errors.New("botnode: a schedule needs a function"))
-	}
-	b.register(name, fsm.EventTick, f, opts)
-	b.schedules = append(b.schedules, protocol.Schedule{Name: name, Due: due})
 }

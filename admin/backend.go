@@ -16,4 +16,7 @@ type Backend struct {
 	Secrets  Secrets
 	Tokens   BotTokens
 	Backups  Backups
+	Upgrades Upgrades
+	Bots     Bots
+	Origins  Origins
 }

@@ -1,26 +1,26 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/botnode/botnode/internal/textfile"
 )
 
 // body decodes a JSON object into the struct that v points to; an empty body leaves it unchanged. Unknown
 // fields are rejected: a misspelled field would silently get its default, which may be more permissive.
 func (q *request) body(v any) error {
-	b, err := io.ReadAll(q.Body)
+	b, err := io.ReadAll(textfile.Reader(q.Body))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
 	if len(b) == 0 {
 		return nil
-	}
-	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("%w: the body is not the JSON that is expected: %w", ErrBadRequest, err)
 	}
 	var given map[string]json.RawMessage
 	if err := json.Unmarshal(b, &given); err != nil {
@@ -30,6 +30,24 @@ func (q *request) body(v any) error {
 	for name := range given {
 		if !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
 			return unknownField(name, known)
+		}
+	}
+	in := json.NewDecoder(bytes.NewReader(b))
+	in.DisallowUnknownFields() // of nested objects
+	if err := in.Decode(v); err != nil {
+		return fmt.Errorf("%w: the body is not the JSON that is expected: %w", ErrBadRequest, err)
+	}
+	return nil
+}
+
+// onlyParameters rejects a query with other parameters than these and those of every route. A write
+// that ignored ?ttl= or ?if_version= would do something else than was asked.
+func (q *request) onlyParameters(names ...string) error {
+	names = append(names, "bot", "consistency")
+	for name := range q.URL.Query() {
+		if !slices.Contains(names, name) {
+			return WithHint(fmt.Errorf("%w: the route has no parameter %q", ErrBadRequest, name),
+				"its parameters are "+strings.Join(names, ", "))
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 // BotToken says whether the cluster has a bot's Discord token. Nothing shows the
@@ -35,8 +37,18 @@ type botTokenRequest struct {
 // botTokenRoutes deal with the bots' Discord tokens.
 type botTokenRoutes struct{ BotTokens }
 
+// botOrRemoved is like bot, but the request may name a removed bot: that needs its token before it comes back.
+func (q *request) botOrRemoved() (string, error) {
+	name, removed := q.URL.Query().Get("bot"), false
+	q.state.View(func(s *fsm.State) { removed = s.Removed(name) })
+	if removed {
+		return name, nil
+	}
+	return q.bot()
+}
+
 func (r botTokenRoutes) get(q *request) error {
-	bot, err := q.bot()
+	bot, err := q.botOrRemoved()
 	if err != nil {
 		return err
 	}
@@ -44,7 +56,7 @@ func (r botTokenRoutes) get(q *request) error {
 }
 
 func (r botTokenRoutes) set(q *request) error {
-	bot, err := q.bot()
+	bot, err := q.botOrRemoved()
 	if err != nil {
 		return err
 	}
@@ -58,7 +70,7 @@ func (r botTokenRoutes) set(q *request) error {
 }
 
 func (r botTokenRoutes) drop(q *request) error {
-	bot, err := q.bot()
+	bot, err := q.botOrRemoved()
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
@@ -53,29 +53,51 @@ func (q *request) object(what string, get func(*cache.Cache) ([]byte, bool)) err
 	return nil
 }
 
+// guildList is one of a guild's lists.
+type guildList struct {
+	q     *request
+	bot   string
+	kind  cache.Kind
+	guild discord.Snowflake
+}
+
 // page is one part of a guild's list.
 type page struct {
 	objects [][]byte
-	next    discord.Snowflake // start of the next page, if more is set
-	more    bool
-	guild   bool // the guild is cached
+	next    discord.Snowflake // start of the next page, 0 after the last
+	guild   bool              // the guild is cached
 }
 
-// readPage reads up to limit objects.
-func (q *request) readPage(bot string, kind cache.Kind, guild, from discord.Snowflake, limit int) (page, error) {
+// read reads up to limit objects with ids from from on, and below end unless that is 0.
+func (l guildList) read(from, end discord.Snowflake, limit int) (page, error) {
 	var p page
-	err := q.viewBot(bot, func(b *fsm.Bot) {
+	err := l.q.viewBot(l.bot, func(b *fsm.Bot) {
 		c := b.Cache()
-		_, p.guild = c.Guild(guild)
-		for id, raw := range c.GuildList(kind, guild, from) {
+		_, p.guild = c.Guild(l.guild)
+		for id, raw := range c.GuildList(l.kind, l.guild, from) {
+			if end != 0 && id >= end {
+				return
+			}
 			if len(p.objects) == limit {
-				p.next, p.more = id, true
+				p.next = id
 				return
 			}
 			p.objects = append(p.objects, raw)
 		}
 	})
 	return p, err
+}
+
+// skip returns the id that follows n objects from from on, or 0 if the list ends before.
+func (l guildList) skip(from discord.Snowflake, n int) (discord.Snowflake, error) {
+	for n > 0 && from != 0 {
+		p, err := l.read(from, 0, min(n, l.q.page))
+		if err != nil {
+			return 0, err
+		}
+		from, n = p.next, n-len(p.objects)
+	}
+	return from, nil
 }
 
 func getGuildList(q *request) error {
@@ -100,39 +122,45 @@ func getGuildList(q *request) error {
 	if err != nil {
 		return err
 	}
-	if limit == 0 {
-		limit = math.MaxInt
-	}
-	return q.list(bot, kind, guild, discord.Snowflake(cursor), int(min(limit, math.MaxInt)))
+	return guildList{q, bot, kind, guild}.write(discord.Snowflake(cursor), int(min(limit, math.MaxInt)))
 }
 
-// list responds with an array of up to limit objects. The header Botnode-Cursor has the start of
-// the next page; it is set only if limit fits in one read.
-func (q *request) list(bot string, kind cache.Kind, guild, from discord.Snowflake, limit int) error {
-	p, err := q.readPage(bot, kind, guild, from, min(limit, q.page))
+// write responds with an array of limit objects, or of all for 0. The header Botnode-Cursor has the
+// start of the next page.
+//
+// The header goes out first, so the end of a page that takes several reads is looked up in advance,
+// rather than the page held in memory. Objects that are added meanwhile make that page longer.
+func (l guildList) write(from discord.Snowflake, limit int) error {
+	p, err := l.read(from, 0, min(cmp.Or(limit, l.q.page), l.q.page))
 	if err != nil {
 		return err
 	}
 	if !p.guild && len(p.objects) == 0 {
-		return WithHint(fmt.Errorf("%w: guild %s is not cached", ErrNotFound, guild), "`botnode cache stats` shows what is cached")
+		return WithHint(fmt.Errorf("%w: guild %s is not cached", ErrNotFound, l.guild),
+			"`botnode cache stats` shows what is cached")
 	}
-	if p.more && limit <= q.page {
-		q.w.Header().Set(cursorHeader, strconv.FormatUint(uint64(p.next), 10))
+	var end discord.Snowflake
+	if limit > 0 {
+		if end, err = l.skip(p.next, limit-len(p.objects)); err != nil {
+			return err
+		}
 	}
-	q.w.Header().Set("Content-Type", "application/json")
-	q.begun = true
-	out := &arrayWriter{q: q}
+	if end != 0 {
+		l.q.w.Header().Set(cursorHeader, end.String())
+	}
+	l.q.w.Header().Set("Content-Type", "application/json")
+	l.q.begun = true
+	out := &arrayWriter{q: l.q}
 	for {
 		for _, raw := range p.objects {
 			if err := out.object(raw); err != nil {
 				return err
 			}
 		}
-		limit -= len(p.objects)
-		if !p.more || limit == 0 {
+		if p.next == 0 || p.next == end {
 			return out.end()
 		}
-		if p, err = q.readPage(bot, kind, guild, p.next, min(limit, q.page)); err != nil {
+		if p, err = l.read(p.next, end, l.q.page); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -119,6 +120,9 @@ type EventsQuery struct {
 	Follow bool   // keep waiting for new events at the end
 }
 
+// ErrStreamBroke means that the node accepted a request for events, and the connection failed later.
+var ErrStreamBroke = errors.New("the stream of events broke off")
+
 // StreamEvents calls event for each event, and gap where some are missing, until the stream or ctx
 // ends or a callback returns an error. It returns the position to resume from.
 func (c *Client) StreamEvents(ctx context.Context, q EventsQuery, event func(Event) error, gap func(Gap) error) (uint64, error) {
@@ -143,16 +147,20 @@ func (c *Client) StreamEvents(ctx context.Context, q EventsQuery, event func(Eve
 	s := sseReader{next: q.From, event: event, gap: gap}
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxAnswer)
+	lines.Split(wholeLines)
 	for lines.Scan() {
 		if err := s.line(lines.Text()); err != nil {
 			return s.next, err
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return s.next, c.failed(r, err)
+		return s.next, fmt.Errorf("%w: %w", ErrStreamBroke, c.failed(r, err))
 	}
 	return s.next, nil
 }
+
+// wholeLines is bufio.ScanLines without the incomplete line at the end of a broken stream.
+func wholeLines(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) }
 
 // sseReader reads a stream of server-sent events line by line.
 type sseReader struct {

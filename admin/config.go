@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,6 +82,9 @@ func (q *request) mayConfigure(bot string, config []byte) error {
 func (q *request) configure(ctx context.Context, bot string, rev uint64, config json.RawMessage) (uint64, error) {
 	c, err := fsm.ParseConfig(config)
 	if err == nil {
+		err = checkPresenceFields(c.Presence)
+	}
+	if err == nil {
 		err = CheckConfig(&c)
 	}
 	if err == nil {
@@ -122,6 +126,20 @@ func CheckConfig(c *fsm.Config) error {
 	}
 	if _, err := fsm.ParsePlacement(c.Placement); err != nil {
 		return fmt.Errorf("placement: %w", err)
+	}
+	return nil
+}
+
+// checkPresenceFields rejects the fields of a presence that discord.CompletePresence would drop.
+func checkPresenceFields(presence []byte) error {
+	if len(presence) == 0 {
+		return nil
+	}
+	var known struct{ Since, Activities, Status, AFK json.RawMessage }
+	in := json.NewDecoder(bytes.NewReader(presence))
+	in.DisallowUnknownFields()
+	if err := in.Decode(&known); err != nil {
+		return fmt.Errorf("the presence has status, activities, since and afk: %w", err)
 	}
 	return nil
 }

@@ -24,12 +24,19 @@ type DeadLetter struct {
 	Attempts int      `json:"attempts"`
 	Error    string   `json:"error"`
 	AtMS     int64    `json:"at_ms"`
+	// Refused means that a guild or a user has caused it. It is dropped after a while.
+	Refused bool `json:"refused,omitempty"`
 }
 
 // listDeadLetters lists dead letters starting at the position ?from=; ?handler= filters by the
-// handler that gave up. The header Botnode-Cursor has the ?from= of the next page.
+// handler that gave up. The header Botnode-Cursor has the ?from= of the next page, which may be
+// given as ?cursor=, as with the other lists.
 func listDeadLetters(q *request) error {
-	from, err := q.number("from")
+	start := "from"
+	if q.URL.Query().Get("cursor") != "" {
+		start = "cursor"
+	}
+	from, err := q.number(start)
 	if err != nil {
 		return err
 	}
@@ -70,6 +77,7 @@ func (q *request) readDeadLetters(from uint64, show func(DeadLetter) bool) (next
 			enough = !show(DeadLetter{
 				Pos: d.Entry.Pos, Bot: b.Name, Shard: int(d.Entry.Shard.Index), Type: d.Entry.Type,
 				Handlers: d.Entry.Handlers, Attempts: int(d.Entry.Attempts), Error: d.Err, AtMS: d.Entry.At,
+				Refused: d.Refused(),
 			})
 		}
 	})

@@ -96,3 +96,16 @@ func TestDeadLettersOfAnOlderNode(t *testing.T) {
 		t.Errorf("%+v, %v", all, err)
 	}
 }
+
+// TestDeadLettersTakeTheirCursor: like the other lists, so that one loop reads them all.
+func TestDeadLettersTakeTheirCursor(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	bury(t, f, 2)
+	list := serve(t, ServerOptions{Backend: f.backend()}) + "/v1/dead-letters?limit=1"
+	cursor := ask(t, "GET", list, "").header.Get(cursorHeader)
+	got := ask(t, "GET", list+"&cursor="+cursor, "")
+	if !strings.HasPrefix(got.body, `[{"pos":`+cursor+",") || got.header.Get(cursorHeader) != "" {
+		t.Errorf("the page at %s: %+v", cursor, got)
+	}
+}

@@ -44,6 +44,7 @@ type fake struct {
 func (f *fake) backend() Backend {
 	return Backend{
 		Replica: f.r, Reporter: f, Member: f, Nodes: f, Placer: f, Sessions: f, Accounts: f, Secrets: f, Tokens: f, Backups: f,
+		Upgrades: f, Bots: f, Origins: f,
 	}
 }
 
@@ -240,6 +241,14 @@ func (f *fake) BotToken(bot string) BotToken {
 func (f *fake) SetBotToken(_ context.Context, bot, token string) error {
 	return f.called("bot token of %s: %s", bot, token)
 }
+func (f *fake) Finalize(context.Context) (Finalized, error) { return Finalized{}, f.called("finalize") }
+
+func (f *fake) FindOrigin(_ context.Context, o Origin) string { return strings.Join(o.Addrs, ",") }
+
+func (f *fake) AddBot(_ context.Context, bot string) error { return f.called("add bot %s", bot) }
+
+func (f *fake) RemoveBot(_ context.Context, bot string) error { return f.called("remove bot %s", bot) }
+
 func (f *fake) DropBotToken(_ context.Context, bot string) error {
 	return f.called("drop token of %s", bot)
 }

@@ -104,6 +104,9 @@ func getKV(q *request) error {
 
 // putKV stores the body unchanged as the value. With ?expires_ms= the key expires at that time.
 func putKV(q *request) error {
+	if err := q.onlyParameters("expires_ms"); err != nil {
+		return err
+	}
 	expires, err := q.number("expires_ms")
 	if err != nil {
 		return err
@@ -115,7 +118,12 @@ func putKV(q *request) error {
 	return q.writeKV(fsm.KVChange{Value: value, Expires: int64(min(expires, 1<<62))})
 }
 
-func deleteKV(q *request) error { return q.writeKV(fsm.KVChange{Delete: true}) }
+func deleteKV(q *request) error {
+	if err := q.onlyParameters(); err != nil {
+		return err
+	}
+	return q.writeKV(fsm.KVChange{Delete: true})
+}
 
 // writeKV applies a change to the key that the request names.
 func (q *request) writeKV(change fsm.KVChange) error {

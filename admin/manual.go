@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/textfile"
 )
 
 // Resume holds what is needed to resume the session of a disconnected shard, in the same cluster or
@@ -313,7 +314,8 @@ func (r sessionRoutes) importState(q *request) error {
 // readState parses the output of exportState and checks that each guild belongs to the shard.
 func readState(r io.Reader, index, of int) ([]fsm.Imported, error) {
 	var evs []fsm.Imported
-	lines := json.NewDecoder(bufio.NewReader(r))
+	lines := json.NewDecoder(bufio.NewReader(textfile.Reader(r)))
+	lines.DisallowUnknownFields()
 	for n := 1; ; n++ {
 		var l StateLine
 		err := lines.Decode(&l)

@@ -45,7 +45,7 @@ type Meter struct {
 // election, an append for the disk.
 var (
 	handlerBuckets  = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
-	takeoverBuckets = []float64{.01, .02, .04, .06, .08, .1, .15, .25, .5, 1, 2.5, 5, 15, 60}
+	takeoverBuckets = []float64{.01, .02, .04, .06, .08, .1, .15, .25, .5, 1, 2.5, 5, 15, 60, 300, 3600}
 	logBuckets      = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5}
 	snapshotBuckets = []float64{.01, .05, .1, .5, 1, 2.5, 5, 10, 30, 60}
 )
@@ -53,7 +53,8 @@ var (
 // NewMeter makes a meter.
 func NewMeter() *Meter {
 	m := new(Meter)
-	m.handlers = m.histograms("handler_seconds", "Time of a handler's turns, by result: ok, failed, panicked, timed_out, cancelled, postponed, late.",
+	m.handlers = m.histograms("handler_seconds",
+		"Time of a handler's turns, by result: ok, failed, panicked, timed_out, cancelled, postponed, late, refused.",
 		handlerBuckets, "bot", "handler", "result")
 	m.commands = m.counters("commands_total", "Turns of a command, component, modal or autocompletion, by the path or pattern that it is registered under, and by result as above.",
 		"bot", "command", "result")
@@ -64,7 +65,8 @@ func NewMeter() *Meter {
 		"What happened to gateway connections of this node: connected, identify, resume, reconnect (op 7), invalid (op 9), unreachable.", "bot", "what")
 	m.closes = m.counters("gateway_closes_total", "Gateway connections that this node did not end itself, by Discord's close code; none if it sent none.", "bot", "code")
 	m.takeovers = m.histograms("takeover_seconds",
-		"Time from the grant of a shard to this node to its first event or RESUMED; the death before it is not in it.", takeoverBuckets, "bot", "why")
+		"Silence of a shard that came to this node: from the failure of its owner, or the planned move, "+
+			"to the first event.", takeoverBuckets, "bot", "why")
 	m.replayed = m.counters("takeover_replayed_events_total", "Events that Discord sent again to this node before RESUMED.", "bot", "why")
 	m.appends = m.histograms("log_append_seconds", "Time of durable appends to the log.", logBuckets).WithLabelValues()
 	m.logEntries = m.counters("log_entries_total", "Entries appended to the log.").WithLabelValues()
@@ -138,6 +140,15 @@ func (m *Meter) Register(reg prometheus.Registerer) error {
 		errs = append(errs, reg.Register(c))
 	}
 	return errors.Join(errs...)
+}
+
+// ForgetBot drops the series of a bot.
+func (m *Meter) ForgetBot(bot string) {
+	for _, c := range m.all {
+		if series, ok := c.(interface{ DeletePartialMatch(prometheus.Labels) int }); ok {
+			series.DeletePartialMatch(prometheus.Labels{"bot": bot})
+		}
+	}
 }
 
 // HandlerEnded implements the node's Metrics, as do the methods that follow.

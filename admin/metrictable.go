@@ -59,15 +59,20 @@ var ofBot = []string{"bot"}
 
 var botMetrics = []metric[*Bot]{
 	{"guilds", "Guilds of the bot.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Guilds)) }},
-	{"shards", "Shards of the bot by state: unassigned, connecting, resuming, ready, moving, manual, refused.", gauge, []string{"bot", "state"}, func(b *Bot, out sample) {
-		for _, state := range []string{"unassigned", "connecting", "resuming", "ready", "moving", "manual", "refused"} {
-			out(float64(b.ShardsByState[state]), state)
-		}
-	}},
+	{"shards", "Shards of the bot by state: unassigned, connecting, resuming, ready, moving, manual, refused, stalled.",
+		gauge, []string{"bot", "state"}, func(b *Bot, out sample) {
+			for _, state := range []string{"unassigned", "connecting", "resuming", "ready", "moving", "manual",
+				"refused", "stalled"} {
+				out(float64(b.ShardsByState[state]), state)
+			}
+		}},
 	{"unacked_events", "Events that handlers have not finished.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Unacked)) }},
 	{"unacked_bytes", "Size of the events that handlers have not finished.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.UnackedBytes)) }},
 	{"oldest_unacked_seconds", "Age of the oldest event that handlers have not finished.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.OldestMS) / 1000) }},
 	{"dead_letters", "Events that were given up and wait for an operator.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.DeadLetters)) }},
+	{"refused_events",
+		"Events that were given up because a guild or a user refuses the bot, and can still be retried.", gauge, ofBot,
+		func(b *Bot, out sample) { out(float64(b.Refused)) }},
 	{"timers", "Timers that haven't fired.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Timers.Waiting)) }},
 	{"backlog_bytes", "Memory that unfinished events and dead letters take on each node.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Backlog.Bytes)) }},
 	{"backlog_limit_bytes", "The backlog at which nothing more is read from Discord; 0 for no limit.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Backlog.Bound)) }},
@@ -93,7 +98,8 @@ var shardMetrics = []metric[*Shard]{
 	{"shard_ready", "1 for each shard of this node that is ready, else 0.", gauge, ofShard, func(s *Shard, out sample) { out(truth(s.State == "ready")) }},
 	{"shard_latency_seconds", "Heartbeat round trip of each shard of this node.", gauge, ofShard, func(s *Shard, out sample) { out(s.LatencyMS / 1000) }},
 	{"shard_missing_kinds", "Kinds of events that each shard of this node doesn't get though others do.", gauge, ofShard, func(s *Shard, out sample) { out(float64(len(s.Lacks))) }},
-	{"shard_takeover_gap_seconds", "Time from the grant of each shard of this node to its first event or RESUMED; the death before it is not in it.",
+	{"shard_takeover_gap_seconds",
+		"Silence of each shard of this node when it came here, as in botnode_takeover_seconds.",
 		gauge, []string{"bot", "shard", "kind"}, func(s *Shard, out sample) {
 			if s.LastTakeover != nil {
 				out(s.LastTakeover.GapMS/1000, s.LastTakeover.Kind)

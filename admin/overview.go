@@ -52,6 +52,7 @@ const (
 	HappenedPlaced   = "placed"   // shards without an owner got one
 	HappenedTakeover = "takeover" // shards of a dead node got another owner
 	HappenedMove     = "moved"    // shards moved as planned
+	HappenedDown     = "down"     // no node had a leader, from SinceMS to AtMS
 	HappenedGap      = "gap"      // Discord may have withheld events; Code says why
 	HappenedWarning  = "warning"  // a line of a node's log, with its code
 )
@@ -65,10 +66,11 @@ type Happening struct {
 	From string `json:"from,omitempty"` // the shards' previous owner
 	Bot  string `json:"bot,omitempty"`
 	// Shards are the shards that changed owner within a few seconds of each other. SilenceMS is the
-	// longest time that any of them was silent.
+	// longest Takeover.GapMS among them, or how long the cluster was down.
 	Shards    []int   `json:"shards,omitempty"`
 	SilenceMS float64 `json:"silence_ms,omitempty"`
-	Version   string  `json:"version,omitempty"` // version of the program that started
+	SinceMS   int64   `json:"since_ms,omitempty"` // when the cluster went down
+	Version   string  `json:"version,omitempty"`  // version of the program that started
 	Code      string  `json:"code,omitempty"`
 	Message   string  `json:"message,omitempty"`
 	Handler   string  `json:"handler,omitempty"` // handler or command

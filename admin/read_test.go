@@ -120,6 +120,13 @@ func TestLongListsAreReadInSteps(t *testing.T) {
 		if err := json.Unmarshal([]byte(got.body), &list); err != nil || len(list) != want {
 			t.Errorf("%q: %d channels, %v, want %d", query, len(list), err, want)
 		}
+		cursor := ""
+		if want < 25 {
+			cursor = fmt.Sprintf("1000000000000001%02d", want)
+		}
+		if next := got.header.Get("Botnode-Cursor"); next != cursor {
+			t.Errorf("%q: the cursor is %q, want %q", query, next, cursor)
+		}
 		for i := 1; i < len(list); i++ {
 			if list[i].ID <= list[i-1].ID {
 				t.Errorf("%q: %s after %s", query, list[i].ID, list[i-1].ID)

@@ -25,6 +25,8 @@ type Reshard struct {
 	Left   int `json:"left"`
 	// RestMS estimates how long the remaining shards take, in milliseconds.
 	RestMS int64 `json:"rest_ms"`
+	// VoiceCalls is how many voice calls of the bot end by it. It is 0 once the bot is resharding.
+	VoiceCalls int `json:"voice_calls,omitempty"`
 }
 
 func (r sessionRoutes) reshard(q *request) error {

@@ -16,6 +16,10 @@ type RestoreOptions struct {
 	ClusterID string
 	// KeepSessions makes the shards resume the sessions in the backup.
 	KeepSessions bool
+	// Hold says whether the restored bots are held until ReleaseBots. If it is nil, they are held when
+	// the backup is of another Discord address or another bot, or the node has --hold-bots. A cluster
+	// that is held stays so.
+	Hold *bool
 }
 
 // RestoreResult is the answer to POST /v1/restore.
@@ -26,6 +30,10 @@ type RestoreResult struct {
 	BackupIndex  uint64    `json:"backup_index"`
 	Created      time.Time `json:"created"` // when the backup was made
 	SessionsKept bool      `json:"sessions_kept"`
+	// Held says why the bots are held; "" if they run.
+	Held string `json:"held,omitempty"`
+	// OriginAddr is where FromCluster still answers; "" if it doesn't, or if it is this cluster.
+	OriginAddr string `json:"origin_addr,omitempty"`
 }
 
 // Backups writes and restores backups of the cluster's state.
@@ -47,17 +55,31 @@ func (b pacedBody) Read(p []byte) (int, error) {
 	return b.q.whole.Read(p)
 }
 
+// truth reads a parameter that is true or false; nil if it isn't given.
+func (q *request) truth(name string) (*bool, error) {
+	text := q.URL.Query().Get(name)
+	if text == "" {
+		return nil, nil
+	}
+	yes, err := strconv.ParseBool(text)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s=%s is neither true nor false", ErrBadRequest, name, text)
+	}
+	return &yes, nil
+}
+
 // restore replaces the cluster's state by the backup in the body.
 func (r backupRoutes) restore(q *request) error {
-	keep := false
-	if text := q.URL.Query().Get("keep_sessions"); text != "" {
-		var err error
-		if keep, err = strconv.ParseBool(text); err != nil {
-			return fmt.Errorf("%w: keep_sessions=%s is neither true nor false", ErrBadRequest, text)
-		}
+	keep, err := q.truth("keep_sessions")
+	if err != nil {
+		return err
+	}
+	o := RestoreOptions{ClusterID: q.URL.Query().Get("cluster"), KeepSessions: keep != nil && *keep}
+	if o.Hold, err = q.truth("hold"); err != nil {
+		return err
 	}
 	q.unbounded()
-	res, err := r.RestoreSnapshot(q.Context(), pacedBody{q}, RestoreOptions{ClusterID: q.URL.Query().Get("cluster"), KeepSessions: keep})
+	res, err := r.RestoreSnapshot(q.Context(), pacedBody{q}, o)
 	q.piece()
 	if err != nil {
 		return err
@@ -70,6 +92,9 @@ func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, size int64
 	q := url.Values{"keep_sessions": {strconv.FormatBool(o.KeepSessions)}}
 	if o.ClusterID != "" {
 		q.Set("cluster", o.ClusterID)
+	}
+	if o.Hold != nil {
+		q.Set("hold", strconv.FormatBool(*o.Hold))
 	}
 	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/restore", query: q, stream: from, size: size}, &out)
 }

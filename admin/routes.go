@@ -31,7 +31,8 @@ func Routes() []Route {
 
 // routes lists the API below /v1. The right read covers routes that show no secret and change nothing. operator
 // covers running the cluster, and events, because an interaction's event has the token that answers it. admin
-// covers routes that issue or change a secret, expose all stored data, or permanently change the membership.
+// covers routes that issue or change a secret, expose all stored data, or permanently change the membership or
+// remove a bot.
 func (s *Server) routes() []route {
 	b := &s.o.Backend
 	reports, accounts, backups := reportRoutes{b.Reporter}, accountRoutes{b.Accounts}, backupRoutes{b.Backups}
@@ -46,6 +47,8 @@ func (s *Server) routes() []route {
 		{"GET /shards", fsm.AdminRead, reports.shards},
 		{"GET /shards/{id}", fsm.AdminRead, reports.shard},
 		{"GET /bots", fsm.AdminRead, reports.bots},
+		{"POST /bots", fsm.AdminOperate, botRoutes{b.Bots}.add},
+		{"DELETE /bots/{name}", fsm.AdminAll, botRoutes{b.Bots}.remove},
 		{"GET /digest", fsm.AdminRead, getDigest},
 		{"GET /examine", fsm.AdminRead, reports.examinations},
 		{"GET /snapshot", fsm.AdminAll, backups.save},
@@ -56,6 +59,7 @@ func (s *Server) routes() []route {
 		{"GET /cache/guilds/{id}/{kind}", fsm.AdminRead, getGuildList},
 		{"GET /cache/users/{id}", fsm.AdminRead, getUser},
 		{"GET /kv", fsm.AdminRead, listKV},
+		{"POST /kv", fsm.AdminOperate, importKV},
 		{"GET /kv/{key...}", fsm.AdminRead, getKV},
 		{"PUT /kv/{key...}", fsm.AdminOperate, putKV},
 		{"DELETE /kv/{key...}", fsm.AdminOperate, deleteKV},
@@ -68,7 +72,7 @@ func (s *Server) routes() []route {
 		{"DELETE /dead-letters/{pos}", fsm.AdminOperate, dropDeadLetter},
 		{"GET /timers", fsm.AdminRead, listTimers},
 		{"GET /timers/{function}/{key}", fsm.AdminRead, getTimer},
-		{"POST /timers/{function}/{key}/run", fsm.AdminOperate, runTimer},
+		{"POST /timers/{function}/{key}/run", fsm.AdminOperate, unlessHeld(runTimer)},
 		{"DELETE /timers/{function}/{key}", fsm.AdminOperate, cancelTimer},
 		{"GET /client-keys", fsm.AdminRead, listClientKeys},
 		{"POST /client-keys", fsm.AdminAll, accounts.createClientKey},
@@ -94,15 +98,18 @@ func (s *Server) routes() []route {
 		{"POST /nodes/{id}/demote", fsm.AdminOperate, nodes.setVoter(false)},
 		{"DELETE /nodes/{id}", fsm.AdminAll, nodes.remove},
 		{"POST /leader/transfer", fsm.AdminOperate, nodes.transferLeader},
-		{"POST /shards/{id}/move", fsm.AdminOperate, places.move},
-		{"POST /takeover", fsm.AdminOperate, places.takeover},
-		{"POST /reshard", fsm.AdminOperate, sessions.reshard},
-		{"POST /shards/{id}/connect", fsm.AdminOperate, sessions.connect},
+		{"POST /shards/{id}/move", fsm.AdminOperate, unlessHeld(places.move)},
+		{"POST /takeover", fsm.AdminOperate, unlessHeld(places.takeover)},
+		{"POST /reshard", fsm.AdminOperate, unlessHeld(sessions.reshard)},
+		{"POST /shards/{id}/connect", fsm.AdminOperate, unlessHeld(sessions.connect)},
 		{"POST /shards/{id}/disconnect", fsm.AdminOperate, sessions.disconnect},
-		{"POST /shards/{id}/renew", fsm.AdminOperate, sessions.renew},
+		{"POST /shards/{id}/renew", fsm.AdminOperate, unlessHeld(sessions.renew)},
 		{"GET /shards/{id}/state", fsm.AdminOperate, exportState},
 		{"POST /shards/{id}/state", fsm.AdminOperate, sessions.importState},
+		{"POST /upgrade/finalize", fsm.AdminAll, upgradeRoutes{b.Upgrades}.finalize},
 		{"POST /restore", fsm.AdminAll, backups.restore},
+		{"POST /restore/origin", fsm.AdminAll, originRoutes{b.Origins}.find},
+		{"POST /release", fsm.AdminAll, release},
 	}
 }
 

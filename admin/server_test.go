@@ -185,6 +185,13 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/tls/rotate", "", 200, `"ok":true`, "rotate"},
 		{"GET /v1/tls/backup-key", "", 200, `{"key":"the-key"}`, "backup key"},
 		{"POST /v1/join", `{}`, 400, `"code":"bad_request"`, ""},
+		{"POST /v1/restore/origin", `{"cluster":"c2","addrs":["127.0.0.1:1"]}`, 200, `{"addr":"127.0.0.1:1"}`, ""},
+		{"POST /v1/restore?hold=maybe", "", 400, "neither true nor false", ""},
+		{"POST /v1/release", "", 200, `{"was":""}`, "sync"},
+		{"POST /v1/upgrade/finalize", "", 200, `"rules"`, "finalize"},
+		{"POST /v1/bots", `{"name":"music"}`, 200, `"ok":true`, "add bot music"},
+		{"POST /v1/bots", `{}`, 400, "must name a bot", ""},
+		{"DELETE /v1/bots/a%2Fb", "", 200, `"ok":true`, "remove bot a/b"},
 		{"POST /v1/leave", "", 200, `"ok":true`, "leave"},
 		{"POST /v1/nodes/joe/drain", "", 200, `"ok":true`, "drain joe true"},
 		{"DELETE /v1/nodes/joe/drain", "", 200, `"ok":true`, "drain joe false"},
@@ -232,6 +239,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/nope", "", 404, `"code":"not_found"`, ""},
 		{"GET /v1/digest?consistency=linearizable", "", 200, `"digest":"`, "sync"},
 		{"GET /v1/digest?consistency=eventual", "", 400, `"code":"bad_request"`, ""},
+		{"POST /v1/kv", `[{"key":"many","value":1}]`, 200, `{"written":1}`, "KVBatch"},
 		{"GET /livez", "", 200, "ok", ""},
 		{"GET /readyz", "", 200, "ok", ""},
 		{"GET /metrics", "", 404, "", ""},
@@ -248,7 +256,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 65 {
+	if n := len(s.routes()); n != 71 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -21,6 +21,10 @@ type Status struct {
 	Insecure     bool      `json:"insecure"`
 	// Rules is the version of the commands' effects that is in force on all nodes.
 	Rules uint64 `json:"rules"`
+	// RulesHeld is set while --hold-rules keeps newer rules from coming into force.
+	RulesHeld bool `json:"rules_held,omitempty"`
+	// BotsHeld says why no bot runs until POST /v1/release; "" if they may run.
+	BotsHeld string `json:"bots_held,omitempty"`
 	// StateHash is the state's digest that a majority of the voters agreed on, at the latest entry
 	// where they compared.
 	StateHash Digest  `json:"state_hash"`
@@ -47,7 +51,8 @@ type Quorum struct {
 	Need int `json:"need"`
 }
 
-// Node is one node as the answering node knows it.
+// Node is one node as the answering node knows it. Its State is "unknown" if it didn't answer for this status. If the
+// leader didn't, or hasn't heard from the node in its term, LastContactMS is 0 for a node that answered and else -1.
 type Node struct {
 	ID            string  `json:"id"`
 	ClusterAddr   string  `json:"cluster_addr"`
@@ -57,7 +62,7 @@ type Node struct {
 	Alive         bool    `json:"alive"`
 	Status        string  `json:"status"` // alive, suspect, dead, left
 	AppliedIndex  uint64  `json:"applied_index"`
-	LastContactMS int64   `json:"last_contact_ms"` // 0 if the node answered for this status, else -1
+	LastContactMS int64   `json:"last_contact_ms"` // since the leader last heard from it; see Node
 	Draining      bool    `json:"draining"`
 	Version       string  `json:"version"`
 	UptimeS       int64   `json:"uptime_s"`
@@ -71,6 +76,10 @@ type Node struct {
 	MaxShards  int    `json:"max_shards"` // 0 for no bound
 	ProxyAddr  string `json:"proxy_addr"` // "" where the node has no proxy, or doesn't answer
 	Clients    int    `json:"clients"`    // gateway connections of the proxy's clients
+	// Behind counts the committed entries that the node's log lacks, as the leader knows it.
+	Behind uint64 `json:"behind,omitempty"`
+	// Lagging is set if the node is so far behind that the cluster would have to wait for it after another's failure.
+	Lagging bool `json:"lagging,omitempty"`
 }
 
 // Bot is one bot.
@@ -94,6 +103,8 @@ type Bot struct {
 	RESTPerS      float64        `json:"rest_per_s"`
 	// RESTInvalid counts all nodes' invalid requests in the last ten minutes, as known to the answering node.
 	RESTInvalid int `json:"rest_invalid"`
+	// Refused counts the listed dead letters that guilds and users have caused. They aren't in DeadLetters.
+	Refused int `json:"refused,omitempty"`
 	// OldIntents counts the sessions whose intents differ from the configuration and that are waiting to be replaced.
 	OldIntents int `json:"old_intents,omitempty"`
 	// Fullest is how many guilds the fullest shard has.
@@ -134,16 +145,20 @@ type Backlog struct {
 type Identify struct {
 	Remaining int `json:"remaining"`
 	Limit     int `json:"limit"`
+	// MaxConcurrency is how many sessions Discord lets begin at once.
+	MaxConcurrency int `json:"max_concurrency,omitempty"`
 }
 
 // Shard is one shard.
 type Shard struct {
-	Bot          string    `json:"bot"`
-	ID           int       `json:"id"`
-	Total        int       `json:"total"`
-	Owner        string    `json:"owner"` // node id, "" for none
-	Epoch        uint64    `json:"epoch"`
-	State        string    `json:"state"` // unassigned, connecting, resuming, ready, moving, manual, refused (by Discord, for good)
+	Bot   string `json:"bot"`
+	ID    int    `json:"id"`
+	Total int    `json:"total"`
+	Owner string `json:"owner"` // node id, "" for none
+	Epoch uint64 `json:"epoch"`
+	// State is unassigned, connecting, resuming, ready, moving, manual, refused (by Discord, for good) or stalled
+	// (its owner has no leader).
+	State        string    `json:"state"`
 	Seq          int64     `json:"seq"`
 	SessionID    string    `json:"session_id,omitempty"`
 	Guilds       int       `json:"guilds"`
@@ -165,7 +180,7 @@ type Shard struct {
 type Takeover struct {
 	Kind     string    `json:"kind"` // normal, failover, takeover, handoff
 	From     string    `json:"from"`
-	GapMS    float64   `json:"gap_ms"`
+	GapMS    float64   `json:"gap_ms"` // how long the shard was silent; after a failover, since its owner failed
 	Replayed int       `json:"replayed"`
 	At       time.Time `json:"at"`
 }

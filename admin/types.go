@@ -13,6 +13,8 @@ type JoinResult struct {
 	ClusterID string      `json:"cluster_id"`
 	Stages    []JoinStage `json:"stages"`
 	TookMS    int64       `json:"took_ms"`
+	// Already is set if the node was a member of that cluster before the request.
+	Already bool `json:"already,omitempty"`
 }
 
 // JoinStage is a step of a join and when it was reached, counted from its

@@ -39,7 +39,23 @@ func (c *Cluster) interaction(what string, do func() (*sim.Interacted, error)) *
 	case x.Delivered == 0:
 		c.fail("nobody received %s", what)
 	}
-	s.id = discord.Snowflake(x.ID)
+	s.id, s.interaction = discord.Snowflake(x.ID), x
 	s.own = func(p sim.Posted) bool { return p.Interaction == x.ID }
 	return s
+}
+
+// Callback waits for the first answer to a command, a click or a modal. It tells of answers that are no message:
+// a deferral, an update of the component's message, or a modal.
+func (s *Sent) Callback() sim.Callback {
+	s.c.t.Helper()
+	if s.interaction == nil {
+		s.c.fail("%s is no interaction, so it has no callback", s.what)
+	}
+	ctx, cancel := s.c.deadline()
+	defer cancel()
+	callback, err := s.interaction.Callback(ctx)
+	if err != nil {
+		s.c.fail("%s wasn't answered within %v", s.what, s.c.o.timeout)
+	}
+	return callback
 }

@@ -3,6 +3,8 @@ package botnodetest
 import (
 	"time"
 
+	dgo "github.com/disgoorg/disgo/discord"
+
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -42,6 +44,19 @@ func Latency(d time.Duration) Option {
 	return Discord(func(o *sim.Options) { o.Latency = d })
 }
 
+// Permissions invites the bot with these permissions in addition to those of @everyone, and turns on the rules
+// that Discord has for users. In each guild the first of Members, who acts by default, is the owner, and the
+// second is a moderator; both are above the bot. A user who lacks a command's default member permissions can't
+// run it.
+//
+// Without this option the bot has all rights, users are refused nothing, and each has the permissions of @everyone.
+func Permissions(p dgo.Permissions) Option {
+	return Discord(func(o *sim.Options) {
+		o.AllRights = false
+		o.BotPermissions = sim.Permissions(p) | sim.ViewChannel // the simulator reads 0 as its default
+	})
+}
+
 // Discord configures the simulated Discord: the size of its guilds, its limits, and behavior that
 // Discord leaves undocumented. By default there are no limits, and two guilds (one per shard if
 // there are more shards) of ten members each.
@@ -61,7 +76,7 @@ func collect(opts []Option) options {
 func (o *options) world() sim.Options {
 	w := sim.Options{
 		Guilds: max(2, o.shards), Members: 10, Shards: o.shards, MaxConcurrency: o.shards,
-		GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, Latency: -1,
+		GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, Latency: -1, AllRights: true,
 	}
 	for _, f := range o.discord {
 		f(&w)

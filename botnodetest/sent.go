@@ -20,6 +20,7 @@ type Sent struct {
 	own  func(sim.Posted) bool
 
 	id, channel discord.Snowflake // ids of the message or interaction, and of a message's channel
+	interaction *sim.Interacted   // nil for a message or an event
 }
 
 // ID returns the id of the message that was said, or of the command's
@@ -46,8 +47,11 @@ func (c *Cluster) say(what sim.Say) *Sent {
 	switch {
 	case err != nil:
 		c.fail("saying %q in channel %d: %v", what.Content, what.Channel, err)
+	case m.Delivered == 0 && what.DM:
+		c.fail("nobody received the message %q: do the bot's Intents include those of direct messages?", what.Content)
 	case m.Delivered == 0:
-		c.fail("nobody received the message %q: do the bot's Intents include those of guild messages?", what.Content)
+		c.fail("nobody received the message %q: do the bot's Intents include those of guild messages? "+
+			"Can it view the channel?", what.Content)
 	}
 	s.id, s.channel = discord.Snowflake(m.ID), discord.Snowflake(m.Channel)
 	s.own = func(p sim.Posted) bool { return p.Channel == m.Channel }
@@ -86,7 +90,7 @@ func (c *Cluster) command(in sim.Interact, options map[string]any) *Sent {
 	case x.Delivered == 0:
 		c.fail("nobody received the command /%s", in.Name)
 	}
-	s.id = discord.Snowflake(x.ID)
+	s.id, s.interaction = discord.Snowflake(x.ID), x
 	s.own = func(p sim.Posted) bool { return p.Interaction == x.ID }
 	return s
 }
@@ -239,6 +243,18 @@ func (c *Cluster) Advance(d time.Duration) *Sent {
 func (c *Cluster) SayAs(user, channel discord.Snowflake, content string) *Sent {
 	c.t.Helper()
 	return c.say(sim.Say{User: sim.ID(user), Channel: sim.ID(channel), Content: content})
+}
+
+// SayDM has a user write a direct message to the bot; 0 is the user of [Cluster.Say].
+func (c *Cluster) SayDM(user discord.Snowflake, content string) *Sent {
+	c.t.Helper()
+	return c.say(sim.Say{User: user, DM: true, Content: content})
+}
+
+// CommandDM is [Cluster.Command] in a user's direct messages with the bot.
+func (c *Cluster) CommandDM(user discord.Snowflake, name string, options map[string]any) *Sent {
+	c.t.Helper()
+	return c.command(sim.Interact{User: user, DM: true, Name: name}, options)
 }
 
 // CommandAs is [Cluster.CommandIn] for the given user.

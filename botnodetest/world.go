@@ -2,6 +2,7 @@ package botnodetest
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -20,15 +21,7 @@ func (c *Cluster) Channels(guild discord.Snowflake) []discord.Snowflake {
 // Members returns the users who are in a guild now, without the bot itself, in
 // the order of their ids.
 func (c *Cluster) Members(guild discord.Snowflake) []discord.Snowflake {
-	truth, _ := c.Discord().Truth(sim.ID(guild))
-	var out []sim.ID
-	for id := range truth.Members {
-		if id != sim.BotID {
-			out = append(out, id)
-		}
-	}
-	slices.Sort(out)
-	return snowflakes(out)
+	return snowflakes(c.Discord().Members(sim.ID(guild)))
 }
 
 // Banned returns the users who are banned from a guild now, in the order of their bans.
@@ -64,31 +57,59 @@ func (c *Cluster) Shown(channel discord.Snowflake) (contents []string) {
 	return contents
 }
 
-// React has a user react to a message that was said, with an emoji such as "⭐". Only the event is
-// sent: the simulated message doesn't count the reaction.
+// React has a user react to a message that was said, with an emoji such as "⭐".
 func (c *Cluster) React(message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
-	return c.reaction("MESSAGE_REACTION_ADD", message, user, emoji)
+	return c.reaction(discord.EventMessageReactionAdd, message, user, emoji)
 }
 
 // Unreact has a user take a reaction back.
 func (c *Cluster) Unreact(message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
-	return c.reaction("MESSAGE_REACTION_REMOVE", message, user, emoji)
+	return c.reaction(discord.EventMessageReactionRemove, message, user, emoji)
 }
 
 func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
-	guild, known := c.Discord().ChannelGuild(sim.ID(message.channel))
-	if !known {
-		c.fail("reacting to %s, which is no message in a guild", message.what)
+	if message.channel == 0 {
+		c.fail("reacting to %s, which is no message", message.what)
 	}
-	s := c.Emit(event, map[string]any{
-		"guild_id": discord.Snowflake(guild), "channel_id": message.channel, "message_id": message.id, "user_id": user,
-		"emoji": map[string]any{"id": nil, "name": emoji}, "burst": false, "type": 0,
+	s := c.sending(fmt.Sprintf("the reaction %s to %s", emoji, message.what))
+	s.own = func(sim.Posted) bool { return true }
+	n, err := c.Discord().React(sim.Reaction{
+		Channel: message.channel, Message: message.id, User: user, Emoji: emoji,
+		Remove: event == discord.EventMessageReactionRemove,
 	})
-	s.what = fmt.Sprintf("the reaction %s to %s", emoji, message.what)
+	if guild, known := c.Discord().ChannelGuild(message.channel); known && errors.Is(err, sim.ErrUnknown) {
+		// The user is made up, or the message is deleted by now: there is only the event.
+		n, err = c.lab.Emit(event, map[string]any{
+			"guild_id": guild, "channel_id": message.channel, "message_id": message.id, "user_id": user,
+			"emoji": map[string]any{"id": nil, "name": emoji}, "burst": false, "type": 0,
+		})
+	}
+	s.delivered(n, err)
 	return s
+}
+
+// Edit has the author of a message that was said change its text. The bot's messages in that channel count as
+// answers.
+func (c *Cluster) Edit(message *Sent, content string) *Sent {
+	c.t.Helper()
+	s := c.sending("the edit of " + message.what)
+	s.id, s.channel, s.own = message.id, message.channel, message.own
+	s.delivered(c.Discord().Edit(sim.Edit{Channel: message.channel, Message: message.id, Content: content}))
+	return s
+}
+
+// delivered fails the test unless one of the bot's sessions took the event.
+func (s *Sent) delivered(sessions int, err error) {
+	s.c.t.Helper()
+	switch {
+	case err != nil:
+		s.c.fail("%s: %v", s.what, err)
+	case sessions == 0:
+		s.c.fail("nobody received %s: do the bot's Intents include those of it, and can it view the channel?", s.what)
+	}
 }
 
 func snowflakes(ids []sim.ID) []discord.Snowflake {

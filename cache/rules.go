@@ -11,6 +11,8 @@ type Effects struct {
 	Threads bool
 	// Bans: GUILD_BAN_ADD drops the member, since no GUILD_MEMBER_REMOVE follows.
 	Bans bool
+	// Obfuscation: a channel that becomes obfuscated, or ceases to be, keeps nothing of what it was.
+	Obfuscation bool
 }
 
 // Follow sets the effects of the events to come.
@@ -33,7 +35,21 @@ func (c *applier) channelWrite(e *event, m manner) {
 		c.threadWrite(e)
 		return
 	}
+	if c.effects.Obfuscation {
+		if obfuscated(e.d) {
+			c.channelDelete(e) // no event will tell what becomes of its threads and messages
+		} else if old, had := c.tables[Channels].recs.get(key{e.guild, e.id}); had && obfuscated(old.json()) {
+			m = replace
+		}
+	}
 	c.ownID(Channels, e, m)
+}
+
+// obfuscated reports whether a channel has the flag by which Discord marks one that the bot can't view. Its name and
+// overwrites are then placeholders, and other fields are missing.
+func obfuscated(channel []byte) bool {
+	flags, _ := jsonscan.Int(jsonscan.Get(channel, "flags"))
+	return flags&(1<<17) != 0
 }
 
 // banAdd updates the banned user. If a GUILD_MEMBER_REMOVE follows, the member stays until then, so

@@ -10,14 +10,14 @@ import (
 // the log, and concurrent commands share one.
 const atOnce = 32
 
-// eachOf sends a command for each item and returns how many had an effect. It stops at the first
-// error, and undoes nothing.
-func eachOf[T any](ctx context.Context, items []T, send func(context.Context, T) (did bool, err error)) (int, error) {
+// eachOf sends a command for each item, up to most at a time, and returns how many had an effect. It stops at the
+// first error, and undoes nothing.
+func eachOf[T any](ctx context.Context, most int, items []T, send func(context.Context, T) (bool, error)) (int, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var done, next atomic.Int64
 	var wg sync.WaitGroup
-	for range min(atOnce, len(items)) {
+	for range min(most, len(items)) {
 		wg.Go(func() {
 			for i := next.Add(1); i <= int64(len(items)) && ctx.Err() == nil; i = next.Add(1) {
 				once, cancel := context.WithTimeout(ctx, commandTimeout)

@@ -44,13 +44,15 @@ var botKeyTable = []botKey{
 	{name: "token_file", usage: "file with the bot's Discord token; this node's own, not replicated"},
 	{name: "discord_api", usage: "Discord's REST API", set: setAPI, effect: "REST requests at once, gateway sessions when they begin anew"},
 	{name: "intents", usage: "gateway intents: names, or default (those that need no approval, and what the program's handlers need), all, privileged, none", set: setIntents,
-		effect: "each shard begins a new session, one after the other; what happens meanwhile is recorded as a planned gap"},
+		effect: "each shard begins a new session, one after the other, for a session start each; " +
+			"the old session goes on until the new one has taken over"},
 	{name: "shards", usage: "auto, N, LO-HI/N (a part of N), or manual (each by `shard connect`)", set: setShards, effect: "refused if it means other shards than those in force"},
 	{name: "placement", usage: "spread, or prefer:joe,mike+robert: on joe, else on mike and robert, else on the others", set: setPlacement, effect: effectAtOnce},
 	{name: "failback", usage: "give shards back to a preferred node once it is stable", set: setFailback, effect: effectAtOnce},
 	{name: "failback_after", usage: "how long that node must have been up before, without a break: 10s", set: setFailbackAfter, effect: effectAtOnce},
-	{name: "retain_bytes", usage: "how many bytes of the newest events are kept for readers that follow",
-		set: setNumber(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectAtOnce},
+	{name: "retain_bytes",
+		usage: "how many bytes of the newest events are kept for readers that follow: a number, or a size like 64MiB",
+		set:   setRetainBytes, effect: effectAtOnce},
 	{name: "max_attempts", usage: "how often an event is tried before it is a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectAtOnce},
 	{name: "identify_reserve", usage: "session starts of the daily limit that stay unused",
@@ -163,11 +165,20 @@ func setFailback(c botConfig, v string) error {
 }
 
 func setFailbackAfter(c botConfig, v string) error {
-	d, err := time.ParseDuration(v)
+	d, err := typed.Duration(v)
 	if err != nil || d < 0 || d > 24*time.Hour {
 		return fmt.Errorf("%q is no duration like 10s, up to 24h", v)
 	}
 	c.FailbackAfterMS = d.Milliseconds()
+	return nil
+}
+
+func setRetainBytes(c botConfig, v string) error {
+	n, err := typed.Size(v, 1)
+	if err != nil {
+		return fmt.Errorf("%q: %w", v, err)
+	}
+	c.RetainBytes = n
 	return nil
 }
 

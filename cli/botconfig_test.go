@@ -64,7 +64,8 @@ messages: {mode: bounded, max_count: 5, max_bytes: 1000}
 	}
 	for yml, want := range map[string]string{
 		`on`: "kinds with their policies", `member: on`: `did you mean "members"`, `members: {max: x}`: "a number of objects",
-		`members: {max: 1, max_count: 2}`: "one of them is enough", `members: {max_bytes: 5 MB}`: "64MiB", `members: 5`: "on, off, or keys",
+		`members: {max: 1, max_count: 2}`: "one of them is enough", `members: {max_bytes: 5 Mbit}`: "64MiB",
+		`members: 5`:               "on, off, or keys",
 		`members: {mode: bounded}`: "needs max_count", `members: {mode: some}`: "none of off, on, bounded", `members: {filter: 5}`: "a text",
 		`members: {mode: off, max: 5}`: "has no bounds", `members: {mode: [a]}`: "a word", `members: {fitler: x}`: `did you mean "filter"`,
 		`members: {max: -1}`: "above 0", `zzzzzzzz: on`: "there are guilds, channels", `members: {max_bytes: 17179869185GiB}`: "too large",

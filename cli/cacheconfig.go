@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -18,6 +15,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/nearest"
+	"github.com/botnode/botnode/internal/typed"
 )
 
 // cacheKeys are the keys of a kind's policy. max is short for max_count.
@@ -114,25 +112,14 @@ func decodePolicy(raw json.RawMessage) (p fsm.CachePolicy, err error) {
 	return p, nil
 }
 
-var sizeText = regexp.MustCompile(`^([0-9]{1,12}) ?(B|KiB|MiB|GiB)$`)
-
 // parseBytes reads a number of bytes, or one with a unit: 64MiB.
 func parseBytes(raw json.RawMessage) (n int64, err error) {
 	if json.Unmarshal(raw, &n) == nil {
 		return n, nil
 	}
 	var text string
-	_ = json.Unmarshal(raw, &text) // a non-string fails the match below
-	m := sizeText.FindStringSubmatch(text)
-	if m == nil {
-		return 0, errors.New("a number of bytes is wanted, as in 1000000 or 64MiB")
-	}
-	n, err = strconv.ParseInt(m[1], 10, 64)
-	shift := map[string]int{"B": 0, "KiB": 10, "MiB": 20, "GiB": 30}[m[2]]
-	if n > math.MaxInt64>>shift {
-		return 0, fmt.Errorf("%s is too large: leave the bound out to have none", text)
-	}
-	return n << shift, err
+	_ = json.Unmarshal(raw, &text) // a non-string fails below
+	return typed.Size(text, 1)
 }
 
 // policyLine writes a policy as decodePolicy reads it: JSON is YAML.

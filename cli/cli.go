@@ -46,6 +46,8 @@ type Options struct {
 	Stderr  io.Writer
 	// LookupEnv reads the environment; nil is os.LookupEnv.
 	LookupEnv func(string) (string, bool)
+	// Environ lists the environment. If it is nil, that is os.Environ, or nothing where LookupEnv is set.
+	Environ func() []string
 	// Programs are the bots of this program. If there are none, each configured bot runs the entry
 	// of Builtins that --builtin names.
 	Programs []Program
@@ -92,6 +94,12 @@ func newApp(o Options) *app {
 	}
 	if o.LookupEnv == nil {
 		o.LookupEnv = os.LookupEnv
+		if o.Environ == nil {
+			o.Environ = os.Environ
+		}
+	}
+	if o.Environ == nil {
+		o.Environ = func() []string { return nil }
 	}
 	if o.Stdin == nil {
 		o.Stdin = strings.NewReader("")
@@ -108,7 +116,7 @@ func newApp(o Options) *app {
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
 	a.asker = &asker{
-		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv,
+		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
 	}
 	a.start = &starter{printer: p, o: o, env: o.LookupEnv, signals: notify}
@@ -127,9 +135,9 @@ func (a *app) exit(cmd *cobra.Command, err error) int {
 	if own, ok := errors.AsType[exitError](err); ok {
 		return own.code
 	}
-	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, a.own(err.Error()))
+	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, visibleLines(a.own(err.Error())))
 	if hint := admin.Hint(err); hint != "" {
-		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", a.own(hint))
+		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", visibleLines(a.own(hint)))
 	}
 	if _, usage := errors.AsType[*usageError](err); !usage {
 		return admin.ExitCode(err)
@@ -162,10 +170,12 @@ func (a *app) command() *cobra.Command {
 		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(),
 		shards.command(), shards.takeover(), shards.reshard(),
 		kvCommands{a.asker}.command(), eventCommands{a.asker}.command(), deadLetterCommands{a.asker}.command(), timerCommands{a.asker}.command(),
-		configCommands{a.asker, a.start}.command(),
+		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
-		snapshots.command(), snapshots.recover(),
+		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
 	)
+	a.versionFlag(root)
+	spellings(root)
 	root.AddCommand(a.o.Extra...)
 	root.InitDefaultCompletionCmd()
 	mistakes(root)
@@ -214,13 +224,28 @@ func exactly(names ...string) cobra.PositionalArgs {
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the version", Args: exactly(),
-		Run: func(*cobra.Command, []string) {
-			library := ""
-			if a.o.Library != "" {
-				library = " (" + stockName + " " + a.o.Library + ")"
-			}
-			a.printf("%s %s%s\n", a.o.Name, a.o.Version, library)
-		},
+		Use: "version", Short: "Print the version, as --version does", Args: exactly(),
+		Run: func(*cobra.Command, []string) { a.printVersion() },
 	}
+}
+
+// versionFlag gives the root command --version. Cobra's own would take -v, too.
+func (a *app) versionFlag(root *cobra.Command) {
+	asked := root.Flags().Bool("version", false, "print the version")
+	run := root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*asked {
+			return run(cmd, args)
+		}
+		a.printVersion()
+		return nil
+	}
+}
+
+func (a *app) printVersion() {
+	library := ""
+	if a.o.Library != "" {
+		library = " (" + stockName + " " + a.o.Library + ")"
+	}
+	a.printf("%s %s%s\n", a.o.Name, a.o.Version, library)
 }

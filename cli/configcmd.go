@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/typed"
 )
 
 // configCommands manage a bot's configuration and check start's configuration file.
@@ -169,7 +170,11 @@ func (a configCommands) missingFiles(f *file, fs *pflag.FlagSet) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(named)) {
 		if path := named[key]; path != "" {
-			if _, err := os.Stat(path); err != nil {
+			path, err := typed.Home(path)
+			if err == nil {
+				_, err = os.Stat(path)
+			}
+			if err != nil {
 				a.warnf("%s: %v\n", key, err)
 			}
 		}

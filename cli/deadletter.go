@@ -118,7 +118,7 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })
 		}
 		kept += listed - len(letters)
-		n, err := eachOf(ctx, letters, act)
+		n, err := eachOf(ctx, atOnce, letters, act)
 		count += n
 		return err
 	})

@@ -3,13 +3,11 @@ package cli
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/durable"
 )
 
 func (a viewCommands) debug() *cobra.Command {
@@ -25,6 +23,7 @@ func (a viewCommands) debug() *cobra.Command {
 		},
 	}
 	seconds := c.Flags().Int("seconds", 5, "how long to watch the nodes' processors, at most 30; 0 for not at all")
+	force := forceFlag(c)
 	a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
 		path := "botnode-debug-" + time.Now().UTC().Format("20060102-150405") + ".zip"
 		if len(args) == 1 {
@@ -33,9 +32,9 @@ func (a viewCommands) debug() *cobra.Command {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(*seconds)*time.Second+commandTimeout)
 		defer cancel()
 		var n int64
-		err := durable.Create(filepath.Dir(path), ".botnode-debug-*", func(f *os.File) (name string, err error) {
+		err := writeFile(path, *force, func(f *os.File) (err error) {
 			n, err = client.DebugBundle(ctx, f, time.Duration(*seconds)*time.Second)
-			return filepath.Base(path), err
+			return err
 		})
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/node/examine"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
 )
@@ -36,7 +37,11 @@ func reference(extra []*cobra.Command) string {
 			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s | %s |\n", strings.TrimSpace(d.name+" "+pipes(d.value)), d.env(), key, defaultText(d.def), pipes(d.usage))
 		}
 	}
-	section("start", "Precedence: flag, environment, file. A Discord token is never a flag's value.", scopeStart)
+	section("start", "Precedence: flag, environment, file. A Discord token is never a flag's value.\n\n"+
+		"In flags, variables and the file alike, a duration is like `90s`, `1h30m`, `1d` or `2w`. "+
+		"A size is like `256MiB`: `Mi` and `M` are the same, "+
+		"and `MB` is a million bytes. A path may begin with `~`. A variable `BOTNODE_*` that is no setting "+
+		"gets a warning.", scopeStart)
 	section("start: seeds of the bot's configuration", "They hold for a bot that doesn't exist yet. Later its replicated configuration holds: `botnode config`.", scopeSeed)
 	section("Every command that speaks to a node", "`BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE` has the admin API's token.", scopeGlobal)
 	b.WriteString("\n## A bot's section in the file\n\nUnder `bots: NAME:`, for `start` (a seed) and `config apply`.\n\n| key | |\n|---|---|\n")
@@ -90,7 +95,9 @@ func metricTables(b *strings.Builder) {
 
 // limitTable writes the section about limits.
 func limitTable(b *strings.Builder) {
-	b.WriteString("\nLists of keys, timers and dead letters come in pages. Where one goes on is in the answer's header `Botnode-Cursor`: give it back as `?cursor=`, of dead letters as `?from=`. " +
+	b.WriteString("\nLists of keys, timers and dead letters come in pages, and so does a guild's list with " +
+		"`?limit=`. Where one goes on is in the answer's header `Botnode-Cursor`: give it back as `?cursor=`. " +
+		"`POST /kv` writes a list of keys in the form of [`kv import`](import.md). " +
 		"Timers are in the order of their time; `Botnode-Total` says how many there are, `?function=` asks for those of one function. They are keys, too, which `GET /kv?timers=false` leaves out.\n" +
 		"\n## Limits\n\n| of | at most | whoever goes beyond it is told |\n|---|---|---|\n")
 	for _, l := range limits() {
@@ -108,13 +115,19 @@ func limits() [][3]string {
 		{"a file with a token", fmt.Sprintf("%d bytes", maxTokenFile), ""},
 		{"what the handlers of an event write to the store", fmt.Sprintf("%d MiB, compressed", transport.MaxMessage>>20), ""},
 	}
-	return slices.Concat(files, admin.Limits(), proxy.Limits())
+	bundle := [][3]string{
+		{"a node's log in a bundle", fmt.Sprintf("the last %d MiB", maxLogTail>>20), ""},
+		{"another node's part of a bundle; beyond it the bundle has the error", fmt.Sprintf(
+			"some %d MiB, compressed, within %.0f s after the profile", transport.MaxMessage*3/4>>20,
+			examine.PartTimeout.Seconds()), ""},
+	}
+	return slices.Concat(files, admin.Limits(), bundle, proxy.Limits())
 }
 
 // TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
 func TestLimitsSayWhatIsSaid(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api"} {
+	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson"} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)

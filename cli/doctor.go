@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +59,9 @@ func (d *doctor) examine(ctx context.Context, client *admin.Client) error {
 	} else {
 		d.fail("use the same binary, unless you are in the middle of an upgrade", "it is of version %s, this program of %s", orDash(st.Version), orDash(d.a.version))
 	}
+	for _, p := range st.Problems { // before the readiness, which follows from them
+		d.fail(p.Hint, "%s", p.Message)
+	}
 	missing, err := client.Ready(ctx)
 	switch {
 	case err != nil:
@@ -66,9 +70,6 @@ func (d *doctor) examine(ctx context.Context, client *admin.Client) error {
 		d.ok("it is ready")
 	default:
 		d.fail("`botnode status` shows more", "it is not ready: %s", strings.Join(missing, ", "))
-	}
-	for _, p := range st.Problems {
-		d.fail(p.Hint, "%s", p.Message)
 	}
 	d.versions(&st)
 	d.digests(ctx, client, &st)
@@ -79,6 +80,11 @@ func (d *doctor) examine(ctx context.Context, client *admin.Client) error {
 	if err != nil {
 		return err
 	}
+	nodes = slices.DeleteFunc(nodes, func(e admin.Examination) bool { // the problems have named those that are down
+		return e.Error != "" && slices.ContainsFunc(st.Nodes, func(n admin.Node) bool {
+			return n.ID == e.ID && !n.Alive
+		})
+	})
 	for _, f := range judge(nodes, time.Now()) {
 		if f.bad {
 			d.fail(f.hint, "%s", f.text)

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,11 +14,10 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/nearest"
-	"github.com/botnode/botnode/internal/pause"
 )
 
-// reconnectAfter is how long a followed stream waits after it broke.
-const reconnectAfter = time.Second
+// errStopping is why a node ends a followed stream.
+var errStopping = errors.New("the node is stopping")
 
 // eventCommands show the journal.
 type eventCommands struct{ *asker }
@@ -24,7 +25,9 @@ type eventCommands struct{ *asker }
 func (a eventCommands) command() *cobra.Command {
 	c := &cobra.Command{
 		Use: "events", Short: "Print the bot's events that are retained, or follow them", Args: exactly(),
-		Long: "Print the events that the journal retains, or with -f those that come, until interrupted. What is missing is said, never skipped in silence.",
+		Long: "Print the events that the journal retains, or with -f those that come, until interrupted. " +
+			"If the node restarts, -f waits for it and goes on with the next event. What is missing is said, " +
+			"never skipped in silence.",
 	}
 	var q admin.EventsQuery
 	fs := c.Flags()
@@ -37,22 +40,41 @@ func (a eventCommands) command() *cobra.Command {
 		if q.Type != "" && !slices.Contains(discord.AllEvents(), q.Type) {
 			a.warnType(q.Type)
 		}
-		event := func(e admin.Event) error { return a.printEvent(e, *asJSON) }
-		gap := func(g admin.Gap) error { return a.printGap(g, *asJSON) }
-		for {
-			next, err := client.StreamEvents(ctx, q, event, gap)
-			if ctx.Err() != nil || (!q.Follow && err == nil) {
-				return nil
-			}
-			if next == q.From && err != nil {
-				return err // no progress at all, so retrying won't help
-			}
-			q.From = next
-			if pause.For(ctx, reconnectAfter) != nil {
-				return nil //nolint:nilerr // an interrupt is how following ends
-			}
+		err := a.stream(ctx, client, q, *asJSON)
+		if ctx.Err() != nil {
+			return nil //nolint:nilerr // an interrupt is how following ends
 		}
+		return err
 	})
+}
+
+// stream prints events. When the stream breaks, it goes on at the position after the last one that it got.
+func (a eventCommands) stream(ctx context.Context, client *admin.Client, q admin.EventsQuery, asJSON bool) error {
+	f := follower{printer: a.printer}
+	var printErr error
+	event := func(e admin.Event) error {
+		f.answered()
+		printErr = a.printEvent(e, asJSON)
+		return printErr
+	}
+	gap := func(g admin.Gap) error {
+		f.answered()
+		printErr = a.printGap(g, asJSON)
+		return printErr
+	}
+	for {
+		next, err := client.StreamEvents(ctx, q, event, gap)
+		if printErr != nil || !q.Follow && (err == nil || next == q.From) {
+			return err // without -f, a script is waiting: only a stream that has advanced is tried again
+		}
+		if err == nil || errors.Is(err, admin.ErrStreamBroke) {
+			f.answered()
+		}
+		q.From = next
+		if err := f.retry(ctx, cmp.Or(err, errStopping)); err != nil {
+			return err
+		}
+	}
 }
 
 // warnType says that a type of events isn't documented: it may be new, or mistyped.

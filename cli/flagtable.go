@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,7 @@ type flagDef struct {
 	scope  scope
 	name   string
 	value  string // the value's placeholder in help; "" for a switch
-	def    any    // string, bool, int, time.Duration or []string
+	def    any    // string, bool, int, mebibytes, time.Duration or []string
 	usage  string
 	noFile bool     // not a key of the file
 	words  []string // values for shell completion
@@ -54,18 +55,36 @@ var flagTable = []flagDef{
 	{scope: scopeStart, name: "bootstrap", def: false, usage: "make a cluster of this node, if its directory is fresh"},
 	{scope: scopeStart, name: "join", value: "HOST:PORT,...", def: []string(nil), usage: "cluster addresses of nodes to join, tried in turn"},
 	{scope: scopeStart, name: "join-token-file", value: "FILE", def: "", usage: "file with a join token, with which the node gets a certificate of the cluster that it joins"},
-	{scope: scopeStart, name: "cluster-tls", def: false, usage: "TLS between nodes on loopback, too; beyond it they have TLS unless --insecure is given"},
+	{scope: scopeStart, name: "rejoin", def: true, usage: "let a node that has left its cluster follow --join and " +
+		"--bootstrap at its next start; false where it is restarted whatever its exit code"},
+	{scope: scopeStart, name: "cluster-tls", def: false, usage: "TLS between nodes on loopback, too; " +
+		"beyond it they have TLS unless --insecure is given. It gives TLS to an existing cluster of one node"},
 	{scope: scopeStart, name: "bootstrap-expect", value: "N", def: 0, usage: "make a cluster once N of the nodes in --join are up and none has one"},
 	{scope: scopeStart, name: "sync-nodes", value: "ID,...", def: []string(nil), usage: "ids of nodes that have to be up before the bot starts, where it doesn't run in the cluster yet"},
 	{scope: scopeStart, name: "sync-timeout", value: "DURATION", def: 30 * time.Second, usage: "how long to wait for --sync-nodes"},
 	{scope: scopeStart, name: "weight", value: "N", def: 1, usage: "the node's share of the shards relative to the others'; 0: only shards that no other node can have"},
 	{scope: scopeStart, name: "max-shards", value: "N", def: 0, usage: "the most shards that the node is given; 0 for no bound"},
-	{scope: scopeStart, name: "max-backlog", value: "MIB", def: 256, usage: "how much memory unfinished events and dead letters may take, in MiB, before nothing more is read from Discord; the same on all nodes; 16 at the least, 0 for no bound"},
+	{scope: scopeStart, name: "max-backlog", value: "SIZE", def: mebibytes(256 << 20), usage: "how much memory " +
+		"unfinished events and dead letters may take before nothing more is read from Discord, " +
+		"in MiB or with a unit; the same on all nodes; 16 MiB at the least, 0 for no bound"},
 	{scope: scopeStart, name: "renew-silent", def: false, usage: "begin a new session for a shard of this node that gets no events of a kind though others still do (events_missing)"},
+	{scope: scopeStart, name: "pause-routes", def: true, usage: "pause a route that Discord has refused five " +
+		"times in a row, and give up at a long slow mode; false sends each request and waits for any slow mode"},
+	{scope: scopeStart, name: "require-intents", def: false, usage: "stop a shard of this node if Discord " +
+		"takes a privileged intent away, instead of going on without it"},
+	{scope: scopeStart, name: "hold-bots", def: false, usage: "with --bootstrap and a fresh directory: " +
+		"the new cluster connects nothing and runs nothing until botnode release, and needs no token; " +
+		"for a trial restore"},
+	{scope: scopeStart, name: "hold-rules", value: "N", def: 0, usage: "keep rules newer than N from coming into " +
+		"force until botnode upgrade finalize, so that the cluster can go back to the version that knows N; " +
+		"0 to hold none"},
 	{scope: scopeStart, name: "backup-dir", value: "DIR", def: "", usage: "where the node saves backups while it leads: give it to every node (default: no backups)"},
 	{scope: scopeStart, name: "backup-every", value: "DURATION", def: time.Hour, usage: "how often"},
 	{scope: scopeStart, name: "backup-keep", value: "N", def: 48, usage: "how many of the cluster's backups stay in --backup-dir; 0 for all"},
-	{scope: scopeStart, name: "backup-s3", value: "URL", def: "", usage: "S3-compatible storage, as https://HOST/BUCKET/PREFIX, that each new backup of --backup-dir is copied to; credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from AWS_SHARED_CREDENTIALS_FILE"},
+	{scope: scopeStart, name: "backup-s3", value: "URL", def: "", usage: "S3-compatible storage, " +
+		"as https://HOST/BUCKET/PREFIX, that each new backup of --backup-dir is copied to; " +
+		"credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
+		"else from the profile AWS_PROFILE in ~/.aws (keys, SSO or credential_process)"},
 	{scope: scopeStart, name: "config", value: "FILE", def: "", usage: "configuration file (YAML)", noFile: true},
 	{scope: scopeStart, name: "token-file", value: "FILE", def: "", usage: "file with the bot's Discord token (else BOTNODE_TOKEN, else DISCORD_TOKEN)"},
 	{scope: scopeStart, name: "builtin", value: "none|ping", def: "none", usage: "what a program without handlers runs: ping answers \"!ping X\" with \"pong X\"", words: []string{"none", "ping"}},
@@ -83,7 +102,7 @@ var flagTable = []flagDef{
 
 // env returns the name of the flag's environment variable.
 func (d flagDef) env() string {
-	return "BOTNODE_" + strings.ToUpper(strings.ReplaceAll(d.name, "-", "_"))
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(d.name, "-", "_"))
 }
 
 // key returns the flag's key in the file.
@@ -113,12 +132,16 @@ func addFlags(fs *pflag.FlagSet, scopes ...scope) {
 			fs.Var(&countValue{def}, d.name, d.usage)
 		case time.Duration:
 			fs.Duration(d.name, def, d.usage)
+			spelling(fs.Lookup(d.name)) // while its type still says what it is
+		case mebibytes:
+			fs.Var(&def, d.name, d.usage)
 		case []string:
 			fs.StringSlice(d.name, def, d.usage)
 		}
 		if f := fs.Lookup(d.name); d.value != "" {
 			f.Value = named{f.Value, d.value}
 			f.DefValue = strings.TrimSuffix(f.DefValue, "[]") // don't show an empty list as a default
+			spelling(f)
 		}
 	}
 }
@@ -141,6 +164,30 @@ func (v *countValue) Type() string   { return "int" }
 func (v *countValue) Set(text string) (err error) {
 	v.n, err = typed.Int(text)
 	return err
+}
+
+// mebibytes is a size in bytes, whose text counts MiB unless it has a unit.
+type mebibytes int64
+
+func (v mebibytes) Type() string { return "size" }
+
+func (v mebibytes) String() string {
+	if v%(1<<20) != 0 {
+		return fmt.Sprintf("%dB", int64(v))
+	}
+	return strconv.FormatInt(int64(v>>20), 10)
+}
+
+func (v *mebibytes) Set(text string) error {
+	n, err := typed.Size(text, 1<<20)
+	*v = mebibytes(n)
+	return err
+}
+
+// size returns a flag of type mebibytes, in bytes.
+func size(fs *pflag.FlagSet, name string) int64 {
+	n, _ := typed.Size(text(fs, name), 1<<20) // pflag has parsed it
+	return n
 }
 
 // truthValue is a boolean flag that also accepts yes and on.

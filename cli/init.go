@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// startTime is how long `init` waits for a node that is still starting.
+// startTime is how long `init` and `join` wait for a node that is still starting.
 const startTime = 10 * time.Second
 
 func (a nodeCommands) init() *cobra.Command {
@@ -24,7 +24,11 @@ func (a nodeCommands) init() *cobra.Command {
 	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
-		res, err := makeCluster(ctx, client)
+		var res admin.InitResult
+		err := whileStarting(ctx, startTime, func() (err error) {
+			res, err = client.Init(ctx)
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -37,13 +41,22 @@ func (a nodeCommands) init() *cobra.Command {
 	})
 }
 
-// makeCluster asks a node to bootstrap a cluster, retrying while the connection is refused.
-func makeCluster(ctx context.Context, client *admin.Client) (res admin.InitResult, err error) {
-	retry, cancel := context.WithTimeout(ctx, startTime) // bounds the retries, not a request in flight
+// whileStarting repeats a request for as long as a node that it needs may be starting, and at most
+// for wait. That bounds the repeats, not a request in flight.
+func whileStarting(ctx context.Context, wait time.Duration, request func() error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_ = pause.Asking(retry, waitEvery, func() bool { // on timeout, err is the last refusal
-		res, err = client.Init(ctx)
-		return !errors.Is(err, syscall.ECONNREFUSED)
+	_ = pause.Asking(ctx, waitEvery, func() bool { // on timeout, err is the last failure
+		err = request()
+		return !mayBeStarting(err)
 	})
-	return res, err
+	return err
+}
+
+// mayBeStarting reports whether the node doesn't listen yet, or says that it or its peer isn't ready.
+func mayBeStarting(err error) bool {
+	if _, answered := errors.AsType[*admin.APIError](err); answered {
+		return errors.Is(err, admin.ErrUnreachable) || errors.Is(err, admin.ErrNotReady)
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
 }

@@ -26,9 +26,14 @@ func (s starting) RoundTrip(*http.Request) (*http.Response, error) {
 // TestInitAfterTheStart: a service manager has started the node, which doesn't listen yet.
 func TestInitAfterTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ask := func(takes time.Duration) (admin.InitResult, error) {
-			node := starting{time.Now().Add(takes)}
-			return makeCluster(t.Context(), &admin.Client{BaseURL: "http://node", HTTP: &http.Client{Transport: node}})
+		ask := func(takes time.Duration) (res admin.InitResult, err error) {
+			client := &admin.Client{BaseURL: "http://node",
+				HTTP: &http.Client{Transport: starting{time.Now().Add(takes)}}}
+			err = whileStarting(t.Context(), startTime, func() (err error) {
+				res, err = client.Init(t.Context())
+				return err
+			})
+			return res, err
 		}
 		if res, err := ask(startTime / 2); err != nil || res.ClusterID != "c1" {
 			t.Errorf("%+v, %v", res, err)

@@ -85,21 +85,23 @@ func (a kvCommands) watch() *cobra.Command {
 	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
 		tick := time.NewTicker(max(*every, 10*time.Millisecond))
 		defer tick.Stop()
-		seen, first := uint64(0), true
+		f := follower{printer: a.printer}
+		var seen *uint64
 		for {
-			it, err := client.KV(ctx, args[0], admin.Local)
+			var it admin.KVItem
+			err := f.ask(ctx, func(ctx context.Context) (err error) {
+				it, err = watched(ctx, client, args[0], seen)
+				return err
+			})
 			switch {
-			case errors.Is(err, admin.ErrNotFound):
-				it = admin.KVItem{}
-			case interrupted(ctx, err):
+			case ctx.Err() != nil:
 				return nil
 			case err != nil:
 				return err
-			}
-			if it.Version != seen || first {
+			case seen == nil || it.Version != *seen:
 				a.printf("%d\t%s\n", it.Version, a.screen(valueText(it)))
 			}
-			seen, first = it.Version, false
+			seen = &it.Version
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
@@ -107,6 +109,23 @@ func (a kvCommands) watch() *cobra.Command {
 			}
 		}
 	})
+}
+
+// watched reads a key, which has version 0 if it is absent. A change from the version seen is confirmed with a
+// linearizable read: a node that has restarted shows older values until it has caught up.
+func watched(ctx context.Context, client *admin.Client, key string, seen *uint64) (admin.KVItem, error) {
+	read := func(consistency string) (admin.KVItem, error) {
+		it, err := client.KV(ctx, key, consistency)
+		if errors.Is(err, admin.ErrNotFound) {
+			return admin.KVItem{}, nil
+		}
+		return it, err
+	}
+	it, err := read(admin.Local)
+	if err != nil || seen == nil || it.Version == *seen {
+		return it, err
+	}
+	return read(admin.Linearizable)
 }
 
 // valueText is a value as it is, or quoted where it isn't text.

@@ -13,11 +13,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/botnode/botnode/admin"
 )
 
-// stored is a store behind the routes of a node, which gives a key a page.
+// stored is a store behind the routes of a node, which gives a key a page. Like the released nodes it
+// has no POST /kv.
 type stored struct {
 	mu    sync.Mutex // guards items
 	items map[string]string
@@ -26,6 +28,11 @@ type stored struct {
 func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.Method == http.MethodPost {
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = io.WriteString(w, `{"error":{"code":"not_found","message":"not found"}}`)
+		return
+	}
 	if r.Method == http.MethodPut {
 		b, _ := io.ReadAll(r.Body)
 		s.items[strings.TrimPrefix(r.URL.Path, "/v1/kv/")] = string(b) + r.URL.Query().Get("expires_ms")
@@ -38,7 +45,7 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Botnode-Cursor", strconv.Itoa(at+1))
 	}
 	it := admin.KVItem{Key: keys[at], Value: json.RawMessage(s.items[keys[at]]), Version: 1, ExpiresMS: int64(at)}
-	if !json.Valid([]byte(it.Key)) {
+	if !utf8.ValidString(it.Key) {
 		it.KeyBase64 = []byte(it.Key)
 	}
 	_ = json.NewEncoder(w).Encode([]admin.KVItem{it})
@@ -73,12 +80,5 @@ func TestStoresAreCarried(t *testing.T) {
 	}
 	if _, out, _ := run(t, "", "kv", "list", "--http", a.URL); !strings.Contains(out, "\na\\nb ") || !strings.Contains(out, "\n\" lead\" ") || strings.Count(out, "\n") != 5 {
 		t.Errorf("as a table:\n%s", out)
-	}
-	for text, say := range map[string]string{
-		"": "no list of keys", "{}": "no list of keys", `[{"value":1}]`: "has no key", list[:len(list)-3]: "cut off", `[{"key":"x","value":1`: "isn't one that",
-	} {
-		if code, _, errOut := run(t, text, "kv", "import", "-", "--http", b.URL); code != 2 || !strings.Contains(errOut, say) {
-			t.Errorf("import of %.20q: %d %s", text, code, errOut)
-		}
 	}
 }

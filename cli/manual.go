@@ -132,6 +132,7 @@ func (a shardCommands) loadResume(ctx context.Context, client *admin.Client, sha
 		in = f
 	}
 	values := json.NewDecoder(textfile.Reader(in))
+	values.DisallowUnknownFields() // a misspelled seq would be 0
 	var info admin.Resume
 	if err := values.Decode(&info); err != nil {
 		return usagef("--resume %s is not what `shard disconnect` printed: %w", path, err)

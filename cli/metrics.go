@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/certfile"
 	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/node"
@@ -27,7 +29,15 @@ type host struct {
 func metricsHandler(h host, m *admin.Meter) (http.Handler, error) {
 	reg := prometheus.NewRegistry()
 	err := errors.Join(admin.RegisterMetrics(reg, h.node.Admin()), m.Register(reg), admin.RegisterHost(reg, h.read), admin.BridgeMetrics(reg))
-	return admin.MetricsHandler(reg), err
+	// Removed bots are forgotten at each scrape: a handler that ends after the removal still counts its turn.
+	return admin.MetricsHandler(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		var removed []string
+		h.node.View(func(s *fsm.State) { removed = s.RemovedBots() })
+		for _, bot := range removed {
+			m.ForgetBot(bot)
+		}
+		return reg.Gather()
+	})), err
 }
 
 func (h host) read() admin.Host {

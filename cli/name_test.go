@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/node"
 )
 
 // TestOwnName has a bot author's program speak of itself.
@@ -45,11 +46,15 @@ func TestOwnName(t *testing.T) {
 	if _, text := run("status"); strings.Contains(text, "botnode ") || !strings.Contains(text, "mybot ") {
 		t.Errorf("status: %s", text)
 	}
+	if _, text := run("--version"); text != "mybot v3 (botnode 0.1.0)\n" {
+		t.Errorf("--version: %q", text)
+	}
 	if _, text := run("version"); text != "mybot v3 (botnode 0.1.0)\n" {
 		t.Errorf("version: %s", text)
 	}
 	a.errOut = &out
-	a.start.logger(&startConfig{logFormat: "json"}).Error("`botnode join PEER`")
+	a.start.logger(&startConfig{logFormat: "json",
+		node: node.Options{Hide: strings.Clone}}).Error("`botnode join PEER`")
 	if !strings.Contains(out.String(), "`mybot join PEER`") {
 		t.Errorf("log: %s", out.String())
 	}

@@ -26,7 +26,8 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		ClusterAddr: text(fs, "cluster-addr"), AdvertiseAddr: text(fs, "advertise-addr"),
 		Bootstrap: truth(fs, "bootstrap"), Join: list(fs, "join"), BootstrapExpect: count(fs, "bootstrap-expect"),
 		SyncNodes: list(fs, "sync-nodes"), Insecure: truth(fs, "insecure"), ClusterTLS: truth(fs, "cluster-tls"), Version: a.o.Version,
-		RenewSilent: truth(fs, "renew-silent"),
+		RenewSilent: truth(fs, "renew-silent"), RequireIntents: truth(fs, "require-intents"),
+		NoRoutePauses: !truth(fs, "pause-routes"),
 	}
 	var err error
 	if o.SyncTimeout, err = time.ParseDuration(text(fs, "sync-timeout")); err != nil || o.SyncTimeout < 0 {
@@ -46,8 +47,16 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		}
 		*to = uint32(n)
 	}
-	if o.MaxBacklog, err = maxBacklog(count(fs, "max-backlog")); err != nil {
+	if o.MaxBacklog, err = maxBacklog(size(fs, "max-backlog")); err != nil {
 		return o, err
+	}
+	if o.HoldRules, err = heldRules(count(fs, "hold-rules")); err != nil {
+		return o, err
+	}
+	if o.HoldBots = truth(fs, "hold-bots"); o.HoldBots {
+		if err := checkHoldBots(&o); err != nil {
+			return o, err
+		}
 	}
 	if !slices.Contains(store.Kinds, o.LogStore) {
 		return o, usagef("--log-store: %q is neither wal nor bolt", o.LogStore)
@@ -98,12 +107,12 @@ func nodeID(given, dir string) (string, error) {
 // may have several MiB.
 const leastBacklog = 16
 
-// maxBacklog returns the bound of the backlog in bytes.
-func maxBacklog(mib int) (int64, error) {
-	if mib != 0 && (mib < leastBacklog || mib > maxCount) {
+// maxBacklog checks the bound of the backlog.
+func maxBacklog(bytes int64) (int64, error) {
+	if bytes != 0 && (bytes < leastBacklog<<20 || bytes > maxCount<<20) {
 		return 0, usagef("--max-backlog: a number of MiB from %d to %d is wanted, or 0 for no bound", leastBacklog, maxCount)
 	}
-	return int64(mib) << 20, nil
+	return bytes, nil
 }
 
 // checkAddr validates an address to listen on or to dial.

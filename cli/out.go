@@ -82,7 +82,7 @@ func (s style) grade(word string) painted {
 		return s.green(word)
 	case "degraded", "suspect", "moving", "resuming", "connecting", "joining", "idle", "nonvoter", "candidate":
 		return s.yellow(word)
-	case "down", "dead", "left", "unassigned", "refused", "unknown":
+	case "down", "dead", "left", "unassigned", "refused", "stalled", "unknown":
 		return s.red(word)
 	}
 	return visible(word)

@@ -3,12 +3,14 @@ package cli
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/durable"
 )
 
@@ -18,19 +20,62 @@ func outFlag(c *cobra.Command) *string {
 	return c.Flags().String("out", "", "write to a `FILE` that only you may read, in place of standard output; it stays as it is if the command fails")
 }
 
-// output calls write with standard output, or with the file of --out. The file is replaced only once it is complete.
+// output calls write with standard output, or with the file of --out. The file is replaced only once it is complete,
+// and then the user is told.
 func (p *printer) output(path string, write func(w io.Writer) error) error {
 	if path == "" {
 		return write(p.out)
 	}
-	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
-		return usagef("--out %s: it is there, and no regular file", path)
+	existed, err := fileExists(path)
+	if err != nil {
+		return err
 	}
-	return durable.Create(filepath.Dir(path), ".botnode-out-*", func(f *os.File) (string, error) {
+	err = writeFile(path, true, func(f *os.File) error {
 		w := bufio.NewWriter(f)
 		err := write(w)
-		return filepath.Base(path), errors.Join(err, w.Flush())
+		return errors.Join(err, w.Flush())
 	})
+	if err == nil && existed && !p.appends {
+		p.warnf("%s existed, and is replaced\n", visible(path))
+	}
+	return err
+}
+
+// forceFlag adds --force to a command that passes it to writeFile.
+func forceFlag(c *cobra.Command) *bool {
+	return c.Flags().Bool("force", false, "replace FILE if it exists")
+}
+
+// writeFile has write fill a temporary file, and gives that the name path once it is complete. Without force, it
+// refuses to replace a file.
+func writeFile(path string, force bool, write func(f *os.File) error) error {
+	free := func() error {
+		exists, err := fileExists(path)
+		if exists && !force {
+			return admin.WithHint(fmt.Errorf("%w: %s exists", admin.ErrRefused, path),
+				"another name, or --force to replace it")
+		}
+		return err
+	}
+	if err := free(); err != nil {
+		return err
+	}
+	return durable.Create(filepath.Dir(path), ".botnode-out-*", func(f *os.File) (string, error) {
+		if err := write(f); err != nil {
+			return "", err
+		}
+		return filepath.Base(path), free() // writing may have taken minutes
+	})
+}
+
+// fileExists reports whether path is a regular file. Anything else of that name is an error: a rename would replace
+// a link or a device itself.
+func fileExists(path string) (bool, error) {
+	info, err := os.Lstat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		return false, usagef("%s: it is there, and no regular file", path)
+	}
+	return err == nil, nil
 }
 
 // withOut gives a command --out, for what it prints.

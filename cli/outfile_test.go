@@ -88,3 +88,39 @@ func TestKeysOfTwoClusters(t *testing.T) {
 		}
 	}
 }
+
+// TestNoFileIsReplacedInSilence: a backup and a bundle need --force, and --out says what it has done.
+func TestNoFileIsReplacedInSilence(t *testing.T) {
+	t.Parallel()
+	_, joe := startReady(t, t.TempDir())
+	defer joe.terminate()
+	path := filepath.Join(t.TempDir(), "file")
+	replaces := func(command string) (code int, said string, replaced bool) {
+		if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, said = joe.run(append(strings.Fields(command), path)...)
+		b, err := os.ReadFile(path)
+		return code, said, err != nil || string(b) != "old"
+	}
+	for _, command := range []string{"snapshot save", "debug bundle --seconds 0"} {
+		if code, said, replaced := replaces(command); code != 1 || replaced || !strings.Contains(said, "--force") {
+			t.Errorf("%s: %d, replaced %t: %s", command, code, replaced, said)
+		}
+		if code, said, replaced := replaces(command + " --force"); code != 0 || !replaced {
+			t.Errorf("%s --force: %d, replaced %t: %s", command, code, replaced, said)
+		}
+	}
+	if code, said, replaced := replaces("config show --out"); code != 0 || !replaced ||
+		!strings.Contains(said, "is replaced") {
+		t.Errorf("--out: %d, replaced %t: %s", code, replaced, said)
+	}
+}
+
+func TestFileThatAppearsMeanwhileStays(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	err := writeFile(path, false, func(*os.File) error { return os.WriteFile(path, []byte("other"), 0o600) })
+	if b, _ := os.ReadFile(path); err == nil || string(b) != "other" {
+		t.Errorf("%v, %q", err, b)
+	}
+}

@@ -3,7 +3,6 @@ package cli
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"io"
 )
 
@@ -31,8 +30,7 @@ func jsonArray[T any](p *printer) func(items []T, last bool) error {
 	sep := "["
 	return func(items []T, last bool) error {
 		out := bufio.NewWriter(p.out)
-		enc := json.NewEncoder(cutEnd{out})
-		enc.SetEscapeHTML(false)
+		enc := p.jsonEncoder(cutEnd{out})
 		enc.SetIndent("  ", "  ")
 		for _, it := range items {
 			_, _ = out.WriteString(sep + "\n  ") // Flush reports the error

@@ -6,6 +6,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // printer is where a run of the command line writes, and how.
@@ -16,6 +18,8 @@ type printer struct {
 	errOut io.Writer
 	file   string // path of --out, which replaces standard output
 	style  style  // style for out
+	// appends says that the command has copied the old content of that file into the new one.
+	appends bool
 }
 
 func (p *printer) printf(format string, args ...any) {
@@ -31,11 +35,45 @@ func (p *printer) screen(text string) string {
 	if !isTerminal(p.out) {
 		return text
 	}
+	return visibleLines(text)
+}
+
+// visibleLines is visible for a text that keeps its lines.
+func visibleLines(text string) string {
 	lines := strings.Split(strings.ReplaceAll(text, "\t", "    "), "\n")
 	for i, line := range lines {
 		lines[i] = string(visible(line))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// jsonEncoder returns an encoder that writes to w, which leads to the output.
+func (p *printer) jsonEncoder(w io.Writer) *json.Encoder {
+	if isTerminal(p.out) {
+		w = visibleJSON{w}
+	}
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc
+}
+
+// visibleJSON escapes the characters that JSON allows in a string and a terminal would interpret or hide. The JSON
+// means the same. Each Write has to pass whole characters.
+type visibleJSON struct{ w io.Writer }
+
+func (v visibleJSON) Write(text []byte) (int, error) {
+	out := make([]byte, 0, len(text))
+	for _, r := range string(text) {
+		if r <= '~' || !unseen(r) {
+			out = utf8.AppendRune(out, r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
+	}
+	_, err := v.w.Write(out)
+	return len(text), err
 }
 
 // facts prints names and values in two columns.
@@ -49,14 +87,9 @@ func (p *printer) facts(rows [][2]any) {
 
 // printJSON prints v for programs.
 func (p *printer) printJSON(v any) error {
-	enc := json.NewEncoder(p.out)
-	enc.SetEscapeHTML(false)
+	enc := p.jsonEncoder(p.out)
 	enc.SetIndent("", "  ")
 	return enc.Encode(v)
 }
 
-func (p *printer) jsonLine(v any) error {
-	enc := json.NewEncoder(p.out)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
-}
+func (p *printer) jsonLine(v any) error { return p.jsonEncoder(p.out).Encode(v) }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -24,11 +23,13 @@ type asker struct {
 	version string // the program's version
 	stdin   io.Reader
 	env     environ
+	environ func() []string
 	flags   func() *pflag.FlagSet // the global flags
 }
 
 // client speaks to the node that --http names.
 func (a *asker) client() (*admin.Client, error) {
+	a.noteMistyped()
 	fs := a.flags()
 	token, err := a.env.adminToken()
 	if err != nil {
@@ -40,6 +41,7 @@ func (a *asker) client() (*admin.Client, error) {
 			return nil, err
 		}
 	}
+	c.HTTP = a.notingStale(c.HTTP)
 	return c, nil
 }
 
@@ -90,9 +92,4 @@ func (a *asker) act(c *cobra.Command, done string, run func(context.Context, *ad
 		a.printf(done+"\n", words...)
 		return nil
 	})
-}
-
-// interrupted reports whether err comes from the user's interrupt rather than a failure.
-func interrupted(ctx context.Context, err error) bool {
-	return errors.Is(err, context.Canceled) && ctx.Err() != nil
 }

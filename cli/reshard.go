@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/plural"
 )
 
 // reshardEvery is how often the progress is polled.
@@ -31,6 +32,9 @@ func (a shardCommands) reshard() *cobra.Command {
 			return usagef("reshard needs --to N or --abort")
 		}
 		got, err := client.Reshard(ctx, req)
+		if err == nil && got.VoiceCalls > 0 && got.To != got.From {
+			a.printf("new shards end the bot's %s\n", plural.Of(got.VoiceCalls, "voice call"))
+		}
 		switch {
 		case err != nil:
 			return err
@@ -52,8 +56,13 @@ func (a shardCommands) reshard() *cobra.Command {
 // followReshard prints the progress until resharding is done.
 func (a shardCommands) followReshard(ctx context.Context, client *admin.Client, req admin.ReshardRequest) error {
 	begun, last := time.Now(), -1
+	f := follower{printer: a.printer, reached: true}
 	for {
-		got, err := client.Reshard(ctx, req) // repeating the request only reports the progress
+		var got admin.Reshard
+		err := f.ask(ctx, func(ctx context.Context) (err error) {
+			got, err = client.Reshard(ctx, req) // repeating the request only reports the progress
+			return err
+		})
 		if err != nil {
 			return err
 		}

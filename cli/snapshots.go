@@ -7,16 +7,15 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/node/backup"
 )
@@ -29,8 +28,9 @@ func (a snapshotCommands) command() *cobra.Command {
 		Use: "save FILE", Short: "Write a backup of the replicated state to a file", Args: exactly("FILE"),
 		Long: "Write a backup of the replicated state to a file. It holds what the bot sees on Discord, its key-value store, sessions and configuration, and no token.",
 	}
+	force := forceFlag(save)
 	a.remote(save, 0, func(ctx context.Context, c *admin.Client, args []string) error {
-		h, n, err := saveSnapshot(ctx, c, args[0])
+		h, n, err := saveSnapshot(ctx, c, args[0], *force)
 		if err != nil {
 			return err
 		}
@@ -52,13 +52,15 @@ func (a snapshotCommands) command() *cobra.Command {
 	return group("snapshot", "Backups of the replicated state", nil, save, inspect, a.restore())
 }
 
-// saveSnapshot writes a temporary file and renames it, so that path never holds a partial backup.
-func saveSnapshot(ctx context.Context, c *admin.Client, path string) (h backupfile.Header, n int64, err error) {
-	err = durable.Create(filepath.Dir(path), ".botnode-snapshot-*", func(f *os.File) (string, error) {
+// saveSnapshot writes a backup to path, which never holds a partial one.
+func saveSnapshot(
+	ctx context.Context, c *admin.Client, path string, force bool,
+) (h backupfile.Header, n int64, err error) {
+	err = writeFile(path, force, func(f *os.File) error {
 		if n, err = c.SaveSnapshot(ctx, f); err == nil {
 			h, err = verified(f) // only the file's checksums show that the download is complete
 		}
-		return filepath.Base(path), err
+		return err
 	})
 	return h, n, err
 }
@@ -151,6 +153,9 @@ func (a snapshotCommands) restore() *cobra.Command {
 		Example: "  botnode snapshot restore state.backup\n  botnode snapshot restore --yes state.backup",
 	}
 	keep := c.Flags().Bool("keep-sessions", false, "go on with the gateway sessions in the backup, as when it is minutes old: Discord then replays what it still has")
+	hold := c.Flags().Bool("hold", false,
+		"hold the bots until botnode release; --hold=false runs them even if the backup "+
+			"is of another Discord address or another bot (default: only then they are held)")
 	yes := c.Flags().Bool("yes", false, "don't ask")
 	keyFile := c.Flags().String("key-file", "", keyFileUsage+"; needed for a backup of another cluster")
 	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
@@ -185,21 +190,29 @@ func (a snapshotCommands) restore() *cobra.Command {
 		if st.ClusterID == "" {
 			return admin.WithHint(admin.ErrNotInCluster, "make a cluster first: `botnode start --bootstrap`")
 		}
+		o := admin.RestoreOptions{ClusterID: st.ClusterID, KeepSessions: *keep}
+		if c.Flags().Changed("hold") {
+			o.Hold = hold
+		}
+		if *hold && st.Rules < fsm.RulesHoldBots { // an older node would ignore the parameter
+			err := fmt.Errorf("%w: --hold needs rules %d, and the cluster has %d", admin.ErrRefused,
+				fsm.RulesHoldBots, st.Rules)
+			return admin.WithHint(err, "upgrade all nodes; after --hold-rules, run `botnode upgrade finalize`")
+		}
 		if !*yes {
 			a.header(h, size)
+			found, _ := client.FindOrigin(ctx, backup.OriginOf(h)) // an older node can't tell
+			a.warnOfOrigin(h.Cluster, found.Addr, "stop it first, or keep this one held (--hold)")
 			if err := a.confirm(fmt.Sprintf("\nThis replaces the state of cluster %s (%s) by that.", st.ClusterID, plural.Of(len(st.Nodes), "node")), st.ClusterID); err != nil {
 				return err
 			}
 		}
 		begun := time.Now()
-		res, err := client.RestoreSnapshot(ctx, f, size, admin.RestoreOptions{ClusterID: st.ClusterID, KeepSessions: *keep})
+		res, err := client.RestoreSnapshot(ctx, f, size, o)
 		if err != nil {
 			return err
 		}
-		a.printf("restored in %s: generation %d of cluster %s; `botnode wait --for ready` waits for the bot\n", durationText(time.Since(begun)), res.Generation, res.ClusterID)
-		if !res.SessionsKept {
-			a.printf("%s\n", freshSessions)
-		}
+		a.tellRestored(res, time.Since(begun))
 		return nil
 	})
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,7 +38,7 @@ func (r *running) yield(dir string) error {
 	if err := e.write(dir); err != nil { // first, so that it survives a crash
 		return err
 	}
-	if err := r.unlessFatal(func() error { return r.stop(context.Background()) }); err != nil {
+	if err := r.endOrBreak(nil, r.stop); err != nil {
 		return err
 	}
 	if err := e.settle(dir); err != nil {

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -18,9 +19,11 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/certfile"
 	"github.com/botnode/botnode/internal/collector"
+	"github.com/botnode/botnode/internal/crash"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/history"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
@@ -29,6 +32,9 @@ import (
 
 // stopTimeout bounds a graceful shutdown. The node's own timeout for its hand-over is shorter.
 const stopTimeout = 25 * time.Second
+
+// errStopHangs ends a process whose shutdown waits for something that can't be interrupted.
+var errStopHangs = fmt.Errorf("the node hasn't stopped within %v, and ends without waiting any longer", stopTimeout)
 
 // duplicateSignal is how long after the first signal further signals count as duplicates. `timeout` and
 // some supervisors send two at once, to the process and to its group.
@@ -58,9 +64,13 @@ func (a *starter) command() *cobra.Command {
 		Long: "Run a node until SIGTERM or SIGINT: then it hands its shards and its leadership over and stops. It stays a member of its cluster.\n\n" +
 			"Every flag is also an environment variable, BOTNODE_ and its name in capitals, and a key of the file that --config names. The flag goes first, then the environment, then the file.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			dumps := crash.Abort() // before any secret is read
 			cfg, err := a.config(cmd.Flags())
 			if err != nil {
 				return err
+			}
+			if dumps != nil {
+				cfg.notes = append(cfg.notes, "a crash may leave a core dump, with secrets in it: "+dumps.Error())
 			}
 			return a.start(cmd.Context(), cfg)
 		},
@@ -111,7 +121,7 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 	r.log.Info("serving", zap.String("http", r.admin.Addr()), zap.String("cluster", c.node.ClusterAddr),
 		zap.String("proxy", r.proxy.addr()), zap.String("data_dir", c.node.DataDir), zap.String("version", c.node.Version),
 		zap.Int64("heap_limit_mib", heap>>20))
-	return r.wait(ctx, signals, c.node.DataDir)
+	return r.wait(ctx, signals, c)
 }
 
 // begin opens everything and starts the node.
@@ -174,7 +184,7 @@ func (a *starter) open(c *startConfig, r *running) error {
 		return errors.Join(err, ln.Close())
 	}
 	o := c.node
-	if err := joinElsewhere(&o, r.log); err != nil {
+	if err := errors.Join(joinElsewhere(&o, r.log), stayOut(&o, c.rejoin, r.log)); err != nil {
 		return errors.Join(err, r.proxy.close(), ln.Close())
 	}
 	o.HTTPAddr, o.Logger, o.Fatal = ln.Addr().String(), r.log, r.die
@@ -220,7 +230,8 @@ func (r *running) die(err error) {
 }
 
 // wait runs the node until it is told to stop, has left, or can't go on.
-func (r *running) wait(ctx context.Context, signals <-chan os.Signal, dir string) error {
+func (r *running) wait(ctx context.Context, signals <-chan os.Signal, c *startConfig) error {
+	dir := c.node.DataDir
 	select {
 	case err := <-r.fatal:
 		return r.severed(err)
@@ -228,6 +239,11 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, dir string
 		return r.yield(dir)
 	case <-r.node.Left():
 		r.log.Info("the node has left its cluster; stopping")
+		if !c.rejoin {
+			if err := markLeft(dir); err != nil {
+				return err
+			}
+		}
 		return r.gone(r.stop, dir)
 	case s := <-signals:
 		r.log.Info("stopping: shards and leadership are handed over; a second signal ends the node at once", zap.Stringer("signal", s))
@@ -242,23 +258,20 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, dir string
 	}
 }
 
-// gone ends a node that has left its cluster. It uses unlessFatal because stop may wait for a
-// goroutine that is blocked in die.
+// gone ends a node that has left its cluster.
 func (r *running) gone(stop func(context.Context) error, dir string) error {
-	if err := r.unlessFatal(func() error { return stop(context.Background()) }); err != nil {
+	if err := r.endOrBreak(nil, stop); err != nil {
 		return err
 	}
 	return wipe(dir)
 }
 
-// endOrBreak shuts down gracefully, unless a second signal or a fatal error arrives.
+// endOrBreak shuts down gracefully, unless a second signal or a fatal error arrives, or it takes too long.
 func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context) error) error {
 	done := make(chan error, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		done <- stop(ctx)
-	}()
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	go func() { done <- stop(ctx) }()
 	for begun := time.Now(); ; {
 		select {
 		case err := <-done:
@@ -266,6 +279,8 @@ func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context
 			return err
 		case err := <-r.fatal:
 			return r.severed(err)
+		case <-ctx.Done():
+			return r.severed(errStopHangs)
 		case <-signals:
 			if time.Since(begun) >= duplicateSignal {
 				r.log.Warn("ended at once by a second signal", zap.String("code", "stopped_hard"))
@@ -278,8 +293,9 @@ func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context
 // stop closes the proxy first, so that its clients move while the node can still act for them. The
 // node stops before the admin API, so that the API responds during the hand-over.
 func (r *running) stop(ctx context.Context) error {
+	copied := r.copies.stop()
+	defer copied() // after the hand-over, which must not wait for a storage
 	err := r.proxy.close()
-	r.copies.stop()
 	err = errors.Join(err, r.node.Stop(ctx))
 	bounded, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -291,7 +307,11 @@ func (r *running) stop(ctx context.Context) error {
 }
 
 // stateFiles are what a node keeps in its data directory.
-var stateFiles = []string{"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding", trust.FileName, elsewhereFile}
+var stateFiles = []string{
+	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
+	trust.FileName, elsewhereFile,
+	history.AnsweredFile,
+}
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files
 // that nodes create, and not the lock, which another process may hold.

@@ -331,6 +331,21 @@ func TestSecondSignal(t *testing.T) {
 	}
 }
 
+// TestStopThatHangs: the process ends by itself before its supervisor kills it.
+func TestStopThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
+		begun := time.Now()
+		err := r.endOrBreak(nil, func(context.Context) error {
+			<-t.Context().Done()
+			return nil
+		})
+		if took := time.Since(begun); !errors.Is(err, errStopHangs) || took >= 30*time.Second {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}
+
 func TestFatalWhileStopping(t *testing.T) {
 	block := make(chan struct{})
 	defer close(block)

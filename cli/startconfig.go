@@ -2,6 +2,8 @@ package cli
 
 import (
 	"errors"
+	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -11,6 +13,8 @@ import (
 
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/settings"
 	"github.com/botnode/botnode/node"
 )
 
@@ -24,9 +28,12 @@ type startConfig struct {
 	adminToken  string
 	logLevel    zapcore.Level
 	logFormat   string
+	rejoin      bool
 	attach      []func(*node.Node)
-	notes       []string        // notes on the configuration, logged at startup
+	notes       []string // notes on the configuration, logged at startup
+	unknown     []unknownVariable
 	offsite     *offsite.Target // nil for none
+	credentials offsite.Source  // for offsite
 	self        inspector
 }
 
@@ -55,15 +62,47 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if err := a.giveTokens(c, fs, f); err != nil {
 		return nil, err
 	}
+	c.noteEnvironment(fs, a.o.Environ())
+	own, err := appValues(f, c.node.Bots)
+	if err != nil {
+		return nil, err
+	}
+	c.node.Hide = redact.New(own.Secrets)
 	c.self = newInspector(c, fs)
-	if c.offsite != nil {
-		keys, err := offsite.Credentials()
-		if err != nil {
-			return nil, usagef("--backup-s3: %w", err)
-		}
-		c.self.secrets = append(c.self.secrets, keys.SecretAccessKey, keys.SessionToken)
+	c.self.secrets = slices.Concat(c.self.secrets, own.Secrets, own.Others)
+	if err := c.findCredentials(); err != nil {
+		return nil, err
 	}
 	return c, nil
+}
+
+// noteEnvironment finds settings that don't do what whoever wrote them may expect.
+func (c *startConfig) noteEnvironment(fs *pflag.FlagSet, environ []string) {
+	var bots []string
+	for _, b := range c.node.Bots {
+		bots = append(bots, b.Name)
+	}
+	c.unknown = unknownVariables(environ, bots)
+	for _, d := range flags(scopeStart) {
+		if path := text(fs, d.name); d.value == "DIR" && strings.HasPrefix(path, "~/") {
+			c.notes = append(c.notes,
+				"--"+d.name+" "+path+" is taken as it is written, since a folder called ~ has it: "+
+					"move it into the home directory while the node is stopped")
+		}
+	}
+}
+
+// appValues returns the values of the programs' own settings, which handlers may quote in their errors.
+func appValues(f *file, bots []*node.Bot) (v settings.Values, err error) {
+	v.AddEnviron(os.Environ()) // where Bot.Settings reads them
+	for _, b := range bots {
+		app, err := f.settings(b.Name)
+		if err != nil {
+			return v, err
+		}
+		v.AddFile(app)
+	}
+	return v, nil
 }
 
 // resolve fills flags from the environment. It returns the seeds that were given by flag or
@@ -89,6 +128,7 @@ func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*s
 	if c.httpCert = [2]string{text(fs, "http-tls-cert"), text(fs, "http-tls-key")}; (c.httpCert[0] == "") != (c.httpCert[1] == "") {
 		return nil, usagef("--http-tls-cert and --http-tls-key go together")
 	}
+	c.rejoin = truth(fs, "rejoin")
 	var err error
 	if c.logLevel, err = logLevel(text(fs, "log-level")); err != nil {
 		return nil, err
@@ -123,6 +163,9 @@ func (c *startConfig) say(log *zap.Logger) {
 	for _, note := range c.notes {
 		log.Info(note)
 	}
+	for _, u := range c.unknown {
+		log.Warn(u.String(), zap.String("code", "unknown_variable"))
+	}
 }
 
 // logger makes the node's log, on standard error. Its tail is kept in memory.
@@ -138,8 +181,24 @@ func (a *starter) logger(c *startConfig) *zap.Logger {
 		encoder = zapcore.NewConsoleEncoder(enc)
 	}
 	c.self.log = logtail.New(maxLogTail)
-	out := zapcore.NewMultiWriteSyncer(zapcore.AddSync(ownWriter{a.printer, a.errOut}), c.self.log)
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(out), c.logLevel))
+	shown := a.errOut
+	if isTerminal(shown) {
+		shown = visibleJSON{shown} // handlers log what users have written
+	}
+	out := hidingWriter{io.MultiWriter(c.self.log, ownWriter{a.printer, shown}), c.node.Hide}
+	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(out)), c.logLevel))
+}
+
+// hidingWriter removes secrets from the lines of a log.
+type hidingWriter struct {
+	w    io.Writer
+	hide func(string) string
+}
+
+// Write implements io.Writer.
+func (w hidingWriter) Write(line []byte) (int, error) {
+	_, err := io.WriteString(w.w, w.hide(string(line)))
+	return len(line), err
 }
 
 // classify marks configuration errors, which a restart can't cure, as usage errors.

@@ -68,7 +68,7 @@ func (a *starter) giveTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 		switch {
 		case err == nil:
 			b.Token = token
-		case errors.Is(err, errNoToken) && mayHaveKeys(&c.node):
+		case errors.Is(err, errNoToken) && (mayHaveKeys(&c.node) || c.node.HoldBots):
 		case errors.Is(err, fs.ErrNotExist) && mayHaveKeys(&c.node) && member(c.node.DataDir):
 			c.notes = append(c.notes, "the node starts without a token of its own, and takes that which the cluster has: "+err.Error())
 		default:

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -188,13 +189,16 @@ func nodeTable(s style, st *admin.Status) *table {
 		if n.Draining {
 			status += s.yellow(" draining")
 		}
+		if n.Lagging {
+			status += s.yellow(" behind")
+		}
 		id := visible(n.ID)
 		if n.ID == st.ID {
 			id = s.bold(n.ID)
 		}
 		row := []any{id, state, status, orDash(n.ClusterAddr)}
-		if n.LastContactMS < 0 {
-			row = append(row, "-", "-", "-", fmt.Sprint(n.Shards), "-", "-", "-")
+		if n.State == "unknown" || n.LastContactMS < 0 {
+			row = append(row, "-", lagText(st, &n), contactText(&n), fmt.Sprint(n.Shards), "-", "-", "-")
 			if proxies {
 				row = append(row, "-", "-")
 			}
@@ -204,11 +208,7 @@ func nodeTable(s style, st *admin.Status) *table {
 			t.add(row...)
 			continue
 		}
-		lag := uint64(0)
-		if st.CommitIndex > n.AppliedIndex {
-			lag = st.CommitIndex - n.AppliedIndex
-		}
-		row = append(row, fmt.Sprint(n.AppliedIndex), fmt.Sprint(lag), fmt.Sprintf("%d ms", n.LastContactMS), fmt.Sprint(n.Shards),
+		row = append(row, fmt.Sprint(n.AppliedIndex), lagText(st, &n), contactText(&n), fmt.Sprint(n.Shards),
 			fmt.Sprintf("%.0f", n.EventsPerS), bytesText(n.MemoryBytes), durationText(time.Duration(n.UptimeS)*time.Second))
 		if proxies {
 			row = append(row, orDash(n.ProxyAddr), fmt.Sprint(n.Clients))
@@ -219,6 +219,24 @@ func nodeTable(s style, st *admin.Status) *table {
 		t.add(row...)
 	}
 	return t
+}
+
+// lagText is how many committed entries a node lacks or hasn't applied.
+func lagText(st *admin.Status, n *admin.Node) string {
+	switch {
+	case n.State != "unknown":
+		return fmt.Sprint(max(n.Behind, st.CommitIndex-min(n.AppliedIndex, st.CommitIndex)))
+	case n.Behind > 0:
+		return fmt.Sprint(n.Behind)
+	}
+	return "-"
+}
+
+func contactText(n *admin.Node) string {
+	if n.LastContactMS < 0 {
+		return "-"
+	}
+	return durationText(time.Duration(n.LastContactMS) * time.Millisecond)
 }
 
 func botTable(s style, st *admin.Status) *table {
@@ -254,7 +272,8 @@ func shardsByState(s style, b admin.Bot) painted {
 		return s.yellow("none yet")
 	}
 	var parts []string
-	for _, state := range []string{"ready", "moving", "resuming", "connecting", "refused", "unassigned", "manual"} {
+	for _, state := range []string{"ready", "moving", "resuming", "connecting", "refused", "stalled",
+		"unassigned", "manual"} {
 		if n := b.ShardsByState[state]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, s.grade(state)))
 		}
@@ -272,7 +291,7 @@ func lastTakeover(shards []admin.Shard, bot string) string {
 	if last == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%s %s, %.0f ms", last.At.Local().Format(time.TimeOnly), last.Kind, last.GapMS)
+	return fmt.Sprintf("%s %s, %s", last.At.Local().Format(time.TimeOnly), last.Kind, gapText(last))
 }
 
 func takeoverText(t *admin.Takeover) string {
@@ -283,7 +302,11 @@ func takeoverText(t *admin.Takeover) string {
 	if t.From != "" {
 		text += " from " + t.From
 	}
-	return fmt.Sprintf("%s, %.0f ms", text, t.GapMS)
+	return text + ", " + gapText(t)
+}
+
+func gapText(t *admin.Takeover) string {
+	return durationText(time.Duration(math.Round(t.GapMS)) * time.Millisecond)
 }
 
 // ownerText shows a shard's owner, and whether an operator has pinned it.

@@ -143,7 +143,7 @@ func (a timerCommands) cancel() *cobra.Command {
 func (a timerCommands) cancelAll(ctx context.Context, client *admin.Client, function string) error {
 	count := 0
 	_, err := eachTimers(ctx, client, function, 0, func(timers []admin.Timer, _ bool) error {
-		n, err := eachOf(ctx, timers, func(ctx context.Context, t admin.Timer) (bool, error) {
+		n, err := eachOf(ctx, atOnce, timers, func(ctx context.Context, t admin.Timer) (bool, error) {
 			err := client.CancelTimer(ctx, t.Function, t.Key)
 			if errors.Is(err, admin.ErrNotFound) {
 				return false, nil // already fired, or canceled by another client

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/typed"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -17,6 +18,10 @@ const maxTokenFile = 4096
 
 // readSecret reads a file that holds one token or key. The errors name the file.
 func readSecret(path string) (string, error) {
+	path, err := typed.Home(path) // not every such path is a flag's value
+	if err != nil {
+		return "", err
+	}
 	b, err := textfile.Read(path, maxTokenFile)
 	if err != nil {
 		return "", err

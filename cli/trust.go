@@ -80,6 +80,7 @@ func (a secretCommands) backupKey() *cobra.Command {
 		keys, err := client.BackupKey(ctx)
 		if path := c.Flag("out").Value.String(); err == nil && path != "" {
 			keys, err = withKey(path, keys)
+			a.appends = true
 		}
 		if err == nil {
 			a.printf("%s\n", keys)

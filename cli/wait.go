@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -69,7 +68,7 @@ func parseCondition(text string) (condition, error) {
 func fewer(st *admin.Status, want int) string {
 	have := 0
 	for _, n := range st.Nodes {
-		if n.Alive && n.Voter && !n.CatchingUp && n.LastContactMS >= 0 { // gossip alone may be stale
+		if n.Alive && n.Voter && !n.CatchingUp && !n.Lagging && n.State != "unknown" { // gossip alone may be stale
 			have++
 		}
 	}
@@ -80,14 +79,23 @@ func fewer(st *admin.Status, want int) string {
 }
 
 func notReady(st *admin.Status) string {
+	for _, p := range st.Problems {
+		if p.Code == "bot_not_run" || p.Code == "bot_removed" && len(st.Bots) == 0 {
+			return p.Message
+		}
+	}
 	for _, b := range st.Bots {
 		if b.Fatal != "" {
 			return "discord refuses bot " + b.Name + ": " + b.Fatal
 		}
 	}
 	switch {
+	case st.Health == "down" && len(st.Problems) > 0:
+		return "the cluster is down: " + st.Problems[0].Message
 	case st.Health == "down":
 		return "the cluster is down"
+	case st.BotsHeld != "":
+		return "the bots are held until `botnode release`: " + st.BotsHeld
 	case len(st.Bots) == 0:
 		return "there is no bot yet"
 	}
@@ -132,9 +140,4 @@ func waitFor(ctx context.Context, client *admin.Client, holds condition) error {
 			return last
 		}
 	}
-}
-
-// final is true for errors that waiting won't cure.
-func final(err error) bool {
-	return errors.Is(err, admin.ErrUnauthorized) || errors.Is(err, admin.ErrBadRequest) || errors.Is(err, admin.ErrUnknownBot)
 }

@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,7 +70,7 @@ func (l *layer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	if err != nil {
 		return nil, dialError{err}
 	}
-	return l.track(c, false)
+	return l.track(&requestConn{Conn: c, timeout: timeout}, false)
 }
 
 func (l *layer) track(c net.Conn, accepted bool) (net.Conn, error) {
@@ -180,4 +181,37 @@ func (c *layerConn) Close() error {
 		c.left()
 	}
 	return c.Conn.Close()
+}
+
+// writeStep is how many bytes a request must get onto its line in each timeout.
+const writeStep = 64 << 10
+
+// requestConn is a dialled connection whose deadline moves on while a large request is being written. Raft sets one
+// deadline for a whole request, and an entry can't be split: one that needs longer on its line would never arrive.
+// Raft uses a connection from one goroutine at a time.
+type requestConn struct {
+	net.Conn
+	timeout  time.Duration
+	deadline time.Time
+}
+
+// SetDeadline sets the deadline of a request.
+func (c *requestConn) SetDeadline(t time.Time) error {
+	c.deadline = t
+	return c.Conn.SetDeadline(t)
+}
+
+// Write leaves a whole timeout after each writeStep of b.
+func (c *requestConn) Write(b []byte) (written int, err error) {
+	for step := range slices.Chunk(b, writeStep) {
+		n, err := c.Conn.Write(step)
+		written += n
+		if next := time.Now().Add(c.timeout); err == nil && n == writeStep && next.After(c.deadline) {
+			err = c.SetDeadline(next)
+		}
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }

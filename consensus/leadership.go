@@ -154,11 +154,12 @@ func replace(sub chan LeadershipChange, now LeadershipChange) {
 	sub <- now
 }
 
-// establish waits until all earlier entries are applied here. If that fails, it transfers the leadership. If no voter
-// can take over, because the others lag or can't write, it retries both. Otherwise raft's heartbeats would keep a
-// leader in place that does nothing.
+// establish waits until all earlier entries are applied here. If they are committed, and only this node is slow to
+// apply them, it offers the leadership to the others. If no majority has them yet, no other leader could do better.
 func (l *leadership) establish(term uint64) {
+	first := l.r.LastIndex() + 1 // no later than the first barrier
 	for l.leads(term) {
+		committed := l.r.CommitIndex() >= first
 		err := l.barrier()
 		if err == nil {
 			l.mu.Lock()
@@ -174,9 +175,11 @@ func (l *leadership) establish(term uint64) {
 			continue // still applying the log, and no other voter could take over
 		}
 		l.r.log.Warn("leader could not establish itself", zap.Uint64("term", term), zap.Error(err),
-			zap.String("code", "leader_not_established"))
-		if err := l.r.TransferLeadership(l.r.ctx, ""); err != nil {
-			l.r.log.Warn("leadership could not be given away", zap.Uint64("term", term), zap.Error(err))
+			zap.Bool("committed", committed), zap.String("code", "leader_not_established"))
+		if committed {
+			if err := l.r.TransferLeadership(l.r.ctx, ""); err != nil {
+				l.r.log.Warn("leadership could not be given away", zap.Uint64("term", term), zap.Error(err))
+			}
 		}
 		select {
 		case <-time.After(l.r.opts.Timeouts.Heartbeat): // the barrier and the transfer may both have failed immediately

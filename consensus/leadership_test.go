@@ -26,7 +26,7 @@ func (g *gatedLog) StoreLogs(logs []*raft.Log) error {
 }
 
 // TestLeaderEstablishesItselfLate has a new leader whose only follower does not
-// write for longer than its barrier and the hand-over of leadership may take.
+// write for longer than its barrier may take.
 // Raft's heartbeats keep it the leader of its term, so it must go on trying.
 func TestLeaderEstablishesItselfLate(t *testing.T) {
 	t.Parallel()
@@ -51,8 +51,8 @@ func TestLeaderEstablishesItselfLate(t *testing.T) {
 	old := c.Leader()
 	last.Store(old.Term())
 	c.Kill(old, true)
-	c.eventually("the barrier and the hand-over fail", func() bool {
-		return warnings.FilterMessage("leadership could not be given away").Len() > 0
+	c.eventually("the barrier fails twice", func() bool {
+		return warnings.FilterMessage("leader could not establish itself").Len() > 1
 	})
 	for _, n := range c.live() {
 		if _, ok := n.Established(); ok {

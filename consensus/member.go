@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -120,32 +119,4 @@ func (r *Raft) await(ctx context.Context, f func() error) error {
 	case <-r.ctx.Done():
 		return Unknown(ErrShutdown)
 	}
-}
-
-// TransferLeadership gives the leadership to the voter to or, if to is empty, to the most up-to-date voter.
-func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
-	if !r.IsLeader() {
-		return fmt.Errorf("transfer leadership: %w", ErrNotLeader)
-	}
-	if to == "" {
-		return wrapTransfer(r.awaitUnlessRestoring(ctx, func() error { return r.raft.LeadershipTransfer().Error() }))
-	}
-	for _, s := range r.Servers() {
-		if s.ID == to && s.Voter {
-			return wrapTransfer(r.awaitUnlessRestoring(ctx, func() error {
-				return r.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(s.Addr)).Error()
-			}))
-		}
-	}
-	return fmt.Errorf("transfer leadership to %s: %w", to, ErrNotVoter)
-}
-
-// ErrNotVoter says that the node named isn't a voter.
-var ErrNotVoter = errors.New("not a voter")
-
-func wrapTransfer(err error) error {
-	if err != nil {
-		return fmt.Errorf("transfer leadership: %w", err)
-	}
-	return nil
 }

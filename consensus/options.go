@@ -115,13 +115,16 @@ type Options struct {
 
 	// Timeouts default to Safe.
 	Timeouts Timeouts
-	// RPCTimeout bounds one Raft request (default 5 s); a snapshot transfer gets more, depending on its size.
+	// RPCTimeout bounds one Raft request (default 5 s); a large one gets more, as long as its bytes keep moving.
 	RPCTimeout time.Duration
 	// EstablishTimeout is how long a new leader waits for its barrier before it transfers the leadership (default 4 x
 	// Timeouts.Election).
 	EstablishTimeout time.Duration
 	// StoreTimeout is how long one write to the log store may take before the guard calls Fatal (default 5 s).
 	StoreTimeout time.Duration
+	// StallTimeout is how long a leader's proposals may make no progress before it steps down (default 7 s, which is
+	// longer than a request or a write may take).
+	StallTimeout time.Duration
 
 	// SnapshotBytes is the most new log between two snapshots (default 256 MiB). A snapshot is due earlier once the new
 	// log is twice the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority until
@@ -175,6 +178,7 @@ func (o Options) withDefaults() Options {
 	o.RPCTimeout = cmp.Or(o.RPCTimeout, 5*time.Second)
 	o.EstablishTimeout = cmp.Or(o.EstablishTimeout, 4*o.Timeouts.Election)
 	o.StoreTimeout = cmp.Or(o.StoreTimeout, 5*time.Second)
+	o.StallTimeout = cmp.Or(o.StallTimeout, max(o.RPCTimeout, o.StoreTimeout)+2*time.Second)
 	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 256<<20)
 	o.TrailingBytes = cmp.Or(o.TrailingBytes, 128<<20)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 4<<20)

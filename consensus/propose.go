@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -83,6 +85,8 @@ type proposals struct {
 	// stop is closed when raft is gone.
 	stop chan struct{}
 	wg   sync.WaitGroup
+	// suspended is set while the leadership is being transferred.
+	suspended atomic.Bool
 
 	mu     sync.Mutex
 	closed bool
@@ -114,6 +118,10 @@ func (p *proposals) propose(entry []byte) *Future {
 		p.mu.Unlock()
 		return failed(ErrShutdown)
 	}
+	if p.suspended.Load() {
+		p.mu.Unlock()
+		return failed(classify(raft.ErrLeadershipTransferInProgress))
+	}
 	p.open[f] = struct{}{}
 	p.mu.Unlock()
 
@@ -129,6 +137,13 @@ func (p *proposals) propose(entry []byte) *Future {
 	return f
 }
 
+// idle reports whether every proposal has its outcome.
+func (p *proposals) idle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.open) == 0
+}
+
 func (p *proposals) start() { p.wg.Go(p.wait) }
 
 // wait completes futures in the order in which raft got the entries. Raft answers in that order, too: by index, or all
@@ -137,6 +152,7 @@ func (p *proposals) wait() {
 	for {
 		select {
 		case h := <-p.inRaft:
+			endWith(h.apply, p.stop)
 			err := classify(h.apply.Error())
 			p.metrics.Proposed(time.Since(h.at), err)
 			if err != nil {
@@ -147,6 +163,18 @@ func (p *proposals) wait() {
 		case <-p.stop:
 			return
 		}
+	}
+}
+
+// endWith has a future's Error return when stop is closed. Raft never answers for an entry that is still in one of its
+// queues when it stops. Its futures have an exported field for this, but their type isn't exported.
+func endWith(f raft.ApplyFuture, stop chan struct{}) {
+	v := reflect.ValueOf(f)
+	if v.Kind() != reflect.Pointer { // it has failed already
+		return
+	}
+	if field := v.Elem().FieldByName("ShutdownCh"); field.CanSet() {
+		field.Set(reflect.ValueOf(stop))
 	}
 }
 
@@ -200,8 +228,7 @@ func (p *proposals) settle(applied func() bool) {
 // abandonTimeout bounds the wait for a future that raft may never answer.
 const abandonTimeout = time.Second
 
-// abandon fails the proposals that raft left pending when it stopped. Raft never answers for an entry that was still
-// queued for the state machine, so the goroutine that waits for that answer leaks.
+// abandon fails the proposals that raft left pending when it stopped.
 func (p *proposals) abandon() {
 	close(p.stop)
 	p.mu.Lock()

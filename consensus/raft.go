@@ -148,6 +148,7 @@ func (r *Raft) run(rf *raft.Raft) error {
 	r.lead.start()
 	r.elector.start()
 	r.snapshots.start()
+	r.wg.Go(r.watchStalls)
 	if r.soleVoter() {
 		r.electSelf()
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,9 +24,14 @@ type wire struct {
 	addr  raft.ServerAddress
 	rpcs  chan raft.RPC
 	push  *pusher
+	// timeout is Options.RPCTimeout.
+	timeout time.Duration
 	// portions bounds the size of AppendEntries requests.
-	portions *portions
-	acks     *acks
+	portions  *portions
+	acks      *acks
+	followers *followers
+	// mutedUntil is the time before which no request is sent, or nil.
+	mutedUntil atomic.Pointer[time.Time]
 	// follows reports whether this node is a follower in term.
 	follows func(term uint64) bool
 	// wanted reports whether this node still leads in term and still replicates to id.
@@ -51,7 +58,8 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	l := newLayer(o.Layer, o.Peer)
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
-		wanted: wanted, follows: follows, portions: newPortions(), acks: newAcks(),
+		wanted: wanted, follows: follows, portions: newPortions(), acks: newAcks(), followers: newFollowers(commit),
+		timeout: o.RPCTimeout,
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
 			// 1 turns pipelining off. With it a follower can stay stuck while its heartbeats look healthy, and it is
@@ -132,53 +140,104 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	send := func() error {
 		sent := time.Now()
 		err := w.NetworkTransport.AppendEntries(id, target, req, resp)
-		if err == nil && resp.Success {
+		if err != nil {
+			return err
+		}
+		w.followers.answered(id, req, resp.Success, sent)
+		if resp.Success {
 			w.acks.note(id, req.Term, sent)
 		}
-		return err
+		return nil
 	}
 	if isHeartbeat(req) {
-		return retryDeadConn(send)
+		return w.request(send)
 	}
 	for {
 		w.portions.cut(id, req)
 		w.push.sending(id, target, req)
-		err := retryDeadConn(send)
+		w.followers.update(id, req.Term, func(p *Progress) { p.sending = time.Now() })
+		err := w.request(send)
+		w.followers.update(id, req.Term, func(p *Progress) { p.sent(err, w.timeout) })
 		w.push.answered(id, req, resp, err)
 		if !errors.Is(err, errDial) {
 			w.portions.sent(id, req, err)
 			return err
 		}
-		select {
-		case <-time.After(unreachableWait):
-		case <-w.done:
-			return raft.ErrTransportShutdown
-		}
-		if !w.wanted(req.Term, id) {
+		if !w.keepTrying(req.Term, id) {
 			return err
 		}
 	}
+}
+
+// keepTrying pauses between two attempts, and reports whether this node still replicates to id in term.
+func (w *wire) keepTrying(term uint64, id raft.ServerID) bool {
+	select {
+	case <-time.After(unreachableWait):
+		return w.wanted(term, id)
+	case <-w.done:
+		return false
+	}
+}
+
+// InstallSnapshot sends a snapshot to a follower. If the follower can't be dialed, it fails only once the follower
+// answers a heartbeat, so that raft's backoff stays short. Raft then opens the newest snapshot.
+func (w *wire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
+	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
+	w.followers.update(id, req.Term, func(p *Progress) { p.Installing = true })
+	err := w.NetworkTransport.InstallSnapshot(id, target, req, resp, data)
+	w.followers.update(id, req.Term, func(p *Progress) {
+		p.Installing = false
+		if err == nil && resp.Success {
+			p.Match = req.LastLogIndex
+		}
+	})
+	if errors.Is(err, errDial) {
+		failed := time.Now()
+		for w.keepTrying(req.Term, id) {
+			if w.followers.get(id, req.Term).Answered.After(failed) {
+				break
+			}
+		}
+	}
+	return err
 }
 
 // RequestVote asks for a vote.
 func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return retryDeadConn(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
+	return w.request(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	return retryDeadConn(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
+	return w.request(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
 }
 
-// TimeoutNow tells a follower to start an election.
-func (w *wire) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
-	req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
-) error {
-	return retryDeadConn(func() error { return w.NetworkTransport.TimeoutNow(id, target, req, resp) })
+// appoint tells a follower to start an election.
+func (w *wire) appoint(id raft.ServerID) error {
+	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	// The transport resolves the id.
+	return w.request(func() error { return w.TimeoutNow(id, "", req, new(raft.TimeoutNowResponse)) })
+}
+
+var errMuted = errors.New("this node is stepping down")
+
+// mute makes all requests fail for a time, as if no node could be dialed.
+func (w *wire) mute(d time.Duration) {
+	until := time.Now().Add(d)
+	w.mutedUntil.Store(&until)
+}
+
+// request sends a request, unless this node is muted.
+func (w *wire) request(send func() error) error {
+	if until := w.mutedUntil.Load(); until != nil && time.Now().Before(*until) {
+		return dialError{errMuted}
+	}
+	return retryDeadConn(send)
 }
 
 // endedWithin is the longest that a request takes to fail on a dead connection. A later failure has another cause.
@@ -225,32 +284,4 @@ func (w *wire) timeoutNow(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// addresses resolves a node id: through membership first, else from the configuration.
-type addresses struct {
-	self    string
-	addr    string
-	resolve func(id string) (string, bool)
-	servers func() []Server
-}
-
-var errNoAddress = errors.New("no address is known")
-
-// ServerAddr returns the address of a node.
-func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if string(id) == a.self {
-		return raft.ServerAddress(a.addr), nil
-	}
-	if a.resolve != nil {
-		if addr, ok := a.resolve(string(id)); ok && addr != "" {
-			return raft.ServerAddress(addr), nil
-		}
-	}
-	for _, s := range a.servers() {
-		if s.ID == string(id) {
-			return raft.ServerAddress(s.Addr), nil
-		}
-	}
-	return "", fmt.Errorf("%w: %s", errNoAddress, id)
 }

@@ -80,7 +80,8 @@ func (p *programs) start(id string, args ...string) {
 			"start", "--id", id, "--data-dir", filepath.Join(p.dir, id+".data"), "--http-addr", p.http[id],
 			"--discord-api", p.s.APIURL(), "--log-format", "json",
 		}, args...),
-		Env: []string{"DISCORD_TOKEN=" + p.s.Token()}, Log: filepath.Join(p.dir, id+".log"),
+		Env: []string{"DISCORD_TOKEN=" + p.s.Token(), "OWNER_ID=" + p.s.Members(p.s.GuildIDs()[0])[0].String()},
+		Log: filepath.Join(p.dir, id+".log"),
 	})
 	if err != nil {
 		p.t.Fatal(err)
@@ -209,7 +210,7 @@ func TestClientIsTheClusters(t *testing.T) {
 	if a, err := x.Answer(ctx); err != nil || a.Content != "hi" {
 		t.Errorf("the interaction's answer: %q, %v", a.Content, err)
 	}
-	if _, err := s.Say(sim.Say{Guild: guild, Content: "!play chess"}); err != nil {
+	if _, err := s.Say(sim.Say{Guild: guild, User: s.Members(s.GuildIDs()[0])[0], Content: "!play chess"}); err != nil {
 		t.Fatal(err)
 	}
 	until(t, ctx, "the bot shows that it plays", func() bool {

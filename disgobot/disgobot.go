@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord"
 	limits "github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -32,6 +33,7 @@ type adapter struct {
 	b        *botnode.Bot
 	client   *bot.Client
 	handlers map[gateway.EventType]bot.GatewayEventHandler
+	restOpts []rest.ConfigOpt // for each REST client
 }
 
 // New builds a client as disgo.New does and has b run it: b gets a handler, named "disgo/...", for
@@ -42,11 +44,21 @@ type adapter struct {
 // cluster's configuration, whatever the options say. Caches and the gateway in
 // the options are replaced.
 //
+// The REST options hold, but for the API's address and the rate limiter, which are the node's. Those of
+// bot.WithRestClientConfigOpts are added to b.RESTOptions. Without rest.WithDefaultAllowedMentions,
+// messages ping whom b.AllowedMentions says: by default users only, where disgo pings everyone. A client
+// of bot.WithRest or bot.WithRestClient is replaced, with a warning.
+//
 // token is the token that the node uses. It may be empty for commands that only talk to a node; the
 // client's ApplicationID is then 0. Until b's node has started, the client's REST calls go to
 // Discord directly.
 func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, error) {
+	config, err := readRESTConfig(opts)
+	if err != nil {
+		return nil, err
+	}
 	a := &adapter{b: b, handlers: handlers.GetGatewayHandlers()}
+	a.restOpts = append([]rest.ConfigOpt{restclient.MentionsUnset()}, config.RestConfigOpts...)
 	if token == "" {
 		token = noToken
 	}
@@ -57,7 +69,7 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	if err != nil {
 		return nil, err
 	}
-	api := rest.New(&outsideClient{Client: plain.Rest, b: b})
+	api := rest.New(&outsideClient{Client: plain.Rest, b: b}, a.restOpts...)
 	opts = append(slices.Clone(opts), bot.WithRest(noGateway{api}), bot.WithCaches(newCaches(b.Cache(), nil)))
 	client, err := disgo.New(token, opts...)
 	if err != nil {
@@ -84,6 +96,9 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	default:
 		return nil, ErrNoGateway
 	}
+	config.warnReplaced(client)
+	logger := restclient.Options{rest.WithLogger(client.Logger)}
+	b.RESTOptions = slices.Concat(logger, b.RESTOptions, config.RestClientConfigOpts)
 	for t := range a.handlers {
 		if a.wanted(t) {
 			botnode.OnRaw(b, handlerPrefix+string(t), string(t), a.handle, botnode.Upcoming())
@@ -141,7 +156,7 @@ func (a *adapter) handle(c *botnode.Context) error {
 	}
 	turn := &turnClient{Client: api, after: a.client.Rest}
 	client := *a.client
-	client.Rest = rest.New(turn)
+	client.Rest = rest.New(turn, a.restOpts...)
 	client.Caches = newCaches(c.Cache(), newTurn(c, data))
 	index, _ := c.Shard()
 	a.handlers[t].HandleGatewayEvent(&client, int(c.Position()), index, data) //nolint:gosec // positions are far below 2^63

@@ -19,7 +19,7 @@
 //     As for any botnode handler, it is repeated only after a node dies or goes silent, or a call
 //     is refused. It counts as handled when the listeners have returned.
 //   - Calls through event.Client().Rest, or through the event's own response methods, belong to the
-//     event: messages carry nonces, so a repeat shows nothing twice; the answer to an interaction
+//     event: a repeat creates no message or channel again; the answer to an interaction
 //     counts once; and a node that has lost the event to another sends nothing. If a call was
 //     refused for that reason, the event is handled again, even if the listener ignored the error.
 //   - event.Client().Caches reads this node's replicated caches, also right after
@@ -33,7 +33,7 @@
 //   - Goroutines that a listener starts, and listeners of a client with
 //     asynchronous events: the event may count as handled before they have done
 //     anything, so a death loses their work. Their calls after the listeners have
-//     returned carry no nonces.
+//     returned aren't recognized as repeats.
 //   - A client kept in a variable works, but its calls belong to no event.
 //   - Errors and panics of listeners: disgo's listeners return no error, and disgo logs panics. The
 //     event counts as handled.

@@ -141,7 +141,7 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 // present returns the event's current shard: the bot may have got more shards since.
 func (b *Bot) present(h *held) *Shard {
 	sh := b.shards[h.Shard]
-	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.gone(sh, &Event{Guild: h.Guild})) {
+	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.gone(sh, h.Guild)) {
 		return now
 	}
 	return sh

@@ -23,8 +23,6 @@ const entryMemory = 640
 // memory estimates the memory that a pending entry uses.
 func (e *Entry) memory() int64 { return int64(len(e.Raw) + len(e.Before) + entryMemory) }
 
-func (d *DeadLetter) memory() int64 { return d.Entry.memory() + int64(len(d.Err)) }
-
 // load is one handler's share of a bot's backlog.
 type load struct{ pending, dead int }
 
@@ -32,7 +30,13 @@ type load struct{ pending, dead int }
 type tally struct {
 	bytes, deadBytes int64 // memory of pending entries, and of dead letters
 	handlers         map[string]load
+	// The refused letters are in none of the above.
+	refused      int
+	refusedBytes int64
 }
+
+// letters returns the memory of the dead letters that count towards the backlog.
+func (t *tally) letters() int64 { return t.deadBytes + max(0, t.refusedBytes-2*RefusedBytes) }
 
 func (t *tally) pending(e *Entry, sign int) {
 	t.bytes += int64(sign) * e.memory()
@@ -40,7 +44,12 @@ func (t *tally) pending(e *Entry, sign int) {
 }
 
 func (t *tally) dead(d *DeadLetter, sign int) {
-	t.deadBytes += int64(sign) * d.memory()
+	if d.Refused() {
+		t.refused += sign
+		t.refusedBytes += int64(sign) * d.Memory()
+		return
+	}
+	t.deadBytes += int64(sign) * d.Memory()
 	t.count(d.Entry.Handlers, load{dead: sign})
 }
 
@@ -68,7 +77,7 @@ func (t *tally) replaced(old, e *Entry) {
 // Backlog returns how much waits for the bot's handlers.
 func (j *journal) Backlog() Backlog {
 	t := &j.tally
-	out := Backlog{Bytes: t.bytes + t.deadBytes, DeadBytes: t.deadBytes}
+	out := Backlog{Bytes: t.bytes + t.letters(), DeadBytes: t.letters()}
 	for name, l := range t.handlers {
 		had, has := out.Pending+out.Dead, l.pending+l.dead
 		if has > had || has == had && name < out.Handler {
@@ -79,4 +88,7 @@ func (j *journal) Backlog() Backlog {
 }
 
 // BacklogBytes is a cheaper way to get Backlog().Bytes.
-func (j *journal) BacklogBytes() int64 { return j.tally.bytes + j.tally.deadBytes }
+func (j *journal) BacklogBytes() int64 { return j.tally.bytes + j.tally.letters() }
+
+// PendingOf counts a handler's unfinished events.
+func (j *journal) PendingOf(handler string) int { return j.tally.handlers[handler].pending }

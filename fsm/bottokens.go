@@ -54,7 +54,7 @@ func (t *botTokens) decode(r *reader) {
 func (t *botTokens) clone() botTokens { return botTokens{maps.Clone(t.byBot)} }
 
 // SetBotToken sets a bot's sealed token: a new token, or the same one sealed again. An empty box
-// drops it.
+// drops it. A removed bot may get one, so that it has a token when it comes back.
 //
 // Guard: Rev is the token's revision, and every member holds the secret of Epoch or is about to.
 type SetBotToken struct {

@@ -53,7 +53,8 @@ func (c *Changes) note(cmd Command) {
 		c.touch(cmd.Bot, cmd.Shard)
 		c.Events = append(c.Events, cmd)
 		return
-	case *Done, *Fail, *Dead, *KVWrite, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part:
+	case *Done, *Fail, *Dead, *KVWrite, *KVBatch, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part,
+		*Remember:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true
@@ -64,6 +65,8 @@ func (c *Changes) note(cmd Command) {
 	case *Sweep:
 		c.Sweep = true
 		return
+	case *RemoveBot:
+		c.Clients = true
 	case *Reidentify:
 		c.touch(cmd.Bot, cmd.Shard)
 	case *Ready:
@@ -100,7 +103,8 @@ func (c *Changes) note(cmd Command) {
 // give them to other connections, or change what their keys may do.
 func endsClients(cmd Command) bool {
 	switch cmd.(type) {
-	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey, *Ready, *Connect, *Renew:
+	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey, *Ready, *Connect, *Renew,
+		*RemoveBot:
 		return true
 	}
 	return false

@@ -32,6 +32,7 @@ const (
 	KindSuccession Kind = 16
 	KindSucceed    Kind = 17
 	KindSettle     Kind = 18
+	KindRemoveBot  Kind = 19
 	KindGrant      Kind = 20
 	KindPermit     Kind = 21
 	KindClear      Kind = 22
@@ -45,11 +46,14 @@ const (
 	KindProgram    Kind = 33
 	KindTick       Kind = 34
 	KindPresence   Kind = 35
+	KindRewind     Kind = 36
 	KindKVWrite    Kind = 40
 	KindExpire     Kind = 41
 	KindLock       Kind = 42
 	KindUnlock     Kind = 43
 	KindFire       Kind = 44
+	KindKVBatch    Kind = 45
+	KindRemember   Kind = 46
 
 	// Shards that an operator connects by hand.
 	KindDisconnect Kind = 28
@@ -81,6 +85,7 @@ const (
 	KindDropAdminToken Kind = 81
 	KindSetBotToken    Kind = 83
 	KindStateHash      Kind = 85
+	KindHoldBots       Kind = 86
 )
 
 // Command is one change of the state. Each command's encoding, guard and effect are in one file.
@@ -112,6 +117,8 @@ var table = map[Kind]func() Command{
 	KindSuccession: func() Command { return new(Succession) },
 	KindSucceed:    func() Command { return new(Succeed) },
 	KindSettle:     func() Command { return new(Settle) },
+	KindHoldBots:   func() Command { return new(HoldBots) },
+	KindRemoveBot:  func() Command { return new(RemoveBot) },
 	KindGrant:      func() Command { return new(Grant) },
 	KindPermit:     func() Command { return new(Permit) },
 	KindClear:      func() Command { return new(Clear) },
@@ -124,7 +131,10 @@ var table = map[Kind]func() Command{
 	KindDead:       func() Command { return new(Dead) },
 	KindProgram:    func() Command { return new(Program) },
 	KindTick:       func() Command { return new(Tick) },
+	KindRewind:     func() Command { return new(Rewind) },
 	KindPresence:   func() Command { return new(Presence) },
+	KindKVBatch:    func() Command { return new(KVBatch) },
+	KindRemember:   func() Command { return new(Remember) },
 	KindKVWrite:    func() Command { return new(KVWrite) },
 	KindExpire:     func() Command { return new(Expire) },
 	KindLock:       func() Command { return new(Lock) },

@@ -40,7 +40,7 @@ type Config struct {
 	// IdentifyReserve is how many identifies of the daily limit stay unused.
 	IdentifyReserve int `json:"identify_reserve"`
 	// RESTPerSecond is the whole cluster's global limit of REST requests. 0 means 50 at Discord's
-	// own address, and no limit at any other.
+	// own address, and at any other from its first global 429 on.
 	RESTPerSecond int `json:"rest_per_second,omitempty"`
 	// Caches maps a kind of cached object to its policy.
 	Caches map[string]CachePolicy `json:"caches,omitempty"`
@@ -133,7 +133,7 @@ func ParseConfig(raw []byte) (Config, error) {
 
 // Configure creates a bot or changes its configuration.
 //
-// Guard: Rev is the revision in force, 0 for a new bot, and changeShards accepts the shard setting.
+// Guard: Rev is the revision in force, AddRev for a new bot, and changeShards accepts the shards.
 // A repeat that carries what is already in force is answered OK. Effect: cache policies, bounds and
 // limits apply at once, and cached objects follow by Sweep. The leader and the owners act on the
 // rest.
@@ -163,10 +163,13 @@ func (c *Configure) apply(s *State) Result {
 	}
 	b := s.bots[c.Bot]
 	if b == nil {
-		if c.Rev != 0 {
+		if c.Rev != s.AddRev(c.Bot) {
 			return Result{Code: Conflict, Msg: "the bot does not exist"}
 		}
-		b = newBot(c.Bot)
+		if b = s.removed[c.Bot]; b == nil {
+			b = newBot(c.Bot)
+		}
+		delete(s.removed, c.Bot)
 		b.cache = cache.New(policies)
 		s.bots[c.Bot] = b
 	} else if c.Rev != b.ConfigRev {
@@ -177,6 +180,12 @@ func (c *Configure) apply(s *State) Result {
 	}
 	if why := b.changeShards(s, cfg.Shards); why != "" {
 		return refused(why)
+	}
+	if s.BotsHeld != "" && cfg.API != b.Config.API { // a RESUME would go to the previous Discord's gateway
+		for _, sh := range b.sortedShards() {
+			sh.forgetSession()
+			s.changes.touch(b.Name, sh.Key)
+		}
 	}
 	b.Config = cfg
 	b.ConfigRev++
@@ -233,7 +242,7 @@ func (c *Layout) apply(s *State) Result {
 		key := ShardKey{Layout: c.Total, Index: k}
 		sh := b.shards[key]
 		if sh == nil {
-			sh = &Shard{Key: key, pending: newTree[uint64, *Entry]()}
+			sh = b.newShard(key)
 			b.shards[key] = sh
 		}
 		if anew {

@@ -61,5 +61,6 @@ func (c *Dead) apply(s *State) Result {
 		}
 	}
 	j.exhume(d)
+	b.releaseAnswers(c.Pos)
 	return Result{}
 }

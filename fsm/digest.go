@@ -89,6 +89,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.journal.digest)
 		sum.add(b.kv.digest)
 		sum.add(b.interactions.digest)
+		sum.add(b.answers.digest)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
 		sum.add(b.parts.digest())
 		sum.add(Digest(b.cache.Digest()))
@@ -120,6 +121,10 @@ func (s *State) Recompute() Digest {
 		})
 		b.interactions.order.Scan(func(_ uint64, n noted) bool {
 			sum.add(n.digest())
+			return true
+		})
+		b.answers.byName.Scan(func(_ string, a keptAnswer) bool {
+			sum.add(a.digest())
 			return true
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))

@@ -126,6 +126,7 @@ func (c *Done) apply(s *State) Result {
 func (b *Bot) settle(s *State, sh *Shard, e *Entry, i int) {
 	if len(e.Handlers) == 1 {
 		b.journal.remove(s, sh, e)
+		b.releaseAnswers(e.Pos)
 		return
 	}
 	next := *e

@@ -148,13 +148,14 @@ func (c *Events) apply(s *State) Result {
 		b.gap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
 	b.parts.drop(sh.Key, b.shards)
+	b.answers.expire(c.At)
 	in := intake{at: c.At, sid: sh.session(s), handlers: s.handlersOf(sh.Owner, b)}
 	for i := range c.Evs {
 		e := &c.Evs[i]
 		if e.S <= sh.C {
 			continue
 		}
-		if !b.gone(sh, e) && !sh.repays(e) {
+		if !b.superseded(s, sh, e) && !sh.repays(e) {
 			b.dispatch(s, sh, &in, e)
 		}
 		sh.C = max(sh.C, e.S) // per event, so that a number that doesn't rise has no effect
@@ -219,11 +220,16 @@ func (b *Bot) wants(handlers handlerTable, event string) bool {
 // cacheEffects returns the optional cache effects that are in force for a shard's events.
 func (s *State) cacheEffects(sh *Shard) cache.Effects {
 	told := discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
-	return cache.Effects{Threads: s.since(rulesThreads), Bans: s.since(rulesBans) && !told}
+	return cache.Effects{
+		Threads: s.since(rulesThreads), Bans: s.since(rulesBans) && !told, Obfuscation: s.since(rulesObfuscation),
+	}
 }
 
 // dispatch applies an event, unless its guild is being cached in steps.
 func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
+	if !e.Deep && s.since(rulesAnswers) {
+		b.learnAnswers(e, in.at)
+	}
 	if !b.hold(s, sh, in, e) {
 		b.take(s, sh, in, e)
 	}

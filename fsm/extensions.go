@@ -13,6 +13,8 @@ const (
 	extensionEnded       uint64 = 5
 	extensionCounting    uint64 = 6
 	extensionSuccessions uint64 = 7
+	extensionRemovals    uint64 = 8
+	extensionHeld        uint64 = 9
 )
 
 // extensions lists the state's extensions by number.
@@ -25,6 +27,8 @@ func (s *State) extensions() []extension {
 		{extensionEnded, s.anyEnded(), s.encodeEnded, s.decodeEnded},
 		{extensionCounting, s.anyCounted(), s.encodeCounting, s.decodeCounting},
 		{extensionSuccessions, s.anySuccession(), s.encodeSuccessions, s.decodeSuccessions},
+		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
+		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
 	}
 }
 

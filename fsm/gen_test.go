@@ -97,7 +97,12 @@ func (g *gen) command(s *State) Command {
 
 func (g *gen) rare(s *State) Command {
 	bot := g.botName(s)
-	switch g.n("rare", 0, 22) {
+	switch g.n("rare", 0, 23) {
+	case 23:
+		if b := s.bots[bot]; b != nil {
+			return &RemoveBot{Bot: bot, Rev: g.near(b.ConfigRev)}
+		}
+		return &RemoveBot{Bot: bot}
 	case 20:
 		return &Rules{N: uint64(g.n("rules", 1, KnownRules))}
 	case 19:
@@ -119,7 +124,7 @@ func (g *gen) rare(s *State) Command {
 	case 3:
 		return &Renew{Generation: g.near(s.Generation), KeepSessions: rapid.Bool().Draw(g.t, "keep")}
 	case 4, 5:
-		rev := uint64(0)
+		rev := s.AddRev(bot)
 		if b := s.bots[bot]; b != nil {
 			rev = g.near(b.ConfigRev)
 		}
@@ -318,6 +323,9 @@ func (g *gen) chore(b *Bot) Command {
 		return &Fire{Bot: b.Name, Function: name, Now: int64(g.n("now", 0, 20))}
 	case 0:
 		last, _ := b.LastTick(name)
+		if g.n("rewind", 0, 3) == 0 {
+			return &Rewind{Bot: b.Name, Name: name, From: last, To: last - int64(g.n("back", 0, 2))}
+		}
 		return &Tick{Bot: b.Name, Name: name, Due: last + int64(g.n("due", 0, 2)), At: 5, Quiet: g.n("quiet", 0, 3) == 0}
 	case 1:
 		return &Lock{Bot: b.Name, Name: name, Node: g.node()}
@@ -346,8 +354,14 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 		return &Dead{Bot: b.Name, Pos: b.DeadLetters()[0].Entry.Pos, Retry: g.n("retry", 0, 2) > 0}
 	}
 	e := sh.Oldest()
+	if g.n("remember", 0, 4) == 0 {
+		return g.remember(b, e, key)
+	}
 	if e == nil || g.n("write", 0, 5) == 0 {
 		g.requests++
+		if g.n("batch", 0, 3) == 0 {
+			return &KVBatch{Bot: b.Name, ID: g.requests, Changes: []KVChange{change, {Key: "batched", Value: []byte("1")}}}
+		}
 		return &KVWrite{Bot: b.Name, ID: g.requests, Conditional: rapid.Bool().Draw(g.t, "if"), IfVersion: g.near(item.Version), Change: change}
 	}
 	runner := e.Runner
@@ -361,6 +375,19 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 		Bot: b.Name, Shard: sh.Key, Pos: e.Pos, Handler: rapid.SampledFrom(append([]string{"log", "ping"}, e.Handlers...)).Draw(g.t, "handler"),
 		Runner: runner, Reads: []KVRead{{Key: key, Version: g.near(item.Version)}}, Ranges: g.ranges(b), Writes: []KVChange{change},
 	}
+}
+
+// remember draws an answer for an entry, which may be nil.
+func (g *gen) remember(b *Bot, e *Entry, name string) *Remember {
+	objects := rapid.SampledFrom([]string{"", "/channels/1", "/channels/2"})
+	c := &Remember{
+		Bot: b.Name, Now: int64(g.n("now", 0, 3)) * AnswerLife / 2, Deleted: objects.Draw(g.t, "deleted"),
+		Answers: []Answer{{Name: name, Status: 200 * g.n("known", 0, 1), Object: objects.Draw(g.t, "object")}},
+	}
+	if e != nil {
+		c.Pos = g.near(e.Pos)
+	}
+	return c
 }
 
 // ranges draws a listing of the store that is current, or one that is not.

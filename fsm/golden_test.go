@@ -89,14 +89,20 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard0, To: ShardKey{Layout: 4, Index: 2}, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "wss://b", S: 7, Intents: 513, At: 1700000000000, Unsure: true,
 			Owed: []Owed{{Print: 300, Times: 1}, {Print: 1 << 63, Times: 2}},
 		},
-		KindPart:   &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
-		KindSettle: &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},
+		KindPart:      &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
+		KindHoldBots:  &HoldBots{Why: "a trial"},
+		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},
+		KindSettle:    &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},
 		KindDone: &Done{
 			Bot: testBot, Shard: shard1, Pos: 1, Handler: "ping", Runner: joe, Reads: reads, Writes: writes,
 			Ranges: []KVRange{{Prefix: "p/", To: "p/q", Sum: 300}},
 		},
-		KindFail: &Fail{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Alone: true, Failed: []HandlerError{{Handler: "ping", Err: "boom", Limit: 9}}},
-		KindDead: &Dead{Bot: testBot, Pos: 1, Retry: true},
+		KindFail:    &Fail{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Alone: true, Failed: []HandlerError{{Handler: "ping", Err: "boom", Limit: 9}}},
+		KindDead:    &Dead{Bot: testBot, Pos: 1, Retry: true},
+		KindKVBatch: &KVBatch{Bot: testBot, ID: 77, Changes: []KVChange{{Key: "a", Value: []byte("1"), Expires: 9}}},
+		KindRemember: &Remember{Bot: testBot, Pos: 1, Now: 9, Deleted: "/channels/6", Answers: []Answer{
+			{Name: "n", Status: 201, Body: []byte(`{"id":"7"}`), Object: "/channels/7", Request: 3, Deleted: true},
+		}},
 		KindKVWrite: &KVWrite{
 			Bot: testBot, ID: 77, Conditional: true, IfVersion: 3, Change: KVChange{Key: "a", Value: []byte("1")},
 			Lock: "l", Fence: 4,
@@ -104,6 +110,7 @@ func samples() map[Kind]Command {
 		KindProgram: &Program{Node: joe, Bots: []BotProgram{
 			{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"ping"}}}},
 		}},
+		KindRewind:   &Rewind{Bot: testBot, Name: "daily", From: 1700000000000, To: 1600000000000},
 		KindTick:     &Tick{Bot: testBot, Name: "daily", Due: 1700000000000, At: 1700000000001, Quiet: true},
 		KindPresence: &Presence{Bot: testBot, Rev: 3, Shard: AllShards, Raw: []byte(`{}`)},
 		KindExpire:   &Expire{Bot: testBot, Now: 1700000000000},

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/botnode/botnode/discord"
 )
@@ -116,16 +117,33 @@ func (b *Bot) ShardOf(guild discord.Snowflake) ShardKey {
 	return ShardKey{Layout: b.Layout, Index: uint32(discord.ShardOf(guild, int(b.Layout)))}
 }
 
-// gone reports whether an event's guild has moved to a new shard.
-func (b *Bot) gone(sh *Shard, e *Event) bool {
-	return b.Next != 0 && sh.Key.Layout == b.Layout && b.ShardOf(e.Guild) != sh.Key && b.ShardOf(e.Guild).Layout == b.Next
+// gone reports whether a guild has moved from a shard to a new one.
+func (b *Bot) gone(sh *Shard, guild discord.Snowflake) bool {
+	return b.Next != 0 && sh.Key.Layout == b.Layout && b.ShardOf(guild) != sh.Key && b.ShardOf(guild).Layout == b.Next
+}
+
+// superseded reports whether a new shard brings an event that an old one has read.
+func (b *Bot) superseded(s *State, sh *Shard, e *Event) bool {
+	if b.Next != 0 && s.since(rulesShardZero) {
+		return b.gone(sh, e.RoutedBy(sh.Key))
+	}
+	return b.gone(sh, e.Guild)
+}
+
+// RoutedBy returns the guild that decides which shard gets an event that came on shard k. It is 0 for one that goes to
+// shard 0 whatever guild it names, as entitlements do (events/gateway.mdx, "Sharding").
+func (e *Event) RoutedBy(k ShardKey) discord.Snowflake {
+	if k.Index == 0 && (strings.HasPrefix(e.Type, "ENTITLEMENT_") || discord.ShardOf(e.Guild, int(k.Layout)) != 0) {
+		return 0
+	}
+	return e.Guild
 }
 
 // part creates the new shard to, and moves its guilds there from the present shard.
 func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	sh := b.shards[to]
 	if sh == nil {
-		sh = &Shard{Key: to, pending: newTree[uint64, *Entry]()}
+		sh = b.newShard(to)
 		b.shards[to] = sh
 	}
 	sh.Epoch++

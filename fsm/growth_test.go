@@ -124,3 +124,34 @@ func TestLetterOfAGrownBot(t *testing.T) {
 		t.Errorf("%d entries: %+v", len(p), p[0])
 	}
 }
+
+// TestEntitlementsMoveWithShardZero: Discord sends them to shard 0 of both layouts, whatever their guild.
+func TestEntitlementsMoveWithShardZero(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		taken        []uint32
+		guild        uint64
+		want, rules6 int // entries for the old shard's event
+	}{
+		{"shard 0 has moved, and its guild of shard 1 hasn't", []uint32{0}, 1, 0, 1},
+		{"shard 0 has moved, and its guild of shard 0 hasn't", []uint32{0}, 2, 0, 1},
+		{"its guild has moved, and shard 0 hasn't", []uint32{1}, 1, 1, 0},
+	} {
+		for rules, want := range map[uint64]int{KnownRules: c.want, 6: c.rules6} {
+			b := grown(t)
+			b.state.Rules = rules
+			b.must(&Program{Node: joe, Bots: []BotProgram{{
+				Bot: testBot, Handlers: []Interest{{Type: discord.EventEntitlementCreate, Handlers: []string{"h"}}},
+			}}})
+			for _, index := range c.taken {
+				b.must(takes(b, index))
+			}
+			had := len(b.pending())
+			b.must(events(1, 1,
+				Event{S: 2, Type: discord.EventEntitlementCreate, Guild: guild(c.guild), Raw: []byte(`{}`)}))
+			if got := len(b.pending()) - had; got != want {
+				t.Errorf("%s, rules %d: %d entries, want %d", c.name, rules, got, want)
+			}
+		}
+	}
+}

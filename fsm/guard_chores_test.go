@@ -10,6 +10,17 @@ func choreCases() []guardCase {
 	tick := func(due int64, quiet bool) *Tick {
 		return &Tick{Bot: testBot, Name: "daily", Due: due, At: 5, Quiet: quiet}
 	}
+	rewind := &Rewind{Bot: testBot, Name: "daily", From: 900, To: 100}
+	batch := &KVBatch{Bot: testBot, ID: 7, Changes: []KVChange{{Key: "a"}, {Key: "b"}}}
+	keys := func(n int) func(*bench) bool {
+		return func(b *bench) bool { return b.state.Bot(testBot).KVLen() == n }
+	}
+	lastIs := func(want int64) func(*bench) bool {
+		return func(b *bench) bool {
+			last, _ := b.state.Bot(testBot).LastTick("daily")
+			return last == want
+		}
+	}
 	ticks := func(n int) func(*bench) bool {
 		return func(b *bench) bool { return len(b.pending()) == n }
 	}
@@ -50,6 +61,19 @@ func choreCases() []guardCase {
 		},
 		{name: "tick of a time that was", before: []Command{tick(100, false)}, cmd: tick(100, false), code: Old, holds: ticks(0)},
 		{name: "quiet tick", before: []Command{tick(100, false)}, cmd: tick(200, true), holds: ticks(0)},
+		{name: "batch", cmd: batch, holds: keys(2)},
+		{
+			name: "late repeat of a batch", cmd: batch, holds: keys(1),
+			before: []Command{batch, &KVWrite{Bot: testBot, ID: 8, Change: KVChange{Key: "a", Delete: true}}},
+		},
+		{
+			name: "batch with a bad key", code: Refused, holds: keys(0),
+			cmd: &KVBatch{Bot: testBot, ID: 7, Changes: []KVChange{{Key: "a"}, {}}},
+		},
+		{name: "rewind", before: []Command{tick(900, false)}, cmd: rewind, holds: lastIs(100)},
+		{name: "late repeat of a rewind", before: []Command{tick(900, false), rewind, tick(200, true)}, cmd: rewind, code: Old, holds: lastIs(200)},
+		{name: "tick after a rewind", before: []Command{tick(900, false), rewind}, cmd: tick(200, false), holds: ticks(1)},
+		{name: "tick that ran before a rewind", before: []Command{tick(900, false), rewind}, cmd: tick(900, false), holds: ticks(0)},
 		{name: "tick without a name", cmd: &Tick{Bot: testBot}, code: Refused},
 		{name: "tick of no bot", cmd: &Tick{Bot: "x", Name: "n"}, code: Refused},
 		{name: "tick before a layout", before: []Command{&Configure{Bot: "two", Config: []byte("{}")}, &Tick{Bot: "two", Name: "n", Due: 1}}, cmd: &Tick{Bot: "two", Name: "n", Due: 2}, code: Refused, msg: "no shard"},

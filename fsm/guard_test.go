@@ -24,6 +24,7 @@ func TestGuards(t *testing.T) {
 		"cluster": clusterCases(), "bot": botCases(), "shard": shardCases(), "permit": permitCases(),
 		"events": eventCases(), "entry": entryCases(), "kv": kvCases(), "chore": choreCases(), "manual": manualCases(), "trust": trustCases(),
 		"admin token": adminTokenCases(), "bot token": botTokenCases(), "succession": successionCases(), "part": partCases(),
+		"removal": removalCases(),
 	} {
 		for _, c := range cases {
 			t.Run(name+"/"+c.name, c.run)

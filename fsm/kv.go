@@ -194,19 +194,8 @@ func (c *KVWrite) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
-	if c.ID == 0 {
-		return refused("a write needs a request number")
-	}
 	changes := []KVChange{c.Change}
-	for _, r := range b.kv.recent {
-		if r.id == c.ID {
-			return r.result()
-		}
-	}
-	if res := b.kv.allowed(changes); res.Code != OK {
-		if res == notAddable { // the key may hold a number later
-			b.kv.remember(kvRequest{id: c.ID, refused: true})
-		}
+	if res, settled := b.kv.admit(c.ID, changes); settled {
 		return res
 	}
 	if l, ok := b.locks[c.Lock]; c.Lock != "" && (!ok || l.Fence != c.Fence) {
@@ -223,6 +212,23 @@ func (c *KVWrite) apply(s *State) Result {
 	}
 	b.kv.remember(req)
 	return req.result()
+}
+
+// admit checks a request from outside of a handler. If it is a repeat, or refused, settled is true and res its answer.
+func (kv *kv) admit(id uint64, changes []KVChange) (res Result, settled bool) {
+	if id == 0 {
+		return refused("a write needs a request number"), true
+	}
+	for _, r := range kv.recent {
+		if r.id == id {
+			return r.result(), true
+		}
+	}
+	res = kv.allowed(changes)
+	if res == notAddable { // the key may hold a number later
+		kv.remember(kvRequest{id: id, refused: true})
+	}
+	return res, res.Code != OK
 }
 
 func (kv *kv) remember(r kvRequest) {

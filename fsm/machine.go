@@ -189,6 +189,9 @@ func (s *State) judge(c parsed) Result {
 	if !s.Allows(c.cmd.Kind()) {
 		return notYet(c.cmd.Kind())
 	}
+	if s.BotsHeld != "" && startsWork(c.cmd.Kind()) {
+		return botsHeld
+	}
 	r := c.cmd.apply(s)
 	s.kept = s.kept || keeps(c.cmd)
 	if r.Code == OK {
@@ -205,6 +208,8 @@ func (s *State) judge(c parsed) Result {
 func keeps(cmd Command) bool {
 	switch cmd := cmd.(type) {
 	case *Events, *Part, *Fail, *Permit, *Clear, *Grant, *Up, *Down, *Disconnect, *Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
+		return false
+	case *Remember:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

@@ -47,8 +47,8 @@ func (c *Disconnect) apply(s *State) Result {
 // Connect undoes Disconnect. It may bring another cluster's session, and it creates the shard if
 // this cluster has never had it: a bot whose shards are connected by hand starts with none.
 //
-// Guard: the shard is parked and the epoch is in force, or it is unknown and the epoch is 0; the
-// shard count is the one in force; if the session is the one on record, C doesn't go back. Effect:
+// Guard: the shard is parked and the epoch is in force, or it is unknown and the epoch is FirstEpoch;
+// the shard count is the one in force; if the session is the one on record, C doesn't go back. Effect:
 // the epoch rises by one and To owns the shard, which is pinned there unless To is draining. If To
 // is zero, the leader picks an owner.
 //
@@ -230,10 +230,12 @@ func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
 	switch {
 	case b.Layout != 0 && b.Layout != k.Layout:
 		return nil, refused("the bot has another shard count in force")
-	case epoch != 0:
+	case epoch != b.firstEpoch:
 		return nil, Result{Code: Fenced}
 	}
-	return &Shard{Key: k, Parked: true, pending: newTree[uint64, *Entry]()}, Result{}
+	sh := b.newShard(k)
+	sh.Parked = true
+	return sh, Result{}
 }
 
 // know adds a shard to the bot and puts its layout in force.

@@ -217,11 +217,16 @@ func (c *Renew) apply(s *State) Result {
 			sh.Pin, sh.PinWhy = "", WhyNormal
 			s.changes.touch(b.Name, sh.Key)
 			if !c.KeepSessions {
-				sh.SID, sh.URL, sh.Planned = "", "", false
-				sh.owe(nil)
+				sh.forgetSession()
 			}
 			b.rerun(s, sh, nil, func(*Entry) (NodeRef, bool) { return NodeRef{}, true })
 		}
 	}
 	return Result{}
+}
+
+// forgetSession makes the shard's next owner identify.
+func (sh *Shard) forgetSession() {
+	sh.SID, sh.URL, sh.Planned = "", "", false
+	sh.owe(nil)
 }

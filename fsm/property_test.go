@@ -56,6 +56,11 @@ func (r *replica) check(t *rapid.T) {
 	}
 	for _, name := range r.state.BotNames() {
 		b := r.state.bots[name]
+		for pos := range b.answers.byEvent {
+			if !b.Unfinished(pos) {
+				t.Fatalf("answers are kept for event %d, which is done", pos)
+			}
+		}
 		var bytes int64
 		n := 0
 		for e := range b.PendingEntries() {

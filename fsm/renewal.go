@@ -48,7 +48,7 @@ func (s *State) renew(r Renewal) Result {
 	if r.Alone {
 		s.trust.keep(r.Members)
 	}
-	for _, b := range s.bots {
+	for _, b := range s.botsAndRemoved() {
 		b.LastPos += renewalRoom
 		b.kv.rev += renewalRoom
 	}

@@ -4,7 +4,7 @@ import "fmt"
 
 // KnownRules is the newest version of the rules that this code implements. A node that meets a
 // newer one in a log or a snapshot stops: see NewerRulesError.
-const KnownRules = 6
+const KnownRules = 7
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at
 // a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
@@ -16,7 +16,16 @@ var rulesOf = map[Kind]uint64{
 	KindSuccession:  5, KindSucceed: 5, KindSettle: 5,
 	KindFire: 5,
 	KindPart: 6,
+
+	KindRemoveBot: 7,
+	KindRewind:    7,
+	KindKVBatch:   7,
+	KindRemember:  rulesAnswers,
+	KindHoldBots:  RulesHoldBots,
 }
+
+// RulesHoldBots are the first rules under which bots can be held.
+const RulesHoldBots = 7
 
 // Effects that later rules added to existing commands.
 const (
@@ -35,7 +44,15 @@ const (
 	rulesSessionNumber = 5 // Events and Lost may name a session's number
 
 	rulesDepartures = 6 // a guild of very many members is removed in steps
+
+	rulesObfuscation = 7 // an obfuscated channel keeps nothing of what was cached
+	rulesAnswers     = 7 // events tell the answers to messages, and which objects are deleted
+	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 )
+
+// OldestHeldRules are the oldest rules under which this code writes nothing that their version
+// can't read.
+const OldestHeldRules = 6
 
 // since reports whether the given rules, or later ones, are in force.
 func (s *State) since(rules uint64) bool { return s.Rules >= rules }
@@ -45,7 +62,8 @@ func (s *State) Allows(k Kind) bool { return s.Rules >= rulesOf[k] }
 
 // notYet refuses a command whose rules aren't in force.
 func notYet(k Kind) Result {
-	return refused(fmt.Sprintf("this needs rules %d, which are in force once every node runs a version that knows them: upgrade the others", rulesOf[k]))
+	return refused(fmt.Sprintf("this needs rules %d, which are in force once every node runs a version that knows them: "+
+		"upgrade the others; after --hold-rules, run `botnode upgrade finalize`", rulesOf[k]))
 }
 
 // Rules raises the number that selects the effects of commands. It is

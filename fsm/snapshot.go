@@ -57,6 +57,7 @@ type botCapture struct {
 	cache    *cache.Capture
 
 	interactions notedTree
+	answers      tree[string, keptAnswer]
 	arrivals     []arrival
 	parts        parts
 }
@@ -76,6 +77,7 @@ func (s *State) capture(index uint64) *Capture {
 			cache:    b.cache.Capture(),
 
 			interactions: b.interactions.order.Copy(),
+			answers:      b.answers.byName.Copy(),
 			arrivals:     b.arrivals.now(),
 			parts:        maps.Clone(b.parts),
 		}

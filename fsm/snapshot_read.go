@@ -191,6 +191,9 @@ func (s *State) loadItem(r *reader) error {
 	}
 	key := r.string()
 	item := KVItem{Version: r.uint(), Value: r.bytes(), Expires: r.int()}
+	if key == "" {
+		return b.loadAnswer(item.Value)
+	}
 	b.kv.put(key, item)
 	return nil
 }

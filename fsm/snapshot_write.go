@@ -68,6 +68,9 @@ func (b *botCapture) write(w *sectionWriter) {
 			e.int(item.Expires)
 		})
 	})
+	b.answers.Scan(func(_ string, a keptAnswer) bool {
+		return w.item(func(e *writer) { a.encodeItem(e, b.name) })
+	})
 	w.end()
 	if b.interactions.Len() > 0 {
 		w.section(sectionInteractions)

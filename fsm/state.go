@@ -172,6 +172,8 @@ type Bot struct {
 	// Next is the shard count that the bot is growing to, 0 for none. Layout stays in force until
 	// all shards of Next have sessions.
 	Next uint32
+	// firstEpoch is the epoch of a new shard: see FirstEpoch.
+	firstEpoch uint64
 
 	shown
 	journal     journal
@@ -187,6 +189,7 @@ type Bot struct {
 	clients     clients // the proxy's clients
 	// interactions are those that clients may answer without a key.
 	interactions interactions
+	answers      answers
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
 	Application []byte
@@ -206,8 +209,10 @@ type State struct {
 	ClusterID  string
 	Generation uint64 // rises with every restore and recovery
 	Rules      uint64 // selects the effects of commands; see rules.go
+	BotsHeld   string // why no bot may run, or ""; see HoldBots
 	nodes      map[string]*Node
 	bots       map[string]*Bot
+	removed    map[string]*Bot           // the counters of removed bots; no name is in both maps
 	programs   map[NodeRef]handlersByBot // programs of current processes, and of those about to register
 	trust      Trust
 	agreed     HashPoint
@@ -230,6 +235,7 @@ func NewState() *State {
 		Rules:      1,
 		nodes:      make(map[string]*Node),
 		bots:       make(map[string]*Bot),
+		removed:    make(map[string]*Bot),
 		programs:   make(map[NodeRef]handlersByBot),
 		trust:      newTrust(),
 
@@ -256,6 +262,7 @@ func newBot(name string) *Bot {
 		clients:   newClients(),
 
 		interactions: newInteractions(),
+		answers:      newAnswers(),
 	}
 	b.shown = shown{&b.journal, &b.kv, &b.clients, &b.interactions}
 	return b

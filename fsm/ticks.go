@@ -3,6 +3,7 @@ package fsm
 import (
 	"encoding/json"
 	"slices"
+	"strconv"
 
 	"github.com/zeebo/xxh3"
 
@@ -57,7 +58,7 @@ func (c *Tick) apply(s *State) Result {
 	if known && c.Due <= last {
 		return Result{Code: Old}
 	}
-	if !known || c.Quiet {
+	if !known || c.Quiet || b.hasRun(s, c.Name, c.Due) {
 		b.ticks[c.Name] = c.Due
 		return Result{}
 	}
@@ -100,4 +101,25 @@ func (b *Bot) firstShard() *Shard {
 func (b *Bot) LastTick(name string) (due int64, known bool) {
 	due, known = b.ticks[name]
 	return due, known
+}
+
+// timesKey is where Bot.ticks keeps which times a schedule has. The value has the number of changes in its upper half
+// and a hash of the times in its lower half. So it rises as a Tick requires, and any rules can record it.
+func timesKey(name string) string {
+	return "\x00times " + strconv.FormatUint(xxh3.HashString(name), 16)
+}
+
+func hashTimes(times string) uint32 { return uint32(xxh3.HashString(times)) }
+
+// HasTimes reports whether a description of a schedule's times is the one on record, and whether there is a record.
+func (b *Bot) HasTimes(name, times string) (same, recorded bool) {
+	v, recorded := b.ticks[timesKey(name)]
+	return recorded && uint32(v) == hashTimes(times), recorded
+}
+
+// RecordTimes returns the command that records a description of a schedule's times.
+func (b *Bot) RecordTimes(name, times string) *Tick {
+	key := timesKey(name)
+	changes := b.ticks[key]>>32 + 1
+	return &Tick{Bot: b.Name, Name: key, Due: changes<<32 | int64(hashTimes(times)), Quiet: true}
 }

@@ -120,6 +120,17 @@ func (b *Bot) KVRead(key string) KVItem {
 	return item
 }
 
+// TimerRuns reports whether a key is that of a timer that has fired, and whose function is neither
+// done nor given up.
+func (b *Bot) TimerRuns(key string) bool {
+	e := b.journal.fired[key]
+	if e == nil {
+		return false
+	}
+	_, dead := b.journal.dead.Get(e.Pos)
+	return !dead
+}
+
 // rewritten applies a command's writes to timers. A fired timer that is replaced or deleted is
 // withdrawn, so its function's writes won't commit. A timer that is set to fire at once is fired.
 func (b *Bot) rewritten(s *State, changes []KVChange) {
@@ -143,9 +154,10 @@ func (b *Bot) rewritten(s *State, changes []KVChange) {
 func (b *Bot) withdraw(s *State, e *Entry) {
 	if d, dead := b.journal.dead.Get(e.Pos); dead {
 		b.journal.exhume(d)
-		return
+	} else {
+		b.journal.remove(s, b.shards[e.Shard], e)
 	}
-	b.journal.remove(s, b.shards[e.Shard], e)
+	b.releaseAnswers(e.Pos)
 }
 
 // carrier returns the shard that gets a timer's entry: its guild's shard if the owner's program has

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -154,8 +155,8 @@ func (t *Trust) changed() {
 // Positions and versions continue above those of both states, so that no number that a client holds
 // is reused.
 func (s *State) Transplant(now *State) {
-	for name, b := range s.bots {
-		if had := now.bots[name]; had != nil {
+	for _, b := range s.botsAndRemoved() {
+		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
 			b.LastPos, b.kv.rev = max(b.LastPos, had.LastPos), max(b.kv.rev, had.kv.rev)
 		}
 	}

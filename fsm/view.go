@@ -112,6 +112,17 @@ func (sh *Shard) Oldest() *Entry {
 	return e
 }
 
+// OldestBut is Oldest among the entries of which skip is false.
+func (sh *Shard) OldestBut(skip func(*Entry) bool) (oldest *Entry) {
+	sh.pending.Scan(func(_ uint64, e *Entry) bool {
+		if !skip(e) {
+			oldest = e
+		}
+		return oldest == nil
+	})
+	return oldest
+}
+
 // RunBy returns how many pending entries of a shard ref may run.
 func (sh *Shard) RunBy(ref NodeRef) int {
 	n := 0

@@ -42,9 +42,10 @@ func (w *logWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	if strings.Contains(text, "UDP probes failed") && w.isBlocked(time.Now()) {
+		at := seldom.Now()
 		w.said.Add("udp", func(times int) {
 			w.log.Warn("gossip reaches a node over TCP and not over UDP: open the cluster port for both",
-				zap.String("code", "gossip"), zap.String("detail", text), zap.Int("times", times))
+				zap.String("code", "gossip"), zap.String("detail", text), zap.Int("times", times), at)
 		})
 		return len(p), nil
 	}

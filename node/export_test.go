@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -110,4 +111,12 @@ func (n *Node) Claimed(cluster, token string) {
 	m.Write([]byte(strings.Join([]string{"botnode claim", cluster, n.ClusterID(), n.o.ID, "", "true"}, "\x00")))
 	b, _ := json.Marshal(map[string]any{"cluster": cluster, "member": n.o.ID, "quorum": true, "proofs": [][]byte{m.Sum(nil)}}) // plain fields
 	n.claims.Handle(b)
+}
+
+// SetUp does what a node does first when it leads.
+func (n *Node) SetUp(ctx context.Context) error {
+	if !n.leader.SetUp(ctx, n.Term()) {
+		return errors.New("the cluster is not set up")
+	}
+	return nil
 }

@@ -47,7 +47,9 @@ func (n *Node) lead(ctx context.Context, term uint64) {
 	n.wg.Go(func() { n.peers.FollowAddresses(ctx) })
 	for _, b := range n.o.Bots {
 		if b.Lead != nil {
-			n.wg.Go(func() { b.Lead(ctx, n, n.log.With(zap.String("bot", b.Name))) })
+			lead := func(ctx context.Context) { b.Lead(ctx, n, n.log.With(zap.String("bot", b.Name))) }
+			unlessRemoved := func(ctx context.Context) { n.bots.Bot(b.Name).UnlessRemoved(ctx, lead) }
+			n.wg.Go(func() { n.WhileReleased(ctx, unlessRemoved) })
 		}
 	}
 }
@@ -63,6 +65,6 @@ func awaitInterests(ctx context.Context, r *replica.Replica, bot string) {
 	defer cancel()
 	_ = r.Await(ctx, func(s *fsm.State) bool { // on timeout, go on without them
 		b := s.Bot(bot)
-		return b != nil && b.InterestsRev > 0
+		return b != nil && len(b.InterestList()) > 0
 	})
 }

@@ -42,16 +42,17 @@ func (n *Node) onLink(e transport.LinkEvent) {
 	}
 }
 
-// rememberLink records a link event for the console's timeline.
+// rememberLink records a link event, for the timeline and for measuring silences.
 func (n *Node) rememberLink(e transport.LinkEvent) {
+	peer := fsm.NodeRef{ID: e.Peer.ID, Inc: e.Peer.Incarnation}
 	if e.State == transport.Up {
-		n.recorder.Heard(e.Peer.ID)
+		n.recorder.Heard(peer)
 		return
 	}
-	n.recorder.Silent(e.Peer.ID, e.At)
+	n.recorder.Silent(peer, e.Since)
 	if e.State == transport.Dead {
 		m, _ := n.members.Lookup(e.Peer.ID)
 		planned := m.Flags.Has(membership.Draining) || m.Flags.Has(membership.Leaving)
-		n.recorder.Ended(fsm.NodeRef{ID: e.Peer.ID, Inc: e.Peer.Incarnation}, planned, e.At)
+		n.recorder.Ended(peer, planned, e.At)
 	}
 }

@@ -36,7 +36,7 @@ func (n *Node) openEntry() {
 	n.joiner = join.New(join.Options{
 		Self: n.self, Bootstrap: n.o.Bootstrap, Join: n.o.Join, Expect: n.o.BootstrapExpect, Token: n.o.JoinToken, ReadToken: n.o.ReadJoinToken,
 		Cluster: &n.cluster, Founder: n.founder, Advice: advice, State: n.Replica, Identity: n.identity, Keys: n.keys, Raft: r,
-		Transport: n.transport, Peers: n.peers, Joins: &n.joins, Life: n.ctx, Go: n.run, Log: n.log,
+		Claims: n.claims, Transport: n.transport, Peers: n.peers, Joins: &n.joins, Life: n.ctx, Go: n.run, Log: n.log,
 	})
 	n.gate = admit.New(admit.Options{
 		ID: n.o.ID, Addr: n.transport.Addr, Cluster: &n.cluster, Founder: n.founder, State: n.Replica, Identity: n.identity, Raft: r,
@@ -48,7 +48,8 @@ func (n *Node) openEntry() {
 func (n *Node) openLeader() {
 	duties := lead.Options{
 		ID: n.o.ID, ClusterID: n.ClusterID, State: n.Replica, Raft: n.raft.Load(), Members: n.members, Keys: n.keys,
-		Propose: n.late.Lead, Joins: &n.joins, Rules: &n.rules, Log: n.log,
+		HoldRules: n.o.HoldRules, HoldBots: n.o.HoldBots, Propose: n.late.Lead, Joins: &n.joins,
+		Rules: &n.rules, Log: n.log,
 	}
 	for _, b := range n.o.Bots {
 		duties.Bots = append(duties.Bots, lead.Bot{Name: b.Name, Seed: b.Seed})

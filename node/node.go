@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/forward"
@@ -19,6 +20,7 @@ import (
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/claim"
+	"github.com/botnode/botnode/node/clock"
 	"github.com/botnode/botnode/node/examine"
 	"github.com/botnode/botnode/node/found"
 	"github.com/botnode/botnode/node/history"
@@ -62,6 +64,7 @@ type Node struct {
 	hashes    *statehash.Comparer
 	recorder  *watch.Recorder // data for the console
 	backlog   backlogWatch
+	clock     *clock.Clock
 
 	// Membership: founding, joining and leaving.
 	claims    *claim.Claims
@@ -104,6 +107,7 @@ func New(o Options) (_ *Node, err error) {
 	}
 	n := &Node{o: o, log: o.Logger.With(zap.String("node", o.ID)), started: time.Now(), backlog: make(backlogWatch, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.clock = newClock(n)
 	defer func() {
 		if err != nil {
 			n.cancel()
@@ -114,12 +118,15 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.recorder = watch.NewRecorder(n.self)
-	n.log = n.log.WithOptions(zap.WrapCore(n.recorder.Log))
+	if n.ClusterID() != "" { // or the time is left over from a cluster that the node has left
+		n.recorder.AnsweredBefore(history.LastAnswered(n.o.stateDir()))
+	}
+	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, o.Hide) }))
 	n.openState()
 	if err := n.openKeys(); err != nil {
 		return nil, err
 	}
-	if !n.keys.Enabled() && slices.ContainsFunc(o.Bots, func(b *Bot) bool { return b.Token == "" }) {
+	if !n.keys.Enabled() && !o.HoldBots && slices.ContainsFunc(o.Bots, func(b *Bot) bool { return b.Token == "" }) {
 		return nil, ErrNoToken
 	}
 	if err := n.listen(); err != nil {
@@ -137,6 +144,9 @@ func New(o Options) (_ *Node, err error) {
 		return nil, keys.ErrGone
 	}
 	if err := n.openMembership(); err != nil {
+		return nil, err
+	}
+	if err := n.keys.Enable(n.ctx); err != nil {
 		return nil, err
 	}
 	n.openEntry()
@@ -206,15 +216,15 @@ func (n *Node) Start() error {
 	changes := r.Leadership()
 	for _, follow := range []func(context.Context){
 		func(ctx context.Context) { n.followLeadership(ctx, changes) },
-		n.history.Record, n.history.Keep,
-		n.peers.Follow, n.peers.Find,
+		n.history.Record, n.history.Keep, n.history.Mark, n.history.FollowOutages,
+		n.peers.Follow, n.peers.Find, n.clock.Follow,
 		n.removal.Follow, n.claims.Follow, n.registrar.Follow,
-		n.report.TellUnfit, n.report.TellRefusals,
+		n.report.TellUnfit, n.report.TellRefusals, n.report.Measure,
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
 		n.bots.FollowConfigs, n.bots.FollowTokens,
-		n.backups.Run,
+		n.backups.Run, n.warnIfNotHeld,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)

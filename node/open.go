@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/node/lead"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
@@ -25,6 +26,7 @@ func (n *Node) openBackups() (err error) {
 	o := backup.Options{
 		ID: n.o.ID, Version: n.o.Version, Dir: n.o.stateDir(), ClusterID: n.ClusterID, State: n.Replica, Machine: n.machine,
 		Raft: n.raft.Load(), Keys: n.keys.Keychain, Node: backupView{n}, Schedule: n.o.Backup, Log: n.log,
+		HoldBots: n.o.HoldBots, NeedToken: n.bots.NeedToken,
 	}
 	if m := n.o.Metrics; m != nil {
 		o.Saved = m.Backup
@@ -49,10 +51,11 @@ func (n *Node) openKeys() (err error) {
 	host, _, bad := net.SplitHostPort(n.o.ClusterAddr)
 	beyond := bad == nil && !transport.IsLoopback(host) && !n.o.Insecure
 	n.keys, err = keys.Open(keys.Options{
-		ID: n.o.ID, Place: place, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || beyond,
+		ID: n.o.ID, Place: place, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || beyond, Explicit: n.o.ClusterTLS,
+		Now:     n.Wall,
 		Replica: n.Replica, ClusterID: n.ClusterID, Former: n.past.Former, Log: n.log, Fatal: n.o.Fatal,
 	})
-	if err == nil && n.o.BootstrapExpect > 0 && n.keys.Lacking() {
+	if err == nil && n.o.BootstrapExpect > 0 && n.keys.Lacking() && n.ClusterID() == "" {
 		err = ErrExpectTLS
 	}
 	return err
@@ -122,7 +125,8 @@ func (n *Node) listen() error {
 func (n *Node) openBots() {
 	o := bots.Options{
 		Self: n.self, Version: n.o.Version, State: n.Replica, Keys: n.keys, Node: botsView{n},
-		Limits: methodLimits, OldLimits: methodREST, Dial: n.o.dialer(), Log: n.log,
+		Limits: methodLimits, OldLimits: methodREST, Dial: n.o.dialer(), Held: n.held, Wall: n.Wall, Log: n.log,
+		NoRoutePauses: n.o.NoRoutePauses,
 	}
 	if m := n.o.Metrics; m != nil {
 		o.OnAnswer = m.RESTAnswered
@@ -144,7 +148,7 @@ func (n *Node) openBots() {
 func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 	own := n.bots.Bot(b.Name)
 	return &shard.BotOptions{
-		Name: b.Name, Token: own.TokenNow, GatewayURL: own.GatewayURL, Warm: own.Warm,
+		Name: b.Name, Token: own.TokenNow, GatewayURL: own.GatewayURL, Warm: own.Warm, Denied: own.Denied,
 		Info: func(ctx context.Context) (shard.GatewayInfo, error) {
 			awaitInterests(ctx, n.Replica, b.Name)
 			return own.Info(ctx)
@@ -160,7 +164,8 @@ func (n *Node) makeManager() {
 	}
 	n.manager = shard.NewManager(shard.Options{
 		Self: n.self, Machine: n.machine, Proposer: &n.late, Cluster: clusterView{n}, Bots: run,
-		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, Clock: n.Now,
+		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, Hide: n.o.Hide,
+		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
 		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Workers: n.o.Workers, HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Witness: n.recorder, Logger: n.log,
 	})
 }
@@ -196,7 +201,7 @@ func (n *Node) openMembership() error {
 	m, err := membership.New(membership.Options{
 		Meta: membership.Meta{
 			ID: n.o.ID, Incarnation: n.self.Inc, ClusterAddr: n.transport.Addr(), HTTPAddr: n.o.HTTPAddr,
-			Version: n.o.Version, Rules: fsm.KnownRules,
+			Version: n.o.Version, Rules: fsm.KnownRules, Tags: lead.HoldTags(n.o.HoldRules),
 		},
 		Packets: n.transport.PacketConn(), Streams: n.transport.GossipStreams(), Dial: n.transport.DialGossip,
 		Probe: func(ctx context.Context, addr string) (string, uint64, error) {

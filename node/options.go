@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/examine"
 	"github.com/botnode/botnode/node/found"
@@ -57,8 +58,9 @@ type Program struct {
 	// Close is called once everything else of the node has stopped. May be nil.
 	Close func()
 	// Lead, if set, runs whenever this node has become the leader and the bot is set up. Its context
-	// ends with the leadership; it may return earlier. It may briefly run on two nodes, since an old
-	// leader can learn late of the new one. So anything that must happen only once has to be committed.
+	// ends with the leadership, or when the bot is removed or held; it may return earlier. It may briefly
+	// run on two nodes, since an old leader can learn late of the new one. So anything that must happen
+	// only once has to be committed.
 	Lead func(context.Context, *Node, *zap.Logger)
 	// Attach, if set, is given the node after it was made and before it starts,
 	// for handlers that read the node's state.
@@ -107,8 +109,8 @@ type Options struct {
 	// the cluster yet, and for at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
-	// Clock is the wall clock by which timers fire, schedules run and keys expire; nil for the
-	// machine's.
+	// Clock is the wall clock by which timers fire, schedules run and keys expire. It is for tests, whose
+	// nodes share it; nil for the machine's, checked against the other voters'.
 	Clock func() time.Time
 	// Weight is the node's share of the shards relative to the others'. A node of weight
 	// 0 gets only shards that no node with a weight can have.
@@ -118,7 +120,7 @@ type Options struct {
 	// Insecure permits plain TCP to other nodes beyond loopback.
 	Insecure bool
 	// ClusterTLS enables TLS between the nodes on loopback, too. Beyond loopback TLS is on unless
-	// Insecure is set.
+	// Insecure is set. It also gives TLS to a cluster without it, if this is its only node.
 	ClusterTLS bool
 	// JoinToken gets this node a certificate when it joins; it implies ClusterTLS.
 	JoinToken string
@@ -140,6 +142,10 @@ type Options struct {
 	// RenewSilent makes a shard of this node begin a new session if it stops getting a kind of event
 	// that other shards still get.
 	RenewSilent bool
+	// RequireIntents stops a shard of this node if Discord takes a privileged intent away.
+	RequireIntents bool
+	// NoRoutePauses sends each request, however often Discord has refused its route, and waits for any slow mode.
+	NoRoutePauses bool
 	// Workers bounds the concurrent turns of one handler; 0 for the default.
 	Workers        int
 	HandlerTimeout time.Duration
@@ -147,6 +153,12 @@ type Options struct {
 	StopTimeout time.Duration
 	// Backup has the node save backups while it leads.
 	Backup backup.Schedule
+	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the
+	// upgrade; 0 for no limit.
+	HoldRules uint64
+	// HoldBots makes a cluster that this node founds begin with its bots held. It needs no token then.
+	// A restore at this node holds them too.
+	HoldBots bool
 	// HashEvery is how many entries lie between two comparisons of the nodes'
 	// states, equal on all nodes; 0 for fsm.DefaultHashEvery. For tests.
 	HashEvery uint64
@@ -154,7 +166,10 @@ type Options struct {
 	Metrics Metrics
 	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.
 	Inspect examine.Inspector
-	Logger  *zap.Logger
+	// Hide removes the programs' secrets from what their handlers say, before the node stores or shows it.
+	// May be nil.
+	Hide   func(string) string
+	Logger *zap.Logger
 	// Fatal is called when the node must not go on: its log can't be written,
 	// or its state can't be trusted. The process has to end.
 	Fatal func(error)
@@ -192,6 +207,9 @@ func (o *Options) validate() error {
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
+	}
+	if o.Hide == nil {
+		o.Hide = redact.New(nil)
 	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = 15 * time.Second

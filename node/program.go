@@ -51,14 +51,6 @@ func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opco
 // Logger returns the node's logger, for use by its programs.
 func (n *Node) Logger() *zap.Logger { return n.log }
 
-// Now returns the time by the node's wall clock (Options.Clock).
-func (n *Node) Now() time.Time {
-	if n.o.Clock != nil {
-		return n.o.Clock()
-	}
-	return time.Now()
-}
-
 // REST returns a bot's transport for Discord's REST API, and the API's base URL.
 func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 	b := n.bots.Bot(bot)

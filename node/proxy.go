@@ -28,6 +28,8 @@ func (n *Node) Serving() error {
 		return errNotMember
 	case !n.manager.Fresh():
 		return errNotFresh
+	case n.held() != nil:
+		return errHeld
 	}
 	err := errUnknown
 	n.View(func(s *fsm.State) {

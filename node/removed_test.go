@@ -44,7 +44,7 @@ func TestWhoCatchesUpIsNotCounted(t *testing.T) {
 		st, err := l.Node(at).Status(ctx)
 		must(t, err)
 		for _, node := range st.Nodes {
-			if node.Alive && !node.CatchingUp && node.LastContactMS >= 0 {
+			if node.Alive && !node.CatchingUp && node.State != "unknown" {
 				n++
 			}
 		}

@@ -28,10 +28,11 @@ func (n *Node) openReports() {
 		},
 		HTTPAddr: n.o.HTTPAddr, Insecure: n.o.Insecure, Members: n.members, Transport: n.transport, Keys: n.keys, Hashes: n.hashes,
 		Claims: n.claims, Joiner: n.joiner, Removal: n.removal, Programs: n.o.programs(), Clock: n.Now, Log: n.log,
+		Holds: n.leader.Holds,
 	}
 	n.history = &history.History{
 		ID: n.o.ID, Version: n.o.Version, Own: n.recorder, State: n.Replica, Raft: r, Manager: n.manager, Bots: n.bots,
-		Names: n.o.botNames(), Peers: n.peers, Status: n.report.Status, Log: n.log,
+		Names: n.o.botNames(), Peers: n.peers, Status: n.report.Status, Dir: n.o.stateDir(), Log: n.log,
 	}
 	n.examiner = &examine.Examiner{
 		ID: n.o.ID, Dir: n.o.stateDir(), State: n.Replica, Raft: r, Members: n.members, Peers: n.peers, Keys: n.keys,
@@ -45,6 +46,7 @@ func (n *Node) handlers() map[string]peers.Handler {
 		"join": n.gate.Admit, "promote": n.gate.Promote, "demote": n.gate.Demote, "remove": n.gate.Expel, "transfer": n.gate.Transfer,
 		"member": n.removal.Answer, "report": n.report.Answer, "watch": n.history.Answer,
 		"examine": n.examiner.Answer, "clock": n.examiner.AnswerClock, "debug": n.examiner.AnswerPart,
+		"finalize": upgrades{n}.answer,
 		"hash": func(_ context.Context, req peers.Request) (peers.Answer, error) {
 			own := n.hashes.Own(req.Index)
 			return peers.Answer{Hash: own.Digest, Index: own.Newest}, nil
@@ -61,6 +63,7 @@ func (n *Node) Admin() admin.Backend {
 		Replica: n.Replica, Reporter: reporter{n.report, n.examiner}, Member: member{n.founder, n.joiner, n.leaver},
 		Nodes:  &nodeops.Ops{State: n.Replica, Raft: n.raft.Load(), Peers: n.peers, Leave: n.leaver.Leave},
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
+		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups,
 	}
 }
 

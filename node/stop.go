@@ -23,6 +23,7 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.gate.Close(hand)
 		n.backups.Finish(hand)
 		n.leaver.HandOver(ctx, hand)
+		n.bots.Finish(hand)
 		if err := n.raft.Load().Rest(hand); err != nil {
 			n.log.Debug("no snapshot at the end", zap.Error(err)) // the next start takes longer
 		}

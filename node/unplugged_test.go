@@ -91,6 +91,18 @@ func TestUnpluggedOwnerLosesItsShards(t *testing.T) {
 	if took < 4*time.Second || took > 20*time.Second {
 		t.Errorf("moved after %v, a node says so after 5 s", took)
 	}
+	until(ctx, t, "the status shows the failover", func() bool {
+		st, err := l.Node(id).Status(ctx)
+		must(t, err)
+		last := st.Shards[0].LastTakeover
+		if last == nil || last.From != id {
+			return false
+		}
+		if gap, had := time.Duration(last.GapMS*1e6), last.At.Sub(began); (gap - had).Abs() > time.Second {
+			t.Errorf("the status says that the shard was silent for %v, and it was for %v", gap, had)
+		}
+		return true
+	})
 }
 
 // TestUnpluggedLeaderLetsOthersIdentify: a new leader that doesn't reach Discord

@@ -46,6 +46,9 @@ func (c clusterView) Verify(ctx context.Context, term uint64) error {
 	return r.VerifyTerm(ctx, term)
 }
 
+// Lag implements shard.Cluster.
+func (c clusterView) Lag(id string) time.Duration { return c.n.raft.Load().Progress()[id].Lag() }
+
 // Call implements shard.Cluster.
 func (c clusterView) Call(ctx context.Context, id string, msg []byte) ([]byte, error) {
 	return c.n.peers.Call(ctx, id, methodShard, msg)
@@ -86,6 +89,31 @@ func (v backupView) Establish(term uint64) bool { return v.n.leader.SetUp(v.n.ct
 
 // KnownRules returns the newest rules that all nodes know.
 func (v backupView) KnownRules() (uint64, bool) { return v.n.leader.KnownRules() }
+
+// RulesLimit returns the newest rules that no node holds back.
+func (v backupView) RulesLimit() uint64 { return v.n.leader.RulesLimit() }
+
+// Accounts returns the bots of this node's program, as its settings and tokens have them.
+func (v backupView) Accounts() map[string]backup.Account {
+	all := make(map[string]backup.Account)
+	for _, b := range v.n.o.Bots {
+		all[b.Name] = backup.Account{API: b.Seed.API, User: v.n.bots.UserID(b.Name)}
+	}
+	return all
+}
+
+// Addrs returns where the cluster's nodes are reached.
+func (v backupView) Addrs() (addrs []string) {
+	for _, s := range v.n.raft.Load().Servers() {
+		addrs = append(addrs, s.Addr)
+	}
+	return addrs
+}
+
+// ClusterAt asks a node of any cluster for that cluster's id.
+func (v backupView) ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error) {
+	return v.n.claims.ClusterAt(ctx, addr, useTLS)
+}
 
 // electionTime is longer than an election takes while a majority is up.
 const electionTime = 4 * time.Second

@@ -134,6 +134,19 @@ func TestSessionsEnd(t *testing.T) {
 	}
 }
 
+func TestRemovedBotEndsItsClients(t *testing.T) {
+	t.Parallel()
+	b := newBed(t, bedOptions{guilds: 1})
+	c := b.nodes[0].dial("")
+	c.begun(bedIntents, "")
+	var rev uint64
+	b.nodes[0].View(func(s *fsm.State) { rev = s.Bot(bedBot).ConfigRev })
+	b.must(&fsm.RemoveBot{Bot: bedBot, Rev: rev})
+	if code, _ := c.closed(); code != 4004 {
+		t.Errorf("closed with %d", code)
+	}
+}
+
 // A key doesn't open another's sessions, nor does it disturb them.
 func TestAnotherKeysSession(t *testing.T) {
 	t.Parallel()

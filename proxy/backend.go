@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -33,6 +34,8 @@ type Backend interface {
 	Replica
 	// Self names this process.
 	Self() fsm.NodeRef
+	// Wall is the clock by which sessions end. The leader removes them by its own.
+	Wall() time.Time
 	// Serving returns nil if this node may serve clients, or else the reason: the node isn't fresh, is
 	// draining or stopping (ErrLeaving), or the cluster doesn't consider it up.
 	Serving() error

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -298,6 +299,8 @@ func (n *bedNode) Changed() <-chan struct{} { return n.machine.Changed() }
 func (n *bedNode) Apply(_ context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	return n.commit(n, build), nil
 }
+
+func (*bedNode) Wall() time.Time { return time.Now() }
 
 func (n *bedNode) Serving() error {
 	if err := n.away.Load(); err != nil {

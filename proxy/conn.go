@@ -252,7 +252,7 @@ func (c *conn) beat(d []byte) {
 	c.payload(discord.OpHeartbeatACK, "null")
 	if c.sess != nil {
 		c.vouch(c.sess.client)
-		c.s.touches.add(c.sess.touched(d, time.Now()))
+		c.s.touches.add(c.sess.touched(d, c.s.o.Backend.Wall()))
 	}
 }
 

@@ -202,6 +202,9 @@ func (f *feed) judge(rewound bool) {
 
 // judge returns why a connection must stop, or nil.
 func (w *follower) judge(st *fsm.State, bot string) *ending {
+	if st.Removed(bot) {
+		return closing(discord.CloseAuthenticationFailed, "the bot was removed, and the client key with it")
+	}
 	b := st.Bot(bot)
 	if b == nil || st.Generation != w.generation {
 		return invalid()

@@ -150,7 +150,7 @@ func poll(ctx context.Context, most time.Duration, cond func() error) error {
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
 	cs := fsm.ClientSession{
 		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard), Shards: uint32(sess.shards), Intents: uint64(sess.intents),
-		Node: c.s.o.Backend.Self(), Conn: rand.Uint64(), Until: time.Now().Add(sessionLife).UnixMilli(),
+		Node: c.s.o.Backend.Self(), Conn: rand.Uint64(), Until: c.s.o.Backend.Wall().Add(sessionLife).UnixMilli(),
 	}
 	var res fsm.Result
 	var err error
@@ -267,7 +267,7 @@ func (c *conn) start(sess *session, b *burst, p phase) {
 			sess.finish(e)
 		}
 	})
-	sess.touch = time.Now()
+	sess.touch = c.s.o.Backend.Wall()
 	c.sess, c.burst, c.phase = sess, b, p
 	c.s.door.recognise(c.seat)
 	held := c.held

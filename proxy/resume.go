@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"math/rand/v2"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -51,7 +50,7 @@ const attachTries = 5
 func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData) (*session, *ending) {
 	cmd := &fsm.AttachClient{
 		Bot: client.Bot, SID: p.SID, Conn: rand.Uint64(), Node: c.s.o.Backend.Self(),
-		Until: time.Now().Add(sessionLife).UnixMilli(),
+		Until: c.s.o.Backend.Wall().Add(sessionLife).UnixMilli(),
 	}
 	for range attachTries {
 		strange := false

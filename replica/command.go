@@ -37,6 +37,11 @@ func (r *Replica) propose(ctx context.Context, build func(*fsm.State) (fsm.Comma
 	if err != nil {
 		return fsm.Result{}, err
 	}
+	return r.send(ctx, raw)
+}
+
+// send proposes an encoded command.
+func (r *Replica) send(ctx context.Context, raw []byte) (fsm.Result, error) {
 	b, err := r.o.Log.Propose(ctx, raw)
 	if err != nil {
 		return fsm.Result{}, err

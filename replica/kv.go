@@ -11,17 +11,41 @@ import (
 // WriteKV changes a key of a bot's store, and returns the key's new version. It gives the command a random ID, by
 // which the log recognizes a duplicate.
 func (r *Replica) WriteKV(ctx context.Context, cmd *fsm.KVWrite) (version uint64, err error) {
-	if k, v := len(cmd.Change.Key), len(cmd.Change.Value); k == 0 || k > fsm.MaxKey || v > fsm.MaxValue {
-		return 0, fmt.Errorf("%w: a key has 1 to %d bytes, a value at most %d", ErrBadRequest, fsm.MaxKey, fsm.MaxValue)
-	}
-	if fsm.IsTimer(cmd.Change.Key) {
-		allowed := false
-		r.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindFire) })
-		if !allowed {
-			return 0, fmt.Errorf("%w: a node of the cluster runs an older version that has no timers: upgrade it", ErrBadRequest)
-		}
+	if err := r.checkKV(cmd.Change); err != nil {
+		return 0, err
 	}
 	cmd.ID = rand.Uint64() | 1
 	res, err := r.Command(ctx, cmd)
 	return res.Version, err
+}
+
+func (r *Replica) checkKV(change fsm.KVChange) error {
+	if k, v := len(change.Key), len(change.Value); k == 0 || k > fsm.MaxKey || v > fsm.MaxValue {
+		return fmt.Errorf("%w: a key has 1 to %d bytes, a value at most %d", ErrBadRequest, fsm.MaxKey, fsm.MaxValue)
+	}
+	if fsm.IsTimer(change.Key) {
+		allowed := false
+		r.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindFire) })
+		if !allowed {
+			return fmt.Errorf("%w: a node of the cluster runs an older version that has no timers: upgrade it",
+				ErrBadRequest)
+		}
+	}
+	return nil
+}
+
+// WriteKeys makes all of the changes or none. It needs the rules that have fsm.KVBatch.
+func (r *Replica) WriteKeys(ctx context.Context, bot string, changes []fsm.KVChange) error {
+	for _, change := range changes {
+		if err := r.checkKV(change); err != nil {
+			return err
+		}
+	}
+	_, err := r.command(ctx, func(s *fsm.State) (fsm.Command, error) {
+		if !s.Allows(fsm.KindKVBatch) {
+			return nil, fmt.Errorf("%w: writing many keys at once needs rules 7: finish the upgrade", ErrRefused)
+		}
+		return &fsm.KVBatch{Bot: bot, ID: rand.Uint64() | 1, Changes: changes}, nil
+	})
+	return err
 }

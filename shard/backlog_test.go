@@ -95,9 +95,14 @@ func TestFullBacklogIsTold(t *testing.T) {
 	full := func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Full }
 	d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: 5000})
 	eventually(t, "the backlog is full", full)
-	for load := int64(1 << 20); load > 9<<20/10; {
+	load := func() (bytes int64) {
+		m.o.Machine.View(func(_ uint64, s *fsm.State) { bytes = s.Bot("default").BacklogBytes() })
+		return bytes
+	}
+	// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be read.
+	for before := load(); before > 9<<20/10; before = load() {
 		handlers <- struct{}{}
-		m.o.Machine.View(func(_ uint64, s *fsm.State) { load = s.Bot("default").BacklogBytes() })
+		eventually(t, "the turn is acknowledged", func() bool { return load() != before })
 	}
 	if !full() {
 		t.Fatal("the shard is read again")

@@ -8,8 +8,11 @@ import (
 )
 
 // chores plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
-// expired keys and client sessions. The lock is held.
-func (l *leaderLoop) chores(wall time.Time) {
+// expired keys and client sessions. Its arguments are those of Options.Reached. The lock is held.
+func (l *leaderLoop) chores(wall time.Time, sure bool) {
+	if wall.IsZero() {
+		return
+	}
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
 			b := s.Bot(name)
@@ -25,6 +28,9 @@ func (l *leaderLoop) chores(wall time.Time) {
 			l.leader.Fire(l.m.now(), wall, s, b)
 			if bot := l.m.bots[name]; bot != nil && b.Serves() {
 				for _, sched := range bot.Schedules {
+					if sure {
+						l.leader.Rewind(l.m.now(), wall, s, b, sched)
+					}
 					l.leader.Tick(l.m.now(), wall, s, b, sched)
 				}
 			}

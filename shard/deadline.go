@@ -4,51 +4,166 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/discord"
 )
 
-// lazyDeadline is like context.WithDeadline, but creates its timer on first use. Most handler runs never use their
-// context.
-type lazyDeadline struct {
+// longestPause bounds the sum of a run's pauses. A handler that always has a request waiting would never end otherwise.
+const longestPause = 15 * time.Minute
+
+// deadline is the context of a handler's run. It is like context.WithDeadline, but its deadline can be put off, and
+// its time can be paused.
+type deadline struct {
 	parent context.Context //nolint:containedctx // it is one
+
+	mu     sync.Mutex // guards what follows
+	timer  *time.Timer
 	at     time.Time
-
-	mu     sync.Mutex      // guards what follows
-	made   context.Context //nolint:containedctx // it is one
-	cancel context.CancelFunc
-	ended  bool
+	pauses int           // calls of pause without resume
+	since  time.Time     // when pauses rose above 0
+	paused time.Duration // the sum of the finished pauses
+	err    error         // why it has ended, unless by its parent
+	// inner is made on first use. Most runs never use their context.
+	inner  context.Context //nolint:containedctx // it is one
+	cancel context.CancelCauseFunc
 }
 
-func (c *lazyDeadline) context() context.Context {
+// newDeadline returns a context that ends at a time. If end isn't called within grace after that, hangs is called.
+func newDeadline(parent context.Context, at time.Time, grace time.Duration, hangs func()) *deadline {
+	c := &deadline{parent: parent, at: at}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.made == nil {
-		parent := c.parent
-		if c.ended { // it stays cancelled, even if the deadline has passed since
-			parent, c.cancel = context.WithCancel(parent)
-			c.cancel()
+	c.timer = time.AfterFunc(time.Until(at), func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		switch now := time.Now(); {
+		case c.err != nil:
+		case c.pauses > 0 && now.Before(c.latest()):
+			c.timer.Reset(c.latest().Sub(now))
+		case !now.Before(c.at): // else the timer has been set anew
+			c.finish(context.DeadlineExceeded)
+			c.timer = time.AfterFunc(grace, hangs)
 		}
-		c.made, c.cancel = context.WithDeadline(parent, c.at)
-	}
-	return c.made
+	})
+	return c
 }
 
-// end cancels the context.
-func (c *lazyDeadline) end() {
+// latest returns the deadline if the time stays paused. The caller holds mu.
+func (c *deadline) latest() time.Time { return c.at.Add(longestPause - c.paused) }
+
+// pausedNow returns how much of the present pause counts. The caller holds mu.
+func (c *deadline) pausedNow() time.Duration { return min(time.Since(c.since), longestPause-c.paused) }
+
+// finish ends the context, unless its parent has ended before. The caller holds mu.
+func (c *deadline) finish(err error) {
+	if c.err != nil {
+		return
+	}
+	if c.err = c.parent.Err(); c.err == nil {
+		c.err = err
+	}
+	if c.cancel != nil {
+		c.cancel(c.err)
+	}
+}
+
+// putOff moves the deadline, unless it is later already or has passed. It reports whether it did.
+func (c *deadline) putOff(at time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ended = true; c.cancel != nil {
-		c.cancel()
+	if c.err != nil || !at.After(c.at) {
+		return false
 	}
+	c.at = at
+	c.timer.Reset(time.Until(at))
+	return true
+}
+
+// pause stops the time until resume is called. Pauses may overlap.
+func (c *deadline) pause() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pauses++; c.pauses == 1 {
+		c.since = time.Now()
+	}
+}
+
+func (c *deadline) resume() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pauses--; c.pauses > 0 || c.err != nil {
+		return
+	}
+	d := c.pausedNow()
+	c.at, c.paused = c.at.Add(d), c.paused+d
+	c.timer.Reset(time.Until(c.at))
+}
+
+// end cancels the context, and returns for how long its time was paused.
+func (c *deadline) end() (paused time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.timer.Stop()
+	c.finish(context.Canceled)
+	return c.paused
+}
+
+// context returns inner, and makes it if need be.
+func (c *deadline) context() context.Context {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inner == nil {
+		if c.inner, c.cancel = context.WithCancelCause(c.parent); c.err != nil {
+			c.cancel(c.err)
+		}
+	}
+	return c.inner
 }
 
 // Deadline implements context.Context.
-func (c *lazyDeadline) Deadline() (time.Time, bool) { return c.context().Deadline() }
+func (c *deadline) Deadline() (time.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pauses > 0 && c.err == nil {
+		return c.at.Add(c.pausedNow()), true
+	}
+	return c.at, true
+}
 
 // Done implements context.Context.
-func (c *lazyDeadline) Done() <-chan struct{} { return c.context().Done() }
+func (c *deadline) Done() <-chan struct{} { return c.context().Done() }
 
 // Err implements context.Context.
-func (c *lazyDeadline) Err() error { return c.context().Err() }
+func (c *deadline) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err != nil {
+		return c.err
+	}
+	return c.parent.Err()
+}
 
-// Value implements context.Context.
-func (c *lazyDeadline) Value(key any) any { return c.context().Value(key) }
+// Value implements context.Context. It asks the parent, so that derived contexts take their error from Err, and
+// not from inner.
+func (c *deadline) Value(key any) any { return c.parent.Value(key) }
+
+// AfterFunc saves each derived context a goroutine.
+func (c *deadline) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.context(), f) }
+
+// extender returns Delivery.Extend for a run.
+func (x *execution) extender(ctx *deadline) func(time.Duration) {
+	if x.turn.Entry.Type != discord.EventInteractionCreate || x.policy().Timeout != 0 {
+		return nil
+	}
+	return func(d time.Duration) {
+		if at := time.Now().Add(d); ctx.putOff(at) {
+			x.extended.Store(&at)
+		}
+	}
+}
+
+// usedUp reports whether the runs so far leave no time for another after a conflict.
+func (x *execution) usedUp() bool {
+	until := x.extended.Load()
+	return x.spent > x.timeout() && (until == nil || time.Now().After(*until))
+}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -23,9 +24,18 @@ type Delivery struct {
 	// an earlier one may have had an effect.
 	Attempt uint32
 	Repeat  bool
+	// Excused is how many of the earlier attempts were no failures, and don't count toward the handler's limit.
+	Excused uint32
+	// Urgent says that a person waits for the entry to be handled.
+	Urgent bool
+	// Waits is to be told when the handler's requests wait for Discord's limits.
+	Waits rest.Waits
 	// Gate returns nil if the handler may write to Discord now: this node is
 	// fresh and still the entry's runner.
 	Gate func() error
+	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
+	// and the handler has no Timeout of its own.
+	Extend func(time.Duration)
 }
 
 // Outcome is the result of a handler's turn.
@@ -68,7 +78,7 @@ type Skipper interface {
 
 // HandlerPolicy says how a handler is run. Zero values mean the defaults.
 type HandlerPolicy struct {
-	// Timeout bounds one attempt; default is the manager's HandlerTimeout.
+	// Timeout bounds one attempt, without its waits for limits; default is the manager's HandlerTimeout.
 	Timeout time.Duration
 	// Attempts is the number of failures after which an entry becomes a dead letter for the handler; default is the
 	// bot's max_attempts.
@@ -81,6 +91,8 @@ type HandlerPolicy struct {
 	// Window is how old an interaction may be before the handler has no use for it;
 	// 0 for any age.
 	Window time.Duration
+	// Harmless says that the handler can't end its process, so that no death is blamed on its entries.
+	Harmless bool
 }
 
 // Errors that end a handler's context or refuse its writes.
@@ -134,9 +146,10 @@ type dispatcher struct {
 	lanes   *protocol.Lanes
 	running map[*protocol.Turn]*execution
 	repeats []repeat
-	grace   time.Duration   // handlerGrace, except in tests
-	upTo    uint64          // the index that the lanes were last rebuilt at
-	work    chan *execution // taken by idle workers
+	grace   time.Duration        // handlerGrace, except in tests
+	upTo    uint64               // the index that the lanes were last rebuilt at
+	work    chan *execution      // taken by idle workers
+	timers  *mailbox[*execution] // see startTimers
 	workers sync.WaitGroup
 	idle    atomic.Int32 // workers that wait for work
 	riding  atomic.Int64 // acknowledgements that were held back and have no outcome yet
@@ -149,14 +162,19 @@ func newDispatcher(m *Manager) *dispatcher {
 	d := &dispatcher{
 		m: m, mail: newMailbox[dispatchInput](), lanes: protocol.NewLanes(m.o.Self),
 		running: make(map[*protocol.Turn]*execution), work: make(chan *execution), grace: handlerGrace,
+		timers: newMailbox[*execution](),
 	}
 	if m.o.Workers > 0 {
 		d.lanes.Places = m.o.Workers
 	}
 	d.lanes.Order = func(bot, handler string) protocol.Order { return m.policy(bot, handler).Order }
-	d.lanes.Worthless = d.worthless
+	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
+	d.lanes.Worthless, d.lanes.Urgent = d.worthless, m.urgent
 	return d
 }
+
+// age is the time since an entry was read from Discord.
+func (m *Manager) age(e *fsm.Entry) time.Duration { return m.o.Wall().Sub(time.UnixMilli(e.At)) }
 
 // worthless reports whether an interaction is too old for Discord to accept an answer. Its turn then ends at once.
 func (d *dispatcher) worthless(e *fsm.Entry, handler string) bool {
@@ -164,7 +182,7 @@ func (d *dispatcher) worthless(e *fsm.Entry, handler string) bool {
 		return false
 	}
 	window := d.m.policy(e.Bot, handler).Window
-	return window > 0 && time.Since(time.UnixMilli(e.At)) > window
+	return window > 0 && d.m.age(e) > window
 }
 
 // Handling returns how many entries are left in the journal, and how many this
@@ -176,6 +194,7 @@ func (m *Manager) Handling() (left, running int) {
 }
 
 func (d *dispatcher) run() {
+	d.workers.Go(d.startTimers)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -193,6 +212,12 @@ func (d *dispatcher) run() {
 		fresh := d.m.Fresh()
 		for _, in := range d.mail.take() {
 			d.take(in)
+		}
+		for _, t := range d.lanes.Hurried() {
+			if x := d.running[t]; x != nil {
+				x.hurry()
+				d.startQueued(x)
+			}
 		}
 		d.repeatDue()
 		if fresh {
@@ -260,7 +285,7 @@ func (d *dispatcher) take(in dispatchInput) {
 		})
 		d.cancel(d.lanes.Reset(generation, all))
 	case in.granted != nil:
-		if v, ok := d.m.view(*in.granted); ok && v.Owner == d.m.o.Self {
+		if d.m.view(*in.granted).Owner == d.m.o.Self {
 			if r := d.m.runner(*in.granted); r != nil {
 				r.touch()
 			}
@@ -301,7 +326,7 @@ func (d *dispatcher) begin() {
 		x := newExecution(d, t, generation)
 		d.running[t] = x
 		d.m.stats.Started.Add(1)
-		d.execute(x)
+		d.start(x)
 	}
 }
 

@@ -31,9 +31,17 @@ type execution struct {
 
 	// current is the handler's run in progress. The goroutine that swaps it for nil ends the run.
 	current atomic.Pointer[attempt]
+	// extended is the deadline that Delivery.Extend has given a run, or nil.
+	extended atomic.Pointer[time.Time]
 
-	generation uint64 // the generation in which the entry was read
-	ran        bool   // the handler has already run in this turn, and had a conflict
+	// hurried means that a person waits for a turn behind this one.
+	hurried atomic.Bool
+	queued  atomic.Bool // it waits for startTimers
+	suspect *suspect    // nil unless the turn began alone
+
+	spent      time.Duration // by the handler itself, not by waiting for others or for limits
+	generation uint64        // the generation in which the entry was read
+	ran        bool          // the handler has already run in this turn, and had a conflict
 }
 
 // verdict carries an execution's outcome to the dispatcher's loop.
@@ -45,6 +53,10 @@ type verdict struct {
 
 func newExecution(d *dispatcher, t *protocol.Turn, generation uint64) *execution {
 	x := &execution{d: d, turn: t, generation: generation}
+	x.hurried.Store(t.Hurried)
+	if t.Entry.Alone {
+		x.suspect = &suspect{x: x}
+	}
 	x.ctx, x.cancel = context.WithCancelCause(d.m.ctx)
 	return x
 }
@@ -120,15 +132,23 @@ func (x *execution) excused(err error) bool {
 
 // fail ends an attempt that has failed.
 func (x *execution) fail(err error) {
-	p, attempt := x.policy(), x.turn.Attempt
+	p, failures := x.policy(), x.turn.Attempt-x.turn.Excused
 	f := fsm.HandlerError{Handler: x.turn.Handler, Err: clip(x.named(err.Error()), tellText), Limit: uint32(max(0, p.Attempts))}
 	if errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal) {
 		f.Limit = 1
 	}
 	limit := cmp.Or(f.Limit, x.d.m.maxAttempts(x.turn.Entry.Bot))
-	spent := limit > 0 && attempt >= limit
+	spent := limit > 0 && failures >= limit
+	if limit > 1 && x.turn.Excused > 0 { // the log counts the excused attempts, too
+		f.Limit = limit + x.turn.Excused
+	}
 	over := spent && x.turn.Entry.Type == discord.EventInteractionCreate && p.Window > 0
-	x.tellFailed(f.Err, spent, over)
+	if IsDenied(err) {
+		x.tellRefused(f.Err, spent)
+		f.Err = fsm.RefusedMark + f.Err
+	} else {
+		x.tellFailed(f.Err, spent, over)
+	}
 	if over {
 		// A dead letter would be useless: the interaction would be too old by the time of a retry.
 		x.pass(&Outcome{})
@@ -136,7 +156,7 @@ func (x *execution) fail(err error) {
 		return
 	}
 	wait := cmp.Or(p.Backoff, failBackoff)
-	wait = min(wait<<min(attempt-1, 16), backoffFactor*wait)
+	wait = min(wait<<min(failures-1, 16), backoffFactor*wait)
 	x.end(func(l *protocol.Lanes, now protocol.Time) { l.Failed(x.turn, f, spent, now+wait) })
 }
 
@@ -162,23 +182,18 @@ func clip(s string, n int) string {
 func (x *execution) handle() (plain bool, err error) {
 	var out Outcome
 	name := x.turn.Handler
-	var spent time.Duration // by the handler itself, not by waiting for others
 	defer func() { out.end(false) }()
 	for try := range conflictTries {
 		if anew, ok := out.again(); ok {
 			out = anew
-		} else {
-			begun := time.Now()
-			if out, err = x.once(); err != nil {
-				return false, err
-			}
-			spent += time.Since(begun)
+		} else if out, err = x.once(); err != nil {
+			return false, err
 		}
 		if out.Settle != nil {
 			var again bool
 			if out, again = out.Settle(x.ctx); !again {
 				x.d.m.o.Metrics.HandlerConflict(x.turn.Entry.Bot, name)
-				if spent > x.timeout() {
+				if x.usedUp() {
 					return false, fmt.Errorf("handler %s: its keys changed under it for all of its time", name)
 				}
 				continue
@@ -208,7 +223,7 @@ func (x *execution) handle() (plain bool, err error) {
 			if err := x.pause(try); err != nil {
 				return false, err
 			}
-			if spent > x.timeout() {
+			if x.usedUp() {
 				return false, fmt.Errorf("handler %s: its keys changed under it for all of its time", name)
 			}
 		case fsm.Refused, fsm.Malformed:
@@ -284,14 +299,17 @@ func (x *execution) pause(try int) error {
 // once runs the handler once, within its time.
 func (x *execution) once() (out Outcome, err error) {
 	name := x.turn.Handler
-	t := &attempt{handler: name, since: time.Now()}
-	x.current.Store(t)
-	timeout := x.timeout()
-	watchdog := time.AfterFunc(timeout+x.d.grace, func() { x.abandon(t) })
-	defer watchdog.Stop()
-	ctx := &lazyDeadline{parent: x.ctx, at: t.since.Add(timeout)}
-	defer ctx.end()
-	out, panicked := x.protect(ctx)
+	t, urgent := &attempt{handler: name, since: time.Now()}, x.d.m.urgent(x.turn.Entry)
+	ctx := newDeadline(x.ctx, t.since.Add(x.timeout()), x.d.grace, func() { x.abandon(t) })
+	defer func() { x.spent += time.Since(t.since) - ctx.end() }()
+	t.waits.ctx, t.waits.suspect = ctx, x.suspect
+	if x.current.Store(t); urgent || x.hurried.Load() {
+		t.waits.hurry()
+	}
+	out, panicked := x.protect(ctx, Delivery{
+		Entry: x.turn.Entry, Handler: name, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran,
+		Excused: x.turn.Excused, Urgent: urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx),
+	})
 	if !x.current.CompareAndSwap(t, nil) {
 		return out, errDeadline // abandoned
 	}
@@ -307,6 +325,8 @@ func (x *execution) once() (out Outcome, err error) {
 		result, out.Err = ResultTimedOut, fmt.Errorf("%w: %w", errDeadline, out.Err)
 	case x.unanswerable(out.Err):
 		result, out = ResultFailed, Outcome{}
+	case out.Err != nil && IsDenied(out.Err):
+		result = ResultRefused
 	case out.Err != nil:
 		result = ResultFailed
 	case out.Late:
@@ -330,6 +350,7 @@ func (x *execution) once() (out Outcome, err error) {
 type attempt struct {
 	handler string
 	since   time.Time
+	waits   waits
 }
 
 func (x *execution) measure(t *attempt, result string) {
@@ -338,7 +359,7 @@ func (x *execution) measure(t *attempt, result string) {
 	if command != "" {
 		x.d.m.o.Metrics.CommandEnded(x.turn.Entry.Bot, command, result)
 	}
-	x.d.m.o.Witness.TurnEnded(x.turn.Entry.Bot, cmp.Or(command, t.handler), result, time.Since(time.UnixMilli(x.turn.Entry.At)))
+	x.d.m.o.Witness.TurnEnded(x.turn.Entry.Bot, cmp.Or(command, t.handler), result, x.d.m.age(x.turn.Entry))
 }
 
 // commit proposes until the outcome is known.
@@ -358,21 +379,22 @@ func (x *execution) commit(cmd fsm.Command) (fsm.Result, error) {
 }
 
 // protect calls the program's handler and turns a panic into an error.
-func (x *execution) protect(ctx context.Context) (out Outcome, panicked bool) {
+func (x *execution) protect(ctx context.Context, d Delivery) (out Outcome, panicked bool) {
 	defer func() {
 		if p := recover(); p != nil {
+			text := x.d.m.o.Hide(fmt.Sprint(p))
 			x.d.m.tell(zap.ErrorLevel, "handler panicked", x.turn.Entry, x.turn.Handler, zap.String("code", "handler_panicked"),
-				zap.String("panic", clip(fmt.Sprint(p), tellText)), zap.ByteString("stack", debug.Stack()))
-			out, panicked = Outcome{Err: fmt.Errorf("panic: %v", p)}, true
+				zap.String("panic", clip(text, tellText)), zap.ByteString("stack", debug.Stack()))
+			out, panicked = Outcome{Err: errors.New("panic: " + text)}, true
 		}
 	}()
 	bot := x.d.m.bots[x.turn.Entry.Bot]
 	if bot == nil || bot.Handlers == nil {
 		return Outcome{Err: ErrNoHandler}, false
 	}
-	return bot.Handlers.Handle(ctx, Delivery{
-		Entry: x.turn.Entry, Handler: x.turn.Handler, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran, Gate: x.gate,
-	}), false
+	out = bot.Handlers.Handle(ctx, d)
+	out.Err = x.d.m.hidden(out.Err)
+	return out, false
 }
 
 // gate is called before every write to Discord.

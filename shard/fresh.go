@@ -68,7 +68,7 @@ func (m *Manager) freshLoop() {
 func (m *Manager) askFresh(ctx context.Context) {
 	before := m.Fresh()
 	sent := m.now()
-	answer, err := m.send(ctx, "", message{Kind: msgFresh, Node: m.o.Self, Leaving: m.leaving.Load()})
+	answer, err := m.send(ctx, "", message{Kind: msgFresh, Node: m.o.Self, Leaving: m.leaving.Load(), Quiet: !before})
 	if err == nil && !m.Fresh() {
 		err = m.catchUp(ctx, answer)
 	}
@@ -80,6 +80,7 @@ func (m *Manager) askFresh(ctx context.Context) {
 	}
 	m.heardLeader(answer)
 	was := m.Fresh() // freshness may have expired while the request was in flight
+	m.o.Witness.LeaderAnswered(!was)
 	m.fresh.Store(int64(sent + m.o.Timing.Fresh))
 	if !was {
 		m.log.Info("this node is fresh")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
@@ -132,5 +133,26 @@ func TestFreshTakesTheTermOfTheRules(t *testing.T) {
 	m.SetLeadership(5, true)
 	if _, err := m.HandleMessage(t.Context(), "mike", msg); err != nil {
 		t.Error(err)
+	}
+}
+
+// withLags is a cluster whose nodes are behind the log.
+type withLags struct {
+	inTerm
+	lags map[string]time.Duration
+}
+
+func (c withLags) Lag(id string) time.Duration { return c.lags[id] }
+
+// TestWhoIsFarBehindIsNotFresh: its handlers would see events late, so it has to lose its shards.
+func TestWhoIsFarBehindIsNotFresh(t *testing.T) {
+	t.Parallel()
+	for lag, fresh := range map[time.Duration]bool{0: true, maxLag: true, maxLag + time.Second: false} {
+		c := withLags{inTerm{fakeCluster{leader: "joe"}, 3}, map[string]time.Duration{refMike.ID: lag}}
+		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: c})
+		m.SetLeadership(3, true)
+		if err := m.lead.fresh(t.Context(), refMike, false, false); (err == nil) != fresh {
+			t.Errorf("%v behind: %v", lag, err)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -25,7 +26,7 @@ const complainEvery = time.Minute
 
 // notRead warns that the session start limit could not be read, at most once a minute for the same error.
 func (l *leaderLoop) notRead(bot string, err error) {
-	if errors.Is(err, ErrTokenRefused) {
+	if errors.Is(err, ErrTokenRefused) || errors.Is(err, rest.ErrNoToken) {
 		l.m.log.Debug("session start limit not read", zap.String("bot", bot), zap.Error(err)) // package node warns
 		return
 	}

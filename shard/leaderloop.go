@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -72,9 +73,14 @@ func (l *leaderLoop) begins(led *protocol.Leader) {
 	waiting := led.Waiting()
 	switch {
 	case led.Begun && len(l.told) > 0:
-		l.m.log.Info("the bot starts", zap.Strings("waited_for", l.told), zap.Bool("timed_out", l.m.now() >= led.AwaitUntil))
+		timedOut := l.m.now() >= led.AwaitUntil
+		if timedOut {
+			l.m.log.Warn("--sync-timeout is over, and these nodes aren't up",
+				zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", l.told))
+		}
+		l.m.log.Info("the bot starts", zap.Strings("waited_for", l.told), zap.Bool("timed_out", timedOut))
 	case !slices.Equal(waiting, l.told):
-		l.m.log.Warn("the bot does not start before these nodes are up, or --sync-timeout is over",
+		l.m.log.Info("the bot does not start before these nodes are up, or --sync-timeout is over",
 			zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", waiting), zap.Duration("left", led.AwaitUntil-l.m.now()))
 	}
 	l.begun, l.told = led.Begun, waiting
@@ -140,10 +146,14 @@ func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
 	return nil
 }
 
+// maxLag is how far behind the log a node may be and stay fresh. An owner's handlers see an event only when the log
+// has reached them. A node that is further behind goes quiet, and so loses its shards like a silent one.
+const maxLag = 4 * time.Second
+
 // fresh answers a node's request for freshness. Leadership is verified by a round that begins after the request
 // arrived, and in the term of the current Leader. Otherwise a node that was deposed and reelected could answer
 // without having applied the Grants made in between.
-func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving bool) error {
+func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving, quiet bool) error {
 	l.mu.Lock()
 	led, term := l.leader, l.term
 	l.mu.Unlock()
@@ -153,10 +163,20 @@ func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving bool) 
 	if err := l.m.o.Cluster.Verify(ctx, term); err != nil {
 		return err
 	}
+	if lag := l.m.o.Cluster.Lag(node.ID); lag > maxLag {
+		return fmt.Errorf("node %s is %v behind the log", node.ID, lag.Round(time.Second))
+	}
+	stuck := false
+	if quiet { // a fresh node's answer mustn't wait for the state
+		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.OwnsAShard(s, node) })
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.leader != led {
 		return ErrNotLeading
+	}
+	if led.Refuses(l.m.now(), node, stuck) {
+		return fmt.Errorf("the answers don't reach node %s in time, so its shards go to others", node.ID)
 	}
 	led.Answered(node, l.m.now(), leaving)
 	return nil
@@ -189,10 +209,16 @@ func (l *leaderLoop) plan() (leads bool) {
 		l.mu.Unlock()
 		return false
 	}
-	l.m.o.Machine.View(func(_ uint64, s *fsm.State) { led.Plan(l.m.now(), s) })
+	held := false
+	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		led.Plan(l.m.now(), s)
+		held = s.BotsHeld != ""
+	})
 	l.begins(led)
-	l.layouts()
-	l.chores(l.m.o.Clock())
+	if !held {
+		l.layouts()
+		l.chores(l.m.o.Reached())
+	}
 	todo := led.TakeOut()
 	l.mu.Unlock()
 	l.perform(led, term, todo)
@@ -247,6 +273,10 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 		if len(c.Shards) == 0 {
 			l.m.log.Info("the bot gets more shards: it has too many guilds for those that it has", zap.String("bot", c.Bot), zap.Uint32("shards", c.Total))
 		}
+	case *fsm.Rewind:
+		l.m.log.Warn("a schedule's last run was in the future; it goes on from now",
+			zap.String("code", "schedule_ahead"),
+			zap.String("bot", c.Bot), zap.String("schedule", c.Name), zap.Time("last", time.UnixMilli(c.From)))
 	case *fsm.Down:
 		l.m.log.Warn("node is dead", zap.String("code", "node_dead"), zap.Stringer("peer", c.Node))
 	}

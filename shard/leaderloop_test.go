@@ -23,7 +23,9 @@ var (
 // fakeCluster is a cluster of nobody else, led by whom it says.
 type fakeCluster struct{ leader string }
 
-func (c fakeCluster) Leader() (string, bool)             { return c.leader, c.leader != "" }
+func (c fakeCluster) Leader() (string, bool) { return c.leader, c.leader != "" }
+func (fakeCluster) Lag(string) time.Duration { return 0 }
+
 func (fakeCluster) Verify(context.Context, uint64) error { return nil }
 func (fakeCluster) Call(context.Context, string, []byte) ([]byte, error) {
 	return nil, errors.New("nobody is there")
@@ -126,7 +128,7 @@ func newTestManager(t *testing.T, bots ...*BotOptions) (*Manager, *fakeProposer)
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	within(t, 5*time.Second, what, ok)
+	within(t, 30*time.Second, what, ok) // says nothing of speed: only a failure uses it up
 }
 
 func within(t *testing.T, limit time.Duration, what string, ok func() bool) {

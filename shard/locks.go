@@ -139,13 +139,16 @@ type lockView struct {
 	generation uint64
 	mine       map[lockID]uint64 // fences of the locks that are this process's
 	taken      map[lockID]bool   // locks that any process holds
+	botsHeld   bool              // the state refuses every lock
+	removed    []string          // bots whose locks nobody can have
 }
 
 // view reads the state of this process's locks, and of those that it awaits.
 func (t *lockTable) view() lockView {
 	v := lockView{mine: make(map[lockID]uint64), taken: make(map[lockID]bool)}
 	t.m.o.Machine.View(func(_ uint64, s *fsm.State) {
-		v.generation = s.Generation
+		v.generation, v.removed = s.Generation, s.RemovedBots()
+		v.botsHeld = s.BotsHeld != ""
 		for _, bot := range s.BotNames() {
 			s.Bot(bot).Locks(func(name string, l fsm.LockState) {
 				id := lockID{bot, name}
@@ -194,7 +197,7 @@ func (t *lockTable) look() bool {
 		}
 	}
 	for id := range t.waiting {
-		if !v.taken[id] && fresh {
+		if !v.taken[id] && fresh && !v.botsHeld && !slices.Contains(v.removed, id.bot) {
 			t.propose(v.generation, "lock "+id.bot+"/"+id.name, &fsm.Lock{Bot: id.bot, Name: id.name, Node: t.m.o.Self})
 		}
 	}

@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -212,29 +213,46 @@ func TestChores(t *testing.T) {
 	loop := m.lead
 	loop.leader = protocol.NewLeader(m.o.Timing, m.now())
 	at := func(h, m, s int) time.Time { return time.Date(2030, 1, 1, h, m, s, 0, time.UTC) }
+	p.do(&fsm.Rules{N: fsm.KnownRules})
+	const sure = true
+	entries := 0
 	for _, step := range []struct {
 		wall    time.Time
+		sure    bool
 		entries int
 		keys    int
 	}{
-		{at(12, 0, 30), 0, 1}, // only marks the beginning
-		{at(12, 0, 59), 0, 1},
-		{at(12, 1, 0), 1, 0},
-		{at(12, 1, 1), 1, 0},
-		{at(15, 0, 0), 2, 0}, // one for all that was missed
-		{at(14, 0, 0), 2, 0}, // a clock that went back
-		{at(15, 1, 0), 3, 0},
+		{at(12, 0, 30), sure, 0, 1}, // only marks the beginning
+		{at(12, 0, 59), sure, 0, 1},
+		{time.Time{}, !sure, 0, 1}, // no majority has told its time
+		{at(12, 1, 0), sure, 1, 0},
+		{at(12, 1, 1), sure, 1, 0},
+		{at(15, 0, 0), sure, 2, 0},  // one for all that was missed
+		{at(14, 0, 0), !sure, 2, 0}, // a clock that went back
+		{at(14, 1, 0), !sure, 2, 0},
+		{at(15, 1, 0), sure, 3, 0},
+		{at(15, 1, 0).AddDate(1, 0, 0), sure, 4, 0}, // all clocks are a year ahead
+		{at(15, 2, 0), sure, 4, 0},                  // and right again: the schedule is set back
+		{at(15, 3, 0), sure, 5, 0},
+		{time.Unix(0, 0), sure, 5, 0}, // a machine without a battery for its clock
+		{at(15, 3, 30), sure, 5, 0},   // 15:03 has had its run
+		{at(15, 4, 0), sure, 6, 0},
 	} {
 		loop.leader = protocol.NewLeader(m.o.Timing, m.now()) // that has proposed nothing yet
-		loop.chores(step.wall)
+		loop.chores(step.wall, step.sure)
 		for _, a := range loop.leader.TakeOut() {
 			p.do(a.(protocol.LeaderPropose).Cmd)
 		}
-		var entries, keys int
+		var runs []*fsm.Entry
+		var keys int
 		m.o.Machine.View(func(_ uint64, s *fsm.State) {
-			entries, _ = s.Bot("default").Pending()
+			runs = slices.Collect(s.Bot("default").PendingEntries())
 			keys = s.Bot("default").KVLen()
 		})
+		for _, e := range runs { // the next run waits for this one
+			p.do(&fsm.Done{Bot: "default", Shard: e.Shard, Pos: e.Pos, Handler: "minutely", Runner: e.Runner})
+		}
+		entries += len(runs)
 		if entries != step.entries || keys != step.keys {
 			t.Errorf("at %v: %d entries and %d keys, want %d and %d", step.wall, entries, keys, step.entries, step.keys)
 		}

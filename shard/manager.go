@@ -10,8 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/seldom"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -35,6 +37,8 @@ type Cluster interface {
 	Leader() (id string, known bool)
 	// Verify returns nil if this node still led in a term after the call began.
 	Verify(ctx context.Context, term uint64) error
+	// Lag returns, on the leader, how long a node takes to get a committed entry.
+	Lag(id string) time.Duration
 	// Call sends a message to HandleMessage of a node.
 	Call(ctx context.Context, id string, msg []byte) ([]byte, error)
 }
@@ -62,6 +66,8 @@ type BotOptions struct {
 	// Info asks Discord for the bot's gateway and its session start limit. An error wraps ErrAnswered if Discord was
 	// reached.
 	Info func(ctx context.Context) (GatewayInfo, error)
+	// Denied, if set, asks Discord which privileged intents the bot's application may not have.
+	Denied func(ctx context.Context) (discord.Intents, error)
 	// Compression of gateway connections.
 	Compression gateway.Compression
 	// Dial replaces the TCP dial of gateway connections if it is set.
@@ -88,8 +94,13 @@ type Options struct {
 	// waits at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
-	// Clock is the wall clock; nil means time.Now.
+	// Wall is the clock by which events get their age; nil means time.Now.
+	Wall func() time.Time
+	// Clock is the bots' clock, which tests advance; nil means Wall.
 	Clock func() time.Time
+	// Reached returns the time up to which timers fire, schedules run and keys expire, or the zero time if that isn't
+	// known. sure says that the true time isn't later either. Nil means Clock.
+	Reached func() (t time.Time, sure bool)
 	// Workers bounds the concurrent turns of one handler. Default 1,024.
 	Workers int
 	// HandlerTimeout bounds one handler. Default 30 s.
@@ -99,10 +110,14 @@ type Options struct {
 	MaxBacklog int64
 	// RenewSilent makes a shard begin a new session if it stops getting a kind of events that other shards still get.
 	RenewSilent bool
+	// RequireIntents keeps a shard from going on without an intent that Discord has taken away.
+	RequireIntents bool
 	// OnFull is called when a bot's backlog has been full for a while. It must not block, and may be nil.
 	OnFull func()
 	// Metrics may be nil.
 	Metrics Metrics
+	// Hide removes secrets from the errors and panics of handlers. May be nil.
+	Hide func(string) string
 	// Witness may be nil.
 	Witness Witness
 	Logger  *zap.Logger
@@ -153,11 +168,20 @@ func NewManager(o Options) *Manager {
 	if o.HandlerTimeout <= 0 {
 		o.HandlerTimeout = 30 * time.Second
 	}
+	if o.Wall == nil {
+		o.Wall = time.Now
+	}
 	if o.Clock == nil {
-		o.Clock = time.Now
+		o.Clock = o.Wall
+	}
+	if o.Reached == nil {
+		o.Reached = func() (time.Time, bool) { return o.Clock(), true }
 	}
 	if o.Metrics == nil {
 		o.Metrics = noMetrics{}
+	}
+	if o.Hide == nil {
+		o.Hide = redact.New(nil)
 	}
 	if o.Witness == nil {
 		o.Witness = noWitness{}
@@ -208,6 +232,9 @@ func (m *Manager) Stop() {
 
 // now is this node's monotonic time.
 func (m *Manager) now() protocol.Time { return time.Since(m.start) + startsAt }
+
+// wall converts a time of now to a time.Time.
+func (m *Manager) wall(at protocol.Time) time.Time { return m.start.Add(at - startsAt) }
 
 // startsAt is the monotonic time at a manager's start. It is above 0, which stands for never.
 const startsAt = time.Hour
@@ -282,26 +309,28 @@ func (m *Manager) runner(ref fsm.ShardRef) *runner {
 }
 
 // view reads a shard's applied state.
-func (m *Manager) view(ref fsm.ShardRef) (v protocol.View, ok bool) {
+func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(ref.Bot)
 		if b == nil {
+			v.Generation = s.Generation // the shard of a removed bot has no owner
 			return
 		}
 		sh, found := b.Shard(ref.Shard)
 		if !found {
-			v.Generation, ok = s.Generation, true // a future shard of a growing bot
+			v.Generation, v.Epoch = s.Generation, b.FirstEpoch() // a future shard of a growing bot
 			return
 		}
-		ok = true
 		v = protocol.View{
 			Generation: s.Generation, Epoch: sh.Epoch, Owner: sh.Owner, SID: sh.SID, URL: sh.URL, C: sh.C, Sessions: sh.Sessions, Session: s.SessionNumber(&sh),
 			Why: sh.Why, From: sh.From, Key: protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)), ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
-			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key), Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
+			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key),
+			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
+			NoSuccessors: !s.Allows(fsm.KindSuccession),
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})
-	return v, ok
+	return v
 }
 
 // submit proposes a command. A malformed answer counts as unknown.

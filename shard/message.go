@@ -29,6 +29,7 @@ const (
 	msgStranded = "stranded" // owner to leader: I don't reach Discord
 	msgTry      = "try"      // leader to such an owner: dial now, another node does
 	msgReleased = "released" // old owner to new owner: my connection is gone
+	msgSilent   = "silent"   // target to owner: since when has the shard been silent?
 	msgSpeak    = "speak"    // any node to owner: send a payload on the gateway connection
 )
 
@@ -42,6 +43,7 @@ type message struct {
 	Ask     uint64       `json:"ask,omitempty"`
 	Node    fsm.NodeRef  `json:"node,omitzero"`
 	Leaving bool         `json:"leaving,omitempty"`
+	Quiet   bool         `json:"quiet,omitempty"` // the sender isn't fresh
 
 	Op   discord.Opcode  `json:"op,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`
@@ -96,11 +98,11 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 	return m.receive(ctx, msg)
 }
 
-// receive handles a message. Only msgFresh, msgAsk and msgInfo have answers.
+// receive handles a message. Only msgFresh, msgAsk, msgInfo and msgSilent have answers.
 func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	switch msg.Kind {
 	case msgFresh:
-		if err := m.lead.fresh(ctx, msg.Node, msg.Leaving); err != nil {
+		if err := m.lead.fresh(ctx, msg.Node, msg.Leaving, msg.Quiet); err != nil {
 			return nil, err
 		}
 		answer := binary.AppendUvarint(nil, m.o.Machine.Index())
@@ -109,6 +111,8 @@ func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 		return m.asked(msg)
 	case msgInfo:
 		return m.infoFor(ctx, msg.Bot)
+	case msgSilent:
+		return m.answerSilent(fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard})
 	case msgSpeak:
 		return nil, m.speak(ctx, msg)
 	}

@@ -19,7 +19,7 @@ type Metrics interface {
 	// GatewayClosed is called when a connection ends that this node did not drop itself. code is Discord's close
 	// code, 0 if it sent none.
 	GatewayClosed(bot string, code int)
-	// TookOver is called when events flow again on a shard that was granted to this node.
+	// TookOver is called when events flow again on a shard that was granted to this node. gap is Takeover.Gap.
 	TookOver(bot, why string, gap time.Duration, replayed int)
 }
 
@@ -29,6 +29,8 @@ const (
 	ResultFailed   = "failed"
 	ResultPanicked = "panicked"
 	ResultTimedOut = "timed_out"
+	// ResultRefused: Discord has refused a request because of a guild or a user.
+	ResultRefused = "refused"
 	// ResultCancelled: another node runs the entry now, or this one stops or has lost contact with the leader.
 	ResultCancelled = "cancelled"
 	// ResultPostponed: the handler waits for a rate limit of Discord's, and is retried when that ends.

@@ -40,5 +40,5 @@ func (r *runner) nextTry() time.Time {
 	if at == 0 {
 		return time.Time{}
 	}
-	return r.m.start.Add(at - startsAt)
+	return r.m.wall(at)
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
@@ -35,6 +36,7 @@ type runner struct {
 	link   *link                    // the shard's connection, or nil
 	next   *link                    // the successor session's connection, or nil
 	takes  takeoverRecorder         // measures how long the shard was without events
+	told   ownerSilent              // what the owner said before the newest announced move
 
 	latency atomic.Int64  // round trip of the last heartbeat, in nanoseconds
 	read    atomic.Uint64 // events read from the socket
@@ -50,7 +52,7 @@ type runner struct {
 	showing showing
 	here    bool          // OnLive was called for the shard, and OnGone not yet
 	looked  protocol.Time // when a full backlog was last checked
-	ended   uint64        // id of the last Lost proposal that was logged
+	ended   uint64        // id of the last Lost or Succeed proposal that was logged
 }
 
 // heartbeat is the sequence that a connection's heartbeats carry now.
@@ -72,7 +74,13 @@ type Status struct {
 	Fatal    string
 	Refused  string // why Discord rejected the successor session
 	Takeover *Takeover
-	NextTry  time.Time // a disconnected shard's next attempt; zero if that is now or unknown
+	// Withheld are the configured intents that the shard does without, because Discord refuses them.
+	Withheld discord.Intents
+	// Contested: the session is lost right after each RESUME, probably to another cluster.
+	Contested bool
+	NextTry   time.Time // a disconnected shard's next attempt; zero if that is now or unknown
+
+	silent protocol.Time // since when the shard has had no events; 0 while they flow
 }
 
 func newRunner(m *Manager, bot *BotOptions, ref fsm.ShardRef) *runner {
@@ -177,10 +185,7 @@ func (r *runner) refresh() {
 	if !r.moved.Swap(false) {
 		return
 	}
-	v, ok := r.m.view(r.ref)
-	if !ok {
-		return
-	}
+	v := r.m.view(r.ref)
 	r.takes.applied(r.m.now(), v, r.m.o.Self)
 	r.step(protocol.Applied{View: v, FreshUntil: r.m.freshUntil()})
 	if v.Owner != r.m.o.Self {
@@ -190,9 +195,15 @@ func (r *runner) refresh() {
 }
 
 func (r *runner) step(in protocol.Input) {
-	if m, ok := in.(mark); ok {
-		close(m.reached)
+	switch in := in.(type) {
+	case mark:
+		close(in.reached)
 		return
+	case ownerSilent:
+		r.told = in
+		return
+	case protocol.Announced:
+		r.askOwner(in.Epoch)
 	}
 	before, now := r.owner.Phase(), r.m.now()
 	r.takes.read(in, r.owner.Conn())
@@ -203,6 +214,8 @@ func (r *runner) step(in protocol.Input) {
 		r.log.Debug("shard connection changed", zap.Stringer("phase", after))
 		if after == protocol.Live {
 			r.live(now)
+		} else if before == protocol.Live && r.takes.silent == 0 {
+			r.takes.silent = now
 		}
 	}
 	if t := r.takes.complete(now); t != nil {
@@ -213,6 +226,9 @@ func (r *runner) step(in protocol.Input) {
 
 // live is called when the shard's events begin to flow.
 func (r *runner) live(now protocol.Time) {
+	if r.takes.failover() {
+		r.takes.silent = r.failedAt()
+	}
 	if t := r.takes.live(now, r.log); t != nil {
 		r.m.o.Witness.Arrived(r.ref, *t)
 	}
@@ -271,6 +287,10 @@ func (r *runner) perform(a protocol.Action) {
 		r.speak(a.Conn, func(c *gateway.Conn) { c.Identify(id) })
 	case protocol.Propose:
 		id := a.ID
+		if c, ok := a.Cmd.(*fsm.Succeed); ok && id != r.ended {
+			r.ended = id // don't log retries
+			r.tellCalls(c.To)
+		}
 		if _, lost := a.Cmd.(*fsm.Lost); lost && id != r.ended {
 			r.ended = id // don't log retries
 			r.log.Warn("discord has ended the session, or doesn't resume it; a new one begins, and events in between are lost",
@@ -290,6 +310,9 @@ func (r *runner) perform(a protocol.Action) {
 	case protocol.Late:
 		r.log.Warn("discord answers heartbeats, and hasn't begun the session that it was asked for; the connection waits",
 			zap.String("code", "ready_late"), zap.Duration("after", r.m.o.Timing.Late), zap.Duration("until", r.m.o.Timing.Ready))
+	case protocol.Contested:
+		r.log.Warn("the session is taken away right after each RESUME, probably by another cluster; the waits grow",
+			zap.String("code", "session_contested"))
 	case protocol.Stranded:
 		if !a.Again {
 			r.log.Warn("this node doesn't reach Discord's gateway; if another one does the shard goes there",
@@ -321,6 +344,9 @@ func (r *runner) publish() {
 	st := Status{
 		Phase: r.owner.Phase(), Next: r.owner.Successor(), Mine: r.owner.Mine(), Full: r.owner.Full(), Buffered: r.owner.BufferedEvents(),
 		Latency: time.Duration(r.latency.Load()), Read: r.read.Load(), Takeover: r.takes.last, NextTry: r.nextTry(),
+		Withheld:  r.owner.Withheld(),
+		Contested: r.owner.Contested(r.m.now()),
+		silent:    r.takes.silent,
 	}
 	if n := st.Read - r.status.Load().Read; n > 0 {
 		r.m.o.Metrics.EventsRead(r.ref.Bot, n)

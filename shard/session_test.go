@@ -57,7 +57,7 @@ func connectedTo(t *testing.T, o sim.Options, h Handlers, maxBacklog int64) (*Ma
 
 // session returns the id of the shard's session.
 func session(m *Manager) string {
-	v, _ := m.view(fsm.ShardRef{Bot: "default", Shard: testShard})
+	v := m.view(fsm.ShardRef{Bot: "default", Shard: testShard})
 	return v.SID
 }
 

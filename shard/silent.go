@@ -120,7 +120,7 @@ func (m *Manager) listenTo(now int64) {
 			m.ears.away(ref)
 			continue
 		}
-		v, _ := m.view(ref)
+		v := m.view(ref)
 		lacks, fresh, curable := m.ears.look(now, ref, v.Session, v.Begun)
 		if fresh {
 			m.log.Warn("a shard gets no events of a kind that other shards still get", zap.String("code", "events_missing"),

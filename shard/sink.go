@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"context"
 	"crypto/sha256"
 	"sync/atomic"
 	"time"
@@ -106,12 +107,33 @@ func (s *sink) Closed(c gateway.Closure) {
 	default:
 		s.r.fatal(c)
 	}
-	s.push(protocol.Closed{Conn: s.conn, Verdict: c.Verdict})
+	closed := protocol.Closed{Conn: s.conn, Verdict: c.Verdict}
+	closed.Disallowed = c.Code == discord.CloseDisallowedIntents && !s.r.m.o.RequireIntents
+	if closed.Disallowed {
+		closed.Denied = s.denied()
+	}
+	s.push(closed)
+}
+
+// denied asks Discord which intents the bot may not have, since a close code doesn't say. It returns none on
+// failure.
+func (s *sink) denied() discord.Intents {
+	if s.r.bot.Denied == nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(s.r.ctx, ownInfo)
+	defer cancel()
+	intents, err := s.r.bot.Denied(ctx)
+	if err != nil {
+		s.r.log.Info("the application's flags weren't read, so any privileged intent may be the refused one",
+			zap.Error(err))
+	}
+	return intents
 }
 
 func (s *sink) Dispatch(d gateway.Dispatch) {
 	s.r.read.Add(1)
-	at := time.Now().UnixMilli()
+	at := s.r.m.o.Wall().UnixMilli()
 	if d.Type == discord.EventReady {
 		s.push(protocol.ReadyRead{
 			Conn: s.conn, S: d.Seq, At: at, Raw: d.Data,

@@ -19,9 +19,9 @@ var ErrNoConnection = errors.New("the shard has no connection at the moment")
 // handed to TCP. After an error the payload may still have been sent.
 func (m *Manager) Speak(ctx context.Context, bot string, k fsm.ShardKey, op discord.Opcode, data []byte) error {
 	k = m.speaker(bot, k, data)
-	v, ok := m.view(fsm.ShardRef{Bot: bot, Shard: k})
+	v := m.view(fsm.ShardRef{Bot: bot, Shard: k})
 	switch {
-	case !ok, v.Epoch == 0:
+	case v.Epoch == 0:
 		return protocol.ErrUnknownShard
 	case v.Owner.None():
 		return ErrNoConnection
@@ -44,9 +44,9 @@ func (m *Manager) speaker(bot string, k fsm.ShardKey, data []byte) fsm.ShardKey 
 // speak carries out a Speak on the shard's owner.
 func (m *Manager) speak(ctx context.Context, msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
-	v, ok := m.view(ref)
+	v := m.view(ref)
 	r := m.known(ref)
-	if !ok || r == nil || v.Owner != m.o.Self {
+	if r == nil || v.Owner != m.o.Self {
 		return fmt.Errorf("%w: this node does not own it", ErrNoConnection)
 	}
 	c := r.conn.Load()

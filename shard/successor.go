@@ -33,6 +33,20 @@ func (r *runner) inherit() {
 	}
 }
 
+// tellCalls warns of the voice calls that end because a shard's guilds get a new session.
+func (r *runner) tellCalls(to fsm.ShardKey) {
+	calls := 0
+	r.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		if b := s.Bot(r.ref.Bot); b != nil {
+			calls = protocol.VoiceCalls(b, to)
+		}
+	})
+	if calls > 0 {
+		r.log.Warn("a new session takes over, and the bot's voice calls end with the old one",
+			zap.String("code", "voice_calls_end"), zap.Int("calls", calls))
+	}
+}
+
 // refusedNext reports that Discord rejects the successor session with the current settings.
 func (r *runner) refusedNext(c gateway.Closure) {
 	why := reasonOf(c)
@@ -48,7 +62,7 @@ func (m *Manager) prepare(ref fsm.ShardRef, gone bool) {
 	if r == nil {
 		return
 	}
-	v, _ := m.view(ref)
+	v := m.view(ref)
 	if gone {
 		r.mail.push(protocol.HandedOver{Epoch: v.Epoch})
 		return

@@ -14,7 +14,7 @@ import (
 type Takeover struct {
 	Why      fsm.Why
 	From     fsm.NodeRef
-	Gap      time.Duration // from the applied Grant to the first event or READY
+	Gap      time.Duration // how long the shard was silent, up to the first event or READY
 	Replayed int           // events that came before RESUMED, within replayWait
 	At       time.Time
 }
@@ -29,6 +29,11 @@ type takeoverRecorder struct {
 	why               fsm.Why
 	from              fsm.NodeRef
 	since             protocol.Time // when it was applied
+	mine              bool          // it names this process
+	kept              bool          // and so did the Grant before it
+
+	silent protocol.Time // since when this node's shard has had no events; 0 while they flow
+	lived  protocol.Time // when it went live
 
 	wait      bool // granted, and not live yet
 	replaying bool // RESUMED hasn't come yet
@@ -43,10 +48,20 @@ func (t *takeoverRecorder) applied(now protocol.Time, v protocol.View, self fsm.
 		return
 	}
 	mine := v.Owner == self
+	silent := now
+	if t.mine && t.silent != 0 {
+		silent = t.silent // the Grant only adopts entries, and ends no silence
+	}
 	*t = takeoverRecorder{
-		generation: v.Generation, epoch: v.Epoch, why: v.Why, from: v.From, since: now, wait: mine, replaying: mine, last: t.last,
+		generation: v.Generation, epoch: v.Epoch, why: v.Why, from: v.From, since: now, mine: mine,
+		kept:   mine && t.mine,
+		silent: silent, wait: mine, replaying: mine, last: t.last,
 	}
 }
+
+// failover reports whether the shard has come from an owner that failed, and isn't live yet. Its silence then began
+// before the Grant.
+func (t *takeoverRecorder) failover() bool { return t.wait && !t.kept && t.why == fsm.WhyFailover }
 
 // read counts the events that Discord replays on the connection conn. A new session has none.
 func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
@@ -68,11 +83,13 @@ func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
 
 // live records that events flow again. It returns the take-over so far, or nil for a mere reconnect.
 func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
+	gap := now - t.silent
+	t.silent = 0
 	if !t.wait {
 		return nil
 	}
-	t.wait, t.report = false, true
-	t.last = &Takeover{Why: t.why, From: t.from, Gap: now - t.since, At: time.Now()}
+	t.wait, t.report, t.lived = false, true, now
+	t.last = &Takeover{Why: t.why, From: t.from, Gap: gap, At: time.Now()}
 	log.Info("shard is live", zap.Uint64("epoch", t.epoch), zap.Stringer("why", t.why),
 		zap.Stringer("from", t.from), zap.Duration("gap", t.last.Gap))
 	return t.last
@@ -80,7 +97,7 @@ func (t *takeoverRecorder) live(now protocol.Time, log *zap.Logger) *Takeover {
 
 // complete returns the take-over once, when its replay is over or has taken replayWait. Otherwise it returns nil.
 func (t *takeoverRecorder) complete(now protocol.Time) *Takeover {
-	if !t.report || t.replaying && now < t.since+t.last.Gap+replayWait {
+	if !t.report || t.replaying && now < t.lived+replayWait {
 		return nil
 	}
 	whole := *t.last // a copy, since the published status points to the old one

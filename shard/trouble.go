@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/seldom"
 )
 
 // trouble identifies a problem of one handler, which may recur at every event.
@@ -42,6 +43,7 @@ func (m *Manager) tell(level zapcore.Level, what string, e *fsm.Entry, handler s
 	if command != "" {
 		fields = append(fields, zap.String("command", command))
 	}
+	fields = append(fields, seldom.Now())
 	m.troubles.Add(trouble{e.Bot, handler, command, what}, func(times int) {
 		m.log.Log(level, what, append(fields, zap.Int("times", times))...)
 	})
@@ -59,6 +61,13 @@ func (x *execution) tellFailed(err string, last, over bool) {
 	}
 	x.d.m.tell(zap.WarnLevel, what, x.turn.Entry, x.turn.Handler, zap.String("code", "handler_failed"),
 		zap.Uint32("attempts", x.turn.Attempt), zap.Bool("last", last), zap.String("error", err))
+}
+
+// tellRefused logs an attempt that has failed because of a guild or a user.
+func (x *execution) tellRefused(err string, last bool) {
+	x.d.m.tell(zap.InfoLevel, "discord has refused a handler's request", x.turn.Entry, x.turn.Handler,
+		zap.String("code", "handler_refused"), zap.Stringer("guild", x.turn.Entry.Guild), zap.Bool("last", last),
+		zap.String("error", err))
 }
 
 // unanswerable reports whether a turn failed at an interaction that the program can't decode. The interaction would

@@ -96,7 +96,11 @@ func memberListRequest(guild discord.Snowflake) []byte {
 func (m *Manager) unverifiedGuilds(ref fsm.ShardRef) (guilds []discord.Snowflake) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(ref.Bot)
-		if b == nil || !discord.Intents(b.Config.Intents).Has(discord.IntentGuildMembers) {
+		if b == nil {
+			return
+		}
+		// The session may lack an intent that the configuration has.
+		if sh, _ := b.Shard(ref.Shard); !discord.Intents(sh.Intents).Has(discord.IntentGuildMembers) {
 			return
 		}
 		guilds = b.Cache().UnverifiedGuilds()

@@ -14,9 +14,16 @@ type Witness interface {
 	// TurnEnded is called after each turn of a handler. name is the handler's, or the command's if the handler has
 	// several. result is one of the Result constants, and age the time since the event.
 	TurnEnded(bot, name, result string, age time.Duration)
+	// LeaderAnswered is called for each answer that keeps this node fresh. lapsed means that it wasn't fresh before.
+	LeaderAnswered(lapsed bool)
+	// SilentSince returns since when a process had been dead or unreachable at a given time; zero if it wasn't, or if
+	// that is unknown.
+	SilentSince(process fsm.NodeRef, at time.Time) time.Time
 }
 
 type noWitness struct{}
 
 func (noWitness) Arrived(fsm.ShardRef, Takeover)                  {}
 func (noWitness) TurnEnded(string, string, string, time.Duration) {}
+func (noWitness) LeaderAnswered(bool)                             {}
+func (noWitness) SilentSince(fsm.NodeRef, time.Time) time.Time    { return time.Time{} }

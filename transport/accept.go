@@ -134,6 +134,9 @@ func (t *Transport) newConn(wrapped, raw net.Conn, h header, release func()) *Co
 
 // header builds this node's handshake header.
 func (t *Transport) header(k kind, note string) header {
+	if k > answerOK { // a refusal, whose receiver needs only the reason
+		return header{version: protocolVersion, kind: k, note: note}
+	}
 	self := t.self()
 	return header{
 		version: protocolVersion, kind: k, incarnation: self.Incarnation,

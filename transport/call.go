@@ -155,12 +155,13 @@ func (c *clientConn) forget(id uint64) bool {
 // readLoop hands out answers until the connection ends.
 func (c *clientConn) readLoop() error {
 	r := bufio.NewReaderSize(c.conn, readBuffer)
+	hear := func() { c.heard.Add(1) }
 	for {
-		f, payload, err := readFrame(r)
+		f, payload, err := readFrame(r, hear)
 		if err != nil {
 			return err
 		}
-		c.heard.Add(1)
+		hear()
 		switch f.typ {
 		case framePong:
 		case frameResponse:

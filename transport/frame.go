@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // MaxMessage bounds a request and an answer.
@@ -72,7 +73,9 @@ func decodeFrameHeader(b []byte) (frameHeader, error) {
 
 // readFrame reads one frame. The payload is freshly allocated and belongs to
 // the caller: handlers keep it (a proposal lives on in the log's cache).
-func readFrame(r *bufio.Reader) (frameHeader, []byte, error) {
+//
+// Pings and their answers wait behind a large frame, so it calls progress after each readBuffer of one.
+func readFrame(r *bufio.Reader, progress func()) (frameHeader, []byte, error) {
 	b, err := r.Peek(frameHeaderLen)
 	if err != nil {
 		if errors.Is(err, io.EOF) && len(b) > 0 {
@@ -88,6 +91,13 @@ func readFrame(r *bufio.Reader) (frameHeader, []byte, error) {
 		return f, nil, err
 	}
 	payload := make([]byte, f.len)
-	_, err = io.ReadFull(r, payload)
-	return f, payload, err
+	for part := range slices.Chunk(payload, readBuffer) {
+		if _, err := io.ReadFull(r, part); err != nil {
+			return f, nil, err
+		}
+		if len(part) == readBuffer {
+			progress()
+		}
+	}
+	return f, payload, nil
 }

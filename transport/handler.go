@@ -73,8 +73,9 @@ func (t *Transport) serveRPC(conn *Conn) {
 
 func (s *serverConn) readLoop() error {
 	r := bufio.NewReaderSize(s.conn, readBuffer)
+	pong := func() { _ = s.w.answer(frameHeader{typ: framePong}, nil) } // a writer that has failed ends the connection
 	for {
-		f, payload, err := readFrame(r)
+		f, payload, err := readFrame(r, pong)
 		if err != nil {
 			return err
 		}

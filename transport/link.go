@@ -38,6 +38,9 @@ type LinkEvent struct {
 	State LinkState
 	At    time.Time // when the cause was seen: for Dead, the end of the link
 	Err   error     // the cause, nil for Up
+	// Since is when a peer that was Up stopped answering. It is accurate to half the interval between pings, and
+	// exact if the link ended. It is zero for Up.
+	Since time.Time
 }
 
 // linkTiming holds the intervals of a link. Detecting a death doesn't depend on them.
@@ -67,6 +70,7 @@ type link struct {
 	state  LinkState // last reported, 0 at first
 	remote string    // socket address of the last connection
 	ended  time.Time // when the last connection ended
+	since  time.Time // when the peer stopped answering; zero while it is Up
 }
 
 // Watch keeps a link to the node id at addr, across its restarts, until
@@ -225,8 +229,13 @@ func (l *link) report(s LinkState, at time.Time, err error) {
 		l.t.endStuck(l.addr, l.t.timing.ping)
 	}
 	l.state = s
+	if s == Up {
+		l.since = time.Time{}
+	} else if l.since.IsZero() {
+		l.since = l.ended
+	}
 	if l.t.opts.OnLink != nil {
-		l.t.opts.OnLink(LinkEvent{Peer: l.peer, State: s, At: at, Err: err})
+		l.t.opts.OnLink(LinkEvent{Peer: l.peer, State: s, At: at, Err: err, Since: l.since})
 	}
 }
 
@@ -250,6 +259,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 	// must not look like a pause of the peer.
 	var heard uint64
 	silent := time.Duration(0)
+	heardAt := time.Now() // the last tick that found new frames
 	var probe <-chan bool // while the link is Lost
 	answers := false
 	for {
@@ -265,12 +275,14 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 		case <-tick.C:
 		}
 		if n := c.heard.Load(); n != heard {
-			heard, silent, answers = n, 0, false
+			heard, heardAt, silent, answers = n, time.Now(), 0, false
 			if l.state == Lost {
 				l.report(Up, time.Now(), nil)
 			}
 		}
 		if silent >= l.t.timing.silence && l.state == Up {
+			// The peer answered the ping before heardAt, and not the one at heardAt.
+			l.since = heardAt.Add(-l.t.timing.ping / 2)
 			l.report(Lost, time.Now(), errSilent)
 		}
 		if silent > l.t.timing.cut || answers {

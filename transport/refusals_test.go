@@ -2,7 +2,9 @@ package transport
 
 import (
 	"errors"
+	"net"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -93,5 +95,23 @@ func TestRefusedIsLoggedOnce(t *testing.T) {
 	}
 	if err := b.Refusal(a.Addr()); err != nil {
 		t.Errorf("b, which hasn't dialled: %v", err)
+	}
+}
+
+// TestRefusalHasOnlyItsReason: a caller without TLS isn't told who refuses it.
+func TestRefusalHasOnlyItsReason(t *testing.T) {
+	b := node(t, "robert", with(newAuthority(t).node(t, "robert")))
+	c, err := net.Dial("tcp", b.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	if _, err := c.Write(header{version: protocolVersion, kind: kindRPC, id: "a"}.append(nil)); err != nil {
+		t.Fatal(err)
+	}
+	h, err := readHeader(c)
+	want := header{version: protocolVersion, kind: answerRefused, note: h.note}
+	if err != nil || h != want || !strings.Contains(h.note, "no TLS") || strings.Contains(h.note, "robert") {
+		t.Errorf("%+v, %v", h, err)
 	}
 }

@@ -35,8 +35,13 @@ func (t *Transport) AskAsStranger(ctx context.Context, addr string, verify func(
 // AskForeign sends one request to a node of another cluster at addr. The other end isn't authenticated, so req must not
 // contain secrets.
 func (t *Transport) AskForeign(ctx context.Context, addr string, req []byte) ([]byte, error) {
+	return t.AskAnyCluster(ctx, addr, t.opts.Credentials != nil, req)
+}
+
+// AskAnyCluster is AskForeign for a cluster that may differ from this node's in whether it uses TLS.
+func (t *Transport) AskAnyCluster(ctx context.Context, addr string, useTLS bool, req []byte) ([]byte, error) {
 	return t.askOnce(ctx, addr, kindForeign, func(ctx context.Context, raw net.Conn) (net.Conn, error) {
-		if t.opts.Credentials == nil {
+		if !useTLS {
 			return raw, nil
 		}
 		return dialTLS(ctx, raw, addr, baseTLS(), func([]*x509.Certificate) error { return nil })

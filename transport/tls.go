@@ -159,6 +159,6 @@ func (t *Transport) refusePlainly(raw net.Conn, cause error) error {
 	if errors.Is(cause, errTLS) {
 		message = "the caller speaks TLS, and this node doesn't: " + samePlainly
 	}
-	_, _ = raw.Write(t.header(answerRefused, t.opts.ID+": "+message).append(nil))
+	_, _ = raw.Write(t.header(answerRefused, message).append(nil))
 	return &RefusedError{Reason: ErrNotPeer, Addr: raw.RemoteAddr().String(), Message: message}
 }

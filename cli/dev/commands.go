@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/typed"
 )
 
 // cutCommand splits ":name rest". Text such as ":)" is no command.
@@ -152,16 +152,9 @@ func (s *session) time(ctx context.Context, rest string) error {
 	return nil
 }
 
-// ahead parses how far to advance the clock: a Go duration, or a number of days.
-func ahead(text string) (d time.Duration, err error) {
-	word := strings.TrimPrefix(text, "+")
-	if days, ok := strings.CutSuffix(word, "d"); ok {
-		var n float64
-		n, err = strconv.ParseFloat(days, 64)
-		d = time.Duration(n * 24 * float64(time.Hour))
-	} else {
-		d, err = time.ParseDuration(word)
-	}
+// ahead parses how far to advance the clock.
+func ahead(text string) (time.Duration, error) {
+	d, err := typed.Duration(text)
 	if err != nil || d <= 0 {
 		return 0, errors.New(":time +DURATION, such as: :time +3d, :time +90m")
 	}

@@ -80,6 +80,10 @@ func TestTranscript(t *testing.T) {
 		"clicks":  {":click vote/tea\n:click\n:submit form/1 name=ada\n:submit form/1 name\n:kv\n", "! no message has a button or a menu with the custom_id \"vote/tea\": no message has any\n! :click CUSTOM_ID [VALUE ...]\n! \"name\" is not INPUT=TEXT\nseen/INTERACTION_CREATE = {\n"},
 		"time":    {":time 3\n:time -3d\n", "! :time +DURATION, such as: :time +3d, :time +90m\n! :time +DURATION, such as: :time +3d, :time +90m\n"},
 		"restart": {"hello\n:restart\n:kv\n", "seen/MESSAGE_CREATE = {\n"},
+		"escapes": {
+			":channel ä\x1b[2J\u202e\n",
+			`! there is no channel ä\x1b[2J\u202e; ":channel" lists those that there are` + "\n",
+		},
 		"quit":    {":quit\nhello\n:kv\n", ""},
 		"unknown": {":jion\n", "! there is no command :jion; \":help\" lists those that there are\n"},
 	} {

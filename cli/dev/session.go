@@ -55,12 +55,14 @@ type channel struct {
 
 // start starts the node and waits until the bot is connected.
 func start(ctx context.Context, o Options) (*session, error) {
+	o.Stdout = escaping{o.Stdout}
 	s := &session{o: o, fatal: make(chan error, 1)}
 	log := s.logger()
 	var err error
 	s.lab, err = lab.New(lab.Options{
 		Discord: sim.Options{
 			Guilds: 1, Members: 10, Channels: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, NewApplication: o.NewApplication,
+			BotPermissions: sim.Administrator,
 		},
 		Logger: func(string) *zap.Logger { return log },
 		Program: func(string) node.Program {

@@ -69,6 +69,9 @@ func options(args []string) (o sim.Options, jsonLog bool, err error) {
 	}
 	f.BoolVar(&o.OneToken, "one-token", false, "take one token only: that of DISCORDSIM_TOKEN, else the one that GET /_sim/info tells")
 	f.BoolVar(&o.NewApplication, "new-application", false, "nobody has switched on privileged intents: asking for one closes with 4014")
+	f.BoolVar(&o.AllRights, "all-rights", false, "the bot may do everything, and users are refused nothing")
+	f.Uint64Var((*uint64)(&o.BotPermissions), "bot-permissions", 0,
+		"permission bits of the bot's role (default all but Administrator and Bypass Slowmode)")
 	f.BoolVar(&o.EntryPoint, "entry-point", false, "the application has an Activity, and so an Entry Point command")
 	f.DurationVar(&o.Latency, "latency", 100*time.Millisecond, "time that a REST request takes; 0 for none")
 	f.DurationVar(&o.RoundTrip, "round-trip", 0, "how far away the server is: connections and answers take so much longer")
@@ -110,6 +113,10 @@ func driving(url string) string {
   curl -d '{"name":"hello","wait_ms":3000}' %[1]s/_sim/interact
 Say which intents the application may not ask for, as in Discord's portal ("none" allows all):
   curl -d '{"disallowed":"message_content"}' %[1]s/_sim/intents
-More: GET info, ledger, requests; POST load, fault, latency, guild, token (docs/design/sim.md).
+A command's options are as Discord sends them: "options":[{"name":"what","type":3,"value":"tea"}].
+Delete a channel with {"id":"ID","delete":true} to /_sim/channel, and close a user's DMs with
+{"user":"ID","closed":true} to /_sim/dms.
+More: GET info, ledger, requests; POST load, fault, latency, guild, token,
+permissions, channel, dms, react, edit (docs/design/sim.md).
 `, url)
 }

@@ -1,13 +1,16 @@
 package forward
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // TestTooLargeIsRefusedAlike: what exceeds a bound is refused at once, on the leader and
@@ -42,5 +45,37 @@ func TestTooLargeIsRefusedAlike(t *testing.T) {
 		}
 		wg.Wait()
 		cancel()
+	}
+}
+
+// TestLargeEntryGetsMoreTime: a large entry outlasts CallTimeout, and the small one behind it doesn't end the stream.
+// Nor does the small one before it, whose answer never comes.
+func TestLargeEntryGetsMoreTime(t *testing.T) {
+	t.Parallel()
+	const timeout = time.Second
+	c := newCluster(t, 3, 0)
+	n := c.follower()
+	p := c.proposer(n, func(o *Options) {
+		o.CallTimeout = timeout
+		o.Caller = c.caller(n.ID(), func(ctx context.Context, to *testNode, req []byte) ([]byte, error) {
+			answer, err := ask(ctx, to, n.ID(), req)
+			delay := 2 * timeout
+			if bytes.Contains(req, []byte("before")) {
+				delay = time.Hour
+			}
+			return answer, errors.Join(err, pause.For(ctx, delay))
+		})
+	})
+	var outcomes []chan error
+	for _, cmd := range []string{"before 1", "large " + strings.Repeat("x", 4<<20), "behind 1"} {
+		outcome := make(chan error, 1)
+		outcomes = append(outcomes, outcome)
+		p.Submit([]byte(cmd), func(_ []byte, err error) { outcome <- err })
+	}
+	if err := <-outcomes[0]; !errors.Is(err, consensus.ErrUnknownOutcome) {
+		t.Errorf("the entry without an answer: %v", err)
+	}
+	if err := errors.Join(<-outcomes[1], <-outcomes[2]); err != nil {
+		t.Error(err)
 	}
 }

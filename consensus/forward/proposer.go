@@ -36,7 +36,7 @@ type Options struct {
 	QueueBytes int
 	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 15 ms).
 	Linger time.Duration
-	// CallTimeout bounds one batch (default 5 s); then its outcome is unknown.
+	// CallTimeout bounds one batch (default 5 s, plus time for the bytes in flight); then its outcome is unknown.
 	CallTimeout time.Duration
 	// HoldTimeout is how long a command waits for a leader to be known (default 1 s), before it fails with
 	// consensus.ErrNoLeader.

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 // batch is an entry in flight.
 type batch struct {
 	cmds []command
+	size int // of the entry, in bytes
 	res  []byte
 	err  error
 }
@@ -24,6 +26,7 @@ type flight struct {
 	leader consensus.Leader
 	place  place
 	count  int
+	bytes  int
 	broken bool
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -98,6 +101,10 @@ func (f *flight) begin(leader consensus.Leader) {
 	f.place.seq = 0
 }
 
+// slowestLine is the rate, in bytes a second, at which a batch is given time for itself and for those before it. If a
+// large entry timed out while it is being replicated, its sender would queue one copy after another behind it.
+const slowestLine = 256 << 10
+
 // send sends one batch. If this node leads, the call of Propose fixes the order; otherwise the leader's Acceptor orders
 // by sequence number. The goroutine only waits for the answer.
 func (p *Proposer) send(f *flight, cmds []command) {
@@ -116,20 +123,23 @@ func (p *Proposer) send(f *flight, cmds []command) {
 		})
 		return
 	}
+	b.size = len(entry)
 	f.count++
+	f.bytes += b.size
+	limit := p.o.CallTimeout + time.Duration(f.bytes)*time.Second/slowestLine
 	at, ctx := f.place, f.ctx
 	f.place.seq++
 	if f.leader.ID == p.o.Raft.ID() {
 		future := p.o.Raft.Propose(entry)
 		f.wg.Go(func() {
-			b.waitLocal(ctx, future, p.o.CallTimeout, p.o.EncodeResult)
+			b.waitLocal(ctx, future, limit, p.o.EncodeResult)
 			f.back <- b
 		})
 		return
 	}
 	addr := f.leader.Addr
 	f.wg.Go(func() {
-		b.callRemote(ctx, p.o.Caller, addr, encodeEntry(at, entry), p.o.CallTimeout)
+		b.callRemote(ctx, p.o.Caller, addr, encodeEntry(at, entry), limit)
 		f.back <- b
 	})
 }
@@ -159,11 +169,17 @@ func (b *batch) callRemote(ctx context.Context, c consensus.Caller, addr string,
 // landed gives the outcome of a batch to its commands.
 func (p *Proposer) landed(f *flight, b *batch) {
 	f.count--
+	f.bytes -= b.size
 	var parts [][]byte
 	if b.err == nil {
 		parts, b.err = p.split(b)
 	} else {
-		f.leave()
+		f.broken = true
+		// A small batch may time out behind another node's large entry. Cancelling a large one of this node would only
+		// have it sent again.
+		if large := f.bytes > p.o.MaxInFlight*p.o.MaxBatchBytes; !large || !errors.Is(b.err, context.DeadlineExceeded) {
+			f.leave()
+		}
 		p.o.Logger.Debug("batch failed", zap.String("leader", f.leader.ID), zap.Int("commands", len(b.cmds)), zap.Error(b.err))
 	}
 	p.deliver.add(func() {

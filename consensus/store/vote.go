@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -22,9 +23,19 @@ const voteFile = "vote.json"
 type vote struct {
 	dir string // "" in memory
 
-	mu     sync.Mutex // guards values
+	mu     sync.Mutex // guards what follows
 	values map[string][]byte
+	// voteTerm is the term of a vote whose candidate hasn't been set yet, or nil.
+	voteTerm []byte
 }
+
+// Raft stores a vote as two values, first the term and then the candidate. After a crash between two writes, the
+// previous candidate would have the new term's vote, whatever its log lacks (hashicorp/raft issue 661). So the term is
+// kept back, and written together with the candidate.
+const (
+	keyVoteTerm      = "LastVoteTerm"
+	keyVoteCandidate = "LastVoteCand"
+)
 
 var _ raft.StableStore = (*vote)(nil)
 
@@ -45,7 +56,14 @@ func openVote(dir string, known bool) (*vote, error) {
 func (s *vote) Set(key, value []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if string(key) == keyVoteTerm {
+		s.voteTerm = bytes.Clone(value)
+		return nil
+	}
 	next := maps.Clone(s.values)
+	if string(key) == keyVoteCandidate && s.voteTerm != nil {
+		next[keyVoteTerm], s.voteTerm = s.voteTerm, nil
+	}
 	next[string(key)] = append([]byte{}, value...)
 	if s.dir != "" {
 		b, err := json.Marshal(next)

@@ -14,6 +14,7 @@ services:
     build: {context: ../.., dockerfile: deploy/docker/Dockerfile, args: {PROGRAM: ./cmd/discordsim}}
     image: botnode-discordsim
     command: [-addr, "0.0.0.0:7400"]
+    restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
     ports: ["127.0.0.1:7400:7400"]

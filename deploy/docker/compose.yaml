@@ -12,7 +12,8 @@ name: botnode
 x-node: &node
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
   image: botnode
-  restart: on-failure
+  # Not on-failure: a reboot stops a node with exit code 0.
+  restart: unless-stopped
   stop_grace_period: 10s
   read_only: true
   cap_drop: [ALL]
@@ -24,6 +25,8 @@ x-environment: &environment
   BOTNODE_CLUSTER_ADDR: 0.0.0.0:7101
   BOTNODE_JOIN: joe:7101,mike:7101,robert:7101
   BOTNODE_BOOTSTRAP_EXPECT: "3"
+  # The engine restarts a node after `botnode leave`, too. It then stays out of the cluster.
+  BOTNODE_REJOIN: "false"
   BOTNODE_INSECURE: "true"
   BOTNODE_METRICS_ADDR: 0.0.0.0:9101
   BOTNODE_TOKEN_FILE: /run/secrets/token

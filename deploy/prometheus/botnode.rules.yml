@@ -78,7 +78,7 @@ groups:
       - alert: BotnodeProblem
         # Left out is what has an alert above, what ends by itself, and what somebody has chosen.
         expr: |-
-          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated"}) > 0
+          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied"}) > 0
         for: 5m
         labels: {severity: warn}
         annotations:

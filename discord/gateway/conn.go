@@ -103,8 +103,7 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 	defer cancel()
 	var stop func() bool
 	d := websocket.Dialer{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: o.TLS,
-		ReadBufferSize: 64 << 10, WriteBufferSize: MaxPayload + 64,
+		TLSClientConfig: o.TLS, ReadBufferSize: 64 << 10, WriteBufferSize: MaxPayload + 64,
 		NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			nc, err := o.NetDial(ctx, network, addr)
 			if err == nil {
@@ -113,6 +112,9 @@ func handshake(ctx context.Context, o Options, addr string) (*websocket.Conn, er
 			}
 			return nc, err
 		},
+	}
+	if err := useProxy(&d, o, addr); err != nil {
+		return nil, fmt.Errorf("gateway handshake: %w", err)
 	}
 	ws, resp, err := d.DialContext(ctx, addr, http.Header{"User-Agent": {o.UserAgent}})
 	if stop != nil && !stop() && err == nil {

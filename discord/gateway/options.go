@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -48,6 +49,8 @@ type Options struct {
 	MaxMessage int64
 	// NetDial replaces the TCP dial; for tests and proxies.
 	NetDial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Proxy chooses a proxy, as in http.Transport. Default http.ProxyFromEnvironment.
+	Proxy func(*http.Request) (*url.URL, error)
 	// TLS is the client's configuration for wss; nil for the default one.
 	TLS *tls.Config
 	// UserAgent is sent in the handshake. Default discord.UserAgent("").
@@ -96,6 +99,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.NetDial == nil {
 		o.NetDial = dialTCP
+	}
+	if o.Proxy == nil {
+		o.Proxy = http.ProxyFromEnvironment
 	}
 	if o.UserAgent == "" {
 		o.UserAgent = discord.UserAgent("")

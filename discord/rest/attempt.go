@@ -6,14 +6,17 @@ import (
 )
 
 // Attempt is one run of one handler for one event. Its requests carry it in their context. The RoundTripper gives
-// their messages nonces that a later attempt repeats, and checks the attempt's gate before each write.
+// them names and nonces that a later attempt repeats, and checks the attempt's gate before each write.
 type Attempt struct {
 	bot, sid, handler string
-	seq               uint64
+	seq, event        uint64
 	gate              func() error
+	waits             Waits
+	held              held
 
 	mu       sync.Mutex        // guards all below
 	ordinals map[string]uint64 // calls so far, by method and path
+	unused   map[retry]string  // the names of calls that have failed
 	pending  int               // calls without an answer yet
 	idle     chan struct{}     // closed when pending is back at 0; nil while nobody waits
 }
@@ -23,16 +26,21 @@ type AttemptOptions struct {
 	Bot, SID string
 	Seq      uint64
 	Handler  string
+	// Event is the event's position in the journal. If it isn't 0, Options.Memory keeps the answers to requests that
+	// create something, and a later attempt gets them.
+	Event uint64
 	// Gate, if set, is asked before each write. Its error fails the request: the
 	// entry has another runner by now.
 	Gate func() error
+	// Waits, if set, is told when requests wait for limits.
+	Waits Waits
 }
 
 // NewAttempt returns the attempt of one run. A second run of the same handler
 // for the same event needs a new one, so that its calls are counted from the start.
 func NewAttempt(o AttemptOptions) *Attempt {
 	return &Attempt{
-		bot: o.Bot, sid: o.SID, seq: o.Seq, handler: o.Handler, gate: o.Gate,
+		bot: o.Bot, sid: o.SID, seq: o.Seq, event: o.Event, handler: o.Handler, gate: o.Gate, waits: o.Waits,
 		ordinals: map[string]uint64{},
 	}
 }
@@ -81,19 +89,45 @@ func (a *Attempt) end() {
 	}
 }
 
-// nonce returns the nonce of the next message to a route.
-func (a *Attempt) nonce(method, route, key string) string {
+// retry is what two calls have in common if the second repeats the first.
+type retry struct {
+	method, route string
+	body          uint64
+}
+
+// name returns the name of the next call to a route, which is a message's nonce. body is a result of bodyHash.
+func (a *Attempt) name(method, route, key string, body uint64) string {
 	p := NonceParts{
 		Bot: a.bot, SID: a.sid, Seq: a.seq, Handler: a.handler,
 		Method: method, Route: route, Key: key,
 	}
-	if key == "" {
-		a.mu.Lock()
-		p.Ordinal = a.ordinals[method+" "+route]
-		a.ordinals[method+" "+route]++
-		a.mu.Unlock()
+	if key != "" {
+		return Nonce(p)
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	same := retry{method, route, body}
+	if name, ok := a.unused[same]; ok {
+		delete(a.unused, same)
+		return name
+	}
+	p.Ordinal = a.ordinals[method+" "+route]
+	a.ordinals[method+" "+route]++
 	return Nonce(p)
+}
+
+// failed lets the handler's own retry of a call have that call's name. With the next ordinal, a later attempt whose
+// first try succeeds wouldn't find the answer.
+func (a *Attempt) failed(method, route string, body uint64, name string) {
+	if body == 0 {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.unused == nil {
+		a.unused = make(map[retry]string)
+	}
+	a.unused[retry{method, route, body}] = name
 }
 
 // contextKey keeps the package's context values apart.
@@ -101,6 +135,7 @@ type contextKey uint8
 
 const (
 	attemptKey contextKey = iota
+	nameKey
 	nonceKey
 	safeKey
 	waitKey
@@ -117,8 +152,9 @@ func AttemptFrom(ctx context.Context) *Attempt {
 	return a
 }
 
-// WithNonceKey returns a context whose messages derive their nonce from key instead of the order of the calls. It is
-// for handlers whose order varies between runs. Two messages with one key to one channel are one message.
+// WithNonceKey returns a context whose messages, and other requests that create something, are recognized by key
+// instead of the order of the calls. It is for handlers whose order varies between runs. Two requests with one key to
+// one path are one request.
 func WithNonceKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, nonceKey, key)
 }

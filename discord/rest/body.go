@@ -25,9 +25,15 @@ type enforced struct {
 	safe bool // the body has a nonce that Discord enforces, so it may be sent twice
 }
 
-// addNonce puts nonce() and enforce_nonce into the body of a Create Message request, unless it has a nonce, and makes
+// nonces says which nonce a message gets.
+type nonces struct {
+	next    func() string
+	replace bool // also if the message has one of its own, or wants none
+}
+
+// addNonce puts a nonce and enforce_nonce into the body of a Create Message request, unless it has a nonce, and makes
 // the body repeatable. A body that can't be parsed passes unchanged, for the API to reject.
-func addNonce(req *http.Request, nonce func() string) (safe bool, err error) {
+func addNonce(req *http.Request, nonce nonces) (safe bool, err error) {
 	if req.Body == nil || req.Body == http.NoBody {
 		return false, nil
 	}
@@ -72,20 +78,20 @@ func setBody(req *http.Request, body []byte) {
 }
 
 // addNonceJSON adds the two fields to a JSON object.
-func addNonceJSON(raw []byte, nonce func() string) enforced {
+func addNonceJSON(raw []byte, nonce nonces) enforced {
 	body := bytes.TrimSpace(raw)
 	if len(body) < 2 || body[0] != '{' || !gjson.ValidBytes(body) {
 		return enforced{body: raw}
 	}
 	own, enforce := gjson.GetBytes(body, "nonce"), gjson.GetBytes(body, "enforce_nonce")
-	if own.Exists() && own.Type != gjson.Null && own.String() != "" {
+	if !nonce.replace && own.Exists() && own.Type != gjson.Null && own.String() != "" {
 		return enforced{body: raw, safe: enforce.Bool()}
 	}
-	if enforce.Type == gjson.False && enforce.Exists() {
+	if !nonce.replace && enforce.Type == gjson.False && enforce.Exists() {
 		return enforced{body: raw} // the caller has opted out
 	}
 	if own.Exists() || enforce.Exists() {
-		return replaceNonce(body, nonce())
+		return replaceNonce(body, nonce.next())
 	}
 	sep := ","
 	if len(bytes.TrimSpace(body[1:len(body)-1])) == 0 {
@@ -93,11 +99,11 @@ func addNonceJSON(raw []byte, nonce func() string) enforced {
 	}
 	out := make([]byte, 0, len(body)+64)
 	out = append(out, body[:len(body)-1]...)
-	out = append(out, sep+`"nonce":"`+nonce()+`","enforce_nonce":true}`...)
+	out = append(out, sep+`"nonce":"`+nonce.next()+`","enforce_nonce":true}`...)
 	return enforced{body: out, safe: true}
 }
 
-// replaceNonce sets the two fields in a body that has an empty nonce or an enforce_nonce already.
+// replaceNonce sets the two fields in a body that has one of them already.
 func replaceNonce(body []byte, nonce string) enforced {
 	fields := map[string]json.RawMessage{}
 	if err := json.Unmarshal(body, &fields); err != nil {
@@ -113,7 +119,7 @@ func replaceNonce(body []byte, nonce string) enforced {
 }
 
 // addNonceForm adds the nonce to payload_json of a form or, if it has none, as fields of the form.
-func addNonceForm(raw []byte, boundary string, nonce func() string) (enforced, error) {
+func addNonceForm(raw []byte, boundary string, nonce nonces) (enforced, error) {
 	var out bytes.Buffer
 	out.Grow(len(raw) + 256)
 	safe, err := copyForm(&out, bytes.NewReader(raw), boundary, nonce)
@@ -124,7 +130,7 @@ func addNonceForm(raw []byte, boundary string, nonce func() string) (enforced, e
 }
 
 // copyForm copies a form and adds a nonce. It buffers only the parts that may hold a nonce, up to maxField bytes each.
-func copyForm(dst io.Writer, src io.Reader, boundary string, nonce func() string) (safe bool, err error) {
+func copyForm(dst io.Writer, src io.Reader, boundary string, nonce nonces) (safe bool, err error) {
 	f := formNonce{w: multipart.NewWriter(dst), nonce: nonce}
 	if err := f.w.SetBoundary(boundary); err != nil {
 		return false, err
@@ -151,7 +157,7 @@ func copyForm(dst io.Writer, src io.Reader, boundary string, nonce func() string
 // formNonce copies a form part by part.
 type formNonce struct {
 	w             *multipart.Writer
-	nonce         func() string
+	nonce         nonces
 	payload       bool // payload_json was seen
 	own, enforced bool // the form has a nonce, and enforces it
 	safe          bool
@@ -159,11 +165,14 @@ type formNonce struct {
 
 // copy copies one part, payload_json with its nonce.
 func (f *formNonce) copy(part *multipart.Part) error {
+	name := part.FormName()
+	if f.nonce.replace && part.FileName() == "" && (name == "nonce" || name == "enforce_nonce") {
+		return nil
+	}
 	dst, err := f.w.CreatePart(part.Header)
 	if err != nil {
 		return err
 	}
-	name := part.FormName()
 	if part.FileName() != "" || name != "payload_json" && name != "nonce" && name != "enforce_nonce" {
 		_, err = io.Copy(dst, part)
 		return err
@@ -195,7 +204,7 @@ func (f *formNonce) finish() error {
 	case f.own:
 		f.safe = f.enforced
 	default:
-		if err := f.w.WriteField("nonce", f.nonce()); err != nil {
+		if err := f.w.WriteField("nonce", f.nonce.next()); err != nil {
 			return err
 		}
 		if err := f.w.WriteField("enforce_nonce", "true"); err != nil {

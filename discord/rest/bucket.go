@@ -37,9 +37,10 @@ type bucket struct {
 	mode     *mode           // shared with the limiter
 	seen     time.Time       // earliest time at which the newest answered request was sent
 
-	queue []*waiter
-	timer *time.Timer
-	into  *bucket // the bucket that absorbed this one, or nil
+	queue     []*waiter
+	overtakes overtakes
+	timer     *time.Timer
+	into      *bucket // the bucket that absorbed this one, or nil
 }
 
 // mode holds temporary restrictions on all buckets of a limiter.
@@ -91,7 +92,7 @@ func (b *bucket) room(now time.Time) int {
 	return min(b.window.places(now), b.refill.places(now)) - b.inflight
 }
 
-// next returns the index in the queue of the oldest waiter whose route isn't stopped, or -1.
+// next returns the index in the queue of the first waiter whose route isn't stopped, or -1.
 func (b *bucket) next(now time.Time) int {
 	return slices.IndexFunc(b.queue, func(w *waiter) bool { return !now.Before(b.stops[w.req.Route].until) })
 }
@@ -257,11 +258,9 @@ func (b *bucket) whole(now time.Time) bool {
 	return now.After(b.window.resetAt) && now.After(b.refill.wholeAt) && b.window.places(now) == b.window.limit
 }
 
-// push inserts a waiter into the queue, oldest request first, and returns its index.
+// push inserts a waiter into the queue, and returns its index.
 func (b *bucket) push(w *waiter) int {
-	i, _ := slices.BinarySearchFunc(b.queue, w, func(a, b *waiter) int {
-		return a.req.Since.Compare(b.req.Since)
-	})
+	i := w.position(b.queue)
 	b.queue = slices.Insert(b.queue, i, w)
 	w.bucket = b
 	return i

@@ -3,16 +3,18 @@ package rest
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"time"
-)
 
-// Unlimited is the value at and above which the global limit is not enforced.
-const Unlimited = 1 << 20
+	"go.uber.org/zap"
+)
 
 const (
 	// retryTime is the delay between two tries to reach the leader.
 	retryTime = 20 * time.Millisecond
+	// backgroundRetryTime is the same for background requests, of which thousands may wait.
+	backgroundRetryTime = 250 * time.Millisecond
 	// aloneTime is how long a node waits for a reachable leader before it counts for itself.
 	aloneTime = time.Second
 )
@@ -49,8 +51,11 @@ type ClusterOptions struct {
 	Self Member
 	// Peers reaches the others.
 	Peers Peers
-	// GlobalPerSecond is the global limit of the whole cluster; Unlimited or more turns it off.
+	// GlobalPerSecond is the global limit of the whole cluster; Unlimited or more turns it off. It may be
+	// OnDemand.
 	GlobalPerSecond int
+	// Logger is told when a limit on demand is switched on; it may be nil.
+	Logger *zap.Logger
 }
 
 // Cluster is the Limiter of a cluster of nodes: the leader counts for all, and the
@@ -66,7 +71,7 @@ type Cluster struct {
 	// here counts this node's requests and, on the leader, those of the whole cluster. Its lock also
 	// guards the fields below, and is never held while waiting or calling a peer.
 	here    *localLimiter
-	limit   int // the cluster's global limit
+	limit   int // the cluster's global limit in force
 	leader  Leader
 	role    role
 	changed chan struct{}   // closed and replaced when the leader or its reachability changes
@@ -74,6 +79,9 @@ type Cluster struct {
 	cut     context.CancelFunc
 	without time.Time            // when the node lost its leader; zero while it has one
 	lost    map[string]time.Time // unreachable nodes, and since when
+
+	setting   int  // of the global limit, which may be OnDemand
+	sawGlobal bool // some node has got a global 429
 
 	ids  uint64             // id of the newest request
 	out  map[uint64]*permit // requests that wait or are on the wire
@@ -131,15 +139,6 @@ func (c *Cluster) Close() {
 	c.wg.Wait()
 }
 
-// SetGlobalPerSecond changes the global limit of the whole cluster. All nodes
-// must be told; while they differ, the leader decides.
-func (c *Cluster) SetGlobalPerSecond(n int) {
-	c.here.mu.Lock()
-	defer c.here.mu.Unlock()
-	c.limit = n
-	c.setLanes(time.Now())
-}
-
 // count returns how many buckets this node knows.
 func (c *Cluster) count() int { return c.here.count() }
 
@@ -191,7 +190,11 @@ func (c *Cluster) Acquire(ctx context.Context, r Request) (Permit, error) {
 		if !errors.Is(err, errMoved) {
 			return nil, err
 		}
-		c.await(ctx, retryTime)
+		if r.Background {
+			c.await(ctx, backgroundRetryTime)
+		} else {
+			c.await(ctx, retryTime)
+		}
 	}
 }
 
@@ -217,6 +220,7 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 	if until, scope := c.here.stopped(r); until.After(now) {
 		// Wait out this node's own 429 here: the ask could reach the leader before the report of the 429.
 		w := c.here.waiter(ctx, r)
+		w.entered = now
 		late := w.tooLate(now, until, scope)
 		c.here.mu.Unlock()
 		if late {
@@ -303,7 +307,9 @@ func (p *permit) Done(a Answer) {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
 	delete(c.out, p.id)
-	c.here.done(p.w, a, time.Now())
+	now := time.Now()
+	c.here.done(p.w, a, now)
+	c.noteGlobal(a.Status == http.StatusTooManyRequests && a.Scope == ScopeGlobal, now)
 	if c.role != leading {
 		c.end(p, a)
 	}

@@ -26,11 +26,25 @@ func waitUntil(ctx context.Context) time.Time {
 // nonce, has enforce_nonce: false, or can't be parsed. safe reports whether the message appears once even
 // if it is sent twice.
 func AddNonce(req *http.Request, nonce string) (safe bool, err error) {
-	return addNonce(req, func() string { return nonce })
+	return addNonce(req, fixed(nonce, false))
 }
 
 // AddNonceForm is AddNonce for a streamed form, which it copies to dst with the same boundary. Files are
 // not held in memory.
 func AddNonceForm(dst io.Writer, src io.Reader, boundary, nonce string) (safe bool, err error) {
-	return copyForm(dst, src, boundary, func() string { return nonce })
+	return copyForm(dst, src, boundary, fixed(nonce, false))
+}
+
+// SetNonce is AddNonce, but replaces what the body says of its nonce.
+func SetNonce(req *http.Request, nonce string) (safe bool, err error) {
+	return addNonce(req, fixed(nonce, true))
+}
+
+// SetNonceForm is AddNonceForm, but replaces what the form says of its nonce.
+func SetNonceForm(dst io.Writer, src io.Reader, boundary, nonce string) (safe bool, err error) {
+	return copyForm(dst, src, boundary, fixed(nonce, true))
+}
+
+func fixed(nonce string, replace bool) nonces {
+	return nonces{next: func() string { return nonce }, replace: replace}
 }

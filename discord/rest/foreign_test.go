@@ -96,7 +96,7 @@ func FuzzAddNonceForm(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var out bytes.Buffer
 		safe, err := AddNonceForm(&out, bytes.NewReader(in), "b", "N")
-		held, heldErr := addNonceForm(in, "b", func() string { return "N" })
+		held, heldErr := addNonceForm(in, "b", fixed("N", false))
 		if (err == nil) != (heldErr == nil) || err == nil && (held.safe != safe || !bytes.Equal(held.body, out.Bytes())) {
 			t.Fatalf("copied: %v %q, held: %v %q", err, out.Bytes(), heldErr, held.body)
 		}

@@ -48,7 +48,7 @@ func (c *Cluster) Handle(from Member, msg []byte, reply func([]byte, error)) {
 		reply(nil, errMoved)
 	default:
 		c.hear(from.ID, g, m.Tell, now)
-		a := told{Others: c.invalidBut(from.ID)}
+		a := told{Global: c.sawGlobal, Others: c.invalidBut(from.ID)}
 		if c.here.named() > m.Tell.Names {
 			n := c.here.names()
 			a.Names = &n
@@ -106,6 +106,7 @@ func (c *Cluster) admit(g *guest, q *ask, now time.Time, reply func([]byte, erro
 // hear applies a guest's tell.
 func (c *Cluster) hear(id string, g *guest, t *tell, now time.Time) {
 	g.invalid = t.Invalid
+	c.noteGlobal(t.Global, now)
 	if t.Known != nil {
 		c.here.hear(t.Known, now)
 		c.before, c.led = max(c.before, t.Known.Before), max(c.led, t.Known.Led)

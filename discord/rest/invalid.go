@@ -13,6 +13,18 @@ const (
 	invalidSlots = 61
 )
 
+// DefaultInvalidLimit leaves a tenth of what Discord forgives to interactions, and to others who share the address.
+const DefaultInvalidLimit = invalidPerWindow - 1_000
+
+// reserve returns by how many invalid requests the limit is higher for a route. A user waits for the answer to an
+// interaction, which can't be sent later; and without the gateway's address no interaction arrives.
+func (r *refusals) reserve(route Route) int {
+	if route.Interaction || route.Template == "/gateway" || route.Template == "/gateway/bot" {
+		return (invalidPerWindow - r.limit) * 3 / 4
+	}
+	return 0
+}
+
 // refusals holds the reasons for sending nothing at all: too many invalid
 // requests, a token that was refused, a webhook that is gone.
 type refusals struct {

@@ -21,8 +21,10 @@ type lane struct {
 	blocked  time.Time
 	scope    Scope
 
-	queue []*waiter
-	timer *time.Timer
+	queue     []*waiter
+	overtakes overtakes
+	pace      time.Time // the time of the next background request: see paced
+	timer     *time.Timer
 }
 
 // laneWindow is the time for which the global limit is counted.
@@ -47,6 +49,8 @@ func (l *lane) wakeAt(now time.Time) time.Time {
 	switch {
 	case now.Before(l.blocked):
 		return l.blocked
+	case l.paced(now):
+		return l.pace
 	case !l.none && len(l.cooling) > 0:
 		return l.cooling[0]
 	}
@@ -54,10 +58,13 @@ func (l *lane) wakeAt(now time.Time) time.Time {
 }
 
 // earliest is a lower bound of when the request with n others before it may be sent.
-func (l *lane) earliest(now time.Time, n int, _ *waiter) time.Time {
+func (l *lane) earliest(now time.Time, n int, w *waiter) time.Time {
 	at := now
 	if l.blocked.After(at) {
 		at = l.blocked
+	}
+	if w.req.Patient { // a place is free within a second, and a new start would only cost it its position
+		return at
 	}
 	if behind := n - max(l.available(now), 0); !l.none && behind >= 0 && len(l.cooling) > 0 {
 		if next := l.cooling[min(behind, len(l.cooling)-1)]; next.After(at) {
@@ -97,11 +104,8 @@ func (l *lane) block(now time.Time, a Answer) {
 	}
 }
 
-// push puts a waiter into the queue, the oldest request first.
-func (l *lane) push(w *waiter) {
-	i, _ := slices.BinarySearchFunc(l.queue, w, func(a, b *waiter) int { return a.req.Since.Compare(b.req.Since) })
-	l.queue = slices.Insert(l.queue, i, w)
-}
+// push puts a waiter into the queue.
+func (l *lane) push(w *waiter) { l.queue = slices.Insert(l.queue, w.position(l.queue), w) }
 
 // used returns how many places are taken.
 func (l *lane) used(now time.Time) int {

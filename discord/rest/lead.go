@@ -134,10 +134,14 @@ func (c *Cluster) takeOver(now time.Time) {
 	}
 	delete(c.missing, c.o.Self.ID)
 	c.here.mode.held = true
+	if c.barrier != nil {
+		c.barrier.Stop() // of this node's previous term
+	}
+	term := c.leader.Term
 	c.barrier = time.AfterFunc(barrierTime, func() {
 		c.here.mu.Lock()
 		defer c.here.mu.Unlock()
-		if c.role == leading {
+		if c.role == leading && c.leader.Term == term { // Stop comes too late for a timer that waits for the lock
 			c.lift(time.Now())
 		}
 	})

@@ -8,8 +8,8 @@ import (
 // Limiter decides when a request may go on the wire. The default one counts for a single node; [Cluster] asks the
 // leader.
 type Limiter interface {
-	// Acquire returns once the request may be sent. Within a bucket the oldest request goes first, and no
-	// bucket waits for another. If the wait would outlast the context's deadline it returns a
+	// Acquire returns once the request may be sent. Within a bucket the oldest request goes first, background
+	// requests last, and no bucket waits for another. If the wait would outlast the context's deadline it returns a
 	// *RateLimitError at once. It is safe for concurrent use.
 	Acquire(ctx context.Context, r Request) (Permit, error)
 }
@@ -42,6 +42,11 @@ type Request struct {
 	Identity Identity
 	// Exempt is true if the global limit doesn't apply.
 	Exempt bool `json:"-"`
+	// Background is true if no person waits for the request. Other requests go first.
+	Background bool `json:",omitempty"`
+	// Patient is true if the context's deadline moves while the request waits. Then the request fails only if a wait
+	// that is known in advance is longer than the time that was left at first.
+	Patient bool `json:",omitempty"`
 	// Since is when the request began to wait; the oldest goes first. A retry keeps it, and so keeps its
 	// position. It is unique within a RoundTripper. Other nodes are sent the age, never the time.
 	Since time.Time `json:"-"`

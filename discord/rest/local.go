@@ -104,7 +104,7 @@ func (l *localLimiter) enter(w *waiter, now time.Time) {
 		return
 	}
 	b := l.find(w.req)
-	b.used = now
+	b.used, w.entered = now, now
 	place := b.push(w)
 	if w.tooLate(now, b.earliest(now, place, w), b.why(now, w)) || w.tooLate(now, w.lane.blocked, w.lane.scope) {
 		b.remove(w)
@@ -236,9 +236,16 @@ func (l *localLimiter) limited(own *lane, a Answer, now time.Time) {
 
 // pump moves waiters of a bucket on to their lanes while the bucket has room.
 func (l *localLimiter) pump(b *bucket, now time.Time) {
-	for i := b.next(now); i >= 0 && !l.closed && b.available(now) > 0; i = b.next(now) {
+	for i := b.next(now); i >= 0 && !l.closed; i = b.next(now) {
 		w := b.queue[i]
+		if b.available(now) <= 0 {
+			if !w.req.Background && b.takeBack(w.lane) {
+				continue
+			}
+			break
+		}
 		b.queue = slices.Delete(b.queue, i, i+1)
+		b.overtakes.count(w, b.queue)
 		b.inflight++
 		w.placed = now
 		l.enterLane(w, now)
@@ -249,7 +256,7 @@ func (l *localLimiter) pump(b *bucket, now time.Time) {
 // enterLane moves a waiter that has its place in a bucket to its lane, or fails it if it would miss its deadline.
 func (l *localLimiter) enterLane(w *waiter, now time.Time) {
 	w.stage = inLane
-	if w.tooLate(now, w.lane.earliest(now, len(w.lane.queue), w), w.lane.scope) {
+	if w.tooLate(now, w.lane.earliest(now, w.position(w.lane.queue), w), w.lane.scope) {
 		return
 	}
 	w.lane.push(w)
@@ -258,11 +265,8 @@ func (l *localLimiter) enterLane(w *waiter, now time.Time) {
 
 // pumpLane grants permits while the lane has room.
 func (l *localLimiter) pumpLane(lane *lane, now time.Time) {
-	for len(lane.queue) > 0 && !l.closed && lane.available(now) > 0 {
-		w := lane.queue[0]
-		lane.queue = lane.queue[1:]
-		lane.inflight++
-		w.settle(nil)
+	for len(lane.queue) > 0 && !l.closed && lane.available(now) > 0 && !lane.paced(now) {
+		lane.grant(now).settle(nil)
 	}
 	lane.used(now) // drops the places that are free again, so that no timer is set for them
 	l.arm(&lane.timer, len(lane.queue) > 0, lane.wakeAt(now), now, func(now time.Time) { l.pumpLane(lane, now) })

@@ -61,7 +61,7 @@ func TestAddNonceJSON(t *testing.T) {
 		{`{"broken"`, `{"broken"`, false},
 		{``, ``, false},
 	} {
-		got := addNonceJSON([]byte(tt.in), func() string { return "N" })
+		got := addNonceJSON([]byte(tt.in), fixed("N", false))
 		if string(got.body) != tt.want || got.safe != tt.safe {
 			t.Errorf("%s: %s safe=%v", tt.in, got.body, got.safe)
 		}
@@ -129,7 +129,7 @@ func TestAddNonceForm(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			body, kind := form(t, tt.fields...)
 			_, params, _ := mime.ParseMediaType(kind)
-			got, err := addNonceForm([]byte(body), params["boundary"], func() string { return "N" })
+			got, err := addNonceForm([]byte(body), params["boundary"], fixed("N", false))
 			if err != nil || got.safe != tt.safe {
 				t.Fatalf("safe=%v, %v", got.safe, err)
 			}
@@ -270,7 +270,7 @@ func FuzzAddNonceJSON(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
-		got := addNonceJSON(in, func() string { return "N" })
+		got := addNonceJSON(in, fixed("N", false))
 		if json.Valid(in) != json.Valid(got.body) {
 			t.Fatalf("%q became %q", in, got.body)
 		}

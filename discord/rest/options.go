@@ -46,8 +46,17 @@ type Options struct {
 	// MaxWait bounds how long a request waits for limits if its context has no deadline. Zero: no bound.
 	MaxWait time.Duration
 	// InvalidLimit is the count of invalid requests in ten minutes at which
-	// requests stop; by default 9,000, since others may share the address.
+	// requests stop; by default DefaultInvalidLimit. Answers to interactions stop later.
 	InvalidLimit int
+	// Permissions returns a number that changes when the bot's permissions for a path do. The path begins with
+	// "/channels/" or "/guilds/". A route that is paused after refusals is then asked again at once. May be nil.
+	Permissions func(path string) uint64
+	// Memory keeps the answers to requests that create something, so that their repeats aren't sent. May be nil.
+	Memory Memory
+	// NoPauses sends each request, however often Discord has refused its route, and waits for any slow mode.
+	NoPauses bool
+	// Off is called before any request, of any method, goes on the wire. Its error fails the request. May be nil.
+	Off func() error
 	// Gate is called right before each write (anything but GET and HEAD) goes on the wire. Its error fails
 	// the request unsent, which keeps a node that isn't fresh from writing.
 	Gate func(context.Context) error
@@ -66,7 +75,7 @@ func (o Options) withDefaults() Options {
 		o.BaseURL = DefaultBaseURL
 	}
 	if o.GlobalPerSecond == 0 {
-		o.GlobalPerSecond = 50
+		o.GlobalPerSecond = DiscordsLimit
 	}
 	if o.UserAgent == "" {
 		o.UserAgent = discord.UserAgent("0")
@@ -75,7 +84,10 @@ func (o Options) withDefaults() Options {
 		o.MaxRetries = 3
 	}
 	if o.InvalidLimit == 0 {
-		o.InvalidLimit = invalidPerWindow - 1_000
+		o.InvalidLimit = DefaultInvalidLimit
+	}
+	if o.Permissions == nil {
+		o.Permissions = func(string) uint64 { return 0 }
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()

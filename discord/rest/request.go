@@ -34,20 +34,16 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	if err != nil {
 		return nil, err
 	}
+	c.path = "/" + strings.Join(segments(path), "/")
 	c.limit = Request{
 		Route: c.route.Key + ageClass(c.route, path, time.Now()), Major: c.route.Major,
 		Identity: who, Exempt: c.route.Interaction, Since: t.since(), Template: c.route.Template,
 	}
 	c.safe = idempotent(c.route.Method) || isSafe(req.Context())
-	if !c.route.CreateMessage() || attempt == nil {
-		return c, nil
-	}
-	key, _ := req.Context().Value(nonceKey).(string)
-	safe, err := addNonce(c.out, func() string { return attempt.nonce(c.route.Method, "/"+strings.Join(segments(path), "/"), key) })
-	if err != nil {
+	if err := c.identify(); err != nil {
 		return nil, fmt.Errorf("rest: %s: body: %w", c.route.Key, err)
 	}
-	c.safe = c.safe || safe
+	c.denial = c.denialKey()
 	return c, nil
 }
 

@@ -99,12 +99,21 @@ func drain(res *http.Response) []byte {
 // unknownWebhook reports whether a 404 has the error code 10015, which means that the webhook itself is
 // unknown (topics/opcodes-and-status-codes.mdx, "JSON"). The answer can still be read.
 func unknownWebhook(res *http.Response) bool {
+	code, _ := errorCode(res)
+	return code == 10015
+}
+
+// errorCode returns Discord's code of an error, 0 if it has none, and the body. The answer can still be read.
+func errorCode(res *http.Response) (code int, body []byte) {
 	head, err := io.ReadAll(io.LimitReader(res.Body, maxDrain))
 	res.Body = prefixed{io.MultiReader(bytes.NewReader(head), res.Body), res.Body}
 	var b struct {
 		Code int `json:"code"`
 	}
-	return err == nil && json.Unmarshal(head, &b) == nil && b.Code == 10015
+	if err != nil || json.Unmarshal(head, &b) != nil {
+		return 0, nil
+	}
+	return b.Code, head
 }
 
 // backoff is the wait before the n-th repetition, with jitter so that nodes don't return together.

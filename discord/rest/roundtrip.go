@@ -15,7 +15,7 @@ import (
 )
 
 // RoundTripper sends requests to Discord within its limits. It is safe for
-// concurrent use; it starts no goroutine.
+// concurrent use.
 type RoundTripper struct {
 	opts      Options
 	base      *url.URL
@@ -25,12 +25,17 @@ type RoundTripper struct {
 	local     *localLimiter // the limiter, if it is ours to close
 	cluster   *Cluster      // the limiter, if it is a cluster's
 	refusals  *refusals
+	denials   denials
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
 	closed    atomic.Bool
 	stats     counters
-	limited   seldom.Log[Scope] // 429s, for the log
+	limited   seldom.Log[Scope]  // 429s, for the log
+	differing seldom.Log[string] // repeats with another body, by route
+	underway  underway
+	open      context.Context //nolint:containedctx // it ends with Close
+	cancel    context.CancelFunc
 }
 
 var _ http.RoundTripper = (*RoundTripper)(nil)
@@ -45,7 +50,10 @@ func New(o Options) (*RoundTripper, error) {
 	t := &RoundTripper{
 		opts: o, base: base, transport: o.Transport, limiter: o.Limiter,
 		refusals: newRefusals(o.InvalidLimit), start: time.Now(),
+		denials:  denials{permissions: o.Permissions, of: map[string]denial{}},
+		underway: underway{ended: map[string]chan struct{}{}},
 	}
+	t.open, t.cancel = context.WithCancel(context.Background())
 	if t.transport == nil {
 		t.own = newTransport()
 		if o.Dial != nil {
@@ -79,7 +87,9 @@ func newTransport() *http.Transport {
 // Requests on the wire get their answers.
 func (t *RoundTripper) Close() {
 	t.closed.Store(true)
+	t.cancel()
 	t.limited.Close()
+	t.differing.Close()
 	if t.local != nil {
 		t.local.close()
 	}
@@ -97,12 +107,17 @@ func (t *RoundTripper) SetGlobalPerSecond(n int) {
 }
 
 // RoundTrip implements [http.RoundTripper]. It returns the API's answer whatever its status, except for a
-// 429 that it waits out and retries. Its own errors are ErrRateLimited, ErrInvalidLimit, ErrUnauthorized,
-// ErrNoToken, ErrWebhookGone, ErrPath, ErrClosed, and those of the gates.
+// 429 that it waits out and retries. A route that keeps refusing is paused: see PauseAfter. Its own errors are
+// ErrRateLimited, ErrInvalidLimit, ErrUnauthorized, ErrNoToken, ErrWebhookGone, ErrPath, ErrClosed, ErrMemory, and
+// those of the gates.
 func (t *RoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.closed.Load() {
 		closeBody(req)
 		return nil, ErrClosed
+	}
+	if err := t.off(); err != nil {
+		closeBody(req)
+		return nil, err
 	}
 	if req.URL.Host != "" && !t.isAPI(req.URL) {
 		return t.passThrough(req)
@@ -116,7 +131,15 @@ func (t *RoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
 		closeBody(req)
 		return nil, err
 	}
-	return c.run()
+	return c.runOnce()
+}
+
+// off returns the error of Options.Off.
+func (t *RoundTripper) off() error {
+	if t.opts.Off == nil {
+		return nil
+	}
+	return t.opts.Off()
 }
 
 // isAPI is true for the API's own host, the only one that gets the bot's token.
@@ -151,10 +174,13 @@ type call struct {
 	original *http.Request
 	out      *http.Request // with token, nonce, address
 	route    Route
+	path     string // without the API's prefix
+	denial   string // see denialKey
 	limit    Request
 	token    string // the bot's token, if it is used
 	attempt  *Attempt
 	safe     bool // may be repeated after an unknown outcome
+	once
 }
 
 // run sends the request, and retries where that is safe and useful.
@@ -179,6 +205,11 @@ func (c *call) run() (*http.Response, error) {
 		default:
 			return res, err
 		}
+		if c.covered && c.name != "" { // the gateway may have told meanwhile that the message was created
+			if answer, ok := c.recall(); ok {
+				return c.replay(answer)
+			}
+		}
 		c.t.stats.retries.Add(1)
 		if err := c.rewind(); err != nil {
 			return nil, err
@@ -197,6 +228,10 @@ const (
 
 // try sends the request once.
 func (c *call) try(limited int) (*http.Response, again, error) {
+	if res := c.t.denials.answer(c, false); res != nil {
+		closeBody(c.out)
+		return res, againNo, nil
+	}
 	begun := time.Now()
 	permit, err := c.acquire()
 	if err != nil {
@@ -207,6 +242,11 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 		permit.Done(Answer{Fate: Unsent})
 		closeBody(c.out)
 		return nil, againNo, err
+	}
+	if res := c.t.denials.answer(c, true); res != nil {
+		permit.Done(Answer{Fate: Unsent})
+		closeBody(c.out)
+		return res, againNo, nil
 	}
 	res, err := c.send(time.Since(begun))
 	if err != nil {
@@ -219,6 +259,11 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	if res.StatusCode == http.StatusTooManyRequests {
 		a.readLimitBody(drain(res))
 	}
+	if c.refusedBySlowMode(a, res) {
+		// Neither the limiter nor the dispatcher is to wait for it.
+		a.Status, a.RetryAfter = http.StatusForbidden, 0
+		res.Header.Del("Retry-After")
+	}
 	permit.Done(a)
 	c.note(a, res)
 	return c.answered(a, res, limited)
@@ -228,8 +273,9 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 func (c *call) send(waited time.Duration) (*http.Response, error) {
 	c.t.stats.inflight.Add(1)
 	defer c.t.stats.inflight.Add(-1)
+	defer c.sending()()
 	sent := time.Now()
-	res, err := c.t.transport.RoundTrip(c.out)
+	res, err := c.t.transmit(c.out)
 	if err == nil {
 		c.t.used.Store(int64(time.Since(c.t.start)))
 	}
@@ -261,7 +307,7 @@ func (c *call) acquire() (Permit, error) {
 	}
 	t.stats.waiting.Add(1)
 	defer t.stats.waiting.Add(-1)
-	permit, err := t.limiter.Acquire(ctx, c.limit)
+	permit, err := c.ask(ctx)
 	if err != nil && ctx.Err() != nil && c.original.Context().Err() == nil {
 		return nil, &RateLimitError{RetryAfter: max(wait, time.Second), Route: c.route.Template, Scope: ScopeUser}
 	}
@@ -275,6 +321,9 @@ func (c *call) allowed() error {
 		return err
 	}
 	if err := c.t.refused(c); err != nil {
+		return err
+	}
+	if err := c.t.off(); err != nil {
 		return err
 	}
 	if c.route.Method == http.MethodGet || c.route.Method == http.MethodHead {
@@ -294,7 +343,7 @@ func (c *call) allowed() error {
 // refused returns the reason for sending nothing, if there is one.
 func (t *RoundTripper) refused(c *call) error {
 	now := time.Now()
-	switch wait := t.refusals.wait(now, t.othersInvalid()); {
+	switch wait := t.refusals.wait(now, t.othersInvalid()-t.refusals.reserve(c.route)); {
 	case t.closed.Load():
 		return ErrClosed
 	case c.token != "" && t.refusals.tokenRefused(c.token):
@@ -320,7 +369,7 @@ func (t *RoundTripper) warnInvalid(own int) {
 	n := own + t.othersInvalid()
 	switch t.refusals.rise(n) {
 	case invalidAll:
-		t.opts.Logger.Warn("too many invalid requests, none is sent for a while",
+		t.opts.Logger.Warn("too many invalid requests, only interactions are answered for a while",
 			zap.String("code", "rest-invalid-limit"), zap.Int("invalid", n))
 	case invalidHalf:
 		t.opts.Logger.Warn("half of the invalid requests that Discord forgives are used up",
@@ -331,15 +380,18 @@ func (t *RoundTripper) warnInvalid(own int) {
 // note records what an answer means for later requests: invalid requests, 429s, a bad token, a deleted webhook.
 func (c *call) note(a Answer, res *http.Response) {
 	t, now := c.t, time.Now()
+	t.denials.note(c, a, res, now)
 	if a.Invalid() {
 		t.warnInvalid(t.refusals.add(now))
 	}
 	switch {
-	case res.StatusCode == http.StatusTooManyRequests:
+	case a.Status == http.StatusTooManyRequests:
 		t.stats.limited(a.Scope)
+		at := seldom.Now()
 		t.limited.Add(a.Scope, func(times int) {
 			t.opts.Logger.Warn("rate limited", zap.String("code", "rest-limited"), zap.String("route", c.route.Key),
-				zap.String("scope", string(a.Scope)), zap.Duration("retry_after", a.RetryAfter), zap.Int("times", times))
+				zap.String("scope", string(a.Scope)), zap.Duration("retry_after", a.RetryAfter),
+				zap.Int("times", times), at)
 		})
 	case res.StatusCode == http.StatusUnauthorized && c.token != "":
 		c.unauthorized(now)

@@ -58,12 +58,14 @@ type tell struct {
 	Newest uint64   `json:",omitempty"` // 0 if Open isn't reported
 	Known  *report  `json:",omitempty"` // told to a new leader
 	Names  int      // how many routes and kinds the node knows; see named
+	Global bool     `json:",omitempty"` // see noteGlobal
 }
 
 // told is the answer to a tell.
 type told struct {
 	Others int    // invalid requests of the others
 	Names  *names `json:",omitempty"` // if the leader knows more
+	Global bool   `json:",omitempty"` // see noteGlobal
 	// Buckets are the changed buckets, so that other nodes know what was used if the leader dies.
 	Buckets []bucketReport `json:",omitempty"`
 }
@@ -155,6 +157,7 @@ func (c *Cluster) tell(open bool) bool {
 		return reach.Err() == nil && c.role == following
 	}
 	c.others = a.Others
+	c.noteGlobal(a.Global, now)
 	if a.Names != nil {
 		c.here.hearNames(*a.Names, now)
 	}
@@ -180,7 +183,7 @@ func (c *Cluster) news(open bool) (*tell, string, context.Context) {
 	if c.here.closed || c.role == leading || c.reach.Err() != nil || !open && !c.full && len(c.ends) == 0 {
 		return nil, "", nil
 	}
-	t := &tell{Term: c.leader.Term, Ends: c.ends, Names: c.here.named()}
+	t := &tell{Term: c.leader.Term, Ends: c.ends, Names: c.here.named(), Global: c.sawGlobal}
 	c.ends = nil
 	if c.invalid != nil {
 		t.Invalid = c.invalid(now)

@@ -7,6 +7,7 @@ type waiter struct {
 	limiter  *localLimiter
 	req      Request
 	deadline time.Time // zero: none
+	entered  time.Time // when it began to wait here
 	bucket   *bucket   // use bucket.self(): it may have been absorbed
 	placed   time.Time // when it got its place in the bucket; zero if that isn't known
 	// told, if set, is called in place of closing ready, under the limiter's lock.
@@ -38,7 +39,11 @@ func (w *waiter) settle(err error) {
 
 // tooLate fails a waiter whose turn comes after its deadline.
 func (w *waiter) tooLate(now, at time.Time, scope Scope) bool {
-	if w.deadline.IsZero() || !at.After(w.deadline) || !at.After(now) {
+	deadline := w.deadline
+	if w.req.Patient {
+		deadline = deadline.Add(now.Sub(w.entered))
+	}
+	if w.deadline.IsZero() || !at.After(deadline) || !at.After(now) {
 		return false
 	}
 	if w.stage == inLane {

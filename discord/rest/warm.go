@@ -18,7 +18,7 @@ const (
 // and counts against none of the bot's limits (events/gateway.mdx, "Get Gateway").
 func (t *RoundTripper) Warm(ctx context.Context) {
 	now, used := int64(time.Since(t.start)), t.used.Load()
-	if t.closed.Load() || used > 0 && now-used < int64(warmFor) || !t.used.CompareAndSwap(used, now) {
+	if t.closed.Load() || t.off() != nil || used > 0 && now-used < int64(warmFor) || !t.used.CompareAndSwap(used, now) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, warmWait)

@@ -30,6 +30,11 @@ type commandForm struct {
 	Type        int          `json:"type"` // 0 means 1, a slash command
 	Description string       `json:"description"`
 	Options     []optionForm `json:"options"`
+
+	// Who may use it, and where.
+	Permissions *Permissions `json:"default_member_permissions"`
+	Contexts    []int        `json:"contexts"`
+	InDMs       *bool        `json:"dm_permission"`
 }
 
 type optionForm struct {
@@ -122,10 +127,7 @@ func named(name, description string) *formProblem {
 }
 
 func length(text string, most int, field string) *formProblem {
-	if n := utf8.RuneCountInString(text); n < 1 || n > most {
-		return problem("BASE_TYPE_BAD_LENGTH", fmt.Sprintf("Must be between 1 and %d in length.", most), field)
-	}
-	return nil
+	return oneTo(textLen(text), most, field)
 }
 
 func checkOptions(list []optionForm) *formProblem {
@@ -153,17 +155,8 @@ func (o *optionForm) check() *formProblem {
 	if p := named(o.Name, o.Description); p != nil {
 		return p
 	}
-	if len(o.Choices) > maxChoices {
-		return problem("BASE_TYPE_MAX_LENGTH", fmt.Sprintf("Must be %d or fewer in length.", maxChoices), "choices")
-	}
-	for i, c := range o.Choices {
-		p := length(c.Name, maxCommandText, "name")
-		if text, ok := c.Value.(string); p == nil && ok && utf8.RuneCountInString(text) > maxCommandText {
-			p = problem("BASE_TYPE_MAX_LENGTH", fmt.Sprintf("Must be %d or fewer in length.", maxCommandText), "value")
-		}
-		if p != nil {
-			return p.under("choices", strconv.Itoa(i))
-		}
+	if p := checkChoices(o.Choices); p != nil {
+		return p
 	}
 	return checkOptions(o.Options)
 }

@@ -78,6 +78,8 @@ func TestCommandsAreCounted(t *testing.T) {
 	srv := start(t, free(sim.Options{Guilds: 2}))
 	app := "/applications/" + sim.BotID.String()
 	called := func(name string, n int) []m { return many(n, func(i int) m { return named(fmt.Sprint(name, i), nil) }) }
+	second := app + "/guilds/" + srv.GuildIDs()[1].String() + "/commands"
+	menus := func(n, kind int) []m { return many(n, func(i int) m { return m{"name": fmt.Sprint(i), "type": kind} }) }
 	begun := time.Now()
 	for _, x := range []struct {
 		what, method, path string
@@ -91,7 +93,9 @@ func TestCommandsAreCounted(t *testing.T) {
 		{"one of them again", "POST", app + "/commands", named("x1", nil), 200, 0},
 		{"one of users", "POST", app + "/commands", m{"name": "Who", "type": 2}, 201, 0},
 		{"twice the same", "PUT", app + "/commands", []m{named("a", nil), named("a", nil)}, 400, 50035},
-		{"6 of messages", "PUT", app + "/commands", many(6, func(i int) m { return m{"name": fmt.Sprint(i), "type": 3} }), 400, 30032},
+		{"16 of messages", "PUT", app + "/commands", menus(16, 3), 400, 30032},
+		{"16 of users", "PUT", app + "/commands", menus(16, 2), 400, 30032},
+		{"15 of each", "PUT", second, append(menus(15, 2), menus(15, 3)...), 200, 0},
 		{"100 others on a day", "PUT", app + "/commands", called("z", 100), 400, 30034},
 		{"the same ones", "PUT", app + "/commands", called("x", 100), 200, 0},
 		{"in a guild", "PUT", app + "/guilds/" + srv.GuildIDs()[0].String() + "/commands", called("x", 100), 200, 0},

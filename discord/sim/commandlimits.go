@@ -10,7 +10,7 @@ import (
 
 // mostCommands is how many commands of a type a scope may have
 // (interactions/application-commands.mdx, "Registering a Command").
-var mostCommands = map[int]int{1: 100, 2: 5, 3: 5, 4: 1}
+var mostCommands = map[int]int{1: 100, 2: 15, 3: 15, 4: 1}
 
 // mostCreates is how many commands may be created per scope and day.
 const mostCreates = 200

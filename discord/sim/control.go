@@ -30,6 +30,7 @@ type SayRequest struct {
 type SayResponse struct {
 	ID        ID      `json:"id"`
 	Channel   ID      `json:"channel"`
+	Token     string  `json:"token,omitempty"` // of an interaction
 	Delivered int     `json:"delivered"`
 	Answer    *Posted `json:"answer,omitempty"`
 	TookMS    float64 `json:"took_ms,omitempty"`
@@ -87,6 +88,12 @@ var controlRoutes = map[string]func(*Server, http.ResponseWriter, *http.Request)
 	"POST guild":    controlGuild,
 	"POST token":    controlToken,
 	"POST intents":  controlIntents,
+
+	"POST permissions": controlled(controlPermissions),
+	"POST channel":     controlled(controlChannel),
+	"POST dms":         controlled(controlDMs),
+	"POST react":       controlled(controlReact),
+	"POST edit":        controlled(controlEdit),
 }
 
 // serveControl serves the control API. It has no authentication: the server is meant for loopback,
@@ -176,7 +183,7 @@ func controlInteract(s *Server, _ http.ResponseWriter, r *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	return s.waited(r, q.WaitMS, SayResponse{ID: x.ID, Delivered: x.Delivered}, start, x.Answer)
+	return s.waited(r, q.WaitMS, SayResponse{ID: x.ID, Token: x.Token, Delivered: x.Delivered}, start, x.Answer)
 }
 
 // waited fills in the answer, if one is waited for.

@@ -11,9 +11,11 @@
 // encoding/json only. Its own behavior is in turn checked against discord.js and discordgo
 // (test/clients).
 //
+// It refuses what Discord refuses. Server.Deny, DeleteChannel and CloseDMs give it a reason to.
+//
 // Behavior that Discord doesn't document is a field of Switches; the zero value is what the project
 // assumes. See docs/design/sim.md.
 //
-// The package is for tests only: it has no permissions model, keeps a bounded number of messages,
-// speaks no ETF, and carries no voice media.
+// The package is for tests only: it keeps a bounded number of messages, speaks no ETF, and carries no
+// voice media.
 package sim

@@ -28,21 +28,23 @@ func (c *changes) channelCreate(g *guild, kind int, name string, fields obj) ID 
 	r := with(channelObject(id, kind, name, len(g.channels.keys)), fields)
 	g.channels.put(id, r)
 	c.world.owner[id] = g
-	c.hub.emit(g.id, "CHANNEL_CREATE", g.in(r))
+	c.review(g, id)
+	c.hub.emit(g.id, "CHANNEL_CREATE", g.in(g.shown(id)))
 	return id
 }
 
 func (c *changes) channelUpdate(g *guild, id ID, fields obj) raw {
 	r := with(g.channels.rows[id], fields)
 	g.channels.put(id, r)
-	c.hub.emit(g.id, "CHANNEL_UPDATE", g.in(r))
+	c.review(g, id)
+	c.hub.emit(g.id, "CHANNEL_UPDATE", g.in(g.shown(id)))
 	return r
 }
 
 // channelDelete also disconnects the channel's voice users and deletes its threads. Whether Discord
 // sends THREAD_DELETE for those is undocumented, so it is a switch.
 func (c *changes) channelDelete(g *guild, id ID) raw {
-	r := g.channels.rows[id]
+	r, shown := g.channels.rows[id], g.shown(id)
 	for _, u := range sortedKeys(g.voice) {
 		if decode(g.voice[u])["channel_id"] == id.String() {
 			c.putVoice(g, u, 0, "", false, false)
@@ -56,7 +58,8 @@ func (c *changes) channelDelete(g *guild, id ID) raw {
 	g.channels.del(id)
 	delete(c.world.owner, id)
 	g.text = slices.DeleteFunc(g.text, func(x ID) bool { return x == id })
-	c.hub.emit(g.id, "CHANNEL_DELETE", g.in(r))
+	c.hub.emit(g.id, "CHANNEL_DELETE", g.in(shown))
+	c.review(g, id)
 	return r
 }
 
@@ -66,13 +69,20 @@ func (c *changes) threadCreate(g *guild, parent, owner ID, name string, id ID) r
 	}
 	r := threadObject(id, parent, owner, name)
 	c.world.placeThread(g, id, r)
-	c.hub.emit(g.id, "THREAD_CREATE", splice(g.in(r), "newly_created", raw("true")))
+	delete(g.states, id)
+	if g.sees(id) {
+		c.hub.emit(g.id, "THREAD_CREATE", splice(g.in(r), "newly_created", raw("true")))
+	}
 	return r
 }
 
 func (c *changes) threadUpdate(g *guild, id ID, fields obj) raw {
 	r := with(g.threads.rows[id], fields)
 	g.threads.put(id, r)
+	delete(g.states, id)
+	if !g.sees(id) {
+		return r
+	}
 	c.hub.emit(g.id, "THREAD_UPDATE", g.in(r))
 	if c.opts.ThreadChannels {
 		c.hub.emit(g.id, "CHANNEL_UPDATE", g.in(r))
@@ -80,10 +90,18 @@ func (c *changes) threadUpdate(g *guild, id ID, fields obj) raw {
 	return r
 }
 
+// unarchive makes an archived thread active, as a new message does. g is nil for direct messages.
+func (c *changes) unarchive(g *guild, channel ID) {
+	if g != nil && g.state(channel).archived() {
+		c.threadUpdate(g, channel, g.threadMetadata(channel, obj{"archived": false}))
+	}
+}
+
 func (c *changes) threadDelete(g *guild, id ID, tell bool) raw {
 	r := g.threads.rows[id]
 	o := decode(r)
 	g.threads.del(id)
+	delete(g.states, id)
 	delete(c.world.owner, id)
 	if tell {
 		c.hub.emit(g.id, "THREAD_DELETE", encode(obj{
@@ -105,6 +123,7 @@ func (c *changes) roleUpdate(g *guild, id ID, fields obj) raw {
 	r := with(g.roles.rows[id], fields)
 	g.roles.put(id, r)
 	c.hub.emit(g.id, "GUILD_ROLE_UPDATE", encode(obj{"guild_id": g.id, "role": r}))
+	c.review(g, 0)
 	return r
 }
 
@@ -150,6 +169,9 @@ func (c *changes) memberUpdate(g *guild, id ID, fields obj) raw {
 	r := with(old, fields)
 	g.members.set(id, r)
 	c.hub.emit(g.id, "GUILD_MEMBER_UPDATE", g.in(r))
+	if id == BotID {
+		c.review(g, 0)
+	}
 	return r
 }
 
@@ -204,6 +226,7 @@ func (c *changes) guildRemove(g *guild) {
 	for _, t := range []*table{&g.channels, &g.threads} {
 		for _, id := range t.keys {
 			delete(c.world.owner, id)
+			c.world.left[id] = true
 		}
 	}
 	c.hub.emit(g.id, "GUILD_DELETE", encode(obj{"id": g.id}))
@@ -223,6 +246,7 @@ func (c *changes) guildReturn(g *guild) {
 	for _, t := range []*table{&g.channels, &g.threads} {
 		for _, id := range t.keys {
 			c.world.owner[id] = g
+			delete(c.world.left, id)
 		}
 	}
 	g.joined = ts(time.Now())

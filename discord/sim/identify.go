@@ -141,7 +141,8 @@ func (c *conn) start(p *identifyData, rec Identify, enter func(Identify)) {
 func (s *Server) readyData(sess *session, c *conn, guilds []obj) raw {
 	return encode(obj{
 		"v": max(c.version, 6), "user": s.selfUser(), "guilds": guilds, "session_id": sess.id, "session_type": "normal",
-		"resume_gateway_url": s.resumeFor(c.host), "shard": sess.shard, "application": obj{"id": BotID, "flags": 565248},
+		"resume_gateway_url": s.resumeFor(c.host), "shard": sess.shard,
+		"application":   obj{"id": BotID, "flags": s.applicationFlags()},
 		"user_settings": obj{}, "private_channels": []any{}, "relationships": []any{}, "presences": []any{},
 		"guild_join_requests": []any{}, "geo_ordered_rtc_regions": []string{"rotterdam"}, "_trace": []string{`["sim"]`},
 	})

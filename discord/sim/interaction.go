@@ -1,13 +1,15 @@
 package sim
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
 )
 
-// interaction is one slash command that a user ran, and what became of it.
+// interaction is one use of a command, a component or a modal, and what became of it.
 type interaction struct {
 	id, channel ID
 	guild       ID
@@ -15,7 +17,13 @@ type interaction struct {
 	token       string
 	at          time.Time
 	acked       bool
-	original    ID // the message of the answer, 0 while deferred
+	kind        int
+	name        string // of a command
+	message     ID     // the message whose component was used
+	updatable   bool   // it comes from a component, or from a modal that a component opened
+	original    ID     // the message that "@original" names
+	posted      bool   // the ledger has a message of it
+	callback    Callback
 }
 
 // interactions indexes all interactions. A token is never reused.
@@ -23,10 +31,14 @@ type interactions struct {
 	mu    sync.Mutex // guards the maps and the interactions in them
 	byID  map[ID]*interaction
 	byTok map[string]*interaction
+	// modals has the newest interaction that was answered with each modal, by custom_id.
+	modals map[string]*interaction
 }
 
 func newInteractions() *interactions {
-	return &interactions{byID: map[ID]*interaction{}, byTok: map[string]*interaction{}}
+	return &interactions{
+		byID: map[ID]*interaction{}, byTok: map[string]*interaction{}, modals: map[string]*interaction{},
+	}
 }
 
 // Interact is a slash command that a user runs.
@@ -46,6 +58,8 @@ type Interact struct {
 	Data map[string]any `json:"data,omitempty"`
 	// Message is the message whose component is used.
 	Message ID `json:"message,omitempty"`
+	// DM has it happen in the user's direct messages with the bot.
+	DM bool `json:"dm,omitempty"`
 }
 
 // Interacted is an interaction that was sent.
@@ -58,6 +72,26 @@ type Interacted struct {
 
 	ledger *Ledger
 	from   int
+	acts   *interactions
+}
+
+// Callback is the first answer to an interaction.
+type Callback struct {
+	// Type is one of the Callback constants.
+	Type int `json:"type"`
+	// Data is the modal, or the choices of an autocomplete, as the bot sent them.
+	Data json.RawMessage `json:"data,omitempty"`
+}
+
+// Callback waits until Discord has accepted a first answer, and returns it.
+func (i *Interacted) Callback(ctx context.Context) (c Callback, err error) {
+	err = i.ledger.Wait(ctx, func() bool {
+		i.acts.mu.Lock()
+		defer i.acts.mu.Unlock()
+		c = i.acts.byID[i.ID].callback
+		return c.Type != 0
+	})
+	return c, err
 }
 
 // Answer waits for the first message that answers the interaction.
@@ -66,77 +100,91 @@ func (i *Interacted) Answer(ctx context.Context) (Posted, error) {
 }
 
 // Interact lets a user run a slash command. Like Discord's client, it rejects unknown options and
-// missing required options of a registered command.
+// missing required options of a registered command. It returns ErrRefused if the command isn't offered to that
+// user, or not there.
 func (s *Server) Interact(in Interact) (*Interacted, error) {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g := w.at(0)
-	if in.Channel != 0 {
-		g = w.owner[in.Channel]
-	} else if in.Guild != 0 {
-		g = w.guildOf(in.Guild)
-	}
-	if g == nil {
-		return nil, ErrUnknown
-	}
-	if in.Channel == 0 && len(g.text) > 0 {
-		in.Channel = g.text[0]
-	}
-	if in.User == 0 {
-		in.User = g.members.author(0)
-	}
-	member, found := g.members.get(in.User)
-	if !found || in.Channel == 0 {
-		return nil, ErrUnknown
-	}
-	in.Guild = g.id
-	if err := s.apps.invoked(&in); err != nil {
+	updatable := s.acts.source(&in)
+	a, err := w.actor(in.Guild, in.Channel, in.User, in.DM)
+	if err != nil {
 		return nil, err
 	}
-	return s.sendInteraction(g, &in, member), nil
-}
-
-func (s *Server) sendInteraction(g *guild, in *Interact, member raw) *Interacted {
-	id := s.world.ids.next()
+	in.Guild = 0
+	if a.guild != nil {
+		in.Guild = a.guild.id
+	}
+	if err := cmp.Or(a.needs(ViewChannel, "act"), s.apps.invoked(&in, a)); err != nil {
+		return nil, err
+	}
+	id := w.ids.next()
 	x := &interaction{
-		id: id, channel: in.Channel, guild: g.id, user: in.User, at: time.Now(),
-		token: fmt.Sprintf("aW50ZXJhY3Rpb246%d", id),
+		id: id, channel: a.channel, guild: in.Guild, user: a.user, at: time.Now(), message: in.Message, name: in.Name,
+		token: fmt.Sprintf("aW50ZXJhY3Rpb246%d", id), kind: cmp.Or(in.Type, interactionCommand), updatable: updatable,
 	}
 	s.acts.mu.Lock()
 	s.acts.byID[id], s.acts.byTok[x.token] = x, x
 	s.acts.mu.Unlock()
-	kind, data := in.Type, obj(in.Data)
-	if kind == 0 {
-		kind = 2
+	sent := &Interacted{ID: id, Token: x.token, ledger: s.ledger, acts: s.acts}
+	event := s.interactionEvent(x, &in, a)
+	sent.from = s.ledger.interact(InteractionRecord{
+		ID: id, At: x.at, Guild: x.guild, Channel: x.channel, User: x.user, Name: in.Name,
+	})
+	sent.Delivered = s.hub.emit(x.guild, "INTERACTION_CREATE", event)
+	return sent, nil
+}
+
+// source reports whether an interaction's answer may update a message. A modal that a component opened gets that
+// component's message.
+func (a *interactions) source(in *Interact) (updatable bool) {
+	if in.Type != interactionModal {
+		return in.Type == interactionComponent
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	customID, _ := in.Data["custom_id"].(string)
+	opener := a.modals[customID]
+	if opener == nil || in.Message != 0 {
+		return true
+	}
+	if opener.message != 0 && in.Guild == 0 && !in.DM && cmp.Or(in.Channel, opener.channel) == opener.channel {
+		in.Channel, in.Message = opener.channel, opener.message
+	}
+	return opener.updatable
+}
+
+// interactionEvent renders INTERACTION_CREATE. It shows the channel even if the bot can't view it.
+func (s *Server) interactionEvent(x *interaction, in *Interact, a actor) raw {
+	w, data := s.world, obj(in.Data)
 	if data == nil {
 		data = obj{"id": s.apps.find(in.Name), "name": in.Name, "type": 1}
 	}
 	if in.Options != nil {
 		data["options"] = in.Options
 	}
-	if resolved := g.resolve(in.Options); len(resolved) > 0 {
+	if resolved := w.resolve(a, in.Options); len(resolved) > 0 {
 		data["resolved"] = resolved
 	}
 	body := obj{
-		"id": id, "application_id": BotID, "type": kind, "data": data, "guild_id": g.id, "channel_id": in.Channel,
-		"member": with(member, obj{"permissions": allPermissions}), "token": x.token, "version": 1,
-		"app_permissions": allPermissions, "locale": "en-US", "guild_locale": "en-US", "entitlements": []any{},
-		"authorizing_integration_owners": obj{"0": g.id}, "context": 0, "attachment_size_limit": 26214400,
-		"guild":   obj{"id": g.id, "locale": "en-US", "features": []any{}},
-		"channel": g.in(g.channels.rows[in.Channel]),
+		"id": x.id, "application_id": BotID, "type": x.kind, "data": data, "channel_id": x.channel, "token": x.token,
+		"version": 1, "app_permissions": w.may(BotID, x.channel), "locale": "en-US", "entitlements": []any{},
+		"authorizing_integration_owners": obj{"0": x.guild.String()}, "attachment_size_limit": 26214400,
 	}
-	if m, has := s.world.history(in.Channel).rows[in.Message]; has {
+	if g := a.guild; g != nil {
+		member, _ := g.members.get(x.user)
+		body["member"] = splice(member, "permissions", encode(w.may(x.user, x.channel)))
+		body["guild_id"], body["guild_locale"], body["context"] = g.id, "en-US", 0
+		body["guild"] = obj{"id": g.id, "locale": "en-US", "features": []any{}}
+		body["channel"] = g.in(g.row(x.channel))
+	} else {
+		body["user"], _ = w.user(x.user)
+		body["context"], body["channel"] = contextBotDM, dmObject(x.channel, x.user)
+	}
+	if m, has := w.history(x.channel).rows[x.message]; has {
 		body["message"] = m
 	}
-	r := encode(body)
-	sent := &Interacted{ID: id, Token: x.token, ledger: s.ledger}
-	sent.from = s.ledger.interact(InteractionRecord{
-		ID: id, At: x.at, Guild: g.id, Channel: in.Channel, User: in.User, Name: in.Name,
-	})
-	sent.Delivered = s.hub.emit(g.id, "INTERACTION_CREATE", r)
-	return sent
+	return encode(body)
 }
 
 // find is the id of the registered command of a name, or 0.

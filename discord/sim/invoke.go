@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +11,7 @@ import (
 )
 
 // ErrOptions is returned for options that Discord's client would reject.
-var ErrOptions = errors.New("sim: the command has other options")
+var ErrOptions = errors.New("invalid options")
 
 // givenOption is an option as an interaction has it.
 type givenOption struct {
@@ -22,7 +23,7 @@ type givenOption struct {
 
 // invoked checks the given options against the registered slash command, and fills in their types.
 // An unregistered command goes to the bot unchecked.
-func (a *apps) invoked(in *Interact) error {
+func (a *apps) invoked(in *Interact, by actor) error {
 	if in.Type > 2 || in.Data != nil {
 		return nil
 	}
@@ -34,11 +35,33 @@ func (a *apps) invoked(in *Interact) error {
 	if !found {
 		return nil
 	}
+	if err := f.offeredTo(by); err != nil {
+		return err
+	}
 	if err := fits("/"+f.Name, f.Options, given); err != nil {
 		return err
 	}
 	in.Options = nil
 	return json.Unmarshal(encode(given), &in.Options)
+}
+
+// contextBotDM is the context of the direct messages with the bot.
+const contextBotDM = 1
+
+// offeredTo returns an error if Discord doesn't offer the command to a user in a channel
+// (interactions/application-commands.mdx, "Permissions" and "Contexts").
+func (f *commandForm) offeredTo(by actor) error {
+	if by.guild == nil {
+		if len(f.Contexts) > 0 && !slices.Contains(f.Contexts, contextBotDM) || f.InDMs != nil && !*f.InDMs {
+			return fmt.Errorf("%w: /%s isn't offered in direct messages", ErrRefused, f.Name)
+		}
+		return nil
+	}
+	needed := UseCommands
+	if f.Permissions != nil {
+		needed |= cmp.Or(*f.Permissions, Administrator)
+	}
+	return by.needs(needed, "use /"+f.Name)
 }
 
 // slash returns the slash command with this name, preferring the guild's over the global one.

@@ -1,10 +1,10 @@
 package sim_test
 
 import (
-	"context"
+	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httptrace"
 	"strings"
 	"sync"
 	"testing"
@@ -85,17 +85,19 @@ func TestCloseDoesNotWaitForLatency(t *testing.T) {
 // on its way: the message appears all the same.
 func TestBrokenOffRequestStillCounts(t *testing.T) {
 	srv := start(t, free(sim.Options{Latency: 300 * time.Millisecond}))
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { cancel() }})
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, srv.APIURL()+room(srv)+"/messages", strings.NewReader(hi))
+	to := srv.APIURL() + room(srv) + "/messages"
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, to, strings.NewReader(hi))
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bot "+srv.Token())
-	if res, err := hc.Do(req); err == nil {
-		_ = res.Body.Close()
-		t.Fatal("the answer came at once")
+	// Not by an HTTP client: that reports a request as written before it has flushed it.
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", req.URL.Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(req.Write(conn), conn.Close()); err != nil {
+		t.Fatal(err)
 	}
 	want(t, "posted so far", len(srv.Ledger().Posted()), 0)
 	if _, err := srv.Ledger().WaitPosted(within(t), 0, func(p sim.Posted) bool { return p.Content == "hi" }); err != nil {

@@ -48,6 +48,14 @@ type Posted struct {
 	Deduped bool `json:"deduped"`
 	// Interaction is the interaction that it answers, if any.
 	Interaction ID `json:"interaction,omitempty"`
+	// Pinged is who was notified, separated by spaces: "@everyone" or "@here", then roles as "<@&ID>", then
+	// users as "<@ID>". A mention counts if allowed_mentions and the bot's permissions allow it, and if the
+	// role exists or the user can see the message.
+	Pinged string `json:"pinged,omitempty"`
+	// Flags are the message's flags, such as 64 for an ephemeral one.
+	Flags int `json:"flags,omitempty"`
+	// Edited says that no message was created: the answer replaced the message whose component was used.
+	Edited bool `json:"edited,omitempty"`
 }
 
 // Request is one REST request.
@@ -59,6 +67,8 @@ type Request struct {
 	Bucket string    `json:"bucket"`
 	Status int       `json:"status"`
 	Scope  string    `json:"scope,omitempty"`
+	// Code is Discord's JSON error code, if the answer has one.
+	Code int `json:"code,omitempty"`
 }
 
 // FaultRecord is one injected fault.

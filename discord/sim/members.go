@@ -12,6 +12,7 @@ type memberSet struct {
 	first   int64 // world-wide user number of member 0
 	n       int   // members 0 <= i < n were there from the start; 0 is the bot
 	roles   []ID
+	staff   map[int]ID // the members that have this one role in place of ordinary ones
 	gone    map[int]bool
 	changed map[ID]raw // members that changed, and later ones
 	extra   []ID       // members that joined later
@@ -44,6 +45,12 @@ func (m *memberSet) id(i int) ID {
 	return userID(m.first + int64(i))
 }
 
+// has reports whether a user is a member.
+func (m *memberSet) has(id ID) bool {
+	i, original := m.index(id)
+	return m.changed[id] != nil || original && !m.gone[i]
+}
+
 // get returns a member.
 func (m *memberSet) get(id ID) (raw, bool) {
 	if r, ok := m.changed[id]; ok {
@@ -59,7 +66,9 @@ func (m *memberSet) get(id ID) (raw, bool) {
 // render is original member i as it was at the start.
 func (m *memberSet) render(i int) raw {
 	var roles []ID
-	if len(m.roles) > 0 {
+	if role, isStaff := m.staff[i]; isStaff {
+		roles = []ID{role}
+	} else if len(m.roles) > 0 {
 		roles = append(roles, m.roles[i%len(m.roles)])
 		if second := m.roles[(i/3)%len(m.roles)]; i%3 == 0 && second != roles[0] {
 			roles = append(roles, second)

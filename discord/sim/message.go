@@ -17,18 +17,20 @@ const keepMessages = 500
 // ones, because their nonces behave differently.
 type history struct {
 	table
-	gone map[ID]bool
+	gone      map[ID]bool
+	reactions map[ID][]reacted // by message
 }
 
 func (h *history) remove(id ID) {
 	h.del(id)
+	delete(h.reactions, id)
 	h.gone[id] = true
 }
 
 func (w *world) history(channel ID) *history {
 	h := w.msgs[channel]
 	if h == nil {
-		h = &history{table: newTable(0), gone: map[ID]bool{}}
+		h = &history{table: newTable(0), gone: map[ID]bool{}, reactions: map[ID][]reacted{}}
 		w.msgs[channel] = h
 	}
 	return h
@@ -38,6 +40,7 @@ func (h *history) add(id ID, r raw) {
 	h.put(id, r)
 	if len(h.keys) > keepMessages {
 		delete(h.rows, h.keys[0])
+		delete(h.reactions, h.keys[0])
 		h.keys = h.keys[1:]
 	}
 }
@@ -127,20 +130,26 @@ func prose(seed uint64, n int) string {
 // stripped returns a message as a session without the message content intent sees it
 // (events/gateway.mdx, "Message Content Intent"), or nil if it stays unchanged.
 func stripped(r raw) raw {
-	if bytes.Contains(r, []byte(`"mentions":[{"id":"`+BotID.String())) {
+	if bytes.Contains(r, quoted(BotID)) && mentionsBot(r) {
 		return nil
 	}
 	return with(r, obj{"content": "", "embeds": []any{}, "attachments": []any{}, "components": []any{}})
 }
 
-// emitMessage dispatches a message that isn't the bot's own; the caller holds
+// emitMessage dispatches a message that isn't the bot's own; g is nil for a direct message. The caller holds
 // the world's lock.
-func (s *Server) emitMessage(g ID, kind string, r raw) int {
+func (s *Server) emitMessage(g *guild, channel ID, kind string, r raw) int {
+	if g == nil {
+		return s.hub.deliver(0, kind, r, nil, true)
+	}
+	if !g.sees(channel) {
+		return 0
+	}
 	var alt raw
 	if s.hub.needsStripped() {
 		alt = stripped(r)
 	}
-	return s.hub.deliver(g, kind, r, alt, g == 0)
+	return s.hub.deliver(g.id, kind, r, alt, false)
 }
 
 // needsStripped says whether a session lacks the message content intent.

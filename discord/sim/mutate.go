@@ -59,7 +59,7 @@ func mutateMember(s *Server, g *guild) {
 		s.changes.memberUpdate(g, id, obj{"nick": nil})
 	default:
 		roles := []ID{}
-		for _, r := range g.roles.keys {
+		for _, r := range g.ordinaryRoles() {
 			if r != g.id && rng.IntN(3) == 0 {
 				roles = append(roles, r)
 			}
@@ -70,14 +70,15 @@ func mutateMember(s *Server, g *guild) {
 
 func mutateRole(s *Server, g *guild) {
 	rng := s.world.rng
-	n := len(g.roles.keys)
+	roles := g.ordinaryRoles()
+	n := len(roles)
 	switch op := rng.IntN(4); {
 	case op == 0 || n < 2:
 		s.changes.roleCreate(g, fmt.Sprintf("role %d", rng.IntN(1000)), obj{"color": rng.IntN(1 << 24)})
 	case op == 1 && n > 3:
-		s.changes.roleDelete(g, g.roles.keys[1+rng.IntN(n-1)])
+		s.changes.roleDelete(g, roles[1+rng.IntN(n-1)])
 	default:
-		s.changes.roleUpdate(g, g.roles.keys[rng.IntN(n)], obj{"color": rng.IntN(1 << 24), "hoist": rng.IntN(2) == 0})
+		s.changes.roleUpdate(g, roles[rng.IntN(n)], obj{"color": rng.IntN(1 << 24), "hoist": rng.IntN(2) == 0})
 	}
 }
 

@@ -65,6 +65,6 @@ func (s *Server) dedupe(c *call, channel ID, b *messageBody) (reply, bool) {
 		}
 		return unknown(10008, "Message"), true
 	}
-	c.record(row.id, row.channel, b, true, 0)
+	c.record(Posted{ID: row.id, Channel: row.channel, Deduped: true}, b)
 	return ok(row.message), true
 }

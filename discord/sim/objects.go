@@ -6,13 +6,9 @@ import "fmt"
 // as always present (resources/guild.mdx, channel.mdx, emoji.mdx).
 
 func baseGuild(g *guild) raw {
-	owner := g.members.id(0)
-	if g.members.n > 1 {
-		owner = g.members.id(1)
-	}
 	return encode(obj{
 		"id": g.id, "name": fmt.Sprintf("Guild %d", g.index), "icon": nil, "description": nil, "splash": nil,
-		"discovery_splash": nil, "features": []string{}, "banner": nil, "owner_id": owner, "application_id": nil,
+		"discovery_splash": nil, "features": []string{}, "banner": nil, "owner_id": g.owner, "application_id": nil,
 		"region": "deprecated", "afk_channel_id": nil, "afk_timeout": 300, "system_channel_id": nil,
 		"system_channel_flags": 0, "widget_enabled": false, "widget_channel_id": nil, "verification_level": 0,
 		"default_message_notifications": 0, "mfa_level": 0, "explicit_content_filter": 0, "max_presences": nil,
@@ -26,7 +22,7 @@ func baseGuild(g *guild) raw {
 
 func roleObject(id ID, name string, pos int) raw {
 	return encode(obj{
-		"id": id, "name": name, "color": pos * 1001, "hoist": false, "position": pos, "permissions": "2248473465835073",
+		"id": id, "name": name, "color": pos * 1001, "hoist": false, "position": pos, "permissions": memberPermissions,
 		"managed": false, "mentionable": false, "icon": nil, "unicode_emoji": nil, "flags": 0, "description": nil,
 		"colors": obj{"primary_color": pos * 1001, "secondary_color": nil, "tertiary_color": nil},
 	})
@@ -38,7 +34,7 @@ func channelObject(id ID, kind int, name string, pos int) raw {
 		"flags": 0, "nsfw": false, "rate_limit_per_user": 0, "last_message_id": nil,
 	}
 	switch kind {
-	case 2:
+	case channelVoice:
 		o["bitrate"], o["user_limit"], o["rtc_region"] = 64000, 0, nil
 	case 0, 5:
 		o["topic"], o["last_pin_timestamp"] = nil, nil
@@ -109,8 +105,8 @@ func (g *guild) create(v guildView) raw {
 		{"roles", g.roles.array()},
 		{"emojis", g.emojis.array()},
 		{"stickers", raw("[]")},
-		{"channels", g.channels.array()},
-		{"threads", g.threads.array()},
+		{"channels", g.shownChannels()},
+		{"threads", joinArray(g.visible(&g.threads))},
 		{"voice_states", joinArray(sortedRows(g.voice))},
 		{"members", joinArray(members)},
 		{"presences", joinArray(presences)},

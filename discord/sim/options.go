@@ -30,7 +30,8 @@ type Options struct {
 	Channels int
 	// VoiceChannels is the number of voice channels of each guild; default 1.
 	VoiceChannels int
-	// Roles is the number of roles of each guild, @everyone included; default 5.
+	// Roles is the number of roles of each guild, @everyone included; default 5. The bot's role and the
+	// moderators' come on top.
 	Roles int
 	// Emojis is the number of custom emojis of each guild; default 2.
 	Emojis int
@@ -40,6 +41,14 @@ type Options struct {
 	Presences int
 	// Seed makes the world and its random changes repeatable; default 1.
 	Seed int64
+
+	// BotPermissions are those of the bot's role, which add to those of @everyone. The default is all but
+	// Administrator and BypassSlowMode.
+	BotPermissions Permissions
+	// AllRights is for tests that aren't about permissions. The bot is an administrator, and may act on every
+	// role and member. Users are refused nothing, and all have the permissions of @everyone, the owner too.
+	// Deny, Allow and Promote still work.
+	AllRights bool
 
 	// Shards is what GET /gateway/bot recommends; default 1.
 	Shards int
@@ -221,6 +230,10 @@ func (o Options) withDefaults() Options {
 	} {
 		*f.v = cmp.Or(*f.v, f.def)
 	}
+	if o.AllRights {
+		o.BotPermissions = cmp.Or(o.BotPermissions, Administrator)
+	}
+	o.BotPermissions = cmp.Or(o.BotPermissions, defaultBotPermissions)
 	if o.NewApplication {
 		o.DisallowedIntents |= privileged
 	}

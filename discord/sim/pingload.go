@@ -50,7 +50,7 @@ func (s *Server) ping(i int) int {
 	n := len(led.pings.list)
 	led.mu.Unlock()
 	r := t.render(w.ids.next(), now, "!ping "+strconv.Itoa(n))
-	if s.emitMessage(g.id, "MESSAGE_CREATE", r) == 0 {
+	if s.emitMessage(g, channel, "MESSAGE_CREATE", r) == 0 {
 		led.mu.Lock()
 		led.pings.list[n-1].at = time.Time{}
 		led.pings.undeliverable++
@@ -69,7 +69,7 @@ func (s *Server) chatter(i int) {
 		return
 	}
 	if t := s.template(g, channel, i); t != nil {
-		s.emitMessage(g.id, "MESSAGE_CREATE", t.render(w.ids.next(), time.Now(), "message "+strconv.Itoa(i)))
+		s.emitMessage(g, channel, "MESSAGE_CREATE", t.render(w.ids.next(), time.Now(), "message "+strconv.Itoa(i)))
 	}
 }
 
@@ -142,7 +142,7 @@ func (s *Server) firehoseBurst(guilds []*guild, i, n int) {
 		}
 		channel := g.text[at/len(guilds)%len(g.text)]
 		if t := s.template(g, channel, at); t != nil {
-			s.emitMessage(g.id, "MESSAGE_CREATE", t.render(w.ids.next(), now, strconv.Itoa(at)))
+			s.emitMessage(g, channel, "MESSAGE_CREATE", t.render(w.ids.next(), now, strconv.Itoa(at)))
 		}
 	}
 }

@@ -15,6 +15,17 @@ const privileged = intentMembers | intentPresences | intentContent
 // Discord's developer portal. Existing sessions continue.
 func (s *Server) DisallowIntents(intents int64) { s.disallowed.Store(intents) }
 
+// applicationFlags has a flag for each privileged intent that is switched on
+// (resources/application.mdx, "Application Flags").
+func (s *Server) applicationFlags() (flags int) {
+	for intent, flag := range map[int64]int{intentPresences: 1 << 13, intentMembers: 1 << 15, intentContent: 1 << 19} {
+		if s.disallowed.Load()&intent == 0 {
+			flags |= flag
+		}
+	}
+	return flags
+}
+
 // errDisallowed is the usage message of controlIntents.
 var errDisallowed = errors.New(`sim: which intents may the application not ask for? {"disallowed":"message_content"}, or "privileged", or "none"`)
 

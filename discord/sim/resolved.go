@@ -2,9 +2,6 @@ package sim
 
 import "encoding/json"
 
-// allPermissions is the permission set that every user has.
-const allPermissions = "2248473465835073"
-
 // Types of a command's options (interactions/application-commands.mdx).
 const (
 	optionSubCommand      = 1
@@ -28,42 +25,37 @@ type option struct {
 // resolve returns the objects that a command's options refer to by id, as Discord includes them
 // (interactions/receiving-and-responding.mdx, "Resolved Data Structure"). The caller holds the
 // world's lock.
-func (g *guild) resolve(options []map[string]any) obj {
+func (w *world) resolve(a actor, options []map[string]any) obj {
 	out, list := obj{}, []option(nil)
 	if json.Unmarshal(encode(options), &list) == nil { // malformed options resolve to nothing
-		g.resolveInto(out, list)
+		w.resolveInto(out, a, list)
 	}
 	return out
 }
 
-func (g *guild) resolveInto(out obj, options []option) {
+func (w *world) resolveInto(out obj, a actor, options []option) {
+	g := a.guild
 	for _, o := range options {
 		value, _ := o.Value.(string)
-		id := ParseID(value)
-		switch o.Type {
-		case optionSubCommand, optionSubCommandGroup:
-			g.resolveInto(out, o.Options)
-		case optionUser:
-			r, found := g.members.get(id)
-			if !found { // a non-member has only a user object
-				put(out, "users", id, renderUser(id, 0))
-				continue
+		switch id := ParseID(value); {
+		case o.Type == optionSubCommand || o.Type == optionSubCommandGroup:
+			w.resolveInto(out, a, o.Options)
+		case o.Type == optionUser:
+			user, _ := w.user(id)
+			put(out, "users", id, user)
+			if member := g.partialMember(id); member != nil {
+				m := decode(member)
+				delete(m, "deaf")
+				delete(m, "mute")
+				m["permissions"] = w.may(id, a.channel)
+				put(out, "members", id, m)
 			}
-			m := decode(r)
-			put(out, "users", id, m["user"])
-			for _, absent := range []string{"user", "deaf", "mute"} {
-				delete(m, absent)
-			}
-			m["permissions"] = allPermissions
-			put(out, "members", id, m)
-		case optionChannel:
-			if r, found := g.channels.rows[id]; found {
-				put(out, "channels", id, with(r, obj{"permissions": allPermissions}))
-			}
-		case optionRole:
-			if r, found := g.roles.rows[id]; found {
-				put(out, "roles", id, r)
-			}
+		case g == nil:
+		case o.Type == optionChannel && g.row(id) != nil: // also one that the bot can't view
+			put(out, "channels", id,
+				with(g.row(id), obj{"permissions": w.may(a.user, id), "app_permissions": w.may(BotID, id)}))
+		case o.Type == optionRole && g.roles.rows[id] != nil:
+			put(out, "roles", id, g.roles.rows[id])
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -28,6 +29,9 @@ type route struct {
 	open   bool // needs no Authorization
 	exempt bool // not under the global limit: interaction endpoints
 	handle func(*call) reply
+
+	permissions Permissions // see needs
+	check       func(*call, *guild) *reply
 }
 
 // call is one request on its way through a handler.
@@ -55,6 +59,12 @@ func (c *call) token() string {
 
 // id is parameter i as a snowflake.
 func (c *call) id(i int) ID { return ParseID(c.p[i]) }
+
+// flag reads a boolean of the query (reference.mdx, "Boolean Query Strings").
+func (c *call) flag(name string) bool {
+	v := c.r.URL.Query().Get(name)
+	return v == "true" || v == "True" || v == "1"
+}
 
 // json reads the body into v; an empty body is an empty object.
 func (c *call) json(v any) bool { return len(c.body) == 0 || json.Unmarshal(c.body, v) == nil }
@@ -200,8 +210,11 @@ func (x *rest) arrived(c *call) (reply, bool) {
 
 // logged records the request and its response in the ledger.
 func (c *call) logged(bucket string, rep reply) reply {
+	body, _ := rep.body.(obj)
+	code, _ := body["code"].(int)
 	c.srv.ledger.request(Request{
 		Remote: c.r.RemoteAddr, Method: c.r.Method, Path: c.r.URL.Path, Bucket: bucket, Status: rep.status, Scope: rep.scope,
+		Code: code,
 	})
 	return rep
 }
@@ -232,16 +245,21 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 	rep := reply{}
 	if err := c.readBody(); err != nil {
 		rep = apiError(http.StatusBadRequest, 50109, "The request body contains invalid JSON.")
+	} else if no := c.admit(rt, segs); no != nil {
+		rep = *no
 	} else {
 		rep = rt.handle(c)
 	}
-	if rep.status == http.StatusForbidden || rep.status == http.StatusUnauthorized {
+	if rep.status == http.StatusForbidden || rep.status == http.StatusUnauthorized || rep.scope != "" {
 		x.limits.blame(ip)
 	}
 	if hit {
 		return x.faulty(fault, ip)
 	}
-	rep.header = header
+	if header != nil {
+		maps.Copy(header, rep.header)
+		rep.header = header
+	}
 	return rep, true
 }
 

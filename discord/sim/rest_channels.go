@@ -3,34 +3,40 @@ package sim
 import (
 	"maps"
 	"net/http"
+	"slices"
 )
 
 func channelRoutes() []route {
 	return []route{
 		on("GET", "/channels/{channel}", "channels.get", getChannel),
-		on("PATCH", "/channels/{channel}", "channels.edit", editChannel),
-		on("DELETE", "/channels/{channel}", "channels.delete", dropChannel),
-		on("PUT", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", putOverwrite),
-		on("DELETE", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", dropOverwrite),
-		on("GET", "/channels/{channel}/invites", "channels.invites", emptyList),
-		on("GET", "/channels/{channel}/webhooks", "channels.webhooks", emptyList),
-		on("POST", "/channels/{channel}/webhooks", "channels.webhooks", createWebhook),
+		on("PATCH", "/channels/{channel}", "channels.edit", editChannel).checks(mayEditChannel),
+		on("DELETE", "/channels/{channel}", "channels.delete", dropChannel).checks(mayDeleteChannel),
+		on("PUT", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", putOverwrite).
+			needs(ManageRoles).checks(mayPutOverwrite),
+		on("DELETE", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", dropOverwrite).
+			needs(ManageRoles),
+		on("GET", "/channels/{channel}/invites", "channels.invites", emptyList).needs(ManageChannels),
+		on("POST", "/channels/{channel}/invites", "channels.invites", createInvite).needs(CreateInvite),
+		on("GET", "/channels/{channel}/webhooks", "channels.webhooks", emptyList).needs(ManageWebhooks),
+		on("POST", "/channels/{channel}/webhooks", "channels.webhooks", createWebhook).needs(ManageWebhooks),
 		on("GET", "/guilds/{guild}/channels", "guilds.channels", listChannels),
-		on("POST", "/guilds/{guild}/channels", "guilds.channels", createChannel),
-		on("PATCH", "/guilds/{guild}/channels", "guilds.channels", moveChannels),
+		on("POST", "/guilds/{guild}/channels", "guilds.channels", createChannel).
+			needs(ManageChannels).checks(mayCreateChannel),
+		on("PATCH", "/guilds/{guild}/channels", "guilds.channels", moveChannels).needs(ManageChannels),
 	}
 }
 
 func threadRoutes() []route {
 	return []route{
-		on("POST", "/channels/{channel}/threads", "threads.create", createThread),
-		on("POST", "/channels/{channel}/messages/{message}/threads", "threads.create", createThread),
+		on("POST", "/channels/{channel}/threads", "threads.create", createThread).checks(mayCreateThread),
+		on("POST", "/channels/{channel}/messages/{message}/threads", "threads.create", createThread).
+			checks(mayCreateThread),
 		on("GET", "/guilds/{guild}/threads/active", "threads.list", activeThreads),
 		on("GET", "/channels/{channel}/threads/archived/public", "threads.list", noThreads),
 		on("GET", "/channels/{channel}/threads/archived/private", "threads.list", noThreads),
 		on("GET", "/channels/{channel}/thread-members", "threads.members", emptyList),
-		on("PUT", "/channels/{channel}/thread-members/{user}", "threads.members", nothing),
-		on("DELETE", "/channels/{channel}/thread-members/{user}", "threads.members", nothing),
+		on("PUT", "/channels/{channel}/thread-members/{user}", "threads.members", nothing).checks(inActiveThread),
+		on("DELETE", "/channels/{channel}/thread-members/{user}", "threads.members", nothing).checks(inActiveThread),
 		on("GET", "/channels/{channel}/thread-members/{user}", "threads.members", getThreadMember),
 	}
 }
@@ -81,10 +87,8 @@ func editChannel(c *call) reply {
 		return ok(g.in(c.srv.changes.channelUpdate(g, c.id(0), pickFields(f, "name", "type", "position", "topic", "nsfw",
 			"rate_limit_per_user", "bitrate", "user_limit", "permission_overwrites", "parent_id", "rtc_region", "flags"))))
 	}
-	fields := pickFields(f, "name", "rate_limit_per_user", "flags")
-	meta, _ := decode(g.threads.rows[c.id(0)])["thread_metadata"].(obj)
-	maps.Copy(meta, pickFields(f, "archived", "auto_archive_duration", "locked"))
-	fields["thread_metadata"] = meta
+	fields := g.threadMetadata(c.id(0), pickFields(f, "archived", "auto_archive_duration", "locked"))
+	maps.Copy(fields, pickFields(f, "name", "rate_limit_per_user", "flags"))
 	return ok(g.in(c.srv.changes.threadUpdate(g, c.id(0), fields)))
 }
 
@@ -102,38 +106,33 @@ func dropChannel(c *call) reply {
 	return ok(g.in(c.srv.changes.channelDelete(g, c.id(0))))
 }
 
-func putOverwrite(c *call) reply { return c.overwrite(c.fields()) }
+func putOverwrite(c *call) reply {
+	o := read[overwrite](c.body)
+	o.ID = c.id(1)
+	return c.overwrite(o)
+}
 
-func dropOverwrite(c *call) reply { return c.overwrite(nil) }
+func dropOverwrite(c *call) reply { return c.overwrite() }
 
 // overwrite replaces or removes the permission overwrite of a channel.
-func (c *call) overwrite(o obj) reply {
+func (c *call) overwrite(replacement ...overwrite) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g, r, thread := c.channel()
+	g, _, thread := c.channel()
 	if g == nil || thread {
 		return unknown(10003, "Channel")
 	}
-	list, _ := decode(r)["permission_overwrites"].([]any)
-	kept := []any{}
-	for _, x := range list {
-		if x.(obj)["id"] != c.p[1] {
-			kept = append(kept, x)
-		}
-	}
-	if o != nil {
-		o["id"] = c.p[1]
-		kept = append(kept, o)
-	}
-	c.srv.changes.channelUpdate(g, c.id(0), obj{"permission_overwrites": kept})
+	list := append([]overwrite{}, g.state(c.id(0)).Overwrites...)
+	list = slices.DeleteFunc(list, func(o overwrite) bool { return o.ID == c.id(1) })
+	c.srv.changes.channelUpdate(g, c.id(0), obj{"permission_overwrites": append(list, replacement...)})
 	return noContent()
 }
 
 func listChannels(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		out := []raw{}
-		for _, r := range g.channels.list() {
+		for _, r := range g.visible(&g.channels) {
 			out = append(out, g.in(r))
 		}
 		return ok(joinArray(out))
@@ -209,7 +208,7 @@ func createThread(c *call) reply {
 func activeThreads(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		out := []raw{}
-		for _, r := range g.threads.list() {
+		for _, r := range g.visible(&g.threads) {
 			out = append(out, g.in(r))
 		}
 		return ok(obj{"threads": joinArray(out), "members": []any{}})
@@ -226,4 +225,11 @@ func createWebhook(c *call) reply {
 		"id": id, "type": 1, "channel_id": c.p[0], "name": c.fields()["name"], "avatar": nil, "application_id": BotID,
 		"token": "hook-" + id.String(), "user": botUser,
 	})
+}
+
+func createInvite(c *call) reply {
+	o := c.fields()
+	o["type"], o["code"], o["inviter"] = 0, "sim"+c.srv.world.ids.next().String(), botUser
+	o["channel"] = obj{"id": c.p[0], "type": 0}
+	return ok(o)
 }

@@ -9,28 +9,28 @@ import (
 func guildRoutes() []route {
 	return []route{
 		on("GET", "/guilds/{guild}", "guilds.get", getGuild),
-		on("PATCH", "/guilds/{guild}", "guilds.edit", editGuild),
+		on("PATCH", "/guilds/{guild}", "guilds.edit", editGuild).needs(ManageGuild),
 		on("GET", "/guilds/{guild}/preview", "guilds.get", getGuild),
 		on("GET", "/guilds/{guild}/roles", "roles.list", listRoles),
-		on("POST", "/guilds/{guild}/roles", "roles.create", createRole),
-		on("PATCH", "/guilds/{guild}/roles", "roles.edit", listRoles),
+		on("POST", "/guilds/{guild}/roles", "roles.create", createRole).needs(ManageRoles).checks(mayGrant),
+		on("PATCH", "/guilds/{guild}/roles", "roles.edit", listRoles).needs(ManageRoles),
 		on("GET", "/guilds/{guild}/roles/{role}", "roles.list", getRole),
-		on("PATCH", "/guilds/{guild}/roles/{role}", "roles.edit", editRole),
-		on("DELETE", "/guilds/{guild}/roles/{role}", "roles.delete", dropRole),
+		on("PATCH", "/guilds/{guild}/roles/{role}", "roles.edit", editRole).needs(ManageRoles).checks(mayEditRole),
+		on("DELETE", "/guilds/{guild}/roles/{role}", "roles.delete", dropRole).needs(ManageRoles).checks(mayEditRole),
 		on("GET", "/guilds/{guild}/emojis", "emojis.list", listEmojis),
-		on("POST", "/guilds/{guild}/emojis", "emojis.create", createEmoji),
+		on("POST", "/guilds/{guild}/emojis", "emojis.create", createEmoji).needs(CreateExpressions),
 		on("GET", "/guilds/{guild}/emojis/{emoji}", "emojis.list", getEmoji),
-		on("DELETE", "/guilds/{guild}/emojis/{emoji}", "emojis.delete", dropEmoji),
+		on("DELETE", "/guilds/{guild}/emojis/{emoji}", "emojis.delete", dropEmoji).needs(ManageExpressions),
 		on("GET", "/guilds/{guild}/voice-states/{user}", "voice.get", getVoiceState),
 		on("GET", "/guilds/{guild}/regions", "voice.regions", voiceRegions),
-		on("GET", "/guilds/{guild}/audit-logs", "guilds.audit", emptyAudit),
+		on("GET", "/guilds/{guild}/audit-logs", "guilds.audit", emptyAudit).needs(ViewAuditLog),
 	}
 }
 
 func getGuild(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		r := g.object()
-		if c.r.URL.Query().Get("with_counts") == "true" {
+		if c.flag("with_counts") {
 			r = splice(r, "approximate_member_count", raw(strconv.Itoa(g.members.count())))
 			r = splice(r, "approximate_presence_count", raw(strconv.Itoa(len(g.presences))))
 		}
@@ -41,7 +41,7 @@ func getGuild(c *call) reply {
 func editGuild(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		c.srv.changes.guildUpdate(g, pickFields(c.fields(), "name", "description", "afk_timeout", "verification_level",
-			"system_channel_id", "preferred_locale", "owner_id"))
+			"system_channel_id", "preferred_locale"))
 		return ok(g.object())
 	})
 }
@@ -84,7 +84,7 @@ func editRole(c *call) reply {
 
 func dropRole(c *call) reply {
 	return c.row(rolesOf, 10011, "Role", func(g *guild, id ID, _ raw) reply {
-		if id == g.id {
+		if id == g.id || g.role(id).Managed {
 			return apiError(http.StatusBadRequest, 50028, "Invalid Role")
 		}
 		c.srv.changes.roleDelete(g, id)

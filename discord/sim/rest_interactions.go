@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"encoding/json"
 	"net/http"
 	"time"
 )
@@ -21,85 +20,64 @@ func interactionRoutes() []route {
 	return list
 }
 
-// Interaction callback types (interactions/receiving-and-responding.mdx).
-const (
-	callbackMessage  = 4
-	callbackDeferred = 5
-)
-
-// callback handles the first answer to an interaction, which is accepted once and within 3 s.
-func callback(c *call) reply {
-	var b struct {
-		Type int         `json:"type"`
-		Data messageBody `json:"data"`
-	}
-	if !c.json(&b) || b.Type < 1 {
-		return invalidForm("type", "BASE_TYPE_REQUIRED", "This field is required")
-	}
+// postFor creates a message of an interaction. It has no nonce, and needs no permission in the channel.
+func (c *call) postFor(x *interaction, b *messageBody) raw {
 	w := c.srv.world
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	a := c.srv.acts
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	x := a.byID[c.id(0)]
-	switch {
-	case x == nil, x.token != c.p[1]:
-		c.srv.ledger.ack(0, 10062)
-		return unknown(10062, "interaction")
-	case !x.acked && time.Since(x.at) > c.srv.opts.AckWindow:
-		c.srv.ledger.ack(x.id, 10062)
-		return unknown(10062, "interaction")
-	case x.acked:
-		c.srv.ledger.ack(x.id, 40060)
-		return apiError(http.StatusBadRequest, 40060, "Interaction has already been acknowledged.")
+	id, m := w.ids.next(), b.mentions(w, x.channel, interactionMentions)
+	user, _ := w.user(x.user)
+	more := m.fields(w, x.channel)
+	more["type"], more["application_id"], more["webhook_id"] = 20, BotID, BotID
+	more["interaction_metadata"] = obj{
+		"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": obj{"0": x.guild.String()},
 	}
-	if b.Type == callbackMessage {
-		if rep, good := b.Data.check(c.files); !good {
-			return rep
-		}
-		c.answerInteraction(x, &b.Data)
+	if x.kind == interactionCommand { // deprecated, but older libraries find a message's buttons by it
+		more["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": user}
 	}
-	x.acked = true
-	c.srv.ledger.ack(x.id, 0)
-	if c.r.URL.Query().Get("with_response") != "true" {
-		return noContent()
-	}
-	return ok(c.callbackResponse(x, b.Type))
-}
-
-// answerInteraction creates the message of an answer. Interaction messages have no nonce.
-func (c *call) answerInteraction(x *interaction, b *messageBody) raw {
-	w := c.srv.world
-	id := w.ids.next()
-	user := encode(obj{"id": x.user})
-	if g := w.guildOf(x.guild); g != nil {
-		if m, has := g.members.get(x.user); has {
-			user = encode(decode(m)["user"])
-		}
-	}
-	r := c.srv.botMessage(id, x.channel, b, c.files, obj{
-		"type": 20, "application_id": BotID, "webhook_id": BotID,
-		"interaction_metadata": obj{"id": x.id, "type": 2, "user": user, "authorizing_integration_owners": obj{"0": x.guild}},
-	})
+	r := c.srv.botMessage(id, x.channel, b, c.files, more)
 	w.history(x.channel).add(id, r)
 	if x.original == 0 {
 		x.original = id
 	}
-	c.record(id, x.channel, b, false, x.id)
-	c.srv.echo(w.guildOf(x.guild), "MESSAGE_CREATE", r)
+	if b.Flags&flagLoading == 0 {
+		c.recordFor(x, Posted{ID: id}, b, m)
+	}
+	c.srv.echo(x.channel, "MESSAGE_CREATE", r)
 	return r
 }
 
-func (c *call) callbackResponse(x *interaction, kind int) obj {
-	act := obj{"id": x.id, "type": 2, "response_message_loading": kind == callbackDeferred, "response_message_ephemeral": false}
-	out := obj{"interaction": act}
-	if x.original != 0 {
-		act["response_message_id"] = x.original
-		out["resource"] = obj{"type": kind, "message": c.srv.world.history(x.channel).rows[x.original]}
+// recordFor adds an answer to an interaction to the ledger.
+func (c *call) recordFor(x *interaction, p Posted, b *messageBody, m mentions) {
+	if b.Flags&flagEphemeral != 0 {
+		m = m.onlyFor(x.user)
 	}
-	return out
+	x.posted = true
+	p.Channel, p.Interaction, p.Pinged = x.channel, x.id, m.pinged(c.srv.world, x.channel)
+	c.record(p, b)
 }
+
+// editFor edits a message with an interaction's token. The edit that ends a deferral is the interaction's
+// answer, so the ledger gets it.
+func (c *call) editFor(x *interaction, id ID) reply {
+	loading := c.loading(x)
+	e, no := c.srv.edit(edit{x.channel, id, c.body, c.files, interactionMentions})
+	switch {
+	case no != nil:
+		return *no
+	case id != x.original:
+	case loading:
+		c.recordFor(x, Posted{ID: id}, &e.body, e.mentions)
+	case !x.posted:
+		c.recordFor(x, Posted{ID: id, Edited: true}, &e.body, mentions{}) // an edit notifies nobody
+	}
+	return ok(e.message)
+}
+
+// loading reports whether the user still sees that the bot is thinking.
+func (c *call) loading(x *interaction) bool {
+	return flagsOf(c.srv.world.history(x.channel).rows[x.original])&flagLoading != 0
+}
+
+func flagsOf(message raw) int { return read[struct{ Flags int }](message).Flags }
 
 // withToken runs f for the interaction of a webhook path, whose token lives 15 minutes.
 func (c *call) withToken(f func(*interaction) reply) reply {
@@ -117,20 +95,33 @@ func (c *call) withToken(f func(*interaction) reply) reply {
 		return apiError(http.StatusUnauthorized, 50027, "Invalid Webhook Token")
 	case !x.acked:
 		return unknown(10015, "Webhook")
+	case !w.exists(x.channel):
+		return unknown(10003, "Channel")
 	}
 	return f(x)
 }
 
-// followUp posts a follow-up message. After a deferred answer, the first one becomes the original.
+// followUp posts a follow-up message. Right after a deferred answer it edits that answer instead.
 func followUp(c *call) reply {
+	return c.withToken(func(x *interaction) reply {
+		if c.loading(x) {
+			return c.editFor(x, x.original)
+		}
+		return c.postBody(x)
+	})
+}
+
+// postBody creates a message of an interaction from the request's body.
+func (c *call) postBody(x *interaction) reply {
 	var b messageBody
 	if !c.json(&b) {
-		return invalidForm("content", "BASE_TYPE_BAD_STRING", "Could not interpret this as a message.")
+		return unreadableMessage()
 	}
-	if rep, good := b.check(c.files); !good {
-		return rep
+	if no := b.check(len(c.files)); no != nil {
+		return *no
 	}
-	return c.withToken(func(x *interaction) reply { return ok(c.answerInteraction(x, &b)) })
+	b.Flags &^= flagLoading
+	return ok(c.postFor(x, &b))
 }
 
 // target is the message of a webhook path, where "@original" is the answer.
@@ -150,27 +141,12 @@ func getFollowUp(c *call) reply {
 	})
 }
 
-// editFollowUp edits a message; "@original" of a deferred answer creates it.
 func editFollowUp(c *call) reply {
-	var b messageBody
-	if json.Unmarshal(c.body, &b) != nil && len(c.body) > 0 {
-		return invalidForm("content", "BASE_TYPE_BAD_STRING", "Could not interpret this as a message.")
-	}
 	return c.withToken(func(x *interaction) reply {
-		h := c.srv.world.history(x.channel)
-		id := c.target(x)
-		if id == 0 {
-			return ok(c.answerInteraction(x, &b))
+		if c.target(x) == 0 && x.updatable { // the test named no message for its component
+			return c.postBody(x)
 		}
-		r, has := h.rows[id]
-		if !has {
-			return unknown(10008, "Message")
-		}
-		r = with(r, pickFields(c.fields(), "content", "embeds", "components"))
-		r = with(r, obj{"edited_timestamp": ts(time.Now())})
-		h.put(id, r)
-		c.srv.echo(c.srv.world.guildOf(x.guild), "MESSAGE_UPDATE", r)
-		return ok(r)
+		return c.editFor(x, c.target(x))
 	})
 }
 
@@ -181,7 +157,7 @@ func dropFollowUp(c *call) reply {
 			return unknown(10008, "Message")
 		}
 		h.remove(id)
-		c.emitIn(x.channel, "MESSAGE_DELETE", obj{"id": id, "channel_id": x.channel})
+		c.srv.emitIn(x.channel, "MESSAGE_DELETE", obj{"id": id, "channel_id": x.channel})
 		return noContent()
 	})
 }

@@ -13,13 +13,13 @@ func memberRoutes() []route {
 		on("GET", "/guilds/{guild}/members", "members.list", listMembers),
 		on("GET", "/guilds/{guild}/members/search", "members.search", searchMembers),
 		on("GET", one, "members.get", getMember),
-		on("PATCH", one, "members.edit", editMember),
-		on("DELETE", one, "members.remove", kickMember),
-		on("PUT", one+"/roles/{role}", "members.roles", addMemberRole),
-		on("DELETE", one+"/roles/{role}", "members.roles", dropMemberRole),
-		on("GET", "/guilds/{guild}/bans", "bans.list", listBans),
-		on("PUT", "/guilds/{guild}/bans/{user}", "bans.modify", banMember),
-		on("DELETE", "/guilds/{guild}/bans/{user}", "bans.modify", unbanMember),
+		on("PATCH", one, "members.edit", editMember).checks(mayEditMember),
+		on("DELETE", one, "members.remove", kickMember).needs(KickMembers).checks(mayModerate),
+		on("PUT", one+"/roles/{role}", "members.roles", addMemberRole).needs(ManageRoles).checks(mayAssignRole),
+		on("DELETE", one+"/roles/{role}", "members.roles", dropMemberRole).needs(ManageRoles).checks(mayAssignRole),
+		on("GET", "/guilds/{guild}/bans", "bans.list", listBans).needs(BanMembers),
+		on("PUT", "/guilds/{guild}/bans/{user}", "bans.modify", banMember).needs(BanMembers).checks(mayModerate),
+		on("DELETE", "/guilds/{guild}/bans/{user}", "bans.modify", unbanMember).needs(BanMembers),
 	}
 }
 

@@ -1,135 +1,112 @@
 package sim
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 )
 
 func messageRoutes() []route {
 	const one = "/channels/{channel}/messages/{message}"
 	return []route{
-		on("POST", "/channels/{channel}/messages", "messages.create", createMessage),
+		on("POST", "/channels/{channel}/messages", "messages.create", createMessage).needs(SendMessages),
 		on("GET", "/channels/{channel}/messages", "messages.list", listMessages),
 		on("GET", "/channels/{channel}/messages/pins", "pins.list", listPins),
 		on("GET", "/channels/{channel}/pins", "pins.list", listOldPins),
-		on("GET", one, "messages.get", getMessage),
-		on("PATCH", one, "messages.edit", editMessage),
-		on("DELETE", one, "messages.delete", deleteMessage),
-		on("POST", "/channels/{channel}/messages/bulk-delete", "messages.bulk", bulkDelete),
+		on("GET", one, "messages.get", getMessage).needs(ReadMessageHistory),
+		on("PATCH", one, "messages.edit", editMessage).checks(mayEditMessage),
+		on("DELETE", one, "messages.delete", deleteMessage).checks(mayDeleteMessage),
+		on("POST", "/channels/{channel}/messages/bulk-delete", "messages.bulk", bulkDelete).needs(ManageMessages),
 		on("POST", one+"/crosspost", "messages.crosspost", getMessage),
-		on("PUT", one+"/reactions/{emoji}/@me", "reactions.modify", addReaction),
-		on("DELETE", one+"/reactions/{emoji}/{user}", "reactions.modify", removeReaction),
+		on("PUT", one+"/reactions/{emoji}/@me", "reactions.modify", addReaction).checks(inActiveThread),
+		on("DELETE", one+"/reactions/{emoji}/{user}", "reactions.modify", removeReaction).checks(mayRemoveReaction),
 		on("GET", one+"/reactions/{emoji}", "reactions.list", listReactions),
-		on("DELETE", one+"/reactions/{emoji}", "reactions.modify", clearReactions),
-		on("DELETE", one+"/reactions", "reactions.modify", clearReactions),
-		on("PUT", "/channels/{channel}/messages/pins/{message}", "pins.modify", pinMessage),
-		on("DELETE", "/channels/{channel}/messages/pins/{message}", "pins.modify", pinMessage),
-		on("PUT", "/channels/{channel}/pins/{message}", "pins.modify", pinMessage),
-		on("DELETE", "/channels/{channel}/pins/{message}", "pins.modify", pinMessage),
-		on("POST", "/channels/{channel}/typing", "typing", startTyping),
+		on("DELETE", one+"/reactions/{emoji}", "reactions.modify", clearReactions).needs(ManageMessages),
+		on("DELETE", one+"/reactions", "reactions.modify", clearReactions).needs(ManageMessages),
+		on("PUT", "/channels/{channel}/messages/pins/{message}", "pins.modify", pinMessage).needs(PinMessages),
+		on("DELETE", "/channels/{channel}/messages/pins/{message}", "pins.modify", pinMessage).needs(PinMessages),
+		on("PUT", "/channels/{channel}/pins/{message}", "pins.modify", pinMessage).needs(PinMessages),
+		on("DELETE", "/channels/{channel}/pins/{message}", "pins.modify", pinMessage).needs(PinMessages),
+		on("POST", "/channels/{channel}/typing", "typing", startTyping).needs(SendMessages),
 	}
-}
-
-// messageBody is what creates or edits a message.
-type messageBody struct {
-	Content      string            `json:"content"`
-	Nonce        json.RawMessage   `json:"nonce"`
-	EnforceNonce bool              `json:"enforce_nonce"`
-	TTS          bool              `json:"tts"`
-	Embeds       []json.RawMessage `json:"embeds"`
-	Components   []json.RawMessage `json:"components"`
-	Stickers     []json.RawMessage `json:"sticker_ids"`
-	Poll         json.RawMessage   `json:"poll"`
-	Flags        int               `json:"flags"`
-	Reference    *struct {
-		MessageID ID `json:"message_id"`
-	} `json:"message_reference"`
-}
-
-func (b *messageBody) nonce() string { return strings.Trim(string(b.Nonce), `"`) }
-
-func (b *messageBody) empty(files []attached) bool {
-	return b.Content == "" && len(b.Embeds)+len(b.Components)+len(b.Stickers)+len(files) == 0 && b.Poll == nil
-}
-
-// invalidForm is Discord's answer to a field that breaks a rule (50035).
-func invalidForm(field, code, message string) reply {
-	return problem(code, message, field).reply()
-}
-
-// check validates a message's body (resources/message.mdx).
-func (b *messageBody) check(files []attached) (reply, bool) {
-	switch {
-	case len([]rune(b.Content)) > 2000:
-		return invalidForm("content", "BASE_TYPE_MAX_LENGTH", "Must be 2000 or fewer in length."), false
-	case len(b.nonce()) > 25:
-		return invalidForm("nonce", "NONCE_TYPE_TOO_LONG", "Nonce is too long."), false
-	case len(b.Embeds) > 10:
-		return invalidForm("embeds", "BASE_TYPE_MAX_LENGTH", "Must be 10 or fewer in length."), false
-	case b.empty(files):
-		return apiError(http.StatusBadRequest, 50006, "Cannot send an empty message"), false
-	}
-	return reply{}, true
 }
 
 // createMessage is Create Message with nonce and enforce_nonce.
 func createMessage(c *call) reply {
 	var b messageBody
 	if !c.json(&b) {
-		return invalidForm("content", "BASE_TYPE_BAD_STRING", "Could not interpret this as a message.")
+		return unreadableMessage()
 	}
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	channel := c.id(0)
-	g, dm := w.owner[channel], w.dms[channel]
-	if g == nil && dm == 0 {
+	g := w.owner[channel]
+	if g == nil && w.dms[channel] == 0 {
 		return unknown(10003, "Channel")
 	}
-	if rep, good := b.check(c.files); !good {
-		return rep
+	b.Flags &^= flagEphemeral | flagLoading // only interactions have them
+	if no := cmp.Or(b.check(len(c.files)), c.mayPost(&b)); no != nil {
+		return *no
 	}
 	if rep, known := c.srv.dedupe(c, channel, &b); known {
 		return rep
 	}
-	id := w.ids.next()
-	r := c.srv.botMessage(id, channel, &b, c.files, obj{})
+	if w.history(channel).gone[b.replyTo()] {
+		if must := b.Reference.MustExist; must == nil || *must {
+			return invalidForm("message_reference", "MESSAGE_REFERENCE_UNKNOWN_MESSAGE", "Unknown message")
+		}
+		b.Reference = nil
+	}
+	if g != nil {
+		if wait := g.slowMode(BotID, channel); wait > 0 {
+			return slowedDown(wait)
+		}
+	}
+	c.srv.changes.unarchive(g, channel)
+	id, m := w.ids.next(), b.mentions(w, channel, channelMentions)
+	r := c.srv.botMessage(id, channel, &b, c.files, m.fields(w, channel))
 	w.history(channel).add(id, r)
 	c.srv.nonces.keep(channel, b.nonce(), id, r)
-	c.record(id, channel, &b, false, 0)
-	c.srv.echo(g, "MESSAGE_CREATE", r)
+	c.record(Posted{ID: id, Channel: channel, Pinged: m.pinged(w, channel)}, &b)
+	c.srv.echo(channel, "MESSAGE_CREATE", r)
 	return ok(r)
 }
 
-// record adds a posted message to the ledger.
-func (c *call) record(id, channel ID, b *messageBody, deduped bool, interaction ID) {
-	c.srv.ledger.post(Posted{
-		Remote: c.r.RemoteAddr, UserAgent: c.r.UserAgent(), ID: id, Channel: channel, Content: b.Content,
-		Nonce: b.nonce(), Deduped: deduped, Interaction: interaction,
-	})
+// record adds a posted message to the ledger, with what the request and its body tell.
+func (c *call) record(p Posted, b *messageBody) {
+	p.Remote, p.UserAgent = c.r.RemoteAddr, c.r.UserAgent()
+	p.Content, p.Nonce, p.Flags = b.Content, b.nonce(), b.Flags
+	c.srv.ledger.post(p)
 }
 
 // echo dispatches the event for the bot's own message, which keeps its content regardless of
 // intents.
-func (s *Server) echo(g *guild, kind string, r raw) {
-	if s.opts.NoEcho && kind == "MESSAGE_CREATE" {
-		return
-	}
-	if g == nil {
+func (s *Server) echo(channel ID, kind string, r raw) {
+	switch g := s.world.owner[channel]; {
+	case s.opts.NoEcho && kind == "MESSAGE_CREATE":
+	case s.world.dms[channel] != 0:
 		s.hub.deliver(0, kind, r, nil, true)
+	case g != nil && g.sees(channel):
+		if member := g.partialMember(BotID); member != nil {
+			r = splice(r, "member", member)
+		}
+		s.hub.emit(g.id, kind, g.in(r))
+	}
+}
+
+// emitUpdate dispatches MESSAGE_UPDATE for a message of any author.
+func (s *Server) emitUpdate(channel ID, r raw) {
+	if authorOf(r) == BotID {
+		s.echo(channel, "MESSAGE_UPDATE", r)
 		return
 	}
-	if member, ok := g.members.get(BotID); ok {
-		m := decode(member)
-		delete(m, "user")
-		r = splice(r, "member", encode(m))
-	}
-	s.hub.emit(g.id, kind, g.in(r))
+	s.emitMessage(s.world.owner[channel], channel, "MESSAGE_UPDATE", r)
 }
 
 // botMessage renders a message of the bot (resources/message.mdx, "Message Object").
@@ -143,15 +120,28 @@ func (s *Server) botMessage(id, channel ID, b *messageBody, files []attached, mo
 	if len(b.Nonce) > 0 {
 		o["nonce"] = b.Nonce
 	}
-	if b.Reference != nil {
-		o["type"] = 19
-		o["message_reference"] = obj{"type": 0, "message_id": b.Reference.MessageID, "channel_id": channel}
-		if h := s.world.msgs[channel]; h != nil {
-			o["referenced_message"] = h.rows[b.Reference.MessageID]
-		}
+	if b.Poll != nil {
+		o["poll"] = b.Poll.object()
+	}
+	if b.replyTo() != 0 {
+		maps.Copy(o, s.world.replyFields(channel, b.replyTo()))
 	}
 	maps.Copy(o, more)
 	return encode(o)
+}
+
+// replyFields returns the fields that make a message a reply.
+func (w *world) replyFields(channel, to ID) obj {
+	referenced := w.history(channel).rows[to]
+	if bytes.Contains(referenced, []byte(`"referenced_message"`)) { // a chain of replies doesn't nest
+		o := decode(referenced)
+		delete(o, "referenced_message")
+		referenced = encode(o)
+	}
+	return obj{
+		"type": 19, "referenced_message": referenced,
+		"message_reference": obj{"type": 0, "message_id": to, "channel_id": channel},
+	}
 }
 
 func orList(l []json.RawMessage) []json.RawMessage {
@@ -172,7 +162,7 @@ func attachments(id, channel ID, files []attached) []obj {
 	return out
 }
 
-// message finds a message; the caller holds the world's lock.
+// message finds a message. Only its interaction's token reaches an ephemeral one. The caller holds the world's lock.
 func (c *call) message() (raw, ID, ID, bool) {
 	channel, id := c.id(0), c.id(1)
 	h := c.srv.world.msgs[channel]
@@ -180,7 +170,7 @@ func (c *call) message() (raw, ID, ID, bool) {
 		return nil, channel, id, false
 	}
 	r, found := h.rows[id]
-	return r, channel, id, found
+	return r, channel, id, found && flagsOf(r)&flagEphemeral == 0
 }
 
 func getMessage(c *call) reply {
@@ -199,6 +189,9 @@ func listMessages(c *call) reply {
 	if w.owner[c.id(0)] == nil && w.dms[c.id(0)] == 0 {
 		return unknown(10003, "Channel")
 	}
+	if !c.botMay().has(ReadMessageHistory) {
+		return emptyList(c)
+	}
 	q := c.r.URL.Query()
 	limit, err := strconv.Atoi(q.Get("limit"))
 	if err != nil {
@@ -208,7 +201,7 @@ func listMessages(c *call) reply {
 	h := w.history(c.id(0))
 	out := []raw{}
 	for i := len(h.keys) - 1; i >= 0 && len(out) < min(limit, 100); i-- {
-		if k := h.keys[i]; (before == 0 || k < before) && k > after {
+		if k := h.keys[i]; (before == 0 || k < before) && k > after && flagsOf(h.rows[k])&flagEphemeral == 0 {
 			out = append(out, h.rows[k])
 		}
 	}
@@ -223,10 +216,27 @@ func editMessage(c *call) reply {
 	if !found {
 		return unknown(10008, "Message")
 	}
-	r = with(r, pickFields(c.fields(), "content", "embeds", "components", "flags"))
-	r = with(r, obj{"edited_timestamp": ts(time.Now())})
-	w.history(channel).put(id, r)
-	c.srv.echo(w.owner[channel], "MESSAGE_UPDATE", r)
+	if authorOf(r) != BotID {
+		return c.editOthers(r)
+	}
+	e, no := c.srv.edit(edit{channel, id, c.body, c.files, channelMentions})
+	if no != nil {
+		return *no
+	}
+	return ok(e.message)
+}
+
+// editOthers edits a user's message, of which the bot can only hide and show the embeds.
+func (c *call) editOthers(r raw) reply {
+	if len(pickFields(c.fields(), "content", "embeds", "components", "attachments")) > 0 {
+		return apiError(http.StatusForbidden, 50005, "Cannot edit a message authored by another user")
+	}
+	if no := require(c.botMay(), ManageMessages); no != nil {
+		return *no
+	}
+	r = with(r, obj{"flags": flagsOf(c.body) & flagSuppressEmbeds})
+	c.srv.world.history(c.id(0)).put(c.id(1), r)
+	c.srv.emitUpdate(c.id(0), r)
 	return ok(r)
 }
 
@@ -250,19 +260,22 @@ func deleteMessage(c *call) reply {
 		return unknown(10008, "Message")
 	}
 	w.history(channel).remove(id)
-	c.emitIn(channel, "MESSAGE_DELETE", obj{"id": id, "channel_id": channel})
+	c.srv.emitIn(channel, "MESSAGE_DELETE", obj{"id": id, "channel_id": channel})
 	return noContent()
 }
 
-// emitIn dispatches an event of a channel; the caller holds the world's lock.
-func (c *call) emitIn(channel ID, kind string, o obj) {
-	g := c.srv.world.owner[channel]
-	if g == nil {
-		c.srv.hub.deliver(0, kind, encode(o), nil, true)
-		return
+// emitIn dispatches an event of a channel that the bot can view, and returns how many sessions took it. The
+// caller holds the world's lock.
+func (s *Server) emitIn(channel ID, kind string, o obj) int {
+	if s.world.dms[channel] != 0 {
+		return s.hub.deliver(0, kind, encode(o), nil, true)
+	}
+	g := s.world.owner[channel]
+	if g == nil || !g.sees(channel) {
+		return 0
 	}
 	o["guild_id"] = g.id
-	c.srv.hub.emit(g.id, kind, encode(o))
+	return s.hub.emit(g.id, kind, encode(o))
 }
 
 func bulkDelete(c *call) reply {
@@ -278,7 +291,7 @@ func bulkDelete(c *call) reply {
 	for _, id := range b.Messages {
 		w.history(c.id(0)).remove(id)
 	}
-	c.emitIn(c.id(0), "MESSAGE_DELETE_BULK", obj{"ids": b.Messages, "channel_id": c.id(0)})
+	c.srv.emitIn(c.id(0), "MESSAGE_DELETE_BULK", obj{"ids": b.Messages, "channel_id": c.id(0)})
 	return noContent()
 }
 
@@ -289,6 +302,6 @@ func startTyping(c *call) reply {
 	if w.owner[c.id(0)] == nil && w.dms[c.id(0)] == 0 {
 		return unknown(10003, "Channel")
 	}
-	c.emitIn(c.id(0), "TYPING_START", obj{"channel_id": c.id(0), "user_id": BotID, "timestamp": time.Now().Unix()})
+	c.srv.emitIn(c.id(0), "TYPING_START", obj{"channel_id": c.id(0), "user_id": BotID, "timestamp": time.Now().Unix()})
 	return noContent()
 }

@@ -34,13 +34,7 @@ func TestRoutes(t *testing.T) {
 	srv := start(t, free(sim.Options{Guilds: 2}))
 	g := "/guilds/" + srv.GuildIDs()[0].String()
 	ch, bot := room(srv), sim.BotID.String()
-	truth, _ := srv.Truth(srv.GuildIDs()[0])
-	user := ""
-	for id := range truth.Members {
-		if id != sim.BotID {
-			user = id.String()
-		}
-	}
+	user := srv.Members(srv.GuildIDs()[0])[2].String() // neither the owner nor the moderator
 	last := ""
 	for _, x := range []struct {
 		method, path string
@@ -91,12 +85,14 @@ func TestRoutes(t *testing.T) {
 		{"GET", g + "/members/search?query=user&limit=3", nil, 200},
 		{"GET", g + "/members/" + user, nil, 200},
 		{"PATCH", g + "/members/" + user, m{"nick": "n"}, 200},
+		{"POST", "/users/@me/channels", m{"recipient_id": user}, 200},
+		{"POST", "/channels/#/messages", m{"content": "dm"}, 200},
 		{"DELETE", g + "/members/" + user, nil, 204},
 		{"GET", g + "/members/" + user, nil, 404},
 		{"GET", g + "/emojis", nil, 200},
 		{"GET", g + "/threads/active", nil, 200},
 		{"POST", "/users/@me/channels", m{"recipient_id": user}, 200},
-		{"POST", "/channels/#/messages", m{"content": "dm"}, 200},
+		{"POST", "/channels/#/messages", m{"content": "no guild is shared now"}, 403},
 		{"POST", "/applications/" + bot + "/commands", m{"name": "ping", "description": "p"}, 201},
 		{"POST", "/applications/" + bot + "/commands", m{"name": "ping", "description": "q"}, 200},
 		{"GET", "/applications/" + bot + "/commands/#", nil, 200},

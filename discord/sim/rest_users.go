@@ -54,18 +54,13 @@ func refuseBots(*call) reply { return apiError(http.StatusUnauthorized, 0, "401:
 func getSelf(c *call) reply { return ok(c.srv.selfUser()) }
 
 func getUser(c *call) reply {
-	id := c.id(0)
-	if id == BotID {
-		return ok(botUser)
-	}
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	number := (int64(id) - userMS<<22) / userStep
-	if number < 1 || number >= w.users || userID(number) != id {
-		return unknown(10013, "User")
+	if r, known := w.user(c.id(0)); known {
+		return ok(r)
 	}
-	return ok(renderUser(id, number))
+	return unknown(10013, "User")
 }
 
 func listOwnGuilds(c *call) reply {
@@ -80,8 +75,8 @@ func listOwnGuilds(c *call) reply {
 		}
 		o := decode(g.base)
 		out = append(out, obj{
-			"id": g.id, "name": o["name"], "icon": nil, "banner": nil, "owner": false, "permissions": "2248473465835073",
-			"features": []any{},
+			"id": g.id, "name": o["name"], "icon": nil, "banner": nil, "owner": false,
+			"permissions": g.rightsOf(BotID).granted, "features": []any{},
 		})
 	}
 	return ok(out)
@@ -105,14 +100,10 @@ func createDM(c *call) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for ch, u := range w.dms {
-		if u == b.Recipient {
-			return ok(dmObject(ch, u))
-		}
+	id, isNew := w.dmWith(b.Recipient)
+	if isNew {
+		c.srv.hub.deliver(0, "CHANNEL_CREATE", dmObject(id, b.Recipient), nil, true)
 	}
-	id := w.ids.next()
-	w.dms[id] = b.Recipient
-	c.srv.hub.deliver(0, "CHANNEL_CREATE", dmObject(id, b.Recipient), nil, true)
 	return ok(dmObject(id, b.Recipient))
 }
 
@@ -129,8 +120,9 @@ func getApplication(c *call) reply {
 	}
 	return ok(obj{
 		"id": BotID, "name": "simbot", "icon": nil, "description": "", "bot_public": true, "bot_require_code_grant": false,
-		"verify_key": "00", "flags": 565248, "owner": owner, "team": nil, "summary": "", "type": nil, "hook": true,
-		"bot": botUser, "approximate_guild_count": c.srv.guildsOf(0, 1), "approximate_user_install_count": 0,
+		"verify_key": "00", "flags": c.srv.applicationFlags(), "owner": owner, "team": nil, "summary": "", "type": nil,
+		"hook": true,
+		"bot":  botUser, "approximate_guild_count": c.srv.guildsOf(0, 1), "approximate_user_install_count": 0,
 		"redirect_uris": []any{}, "interactions_endpoint_url": nil, "event_webhooks_status": 1,
 	})
 }

@@ -78,7 +78,7 @@ func (s *Server) ChannelGuild(channel ID) (ID, bool) {
 }
 
 // History returns the messages that a channel shows, oldest first: with edits applied, and without
-// deleted ones.
+// deleted ones and deferred answers that haven't come yet.
 func (s *Server) History(channel ID) []json.RawMessage {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
@@ -88,7 +88,7 @@ func (s *Server) History(channel ID) []json.RawMessage {
 	}
 	var out []json.RawMessage
 	for _, id := range h.keys {
-		if r, shown := h.rows[id]; shown {
+		if r, shown := h.rows[id]; shown && flagsOf(r)&flagLoading == 0 {
 			out = append(out, r)
 		}
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,6 +22,10 @@ type world struct {
 	rng   *rand.Rand
 	users int64 // users numbered so far
 	ids   idGen
+
+	dmOf      map[ID]ID   // recipient -> channel
+	closedDMs map[ID]bool // by user
+	left      map[ID]bool // the channels of guilds that the bot was removed from
 }
 
 // guild is one guild. Its rows never hold guild_id: GUILD_CREATE leaves it out
@@ -41,6 +46,14 @@ type guild struct {
 	unavailable bool
 	requested   map[string]time.Time // op 8 for all members: last by session
 	bans        table
+
+	owner               ID
+	botRole, moderators ID
+	lenient             bool                  // see Options.AllRights
+	bot                 *rights               // cached by rightsOf, dropped by review
+	states              map[ID]*channelState  // cached by state, dropped when the channel changes
+	hidden              map[ID]bool           // the channels that the bot can't view
+	spoke               map[speaker]time.Time // the last message in slow mode
 }
 
 // ts formats a time as Discord does.
@@ -52,7 +65,7 @@ func newRand(seed int64) *rand.Rand { return rand.New(rand.NewPCG(uint64(seed), 
 func newWorld(o *Options) *world {
 	w := &world{
 		byID: map[ID]*guild{}, owner: map[ID]*guild{}, dms: map[ID]ID{}, msgs: map[ID]*history{},
-		rng: newRand(o.Seed),
+		rng: newRand(o.Seed), dmOf: map[ID]ID{}, closedDMs: map[ID]bool{}, left: map[ID]bool{},
 	}
 	for i := range max(0, o.Guilds) {
 		size := o.Members
@@ -72,7 +85,9 @@ func (w *world) addGuild(o *Options, members int) *guild {
 		channels: newTable(o.Channels), roles: newTable(o.Roles), emojis: newTable(o.Emojis), threads: newTable(o.Threads),
 		voice: map[ID]raw{}, presences: map[ID]raw{}, requested: map[string]time.Time{}, bans: newTable(0),
 		members: memberSet{first: w.users, n: members, gone: map[int]bool{}, changed: map[ID]raw{}},
+		lenient: o.AllRights, states: map[ID]*channelState{}, spoke: map[speaker]time.Time{},
 	}
+	g.owner = g.members.id(min(1, members-1))
 	w.users += int64(members)
 	next := g.id
 	id := func() ID { next += 1 << 8; return next }
@@ -106,9 +121,67 @@ func (w *world) addGuild(o *Options, members int) *guild {
 		u := g.members.id(p + 1)
 		g.presences[u] = presenceObject(u, "online")
 	}
+	g.botRole, g.moderators = id(), id()
+	g.addStaff(o.BotPermissions)
 	w.guilds = append(w.guilds, g)
 	w.byID[g.id] = g
 	return g
+}
+
+// addStaff gives the bot its role, above the ordinary ones, and makes the member after the owner a moderator.
+func (g *guild) addStaff(bot Permissions) {
+	g.roles.put(g.botRole, with(roleObject(g.botRole, "simbot", len(g.roles.keys)), obj{
+		"permissions": bot, "managed": true, "tags": obj{"bot_id": BotID},
+	}))
+	g.members.staff = map[int]ID{0: g.botRole}
+	if !g.lenient {
+		g.addModerators()
+		g.members.staff[2] = g.moderators
+	}
+}
+
+func (g *guild) addModerators() {
+	r := roleObject(g.moderators, "moderators", g.role(g.botRole).Position+1)
+	g.roles.put(g.moderators, with(r, obj{"permissions": moderatorPermissions}))
+}
+
+// ordinaryRoles lists the roles without the bot's and the moderators'.
+func (g *guild) ordinaryRoles() []ID {
+	return slices.DeleteFunc(slices.Clone(g.roles.keys), func(id ID) bool {
+		return id == g.botRole || id == g.moderators
+	})
+}
+
+// partialMember returns a member without its user, as messages have it. It is nil for none, and without a guild.
+func (g *guild) partialMember(user ID) raw {
+	if g == nil || !g.members.has(user) {
+		return nil
+	}
+	r, _ := g.members.get(user)
+	m := decode(r)
+	delete(m, "user")
+	return encode(m)
+}
+
+// user renders a user, and reports whether the world has or had that user.
+func (w *world) user(id ID) (raw, bool) {
+	number := (int64(id) - userMS<<22) / userStep
+	return renderUser(id, number), id == BotID || number >= 1 && number < w.users && userID(number) == id
+}
+
+// dmWith returns the channel of the direct messages with a user, and whether it is new.
+func (w *world) dmWith(user ID) (channel ID, created bool) {
+	if channel = w.dmOf[user]; channel != 0 {
+		return channel, false
+	}
+	channel = w.ids.next()
+	w.dms[channel], w.dmOf[user] = user, channel
+	return channel, true
+}
+
+// exists reports whether a channel exists, even if the bot has no access to it.
+func (w *world) exists(channel ID) bool {
+	return w.owner[channel] != nil || w.dms[channel] != 0 || w.left[channel]
 }
 
 func (w *world) placeChannel(g *guild, id ID, kind int, name string, pos int) {

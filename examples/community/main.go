@@ -2,18 +2,22 @@
 // /ban for a while or for good, a welcome for newcomers, and /top of those who write most.
 //
 // Later work is scheduled with After, and survives the death of any node. A message that reports a
-// write is sent with Announce, so it goes out only after the write has committed.
+// write is sent with Announce, so it goes out only after the write has committed. The definitions
+// say who may run a command and where, and bound what users enter.
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
-	"github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/omit"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
@@ -23,17 +27,36 @@ func main() { botnode.Main(newBot()) }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
-	hours := discord.ApplicationCommandOptionFloat{Name: "hours", Description: "In how many hours", Required: true}
-	text := discord.ApplicationCommandOptionString{Name: "what", Description: "What it is about", Required: true}
-	b.Command(discord.SlashCommandCreate{Name: "remind", Description: "Reminds you", Options: []discord.ApplicationCommandOption{hours, text}}, remind)
-	b.Command(discord.SlashCommandCreate{Name: "giveaway", Description: "Gives something away", Options: []discord.ApplicationCommandOption{hours, text}}, giveaway)
-	b.Command(discord.SlashCommandCreate{Name: "ban", Description: "Bans somebody", Options: []discord.ApplicationCommandOption{
-		discord.ApplicationCommandOptionUser{Name: "user", Description: "Whom", Required: true},
-		discord.ApplicationCommandOptionInt{Name: "days", Description: "For how long; for good without it"},
-	}}, ban)
-	b.Command(discord.SlashCommandCreate{Name: "top", Description: "Shows who writes most"}, top)
+	guilds := []discord.InteractionContextType{discord.InteractionContextTypeGuild}
+	whenAndWhat := []discord.ApplicationCommandOption{
+		discord.ApplicationCommandOptionFloat{
+			Name: "hours", Description: "In how many hours", Required: true,
+			MinValue: new(0.0), MaxValue: new(365 * 24.0),
+		},
+		discord.ApplicationCommandOptionString{
+			Name: "what", Description: "What it is about", Required: true,
+			MaxLength: new(1000), // a message has 2,000 characters
+		},
+	}
+	b.Command(discord.SlashCommandCreate{Name: "remind", Description: "Reminds you", Options: whenAndWhat}, remind)
+	b.Command(discord.SlashCommandCreate{
+		Name: "giveaway", Description: "Gives something away", Contexts: guilds, Options: whenAndWhat,
+	}, inGuild(giveaway))
+	b.Command(discord.SlashCommandCreate{
+		Name: "ban", Description: "Bans somebody", Contexts: guilds,
+		DefaultMemberPermissions: omit.NewPtr(discord.PermissionBanMembers),
+		Options: []discord.ApplicationCommandOption{
+			discord.ApplicationCommandOptionUser{Name: "user", Description: "Whom", Required: true},
+			discord.ApplicationCommandOptionInt{
+				Name: "days", Description: "For how long; for good without it",
+				MinValue: new(1), MaxValue: new(3650),
+			},
+		},
+	}, inGuild(ban))
+	b.Command(discord.SlashCommandCreate{Name: "top", Description: "Shows who writes most", Contexts: guilds},
+		inGuild(func(i *botnode.Interaction) error { return top(i, b.Store(i)) }))
 	b.Component("enter/{giveaway}", enter)
-	botnode.OnTimer(b, "reminder", func(c *botnode.Context, text string) error { return c.Reply(text) })
+	botnode.OnTimer(b, "reminder", deliver)
 	botnode.OnTimer(b, "draw", draw)
 	botnode.OnTimer(b, "unban", unban)
 	botnode.On(b, "welcome", welcome)
@@ -41,82 +64,40 @@ func newBot() *botnode.Bot {
 	return b
 }
 
+// inGuild keeps a command from running in direct messages, where it has no guild and no member.
+// Contexts hides it there, but only once Discord has the definition.
+func inGuild(f func(*botnode.Interaction) error) func(*botnode.Interaction) error {
+	return func(i *botnode.Interaction) error {
+		if i.GuildID() == nil {
+			return i.RespondEphemeral("This works in servers only.")
+		}
+		return f(i)
+	}
+}
+
+// pinging returns a message that pings these users, and nobody else whom its text names.
+func pinging(text string, users ...snowflake.ID) discord.MessageCreate {
+	return discord.MessageCreate{Content: text, AllowedMentions: &discord.AllowedMentions{Users: users}}
+}
+
 func later(i *botnode.Interaction) time.Duration {
 	return time.Duration(i.Options().Float("hours") * float64(time.Hour))
 }
 
+type reminder struct {
+	User snowflake.ID
+	What string
+}
+
 func remind(i *botnode.Interaction) error {
-	if err := i.After("reminder", later(i), i.User().Mention()+": "+i.Options().String("what")); err != nil {
+	if err := i.After("reminder", later(i), reminder{i.User().ID, i.Options().String("what")}); err != nil {
 		return err
 	}
-	return i.Reply("I'll remind you.")
+	return i.Announce("I'll remind you.")
 }
 
-type prize struct{ Giveaway, What string }
-
-func giveaway(i *botnode.Interaction) error {
-	p := prize{Giveaway: i.ID().String(), What: i.Options().String("what")}
-	if err := i.After("draw", later(i), p); err != nil {
-		return err
-	}
-	return i.Respond(discord.MessageCreate{Content: "Who wants " + p.What + "?", Components: []discord.LayoutComponent{
-		discord.NewActionRow(discord.NewPrimaryButton("I do", "enter/"+p.Giveaway)),
-	}})
-}
-
-func enter(i *botnode.Interaction) error {
-	if err := i.KV().Put("entries/"+i.Var("giveaway")+"/"+i.User().ID.String(), nil); err != nil {
-		return err
-	}
-	return i.RespondEphemeral("Good luck!")
-}
-
-func draw(c *botnode.Context, p prize) error {
-	var users []string
-	for key := range c.KV().List("entries/" + p.Giveaway + "/") {
-		users = append(users, key[strings.LastIndexByte(key, '/')+1:])
-	}
-	if len(users) == 0 {
-		return c.Reply("Nobody wanted " + p.What + ".")
-	}
-	winner := users[c.Rand().IntN(len(users))]
-	if err := c.KV().Put("winner/"+p.Giveaway, []byte(winner)); err != nil {
-		return err
-	}
-	return c.Announce("<@" + winner + "> wins " + p.What + "!")
-}
-
-type banned struct{ Guild, User snowflake.ID }
-
-func ban(i *botnode.Interaction) error {
-	who := banned{Guild: *i.GuildID(), User: i.Options().User("user").ID}
-	key := fmt.Sprint(who.Guild, "/", who.User)
-	if days := i.Options().Int("days"); days > 0 {
-		if err := i.After("unban", time.Duration(days)*24*time.Hour, who, botnode.TimerKey(key)); err != nil {
-			return err
-		}
-	} else if _, err := i.CancelTimer("unban", key); err != nil {
-		return err
-	}
-	api, err := i.REST()
-	if err == nil {
-		err = api.AddBan(who.Guild, who.User, 0)
-	}
-	if err != nil {
-		return err
-	}
-	return i.Reply("Banned.")
-}
-
-func unban(c *botnode.Context, who banned) error {
-	api, err := c.REST()
-	if err == nil {
-		err = api.DeleteBan(who.Guild, who.User)
-	}
-	if rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownBan) { // already unbanned
-		return nil
-	}
-	return err
+func deliver(c *botnode.Context, r reminder) error {
+	return c.AnnounceMessage(pinging(discord.UserMention(r.User)+": "+r.What, r.User))
 }
 
 func welcome(c *botnode.Context, e gateway.EventGuildMemberAdd) error {
@@ -134,12 +115,21 @@ func count(c *botnode.Context, e gateway.EventMessageCreate) error {
 	return c.KV().Add(fmt.Sprintf("written/%d/%d", *e.GuildID, e.Author.ID), 1)
 }
 
-func top(i *botnode.Interaction) error {
-	var rows []string
-	for key, n := range i.KV().List(fmt.Sprintf("written/%d/", *i.GuildID())) {
-		rows = append(rows, fmt.Sprintf("%6s <@%s>", n, key[strings.LastIndexByte(key, '/')+1:]))
+// top reads outside of the handler's transaction. In it, each new message would have the handler run again.
+func top(i *botnode.Interaction, store *botnode.Store) error {
+	counts, err := store.Items(fmt.Sprintf("written/%d/", *i.GuildID()))
+	if err != nil {
+		return err
 	}
-	slices.Sort(rows)
-	slices.Reverse(rows)
-	return i.Reply("Who writes most:\n" + strings.Join(rows[:min(10, len(rows))], "\n"))
+	slices.SortStableFunc(counts, func(a, b botnode.Item) int { return cmp.Compare(number(b), number(a)) })
+	rows := []string{"Who writes most:"}
+	for _, item := range counts[:min(10, len(counts))] {
+		rows = append(rows, fmt.Sprintf("%6d <@%s>", number(item), path.Base(item.Key)))
+	}
+	return i.Respond(pinging(strings.Join(rows, "\n")))
+}
+
+func number(item botnode.Item) int {
+	n, _ := strconv.Atoi(string(item.Value)) // Add writes nothing else
+	return n
 }

@@ -2,11 +2,15 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/disgoorg/disgo/discord"
+
 	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/discord/sim"
 )
 
 // The leader dies in the second in which a giveaway ends. There is one winner, who is the stored
@@ -27,6 +31,7 @@ func TestGiveawaySurvivesTheLeader(t *testing.T) {
 	if said != "<@"+winner+"> wins a cake!" || !strings.Contains(fmt.Sprint(users), winner) {
 		t.Errorf("announced %q, stored %q, entered %v", said, winner, users)
 	}
+	tb.ClickAs(users[0], fmt.Sprint("enter/", asked.ID())).Expect("This giveaway is over.")
 }
 
 // A ban for good takes back the end of the one before.
@@ -64,4 +69,54 @@ func TestRemindersWelcomesAndTheTop(t *testing.T) {
 	}
 	tb.Settle()
 	tb.Command("top", nil).Expect(fmt.Sprintf("Who writes most:\n     2 <@%d>\n     1 <@%d>", users[1], users[0]))
+}
+
+func TestOnlyModeratorsBanAndOnlyThoseBelowThem(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot, botnodetest.Permissions(discord.PermissionBanMembers))
+	guild := tb.Guilds()[0]
+	users := tb.Members(guild)
+	owner, moderator, peer, member, spammer := users[0], users[1], users[2], users[3], users[4]
+	tb.Promote(guild, peer)
+	tb.CommandAs(moderator, 0, "ban", map[string]any{"user": peer}).Expect("You can ban only members below you.")
+	tb.CommandAs(moderator, 0, "ban", map[string]any{"user": owner}).Expect("You can ban only members below you.")
+	tb.CommandAs(owner, 0, "ban", map[string]any{"user": peer, "days": 1}).
+		Expect("I can't: I need the permission Ban Members, and a role above theirs.")
+	_, err := tb.Discord().Interact(sim.Interact{Guild: guild, User: member, Name: "ban"})
+	if !strings.Contains(fmt.Sprint(err), "permission") {
+		t.Errorf("/ban of an ordinary member: %v", err)
+	}
+	tb.CommandAs(moderator, 0, "ban", map[string]any{"user": spammer}).Expect("Banned.")
+	if got := tb.Banned(guild); len(got) != 1 || got[0] != spammer {
+		t.Errorf("banned %v, want %d", got, spammer)
+	}
+}
+
+func TestCommandsInDirectMessages(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot)
+	for _, name := range []string{"top", "ban", "giveaway"} {
+		_, err := tb.Discord().Interact(sim.Interact{DM: true, Name: name})
+		if !strings.Contains(fmt.Sprint(err), "isn't offered in direct messages") {
+			t.Errorf("/%s: %v", name, err)
+		}
+	}
+	tb.CommandDM(0, "remind", map[string]any{"hours": 1.0, "what": "tea"}).Expect("I'll remind you.")
+	tb.Settle()
+	if said := tb.Advance(time.Hour).Answer(); !strings.HasSuffix(said, ">: tea") {
+		t.Errorf("the reminder says %q", said)
+	}
+}
+
+func TestRemindersPingOnlyTheirUser(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot)
+	users := tb.Members(tb.Guilds()[0])
+	what := fmt.Sprintf("@everyone <@%d>", users[3])
+	tb.CommandAs(users[2], 0, "remind", map[string]any{"hours": 1.0, "what": what}).Expect("I'll remind you.")
+	tb.Settle()
+	tb.Advance(time.Hour).Answer()
+	if got := tb.Pinged(); !slices.Equal(got, []string{fmt.Sprintf("<@%d>", users[2])}) {
+		t.Errorf("pinged %q", got)
+	}
 }

@@ -42,11 +42,11 @@ func main() {
 }
 
 func onMessageCreate(event *events.MessageCreate) {
-	if event.Message.Author.Bot {
+	if event.Message.Author.Bot || event.GuildID == nil {
 		return
 	}
 	if text, ok := strings.CutPrefix(event.Message.Content, "!ping "); ok {
-		_, _ = event.Client().Rest.CreateMessage(event.ChannelID, discord.NewMessageCreate().WithContent("pong "+text))
+		reply(event, "pong "+text)
 	}
 	if event.Message.Content == "!where" {
 		answer := "I don't know"
@@ -55,15 +55,29 @@ func onMessageCreate(event *events.MessageCreate) {
 				answer = guild.Name + " #" + ch.Name()
 			}
 		}
-		_, _ = event.Client().Rest.CreateMessage(event.ChannelID, discord.NewMessageCreate().WithContent(answer))
+		reply(event, answer)
 	}
-	if text, ok := strings.CutPrefix(event.Message.Content, "!play "); ok {
-		_ = event.Client().SetPresence(context.Background(), gateway.WithPlayingActivity(text))
+	// All guilds see the presence, so only the user whose id is in OWNER_ID may set it.
+	text, ok := strings.CutPrefix(event.Message.Content, "!play ")
+	if ok && event.Message.Author.ID.String() == os.Getenv("OWNER_ID") {
+		report(event.Client(), event.Client().SetPresence(context.Background(), gateway.WithPlayingActivity(text)))
 	}
 }
 
 func onCommand(event *events.ApplicationCommandInteractionCreate) {
-	if data := event.SlashCommandInteractionData(); data.CommandName() == "say" {
-		_ = event.CreateMessage(discord.NewMessageCreate().WithContent(data.String("message")))
+	if data, ok := event.Data.(discord.SlashCommandInteractionData); ok && data.CommandName() == "say" {
+		report(event.Client(), event.CreateMessage(discord.NewMessageCreate().WithContent(data.String("message"))))
+	}
+}
+
+func reply(event *events.MessageCreate, text string) {
+	_, err := event.Client().Rest.CreateMessage(event.ChannelID, discord.NewMessageCreate().WithContent(text))
+	report(event.Client(), err)
+}
+
+// report logs an error, since a listener can't return one.
+func report(client *bot.Client, err error) {
+	if err != nil {
+		client.Logger.Warn("a request has failed", "error", err)
 	}
 }

@@ -8,8 +8,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/rest"
@@ -20,22 +22,28 @@ import (
 )
 
 const (
-	tolerance = 3         // warnings until a member is timed out
-	penalty   = time.Hour // for how long
+	tolerance  = 3            // warnings until a member is timed out
+	penalty    = time.Hour    // for how long
+	longest    = 28 * 24 * 60 // minutes of a time-out that Discord allows
+	maxMessage = 2000         // characters
 )
+
+const refused = "I can't: I need the permission, and a role above theirs."
 
 func main() { botnode.Main(newBot()) }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
+	b.AllowedMentions = &discord.AllowedMentions{} // a reason pings nobody
 	b.Command(command("warn", "Warn a member", discord.PermissionModerateMembers, discord.ApplicationCommandOptionString{
-		Name: "reason", Description: "What for", Required: true,
-	}), warn)
-	b.Command(command("warnings", "List a member's warnings", discord.PermissionModerateMembers), warnings)
+		Name: "reason", Description: "What for", Required: true, MaxLength: new(500),
+	}), guarded(warn))
+	b.Command(command("warnings", "List a member's warnings", discord.PermissionModerateMembers), guarded(warnings))
 	b.Command(command("timeout", "Silence a member", discord.PermissionModerateMembers, discord.ApplicationCommandOptionInt{
-		Name: "minutes", Description: "For how long", Required: true,
-	}), timeout)
-	b.Command(command("kick", "Remove a member", discord.PermissionKickMembers), kick)
+		Name: "minutes", Description: "For how long", Required: true, MinValue: new(1),
+		MaxValue: new(longest),
+	}), guarded(timeout))
+	b.Command(command("kick", "Remove a member", discord.PermissionKickMembers), guarded(kick))
 	return b
 }
 
@@ -56,17 +64,13 @@ type target struct {
 	user  discord.User
 }
 
-func targetOf(i *botnode.Interaction) target {
-	return target{guild: *i.GuildID(), user: i.Options().User("user")}
-}
-
 // count is the key of a member's number of warnings. reasons is the prefix of the keys of their
 // reasons, which sort in order.
 func (t target) count() string   { return fmt.Sprintf("warnings/%d/%d", t.guild, t.user.ID) }
 func (t target) reasons() string { return fmt.Sprintf("reasons/%d/%d/", t.guild, t.user.ID) }
 
-func warn(i *botnode.Interaction) error {
-	t, reason := targetOf(i), i.Options().String("reason")
+func warn(i *botnode.Interaction, t target) error {
+	reason := i.Options().String("reason")
 	n, err := i.KV().Increment(t.count(), 1)
 	if err != nil {
 		return err
@@ -76,16 +80,19 @@ func warn(i *botnode.Interaction) error {
 	}
 	answer := fmt.Sprintf("%s has warning %d: %s", t.user.Username, n, reason)
 	if n%tolerance == 0 {
-		if err := t.silence(i, penalty); err != nil {
+		switch err := t.silence(i, penalty); {
+		case err == nil:
+			answer += fmt.Sprintf("; silenced for %v", penalty)
+		case botnode.Refused(err): // the warning counts all the same
+			answer += "; I may not silence them"
+		default:
 			return err
 		}
-		answer += fmt.Sprintf("; silenced for %v", penalty)
 	}
 	return i.Announce(answer) // sent after the commit, so it shows the stored number
 }
 
-func warnings(i *botnode.Interaction) error {
-	t := targetOf(i)
+func warnings(i *botnode.Interaction, t target) error {
 	var list []string
 	for _, reason := range i.KV().List(t.reasons()) {
 		list = append(list, fmt.Sprintf("%d. %s", len(list)+1, reason))
@@ -93,12 +100,27 @@ func warnings(i *botnode.Interaction) error {
 	if len(list) == 0 {
 		list = []string{t.user.Username + " has no warnings"}
 	}
-	return i.RespondEphemeral(strings.Join(list, "\n"))
+	return i.RespondEphemeral(newest(list))
 }
 
-func timeout(i *botnode.Interaction) error {
-	t, long := targetOf(i), time.Duration(i.Options().Int("minutes"))*time.Minute
-	if err := t.silence(i, long); err != nil {
+// newest joins as many of the last lines as fit into a message.
+func newest(lines []string) string {
+	size := 0
+	for n, line := range slices.Backward(lines) {
+		if size += utf8.RuneCountInString(line) + 1; size > maxMessage {
+			return strings.Join(lines[n+1:], "\n")
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func timeout(i *botnode.Interaction, t target) error {
+	long := time.Duration(i.Options().Int("minutes")) * time.Minute
+	err := t.silence(i, long)
+	if botnode.Refused(err) {
+		return i.RespondEphemeral(refused)
+	}
+	if err != nil {
 		return err
 	}
 	return i.Reply(fmt.Sprintf("%s is silenced for %v", t.user.Username, long))
@@ -117,15 +139,17 @@ func (t target) silence(i *botnode.Interaction, long time.Duration) error {
 	return err
 }
 
-func kick(i *botnode.Interaction) error {
-	t := targetOf(i)
+func kick(i *botnode.Interaction, t target) error {
 	api, err := i.REST()
 	if err != nil {
 		return err
 	}
-	err = api.RemoveMember(t.guild, t.user.ID)
-	if err != nil && !rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownMember) { // an attempt whose node died may have done it
+	switch err := api.RemoveMember(t.guild, t.user.ID); {
+	case err == nil, rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownMember): // an earlier attempt may have done it
+		return i.Reply(t.user.Username + " is gone")
+	case botnode.Refused(err):
+		return i.RespondEphemeral(refused)
+	default:
 		return err
 	}
-	return i.Reply(t.user.Username + " is gone")
 }

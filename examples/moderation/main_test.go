@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	dgo "github.com/disgoorg/disgo/discord"
+
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
@@ -88,6 +90,26 @@ func TestTimeoutAndKickSurviveTheLeader(t *testing.T) {
 	}
 	tb.Restart(dead)
 	tb.Command("warnings", map[string]any{"user": good}).Expect(name(t, tb, guild, good) + " has no warnings")
+}
+
+func TestRefusalsAreAnswered(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot, botnodetest.Permissions(dgo.PermissionKickMembers|dgo.PermissionModerateMembers))
+	users := tb.Members(tb.Guilds()[0])
+	owner, moderator := users[0], users[1]
+	tb.CommandAs(moderator, 0, "kick", map[string]any{"user": owner}).Expect("You can moderate only members below you.")
+	tb.Command("kick", map[string]any{"user": moderator}).Expect(refused)
+	tb.Command("timeout", map[string]any{"user": moderator, "minutes": 1}).Expect(refused)
+	for n := 1; n <= 5; n++ {
+		answer := tb.Command("warn", map[string]any{"user": moderator, "reason": strings.Repeat("ä", 500)}).Answer()
+		if strings.HasSuffix(answer, "I may not silence them") != (n == tolerance) {
+			t.Errorf("warning %d is answered %q", n, answer)
+		}
+	}
+	list := lines(tb.Command("warnings", map[string]any{"user": moderator}).Answer())
+	if len(list) != 3 || !strings.HasPrefix(list[2], "5. ") {
+		t.Errorf("the list is %q, want the last three", list)
+	}
 }
 
 // member reads what Discord has of a member.

@@ -1,16 +1,17 @@
 // Command poster is a bot that posts a numbered tip every morning into the
 // channels that have subscribed by /tips on, until /tips off.
 //
-// Each firing of the schedule is an entry of the cluster's journal, so it takes effect once,
-// whichever node dies. The number of the tip commits with it, and each channel's message has a
-// nonce.
+// Each firing of the schedule takes effect once, whichever node dies. It sends nothing itself, but
+// sets a timer for each channel. So a channel that is deleted, or slow, keeps no other from its tip.
 package main
 
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/omit"
 	"github.com/disgoorg/snowflake/v2"
 
@@ -39,6 +40,7 @@ func newBot() *botnode.Bot {
 	b.Subcommand("tips/on", subscribe)
 	b.Subcommand("tips/off", unsubscribe)
 	b.Cron("tip", "CRON_TZ=Europe/Berlin 0 8 * * *", post)
+	botnode.OnTimer(b, "deliver", deliver, botnode.Retries(20, time.Second)) // outlasts an outage of Discord
 	return b
 }
 
@@ -60,26 +62,47 @@ func unsubscribe(i *botnode.Interaction) error {
 	return i.Announce("No more tips here.")
 }
 
-// post writes the next tip into all subscribed channels. If its node dies and it runs again,
-// Discord recognizes the repeated messages by their nonces.
+// spacing keeps the tips below Discord's limit of 50 requests a second, so that commands are answered meanwhile.
+const spacing = 25 * time.Millisecond
+
+// delivery is a tip for one channel.
+type delivery struct {
+	Channel snowflake.ID
+	Text    string
+}
+
+// post sets the timers of the next tip. They commit together with its number.
 func post(c *botnode.Context) error {
 	n, err := c.KV().Increment("tips", 1)
 	if err != nil {
 		return err
 	}
-	api, err := c.REST()
-	if err != nil {
-		return err
-	}
 	text := fmt.Sprintf("Tip %d: %s", n, tips[int(n-1)%len(tips)])
+	var wait time.Duration
 	for key := range c.KV().List(subscribers) {
 		channel, err := snowflake.Parse(strings.TrimPrefix(key, subscribers))
 		if err != nil {
+			c.Logger().Warn("a subscriber is no channel", "key", key)
+			continue
+		}
+		if err := c.After("deliver", wait, delivery{channel, text}); err != nil {
 			return err
 		}
-		if _, err := api.CreateMessage(channel, discord.MessageCreate{Content: text}); err != nil {
-			return err
-		}
+		wait += spacing
+	}
+	return nil
+}
+
+// deliver sends a tip. If its node dies and it runs again, Discord recognizes the message by its nonce.
+func deliver(c *botnode.Context, d delivery) error {
+	err := c.SendIn(d.Channel, d.Text)
+	switch {
+	case rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownChannel):
+		c.KV().Delete(subscribers + d.Channel.String())
+	case botnode.Refused(err): // the permission may be back tomorrow
+		c.Logger().Info("a channel refuses its tip", "channel", d.Channel)
+	default:
+		return err
 	}
 	return nil
 }

@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
 )
 
 // Tips are due while leaders die: each channel that has subscribed has each tip
@@ -62,6 +66,34 @@ func TestSubscriptionsEnd(t *testing.T) {
 	tb.Command("tips", off).Expect("No more tips here.")
 	tb.Settle()
 	tb.Tick("tip").ExpectNone()
+}
+
+// Of 400 channels behind Discord's global limit one is deleted, and one denies the bot: all others get the tip.
+func TestRefusingChannelsKeepNoOtherFromItsTip(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot, botnodetest.Timeout(2*time.Minute),
+		botnodetest.Discord(func(o *sim.Options) { o.Guilds, o.Channels, o.GlobalLimit = 2, 200, 50 }))
+	var channels []discord.Snowflake
+	for _, guild := range tb.Guilds() {
+		channels = append(channels, tb.Channels(guild)...)
+	}
+	for _, id := range channels {
+		tb.PutKV(subscribers+id.String(), "subscribed")
+	}
+	deleted, denied := channels[1], channels[2]
+	tb.DeleteChannel(deleted)
+	tb.Deny(denied, dgo.PermissionSendMessages)
+	tb.Tick("tip")
+	tb.Wait("398 tips", func() bool { return len(tb.Messages()) >= 398 })
+	tb.Settle()
+	for _, id := range channels {
+		if got := tb.Shown(id); id != deleted && id != denied && !slices.Equal(got, []string{text(1)}) {
+			t.Errorf("channel %d shows %q", id, got)
+		}
+	}
+	if tb.KV(subscribers+deleted.String()) != "" || tb.KV(subscribers+denied.String()) == "" {
+		t.Error("the deleted channel, and only that, should lose its subscription")
+	}
 }
 
 // text is what the bot writes as tip n.

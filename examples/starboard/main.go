@@ -27,6 +27,7 @@ func main() { botnode.Main(newBot()) }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
+	b.AllowedMentions = &discord.AllowedMentions{} // a copy doesn't ping again
 	b.Command(discord.SlashCommandCreate{
 		Name: "starboard", Description: "Show starred messages in this channel",
 		Contexts:                 []discord.InteractionContextType{discord.InteractionContextTypeGuild},
@@ -55,6 +56,9 @@ func newBot() *botnode.Bot {
 
 // choose makes the channel of the command the guild's board.
 func choose(i *botnode.Interaction) error {
+	if i.GuildID() == nil {
+		return i.RespondEphemeral("This works in servers only.")
+	}
 	if err := i.KV().Put(board(*i.GuildID()), []byte(i.Channel().ID().String())); err != nil {
 		return err
 	}
@@ -78,8 +82,8 @@ func (m message) post() string { return fmt.Sprintf("post/%d", m.id) }
 // show updates the message's post, or creates it once there are enough stars.
 func (m message) show(c *botnode.Context) error {
 	to, err := id(c.KV(), board(m.guild))
-	if err != nil || to == 0 {
-		return err // without a board there is nothing to show
+	if err != nil || to == 0 || to == m.channel || !m.public(c.Cache()) {
+		return err
 	}
 	stars := 0
 	for range c.KV().List(m.stars()) {
@@ -89,6 +93,42 @@ func (m message) show(c *botnode.Context) error {
 	if err != nil || post == 0 && stars < enough {
 		return err
 	}
+	err = m.publish(c, to, post, stars)
+	if botnode.Refused(err) { // the message, the post or the board is deleted, or a permission is missing
+		c.Logger().Info("a starred message can't be shown", "error", err)
+		return nil // so the star is stored
+	}
+	return err
+}
+
+// public reports whether the message may be copied: its channel isn't hidden from @everyone, or age-restricted.
+func (m message) public(cache *botnode.Cache) bool {
+	in := m.channel
+	if thread, err := cache.Thread(in); err == nil && thread.Type() != discord.ChannelTypeGuildPrivateThread {
+		in = *thread.ParentID()
+	}
+	channel, err := cache.Channel(in)
+	if err != nil || channel.Type() == discord.ChannelTypeGuildPrivateThread {
+		return false
+	}
+	everyone, _ := channel.PermissionOverwrites().Role(m.guild) // that role has the guild's id
+	return !everyone.Deny.Has(discord.PermissionViewChannel) && !ageRestricted(channel)
+}
+
+func ageRestricted(channel discord.GuildChannel) bool {
+	switch c := channel.(type) {
+	case discord.GuildMessageChannel:
+		return c.NSFW()
+	case discord.GuildForumChannel:
+		return c.NSFW
+	case discord.GuildMediaChannel:
+		return c.NSFW
+	}
+	return false
+}
+
+// publish edits the post, or creates it if that is 0.
+func (m message) publish(c *botnode.Context, to, post snowflake.ID, stars int) error {
 	api, err := c.REST()
 	if err != nil {
 		return err
@@ -97,7 +137,8 @@ func (m message) show(c *botnode.Context) error {
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("%s %d %s: %s", star, stars, original.Author.Username, original.Content)
+	// The text is cut off, since a message has 2,000 characters.
+	text := fmt.Sprintf("%s %d %s: %.1900s", star, stars, original.Author.Username, original.Content)
 	if post != 0 {
 		_, err = api.UpdateMessage(to, post, discord.MessageUpdate{Content: &text})
 		return err

@@ -3,10 +3,12 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
 )
 
 // Five members star each of four messages, and the leader dies in the middle:
@@ -77,6 +79,32 @@ func TestNoPostWithTooFewStarsOrWithoutABoard(t *testing.T) {
 	if got := shown(tb, board); len(got) > 0 {
 		t.Errorf("the board shows %q", got)
 	}
+}
+
+func TestLongHiddenAndRefusedMessages(t *testing.T) {
+	t.Parallel()
+	tb := botnodetest.Start(t, newBot)
+	guild := tb.Guilds()[0]
+	talk, board, hidden, users := tb.Channels(guild)[0], tb.Channels(guild)[1], tb.Channels(guild)[2], tb.Members(guild)
+	tb.CommandIn(board, "starboard", nil).Answer()
+	starred := func(message *botnodetest.Sent) {
+		for _, user := range users[:enough] {
+			tb.React(message, user, star)
+		}
+		tb.Settle() // fails if a handler has given up
+	}
+	secret := tb.SayIn(hidden, "among moderators")
+	if err := tb.Discord().Deny(guild, hidden, sim.ViewChannel); err != nil {
+		t.Fatal(err)
+	}
+	tb.Settle()
+	starred(secret)
+	starred(tb.SayIn(talk, fmt.Sprintf("<@%d> @everyone %s", users[1], strings.Repeat("ä", 1960))))
+	if got := shown(tb, board); len(got) != 1 || !strings.Contains(got[0], "@everyone") || len(tb.Pinged()) > 0 {
+		t.Errorf("the board shows %q, and has pinged %q", got, tb.Pinged())
+	}
+	tb.DeleteChannel(board)
+	starred(tb.SayIn(talk, "too late"))
 }
 
 // shown is what the board shows besides the answer to /starboard, sorted.

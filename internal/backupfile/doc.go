@@ -45,6 +45,10 @@ type Header struct {
 	Counts     Counts    `json:"counts"`
 	// Encryption is None, or the id of the key that the payload is sealed with.
 	Encryption string `json:"encryption"`
+	// Addrs are the cluster addresses of the cluster's nodes, and TLS says how they are spoken to.
+	// Older versions wrote neither.
+	Addrs []string `json:"addrs,omitempty"`
+	TLS   bool     `json:"tls,omitempty"`
 }
 
 // Counts tell how much is in the state.

@@ -1,17 +1,11 @@
 package bundle
 
 import (
-	"bytes"
 	"regexp"
 	"strings"
+
+	"github.com/botnode/botnode/internal/redact"
 )
-
-// hidden stands for a secret.
-const hidden = "[hidden]"
-
-// shortest is the minimum length of a secret. A shorter value could occur anywhere as an ordinary
-// word.
-const shortest = 6
 
 // shapes match secrets that the caller didn't list. The first group of each is kept.
 var shapes = []*regexp.Regexp{
@@ -27,13 +21,9 @@ var shapes = []*regexp.Regexp{
 
 // Hide redacts the given secrets from text, and anything else that looks like a secret.
 func Hide(text []byte, secrets []string) []byte {
-	for _, s := range secrets {
-		if len(s) >= shortest {
-			text = bytes.ReplaceAll(text, []byte(s), []byte(hidden))
-		}
-	}
+	text = []byte(redact.New(secrets)(string(text)))
 	for _, shape := range shapes {
-		text = shape.ReplaceAll(text, []byte("${1}"+hidden))
+		text = shape.ReplaceAll(text, []byte("${1}"+redact.Hidden))
 	}
 	return text
 }
@@ -46,7 +36,7 @@ var secretName = regexp.MustCompile(`(?i)(token|secret|passw|key|credential|auth
 func Secrets(environ []string) (out []string) {
 	for _, e := range environ {
 		name, value, _ := strings.Cut(e, "=")
-		if secretName.MatchString(name) && !strings.HasSuffix(name, "_FILE") && len(value) >= shortest {
+		if secretName.MatchString(name) && !strings.HasSuffix(name, "_FILE") && len(value) >= redact.Shortest {
 			out = append(out, value)
 		}
 	}

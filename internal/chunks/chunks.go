@@ -12,6 +12,7 @@ import (
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -103,6 +104,7 @@ func (a *answer) add(e *fsm.Entry) error {
 		Meta       struct {
 			Nonce string `json:"nonce"`
 		} `json:"meta"`
+		Guild   snowflake.ID    `json:"guild_id"`
 		Nonce   string          `json:"nonce"`
 		Index   int             `json:"chunk_index"`
 		Count   int             `json:"chunk_count"`
@@ -123,6 +125,9 @@ func (a *answer) add(e *fsm.Entry) error {
 	if err := json.Unmarshal(chunk.Members, &members); err != nil {
 		// The decoder's error is left out, since it quotes the payload.
 		return errors.New("botnode: the answer's members do not decode")
+	}
+	for i := range members {
+		members[i].GuildID = chunk.Guild
 	}
 	a.seen[chunk.Index] = true
 	a.total = max(1, chunk.Count)

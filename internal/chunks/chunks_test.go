@@ -49,7 +49,7 @@ func (j *journal) event(kind, raw string) {
 }
 
 func (j *journal) chunk(nonce string, index, count, user int) {
-	const raw = `{"nonce":%q,"chunk_index":%d,"chunk_count":%d,"members":[{"user":{"id":"%d"}}]}`
+	const raw = `{"guild_id":"7","nonce":%q,"chunk_index":%d,"chunk_count":%d,"members":[{"user":{"id":"%d"}}]}`
 	j.event(discord.EventGuildMembersChunk, fmt.Sprintf(raw, nonce, index, count, user))
 }
 
@@ -81,9 +81,9 @@ func TestOwnChunksAreCollected(t *testing.T) {
 	})
 	var users []string
 	for _, m := range members {
-		users = append(users, m.User.ID.String())
+		users = append(users, m.GuildID.String()+"/"+m.User.ID.String())
 	}
-	if err != nil || asked != 2 || !slices.Equal(users, []string{"11", "13"}) {
+	if err != nil || asked != 2 || !slices.Equal(users, []string{"7/11", "7/13"}) {
 		t.Errorf("users %v after %d requests: %v", users, asked, err)
 	}
 }

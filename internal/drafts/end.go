@@ -57,7 +57,7 @@ func (d *Drafts) await(ctx context.Context, t *Turn, changed <-chan struct{}) er
 	}
 	var limit <-chan time.Time
 	if t.running {
-		timer := time.NewTimer(t.since.Add(d.time).Sub(d.now()))
+		timer := time.NewTimer(t.since.Add(t.hold()).Sub(d.now()))
 		defer timer.Stop()
 		limit = timer.C
 	}

@@ -29,12 +29,16 @@ var errReturned = errors.New("botnode: the store of a handler that has returned"
 // done is false if the handler failed or has to run again.
 func (d *Drafts) Handle(ctx context.Context, e *fsm.Entry, handler string, f func(*Turn) shard.Outcome) (out shard.Outcome, done bool) {
 	var keys []string
+	r := run{entry: e, handler: handler}
+	r.wasted = d.wasted(r.id())
 	for n, again := 1, true; again; n++ {
-		t := newTurn(d, run{entry: e, handler: handler, yields: n <= politeRuns, lenient: n > freeRuns})
+		r.yields, r.lenient = n <= politeRuns, n > freeRuns
+		t := newTurn(d, r)
 		if n > privateRuns {
 			t.begin(keys)
 		}
 		out, done, again = t.handle(ctx, f)
+		r.wasted = max(r.wasted, t.took)
 		if n >= sharedRuns {
 			keys = t.used()
 		}
@@ -141,7 +145,9 @@ func (t *Turn) finish() bool {
 
 // returned records that the handler does nothing more in this run.
 func (t *Turn) returned() {
-	t.running = false
+	if t.running {
+		t.running, t.took = false, t.d.now().Sub(t.begun)
+	}
 	t.outOfAll()
 }
 
@@ -170,4 +176,9 @@ func (t *Turn) outcome() shard.Outcome {
 	return shard.Outcome{Settle: t.settle, End: t.end}
 }
 
-func (t *Turn) end(committed bool) { t.d.end(t, committed) }
+func (t *Turn) end(committed bool) {
+	t.d.end(t, committed)
+	if committed && t.Committed != nil {
+		t.Committed()
+	}
+}

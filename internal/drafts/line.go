@@ -46,7 +46,7 @@ func (d *Drafts) committed(key string) (it item, version uint64) {
 func (d *Drafts) sync(key string) {
 	for l := d.lines[key]; l != nil; l = d.lines[key] {
 		first := l.slots[0].turn
-		if first.running && d.now().Sub(first.since) > d.time {
+		if first.running && d.now().Sub(first.since) > first.hold() {
 			d.drop(first)
 			continue
 		}

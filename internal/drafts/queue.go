@@ -26,6 +26,8 @@ type turnID struct {
 type loss struct {
 	runs  int       // number of discarded runs
 	until time.Time // expiry of this record: by then the handler may run elsewhere, or hang
+
+	wasted time.Duration // the longest of those runs
 }
 
 func newQueue() queue {
@@ -37,7 +39,8 @@ func (r *run) id() turnID { return turnID{r.entry.Shard, r.entry.Pos, r.handler}
 // lost records a discarded run, and waits until the turn's handler may run again.
 func (d *Drafts) lost(ctx context.Context, t *Turn) error {
 	d.mu.Lock()
-	d.again.losses[t.id()] = loss{runs: d.again.losses[t.id()].runs + 1, until: d.now().Add(d.time)}
+	runs := d.again.losses[t.id()].runs + 1
+	d.again.losses[t.id()] = loss{runs: runs, until: d.now().Add(d.time), wasted: max(t.wasted, t.took)}
 	d.mu.Unlock()
 	for {
 		d.mu.Lock()
@@ -56,6 +59,13 @@ func (d *Drafts) lost(ctx context.Context, t *Turn) error {
 		}
 		timer.Stop()
 	}
+}
+
+// wasted returns the longest of a turn's discarded runs.
+func (d *Drafts) wasted(id turnID) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.again.losses[id].wasted
 }
 
 // claim takes a turn's keys for its next run, all or none, if it has to run alone. If another turn holds one of them,

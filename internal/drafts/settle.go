@@ -13,6 +13,8 @@ const remakes = 100
 // settle waits until the turns that must commit before t have done so, and returns what t commits. It returns false
 // if the handler has to run again.
 func (t *Turn) settle(ctx context.Context) (shard.Outcome, bool) {
+	stop := t.waiting(ctx)
+	defer stop()
 	for remade := 0; ; {
 		changed := t.d.changed()
 		out, first, ok := t.seal()
@@ -25,6 +27,7 @@ func (t *Turn) settle(ctx context.Context) (shard.Outcome, bool) {
 				return shard.Outcome{Err: err}, true
 			}
 		case remade == remakes || !t.remake():
+			stop() // rerun has a timer of its own
 			return t.rerun(ctx)
 		default:
 			remade++
@@ -34,6 +37,7 @@ func (t *Turn) settle(ctx context.Context) (shard.Outcome, bool) {
 
 // rerun is the Settle function of a turn whose handler has to run again.
 func (t *Turn) rerun(ctx context.Context) (shard.Outcome, bool) {
+	defer t.waiting(ctx)()
 	t.leave()
 	if err := t.d.lost(ctx, t); err != nil {
 		return shard.Outcome{Err: err}, true

@@ -36,6 +36,11 @@ type run struct {
 	stale   bool // the run must be repeated; its requests are rejected
 	lenient bool // after freeRuns reruns, requests go out even if reads are stale
 	yields  bool // until it sends a request, it reruns itself rather than make others rerun
+
+	begun  time.Time
+	took   time.Duration // set when the handler returns
+	wasted time.Duration // the longest of the handler's discarded runs at this entry
+	urgent *urgency      // see Urge
 }
 
 // applied reports whether the state shows the handler as finished with its entry.
@@ -115,6 +120,9 @@ func (t *Turn) idle() bool {
 
 // Turn is the store as a handler sees it in one run, with the writes to commit. It is not safe for concurrent use.
 type Turn struct {
+	// Committed, if set before the handler runs, is called when an outcome with reads or writes has committed.
+	Committed func()
+
 	d *Drafts
 	run
 	place
@@ -137,7 +145,7 @@ type view struct {
 }
 
 func newTurn(d *Drafts, r run) *Turn {
-	r.running = true
+	r.running, r.begun = true, d.now()
 	return &Turn{d: d, run: r, reads: make(map[string]seen), view: newView()}
 }
 

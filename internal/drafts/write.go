@@ -27,6 +27,18 @@ func (t *Turn) Update(key string, f func([]byte) ([]byte, error)) error {
 	return t.do(action{change: fsm.KVChange{Key: key}, update: f})
 }
 
+// KeepUpdates makes the commit depend on what the updates so far have read. On a conflict the handler then runs
+// again, and not only their functions.
+func (t *Turn) KeepUpdates() {
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	for key, was := range t.seen {
+		if _, read := t.reads[key]; !read && t.running {
+			t.reads[key] = was
+		}
+	}
+}
+
 // JSON turns a function on a key's decoded JSON value into an update function. The latest result is stored in last.
 func JSON[T any](key string, f func(*T) error, last *T) func(old []byte) ([]byte, error) {
 	return func(old []byte) ([]byte, error) {

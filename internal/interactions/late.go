@@ -13,6 +13,9 @@ import (
 // interaction (interactions/receiving-and-responding.mdx).
 const AnswerWindow = 3 * time.Second
 
+// TokenWindow is how long an interaction that has an answer takes edits and follow-ups.
+const TokenWindow = fsm.InteractionLife * time.Millisecond
+
 // Late reports whether an entry is an interaction that is past its AnswerWindow. It compares the nodes'
 // clocks only: measured against Discord's, a node that is off by seconds would skip every interaction.
 func Late(e *fsm.Entry, now time.Time) bool {

@@ -120,6 +120,14 @@ func (l *Lab) applyLocked() {
 	}
 }
 
+// Link returns what the current faults do to the packets from one host to another.
+func (l *Lab) Link(from, to int) Link {
+	p := l.pipes[from][to]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.link
+}
+
 // Lost is how many packets were not delivered.
 func (l *Lab) Lost() (n int) {
 	for _, row := range l.pipes {

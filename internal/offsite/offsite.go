@@ -5,6 +5,7 @@ package offsite
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -16,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Options configure a Copier.
@@ -28,8 +30,12 @@ type Options struct {
 	Keep int
 	// Retry is how long to wait after a failure.
 	Retry time.Duration
-	// Copied is called with the result of each copy.
-	Copied func(error)
+	// Stall is how long an attempt may make no progress before it fails.
+	Stall time.Duration
+	// Tried is called with the result of each attempt, also of one that finds the bucket up to date.
+	Tried func(error)
+	// Copied is called for each backup that has been uploaded.
+	Copied func()
 	Log    *zap.Logger
 }
 
@@ -51,7 +57,8 @@ func (c *Copier) Wake() {
 	}
 }
 
-// Run copies what is new after each Wake, until ctx ends.
+// Run copies what is new after each Wake, until ctx ends. It may return a minute after that: the library
+// asks the storage to drop an unfinished upload, and waits for the answer.
 func (c *Copier) Run(ctx context.Context) {
 	for {
 		select {
@@ -59,30 +66,53 @@ func (c *Copier) Run(ctx context.Context) {
 			return
 		case <-c.wake:
 		}
-		name, err := c.copy(ctx)
-		switch {
-		case ctx.Err() != nil:
+		err := c.attempt(ctx)
+		if ctx.Err() != nil {
 			return
-		case err != nil:
-			c.o.Copied(err)
-			c.o.Log.Warn("a backup could not be copied", zap.String("code", "backup_copy_failed"), zap.Stringer("to", &c.o.Target), zap.Error(err))
-			select {
-			case <-ctx.Done():
-			case <-time.After(c.o.Retry):
-			}
-		case name != "":
-			c.o.Copied(nil)
-			c.o.Log.Info("backup copied", zap.String("file", name), zap.Stringer("to", &c.o.Target))
+		}
+		c.o.Tried(err)
+		if err != nil {
+			c.o.Log.Warn("a backup could not be copied", zap.String("code", "backup_copy_failed"),
+				zap.Stringer("to", &c.o.Target), zap.Error(err))
+			_ = pause.For(ctx, c.o.Retry) // the loop checks ctx
+			c.Wake()                      // nobody else does once the node has stopped leading
 		}
 	}
 }
 
-// copy uploads the newest backup and returns its name, or "" if the bucket is up to date.
-func (c *Copier) copy(ctx context.Context) (string, error) {
+var errStalled = errors.New("the copy has made no progress")
+
+// progress restarts a timer whenever the library, which takes it for a reader, has sent some bytes.
+type progress struct {
+	timer *time.Timer
+	stall time.Duration
+}
+
+// Read implements io.Reader.
+func (p progress) Read(sent []byte) (int, error) {
+	p.timer.Reset(p.stall)
+	return len(sent), nil
+}
+
+// attempt is copy with a limit on stalls: a write to a storage that has stopped reading never ends.
+func (c *Copier) attempt(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(c.o.Stall, func() { cancel(fmt.Errorf("%w for %v", errStalled, c.o.Stall)) })
+	defer timer.Stop()
+	err := c.copy(ctx, progress{timer, c.o.Stall})
+	if errors.Is(err, context.Canceled) {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return err
+}
+
+// copy uploads the newest backup, unless the bucket has it or a newer one.
+func (c *Copier) copy(ctx context.Context, sent progress) error {
 	scheme := backupfile.NamesOf(c.o.Cluster())
 	entries, err := os.ReadDir(c.o.Dir)
 	if err != nil {
-		return "", err
+		return err
 	}
 	var names []string
 	for _, e := range entries {
@@ -90,31 +120,34 @@ func (c *Copier) copy(ctx context.Context) (string, error) {
 	}
 	here := newest(scheme, names)
 	if len(here) == 0 || here[0].name == c.last {
-		return "", nil
+		return nil
 	}
-	client, err := c.o.Target.client() // a new one reads the credentials again
+	client, err := c.o.Target.client(ctx)
 	if err != nil {
-		return "", err
+		return err
 	}
 	there, err := c.list(ctx, client, scheme)
 	if err != nil {
-		return "", err
+		return err
 	}
-	copied := ""
 	if len(there) == 0 || there[0].index < here[0].index {
-		copied = here[0].name
-		_, err := client.FPutObject(ctx, c.o.Target.Bucket, c.o.Target.key(copied), filepath.Join(c.o.Dir, copied),
-			minio.PutObjectOptions{ContentType: "application/octet-stream"})
-		if err != nil {
-			return "", err
+		name := here[0].name
+		// A bucket with Object Lock refuses bytes without a checksum. MD5 is the one that every storage knows.
+		o := minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true, Progress: sent}
+		if _, err := client.FPutObject(ctx, c.o.Target.Bucket, c.o.Target.key(name), filepath.Join(c.o.Dir, name),
+			o); err != nil {
+			return err
 		}
+		c.o.Copied()
+		c.o.Log.Info("backup copied", zap.String("file", name), zap.Stringer("to", &c.o.Target))
 		there = slices.Insert(there, 0, here[0])
 	}
-	if err := c.prune(ctx, client, there); err != nil {
-		return "", err
-	}
 	c.last = here[0].name
-	return copied, nil
+	if err := c.prune(ctx, client, there); err != nil && ctx.Err() == nil { // the copy is safe all the same
+		c.o.Log.Warn("an old backup could not be removed", zap.String("code", "backup_prune_failed"),
+			zap.Stringer("from", &c.o.Target), zap.Error(err))
+	}
+	return nil
 }
 
 // list returns the cluster's backups in the bucket, the newest first.
@@ -126,7 +159,7 @@ func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfi
 		}
 		names = append(names, path.Base(o.Key))
 	}
-	return newest(scheme, names), nil
+	return newest(scheme, names), ctx.Err() // a list that is cancelled may just end
 }
 
 // prune removes all but the newest Keep backups. It never removes a file with another kind of name.

@@ -1,6 +1,7 @@
 package offsite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -20,9 +21,6 @@ type Target struct {
 	Bucket string
 	Prefix string // prefix of the object names, or ""
 }
-
-// ErrCredentials means that no credentials were found.
-var ErrCredentials = errors.New("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE to a file that has them")
 
 // ParseTarget reads https://HOST/BUCKET/PREFIX.
 func ParseTarget(text string) (Target, error) {
@@ -59,18 +57,13 @@ func (t *Target) String() string {
 
 func (t *Target) key(name string) string { return path.Join(t.Prefix, name) }
 
-// Credentials reads credentials from the environment, or else from the file that the environment
-// names. It never asks a service.
-func Credentials() (credentials.Value, error) {
-	v, err := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}).GetWithContext(nil)
-	if err != nil || v.AccessKeyID == "" || v.SecretAccessKey == "" {
-		return v, ErrCredentials
+// client reads the credentials anew, so that they can be replaced while the node runs.
+func (t *Target) client(ctx context.Context) (*minio.Client, error) {
+	source, err := FindSource()
+	if err != nil {
+		return nil, err
 	}
-	return v, nil
-}
-
-func (t *Target) client() (*minio.Client, error) {
-	v, err := Credentials()
+	v, err := source.Read(ctx)
 	if err != nil {
 		return nil, err
 	}

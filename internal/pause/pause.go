@@ -57,3 +57,18 @@ func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
 		}
 	}
 }
+
+// Abandon runs f(ctx), and stops waiting for it once ctx has been over for grace. It is for work that
+// can't be interrupted, and that the end of the process may cut off.
+func Abandon(ctx context.Context, grace time.Duration, f func(context.Context)) {
+	running, done := context.WithCancel(context.Background())
+	go func() {
+		defer done()
+		f(ctx)
+	}()
+	select {
+	case <-running.Done():
+	case <-ctx.Done():
+		_ = For(running, grace) // either way the wait is over
+	}
+}

@@ -45,3 +45,18 @@ func TestPauses(t *testing.T) {
 		}
 	})
 }
+
+func TestAbandon(t *testing.T) {
+	for work, want := range map[time.Duration]time.Duration{1: 1, 15: 15, 100: 20} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 10)
+			defer cancel()
+			begun := time.Now()
+			Abandon(ctx, 10, func(context.Context) { time.Sleep(work) })
+			if took := time.Since(begun); took != want {
+				t.Errorf("work of %v is waited for %v, want %v", work, took, want)
+			}
+			time.Sleep(work) // what was abandoned goes on
+		})
+	}
+}

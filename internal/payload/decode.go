@@ -56,14 +56,15 @@ func Decode(event string, d []byte) (gateway.EventData, error) {
 
 var errPanic = errors.New("disgo panics")
 
-// decode is disgo's decoding, with a panic as an error.
+// decode is disgo's decoding with the fields that its client fills in. A panic is an error.
 func decode(event string, d []byte) (v gateway.EventData, err error) {
 	defer func() {
 		if recover() != nil {
 			v, err = nil, errPanic
 		}
 	}()
-	return gateway.UnmarshalEventData(d, gateway.EventType(event))
+	v, err = gateway.UnmarshalEventData(d, gateway.EventType(event))
+	return filled(v), err
 }
 
 // Sample returns an almost empty value of the type that an event has in disgo.

@@ -2,10 +2,15 @@ package restclient
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net/http"
 	"strings"
 
+	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
+
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -42,10 +47,14 @@ func (t *turnTransport) answer(req *http.Request, res *http.Response) (*http.Res
 			t.turn.late.Store(true)
 		case code == codeAcknowledged && !t.answered[req.URL.Path]:
 			t.turn.before.Store(true)
+			t.turn.second.Store(true)
 			res.StatusCode, res.Status = http.StatusOK, "200 OK"
 			res.Body = io.NopCloser(strings.NewReader("{}"))
 			res.ContentLength = int64(len("{}"))
 		}
+	}
+	if res.Header.Get(rest.HeaderReplayed) != "" {
+		t.turn.before.Store(true)
 	}
 	if res.StatusCode/100 == 2 {
 		if t.answered == nil {
@@ -55,4 +64,30 @@ func (t *turnTransport) answer(req *http.Request, res *http.Response) (*http.Res
 		t.turn.reply.Store(true)
 	}
 	return res, nil
+}
+
+// Answer returns the type of the answer that the turn has given an interaction, 0 for none.
+func (t *Turn) Answer() dgo.InteractionResponseType {
+	if !t.Answered() {
+		return 0
+	}
+	return cmp.Or(dgo.InteractionResponseType(t.answer.Load()), dgo.InteractionResponseTypeCreateMessage)
+}
+
+// noteAnswer records what a successful request means for Answer. An answer with files has no type here: it is a
+// message.
+func (t *Turn) noteAnswer(endpoint *disgorest.Endpoint, body any) {
+	if endpoint == disgorest.CreateFollowupMessage { // it takes the place of a deferred answer
+		t.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
+	}
+	answer, ok := body.(dgo.InteractionResponse)
+	if !ok {
+		return
+	}
+	t.answer.Store(int32(answer.Type))
+	deferred := answer.Type == dgo.InteractionResponseTypeDeferredCreateMessage ||
+		answer.Type == dgo.InteractionResponseTypeDeferredUpdateMessage
+	if deferred && t.Deferred != nil {
+		t.Deferred()
+	}
 }

@@ -12,12 +12,8 @@ import (
 
 // New returns a client for requests outside handlers. trip adds the bot's token, and api is the
 // API's address.
-func New(trip http.RoundTripper, api string) disgorest.Rest {
-	return disgorest.New(plainClient{disgorest.NewClient("",
-		disgorest.WithHTTPClient(&http.Client{Transport: plainTransport{trip}}),
-		disgorest.WithURL(api),
-		disgorest.WithRateLimiter(disgorest.NewNoopRateLimiter()),
-	)})
+func New(trip http.RoundTripper, api string, opts ...disgorest.ClientConfigOpt) disgorest.Rest {
+	return disgorest.New(plainClient{Options(opts).client(trip, api)}, MentionsUnset())
 }
 
 // plainClient rejects requests whose parameters would change the route.
@@ -30,16 +26,6 @@ func (p plainClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any, op
 		return err
 	}
 	return p.Client.Do(endpoint, body, into, opts...)
-}
-
-// plainTransport removes the Authorization header; the next transport adds the bot's token.
-type plainTransport struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t plainTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	req = req.Clone(req.Context())
-	req.Header.Del("Authorization")
-	return t.next.RoundTrip(req)
 }
 
 // fitting returns the endpoint with a path that is safe to send, or an error. disgo inserts values

@@ -3,9 +3,10 @@ package restclient
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
+
+	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
@@ -37,11 +38,20 @@ func (t *Turn) Send(channel discord.Snowflake, content string) error {
 		return rest.Redact(err)
 	}
 	defer func() { _ = res.Body.Close() }()
-	if _, err := io.Copy(io.Discard, res.Body); err != nil {
+	if res.StatusCode/100 != 2 {
+		return refused(req, body, res)
+	}
+	_, err = io.Copy(io.Discard, res.Body)
+	return err
+}
+
+// refused returns the error that disgo's client makes of such an answer.
+func refused(req *http.Request, body []byte, res *http.Response) error {
+	answer, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
+	if err != nil {
 		return err
 	}
-	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("discord answers %s to Create Message", res.Status)
-	}
-	return nil
+	e := &disgorest.Error{Request: req, RqBody: body, Response: res, RsBody: answer}
+	_ = json.Unmarshal(answer, e) // an answer from in front of the API is a web page, and has no code
+	return e
 }

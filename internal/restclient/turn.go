@@ -21,6 +21,10 @@ type Turn struct {
 	Node func() (http.RoundTripper, string, error)
 	// Request is called before each request, and may refuse it.
 	Request func() error
+	// Options are the author's for the client.
+	Options Options
+	// Deferred, if set, is called when Discord has accepted that an interaction's answer comes later.
+	Deferred func()
 
 	once   sync.Once
 	client disgorest.Rest
@@ -28,7 +32,9 @@ type Turn struct {
 	late   atomic.Bool  // Discord has said that an interaction is too old to be answered
 	reply  atomic.Bool  // an interaction has been answered
 	before atomic.Bool  // it was answered before this turn
+	second atomic.Bool  // see Rejected
 	wait   atomic.Int64 // see note
+	answer atomic.Int32 // see Answer
 }
 
 // Late reports whether Discord has said that the event's interaction is too old to be answered.
@@ -40,6 +46,9 @@ func (t *Turn) Answered() bool { return t.reply.Load() }
 // AnsweredBefore reports whether Discord had an answer already when this turn gave one.
 func (t *Turn) AnsweredBefore() bool { return t.before.Load() }
 
+// Rejected is AnsweredBefore for an earlier answer that isn't remembered, and so may not be this handler's.
+func (t *Turn) Rejected() bool { return t.second.Load() }
+
 // Client returns disgo's client for the turn's requests.
 func (t *Turn) Client() (disgorest.Rest, error) {
 	t.once.Do(func() {
@@ -48,11 +57,8 @@ func (t *Turn) Client() (disgorest.Rest, error) {
 			t.err = err
 			return
 		}
-		t.client = disgorest.New(&turnClient{turn: t, Client: disgorest.NewClient("",
-			disgorest.WithHTTPClient(&http.Client{Transport: &turnTransport{turn: t, next: trip}}),
-			disgorest.WithURL(api),
-			disgorest.WithRateLimiter(disgorest.NewNoopRateLimiter()),
-		)})
+		client := t.Options.client(&turnTransport{turn: t, next: trip}, api)
+		t.client = disgorest.New(&turnClient{turn: t, Client: client}, MentionsUnset())
 	})
 	return t.client, t.err
 }
@@ -69,7 +75,12 @@ func (t *turnClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any, op
 	if endpoint, err = fitting(endpoint); err != nil {
 		return err
 	}
-	return t.Client.Do(endpoint, body, into, append([]disgorest.RequestOpt{disgorest.WithCtx(t.turn.Context)}, opts...)...)
+	err = t.Client.Do(endpoint, body, into,
+		append([]disgorest.RequestOpt{disgorest.WithCtx(t.turn.Context)}, opts...)...)
+	if err == nil {
+		t.turn.noteAnswer(endpoint.Endpoint, body)
+	}
+	return err
 }
 
 // turnTransport puts requests under a handler's turn, whatever context their
@@ -91,7 +102,6 @@ func (t *turnTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	req = req.Clone(rest.WithAttempt(req.Context(), rest.AttemptFrom(t.turn.Context)))
-	req.Header.Del("Authorization") // the next transport adds the bot's token
 	callback := isCallback(req)
 	if callback {
 		// A callback is safe to retry when its outcome is unknown: Discord accepts only one answer.

@@ -4,10 +4,18 @@ package seldom
 import (
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
 )
 
 // Every is the time between two log lines about events of one kind.
 const Every = time.Minute
+
+// LastKey is the key of the field that Now returns.
+const LastKey = "last_at"
+
+// Now returns a field with the time of an event. Its line may be written up to a minute later, so call Now before Add.
+func Now() zap.Field { return zap.Time(LastKey, time.Now()) }
 
 // Log logs the first event of a kind at once, and later ones in one line per minute, until a minute
 // passes without any. Keep the kinds few: each active kind has a timer. The zero value is ready,

@@ -164,10 +164,11 @@ func scalar(n ast.ScalarNode, t reflect.Type) (ast.Node, error) {
 	case t == reflect.TypeFor[time.Time]():
 		return n, nil
 	case t == reflect.TypeFor[time.Duration]():
-		if _, err := time.ParseDuration(strings.TrimSpace(text)); err != nil {
-			return nil, wrong(n, "a duration with its unit is wanted, such as 30s")
+		d, err := Duration(text)
+		if err != nil {
+			return nil, wrong(n, err.Error())
 		}
-		return textNode(tk, strings.TrimSpace(text)), nil
+		return textNode(tk, d.String()), nil
 	case IsText(t):
 		return textNode(tk, text), nil
 	case n.Type() == ast.NullType:

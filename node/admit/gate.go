@@ -2,6 +2,8 @@ package admit
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,6 +65,13 @@ func (g *Gate) Promote(ctx context.Context, req peers.Request) (peers.Answer, er
 	if !ok {
 		return peers.Answer{Refused: admin.ErrUnknownNode.Error()}, nil
 	}
+	// A vote that is never cast counts against the majority: with one other voter, the cluster would stop.
+	learner := func(s consensus.Server) bool { return s.ID == req.ID && !s.Voter }
+	if slices.ContainsFunc(g.o.Raft.Servers(), learner) {
+		if _, err := g.o.Raft.AwaitCurrent(ctx, req.ID); err != nil {
+			return refuseUnfit(err)
+		}
+	}
 	return peers.Answer{}, g.o.Raft.AddVoter(ctx, req.ID, addr)
 }
 
@@ -85,5 +94,21 @@ func (g *Gate) Transfer(ctx context.Context, req peers.Request) (peers.Answer, e
 	if !g.o.Peers.OtherVoter(g.o.ID) {
 		return peers.Answer{Refused: "no other voter could lead", Hint: "`botnode node list` shows the voters"}, nil
 	}
-	return peers.Answer{}, g.o.Raft.TransferLeadership(ctx, req.ID)
+	return refuseUnfit(g.o.Raft.TransferLeadership(ctx, req.ID))
+}
+
+// refuseUnfit turns an error about a node that can't take a role into a refusal. Other errors pass.
+func refuseUnfit(err error) (peers.Answer, error) {
+	var hint string
+	switch {
+	case errors.Is(err, consensus.ErrBehind):
+		hint = "try again when it has caught up; `botnode status` shows how far it is"
+	case errors.Is(err, consensus.ErrUnreachable):
+		hint = "start it, or check its network; `botnode node list` shows who is up"
+	case errors.Is(err, consensus.ErrNotVoter):
+		hint = "`botnode node promote` it first"
+	default:
+		return peers.Answer{}, err
+	}
+	return peers.Answer{Refused: err.Error(), Hint: hint}, nil
 }

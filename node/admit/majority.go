@@ -16,15 +16,17 @@ import (
 const remainderPatience = 3 * time.Second
 
 // Remainder says why a node's vote can't be taken away, "" if it can. A majority of the
-// remaining voters must be up: otherwise the cluster would stop at once, and for good if one
+// remaining voters must be up to date: otherwise the cluster would stop at once, and for good if one
 // that is down never comes back.
 func (g *Gate) Remainder(ctx context.Context, id string) (refused, hint string) {
-	needed, ok := awaitMajority(ctx, func() (int, []string) { return g.missing(ctx, id) })
+	applied := g.o.Raft.AppliedIndex()
+	needed, ok := awaitMajority(ctx, func() (int, []string) { return g.missing(ctx, id, applied) })
 	if ok {
 		return "", ""
 	}
 	return fmt.Sprintf("without %s no majority would be left: %s would be needed", id, strings.Join(needed, ", ")),
-		"start what is down, join what has lost its disk, or `botnode node remove` it first if it is gone for good"
+		"start what is down, wait for what is catching up, join what has lost its disk, " +
+			"or `botnode node remove` it first if it is gone for good"
 }
 
 // awaitMajority polls until a majority is up. On timeout it returns the voters that were missing in the
@@ -45,7 +47,7 @@ func awaitMajority(ctx context.Context, ask func() (voters int, missing []string
 }
 
 // missing counts the voters that remain without the given node, and names those that take no part.
-func (g *Gate) missing(ctx context.Context, without string) (voters int, missing []string) {
+func (g *Gate) missing(ctx context.Context, without string, applied uint64) (voters int, missing []string) {
 	servers := slices.DeleteFunc(g.o.Raft.Servers(), func(s consensus.Server) bool { return !s.Voter })
 	others := slices.DeleteFunc(slices.Clone(servers), func(s consensus.Server) bool { return s.ID == without })
 	if len(others) == len(servers) {
@@ -54,7 +56,7 @@ func (g *Gate) missing(ctx context.Context, without string) (voters int, missing
 	silent := make([]bool, len(others))
 	var asked sync.WaitGroup
 	for i, s := range others {
-		asked.Go(func() { silent[i] = s.ID != g.o.ID && !g.takesPart(ctx, s.ID) })
+		asked.Go(func() { silent[i] = s.ID != g.o.ID && !g.takesPart(ctx, s.ID, applied) })
 	}
 	asked.Wait()
 	for i, s := range others {
@@ -65,9 +67,9 @@ func (g *Gate) missing(ctx context.Context, without string) (voters int, missing
 	return len(others), missing
 }
 
-// takesPart reports whether a node hears this cluster's leader. An answer alone isn't enough: a node
-// that has lost its disk answers, but can't vote.
-func (g *Gate) takesPart(ctx context.Context, id string) bool {
+// takesPart reports whether a node hears this cluster's leader and has applied an index. An answer alone
+// isn't enough: a node that has lost its disk answers, but can't vote.
+func (g *Gate) takesPart(ctx context.Context, id string, applied uint64) bool {
 	addr, ok := g.o.Peers.Reach(id)
 	if !ok {
 		return false
@@ -75,5 +77,5 @@ func (g *Gate) takesPart(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	rep, err := g.o.Peers.AskReport(ctx, addr)
-	return err == nil && rep.ClusterID == g.o.Cluster.Get() && rep.Fresh
+	return err == nil && rep.ClusterID == g.o.Cluster.Get() && rep.Fresh && rep.Applied >= applied
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
 )
@@ -32,6 +33,9 @@ type Options struct {
 	Keys        *trust.Keychain // nil without TLS between the nodes
 	Node        Node
 	Schedule    Schedule
+	HoldBots    bool // the node was started with --hold-bots
+	// NeedToken returns an error if the node would run a bot for which it has no token.
+	NeedToken func(bot string) error
 	// Saved receives the newest backup (the zero time for none) and the result of the last attempt. May
 	// be nil.
 	Saved func(last time.Time, bytes int64, err error)
@@ -48,6 +52,14 @@ type Node interface {
 	Establish(term uint64) bool
 	// KnownRules returns the newest rules that all nodes know, and false while a node is down.
 	KnownRules() (rules uint64, all bool)
+	// RulesLimit returns the newest rules that no node holds back.
+	RulesLimit() uint64
+	// Accounts returns a new map of the bots of the node's program, by name.
+	Accounts() map[string]Account
+	// Addrs returns the cluster addresses of all nodes.
+	Addrs() []string
+	// ClusterAt returns the cluster id of the node at addr.
+	ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error)
 }
 
 // Keeper saves and restores the backups of a node.
@@ -72,10 +84,14 @@ func New(o Options) (*Keeper, error) {
 	return k, nil
 }
 
+// saveGrace is how long a stopping node waits for a backup that is being saved. The folder may be on a
+// network disk that hangs, and the node removes an unfinished file at its next backup.
+const saveGrace = 2 * time.Second
+
 // Run saves backups by the schedule until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
 	if k.auto != nil {
-		k.auto.run(ctx)
+		pause.Abandon(ctx, saveGrace, k.auto.run)
 	}
 }
 

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +23,7 @@ func (k *Keeper) write(to io.Writer) (h backupfile.Header, err error) {
 	h = backupfile.Header{
 		Cluster: k.o.ClusterID(), Node: k.o.ID, Version: k.o.Version, Created: time.Now().UTC().Truncate(time.Millisecond),
 		Index: c.Index(), Term: k.o.Raft.Term(), Generation: c.Generation(), Digest: c.Digest().String(),
-		Counts: backupfile.Counts(c.Counts()),
+		Counts: backupfile.Counts(c.Counts()), Addrs: k.o.Node.Addrs(), TLS: k.o.Keys != nil,
 	}
 	w, err := backupfile.NewWriter(to, h, sealWith(k.o.Keys))
 	if err != nil {
@@ -92,7 +93,11 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, e
 	if err != nil {
 		return nil, err
 	}
-	s, index, err := fsm.ReadSnapshotWithin(r, room.check)
+	payload := bufio.NewReader(r)
+	if _, err := payload.Peek(1); errors.Is(err, backupfile.ErrSealed) { // the decoder would call it malformed
+		return nil, err
+	}
+	s, index, err := fsm.ReadSnapshotWithin(payload, room.check)
 	if errors.Is(err, backupfile.ErrSealed) || errors.Is(err, admin.ErrRefused) {
 		return nil, err
 	}

@@ -48,11 +48,18 @@ func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.Re
 	// A restore must not stop halfway because its client has gone.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
+	origin := k.FindOrigin(ctx, OriginOf(b.Header))
 	term, err := k.o.Node.Lead(ctx)
 	if err != nil {
 		return none, err
 	}
-	return k.restore(ctx, b, o, term)
+	res, err := k.restore(ctx, b, o, term)
+	if err == nil && origin != "" {
+		res.OriginAddr = origin
+		k.o.Log.Warn("the cluster that saved the restored backup still answers", zap.String("code", "origin_answers"),
+			zap.String("other_cluster", b.Header.Cluster), zap.String("addr", origin), zap.Bool("held", res.Held != ""))
+	}
+	return res, err
 }
 
 // spool returns a file that is gone once it is closed or the process ends.
@@ -89,12 +96,12 @@ func (k *Keeper) restore(ctx context.Context, b *Backup, o admin.RestoreOptions,
 	if err := k.install(ctx, p, term); err != nil {
 		return admin.RestoreResult{}, err
 	}
-	k.o.Log.Info("restored", zap.Uint64("generation", p.renewal.Generation))
+	k.o.Log.Info("restored", zap.Uint64("generation", p.renewal.Generation), zap.String("held", p.held))
 	// Set the cluster up as a new leader does. If this node no longer leads, its successor does that.
 	k.o.Node.Establish(term)
 	return admin.RestoreResult{
 		Generation: p.renewal.Generation, ClusterID: p.renewal.ClusterID, FromCluster: b.Header.Cluster, BackupIndex: b.Index,
-		Created: b.Header.Created, SessionsKept: o.KeepSessions,
+		Created: b.Header.Created, SessionsKept: o.KeepSessions, Held: p.held,
 	}, nil
 }
 
@@ -105,6 +112,7 @@ type prepared struct {
 	index    uint64
 	renewal  fsm.Renewal
 	standing fsm.Standing // the cluster's standing when the snapshot was prepared
+	held     string       // why its bots are held, or ""
 }
 
 // prepare turns a backup into the state that this cluster continues with.
@@ -116,14 +124,26 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	}
 	known, all := k.o.Node.KnownRules()
 	rules := b.State.Rules
+	var removed []string
 	k.o.State.View(func(s *fsm.State) {
-		p.standing = s.Standing()
+		p.standing, removed = s.Standing(), s.RemovedBots()
 		p.renewal.Generation = max(s.Generation, b.State.Generation) + 1
 		b.State.Transplant(s) // keep this cluster's certificates
 	})
 	if err := rulesAllow(rules, p.standing.Rules, known, all); err != nil {
 		return nil, err
 	}
+	if rules > max(p.standing.Rules, k.o.Node.RulesLimit()) {
+		err := fmt.Errorf("%w: the backup has rules %d, which --hold-rules holds back", admin.ErrRefused, rules)
+		return nil, admin.WithHint(err, "take a backup from before those rules, or run `botnode upgrade finalize` first")
+	}
+	if err := k.decideHold(b, o.Hold); err != nil {
+		return nil, err
+	}
+	if err := k.checkTokens(b.State, removed); err != nil {
+		return nil, err
+	}
+	p.held = b.State.BotsHeld
 	c, res := b.State.Renew(b.Index, p.renewal)
 	if res.Code != fsm.OK {
 		return nil, fmt.Errorf("%w: %s", admin.ErrRefused, res.Msg)
@@ -144,6 +164,20 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	k.o.Log.Info("restoring a backup", zap.Uint64("generation", p.renewal.Generation), zap.Uint64("backup_index", b.Index),
 		zap.String("backup_cluster", b.Header.Cluster), zap.Time("backup_created", b.Header.Created))
 	return p, nil
+}
+
+// checkTokens refuses a state that brings back one of the removed bots without a token. That includes a
+// state from before the bot was made, since the leader would make it anew. A trial needs no token.
+func (k *Keeper) checkTokens(next *fsm.State, removed []string) error {
+	if k.o.HoldBots && next.BotsHeld != "" {
+		return nil
+	}
+	for _, bot := range removed {
+		if err := k.o.NeedToken(bot); err != nil && !next.Removed(bot) {
+			return err
+		}
+	}
+	return nil
 }
 
 // install has Raft replace the state, unless this node has lost the leadership or the cluster has

@@ -55,6 +55,9 @@ func (a *saver) run(ctx context.Context) {
 		if _, leads := a.of.o.Raft.Established(); !leads || !a.of.o.State.Member() || time.Now().Before(next) {
 			continue
 		}
+		if a.of.o.State.BotsHeld() != "" {
+			continue // a trial may have the folder and the bucket of production in its settings
+		}
 		files, err := a.files()
 		if err == nil {
 			if len(files) > 0 && time.Since(files[0].at) < a.o.Every {

@@ -37,8 +37,14 @@ type Options struct {
 	Node    Node
 	// Limits is the method by which limiters call each other. OldLimits is the previous version's.
 	Limits, OldLimits transport.Method
+	// Wall reads the clock by which events get their age.
+	Wall func() time.Time
 	// Dial is nil for the machine's own network.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Held returns an error while no request may be sent. May be nil.
+	Held func() error
+	// NoRoutePauses is rest.Options.NoPauses.
+	NoRoutePauses bool
 	// OnAnswer is called for each request to Discord. May be nil.
 	OnAnswer func(bot string, status int, took, waited time.Duration)
 	Log      *zap.Logger
@@ -75,6 +81,7 @@ type Bot struct {
 	Spec
 	of     *Bots
 	sealed sealedToken
+	asking chan struct{} // capacity 1: full while the gateway's address is looked up
 
 	mu      sync.Mutex // guards what follows
 	trip    *rest.RoundTripper
@@ -88,7 +95,7 @@ func New(o Options) *Bots {
 	a := &Bots{o: o, named: make(map[string]*Bot)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	for _, s := range o.Bots {
-		b := &Bot{Spec: s, of: a}
+		b := &Bot{Spec: s, of: a, asking: make(chan struct{}, 1)}
 		a.all, a.named[s.Name] = append(a.all, b), b
 	}
 	return a
@@ -120,14 +127,15 @@ func (a *Bots) Bot(name string) *Bot { return a.named[name] }
 
 // Use sums up the bots' use of Discord's REST API.
 type Use struct {
-	Requests uint64            // requests of this node since its start
+	Requests map[string]uint64 // by bot, the requests of this node since its start
 	Refused  map[string]string // by bot, why Discord refuses it; nil if it refuses none
 }
 
 // Use returns the bots' use so far.
 func (a *Bots) Use() (u Use) {
+	u.Requests = make(map[string]uint64, len(a.all))
 	for _, b := range a.all {
-		u.Requests += b.requests()
+		u.Requests[b.Name] = b.requests()
 		if why := b.refusal(); why != "" {
 			if u.Refused == nil {
 				u.Refused = make(map[string]string)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
@@ -12,15 +13,17 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// LacksToken names a bot for which this node has no token, or "".
+// LacksToken names a bot for which this node has no token, or "". A removed bot needs none.
 func (a *Bots) LacksToken() string {
 	for _, b := range a.all {
-		if b.TokenNow() == "" {
+		if b.lacksToken() {
 			return b.Name
 		}
 	}
 	return ""
 }
+
+func (b *Bot) lacksToken() bool { return b.TokenNow() == "" && !b.removed() }
 
 // FollowTokens logs and applies changes of the sealed tokens, and keeps them sealed under the secret in
 // use.
@@ -84,12 +87,13 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 		seen[b.Name] = tokenSeen{was.rev, true}
 		return false
 	case of.Rev == was.rev:
-		if b.TokenNow() == "" && !was.said {
-			if !a.o.State.CaughtUp() {
+		if b.lacksToken() && !was.said {
+			if !a.o.State.Member() || !a.o.State.CaughtUp() {
 				return false // the cluster may have one
 			}
-			log.Warn("this node has no token of the bot and serves none of its shards: `botnode bot-token set` gives the cluster one, "+
-				"or set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file", zap.String("code", "no_bot_token"))
+			log.Log(a.lackLevel(b.Name), "this node has no token of the bot and serves none of its shards: "+
+				"`botnode bot-token set` gives the cluster one, or set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file",
+				zap.String("code", "no_bot_token"))
 			seen[b.Name] = tokenSeen{was.rev, true}
 		}
 		return true
@@ -104,6 +108,18 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	seen[b.Name] = tokenSeen{rev: of.Rev}
 	a.o.Node.TokenReplaced(b.Name)
 	return true
+}
+
+// lackLevel is the level at which a missing token is logged. For a bot that has never had shards, setting the token is
+// just the next step of the installation.
+func (a *Bots) lackLevel(bot string) zapcore.Level {
+	level := zap.InfoLevel
+	a.o.State.View(func(s *fsm.State) {
+		if b := s.Bot(bot); b != nil && b.Layout > 0 {
+			level = zap.WarnLevel
+		}
+	})
+	return level
 }
 
 // resealTokens reseals the tokens that aren't sealed under the secret in use, if this node leads. It

@@ -35,6 +35,7 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 		b.limiter = rest.NewCluster(rest.ClusterOptions{
 			Self: rest.Member{ID: b.of.o.Self.ID, Inc: b.of.o.Self.Inc}, Peers: peers{b.of, b.Name},
 			GlobalPerSecond: globalLimit(api, perSecond),
+			Logger:          b.of.o.Log.Named("rest").With(zap.String("bot", b.Name)),
 		})
 		b.limiter.SetLeader(b.of.leader())
 	}
@@ -44,8 +45,12 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	}
 	trip, err := rest.New(rest.Options{
 		BaseURL: api, Dial: b.of.o.Dial, Token: b.TokenNow,
-		Limiter:   b.limiter,
-		UserAgent: discord.UserAgent(b.of.o.Version),
+		Limiter:     b.limiter,
+		UserAgent:   discord.UserAgent(b.of.o.Version),
+		Off:         b.of.o.Held,
+		Permissions: b.permissions,
+		Memory:      memory{b.of, b.Name},
+		NoPauses:    b.of.o.NoRoutePauses,
 		Gate: func(context.Context) error {
 			if !b.of.o.Node.Fresh() {
 				return shard.ErrNotFresh
@@ -69,17 +74,16 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	return trip, api, nil
 }
 
-// globalLimit is the cluster's maximum of requests a second. Discord's own limit is 50
-// (topics/rate-limits.mdx, "Global Rate Limit"); the limit of another address is learned from its
-// responses.
+// globalLimit is the cluster's maximum of requests a second. Another address than Discord's may be a simulator
+// without a limit or a relay to Discord; only its answers tell which.
 func globalLimit(api string, setting int) int {
 	switch u, err := url.Parse(api); {
 	case setting > 0:
 		return setting
 	case err == nil && (u.Hostname() == "discord.com" || strings.HasSuffix(u.Hostname(), ".discord.com")):
-		return 50
+		return rest.DiscordsLimit
 	}
-	return rest.Unlimited
+	return rest.OnDemand
 }
 
 // get reads a JSON object of the API.
@@ -158,21 +162,47 @@ func (b *Bot) Info(ctx context.Context) (shard.GatewayInfo, error) {
 	}, nil
 }
 
-// GatewayURL returns the general address of the gateway.
+// GatewayURL returns the general address of the gateway. All shards of a new node want it at once, so one asks and
+// the others wait for its answer.
 func (b *Bot) GatewayURL(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	select {
+	case b.asking <- struct{}{}:
+		defer func() { <-b.asking }()
+	case <-ctx.Done():
+		return "", fmt.Errorf("the gateway's address is not known yet: %w", ctx.Err())
+	}
 	b.mu.Lock()
 	known := b.gateway
 	b.mu.Unlock()
 	if known != "" {
 		return known, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	info, err := b.Info(ctx)
+	addr, err := b.askGateway(ctx)
 	if err != nil {
 		b.of.o.Log.Debug("gateway address not read", zap.String("bot", b.Name), zap.Error(err))
+		return "", err
 	}
-	return info.URL, err
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.gateway = addr
+	return addr, nil
+}
+
+// askGateway reads the gateway's address from Get Gateway. Get Gateway Bot has it too, but allows the whole cluster
+// two requests in five seconds, and a shard that waited so long would count as stranded. It is asked only if a server
+// in Discord's place lacks the other route.
+func (b *Bot) askGateway(ctx context.Context) (string, error) {
+	var answer struct {
+		URL string `json:"url"`
+	}
+	err := b.get(ctx, "/gateway", &answer)
+	if errors.Is(err, shard.ErrAnswered) || err == nil && answer.URL == "" {
+		info, err := b.Info(ctx)
+		return info.URL, err
+	}
+	return answer.URL, err
 }
 
 // Warm opens a connection to the API if there may be none.

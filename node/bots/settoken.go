@@ -38,7 +38,8 @@ func (a *Bots) DropBotToken(ctx context.Context, bot string) error {
 func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch uint64, box []byte, err error)) error {
 	if !a.o.Keys.Enabled() {
 		return admin.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes, so that a token in its state could be read", admin.ErrRefused),
-			"a cluster has TLS if its first node was started with an address beyond loopback, or with --cluster-tls; without, give each node its token by BOTNODE_TOKEN or --token-file")
+			"a cluster of one node gets TLS when that is restarted with --cluster-tls (docs/grow.md); "+
+				"without, give each node its token by BOTNODE_TOKEN or --token-file")
 	}
 	if err := a.o.Keys.AwaitAuthority(ctx); err != nil {
 		return err

@@ -249,9 +249,11 @@ func (s *Claims) claimed(c *claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.rival, s.rivalAt = Elsewhere{Cluster: c.Cluster, Addr: c.Addr}, time.Now()
+	at := seldom.Now()
 	s.told.Add(c.Cluster, func(int) {
 		s.o.Log.Error("two clusters run this bot, and each event is handled twice: end one of them",
-			zap.String("code", "second_cluster"), zap.String("other_cluster", c.Cluster), zap.String("addr", c.Addr))
+			zap.String("code", "second_cluster"), zap.String("other_cluster", c.Cluster),
+			zap.String("addr", c.Addr), at)
 	})
 }
 
@@ -290,4 +292,16 @@ func (s *Claims) Rival() (Elsewhere, bool) {
 // Ask asks the node at addr which cluster it belongs to, without claiming it.
 func (s *Claims) Ask(ctx context.Context, addr string) (Answer, error) {
 	return s.tell(ctx, addr, claim{})
+}
+
+// ClusterAt is Ask for a cluster that may differ from this node's in whether it uses TLS. It returns
+// that cluster's id.
+func (s *Claims) ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error) {
+	res, err := s.o.Transport.AskAnyCluster(ctx, addr, useTLS, []byte("{}")) // a claim of nothing
+	if err != nil {
+		return "", err
+	}
+	var a Answer
+	err = json.Unmarshal(res, &a)
+	return a.Cluster, err
 }

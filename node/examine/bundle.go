@@ -20,11 +20,14 @@ import (
 // a CPU profile for the given duration.
 type Inspector func(ctx context.Context, profile time.Duration) (files []bundle.File, secrets []string)
 
+// PartTimeout is how long a node has for its part of a bundle, beyond the time of the profile.
+const PartTimeout = 10 * time.Second
+
 var _ admin.Debugger = (*Examiner)(nil)
 
 // DebugBundle implements admin.Debugger.
 func (x *Examiner) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, profile+10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, profile+PartTimeout)
 	defer cancel()
 	ids := []string{x.ID} // even without a cluster
 	for _, s := range x.Raft.Servers() {

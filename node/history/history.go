@@ -28,9 +28,10 @@ const askTimeout = 400 * time.Millisecond
 // gapsShown is how many of a bot's newest gaps are shown.
 const gapsShown = 50
 
-// History merges the records of all nodes. All fields are required.
+// History merges the records of all nodes. All fields but Dir are required.
 type History struct {
 	ID, Version string
+	Dir         string          // data directory, "" for memory
 	Own         *watch.Recorder // this node's records
 	State       *replica.Replica
 	Raft        *consensus.Raft

@@ -77,8 +77,10 @@ func (j *Joiner) loop(ctx context.Context) {
 				return
 			}
 			j.trouble.Store(&Trouble{peer, err})
+			at := seldom.Now()
 			failures.Add(peer, func(times int) {
-				fields := []zap.Field{zap.String("peer", peer), zap.Error(err), zap.String("hint", admin.Hint(err)), zap.Int("times", times)}
+				fields := []zap.Field{zap.String("peer", peer), zap.Error(err), zap.String("hint", admin.Hint(err)),
+					zap.Int("times", times), at}
 				if errors.Is(err, admin.ErrRefused) {
 					j.o.Log.Error("the join was refused; trying again", append(fields, zap.String("code", "join_refused"))...)
 					return

@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/membership"
+	"github.com/botnode/botnode/node/claim"
 	"github.com/botnode/botnode/node/found"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/peers"
@@ -39,6 +40,7 @@ type Options struct {
 	Cluster   *found.ClusterID
 	Founder   *found.Founder
 	Advice    found.Advice
+	Claims    *claim.Claims
 	State     *replica.Replica
 	Identity  *membership.Identity
 	Keys      *keys.Keys
@@ -80,15 +82,23 @@ func (j *Joiner) Join(ctx context.Context, peer, token string, stage func(string
 			stage(name)
 		}
 	}
-	if err := membership.CheckJoinTarget(j.o.Transport.Addr(), peer); err != nil {
+	member := j.settled()
+	err := membership.CheckJoinTarget(j.o.Transport.Addr(), peer)
+	if err != nil && (!member || !errors.Is(err, membership.ErrJoinSelf)) {
 		return result, admin.WithHint(fmt.Errorf("%w: %w", admin.ErrBadRequest, err), "name the cluster address (--cluster-addr) of another node")
+	}
+	if member { // without the lock, which a member holds while it admits others
+		return j.confirm(ctx, peer)
 	}
 	if !j.o.Joins.TryLock() {
 		return result, fmt.Errorf("%w: this node is busy with another join", admin.ErrNotReady)
 	}
 	defer j.o.Joins.Unlock()
 	if j.o.State.Member() {
-		return result, admin.WithHint(fmt.Errorf("%w: %w", admin.ErrRefused, membership.ErrAlreadyMember), "`botnode leave` first")
+		if result, err = j.confirm(ctx, peer); err == nil && j.o.Identity.AwaitsVote() {
+			err = j.finish(ctx, reached) // an earlier join timed out after its admission
+		}
+		return result, err
 	}
 	had := j.o.Keys.Ready()
 	if err := j.o.Keys.Enrol(ctx, peer, token); err != nil {
@@ -107,9 +117,9 @@ func (j *Joiner) Join(ctx context.Context, peer, token string, stage func(string
 	reached("contacted")
 	result.ClusterID = a.ClusterID
 	// From here on the node is a member. A caller that goes away must not leave it without a vote.
-	finish, cancel := context.WithTimeout(j.o.Life, joinTimeout)
+	own, cancel := context.WithTimeout(j.o.Life, joinTimeout)
 	defer cancel()
-	if err := j.complete(finish, a, reached); err != nil {
+	if err := j.complete(own, a, reached); err != nil {
 		return result, err
 	}
 	result.TookMS = time.Since(begun).Milliseconds()
@@ -156,20 +166,25 @@ func (j *Joiner) insist(ctx context.Context, peer string, req peers.Request) (pe
 		if !errors.Is(err, transport.ErrUnknownOutcome) {
 			err = errors.Join(err, j.o.Identity.ClearJoining())
 		}
-		var refused *transport.RefusedError
-		switch {
-		case errors.As(err, &refused):
-			err = fmt.Errorf("%w: %w", admin.ErrRefused, err)
-		case errors.Is(err, transport.ErrUnreachable):
-			err = admin.WithHint(fmt.Errorf("%w: %s: %w", admin.ErrUnreachable, peer, err),
-				"check that a node listens there: PEER is the --cluster-addr of a running node")
-		}
-		return a, err
+		return a, explain(peer, err)
 	}
 }
 
-// joinTimeout bounds a join from its admission on. An unfinished join is resumed at the node's next
-// start.
+// explain turns the error of a request to peer into one of the admin API.
+func explain(peer string, err error) error {
+	var refused *transport.RefusedError
+	switch {
+	case errors.As(err, &refused):
+		return fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	case errors.Is(err, transport.ErrUnreachable):
+		return admin.WithHint(fmt.Errorf("%w: %s: %w", admin.ErrUnreachable, peer, err),
+			"check that a node listens there: PEER is the --cluster-addr of a running node")
+	}
+	return err
+}
+
+// joinTimeout bounds a join from its admission on. An unfinished join is resumed by the next one,
+// or at the node's next start.
 const joinTimeout = time.Minute
 
 // complete makes this node a part of the cluster that has admitted it.
@@ -186,16 +201,21 @@ func (j *Joiner) resume(ctx context.Context) {
 	j.o.Joins.Lock()
 	defer j.o.Joins.Unlock()
 	j.o.Log.Info("resuming an unfinished join")
+	if err := j.finish(ctx, func(string) {}); err != nil && ctx.Err() == nil {
+		j.o.Log.Error("join not completed", zap.String("code", "join_incomplete"), zap.Error(err))
+	}
+}
+
+// finish makes a voter of a node that was admitted earlier. Options.Joins is held.
+func (j *Joiner) finish(ctx context.Context, reached func(string)) error {
 	err := pause.Until(ctx, j.o.State.Member)
 	for err == nil && j.o.State.Sync(ctx) != nil {
 		err = pause.For(ctx, 100*time.Millisecond) // there may be no leader for a moment
 	}
-	if err == nil {
-		err = j.becomeVoter(ctx, peers.Answer{}, func(string) {})
+	if err != nil {
+		return err
 	}
-	if err != nil && ctx.Err() == nil {
-		j.o.Log.Error("join not completed", zap.String("code", "join_incomplete"), zap.Error(err))
-	}
+	return j.becomeVoter(ctx, peers.Answer{}, reached)
 }
 
 // becomeVoter waits until this node is a voter.

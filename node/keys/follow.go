@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -111,7 +112,16 @@ func viewTrust(t *fsm.Trust, id string) trustView {
 }
 
 func (k *Keys) certificateEnds() bool {
-	return k.Ready() && time.Until(k.NotAfter()) < trust.RenewBefore
+	return k.Ready() && k.NotAfter().Sub(k.o.Now()) < trust.RenewBefore
+}
+
+// moved reports whether this node has an address that its certificate doesn't name. Other nodes don't
+// mind, but clients of the admin API would refuse it.
+func (k *Keys) moved() bool {
+	own, err := k.Certificate()
+	return err == nil && slices.ContainsFunc(k.hosts(), func(host string) bool {
+		return own.Leaf.VerifyHostname(host) != nil
+	})
 }
 
 // keepUp brings this node's keys up to date with the state, and reports them to the cluster. It ignores
@@ -127,11 +137,12 @@ func (k *Keys) keepUp(ctx context.Context, t trustView) error {
 	if err := k.useForGossip(); err != nil {
 		return err
 	}
-	if !k.SignedBy(t.authority.Cert) || k.certificateEnds() {
+	if !k.SignedBy(t.authority.Cert) || k.certificateEnds() || !k.named && k.moved() {
 		if err := k.renew(t); err != nil {
 			return err
 		}
 	}
+	k.named = true
 	if err := k.reportHold(ctx, t); err != nil {
 		return err
 	}
@@ -164,7 +175,7 @@ func (k *Keys) renew(t trustView) error {
 	if err != nil {
 		return err
 	}
-	cert, err := a.Sign(r.CSR, k.Holder(), time.Now())
+	cert, err := a.Sign(r.CSR, k.Holder(), k.o.Now())
 	if err != nil {
 		return err
 	}

@@ -114,7 +114,7 @@ func (k *Keys) makeGrant(req Request) (trust.Grant, *fsm.Enrol, error) {
 	if err != nil {
 		return trust.Grant{}, nil, err
 	}
-	now := time.Now()
+	now := k.o.Now()
 	cert, err := a.Sign(req.CSR, trust.Holder{ClusterID: k.o.ClusterID(), ID: req.ID, Enrolment: enrolment}, now)
 	if err != nil {
 		return trust.Grant{}, nil, fmt.Errorf("%w: %w", admin.ErrRefused, err)

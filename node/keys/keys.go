@@ -23,9 +23,10 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// ErrPlain is returned by Open if TLS is wanted and the directory's cluster has none.
-var ErrPlain = errors.New("this directory belongs to a cluster without TLS between its nodes: start it with --insecure, " +
-	"or save a snapshot there and restore it into a new cluster that has TLS. If that cluster has TLS, this node's trust.json is gone: " +
+// ErrPlain is returned by Open and Enable if TLS is wanted and the directory's cluster has none.
+var ErrPlain = errors.New("this directory belongs to a cluster without TLS between its nodes: " +
+	"--cluster-tls turns TLS on if this is its only node (docs/grow.md), and --insecure goes on without. " +
+	"If that cluster has TLS, this node's trust.json is gone: " +
 	"restore the file, or remove the node from its cluster, empty its --data-dir and join again with a join token")
 
 // ErrGone is returned by node.New, and given to Options.Fatal, if the directory's cluster has TLS and
@@ -38,13 +39,18 @@ type Options struct {
 	ID    string
 	Place trust.Place
 	// Wanted enables TLS for a node that has no certificate yet.
-	Wanted    bool
+	Wanted bool
+	// Explicit says that the operator has asked for TLS itself, not only for an address or a join that
+	// needs it. Only then does an existing cluster get TLS: see Enable.
+	Explicit  bool
 	Replica   *replica.Replica
 	ClusterID func() string
 	// Former returns the advice for a node of the old cluster that this one was recovered
 	// from. For any other cluster it returns "".
 	Former func(cluster string) string
-	Log    *zap.Logger
+	// Now is the clock for renewals. A certificate made by a wrong clock would shut the node out.
+	Now func() time.Time
+	Log *zap.Logger
 	// Fatal is called when the node must not go on.
 	Fatal func(error)
 }
@@ -69,6 +75,7 @@ type Keys struct {
 	node   Node
 	wrong  tries.Wrong // wrong join tokens, by address
 	sealed uint64      // upper bound of the epoch of the node's snapshot; owned by Follow
+	named  bool        // the certificate was made to fit this process's addresses; owned by Follow
 }
 
 // Open opens a node's keys, if the node uses TLS to the others.
@@ -81,7 +88,7 @@ func Open(o Options) (*Keys, error) {
 	switch {
 	case !chain.Ready() && !o.Wanted:
 		return k, nil
-	case !chain.Ready() && o.ClusterID() != "":
+	case !chain.Ready() && o.ClusterID() != "" && !o.Explicit:
 		return nil, ErrPlain
 	}
 	chain.Refuse = k.refuseHolder
@@ -116,7 +123,7 @@ func (k *Keys) Certificate() (*tls.Certificate, error) {
 
 // Missing reports whether the cluster has TLS and this node has no keys.
 func (k *Keys) Missing() (yes bool) {
-	k.state.View(func(s *fsm.State) { yes = !k.Enabled() && s.Trust().Epoch != 0 })
+	k.state.View(func(s *fsm.State) { yes = !k.Ready() && s.Trust().Epoch != 0 })
 	return yes
 }
 

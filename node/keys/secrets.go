@@ -17,7 +17,7 @@ var _ admin.Secrets = (*Keys)(nil)
 // errNoTLS refuses an operation that needs certificates.
 func errNoTLS() error {
 	return admin.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes", admin.ErrRefused),
-		"a cluster has TLS if its first node was started with an address beyond loopback, or with --cluster-tls")
+		"a cluster of one node gets TLS when that is restarted with --cluster-tls (docs/grow.md)")
 }
 
 // foundingTime is longer than a founder takes to record the cluster's authority.
@@ -98,7 +98,7 @@ func (k *Keys) RotateTLS(ctx context.Context) error {
 		return fmt.Errorf("%w: this node hasn't the secret in use yet", admin.ErrNotReady)
 	}
 	next := trust.NewSecret(epoch + 1)
-	a, err := trust.NewAuthority(k.o.ClusterID(), next.Epoch, time.Now())
+	a, err := trust.NewAuthority(k.o.ClusterID(), next.Epoch, k.o.Now())
 	if err != nil {
 		return err
 	}

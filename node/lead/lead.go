@@ -27,6 +27,10 @@ type Options struct {
 	Members   *membership.Membership
 	Keys      *keys.Keys
 	Bots      []Bot
+	// HoldRules are the newest rules that this node lets come into force by themselves; 0 for no limit.
+	HoldRules uint64
+	// HoldBots holds the bots of a cluster that this node founds.
+	HoldBots bool
 	// Propose proposes a command if this node still leads in the given term.
 	Propose func(term uint64, cmd []byte) func(context.Context) ([]byte, error)
 	// Joins is held while a machine is admitted, and Rules while it is checked against the rules in

@@ -42,7 +42,7 @@ func (l *Leader) SetUp(ctx context.Context, term uint64) bool {
 }
 
 // writeFirst writes the first entry of a new cluster's log: its id, and the newest rules that its
-// founder knows. No other node exists yet that might not know them.
+// founder knows and doesn't hold back. No other node exists yet that might not know them.
 func (l *Leader) writeFirst(ctx context.Context) error {
 	var first []byte
 	l.State.View(func(s *fsm.State) {
@@ -51,7 +51,10 @@ func (l *Leader) writeFirst(ctx context.Context) error {
 		}
 		batch := [][]byte{fsm.Encode(s.Generation, &fsm.Init{ClusterID: l.ClusterID()})}
 		if len(l.Raft.Servers()) < 2 { // an older version may have founded the cluster and admitted others
-			batch = append(batch, fsm.Encode(s.Generation, &fsm.Rules{N: fsm.KnownRules}))
+			batch = append(batch, fsm.Encode(s.Generation, &fsm.Rules{N: l.RulesLimit()}))
+		}
+		if l.HoldBots {
+			batch = append(batch, fsm.Encode(s.Generation, &fsm.HoldBots{Why: "the cluster was made with --hold-bots"}))
 		}
 		first = fsm.EncodeBatch(batch)
 	})
@@ -75,12 +78,17 @@ func (l *Leader) Founded() (ok bool) {
 
 func (l *Leader) establishBot(ctx context.Context, b *Bot) error {
 	var current *fsm.Config
+	removed := false
 	l.State.View(func(s *fsm.State) {
+		removed = s.Removed(b.Name)
 		if have := s.Bot(b.Name); have != nil {
 			cfg := have.Config
 			current = &cfg
 		}
 	})
+	if removed {
+		return nil // only an operator adds it again
+	}
 	if current == nil {
 		seed, err := json.Marshal(b.Seed)
 		if err != nil {

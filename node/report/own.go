@@ -3,7 +3,6 @@ package report
 import (
 	"context"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,8 +36,8 @@ type Own struct {
 	CatchingUp func() bool
 	Told       *Told
 
-	proxy        atomic.Pointer[proxy] // nil without one
-	events, rest rate                  // events and REST requests a second
+	proxy atomic.Pointer[proxy] // nil without one
+	rates atomic.Pointer[rates] // nil in the first second
 }
 
 // proxy is what the node knows of its proxy.
@@ -83,54 +82,51 @@ func (o *Own) Report() status.Report {
 		ClusterID: o.ClusterID(), ID: o.Self.ID, State: o.role(), Applied: o.Raft.AppliedIndex(), Commit: o.Raft.CommitIndex(),
 		UptimeS: int64(time.Since(o.Started).Seconds()), Memory: mem.Sys - mem.HeapReleased,
 		Fresh: o.Manager.Fresh(), CatchingUp: o.CatchingUp(), Version: o.Version, Identifies: st.Identifies.Load(), HandlersRun: st.Started.Load(),
-		Backup: o.Backups.Report(), Disk: o.space(), Problems: o.Told.list(),
+		Backup: o.Backups.Report(), Disk: o.space(), Problems: o.Told.list(), Followers: o.followers(),
 	}
 	if p := o.proxy.Load(); p != nil {
 		rep.ProxyAddr, rep.Clients = p.addr, p.clients()
 	}
-	var read uint64
 	for ref, s := range o.Manager.Status() {
-		read += s.Read
 		if !s.Mine {
 			continue
 		}
 		rep.Shards = append(rep.Shards, status.ShardReport{
 			Bot: ref.Bot, Index: ref.Shard.Index, Layout: ref.Shard.Layout, Phase: s.Phase.String(),
 			LatencyMS: float64(s.Latency) / 1e6, Fatal: s.Fatal, Takeover: status.TakeoverOf(s.Takeover), Full: s.Full, Refused: s.Refused,
-			NextTryMS: untilMS(s.NextTry), Lacks: o.Manager.Lacks(ref),
+			NextTryMS: untilMS(s.NextTry), Lacks: o.Manager.Lacks(ref), Contested: s.Contested,
+			Withheld: uint64(s.Withheld),
 		})
 	}
-	rep.EventsPerS = o.events.per(read)
-	use := o.Bots.Use()
-	rep.Refused = use.Refused
-	rep.RESTPerS = o.rest.per(use.Requests)
+	rep.Bots, rep.Refused = o.Bots.Names(), o.Bots.Use().Refused
+	if r := o.rates.Load(); r != nil {
+		rep.EventsPerS, rep.RESTPerSOf = r.events, r.rest
+		for _, n := range r.rest {
+			rep.RESTPerS += n
+		}
+	}
 	return rep
+}
+
+// followers returns what this node knows of the others if it leads, else nil.
+func (o *Own) followers() map[string]status.Follower {
+	progress := o.Raft.Progress()
+	if progress == nil {
+		return nil
+	}
+	out := make(map[string]status.Follower, len(progress))
+	for id, p := range progress {
+		f := status.Follower{ContactMS: -1, Match: p.Match, LagMS: p.Lag().Milliseconds(), Snapshot: p.Installing}
+		if !p.Answered.IsZero() {
+			f.ContactMS = time.Since(p.Answered).Milliseconds()
+		}
+		out[id] = f
+	}
+	return out
 }
 
 // untilMS returns the milliseconds until t, or 0 if it has passed.
 func untilMS(t time.Time) int64 { return max(time.Until(t).Milliseconds(), 0) }
-
-// rate turns a counter into a rate over at least a second.
-type rate struct {
-	mu    sync.Mutex // guards what follows
-	at    time.Time
-	count uint64
-	value float64
-}
-
-func (r *rate) per(count uint64) float64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := time.Now()
-	switch since := now.Sub(r.at); {
-	case r.at.IsZero():
-		r.at, r.count = now, count
-	case since >= time.Second:
-		r.value = float64(count-r.count) / since.Seconds()
-		r.at, r.count = now, count
-	}
-	return r.value
-}
 
 // space returns the size and free space of the state directory's disk, or nil if unknown.
 func (o *Own) space() *disk.Space {

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/status"
 )
@@ -28,13 +29,20 @@ func (c *Cluster) TellRefusals(ctx context.Context) {
 	})
 }
 
-// refused returns, by bot, why Discord permanently refuses it on this node.
+// refused returns, by bot, why Discord permanently refuses it, or some of its intents, on this node.
 func (c *Cluster) refused() map[string]string {
 	out := make(map[string]string)
+	withheld := make(map[string]discord.Intents)
 	for ref, s := range c.Manager.Status() {
+		if s.Mine && s.Withheld != 0 {
+			withheld[ref.Bot] |= s.Withheld
+		}
 		if s.Mine && s.Fatal != "" {
 			out[ref.Bot] = s.Fatal
 		}
+	}
+	for bot, intents := range withheld {
+		out[bot] += intents.String()
 	}
 	maps.Copy(out, c.Bots.Use().Refused)
 	return out
@@ -44,7 +52,11 @@ func (c *Cluster) tellRefusal(bot string) {
 	reports := map[string]status.Report{c.Self.ID: c.Report()}
 	st := c.statusFrom(reports)
 	if p, ok := status.Refusal(c.facts(&st, reports), bot); ok {
-		c.Log.Error("discord refuses the bot, which stays stopped until that is mended",
+		what := "discord refuses the bot, which stays stopped until that is mended"
+		if p.Code == "intents_withheld" {
+			what = "discord has taken privileged intents away; the bot goes on without them"
+		}
+		c.Log.Error(what,
 			zap.String("bot", bot), zap.String("code", p.Code), zap.String("problem", p.Message), zap.String("hint", p.Hint))
 	}
 }

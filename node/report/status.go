@@ -37,6 +37,8 @@ type Cluster struct {
 	Programs  []status.Program // this node's programs
 	Clock     func() time.Time // wall clock
 	Log       *zap.Logger
+	// Holds returns the rules that nodes hold, by node.
+	Holds func() map[string]uint64
 }
 
 // startGrace is how long after its start a node that is catching up hides the cluster's problems.
@@ -53,6 +55,9 @@ func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
 		st.Problems = []admin.Problem{{
 			Code: "catching_up", Message: "this node has just started, and hasn't caught up with its cluster yet", Hint: "wait a moment: `botnode wait --for ready`",
 		}}
+		if p, lost := status.Majority(&st); lost {
+			st.Problems = slices.Insert(st.Problems, 0, p) // waiting alone won't help
+		}
 	}
 	return st, nil
 }
@@ -77,9 +82,10 @@ func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 	st := c.top()
 	st.Nodes = c.nodes(reports)
-	st.Quorum = quorumOf(st.Nodes)
+	st.Quorum = status.Quorum(st.Nodes)
 	st.AppliedIndex = c.Raft.AppliedIndex()
 	c.State.View(func(s *fsm.State) {
+		st.BotsHeld = s.BotsHeld
 		st.Rules, st.StateHash = s.Rules, stateHash(s.Agreed())
 		for _, name := range s.BotNames() {
 			bot, shards := status.Bot(s.Bot(name), reports, s)
@@ -89,6 +95,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 			st.Shards = append(st.Shards, shards...)
 		}
 	})
+	st.RulesHeld = status.RulesHeld(st.Rules, c.Holds())
 	for i, b := range st.Bots {
 		if own := c.Bots.Bot(b.Name); own != nil {
 			st.Bots[i].RESTInvalid = own.Invalid()
@@ -102,6 +109,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 			st.Shards[i].State = "moving"
 		}
 	}
+	status.Stall(&st)
 	return st
 }
 
@@ -119,24 +127,6 @@ func (c *Cluster) top() admin.Status {
 	return st
 }
 
-// quorumOf counts how many voters are needed, and how many are alive.
-func quorumOf(nodes []admin.Node) (q admin.Quorum) {
-	voters := 0
-	for _, node := range nodes {
-		if !node.Voter {
-			continue
-		}
-		voters++
-		if node.Alive {
-			q.Have++
-		}
-	}
-	if voters > 0 {
-		q.Need = voters/2 + 1
-	}
-	return q
-}
-
 // facts gathers the input of status.Problems.
 func (c *Cluster) facts(st *admin.Status, reports map[string]status.Report) status.Facts {
 	f := status.Facts{
@@ -144,6 +134,7 @@ func (c *Cluster) facts(st *admin.Status, reports map[string]status.Report) stat
 		Differs: c.Hashes.Differs(), Lacks: c.Bots.LacksToken(), TLS: c.Keys.Enabled(), Removed: c.Removal.Known(),
 		Configs: make(map[string]fsm.Config), Begun: make(map[string]discord.Intents), Programs: c.Programs,
 	}
+	f.Holds = c.Holds()
 	if t := c.Joiner.Trouble(); t != nil {
 		f.JoinPeer, f.JoinError = t.Peer, t.Err
 	}
@@ -151,6 +142,7 @@ func (c *Cluster) facts(st *admin.Status, reports map[string]status.Report) stat
 		f.Rival.Cluster, f.Rival.Addr = other.Cluster, other.Addr
 	}
 	c.State.View(func(s *fsm.State) {
+		f.RemovedBots = s.RemovedBots()
 		for _, name := range s.BotNames() {
 			f.Configs[name], f.Begun[name] = s.Bot(name).Config, begunWith(s.Bot(name))
 		}
@@ -179,11 +171,15 @@ func stateHash(p fsm.HashPoint) admin.Digest {
 
 func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
 	out := []admin.Node{}
+	leader := reports[c.Raft.Leader().ID]
 	for _, s := range c.Raft.Servers() {
 		node := admin.Node{ID: s.ID, ClusterAddr: s.Addr, Voter: s.Voter, State: "unknown", Status: "dead", LastContactMS: -1}
 		if m, ok := c.Members.Lookup(s.ID); ok {
 			node.ClusterAddr, node.HTTPAddr, node.Version, node.Status = m.ClusterAddr, m.HTTPAddr, m.Version, m.Status.String()
 			node.Alive = m.Status == membership.Alive
+			if node.Alive && !c.Peers.Linked(fsm.NodeRef{ID: m.ID, Inc: m.Incarnation}) {
+				node.Alive, node.Status = false, "suspect" // gossip takes seconds to notice
+			}
 		}
 		if rep, ok := reports[s.ID]; ok {
 			node.State, node.Alive, node.Status = rep.State, true, "alive"
@@ -192,6 +188,7 @@ func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
 			node.ProxyAddr, node.Clients = rep.ProxyAddr, rep.Clients
 			node.LastContactMS = 0
 		}
+		status.Follow(&node, &leader)
 		if s.ID == c.Self.ID {
 			node.HTTPAddr, node.ClusterAddr = c.HTTPAddr, c.Transport.Addr()
 		}

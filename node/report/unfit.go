@@ -16,10 +16,12 @@ func (c *Cluster) TellUnfit(ctx context.Context) {
 	for _, p := range c.Programs {
 		var have discord.Intents
 		var api string
+		removed := false
 		err := c.State.Await(ctx, func(s *fsm.State) bool {
 			b := s.Bot(p.Bot)
+			removed = s.IsUp(c.Self) && s.Removed(p.Bot)
 			if b == nil || !s.IsUp(c.Self) {
-				return false
+				return removed
 			}
 			have, api = discord.Intents(b.Config.Intents), b.Config.API
 			return true
@@ -28,6 +30,11 @@ func (c *Cluster) TellUnfit(ctx context.Context) {
 			return // the node is stopping
 		}
 		log := c.Log.With(zap.String("bot", p.Bot))
+		if removed {
+			log.Warn("the bot was removed from the cluster, and doesn't run",
+				zap.String("code", "bot_removed"), zap.String("hint", status.RemovedHint(p.Bot)))
+			continue
+		}
 		if problem, ok := status.Elsewhere(&p, api); ok {
 			log.Warn("the bot speaks to another Discord than this node was started for", zap.String("code", problem.Code), zap.String("problem", problem.Message), zap.String("hint", problem.Hint))
 		}

@@ -2,6 +2,7 @@ package shardops
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -39,6 +40,9 @@ func (o *Ops) shardOf(bot string, index int) (r record, err error) {
 	_, err = o.State.Bot(bot, func(b *fsm.Bot) {
 		r = record{layout: b.Layout, manual: b.Config.Shards == "manual", self: b.Cache().Self()}
 		r.Shard, r.known = b.Shard(fsm.ShardKey{Layout: b.Layout, Index: uint32(index)})
+		if !r.known {
+			r.Epoch = b.FirstEpoch()
+		}
 	})
 	return r, err
 }
@@ -145,7 +149,8 @@ func (o *Ops) resumeOf(bot string, key fsm.ShardKey) admin.Resume {
 		b := s.Bot(bot)
 		sh, _ := b.Shard(key)
 		out.SessionID, out.ResumeURL, out.Seq = sh.SID, sh.URL, sh.C
-		out.Guilds, out.Intents = b.Cache().GuildCount(int(key.Index), int(key.Layout)), b.Config.Intents
+		out.Guilds = b.Cache().GuildCount(int(key.Index), int(key.Layout))
+		out.Intents = cmp.Or(sh.Intents, b.Config.Intents)
 		out.User = bytes.Clone(b.Cache().Self())
 		out.Undone = sh.PendingCount()
 		for e := range b.PendingEntries() {

@@ -55,7 +55,9 @@ func (o *Ops) reshardPlan(bot string, req admin.ReshardRequest) (out admin.Resha
 		case req.To == int(b.Layout) && b.Next == 0, req.To == int(b.Next):
 			done = true
 		case req.To <= 0 || req.To > fsm.MaxShards || b.Layout > 0 && req.To%int(b.Layout) != 0:
-			refused(fmt.Sprintf("`botnode reshard --to %d`", 2*b.Layout), "the new number has to be a multiple of the present one, %d", b.Layout)
+			next := protocol.NextLayout(int(b.Layout), b.Budget.MaxConcurrency)
+			refused(fmt.Sprintf("`botnode reshard --to %d`", next),
+				"the new number has to be a multiple of the present one, %d", b.Layout)
 		case b.Budget.Limit > 0 && out.Starts > out.Left:
 			refused("wait for the daily reset, or apply a smaller `identify_reserve`", "%d session starts are needed, and %d are left today beside the reserve", out.Starts, out.Left)
 		}
@@ -70,6 +72,8 @@ func growthOf(b *fsm.Bot, to int) admin.Reshard {
 	out := admin.Reshard{Bot: b.Name, From: int(b.Layout), To: to, Left: max(0, b.Budget.Remaining-b.Config.IdentifyReserve)}
 	if b.Next != 0 {
 		out.To, out.Done = int(b.Next), b.Grown()
+	} else {
+		out.VoiceCalls = protocol.AllVoiceCalls(b)
 	}
 	out.Starts = max(0, out.To-out.Done)
 	if b.Layout > 0 {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -12,11 +13,15 @@ import (
 func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admin.Shard) {
 	bot := admin.Bot{
 		Name: b.Name, Layout: int(b.Layout), GrowingTo: int(b.Next), ShardsByState: map[string]int{},
-		Identify: admin.Identify{Remaining: b.Budget.Remaining, Limit: b.Budget.Limit},
-		Manual:   b.Config.Shards == "manual", Placement: b.Config.Placement,
+		Identify: admin.Identify{
+			Remaining: b.Budget.Remaining, Limit: b.Budget.Limit, MaxConcurrency: b.Budget.MaxConcurrency,
+		},
+		Manual: b.Config.Shards == "manual", Placement: b.Config.Placement,
 		Gaps: b.GapCount, DeadLetters: b.DeadCount(), LastPos: b.LastPos,
 		Guilds: b.Cache().GuildsIn(),
 	}
+	bot.Refused, _ = b.RefusedLetters()
+	bot.DeadLetters -= bot.Refused
 	bot.Unacked, bot.UnackedBytes = b.Pending()
 	var shards []admin.Shard
 	var oldest int64
@@ -37,7 +42,7 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 		if sh.SID != "" && sh.Intents != b.Config.Intents {
 			bot.OldIntents++
 		}
-		if e := sh.Oldest(); e != nil && (oldest == 0 || e.At < oldest) {
+		if e := sh.OldestBut(deferred); e != nil && (oldest == 0 || e.At < oldest) {
 			oldest = e.At
 		}
 		rep, ok := told.of(sh.Owner.ID, sh.Key)
@@ -49,6 +54,9 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 		case ok:
 			out.State, out.LatencyMS, out.LastTakeover = shardState(rep.Phase, sh.SID), rep.LatencyMS, rep.Takeover
 			out.Paused, out.NextTryMS, out.Lacks = rep.Full, rep.NextTryMS, rep.Lacks
+			if !reports[sh.Owner.ID].Fresh {
+				out.State = "stalled" // it may keep its connection, but it handles nothing
+			}
 			if rep.Fatal != "" {
 				bot.Fatal, out.State = rep.Fatal, "refused"
 			}
@@ -63,12 +71,23 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 		bot.OldestMS = time.Now().UnixMilli() - oldest
 	}
 	for _, rep := range reports {
-		bot.RESTPerS += rep.RESTPerS
+		if rep.RESTPerSOf != nil {
+			bot.RESTPerS += rep.RESTPerSOf[b.Name]
+		} else {
+			bot.RESTPerS += rep.RESTPerS
+		}
 		if why := rep.Refused[b.Name]; why != "" {
 			bot.Fatal = why
 		}
 	}
 	return bot, shards
+}
+
+// deferred reports whether an entry is taken for a deferred interaction, whose handler isn't late while its token
+// lives. Another interaction is done or has timed out within half a minute.
+func deferred(e *fsm.Entry) bool {
+	age := time.Now().UnixMilli() - e.At
+	return e.Type == discord.EventInteractionCreate && e.Attempts == 0 && age > 30_000 && age < fsm.InteractionLife
 }
 
 // OwnerReport returns what the owner of a shard reports of it.

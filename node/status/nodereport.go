@@ -31,6 +31,12 @@ type Report struct {
 	Clients     int            `json:"clients,omitempty"`
 	Backup      *backup.Report `json:"backup,omitempty"`
 	Disk        *disk.Space    `json:"disk,omitempty"`
+	// Bots names the bots in the node's settings. Older versions don't say.
+	Bots []string `json:"bots,omitempty"`
+	// RESTPerSOf is RESTPerS by bot; nil from older versions.
+	RESTPerSOf map[string]float64 `json:"rest_per_s_of,omitempty"`
+	// Followers is what a leader knows of the other nodes, by id.
+	Followers map[string]Follower `json:"followers,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
 	// Problems are those that the node's programs have reported.
@@ -49,7 +55,9 @@ type ShardReport struct {
 	Full      bool            `json:"full,omitempty"`    // reading is paused: the backlog is full
 	Refused   string          `json:"refused,omitempty"` // why its session gets no successor
 	NextTryMS int64           `json:"next_try_ms,omitempty"`
-	Lacks     []string        `json:"lacks,omitempty"` // kinds of events that only other shards get
+	Lacks     []string        `json:"lacks,omitempty"`     // kinds of events that only other shards get
+	Contested bool            `json:"contested,omitempty"` // its session is lost right after each RESUME
+	Withheld  uint64          `json:"withheld,omitempty"`  // intents that Discord has taken away
 }
 
 // TakeoverOf describes how a shard came to its owner; nil for nil.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/shard/protocol"
@@ -39,8 +40,12 @@ type Facts struct {
 	Configs map[string]fsm.Config
 	// Begun holds, by bot, the intents that all of its sessions have.
 	Begun map[string]discord.Intents
+	// RemovedBots names the bots that an operator has removed.
+	RemovedBots []string
 	// Programs are the bots that this node runs.
 	Programs []Program
+	// Holds are the values of --hold-rules, by node.
+	Holds map[string]uint64
 }
 
 // finder collects problems.
@@ -66,7 +71,10 @@ func Problems(facts Facts) []admin.Problem {
 		for i := range f.Status.Bots {
 			f.bot(&f.Status.Bots[i])
 		}
+		f.removedBots()
 		f.nodes()
+		f.rules()
+		f.held()
 	}
 	f.out = append(f.out, diskProblems(f.Reports)...)
 	f.out = append(f.out, toldProblems(f.Reports)...)
@@ -99,6 +107,10 @@ func (f *finder) outside() {
 // cluster finds what concerns the cluster as a whole.
 func (f *finder) cluster() {
 	st := f.Status
+	if p, lost := Majority(st); lost {
+		f.out = append(f.out, p)
+		return // all below follows from it
+	}
 	if st.Leader == nil {
 		f.add("no_leader", "botnode status --http URL of another node", "no leader is known: %d voters are alive, and %d are needed", st.Quorum.Have, st.Quorum.Need)
 	}
@@ -115,19 +127,31 @@ func (f *finder) cluster() {
 
 // bot finds what concerns one bot.
 func (f *finder) bot(b *admin.Bot) {
+	if f.notRun(b) {
+		return // its other problems follow from this one
+	}
 	if p, ok := Elsewhere(f.program(b.Name), f.Configs[b.Name].API); ok {
 		f.out = append(f.out, p)
 	}
 	if b.Fatal != "" {
 		f.refused(b)
 	}
+	if noMajority(f.Status) {
+		return // the rest follows from that, or can't be cured without a majority
+	}
 	if p := backlogProblem(b); p.Code != "" {
 		f.out = append(f.out, p)
 	}
+	f.contested(b)
 	f.shards(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {
 		f.add("dead_letters", "botnode dead-letter list", "bot %s has %s", b.Name, plural.Of(b.DeadLetters, "dead letter"))
+	}
+	if b.RESTInvalid >= rest.DefaultInvalidLimit {
+		f.add("rest_stopped", "the log names the refused handlers as code=handler_refused; it ends within ten minutes",
+			"bot %s only answers interactions, to avoid a ban by discord: %d invalid requests in ten minutes",
+			b.Name, b.RESTInvalid)
 	}
 	f.timers(b)
 	if b.OldestMS > 60_000 && b.Unacked > 0 {
@@ -158,13 +182,16 @@ func (f *finder) shards(b *admin.Bot) {
 		f.add("shards_disconnected", "botnode shard connect N", "bot %s: shards that an operator has disconnected: %d", b.Name, n)
 	}
 	if b.Fullest >= protocol.Crowded && b.GrowingTo == 0 {
-		f.add("shards_crowded", fmt.Sprintf("`botnode reshard --to %d`", 2*b.Layout), "bot %s: a shard has %d guilds, and Discord begins no session for more than %d", b.Name, b.Fullest, protocol.MaxGuilds)
+		f.add("shards_crowded", fmt.Sprintf("`botnode reshard --to %d`", nextLayout(b)),
+			"bot %s: a shard has %d guilds, and Discord begins no session for more than %d", b.Name, b.Fullest,
+			protocol.MaxGuilds)
 	}
 	if b.GrowingTo > 0 {
 		f.add("shards_growing", fmt.Sprintf("wait: `botnode reshard --to %d` says how long", b.GrowingTo), "bot %s gets %d shards: %d have their guilds", b.Name, b.GrowingTo, b.Grown)
 	}
 	f.lacking(b)
 	switch {
+	case f.withheld(b): // the other two follow from that
 	case b.RefusedSession != "":
 		f.successorRefused(b)
 	case b.OldIntents > 0:
@@ -188,11 +215,20 @@ func (f *finder) nodes() {
 		case refused != nil:
 			f.add("node_refused", "do what it says; if it is this node that is refused, the status of another one shows the cluster",
 				"node %s and this one don't speak: %v", node.ID, refused)
+		case !node.Alive && noMajority(f.Status):
+			f.add("node_down", "start it again; without a majority no node can be removed", "node %s is %s",
+				node.ID, node.Status)
 		case !node.Alive:
 			f.add("node_down", "start it again, or `botnode node remove "+node.ID+"`", "node %s is %s", node.ID, node.Status)
+		case noMajority(f.Status):
+		case node.Lagging && node.Voter:
+			f.lagging(&node)
 		case node.Draining:
 			f.add("node_draining", "botnode undrain "+node.ID, "node %s is draining: it gets no shards", node.ID)
 		}
+	}
+	if noMajority(f.Status) {
+		return // no node can join, and no backup is saved
 	}
 	if voters > 0 && voters < 3 {
 		f.add("few_voters", "start another node and `botnode join` it", "voters: %d: the cluster does not survive the loss of a node", voters)
@@ -237,6 +273,11 @@ func Health(st *admin.Status) string {
 	for _, p := range st.Problems {
 		switch p.Code {
 		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node", "shards_growing", "intents_differ", "config_differs":
+		case "rules_held", "rules_not_held":
+		case "bot_removed":
+			if len(st.Bots) == 0 {
+				return "degraded"
+			}
 		default:
 			return "degraded"
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // refused explains why Discord permanently refuses a bot.
@@ -18,12 +19,16 @@ func (f *finder) refused(b *admin.Bot) {
 	f.add("bot_refused", hint, "%s", message)
 }
 
-// Refusal says why Discord permanently refuses a bot, and what helps. ok is false if it doesn't.
+// Refusal says why Discord permanently refuses a bot or some of its intents, and what helps. ok is false if it doesn't.
 func Refusal(facts Facts, bot string) (p admin.Problem, ok bool) {
 	f := finder{Facts: facts}
 	for i := range f.Status.Bots {
-		if b := &f.Status.Bots[i]; b.Name == bot && b.Fatal != "" {
+		switch b := &f.Status.Bots[i]; {
+		case b.Name != bot:
+		case b.Fatal != "":
 			f.refused(b)
+			return f.out[0], true
+		case f.withheld(b):
 			return f.out[0], true
 		}
 	}
@@ -58,6 +63,9 @@ func (f *finder) refusal(b *admin.Bot, why string, have discord.Intents) (messag
 	return message, "give the cluster the bot's right token: `botnode bot-token set`; the bot's page in Discord's developer portal makes a new one"
 }
 
+// nextLayout returns the number of shards that hints propose for a bot.
+func nextLayout(b *admin.Bot) int { return protocol.NextLayout(b.Layout, b.Identify.MaxConcurrency) }
+
 // otherShards returns the hint for changing a bot's shard count: a reshard if every shard has a
 // session, else a fresh start with another count.
 func (f *finder) otherShards(b *admin.Bot) string {
@@ -68,7 +76,7 @@ func (f *finder) otherShards(b *admin.Bot) string {
 		}
 	}
 	if len(live) > 0 && len(live) == b.Layout {
-		return fmt.Sprintf("`botnode reshard --to %d`", 2*b.Layout)
+		return fmt.Sprintf("`botnode reshard --to %d`", nextLayout(b))
 	}
 	hint := "`botnode config set shards=auto` takes the number that Discord recommends"
 	switch set, err := fsm.ParseShards(f.Configs[b.Name].Shards); {

@@ -121,7 +121,7 @@ func (r *Recorder) Read(name string, total uint64) {
 func (r *Recorder) TurnEnded(name, handled, result string, age time.Duration) {
 	failed := result != shard.ResultOK
 	if failed && result != shard.ResultFailed && result != shard.ResultPanicked && result != shard.ResultTimedOut {
-		return // the turn didn't fail, and will be run again
+		return // the turn will be run again, or what stopped it is no fault of the bot's
 	}
 	now := time.Now().Unix()
 	r.mu.Lock()

@@ -4,24 +4,27 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/seldom"
 )
 
 // maxText bounds each text field of a warning.
 const maxText = 4 << 10
 
 // Log returns a core that writes to the given one, and also records the warnings and errors that have a
-// code.
-func (r *Recorder) Log(to zapcore.Core) zapcore.Core {
-	return zapcore.NewTee(to, &warnings{r: r})
+// code. hide removes secrets from what is recorded.
+func (r *Recorder) Log(to zapcore.Core, hide func(string) string) zapcore.Core {
+	return zapcore.NewTee(to, &warnings{r: r, hide: hide})
 }
 
 // warnings is the core that records warnings.
 type warnings struct {
 	r      *Recorder
+	hide   func(string) string
 	fields []zapcore.Field
 }
 
@@ -30,7 +33,7 @@ func (*warnings) Enabled(l zapcore.Level) bool { return l >= zapcore.WarnLevel }
 
 // With implements zapcore.Core.
 func (w *warnings) With(fields []zapcore.Field) zapcore.Core {
-	return &warnings{w.r, append(slices.Clip(w.fields), fields...)}
+	return &warnings{w.r, w.hide, append(slices.Clip(w.fields), fields...)}
 }
 
 // Check implements zapcore.Core.
@@ -54,7 +57,7 @@ func (w *warnings) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	text := func(key string) string {
 		if v, ok := enc.Fields[key]; ok {
-			s := fmt.Sprint(v)
+			s := w.hide(fmt.Sprint(v))
 			return s[:min(len(s), maxText)]
 		}
 		return ""
@@ -64,8 +67,11 @@ func (w *warnings) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	h := admin.Happening{
 		AtMS: e.Time.UnixMilli(), Kind: admin.HappenedWarning, Node: w.r.self.ID, Bot: text("bot"),
-		Code: text("code"), Message: e.Message, Handler: cmp.Or(text("command"), text("handler")),
+		Code: text("code"), Message: w.hide(e.Message), Handler: cmp.Or(text("command"), text("handler")),
 		Error: cmp.Or(text("panic"), text("error")), Stack: text("stack"), From: text("peer"),
+	}
+	if at, ok := enc.Fields[seldom.LastKey].(time.Time); ok {
+		h.AtMS = at.UnixMilli()
 	}
 	if n, ok := enc.Fields["shard"].(uint32); ok {
 		h.Shards = []int{int(n)}

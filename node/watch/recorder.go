@@ -31,15 +31,20 @@ type Recorder struct {
 	seq      uint64     // number of the last change to either ring
 	seen     ring
 	warnings ring
-	silent   map[string]time.Time // by node id, since when its link has been down
 	bots     map[string]*bot
+
+	silent   map[fsm.NodeRef]span // for each process that had a link, the last time without one
+	answered time.Time            // when a leader last answered this node; zero for never
+	lapse    span                 // the last time without a leader's answer that has ended
+	outage   span                 // the part of lapse in which no other node had one either
+	lapsed   chan struct{}        // capacity 1: a lapse has ended
 }
 
 // NewRecorder makes the recorder of a process.
 func NewRecorder(self fsm.NodeRef) *Recorder {
 	return &Recorder{
 		self: self, seen: ring{max: maxHappenings}, warnings: ring{max: maxWarnings},
-		silent: make(map[string]time.Time), bots: make(map[string]*bot),
+		bots: make(map[string]*bot), silent: make(map[fsm.NodeRef]span), lapsed: make(chan struct{}, 1),
 	}
 }
 
@@ -101,22 +106,6 @@ func (r *Recorder) Ended(peer fsm.NodeRef, planned bool, at time.Time) {
 	r.happened(admin.Happening{AtMS: at.UnixMilli(), Kind: kind, Node: peer.ID}, peer)
 }
 
-// Silent notes since when the link to a node has been down.
-func (r *Recorder) Silent(id string, since time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, known := r.silent[id]; !known {
-		r.silent[id] = since
-	}
-}
-
-// Heard notes that the link to a node is up again.
-func (r *Recorder) Heard(id string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.silent, id)
-}
-
 // Arrived implements shard.Witness: it notes that events of a shard flow here.
 func (r *Recorder) Arrived(ref fsm.ShardRef, t shard.Takeover) {
 	r.mu.Lock()
@@ -124,10 +113,6 @@ func (r *Recorder) Arrived(ref fsm.ShardRef, t shard.Takeover) {
 	h := admin.Happening{
 		AtMS: t.At.UnixMilli(), Kind: kindOf(t.Why), Node: r.self.ID, From: t.From.ID, Bot: ref.Bot,
 		Shards: []int{int(ref.Shard.Index)}, SilenceMS: milliseconds(t.Gap),
-	}
-	// After a death, the silence counts from the death, not from the grant that follows.
-	if since, ok := r.silent[t.From.ID]; ok && t.Why == fsm.WhyFailover {
-		h.SilenceMS = max(h.SilenceMS, milliseconds(t.At.Sub(since)))
 	}
 	if last := r.sameMove(&h); last != nil {
 		r.seq++

@@ -16,8 +16,9 @@ type Place struct {
 type Report struct {
 	Place Place `json:"place"` // where the next report continues
 	// News are the happenings that were added or have changed.
-	News []admin.Happening    `json:"news,omitempty"`
-	Bots map[string]BotReport `json:"bots"`
+	News  []admin.Happening    `json:"news,omitempty"`
+	Bots  map[string]BotReport `json:"bots"`
+	Lapse *Lapse               `json:"lapse,omitempty"`
 }
 
 // BotReport holds a node's counters for one bot.
@@ -38,7 +39,7 @@ func (r *Recorder) Report(after Place) Report {
 	if after.Incarnation != r.self.Inc {
 		after.Seq = 0 // the place refers to another process
 	}
-	out := Report{Place: Place{r.self.Inc, r.seq}, Bots: make(map[string]BotReport)}
+	out := Report{Place: Place{r.self.Inc, r.seq}, Bots: make(map[string]BotReport), Lapse: r.newestLapse()}
 	for _, list := range [][]noted{r.seen.list, r.warnings.list} {
 		for _, n := range list {
 			if n.seq > after.Seq {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/seldom"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -35,22 +37,21 @@ func briefs(list []admin.Happening) (out []string) {
 }
 
 // TestTakeover: two nodes see one die and take over its shards. Whoever puts it together has
-// one death, and a take-over of each, whose silence began with the death.
+// one death, and a take-over of each, with the longest silence of its shards.
 func TestTakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := NewRecorder(mike), NewRecorder(robert)
 		var book Book
 		for _, r := range []*Recorder{a, b} {
-			r.Silent("joe", time.Now())
 			r.Ended(joe, false, time.Now())
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(8 * time.Millisecond)
-		arrive(a, 1, fsm.WhyFailover, joe, 3*time.Millisecond)
+		arrive(a, 1, fsm.WhyFailover, joe, 10*time.Millisecond)
 		book.Take("mike", a.Report(book.Place("mike")))
 		time.Sleep(5 * time.Millisecond)
-		arrive(a, 3, fsm.WhyFailover, joe, 3*time.Millisecond)
-		arrive(b, 2, fsm.WhyFailover, joe, 3*time.Millisecond)
+		arrive(a, 3, fsm.WhyFailover, joe, 15*time.Millisecond)
+		arrive(b, 2, fsm.WhyFailover, joe, 14*time.Millisecond)
 		book.Take("mike", a.Report(book.Place("mike")))
 		book.Take("robert", b.Report(book.Place("robert")))
 		want := []string{"takeover robert<joe [2] 14 *0", "takeover mike<joe [1 3] 15 *0", "died joe< [] 0 *0"}
@@ -67,7 +68,6 @@ func TestTakeover(t *testing.T) {
 			t.Errorf("a new process tells %q", briefs(news))
 		}
 		// A planned move later is another happening, and its silence its own.
-		a.Heard("joe")
 		time.Sleep(time.Minute)
 		arrive(a, 1, fsm.WhyHandoff, joe, 7*time.Millisecond)
 		if h := a.Report(book.Place("mike")).News; len(h) != 1 || brief(h[0]) != "moved mike<joe [1] 7 *0" {
@@ -81,7 +81,7 @@ func TestTakeover(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	r := NewRecorder(mike)
 	r.Ended(joe, true, time.Now())
-	log := zap.New(r.Log(zapcore.NewNopCore())).With(zap.String("bot", "b"))
+	log := zap.New(r.Log(zapcore.NewNopCore(), strings.Clone)).With(zap.String("bot", "b"))
 	log.Info("quiet", zap.String("code", "x"))
 	log.Warn("no code")
 	for i := range 3 {
@@ -102,6 +102,29 @@ func TestWarnings(t *testing.T) {
 	if news = r.Report(Place{}).News; len(news) != 1+maxWarnings || news[0].Kind != admin.HappenedStop {
 		t.Errorf("%d are left, the first is %q", len(news), brief(news[0]))
 	}
+}
+
+// TestMergedWarningHasItsOwnTime, not that of the line that sums up its minute.
+func TestMergedWarningHasItsOwnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRecorder(mike)
+		log := zap.New(r.Log(zapcore.NewNopCore(), strings.Clone))
+		var failures seldom.Log[string]
+		defer failures.Close()
+		var last time.Time
+		for range 3 {
+			time.Sleep(time.Second)
+			last = time.Now()
+			at := seldom.Now()
+			failures.Add("", func(times int) {
+				log.Warn("failed", zap.String("code", "x"), zap.Int("times", times), at)
+			})
+		}
+		time.Sleep(seldom.Every)
+		if news := r.Report(Place{}).News; len(news) != 1 || news[0].Times != 3 || news[0].AtMS != last.UnixMilli() {
+			t.Errorf("%+v, want three times up to %d", news, last.UnixMilli())
+		}
+	})
 }
 
 // TestActivity: the seconds and the handlers of two nodes are put together, and forgotten

@@ -122,7 +122,7 @@ type payload struct {
 	src   *source
 	out   *http.Request
 	route rest.Route
-	nonce string // for a message that has none
+	name  string // see nameOf
 
 	safe      bool // it may be sent twice
 	held      int64
@@ -162,8 +162,12 @@ func (p *payload) load(r *http.Request) *apiError {
 	if !p.route.CreateMessage() {
 		return nil
 	}
+	set, nonce := rest.SetNonce, p.name
+	if nonce == "" {
+		set, nonce = rest.AddNonce, randomNonce()
+	}
 	var err error
-	if p.safe, err = rest.AddNonce(p.out, p.nonce); err != nil {
+	if p.safe, err = set(p.out, nonce); err != nil {
 		return errForm
 	}
 	return nil
@@ -208,7 +212,7 @@ func (p *payload) stream(head []byte, length int64) *apiError {
 	if err != nil || kind != "multipart/form-data" {
 		return errTooLarge
 	}
-	p.form = newFormPipe(body, p.src, params["boundary"], p.nonce)
+	p.form = newFormPipe(body, p.src, params["boundary"], p.name)
 	p.out.Body, p.out.ContentLength = p.form, -1
 	p.out.Header.Del("Content-Length")
 	return nil
@@ -247,12 +251,17 @@ type formPipe struct {
 	bad  atomic.Bool   // the form was malformed; set before the reader gets the error
 }
 
-func newFormPipe(body io.Reader, src *source, boundary, nonce string) *formPipe {
+// newFormPipe gives a form the request's name as its nonce. Without a name, a form that has no nonce gets a random one.
+func newFormPipe(body io.Reader, src *source, boundary, name string) *formPipe {
+	set, nonce := rest.SetNonceForm, name
+	if nonce == "" {
+		set, nonce = rest.AddNonceForm, randomNonce()
+	}
 	pr, pw := io.Pipe()
 	f := &formPipe{PipeReader: pr, src: src, done: make(chan struct{})}
 	go func() { // f.end stops it
 		defer close(f.done)
-		_, err := rest.AddNonceForm(pw, body, boundary, nonce)
+		_, err := set(pw, body, boundary, nonce)
 		f.bad.Store(err != nil && !errors.Is(err, io.ErrClosedPipe))
 		_ = pw.CloseWithError(err) // never fails
 	}()

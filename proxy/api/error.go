@@ -69,7 +69,7 @@ func ofError(err error, repeatable bool) *apiError {
 		return e
 	}
 	switch {
-	case errors.Is(err, shard.ErrNotFresh):
+	case errors.Is(err, shard.ErrNotFresh), errors.Is(err, rest.ErrMemory):
 		return errNotFresh
 	case errors.Is(err, rest.ErrUnauthorized), errors.Is(err, rest.ErrNoToken):
 		return errBotRefused

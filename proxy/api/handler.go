@@ -88,7 +88,7 @@ func (h *Handler) GiveUp() { h.cancel() }
 const (
 	// headerMaxWait is how long the request may wait for limits: a duration, "2.5s".
 	headerMaxWait = "Botnode-Max-Wait"
-	// headerIdempotency makes all repeats of a Create Message, at any node, yield one message.
+	// headerIdempotency makes all repeats of a request that creates something, at any node, act once.
 	headerIdempotency = "Botnode-Idempotency-Key"
 )
 
@@ -186,7 +186,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 		return e
 	}
 	route := rest.ParseRoute(r.Method, path.rest)
-	nonce, e := nonceFor(r, path, c)
+	name, e := nameOf(r, path, c)
 	if e != nil {
 		return e
 	}
@@ -194,7 +194,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	defer cancel()
 	defer context.AfterFunc(h.ctx, cancel)()
 	out := (&http.Request{Method: r.Method, URL: u, Host: u.Host, Header: requestHeader(r.Header)}).WithContext(ctx)
-	p := &payload{h: h, src: newSource(a.ResponseWriter, r, h.pace), out: out, route: route, nonce: nonce}
+	p := &payload{h: h, src: newSource(a.ResponseWriter, r, h.pace), out: out, route: route, name: name}
 	defer p.close()
 	if e := p.load(r); e != nil {
 		return e
@@ -208,6 +208,9 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	}
 	if p.safe {
 		ctx = rest.Safe(ctx)
+	}
+	if name != "" {
+		ctx = rest.WithName(ctx, name)
 	}
 	res, err := trip.RoundTrip(p.out.WithContext(ctx))
 	if err != nil {
@@ -263,17 +266,23 @@ func maxWait(h http.Header) (time.Duration, *apiError) {
 	return d, nil
 }
 
-// nonceFor returns the nonce for a message that has none. With an idempotency key it is the same on every
-// node; without one it is random.
-func nonceFor(r *http.Request, path apiPath, c client) (string, *apiError) {
+// nameOf returns the name of a request that has an idempotency key, else "". It is the same on every node.
+func nameOf(r *http.Request, path apiPath, c client) (string, *apiError) {
 	values, ok := r.Header[headerIdempotency]
 	if !ok {
-		return randomNonce(), nil
+		return "", nil
 	}
 	if len(values) != 1 || values[0] == "" || len(values[0]) > maxIdempotency {
 		return "", errIdempotency
 	}
-	return rest.Nonce(rest.NonceParts{Bot: c.Bot, Handler: "client key " + c.Name, Method: r.Method, Route: path.rest, Key: values[0]}), nil
+	parts := rest.NonceParts{Bot: c.Bot, Method: r.Method, Route: path.rest, Key: values[0]}
+	if thread := r.URL.Query().Get("thread_id"); thread != "" {
+		parts.Route += "?" + thread
+	}
+	if r.Header.Get("Authorization") != "" { // without one, two nodes may pick different clients
+		parts.Handler = "client key " + c.Name
+	}
+	return rest.Nonce(parts), nil
 }
 
 // answer is a response that remembers its status.

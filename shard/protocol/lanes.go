@@ -34,6 +34,12 @@ type Lanes struct {
 	// Worthless reports whether an entry has become useless to a handler. Such a turn ends at once, so it may exceed
 	// Places. Nil means never.
 	Worthless func(e *fsm.Entry, handler string) bool
+	// Urgent reports whether a person waits for an entry. Some of each handler's places are kept for such turns. Nil
+	// means never.
+	Urgent func(e *fsm.Entry) bool
+	// Harmless reports whether a handler can't end its process, so that its entries are never suspects. Nil means that
+	// any can.
+	Harmless func(bot, handler string) bool
 
 	generation uint64
 
@@ -49,6 +55,7 @@ type Lanes struct {
 	delays  uint64
 	watched []delay // turns that block others, and since when
 	telling []*job  // jobs with a failure to record in the log
+	hurried []*Turn // see Hurried
 
 	running int
 	busy    int // turns running for less than Aside, which may yet crash the process
@@ -149,6 +156,7 @@ func (l *Lanes) add(e *fsm.Entry) {
 		return
 	}
 	j := newJob(e)
+	j.excused = min(e.Deaths, e.Attempts) // of the other attempts it isn't known
 	l.jobs[key] = j
 	l.blame(j)
 	for _, h := range e.Handlers {
@@ -159,9 +167,10 @@ func (l *Lanes) add(e *fsm.Entry) {
 // join adds a handler's turn to an entry; count is the number of attempts so far.
 func (l *Lanes) join(j *job, handler string, count uint32) {
 	t := j.want(handler)
-	t.count = count
+	t.count, t.excused = count, min(count, j.excused)
 	if ln := l.laneOf(j.entry, handler); ln != nil {
 		ln.enter(t)
+		l.hurryBefore(t)
 	}
 	if j.entry.Runner == l.Self {
 		l.stir(t)
@@ -207,6 +216,7 @@ func (l *Lanes) drop(t *want) (cancel []*Turn) {
 func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 	was := j.entry
 	j.entry = e
+	j.excuse(was)
 	l.blame(j)
 	retried, counted := was.Retries != e.Retries, was.Attempts != e.Attempts
 	moved := was.Runner != e.Runner || unsure && (retried || counted)
@@ -230,6 +240,7 @@ func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 			t.forget()
 		case retried:
 			t.count = min(t.count, e.Attempts)
+			t.excused = min(t.excused, t.count)
 		case counted && t.phase == failed && (t.told || !t.untold()):
 			t.heard()
 		default:

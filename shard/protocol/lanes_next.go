@@ -115,11 +115,11 @@ func (l *Lanes) listed(now Time) (start []*Turn) {
 		if !l.valid(t) {
 			continue
 		}
-		if p := l.placesOf(t); len(p.queue) > 0 || !l.room(p, t) {
-			l.crowd(p, t)
-			continue
+		if p := l.placeFor(t); p != nil {
+			start = append(start, l.run(t, p, now))
+		} else {
+			l.await(t)
 		}
-		start = append(start, l.run(t, now))
 	}
 	return append(start, l.fill(now)...)
 }
@@ -154,7 +154,7 @@ func (l *Lanes) fill(now Time) (start []*Turn) {
 				if !l.room(p, t) {
 					break
 				}
-				start = append(start, l.run(t, now))
+				start = append(start, l.run(t, p, now))
 			}
 			shift(&p.queue)
 		}
@@ -180,6 +180,9 @@ func (l *Lanes) placesOf(t *want) *places {
 		p = &places{limit: l.Places}
 		if k.interactions {
 			p.limit *= 4 // one handler serves all commands, and no lane throttles interactions
+		} else if l.Urgent != nil {
+			p.reserve = &places{limit: l.Places / reserveShare}
+			p.limit -= p.reserve.limit
 		}
 		l.places[k] = p
 	}
@@ -191,14 +194,17 @@ func (l *Lanes) room(p *places, t *want) bool {
 	return p.used < p.limit || p.used < 2*p.limit && l.Worthless != nil && l.Worthless(t.job.entry, t.handler)
 }
 
-// run marks a turn as running.
-func (l *Lanes) run(t *want, now Time) *Turn {
+// run marks a turn as running, in one of p's places.
+func (l *Lanes) run(t *want, p *places, now Time) *Turn {
 	e := t.job.entry
-	t.run = &Turn{Entry: e, Handler: t.handler, Attempt: t.count + 1, Repeat: t.began || e.Attempts > 0, of: t}
+	t.run = &Turn{
+		Entry: e, Handler: t.handler, Attempt: t.count + 1, Excused: t.excused, Hurried: t.hurried,
+		Repeat: t.began || e.Attempts > 0, of: t, at: p,
+	}
 	t.phase, t.queued, t.began, t.left = running, false, true, false
 	l.running++
 	l.busy++
-	l.placesOf(t).used++
+	p.used++
 	t.begun = now
 	if t.since != now {
 		l.watch(t, now)
@@ -244,7 +250,7 @@ func (l *Lanes) question(now Time) (start []*Turn, record []*fsm.Fail) {
 			due = due[:1]
 		}
 		for _, t := range due {
-			start = append(start, l.run(t, now))
+			start = append(start, l.run(t, l.placesOf(t), now))
 		}
 		if !slices.ContainsFunc(j.turns, func(t *want) bool { return t.queued }) {
 			shift(&l.suspects).suspect = false

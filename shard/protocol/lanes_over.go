@@ -17,7 +17,7 @@ func (l *Lanes) over(r *Turn) (t *want, alone bool) {
 	l.trust(t)
 	l.running--
 	if !r.Hangs {
-		l.placesOf(t).used--
+		r.at.used--
 	}
 	t.run, t.phase = nil, waiting
 	if t.gone {
@@ -29,7 +29,7 @@ func (l *Lanes) over(r *Turn) (t *want, alone bool) {
 
 // Returned records that a handler which was given up as hanging has returned after all. Only then is its place freed,
 // so that handlers that never return can't pile up.
-func (l *Lanes) Returned(r *Turn) { l.placesOf(r.of).used-- }
+func (l *Lanes) Returned(r *Turn) { r.at.used-- }
 
 // Passed records that a turn is over and its acknowledgement is in flight. The acknowledgement depends on no reads,
 // so it can't conflict, and the lane goes on before it is applied.

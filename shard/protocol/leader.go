@@ -95,6 +95,8 @@ type Leader struct {
 	paces    map[string]*pace
 	growths  map[string]growth
 
+	quietSince map[fsm.NodeRef]Time // see Refuses
+
 	// placed counts the shards that each node has or is to have, by bot.
 	placed map[string]map[string]int
 	// avoided holds the nodes that recently failed to connect a shard of the bot being planned. It is empty if all
@@ -124,6 +126,8 @@ func NewLeader(t Timing, established Time) *Leader {
 		paces:    make(map[string]*pace),
 		growths:  make(map[string]growth),
 		Crowded:  Crowded,
+
+		quietSince: make(map[fsm.NodeRef]Time),
 	}
 }
 
@@ -146,7 +150,7 @@ func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
 // leader doesn't count as silence of the nodes.
 func (l *Leader) silent(ref fsm.NodeRef, now Time) bool {
 	since := max(l.answered[ref], l.Established, l.resumed)
-	return now-since > l.Timing.Fresh*5/4
+	return now-since > l.Timing.Unheard()
 }
 
 // proposed reports whether a proposal with this key was sent recently, and records it if not. A lost proposal is thus
@@ -186,11 +190,12 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		}
 	}
 	live := l.planNodes(now, s)
-	if !l.begin(now, s, live) {
+	if !l.begin(now, s, live) || s.BotsHeld != "" {
 		return l.out
 	}
 	l.count(s)
 	l.forget(now)
+	l.forgetRemoved(s)
 	for _, name := range s.BotNames() {
 		b := s.Bot(name)
 		l.planAvoided(now, name, live)

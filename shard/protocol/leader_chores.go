@@ -7,31 +7,6 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Schedule is a handler that runs at set times instead of on events.
-type Schedule struct {
-	// Name of the handler, and of the schedule in the cluster.
-	Name string
-	// Due returns the schedule's latest time in (after, until], if there is one. Earlier missed times are skipped.
-	Due func(after, until time.Time) (time.Time, bool)
-}
-
-// Tick proposes a schedule's latest due time, unless that time already has an entry.
-func (l *Leader) Tick(now Time, wall time.Time, s *fsm.State, b *fsm.Bot, sched Schedule) {
-	cmd := &fsm.Tick{Bot: b.Name, Name: sched.Name, Due: wall.UnixMilli(), At: wall.UnixMilli()}
-	if last, known := b.LastTick(sched.Name); known {
-		if l.crowded(s, b, noTicksAbove) {
-			return // one later entry stands for all missed times
-		}
-		due, ok := sched.Due(time.UnixMilli(last), wall)
-		if !ok {
-			return
-		}
-		cmd.Due = due.UnixMilli()
-	}
-	// The first tick only marks where the schedule begins: see fsm.Tick.
-	l.propose(now, s, "tick "+b.Name+"/"+sched.Name, cmd)
-}
-
 // Fire fires the timers that are due, if some shard's owner has their function.
 func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
 	for function, next := range s.TimerFunctions(b) {

@@ -184,7 +184,7 @@ func TestLeaderMakesNoTicksAboveTheBound(t *testing.T) {
 	b := newLeaderBench(t, 1, "a")
 	b.settle()
 	b.begin(0, "s")
-	always := Schedule{Name: "h", Due: func(_, until time.Time) (time.Time, bool) { return until, true }}
+	always := Schedule{Name: "schedule", Due: func(_, until time.Time) (time.Time, bool) { return until, true }}
 	ticks := func(bound int64) int {
 		b.pass(time.Minute)
 		b.l.MaxBacklog = bound

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -201,7 +202,7 @@ func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, l
 			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
 			return false
 		}
-		if m.phase != draining || now < m.since+l.Timing.Drain {
+		if m.phase != draining || now < m.since+l.drainTime(&sh, n) {
 			return false
 		}
 	}
@@ -210,4 +211,16 @@ func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, l
 		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
 	})
 	return true
+}
+
+// drainTime returns how long an earlier owner may run a shard's entries. A deferred interaction's handler has as
+// long as its token lasts, unless the node is to stop or doesn't reach Discord, or a third node has entries too:
+// those are adopted only after these.
+func (l *Leader) drainTime(sh *fsm.Shard, runner liveNode) time.Duration {
+	other := func(e *fsm.Entry) bool { return e.Runner != runner.ref || e.Type != discord.EventInteractionCreate }
+	known := func(e *fsm.Entry) bool { return e.Runner == runner.ref || e.Runner == sh.Owner }
+	if runner.target && sh.Why != fsm.WhyFailover && sh.OldestBut(other) != nil && sh.OldestBut(known) == nil {
+		return max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
+	}
+	return l.Timing.Drain
 }

@@ -3,7 +3,9 @@ package protocol
 import (
 	"fmt"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // MaxGuilds is the number of guilds above which Discord begins no session for a shard
@@ -27,7 +29,8 @@ func (l *Leader) Recommended(bot string, shards int) {
 }
 
 // planGrowth adds shards to a bot whose shard count is automatic. It does so when Discord recommends more or a shard
-// is crowded, and enough of the day's session starts are left.
+// is crowded, and enough of the day's session starts are left. Voice calls delay it until Discord is about to
+// refuse the present number.
 func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	set, err := fsm.ParseShards(b.Config.Shards)
 	g := l.growths[b.Name]
@@ -37,9 +40,13 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	g.next = now + l.Timing.Grow
 	l.growths[b.Name] = g
 	l.WantBudget(now, b.Name) // the answer includes the recommendation
-	total := grownTo(b.Layout, g.recommended, Fullest(b) >= l.Crowded)
+	crowded, concurrency := Fullest(b) >= l.Crowded, b.Budget.MaxConcurrency
+	total := grownTo(b.Layout, g.recommended, concurrency, crowded)
 	if total == b.Layout || b.Budget.Remaining-int(total) < b.Config.IdentifyReserve {
 		return
+	}
+	if needed := crowded || growthStep(b.Layout, concurrency) != b.Layout; !needed && AllVoiceCalls(b) > 0 {
+		return // a recommendation isn't worth the end of a call
 	}
 	l.propose(now, s, fmt.Sprintf("succession %s %d", b.Name, b.SuccessionRev), &fsm.Succession{
 		Bot: b.Name, Rev: b.SuccessionRev, Total: total, On: true,
@@ -47,16 +54,59 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 }
 
 // grownTo returns the number of shards that a bot should have, a multiple of layout.
-func grownTo(layout, recommended uint32, crowded bool) uint32 {
-	times := (recommended + layout - 1) / layout
+func grownTo(layout, recommended uint32, concurrency int, crowded bool) uint32 {
+	least := recommended
 	if crowded {
-		times = max(times, 2)
+		least = max(least, layout+1)
 	}
-	if total := max(times, 1) * layout; total <= fsm.MaxShards {
-		return total
+	if least <= layout {
+		return layout
 	}
-	return layout
+	step := growthStep(layout, concurrency)
+	if least == recommended && recommended%layout == 0 {
+		step = layout // Discord allows what it recommends
+	}
+	total := (least + step - 1) / step * step
+	if total > fsm.MaxShards || !crowded && total > 2*least { // growth can't be undone: so much is an operator's choice
+		return layout
+	}
+	return total
 }
+
+// largeLayout is the fewest shards that hold the 150,000 guilds from which a bot is large to Discord.
+const largeLayout = 150_000 / MaxGuilds
+
+// growthStep returns the smallest multiple of layout that Discord allows. A large bot needs a multiple of a number that
+// Discord assigns (events/gateway.mdx, "Sharding for Large Bots"). The API doesn't name that number; it is taken to be
+// max_concurrency, which Discord raises at the same time.
+func growthStep(layout uint32, concurrency int) uint32 {
+	step := layout
+	for layout >= largeLayout && concurrency > 1 && int(step)%concurrency != 0 && step <= fsm.MaxShards {
+		step += layout
+	}
+	return step
+}
+
+// NextLayout returns the smallest number of shards to which a bot can grow. concurrency is Discord's max_concurrency.
+func NextLayout(layout, concurrency int) int {
+	return max(2*layout, int(growthStep(uint32(layout), concurrency)))
+}
+
+// VoiceCalls counts the guilds of a shard in which the bot is in a voice channel. A call ends with the session
+// that began it.
+func VoiceCalls(b *fsm.Bot, k fsm.ShardKey) (calls int) {
+	c := b.Cache()
+	self := discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id")))
+	for guild := range c.ShardGuilds(int(k.Index), int(k.Layout)) {
+		if _, in := c.VoiceState(guild, self); in {
+			calls++
+		}
+	}
+	return calls
+}
+
+// AllVoiceCalls is VoiceCalls for all shards.
+func AllVoiceCalls(b *fsm.Bot) int { return VoiceCalls(b, fsm.ShardKey{Layout: 1}) }
 
 // Fullest returns how many guilds the bot's fullest shard has.
 func Fullest(b *fsm.Bot) (most int) {

@@ -65,6 +65,15 @@ func (l *Leader) planMoves(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 	}
 }
 
+// forgetRemoved ends the moves of removed bots, which would count against MaxMoves for good.
+func (l *Leader) forgetRemoved(s *fsm.State) {
+	for id := range l.moves {
+		if s.Removed(id.bot) {
+			delete(l.moves, id)
+		}
+	}
+}
+
 func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *move, live map[string]liveNode) {
 	id := shardID{b.Name, sh.Key}
 	target, alive := live[m.to.ID]

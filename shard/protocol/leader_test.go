@@ -220,6 +220,21 @@ func (b *leaderBench) pin(k uint32, to string) {
 	b.apply(&fsm.Pin{Bot: testBot, Rev: rev, To: to, Why: fsm.WhyTakeover, Layout: b.shard(k).Key.Layout, Shards: []uint32{k}})
 }
 
+func TestLeaderForgetsTheMovesOfARemovedBot(t *testing.T) {
+	b := newLeaderBench(t, 1, "a", "b")
+	b.settle()
+	b.session(0)
+	key := b.shard(0).Key
+	b.pin(0, other(b, b.shard(0).Owner).ID)
+	if b.settle(); !b.l.Moving(testBot, key) {
+		t.Fatal("no move has begun")
+	}
+	b.apply(&fsm.Rules{N: fsm.KnownRules}, &fsm.RemoveBot{Bot: testBot, Rev: 1})
+	if b.settle(); b.l.Moving(testBot, key) {
+		t.Error("the move goes on")
+	}
+}
+
 func TestLeaderPlannedMoveLeavesEntriesAndAdoptsLateOnes(t *testing.T) {
 	b := newLeaderBench(t, 1, "a", "b")
 	b.settle()
@@ -245,6 +260,36 @@ func TestLeaderPlannedMoveLeavesEntriesAndAdoptsLateOnes(t *testing.T) {
 	}
 	if took := b.now - moved; took < b.l.Timing.Drain {
 		t.Errorf("adopted after %v", took)
+	}
+}
+
+// A deferred handler outlasts the usual time of a move, unless its node is to stop.
+func TestLeaderPlannedMoveWaitsForAnInteraction(t *testing.T) {
+	for drained, want := range map[bool]time.Duration{false: 15 * time.Minute, true: 30 * time.Second} {
+		b := newLeaderBench(t, 1, "a", "b")
+		b.settle()
+		b.session(0)
+		sh := b.shard(0)
+		const event = "INTERACTION_CREATE"
+		b.apply(&fsm.Interests{Bot: testBot, Rev: 1, List: []fsm.Interest{{Type: event, Handlers: []string{"h"}}}},
+			&fsm.Events{
+				Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", Prev: 1,
+				Evs: []fsm.Event{{S: 2, Type: event, Raw: []byte(`{}`)}},
+			})
+		to := other(b, sh.Owner)
+		b.pin(0, to.ID)
+		b.settle()
+		b.l.Prepared(testBot, sh.Key, sh.Epoch+1)
+		b.settle()
+		b.apply(&fsm.Drain{ID: sh.Owner.ID, On: drained})
+		moved := b.now
+		for b.oldest(0) != to && b.now < moved+time.Hour {
+			b.pass(200 * time.Millisecond)
+			b.settle()
+		}
+		if took := b.now - moved; took < want || took > want+time.Second {
+			t.Errorf("drained: %v; adopted after %v, want %v", drained, took, want)
+		}
 	}
 }
 

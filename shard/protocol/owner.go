@@ -37,6 +37,8 @@ type View struct {
 	Begun     uint64 // intents that SID was started with
 	Owes      uint64 // already applied events that SID is still expected to repeat
 	Retired   bool   // the bot has other shards now
+	// NoSuccessors: the rules are too old for them, so the leader ends a session that lacks a configured intent.
+	NoSuccessors bool
 }
 
 // Phase is the state of an owner's connection.
@@ -118,9 +120,12 @@ type Owner struct {
 	retryAt  Time
 	doubt    Time // when a session was lost right after its RESUME or IDENTIFY
 	refusals refusals
+	contest  contest
 	dialled  Time // start of the current run of failed dials, or 0
 	told     Time // when Stranded was last sent to the leader
 	stopped  bool // Discord said that retrying is useless
+
+	withheld uint64 // configured intents that Discord has refused
 
 	out []Action
 }
@@ -354,6 +359,10 @@ func (o *Owner) closed(now Time, v discord.Verdict) {
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
 		o.doubt = now
 	}
+	least := time.Duration(0)
+	if v == discord.VerdictResume {
+		least = o.interrupted(now)
+	}
 	switch {
 	case v == discord.VerdictNewSession:
 		o.lost()
@@ -363,7 +372,7 @@ func (o *Owner) closed(now Time, v discord.Verdict) {
 		o.reset()
 	}
 	o.failures++
-	o.retryAt = now + o.backoff()
+	o.retryAt = now + max(o.backoff(), least)
 	if o.Full() {
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
@@ -378,7 +387,12 @@ func (o *Owner) backoff() time.Duration {
 	if o.failures <= 1 {
 		return 0
 	}
-	d := 100 * time.Millisecond << min(o.failures-2, 12)
+	return o.waitAfter(o.failures - 1)
+}
+
+// waitAfter returns the nth of a series of waits that double, with jitter.
+func (o *Owner) waitAfter(n int) time.Duration {
+	d := 100 * time.Millisecond << min(n-1, 12)
 	d = min(d, o.Timing.BackoffMax)
 	return d/2 + time.Duration(o.Rand()*float64(d/2))
 }

@@ -47,8 +47,8 @@ func (o *Owner) bind(now Time, p Phase, sid string, prev int64) {
 func (o *Owner) identify(now Time) {
 	if o.permitted(now) {
 		o.bind(now, Identifying, "", 0)
-		o.conn.after, o.conn.intents = o.view.Sessions, o.view.Intents
-		o.do(Identify{Conn: o.conn.id, Intents: o.view.Intents, Shard: o.Shard})
+		o.conn.after, o.conn.intents = o.view.Sessions, o.allowed()
+		o.do(Identify{Conn: o.conn.id, Intents: o.conn.intents, Shard: o.Shard})
 	}
 }
 

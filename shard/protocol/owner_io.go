@@ -48,6 +48,10 @@ type (
 	Closed struct {
 		Conn    uint64
 		Verdict discord.Verdict
+		// Disallowed says that Discord has closed it for its intents. Denied are then the privileged intents that
+		// the application lacks by its flags, as far as those could be read.
+		Disallowed bool
+		Denied     discord.Intents
 	}
 	// Answered reports the outcome of a proposal. Unknown means that the outcome isn't known; TooLarge means that the
 	// log has not accepted the proposal and never will.
@@ -130,6 +134,8 @@ type (
 	}
 	// Late says that Discord has answered IDENTIFY with nothing but heartbeats for a while.
 	Late struct{}
+	// Contested says that the session has begun to be lost right after each RESUME.
+	Contested struct{}
 	// Released tells the new owner that this node has dropped its connection.
 	Released struct {
 		To    fsm.NodeRef
@@ -150,6 +156,7 @@ func (AskPermit) action() {}
 func (Prepared) action()  {}
 func (Stranded) action()  {}
 func (Late) action()      {}
+func (Contested) action() {}
 func (Released) action()  {}
 
 func (Tick) step(*Owner, Time) {}
@@ -169,11 +176,15 @@ func (Restart) step(o *Owner, now Time) {
 func (in Applied) step(o *Owner, now Time) {
 	old := o.view
 	o.view, o.freshUntil = in.View, in.FreshUntil
+	o.withheld &= in.View.Intents
 	o.weigh()
 	if old.ConfigRev != in.View.ConfigRev || old.Epoch != in.View.Epoch {
 		// What Discord rejected permanently may be allowed now, or an operator has reconnected the shard to find out.
 		Restart{}.step(o, now)
 		o.next.retryAt = min(o.next.retryAt, now)
+	}
+	if old.Epoch != in.View.Epoch && o.contest.wait > 0 {
+		o.contest.wait, o.retryAt = 0, now // the wait was for an earlier ownership
 	}
 	if old.Announced != in.View.Announced {
 		o.next.retryAt = min(o.next.retryAt, now) // a new announcement asks for another attempt
@@ -249,7 +260,7 @@ func (in EventRead) step(o *Owner, now Time) {
 	c.prev = in.Event.S
 	o.buf = append(o.buf, ev)
 	o.bufBytes += ev.size()
-	o.next.compare(now, &ev.Event)
+	o.next.compare(now, o.Shard, &ev.Event)
 }
 
 func (in Invalidated) step(o *Owner, now Time) {
@@ -258,6 +269,10 @@ func (in Invalidated) step(o *Owner, now Time) {
 		return
 	}
 	o.do(Drop{Conn: c.id})
+	least := time.Duration(0)
+	if in.Resumable {
+		least = o.interrupted(now)
+	}
 	switch {
 	case !in.Resumable:
 		o.lost()
@@ -268,13 +283,14 @@ func (in Invalidated) step(o *Owner, now Time) {
 	}
 	o.failures++
 	// A random wait of 1 to 5 s at least, as events/gateway.mdx asks for.
-	o.retryAt = now + max(o.backoff(), time.Second+time.Duration(o.Rand()*4*float64(time.Second)))
+	o.retryAt = now + max(o.backoff(), least, time.Second+time.Duration(o.Rand()*4*float64(time.Second)))
 }
 
 func (in ReconnectAsked) step(o *Owner, now Time) {
 	if in.Conn != o.conn.id || o.conn.phase == Idle {
 		return
 	}
+	least := o.interrupted(now)
 	if o.refused(now, false) {
 		o.do(Drop{Conn: o.conn.id})
 		o.forgotten()
@@ -282,11 +298,14 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 		o.drop()
 	}
 	o.failures++ // avoids a tight loop if Discord sends op 7 on every connection
-	o.retryAt = now + o.backoff()
+	o.retryAt = now + max(o.backoff(), least)
 }
 
 func (in Closed) step(o *Owner, now Time) {
 	if in.Conn == o.conn.id && o.conn.phase != Idle {
+		if o.doWithout(in, &o.conn) {
+			in.Verdict = discord.VerdictNewSession
+		}
 		o.closed(now, in.Verdict)
 	}
 }

@@ -79,7 +79,7 @@ func (o *Owner) planSuccessor(now Time) {
 		}
 	case Hello:
 		if o.fresh(now) && o.permitted(now) {
-			n.phase, n.bound, n.since, n.intents, n.had = Identifying, true, now, o.view.Intents, o.view.Begun
+			n.phase, n.bound, n.since, n.intents, n.had = Identifying, true, now, o.successorIntents(), o.view.Begun
 			n.overlap = succession.New(now, o.Timing.Apart, 0)
 			o.do(Identify{Conn: n.id, Intents: n.intents, Shard: n.to})
 		}
@@ -150,8 +150,9 @@ func (o *Owner) forSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
+		again := n.to != o.Shard && o.doWithout(in, &n.conn)
 		o.forgetSuccessor(now, true)
-		if in.Verdict == discord.VerdictFatal {
+		if in.Verdict == discord.VerdictFatal && !again {
 			n.retryAt = now + refusedWait
 		}
 	case CaughtUp:
@@ -231,9 +232,9 @@ func (n *successor) greets(e *fsm.Event) bool {
 	return e.Type == discord.EventGuildCreate || away
 }
 
-// compare enters an event of the old session into the comparison.
-func (n *successor) compare(now Time, e *fsm.Event) {
-	if n.overlap == nil || answers(e.Type) || !n.has(e.Guild) || brings(n.had, e) && !brings(n.intents, e) {
+// compare enters an event of the old session, which is shard from's, into the comparison.
+func (n *successor) compare(now Time, from fsm.ShardKey, e *fsm.Event) {
+	if n.overlap == nil || answers(e.Type) || !n.has(e.RoutedBy(from)) || brings(n.had, e) && !brings(n.intents, e) {
 		return
 	}
 	if n.awaited[e.Guild] && n.loading() {
@@ -401,6 +402,7 @@ func (o *Owner) inherit(now Time) {
 	o.do(Inherit{Conn: n.id})
 	o.conn, o.buf, o.bufBytes, o.flight = n.conn, n.buf, n.bytes, nil
 	o.conn.since, o.failures, o.refusals = now, 0, refusals{}
+	o.withheld &^= o.conn.intents
 	o.next = successor{}
 	o.trim(o.view.C)
 }

@@ -235,3 +235,19 @@ func TestWhatIsOwedIsSettled(t *testing.T) {
 	b.want(b.apply(func(v *View) { v.Owes = 0 }), "")
 	b.want(b.pass(5*time.Second), "")
 }
+
+// TestSuccessorComparesEntitlements: both sessions of shard 0 bring those of any guild, and they count once.
+func TestSuccessorComparesEntitlements(t *testing.T) {
+	b := successorBench(t)
+	b.o.next.look = b.now + time.Hour
+	b.pass(9 * time.Second)
+	e := fsm.Event{S: 12, Type: discord.EventEntitlementCreate, Guild: 1 << 22, Raw: []byte(`{"id":"5"}`)}
+	b.o.next.to = fsm.ShardKey{Layout: 2 * ownerShard.Layout} // the guild isn't the new shard's
+	b.o.next.compare(b.now, fsm.ShardKey{Layout: ownerShard.Layout}, &e)
+	b.o.next.overlap.Committed(12)
+	e.S = 3
+	b.o.next.enter(b.now, &e)
+	if cut := b.o.next.overlap.Cut(b.now); cut.From != 3 {
+		t.Errorf("the new session brings it once more: %+v", cut)
+	}
+}

@@ -17,7 +17,7 @@ type Timing struct {
 	Handoff time.Duration
 	// Prepare bounds how long a planned target holds a connection at HELLO.
 	Prepare time.Duration
-	// Drain bounds how long an old owner may run entries after a planned move.
+	// Drain bounds how long an old owner may run entries after a planned move, but see drainTime.
 	Drain time.Duration
 	// Ask is the interval at which a waiting owner asks for a permit again.
 	Ask time.Duration
@@ -52,6 +52,9 @@ type Timing struct {
 	// Avoid is how long a node that failed to connect a shard gets no further shards, if there is a choice.
 	Avoid time.Duration
 }
+
+// Unheard is how long a leader goes without a node's request for freshness before it gives the node's shards away.
+func (t Timing) Unheard() time.Duration { return t.Fresh * 5 / 4 }
 
 // DefaultTiming returns the intervals of a cluster.
 func DefaultTiming() Timing {

@@ -14,12 +14,18 @@ type Turn struct {
 	Handler string
 	// Attempt counts the handler's attempts at the entry from 1, including those that died with their process.
 	Attempt uint32
+	// Excused is how many of the earlier attempts were no failures: the entry has moved to another runner, or has
+	// stopped running alone. They don't count toward the handler's limit.
+	Excused uint32
+	// Hurried says that a person waits for a turn behind this one.
+	Hurried bool
 	// Repeat says that an earlier turn of the handler may have had an effect.
 	Repeat bool
 	// Hangs is set on a turn that was given up although its handler hasn't returned.
 	Hangs bool
 
 	of *want
+	at *places // where it has its place
 }
 
 // phase is what this node knows of a handler that an entry still names.
@@ -54,6 +60,8 @@ type want struct {
 
 	notBefore Time
 	count     uint32 // finished attempts
+	excused   uint32 // those of them that were no failures
+	hurried   bool   // an urgent turn waits behind it
 	began     bool   // it has begun at least once on this node
 	left      bool   // its entry's runner has changed since it began
 	queued    bool   // listed as ready, or waiting for a place
@@ -68,12 +76,13 @@ type want struct {
 type job struct {
 	entry    *fsm.Entry
 	turns    []*want
-	spare    *want // preallocated turn
-	telling  bool  // a Fail for this entry is in flight
-	listed   bool  // listed in Lanes.telling
-	released bool  // the next Fail must record that it no longer runs alone
-	suspect  bool  // listed among the suspects
-	blamed   bool  // counted by Lanes.blame
+	spare    *want  // preallocated turn
+	excused  uint32 // the entry's attempts that are known to be no failures
+	telling  bool   // a Fail for this entry is in flight
+	listed   bool   // listed in Lanes.telling
+	released bool   // the next Fail must record that it no longer runs alone
+	suspect  bool   // listed among the suspects
+	blamed   bool   // counted by Lanes.blame
 }
 
 // newJob returns the job of an entry, without turns. Most entries have one handler:
@@ -106,6 +115,16 @@ func (j *job) compare(o *job) int {
 	return cmp.Or(cmp.Compare(j.entry.Bot, o.entry.Bot), cmp.Compare(j.entry.Pos, o.entry.Pos))
 }
 
+// excuse updates excused after a change of the entry. The log counts a move to another runner as an attempt, and
+// also the end of running alone.
+func (j *job) excuse(was *fsm.Entry) {
+	e := j.entry
+	if e.Attempts > was.Attempts && (e.Runner != was.Runner || was.Alone) {
+		j.excused++
+	}
+	j.excused = min(max(j.excused, e.Deaths), e.Attempts)
+}
+
 func (j *job) find(handler string) *want {
 	for _, t := range j.turns {
 		if t.handler == handler {
@@ -133,7 +152,7 @@ func (t *want) forget() {
 	if t.lane != nil {
 		t.lane.past = 0
 	}
-	t.count, t.notBefore = t.job.entry.Attempts, 0
+	t.count, t.excused, t.notBefore = t.job.entry.Attempts, t.job.excused, 0
 	t.failure, t.spent, t.told = nil, false, false
 }
 
@@ -143,6 +162,8 @@ type places struct {
 	used  int
 	queue []*want // waiting turns, in the order in which they became ready
 	full  bool    // listed in Lanes.crowded
+	// reserve has further places, for urgent turns that find these taken. It may be nil.
+	reserve *places
 }
 
 type placesKey struct {

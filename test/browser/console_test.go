@@ -112,7 +112,8 @@ func TestViewsOfTheAuthor(t *testing.T) {
 	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`input[type=search]`), "settings"))
 	b.until(`document.querySelectorAll('.keys li').length === 1`)
 	b.click(`summary`)
-	b.until(`document.querySelector('.keys pre').checkVisibility() && document.querySelector('.keys pre').textContent.includes('"prefix": "!"')`)
+	b.until(`document.querySelector('.keys pre').checkVisibility() && ` +
+		`document.querySelector('.keys pre').textContent.includes('"prefix":"!"')`)
 	b.shoot("store", 390, 780, "dark")
 }
 

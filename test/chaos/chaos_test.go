@@ -113,7 +113,8 @@ var built = sync.OnceValue(func() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	_, err = testproc.Build(ctx, root, "./test/integration/tallybot", bins)
+	_, err = testproc.Build(ctx, root, "./test/integration/tallybot", bins,
+		"-tags=clockshift", "-ldflags=-w -checklinkname=0")
 	return err
 })
 
@@ -259,6 +260,7 @@ func total(t *testing.T, all []*result) {
 			*x.to += *x.from
 		}
 		sum.heal, sum.stall = max(sum.heal, res.heal), max(sum.stall, res.stall)
+		sum.silent = max(sum.silent, res.silent)
 		sum.violations = append(sum.violations, res.violations...)
 	}
 	t.Logf("TOTAL of %d runs: %s", len(all), &sum)

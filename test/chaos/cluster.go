@@ -11,10 +11,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/disklab"
 	"github.com/botnode/botnode/internal/netlab"
@@ -40,6 +42,7 @@ type node struct {
 	i         int // its host
 	dir, addr string
 	logs      string        // the file of its processes' logs
+	clock     string        // the file that shifts its processes' clock
 	disk      *disklab.Disk // nil if it is the machine's
 	http      string
 	args      []string
@@ -47,13 +50,20 @@ type node struct {
 	transport *http.Transport
 
 	// hold is locked by the fault that has the node's process in its hands.
-	hold sync.Mutex
+	hold hold
 
 	mu     sync.Mutex // guards what follows
 	life   *life      // the last one
 	closed bool       // none is started any more
 	lives  int
 }
+
+// hold is a lock that is never waited for, and that the judge can look at.
+type hold struct{ held atomic.Bool }
+
+func (h *hold) TryLock() bool { return h.held.CompareAndSwap(false, true) }
+func (h *hold) Unlock()       { h.held.Store(false) }
+func (h *hold) Held() bool    { return h.held.Load() }
 
 // life is one process of a node.
 type life struct {
@@ -103,7 +113,7 @@ func newCluster(ctx context.Context, r *run, net *netlab.Lab, o sim.Options) (*c
 
 func (c *cluster) newNode(i int, ports *testproc.Ports) (n *node, err error) {
 	n = &node{id: names[i], i: i, dir: filepath.Join(c.dir, names[i])}
-	n.logs = n.dir + ".log"
+	n.logs, n.clock = n.dir+".log", n.dir+".clock"
 	if c.r.o.disks {
 		if n.disk, err = disklab.New(n.dir+".disk", diskSize); err != nil {
 			return nil, err
@@ -126,10 +136,17 @@ func (c *cluster) newNode(i int, ports *testproc.Ports) (n *node, err error) {
 // form starts the nodes, and has them join the first.
 func (c *cluster) form(ctx context.Context) error {
 	tokenFile := filepath.Join(c.dir, "join-token")
+	// Without a fixed limit, an injected global 429 would hold the rest of the run to 50 requests a second.
+	config := filepath.Join(c.dir, "botnode.yaml")
+	bots := fmt.Appendf(nil, "bots: {default: {discord_api: %q, rest_per_second: %d}}\n", c.sim.APIURL(),
+		rest.Unlimited)
+	if err := os.WriteFile(config, bots, 0o600); err != nil {
+		return err
+	}
 	for i, n := range c.nodes {
 		n.args = []string{
 			"start", "--id", n.id, "--data-dir", n.dir, "--cluster-addr", n.addr, "--http-addr", n.http,
-			"--cluster-tls", "--log-format", "json", "--discord-api", c.sim.APIURL(),
+			"--cluster-tls", "--log-format", "json", "--config", config,
 		}
 		if i == 0 {
 			n.args = append(n.args, "--bootstrap")
@@ -213,7 +230,8 @@ func (c *cluster) byID(id string) *node {
 // account is a violation, and is started again.
 func (c *cluster) start(n *node) {
 	o := testproc.Options{
-		Path: c.r.o.bin, Args: n.args, Env: []string{"BOTNODE_TOKEN=" + c.sim.Token()}, Log: n.logs,
+		Path: c.r.o.bin, Args: n.args, Log: n.logs,
+		Env: []string{"BOTNODE_TOKEN=" + c.sim.Token(), "TALLYBOT_CLOCK=" + n.clock},
 	}
 	if h := c.host(n.i); h != nil {
 		o.Enter = h.Enter

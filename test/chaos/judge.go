@@ -41,6 +41,7 @@ type result struct {
 	packets    int // that the network lost
 	heal       time.Duration
 	stall      time.Duration
+	silent     time.Duration              // the longest silence of a shard while a majority could talk
 	silences   map[string][]time.Duration // by kind
 	violations []string
 }
@@ -63,6 +64,9 @@ func (r *run) judge(ctx context.Context) {
 	if err := until(ctx, drainLimit, func() error { return r.drained(ctx) }); err != nil {
 		r.violate("not everything is handled: %v", err)
 	}
+	if err := until(ctx, answerLimit, func() error { return r.keepsTime(ctx) }); err != nil {
+		r.violate("the time: %v", err)
+	}
 	r.rotated(ctx)
 	r.sameEverywhere(ctx)
 	want, excused := r.books.split()
@@ -78,6 +82,7 @@ func (r *run) judge(ctx context.Context) {
 	for _, n := range r.cluster.nodes {
 		r.store(ctx, n, want)
 	}
+	r.liveness()
 	r.sessions()
 	r.gaps(ctx)
 	r.logs()
@@ -168,7 +173,12 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 		r.violate("%s: %v", n.id, err)
 		return
 	}
-	items = slices.DeleteFunc(items, func(it admin.KVItem) bool { return strings.HasPrefix(it.Key, historyPrefix) })
+	items = slices.DeleteFunc(items, func(it admin.KVItem) bool {
+		judgedElsewhere := []string{historyPrefix, clockPrefix, "botnode/timer/distant/", ballastKey}
+		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
+			return strings.HasPrefix(it.Key, prefix)
+		})
+	})
 	if err := want.Store(items); err != nil {
 		r.violate("%s: %v", n.id, err)
 	}
@@ -255,7 +265,7 @@ func (r *run) renewals() (n int) {
 const longSilence = 5 * time.Second
 
 // silent are the groups after whose faults another node takes shards over.
-var silent = []string{"kill", "stop", "term", "disk", "net"}
+var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op"}
 
 // count writes down the rest of the figures.
 func (r *run) count() {
@@ -297,13 +307,15 @@ func (r *run) alone(x record) bool {
 // String is the line of figures.
 func (res *result) String() string {
 	var groups strings.Builder
-	for _, g := range []string{"kill", "stop", "term", "op", "disk", "dc", "rest", "net"} {
+	for _, g := range []string{"kill", "stop", "term", "op", "disk", "dc", "rest", "net", "clock"} {
 		fmt.Fprintf(&groups, " %s %d,", g, res.faults[g])
 	}
 	return fmt.Sprintf("seed %d, %v:%s %d left out; %d messages, %d withheld by Discord, answers hidden by their nonce %d, retried dead letters %d; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; %d requests to the store, %d of unknown outcome; "+
-		"%d packets lost; healed in %v; the machine stalled for %v; %d violations",
+		"%d packets lost; silent with a majority for %v at most; healed in %v; the machine stalled for %v; "+
+		"%d violations",
 		res.seed, res.length, groups.String(), res.skipped, res.messages, res.withheld, res.hidden, res.blamed, res.identifies, res.resumes,
-		res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets, res.heal.Round(time.Millisecond), res.stall.Round(time.Millisecond),
+		res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
+		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), res.stall.Round(time.Millisecond),
 		len(res.violations))
 }

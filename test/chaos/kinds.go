@@ -18,6 +18,7 @@ type kind struct {
 	least, most time.Duration
 	network     bool // it needs a network that breaks
 	disk        bool // it needs disks that fail
+	clock       bool // it needs clocks that jump
 	nodes       int  // it needs so many nodes
 	renews      bool // Discord ends a session
 	// begin does it, and returns what was done to whom and what undoes it. An
@@ -45,6 +46,14 @@ var kinds = []kind{
 	{name: "op-transfer", weight: 2, begin: transfer},
 	{name: "op-drain", weight: 2, most: 5 * second, begin: drain},
 	{name: "op-rotate", weight: 2, begin: rotate},
+	{name: "op-to-dead", weight: 1, least: 11 * second, most: 15 * second, begin: impossible(dead)},
+	{name: "op-to-paused", weight: 1, least: 11 * second, most: 15 * second, begin: impossible(paused)},
+	{name: "op-to-lagging", weight: 1, least: 11 * second, most: 15 * second, network: true,
+		begin: impossible(lagging)},
+
+	{name: "clock-leader", weight: 2, least: 2 * second, most: 25 * second, clock: true, begin: jump(leader)},
+	{name: "clock-owner", weight: 2, least: 2 * second, most: 25 * second, clock: true, begin: jump(owner)},
+	{name: "clock-all", weight: 1, least: second, most: 3 * second, clock: true, begin: jumpAll},
 
 	{name: "disk-hang", weight: 3, least: second / 10, most: 8 * second, disk: true, begin: hangs},
 	{name: "disk-error", weight: 3, most: 3 * second, disk: true, begin: errs},
@@ -77,6 +86,7 @@ var kinds = []kind{
 	{name: "net-slow", weight: 3, least: 2 * second, most: 15 * second, network: true, begin: slow},
 	{name: "net-slow-one", weight: 3, least: 2 * second, most: 15 * second, network: true, begin: slowOne},
 	{name: "net-discord", weight: 3, least: second, most: 40 * second, network: true, begin: offDiscord},
+	{name: "net-thin", weight: 1, least: 11 * second, most: 15 * second, network: true, begin: thinLine},
 	{name: "net-split", weight: 3, least: 2 * second, most: 15 * second, network: true, nodes: 5, begin: split},
 }
 

@@ -29,9 +29,14 @@ func move(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	shard, to := strconv.Itoa(rng.IntN(r.o.shards)), r.cluster.nodes[rng.IntN(len(r.cluster.nodes))]
 	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, to.id) })
-	return "shard " + shard + " is moved to " + to.id, func() {
-		r.insist("shard "+shard+" is not released", func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, "") })
-	}, err
+	return "shard " + shard + " is moved to " + to.id, func() { r.release(shard) }, err
+}
+
+// release takes a shard's pin away.
+func (r *run) release(shard string) {
+	r.insist("shard "+shard+" is not released", func(ctx context.Context, n *node) error {
+		return n.client.MoveShard(ctx, shard, "")
+	})
 }
 
 // transfer moves leadership.

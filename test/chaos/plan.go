@@ -78,7 +78,8 @@ func chosen(o options) []*kind {
 	for i := range kinds {
 		k := &kinds[i]
 		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool { return strings.HasPrefix(k.name, n) })
-		if wanted && (o.network || !k.network) && (o.disks || !k.disk) && o.nodes >= k.nodes {
+		if wanted && (o.network || !k.network) && (o.disks || !k.disk) && (clocksJump || !k.clock) &&
+			o.nodes >= k.nodes {
 			out = append(out, k)
 		}
 	}

@@ -59,11 +59,14 @@ type run struct {
 	done    chan struct{} // closed when the faults are over
 	stalls  func() time.Duration
 	result  result
+	clocks  hold // held while a clock is wrong
 
 	mu         sync.Mutex // guards what follows
 	violations []string
 	records    []record
 	skipped    int
+	noMajority []span
+	ended      time.Time // when the users stopped writing
 }
 
 // maxViolations is how many of them are written down.
@@ -139,7 +142,8 @@ func begin(ctx context.Context, o options) (r *run, err error) {
 	r.books, r.seen, r.history = newBooks(r), newSeen(r), newHistory(r)
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, Discord %+v",
 		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, discord.Switches)
-	if err := until(ctx, 40*time.Second, func() error { return r.healthy(ctx) }); err != nil {
+	err = until(ctx, 40*time.Second, func() error { return errors.Join(r.healthy(ctx), r.keepsTime(ctx)) })
+	if err != nil {
 		r.close()
 		return nil, fmt.Errorf("the cluster did not begin: %w", err)
 	}
@@ -192,6 +196,7 @@ func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 		wg.Go(func() { r.soak.sample(ctx) })
 	}
 	load.Go(func() { r.books.write(ctx) })
+	load.Go(r.watchMajority)
 	if r.o.flood > 0 {
 		r.flood = &flood{r: r}
 		r.flood.begin()

@@ -3,7 +3,8 @@
 //
 // In the first they judge the simulator (judge_test.go): a discord.js and a
 // discordgo bot each connect to a discordsim process, answer pings, and resume
-// after cut connections with nothing lost.
+// after cut connections with nothing lost. A discord.py bot answers in each way that Discord has
+// (answers_test.go).
 //
 // In the second the proxy is judged (proxy_test.go, direct_test.go): bots of discord.js, discordgo, disgo,
 // oceanic.js and discord.py live side by side on a cluster of three botnode processes in front of the simulator,

@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -91,10 +92,13 @@ func (c *cluster) load(b *book, crew []*client, n, rate int, during func()) {
 		channels = append(channels, c.sim.TextChannels(g)...)
 	}
 	third, done := make(chan struct{}), make(chan error, 1)
+	// A slow machine mustn't see the load end before the scenario does.
+	scenario, over := context.WithCancel(c.t.Context())
+	defer over()
 	go func() {
 		tick := time.NewTicker(time.Second / time.Duration(rate))
 		defer tick.Stop()
-		for i := range n {
+		for i := 0; i < n || scenario.Err() == nil; i++ {
 			<-tick.C
 			for _, cl := range crew {
 				if err := b.ask(cl.name, channels); err != nil {
@@ -114,6 +118,7 @@ func (c *cluster) load(b *book, crew []*client, n, rate int, during func()) {
 		c.t.Fatal(err)
 	}
 	during()
+	over()
 	if err := <-done; err != nil {
 		c.t.Fatal(err)
 	}

@@ -46,6 +46,13 @@ func (c *cluster) move(way string, fromAPI, fromToken, toAPI, toToken string) {
 				}
 				return nil
 			})
+			// The old one may be behind, with messages that came before the new one was there.
+			overlap := moved.tally().got
+			c.poll("the old one has reached the overlap", 10*time.Second, func() error {
+				return hasAll(old.tally().got, overlap)
+			})
+			begun := old.tally().got
+			c.poll("the old one has answered", 10*time.Second, func() error { return hasAll(old.tally().sent, begun) })
 			old.end(t)
 		})
 		hidden := 0
@@ -60,4 +67,14 @@ func (c *cluster) move(way string, fromAPI, fromToken, toAPI, toToken string) {
 		}
 		t.Logf("FIGURE a bot moves %s: %d pings, all answered once; %d second answers hidden by their nonce", way, len(b.asks), hidden)
 	})
+}
+
+// hasAll returns an error unless all of the wanted pings are among those in have.
+func hasAll(have, want map[string]int) error {
+	for ping := range want {
+		if have[ping] == 0 {
+			return fmt.Errorf("%s is missing", ping)
+		}
+	}
+	return nil
 }

@@ -66,7 +66,7 @@ func turns(t *testing.T, prepare func(*sim.Server), handle func(c *botnode.Conte
 	return 0, sim.InteractionSummary{}
 }
 
-// A handler that runs again, as after a death, has its answer accepted.
+// A handler that runs again has its answer accepted, and doesn't send it.
 func TestSecondTurnsAnswerSucceeds(t *testing.T) {
 	t.Parallel()
 	turn, sum := turns(t, func(*sim.Server) {}, func(c *botnode.Context, turn int, e gateway.EventInteractionCreate) error {
@@ -74,11 +74,11 @@ func TestSecondTurnsAnswerSucceeds(t *testing.T) {
 			return err
 		}
 		if turn == 1 {
-			return errors.New("dies after its answer")
+			return errors.New("fails after its answer")
 		}
 		return nil
 	})
-	if turn != 2 || sum.Acked != 1 || sum.Again != 1 {
+	if turn != 2 || sum.Acked != 1 || sum.Again != 0 {
 		t.Errorf("%d turns, %+v", turn, sum)
 	}
 }

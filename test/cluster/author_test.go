@@ -276,6 +276,9 @@ func TestOnUpdateHasTheOldObject(t *testing.T) {
 				changes <- "? > " + e.Role.Name
 				return nil
 			}
+			if old.GuildID != e.GuildID {
+				t.Errorf("the old role is of guild %d, want %d", old.GuildID, e.GuildID)
+			}
 			changes <- old.Name + " > " + e.Role.Name
 			return nil
 		})

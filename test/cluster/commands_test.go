@@ -100,10 +100,11 @@ func TestUnregisteredCommandsAreAProblem(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	home, strange := s.GuildIDs()[0], sim.ID(1)
-	bad := greeter()
+	bad, choices := greeter(), []dgo.ApplicationCommandOptionChoiceString{{Name: "Spam", Value: "spam"}}
 	bad.Command(dgo.SlashCommandCreate{Name: "warn", Description: "Warns", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionString{Name: "why", Description: "Why", Choices: []dgo.ApplicationCommandOptionChoiceString{{Value: "spam"}}},
+		dgo.ApplicationCommandOptionString{Name: "why", Description: "Why", Choices: choices},
 	}}, func(*botnode.Interaction) error { return nil })
+	choices[0].Name = "" // after the check of Command: it stands for a rule that only Discord knows
 	for _, tt := range []struct {
 		name string
 		bot  *botnode.Bot

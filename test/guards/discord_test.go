@@ -19,6 +19,27 @@ func discordGuards() []guard {
 			test: "TestNonce",
 		},
 		{
+			name: "answers/outlast", protects: "A request on the wire is finished after its handler has given up.",
+			file: "discord/rest/once.go",
+			cut:  "context.WithCancel(context.WithoutCancel(c.original.Context()))",
+			with: "context.WithCancel(c.original.Context())",
+			test: "TestRequestOutlastsItsCaller",
+		},
+		{
+			name: "answers/dead-letter", protects: "A dead letter keeps its answers for its retry.",
+			file: "fsm/answers.go",
+			cut:  "return dead\n",
+			with: "return dead && pos == 0\n",
+			test: "TestHowLongAnswersAreKept",
+		},
+		{
+			name: "answers/author", protects: "A user's message doesn't pass for the bot's by its nonce.",
+			file: "fsm/remember.go",
+			cut:  "author == 0 || author != jsonscan.ID(jsonscan.Get(b.cache.Self(), \"id\"))",
+			with: "author == 0",
+			test: "TestHowLongAnswersAreKept",
+		},
+		{
 			name: "dedupe/nonce-order", protects: "Two messages of one turn to one channel have two nonces, by the order of the calls.",
 			file: "discord/rest/attempt.go",
 			cut:  "a.ordinals[method+\" \"+route]++",

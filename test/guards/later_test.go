@@ -33,10 +33,25 @@ func laterGuards() []guard {
 		},
 		{
 			name: "later/deferred", protects: "An announced answer is shown, though an earlier run of the handler has deferred it.",
-			file: "announce.go",
-			cut:  "a.Edit = c.api.AnsweredBefore()",
-			with: "a.Edit = c.api.AnsweredBefore() && a.Edit",
+			file: "deliver.go",
+			cut:  "case c.api.AnsweredBefore():",
+			with: "case c.api.AnsweredBefore() && a.Edit:",
 			pkg:  "test/cluster", test: "TestAnnouncedAfterAnEarlierRunDeferred",
+		},
+		{
+			name: "later/announced-update", protects: "An announcement tells the result of an Update that is stored.",
+			file: "announce.go",
+			cut:  "c.kv.turn.KeepUpdates()",
+			with: "_ = c.kv.turn",
+			pkg:  "test/cluster", test: "TestAnnouncedUpdatesAreThoseStored",
+		},
+		{
+			name:     "later/unshown-question",
+			protects: "A message doesn't answer a question that Discord is about to refuse.",
+			file:     "unshown.go",
+			cut:      "if !sending {",
+			with:     "if !sending || question != \"\" {",
+			pkg:      "test/cluster", test: "TestRefusedQuestionEndsUnanswered",
 		},
 	}
 }

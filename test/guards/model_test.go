@@ -18,8 +18,8 @@ func modelGuards() []guard {
 		{
 			name: "model/owed", protects: "What one session has brought isn't applied when another one brings it.",
 			file: "fsm/events.go",
-			cut:  "!b.gone(sh, e) && !sh.repays(e)",
-			with: "!b.gone(sh, e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
+			with: "!b.superseded(s, sh, e)",
 		},
 		{
 			name: "model/runner", protects: "At a planned move the old owner ends what it is running.",
@@ -60,7 +60,7 @@ func modelGuards() []guard {
 		{
 			name: "model/repeats", protects: "A repeated write from outside gets the first answer.",
 			file: "fsm/kv.go",
-			cut:  "if r.id == c.ID {",
+			cut:  "if r.id == id {",
 			with: "if false {",
 		},
 		{

@@ -48,8 +48,8 @@ func proxyGuards() []guard {
 		{
 			name: "proxy/idempotency", protects: "A repeat under one idempotency key is one message, whichever node takes it.",
 			file: "proxy/api/handler.go",
-			cut:  "if !ok {\n\t\treturn randomNonce(), nil",
-			with: "if !ok || len(values) == 1 && values[0] == \"k\" {\n\t\treturn randomNonce(), nil",
+			cut:  "if !ok {\n\t\treturn \"\", nil",
+			with: "if !ok || len(values) == 1 && values[0] == \"k\" {\n\t\treturn \"\", nil",
 			test: "TestIdempotencyKey",
 		},
 		{

@@ -49,14 +49,14 @@ func stateGuards() []guard {
 		{
 			name: "succession/owed", protects: "What one session has brought has no second effect when another one brings it.",
 			file: "fsm/events.go",
-			cut:  "!b.gone(sh, e) && !sh.repays(e)",
-			with: "!b.gone(sh, e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
+			with: "!b.superseded(s, sh, e)",
 			test: "TestOwedEventsHaveNoEffect",
 		},
 		{
 			name: "succession/gone", protects: "A guild that a new shard has taken over counts there alone.",
 			file: "fsm/events.go",
-			cut:  "!b.gone(sh, e) && !sh.repays(e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
 			with: "!sh.repays(e)",
 			test: "TestBotGrows",
 		},

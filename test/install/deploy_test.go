@@ -31,6 +31,11 @@ func TestUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, line := range []string{"RestartPreventExitStatus=2", "Environment=GOTRACEBACK=crash", "LimitCORE=0"} {
+		if !strings.Contains(string(text), "\n"+line+"\n") {
+			t.Errorf("the unit lacks %s, by which a crash is restarted and a wrong setting isn't", line)
+		}
+	}
 	// It wants a program that is there, and this one is.
 	self, err := os.Executable()
 	if err != nil {

@@ -213,7 +213,7 @@ func TestAlerts(t *testing.T) {
 		{"BotnodeInvalidRequests", "default", func() {
 			c.WaitServed()
 			must(t, c.sim.Inject(sim.Fault{Kind: "rest_error", Status: http.StatusForbidden, Count: 1100}))
-			must(t, c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 500, N: 300}).Wait())
+			must(t, c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 500, N: 1100}).Wait()) // a refusal costs one request
 		}},
 		{"BotnodeNotConnected", "shards_not_ready", func() { must(t, c.sim.Inject(sim.Fault{Kind: "outage", MS: 15_000})) }},
 		{"BotnodeCertificateEnds", "proxy", func() { c.Launch(stranger, c.bin) }},

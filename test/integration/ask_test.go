@@ -73,6 +73,19 @@ func (c *cluster) Status(id string) (st admin.Status, err error) {
 	return st, err
 }
 
+// metrics is what a node's /metrics says.
+func (c *cluster) metrics(id string) string {
+	c.t.Helper()
+	req, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+c.nodes[id].http+"/metrics", nil)
+	must(c.t, err)
+	res, err := c.http.Do(req)
+	must(c.t, err)
+	defer func() { _ = res.Body.Close() }()
+	b, err := io.ReadAll(res.Body)
+	must(c.t, err)
+	return string(b)
+}
+
 // status is the status of the first node that answers.
 func (c *cluster) status() admin.Status {
 	c.t.Helper()

@@ -3,6 +3,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"encoding/pem"
 	"errors"
@@ -37,6 +38,8 @@ type cluster struct {
 	// config is the nodes' configuration file, with all that is said of bots; ""
 	// for flags.
 	config string
+	// api is where the nodes find Discord's API; "" for the simulator's own address.
+	api string
 }
 
 // member is one node: its addresses and directory outlive its processes.
@@ -147,7 +150,7 @@ func (c *cluster) Launch(n *member, bin string) {
 		"--log-format", "json",
 	}, n.args...)
 	if c.config == "" {
-		args = append(args, "--discord-api", c.sim.APIURL())
+		args = append(args, "--discord-api", cmp.Or(c.api, c.sim.APIURL()))
 	} else {
 		args = append(args, "--config", c.config)
 	}

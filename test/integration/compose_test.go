@@ -4,14 +4,17 @@ package integration
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 )
 
 // TestComposeFile starts three processes with the settings that deploy/docker/compose.yaml
-// gives its containers. They make a cluster by themselves.
+// gives its containers. They make a cluster by themselves. One that leaves is started again, as
+// the engine would do, and stays out.
 func TestComposeFile(t *testing.T) {
 	parallel(t)
 	text, err := os.ReadFile("../../deploy/docker/compose.yaml")
@@ -19,7 +22,10 @@ func TestComposeFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	var file struct {
-		Services map[string]struct{ Environment map[string]string }
+		Services map[string]struct {
+			Environment map[string]string
+			Restart     string
+		}
 	}
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
@@ -38,6 +44,10 @@ func TestComposeFile(t *testing.T) {
 		if service.Environment["BOTNODE_ID"] != id {
 			t.Errorf("the node of service %s is called %q", id, service.Environment["BOTNODE_ID"])
 		}
+		if service.Restart != "unless-stopped" {
+			t.Errorf("with restart: %s, %s stays away after a reboot, which ends it with exit code 0",
+				service.Restart, id)
+		}
 		for name, value := range service.Environment {
 			switch name {
 			case "BOTNODE_METRICS_ADDR", "BOTNODE_TOKEN_FILE": // of the container alone
@@ -50,6 +60,21 @@ func TestComposeFile(t *testing.T) {
 	c.WaitReady()
 	c.Load(roundPings/3, func() {})
 	c.Unharmed()
+
+	c.OK("joe", "wait", "--for", "nodes=3")
+	c.OK("robert", "leave")
+	c.WaitExit("robert", 20*time.Second)
+	c.Restart("robert")
+	c.poll("robert waits for a command", 10*time.Second, func() error {
+		return yes(c.nodes["robert"].proc.Logged("waiting to join a cluster or to be joined"), "it doesn't")
+	})
+	c.Join("robert", "joe")
+	c.Term("robert")
+	c.Restart("robert")
+	c.WaitReady()
+	if _, err := os.Stat(filepath.Join(c.nodes["robert"].dir, "left")); err == nil {
+		t.Error("a member's directory says that it has left")
+	}
 }
 
 // TestEnvironmentFile starts a node with the settings that the package for Debian has, and the

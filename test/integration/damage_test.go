@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -149,14 +148,14 @@ func TestWipedVoterHasNoVote(t *testing.T) {
 	if st, err := c.Status(other); err != nil || st.Leader != nil {
 		t.Errorf("%s leads with the vote of a disk that is gone: %+v, %v", st.Leader.ID, st.Quorum, err)
 	}
-	res := c.CLI(wiped, "join", c.nodes[other].cluster)
+	res := c.CLI(wiped, "join", "--wait", "0", c.nodes[other].cluster)
 	if res.Code == 0 {
 		t.Error("it joined a cluster without a majority")
 	}
 	c.Restart(leader)
 	c.poll("it joins", 30*time.Second, func() error {
 		res := c.CLI(wiped, "join", c.nodes[leader].cluster)
-		return yes(res.Code == 0 || strings.Contains(res.Stderr, "already belongs"), "%s%s", res.Stdout, res.Stderr)
+		return yes(res.Code == 0, "%s%s", res.Stdout, res.Stderr)
 	})
 	c.WaitReady()
 	c.keyIs("a", "1")

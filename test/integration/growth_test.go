@@ -15,7 +15,7 @@ import (
 // the leader and another owner are killed. Discord tells the sessions what happens up to 3 s
 // apart. Each ping is answered once, and the caches are as Discord's truth.
 func TestBotGetsMoreShards(t *testing.T) {
-	beside(t, 0) // it takes two minutes, so it doesn't wait for a place
+	beside(t) // it takes two minutes, so it doesn't wait for a place
 	for n := range few(t) {
 		t.Run(strconv.Itoa(n+1), func(t *testing.T) { growUnderLoad(t, int64(n+1)) })
 	}

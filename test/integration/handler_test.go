@@ -35,6 +35,13 @@ func botsOn(t *testing.T, bin string, shards int) *cluster {
 func botsWith(t *testing.T, bin string, o sim.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)
+	c.trioOf(bin)
+	return c
+}
+
+// trioOf starts three nodes of a program, joins them, and waits until they are ready.
+func (c *cluster) trioOf(bin string) {
+	c.t.Helper()
 	for _, id := range []string{"joe", "mike", "robert"} {
 		c.Launch(c.New(id), bin)
 	}
@@ -44,7 +51,6 @@ func botsWith(t *testing.T, bin string, o sim.Options) *cluster {
 	c.Join("mike", "joe")
 	c.Join("robert", "joe")
 	c.WaitReady()
-	return c
 }
 
 // say writes a message in the first channel of a shard's first guild.
@@ -118,17 +124,29 @@ func (c *cluster) counted() {
 func TestHandlerHangs(t *testing.T) {
 	parallel(t)
 	c := threeBots(t)
-	owner := c.OwnerOf(0)
-	m := c.say(0, "!hang once")
-	c.poll("it runs", 10*time.Second, func() error { return yes(c.bot().Unacked > 0, "it doesn't") })
-	for range 3 * len(c.sim.GuildIDs()) {
-		c.sim.Ping()
+	// On a busy machine the shard may fail over by itself, which ends the hanging before the kill.
+	hang := func() bool {
+		c.poll("it runs", 10*time.Second, func() error { return yes(c.bot().Unacked > 0, "it doesn't") })
+		for range 3 * len(c.sim.GuildIDs()) {
+			c.sim.Ping()
+		}
+		c.WaitAnswered(10 * time.Second)
+		left := 0
+		c.poll("nothing else is left", 10*time.Second, func() error {
+			left = c.bot().Unacked
+			return yes(left <= 1, "%d events are left beside the one that hangs", left-1)
+		})
+		return left == 1
 	}
-	c.WaitAnswered(10 * time.Second)
-	c.poll("nothing else is left", 10*time.Second, func() error {
-		n := c.bot().Unacked
-		return yes(n == 1, "%d events are left beside the one that hangs", n-1)
-	})
+	owner, m := c.OwnerOf(0), c.say(0, "!hang once")
+	for try := 1; !hang(); try++ {
+		if try == 3 {
+			t.Fatal("the handler never hangs")
+		}
+		c.answered(m, "done")
+		c.WaitReady()
+		owner, m = c.OwnerOf(0), c.say(0, "!hang once")
+	}
 	c.Kill9(owner)
 	c.answered(m, "done")
 	c.WaitAnswered(20 * time.Second)

@@ -23,7 +23,6 @@ const (
 // again.
 func kill(t *testing.T, what string, o sim.Options, victim func(*cluster) string, before func(*cluster, string)) {
 	t.Helper()
-	timed(t)
 	c := newCluster(t, o)
 	c.Three()
 	var all []round

@@ -169,7 +169,6 @@ func (c *cluster) kept(out map[string]offered, j judged) (sent, quiet, lost int)
 // TestClusterKeepsDiscordsLimits offers twice what Discord takes, from three
 // nodes at once.
 func TestClusterKeepsDiscordsLimits(t *testing.T) {
-	timed(t)
 	c, channels := limited(t)
 	out := c.offer(channels, func() {})
 	j := c.judge(channels)

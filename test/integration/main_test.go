@@ -85,44 +85,32 @@ func coreShare() []string {
 	return []string{"GOMAXPROCS=" + strconv.Itoa(max(1, runtime.GOMAXPROCS(0)/3))}
 }
 
-var (
-	running = make(chan struct{}, atOnce)
-	taking  sync.Mutex // held by the one test that takes its places
-)
+var running = make(chan struct{}, atOnce)
 
-// parallel has a test run beside others, if it asserts what happens. A test that calls
-// neither this nor timed has the machine to itself.
+// parallel has a test run beside others, once a place is free. A test that asserts how fast something happens doesn't
+// call it, and is listed as TIMING in the Makefile.
 func parallel(t *testing.T) {
 	t.Helper()
-	beside(t, 1)
-}
-
-// timed is parallel for a test that asserts how fast something happens. It takes two places.
-func timed(t *testing.T) {
-	t.Helper()
-	beside(t, 2)
-}
-
-// beside runs a test in parallel once the given number of places is free. In the long form,
-// whose figures are published, each test has the machine to itself.
-func beside(t *testing.T, places int) {
-	t.Helper()
-	if long() {
-		return
-	}
-	if t.Parallel(); places == 0 {
-		return
-	}
-	taking.Lock()
-	defer taking.Unlock()
-	for range places {
+	if beside(t) {
 		running <- struct{}{}
 		t.Cleanup(func() { <-running }) // the last of all: the processes are gone by then
 	}
 }
 
+// beside runs a test in parallel without a place, and reports whether it does. In the long form, whose figures are
+// published, each test has the machine to itself.
+func beside(t *testing.T) bool {
+	t.Helper()
+	if !long() {
+		t.Parallel()
+	}
+	return !long()
+}
+
 // long reports whether the long form is asked for.
-func long() bool { return *roundsFlag > 0 || os.Getenv("BOTNODE_ROUNDS") != "" }
+func long() bool {
+	return *roundsFlag > 0 || *ticketsFlag > 0 || *refusalsFlag > 0 || os.Getenv("BOTNODE_ROUNDS") != ""
+}
 
 // few is how often a scenario of long rounds runs.
 func few(t *testing.T) int {

@@ -14,7 +14,6 @@ const (
 )
 
 func TestShardIsMoved(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(1))
 	c.Three()
 	var all []round

@@ -97,7 +97,7 @@ func TestJoinsThatMustFail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.refused("mike", 3, []string{dead}, "join", dead) // another try may succeed
+	c.refused("mike", 3, []string{dead}, "join", "--wait", "300ms", dead) // another try may succeed
 	c.refused("mike", 2, []string{"itself"}, "join", mike.cluster)
 	c.refused("joe", 1, []string{"already"}, "join", mike.cluster)
 	c.Join("mike", "joe") // none of it is in the way of a join that can be done

@@ -12,7 +12,6 @@ import (
 // TestLeaderIsStoppedAndGoesOn freezes the leader, owner of a shard, for six
 // seconds: no peer sees its connections end, and its own clock does not.
 func TestLeaderIsStoppedAndGoesOn(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(3))
 	c.Three()
 	sleeper := c.Leader()

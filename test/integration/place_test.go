@@ -51,7 +51,6 @@ func (c *cluster) killed(id string) round {
 // whole bot, and starts it again: the bot goes on at the two that come second,
 // and back by planned moves once the first is stable.
 func TestPreferredNodeDiesAndGetsTheBotBack(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(3))
 	c.Trio("--placement", "prefer:joe,mike+robert", "--failback", "--failback-after", "500ms")
 	c.WaitPlaced(all("joe"))
@@ -96,7 +95,6 @@ func TestPreferredNodeIsBackWithoutFailback(t *testing.T) {
 // has joined: it goes there in one step and stays, until it is let go or the
 // node is gone.
 func TestTakeoverStays(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(3))
 	c.Start("joe")
 	c.Start("mike")

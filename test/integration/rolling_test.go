@@ -34,7 +34,6 @@ func (c *cluster) roll(path string) round {
 
 // TestRollingRestart restarts all three nodes, as for an upgrade.
 func TestRollingRestart(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(3))
 	c.Three()
 	var all []round
@@ -53,7 +52,6 @@ func TestRollingRestart(t *testing.T) {
 // TestNewVersionIsRolledOut replaces an author's program by another version of
 // it, node by node, and that by the first again.
 func TestNewVersionIsRolledOut(t *testing.T) {
-	timed(t)
 	first, next := release(t, "./test/integration/testbot", "1"), release(t, "./test/integration/testbot", "2")
 	c := botsOf(t, first)
 	var all []round

@@ -10,7 +10,6 @@ import (
 // TestLeaderIsTerminatedAndComesBack ends the leader, owner of a shard, with
 // SIGTERM under load: its shard and its leadership are handed over first.
 func TestLeaderIsTerminatedAndComesBack(t *testing.T) {
-	timed(t)
 	c := newCluster(t, simOptions(3))
 	c.Three()
 	var all []round

@@ -21,34 +21,36 @@ import (
 	"github.com/botnode/botnode/internal/testproc"
 )
 
-// firstBuild names the commit from which on versions are to work together.
-const firstBuild = "testdata/first-build"
+// firstBuild is the commit from which on versions are to work together.
+const firstBuild = "f7ff0241ad706f55f4f992e7c7e16ed3ba34ac72"
 
 // firstRules are the newest that it knows. Its own leader brings them into force, within a second.
 const firstRules = 2
 
-// olderProgram is built once: two tests would unpack its source over each other.
-var olderProgram struct {
+// olderPrograms are built once: two tests would unpack a source over each other.
+var olderPrograms = struct {
 	sync.Mutex
-	path string
-}
+	paths map[string]string
+}{paths: map[string]string{}}
 
-// older returns the stock program as it was at firstBuild.
-func older(t *testing.T) string {
+// older returns the stock program as it was at a commit. BOTNODE_BINS may have it as botnode-COMMIT.
+func older(t *testing.T, rev string) string {
 	t.Helper()
-	olderProgram.Lock()
-	defer olderProgram.Unlock()
-	if olderProgram.path == "" {
-		olderProgram.path = buildOlder(t)
+	if dir := os.Getenv("BOTNODE_BINS"); dir != "" {
+		if path, err := exec.LookPath(filepath.Join(dir, "botnode-"+rev)); err == nil {
+			return path
+		}
 	}
-	return olderProgram.path
+	olderPrograms.Lock()
+	defer olderPrograms.Unlock()
+	if olderPrograms.paths[rev] == "" {
+		olderPrograms.paths[rev] = buildOlder(t, rev)
+	}
+	return olderPrograms.paths[rev]
 }
 
-func buildOlder(t *testing.T) string {
+func buildOlder(t *testing.T, rev string) string {
 	t.Helper()
-	text, err := os.ReadFile(firstBuild)
-	must(t, err)
-	rev := strings.TrimSpace(string(text))
 	root, err := filepath.Abs("../..")
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -56,7 +58,7 @@ func buildOlder(t *testing.T) string {
 	if err := exec.CommandContext(ctx, "git", "-C", root, "cat-file", "-e", rev+"^{commit}").Run(); err != nil {
 		t.Skipf("commit %s isn't here (a shallow clone, or no git): %v", rev, err)
 	}
-	src, dir := filepath.Join(programs.dir, "older-src"), filepath.Join(programs.dir, "older")
+	src, dir := filepath.Join(programs.dir, rev+"-src"), filepath.Join(programs.dir, rev)
 	must(t, os.MkdirAll(src, 0o755))
 	archive := exec.CommandContext(ctx, "sh", "-c", `git -C "$1" archive "$2" | tar -x -C "$3"`, "sh", root, rev, src)
 	if out, err := archive.CombinedOutput(); err != nil {
@@ -84,7 +86,7 @@ func (c *cluster) rulesAt(id string) uint64 {
 // one that joins is admitted, from then on it is refused.
 func TestUpgradeFromTheFirstBuild(t *testing.T) {
 	parallel(t)
-	old := older(t)
+	old := older(t, firstBuild)
 	c := newCluster(t, simOptions(3))
 	present := c.bin
 	c.bin = old
@@ -158,7 +160,7 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 // which has no announcements, and after it.
 func TestAnnouncementsDuringAnUpgrade(t *testing.T) {
 	parallel(t)
-	old, present := older(t), program(t, "./test/integration/testbot")
+	old, present := older(t, firstBuild), program(t, "./test/integration/testbot")
 	c := newCluster(t, fewGuilds(1))
 	c.bin = old
 	c.Start("joe")

@@ -4,9 +4,7 @@ package integration
 
 import (
 	"context"
-	"io"
 	"maps"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -164,19 +162,6 @@ func (w *walk) counted(why string) {
 	if metrics != 2 || logs != 2 {
 		w.t.Errorf("%s: %d in the metrics and %d in the logs, want 2", why, metrics, logs)
 	}
-}
-
-// metrics is what a node's /metrics says.
-func (w *walk) metrics(id string) string {
-	w.t.Helper()
-	req, err := http.NewRequestWithContext(w.t.Context(), http.MethodGet, "http://"+w.nodes[id].http+"/metrics", nil)
-	must(w.t, err)
-	res, err := w.http.Do(req)
-	must(w.t, err)
-	defer func() { _ = res.Body.Close() }()
-	b, err := io.ReadAll(res.Body)
-	must(w.t, err)
-	return string(b)
 }
 
 // has asserts that the section has printed something.

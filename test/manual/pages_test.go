@@ -18,16 +18,26 @@ func (c typed) key() string { return strings.TrimSpace(comment.ReplaceAllString(
 
 var (
 	comment = regexp.MustCompile(`\s+# .*$`)
-	command = regexp.MustCompile(`^(\./)?(botnode|mybot|curl|export|kill|mv|rm)( |$)|^[A-Z_]+=\S+ *`)
+	command = regexp.MustCompile(`^(\./)?(botnode|mybot|curl|export|kill|mv|rm)( |$)|^[A-Z_]+=\S+ *|^\(umask `)
 )
+
+const trial = "it is a cluster of its own; TestTrialRestore of test/integration runs it"
 
 // notHere are the lines that the tests of this package don't run, and why.
 var notHere = map[string]string{
 	"botnode (root package)          an author's API: Bot, On, Command, Context, KV, Cache, Main. Below it, in internal: drafts": "it is a drawing of the packages",
 	"botnode reshard --to 8": "it takes minutes; test/integration gives a bot more shards",
 	"botnode demo":           "it is a cluster of its own, which package cli/demo tests",
-	`curl -d '{"content":"!ping","wait_ms":3000}' http://127.0.0.1:7400/_sim/say`: "it asks the containers of deploy/docker, which test/live runs",
-	"BOTNODE_TOKEN=... go run . start --bootstrap":                                "it builds a program of the reader's own",
+	`curl -d '{"content":"!ping","wait_ms":3000}' http://127.0.0.1:7400/_sim/say`: "it asks the containers of " +
+		"deploy/docker, which test/live runs",
+
+	"botnode start --bootstrap --hold-bots --id trial --data-dir trial --cluster-addr 127.0.0.1:7109 " +
+		"--http-addr 127.0.0.1:7209": trial,
+	"botnode snapshot restore --yes state.backup --http http://127.0.0.1:7209": trial,
+	"botnode status --http http://127.0.0.1:7209":                              trial,
+	"botnode kv list --http http://127.0.0.1:7209":                             trial,
+
+	"BOTNODE_TOKEN=... go run . start --bootstrap": "it builds a program of the reader's own",
 }
 
 // pages returns the command lines of the README and of all pages, each once: the lines that
@@ -39,6 +49,9 @@ func pages(t *testing.T) (lines []typed) {
 	must(t, err)
 	seen := map[string]bool{}
 	for _, path := range append([]string{"../../README.md"}, files...) {
+		if filepath.Base(path) == growPage {
+			continue // its lines have an order: TestGrowing
+		}
 		b, err := os.ReadFile(path)
 		must(t, err)
 		for _, block := range blocks(string(b)) {

@@ -100,6 +100,9 @@ func (s *site) once(a *machine, line string) string {
 	}
 	out, code, ended := a.shell(typed, limit)
 	s.t.Logf("%5d ms %s: %s: %d: %.300s", time.Since(begun).Milliseconds(), a.id, comment.ReplaceAllString(line, ""), code, strings.ReplaceAll(out, "\n", " | "))
+	if code != 0 && strings.Contains(line, "> kv.json") {
+		a.run("rm -f kv.json") // the shell has left it empty, which an import rightly refuses
+	}
 	switch {
 	case !ended && !endless.MatchString(line):
 		s.t.Errorf("%s: it doesn't end: %s", typed, out)

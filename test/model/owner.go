@@ -143,7 +143,7 @@ func (n *node) perform(b *ownerBox, a protocol.Action, decided Time) {
 				to.planSoon(0)
 			}
 		})
-	case protocol.Late: // a line in the log
+	case protocol.Late, protocol.Contested: // a line in the log
 	case protocol.Stranded:
 		n.tell(n.believes, func(to *node) {
 			if to.lead != nil {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -19,7 +20,8 @@ import (
 const module = "github.com/botnode/botnode"
 
 // exported lists what the packages export, a line each: functions, methods, fields with
-// their tags, constants with their values, and the methods that interfaces ask for.
+// their tags, constants with their values, and the methods that interfaces ask for. It also lists
+// the types of the module's other packages that these lines name.
 func exported(ctx context.Context, packages ...string) ([]string, error) {
 	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}"}, packages...)...)
 	var errs bytes.Buffer
@@ -53,9 +55,21 @@ func exported(ctx context.Context, packages ...string) ([]string, error) {
 		}
 		lines = append(lines, l.lines...)
 	}
+	for _, m := range ownType.FindAllStringSubmatch(strings.Join(lines, "\n"), -1) {
+		pkg, err := imp.Import(m[1])
+		if err != nil {
+			return nil, err
+		}
+		l := lister{of: pkg}
+		l.object(pkg.Scope().Lookup(m[2]))
+		lines = append(lines, l.lines...)
+	}
 	slices.Sort(lines)
 	return slices.Compact(lines), nil
 }
+
+// ownType matches the package and the name of a type of this module.
+var ownType = regexp.MustCompile(`(` + regexp.QuoteMeta(module) + `/[a-z/]+)\.([A-Z]\w*)`)
 
 // lister collects the lines of a package.
 type lister struct {

@@ -22,10 +22,10 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// unpack unpacks the data directory of node joe into a folder.
-func unpack(t *testing.T, to string) {
+// unpack unpacks a release's data directory, of node joe, into a folder.
+func unpack(t *testing.T, folder, to string) {
 	t.Helper()
-	f, err := os.Open(filepath.Join("testdata", "released.tar.zst"))
+	f, err := os.Open(filepath.Join(folder, "released.tar.zst"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,11 +115,13 @@ func holds(t *testing.T, n *node.Node, all bool) {
 }
 
 // TestReleasedDirectoryOpens: a node starts on the directory of the released program, with its log in either store.
-func TestReleasedDirectoryOpens(t *testing.T) {
+func TestReleasedDirectoryOpens(t *testing.T) { eachRelease(t, directoryOpens) }
+
+func directoryOpens(t *testing.T, folder string) {
 	for _, kind := range store.Kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			dir := t.TempDir()
-			unpack(t, dir)
+			unpack(t, folder, dir)
 			n, _ := start(t, dir, kind)
 			holds(t, n, true)
 		})
@@ -127,8 +129,10 @@ func TestReleasedDirectoryOpens(t *testing.T) {
 }
 
 // TestReleasedBackupOpens: a backup of the released program is restored into a new cluster.
-func TestReleasedBackupOpens(t *testing.T) {
-	file, err := os.ReadFile(filepath.Join("testdata", "released.backup"))
+func TestReleasedBackupOpens(t *testing.T) { eachRelease(t, backupOpens) }
+
+func backupOpens(t *testing.T, folder string) {
+	file, err := os.ReadFile(filepath.Join(folder, "released.backup"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,9 @@
-// Package released holds what authors and operators rely on. The lists in testdata are of
-// the first release: what is in them stays, and what comes later may be added. A data
-// directory and a backup are beside them, which its program wrote and each later one opens.
+// Package released holds what authors and operators rely on. testdata has a folder for each
+// release, named after its commit. What is in its lists stays, and what comes later may be added.
+// A data directory and a backup are beside them, which its program wrote and each later one opens.
 //
-// `go test ./test/released -update` writes the lists anew, which is right in one case alone:
-// a release, whose additions have to stay from then on.
+// A new release is added in a checkout of its commit:
+//
+//	test/released/write-data COMMIT
+//	go test ./test/released -release COMMIT
 package released

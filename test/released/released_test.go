@@ -2,26 +2,45 @@ package released
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode"
 )
 
-var update = flag.Bool("update", false, "write the lists of what is released anew")
+var release = flag.String("release", "", "write the lists of this `commit`, which is checked out and is being released")
 
-// check compares what there is with a list: what is in that has to be there.
+// releases are the commits that are released, and the folders of testdata.
+var releases = []string{"30611ae", "9f61f41f"}
+
+// eachRelease runs a test with the folder of each release.
+func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
+	t.Helper()
+	for _, commit := range releases {
+		t.Run(commit, func(t *testing.T) { test(t, filepath.Join("testdata", commit)) })
+	}
+}
+
+// check compares what there is with a list of each release.
 func check(t *testing.T, name string, have []string) {
 	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, []byte(strings.Join(have, "\n")+"\n"), 0o600); err != nil {
+	if *release != "" {
+		list := []byte(strings.Join(have, "\n") + "\n")
+		if err := os.WriteFile(filepath.Join("testdata", *release, name), list, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return
 	}
+	eachRelease(t, func(t *testing.T, folder string) { hasAll(t, filepath.Join(folder, name), have) })
+}
+
+// hasAll asserts that each line of a list is still there.
+func hasAll(t *testing.T, path string, have []string) {
+	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -31,6 +50,9 @@ func check(t *testing.T, name string, have []string) {
 		t.Errorf("%s has %d lines", path, len(released))
 	}
 	for _, line := range released {
+		if strings.HasPrefix(line, ": const Version ") { // the one value that has to change
+			line = fmt.Sprintf(": const Version untyped string = %q", botnode.Version)
+		}
 		if !slices.Contains(have, line) {
 			t.Errorf("released, and gone or changed: %s", line)
 		}

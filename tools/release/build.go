@@ -41,7 +41,7 @@ func source(work string) (version string, at time.Time, err error) {
 	if err != nil {
 		return "", at, err
 	}
-	version = strings.TrimPrefix(said, "botnode ")
+	version, _, _ = strings.Cut(strings.TrimPrefix(said, "botnode "), "+") // without the commit
 	tags, err := output(nil, "git", "tag", "--points-at", "HEAD", "v*")
 	if err != nil {
 		return "", at, err
@@ -70,7 +70,8 @@ func source(work string) (version string, at time.Time, err error) {
 func fits(version string, tags []string) error {
 	for _, tag := range tags {
 		if tag != "v"+version {
-			return fmt.Errorf("the commit has the tag %s, and Version in botnode.go is %q: they must be the same", tag, version)
+			return fmt.Errorf("the commit has the tag %s, and Version in version.go is %q: they must be the same", tag,
+				version)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ const rights = ['read', 'operator', 'admin']
 // may reports whether the user's token covers a right.
 export const may = (right) => rights.indexOf(session.right) >= rights.indexOf(right)
 
-// request returns the answer's object and its headers.
+// request returns the answer's object, its text and its headers.
 export async function request(method, path, body, patience = 50000) {
   const res = await fetch('/v1' + path, {
     method, body: body && JSON.stringify(body), signal: AbortSignal.timeout(patience), redirect: 'error',
@@ -27,10 +27,56 @@ export async function request(method, path, body, patience = 50000) {
     throw new Refused(res.status)
   }
   if (!res.ok) throw new Refused(res.status, value.error)
-  return { value, headers: res.headers }
+  return { value, text, headers: res.headers }
 }
 
 export const get = async (path, patience) => (await request('GET', path, null, patience)).value
+
+// items reads a page of keys or timers. Each has the JSON text of its value as `source`: parsing
+// would round numbers above 2^53, such as Discord's ids, and reorder fields.
+export async function items(path) {
+  const { value: list, text, headers } = await request('GET', path)
+  let [depth, index, name, begin] = [0, 0, '', -1]
+  for (const { 0: token, index: at } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}:,]/g)) {
+    if (depth === 2) { // directly in an object of the list
+      if (begin >= 0 && (token === ',' || token === '}')) {
+        list[index].source = text.slice(begin, at)
+        begin = -1
+      }
+      if (token === ':' && name === '"value"') begin = at + 1
+      if (token === '}') index++
+      name = token
+    }
+    if (token === '[' || token === '{') depth++
+    if (token === ']' || token === '}') depth--
+  }
+  return { list, next: headers.get('Botnode-Cursor') ?? '' }
+}
+
+// polled keeps a list that is not in the overview as current as the overview. The returned function
+// takes the overview and the arguments of read. It calls read once for each overview, and returns
+// the last result for these arguments: { value, error }, both undefined before the first.
+export function polled(read) {
+  let last = {}
+  return (overview, draw, ...args) => {
+    const id = JSON.stringify(args)
+    // After a poll in which the list wasn't shown, its last result is too old.
+    if (last.id !== id || overview.number - last.shown > 1) last = { id }
+    const mine = last
+    mine.shown = overview.number
+    if (!mine.busy && mine.asked !== overview.number) {
+      Object.assign(mine, { busy: true, asked: overview.number })
+      read(...args)
+        .then((value) => Object.assign(mine, { value, error: undefined }), (e) => (mine.error = e.message))
+        .then(() => {
+          mine.asked = mine.shown // or a slow answer would be followed by the next request at once
+          mine.busy = false
+          draw()
+        })
+    }
+    return mine
+  }
+}
 
 export async function loadSession() {
   Object.assign(session, { pass: '' }, await get('/session', 4000))

@@ -46,17 +46,17 @@ function limits(b, a) {
     row('Invalid requests in ten minutes', `${number(b.rest_invalid)} of 10,000`, b.rest_invalid > 5000))
 }
 
-export function bot(v, name) {
+export function bot(v, name, draw) {
   const b = v.status.bots.find((x) => x.name === name)
   if (!b) return h('p', { class: 'empty' }, 'No bot runs here yet. The first view says what the cluster waits for.')
   const a = v.activity.find((x) => x.bot === name)
   const none = new Array(60).fill(0)
   return [
-    h('div', { key: 'charts', class: 'charts' }, chart('events', a?.events ?? none), chart('answers', a?.answers ?? none, a?.failures)),
+    h('div', { key: 'charts', class: 'charts' }, chart('events', a?.events ?? none), chart('handler runs', a?.answers ?? none, a?.failures)),
     h('div', { key: 'columns', class: 'columns' },
-      h('section', {}, h('h2', {}, 'From event to answer'), handlers(a?.handlers ?? []),
+      h('section', {}, h('h2', {}, 'From the event to the handler\'s end'), handlers(a?.handlers ?? []),
         h('h2', {}, 'Errors'), errors(v.timeline.filter((x) => x.handler && x.bot === name))),
-      h('section', {}, h('h2', {}, 'Limits'), limits(b, a), h('h2', {}, 'Dead letters'), letters(b),
-        b.timers && [h('h2', {}, 'Timers'), timers(b)])),
+      h('section', {}, h('h2', {}, 'Limits'), limits(b, a), h('h2', {}, 'Dead letters'), letters(v, b, draw),
+        b.timers && [h('h2', {}, 'Timers'), timers(v, b, draw)])),
   ]
 }

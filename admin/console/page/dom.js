@@ -3,20 +3,29 @@
 
 const drawn = new Set(['svg', 'path', 'line', 'text', 'title', 'g'])
 
+// Control characters, bidirectional marks and invisible characters would reorder or hide the text
+// around them. Tabs and newlines stay, and so do the joiners that emoji and some scripts need.
+const unseen = /(?![\t\n\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
+
+// visible writes such characters as JSON would escape them.
+const visible = (text) => String(text).replace(unseen, (c) =>
+  c.split('').map((unit) => '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0')).join(''))
+
 // h makes an element. Properties that begin with "on" are functions, "key" tells elements of a
 // list apart, and the others are attributes; false and null leave one out.
 export function h(tag, props, ...children) {
   const el = drawn.has(tag) ? document.createElementNS('http://www.w3.org/2000/svg', tag) : document.createElement(tag)
   for (const [name, value] of Object.entries(props ?? {})) {
     if (name.startsWith('on') || name === 'key') el[name] = value
-    else if (value !== false && value != null) el.setAttribute(name, value === true ? '' : value)
+    else if (value === true) el.setAttribute(name, '')
+    else if (value !== false && value != null) el.setAttribute(name, name === 'title' ? visible(value) : value)
   }
   el.append(...nodes(children))
   return el
 }
 
 const nodes = (children) => children.flat(Infinity).filter((c) => c != null && c !== false)
-  .map((c) => (c instanceof Node ? c : document.createTextNode(String(c))))
+  .map((c) => (c instanceof Node ? c : document.createTextNode(visible(c))))
 
 const handlers = ['onclick', 'onsubmit', 'oninput', 'onchange', 'onkeydown']
 
@@ -84,7 +93,7 @@ let quiet
 export function say(text, bad) {
   const el = document.getElementById('said')
   el.className = bad ? 'bad shown' : 'shown'
-  el.textContent = text
+  el.textContent = visible(text)
   clearTimeout(quiet)
   quiet = setTimeout(() => (el.className = ''), bad ? 8000 : 3000)
 }

@@ -1,20 +1,9 @@
 // Events that handlers gave up.
 import { ask, h, say } from './dom.js'
-import { get, may, path, request } from './api.js'
+import { get, may, path, polled, request } from './api.js'
 import { clock, full, number, plural } from './text.js'
 
-const shown = { bot: '', count: -1, at: 0, list: [] }
-
-// load reads the first letters when their number has changed.
-async function load(b) {
-  if (shown.bot === b.name && shown.count === b.dead_letters) return
-  Object.assign(shown, { bot: b.name, count: b.dead_letters })
-  try {
-    shown.list = b.dead_letters ? await get(path`/dead-letters?limit=50&bot=${b.name}`) : []
-  } catch {
-    shown.count = -1 // retry at the next poll
-  }
-}
+const first = polled((bot) => get(path`/dead-letters?limit=50&bot=${bot}`))
 
 const verbs = { retry: 'Retried', drop: 'Dropped' }
 
@@ -25,7 +14,6 @@ async function one(bot, pos, verb) {
   } catch (e) {
     say(e.message, true)
   }
-  shown.count = -1
 }
 
 // all retries or drops what a handler has given up so far, page by page.
@@ -48,21 +36,22 @@ async function all(bot, handler, verb) {
   } catch (e) {
     say(`${verbs[verb]} ${plural(done, 'event')}, then: ${e.message}`, true)
   }
-  shown.count = -1
 }
 
-export function letters(b) {
-  load(b)
-  if (b.dead_letters === 0) return h('p', { class: 'empty' }, 'None. An event that a handler fails at again and again is kept here, to be retried once the handler is mended.')
-  const handlers = [...new Set(shown.list.flatMap((d) => d.handlers))]
+export function letters(v, b, draw) {
+  const total = b.dead_letters + (b.refused ?? 0)
+  if (total === 0) return h('p', { class: 'empty' }, 'None. An event that a handler fails at again and again is kept here, to be retried once the handler is mended.')
+  const { value: list = [], error } = first(v, draw, b.name)
+  const handlers = [...new Set(list.flatMap((d) => d.handlers))]
   return [
+    error && h('p', { key: 'error', class: 'bad' }, error),
     may('operator') && handlers.map((x) => h('p', { key: x, class: 'buttons', 'data-all': x }, h('span', {}, x),
       h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'), h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
-    h('ul', { class: 'errors' }, shown.list.map((d) => h('li', { key: d.pos, 'data-letter': d.pos },
+    h('ul', { class: 'errors' }, list.map((d) => h('li', { key: d.pos, 'data-letter': d.pos },
       h('p', {}, h('time', { title: full(d.at_ms) }, clock(d.at_ms)), h('b', {}, d.handlers.join(', ')), ` at ${d.type}, ${plural(d.attempts, 'attempt')}`),
       h('pre', {}, d.error),
       may('operator') && h('p', { class: 'buttons' },
         h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'), h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
-    b.dead_letters > shown.list.length && h('p', { class: 'empty' }, `The first ${number(shown.list.length)} of ${number(b.dead_letters)}.`),
+    list.length > 0 && total > list.length && h('p', { class: 'empty' }, `The first ${number(list.length)} of ${number(total)}.`),
   ]
 }

@@ -13,6 +13,7 @@ const top = document.getElementById('top')
 const main = document.getElementById('main')
 
 let seen = null // the newest overview
+let polls = 0 // numbers the overviews
 let lost = null // when the node stopped responding, and whether another was searched for
 let chosen = '' // the selected bot
 let from = '' // the node whose console redirected here
@@ -78,7 +79,7 @@ async function poll(answer) {
   clearTimeout(timer)
   if (document.hidden) return // visibilitychange resumes polling
   try {
-    seen = await (answer ?? overview())
+    seen = { ...await (answer ?? overview()), number: ++polls }
     lost = null
     draw()
   } catch (e) {

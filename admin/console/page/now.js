@@ -65,22 +65,28 @@ function problem(p, st) {
 
 const roles = { leader: 'leads', follower: 'follows', candidate: 'looks for a leader', nonvoter: 'has no vote', unknown: 'silent' }
 
+// fate says what becomes of the shards of a node that is down.
+function fate(shards, st) {
+  if (shards.length === 0) return 'has no shards'
+  return st.leader ? 'its shards go to the others' : 'its shards wait until there is a leader'
+}
+
 function node(n, st, bot) {
   const mine = st.shards.filter((s) => s.owner === n.id && s.bot === bot)
-  const state = !n.alive ? (n.status === 'left' ? 'has left' : 'down') : n.catching_up ? 'catches up' : roles[n.state] ?? n.state
-  const facts = n.alive && [
+  const state = !n.alive ? (n.status === 'left' ? 'has left' : 'down') : n.catching_up ? 'catches up' : n.lagging ? 'is behind: no reserve' : roles[n.state] ?? n.state
+  const facts = n.alive && n.state === 'unknown' ? plural(mine.length, 'shard') : n.alive && [
     plural(mine.length, 'shard'), `${rate(n.events_per_s)} events/s`, n.memory_bytes > 0 && bytes(n.memory_bytes),
     n.clients > 0 && plural(n.clients, 'client'), `up ${since(n.uptime_s)}`, n.version,
   ].filter(Boolean).join(' · ')
   return h('li', { key: n.id, class: `node ${n.alive ? n.state : 'down'}`, 'data-node': n.id },
     h('div', { class: 'head' },
       h('b', {}, n.id), h('span', { class: 'role' }, state), n.draining && h('span', { class: 'role' }, 'drains'),
-      h('span', { class: 'facts' }, facts || 'its shards go to the others'),
-      n.alive && may('operator') && st.nodes.length > 1 && h('span', { class: 'acts' },
+      h('span', { class: 'facts' }, facts || fate(mine, st)),
+      n.alive && st.leader && may('operator') && st.nodes.length > 1 && h('span', { class: 'acts' },
         n.draining
           ? h('button', { onclick: () => act('DELETE', path`/nodes/${n.id}/drain`, null, `${n.id} may have shards again`) }, 'Undrain')
           : h('button', { onclick: () => drain(n.id) }, 'Drain'),
-        n.state === 'follower' && h('button', { onclick: () => act('POST', '/leader/transfer', { to: n.id }, `${n.id} leads`) }, 'Make leader'))),
+        n.state === 'follower' && !n.lagging && h('button', { onclick: () => act('POST', '/leader/transfer', { to: n.id }, `${n.id} leads`) }, 'Make leader'))),
     mine.length > 0 && cells(mine, st))
 }
 
@@ -105,7 +111,7 @@ export function now(v, bot) {
       figure('ready', `${number(b.shards_by_state.ready ?? 0)} / ${number(b.layout)}`, 'shards ready'),
       figure('guilds', number(b.guilds), 'guilds'),
       figure('events', rate(last(a?.events)), 'events/s'),
-      figure('answers', rate(last(a?.answers)), 'answers/s'),
+      figure('answers', rate(last(a?.answers)), 'handler runs/s', 'Runs of handlers that succeeded, whether they sent a message or not'),
       figure('waiting', number(b.unacked), 'events wait'),
       figure('starts', b.identify.limit ? number(b.identify.remaining) : '–', 'starts left', 'How many sessions Discord lets the bot begin today')),
     h('div', { key: 'columns', class: 'columns' },

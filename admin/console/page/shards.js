@@ -5,8 +5,8 @@ import { act } from './now.js'
 import { full, ms, number } from './text.js'
 
 // kinds maps a shard's state to its look.
-const kinds = { ready: 'ready', manual: 'manual', unassigned: 'none', refused: 'none' }
-const kind = (s) => (s.paused ? 'way' : kinds[s.state] ?? 'way')
+const kinds = { ready: 'ready', manual: 'manual', unassigned: 'none', refused: 'none', stalled: 'none' }
+const kind = (s) => (s.paused && s.state !== 'stalled' ? 'way' : kinds[s.state] ?? 'way')
 
 export function cells(list, st) {
   const few = st.shards.length <= 48
@@ -24,7 +24,7 @@ export function cells(list, st) {
 
 export const legend = () =>
   h('p', { class: 'legend' },
-    [['ready', 'ready'], ['way', 'connects, moves or waits'], ['none', 'no node has it, or Discord refuses it'], ['manual', 'disconnected by hand']]
+    [['ready', 'ready'], ['way', 'connects, moves or waits'], ['none', 'no node serves it, or Discord refuses it'], ['manual', 'disconnected by hand']]
       .map(([k, text]) => h('span', {}, h('i', { class: `cell ${k}` }), text)))
 
 function detail(s, st) {
@@ -40,8 +40,8 @@ function detail(s, st) {
       row('Guilds', number(s.guilds)), row('Heartbeat', s.latency_ms ? ms(s.latency_ms) : '–'),
       row('Events that wait', number(s.unacked)), row('Last sequence', number(s.seq)),
       s.next_try_ms > 0 && row('Next try in', ms(s.next_try_ms)),
-      t && row('Came here', `${full(Date.parse(t.at))}, ${t.from ? `from ${t.from}, ` : ''}events after ${ms(t.gap_ms)}`)),
-    may('operator') && s.state !== 'manual' && h('p', { class: 'buttons' },
+      t && row('Came here', `${full(Date.parse(t.at))}, ${t.from ? `from ${t.from}, ` : ''}silent for ${ms(t.gap_ms)}`)),
+    may('operator') && st.leader && s.state !== 'manual' && h('p', { class: 'buttons' },
       others.map((n) => h('button', {
         onclick: () => (box.close(), act('POST', path`/shards/${s.id}/move` + at, { to: n.id }, `Shard ${s.id} is on ${n.id}`)),
       }, `Move to ${n.id}`)),
@@ -52,7 +52,8 @@ function detail(s, st) {
 }
 
 async function renew(s, at) {
-  if (await ask(`Begin a new session for shard ${s.id}?`, 'It costs one of the day\'s session starts, and what Discord sends in between is lost to the bot.', 'Begin')) {
+  const loss = s.state === 'ready' ? 'The old session goes on until the new one has taken over.' : 'What Discord has sent since the shard lost its connection is lost to the bot.'
+  if (await ask(`Begin a new session for shard ${s.id}?`, `It costs one of the day's session starts. ${loss}`, 'Begin')) {
     act('POST', path`/shards/${s.id}/renew` + at, null, `Shard ${s.id} has a new session`)
   }
 }

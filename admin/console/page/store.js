@@ -1,67 +1,75 @@
 // The keys of the bot's store.
 import { h } from './dom.js'
-import { path, request } from './api.js'
+import { items, path, polled } from './api.js'
 import { command } from './now.js'
 import { bytes, full, plural } from './text.js'
 
 const page = 100
-const found = { bot: null, prefix: '', list: [], next: '', busy: false, error: '' }
+const search = { prefix: '', pages: 1 }
 let timer
 
-async function load(bot, prefix, cursor = '') {
-  Object.assign(found, { bot, prefix, busy: true })
-  try {
-    const { value, headers } = await request('GET', path`/kv?timers=false&limit=${page}&prefix=${prefix}&cursor=${cursor}&bot=${bot}`)
-    if (found.prefix !== prefix || found.bot !== bot) return // a newer search is under way
-    Object.assign(found, { list: cursor ? found.list.concat(value) : value, next: headers.get('Botnode-Cursor') ?? '', error: '' })
-  } catch (e) {
-    found.error = e.message
+// found reads all pages that the user has opened.
+const found = polled(async (bot, prefix) => {
+  const all = { list: [], next: '' }
+  for (let n = 0; n < search.pages && (n === 0 || all.next); n++) {
+    const { list, next } = await items(path`/kv?timers=false&limit=${page}&prefix=${prefix}&cursor=${all.next}&bot=${bot}`)
+    all.list.push(...list)
+    all.next = next
   }
-  found.busy = false
-  redraw()
-}
+  return all
+})
 
-let redraw = () => {}
-
-// text returns a value in its most readable form.
-function text(item) {
-  if (!item.base64) return JSON.stringify(item.value, null, 2)
-  const raw = Uint8Array.from(atob(item.value), (c) => c.charCodeAt(0))
+// stored returns a value's bytes as text, or in base64 if they are no text, and their number.
+function stored(item) {
+  const encoded = item.base64 ? item.value : item.value_base64
+  if (encoded == null) return { text: item.source, size: new Blob([item.source]).size }
+  const raw = Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0))
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(raw)
+    return { text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(raw), size: raw.length }
   } catch {
-    return item.value
+    return { text: encoded, size: raw.length, binary: true }
   }
 }
+
+const cut = (text, most) => (text.length > most ? text.slice(0, most) + '…' : text)
 
 function entry(item) {
-  const value = text(item)
-  const line = value.replace(/\s+/g, ' ')
-  return h('li', { key: item.key },
+  const { text, size, binary } = stored(item)
+  return h('li', { key: JSON.stringify([item.key, item.key_base64]) },
     h('details', {},
-      h('summary', {}, h('b', {}, item.key), h('span', {}, line.length > 120 ? line.slice(0, 120) + '…' : line)),
-      h('pre', {}, value.length > 20000 ? value.slice(0, 20000) + '…' : value),
-      h('p', { class: 'empty' }, [`${bytes(new Blob([value]).size)}`, `version ${item.version}`, item.base64 && value === item.value && 'in base64',
+      h('summary', {}, h('b', {}, item.key.replaceAll('\n', '\\n')), h('span', {}, cut(text, 120))),
+      h('pre', {}, cut(text, 20000)),
+      h('p', { class: 'empty' }, [bytes(size), `version ${item.version}`, binary && 'in base64',
         item.expires_ms > 0 && `until ${full(item.expires_ms)}`].filter(Boolean).join(' · '))))
 }
 
 export function store(v, bot, draw) {
-  redraw = draw
   if (!bot) return h('p', { class: 'empty' }, 'No bot runs here yet. The first view says what the cluster waits for.')
-  if (found.bot !== bot) load(bot, found.prefix)
+  const keys = found(v, draw, bot, search.prefix)
   const waiting = v.status.bots.find((b) => b.name === bot)?.timers?.waiting
   const oninput = (e) => {
     clearTimeout(timer)
-    timer = setTimeout(() => load(bot, e.target.value), 150)
+    timer = setTimeout(() => {
+      Object.assign(search, { prefix: e.target.value, pages: 1 })
+      draw()
+    }, 150)
+  }
+  const more = () => {
+    search.pages++
+    keys.asked = null // read now, not at the next poll
+    draw()
   }
   return h('section', { key: 'store' },
     h('h2', {}, 'Store'),
-    h('input', { type: 'search', placeholder: 'Keys that begin with …', 'aria-label': 'Keys that begin with', oninput, autocomplete: 'off', spellcheck: 'false' }),
-    found.error && h('p', { class: 'bad' }, found.error),
-    h('ul', { class: 'keys' }, found.list.map(entry)),
-    found.list.length === 0 && !found.busy && (found.prefix
+    h('input', {
+      type: 'search', value: search.prefix, oninput,
+      placeholder: 'Keys that begin with …', 'aria-label': 'Keys that begin with', autocomplete: 'off', spellcheck: 'false',
+    }),
+    keys.error && h('p', { key: 'error', class: 'bad' }, keys.error),
+    h('ul', { key: 'keys', class: 'keys' }, keys.value?.list.map(entry)),
+    keys.value?.list.length === 0 && (search.prefix
       ? h('p', { class: 'empty' }, 'No key begins so.')
       : h('p', { class: 'empty' }, 'No keys yet. Handlers write them, and so does ', command('botnode kv put greeting hello'))),
     waiting > 0 && h('p', { class: 'empty' }, `${plural(waiting, 'timer')}: in the view `, h('a', { href: '#bot' }, 'Bot')),
-    found.next && h('button', { onclick: () => load(bot, found.prefix, found.next) }, 'More'))
+    keys.value?.next && h('button', { key: 'more', onclick: more }, 'More'))
 }

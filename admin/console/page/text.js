@@ -21,11 +21,12 @@ export function bytes(n) {
   return `${n >= 10 || i === 0 ? Math.round(n) : n.toFixed(1)} ${units[i]}`
 }
 
+// since writes a length of time in its two largest units: 47 hours are "1 d 23 h".
 export function since(seconds) {
-  for (const [size, unit] of [[86400, 'd'], [3600, 'h'], [60, 'min']]) {
-    if (seconds >= size) return `${Math.floor(seconds / size)} ${unit}`
-  }
-  return `${Math.floor(seconds)} s`
+  const parts = [[seconds / 86400, 'd'], [seconds / 3600 % 24, 'h'], [seconds / 60 % 60, 'min'], [seconds % 60, 's']]
+    .map(([n, unit]) => [Math.floor(n), unit])
+  const first = parts.findIndex(([n]) => n > 0)
+  return first < 0 ? '0 s' : parts.slice(first, first + 2).filter(([n]) => n > 0).map((part) => part.join(' ')).join(' ')
 }
 
 const clockForm = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })

@@ -15,8 +15,9 @@ const sentences = {
   died: (x) => [name(x.node), ' died'],
   stopped: (x) => [name(x.node), ' stopped in order'],
   leader: (x) => [name(x.node), ' leads'],
+  down: (x) => ['the cluster was down from ', name(day(x.since_ms) === day(x.at_ms) ? clock(x.since_ms) : full(x.since_ms)), ' to ', name(clock(x.at_ms))],
   placed: (x) => [name(x.node), ` has ${shards(x.shards)}`],
-  takeover: (x) => [name(x.node), ` took over ${shards(x.shards)} of `, name(x.from)],
+  takeover: (x) => [name(x.node), x.from === x.node ? ` has ${shards(x.shards)} again` : [` took over ${shards(x.shards)} of `, name(x.from)]],
   moved: (x) => [`${shards(x.shards)} moved to `, name(x.node), x.from && [' from ', name(x.from)]],
   gap: (x) => [`${shards(x.shards)} ${gaps[x.code] ?? x.code}`],
   warning: (x) => [name(x.node), `: ${x.message}`, x.times > 1 && ` (${x.times} times)`],
@@ -42,6 +43,6 @@ export function timeline(list) {
     return [heading, h('li', { key: x.id, class: x.kind, 'data-kind': x.kind },
       h('time', { title: full(x.at_ms) }, clock(x.at_ms)),
       h('span', {}, capital(sentences[x.kind]?.(x) ?? [x.kind]), x.error && h('small', {}, x.error)),
-      x.silence_ms > 0 && x.kind !== 'placed' && h('em', { title: 'How long the shards heard nothing' }, ms(x.silence_ms)))]
+      x.silence_ms > 0 && x.kind !== 'placed' && h('em', { class: x.silence_ms >= 1000 && 'bad', title: 'How long the shards were silent' }, ms(x.silence_ms)))]
   }))
 }

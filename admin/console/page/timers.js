@@ -1,23 +1,10 @@
 // Functions that are to run at a time.
 import { ask, h, say } from './dom.js'
-import { may, path, request } from './api.js'
+import { items, may, path, polled, request } from './api.js'
 import { full, plural, since } from './text.js'
 
 const page = 50
-const shown = { bot: '', state: '', list: [] }
-
-// load reads the next timers when their number or the first one has changed, and every ten seconds,
-// since later timers may have changed.
-async function load(b) {
-  const state = `${b.timers.waiting} ${b.timers.next_ms} ${Math.floor(Date.now() / 10000)}`
-  if (shown.bot === b.name && shown.state === state) return
-  Object.assign(shown, { bot: b.name, state })
-  try {
-    shown.list = b.timers.waiting ? (await request('GET', path`/timers?limit=${page}&bot=${b.name}`)).value : []
-  } catch {
-    shown.state = '' // retry at the next poll
-  }
-}
+const next = polled(async (bot) => (await items(path`/timers?limit=${page}&bot=${bot}`)).list)
 
 async function act(method, to, done) {
   try {
@@ -26,7 +13,6 @@ async function act(method, to, done) {
   } catch (e) {
     say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
   }
-  shown.state = ''
 }
 
 const run = (t) => act('POST', path`/timers/${t.function}/${t.key}/run?bot=${t.bot}`, `${t.function} runs`)
@@ -39,19 +25,20 @@ async function cancel(t) {
 
 function timer(t) {
   const seconds = (t.due_ms - Date.now()) / 1000
-  const value = JSON.stringify(t.value, null, 2)
+  const value = t.source
   return h('li', { key: `${t.function}/${t.key}`, 'data-timer': t.key },
-    h('p', {}, h('time', { title: full(t.due_ms) }, seconds < 0 ? `due for ${since(-seconds)}` : `in ${since(seconds)}`), h('b', {}, t.function), ` ${t.key}`,
+    h('p', {}, h('time', { title: full(t.due_ms) }, seconds < 0 ? `due for ${since(-seconds)}` : `in ${since(seconds)}`), h('b', {}, t.function), ' ', h('bdi', {}, t.key),
       t.guild_id && `, guild ${t.guild_id}`),
     value !== 'null' && h('pre', {}, value.length > 2000 ? value.slice(0, 2000) + '…' : value),
     may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => run(t) }, 'Run now'), h('button', { onclick: () => cancel(t) }, 'Cancel')))
 }
 
-export function timers(b) {
-  load(b)
+export function timers(v, b, draw) {
   if (b.timers.waiting === 0) return h('p', { class: 'empty' }, 'None. What a handler wants done later waits here for its time.')
+  const { value: list = [], error } = next(v, draw, b.name)
   return [
-    h('ul', { class: 'errors' }, shown.list.map(timer)),
+    error && h('p', { key: 'error', class: 'bad' }, error),
+    h('ul', { class: 'errors' }, list.map(timer)),
     b.timers.waiting > page && h('p', { class: 'empty' }, `The next ${page} of ${plural(b.timers.waiting, 'timer')}.`),
   ]
 }

@@ -69,6 +69,10 @@ func main() {
 	on("stubborn", "pair", stubborn)
 	on("mortal", "die", func(c *botnode.Context, m message) error { return mortal(b, c, m) })
 	botnode.OnRaw(b, "chatter", "MESSAGE_CREATE", chatter, botnode.Filter(ordinary), patience)
+	if path := os.Getenv(clockFile); path != "" {
+		shiftClock(path)
+		keepTime(b, patience)
+	}
 	botnode.Main(b)
 }
 

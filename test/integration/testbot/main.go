@@ -21,8 +21,12 @@ var (
 	counter = "pings"
 )
 
+// settings are secrets, of which only the first is named like one.
+var settings struct{ Password, Weather string }
+
 func main() {
 	b := botnode.New()
+	b.Settings(&settings)
 	botnode.OnRaw(b, "talk", "MESSAGE_CREATE", talk)
 	if version != "1" { // a handler that the first version doesn't have
 		botnode.OnRaw(b, "greet", "MESSAGE_CREATE", greet)
@@ -64,8 +68,17 @@ func talk(c *botnode.Context) error {
 		return errAsked
 	case "!leak": // as libraries do that tell the address which they asked
 		return fmt.Errorf("GET https://example.org/?key=%s: refused", os.Getenv("TESTBOT_API_KEY"))
+	case "!quote":
+		err := fmt.Errorf("refused: %q, %s", settings.Password, settings.Weather)
+		c.Logger().Warn("asking with "+settings.Password, "code", "asking", "error", err)
+		if rest == "panic" {
+			panic(err)
+		}
+		return err
 	case "!panic":
 		panic("asked to")
+	case "!crash": // where botnode can't recover it
+		go func() { panic("asked to crash") }()
 	case "!hang":
 		select {} // not even its context ends it
 	case "!die":

@@ -33,6 +33,22 @@ answers_after_the_leaders_death() {
 	docker start "botnode-$leader-1"
 }
 
+# The engine stops its containers as it does for a reboot: with SIGTERM, and they exit with 0.
+comes_back_with_the_engine() {
+	systemctl restart docker
+	until [ "$(docker ps --quiet --filter status=running | wc --lines)" = 4 ]; do sleep 1; done
+	docker exec botnode-joe-1 /botnode wait --for ready --timeout 3m
+	answered
+}
+
+stays_out_after_leaving() {
+	docker exec botnode-joe-1 /botnode wait --for nodes=3
+	docker exec botnode-robert-1 /botnode leave || true # the container may end before the command
+	until docker logs botnode-robert-1 2>&1 | grep 'stays out until'; do sleep 1; done
+	docker exec botnode-robert-1 /botnode join joe:7101
+	docker exec botnode-joe-1 /botnode wait --for nodes=3
+}
+
 # A file with Discord's address is beside the others: compose reads it by its name.
 keeps_its_data_and_has_its_token_in_a_file() {
 	cd deploy/docker
@@ -53,7 +69,7 @@ runs_alone() {
 	cp /live/deploy/systemd/botnode.env .
 	printf 'BOTNODE_BUILTIN=ping\nBOTNODE_DISCORD_API=http://127.0.0.1:7400/api/v10\n' >> botnode.env
 	echo any.secret.token > token
-	docker run --detach --name botnode --restart on-failure --network host --read-only --volume botnode:/data --env-file botnode.env botnode
+	docker run --detach --name botnode --restart unless-stopped --env BOTNODE_REJOIN=false --network host --read-only --volume botnode:/data --env-file botnode.env botnode
 	docker exec botnode /botnode init
 	docker exec -i botnode /botnode bot-token set < token
 	docker exec botnode /botnode wait --for ready
@@ -64,5 +80,5 @@ runs_alone() {
 }
 
 checks loads answers_at_a_simulated_discord is_healthy answers_after_the_leaders_death \
-	keeps_its_data_and_has_its_token_in_a_file runs_alone
+	comes_back_with_the_engine stays_out_after_leaving keeps_its_data_and_has_its_token_in_a_file runs_alone
 finish

@@ -38,6 +38,15 @@ comes_back_after_kill_9() {
 	[ "$(systemctl show --property NRestarts --value botnode)" = 1 ]
 }
 
+# Go's runtime takes SIGQUIT for a fatal error, and ends the process as it does after a panic.
+comes_back_after_a_crash() {
+	grep -E 'Max core file size +0 ' "/proc/$(pid)/limits"
+	grep 00000000 "/proc/$(pid)/coredump_filter"
+	kill -QUIT "$(pid)"
+	until [ "$(systemctl show --property NRestarts --value botnode)" = 2 ]; do sleep 0.1; done
+	answered
+}
+
 restarts_within_its_limit_of_memory() {
 	systemctl set-property --runtime botnode MemoryMax=400M
 	systemctl restart botnode
@@ -113,7 +122,8 @@ runs_a_program_of_ones_own_by_hand() {
 }
 
 if [ ! -e rebooted ]; then
-	checks installs starts is_confined comes_back_after_kill_9 restarts_within_its_limit_of_memory goes_on_while_it_is_upgraded
+	checks installs starts is_confined comes_back_after_kill_9 comes_back_after_a_crash \
+		restarts_within_its_limit_of_memory goes_on_while_it_is_upgraded
 	touch rebooted
 	systemctl reboot
 	exit

@@ -14,6 +14,9 @@ func TestProgramVersion(t *testing.T) {
 		program, library string
 	}{
 		{module, "v9.9.9", nil, Version, ""},
+		{module, "(devel)", revision[:1], Version + "+0123456789ab", ""},
+		{module, "(devel)", revision, Version + "+0123456789ab.dirty", ""},
+		{module, "v0.0.0-20260102030405-0123456789ab", nil, Version + "+0123456789ab", ""},
 		{"example.org/mybot", "v1.2.3", revision, "v1.2.3", Version},
 		{"example.org/mybot", "v0.0.0-20260102030405-0123456789ab+dirty", revision, "0123456789ab+dirty", Version},
 		{"example.org/mybot", "v1.2.4-0.20260102030405-0123456789ab", revision[:1], "0123456789ab", Version},
@@ -24,5 +27,16 @@ func TestProgramVersion(t *testing.T) {
 		if program, library := programVersion(info); program != c.program || library != c.library {
 			t.Errorf("%s %s: %s, %s; want %s, %s", c.path, c.version, program, library, c.program, c.library)
 		}
+	}
+}
+
+func TestLibraryVersionHasItsCommit(t *testing.T) {
+	t.Parallel()
+	info := &debug.BuildInfo{
+		Main: debug.Module{Path: "example.org/mybot", Version: "v1.2.3"},
+		Deps: []*debug.Module{{Path: module, Version: "v0.1.1-0.20260102030405-0123456789ab"}},
+	}
+	if _, library := programVersion(info); library != Version+"+0123456789ab" || Version == "0.1.0" {
+		t.Errorf("%s; two released commits are 0.1.0 already", library)
 	}
 }

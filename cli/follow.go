@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// reconnectAfter is how long a command that follows something waits before it asks its node again.
+const reconnectAfter = 500 * time.Millisecond
+
+// follower keeps a command going while its node restarts. Until the node has answered once, every error ends the
+// command: the address is more likely to be wrong than the node to be restarting.
+type follower struct {
+	*printer
+	reached bool // the node has answered once
+	lost    bool // it hasn't answered since the user was told so
+}
+
+// answered records that the node has answered.
+func (f *follower) answered() {
+	if f.lost {
+		f.warnf("the node answers again\n")
+	}
+	f.reached, f.lost = true, false
+}
+
+// retry waits for the next attempt after err. It returns an error if there is to be none.
+func (f *follower) retry(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if !f.reached || final(err) {
+		return err
+	}
+	if !f.lost {
+		f.warnf("%s; trying again until interrupted\n", visible(err.Error()))
+	}
+	f.lost = true
+	return pause.For(ctx, reconnectAfter)
+}
+
+// ask calls request, within readTimeout each time, until it succeeds or retry gives up.
+func (f *follower) ask(ctx context.Context, request func(context.Context) error) error {
+	for {
+		once, cancel := context.WithTimeout(ctx, readTimeout)
+		err := request(once)
+		cancel()
+		if err == nil {
+			f.answered()
+			return nil
+		}
+		if err := f.retry(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+// final is true for errors that waiting won't cure.
+func final(err error) bool {
+	for _, lasting := range []error{
+		admin.ErrUnauthorized, admin.ErrForbidden, admin.ErrBadRequest, admin.ErrBotRequired, admin.ErrUnknownBot,
+		admin.ErrRefused,
+	} {
+		if errors.Is(err, lasting) {
+			return true
+		}
+	}
+	return false
+}

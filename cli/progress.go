@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+)
+
+// progress shows how far a long command is: after a second, and then at intervals that grow to ten seconds.
+type progress struct {
+	out io.Writer
+
+	mu    sync.Mutex // guards what follows
+	every time.Duration
+	last  time.Time
+}
+
+func newProgress(out io.Writer) *progress {
+	return &progress{out: out, every: time.Second, last: time.Now()}
+}
+
+// printf prints a line if one is due. It is safe for concurrent use.
+func (p *progress) printf(format string, args ...any) {
+	p.mu.Lock()
+	due := time.Since(p.last) >= p.every
+	if due {
+		p.last, p.every = time.Now(), min(p.every*5/4, 10*time.Second)
+	}
+	p.mu.Unlock()
+	if due {
+		_, _ = fmt.Fprintf(p.out, format, args...)
+	}
+}

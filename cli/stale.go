@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// replicatedData are the routes whose answers look the same whether they are current or not. The status and the routes
+// derived from it say so themselves.
+var replicatedData = []string{"kv", "cache", "timers", "dead-letters", "events", "config", "snapshot"}
+
+// staleNote is a transport that calls note at the first read that a node answers without a leader.
+type staleNote struct {
+	http.RoundTripper
+	note func()
+}
+
+// RoundTrip implements http.RoundTripper.
+func (s staleNote) RoundTrip(req *http.Request) (*http.Response, error) {
+	res, err := s.RoundTripper.RoundTrip(req)
+	if err != nil || req.Method != http.MethodGet || res.Header.Get("Botnode-Stale") != "true" {
+		return res, err
+	}
+	_, route, _ := strings.Cut(req.URL.Path, "/v1/")
+	route, _, _ = strings.Cut(route, "/")
+	answered := res.StatusCode == http.StatusOK || res.StatusCode == http.StatusNotFound
+	if answered && slices.Contains(replicatedData, route) {
+		s.note()
+	}
+	return res, nil
+}
+
+// notingStale returns a client like c, or like the default one for nil, that warns once of stale answers.
+func (p *printer) notingStale(c *http.Client) *http.Client {
+	noting := *cmp.Or(c, http.DefaultClient)
+	noting.Transport = staleNote{cmp.Or(noting.Transport, http.DefaultTransport), sync.OnceFunc(func() {
+		p.warnf("no leader answers this node, so what it shows may be out of date: see `botnode status`\n")
+	})}
+	return &noting
+}

@@ -1,0 +1,101 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// ErrStalled says that a leader has applied nothing for a long time, and couldn't step down.
+var ErrStalled = errors.New("the leader commits nothing")
+
+const (
+	// stallSteps is the number of checks in a StallTimeout. Checks are counted instead of time, so that a pause of the
+	// process costs only one.
+	stallSteps = 14
+	// fatalStalls is how many StallTimeouts a leader may stay stalled in one term before its process ends.
+	fatalStalls = 5
+	// mutedHeartbeats is how many heartbeat timeouts a stalled leader sends nothing: enough for the others to elect
+	// one of themselves.
+	mutedHeartbeats = 3
+)
+
+// advance is everything that changes while a leader's proposals get closer to their commit.
+type advance struct {
+	term, applied uint64
+	// catchUp is the sum of the voters' positions, each capped at the entry that the leader waits for.
+	catchUp uint64
+}
+
+// watchStalls ends the leadership of a node whose proposals make no progress. Raft keeps a leader as long as a
+// majority answers heartbeats, and those depend neither on replication, nor on raft's main loop, nor on the state
+// machine.
+func (r *Raft) watchStalls() {
+	var (
+		before  advance
+		awaited uint64 // the end of the log when an entry was last applied
+		steps   int    // checks in a row without progress
+	)
+	pause.Every(r.ctx, r.opts.StallTimeout/stallSteps, func(time.Time) {
+		now, waiting := r.advance(awaited)
+		if !waiting || now.applied != before.applied || now.term != before.term {
+			awaited = r.LastIndex() + 1
+		}
+		if !waiting || now != before {
+			before, steps = now, 0
+			return
+		}
+		steps++
+		r.stalled(steps)
+	})
+}
+
+// advance returns the leader's progress. waiting is false if there is nothing to judge: this node doesn't lead, has no
+// open proposal, or waits for a restore, a snapshot or a large entry, which may take minutes.
+func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
+	all := r.Progress()
+	if all == nil || r.proposals.idle() || !r.tenure.TryRLock() {
+		return now, false
+	}
+	r.tenure.RUnlock()
+	now = advance{term: r.Term(), applied: r.AppliedIndex()}
+	for _, s := range r.Servers() {
+		if !s.Voter {
+			continue
+		}
+		// A long transfer is no reason to wait if this node is the one that hangs.
+		if all[s.ID].receivesMuch(r.opts.RPCTimeout) && r.applied() {
+			return now, false
+		}
+		now.catchUp += min(all[s.ID].from, awaited)
+	}
+	return now, true
+}
+
+// applied reports whether the state machine has all that is committed.
+func (r *Raft) applied() bool {
+	commit, applied := r.CommitIndex(), r.AppliedIndex()
+	return applied >= commit || r.coversTail(commit, applied)
+}
+
+// stalled acts on a number of checks without progress. Raft has no call to step down, so the leader stops sending:
+// its lease ends, and the others elect.
+func (r *Raft) stalled(steps int) {
+	if steps < stallSteps {
+		return
+	}
+	if steps == stallSteps {
+		r.log.Error("leader commits nothing though a majority answers; stepping down",
+			zap.String("code", "leader_stalled"), zap.Duration("for", r.opts.StallTimeout),
+			zap.Uint64("last", r.LastIndex()), zap.Uint64("commit", r.CommitIndex()),
+			zap.Uint64("applied", r.AppliedIndex()))
+	}
+	r.wire.mute(mutedHeartbeats * r.opts.Timeouts.Heartbeat)
+	if steps == fatalStalls*stallSteps {
+		r.fatal(fmt.Errorf("%w: nothing was applied for %v", ErrStalled, fatalStalls*r.opts.StallTimeout))
+	}
+}

@@ -1,0 +1,158 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/pause"
+)
+
+var (
+	// ErrNotVoter says that the node named isn't a voter.
+	ErrNotVoter = errors.New("not a voter")
+	// ErrUnreachable says that a follower doesn't answer its leader.
+	ErrUnreachable = errors.New("does not answer the leader")
+	// ErrBehind says that a follower answers, but lacks part of the log.
+	ErrBehind = errors.New("has not caught up with the log")
+)
+
+const (
+	// progressPoll is how often a wait for a follower checks its progress.
+	progressPoll = time.Millisecond
+	// catchUpHeartbeats is how many heartbeat timeouts AwaitCurrent waits for a follower that answers.
+	catchUpHeartbeats = 5
+)
+
+// TransferLeadership gives the leadership to the voter to or, if to is empty, to any voter that is up to date. If
+// there is none, it fails with ErrUnreachable or ErrBehind, and proposals were never interrupted.
+//
+// It doesn't use raft's own transfer. That one may pick a dead voter, rejects all proposals while it waits, and can
+// wait for ever (hashicorp/raft issue 696).
+func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
+	if err := r.transfer(ctx, to); err != nil {
+		return fmt.Errorf("transfer leadership: %w", err)
+	}
+	return nil
+}
+
+func (r *Raft) transfer(ctx context.Context, to string) error {
+	self := r.Leader()
+	if self.ID != r.opts.ID {
+		return ErrNotLeader
+	}
+	if !r.tenure.TryRLock() {
+		return ErrRestoring
+	}
+	defer r.tenure.RUnlock()
+	var candidates []string
+	for _, s := range r.Servers() {
+		if s.Voter && s.ID != r.opts.ID && (to == "" || s.ID == to) {
+			candidates = append(candidates, s.ID)
+		}
+	}
+	switch {
+	case len(candidates) == 0 && to == "":
+		return errors.New("there is no other voter")
+	case len(candidates) == 0:
+		return fmt.Errorf("%s is %w", to, ErrNotVoter)
+	}
+	successor, err := r.AwaitCurrent(ctx, candidates...)
+	if err != nil {
+		return err
+	}
+	return r.appoint(ctx, self.Term, successor)
+}
+
+// AwaitCurrent returns, on the leader, the first of some followers to confirm that it has the whole log as it was at
+// the call. It fails with ErrUnreachable or ErrBehind for each: after a heartbeat timeout if none answers, and else
+// after catchUpHeartbeats of them.
+func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) {
+	begun, last, limit := time.Now(), r.LastIndex(), r.opts.Timeouts.Heartbeat
+	for {
+		all := r.Progress()
+		if all == nil {
+			return "", ErrNotLeader
+		}
+		current := func(id string) bool { return all[id].Match >= last && all[id].confirmed.After(begun) }
+		if i := slices.IndexFunc(ids, current); i >= 0 {
+			return ids[i], nil
+		}
+		answers := func(id string) bool { return time.Since(all[id].Answered) < limit }
+		waited := time.Since(begun)
+		if waited > catchUpHeartbeats*limit || waited > limit && !slices.ContainsFunc(ids, answers) {
+			return "", notCurrent(ids, all, last, limit)
+		}
+		if err := pause.For(ctx, progressPoll); err != nil {
+			return "", err
+		}
+	}
+}
+
+// notCurrent says for each follower why it hasn't confirmed the entry last.
+func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.Duration) (err error) {
+	for _, id := range ids {
+		var why error
+		switch p := all[id]; {
+		case time.Since(p.Answered) >= limit:
+			why = fmt.Errorf("%s %w", id, ErrUnreachable)
+		case p.Match == 0 || p.Match >= last:
+			why = fmt.Errorf("%s %w", id, ErrBehind)
+		default:
+			why = fmt.Errorf("%s %w: it has entry %d of %d", id, ErrBehind, p.Match, last)
+		}
+		if err != nil {
+			why = fmt.Errorf("%w; %w", err, why)
+		}
+		err = why
+	}
+	return err
+}
+
+// appoint has a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
+// election timeouts at most: a candidate that lacks an entry would lose.
+func (r *Raft) appoint(ctx context.Context, term uint64, id string) error {
+	if !r.proposals.suspended.CompareAndSwap(false, true) {
+		return fmt.Errorf("%w: %w", ErrNotLeader, raft.ErrLeadershipTransferInProgress)
+	}
+	defer r.proposals.suspended.Store(false)
+	complete := func() bool { return r.wire.followers.get(raft.ServerID(id), term).Match >= r.LastIndex() }
+	// Proposals may still wait in raft's queue. One that is open for longer waits for the state machine.
+	appended := time.Now().Add(r.opts.Timeouts.Election / 2)
+	r.awaitElectionTimeout(ctx, func() bool {
+		return (r.proposals.idle() || time.Now().After(appended)) && complete() || !r.lead.leads(term)
+	})
+	switch {
+	case !r.lead.leads(term):
+		return ErrNotLeader
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case !complete():
+		return fmt.Errorf("%s %w", id, ErrBehind)
+	}
+	failed := make(chan error, 1)
+	r.spawn(&r.wg, func() { // a paused follower holds the request for the whole RPC timeout
+		if err := r.wire.appoint(raft.ServerID(id)); err != nil {
+			failed <- err
+		}
+	})
+	r.awaitElectionTimeout(ctx, func() bool { return !r.lead.leads(term) || len(failed) > 0 })
+	switch {
+	case !r.lead.leads(term):
+		return nil
+	case len(failed) > 0:
+		return fmt.Errorf("%s %w: %w", id, ErrUnreachable, <-failed)
+	}
+	return Unknown(fmt.Errorf("%s has not begun its election", id))
+}
+
+// awaitElectionTimeout waits until done reports true, ctx ends, or an election timeout has passed.
+func (r *Raft) awaitElectionTimeout(ctx context.Context, done func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.Timeouts.Election)
+	defer cancel()
+	_ = pause.Asking(ctx, progressPoll, done) // the caller checks what has happened
+}

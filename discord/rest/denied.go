@@ -1,0 +1,197 @@
+package rest
+
+import (
+	"bytes"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidwall/gjson"
+)
+
+// A route is paused once Discord has refused it so often in a row. Then one request may ask after each pause, and
+// the pauses double. The others get Discord's last answer without being sent.
+const (
+	PauseAfter   = 5
+	FirstPause   = time.Second
+	LongestPause = 5 * time.Minute
+)
+
+const (
+	// forgetAfter is how long a refusal is remembered.
+	forgetAfter = 2 * LongestPause
+	// maxDenials bounds the routes that are remembered, and maxDenial the bytes of each one's answer.
+	maxDenials = 16_384
+	maxDenial  = 512
+)
+
+// lasting lists Discord's codes for refusals that the next request on the route would get, too: unknown channel,
+// missing access, closed DMs, missing permissions, archived thread, no mutual guild, locked thread, long slow mode.
+var lasting = []int{10003, 50001, 50007, 50013, 50083, 50278, 160005, codeSlowMode}
+
+// denial is a route that Discord has refused since its last success.
+type denial struct {
+	permissions uint64 // Options.Permissions at the first refusal
+	times       int
+	last        time.Time // of the latest refusal
+	pause       time.Duration
+	next        time.Time // nothing is sent before
+	status      int
+	body        []byte
+}
+
+// denials keeps one guild from using up the invalid requests of all.
+type denials struct {
+	permissions func(path string) uint64
+
+	mu sync.Mutex // guards of
+	of map[string]denial
+}
+
+// denialKey returns what a refusal of the call is remembered under, "" if it isn't. In a channel the permissions
+// are the same for each message. In a guild they depend on the member and the role that the path names.
+func (c *call) denialKey() string {
+	switch {
+	case c.token == "", c.t.opts.NoPauses:
+		return ""
+	case c.route.CreateMessage():
+		return c.route.Major + " " + c.route.Key + extras(c.out)
+	case strings.HasPrefix(c.route.Major, "channels/"):
+		return c.route.Major + " " + c.route.Key
+	case strings.HasPrefix(c.route.Major, "guilds/"):
+		return c.route.Method + " " + c.path
+	}
+	return ""
+}
+
+// extras names the parts of a message that take a permission of their own. Their refusal says nothing of a plain one.
+func extras(req *http.Request) (parts string) {
+	if strings.HasPrefix(req.Header.Get("Content-Type"), "multipart/") {
+		return " files"
+	}
+	if req.GetBody == nil {
+		return ""
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = body.Close() }()
+	raw, _ := io.ReadAll(io.LimitReader(body, maxBody)) // a part of it only makes the key coarser
+	for _, field := range []string{"embeds.0", "poll", "message_reference", "sticker_ids.0", "tts"} {
+		if kind := gjson.GetBytes(raw, field).Type; kind != gjson.Null && kind != gjson.False {
+			parts += " " + field
+		}
+	}
+	return parts
+}
+
+// get returns what is known of a route's refusals.
+func (ds *denials) get(key string, now time.Time) (denial, bool) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	d, ok := ds.of[key]
+	return d, ok && now.Sub(d.last) < forgetAfter
+}
+
+func (ds *denials) forget(key string) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	delete(ds.of, key)
+}
+
+// answer returns Discord's last answer if the call's route is paused, else nil. With sending, a nil begins the next
+// pause, so that one request asks and not all that have waited.
+func (ds *denials) answer(c *call, sending bool) *http.Response {
+	now := time.Now()
+	d, ok := ds.get(c.denial, now)
+	if !ok || d.times < PauseAfter {
+		return nil
+	}
+	if d.status == http.StatusTooManyRequests && c.attempt == nil { // see refusedBySlowMode
+		return nil
+	}
+	if ds.permissions(c.path) != d.permissions {
+		ds.forget(c.denial)
+		return nil
+	}
+	if !now.Before(d.next) && (!sending || ds.ask(c.denial, now)) {
+		return nil
+	}
+	return &http.Response{
+		StatusCode: d.status, Status: strconv.Itoa(d.status) + " " + http.StatusText(d.status),
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{"Content-Type": {"application/json"}},
+		Body: io.NopCloser(bytes.NewReader(d.body)), ContentLength: int64(len(d.body)), Request: c.original,
+	}
+}
+
+// ask begins the next pause, and reports false if another request has just done so.
+func (ds *denials) ask(key string, now time.Time) bool {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	d, ok := ds.of[key]
+	if !ok {
+		return true
+	}
+	if now.Before(d.next) {
+		return false
+	}
+	d.pause = min(2*d.pause, LongestPause)
+	d.next = now.Add(d.pause)
+	ds.of[key] = d
+	return true
+}
+
+// note records Discord's answer to a call.
+func (ds *denials) note(c *call, a Answer, res *http.Response, now time.Time) {
+	if c.denial == "" || a.Status >= 500 {
+		return
+	}
+	if a.Status == http.StatusTooManyRequests {
+		if code, _ := errorCode(res); code == codeSlowMode && a.RetryAfter <= LongestSlowMode {
+			ds.forget(c.denial) // it is nearly over, and the request waits for that
+		}
+		return
+	}
+	if res.StatusCode >= 400 {
+		if code, body := errorCode(res); slices.Contains(lasting, code) && len(body) <= maxDenial {
+			ds.refused(c.denial, denial{permissions: ds.permissions(c.path), status: res.StatusCode, body: body}, now)
+			return
+		}
+	}
+	ds.forget(c.denial)
+}
+
+// refused counts a refusal. latest has its answer and the present permissions.
+func (ds *denials) refused(key string, latest denial, now time.Time) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	d, ok := ds.of[key]
+	if !ok || now.Sub(d.last) >= forgetAfter || d.permissions != latest.permissions {
+		d = latest
+		ds.makeRoom(now)
+	}
+	d.status, d.body, d.last = latest.status, latest.body, now
+	if d.times++; d.times == PauseAfter {
+		d.pause, d.next = FirstPause, now.Add(FirstPause)
+	}
+	ds.of[key] = d
+}
+
+// makeRoom keeps the paused routes if it can. The caller holds the lock.
+func (ds *denials) makeRoom(now time.Time) {
+	if len(ds.of) < maxDenials {
+		return
+	}
+	maps.DeleteFunc(ds.of, func(_ string, d denial) bool {
+		return d.times < PauseAfter || now.Sub(d.last) >= forgetAfter
+	})
+	if len(ds.of) > maxDenials/2 {
+		clear(ds.of)
+	}
+}

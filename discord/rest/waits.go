@@ -1,0 +1,45 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Waits is told when the requests of an [Attempt] wait for limits.
+type Waits interface {
+	// BeginWait is called before a request waits, and end after that. The time in between must not count against the
+	// attempt's deadline.
+	//
+	// urgent says that a person waits for the attempt. If one begins to before end is called, hurry is called.
+	BeginWait(hurry func()) (urgent bool, end func())
+}
+
+// ask asks the limiter for a permit. A request of an attempt that isn't urgent is a background request.
+func (c *call) ask(ctx context.Context) (permit Permit, err error) {
+	if c.attempt == nil || c.attempt.waits == nil || ctx.Err() != nil {
+		return c.t.limiter.Acquire(ctx, c.limit)
+	}
+	begun := time.Now()
+	unhurried, hurry := context.WithCancel(ctx)
+	defer hurry()
+	urgent, end := c.attempt.waits.BeginWait(hurry)
+	defer end()
+	r := c.limit
+	r.Patient, r.Background = true, !urgent
+	if r.Background {
+		permit, err = c.t.limiter.Acquire(unhurried, r)
+		urgent = errors.Is(err, context.Canceled) && ctx.Err() == nil
+	}
+	if urgent {
+		r.Background = false
+		permit, err = c.t.limiter.Acquire(ctx, r)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		// The handler has set a deadline of its own. That it has passed is the limit's doing.
+		limited := &RateLimitError{RetryAfter: max(time.Since(begun), time.Second), Route: r.Template, Scope: ScopeUser}
+		return nil, fmt.Errorf("%w: %w", limited, err)
+	}
+	return permit, err
+}

@@ -1,0 +1,186 @@
+package sim
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// Types of an interaction's first answer (interactions/receiving-and-responding.mdx, "Interaction Callback Type").
+const (
+	CallbackMessage        = 4
+	CallbackDeferred       = 5
+	CallbackDeferredUpdate = 6
+	CallbackUpdate         = 7
+	CallbackChoices        = 8
+	CallbackModal          = 9
+
+	callbackPremium  = 10
+	callbackActivity = 12
+)
+
+// Types of interactions.
+const (
+	interactionCommand      = 2
+	interactionComponent    = 3
+	interactionAutocomplete = 4
+	interactionModal        = 5
+)
+
+// callbacks has the effect of each type of answer, given its data. A function returns nil if Discord accepts it.
+var callbacks = map[int]func(*call, *interaction, raw) *reply{
+	CallbackMessage:        answerWithMessage,
+	CallbackDeferred:       answerLater,
+	CallbackDeferredUpdate: updateLater,
+	CallbackUpdate:         updateNow,
+	CallbackChoices:        offerChoices,
+	CallbackModal:          showModal,
+}
+
+// callbackTypes lists the answers that the interaction can have.
+func (x *interaction) callbackTypes() []int {
+	if x.kind == interactionAutocomplete {
+		return []int{CallbackChoices}
+	}
+	types := []int{CallbackMessage, CallbackDeferred, callbackPremium, callbackActivity}
+	if x.updatable {
+		types = append(types, CallbackDeferredUpdate, CallbackUpdate)
+	}
+	if x.kind != interactionModal {
+		types = append(types, CallbackModal)
+	}
+	return types
+}
+
+// callback handles the first answer to an interaction, which is accepted once and within 3 s.
+func callback(c *call) reply {
+	var b struct {
+		Type int `json:"type"`
+		Data raw `json:"data"`
+	}
+	if !c.json(&b) || b.Type < 1 {
+		return invalidForm("type", "BASE_TYPE_REQUIRED", "This field is required")
+	}
+	w := c.srv.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	a := c.srv.acts
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	x := a.byID[c.id(0)]
+	switch {
+	case x == nil, x.token != c.p[1]:
+		c.srv.ledger.ack(0, 10062)
+		return unknown(10062, "interaction")
+	case !x.acked && time.Since(x.at) > c.srv.opts.AckWindow:
+		c.srv.ledger.ack(x.id, 10062)
+		return unknown(10062, "interaction")
+	case x.acked:
+		c.srv.ledger.ack(x.id, 40060)
+		return apiError(http.StatusBadRequest, 40060, "Interaction has already been acknowledged.")
+	case !w.exists(x.channel):
+		return unknown(10003, "Channel")
+	}
+	if p := oneOf(b.Type, x.callbackTypes()...); p != nil {
+		return p.reply()
+	}
+	if effect := callbacks[b.Type]; effect != nil {
+		if no := effect(c, x, b.Data); no != nil {
+			return *no
+		}
+	}
+	x.acked, x.callback.Type = true, b.Type
+	if b.Type == CallbackChoices || b.Type == CallbackModal {
+		x.callback.Data = b.Data
+	}
+	c.srv.ledger.ack(x.id, 0)
+	if !c.flag("with_response") {
+		return noContent()
+	}
+	return ok(c.callbackResponse(x))
+}
+
+func answerWithMessage(c *call, x *interaction, data raw) *reply {
+	var b messageBody
+	if len(data) > 0 && json.Unmarshal(data, &b) != nil {
+		r := unreadableMessage()
+		return &r
+	}
+	if no := b.check(len(c.files)); no != nil {
+		return no
+	}
+	b.Flags &^= flagLoading
+	c.postFor(x, &b)
+	return nil
+}
+
+// answerLater shows that the bot is thinking. It fixes whether the answer is ephemeral, and no other flag.
+func answerLater(c *call, x *interaction, data raw) *reply {
+	c.postFor(x, &messageBody{Flags: flagLoading | flagsOf(data)&flagEphemeral})
+	return nil
+}
+
+func updateLater(_ *call, x *interaction, _ raw) *reply {
+	x.original = x.message
+	return nil
+}
+
+func updateNow(c *call, x *interaction, data raw) *reply {
+	if x.message == 0 { // the test named no message for its component
+		return nil
+	}
+	if _, no := c.srv.edit(edit{x.channel, x.message, data, c.files, interactionMentions}); no != nil {
+		return no
+	}
+	x.original = x.message
+	return nil
+}
+
+func offerChoices(_ *call, _ *interaction, data raw) *reply {
+	return refuseData(checkChoices(read[optionForm](data).Choices))
+}
+
+func showModal(c *call, x *interaction, data raw) *reply {
+	f := read[modalForm](data)
+	if no := refuseData(f.check()); no != nil {
+		return no
+	}
+	c.srv.acts.modals[f.CustomID] = x
+	return nil
+}
+
+// refuseData answers a problem in a callback's data, if there is one.
+func refuseData(p *formProblem) *reply {
+	if p == nil {
+		return nil
+	}
+	r := p.under("data").reply()
+	return &r
+}
+
+func checkChoices(list []choiceForm) *formProblem {
+	p := atMost(len(list), maxChoices)
+	for i, c := range list {
+		text, _ := c.Value.(string)
+		choice := cmp.Or(length(c.Name, maxCommandText, "name"), atMost(textLen(text), maxCommandText, "value"))
+		p = cmp.Or(p, choice.under(strconv.Itoa(i)))
+	}
+	return p.under("choices")
+}
+
+// callbackResponse is the answer to a callback with with_response.
+func (c *call) callbackResponse(x *interaction) obj {
+	act, resource := obj{"id": x.id, "type": x.kind}, obj{"type": x.callback.Type}
+	if message, has := c.srv.world.history(x.channel).rows[x.original]; has {
+		flags := flagsOf(message)
+		act["response_message_id"] = x.original
+		act["response_message_loading"] = flags&flagLoading != 0
+		act["response_message_ephemeral"] = flags&flagEphemeral != 0
+		if x.callback.Type == CallbackMessage || x.callback.Type == CallbackUpdate {
+			resource["message"] = message
+		}
+	}
+	return obj{"interaction": act, "resource": resource}
+}

@@ -1,0 +1,45 @@
+package disgobot
+
+import (
+	"errors"
+	"reflect"
+
+	"github.com/disgoorg/disgo/bot"
+	"github.com/disgoorg/disgo/rest"
+)
+
+// restConfig is what a client's options say of REST. The fields have the names of those in disgo's configuration.
+type restConfig struct {
+	RestClient           rest.Client
+	RestClientConfigOpts []rest.ClientConfigOpt
+	Rest                 rest.Rest
+	RestConfigOpts       []rest.ConfigOpt
+}
+
+var errUnknownDisgo = errors.New("disgobot: can't read the REST options of this version of disgo: upgrade botnode")
+
+// readRESTConfig applies options to an empty configuration. It uses reflection because disgo exports the fields of
+// its configuration, but not the type.
+func readRESTConfig[Config any, Option ~func(*Config)](opts []Option) (out restConfig, err error) {
+	var config Config
+	for _, opt := range opts {
+		opt(&config)
+	}
+	from, to := reflect.ValueOf(config), reflect.ValueOf(&out).Elem()
+	for _, field := range reflect.VisibleFields(to.Type()) {
+		value := from.FieldByName(field.Name)
+		if !value.IsValid() || value.Type() != field.Type {
+			return out, errUnknownDisgo
+		}
+		to.FieldByIndex(field.Index).Set(value)
+	}
+	return out, nil
+}
+
+// warnReplaced tells of a REST client that the author has built: its options can't be read.
+func (c restConfig) warnReplaced(client *bot.Client) {
+	if c.Rest != nil || c.RestClient != nil {
+		client.Logger.Warn("disgobot: the node replaces the client of bot.WithRest or bot.WithRestClient: " +
+			"give its options by bot.WithRestConfigOpts and bot.WithRestClientConfigOpts")
+	}
+}

@@ -1,0 +1,38 @@
+package fsm
+
+// HoldBots holds all bots of the cluster, or releases them. It holds only a new cluster, since it
+// takes no shard from its owner; a restore sets State.BotsHeld itself.
+//
+// Guard: a hold is refused once there is a bot, so a late repeat doesn't undo a release.
+type HoldBots struct {
+	Why string // "" releases them
+}
+
+// Kind implements Command.
+func (*HoldBots) Kind() Kind { return KindHoldBots }
+
+func (c *HoldBots) encode(w *writer) { w.string(c.Why) }
+func (c *HoldBots) decode(r *reader) { c.Why = r.string() }
+
+func (c *HoldBots) apply(s *State) Result {
+	if c.Why != "" && len(s.bots) > 0 {
+		return refused("only a cluster without bots is held by a command")
+	}
+	s.BotsHeld = c.Why
+	return Result{}
+}
+
+// startsWork reports whether a kind of command makes a node connect, or run a part of its program, or
+// changes the store as time passes. Such commands are refused while the bots are held.
+func startsWork(k Kind) bool {
+	switch k {
+	case KindGrant, KindConnect, KindSuccession, KindLock, KindTick, KindFire, KindExpire:
+		return true
+	}
+	return false
+}
+
+var botsHeld = refused("the cluster's bots are held: `botnode release` lets them run")
+
+func (s *State) encodeHeld(w *writer) { w.string(s.BotsHeld) }
+func (s *State) decodeHeld(r *reader) { s.BotsHeld = r.string() }

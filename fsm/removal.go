@@ -1,0 +1,140 @@
+package fsm
+
+// RemoveBot removes a bot with all that it has: sessions, caches, store, timers, journal, dead
+// letters, locks, its sealed token, and the keys and sessions of its clients. Only counters stay.
+// They keep a leader that has the bot in its settings from creating it again, and make the bot's late
+// commands harmless if an operator adds a bot of that name: see Configure.
+//
+// Guard: Rev is the revision of the bot's configuration, so a late repeat doesn't remove a newer bot.
+type RemoveBot struct {
+	Bot string
+	Rev uint64
+}
+
+// Kind implements Command.
+func (*RemoveBot) Kind() Kind { return KindRemoveBot }
+
+func (c *RemoveBot) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Rev)
+}
+
+func (c *RemoveBot) decode(r *reader) { c.Bot, c.Rev = r.string(), r.uint() }
+
+func (c *RemoveBot) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	switch {
+	case s.Removed(c.Bot):
+		return Result{Code: Old}
+	case b == nil:
+		return noBot
+	case b.ConfigRev != c.Rev:
+		return Result{Code: Conflict, Version: b.ConfigRev, Msg: "the bot's configuration was changed meanwhile; try again"}
+	}
+	for e := range b.PendingEntries() {
+		s.changes.Removed = append(s.changes.Removed, e)
+	}
+	if t, ok := s.botTokens.byBot[c.Bot]; ok {
+		s.botTokens.byBot[c.Bot] = BotToken{Rev: t.Rev + 1}
+	}
+	s.removed[c.Bot] = b.emptied()
+	delete(s.bots, c.Bot)
+	return Result{}
+}
+
+// emptied returns a bot without data whose counters go on from b's.
+func (b *Bot) emptied() *Bot {
+	e := newBot(b.Name)
+	e.ConfigRev = b.ConfigRev + 1 // no Configure of the removed bot has this revision
+	e.firstEpoch = b.firstEpoch + 1
+	for _, sh := range b.shards {
+		e.firstEpoch = max(e.firstEpoch, sh.Epoch+1)
+	}
+	e.InterestsRev, e.PinRev, e.SuccessionRev = b.InterestsRev, b.PinRev, b.SuccessionRev
+	e.Sweeps, e.presenceRev, e.fence = b.Sweeps, b.presenceRev, b.fence
+	e.LastPos, e.kv.rev, e.kv.recent = b.LastPos, b.kv.rev, b.kv.recent
+	e.Budget = b.Budget // Discord goes on counting the day's session starts
+	e.clients.ended = b.OpenMark() + 1
+	e.clients.dropped = b.clients.dropped
+	for name, k := range b.clients.keys {
+		e.clients.dropped[name] = max(k.At, e.clients.dropped[name])
+	}
+	e.clients.trimDropped()
+	return e
+}
+
+// Removed reports whether a bot was removed, and hasn't been added since.
+func (s *State) Removed(bot string) bool { return s.removed[bot] != nil }
+
+// RemovedBots returns the names of those bots, sorted.
+func (s *State) RemovedBots() []string { return sortedNames(s.removed) }
+
+// botsAndRemoved returns all that have counters: the bots, and what is left of the removed ones.
+func (s *State) botsAndRemoved() []*Bot {
+	return append(sortedValues(s.bots), sortedValues(s.removed)...)
+}
+
+// AddRev returns the Rev of a Configure that creates a bot: 0, unless a bot of that name was removed.
+func (s *State) AddRev(bot string) uint64 {
+	if b := s.removed[bot]; b != nil {
+		return b.ConfigRev
+	}
+	return 0
+}
+
+// FirstEpoch returns the epoch of a shard that the bot doesn't have yet. It is above all epochs of a
+// removed bot of the same name, and 0 if there was none.
+func (b *Bot) FirstEpoch() uint64 { return b.firstEpoch }
+
+func (b *Bot) newShard(k ShardKey) *Shard {
+	return &Shard{Key: k, Epoch: b.firstEpoch, pending: newTree[uint64, *Entry]()}
+}
+
+// readded returns the bots that have the name of a removed one, by name.
+func (s *State) readded() (out []*Bot) {
+	for _, b := range sortedValues(s.bots) {
+		if b.firstEpoch > 0 {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+func (s *State) anyRemoval() bool { return len(s.removed) > 0 || len(s.readded()) > 0 }
+
+func (s *State) encodeRemovals(w *writer) {
+	w.uint(uint64(len(s.removed)))
+	for _, b := range sortedValues(s.removed) {
+		b.encodeMetadata(w)
+		w.uint(b.firstEpoch)
+		w.uint(b.SuccessionRev)
+		w.uint(b.clients.ended)
+	}
+	readded := s.readded()
+	w.uint(uint64(len(readded)))
+	for _, b := range readded {
+		w.string(b.Name)
+		w.uint(b.firstEpoch)
+	}
+}
+
+func (s *State) decodeRemovals(r *reader) {
+	for range r.count(24) {
+		b := newBot(r.string())
+		b.decodeMetadata(r)
+		b.firstEpoch, b.SuccessionRev, b.clients.ended = r.uint(), r.uint(), r.uint()
+		if s.bots[b.Name] != nil {
+			r.fail("a bot that is there and removed")
+			return
+		}
+		s.removed[b.Name] = b
+	}
+	for range r.count(2) {
+		b := s.bots[r.string()]
+		if b == nil {
+			r.fail("a first epoch of no bot")
+			return
+		}
+		b.firstEpoch = r.uint()
+	}
+}

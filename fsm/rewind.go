@@ -1,0 +1,46 @@
+package fsm
+
+// Rewind sets back the last tick of a schedule, which a wrong clock has put into the future. The occurrence at From
+// has had its run, and doesn't get a second one: perhaps that clock was right, and today's is wrong.
+//
+// Guard: the schedule's last tick is From, and To is earlier.
+type Rewind struct {
+	Bot      string
+	Name     string
+	From, To int64 // Unix milliseconds
+}
+
+// Kind implements Command.
+func (*Rewind) Kind() Kind { return KindRewind }
+
+func (c *Rewind) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Name)
+	w.int(c.From)
+	w.int(c.To)
+}
+
+func (c *Rewind) decode(r *reader) {
+	c.Bot, c.Name, c.From, c.To = r.string(), r.string(), r.int(), r.int()
+}
+
+func (c *Rewind) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	if last, known := b.ticks[c.Name]; !known || last != c.From || c.To >= c.From {
+		return Result{Code: Old}
+	}
+	b.ticks[c.Name], b.ticks[rewoundKey(c.Name)] = c.To, c.From
+	return Result{}
+}
+
+// rewoundKey is where Bot.ticks keeps the From of a schedule's last Rewind.
+func rewoundKey(name string) string { return name + "\x00rewound" }
+
+// hasRun reports whether an occurrence of a schedule ran before a Rewind.
+func (b *Bot) hasRun(s *State, name string, due int64) bool {
+	from, rewound := b.ticks[rewoundKey(name)]
+	return rewound && from == due && s.Allows(KindRewind)
+}

@@ -1,0 +1,3 @@
+// Package crash decides how a process ends when Go's runtime ends it: after a panic that nobody
+// recovers, or a fatal error such as concurrent writes to a map.
+package crash

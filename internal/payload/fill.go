@@ -1,0 +1,87 @@
+package payload
+
+import (
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
+	"github.com/disgoorg/snowflake/v2"
+)
+
+// filled returns an event with the fields that Discord leaves out of its parts because the event has them: the
+// guild of a member or a role, and the user of a message's member. disgo fills these in after decoding, in its client.
+func filled(event gateway.EventData) gateway.EventData {
+	switch e := event.(type) {
+	case gateway.EventMessageCreate:
+		fillMessage(&e.Message)
+	case gateway.EventMessageUpdate:
+		fillMessage(&e.Message)
+	case gateway.EventGuildCreate:
+		fillGuild(&e.GatewayGuild)
+	case gateway.EventGuildUpdate:
+		fillGuild(&e.GatewayGuild)
+	case gateway.EventGuildMembersChunk:
+		setGuilds(e.Members, e.GuildID)
+		setGuilds(e.Presences, e.GuildID)
+	case gateway.EventGuildStickersUpdate:
+		setGuilds(e.Stickers, e.GuildID)
+	case gateway.EventThreadMembersUpdate:
+		for i := range e.AddedMembers {
+			e.AddedMembers[i].Member.GuildID = e.GuildID
+		}
+	case gateway.EventTypingStart:
+		if e.Member != nil && e.GuildID != nil {
+			e.Member.GuildID = *e.GuildID
+		}
+	case gateway.EventVoiceStateUpdate:
+		e.Member.GuildID = e.GuildID
+		return e // the others change through a pointer or a slice
+	}
+	return event
+}
+
+func fillMessage(m *dgo.Message) {
+	if m.Member != nil {
+		m.Member.User = m.Author
+	}
+}
+
+func fillGuild(g *dgo.GatewayGuild) {
+	setGuilds(g.Channels, g.ID)
+	setGuilds(g.Threads, g.ID)
+	setGuilds(g.Roles, g.ID)
+	setGuilds(g.Members, g.ID)
+	setGuilds(g.VoiceStates, g.ID)
+	setGuilds(g.Emojis, g.ID)
+	setGuilds(g.Stickers, g.ID)
+	setGuilds(g.Presences, g.ID)
+}
+
+func setGuilds[T any](objects []T, guild snowflake.ID) {
+	for i := range objects {
+		SetGuild(&objects[i], guild)
+	}
+}
+
+// SetGuild gives a guild's object its guild. object is a pointer to one of disgo's types; others stay as they are.
+func SetGuild(object any, guild snowflake.ID) {
+	if guild == 0 {
+		return
+	}
+	switch o := object.(type) {
+	case *dgo.GuildChannel:
+		*o = dgo.ApplyGuildIDToChannel(*o, guild)
+	case *dgo.GuildThread:
+		*o = dgo.ApplyGuildIDToThread(*o, guild)
+	case *dgo.Role:
+		o.GuildID = guild
+	case *dgo.Member:
+		o.GuildID = guild
+	case *dgo.VoiceState:
+		o.GuildID = guild
+	case *dgo.Emoji:
+		o.GuildID = guild
+	case *dgo.Sticker:
+		o.GuildID = &guild
+	case *dgo.Presence:
+		o.GuildID = guild
+	}
+}

@@ -1,0 +1,57 @@
+// Package redact removes known secrets from texts. It finds them as they are, and as quoting, JSON and URLs
+// write them. It doesn't find one that was cut, hashed or encoded in another way.
+package redact
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Hidden stands for a secret.
+const Hidden = "[hidden]"
+
+// Shortest is the minimum length of a secret. A shorter value could occur anywhere as an ordinary word.
+const Shortest = 6
+
+// New returns a function that hides the secrets in a text.
+func New(secrets []string) func(string) string {
+	var all []string
+	for _, s := range secrets {
+		if s = strings.TrimSpace(s); len(s) >= Shortest {
+			all = append(all, forms(s)...)
+		}
+	}
+	// The longest first: one secret may begin with another.
+	slices.SortFunc(all, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
+	var pairs []string
+	for _, s := range slices.Compact(all) {
+		pairs = append(pairs, s, Hidden)
+	}
+	if len(pairs) == 0 {
+		return func(text string) string { return text }
+	}
+	return strings.NewReplacer(pairs...).Replace
+}
+
+// forms returns how an error may quote a secret, and how a log or a status in JSON then writes that.
+func forms(secret string) (out []string) {
+	for _, s := range []string{secret, inner(strconv.Quote(secret)), url.QueryEscape(secret), url.PathEscape(secret)} {
+		out = append(out, s, inJSON(s, true), inJSON(s, false))
+	}
+	return out
+}
+
+func inJSON(s string, escapeHTML bool) string {
+	var b strings.Builder
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(escapeHTML)
+	_ = enc.Encode(s) // a string can always be encoded
+	return inner(strings.TrimSpace(b.String()))
+}
+
+// inner removes the quotes.
+func inner(quoted string) string { return quoted[1 : len(quoted)-1] }

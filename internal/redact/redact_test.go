@@ -1,0 +1,24 @@
+package redact
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+func TestEveryFormIsHidden(t *testing.T) {
+	t.Parallel()
+	const secret = "canary \"<&>\\/é\ntail"
+	hide := New([]string{"canary", secret + "\n", "no", ""})
+	for _, quoted := range []string{secret, fmt.Sprintf("%q", secret), url.QueryEscape(secret),
+		url.PathEscape(secret)} {
+		logged, _ := json.Marshal("no: " + quoted)
+		for _, text := range []string{"no: " + quoted, string(logged)} {
+			if got := hide(text); strings.Trim(strings.Replace(got, "no: ", "", 1), `"\`) != Hidden {
+				t.Errorf("%s became %s", text, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package botnode
+
+import (
+	"slices"
+
+	"go.uber.org/zap"
+)
+
+// HandlerFunc is a handler as middleware sees it: the event is in the Context.
+type HandlerFunc func(*Context) error
+
+// Middleware wraps every turn of every handler that is registered after it, the
+// first one outermost. It may look at the Context, refuse the turn with an
+// error, or skip it by returning nil, which acknowledges the event.
+type Middleware func(next HandlerFunc) HandlerFunc
+
+// Use adds middleware for all that is registered from here on: handlers, commands, components,
+// modals, timers, schedules and answers. What was registered before runs without it.
+func (b *Bot) Use(mw ...Middleware) { b.middleware = append(b.middleware, mw...) }
+
+// wrap returns run inside of middleware.
+func wrap(run HandlerFunc, middleware []Middleware) HandlerFunc {
+	for _, mw := range slices.Backward(middleware) {
+		run = mw(run)
+	}
+	return run
+}
+
+// wrapRoute returns the function of an interaction inside of the middleware that was added after InteractionsHandler
+// was registered. The earlier middleware is around that handler.
+func (b *Bot) wrapRoute(f func(*Interaction) error) func(*Interaction) error {
+	b.middlewareUsed = len(b.middleware)
+	if f == nil {
+		return nil
+	}
+	run := wrap(func(c *Context) error {
+		i := *c.routed
+		i.Context = c
+		return f(&i)
+	}, b.middleware[b.routerMiddleware:])
+	return func(i *Interaction) error {
+		i.routed = i
+		return run(i.Context)
+	}
+}
+
+// warnUnusedMiddleware tells of a Use after the last registration. Its author believes that something is guarded.
+func (rt *runtime) warnUnusedMiddleware() {
+	if unused := len(rt.bot.middleware) - rt.bot.middlewareUsed; unused > 0 {
+		rt.log().Warn("middleware never runs, since nothing is registered after its Use",
+			zap.String("code", "middleware_unused"), zap.Int("count", unused))
+	}
+}

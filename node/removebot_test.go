@@ -1,0 +1,195 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/lab"
+)
+
+// withMusic adds a second bot to a node's settings. The simulated Discord takes it for the first.
+func withMusic(o *node.Options) *node.Bot {
+	music := *o.Bots[0]
+	music.Name = "music"
+	o.Bots = append(o.Bots, &music)
+	return &music
+}
+
+// connections returns a condition: Discord has so many connected sessions.
+func connections(l *lab.Lab, want int) func() bool {
+	return func() bool {
+		return len(slices.DeleteFunc(l.Discord().LiveSessions(), func(s sim.SessionState) bool { return !s.Connected })) == want
+	}
+}
+
+// problemOf waits until a node's status has a problem, and returns it with the status.
+func problemOf(ctx context.Context, t *testing.T, n *node.Node, code string) (p admin.Problem, st admin.Status) {
+	t.Helper()
+	until(ctx, t, code, func() bool {
+		st, _ = n.Status(ctx)
+		i := slices.IndexFunc(st.Problems, func(p admin.Problem) bool { return p.Code == code })
+		if i >= 0 {
+			p = st.Problems[i]
+		}
+		return i >= 0
+	})
+	return p, st
+}
+
+// TestRemoveARunningBot removes a bot that all nodes have in their settings, one of them being down,
+// and adds it again to processes that have run it before.
+func TestRemoveARunningBot(t *testing.T) {
+	t.Parallel()
+	var leading atomic.Int32
+	sealed := false
+	l, ctx := secureLabOf(t, 3, func(_ string, o *node.Options) {
+		music := withMusic(o)
+		music.Lead = func(ctx context.Context, _ *node.Node, _ *zap.Logger) {
+			leading.Add(1)
+			<-ctx.Done()
+			leading.Add(-1)
+		}
+		if sealed {
+			music.Token = ""
+		}
+	})
+	one := l.Node("node1")
+	api := apiOf(t, l.Node("node2"))
+	api.Bot = "music"
+	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	sealed = true
+	_, err := one.WriteKV(ctx, &fsm.KVWrite{Bot: "music", Change: fsm.KVChange{Key: "queue", Value: []byte("1")}})
+	must(t, err)
+	put(ctx, t, l, "kept")
+	l.Kill("node3")
+	until(ctx, t, "both bots are connected", connections(l, 2))
+
+	if err := api.RemoveBot(ctx, "musik"); !errors.Is(err, admin.ErrUnknownBot) {
+		t.Errorf("a wrong name: %v", err)
+	}
+	must(t, api.RemoveBot(ctx, "music"))
+	must(t, api.RemoveBot(ctx, "music")) // as a script does after an unknown outcome
+	until(ctx, t, "the bot is off Discord", connections(l, 1))
+	until(ctx, t, "its work at the leader ends", func() bool { return leading.Load() == 0 })
+
+	// It has no token of the removed bot, registers all the same, and doesn't create it when it leads.
+	must(t, l.Restart(ctx, "node3"))
+	three := l.Node("node3")
+	must(t, api.TransferLeadership(ctx, "node3"))
+	until(ctx, t, "it leads", func() bool { return three.Term() != 0 })
+	must(t, three.SetUp(ctx))
+	p, st := problemOf(ctx, t, three, "bot_removed")
+	if len(st.Bots) != 1 || !strings.Contains(p.Hint, "bot add music") || three.Admin().Tokens.BotToken("music").Sealed {
+		t.Errorf("%d bots; %+v", len(st.Bots), p)
+	}
+	until(ctx, t, "health", func() bool { st, _ := three.Status(ctx); return st.Health == "ok" })
+
+	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	must(t, api.AddBot(ctx, "music"))
+	must(t, api.AddBot(ctx, "music"))
+	until(ctx, t, "it is back", func() bool {
+		st, _ := three.Status(ctx)
+		return len(st.Bots) == 2 && st.Bots[1].ShardsByState["ready"] == 1 && leading.Load() == 1
+	})
+	three.View(func(s *fsm.State) {
+		if _, kept := s.Bot("default").KVGet("kept"); !kept || s.Bot("music").KeyCount() != 0 {
+			t.Errorf("the other bot has its key: %v; the new one has %d", kept, s.Bot("music").KeyCount())
+		}
+	})
+}
+
+func TestABotThatNoNodeRuns(t *testing.T) {
+	t.Parallel()
+	music := true
+	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) {
+		if music {
+			withMusic(o)
+		}
+	})
+	l.Kill("node1")
+	music = false
+	must(t, l.Restart(ctx, "node1"))
+	must(t, l.WaitSettled(ctx))
+	one := l.Node("node1")
+	p, st := problemOf(ctx, t, one, "bot_not_run")
+	if !strings.Contains(p.Hint, "botnode bot remove music") || st.Health != "degraded" {
+		t.Errorf("%s: %+v", st.Health, p)
+	}
+	for _, p := range st.Problems {
+		if strings.Contains(p.Message, "music") && p.Code != "bot_not_run" {
+			t.Errorf("it also says %+v", p)
+		}
+	}
+	api := apiOf(t, one)
+	must(t, api.RemoveBot(ctx, "music"))
+	until(ctx, t, "health", func() bool { st, _ := one.Status(ctx); return st.Health == "ok" })
+	if err := api.AddBot(ctx, "music"); !errors.Is(err, admin.ErrUnknownBot) {
+		t.Errorf("a bot that isn't in the settings: %v", err)
+	}
+}
+
+// TestShardsOfABotThatWasAddedAgain connects a shard by hand, whose epochs don't begin at 0 any more.
+func TestShardsOfABotThatWasAddedAgain(t *testing.T) {
+	t.Parallel()
+	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) { withMusic(o).Seed.Shards = "manual" })
+	api := apiOf(t, l.Node("node1"))
+	api.Bot = "music"
+	must(t, api.RemoveBot(ctx, "music"))
+	must(t, api.AddBot(ctx, "music"))
+	_, err := api.ConnectShard(ctx, "0", admin.ConnectRequest{Of: 1})
+	must(t, err)
+	until(ctx, t, "both bots are connected", connections(l, 2))
+}
+
+// TestRemovedBotComesBackOnlyWithAToken: without one, the node would run neither of its bots.
+func TestRemovedBotComesBackOnlyWithAToken(t *testing.T) {
+	t.Parallel()
+	sealed := false
+	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) {
+		if music := withMusic(o); sealed {
+			music.Token = ""
+		}
+	})
+	api := apiOf(t, l.Node("node1"))
+	api.Bot = "music"
+	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	sealed = true
+	l.Kill("node1")
+	must(t, l.Restart(ctx, "node1"))
+	must(t, l.WaitSettled(ctx))
+	one := l.Node("node1")
+	api = apiOf(t, one)
+	api.Bot = "music"
+	var file bytes.Buffer
+	must(t, one.Admin().Backups.SaveSnapshot(ctx, &file))
+	restore := func() error {
+		_, err := one.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), admin.RestoreOptions{})
+		return err
+	}
+	must(t, api.RemoveBot(ctx, "music"))
+	until(ctx, t, "the bot is off Discord", connections(l, 1))
+	for what, err := range map[string]error{"add": api.AddBot(ctx, "music"), "restore": restore()} {
+		if !errors.Is(err, admin.ErrRefused) || !strings.Contains(admin.Hint(err), "bot-token set --bot music") {
+			t.Fatalf("%s: %v", what, err)
+		}
+	}
+	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	must(t, api.DropBotToken(ctx))
+	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	must(t, restore())
+	until(ctx, t, "both bots are ready", func() bool {
+		st, _ := one.Status(ctx)
+		return len(st.Bots) == 2 && st.Bots[0].ShardsByState["ready"] == 1 && st.Bots[1].ShardsByState["ready"] == 1
+	})
+}

@@ -1,0 +1,39 @@
+package report
+
+import (
+	"context"
+	"time"
+
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// rates are a node's counts of the last second. They don't change once they are published.
+type rates struct {
+	events float64
+	rest   map[string]float64 // by bot
+}
+
+// Measure keeps the rates in the node's report current, until ctx ends. Rates computed on request would be averages
+// since the previous request, which may be days ago.
+func (o *Own) Measure(ctx context.Context) {
+	at := time.Now()
+	var events uint64
+	var requests map[string]uint64
+	pause.Every(ctx, time.Second, func(time.Time) {
+		if time.Since(at) < time.Second/2 {
+			return // the tick before was late, and a rate of the few milliseconds since would be 0 or huge
+		}
+		now, read, sent := time.Now(), uint64(0), o.Bots.Use().Requests
+		for _, s := range o.Manager.Status() {
+			read += s.Read
+		}
+		// A bot's count of requests begins anew when its API's address changes.
+		per := func(n, before uint64) float64 { return float64(n-min(before, n)) / now.Sub(at).Seconds() }
+		r := &rates{events: per(read, events), rest: make(map[string]float64)}
+		for bot, n := range sent {
+			r.rest[bot] = per(n, requests[bot])
+		}
+		o.rates.Store(r)
+		at, events, requests = now, read, sent
+	})
+}

@@ -1,0 +1,57 @@
+package status
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+)
+
+// Follower is what a leader knows of another node.
+type Follower struct {
+	ContactMS int64 `json:"contact_ms"` // since the node last answered; -1 if it hasn't in this term
+	// Match is the last entry that the node has acknowledged in this term, or 0.
+	Match uint64 `json:"match"`
+	// LagMS is how long the node takes to get a committed entry.
+	LagMS int64 `json:"lag_ms,omitempty"`
+	// Snapshot means that the node is getting a snapshot.
+	Snapshot bool `json:"snapshot,omitempty"`
+}
+
+const (
+	// maxLag is how old an entry may be that a node lacks. The bound is a time, since one entry may have megabytes.
+	maxLag = 2 * time.Second
+	// maxBehind bounds the entries that a node hasn't applied, where the leader doesn't know its log.
+	maxBehind = 1000
+	// inContact is how recently a leader has heard from a node that counts as alive.
+	inContact = time.Second
+)
+
+// Follow adds to a node what the leader's report says of it.
+func Follow(node *admin.Node, leader *Report) {
+	f, known := leader.Followers[node.ID]
+	if known && f.ContactMS >= 0 {
+		node.LastContactMS = f.ContactMS
+		if f.ContactMS < inContact.Milliseconds() && node.Status == "suspect" {
+			node.Alive, node.Status = true, "alive" // on a slow link, its report and its pings are late
+		}
+	}
+	switch {
+	case f.Match > 0:
+		node.Behind = leader.Commit - min(f.Match, leader.Commit)
+	case node.State != "unknown" && leader.Commit > node.AppliedIndex+maxBehind:
+		node.Behind, node.Lagging = leader.Commit-node.AppliedIndex, true
+	}
+	node.Lagging = node.Alive && (node.Lagging || f.Snapshot || f.LagMS > maxLag.Milliseconds())
+}
+
+// lagging says that a voter is no reserve.
+func (f *finder) lagging(node *admin.Node) {
+	lacks := "it needs a snapshot"
+	if node.Behind > 0 {
+		lacks = fmt.Sprintf("it lacks %d of the log's entries", node.Behind)
+	}
+	f.add("node_behind", "stop no other node until it has caught up; if it doesn't, check its link to the leader, "+
+		"and its disk: `botnode doctor`",
+		"node %s is no reserve: %s, and after another voter's failure the bot may have to wait for it", node.ID, lacks)
+}

@@ -1,0 +1,144 @@
+package botnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/refusal"
+	"github.com/botnode/botnode/shard"
+)
+
+// Final marks an error that no retry cures. A handler that returns it isn't run again, even if it
+// has [Retries]: its event is a dead letter at once. Final(nil) is nil.
+func Final(err error) error {
+	if err == nil || errors.Is(err, shard.ErrFinal) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", shard.ErrFinal, err)
+}
+
+// Refused reports whether Discord has refused a request because of a guild or a user, and would
+// do so again: a permission is missing, a channel is deleted, DMs are closed. For a certain
+// cause, use IsJSONErrorCode of disgo's package rest.
+func Refused(err error) bool { return refusal.Of(err) == refusal.Denied }
+
+// Refusal tells of an announcement or a handler that was given up with an error of which [Refused] is true.
+type Refusal struct {
+	// Handler is the name of the handler or timer function; "" for an announcement.
+	Handler string `json:"handler,omitempty"`
+	// Command is the command or the pattern that an interaction was routed to.
+	Command string `json:"command,omitempty"`
+	// Message is the announcement that wasn't shown, or nil.
+	Message *dgo.MessageCreate `json:"-"`
+	// Channel is the channel that the request was for; 0 if it was for none.
+	Channel snowflake.ID `json:"channel,omitempty"`
+	// Code is Discord's code of the error.
+	Code disgorest.JSONErrorCode `json:"code"`
+	// Position is that of the refused event, by which `botnode dead-letter` retries it.
+	Position uint64 `json:"position"`
+}
+
+// storedRefusal is the value of the timer that tells of a refusal.
+type storedRefusal struct {
+	Refusal
+	Announced *storedMessage `json:"message,omitempty"`
+}
+
+// refusalListener is the timer function that OnRefused registers.
+const refusalListener = "botnode.refused"
+
+// OnRefused registers the function that is told of each [Refusal], for instance to forget a log
+// channel that its guild has deleted. It runs like a function of [OnTimer], with the guild and the
+// channel of the refused event. If a node dies it may be told twice. It isn't told of its own
+// refusals, nor of those of its announcements.
+func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
+	if f == nil {
+		panic(errors.New("botnode: OnRefused needs a function"))
+	}
+	OnTimer(b, refusalListener, func(c *Context, r storedRefusal) error {
+		if r.Announced != nil {
+			r.Message = &r.Announced.MessageCreate
+		}
+		return f(c, r.Refusal)
+	}, opts...)
+}
+
+// failure returns a handler's error as the dispatcher needs it.
+func (h *handler) failure(err error) error {
+	kind := refusal.Of(err)
+	final := errors.Is(err, shard.ErrFinal) || h.policy.Attempts == 0 && kind != refusal.Temporary
+	err = rest.Redact(err) // it is logged and stored with the entry
+	if final {
+		err = Final(err)
+	}
+	if kind == refusal.Denied {
+		return shard.Denied(err)
+	}
+	return err
+}
+
+// givesUp reports whether an outcome is the last of a refused handler, or of an announcement that wasn't shown.
+func (c *Context) givesUp(h *handler, out *shard.Outcome) bool {
+	if c.sending == nil && !shard.IsDenied(out.Err) || out.Postpone > 0 {
+		return false
+	}
+	last := int(c.attempt-c.excused) >= h.policy.Attempts
+	return out.Late || errors.Is(out.Err, shard.ErrFinal) || out.Err != nil && last
+}
+
+// giveUpTimeout is below the time for which the dispatcher waits for a handler whose context has ended.
+const giveUpTimeout = 3 * time.Second
+
+// giveUp writes what follows from a failure. A failed turn commits nothing, so these are writes of
+// their own. They come before the failure is recorded: a death in between repeats them, and loses none.
+func (c *Context) giveUp(cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), giveUpTimeout)
+	defer cancel()
+	store, a := c.rt.bot.Store(ctx), c.sending
+	if a != nil {
+		if err := c.endQuestions(store, a); err != nil {
+			return err
+		}
+	}
+	quiet := c.handler == refusalListener || a != nil && a.Quiet
+	if quiet || !shard.IsDenied(cause) || c.rt.bot.checkTimer(refusalListener) != nil {
+		return nil
+	}
+	setting := timerSetting{key: c.Key(), guild: c.Guild(), channel: c.channel()}
+	ch, err := c.rt.bot.timer(refusalListener, c.Now(), c.refusal(cause), setting, nil)
+	if err != nil {
+		return err
+	}
+	if len(ch.Value) > fsm.MaxValue { // no write would ever succeed
+		return nil
+	}
+	return store.write(ch, nil)
+}
+
+func (c *Context) refusal(cause error) storedRefusal {
+	r := storedRefusal{Refusal: Refusal{Handler: c.handler, Command: c.command, Position: c.Position()}}
+	if c.sending != nil {
+		r.Handler, r.Announced = "", &c.sending.Message
+	}
+	var answer *disgorest.Error
+	if !errors.As(cause, &answer) { // the transport knew the answer
+		r.Code = disgorest.JSONErrorCodeUnknownWebhook
+		return r
+	}
+	r.Code = answer.Code
+	if req := answer.Request; req != nil {
+		if id, ok := strings.CutPrefix(rest.ParseRoute(req.Method, req.URL.EscapedPath()).Major, "channels/"); ok {
+			r.Channel, _ = snowflake.Parse(id) // 0 if it is too large for an id
+		}
+	}
+	return r
+}

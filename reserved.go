@@ -1,0 +1,65 @@
+package botnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/seldom"
+)
+
+// reservedPrefix begins the keys that botnode keeps in a bot's store.
+const reservedPrefix = "botnode/"
+
+// ownPrefixes are the parts of reservedPrefix that botnode uses. Any other key there was stored by the program
+// before that was refused, or by an operator.
+var ownPrefixes = []string{"botnode/asked/", "botnode/commands/", "botnode/timeline/", "botnode/timer/"}
+
+// ErrReservedKey is returned for a key that begins with "botnode/", where botnode keeps its timers and the like.
+// Lists leave such keys out. See [Bot.UnreservedPrefixes].
+var ErrReservedKey = errors.New(`botnode: keys that begin with "botnode/" are reserved`)
+
+const reservedCure = "use another key, or add the prefix of the program's own keys to Bot.UnreservedPrefixes"
+
+func hasAnyPrefix(key string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// reserved reports whether the program must not use a key. A nil Bot stands for botnode's own code, which may use all.
+func (b *Bot) reserved(key string) bool {
+	return b != nil && strings.HasPrefix(key, reservedPrefix) && !hasAnyPrefix(key, b.UnreservedPrefixes)
+}
+
+// checkKey refuses a reserved key.
+func (b *Bot) checkKey(key string) error {
+	if b.reserved(key) {
+		return fmt.Errorf("%w: %q: %s", ErrReservedKey, key, reservedCure)
+	}
+	return nil
+}
+
+// hides reports whether a list leaves a key out. It warns if the key isn't botnode's, since the program may miss it.
+func (b *Bot) hides(key string) bool {
+	if !b.reserved(key) {
+		return false
+	}
+	if !hasAnyPrefix(key, ownPrefixes) {
+		b.warnReserved("a list leaves out a reserved key that botnode didn't store", key)
+	}
+	return true
+}
+
+// warnReserved logs the use of a reserved key by a method that can't return an error.
+func (b *Bot) warnReserved(message, key string) {
+	rt, at := b.rt.Load(), seldom.Now()
+	if rt == nil {
+		return
+	}
+	rt.warnings.Add(message, func(times int) {
+		rt.log().Warn(message, zap.String("code", "reserved_key"), zap.String("key", key),
+			zap.String("hint", reservedCure), zap.Int("times", times), at)
+	})
+}

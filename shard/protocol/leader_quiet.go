@@ -1,0 +1,38 @@
+package protocol
+
+import "github.com/botnode/botnode/fsm"
+
+// quietFor is how many times Fresh an owner may keep asking for freshness without becoming fresh.
+const quietFor = 3
+
+// Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender owns a shard and
+// isn't fresh.
+//
+// On a bad line an owner's requests may arrive while the answers come too late. It then does nothing, and yet is never
+// silent. So the leader stops answering it until its shards have moved, or long enough for that: there may be no other
+// node to take them.
+func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
+	if !stuck || ref == l.Self {
+		delete(l.quietSince, ref)
+		return false
+	}
+	patience := quietFor * l.Timing.Fresh
+	since, known := l.quietSince[ref]
+	if !known || now-since > patience+2*l.Timing.Unheard() {
+		l.quietSince[ref] = now
+		return false
+	}
+	return now-since > patience
+}
+
+// OwnsAShard reports whether a process owns a shard of any bot.
+func OwnsAShard(s *fsm.State, ref fsm.NodeRef) bool {
+	for _, name := range s.BotNames() {
+		for _, sh := range s.Bot(name).Shards() {
+			if sh.Owner == ref {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,158 @@
+package botnode
+
+import (
+	"context"
+	"iter"
+	"log"
+	"maps"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/seldom"
+)
+
+// Item is a key of the store with its value, which must not be changed.
+type Item struct {
+	Key   string
+	Value []byte
+}
+
+// Items returns the keys with a prefix and their values, in order of keys, as they are at one
+// index of the state. It fails if the node hasn't started, or doesn't have the bot yet.
+func (s *Store) Items(prefix string) (items []Item, err error) {
+	err = s.read(func(b *fsm.Bot) {
+		for key, item := range b.KVScan(prefix, "") {
+			if !s.bot.hides(key) && s.live(item) {
+				items = append(items, Item{key, item.Value})
+			}
+		}
+	})
+	return items, err
+}
+
+// List is [Store.Items] without the error: a store that can't be read looks empty, and the log says so.
+func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		items, err := s.Items(prefix)
+		if err != nil {
+			s.warnUnread("Store.List returns nothing; Store.Items returns the error", err)
+		}
+		for _, item := range items {
+			if !yield(item.Key, item.Value) {
+				return
+			}
+		}
+	}
+}
+
+// KeyChange is a change of a key that [Store.Changes] or [Store.Watch] reports.
+type KeyChange struct {
+	Key     string
+	Value   []byte // nil if the key was deleted
+	Deleted bool
+}
+
+// Changes reports the keys with a prefix as they are, and then every key that has changed. It
+// reports states, not writes: of several writes in quick succession it may show only the last. It
+// costs a walk through the prefix after each entry of the log that changed the store.
+//
+// Unless the loop is left, the last thing reported is an error: [ErrNotRunning], or the cause of
+// the end of ctx. Any other error says that the node doesn't have the bot, as before it has joined
+// its cluster. It is reported once, and a loop that goes on gets the keys when they are there.
+func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange, error] {
+	return func(yield func(KeyChange, error) bool) {
+		_, n, err := s.bot.running()
+		if err != nil {
+			yield(KeyChange{}, err)
+			return
+		}
+		w := watcher{store: s, prefix: prefix, known: make(map[string]uint64)}
+		for {
+			wake := n.Changed()
+			if !w.report(yield) {
+				return
+			}
+			select {
+			case <-wake:
+			case <-ctx.Done():
+				yield(KeyChange{}, context.Cause(ctx))
+				return
+			}
+		}
+	}
+}
+
+// Watch is [Store.Changes] with the errors in the log. It ends with ctx, or at once if the node hasn't started.
+func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
+	return func(yield func(KeyChange) bool) {
+		for change, err := range s.Changes(ctx, prefix) {
+			if err == nil && !yield(change) {
+				return
+			}
+			if err != nil && ctx.Err() == nil {
+				s.warnUnread("Store.Watch reports nothing; Store.Changes reports the error", err)
+			}
+		}
+	}
+}
+
+// warnUnread logs the error of a method that can't return it.
+func (s *Store) warnUnread(message string, err error) {
+	rt, at := s.bot.rt.Load(), seldom.Now()
+	if rt == nil { // there is no node, so no log of its own
+		log.Printf("%v: %s", err, message)
+		return
+	}
+	rt.warnings.Add(message, func(times int) {
+		rt.log().Warn(message, zap.String("code", "store_not_read"), zap.Error(err), zap.Int("times", times), at)
+	})
+}
+
+// watcher remembers what Changes has reported.
+type watcher struct {
+	store   *Store
+	prefix  string
+	known   map[string]uint64 // the keys' versions
+	rev     uint64            // the store's revision
+	failing bool              // the last read failed
+}
+
+// report yields what is new, and returns whether the loop goes on.
+func (w *watcher) report(yield func(KeyChange, error) bool) bool {
+	var changes []KeyChange
+	err := w.store.read(func(b *fsm.Bot) { changes = w.changes(b) })
+	reported := w.failing
+	w.failing = err != nil
+	if err != nil {
+		return reported || yield(KeyChange{}, err)
+	}
+	for _, change := range changes {
+		if !yield(change, nil) {
+			return false
+		}
+	}
+	return true
+}
+
+// changes returns what has changed since the last call.
+func (w *watcher) changes(b *fsm.Bot) (out []KeyChange) {
+	if b.KVRev() == w.rev {
+		return nil
+	}
+	w.rev = b.KVRev()
+	gone := maps.Clone(w.known)
+	for key, item := range b.KVScan(w.prefix, "") {
+		delete(gone, key)
+		if w.known[key] != item.Version && !w.store.bot.hides(key) {
+			w.known[key] = item.Version
+			out = append(out, KeyChange{Key: key, Value: item.Value})
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(gone)) {
+		delete(w.known, key)
+		out = append(out, KeyChange{Key: key, Deleted: true})
+	}
+	return out
+}

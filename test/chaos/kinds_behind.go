@@ -1,0 +1,141 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/internal/netlab"
+)
+
+// ballastKey is the key whose writes make the log long.
+const ballastKey = "ballast"
+
+// farBehind is how many bytes of the log a follower on a thin line lacks.
+const farBehind = 50 << 20
+
+// ballast writes so many bytes to the log at one node, and returns an index that covers them.
+func (r *run) ballast(n *node, bytes int) (index uint64, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), healLimit)
+	defer cancel()
+	noise, value := rand.NewChaCha8([32]byte{}), make([]byte, 200<<10)
+	for range bytes / len(value) {
+		_, _ = noise.Read(value) // never fails
+		if _, err := n.client.PutKV(ctx, ballastKey, value, nil); err != nil {
+			return 0, fmt.Errorf("%w: %w", errSkipped, err)
+		}
+	}
+	d, err := n.client.Digest(ctx)
+	return d.AppliedIndex, err
+}
+
+// thinLine has a follower fall far behind while it is down. Then so many others die that the majority needs it, and it
+// comes back over a line of 2.5 MB/s. The fault's length begins when it has the log.
+func thinLine(r *run, f fault) (string, func(), error) {
+	lead, err := leader(r, f.rng())
+	if err != nil {
+		return "", nil, err
+	}
+	var down []*node
+	for _, n := range r.cluster.nodes {
+		if n != lead && len(down) <= len(r.cluster.nodes)/2 && n.hold.TryLock() {
+			down = append(down, n)
+		}
+	}
+	if len(down) == 0 {
+		return "", nil, fmt.Errorf("%w: all followers have trouble enough", errSkipped)
+	}
+	far, others := down[0], down[1:]
+	r.cluster.kill(far)
+	index, err := r.ballast(lead, farBehind)
+	if err != nil {
+		r.cluster.start(far)
+		r.startAll(down, f, func(*node) {})
+		return "", nil, err
+	}
+	for _, n := range others {
+		r.cluster.kill(n)
+	}
+	heal := r.around([]int{far.i}, r.others(far), netlab.Link{Rate: 2_500_000})
+	r.cluster.start(far)
+	begun := time.Now()
+	// The limit is generous, since other faults may hold the catch-up back.
+	if err := until(context.Background(), 3*healLimit, func() error { return far.hasApplied(index) }); err != nil {
+		r.violate("%s has not caught up: %v", far.id, err)
+	}
+	far.hold.Unlock()
+	what := fmt.Sprintf("%s got %d MB over a thin line in %.1fs, with %d others dead",
+		far.id, farBehind>>20, time.Since(begun).Seconds(), len(others))
+	return what, func() {
+		heal()
+		r.startAll(others, f, r.cluster.start)
+	}, nil
+}
+
+func (n *node) hasApplied(index uint64) error {
+	ctx, cancel := context.WithTimeout(context.Background(), second)
+	defer cancel()
+	d, err := n.client.Digest(ctx)
+	if err == nil && d.AppliedIndex < index {
+		return fmt.Errorf("it has applied %d of %d", d.AppliedIndex, index)
+	}
+	return err
+}
+
+// harm makes a follower unable to lead or to own a shard.
+type harm func(r *run, victim, healthy *node) (undo func(), err error)
+
+func dead(r *run, victim, _ *node) (func(), error) {
+	r.cluster.kill(victim)
+	return func() { r.cluster.start(victim) }, nil
+}
+
+func paused(r *run, victim, _ *node) (func(), error) {
+	r.cluster.signal(victim, syscall.SIGSTOP)
+	return func() { r.cluster.signal(victim, syscall.SIGCONT) }, nil
+}
+
+// lagging leaves the victim alive, with more of the log to get than its line carries during the fault.
+func lagging(r *run, victim, healthy *node) (func(), error) {
+	heal := r.around([]int{victim.i}, r.others(victim), netlab.Link{Rate: 300_000})
+	_, err := r.ballast(healthy, 8<<20)
+	return heal, err
+}
+
+// impossible has an operator insist on giving the leadership and a shard to a node that can take neither. The answers
+// don't matter here; the bot has to go on.
+func impossible(how harm) func(*run, fault) (string, func(), error) {
+	return func(r *run, f fault) (string, func(), error) {
+		victim, err := chooser(follower).held(r, f)
+		if err != nil {
+			return "", nil, err
+		}
+		asked := r.cluster.nodes[r.others(victim)[f.seed%uint64(len(r.cluster.nodes)-1)]]
+		undo, err := how(r, victim, asked)
+		shard := strconv.Itoa(f.rng().IntN(r.o.shards))
+		end := func() {
+			undo()
+			victim.hold.Unlock()
+			r.release(shard)
+		}
+		if err != nil {
+			end()
+			return "", nil, err
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 8*second)
+		defer cancel()
+		answers := errors.Join(
+			asked.client.TransferLeadership(ctx, victim.id),
+			asked.client.TransferLeadership(ctx, victim.id),
+			asked.client.MoveShard(ctx, shard, victim.id),
+		)
+		return fmt.Sprintf("the leadership twice, and shard %s, to %s: %q", shard, victim.id,
+			fmt.Sprint(answers)), end, nil
+	}
+}

@@ -1,0 +1,118 @@
+//go:build unix
+
+package chaos
+
+import (
+	"math/bits"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/internal/netlab"
+)
+
+const (
+	// answerLimit is how long a shard may be silent while a majority that has the log can talk.
+	answerLimit = 10 * time.Second
+	// discordRest is how long a fault of Discord excuses silence after its end: reconnects and retries back off.
+	discordRest = 20 * time.Second
+	// majorityEvery is how often the run checks whether there is such a majority.
+	majorityEvery = 20 * time.Millisecond
+)
+
+// span is a stretch of time.
+type span struct{ from, to time.Time }
+
+// watchMajority notes the times without a majority, until the faults are over. It asks no node: the run knows what it
+// has broken.
+func (r *run) watchMajority() {
+	for last := time.Now(); wait(r.done, majorityEvery); last = time.Now() {
+		if !r.majorityTalks() {
+			r.mu.Lock()
+			r.noMajority = append(r.noMajority, span{last, time.Now()})
+			r.mu.Unlock()
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ended = time.Now()
+}
+
+// majorityTalks reports whether a majority of the nodes is free of faults, and has usable links to each other.
+func (r *run) majorityTalks() bool {
+	nodes := r.cluster.nodes
+	for set := range uint(1) << len(nodes) {
+		ok := bits.OnesCount(set) > len(nodes)/2
+		for _, a := range nodes {
+			for _, b := range nodes {
+				if set>>a.i&set>>b.i&1 == 1 {
+					ok = ok && !a.hold.Held() && (r.cluster.net == nil || usable(r.cluster.net.Link(a.i, b.i)))
+				}
+			}
+		}
+		if ok {
+			return true
+		}
+	}
+	return false
+}
+
+// usable reports whether a link is good enough for the default timeouts.
+func usable(l netlab.Link) bool {
+	return !l.Cut && l.Delay+l.Jitter <= 60*time.Millisecond && l.Loss < 0.055
+}
+
+// liveness judges that no shard was silent for answerLimit without an excuse.
+func (r *run) liveness() {
+	r.mu.Lock()
+	excuses, whole := slices.Clone(r.noMajority), span{r.started, r.ended}
+	for _, x := range r.records {
+		if x.kind.ofDiscord() {
+			excuses = append(excuses, span{x.begun, x.end.Add(discordRest)})
+		}
+	}
+	r.mu.Unlock()
+	byShard := make([][]span, r.o.shards)
+	for _, p := range r.cluster.sim.Ledger().Posted() {
+		if _, ok := counted(p); ok {
+			shard := r.books.of[p.Channel]
+			byShard[shard] = append(byShard[shard], span{p.At, p.At})
+		}
+	}
+	for shard, answers := range byShard {
+		for _, gap := range uncovered(whole, slices.Concat(answers, excuses)) {
+			d := gap.to.Sub(gap.from)
+			r.result.silent = max(r.result.silent, d)
+			if d > answerLimit {
+				r.violate("shard %d was silent from %.1fs to %.1fs, though a majority could talk",
+					shard, r.since(gap.from), r.since(gap.to))
+			}
+		}
+	}
+}
+
+// ofDiscord reports whether a kind of fault keeps Discord from the bot.
+func (k *kind) ofDiscord() bool {
+	return k.renews || k.name == "net-discord" || strings.HasPrefix(k.name, "dc-") || strings.HasPrefix(k.name, "rest-")
+}
+
+// uncovered returns the parts of whole that lie in none of the spans.
+func uncovered(whole span, spans []span) (gaps []span) {
+	slices.SortFunc(spans, func(a, b span) int { return a.from.Compare(b.from) })
+	at := whole.from
+	for _, s := range spans {
+		if s.from.After(whole.to) {
+			break
+		}
+		if s.from.After(at) {
+			gaps = append(gaps, span{at, s.from})
+		}
+		if s.to.After(at) {
+			at = s.to
+		}
+	}
+	if whole.to.After(at) {
+		gaps = append(gaps, span{at, whole.to})
+	}
+	return gaps
+}
