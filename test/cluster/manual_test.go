@@ -108,8 +108,13 @@ func waitUp(t *testing.T, ctx context.Context, n *node.Node, id string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		registered := false // a node is fresh before the log says that its process is up
+		n.View(func(s *fsm.State) {
+			known, _ := s.Node(id)
+			registered = known.Up
+		})
 		for _, m := range st.Nodes {
-			if m.ID == id && m.Fresh && !m.CatchingUp && len(st.Bots) > 0 {
+			if m.ID == id && registered && m.Fresh && !m.CatchingUp && len(st.Bots) > 0 {
 				return
 			}
 		}
