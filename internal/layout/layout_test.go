@@ -28,7 +28,7 @@ var ranks = map[string]int{
 	"fsm": 2, "discord/gateway": 2, "discord/rest": 2, "internal/cacheview": 2,
 	"consensus/store": 2, "consensus": 3, "consensus/forward": 6,
 	"replica": 5, "internal/kvjson": 5,
-	"shard": 6,
+	"shard": 6, "worker": 6,
 	"proxy": 7, "admin": 7, "internal/drafts": 7, "internal/refusal": 7, "internal/restclient": 7,
 	"internal/interactions": 7, "internal/chunks": 7, "internal/jobs": 7, "internal/commands": 8,
 	"node":        8,

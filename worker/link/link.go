@@ -1,0 +1,100 @@
+// Package link has the messages between a node, a supervisor and an add-on, and the connection that carries them: an
+// HTTP request to the proxy's port, upgraded to lines of JSON. docs/design/workers.md says when each is sent.
+package link
+
+// The paths of the two kinds of link.
+const (
+	// PathSupervisor takes a supervisor. It shows a client key, or the node's own secret.
+	PathSupervisor = "/botnode/supervisor"
+	// PathAddon takes the add-on of one process. It shows its copy's key.
+	PathAddon = "/botnode/addon"
+)
+
+// Protocol is the value of the Upgrade header.
+const Protocol = "botnode"
+
+// HeaderEvent names the position of the event for which a request is made.
+const HeaderEvent = "Botnode-Event"
+
+// The environment of a worker.
+const (
+	EnvURL   = "BOTNODE_WORKER_URL" // http://127.0.0.1:PORT
+	EnvKey   = "BOTNODE_WORKER_KEY"
+	EnvToken = "DISCORD_TOKEN" // the key again, where most programs look for their token
+)
+
+// What either kind of client sends, and the node's answers.
+const (
+	OpHello   = "hello"   // the first message
+	OpWelcome = "welcome" // its answer
+	OpLeave   = "leave"   // the client wants to stop
+	OpLeft    = "left"    // it may
+)
+
+// The messages of a supervisor's link.
+const (
+	OpStart = "start" // from the node: run a copy with Key
+	OpStop  = "stop"  // from the node: signal a copy, or with Kill end it at once
+	OpEnded = "ended" // to the node: no process of a copy is left
+	OpBeat  = "beat"  // both ways, every BeatMS. The node's says whether copies may run
+)
+
+// The messages that an add-on sends.
+const (
+	OpReady = "ready" // the library has all guilds of Shards
+	OpDone  = "done"  // Events are finished
+)
+
+// BeatMS is the interval of OpBeat, in milliseconds.
+const BeatMS = 200
+
+// Message is one line of a link. Each Op uses some of the fields.
+type Message struct {
+	Op string `json:"op"`
+
+	// Settings are in a supervisor's hello.
+	Settings *Settings `json:"settings,omitempty"`
+
+	Copy uint64 `json:"copy,omitempty"` // start, stop, ended
+	Key  string `json:"key,omitempty"`  // start
+	Kill bool   `json:"kill,omitempty"` // stop
+	// Why is the reason of a stop that wasn't planned, or how a copy has ended: "exit status 1".
+	Why string `json:"why,omitempty"`
+	// Fresh, in the node's beat, means that the node is in contact with its cluster.
+	Fresh bool `json:"fresh,omitempty"`
+
+	// Library is in an add-on's hello: "discord.js 14.28.1". If Lacks names a hook, the add-on only redirects.
+	Library string `json:"library,omitempty"`
+	Lacks   string `json:"lacks,omitempty"`
+	// Standby, in start and in the welcome of an add-on, holds the program's start back until the copy is active.
+	Standby bool `json:"standby,omitempty"`
+	// TimeoutMS, in the welcome of an add-on, is how long an event may stay open.
+	TimeoutMS int64 `json:"timeout_ms,omitempty"`
+
+	Shards []int    `json:"shards,omitempty"` // ready
+	Events []uint64 `json:"events,omitempty"` // done
+	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
+	// an event that was done already, and events that were closed after TimeoutMS.
+	Failed   uint64 `json:"failed,omitempty"`
+	Late     uint64 `json:"late,omitempty"`
+	TimedOut uint64 `json:"timed_out,omitempty"`
+}
+
+// Settings say how a supervisor's copies are run.
+type Settings struct {
+	// Bot is read only from the node's own supervisor. A client key names its bot itself.
+	Bot string `json:"bot,omitempty"`
+	// Supervisor is a random number, the same on all links of one supervisor. Name tells people where it runs.
+	Supervisor uint64 `json:"supervisor"`
+	Name       string `json:"name"`
+	// Standby asks for a second copy under another supervisor.
+	Standby bool `json:"standby,omitempty"`
+	// Exclusive means that no two copies may run at once.
+	Exclusive bool `json:"exclusive,omitempty"`
+	// StartTimeoutMS is how long a copy may take to get ready.
+	StartTimeoutMS int64 `json:"start_timeout_ms"`
+	// EventTimeoutMS is how long an event may stay open.
+	EventTimeoutMS int64 `json:"event_timeout_ms"`
+	// DrainTimeoutMS is how long a replaced copy may take to finish its events.
+	DrainTimeoutMS int64 `json:"drain_timeout_ms"`
+}
