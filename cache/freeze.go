@@ -22,3 +22,23 @@ func (s *stores) freeze() stores {
 func (x *index) freeze() index {
 	return index{channels: x.channels.capture(), places: x.places.capture(), talks: x.talks.capture(), shards: x.shards.capture()}
 }
+
+// Thaw returns a copy of a frozen cache that takes events. It shares what it doesn't write, and evicts nothing: a
+// frozen cache has no order of writes.
+func (c *Cache) Thaw() *Cache {
+	t := &Cache{seq: c.seq, sum: c.sum, stores: stores{self: c.stores.self}}
+	t.by = &applier{writer: writer{Cache: t}}
+	for i := range c.tables {
+		from := &c.tables[i]
+		t.tables[i] = table{kind: from.kind, policy: from.policy, bytes: from.bytes}
+		t.tables[i].recs.pages = from.recs.pages.Fork()
+		if from.policy.Mode == Bounded {
+			t.tables[i].policy = Policy{Mode: On, Filter: from.policy.Filter}
+		}
+	}
+	forks := t.plainTrees()
+	for i, from := range c.plainTrees() {
+		*forks[i].pages = from.pages.Fork()
+	}
+	return t
+}

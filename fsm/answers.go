@@ -152,7 +152,7 @@ func (b *Bot) releaseAnswers(pos uint64) {
 	}
 }
 
-// Unfinished reports whether the event at a position is pending or a dead letter.
+// Unfinished reports whether the event at a position is pending, a dead letter, or waits for a consumer.
 func (b *Bot) Unfinished(pos uint64) bool {
 	for _, sh := range b.shards {
 		if sh.wants(pos) {
@@ -160,7 +160,7 @@ func (b *Bot) Unfinished(pos uint64) bool {
 		}
 	}
 	_, dead := b.journal.dead.Get(pos)
-	return dead
+	return dead || b.consumers.unfinished(pos)
 }
 
 // Answer returns the answer to the request of that name, unless it has expired by now, in Unix milliseconds. Its

@@ -54,7 +54,7 @@ func (c *Changes) note(cmd Command) {
 		c.Events = append(c.Events, cmd)
 		return
 	case *Done, *Fail, *Dead, *KVWrite, *KVBatch, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part,
-		*Remember:
+		*Remember, *Ack:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true

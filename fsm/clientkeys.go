@@ -13,15 +13,17 @@ const (
 	RightREST
 	// RightRead lets a client send requests that change nothing: GET and HEAD.
 	RightRead
+	// RightCatchUp gives a client's new session the events that its last one missed, and lets `botnode run` use the key.
+	RightCatchUp
 
-	allRights = RightEvents | RightREST | RightRead
+	allRights = RightEvents | RightREST | RightRead | RightCatchUp
 )
 
 // rightNames are the names of the rights, as operators write them.
 var rightNames = []struct {
 	name  string
 	right Rights
-}{{"events", RightEvents}, {"rest", RightREST}, {"read", RightRead}}
+}{{"events", RightEvents}, {"rest", RightREST}, {"read", RightRead}, {"catchup", RightCatchUp}}
 
 // Has reports whether all of want are among the rights.
 func (r Rights) Has(want Rights) bool { return r&want == want }
@@ -106,7 +108,7 @@ func (c *PutClientKey) apply(s *State) Result {
 	switch had, ok := b.clients.keys[k.Name]; {
 	case len(k.Name) == 0 || len(k.Name) > MaxClientKeyName:
 		return refused("a client key's name has 1 to 64 bytes")
-	case k.Rights == 0 || k.Rights&^allRights != 0:
+	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.since(rulesConsumers):
 		return refused("a client key needs rights: events, rest, read")
 	case ok && had.Hash != k.Hash:
 		return Result{Code: Conflict, Msg: "there is a client key of that name; revoke it first"}
@@ -121,6 +123,9 @@ func (c *PutClientKey) apply(s *State) Result {
 	b.clients.putKey(k)
 	if !k.Rights.Has(RightEvents) && s.since(rulesRightsEnd) {
 		b.clients.drop(s, func(cs *ClientSession) bool { return cs.Key == k.Name })
+	}
+	if !k.Rights.Has(RightEvents | RightCatchUp) {
+		b.dropKeyConsumers(k.Name)
 	}
 	return Result{}
 }
@@ -165,6 +170,7 @@ func (c *DropClientKey) apply(s *State) Result {
 	b.clients.dropped[c.Name] = max(k.At, b.clients.dropped[c.Name])
 	b.clients.trimDropped()
 	b.clients.drop(s, func(cs *ClientSession) bool { return cs.Key == c.Name })
+	b.dropKeyConsumers(c.Name)
 	if len(b.clients.keys) == 0 {
 		b.interactions = newInteractions() // nobody is left to answer them
 	}

@@ -72,6 +72,15 @@ const (
 	KindExpireClients Kind = 66
 	KindBeginClient   Kind = 67
 
+	// Consumers: workers, and clients that catch up.
+	KindOffer           Kind = 90
+	KindBeginCopy       Kind = 91
+	KindUpdateCopy      Kind = 92
+	KindLeave           Kind = 93
+	KindAck             Kind = 94
+	KindRestartConsumer Kind = 95
+	KindDropConsumer    Kind = 96
+
 	// Certificates and the cluster's secret.
 	KindCharter       Kind = 70
 	KindPutJoinToken  Kind = 71
@@ -155,6 +164,14 @@ var table = map[Kind]func() Command{
 	KindCloseClient:   func() Command { return new(CloseClient) },
 	KindExpireClients: func() Command { return new(ExpireClients) },
 	KindBeginClient:   func() Command { return new(BeginClient) },
+
+	KindOffer:           func() Command { return new(Offer) },
+	KindBeginCopy:       func() Command { return new(BeginCopy) },
+	KindUpdateCopy:      func() Command { return new(UpdateCopy) },
+	KindLeave:           func() Command { return new(Leave) },
+	KindAck:             func() Command { return new(Ack) },
+	KindRestartConsumer: func() Command { return new(RestartConsumer) },
+	KindDropConsumer:    func() Command { return new(DropConsumer) },
 
 	KindCharter:       func() Command { return new(Charter) },
 	KindPutJoinToken:  func() Command { return new(PutJoinToken) },

@@ -35,6 +35,9 @@ type Config struct {
 	Journal []string `json:"journal,omitempty"`
 	// RetainBytes bounds the journal's newest entries for readers that follow.
 	RetainBytes int64 `json:"retain_bytes"`
+	// CatchUpBytes and CatchUpMS bound the events that wait for a consumer; 0 stands for the default.
+	CatchUpBytes int64 `json:"catch_up_bytes,omitempty"`
+	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
 	// MaxAttempts is how often an entry is started before it is a dead letter.
 	MaxAttempts int `json:"max_attempts"`
 	// IdentifyReserve is how many identifies of the daily limit stay unused.
@@ -157,6 +160,9 @@ func (c *Configure) apply(s *State) Result {
 	if err := json.Unmarshal(c.Config, &cfg); err != nil {
 		return refused("the configuration is not JSON")
 	}
+	if !s.since(rulesConsumers) { // as an older node reads it
+		cfg.CatchUpBytes, cfg.CatchUpMS = 0, 0
+	}
 	policies, err := cfg.Policies()
 	if err != nil {
 		return refused(err.Error())
@@ -190,6 +196,7 @@ func (c *Configure) apply(s *State) Result {
 	b.Config = cfg
 	b.ConfigRev++
 	b.cache.SetPolicies(policies)
+	s.settleConsumers()
 	return Result{Version: b.ConfigRev}
 }
 

@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"slices"
+	"strings"
+)
+
 // Dead drops a dead letter or, with Retry, puts it back into the journal at its old position. A
 // letter from an earlier layout goes to the bot's first connected shard.
 //
@@ -35,6 +40,9 @@ func (c *Dead) apply(s *State) Result {
 	if !ok {
 		return Result{Code: Old}
 	}
+	if c.Retry && slices.ContainsFunc(d.Entry.Handlers, isConsumerHandler) {
+		return refused("a worker's dead letter can't be retried, since its library's cache has moved on; drop it")
+	}
 	if c.Retry {
 		sh := b.shards[d.Entry.Shard]
 		if s.since(rulesOtherShards) && d.Entry.Shard.Layout != b.Layout && !sh.wants(d.Entry.Pos) {
@@ -64,3 +72,5 @@ func (c *Dead) apply(s *State) Result {
 	b.releaseAnswers(c.Pos)
 	return Result{}
 }
+
+func isConsumerHandler(name string) bool { return strings.HasPrefix(name, ConsumerHandler) }

@@ -214,7 +214,7 @@ func (b *Bot) wants(handlers handlerTable, event string) bool {
 	if _, ok := b.interests[event]; ok {
 		return true
 	}
-	return b.clients.wants(event)
+	return b.clients.wants(event) || b.consumers.wants(event)
 }
 
 // cacheEffects returns the optional cache effects that are in force for a shard's events.
@@ -266,10 +266,9 @@ func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string
 	if runner.None() {
 		runner = sh.Owner
 	}
-	b.LastPos++
-	b.journal.add(s, sh, &Entry{
-		Bot: b.Name, Pos: b.LastPos, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type,
+	b.append(s, sh, &Entry{
+		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type,
 		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: before,
 		Handlers: handlers, Runner: runner, Why: sh.Why,
-	}, b.Config.RetainBytes)
+	})
 }

@@ -15,6 +15,7 @@ const (
 	extensionSuccessions uint64 = 7
 	extensionRemovals    uint64 = 8
 	extensionHeld        uint64 = 9
+	extensionConsumers   uint64 = 10
 )
 
 // extensions lists the state's extensions by number.
@@ -29,6 +30,7 @@ func (s *State) extensions() []extension {
 		{extensionSuccessions, s.anySuccession(), s.encodeSuccessions, s.decodeSuccessions},
 		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
 		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
+		{extensionConsumers, len(s.consumed()) > 0, s.encodeConsumers, s.decodeConsumers},
 	}
 }
 

@@ -81,8 +81,8 @@ func newJournal() journal {
 	}
 }
 
-// add appends an entry.
-func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64) {
+// add appends an entry. The entries after the position keep stay, whatever they weigh.
+func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) {
 	j.retained.Load(e.Pos, e)
 	j.bytes += e.Weight()
 	if len(e.Handlers) > 0 {
@@ -91,7 +91,7 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64) {
 	}
 	// The newest entry stays even if it alone exceeds the bound. After the bound has shrunk, the
 	// excess is released over several additions, so that none stalls.
-	for n := 0; n < maxRelease && j.bytes > retain && j.retained.Len() > 1; n++ {
+	for n := 0; n < maxRelease && j.bytes > retain && j.retained.Len() > 1 && j.RetainedFirst() <= keep; n++ {
 		_, old, _ := j.retained.PopMin()
 		j.bytes -= old.Weight()
 	}

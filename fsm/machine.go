@@ -209,7 +209,7 @@ func keeps(cmd Command) bool {
 	switch cmd := cmd.(type) {
 	case *Events, *Part, *Fail, *Permit, *Clear, *Grant, *Up, *Down, *Disconnect, *Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
-	case *Remember:
+	case *Remember, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

@@ -101,7 +101,9 @@ func (s *State) release(ref NodeRef) {
 			b.rerun(s, sh, nil, func(e *Entry) (NodeRef, bool) { return NodeRef{}, e.Runner == ref })
 		}
 		b.unlock(func(holder NodeRef) bool { return holder == ref })
+		b.dropCopies(func(node NodeRef) bool { return node == ref }, "its node has ended")
 	}
+	s.settleConsumers()
 }
 
 // Enlist records that a process belongs to the cluster's current run. A run lasts from the bots'
@@ -173,6 +175,7 @@ func (c *Drain) apply(s *State) Result {
 	if c.On {
 		s.unpin(c.ID)
 	}
+	s.settleConsumers()
 	return Result{}
 }
 
@@ -212,6 +215,7 @@ func (c *Renew) apply(s *State) Result {
 		}
 		b.unlock(func(NodeRef) bool { return true })
 		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may repeat
+		b.renewConsumers()
 		for _, sh := range b.sortedShards() {
 			sh.Owner, sh.From = NodeRef{}, NodeRef{}
 			sh.Pin, sh.PinWhy = "", WhyNormal

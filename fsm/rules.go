@@ -22,6 +22,14 @@ var rulesOf = map[Kind]uint64{
 	KindKVBatch:   7,
 	KindRemember:  rulesAnswers,
 	KindHoldBots:  RulesHoldBots,
+
+	KindOffer:           rulesConsumers,
+	KindBeginCopy:       rulesConsumers,
+	KindUpdateCopy:      rulesConsumers,
+	KindLeave:           rulesConsumers,
+	KindAck:             rulesConsumers,
+	KindRestartConsumer: rulesConsumers,
+	KindDropConsumer:    rulesConsumers,
 }
 
 // RulesHoldBots are the first rules under which bots can be held.
@@ -47,6 +55,7 @@ const (
 
 	rulesObfuscation = 7 // an obfuscated channel keeps nothing of what was cached
 	rulesAnswers     = 7 // events tell the answers to messages, and which objects are deleted
+	rulesConsumers   = 7 // consumers, RightCatchUp and the bounds of catching up
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 )
 

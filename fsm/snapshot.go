@@ -23,10 +23,11 @@ const (
 	sectionDead     byte = 4
 	sectionKV       byte = 5
 	sectionCache    byte = 6
-	// The next three are left out where they would be empty.
+	// The next four are left out where they would be empty.
 	sectionInteractions byte = 7
 	sectionArrivals     byte = 8
 	sectionParts        byte = 9
+	sectionCheckpoints  byte = 10 // after the caches
 	sectionEnd          byte = 0xff
 )
 
@@ -60,6 +61,7 @@ type botCapture struct {
 	answers      tree[string, keptAnswer]
 	arrivals     []arrival
 	parts        parts
+	frozen       []*cache.Cache // see frozenCaches
 }
 
 // capture costs little time: trees and caches are captured by reference.
@@ -80,6 +82,7 @@ func (s *State) capture(index uint64) *Capture {
 			answers:      b.answers.byName.Copy(),
 			arrivals:     b.arrivals.now(),
 			parts:        maps.Clone(b.parts),
+			frozen:       b.frozenCaches(),
 		}
 		for _, sh := range b.sortedShards() {
 			bc.pending = append(bc.pending, sh.pending.Copy())

@@ -130,6 +130,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.each(l.chunk, l.s.loadParts)
 	case sectionCache:
 		l.caches()
+	case sectionCheckpoints:
+		l.checkpoints()
 	case sectionEnd:
 		l.end(sum)
 	default:

@@ -93,6 +93,7 @@ func (b *botCapture) write(w *sectionWriter) {
 		w.err = err
 	}
 	w.end()
+	b.writeCheckpoints(w)
 }
 
 // sectionWriter frames sections and hashes what it writes. Its first error

@@ -133,8 +133,8 @@ type GapRecord struct {
 	Shard ShardKey
 	// Kind is "session" (a new session replaced one), "planned" (the same, on purpose), "jump"
 	// (numbers jumped after RESUME), "elsewhere" (another cluster had the session meanwhile),
-	// "state" (a session came without its guilds) or "succession" (a new session took over without
-	// agreeing with the old).
+	// "state" (a session came without its guilds), "succession" (a new session took over without
+	// agreeing with the old) or GapConsumer.
 	Kind     string
 	From, To int64 // sequences on both sides; To is 0 where the session changed
 	At       int64 // Unix milliseconds by the proposer's clock
@@ -190,6 +190,7 @@ type Bot struct {
 	// interactions are those that clients may answer without a key.
 	interactions interactions
 	answers      answers
+	consumers    consumers
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
 	Application []byte
@@ -201,6 +202,7 @@ type shown struct {
 	*kv
 	*clients
 	*interactions
+	*consumers
 }
 
 // State is everything that is replicated. It is not safe for concurrent use:
@@ -263,8 +265,9 @@ func newBot(name string) *Bot {
 
 		interactions: newInteractions(),
 		answers:      newAnswers(),
+		consumers:    consumers{byName: make(map[string]*Consumer)},
 	}
-	b.shown = shown{&b.journal, &b.kv, &b.clients, &b.interactions}
+	b.shown = shown{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}
 	return b
 }
 

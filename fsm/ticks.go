@@ -70,16 +70,15 @@ func (c *Tick) apply(s *State) Result {
 		return refused("the program of the shard's owner has no such schedule")
 	}
 	b.ticks[c.Name] = c.Due
-	b.LastPos++
 	lane := discord.Snowflake(xxh3.HashString(c.Name))
 	raw, _ := json.Marshal(struct { // a string and a number always marshal
 		Name string `json:"name"`
 		Due  int64  `json:"due"`
 	}{c.Name, c.Due})
-	b.journal.add(s, sh, &Entry{
-		Bot: b.Name, Pos: b.LastPos, Shard: sh.Key, SID: tickSID, S: c.Due, Type: EventTick,
+	b.append(s, sh, &Entry{
+		Bot: b.Name, Shard: sh.Key, SID: tickSID, S: c.Due, Type: EventTick,
 		Lane: lane, At: c.At, Raw: raw, Handlers: []string{c.Name}, Runner: sh.Owner, Why: sh.Why,
-	}, b.Config.RetainBytes)
+	})
 	return Result{}
 }
 

@@ -188,16 +188,15 @@ func (b *Bot) fire(s *State, sh *Shard, key string, item KVItem, at int64) {
 	function, id, _ := splitTimer(key)
 	b.kv.rev++
 	b.kv.drop(key)
-	b.LastPos++
 	guild := guildOfTimer(item.Value)
 	lane := guild
 	if lane == 0 {
 		lane = discord.Snowflake(xxh3.HashString(function))
 	}
-	b.journal.add(s, sh, &Entry{
-		Bot: b.Name, Pos: b.LastPos, Shard: sh.Key, SID: key + "#" + strconv.FormatUint(item.Version, 10), S: item.Expires, Type: EventTimer,
+	b.append(s, sh, &Entry{
+		Bot: b.Name, Shard: sh.Key, SID: key + "#" + strconv.FormatUint(item.Version, 10), S: item.Expires, Type: EventTimer,
 		Guild: guild, Lane: lane, At: at, Raw: firedBody(function, id, item), Handlers: []string{function}, Runner: sh.Owner, Why: sh.Why,
-	}, b.Config.RetainBytes)
+	})
 }
 
 // firedBody is the payload of a timer's entry: its body plus its function, id and time.

@@ -204,6 +204,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		l.planGrowth(now, s, b)
 		l.planPermits(now, s, b)
 		l.planLocks(now, s, b, live)
+		l.planCopies(now, s, b, live)
 		l.planSweep(now, s, b)
 	}
 	return l.out

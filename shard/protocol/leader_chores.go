@@ -1,7 +1,9 @@
 package protocol
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -27,6 +29,24 @@ func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 			l.propose(now, s, "unlock "+b.Name+"/"+name, &fsm.Unlock{Bot: b.Name, Name: name, Fence: lock.Fence})
 		}
 	})
+}
+
+// planCopies removes the copies of consumers at nodes that are silent, so that others run their events.
+func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	for _, name := range b.ConsumerNames() {
+		c, _ := b.Consumer(name)
+		// Offers go first, or the removal of a running copy would start one of them.
+		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
+		for _, cp := range c.Copies {
+			if n, ok := live[cp.Node.ID]; ok && n.ref == cp.Node || !l.silent(cp.Node, now) {
+				continue
+			}
+			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
+				ConsumerRef: fsm.ConsumerRef{Bot: b.Name, Consumer: name}, ID: cp.ID, State: fsm.CopyGone,
+				Why: "its node fell silent",
+			})
+		}
+	}
 }
 
 // sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.

@@ -1,0 +1,177 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/botnode/botnode/cache"
+)
+
+// What may wait for a consumer, unless the configuration says otherwise. Apply depends on them.
+const (
+	DefaultCatchUpBytes = 128 << 20
+	DefaultCatchUpMS    = 24 * 60 * 60 * 1000
+)
+
+// checkpointShare is into how many stretches checkpoints cut what may wait. A gap drops one of them.
+const checkpointShare = 8
+
+// GapConsumer is the kind of a gap in which events have waited too long for a consumer. From and To are positions.
+const GapConsumer = "worker"
+
+// checkpoint is the cache as it was after the event at pos.
+type checkpoint struct {
+	pos    uint64
+	at     int64 // when the first event after it was read, Unix milliseconds
+	bytes  int64 // the weight of the events after it, up to the next checkpoint
+	frozen *cache.Cache
+}
+
+// CatchUpBounds returns how many bytes of events may wait for a consumer, and for how many milliseconds.
+func (c *Config) CatchUpBounds() (bytes, ms int64) {
+	return cmp.Or(c.CatchUpBytes, DefaultCatchUpBytes), cmp.Or(c.CatchUpMS, DefaultCatchUpMS)
+}
+
+// append gives an entry the next position, and adds it to the journal. The cache has had its event.
+func (b *Bot) append(s *State, sh *Shard, e *Entry) {
+	b.LastPos++
+	e.Pos = b.LastPos
+	keep := uint64(math.MaxUint64)
+	if cs := &b.consumers; len(cs.checkpoints) > 0 {
+		b.countForConsumers(e)
+		if len(cs.checkpoints) > 0 {
+			keep = cs.checkpoints[0].pos
+		}
+	}
+	b.journal.add(s, sh, e, b.Config.RetainBytes, keep)
+}
+
+// countForConsumers takes a checkpoint if one is due, and keeps what waits within its bounds.
+func (b *Bot) countForConsumers(e *Entry) {
+	cs := &b.consumers
+	bytes, ms := b.Config.CatchUpBounds()
+	last := &cs.checkpoints[len(cs.checkpoints)-1]
+	if last.bytes == 0 {
+		last.at = e.At
+	}
+	last.bytes += e.Weight()
+	if last.bytes < bytes/checkpointShare && e.At-last.at < ms/checkpointShare {
+		return
+	}
+	cs.checkpoints = append(cs.checkpoints, checkpoint{pos: e.Pos, at: e.At, frozen: b.cache.Freeze()})
+	cs.trimCheckpoints()
+	// A stretch goes when those after it fill the bound, so that nothing within the bound is lost.
+	for len(cs.checkpoints) > 1 && (cs.waiting(1) >= bytes || e.At-cs.checkpoints[1].at >= ms) {
+		b.skipTo(cs.checkpoints[1].pos, e.At)
+	}
+}
+
+// waiting returns the weight of the events after the i-th checkpoint.
+func (cs *consumers) waiting(i int) (bytes int64) {
+	for _, cp := range cs.checkpoints[i:] {
+		bytes += cp.bytes
+	}
+	return bytes
+}
+
+// skipTo gives up the events up to a position, for all consumers. A client's consumer that nobody uses is removed:
+// its key may have another number of shards by now.
+func (b *Bot) skipTo(pos uint64, at int64) {
+	for _, c := range sortedValues(b.consumers.byName) {
+		for i := range c.Copies {
+			c.Copies[i].Pinned = c.Copies[i].Pinned && c.Copies[i].From >= pos
+		}
+		from := c.Watermark()
+		if !c.Begun || from >= pos {
+			continue
+		}
+		open, read := len(c.Open), c.Read
+		c.merge(Progress{Read: pos})
+		c.Lost += uint64(open-len(c.Open)) + c.Read - read
+		b.gap(GapRecord{Kind: GapConsumer, From: int64(from), To: int64(pos), At: at})
+		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
+			delete(b.consumers.byName, c.Name)
+		}
+	}
+	b.tidyConsumers()
+}
+
+// trimCheckpoints drops the checkpoints that no consumer needs.
+func (cs *consumers) trimCheckpoints() {
+	needed, begun := uint64(math.MaxUint64), false
+	for _, c := range cs.byName {
+		if !c.Begun {
+			continue
+		}
+		needed, begun = min(needed, c.Watermark()), true
+		for _, cp := range c.Copies {
+			if cp.Pinned {
+				needed = min(needed, cp.From)
+			}
+		}
+	}
+	if !begun {
+		cs.checkpoints = nil
+	}
+	for len(cs.checkpoints) > 1 && cs.checkpoints[1].pos <= needed {
+		cs.checkpoints = slices.Delete(cs.checkpoints, 0, 1)
+	}
+}
+
+// Past makes the cache as it was at an earlier position. It needs no lock.
+type Past struct {
+	frozen  *cache.Cache
+	entries []*Entry
+	effects cache.Effects
+}
+
+// Past returns what makes the cache at a position that a consumer needs. ok is false for any other position.
+func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
+	if pos == b.LastPos {
+		return Past{frozen: b.cache.Freeze()}, true
+	}
+	for _, cp := range slices.Backward(b.consumers.checkpoints) {
+		if cp.pos > pos || pos > b.LastPos {
+			continue
+		}
+		p = Past{frozen: cp.frozen}
+		for e := range b.RetainedFrom(cp.pos + 1) {
+			if e.Pos > pos {
+				break
+			}
+			p.entries = append(p.entries, e)
+		}
+		if sh := b.firstShard(); sh != nil {
+			p.effects = s.cacheEffects(sh)
+		}
+		return p, true
+	}
+	return Past{}, false
+}
+
+// Cache returns the cache, frozen. It lacks the effects of events that no consumer wanted, since the last checkpoint.
+func (p Past) Cache() *cache.Cache {
+	if len(p.entries) == 0 {
+		return p.frozen
+	}
+	c := p.frozen.Thaw()
+	c.Follow(p.effects)
+	for _, e := range p.entries {
+		c.Apply(int(e.Shard.Index), int(e.Shard.Layout), e.Type, e.Raw)
+	}
+	return c.Freeze()
+}
+
+// renewConsumers lets each consumer begin anew, since the positions of a new generation don't follow the old ones.
+func (b *Bot) renewConsumers() {
+	for _, c := range sortedValues(b.consumers.byName) {
+		if from := c.Watermark(); c.Begun && from < b.LastPos {
+			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
+			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
+			b.gap(GapRecord{Kind: GapConsumer, From: int64(from), To: int64(b.LastPos), At: at})
+		}
+		c.Begun, c.Progress, c.Copies = false, Progress{}, nil
+	}
+	b.tidyConsumers()
+}
