@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/peers"
@@ -119,4 +120,9 @@ func (n *Node) SetUp(ctx context.Context) error {
 		return errors.New("the cluster is not set up")
 	}
 	return nil
+}
+
+// AllowAllIntents makes the node believe that the flags of a bot's application allow every intent.
+func (n *Node) AllowAllIntents(bot string) {
+	n.intents[bot].Denied = func(context.Context) (discord.Intents, error) { return 0, nil }
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/node/examine"
 	"github.com/botnode/botnode/node/found"
 	"github.com/botnode/botnode/node/history"
+	"github.com/botnode/botnode/node/intents"
 	"github.com/botnode/botnode/node/join"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/lead"
@@ -59,6 +60,7 @@ type Node struct {
 	members   *membership.Membership
 	peers     *peers.Peers
 	bots      *bots.Bots
+	intents   map[string]*intents.Follower // by bot
 	backups   *backup.Keeper
 	past      backup.Past // record of a recovery of the data directory
 	hashes    *statehash.Comparer
@@ -155,6 +157,7 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.openReports()
+	n.openIntents()
 	n.peers.Serve(n.handlers())
 	return n, nil
 }

@@ -164,7 +164,7 @@ func (n *Node) makeManager() {
 	}
 	n.manager = shard.NewManager(shard.Options{
 		Self: n.self, Machine: n.machine, Proposer: &n.late, Cluster: clusterView{n}, Bots: run,
-		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, Hide: n.o.Hide,
+		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.o.Hide,
 		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
 		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Workers: n.o.Workers, HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Witness: n.recorder, Logger: n.log,
 	})

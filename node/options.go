@@ -33,6 +33,9 @@ type Bot struct {
 	// Seed is the bot's configuration at its first start in the cluster. Afterwards the replicated
 	// configuration applies.
 	Seed fsm.Config
+	// HasWorker says that the process runs a worker for the bot. A new bot's first session then waits a little for
+	// the worker's intents.
+	HasWorker bool
 	Program
 }
 

@@ -47,7 +47,7 @@ func newLeaderLoop(m *Manager) *leaderLoop {
 // newLeader makes the rules of a term that begins now. The lock is held.
 func (l *leaderLoop) newLeader() *protocol.Leader {
 	led := protocol.NewLeader(l.m.o.Timing, l.m.now())
-	led.MaxBacklog = l.m.o.MaxBacklog
+	led.MaxBacklog, led.DelayIdentify = l.m.o.MaxBacklog, l.m.o.DelayIdentify
 	l.awaits()
 	led.Self, led.Await, led.AwaitUntil, led.Begun = l.m.o.Self, l.m.o.SyncNodes, l.awaitUntil, l.begun
 	return led

@@ -94,6 +94,8 @@ type Options struct {
 	// waits at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
+	// DelayIdentify is protocol.Leader's. May be nil.
+	DelayIdentify func(*fsm.Bot) bool
 	// Wall is the clock by which events get their age; nil means time.Now.
 	Wall func() time.Time
 	// Clock is the bots' clock, which tests advance; nil means Wall.

@@ -67,6 +67,8 @@ type Leader struct {
 	// Await names the nodes that must be up before the first shard of a run is granted. The wait ends at AwaitUntil.
 	Await      []string
 	AwaitUntil Time
+	// DelayIdentify, if set, reports whether a bot gets no permit for now.
+	DelayIdentify func(*fsm.Bot) bool
 	// Crowded is the number of guilds at which a shard is too full.
 	Crowded int
 	// MaxBacklog is the node's backlog bound, from shard.Options.

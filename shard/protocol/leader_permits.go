@@ -77,6 +77,9 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 			})
 		}
 	}
+	if l.DelayIdentify != nil && l.DelayIdentify(b) {
+		return
+	}
 	for _, key := range l.askedKeys(b.Name) {
 		l.planKey(now, s, b, key, l.keys[permitKey{b.Name, key}])
 	}

@@ -1,0 +1,24 @@
+package intents
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// firstWait is how long after a node's start a new bot's first session waits for a worker's intents.
+const firstWait = 15 * time.Second
+
+// Awaited reports whether a new bot's first session should wait for its worker to ask for intents. That saves a second
+// session, and the guilds come with what those intents add to them: a successor's guilds don't reach the cache.
+func Awaited(b *fsm.Bot, nodeStarted time.Time) bool {
+	return time.Since(nodeStarted) < firstWait && untold(b)
+}
+
+// untold reports whether a bot has its first configuration, has had no session, and may need more intents.
+func untold(b *fsm.Bot) bool {
+	return b.ConfigRev == 1 && !discord.Intents(b.Config.Intents).Has(discord.IntentsAll) &&
+		!slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.Sessions > 0 })
+}

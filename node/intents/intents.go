@@ -1,0 +1,170 @@
+// Package intents gives a bot's sessions the intents that its worker asks for.
+//
+// It only changes the bot's configuration, as an operator would, and the leader replaces the sessions. It never takes
+// an intent away: it can't know who else needs one.
+package intents
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/node/status"
+	"github.com/botnode/botnode/replica"
+)
+
+// Follower follows the intents of one bot's worker. All exported fields are required.
+type Follower struct {
+	Bot   string
+	State *replica.Replica
+	// Denied asks Discord which privileged intents the bot's application may not have.
+	Denied func(context.Context) (discord.Intents, error)
+	// Reports returns the reports of all nodes that answer in time.
+	Reports func(context.Context) map[string]status.Report
+	Log     *zap.Logger
+
+	mu        sync.Mutex      // guards what follows
+	refused   discord.Intents // what the gateway has refused last
+	refusedAt time.Time
+}
+
+// Follow returns when all of the bot's sessions have the intents. If Discord refuses a privileged one, the error wraps
+// proxy.ErrIntentRefused, and the configuration has the intents that it had.
+func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
+	want &= discord.IntentsAll
+	if err := f.State.Sync(ctx); err != nil {
+		return err
+	}
+	missing, err := f.missing(want)
+	if err != nil {
+		return err
+	}
+	if denied := f.denied(ctx, missing); denied != 0 {
+		return refusal(denied)
+	}
+	added, err := f.configure(ctx, want, missing != 0 && f.gatewayRefuses(ctx))
+	if err != nil {
+		return err
+	}
+	refused, err := f.await(ctx, want)
+	if refused == 0 {
+		return err
+	}
+	f.remember(refused)
+	return errors.Join(refusal(refused), f.withdraw(ctx, added))
+}
+
+// missing returns the intents of want that a session of the bot lacks, or has yet to be begun with.
+func (f *Follower) missing(want discord.Intents) (missing discord.Intents, err error) {
+	_, err = f.State.Bot(f.Bot, func(b *fsm.Bot) { missing = want &^ common(b) })
+	return missing, err
+}
+
+// common returns the intents that the configuration has, and the last session of each connected shard.
+func common(b *fsm.Bot) discord.Intents {
+	if b.Layout == 0 && b.Config.Shards != "manual" {
+		return 0
+	}
+	all := b.Config.Intents
+	for _, sh := range b.Shards() {
+		if !sh.Parked && !b.Retired(sh.Key) {
+			all &= sh.Intents
+		}
+	}
+	return discord.Intents(all)
+}
+
+// errUnchanged ends a change that has nothing to do.
+var errUnchanged = errors.New("unchanged")
+
+// configure adds intents to the configuration, and returns those that are new. With again it makes a new revision in
+// any case, at which the shards' owners try again what Discord has refused.
+func (f *Follower) configure(ctx context.Context, want discord.Intents, again bool) (added discord.Intents, err error) {
+	err = f.change(ctx, func(b *fsm.Bot, c *fsm.Config) bool {
+		added = want &^ discord.Intents(c.Intents)
+		c.Intents |= uint64(want)
+		kept := want.Has(discord.IntentGuildPresences) && keep(c, cache.Presences)
+		return added != 0 || kept || again || untold(b)
+	})
+	if err == nil && added != 0 {
+		f.Log.Info("the bot gets the intents that its worker asks for", zap.Stringer("intents", added))
+	}
+	return added, err
+}
+
+// keep switches the cache of a kind on, unless an operator has given it a policy. It reports whether it did.
+func keep(c *fsm.Config, kind cache.Kind) bool {
+	if _, chosen := c.Caches[kind.String()]; chosen {
+		return false
+	}
+	caches := map[string]fsm.CachePolicy{kind.String(): {Mode: "bounded", MaxCount: cache.DefaultMembers}}
+	maps.Copy(caches, c.Caches) // the state's own map must not change
+	c.Caches = caches
+	return true
+}
+
+// change edits a copy of the configuration, and commits it if edit returns true.
+func (f *Follower) change(ctx context.Context, edit func(*fsm.Bot, *fsm.Config) bool) error {
+	_, err := f.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
+		b := s.Bot(f.Bot)
+		if b == nil {
+			return nil, replica.ErrUnknownBot
+		}
+		config := b.Config
+		if !edit(b, &config) {
+			return nil, errUnchanged
+		}
+		raw, err := json.Marshal(config)
+		return &fsm.Configure{Bot: f.Bot, Rev: b.ConfigRev, Config: raw}, err
+	})
+	switch {
+	case errors.Is(err, errUnchanged):
+		return nil
+	case err != nil:
+		return err
+	}
+	return f.State.Sync(ctx)
+}
+
+// look is how often the shards' owners are asked whether Discord refuses a session.
+const look = time.Second
+
+// await waits until the sessions have the intents, or returns the privileged ones that the gateway refuses.
+func (f *Follower) await(ctx context.Context, want discord.Intents) (refused discord.Intents, err error) {
+	// A refusal counts when it is seen twice in a row: the first may be that of an earlier attempt.
+	for seen := 0; ; {
+		var missing, dropped discord.Intents
+		once, cancel := context.WithTimeout(ctx, look)
+		_ = f.State.Await(once, func(s *fsm.State) bool { // on timeout, ask the owners
+			missing, dropped = want, want
+			if b := s.Bot(f.Bot); b != nil {
+				missing, dropped = want&^common(b), want&^discord.Intents(b.Config.Intents)
+			}
+			return missing == 0 || dropped != 0
+		})
+		cancel()
+		switch {
+		case missing == 0:
+			return 0, nil
+		case ctx.Err() != nil:
+			return 0, fmt.Errorf("the bot's sessions don't have the intents %v yet: %w", missing, context.Cause(ctx))
+		case dropped != 0:
+			return 0, fmt.Errorf("the intents %v were taken out of the bot's configuration meanwhile", dropped)
+		case missing&discord.IntentsPrivileged == 0 || !f.gatewayRefuses(ctx):
+			seen = 0
+		case seen > 0:
+			return missing & discord.IntentsPrivileged, nil
+		default:
+			seen++
+		}
+	}
+}
