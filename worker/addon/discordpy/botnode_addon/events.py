@@ -1,0 +1,159 @@
+"""Follows the tasks and requests of each event, and reports an event when all of them have ended."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from contextvars import ContextVar
+from typing import Any, Callable
+
+from .link import Link
+
+# The modes of an event. The node gives the first three, and an event that was reported has the last.
+RUN, HOLD, MUTE, DONE = "run", "hold", "mute", "done"
+
+# How long a finished event waits for others to be reported with, in seconds.
+BATCH_DELAY = 0.01
+
+# How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
+# of views and modals, tasks.loop, and a voice connection.
+BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "._poll_voice_ws", ".poll_voice_ws")
+
+# The event for which the running code works. Tasks inherit it.
+current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
+
+
+class Event:
+    """An event of the journal, from its arrival until it is finished."""
+
+    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "_pending")
+
+    def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
+        self.tracker = tracker
+        self.pos: int = mark.get("pos", 0)
+        self.key: str | None = mark.get("key")
+        self.mode: str = mark["mode"]
+        self.calls: list[Callable[[], None]] = []  # what is left to do if a held event is run
+        self.deadline = 0.0
+        self._pending = 0
+
+    def enter(self) -> None:
+        """Keeps the event open until the matching exit."""
+        self._pending += 1
+
+    def exit(self, _task: object = None) -> None:
+        self._pending -= 1
+        if self._pending == 0 and self.mode == RUN:
+            self.tracker.finish(self)
+
+
+class Tracker:
+    """The running events of one client. Only its event loop's thread may call it."""
+
+    def __init__(self, link: Link) -> None:
+        self.loop = asyncio.get_running_loop()
+        self._link = link
+        self._running: dict[int, Event] = {}  # in the order of their deadlines
+        self._finished: list[int] = []
+        self._counts: Counter[str] = Counter()
+        self._report_due = False
+        self._expiry_due = False
+        self._stopped = False
+
+    def start(self, event: Event) -> None:
+        """Lets an event run."""
+        # Checked each time, since a program may set a factory of its own whenever it likes.
+        factory = self.loop.get_task_factory()
+        if not isinstance(factory, _TaskFactory):
+            self.loop.set_task_factory(_TaskFactory(factory))
+        event.mode = RUN
+        event.deadline = self.loop.time() + self._link.event_timeout
+        self._running[event.pos] = event
+        if self._link.event_timeout and not self._expiry_due:
+            self._expiry_due = True
+            self.loop.call_at(event.deadline, self._expire)
+
+    def finish(self, event: Event) -> None:
+        event.mode = DONE
+        self._running.pop(event.pos, None)
+        self._finished.append(event.pos)
+        self._report_soon()
+
+    def count(self, what: str) -> None:
+        """Adds one to a counter of the next report: failed, late or timed_out."""
+        self._counts[what] += 1
+        self._report_soon()
+
+    def stop(self) -> None:
+        """Ends the reports when the client closes: a listener that is cancelled then hasn't done its work.
+
+        The event that closes the client is finished, or a command to shut down would stop the next copy too.
+        """
+        event = current.get()
+        self._finished = [event.pos] if event is not None and event.mode in (RUN, DONE) else []
+        self._report()
+        self._stopped = True
+
+    def _report_soon(self) -> None:
+        if not self._report_due:
+            self._report_due = True
+            self.loop.call_later(BATCH_DELAY, self._report)
+
+    def _report(self) -> None:
+        if not self._stopped and (self._finished or self._counts):
+            self._link.send("done", events=self._finished, **self._counts)
+        self._finished = []
+        self._counts.clear()
+        self._report_due = False
+
+    def _expire(self) -> None:
+        now = self.loop.time()
+        for event in list(self._running.values()):
+            if event.deadline > now:
+                self.loop.call_at(event.deadline, self._expire)
+                return
+            self.count("timed_out")
+            self.finish(event)
+        self._expiry_due = False
+
+
+def own_event() -> Event | None:
+    """Returns the current event, unless the caller runs on another event loop than the event's."""
+    event = current.get()
+    return event if event is not None and event.tracker.loop is asyncio._get_running_loop() else None
+
+
+def count_failure() -> None:
+    """Records that a listener of the current event has raised an exception."""
+    event = own_event()
+    if event is not None:
+        event.tracker.count("failed")
+
+
+class _TaskFactory:
+    """Keeps an event open while a task runs that was made in its context."""
+
+    def __init__(self, previous: Any) -> None:
+        self._previous = previous
+
+    def __call__(self, loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> asyncio.Future[Any]:
+        context = options.get("context")
+        event = current.get() if context is None else context.get(current)
+        if event is None:
+            return self._create(loop, coro, options)
+        if getattr(coro, "__qualname__", "").endswith(BACKGROUND):
+            token = current.set(None)
+            try:
+                return self._create(loop, coro, options)
+            finally:
+                current.reset(token)
+        task = self._create(loop, coro, options)
+        event.enter()
+        task.add_done_callback(event.exit)
+        return task
+
+    def _create(self, loop: asyncio.AbstractEventLoop, coro: Any, options: dict[str, Any]) -> asyncio.Future[Any]:
+        if self._previous is None:
+            return asyncio.Task(coro, loop=loop, **options)
+        task: asyncio.Future[Any] = self._previous(loop, coro, **options)
+        return task

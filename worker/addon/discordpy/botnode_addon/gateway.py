@@ -1,0 +1,145 @@
+"""Stands between a client's gateway connections and its parsers, and runs, holds or mutes each event."""
+
+from __future__ import annotations
+
+import asyncio
+import traceback
+from functools import partial
+from typing import Any, Callable
+
+from .events import HOLD, MUTE, RUN, Event, Tracker, count_failure, current
+from .guilds import FirstGuilds
+from .link import Link, warn
+from .snapshot import Snapshot
+from .standby import Standby
+
+ORDER = "BOTNODE"
+INTERACTION = "INTERACTION_CREATE"
+
+# The library's events that belong to a program's start. "connect" doesn't: py-cord registers its commands there.
+START = frozenset(("ready", "shard_ready", "guild_available", "guild_join"))
+
+# How long the events that have waited go on waiting for on_ready to return, in seconds. Programs load their commands
+# and open their databases there, but some never return.
+ON_READY_TIMEOUT = 2.0
+
+
+class Gateway:
+    """The events of one client, from all its shards."""
+
+    def __init__(self, client: Any, link: Link, standby: Standby) -> None:
+        self.tracker = Tracker(link)
+        self._link = link
+        self._standby = standby
+        self._state = state = client._connection
+        self._guilds = FirstGuilds(state)
+        self._shards: list[int] = []
+        self._held: dict[int, Event] = {}
+        self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
+        self._call_listeners = state.dispatch
+        state.dispatch = self.dispatch
+        state.handlers["ready"] = partial(standby.when_active, state.handlers["ready"])  # ends wait_until_ready
+
+    def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
+        """Takes a dispatch of the gateway. parse hands it to the library."""
+        mark = data.pop("botnode", None) if isinstance(data, dict) else None
+        if name == ORDER:
+            self._obey(data)
+        elif mark is None:
+            parse()
+            self._follow_start(name, data)
+        elif mark["mode"] == RUN:
+            self._run(Event(self.tracker, mark), [parse])
+        else:
+            self._follow(Event(self.tracker, mark), name, parse)
+
+    def dispatch(self, name: str, /, *args: Any, **kwargs: Any) -> None:
+        """Is what the library's parsers call in order to have listeners called."""
+        event = current.get()
+        if event is None:
+            self._dispatch_unmarked(name, partial(self._call_listeners, name, *args, **kwargs))
+        elif event.mode == HOLD:
+            event.calls.append(_Call(partial(self._call_listeners, name, **kwargs), args))
+        elif event.mode != MUTE:
+            self._call_listeners(name, *args, **kwargs)
+
+    def _dispatch_unmarked(self, name: str, call: Callable[[], None]) -> None:
+        if name == "ready":
+            others = asyncio.all_tasks()
+            self._standby.when_active(call)
+            self._reporting = asyncio.create_task(self._report_ready(asyncio.all_tasks() - others))
+        elif name in START:
+            self._standby.when_active(call)
+        else:
+            call()
+
+    async def _report_ready(self, listeners: set[asyncio.Task[Any]]) -> None:
+        if listeners:
+            await asyncio.wait(listeners, timeout=ON_READY_TIMEOUT)
+        self._link.send("ready", shards=sorted(self._shards))
+
+    def _follow_start(self, name: str, data: Any) -> None:
+        if name == "READY":
+            shard = (data.get("shard") or [0])[0]
+            self._shards.append(shard)
+            self._guilds.announced(shard, data)
+        elif name in ("GUILD_CREATE", "GUILD_DELETE"):
+            self._guilds.arrived(data["id"])
+
+    def _follow(self, event: Event, name: str, parse: Callable[[], None]) -> None:
+        """Updates the cache by an event that doesn't run here, or not yet."""
+        if name == INTERACTION:  # its parser starts commands and views without dispatch
+            event.calls.append(parse)
+        else:
+            _within(event, [parse])
+        if event.mode == HOLD:
+            self._held[event.pos] = event
+            for call in event.calls:
+                if isinstance(call, _Call):
+                    call.keep_arguments()
+
+    def _run(self, event: Event, calls: list[Callable[[], None]]) -> None:
+        self.tracker.start(event)
+        event.enter()
+        _within(event, calls)
+        event.exit()
+
+    def _obey(self, order: dict[str, Any]) -> None:
+        if order.get("active"):
+            self._standby.promote()
+        for pos in order.get("drop") or ():
+            if event := self._held.pop(pos, None):
+                event.mode = MUTE
+                event.calls = []
+        for pos in order.get("run") or ():
+            if event := self._held.pop(pos, None):
+                calls, event.calls = event.calls, []
+                self._run(event, calls)
+
+
+class _Call:
+    """A call of listeners that a held event has kept."""
+
+    def __init__(self, call: Callable[..., None], args: tuple[Any, ...]) -> None:
+        self._call = call
+        self._args = args
+
+    def keep_arguments(self) -> None:
+        """Is called when the parser has returned, which is when listeners would first see their arguments."""
+        self._args = tuple(Snapshot(arg) for arg in self._args)
+
+    def __call__(self) -> None:
+        self._call(*(arg.restore() if isinstance(arg, Snapshot) else arg for arg in self._args))
+
+
+def _within(event: Event, calls: list[Callable[[], None]]) -> None:
+    token = current.set(event)
+    try:
+        for call in calls:
+            call()
+    except Exception:
+        # Raised, it would end this copy, and then every copy that catches up.
+        warn(f"the library failed on an event:\n{traceback.format_exc().rstrip()}")
+        count_failure()
+    finally:
+        current.reset(token)

@@ -1,0 +1,157 @@
+"""Checks that a library has what the add-on needs, and hooks it."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib
+import os
+import weakref
+from typing import Any
+
+from .connection import Connection
+from .events import count_failure, current
+from .gateway import Gateway
+from .imports import after_import
+from .link import Link, fail, warn
+from .patch import around, find
+from .redirect import Redirect
+from .sigterm import Sigterm
+from .standby import Standby
+
+# The functions that the add-on needs, each with the attributes of instances that it has to use.
+HOOKS = {
+    "Client.login": (),
+    "Client.close": (),
+    "Client._run_event": (),
+    "AutoShardedClient.close": (),
+    "gateway.DiscordWebSocket.from_client": ("_connection", "_discord_parsers", "_dispatch"),
+    "gateway.DiscordWebSocket.poll_event": ("received_message",),
+    "gateway.DiscordWebSocket.received_message": ("_discord_parsers",),
+    "state.ConnectionState.__init__": ("dispatch", "handlers"),
+    "ext.tasks.Loop._loop": (),
+}
+
+# What the libraries call when a command, a view or a modal has raised an exception. Each has some of these.
+FAILURES = (
+    "app_commands.CommandInvokeError.__init__",
+    "ApplicationCommandInvokeError.__init__",
+    "ApplicationInvokeError.__init__",
+    "ui.View.on_error",
+    "ui.Modal.on_error",
+)
+
+_hooked = False
+
+
+def hook(package: Any) -> None:
+    """Hooks the first library that a process imports."""
+    global _hooked
+    # A fork may come with a package called discord that only imports the fork's names.
+    if _hooked or not getattr(find(package, "Client"), "__module__", "").startswith(package.__name__ + "."):
+        return
+    _hooked = True
+    name = f"{_title(package)} {find(package, '__version__')}"
+    aiohttp = importlib.import_module("aiohttp")
+    if find(aiohttp, "ClientSession._request") is None:
+        fail(f"aiohttp {aiohttp.__version__} can't be pointed at the node: use version 3, or a newer botnode")
+    lacks = _lacking(package)
+    link = Link(os.environ["BOTNODE_WORKER_URL"], os.environ.get("BOTNODE_WORKER_KEY", ""), name, lacks)
+    redirect = Redirect(link, aiohttp)
+    if find(package, "Client.login"):
+        around(package.Client, "login")(redirect.login)
+    if lacks:
+        warn(
+            f"{name} lacks {lacks}, so an event counts as finished once it is read, and a stop may lose those in "
+            "progress: use another version of the library, or a newer botnode"
+        )
+        return
+    Sigterm(link)
+    _follow_events(package, link)
+    _count_failures(package)
+    package.Client.before_identify_hook = _identify_at_once
+
+
+def _title(package: Any) -> str:
+    title = str(getattr(package, "__title__", package.__name__))
+    return "discord.py" if title == "discord" else title
+
+
+def _lacking(package: Any) -> str:
+    """Returns the name of the first hook that the library lacks, or nothing."""
+    with contextlib.suppress(ImportError):
+        importlib.import_module(package.__name__ + ".ext.tasks")
+    for path, attributes in HOOKS.items():
+        function = find(package, path)
+        if function is None:
+            return path
+        for attribute in attributes:
+            if attribute not in (find(function, "__code__.co_names") or ()):
+                return f"{attribute} in {path}"
+    return ""
+
+
+def _follow_events(package: Any, link: Link) -> None:
+    standby = Standby(link)
+    gateways: weakref.WeakKeyDictionary[Any, Gateway] = weakref.WeakKeyDictionary()
+    websocket = package.gateway.DiscordWebSocket
+    from_client = websocket.from_client.__func__
+    run_loop = package.ext.tasks.Loop._loop
+
+    @functools.wraps(from_client)
+    async def connect(cls: type, client: Any, **options: Any) -> Any:
+        link.open()
+        ws = await from_client(cls, client, **options)  # it has read HELLO, and nothing else
+        if client not in gateways:
+            gateways[client] = Gateway(client, link, standby)
+        Connection(ws, gateways[client])
+        return ws
+
+    @functools.wraps(run_loop)
+    async def run_loop_when_active(*args: Any, **kwargs: Any) -> None:
+        await standby.wait()
+        await run_loop(*args, **kwargs)
+
+    def close(original: Any, client: Any) -> Any:
+        if client in gateways:
+            link.stopping = True
+            gateways[client].tracker.stop()
+        return original(client)
+
+    websocket.from_client = classmethod(connect)
+    package.ext.tasks.Loop._loop = run_loop_when_active
+    around(package.Client, "close")(close)
+    around(package.AutoShardedClient, "close")(close)
+    package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))
+
+
+def _count_failures(package: Any) -> None:
+    @around(package.Client, "_run_event")
+    def run_event(original: Any, client: Any, listener: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return original(client, functools.partial(_call_listener, listener), *args, **kwargs)
+
+    for path in FAILURES:
+        _count_calls(package, path)
+    after_import(package.__name__ + ".ext.commands", lambda module: _count_calls(module, "CommandInvokeError.__init__"))
+
+
+async def _call_listener(listener: Any, /, *args: Any, **kwargs: Any) -> None:
+    try:
+        await listener(*args, **kwargs)
+    except Exception:
+        count_failure()
+        raise
+
+
+def _count_calls(module: Any, path: str) -> None:
+    def count(original: Any, /, *args: Any, **kwargs: Any) -> Any:
+        count_failure()
+        return original(*args, **kwargs)
+
+    if find(module, path):
+        owner, _, name = path.rpartition(".")
+        around(find(module, owner), name)(count)
+
+
+async def _identify_at_once(client: Any, shard_id: int | None, *, initial: bool = False) -> None:
+    """Replaces the five seconds between shards. They are for a limit of Discord's that a node doesn't have."""

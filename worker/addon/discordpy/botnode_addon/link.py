@@ -1,0 +1,127 @@
+"""The link to the node: lines of JSON after an HTTP upgrade, as worker/link defines them."""
+
+from __future__ import annotations
+
+import json
+import os
+import socket
+import threading
+import time
+from typing import Any, Callable, NoReturn
+from urllib.parse import urlsplit
+
+# How long the link may take to open, and the pause after a node has answered that it can't serve yet, in seconds.
+OPEN_TIMEOUT = 30.0
+RETRY_PAUSE = 0.1
+# How long a program that is stopping already may go on after its link has ended, in seconds.
+STOP_TIMEOUT = 10.0
+
+
+def warn(text: str) -> None:
+    """Writes a line to standard error, past sys.stderr, whose lock a blocked thread may hold."""
+    try:
+        os.write(2, f"botnode: {text}\n".encode())
+    except OSError:
+        pass  # the reader was the node
+
+
+def fail(text: str) -> NoReturn:
+    """Ends the process at once, from any thread."""
+    warn(text)
+    os._exit(1)
+
+
+class Link:
+    """The link of this process. A thread of its own reads it, since the program may block its event loop."""
+
+    def __init__(self, url: str, key: str, library: str, lacks: str) -> None:
+        self.url = url.rstrip("/")
+        self.key = key
+        self.on_left: Callable[[], None] = lambda: None
+        self._hello = {"library": library, "lacks": lacks}
+        self._reset()
+        os.register_at_fork(after_in_child=self._forked)
+
+    def _reset(self) -> None:
+        self.standby = False
+        self.event_timeout = 0.0  # in seconds; 0 is no limit
+        self.stopping = False  # the program has begun to stop, and may be saving its state
+        self._socket: socket.socket | None = None
+        self._lock = threading.Lock()  # held while the link is opened or written
+
+    def _forked(self) -> None:
+        # The parent's link has to end with the parent. A child that connects opens its own.
+        if self._socket is not None:
+            os.close(self._socket.detach())
+        self._reset()
+
+    @property
+    def is_open(self) -> bool:
+        return self._socket is not None
+
+    def open(self) -> None:
+        """Opens the link unless it is open, and waits for the welcome. If that fails, the process ends."""
+        with self._lock:
+            if self._socket is not None:
+                return
+            try:
+                conn, lines = self._upgrade()
+                conn.sendall(_line("hello", self._hello))
+                welcome = json.loads(lines.readline() or "{}")
+                if welcome.get("op") != "welcome":
+                    raise ConnectionError("the node sent no welcome")
+            except (OSError, ValueError) as error:
+                fail(f"can't open the link to the node, whose log may say why: {error}")
+            conn.settimeout(None)
+            self.standby = welcome.get("standby", False)
+            self.event_timeout = welcome.get("timeout_ms", 0) / 1000
+            self._socket = conn
+        threading.Thread(target=self._read, args=(lines,), name="botnode link", daemon=True).start()
+
+    def send(self, op: str, **fields: Any) -> None:
+        """Sends a message without its empty fields."""
+        with self._lock:
+            try:
+                if self._socket is not None:
+                    self._socket.sendall(_line(op, fields))
+            except OSError:
+                pass  # the reader notices it, too
+
+    def _upgrade(self) -> tuple[socket.socket, socket.SocketIO]:
+        node = urlsplit(self.url)
+        request = (
+            f"GET /botnode/addon HTTP/1.1\r\nHost: {node.netloc}\r\nAuthorization: Bot {self.key}\r\n"
+            "Connection: Upgrade\r\nUpgrade: botnode\r\n\r\n"
+        )
+        deadline = time.monotonic() + OPEN_TIMEOUT
+        while True:
+            conn = socket.create_connection((node.hostname, node.port or 80), OPEN_TIMEOUT)
+            conn.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            conn.sendall(request.encode())
+            # Unbuffered, since a child of fork would inherit a buffer's lock while the reader holds it.
+            lines = conn.makefile("rb", buffering=0)
+            status = lines.readline().decode("latin-1").partition(" ")[2].strip()
+            while lines.readline().strip():
+                pass  # headers
+            if status.startswith("101"):
+                return conn, lines
+            lines.close()
+            conn.close()
+            if not status.startswith("503") or time.monotonic() > deadline:
+                raise ConnectionError(f"the node answered {status or 'nothing'}")
+            time.sleep(RETRY_PAUSE)
+
+    def _read(self, lines: socket.SocketIO) -> None:
+        try:
+            for line in lines:
+                if json.loads(line).get("op") == "left":
+                    self.on_left()
+        except (OSError, ValueError):
+            pass  # a broken link ends like a closed one
+        if self.stopping:
+            time.sleep(STOP_TIMEOUT)
+        fail("the link to the node has ended, so this process ends")
+
+
+def _line(op: str, fields: dict[str, Any]) -> bytes:
+    return json.dumps({"op": op, **{name: value for name, value in fields.items() if value}}).encode() + b"\n"

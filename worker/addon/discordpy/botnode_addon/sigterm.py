@@ -1,0 +1,74 @@
+"""Keeps a SIGTERM from the program until the node has taken its events away."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import contextlib
+import importlib
+import os
+import signal
+from typing import Any
+
+from .imports import after_import
+from .link import Link
+from .patch import around
+
+
+class Sigterm:
+    """The real handler of SIGTERM. The program sets and gets its own as if this one weren't there."""
+
+    def __init__(self, link: Link) -> None:
+        self._link = link
+        # The functions of the module signal call these, also for those who have imported them by name already.
+        native = importlib.import_module("_signal")
+        self._set_handler = native.signal
+        self._handler = native.getsignal(signal.SIGTERM)  # the program's
+        self._default = native.SIG_DFL
+        self._left = False
+        self._passed = 0  # signals that were let through, and that an event loop's handler hasn't had yet
+        link.on_left = self._on_left
+        around(native, "signal")(self._signal)
+        around(native, "getsignal")(self._getsignal)
+        # An event loop learns of a signal through a socket, whatever the handler does.
+        around(asyncio.SelectorEventLoop, "add_signal_handler")(self._add_signal_handler)
+        after_import("uvloop", lambda uvloop: around(uvloop.Loop, "add_signal_handler")(self._add_signal_handler))
+        with contextlib.suppress(ValueError):  # only the main thread can set a handler
+            self._set_handler(signal.SIGTERM, self._on_signal)
+
+    def _on_signal(self, number: int, frame: object) -> None:
+        if self._link.is_open and not self._left:
+            # On a thread, since the code that was interrupted may hold the lock of the link, or one of threading.
+            _thread.start_new_thread(self._link.send, ("leave",))
+        elif callable(self._handler):
+            self._passed += 1
+            self._handler(number, frame)
+        elif self._handler != signal.SIG_IGN:
+            self._set_handler(number, self._default)
+            os.kill(os.getpid(), number)
+
+    def _on_left(self) -> None:
+        if not self._left:
+            self._left = self._link.stopping = True
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    def _signal(self, set_handler: Any, number: int, handler: Any) -> Any:
+        if number != signal.SIGTERM or not (callable(handler) or handler in (signal.SIG_DFL, signal.SIG_IGN)):
+            return set_handler(number, handler)
+        set_handler(number, self._on_signal)
+        previous, self._handler = self._handler, handler
+        return previous
+
+    def _getsignal(self, get_handler: Any, number: int) -> Any:
+        return self._handler if number == signal.SIGTERM else get_handler(number)
+
+    def _add_signal_handler(self, add: Any, loop: Any, sig: int, callback: Any, *args: Any) -> Any:
+        if sig != signal.SIGTERM or asyncio.iscoroutine(callback):
+            return add(loop, sig, callback, *args)
+
+        def if_passed() -> None:
+            if self._passed:
+                self._passed -= 1
+                callback(*args)
+
+        return add(loop, sig, if_passed)

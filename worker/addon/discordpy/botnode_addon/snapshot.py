@@ -1,0 +1,62 @@
+"""Keeps a listener's argument as it was at its event.
+
+The library changes its cached objects in place, so by the time that a held event runs, its "after" may show a later
+event.
+"""
+
+from __future__ import annotations
+
+import functools
+from types import MemberDescriptorType
+from typing import Any
+
+from . import LIBRARIES
+
+# The attributes whose objects are kept too. Any other leads to the cache as it is now: a guild is too large to copy.
+NESTED = frozenset(("_user", "author", "member", "message", "cached_message", "channel"))
+MAX_DEPTH = 3
+
+_UNSET = object()
+
+
+class Snapshot:
+    """The attributes of an object of the library. Other values are kept as they are."""
+
+    __slots__ = ("_object", "_fields")
+
+    def __init__(self, obj: Any, depth: int = 0) -> None:
+        self._object = obj
+        self._fields: dict[str, Any] = {}
+        slots = _slots(obj.__class__)
+        if slots is None:
+            return
+        for name in (*slots, *getattr(obj, "__dict__", ())):
+            value: Any = getattr(obj, name, _UNSET)
+            if name in NESTED and depth < MAX_DEPTH:
+                value = Snapshot(value, depth + 1)
+            elif type(value) is list:
+                value = value.copy()
+            self._fields[name] = value
+
+    def restore(self) -> Any:
+        """Returns the object itself if it hasn't changed, so that it goes on following the cache, and else a copy."""
+        fields = {name: v.restore() if isinstance(v, Snapshot) else v for name, v in self._fields.items()}
+        if all(_same(value, getattr(self._object, name, _UNSET)) for name, value in fields.items()):
+            return self._object
+        copy = object.__new__(type(self._object))
+        for name, value in fields.items():
+            if value is not _UNSET:
+                object.__setattr__(copy, name, value)
+        return copy
+
+
+def _same(kept: Any, now: Any) -> bool:
+    return kept is now or (type(kept) is list and kept == now)
+
+
+@functools.lru_cache(maxsize=None)
+def _slots(cls: type) -> tuple[str, ...] | None:
+    """Returns the names of a class's slots, or None if it isn't one of the library's models."""
+    if not any(base.__module__.split(".")[0] in LIBRARIES for base in cls.__mro__):
+        return None
+    return tuple(name for name in dir(cls) if isinstance(getattr(cls, name, None), MemberDescriptorType))
