@@ -1,0 +1,9 @@
+// What the supervisor tells a copy. It is read before the program can change its environment.
+'use strict';
+
+module.exports = {
+  /** The node's address, http://127.0.0.1:PORT. It is empty outside a worker. */
+  url: process.env.BOTNODE_WORKER_URL ?? '',
+  /** The copy's key, which stands for the bot's token. */
+  key: process.env.BOTNODE_WORKER_KEY ?? '',
+};

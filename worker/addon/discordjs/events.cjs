@@ -1,0 +1,137 @@
+// The events that are running: what each still waits for, and the report when it is finished.
+'use strict';
+
+const { AsyncLocalStorage } = require('node:async_hooks');
+const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
+const link = require('./link.cjs');
+
+/** @type {AsyncLocalStorage<RunningEvent>} */
+const context = new AsyncLocalStorage();
+
+/**
+ * The events for the next report. It is made in a later turn of the event loop. By then a chain of promises has begun
+ * its next request, and an exception that ends the process has ended it.
+ * @type {RunningEvent[]}
+ */
+let candidates = [];
+let counts = { failed: 0, late: 0, timed_out: 0 };
+let scheduled = false;
+
+function report() {
+  const events = [];
+  for (const event of candidates) {
+    if (event.finish()) events.push(event.position);
+  }
+  if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
+  candidates = [];
+  counts = { failed: 0, late: 0, timed_out: 0 };
+  scheduled = false;
+}
+
+function scheduleReport() {
+  if (!scheduled) setImmediate(report);
+  scheduled = true;
+}
+
+/**
+ * Counts an incident for the next report.
+ * @param {keyof typeof counts} what
+ */
+function count(what) {
+  counts[what]++;
+  scheduleReport();
+}
+
+/** An event whose listeners have been called. */
+class RunningEvent {
+  /** It is open until it is reported. */
+  open = true;
+  /** Listeners and requests that haven't settled. */
+  #pending = 0;
+  #expired = false;
+  /** @type {NodeJS.Timeout | undefined} */
+  #timer;
+
+  /**
+   * @param {number} position
+   * @param {string} key
+   */
+  constructor(position, key) {
+    this.position = position;
+    this.key = key;
+  }
+
+  /**
+   * Calls the listeners, in this event's context.
+   * @param {() => void} dispatch
+   * @param {number} [timeoutMs] how long the event may stay open
+   */
+  run(dispatch, timeoutMs) {
+    this.retain();
+    try {
+      context.run(this, dispatch);
+    } catch (error) {
+      count('failed');
+      Promise.reject(error); // unhandled, as it is when the library's reader of the gateway is interrupted
+    }
+    this.release();
+    if (this.#pending > 0 && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
+  }
+
+  /** Keeps the event open until release is called. */
+  retain() {
+    this.#pending++;
+  }
+
+  release() {
+    if (--this.#pending === 0) this.#propose();
+  }
+
+  /** Closes the event if it is finished, and reports whether this call did so. */
+  finish() {
+    if (!this.open || (this.#pending > 0 && !this.#expired)) return false;
+    this.open = false;
+    clearTimeout(this.#timer);
+    return true;
+  }
+
+  #expire() {
+    this.#expired = true;
+    count('timed_out');
+    this.#propose();
+  }
+
+  #propose() {
+    candidates.push(this);
+    scheduleReport();
+  }
+}
+
+/** Returns the event that has caused the running code, open or not. */
+function current() {
+  return context.getStore();
+}
+
+/**
+ * Keeps the current event open until a promise has settled.
+ * @template T
+ * @param {Promise<T>} promise
+ * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
+ */
+function track(promise) {
+  const event = current();
+  if (!event?.open) return promise;
+  event.retain();
+  return promise.then(
+    (value) => {
+      event.release();
+      return value;
+    },
+    (error) => {
+      event.release();
+      throw error;
+    },
+  );
+}
+
+module.exports = { RunningEvent, count, current, track };

@@ -1,0 +1,118 @@
+// This process's link to its node. worker/link has the messages.
+'use strict';
+
+const { writeSync } = require('node:fs');
+const http = require('node:http');
+const { createInterface } = require('node:readline');
+const { setTimeout } = require('node:timers');
+const { isMainThread } = require('node:worker_threads');
+const { url, key } = require('./environment.cjs');
+const { delaySigterm } = require('./sigterm.cjs');
+
+/** The wait before a node that isn't ready is asked again. */
+const RETRY_MS = 200;
+/** How long a program that has left may go on without its link, for its own handlers of SIGTERM. */
+const GRACE_MS = 10_000;
+
+/** @typedef {{ standby?: boolean, timeout_ms?: number }} Welcome */
+
+/** @type {import('node:net').Socket | undefined} */
+let socket;
+/** @type {Promise<Welcome> | undefined} */
+let welcome;
+
+/**
+ * Writes a line to standard error at once, so that it isn't lost if the process ends.
+ * @param {string} text
+ */
+function say(text) {
+  try {
+    writeSync(2, `botnode: ${text}\n`);
+  } catch {
+    // The reader may have died with the node.
+  }
+}
+
+/**
+ * Ends the process: another copy may have its events by now.
+ * @param {string} why
+ */
+function end(why) {
+  say(`${why}, so this process ends`);
+  if (isMainThread) process.exit(1);
+  process.kill(process.pid, 'SIGKILL'); // exit would end this thread alone
+}
+
+/** @param {object} message */
+function send(message) {
+  socket?.write(`${JSON.stringify(message)}\n`);
+}
+
+/**
+ * Asks for the upgrade until the node takes or refuses it.
+ * @param {(upgraded: import('node:net').Socket) => void} opened
+ */
+function connect(opened) {
+  const headers = { Authorization: `Bot ${key}`, Connection: 'Upgrade', Upgrade: 'botnode' };
+  const request = http.get(`${url}/botnode/addon`, { headers, agent: new http.Agent() });
+  request.on('error', (error) => end(`the node can't be reached (${error.message})`));
+  request.on('response', (response) => {
+    response.resume();
+    if (response.statusCode === 503) setTimeout(connect, RETRY_MS, opened);
+    else end(`the node has refused the link with status ${response.statusCode}`);
+  });
+  request.on('upgrade', (_, upgraded, head) => {
+    upgraded.unshift(head);
+    opened(upgraded);
+  });
+}
+
+/**
+ * Reads the node's messages until the link ends.
+ * @param {import('node:net').Socket} link
+ * @param {(welcome: Welcome) => void} welcomed
+ */
+function serve(link, welcomed) {
+  let left = false;
+  const release = delaySigterm(() => {
+    link.ref();
+    send({ op: 'leave' });
+  });
+  const lines = createInterface({ input: link });
+  lines.on('error', () => link.destroy());
+  lines.on('line', (line) => {
+    const message = JSON.parse(line);
+    if (message.op === 'welcome') {
+      link.unref(); // a program that has nothing left to do ends as ever
+      welcomed(message);
+    } else if (message.op === 'left' && !left) {
+      left = true;
+      link.unref();
+      release();
+    }
+  });
+  link.on('end', () => link.destroy());
+  link.on('close', () => {
+    const why = 'the link to the node has ended';
+    if (left) setTimeout(end, GRACE_MS, why).unref();
+    else end(why);
+  });
+}
+
+/**
+ * Opens the link, unless it is open. If that fails, the process ends.
+ * @param {{ library: string, lacks?: string }} hello
+ * @returns {Promise<Welcome>}
+ */
+function open(hello) {
+  welcome ??= new Promise((resolve) => {
+    connect((upgraded) => {
+      socket = upgraded.setNoDelay();
+      serve(socket, resolve);
+      send({ op: 'hello', ...hello });
+    });
+  });
+  return welcome;
+}
+
+module.exports = { open, say, send };
