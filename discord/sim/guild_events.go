@@ -253,10 +253,12 @@ func (c *changes) guildReturn(g *guild) {
 	c.greet(g)
 }
 
+// greet sends a guild that the bot has just joined. It has no field "unavailable", by which libraries tell it from
+// one that comes back after an outage.
 func (c *changes) greet(g *guild) {
 	for _, sess := range c.hub.live(-1) {
 		if sess.wants(g.id, "GUILD_CREATE", false) {
-			sess.push(g.id, "GUILD_CREATE", g.create(sess.view()))
+			sess.push(g.id, "GUILD_CREATE", bytes.Replace(g.create(sess.view()), []byte(`"unavailable":false,`), nil, 1))
 		}
 	}
 }
