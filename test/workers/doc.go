@@ -1,0 +1,15 @@
+// Package workers tests the promise to bots that know nothing of botnode, on real processes: three nodes run a bot
+// in discord.js or discord.py, which is stopped in every way while a simulated Discord keeps it busy.
+//
+// The bots in testdata append each call of a listener to a file, a line each:
+//
+//	PID MILLISECONDS KIND GUILD ARGUMENTS
+//
+// The calls of all processes that botnode ran are compared with those of a copy that is connected directly and never
+// stops. Answers are judged by the simulator's ledger.
+//
+// Everything runs in network namespaces, so no bot can reach the real Discord. That takes Linux and root. The tests
+// need npm's registry, so they are behind a build tag. BOTNODE_LOGS names a folder that keeps their files.
+//
+//	test/workers/run [-v] [-times N] [-run TEST]
+package workers

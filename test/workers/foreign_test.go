@@ -1,0 +1,85 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+var (
+	foreignCommand = flag.String("bot", "", "the command of a bot that TestForeignBot runs")
+	foreignDir     = flag.String("bot.dir", "", "its folder")
+	foreignEnv     = flag.String("bot.env", "", "its environment, as NAME=VALUE with spaces between them")
+	foreignFlags   = flag.String("bot.flags", "", "flags of `botnode start`, such as --worker-exclusive")
+	foreignTrigger = flag.String("bot.trigger", "!ping", "a message that it answers, or /NAME for a slash command")
+	foreignRate    = flag.Int("bot.rate", 5, "triggers a second")
+)
+
+// triggers starts messages or commands for a bot whose answers don't say what they answer. So each question has a
+// channel of its own, until the channels are used up.
+func (s *site) triggers(perSecond int, trigger string) *load {
+	if name, isCommand := strings.CutPrefix(trigger, "/"); isCommand {
+		return s.commands(perSecond, name)
+	}
+	l := &load{site: s, answered: func(questions []question, p sim.Posted) int {
+		for i, q := range slices.Backward(questions) {
+			if q.channel == p.Channel && q.at.Before(p.At) {
+				return i
+			}
+		}
+		return -1
+	}}
+	return l.ask(perSecond, func(i int, channel sim.ID) (sim.ID, error) {
+		return s.say(sim.Say{Channel: channel, User: s.user(i, channel), Content: trigger})
+	})
+}
+
+// Any bot is judged by its answers: each question gets as many as one got before the first stop. A command that
+// nobody answers within Discord's three seconds is only counted, unless the stop was a deploy.
+func TestForeignBot(t *testing.T) {
+	if *foreignCommand == "" {
+		t.Skip("no -bot")
+	}
+	s := newSite(t, 100)
+	c := newCluster(s, setup{
+		command: strings.Fields(*foreignCommand), dir: *foreignDir, env: strings.Fields(*foreignEnv),
+		flags: strings.Fields(*foreignFlags),
+	})
+	c.until("the cluster is well", c.well)
+	l := s.triggers(*foreignRate, *foreignTrigger)
+	l.served(0)
+	l.served(10 * time.Second) // by then the cluster has the bot's intents on all shards
+	first := len(l.read())
+	l.served(2 * time.Second)
+	want := len(l.read()[first].answers)
+	if want == 0 {
+		t.Fatal("the bot doesn't answer every question even without a stop: try a lower -bot.rate")
+	}
+
+	outages := c.disturb(l, allStops...)
+	asked := len(l.read())
+	l.served(5 * time.Second)
+	l.stop()
+	questions := l.read()[first:asked]
+	if strings.HasPrefix(*foreignTrigger, "/") {
+		questions = slices.DeleteFunc(questions, func(q question) bool {
+			return len(q.answers) == 0 && !slices.ContainsFunc(outages, func(o outage) bool {
+				return o.covers(q.at) && o.overlaps()
+			})
+		})
+	}
+	t.Logf("FIGURE %d stops, %d questions with %d answers each, %d more came too late",
+		len(outages), len(questions), want, asked-first-len(questions))
+	must(t, shown(questions, want))
+}
+
+// overlaps reports whether the old process serves until the new one is ready.
+func (o outage) overlaps() bool {
+	return (o.name == deploy.name || o.name == rolling.name) && !strings.Contains(*foreignFlags, "exclusive")
+}

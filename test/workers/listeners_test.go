@@ -1,0 +1,183 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+var standby = flag.Bool("standby", false, "run the nodes of TestListeners with --standby")
+
+// trial is messages and changes, and the undisturbed copy that a bot is judged by.
+type trial struct {
+	*load
+	undisturbed *recording
+	stopChanges func()
+}
+
+// begin starts the load, and returns when each kind of change has been made.
+func (s *site) begin(undisturbed *recording) *trial {
+	s.t.Helper()
+	l := s.messages()
+	tr := &trial{load: l, undisturbed: undisturbed, stopChanges: s.changes(l)}
+	for _, kind := range kinds {
+		s.until("the undisturbed copy has seen each kind", func() error { return undisturbed.has(kind, 0) })
+	}
+	return tr
+}
+
+// end stops the load, and judges the calls when the bot and the undisturbed copy have seen everything.
+func (tr *trial) end(calls *recording) verdict {
+	tr.t.Helper()
+	tr.stopChanges()
+	tr.stop()
+	// A bot's requests may overtake each other, so the first pass may come before other answers.
+	for range 2 {
+		tr.flush(calls)
+	}
+	if tr.undisturbed.has("error", 0) == nil {
+		tr.t.Errorf("a listener of the undisturbed copy has failed: see %s", tr.undisturbed.path)
+	}
+	return compare(tr.undisturbed.read(), calls.read())
+}
+
+// flush has each channel answered once more, and waits until both bots have seen those answers.
+func (tr *trial) flush(calls *recording) {
+	tr.t.Helper()
+	var words []string
+	for _, channel := range tr.channels {
+		word := fmt.Sprintf("last-%d-%d", time.Now().UnixNano(), channel)
+		_, err := tr.sim.Say(sim.Say{Channel: channel, Content: "!echo " + word})
+		must(tr.t, err)
+		words = append(words, `"echo `+word)
+	}
+	for _, r := range []*recording{calls, tr.undisturbed} {
+		for _, word := range words {
+			tr.until("the last answers are seen", func() error { return r.mentions(word) })
+		}
+	}
+}
+
+// judge ends the trial, and checks the promise.
+func (tr *trial) judge(calls *recording, outages []outage) {
+	t := tr.t
+	t.Helper()
+	v := tr.end(calls)
+	if err := errors.Join(v.err(), shown(tr.read(), 1)); err != nil {
+		t.Error(err)
+	}
+	t.Logf("FIGURE %d messages, %d calls", len(tr.read()), len(tr.undisturbed.read()))
+	var answers []time.Time
+	for _, p := range tr.sim.Ledger().Posted() {
+		answers = append(answers, p.At)
+	}
+	for _, group := range byStop(outages) {
+		var repeats []call
+		for _, o := range group {
+			repeats = append(repeats, during(o, v.repeats)...)
+		}
+		typical, longest := silences(group, answers)
+		t.Logf("FIGURE %-11s %d times: %d calls repeated; silent for %v, at most %v",
+			group[0].name, len(group), len(repeats), typical, longest)
+		if group[0].planned && len(repeats) > 0 {
+			t.Errorf("%s has repeated calls: %s", group[0].name, describe(repeats))
+		}
+	}
+	for _, o := range outages {
+		v.repeats = slices.DeleteFunc(v.repeats, func(c call) bool { return o.covers(c.at) })
+	}
+	if len(v.repeats) > 0 {
+		t.Errorf("calls were repeated without a stop: %s", describe(v.repeats))
+	}
+}
+
+func during(o outage, calls []call) []call {
+	return slices.DeleteFunc(slices.Clone(calls), func(c call) bool { return !o.covers(c.at) })
+}
+
+func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		s, o := newSite(t, 4), setup{command: command}
+		if *standby {
+			o.flags = []string{"--standby"}
+		}
+		c := newCluster(s, o)
+		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+		c.serving()
+		tr := s.begin(undisturbed)
+		tr.judge(c.calls, c.disturb(tr.load, allStops...))
+	})
+}
+
+func TestShardingManager(t *testing.T) {
+	t.Parallel()
+	command := discordJS.command(t)
+	s := newSite(t, 4)
+	c := newCluster(s, setup{command: []string{"node", "manager.js"}})
+	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+	c.serving()
+	tr := s.begin(undisturbed)
+	tr.judge(c.calls, c.disturb(tr.load, killWorker, deploy))
+}
+
+// Without botnode, two copies agree until one of them is killed and started again.
+func TestJudgeFindsWhatARestartLoses(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		s := newSite(t, 4)
+		bot, calls := s.direct("bot", command)
+		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+		tr := s.begin(undisturbed)
+		if v := tr.end(calls); v.err() != nil || len(v.repeats) > 0 || shown(tr.read(), 1) != nil {
+			t.Fatalf("two undisturbed copies differ: %v\n%v\n%v", v.err(), v.repeats, shown(tr.read(), 1))
+		}
+
+		must(t, bot.Kill())
+		_, err := s.sim.Join(s.sim.GuildIDs()[0])
+		must(t, err)
+		s.direct("bot", command)
+		if v := tr.end(calls); len(v.missing) != 1 || v.missing[0].kind != "member_join" {
+			t.Errorf("a member has joined while the bot was down, and the judge finds: %v", v.err())
+		}
+	})
+}
+
+func TestJudgeFindsWhatIsPlanted(t *testing.T) {
+	calls := func(texts ...string) (all []call) {
+		for _, text := range texts {
+			all = append(all, parseCall("7 0 "+text))
+		}
+		return all
+	}
+	const join, update, leave = `member_join 1 ["a"]`, `member_update 1 ["a","b"]`, `member_leave 1 ["b"]`
+	for name, tt := range map[string]struct {
+		calls []call
+		want  [4]int // missing, wrong, early, repeats
+	}{
+		"equal":          {calls(join, update, leave), [4]int{}},
+		"lost":           {calls(join, leave), [4]int{1, 0, 0, 0}},
+		"old equals new": {calls(join, `member_update 1 ["b","b"]`, leave), [4]int{1, 1, 0, 0}},
+		"overtaken":      {calls(join, leave, update), [4]int{0, 0, 1, 0}},
+		"repeated":       {calls(join, update, update, leave), [4]int{0, 0, 0, 1}},
+	} {
+		v := compare(calls(join, update, leave), tt.calls)
+		if got := [4]int{len(v.missing), len(v.wrong), len(v.early), len(v.repeats)}; got != tt.want {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+	for _, answers := range []int{0, 2} {
+		if shown([]question{{answers: make([]sim.Posted, answers)}}, 1) == nil {
+			t.Errorf("%d answers pass for one", answers)
+		}
+	}
+}

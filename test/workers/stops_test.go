@@ -1,0 +1,136 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"flag"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/internal/netlab"
+)
+
+var only = flag.String("stops", "", "the kinds of stop that are made, with commas between them; default all")
+
+// stop is a way in which a worker's process ends.
+type stop struct {
+	name string
+	// planned means that botnode begins it, so that no listener may be called twice.
+	planned bool
+	// do ends the worker. It leaves all nodes running.
+	do func(c *cluster, w worker, l *load)
+}
+
+var (
+	killWorker = stop{"kill-worker", false, func(c *cluster, w worker, _ *load) {
+		must(c.t, syscall.Kill(w.pid, syscall.SIGKILL))
+	}}
+	termWorker = stop{"term-worker", false, func(c *cluster, w worker, _ *load) {
+		must(c.t, syscall.Kill(w.pid, syscall.SIGTERM))
+	}}
+	deploy = stop{"restart", true, func(c *cluster, _ worker, _ *load) {
+		c.ok("worker", "restart")
+	}}
+	killNode = stop{"kill-node", false, func(c *cluster, w worker, l *load) {
+		c.end(syscall.SIGKILL, w.node)
+		c.until("the worker has ended with its node", func() error { return ended(w.pid) })
+		l.served(0)
+		c.start(w.node)
+	}}
+	// The node still reaches Discord, so that only botnode keeps its worker from answering.
+	cutNode = stop{"cut-node", false, func(c *cluster, w worker, l *load) {
+		one, nodes := []int{w.node.host}, []int{0, 1, 2}
+		defer c.net.Break(netlab.Fault{From: one, To: nodes, Link: netlab.Link{Cut: true}})()
+		defer c.net.Break(netlab.Fault{From: nodes, To: one, Link: netlab.Link{Cut: true}})()
+		l.served(time.Second)
+	}}
+	termAll = stop{"term-all", true, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGTERM, c.nodes...) }}
+	killAll = stop{"kill-all", false, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGKILL, c.nodes...) }}
+	rolling = stop{"rolling", true, func(c *cluster, _ worker, _ *load) {
+		for _, n := range c.nodes {
+			c.restart(syscall.SIGTERM, n)
+			c.until("the cluster is well", c.well)
+		}
+	}}
+
+	allStops = []stop{killWorker, termWorker, deploy, killNode, cutNode, termAll, killAll, rolling}
+)
+
+func (c *cluster) restart(signal syscall.Signal, nodes ...*node) {
+	c.t.Helper()
+	c.end(signal, nodes...)
+	for _, n := range nodes {
+		c.start(n)
+	}
+}
+
+// outage is a stop that was made, up to the time at which everything was well again.
+type outage struct {
+	stop
+	from, to time.Time
+}
+
+func (o outage) covers(t time.Time) bool { return !t.Before(o.from) && t.Before(o.to) }
+
+// disturb makes each stop as often as -times says.
+func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
+	c.t.Helper()
+	for range *times {
+		for _, s := range stops {
+			if *only == "" || slices.Contains(strings.Split(*only, ","), s.name) {
+				outages = append(outages, c.interrupt(l, s))
+			}
+		}
+	}
+	return outages
+}
+
+// interrupt makes a stop, and waits until another process answers and the cluster is well.
+func (c *cluster) interrupt(l *load, s stop) outage {
+	c.t.Helper()
+	w, from := c.active(), time.Now()
+	c.t.Logf("%s %s: process %d on %s", from.Format(time.StampMilli), s.name, w.pid, w.node.id)
+	s.do(c, w, l)
+	c.until("the old process has ended", func() error { return ended(w.pid) })
+	c.until("the cluster is well", c.well)
+	l.served(0)
+	l.served(time.Second) // the next stop meets a bot that has worked off its backlog
+	return outage{s, from, time.Now()}
+}
+
+// byStop groups outages by their kind, in the order of allStops.
+func byStop(outages []outage) (groups [][]outage) {
+	for _, s := range allStops {
+		group := slices.DeleteFunc(slices.Clone(outages), func(o outage) bool { return o.name != s.name })
+		if len(group) > 0 {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// silence returns the longest time of an outage without one of the moments, which are sorted.
+func (o outage) silence(moments []time.Time) (longest time.Duration) {
+	for i := 1; i < len(moments); i++ {
+		if o.covers(moments[i]) {
+			longest = max(longest, moments[i].Sub(moments[i-1]))
+		}
+	}
+	return longest
+}
+
+// silences returns the median and the longest silence of outages.
+func silences(outages []outage, moments []time.Time) (typical, longest time.Duration) {
+	slices.SortFunc(moments, time.Time.Compare)
+	var all []time.Duration
+	for _, o := range outages {
+		all = append(all, o.silence(moments).Round(time.Millisecond))
+	}
+	return median(all), slices.Max(all)
+}
+
+func median[T time.Duration | float64](values []T) T {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
