@@ -31,4 +31,6 @@ def find(root: Any, path: str) -> Any:
     """Returns the attribute with a dotted path, or None."""
     for name in path.split("."):
         root = getattr(root, name, None)
+        if root is None:
+            break
     return root
