@@ -1,0 +1,150 @@
+package worker
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/botnode/botnode/internal/redact"
+)
+
+// Line is a line that a copy has printed. It has no control characters but tabs.
+type Line struct {
+	PID    int    // of the copy's first process
+	Stream string // stdout or stderr
+	Text   string
+}
+
+const (
+	// maxLine bounds a line, in bytes. The rest is dropped.
+	maxLine = 16 << 10
+	// maxSecret is how much is dropped before a cut, where a part of a secret would not be recognised.
+	maxSecret = 512
+	// errorLines lines of at most errorBytes say why a copy has ended.
+	errorLines, errorBytes = 2, 180
+)
+
+var (
+	// colour matches a terminal's escape sequences.
+	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
+	// noCause matches what runtimes print around an error's message: frames, which are indented, and trailers.
+	noCause = regexp.MustCompile(`^(\s|\W*$|Node\.js v\d|Traceback \(|Require stack:|- /|npm (ERR!|error) )`)
+)
+
+// output reads what a copy prints. A copy that prints faster than the lines are taken has to wait.
+type output struct {
+	reads, writes [2]*os.File // the pipes of stdout and stderr
+	hide          func(string) string
+	closed        chan struct{} // closed when both pipes were read to their ends
+
+	mu   sync.Mutex // guards last
+	last []string   // the newest lines of stderr that may name a cause
+}
+
+// newOutput gives cmd its pipes.
+func newOutput(cmd *exec.Cmd, key string, hide func(string) string) (*output, error) {
+	hideKey := redact.New([]string{key})
+	o := &output{closed: make(chan struct{}), hide: func(text string) string { return hide(hideKey(text)) }}
+	for i := range o.reads {
+		var err error
+		if o.reads[i], o.writes[i], err = os.Pipe(); err != nil {
+			_ = o.discard() // it complains of the pipes that weren't made
+			return nil, err
+		}
+	}
+	cmd.Stdout, cmd.Stderr = o.writes[0], o.writes[1]
+	return o, nil
+}
+
+// discard closes the pipes of a copy that hasn't started.
+func (o *output) discard() error {
+	return errors.Join(o.reads[0].Close(), o.writes[0].Close(), o.reads[1].Close(), o.writes[1].Close())
+}
+
+// read passes on the lines of a copy that has started.
+func (o *output) read(pid int, to func(Line)) {
+	var wg sync.WaitGroup
+	for i, stream := range []string{"stdout", "stderr"} {
+		_ = o.writes[i].Close() // the copy has its own
+		wg.Go(func() {
+			o.scan(o.reads[i], func(text string) {
+				if stream == "stderr" {
+					o.remember(text)
+				}
+				to(Line{PID: pid, Stream: stream, Text: text})
+			})
+		})
+	}
+	go func() {
+		wg.Wait()
+		close(o.closed)
+	}()
+}
+
+// scan calls f with each line that isn't blank.
+func (o *output) scan(r io.Reader, f func(string)) {
+	lines := bufio.NewReaderSize(r, maxLine)
+	for rest := false; ; {
+		raw, cut, err := lines.ReadLine()
+		if err != nil {
+			return
+		}
+		if !rest {
+			if text := o.clean(string(raw), cut); strings.TrimSpace(text) != "" {
+				f(text)
+			}
+		}
+		rest = cut
+	}
+}
+
+// clean removes secrets from a line, and what a terminal would interpret.
+func (o *output) clean(text string, cut bool) string {
+	text = o.hide(colour.ReplaceAllString(text, ""))
+	if cut {
+		text = text[:max(0, len(text)-maxSecret)] + "..."
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\t' {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+}
+
+func (o *output) remember(text string) {
+	if noCause.MatchString(text) {
+		return
+	}
+	if len(text) > errorBytes {
+		text = strings.ToValidUTF8(text[:errorBytes], "") + "..."
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.last = append(o.last[max(0, len(o.last)+1-errorLines):], text)
+}
+
+// lastErrors returns the last lines of stderr, as one.
+func (o *output) lastErrors() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return strings.Join(o.last, " | ")
+}
+
+// finish waits for the rest of the output, and closes the pipes.
+func (o *output) finish(within time.Duration) {
+	select {
+	case <-o.closed:
+	case <-time.After(within):
+	}
+	for _, r := range o.reads {
+		_ = r.Close()
+	}
+}

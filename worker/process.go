@@ -1,0 +1,106 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"runtime"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+// outputTimeout bounds the wait for the last output of a copy. A process that has left the group may hold it open.
+const outputTimeout = time.Second
+
+// process is a running copy.
+type process struct {
+	s      *Supervisor
+	cmd    *exec.Cmd
+	pid    int // of the first process
+	tree   *tree
+	output *output
+	exited chan struct{} // closed when the first process has ended
+
+	stopping, killed context.Context // end with stop and kill
+	stop, kill       context.CancelFunc
+}
+
+// startProcess starts a copy that reaches its node at url. The caller has to call its wait.
+func (s *Supervisor) startProcess(url, key string) (*process, error) {
+	if err := s.addons.write(); err != nil {
+		return nil, err
+	}
+	p := &process{s: s, cmd: exec.Command(s.o.Command[0], s.o.Command[1:]...), exited: make(chan struct{})}
+	p.cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
+	var err error
+	if p.output, err = newOutput(p.cmd, key, s.o.Hide); err != nil {
+		return nil, err
+	}
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // Linux kills the child when the thread ends that has started it
+		defer runtime.UnlockOSThread()
+		var err error
+		p.tree, err = startTree(p.cmd)
+		started <- err
+		if err == nil {
+			_ = p.cmd.Wait() // ProcessState tells the same
+			close(p.exited)
+		}
+	}()
+	if err := <-started; err != nil {
+		return nil, errors.Join(err, p.output.discard())
+	}
+	p.pid = p.cmd.Process.Pid
+	p.stopping, p.stop = context.WithCancel(context.Background())
+	p.killed, p.kill = context.WithCancel(context.Background())
+	p.output.read(p.pid, s.o.Output)
+	return p, nil
+}
+
+// wait carries out stop and kill, and returns how the copy has ended once none of its processes is left.
+func (p *process) wait() string {
+	select {
+	case <-p.exited:
+	case <-p.killed.Done():
+	case <-p.stopping.Done():
+		p.terminate()
+	}
+	p.tree.kill()
+	dying, cancel := context.WithTimeout(context.Background(), p.s.o.times.grace)
+	defer cancel()
+	err := p.gone(dying)
+	p.output.finish(outputTimeout)
+	p.tree.release()
+	if err != nil {
+		return "killed, but a process doesn't end: it may wait for a disk"
+	}
+	why := p.cmd.ProcessState.String()
+	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) {
+		why += ": " + last
+	}
+	return why
+}
+
+// terminate signals the processes, and gives them time to end. That holds for all of them: a shell or npm ends at
+// once, while the program below it is still closing its files.
+func (p *process) terminate() {
+	p.tree.terminate()
+	grace, cancel := context.WithTimeout(p.killed, p.s.o.times.grace)
+	defer cancel()
+	if errors.Is(p.gone(grace), context.DeadlineExceeded) {
+		p.s.log.Warn("the worker hasn't ended after SIGTERM, and is killed: let it exit in its handler",
+			zap.String("code", "worker_killed"), zap.Int("pid", p.pid), zap.Duration("after", p.s.o.times.grace))
+	}
+}
+
+// gone waits until no process of the copy runs.
+func (p *process) gone(ctx context.Context) error {
+	select {
+	case <-p.exited:
+		return p.tree.wait(ctx)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

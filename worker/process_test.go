@@ -1,0 +1,162 @@
+//go:build unix
+
+package worker
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+func kill(t *testing.T, pid string) {
+	t.Helper()
+	id, err := strconv.Atoi(pid)
+	if err == nil {
+		err = syscall.Kill(id, syscall.SIGKILL)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTheTreeEndsWithItsFirstProcess(t *testing.T) {
+	b := newBed(t, family)
+	l := b.started()
+	pids := b.line()
+	assertAre(t, pids, running)
+	kill(t, strings.Fields(pids)[0])
+	if m := l.expect(link.OpEnded); m.Copy != 1 || m.Why != "signal: killed" {
+		t.Errorf("%+v", m)
+	}
+	assertAre(t, pids, dead)
+}
+
+func TestNoProcessOutlivesAKilledSupervisor(t *testing.T) {
+	for _, state := range []string{running, paused} {
+		t.Run(state, func(t *testing.T) {
+			t.Parallel()
+			n := newFakeNode(t)
+			supervisor := exec.CommandContext(t.Context(), os.Args[0])
+			supervisor.Env = append(os.Environ(), superviseVariable+"="+n.addr, "TMPDIR="+t.TempDir())
+			out, err := supervisor.StdoutPipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := supervisor.Start(); err != nil {
+				t.Fatal(err)
+			}
+			l := n.link()
+			l.start(1)
+			pids, err := bufio.NewReader(out).ReadString('\n')
+			if err != nil {
+				t.Fatal(err)
+			}
+			l.beat(state == running)
+			become(t, pids, state)
+			kill(t, strconv.Itoa(supervisor.Process.Pid))
+			_ = supervisor.Wait()
+			become(t, pids, dead)
+		})
+	}
+}
+
+// The outer shell ends at once at SIGTERM, as npm may. The program below it holds none of the pipes.
+func TestStopLetsEveryProcessFinish(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "saved")
+	b := newBed(t, `sh -c 'trap "sleep 0.3; echo saved >$0; exit" TERM; echo $$; exec >/dev/null 2>&1
+		while :; do sleep 0.05; done' `+file+` & wait`)
+	l := b.started()
+	pid := b.line()
+	l.send(link.Message{Op: link.OpStop, Copy: 1})
+	if m := l.expect(link.OpEnded); m.Why != "signal: terminated" {
+		t.Errorf("%+v", m)
+	}
+	if text, err := os.ReadFile(file); string(text) != "saved\n" {
+		t.Errorf("its handler wrote %q, %v", text, err)
+	}
+	assertAre(t, pid, dead)
+}
+
+func TestAProgramThatIgnoresSIGTERMIsKilled(t *testing.T) {
+	for name, grace := range map[string]time.Duration{"after the grace": 2 * time.Second, "by order": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t, `trap "" TERM; `+family, func(o *Options, _ *fakeNode) { o.times.grace = grace })
+			l := b.started()
+			pids := b.line()
+			begun := time.Now()
+			l.send(link.Message{Op: link.OpStop, Copy: 1})
+			if grace == time.Hour {
+				l.send(link.Message{Op: link.OpStop, Copy: 1, Kill: true})
+			}
+			m := l.expect(link.OpEnded)
+			if took := time.Since(begun); m.Why != "signal: killed" || grace < time.Hour && took < grace {
+				t.Errorf("after %v: %+v", took, m)
+			}
+			assertAre(t, pids, dead)
+		})
+	}
+}
+
+func TestWhyQuotesTheError(t *testing.T) {
+	b := newBed(t, `echo starting; printf '%s\n' "old news" "bot.js:3" "    throw e" "    ^" "" \
+		"Error: bad key $DISCORD_TOKEN" "    at main (bot.js:3:9)" "}" "Node.js v22.1.0" >&2; exit 7`)
+	const want = "exit status 7: bot.js:3 | Error: bad key [hidden]"
+	if m := b.started().expect(link.OpEnded); m.Why != want {
+		t.Errorf("%q, want %q", m.Why, want)
+	}
+}
+
+func TestAProgramThatHasGoneIsReported(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "bot")
+	if err := os.WriteFile(program, []byte("#!/bin/sh\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	b := newBed(t, "", func(o *Options, _ *fakeNode) { o.Command = []string{program} })
+	if err := os.Remove(program); err != nil {
+		t.Fatal(err)
+	}
+	if m := b.started().expect(link.OpEnded); m.Copy != 1 || !strings.Contains(m.Why, "no such file") {
+		t.Errorf("%+v", m)
+	}
+}
+
+func TestOutput(t *testing.T) {
+	// The long line is cut in the middle of the key.
+	long := `printf "%` + strconv.Itoa(maxLine-8) + `s%s and more\n" x $DISCORD_TOKEN`
+	b := newBed(t, `printf '\033[31mred\033[0m\a\r\n\n'; `+long+`; printf "no end $DISCORD_TOKEN"`)
+	b.started().expect(link.OpEnded)
+	if got := receive(t, "a line", b.lines); got.Text != "red\uFFFD" || got.Stream != "stdout" || got.PID == 0 {
+		t.Errorf("%+v", got)
+	}
+	if got := b.line(); len(got) > maxLine || strings.TrimSpace(got) != "..." {
+		t.Errorf("%d bytes: %q", len(got), strings.TrimSpace(got))
+	}
+	if got := b.line(); got != "no end [hidden]" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestCheck(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("bot.js", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{
+		"no-such-program": `can't run "no-such-program": executable file not found in $PATH; install it`,
+		"bot.js":          "name its interpreter first",
+		"./bot.js":        "permission denied; name its interpreter first",
+		"node bot.js":     "a word of its own",
+	} {
+		if err := Check([]string{name}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", name, err, want)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+// Why the supervisor ends a link.
+var (
+	errLeft     = errors.New("the supervisor may leave")
+	errSilent   = errors.New("the node is silent")
+	errStale    = errors.New("the node is out of contact with its cluster, and can't hand the worker over")
+	errLeaveEnd = errors.New("the worker wasn't handed over in time")
+)
+
+// session is one link with its copies. The goroutine in run owns it.
+type session struct {
+	*nodeLink
+	conn   *link.Conn
+	copies map[uint64]*process
+	ended  chan link.Message // each copy sends one
+
+	heard  time.Time // the node's last message
+	stale  bool      // the node's last beat wasn't fresh
+	paused time.Time // since when the copies are; zero while they run
+}
+
+func newSession(l *nodeLink, conn *link.Conn) *session {
+	return &session{
+		nodeLink: l, conn: conn, heard: time.Now(),
+		copies: make(map[uint64]*process), ended: make(chan link.Message),
+	}
+}
+
+// run obeys the node until the link ends. No copy is left when it returns.
+func (x *session) run() error {
+	orders := make(chan link.Message)
+	var broken error // set before orders is closed
+	go func() {
+		defer close(orders)
+		for {
+			var m link.Message
+			if m, broken = x.conn.Receive(0); broken != nil {
+				return
+			}
+			orders <- m
+		}
+	}()
+	err := x.serve(orders)
+	for _, p := range x.copies {
+		p.kill()
+	}
+	_ = x.conn.Close()
+	for range orders { //nolint:revive // waits for the reader
+	}
+	for range len(x.copies) {
+		<-x.ended
+	}
+	switch {
+	case err == nil:
+		return broken
+	case errors.Is(err, errLeft):
+		return nil
+	}
+	return err
+}
+
+// serve returns why the link is to end, or nil if orders was closed.
+func (x *session) serve(orders <-chan link.Message) (err error) {
+	beat := time.NewTicker(link.BeatMS * time.Millisecond)
+	defer beat.Stop()
+	silence := time.NewTimer(x.s.o.times.silent)
+	defer silence.Stop()
+	leaving, hurrying := x.s.leaving.Done(), x.s.hurrying.Done()
+	var overdue <-chan time.Time
+	for err == nil && x.s.ctx.Err() == nil {
+		select {
+		case m, ok := <-orders:
+			if !ok {
+				return nil
+			}
+			silence.Reset(x.s.o.times.silent)
+			err = x.obey(m)
+		case m := <-x.ended:
+			delete(x.copies, m.Copy)
+			err = x.conn.Send(m)
+		case <-beat.C:
+			err = x.beat()
+		case <-silence.C:
+			if x.forwarder != nil { // the supervisor's own node can only be slow
+				err = errSilent
+			}
+		case <-leaving:
+			leaving, err = nil, x.leave()
+		case <-hurrying:
+			hurrying, err = nil, x.leave()
+			drain := time.Duration(x.s.o.Settings.DrainTimeoutMS) * time.Millisecond
+			overdue = time.After(drain + x.s.o.times.grace + x.s.o.times.margin)
+		case <-overdue:
+			err = errLeaveEnd
+		case <-x.s.ctx.Done():
+		}
+	}
+	return errors.Join(err, x.s.ctx.Err())
+}
+
+func (x *session) leave() error {
+	if err := x.s.ctx.Err(); err != nil { // Close isn't an order to leave
+		return err
+	}
+	return x.conn.Send(link.Message{Op: link.OpLeave})
+}
+
+// obey carries out a message of the node. One that it doesn't know is from a newer version, and is ignored.
+func (x *session) obey(m link.Message) error {
+	x.heard = time.Now()
+	switch m.Op {
+	case link.OpBeat:
+		x.stale = !m.Fresh
+		x.pauseOrResume()
+	case link.OpStart:
+		return x.start(m)
+	case link.OpStop:
+		x.stop(m)
+	case link.OpLeft:
+		return errLeft
+	}
+	return nil
+}
+
+func (x *session) start(m link.Message) error {
+	if x.copies[m.Copy] != nil {
+		return nil
+	}
+	p, err := x.s.startProcess(x.url, m.Key)
+	if err != nil {
+		why := fmt.Sprintf("can't start: %v", err)
+		x.log.Info("worker ended", zap.String("why", why))
+		return x.conn.Send(link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why})
+	}
+	x.copies[m.Copy] = p
+	log := x.log.With(zap.Int("pid", p.pid))
+	log.Info("worker started", zap.Bool("standby", m.Standby))
+	if !x.paused.IsZero() {
+		p.tree.pause()
+	}
+	go func() {
+		why := p.wait()
+		log.Info("worker ended", zap.String("why", why))
+		x.ended <- link.Message{Op: link.OpEnded, Copy: m.Copy, Why: why}
+	}()
+	return nil
+}
+
+func (x *session) stop(m link.Message) {
+	switch p := x.copies[m.Copy]; {
+	case p == nil: // its end has crossed the order
+	case m.Kill:
+		p.kill()
+	default:
+		p.stop()
+	}
+}
+
+func (x *session) beat() error {
+	x.pauseOrResume()
+	if x.s.leaving.Err() != nil && !x.paused.IsZero() && time.Since(x.paused) >= x.s.o.times.stale {
+		return errStale
+	}
+	return x.conn.Send(link.Message{Op: link.OpBeat})
+}
+
+// pauseOrResume lets the copies run only while the node says that it is fresh.
+func (x *session) pauseOrResume() {
+	pause := x.stale || time.Since(x.heard) >= x.s.o.times.pause
+	if pause == !x.paused.IsZero() {
+		return
+	}
+	x.paused = time.Time{}
+	if pause {
+		x.paused = time.Now()
+	}
+	for _, p := range x.copies {
+		if pause {
+			p.tree.pause()
+			x.log.Info("worker paused: the node is out of contact", zap.Int("pid", p.pid))
+		} else {
+			p.tree.resume()
+			x.log.Info("worker resumed", zap.Int("pid", p.pid))
+		}
+	}
+}
