@@ -45,6 +45,9 @@ func (n *Node) Serving() error {
 	return err
 }
 
+// Fresh implements proxy.Backend.
+func (n *Node) Fresh() bool { return n.Member() && n.manager.Fresh() }
+
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (n *Node) ServesProxy(addr string, clients func() int) {
 	n.report.ServesProxy(addr, clients)

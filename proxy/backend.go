@@ -13,6 +13,9 @@ import (
 // ErrLeaving is wrapped by those errors of Backend.Serving that waiting won't fix: the node is drained or is stopping.
 var ErrLeaving = errors.New("this node is leaving")
 
+// ErrIntentRefused is wrapped by the error of Backend.FollowIntents if Discord refuses a privileged intent.
+var ErrIntentRefused = errors.New("discord refuses an intent")
+
 // Replica is the node's copy of the cluster's state; see package replica.
 type Replica interface {
 	// View calls f with the applied state, and returns the applied index. f must be quick and keep only
@@ -39,6 +42,10 @@ type Backend interface {
 	// Serving returns nil if this node may serve clients, or else the reason: the node isn't fresh, is
 	// draining or stopping (ErrLeaving), or the cluster doesn't consider it up.
 	Serving() error
+	// Fresh reports whether a leader has answered this node of late.
+	Fresh() bool
+	// FollowIntents returns when the bot's sessions have the intents that its worker asks for. See ErrIntentRefused.
+	FollowIntents(ctx context.Context, bot string, intents discord.Intents) error
 	// Speak sends a payload on the gateway connection of the bot's shard with this
 	// index, whichever node has it.
 	Speak(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) error

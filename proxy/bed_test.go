@@ -309,6 +309,10 @@ func (n *bedNode) Serving() error {
 	return nil
 }
 
+func (n *bedNode) Fresh() bool { return n.away.Load() == nil }
+
+func (*bedNode) FollowIntents(context.Context, string, discord.Intents) error { return nil }
+
 func (n *bedNode) Speak(_ context.Context, _ string, shard int, op discord.Opcode, d []byte) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -23,6 +23,16 @@ type burst struct {
 	ready       bool      // READY was sent
 }
 
+// list finds the session's guilds.
+func (b *burst) list(s *session) {
+	b.frozen.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
+		if s.owns(guild) {
+			b.guilds = append(b.guilds, guild)
+		}
+		return true
+	})
+}
+
 // burstSize is how many bytes are sent before the loop checks for other work.
 const burstSize = 256 << 10
 
@@ -87,6 +97,9 @@ const (
 	maxThreshold = 250
 )
 
+// mostInBurst is the size above which a guild's members come only on request: some libraries refuse large messages.
+const mostInBurst = 5000
+
 // view selects what a session sees of a guild.
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	v := cache.GuildView{
@@ -98,7 +111,10 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 		threshold = minThreshold
 	}
 	object, _ := b.frozen.Guild(guild)
-	if n, ok := jsonscan.Int(jsonscan.Get(object, "member_count")); ok && n > int64(threshold) {
+	n, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
+	complete := n <= mostInBurst && b.frozen.MembersComplete(guild)
+	if !s.intents.Has(discord.IntentGuildMembers) || n > int64(threshold) && !complete {
 		v.Members = cache.MembersInUse
 	}
 	return v

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/proxy/consumer"
 )
 
 // Intervals and timeouts of a connection.
@@ -38,9 +40,13 @@ type conn struct {
 	pack    packer
 	version int
 	self    string // the address that the client used, for resume_gateway_url
+	direct  string // the same for a worker
 	addr    string // the client's address, for limits
 	seat    *seat
 	log     *zap.Logger
+
+	stream     atomic.Pointer[consumer.Stream] // of a client that catches up
+	supervised atomic.Bool                     // it is a worker's, which can't go on at another node
 
 	inbox   chan input
 	results chan func()
@@ -189,7 +195,7 @@ func (c *conn) settled() bool {
 // forget detaches the session from the connection. The state keeps the session until it expires.
 func (c *conn) forget() {
 	c.phase, c.burst, c.asked, c.held, c.answers = waiting, nil, nil, nil, nil
-	if c.sess != nil {
+	if c.sess != nil && c.sess.stream == nil {
 		c.sess.feed.remove(&c.sess.follower)
 		c.s.leave(c.sess.feed)
 		c.sess = nil
@@ -252,6 +258,8 @@ func (c *conn) beat(d []byte) {
 	c.payload(discord.OpHeartbeatACK, "null")
 	if c.sess != nil {
 		c.vouch(c.sess.client)
+	}
+	if c.sess != nil && c.sess.stream == nil {
 		c.s.touches.add(c.sess.touched(d, c.s.o.Backend.Wall()))
 	}
 }

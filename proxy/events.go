@@ -7,6 +7,9 @@ import (
 // sendEvents sends a page of the session's pending events, and returns a channel to wait on.
 func (c *conn) sendEvents() <-chan struct{} {
 	s := c.sess
+	if s.stream != nil {
+		return c.sendStream()
+	}
 	if s.replay && s.next > s.upTo {
 		if s.invented() {
 			c.end(badSeq())

@@ -45,10 +45,12 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := &conn{
-		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, self: s.gatewayURL(r), addr: seat.addr, seat: seat, log: s.log,
+		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, addr: seat.addr, seat: seat, log: s.log,
+		self: s.gatewayURL(r), direct: s.workerURL(r),
 		inbox: make(chan input, 8), results: make(chan func()), ends: make(chan *ending, 4),
 		done: make(chan struct{}), gone: make(chan struct{}), over: refusal,
 	}
+	ws.SetPongHandler(c.pong)
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	if !s.enlist(c) {
 		_ = ws.Close()

@@ -54,6 +54,14 @@ func (c *conn) identify(d []byte) {
 		if refusal != nil {
 			return c.refused(refusal)
 		}
+		if client.Copy != 0 {
+			if refusal := c.followIntents(client, p.Intents); refusal != nil {
+				return c.refused(refusal)
+			}
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(c.ctx, actTimeout)
+			defer cancel()
+		}
 		sess := &session{client: client, filter: filter{shard: int(shard), shards: int(shards)}}
 		if refusal := c.awaitBot(ctx, sess); refusal != nil {
 			return c.refused(refusal)
@@ -145,9 +153,27 @@ func poll(ctx context.Context, most time.Duration, cond func() error) error {
 	return pause.Try(ctx, pollEvery, cond)
 }
 
-// open commits a new session, and then takes its snapshot. In that order, because the journal keeps the
-// events that the session wants only from the commit on.
+// open begins a session, and returns what the loop runs then.
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
+	b, open := &burst{threshold: p.LargeThreshold, named: len(p.Shard) > 0}, c.openSession
+	if catchesUp(sess.client) {
+		open = c.openCopy
+	}
+	if refusal := open(ctx, sess, b); refusal != nil {
+		return c.refused(refusal)
+	}
+	b.until = time.Now().Add(c.s.o.times.begin)
+	return func() {
+		c.start(sess, b, sending)
+		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
+			c.enqueue(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, firstPresence(p.Presence)) })
+		}
+	}
+}
+
+// openSession commits a new session, and then takes its snapshot. In that order, because the journal keeps the
+// events that the session wants only from the commit on.
+func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending {
 	cs := fsm.ClientSession{
 		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard), Shards: uint32(sess.shards), Intents: uint64(sess.intents),
 		Node: c.s.o.Backend.Self(), Conn: rand.Uint64(), Until: c.s.o.Backend.Wall().Add(sessionLife).UnixMilli(),
@@ -168,22 +194,13 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 		cs.SID, cs.Conn = newSID(), rand.Uint64() // the bot had a gap meanwhile, or a session has ended
 	}
 	if e := c.refusal(ctx, res, err); e != nil {
-		return c.refused(e)
+		return e
 	}
 	sess.sid, sess.attach = cs.SID, res.Version
-	b := &burst{threshold: p.LargeThreshold, named: len(p.Shard) > 0, until: time.Now().Add(c.s.o.times.begin)}
 	if !c.begin(sess, b) {
-		return c.refused(dropped("the session could not be begun; connect again"))
+		return dropped("the session could not be begun; connect again")
 	}
-	if refusal := c.beginCounted(ctx, sess, b); refusal != nil {
-		return c.refused(refusal)
-	}
-	return func() {
-		c.start(sess, b, sending)
-		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
-			c.enqueue(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, firstPresence(p.Presence)) })
-		}
-	}
+	return c.beginCounted(ctx, sess, b)
 }
 
 // openTries bounds the proposals of a session. A proposal conflicts if the bot has a gap, or another
@@ -235,12 +252,7 @@ func (c *conn) begin(sess *session, burst *burst) (ok bool) {
 	if !ok {
 		return false
 	}
-	burst.frozen.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
-		if sess.owns(guild) {
-			burst.guilds = append(burst.guilds, guild)
-		}
-		return true
-	})
+	burst.list(sess)
 	return sess.counted || int64(len(burst.guilds)+1) <= sess.first
 }
 
@@ -258,6 +270,24 @@ func (s *session) take(cs *fsm.ClientSession, b *fsm.Bot, generation uint64) {
 
 // start installs a session on the connection.
 func (c *conn) start(sess *session, b *burst, p phase) {
+	if sess.client.Copy != 0 {
+		c.self = c.direct
+	}
+	if sess.stream == nil {
+		c.followFeed(sess)
+	}
+	sess.touch = c.s.o.Backend.Wall()
+	c.sess, c.burst, c.phase = sess, b, p
+	c.s.door.recognise(c.seat)
+	held := c.held
+	c.held = nil
+	for _, f := range held {
+		c.handle(f)
+	}
+}
+
+// followFeed adds a session to its bot's feed.
+func (c *conn) followFeed(sess *session) {
 	sess.key, sess.end = sess.client.Hash, c.stop
 	sess.feed = c.s.follow(sess.client.Bot)
 	sess.feed.add(&sess.follower)
@@ -267,12 +297,4 @@ func (c *conn) start(sess *session, b *burst, p phase) {
 			sess.finish(e)
 		}
 	})
-	sess.touch = c.s.o.Backend.Wall()
-	c.sess, c.burst, c.phase = sess, b, p
-	c.s.door.recognise(c.seat)
-	held := c.held
-	c.held = nil
-	for _, f := range held {
-		c.handle(f)
-	}
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math/rand/v2"
@@ -164,10 +165,13 @@ func (c *conn) requestMembers(d []byte) {
 	})
 }
 
-// frozen returns a bot's cache as it is now, nil if there is no such bot, and
-// its shard count.
+// frozen returns a bot's cache, nil if there is no such bot, and its shard count. A client that has yet to catch up
+// gets the cache of its position.
 func (c *conn) frozen(bot string) (frozen *cache.Cache, layout int) {
 	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) { frozen, layout = b.Cache().Freeze(), int(b.Layout) })
+	if stream := c.stream.Load(); stream != nil {
+		frozen = cmp.Or(stream.Guilds(), frozen)
+	}
 	return frozen, layout
 }
 

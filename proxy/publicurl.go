@@ -32,6 +32,9 @@ func PublicURL(text string) (string, error) {
 // gatewayURL returns the gateway's address for a client: the public address, or else the address at which
 // the client reached this node.
 func (s *Server) gatewayURL(r *http.Request) string {
+	if client, _ := s.keys.Shown(r.Header.Get("Authorization")); client.Copy != 0 {
+		return s.workerURL(r)
+	}
 	if s.o.PublicURL != "" {
 		return s.o.PublicURL
 	}
@@ -43,6 +46,15 @@ func (s *Server) gatewayURL(r *http.Request) string {
 		return scheme + r.Host
 	}
 	return scheme + s.Addr().String()
+}
+
+// workerURL returns the gateway's address for a worker. It speaks to a loopback port, of this node or of a supervisor
+// that forwards to it.
+func (s *Server) workerURL(r *http.Request) string {
+	if plainHost(r.Host) {
+		return "ws://" + r.Host
+	}
+	return "ws://" + s.Addr().String()
 }
 
 // plainHost reports whether a Host header is a host, with or without a port.

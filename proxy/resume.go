@@ -34,6 +34,9 @@ func (c *conn) resume(d []byte) {
 		if p.Seq == nil {
 			return c.refused(invalid()) // the client has received no event yet
 		}
+		if catchesUp(client) {
+			return c.refused(invalid())
+		}
 		sess, refusal := c.attach(ctx, client, &p)
 		if refusal != nil {
 			return c.refused(refusal)

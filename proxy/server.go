@@ -14,15 +14,22 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/internal/httppeers"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/proxy/api"
 	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // Options configure a Server.
 type Options struct {
 	// Listener accepts the clients; the server closes it. For TLS the caller passes a TLS listener.
 	Listener net.Listener
-	Backend  Backend
+	// Local accepts the node's own worker, on loopback and without TLS. One of the two listeners may be nil.
+	Local net.Listener
+	// LocalSecret is the key of the node's own supervisor.
+	LocalSecret string
+	Backend     Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
 	// wss://bots.example.org. It is the same for all nodes. If empty, each client is told the address at
 	// which it reached this node.
@@ -62,6 +69,7 @@ type Server struct {
 	peers  *httppeers.Peers
 	api    *api.Handler
 	keys   *clients.Keys
+	host   *consumer.Host
 	ctx    context.Context // ends with the server
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the accept loop and the goroutines that all connections share
@@ -81,7 +89,7 @@ type Server struct {
 
 // New starts a server.
 func New(o Options) (*Server, error) {
-	if o.Listener == nil || o.Backend == nil {
+	if o.Listener == nil && o.Local == nil || o.Backend == nil {
 		return nil, errors.New("proxy: a server needs a listener and a backend")
 	}
 	if o.Logger == nil {
@@ -100,7 +108,12 @@ func New(o Options) (*Server, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.keys = clients.New(s.ctx, o.Backend)
-	s.api = api.New(api.Options{Keys: s.keys, Backend: o.Backend, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log})
+	s.host = consumer.New(consumer.Options{
+		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup, Logger: s.log,
+	})
+	s.api = api.New(api.Options{
+		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,
+	})
 	s.http = &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
 		ConnState: s.peers.State, ConnContext: httppeers.Conn,
@@ -109,12 +122,24 @@ func New(o Options) (*Server, error) {
 	s.startTouches()
 	s.wg.Go(s.watch)
 	s.wg.Go(s.keys.Run)
-	s.wg.Go(func() { _ = s.http.Serve(o.Listener) }) // ends with Close
+	for _, ln := range s.listeners() {
+		s.wg.Go(func() { _ = s.http.Serve(ln) }) // ends with Close
+	}
 	return s, nil
 }
 
+func (s *Server) listeners() []net.Listener {
+	return slices.DeleteFunc([]net.Listener{s.o.Listener, s.o.Local}, func(ln net.Listener) bool { return ln == nil })
+}
+
+func (s *Server) closeListeners() {
+	for _, ln := range s.listeners() {
+		_ = ln.Close()
+	}
+}
+
 // Addr returns the address that the server listens on.
-func (s *Server) Addr() net.Addr { return s.o.Listener.Addr() }
+func (s *Server) Addr() net.Addr { return s.listeners()[0].Addr() }
 
 // Clients returns how many clients have a gateway connection here.
 func (s *Server) Clients() int {
@@ -129,8 +154,9 @@ func (s *Server) Close() error {
 	s.mu.Lock()
 	s.closing = true
 	s.mu.Unlock()
-	_ = s.o.Listener.Close() // first, so that clients reconnect elsewhere
+	s.closeListeners() // first, so that clients reconnect elsewhere
 	s.endConns()
+	s.host.Close()
 	s.cancel()
 	err := s.shutdown(s.o.times.finish)
 	s.api.GiveUp()
@@ -151,7 +177,8 @@ func (s *Server) Abort() {
 	s.closing = true
 	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
-	_ = s.o.Listener.Close()
+	s.closeListeners()
+	s.host.Abort()
 	for _, c := range conns {
 		_ = c.ws.NetConn().Close()
 	}
@@ -180,6 +207,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/api" || strings.HasPrefix(r.URL.Path, "/api/"):
 		s.api.ServeHTTP(w, r)
+	case r.URL.Path == link.PathSupervisor:
+		s.host.ServeSupervisor(w, r, func() { _ = pause.For(r.Context(), s.attempts.wrong(peer(r.RemoteAddr), time.Now())) })
+	case r.URL.Path == link.PathAddon:
+		s.host.ServeAddon(w, r)
 	default:
 		s.serveGateway(w, r)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/proxy/consumer"
 )
 
 // sessionLife is how long a session without a heartbeat can be resumed.
@@ -24,6 +25,7 @@ type session struct {
 	counter
 	client clients.Client
 	feed   *feed
+	stream *consumer.Stream // takes the place of the feed and the follower, for a client that catches up
 
 	base   int64
 	first  int64  // a client with a lower number is still in the burst

@@ -18,7 +18,12 @@ type times struct {
 	begin time.Duration
 	// finish is how long requests in flight may take when the server closes.
 	finish time.Duration
+	// warmup is how long a library that catches up without an add-on gets for its guilds. discord.py takes 2 seconds.
+	warmup time.Duration
 }
 
 // usualTimes are the defaults.
-var usualTimes = times{identify: 45 * time.Second, serve: 10 * time.Second, guilds: 3 * time.Second, pause: time.Second, begin: 3 * time.Minute, finish: 5 * time.Second}
+var usualTimes = times{
+	identify: 45 * time.Second, serve: 10 * time.Second, guilds: 3 * time.Second, pause: time.Second,
+	begin: 3 * time.Minute, finish: 5 * time.Second, warmup: 2500 * time.Millisecond,
+}

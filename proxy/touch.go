@@ -70,7 +70,7 @@ func (s *Server) tell(t *touch) {
 // session's place, so that a RESUME needs only the journal after it.
 func (c *conn) endSession(e *ending) {
 	switch {
-	case c.sess == nil:
+	case c.sess == nil, c.sess.stream != nil:
 		return
 	case !e.quiet || !e.code.EndsSession():
 		if c.sess.counted {

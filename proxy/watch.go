@@ -43,6 +43,9 @@ func (s *Server) sendAway(reason string, settled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {
+		if settled && c.supervised.Load() { // its supervisor pauses it, and the cluster decides about its end
+			continue
+		}
 		e := elsewhere(reason)
 		e.settled = settled
 		c.stop(e)

@@ -13,6 +13,7 @@ type Attempt struct {
 	gate              func() error
 	waits             Waits
 	held              held
+	replaceNonces     bool
 
 	mu       sync.Mutex        // guards all below
 	ordinals map[string]uint64 // calls so far, by method and path
@@ -34,6 +35,8 @@ type AttemptOptions struct {
 	Gate func() error
 	// Waits, if set, is told when requests wait for limits.
 	Waits Waits
+	// ReplaceNonces names also the messages that have a nonce. Some libraries give each message a random one.
+	ReplaceNonces bool
 }
 
 // NewAttempt returns the attempt of one run. A second run of the same handler
@@ -41,7 +44,7 @@ type AttemptOptions struct {
 func NewAttempt(o AttemptOptions) *Attempt {
 	return &Attempt{
 		bot: o.Bot, sid: o.SID, seq: o.Seq, event: o.Event, handler: o.Handler, gate: o.Gate, waits: o.Waits,
-		ordinals: map[string]uint64{},
+		replaceNonces: o.ReplaceNonces, ordinals: map[string]uint64{},
 	}
 }
 

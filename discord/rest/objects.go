@@ -25,8 +25,14 @@ func (r Route) creates() bool {
 	return r.Template != "/users/@me/channels"
 }
 
-// callback is true for the first answer to an interaction.
-func (r Route) callback() bool { return r.Template == "/interactions/{id}/{token}/callback" }
+// Callback is true for the first answer to an interaction.
+func (r Route) Callback() bool { return r.Template == "/interactions/{id}/{token}/callback" }
+
+// Discord's errors for such an answer (topics/opcodes-and-status-codes.mdx, "JSON Error Codes").
+const (
+	CodeAcknowledged       = 40060 // already answered
+	CodeUnknownInteraction = 10062 // too old to be answered, or never existed
+)
 
 // createsWebhook is true for the route whose answer has a token that doesn't expire.
 func (r Route) createsWebhook() bool { return r.Template == "/channels/{id}/webhooks" }

@@ -57,10 +57,11 @@ func (c *call) identify() (err error) {
 	case c.attempt == nil:
 		c.name, c.covered = given, c.route.CreateMessage() && c.safe
 	case c.route.CreateMessage():
-		c.covered, err = addNonce(c.out, nonces{next: func() string { return c.count(c.path) }})
+		next := func() string { return c.count(c.path) }
+		c.covered, err = addNonce(c.out, nonces{next: next, replace: c.attempt.replaceNonces})
 		c.safe = c.safe || c.covered
 	default:
-		c.covered = c.route.callback()
+		c.covered = c.route.Callback()
 	}
 	if !remembers {
 		c.name = ""

@@ -22,13 +22,6 @@ func isCallback(req *http.Request) bool {
 	return req.Method == http.MethodPost && n >= 4 && segs[n-4] == "interactions" && segs[n-1] == "callback"
 }
 
-// Discord's errors for answers to interactions
-// (topics/opcodes-and-status-codes.mdx, "JSON Error Codes").
-const (
-	codeAcknowledged       = 40060 // already answered
-	codeUnknownInteraction = 10062 // too old to be answered, or never existed
-)
-
 // answer turns Discord's rejection of a second answer into success, unless the first came from this
 // turn too: a handler that answers twice gets the error. It also records that an interaction has
 // expired.
@@ -43,9 +36,9 @@ func (t *turnTransport) answer(req *http.Request, res *http.Response) (*http.Res
 		}
 		res.Body = io.NopCloser(bytes.NewReader(body))
 		switch code, _ := jsonscan.Int(jsonscan.Get(body, "code")); {
-		case code == codeUnknownInteraction:
+		case code == rest.CodeUnknownInteraction:
 			t.turn.late.Store(true)
-		case code == codeAcknowledged && !t.answered[req.URL.Path]:
+		case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:
 			t.turn.before.Store(true)
 			t.turn.second.Store(true)
 			res.StatusCode, res.Status = http.StatusOK, "200 OK"

@@ -73,7 +73,7 @@ func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix
 // Vouch records that an address has presented a key, here or at the gateway. The address may then send the
 // requests that libraries send without a key.
 func (h *Handler) Vouch(addr netip.Prefix, c clients.Client, now time.Time) {
-	if c.Rights.Has(fsm.RightREST) {
+	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 { // a worker shows its key each time, or it couldn't be fenced
 		h.addresses.vouch(addr, c.Hash, now)
 	}
 }

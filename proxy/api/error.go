@@ -75,6 +75,10 @@ func ofError(err error, repeatable bool) *apiError {
 		return errBotRefused
 	case errors.Is(err, rest.ErrWebhookGone):
 		return errWebhookGone
+	case errors.Is(err, ErrWorkerStopped):
+		return &apiError{status: http.StatusConflict, message: ErrWorkerStopped.Error(), own: "worker_stopped"}
+	case errors.Is(err, ErrStandby):
+		return &apiError{status: http.StatusForbidden, message: ErrStandby.Error(), code: 50001, own: "worker_standby"}
 	case errors.Is(err, rest.ErrClosed):
 		return errClosing
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

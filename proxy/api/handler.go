@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // Backend is the node as the API sees it. Its methods are safe for concurrent use.
@@ -49,6 +50,7 @@ func (noMetrics) ProxyRequest(string, time.Duration) {}
 type Options struct {
 	Keys    *clients.Keys
 	Backend Backend
+	Workers Workers
 	// GatewayURL returns the address that Get Gateway answers a request with.
 	GatewayURL func(*http.Request) string
 	Metrics    Metrics // may be nil
@@ -181,7 +183,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	if u == nil {
 		return errNotFound
 	}
-	wait, e := maxWait(r.Header)
+	wait, e := maxWait(r.Header, c)
 	if e != nil {
 		return e
 	}
@@ -212,7 +214,10 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	if name != "" {
 		ctx = rest.WithName(ctx, name)
 	}
-	res, err := trip.RoundTrip(p.out.WithContext(ctx))
+	res, err := h.roundTrip(WorkerRequest{
+		Request: p.out.WithContext(ctx), Client: c.Client, Route: route, Event: r.Header.Get(link.HeaderEvent),
+		Named: name != "", Next: trip,
+	})
 	if err != nil {
 		return h.unanswered(r, p, err)
 	}
@@ -254,8 +259,11 @@ func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 }
 
 // maxWait returns how long the client allows the request to wait for rate limits.
-func maxWait(h http.Header) (time.Duration, *apiError) {
+func maxWait(h http.Header, c client) (time.Duration, *apiError) {
 	text := h.Get(headerMaxWait)
+	if text == "" && c.Copy != 0 { // its library would wait as long by itself
+		return longestMaxWait, nil
+	}
 	if text == "" {
 		return defaultMaxWait, nil
 	}

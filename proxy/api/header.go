@@ -4,6 +4,8 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+
+	"github.com/botnode/botnode/worker/link"
 )
 
 // hopByHop are the headers that apply to a single connection (RFC 9110, 7.6.1).
@@ -14,7 +16,7 @@ var hopByHop = []string{
 // notForDiscord are the request headers that are meant for the proxy or reveal the client's origin.
 var notForDiscord = []string{
 	"Authorization", "Cookie", "Expect", "Host", "Origin", "Referer", "Forwarded", "Via", "X-Real-Ip",
-	headerMaxWait, headerIdempotency,
+	headerMaxWait, headerIdempotency, link.HeaderEvent,
 }
 
 // notForClients are the response headers about Discord's own host, which a client would apply to the proxy's.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"strings"
+	"sync"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -23,6 +24,8 @@ type Client struct {
 	Name   string // the key's name
 	Rights fsm.Rights
 	Hash   [32]byte // the key's hash, to check later that the key is still valid
+	// Copy is the id of the worker's copy that the key was made for; 0 for a key in the state.
+	Copy uint64
 }
 
 // Replica is the node's copy of the cluster's state; see package replica.
@@ -38,10 +41,17 @@ type Replica interface {
 type Keys struct {
 	replica Replica
 	asker   *asker
+	local   sync.Map // the Clients of this node's copies, by hash
 }
 
 // New returns the keys in a replica. The caller must call Run. When ctx ends, Run returns and waiting calls fail.
-func New(ctx context.Context, r Replica) *Keys { return &Keys{r, newAsker(ctx)} }
+func New(ctx context.Context, r Replica) *Keys { return &Keys{replica: r, asker: newAsker(ctx)} }
+
+// Add adds a key that only this node knows.
+func (k *Keys) Add(c Client) { k.local.Store(c.Hash, c) }
+
+// Remove undoes Add.
+func (k *Keys) Remove(hash [32]byte) { k.local.Delete(hash) }
 
 // Shown looks up the key in an Authorization header or an IDENTIFY, with or without the prefix "Bot " or
 // "Bearer ". ok is false for an unknown key.
@@ -57,6 +67,10 @@ func (k *Keys) Shown(shown string) (c Client, ok bool) {
 
 // Of looks up a key by its hash.
 func (k *Keys) Of(hash [32]byte) (c Client, ok bool) {
+	if local, found := k.local.Load(hash); found {
+		c, ok = local.(Client)
+		return c, ok
+	}
 	k.replica.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
 			if key, found := st.Bot(name).ClientKeyOf(hash); found {

@@ -1,0 +1,191 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/trust"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// Copy is one run of a program at this node. One goroutine follows the state and the journal for it, and another
+// reports to the cluster.
+type Copy struct {
+	host       *Host
+	ref        fsm.ConsumerRef
+	id         uint64
+	settings   link.Settings
+	supervisor *supervisor // nil for a client with a key of its own
+	standby    bool        // it was started as one
+	keyHash    [32]byte
+	started    time.Time
+
+	wake          signal          // for the loop
+	dirty, urgent signal          // for the reports
+	serving       context.Context //nolint:containedctx // it ends when the copy begins to stop
+	stopServing   context.CancelFunc
+	exited        chan struct{} // closed when no process is left
+	beginning     sync.Mutex    // held while a shard identifies
+
+	mu        sync.Mutex          // guards what follows, and the streams
+	links     map[*link.Conn]bool // true while one waits for the answer to its leave
+	streams   map[int]*Stream     // by shard
+	shards    int
+	contacted bool // the program has come to this node
+	hooked    bool // its add-on has all hooks
+	signaled  bool // a process has had a SIGTERM
+	draining  bool // it is to drain without waiting for a successor
+	released  bool // its processes may end
+	state     fsm.CopyState
+	since     time.Time     // when the state was reached
+	activeAt  time.Time     // zero until it serves
+	want      fsm.CopyState // the next state to propose; CopyOffered for none
+	end       *end
+	exit      string // how its processes have ended
+	counters  fsm.Counters
+	cursor
+}
+
+// lookEvery is how often a copy checks its timeouts.
+const lookEvery = 250 * time.Millisecond
+
+func newCopy(h *Host, ref fsm.ConsumerRef, id uint64, settings link.Settings) *Copy {
+	c := &Copy{
+		host: h, ref: ref, id: id, settings: settings, started: time.Now(), state: fsm.CopyStarting,
+		wake: newSignal(), dirty: newSignal(), urgent: newSignal(), exited: make(chan struct{}),
+		links: map[*link.Conn]bool{}, streams: map[int]*Stream{},
+	}
+	c.serving, c.stopServing = context.WithCancel(h.ctx)
+	return c
+}
+
+// issueKey returns a key that is valid at this node alone, and only until the copy is gone.
+func (c *Copy) issueKey(user discord.Snowflake) (key string) {
+	key, c.keyHash = trust.NewClientKey(user)
+	c.host.o.Keys.Add(clients.Client{
+		Bot: c.ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: c.keyHash, Copy: c.id,
+	})
+	return key
+}
+
+// start runs the copy until it is gone. It reports false if the host is closed.
+func (c *Copy) start() bool {
+	h := c.host
+	if !h.enter(func() { h.copies[c.id] = c }) {
+		c.stopServing()
+		h.forget(c.id)
+		return false
+	}
+	go func() {
+		defer h.wg.Done()
+		var reports sync.WaitGroup
+		reports.Go(c.report)
+		c.loop()
+		reports.Wait()
+		c.finish()
+	}()
+	return true
+}
+
+func (c *Copy) loop() {
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	for c.serving.Err() == nil {
+		changed := c.host.o.Backend.Changed() // first, so that no change is missed
+		v := c.look()
+		if c.step(&v) {
+			continue
+		}
+		select {
+		case <-changed:
+		case <-c.wake:
+		case <-tick.C:
+		case <-c.serving.Done():
+		}
+	}
+}
+
+// step acts on a view of the state. It reports whether there is more to read.
+func (c *Copy) step(v *view) (more bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	me, there := v.consumer.Copy(c.id)
+	switch {
+	case c.end != nil:
+		return false
+	case !there:
+		c.halt(end{why: whyRemoved, removed: true})
+		return false
+	case me.State >= fsm.CopyStopping:
+		c.halt(end{})
+		return false
+	case me.State != c.state:
+		c.state, c.since = me.State, time.Now()
+	}
+	if me.Serves() && c.activeAt.IsZero() {
+		c.activeAt, c.takeover = time.Now(), v.last
+	}
+	more = c.follow(v, &me)
+	c.checkStart(v)
+	c.checkStop(more)
+	return more
+}
+
+// checkStart proposes that the copy is ready, or stops one that takes too long. The lock is held.
+func (c *Copy) checkStart(v *view) {
+	_, other := v.consumer.Active()
+	limit := time.Duration(c.settings.StartTimeoutMS) * time.Millisecond
+	switch {
+	case c.following && c.state == fsm.CopyStarting && (!other || c.hasCaughtUp()):
+		c.propose(fsm.CopyReady)
+	case c.following && c.state > fsm.CopyStarting, limit == 0, time.Since(c.started) < limit:
+	case !c.contacted:
+		c.halt(end{why: fmt.Sprintf("it didn't come to the node within %v, and was stopped, since it might reach "+
+			"Discord by itself. Workers need discord.js 14 or discord.py 2, and must keep NODE_OPTIONS and PYTHONPATH; "+
+			"any other library has to be pointed at %s", limit, link.EnvURL)})
+	default:
+		c.halt(end{why: fmt.Sprintf("it wasn't ready within %v (%d of %d shards have identified); read its output, or "+
+			"raise --worker-start-timeout", limit, len(c.streams), max(c.shards, 1))})
+	}
+}
+
+// checkStop drains a copy that is to end, and stops it when it has. The lock is held.
+func (c *Copy) checkStop(more bool) {
+	limit := time.Duration(c.settings.DrainTimeoutMS) * time.Millisecond
+	switch asked := c.signaled || c.draining; {
+	case c.state == fsm.CopyDraining && (c.running == 0 && !more || time.Since(c.since) >= limit):
+		c.halt(end{})
+	case asked && c.state == fsm.CopyActive:
+		c.propose(fsm.CopyDraining)
+	case asked && c.state < fsm.CopyActive:
+		c.halt(end{})
+	}
+}
+
+// propose has the copy's state raised. The lock is held.
+func (c *Copy) propose(state fsm.CopyState) {
+	if c.want < state {
+		c.want = state
+		c.urgent.raise()
+	}
+}
+
+// drainNow ends the copy in order, without waiting for a successor.
+func (c *Copy) drainNow() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.draining = true
+	c.wake.raise()
+}
+
+// isStandby reports whether the copy waits as a standby.
+func (c *Copy) isStandby() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.standby && c.activeAt.IsZero()
+}

@@ -1,0 +1,364 @@
+package consumer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+const (
+	// pageSize is how many entries are read in one view.
+	pageSize = 256
+	// maxOpen bounds a copy's open events, and so the size of its reports.
+	maxOpen = 2000
+	// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
+	staleAfter = 2800 * time.Millisecond
+	// aloneFor bounds how long others wait for an event that runs alone, and it for them. It may be waiting for a reply.
+	aloneFor = 5 * time.Second
+)
+
+// cursor is a copy's place in the journal. Copy.mu guards it.
+type cursor struct {
+	origin    *origin // nil until a shard has identified, and again once the copy follows the journal
+	keyPrefix string
+	plain     bool // it has no add-on that reports on events
+	following bool // all shards are ready
+	active    bool // the shards have been told that the copy serves
+
+	read     uint64   // the last position that it was given or has passed
+	answers  uint64   // the same for Discord's answers to requests for members, which don't wait for other events
+	open     []*event // by position
+	running  int      // how many of them
+	takeover uint64   // the journal's last position when the copy began to serve
+
+	caughtUp bool   // it has reached the journal's end once
+	barrier  uint64 // the ping that follows what it needs to be ready; 0 until it is sent
+	pings    uint64
+	last     bool // it is draining, and reads no further
+
+	alone      *event    // the suspect that runs alone
+	aloneSince time.Time // since when it runs, or the next one waits to
+}
+
+// event is an open event of a copy.
+type event struct {
+	*fsm.Entry
+	stream  *Stream
+	running bool // else it is held
+	ping    uint64
+	requests
+}
+
+// requests is what a running event's requests have in common.
+type requests struct {
+	attempt   *rest.Attempt // nil until the first one
+	again     bool          // another copy may have run the event
+	answered  bool          // an interaction whose first answer may have reached Discord, from any copy
+	callbacks int           // first answers of this run that are on their way or have succeeded
+	refused   bool          // a request was refused since the copy stops, so the event is left to the next one
+}
+
+// view is what one step sees of the state.
+type view struct {
+	consumer fsm.Consumer
+	last     uint64
+	from     uint64 // the cursor's read when the view was taken
+	entries  []*fsm.Entry
+	lost     bool // the journal has dropped what follows from
+	answers  []*fsm.Entry
+	answered uint64 // the position up to which answers were looked for; 0 if they weren't
+}
+
+func (c *Copy) look() (v view) {
+	c.mu.Lock()
+	begun, following, answers := c.keyPrefix != "", c.following, c.answers
+	v.from = c.read
+	room := pageSize
+	if c.last || c.full() {
+		room = 0
+	}
+	c.mu.Unlock()
+	c.host.o.Backend.View(func(s *fsm.State) {
+		b := s.Bot(c.ref.Bot)
+		if b == nil {
+			return
+		}
+		v.consumer, _ = b.Consumer(c.ref.Consumer)
+		if v.last = b.LastPos; !begun {
+			return
+		}
+		v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
+		for e := range b.RetainedFrom(answers + 1) {
+			if e.Type == discord.EventGuildMembersChunk || e.Type == discord.EventRateLimited {
+				v.answers = append(v.answers, e)
+			}
+		}
+		for e := range b.RetainedFrom(v.from + 1) {
+			if !following || len(v.entries) == room {
+				break
+			}
+			v.entries = append(v.entries, e)
+		}
+	})
+	return v
+}
+
+// full reports whether the copy has to finish events, or to read its connections, before it gets more.
+func (c *Copy) full() bool {
+	for _, s := range c.streams {
+		if len(s.queue) >= pageSize {
+			return true
+		}
+	}
+	return len(c.open) >= maxOpen
+}
+
+// follow gives the copy what a view has for it. It reports whether there is more to read.
+func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
+	c.answers = max(c.answers, v.answered)
+	for _, e := range v.answers {
+		for _, s := range c.streams {
+			s.push(Item{Entry: e})
+		}
+	}
+	switch {
+	case v.lost && !c.last:
+		c.halt(end{why: "it fell so far behind that the journal has dropped its next event", blameless: true})
+		return false
+	case !c.following:
+		return c.startFollowing()
+	case me.Serves() && !c.active:
+		c.active = true
+		for _, s := range c.streams {
+			s.order(orders{Active: true})
+		}
+	}
+	blocked := c.settleHeld(v)
+	for _, e := range v.entries {
+		if blocked = blocked || !c.take(v, me, e); blocked {
+			break
+		}
+	}
+	if c.read > v.from && me.Serves() {
+		c.dirty.raise()
+	}
+	if c.read == v.last && !c.caughtUp {
+		c.caughtUp = true
+		c.dirty.raise()
+	}
+	if me.State == fsm.CopyDraining && !c.last {
+		c.last = true
+		c.urgent.raise()
+	}
+	c.askReceipts()
+	return !blocked && len(v.entries) == pageSize
+}
+
+// startFollowing begins with the events once all shards are ready: libraries drop or reorder those that come earlier.
+func (c *Copy) startFollowing() bool {
+	if c.origin == nil || len(c.streams) < c.shards {
+		return false
+	}
+	for _, s := range c.streams {
+		if !s.ready && (!c.plain || time.Since(s.since) < c.host.o.Warmup) {
+			return false
+		}
+	}
+	for _, e := range c.origin.history {
+		if s := c.streamOf(e); s != nil {
+			s.push(Item{Entry: e, Tag: muted})
+		}
+	}
+	c.following, c.origin = true, nil
+	return true
+}
+
+// streamOf returns the connection that gets an event, or nil.
+func (c *Copy) streamOf(e *fsm.Entry) *Stream {
+	if s := c.streams[discord.ShardOf(e.Guild, c.shards)]; s != nil && s.passes(e) {
+		return s
+	}
+	return nil
+}
+
+// settleHeld drops the held events that another copy has finished, and runs those that have become this copy's. It
+// reports whether one of these has to wait.
+func (c *Copy) settleHeld(v *view) (blocked bool) {
+	if c.running == len(c.open) {
+		return false
+	}
+	given := map[*Stream]orders{}
+	c.open = slices.DeleteFunc(c.open, func(e *event) (drop bool) {
+		if e.running {
+			return false
+		}
+		o := given[e.stream]
+		mine := !blocked && v.consumer.Owner(e.Pos) == c.id
+		switch drop = v.consumer.Finished(e.Pos) || mine && c.skipStale(v, e.Entry); {
+		case drop:
+			o.Drop = append(o.Drop, e.Pos)
+		case !mine:
+			return false
+		case c.begin(v, e):
+			o.Run, e.again = append(o.Run, e.Pos), true
+		default:
+			blocked = true
+			return false
+		}
+		given[e.stream] = o
+		return drop
+	})
+	for s, o := range given {
+		s.order(o)
+	}
+	return blocked
+}
+
+// take passes the next entry on. It reports false if the entry has to wait.
+func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
+	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.Cut || c.overtakes(v, entry.Pos) {
+		return false
+	}
+	e := &event{Entry: entry, stream: c.streamOf(entry)}
+	mine := v.consumer.Owner(e.Pos) == c.id
+	switch {
+	case e.stream == nil:
+	case v.consumer.Finished(e.Pos):
+		if !c.plain && e.Type != discord.EventInteractionCreate {
+			c.send(e, muted)
+		}
+	case mine && c.skipStale(v, entry):
+	case mine && c.begin(v, e):
+		c.send(e, c.tag(e.Pos, "run"))
+		c.open = append(c.open, e)
+	case mine, c.plain:
+		return false
+	default:
+		c.send(e, c.tag(e.Pos, "hold"))
+		c.open = append(c.open, e)
+	}
+	c.read = e.Pos
+	return true
+}
+
+// overtakes reports whether an event would run before an earlier one that a draining copy may not have begun.
+func (c *Copy) overtakes(v *view, pos uint64) bool {
+	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
+		return cp.ID != c.id && cp.State == fsm.CopyDraining && pos > cp.Cut && cp.Cut > v.consumer.Read
+	})
+}
+
+// muted is the tag of a finished event.
+var muted = []byte(`{"mode":"mute"}`)
+
+func (c *Copy) tag(pos uint64, mode string) []byte {
+	return fmt.Appendf(nil, `{"pos":%d,"key":"%s-%d","mode":%q}`, pos, c.keyPrefix, pos, mode)
+}
+
+// send queues an event for its connection.
+func (c *Copy) send(e *event, tag []byte) {
+	// After a new session Discord sends the guilds again. Libraries take them only for guilds that are unavailable.
+	if e.Type == discord.EventGuildCreate && string(jsonscan.Get(e.Raw, "unavailable")) == "false" {
+		raw := fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, e.Guild)
+		e.stream.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: muted})
+	}
+	e.stream.push(Item{Entry: e.Entry, Tag: tag})
+}
+
+// skipStale reports whether an event is an interaction that is too old for a first answer, and counts it.
+func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
+	if e.Type != discord.EventInteractionCreate {
+		return false
+	}
+	was, _ := v.consumer.Opened(e.Pos)
+	limit := staleAfter.Milliseconds()
+	if was.Answered {
+		limit = fsm.InteractionLife
+	}
+	if c.host.o.Backend.Wall().UnixMilli()-e.At < limit {
+		return false
+	}
+	c.counters.Stale++
+	c.dirty.raise()
+	return true
+}
+
+// begin marks an event as running. It reports false if the event has to wait, for a suspect or as one.
+func (c *Copy) begin(v *view, e *event) bool {
+	if c.runsAlone() {
+		return false
+	}
+	if c.alone != nil {
+		c.alone, c.aloneSince = nil, time.Time{}
+	}
+	was, _ := v.consumer.Opened(e.Pos)
+	if was.Deaths >= fsm.AloneAfter && !c.plain {
+		c.aloneSince = cmp.Or(c.aloneSince, time.Now())
+		if c.running > 0 && time.Since(c.aloneSince) < aloneFor {
+			return false
+		}
+		c.alone, c.aloneSince = e, time.Now()
+	}
+	e.running, e.answered, e.again = true, was.Answered, e.Pos <= c.takeover
+	e.ping = c.pings + 1
+	c.running++
+	return true
+}
+
+func (c *Copy) runsAlone() bool {
+	return c.alone != nil && c.alone.running && time.Since(c.aloneSince) < aloneFor
+}
+
+// find returns the index of a running event in open.
+func (c *Copy) find(pos uint64) (i int, ok bool) {
+	i, ok = slices.BinarySearchFunc(c.open, pos, func(e *event, pos uint64) int { return cmp.Compare(e.Pos, pos) })
+	return i, ok && c.open[i].running
+}
+
+// done finishes a running event.
+func (c *Copy) done(pos uint64) {
+	i, ok := c.find(pos)
+	if !ok || c.open[i].refused {
+		return
+	}
+	e := c.open[i]
+	if e.attempt != nil {
+		e.attempt.Discard()
+	}
+	e.running = false
+	c.running--
+	c.open = slices.Delete(c.open, i, i+1)
+}
+
+// askReceipts sends a ping after the events of a copy without an add-on, and after what a starting copy must have read.
+func (c *Copy) askReceipts() {
+	// A hung predecessor finishes nothing, so its successor can't reach the journal's end.
+	barrier := c.state == fsm.CopyStarting && c.barrier == 0 && (c.caughtUp || len(c.open) >= maxOpen)
+	unasked := c.plain && len(c.open) > 0 && c.open[len(c.open)-1].ping > c.pings
+	if !barrier && !unasked {
+		return
+	}
+	c.pings++
+	if barrier {
+		c.barrier = c.pings
+	}
+	for _, s := range c.streams {
+		s.push(Item{Ping: c.pings})
+	}
+}
+
+// hasCaughtUp reports whether the library has read what came before the barrier.
+func (c *Copy) hasCaughtUp() bool {
+	for _, s := range c.streams {
+		if s.pong < c.barrier {
+			return false
+		}
+	}
+	return c.barrier > 0
+}

@@ -1,0 +1,366 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/worker/link"
+)
+
+const (
+	beatEvery = link.BeatMS * time.Millisecond
+	// freshFor is how long one look at the node's contact counts. After a longer pause the process may have been
+	// suspended, and its copies replaced.
+	freshFor = time.Second
+	// silentAfter ends the link of a remote supervisor. The supervisor gives a node up sooner.
+	silentAfter = 3 * time.Second
+	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles up to lastBackoff.
+	firstBackoff = 250 * time.Millisecond
+	lastBackoff  = 30 * time.Second
+	// backoffMemory is the time without a failure after which the wait is the first again.
+	backoffMemory = 5 * time.Minute
+)
+
+// supervisor is the node's end of a supervisor's link. It keeps one copy offered.
+type supervisor struct {
+	host     *Host
+	conn     *link.Conn
+	client   clients.Client // empty for the node's own supervisor
+	settings link.Settings
+	ref      fsm.ConsumerRef
+	wake     signal
+
+	freshUntil atomic.Pointer[time.Time]
+	leaves     atomic.Int32 // how often it has sent leave
+	evicted    atomic.Bool  // the node stops
+	vacant     atomic.Bool  // it is leaving or evicted, and has no copy or offer left
+	recovered  atomic.Bool  // a copy has run well since the last failure
+
+	mu     sync.Mutex // guards copies
+	copies map[uint64]*Copy
+
+	// Owned by the loop.
+	user     discord.Snowflake // the bot's
+	offer    uint64            // 0 for none
+	offered  bool              // the state has had the offer
+	backoff  time.Duration
+	failedAt time.Time
+	left     extent // the widest Leave that is committed
+	toldLeft bool
+}
+
+// extent says what a supervisor leaves.
+type extent uint8
+
+const (
+	nothing extent = iota
+	thisNode
+	allNodes
+)
+
+func newSupervisor(h *Host, conn *link.Conn, client clients.Client, settings link.Settings) *supervisor {
+	bot := cmp.Or(client.Bot, settings.Bot, "default")
+	return &supervisor{
+		host: h, conn: conn, client: client, settings: settings, wake: newSignal(), copies: map[uint64]*Copy{},
+		ref: fsm.ConsumerRef{Bot: bot, Consumer: fsm.WorkerConsumer},
+	}
+}
+
+func (s *supervisor) remote() bool { return s.client.Bot != "" }
+
+// run returns when the link has ended.
+func (s *supervisor) run() {
+	if s.conn.Send(link.Message{Op: link.OpWelcome}) != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(s.host.ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { s.beat(ctx) })
+	wg.Go(func() { s.loop(ctx) })
+	s.listen()
+	cancel()
+	_ = s.conn.Close()
+	wg.Wait()
+	s.withdraw()
+	for _, c := range s.running() {
+		c.ended("the link to its supervisor has ended", false)
+	}
+}
+
+// withdraw removes the offer, before the end of a copy would start it.
+func (s *supervisor) withdraw() {
+	if s.offer != 0 {
+		_, _ = s.host.apply(s.host.ctx, &fsm.UpdateCopy{ConsumerRef: s.ref, ID: s.offer, State: fsm.CopyGone})
+		s.host.forget(s.offer) // so a failure is left to the sweep
+	}
+}
+
+func (s *supervisor) listen() {
+	var within time.Duration
+	if s.remote() {
+		within = silentAfter
+	}
+	for {
+		m, err := s.conn.Receive(within)
+		if err != nil {
+			return
+		}
+		switch m.Op {
+		case link.OpEnded:
+			for _, c := range s.running() {
+				if c.id == m.Copy {
+					c.ended(cmp.Or(m.Why, "it has ended"), true)
+				}
+			}
+		case link.OpLeave:
+			s.leaves.Add(1)
+			s.wake.raise()
+		}
+	}
+}
+
+func (s *supervisor) send(m link.Message) {
+	if s.conn.Send(m) != nil {
+		_ = s.conn.Close() // which ends listen
+	}
+}
+
+// fresh reports whether the copies may act: the node is in contact, and knows whether they have been replaced.
+func (s *supervisor) fresh() bool {
+	until := s.freshUntil.Load()
+	return until != nil && time.Now().Before(*until) && s.host.o.Contact() == nil
+}
+
+// beat sends the beats, and keeps fresh up to date.
+func (s *supervisor) beat(ctx context.Context) {
+	for {
+		begun, fresh := time.Now(), s.fresh()
+		if !fresh {
+			s.freshUntil.Store(nil)
+			fresh = s.catchUp(ctx)
+		}
+		wait := retryAfter
+		if fresh {
+			until := begun.Add(freshFor)
+			s.freshUntil.Store(&until)
+			wait = beatEvery
+		}
+		s.send(link.Message{Op: link.OpBeat, Fresh: fresh})
+		if s.remote() && s.revoked() {
+			_ = s.conn.Close()
+		}
+		if pause.For(ctx, wait) != nil {
+			return
+		}
+	}
+}
+
+// catchUp applies what the node has missed, and kills the copies that were replaced meanwhile.
+func (s *supervisor) catchUp(ctx context.Context) (ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, freshFor/2)
+	defer cancel()
+	if s.host.o.Contact() != nil || s.host.o.Backend.Sync(ctx) != nil {
+		return false
+	}
+	copies := s.running() // first: the state has had each of them
+	consumer := s.host.consumer(s.ref)
+	for _, c := range copies {
+		if _, there := consumer.Copy(c.id); !there {
+			s.send(link.Message{Op: link.OpStop, Copy: c.id, Kill: true, Why: whyRemoved})
+		}
+	}
+	s.wake.raise()
+	return true
+}
+
+func (s *supervisor) revoked() bool {
+	now, known := s.host.o.Keys.Of(s.client.Hash)
+	return !known || now.Rights&supervisorRights != supervisorRights
+}
+
+func (s *supervisor) running() (copies []*Copy) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.copies {
+		copies = append(copies, c)
+	}
+	return copies
+}
+
+// drop forgets a copy that is gone.
+func (s *supervisor) drop(c *Copy) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.copies, c.id)
+	s.wake.raise()
+}
+
+func (s *supervisor) loop(ctx context.Context) {
+	tick := time.NewTicker(firstBackoff)
+	defer tick.Stop()
+	for {
+		changed := s.host.o.Backend.Changed() // first, so that no change is missed
+		s.step(ctx)
+		select {
+		case <-changed:
+		case <-s.wake:
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *supervisor) step(ctx context.Context) {
+	consumer := s.host.consumer(s.ref)
+	if s.offered {
+		s.followOffer(&consumer)
+	}
+	switch {
+	case s.leaves.Load() > 0 || s.evicted.Load():
+		s.leave(ctx, &consumer)
+	case !s.offered && s.fresh() && time.Since(s.failedAt) >= s.backoff:
+		s.makeOffer(ctx)
+	}
+}
+
+// followOffer starts the offered copy when the state says so, and notices when the offer is taken away.
+func (s *supervisor) followOffer(consumer *fsm.Consumer) {
+	cp, there := consumer.Copy(s.offer)
+	switch {
+	case there && cp.State == fsm.CopyOffered:
+		return
+	case there && cp.State < fsm.CopyStopping:
+		s.start(cp)
+	case there:
+		s.host.forget(s.offer)
+	default:
+		s.host.forget(s.offer)
+		if s.recovered.Swap(false) || time.Since(s.failedAt) > backoffMemory {
+			s.backoff = 0
+		}
+		s.backoff, s.failedAt = min(max(2*s.backoff, firstBackoff), lastBackoff), time.Now()
+	}
+	s.offer, s.offered = 0, false
+}
+
+func (s *supervisor) makeOffer(ctx context.Context) {
+	if s.user == 0 {
+		if s.user = s.botUser(ctx); s.user == 0 {
+			s.backoff, s.failedAt = time.Second, time.Now()
+			return
+		}
+		s.backoff = 0
+	}
+	if s.offer == 0 {
+		s.offer = s.host.newID()
+	}
+	res, err := s.host.apply(ctx, &fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
+		ID: s.offer, Node: s.host.o.Backend.Self(), Supervisor: s.settings.Supervisor, Where: s.settings.Name,
+		WantsStandby: s.settings.Standby, Exclusive: s.settings.Exclusive,
+	}})
+	if s.offered = err == nil && res.Code == fsm.OK; !s.offered {
+		s.backoff, s.failedAt = max(s.backoff, firstBackoff), time.Now()
+	}
+}
+
+// botUser returns the bot's user id, or 0. Programs read it from their token, so a copy's key has it too.
+func (s *supervisor) botUser(ctx context.Context) (id discord.Snowflake) {
+	s.host.o.Backend.View(func(st *fsm.State) {
+		if b := st.Bot(s.ref.Bot); b != nil {
+			id = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
+		}
+	})
+	trip, base, err := s.host.o.Backend.REST(s.ref.Bot)
+	if id != 0 || err != nil {
+		return id
+	}
+	// A new bot has no session yet: it waits for the intents that the program asks for.
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
+	defer cancel()
+	var user struct{ ID discord.Snowflake }
+	_ = json.Unmarshal(get(ctx, trip, base+"/users/@me"), &user) // the node reports why Discord doesn't answer
+	return user.ID
+}
+
+// maxObject bounds the answers of Discord that this package reads, in bytes.
+const maxObject = 1 << 20
+
+// get returns an object of Discord's API, or nil.
+func get(ctx context.Context, trip http.RoundTripper, url string) []byte {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil
+	}
+	res, err := trip.RoundTrip(req)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = res.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxObject))
+	if err != nil || res.StatusCode != http.StatusOK || !json.Valid(body) {
+		return nil
+	}
+	return body
+}
+
+func (s *supervisor) start(cp fsm.Copy) {
+	c := newCopy(s.host, s.ref, cp.ID, s.settings)
+	c.supervisor, c.standby = s, cp.Standby
+	key := c.issueKey(s.user)
+	s.mu.Lock()
+	s.copies[c.id] = c
+	s.mu.Unlock()
+	s.send(link.Message{Op: link.OpStart, Copy: c.id, Key: key, Standby: cp.Standby})
+	c.start()
+}
+
+// leave has the copies replaced, and tells the supervisor when they have ended.
+func (s *supervisor) leave(ctx context.Context, consumer *fsm.Consumer) {
+	cmd, wanted, leaves := &fsm.Leave{ConsumerRef: s.ref, Supervisor: s.settings.Supervisor}, allNodes, s.leaves.Load()
+	if leaves == 0 {
+		cmd.Node, wanted = s.host.o.Backend.Self(), thisNode
+	}
+	if s.left < wanted {
+		if _, err := s.host.apply(ctx, cmd); err != nil {
+			return
+		}
+		if s.offer != 0 && !s.offered { // its outcome is unknown
+			s.host.forget(s.offer)
+			s.offer = 0
+		}
+		s.left = wanted
+		s.wake.raise()
+		return
+	}
+	copies := s.running()
+	if leaves > 1 {
+		for _, c := range copies {
+			c.drainNow()
+		}
+	}
+	// If all nodes stop at once, the one with the active copy needs the others' votes until it has drained.
+	needed := !s.remote() && leaves < 2 && slices.ContainsFunc(consumer.Copies, func(cp fsm.Copy) bool {
+		return cp.Leaving && cp.Serves()
+	})
+	if len(copies) > 0 || s.offer != 0 || needed {
+		return
+	}
+	s.vacant.Store(true)
+	if leaves > 0 && !s.toldLeft {
+		s.toldLeft = true
+		s.send(link.Message{Op: link.OpLeft})
+	}
+}

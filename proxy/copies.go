@@ -1,0 +1,130 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/proxy/consumer"
+)
+
+// catchesUp reports whether a client is a copy of a consumer. It has no session in the state, and can't resume.
+func catchesUp(c clients.Client) bool { return c.Copy != 0 || c.Rights.Has(fsm.RightCatchUp) }
+
+// followIntents waits until the bot's sessions have what a worker's IDENTIFY asks for. That may take ten seconds for
+// each shard, so only the end of the connection bounds it.
+func (c *conn) followIntents(client clients.Client, want *int64) *ending {
+	cp := c.s.host.Copy(client)
+	if cp == nil {
+		return nil
+	}
+	cp.Contacted()
+	if want == nil || *want < 0 {
+		return nil
+	}
+	switch err := c.s.o.Backend.FollowIntents(c.ctx, client.Bot, discord.Intents(*want)); {
+	case errors.Is(err, ErrIntentRefused):
+		cp.Fail(err.Error())
+		return closing(discord.CloseDisallowedIntents, err.Error())
+	case err != nil:
+		return elsewhere(err.Error())
+	}
+	return nil
+}
+
+// openCopy begins the session of a client that catches up.
+func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
+	cp, err := c.s.host.Copy(sess.client), error(nil)
+	if sess.client.Copy == 0 {
+		cp, err = c.s.host.Open(ctx, sess.client, sess.shard, sess.shards)
+	} else if cp == nil {
+		return closing(discord.CloseAuthenticationFailed, "this copy of the worker has ended")
+	}
+	if err != nil {
+		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
+	}
+	c.viewBot(sess, func(bot *fsm.Bot) {
+		sess.teller, b.application = bot.Teller(), bot.Application
+		sess.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(bot.Cache().Self(), "id")))
+	})
+	id := consumer.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
+	if sess.stream, b.frozen, err = cp.Begin(ctx, id); err != nil {
+		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
+	}
+	context.AfterFunc(c.ctx, sess.stream.Close)
+	c.stream.Store(sess.stream)
+	c.supervised.Store(sess.client.Copy != 0)
+	b.list(sess)
+	// The numbers count what is sent, from the burst on.
+	sess.sid, sess.next, sess.base = newSID(), 1, -b.size(sess)
+	return nil
+}
+
+// sendStream sends what the copy has for this connection, and returns a channel to wait on.
+func (c *conn) sendStream() <-chan struct{} {
+	items, wake, over := c.sess.stream.Take()
+	if over {
+		c.end(dropped("this client has been replaced or stopped"))
+		return always
+	}
+	if len(items) > 0 {
+		c.batch(func() {
+			for _, it := range items {
+				c.sendItem(it)
+			}
+		})
+	}
+	return wake
+}
+
+func (c *conn) sendItem(it consumer.Item) {
+	if it.Entry == nil {
+		ping := strconv.AppendUint(nil, it.Ping, 10)
+		if c.ws.WriteControl(websocket.PingMessage, ping, time.Now().Add(writeTimeout)) != nil {
+			c.lost()
+		}
+		return
+	}
+	d, _ := c.sess.content(it.Entry)
+	if forRequester(it.Type) {
+		var mine bool
+		if d, mine = c.asked.answer(it.Type, d); !mine {
+			return
+		}
+	}
+	if it.Tag != nil {
+		d = jsonscan.Merge(nil, d, append(append([]byte(`{"botnode":`), it.Tag...), '}'), nil)
+	}
+	c.sess.lastS++
+	c.dispatch(it.Type, c.sess.lastS, &body{d: d})
+}
+
+// pong passes the answer to a ping on to the copy. It runs in the reader.
+func (c *conn) pong(text string) error {
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil && c.stream.Load() != nil {
+		c.stream.Load().Pong(n)
+	}
+	return nil
+}
+
+// HandOver has the workers that `botnode run` runs through this node replaced at other nodes, and waits for that.
+// Call it while the node is still in its cluster.
+func (s *Server) HandOver(ctx context.Context) { s.host.HandOver(ctx) }
+
+// contact returns nil while the node is in contact with its cluster. Workers go on while their node prepares to stop.
+func (s *Server) contact() error {
+	if err := s.o.Backend.Serving(); !errors.Is(err, ErrLeaving) {
+		return err
+	}
+	if !s.o.Backend.Fresh() {
+		return errors.New("no leader has answered it of late")
+	}
+	return nil
+}
