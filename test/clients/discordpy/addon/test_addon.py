@@ -1,0 +1,234 @@
+"""Runs bot.py with the add-on against node.py. ../../discordpy_addon_test.go runs this file."""
+
+import asyncio
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from node import KEY, Node, interaction, member, message, user
+
+HERE = pathlib.Path(__file__).resolve().parent
+ADDON = HERE.parents[3] / "worker" / "addon" / "discordpy"
+LIBRARY = os.environ.get("LIBRARY", "discord")
+SEND = "/channels/20/messages"
+
+
+def environment(url, *folders):
+    path = os.pathsep.join(map(str, [ADDON, *folders, *filter(None, [os.environ.get("PYTHONPATH")])]))
+    return {**os.environ, "PYTHONPATH": path, "BOTNODE_WORKER_URL": url, "BOTNODE_WORKER_KEY": KEY}
+
+
+def soon(awaitable):
+    return asyncio.wait_for(awaitable, 60)
+
+
+class Worker(unittest.IsolatedAsyncioTestCase):
+    async def launch(self, *arguments, **welcome):
+        asyncio.get_running_loop().set_debug(False)
+        self.node = Node({"timeout_ms": 600000, **welcome})
+        await self.node.start()
+        self.addAsyncCleanup(self.node.stop)
+        self.errors = tempfile.TemporaryFile("w+")
+        self.addCleanup(self.errors.close)
+        self.bot = await asyncio.create_subprocess_exec(
+            sys.executable, *arguments, env=environment(self.node.url), stdout=subprocess.PIPE, stderr=self.errors)
+        self.addAsyncCleanup(self.end_bot)
+        self.exit = asyncio.create_task(self.bot.wait())
+        self.exit.add_done_callback(lambda _: self.node.messages.put_nowait({"op": "the process has ended"}))
+
+    async def end_bot(self):
+        if self.bot.returncode is None:
+            self.bot.kill()
+        await self.bot.communicate()
+        print(self.stderr(), end="")  # shown if the test has failed
+
+    def stderr(self):
+        self.errors.seek(0)
+        return self.errors.read()
+
+    async def start(self, *ways, shards=[0], **welcome):
+        await self.launch(HERE / "bot.py", *ways, **welcome)
+        await self.reports(op="ready", shards=shards)
+        if not welcome.get("standby"):
+            await self.prints("ready")
+
+    async def prints(self, *lines):
+        self.assertEqual([await self.line() for _ in lines], list(lines))
+
+    async def line(self):
+        return (await soon(self.bot.stdout.readline())).decode().rstrip()
+
+    async def reports(self, op="done", **fields):
+        self.assertEqual(await soon(self.node.messages.get()), {"op": op, **fields})
+
+    async def finishes(self, *positions):
+        done = []
+        while len(done) < len(positions):
+            done += (await soon(self.node.messages.get()))["events"]
+        self.assertCountEqual(done, positions)
+
+    async def requests(self, route, event):
+        self.assertEqual(await soon(self.node.requests.get()), (route, event))
+
+    async def say(self, pos, text, mode="run"):
+        await self.node.event(mode, pos, "MESSAGE_CREATE", message(pos, text))
+
+    async def nothing_else_happens(self, pos):
+        """Shows by one more event that nothing was printed or reported before it."""
+        await self.say(pos, "probe")
+        await self.prints(f"message probe key-{pos}")
+        await self.finishes(pos)
+
+    async def test_an_event_is_open_until_its_tasks_have_ended(self):
+        await self.start()
+        self.assertEqual(self.node.tokens, [KEY])
+        self.assertRegex(self.node.hello["library"], r"^\S+ \d+\.\d+")
+        self.node.answering.clear()
+        await self.say(1, "!ping")
+        await self.requests(SEND, "1")
+        await self.nothing_else_happens(2)
+        self.node.answering.set()
+        await self.finishes(1)
+
+        await self.say(3, "!view")  # neither a view's timeout nor a loop keeps it open
+        await self.prints("loop")
+        await self.requests(SEND, "3")
+        await self.finishes(3)
+        await self.node.event("hold", 4, "INTERACTION_CREATE", interaction(3, {
+            "custom_id": "press", "component_type": 2}))
+        await self.nothing_else_happens(5)
+        self.assertTrue(self.node.requests.empty())
+        await self.node.dispatch("BOTNODE", {"run": [4]})
+        await self.requests("/interactions/30/token/callback", "4")
+        await self.requests("/webhooks/7/token", "4")
+        await self.finishes(4)
+
+        await self.node.event("run", 6, "UNKNOWN", {})
+        await self.prints('frame {"op": 0, "s": 1, "t": "UNKNOWN", "d": {}}')
+        await self.finishes(6)
+        await self.say(7, "!foreign")
+        await self.prints("lookup discord.com", "lookup discord.com")
+        await self.finishes(7)
+
+    async def test_failures_and_timeouts_are_counted(self):
+        await self.start(timeout_ms=500)
+        await self.say(1, "!ask")
+        await self.reports(events=[1], timed_out=1)
+        await self.say(2, "yes")
+        await self.requests(SEND, None)
+        await self.say(3, "!throw")
+        await self.node.event("run", 4, "MESSAGE_CREATE", {})  # the parser fails
+        events, late, failed = [], 0, 0
+        while len(events) < 3 or late < 1 or failed < 2:
+            done = await soon(self.node.messages.get())
+            events += done.get("events", [])
+            late, failed = late + done.get("late", 0), failed + done.get("failed", 0)
+        self.assertEqual((sorted(events), late, failed), ([2, 3, 4], 1, 2))
+
+    async def test_a_standby_keeps_calls_with_their_arguments(self):
+        await self.start("background", standby=True)
+        await self.say(1, "old", "mute")
+        await self.node.event("hold", 2, "MESSAGE_UPDATE", message(1, "new"))
+        await self.node.event("hold", 3, "GUILD_MEMBER_UPDATE", member(nick="a"))
+        await self.node.event("mute", 4, "GUILD_MEMBER_UPDATE", member(user("9", "berta"), nick="b"))
+        await self.node.event("mute", 5, "MESSAGE_UPDATE", message(1, "newer"))
+        await self.say(6, "dropped", "hold")
+        await self.node.event("hold", 7, "GUILD_MEMBER_UPDATE", member(user("9", "berta"), nick="c"))
+        await self.nothing_else_happens(8)
+        await self.node.dispatch("BOTNODE", {"active": True, "drop": [6]})
+        self.assertCountEqual([await self.line() for _ in range(3)], ["ready", "waited", "loop"])
+        await self.node.dispatch("BOTNODE", {"run": [2, 3, 7]})
+        await self.prints("edit old new", "member None a anna copy", "member b c berta cached")
+        await self.finishes(2, 3, 7)
+
+    async def test_events_that_come_at_once_show_their_own_objects(self):
+        await self.start("sharded", shards=[0, 1])
+        self.bot.send_signal(signal.SIGSTOP)
+        for pos in range(1, 6):
+            await self.node.event("run", pos, "GUILD_MEMBER_UPDATE", member(nick=str(pos)))
+        self.bot.send_signal(signal.SIGCONT)
+        await self.prints(*(f"member {pos - 1 or None} {pos} anna cached" for pos in range(1, 6)))
+
+    async def test_ready_waits_for_on_ready_but_not_for_ever(self):
+        await self.launch(HERE / "bot.py", "slow-start")
+        self.node.answering.clear()
+        await self.requests(SEND, None)
+        await self.reports(op="ready", shards=[0])
+        self.assertGreater(time.monotonic() - self.node.identified_at, 1.9)
+
+    async def leave(self, *ways):
+        await self.start(*ways)
+        self.bot.terminate()
+        await self.reports(op="leave")
+        await self.nothing_else_happens(1)
+        self.node.send("left")
+
+    async def test_sigterm_ends_a_program_after_left(self):
+        await self.leave()
+        self.assertIn(await soon(self.exit), (-signal.SIGTERM, 0))  # the forks have a handler
+
+    async def test_sigterm_reaches_a_handler_after_left(self):
+        await self.leave("handler")
+        await self.prints("signal")
+
+    async def test_sigterm_reaches_the_event_loop_after_left(self):
+        await self.leave("loop-handler")
+        await self.prints("signal")
+        await self.nothing_else_happens(2)
+
+    async def test_a_blocked_process_ends_with_its_link(self):
+        await self.start()
+        await self.say(1, "!block")
+        await self.prints("blocked")
+        self.node.link.close()
+        self.assertEqual(await soon(self.exit), 1)
+        self.assertIn("the link to the node has ended", self.stderr())
+
+    async def test_closing_finishes_only_the_event_that_closes(self):
+        await self.start()
+        self.node.answering.clear()
+        await self.say(1, "!ping")
+        await self.requests(SEND, "1")
+        await self.say(2, "!close")
+        await self.reports(events=[2])
+        await self.reports(op="the process has ended")
+
+    async def test_a_library_that_lacks_a_hook_is_only_redirected(self):
+        lacking = f"import runpy, sys; sys.modules['{LIBRARY}.ext.tasks'] = None; import {LIBRARY}"
+        restored = f"del sys.modules['{LIBRARY}.ext.tasks']; runpy.run_path({str(HERE / 'bot.py')!r})"
+        await self.launch("-c", f"{lacking}; {restored}")
+        await soon(self.node.identified.wait())
+        await self.node.dispatch("MESSAGE_CREATE", message(1, "hello"))
+        await self.prints("message hello None")
+        self.assertEqual(self.node.hello["lacks"], "ext.tasks.Loop._loop")
+        self.assertEqual(self.node.tokens, [KEY])
+        self.assertIn("lacks ext.tasks.Loop._loop", self.stderr())
+        self.assertTrue(self.node.messages.empty())
+
+
+class Start(unittest.TestCase):
+    def python(self, code, env):
+        return subprocess.run([sys.executable, "-c", code], env=env, check=True, text=True,
+                              stdout=subprocess.PIPE).stdout.split()
+
+    def test_little_is_loaded_before_the_library(self):
+        modules = "import sys; print(*sys.modules)"
+        off, on = (set(self.python(modules, environment(url))) for url in ("", "http://127.0.0.1:1"))
+        self.assertNotIn("botnode_addon", off)
+        self.assertEqual(on - off - {"__future__"}, {"botnode_addon", "botnode_addon.imports"})
+
+    def test_the_programs_sitecustomize_runs(self):
+        with tempfile.TemporaryDirectory() as folder:
+            pathlib.Path(folder, "sitecustomize.py").write_text("print('own'); name = 'imported'")
+            code = "import sitecustomize, sys; print(sitecustomize.name, sys.path[1])"
+            self.assertEqual(self.python(code, environment("http://127.0.0.1:1", folder)),
+                             ["own", "imported", str(ADDON)])
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
