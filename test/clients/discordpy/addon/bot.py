@@ -7,7 +7,6 @@ import asyncio
 import importlib
 import os
 import signal
-import socket
 import sys
 import threading
 
@@ -25,14 +24,15 @@ def say(*words):
     os.write(1, " ".join(map(str, words)).encode() + b"\n")
 
 
-def look_up_loopback(host, *args, look_up=socket.getaddrinfo, **kwargs):
+async def resolve_loopback(connector, host, *args, resolve=aiohttp.TCPConnector._resolve_host, **kwargs):
     if host == "127.0.0.1":
-        return look_up(host, *args, **kwargs)
+        return await resolve(connector, host, *args, **kwargs)
     say("lookup", host)
     raise OSError("the test reaches loopback alone")
 
 
-socket.getaddrinfo = look_up_loopback
+# Not socket.getaddrinfo, which uvloop and aiodns don't call.
+aiohttp.TCPConnector._resolve_host = resolve_loopback
 
 intents = discord.Intents.default()
 intents.members = intents.message_content = True

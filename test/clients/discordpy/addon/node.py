@@ -117,7 +117,7 @@ class Node:
         assert self.hello, "the link comes before the gateway"
         ws = web.WebSocketResponse()
         await ws.prepare(request)
-        await ws.send_json({"op": 10, "d": {"heartbeat_interval": 600000}})
+        await ws.send_json({"op": 10, "s": None, "t": None, "d": {"heartbeat_interval": 600000}})
         async for frame in ws:
             payload = frame.json()
             if payload["op"] == 2:
