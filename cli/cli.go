@@ -165,7 +165,7 @@ func (a *app) command() *cobra.Command {
 	view, nodes, shards := viewCommands{a.asker}, nodeCommands{a.asker}, shardCommands{a.asker}
 	secrets, snapshots := secretCommands{a.asker}, snapshotCommands{a.asker}
 	root.AddCommand(
-		a.start.command(), a.versionCommand(),
+		a.start.command(), a.start.runCommand(), a.versionCommand(),
 		nodes.init(), nodes.join(), nodes.leave(), nodes.command(), nodes.leader(), nodes.drain("drain", true), nodes.drain("undrain", false),
 		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(),
 		shards.command(), shards.takeover(), shards.reshard(),

@@ -29,7 +29,7 @@ func reference(extra []*cobra.Command) string {
 		for _, d := range flags(scopes...) {
 			key := "`" + d.key() + "`"
 			switch {
-			case d.noFile || d.scope == scopeGlobal:
+			case d.noFile || d.scope == scopeGlobal || scopes[0] == scopeRun:
 				key = ""
 			case d.scope == scopeSeed:
 				key = "`bots: NAME: " + d.key() + "`"
@@ -43,6 +43,7 @@ func reference(extra []*cobra.Command) string {
 		"and `MB` is a million bytes. A path may begin with `~`. A variable `BOTNODE_*` that is no setting "+
 		"gets a warning.", scopeStart)
 	section("start: seeds of the bot's configuration", "They hold for a bot that doesn't exist yet. Later its replicated configuration holds: `botnode config`.", scopeSeed)
+	section("run", "`BOTNODE_CLIENT_KEY` or `--client-key-file` has the client key.", scopeRun)
 	section("Every command that speaks to a node", "`BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE` has the admin API's token.", scopeGlobal)
 	b.WriteString("\n## A bot's section in the file\n\nUnder `bots: NAME:`, for `start` (a seed) and `config apply`.\n\n| key | |\n|---|---|\n")
 	for _, k := range botKeyTable {

@@ -10,15 +10,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/worker"
 )
 
-// scope says which commands have a flag.
+// scope says which commands have a flag. A flag may have several.
 type scope uint8
 
 const (
-	scopeGlobal scope = iota // every command that speaks to a node
-	scopeStart               // start: settings of this node
-	scopeSeed                // start: seeds of a bot's replicated configuration
+	scopeGlobal scope = 1 << iota // every command that speaks to a node
+	scopeStart                    // start: settings of this node
+	scopeSeed                     // start: seeds of a bot's replicated configuration
+	scopeRun                      // run
 )
 
 // flagDef is one row of the table of flags.
@@ -88,9 +90,28 @@ var flagTable = []flagDef{
 	{scope: scopeStart, name: "config", value: "FILE", def: "", usage: "configuration file (YAML)", noFile: true},
 	{scope: scopeStart, name: "token-file", value: "FILE", def: "", usage: "file with the bot's Discord token (else BOTNODE_TOKEN, else DISCORD_TOKEN)"},
 	{scope: scopeStart, name: "builtin", value: "none|ping", def: "none", usage: "what a program without handlers runs: ping answers \"!ping X\" with \"pong X\"", words: []string{"none", "ping"}},
-	{scope: scopeStart, name: "log-level", value: "LEVEL", def: "info", usage: "debug, info, warn or error", words: []string{"debug", "info", "warn", "error"}},
-	{scope: scopeStart, name: "log-format", value: "json|console", def: "json", usage: "form of the log on standard error", words: []string{"json", "console"}},
+	{scope: scopeStart | scopeRun, name: "standby", def: false, usage: "keep a second copy of the worker ready " +
+		"elsewhere, with its listeners muted, which takes over at once"},
+	{scope: scopeStart | scopeRun, name: "worker-exclusive", def: false, usage: "never run two copies of the " +
+		"worker at once, for a program that holds a port or a locked file; a deploy then has a pause"},
+	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,
+		usage: "how long a copy of the worker may take to get ready"},
+	{scope: scopeStart | scopeRun, name: "worker-event-timeout", value: "DURATION", def: worker.DefaultEventTimeout,
+		usage: "how long the worker's listeners may take, before their event counts as finished"},
+	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,
+		usage: "how long a copy of the worker that is replaced may take to finish its events"},
+	{scope: scopeStart | scopeRun, name: "log-level", value: "LEVEL", def: "info", usage: "debug, info, warn or error", words: []string{"debug", "info", "warn", "error"}},
+	{scope: scopeStart | scopeRun, name: "log-format", value: "json|console", def: "json", usage: "form of the log on standard error", words: []string{"json", "console"}},
 	{scope: scopeStart, name: "insecure", def: false, usage: "allow open ports beyond loopback: no TLS between nodes, no token for the admin API"},
+
+	{scope: scopeRun, name: "proxy", value: "HOST:PORT,...", def: []string(nil), usage: "the proxy of each node, " +
+		"not a balancer; with TLS unless it is on loopback, or as https:// or http:// before it says"},
+	{scope: scopeRun, name: "proxy-ca", value: "FILE", def: "", usage: "certificates (PEM) of the authorities " +
+		"that have signed the proxies' certificates (default: the system's)"},
+	{scope: scopeRun, name: "client-key-file", value: "FILE", def: "", usage: "file with a client key that has " +
+		"the rights events, rest and catchup (else BOTNODE_CLIENT_KEY)"},
+	{scope: scopeRun, name: "worker-name", value: "NAME", def: "", usage: "what the status calls this place " +
+		"(default: the host's name)"},
 
 	{scope: scopeSeed, name: "discord-api", value: "URL", def: "https://discord.com/api/v10", usage: "Discord's REST API"},
 	{scope: scopeSeed, name: "shards", value: "auto|N|LO-HI/N|manual", def: "auto", usage: "which shards the cluster runs: LO-HI/N is a part of N, manual none but those that botnode shard connect connects"},
@@ -112,7 +133,7 @@ func (d flagDef) key() string { return strings.ReplaceAll(d.name, "-", "_") }
 func flags(scopes ...scope) []flagDef {
 	var out []flagDef
 	for _, d := range flagTable {
-		if slices.Contains(scopes, d.scope) {
+		if slices.ContainsFunc(scopes, func(s scope) bool { return s&d.scope != 0 }) {
 			out = append(out, d)
 		}
 	}

@@ -51,19 +51,28 @@ func secureHTTP(c *startConfig, ln net.Listener, cert *certfile.Certificate, n *
 
 // clientTrusting returns an HTTP client that trusts only the authorities in a file.
 func clientTrusting(file string) (*http.Client, error) {
-	pem, err := textfile.Read(file, maxKeyFile)
+	roots, err := readRoots("--http-ca", file)
 	if err != nil {
-		return nil, usagef("--http-ca: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, usagef("--http-ca: %s has no certificate in PEM", file)
+		return nil, err
 	}
 	t, _ := http.DefaultTransport.(*http.Transport)
 	t = t.Clone()
 	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 	t.DisableKeepAlives = true // nothing would close idle connections
 	return &http.Client{Transport: t}, nil
+}
+
+// readRoots reads the authorities in the file that a flag names.
+func readRoots(flag, file string) (*x509.CertPool, error) {
+	pem, err := textfile.Read(file, maxKeyFile)
+	if err != nil {
+		return nil, usagef("%s: %w", flag, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, usagef("%s: %s has no certificate in PEM", flag, file)
+	}
+	return roots, nil
 }
 
 func (a secretCommands) tlsCA() *cobra.Command {

@@ -22,7 +22,7 @@ type host struct {
 	dir   string
 	http  *certfile.Certificate // from --http-tls-cert, or nil
 	https bool                  // the admin API has TLS
-	proxy *proxyServer
+	proxy *certfile.Certificate // from --proxy-tls-cert, or nil
 }
 
 // metricsHandler gives the node a registry of its own.
@@ -57,8 +57,8 @@ func (h host) read() admin.Host {
 	if h.http != nil {
 		out.Certificates["admin_api"] = h.http.NotAfter()
 	}
-	if h.proxy != nil && h.proxy.cert != nil {
-		out.Certificates["proxy"] = h.proxy.cert.NotAfter()
+	if h.proxy != nil {
+		out.Certificates["proxy"] = h.proxy.NotAfter()
 	}
 	return out
 }

@@ -53,7 +53,7 @@ func TestOwnName(t *testing.T) {
 		t.Errorf("version: %s", text)
 	}
 	a.errOut = &out
-	a.start.logger(&startConfig{logFormat: "json",
+	a.start.logger(&startConfig{logConfig: logConfig{logFormat: "json"},
 		node: node.Options{Hide: strings.Clone}}).Error("`botnode join PEER`")
 	if !strings.Contains(out.String(), "`mybot join PEER`") {
 		t.Errorf("log: %s", out.String())

@@ -9,7 +9,6 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/certfile"
-	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/proxy/api"
 )
@@ -52,66 +51,21 @@ func proxyOptions(fs *pflag.FlagSet) (c proxyConfig, err error) {
 	return c, nil
 }
 
-// proxyServer is the node's proxy. A nil one stands for none.
-type proxyServer struct {
-	o      proxy.Options
-	cert   *certfile.Certificate // nil without TLS
-	server *proxy.Server
-}
-
-// openProxy binds the proxy's address, so that the node doesn't start if that fails. Nothing is
-// served yet. It returns nil without --proxy-addr.
-func openProxy(c *startConfig, m api.Metrics, log *zap.Logger) (*proxyServer, error) {
-	p := c.proxy
+// openProxy binds the proxy's address, so that the node doesn't start if that fails. Nothing is served yet. The
+// listener is nil without --proxy-addr, and the certificate without TLS.
+func openProxy(p proxyConfig, m api.Metrics, log *zap.Logger) (o proxy.Options, cert *certfile.Certificate, err error) {
+	o = proxy.Options{PublicURL: p.publicURL, TLS: p.cert != "", Metrics: m, Logger: log.Named("proxy")}
 	if p.addr == "" {
-		return nil, nil //nolint:nilnil // no proxy is wanted
+		return o, nil, nil
 	}
-	o := proxy.Options{PublicURL: p.publicURL, Metrics: m, Logger: log.Named("proxy")}
-	var cert *certfile.Certificate
-	if p.cert != "" {
-		var err error
+	if o.TLS {
 		if cert, err = certfile.Load(p.cert, p.key, o.Logger); err != nil {
-			return nil, fmt.Errorf("--proxy-tls-cert: %w", err)
+			return o, nil, fmt.Errorf("--proxy-tls-cert: %w", err)
 		}
-		o.TLS = true
 	}
-	ln, err := admin.Listen("--proxy-addr", p.addr, true) // proxyOptions has already rejected an insecure address
-	if err != nil {
-		return nil, err
+	// proxyOptions has already rejected an insecure address.
+	if o.Listener, err = admin.Listen("--proxy-addr", p.addr, true); err == nil && o.TLS {
+		o.Listener = cert.Listen(o.Listener)
 	}
-	if o.Listener = ln; cert != nil {
-		o.Listener = cert.Listen(ln)
-	}
-	return &proxyServer{o: o, cert: cert}, nil
-}
-
-// start serves clients, once the node has started.
-func (p *proxyServer) start(n *node.Node) (err error) {
-	if p == nil {
-		return nil
-	}
-	p.o.Backend = n
-	if p.server, err = proxy.New(p.o); err == nil {
-		n.ServesProxy(p.addr(), p.server.Clients)
-	}
-	return err
-}
-
-// addr returns the address that is listened on, "" for none.
-func (p *proxyServer) addr() string {
-	if p == nil {
-		return ""
-	}
-	return p.o.Listener.Addr().String()
-}
-
-// close stops the proxy, which sends its clients to other nodes.
-func (p *proxyServer) close() error {
-	switch {
-	case p == nil:
-		return nil
-	case p.server == nil:
-		return p.o.Listener.Close()
-	}
-	return p.server.Close()
+	return o, cert, err
 }

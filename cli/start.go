@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -14,7 +15,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/admin/console"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/certfile"
@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/daemon"
 	"github.com/botnode/botnode/node/history"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/proxy"
@@ -60,13 +61,18 @@ type starter struct {
 
 func (a *starter) command() *cobra.Command {
 	c := &cobra.Command{
-		Use: "start", Short: "Run a node", Args: exactly(),
+		Use: "start [flags] [-- COMMAND [ARG...]]", Short: "Run a node, and with it a bot's program", Args: WorkerArgs,
 		Long: "Run a node until SIGTERM or SIGINT: then it hands its shards and its leadership over and stops. It stays a member of its cluster.\n\n" +
+			"A command after -- is the bot's worker: a program in discord.js or discord.py, unchanged. " +
+			"One of the nodes that were given a command runs it. A node that stops hands its worker over first.\n\n" +
 			"Every flag is also an environment variable, BOTNODE_ and its name in capitals, and a key of the file that --config names. The flag goes first, then the environment, then the file.",
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, command []string) error {
 			dumps := crash.Abort() // before any secret is read
 			cfg, err := a.config(cmd.Flags())
 			if err != nil {
+				return err
+			}
+			if err := a.addWorker(cfg, cmd.Flags(), command); err != nil {
 				return err
 			}
 			if dumps != nil {
@@ -95,10 +101,8 @@ func notify() (<-chan os.Signal, func()) {
 type running struct {
 	log    *zap.Logger
 	node   *node.Node
-	admin  *admin.Server
-	extra  *admin.Server // /metrics alone; nil without --metrics-addr
-	proxy  *proxyServer  // nil without --proxy-addr
-	copies *copies       // nil without --backup-s3
+	daemon *daemon.Daemon
+	copies *copies // nil without --backup-s3
 	fatal  chan error
 }
 
@@ -114,12 +118,8 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 	if err := r.unlessFatal(func() error { return a.begin(c, r) }); err != nil {
 		return classify(explainDataDir(r.log, err))
 	}
-	r.admin.Start()
-	if r.extra != nil {
-		r.extra.Start()
-	}
-	r.log.Info("serving", zap.String("http", r.admin.Addr()), zap.String("cluster", c.node.ClusterAddr),
-		zap.String("proxy", r.proxy.addr()), zap.String("data_dir", c.node.DataDir), zap.String("version", c.node.Version),
+	r.log.Info("serving", zap.String("http", r.daemon.AdminAddr()), zap.String("cluster", c.node.ClusterAddr),
+		zap.String("proxy", r.daemon.ProxyAddr()), zap.String("data_dir", c.node.DataDir), zap.String("version", c.node.Version),
 		zap.Int64("heap_limit_mib", heap>>20))
 	return r.wait(ctx, signals, c)
 }
@@ -131,7 +131,7 @@ func (a *starter) begin(c *startConfig, r *running) error {
 	}
 	err := r.node.Start()
 	if err == nil {
-		err = r.proxy.start(r.node)
+		err = r.daemon.Start()
 	}
 	if err != nil {
 		return errors.Join(err, r.stop(context.Background()))
@@ -170,52 +170,63 @@ func (r *running) severed(err error) error {
 }
 
 // open acquires everything, in the order in which the addresses are needed.
-func (a *starter) open(c *startConfig, r *running) error {
-	ln, err := admin.Listen("--http-addr", c.httpAddr, c.adminToken != "" || c.node.Insecure)
+func (a *starter) open(c *startConfig, r *running) (err error) {
+	var undo []func() error
+	defer func() {
+		for i := len(undo) - 1; i >= 0 && err != nil; i-- {
+			if failed := undo[i](); !errors.Is(failed, net.ErrClosed) {
+				err = errors.Join(err, failed)
+			}
+		}
+	}()
+	plain, err := admin.Listen("--http-addr", c.httpAddr, c.adminToken != "" || c.node.Insecure)
 	if err != nil {
 		return err
 	}
-	cert, err := loadHTTPCert(c, r.log)
-	if err != nil {
-		return errors.Join(err, ln.Close())
+	undo = append(undo, plain.Close)
+	h := host{dir: c.node.DataDir}
+	if h.http, err = loadHTTPCert(c, r.log); err != nil {
+		return err
 	}
 	meter := admin.NewMeter()
-	if r.proxy, err = openProxy(c, meter, r.log); err != nil {
-		return errors.Join(err, ln.Close())
+	o := daemon.Options{Worker: c.worker, MetricsAddr: c.metricsAddr}
+	if o.Proxy, h.proxy, err = openProxy(c.proxy, meter, r.log); err != nil {
+		return err
 	}
+	if o.Proxy.Listener != nil {
+		undo = append(undo, o.Proxy.Listener.Close)
+	}
+	if err := r.openNode(c, plain.Addr().String(), meter); err != nil {
+		return err
+	}
+	undo = append(undo, r.node.Kill)
+	o.Admin = &admin.ServerOptions{Token: c.adminToken, Insecure: c.node.Insecure, Debugger: r.node}
+	if o.Admin.Listener, err = secureHTTP(c, plain, h.http, r.node); err != nil {
+		return err
+	}
+	h.node, h.https = r.node, o.Admin.Listener != plain
+	if c.self.metrics, err = metricsHandler(h, meter); err != nil {
+		return err
+	}
+	o.Admin.Metrics = c.self.metrics
+	r.daemon, err = daemon.New(r.node, o)
+	return err
+}
+
+// openNode makes the node, and gives it to the programs.
+func (r *running) openNode(c *startConfig, httpAddr string, meter *admin.Meter) (err error) {
 	o := c.node
 	if err := errors.Join(joinElsewhere(&o, r.log), stayOut(&o, c.rejoin, r.log)); err != nil {
-		return errors.Join(err, r.proxy.close(), ln.Close())
+		return err
 	}
-	o.HTTPAddr, o.Logger, o.Fatal = ln.Addr().String(), r.log, r.die
+	o.HTTPAddr, o.Logger, o.Fatal = httpAddr, r.log, r.die
 	r.copies, o.Metrics = openCopies(c, r, meter)
 	o.Inspect = c.self.files
 	if r.node, err = node.New(o); err != nil {
-		return errors.Join(err, r.proxy.close(), ln.Close())
-	}
-	plain := ln
-	if ln, err = secureHTTP(c, ln, cert, r.node); err != nil {
-		return errors.Join(err, r.proxy.close(), ln.Close(), r.node.Kill())
+		return err
 	}
 	for _, attach := range c.attach {
 		attach(r.node)
-	}
-	metrics, err := metricsHandler(host{node: r.node, dir: o.DataDir, http: cert, https: ln != plain, proxy: r.proxy}, meter)
-	c.self.metrics = metrics
-	if err == nil {
-		r.admin, err = admin.NewServer(admin.ServerOptions{
-			Listener: ln, Backend: r.node.Admin(), Token: c.adminToken, Insecure: o.Insecure, Metrics: metrics, Logger: r.node.Logger().Named("admin"),
-			Root: console.Handler(), Overview: r.node.Overview, Sealer: r.node,
-			Debugger: r.node,
-		})
-	}
-	if err == nil && c.metricsAddr != "" {
-		r.extra, err = admin.NewServer(admin.ServerOptions{
-			Addr: c.metricsAddr, MetricsOnly: true, Backend: r.node.Admin(), Metrics: metrics, Logger: r.log.Named("metrics"),
-		})
-	}
-	if err != nil {
-		return errors.Join(err, r.proxy.close(), ln.Close(), r.node.Kill())
 	}
 	return nil
 }
@@ -246,9 +257,12 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, c *startCo
 		}
 		return r.gone(r.stop, dir)
 	case s := <-signals:
-		r.log.Info("stopping: shards and leadership are handed over; a second signal ends the node at once", zap.Stringer("signal", s))
+		r.log.Info(stoppingText(c.worker != nil), zap.Stringer("signal", s))
 	case <-ctx.Done():
 		r.log.Info("stopping")
+	}
+	if err := r.leave(signals, c.worker != nil); err != nil {
+		return err
 	}
 	select {
 	case <-r.node.StoodDown():
@@ -256,6 +270,27 @@ func (r *running) wait(ctx context.Context, signals <-chan os.Signal, c *startCo
 	default:
 		return r.endOrBreak(signals, r.stop)
 	}
+}
+
+// stoppingText says what a node does after a signal.
+func stoppingText(worker bool) string {
+	if worker {
+		return "stopping: the worker, then shards and leadership are handed over; " + hurryText
+	}
+	return "stopping: shards and leadership are handed over; a second signal ends the node at once"
+}
+
+// leave hands the workers over.
+func (r *running) leave(signals <-chan os.Signal, worker bool) error {
+	var hurry func()
+	if worker {
+		hurry = r.daemon.Hurry
+	}
+	err := awaitLeave(r.daemon.Leave, hurry, signals, r.fatal, r.log)
+	if _, hard := errors.AsType[exitError](err); err != nil && !hard {
+		return r.severed(err)
+	}
+	return err
 }
 
 // gone ends a node that has left its cluster.
@@ -283,27 +318,17 @@ func (r *running) endOrBreak(signals <-chan os.Signal, stop func(context.Context
 			return r.severed(errStopHangs)
 		case <-signals:
 			if time.Since(begun) >= duplicateSignal {
-				r.log.Warn("ended at once by a second signal", zap.String("code", "stopped_hard"))
-				return exitError{admin.ExitFailed}
+				return stoppedHard(r.log)
 			}
 		}
 	}
 }
 
-// stop closes the proxy first, so that its clients move while the node can still act for them. The
-// node stops before the admin API, so that the API responds during the hand-over.
+// stop ends the node and what serves around it.
 func (r *running) stop(ctx context.Context) error {
 	copied := r.copies.stop()
 	defer copied() // after the hand-over, which must not wait for a storage
-	err := r.proxy.close()
-	err = errors.Join(err, r.node.Stop(ctx))
-	bounded, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	err = errors.Join(err, r.admin.Stop(bounded))
-	if r.extra != nil {
-		err = errors.Join(err, r.extra.Stop(bounded))
-	}
-	return err
+	return r.daemon.Stop(ctx)
 }
 
 // stateFiles are what a node keeps in its data directory.

@@ -2,32 +2,33 @@ package cli
 
 import (
 	"errors"
-	"io"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/offsite"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/settings"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // startConfig is what start runs: flags, environment and file put together.
 type startConfig struct {
+	logConfig
 	node        node.Options
 	httpAddr    string
 	httpCert    [2]string // files of the certificate and of its key, "" for none
 	metricsAddr string
 	proxy       proxyConfig
+	settings    link.Settings   // of a worker
+	worker      *worker.Options // nil without a command
 	adminToken  string
-	logLevel    zapcore.Level
-	logFormat   string
 	rejoin      bool
 	attach      []func(*node.Node)
 	notes       []string // notes on the configuration, logged at startup
@@ -124,19 +125,19 @@ func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*s
 	if err := f.fill(fs); err != nil {
 		return nil, err
 	}
-	c := &startConfig{httpAddr: text(fs, "http-addr"), metricsAddr: text(fs, "metrics-addr"), logFormat: text(fs, "log-format")}
+	c := &startConfig{httpAddr: text(fs, "http-addr"), metricsAddr: text(fs, "metrics-addr")}
 	if c.httpCert = [2]string{text(fs, "http-tls-cert"), text(fs, "http-tls-key")}; (c.httpCert[0] == "") != (c.httpCert[1] == "") {
 		return nil, usagef("--http-tls-cert and --http-tls-key go together")
 	}
 	c.rejoin = truth(fs, "rejoin")
 	var err error
-	if c.logLevel, err = logLevel(text(fs, "log-level")); err != nil {
+	if c.logConfig, err = logOptions(fs); err != nil {
 		return nil, err
 	}
-	if c.logFormat != "json" && c.logFormat != "console" {
-		return nil, usagef("--log-format: %q is neither json nor console", c.logFormat)
-	}
 	if c.proxy, err = proxyOptions(fs); err != nil {
+		return nil, err
+	}
+	if c.settings, err = workerSettings(fs); err != nil {
 		return nil, err
 	}
 	if c.node, err = a.nodeOptions(fs); err != nil {
@@ -146,16 +147,6 @@ func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*s
 		return nil, err
 	}
 	return c, a.addBots(c, fs, f, seeded)
-}
-
-// logLevel parses one of the log levels that a node supports.
-func logLevel(text string) (zapcore.Level, error) {
-	levels := []string{"debug", "info", "warn", "error"}
-	level, err := zapcore.ParseLevel(text)
-	if err != nil || !slices.Contains(levels, strings.ToLower(text)) {
-		return level, usagef("--log-level: %q is none of debug, info, warn and error", text)
-	}
-	return level, nil
 }
 
 // say logs the notes on the configuration.
@@ -168,37 +159,10 @@ func (c *startConfig) say(log *zap.Logger) {
 	}
 }
 
-// logger makes the node's log, on standard error. Its tail is kept in memory.
+// logger makes the node's log. Its tail is kept in memory.
 func (a *starter) logger(c *startConfig) *zap.Logger {
-	enc := zap.NewProductionEncoderConfig()
-	enc.EncodeTime = zapcore.RFC3339NanoTimeEncoder
-	enc.EncodeDuration = zapcore.StringDurationEncoder
-	encoder := zapcore.NewJSONEncoder(enc)
-	if c.logFormat == "console" {
-		enc.EncodeTime = zapcore.TimeEncoderOfLayout("15:04:05.000")
-		enc.EncodeLevel = zapcore.CapitalLevelEncoder
-		enc.EncodeName = nil
-		encoder = zapcore.NewConsoleEncoder(enc)
-	}
 	c.self.log = logtail.New(maxLogTail)
-	shown := a.errOut
-	if isTerminal(shown) {
-		shown = visibleJSON{shown} // handlers log what users have written
-	}
-	out := hidingWriter{io.MultiWriter(c.self.log, ownWriter{a.printer, shown}), c.node.Hide}
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(out)), c.logLevel))
-}
-
-// hidingWriter removes secrets from the lines of a log.
-type hidingWriter struct {
-	w    io.Writer
-	hide func(string) string
-}
-
-// Write implements io.Writer.
-func (w hidingWriter) Write(line []byte) (int, error) {
-	_, err := io.WriteString(w.w, w.hide(string(line)))
-	return len(line), err
+	return c.newLogger(a.printer, c.self.log, c.node.Hide)
 }
 
 // classify marks configuration errors, which a restart can't cure, as usage errors.

@@ -43,7 +43,7 @@ func variables(scopes ...scope) []string {
 
 // unknownVariables looks through environ, of a process that runs some bots.
 func unknownVariables(environ, bots []string) (out []unknownVariable) {
-	known := append(variables(scopeGlobal, scopeStart, scopeSeed), "BOTNODE_TOKEN")
+	known := append(variables(scopeGlobal, scopeStart, scopeSeed, scopeRun), "BOTNODE_TOKEN", clientKeyVariable)
 	for _, bot := range bots {
 		known = append(known, tokenVar(bot))
 	}

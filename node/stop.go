@@ -16,13 +16,18 @@ func (n *Node) Kill() error {
 
 // Stop hands the node's shards and its leadership over, then ends the node. It stays a member. Stop is
 // idempotent. ctx bounds the hand-over, which ends sooner if it makes no progress.
-func (n *Node) Stop(ctx context.Context) error {
+func (n *Node) Stop(ctx context.Context) error { return n.StopWith(ctx, func() {}) }
+
+// StopWith is Stop, and calls between after the hand-over, while the node still works. That is the time to close what
+// serves clients. It isn't called if the node was stopped before.
+func (n *Node) StopWith(ctx context.Context, between func()) error {
 	n.stopOnce.Do(func() {
 		hand, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
 		defer cancel()
 		n.gate.Close(hand)
 		n.backups.Finish(hand)
 		n.leaver.HandOver(ctx, hand)
+		between()
 		n.bots.Finish(hand)
 		if err := n.raft.Load().Rest(hand); err != nil {
 			n.log.Debug("no snapshot at the end", zap.Error(err)) // the next start takes longer

@@ -13,15 +13,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/node"
 )
 
-// Command is `botnode dev` for the bot that program makes. With --proxy the node runs beside
-// instead, unless that is nil.
+// Command is `botnode dev` for the bot that program makes. Unless beside is nil, the node runs that instead with
+// --proxy, and no handlers with a worker's command.
 func Command(program, beside func() cli.Program) *cobra.Command {
 	var addr string
 	var fresh bool
 	cmd := &cobra.Command{
-		Use:   "dev",
+		Use:   "dev [flags] [-- COMMAND [ARG...]]",
 		Short: "Talk to the bot at a prompt, without a token or a network",
 		Long: `Dev runs the bot on one node, in memory, against a simulated Discord. A line that is typed is a
 message that a user writes in a channel; what the bot writes is printed, and so are the requests
@@ -33,6 +35,11 @@ terminal there is no prompt, and the exit code is 1 if a line was refused or a h
 
     printf '!ping\n' | botnode dev
 
+A command after -- is the bot: a program in discord.js or discord.py, unchanged. What it prints goes
+to standard error.
+
+    botnode dev -- node bot.js
+
 With --proxy the node has a proxy, and a bot in any language can be tried with it: its two URLs and a
 key, the same each time, are printed. It goes on after the end of the input, until it is interrupted
 or told to :quit. The stock binary runs no bot of its own then.
@@ -41,18 +48,23 @@ or told to :quit. The stock binary runs no bot of its own then.
 
 With --new-application the simulated Discord refuses what it refuses an application in which nobody
 has switched on a privileged intent.`,
-		Args:          cobra.NoArgs,
+		Args:          cli.WorkerArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, command []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			if addr != "" && beside != nil {
+			switch {
+			case beside == nil:
+			case addr != "":
 				program = beside
+			case len(command) > 0:
+				program = func() cli.Program { return cli.Program{Program: node.Program{Intents: discord.IntentsDefault}} }
 			}
 			return Run(ctx, Options{
 				Program: program, Stdin: cmd.InOrStdin(), Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
 				Prompt: isTerminal(cmd.InOrStdin()), Patience: 30 * time.Second, Proxy: addr, NewApplication: fresh,
+				Command: command,
 			})
 		},
 	}
@@ -71,7 +83,7 @@ func isTerminal(r io.Reader) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Options configure Run. Prompt, Proxy and NewApplication may be left out.
+// Options configure Run. Prompt, Proxy, NewApplication and Command may be left out.
 type Options struct {
 	// Program makes an instance of the bot, for each start of the node.
 	Program func() cli.Program
@@ -86,6 +98,8 @@ type Options struct {
 	Proxy string
 	// NewApplication has Discord refuse privileged intents.
 	NewApplication bool
+	// Command is run as the bot's worker; nil for none.
+	Command []string
 }
 
 // Run runs the bot until the input ends, a line says so, or ctx ends.
@@ -111,7 +125,7 @@ func (s *session) run(ctx context.Context) error {
 	if s.o.Prompt {
 		s.greet()
 	}
-	if s.proxy != nil {
+	if s.o.Proxy != "" {
 		s.introduce()
 	}
 	return s.serve(ctx, lines(ctx, s.o.Stdin))

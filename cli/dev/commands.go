@@ -112,29 +112,23 @@ func (s *session) kv(_ context.Context, prefix string) error {
 func (s *session) restart(ctx context.Context, _ string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
 	defer cancel()
-	addr := ""
-	if s.proxy != nil {
-		addr = s.proxy.Addr().String() // reopen at the same address
-		s.proxy.Abort()
-		s.proxy = nil
+	if s.daemon == nil {
+		return errors.New("the last restart has failed: end with :quit")
 	}
-	console := ""
-	if s.console != nil {
-		console = s.console.Addr()
-		if err := s.closeConsole(); err != nil {
-			return err
-		}
+	proxyAddr, consoleAddr := s.daemon.ProxyAddr(), s.daemon.AdminAddr() // clients and pages come back there
+	err := s.daemon.Abort()
+	s.daemon = nil
+	if err != nil {
+		return err
 	}
 	s.lab.Kill(nodeID)
 	if err := s.lab.Restart(ctx, nodeID); err != nil {
 		return err
 	}
-	if console != "" {
-		if err := s.openConsole(console); err != nil {
-			return err
-		}
+	if err := s.openDaemon(proxyAddr, consoleAddr); err != nil {
+		return err
 	}
-	return s.openProxy(ctx, addr)
+	return s.workerStarted(ctx, false)
 }
 
 // time puts the clock of the node forward.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/cli"
@@ -20,9 +21,9 @@ func clientKey() string {
 	return base64.RawURLEncoding.EncodeToString([]byte(sim.BotID.String())) + ".client.dev"
 }
 
-// openProxy serves bots in any language on an address, "" for none.
-func (s *session) openProxy(ctx context.Context, addr string) error {
-	if addr == "" {
+// putClientKey lets the proxy's clients in, if there is a proxy.
+func (s *session) putClientKey(ctx context.Context) error {
+	if s.o.Proxy == "" {
 		return nil
 	}
 	n := s.lab.Node(nodeID)
@@ -37,32 +38,21 @@ func (s *session) openProxy(ctx context.Context, addr string) error {
 	if err != nil {
 		return fmt.Errorf("making a client key: %w", err)
 	}
-	ln, err := admin.Listen("--proxy", addr, false)
-	switch {
-	case errors.Is(err, admin.ErrInsecureBind):
-		return admin.WithHint(fmt.Errorf("%w: --proxy %s", proxy.ErrInsecureBind, addr), "listen on 127.0.0.1: everybody knows this proxy's key")
-	case err != nil:
-		return err
-	}
-	if s.proxy, err = proxy.New(proxy.Options{Listener: ln, Backend: n, Logger: s.logger()}); err != nil {
-		_ = ln.Close()
-	}
-	return err
+	return nil
 }
 
-// closeProxy disconnects the clients; they reconnect when the proxy is back.
-func (s *session) closeProxy() {
-	if s.proxy == nil {
-		return
+// listen binds the proxy's address, which has to be a loopback one.
+func listen(addr string) (net.Listener, error) {
+	ln, err := admin.Listen("--proxy", addr, false)
+	if errors.Is(err, admin.ErrInsecureBind) {
+		return nil, admin.WithHint(fmt.Errorf("%w: --proxy %s", proxy.ErrInsecureBind, addr),
+			"listen on 127.0.0.1: everybody knows this proxy's key")
 	}
-	if err := s.proxy.Close(); err != nil {
-		_, _ = fmt.Fprintf(s.o.Stderr, "stopping the proxy: %v\n", err)
-	}
-	s.proxy = nil
+	return ln, err
 }
 
 // introduce prints how a bot in another language reaches the proxy.
 func (s *session) introduce() {
-	addr := s.proxy.Addr()
+	addr := s.daemon.ProxyAddr()
 	s.printf("PROXY=http://%s   REST below /api/v10, gateway ws://%s\nKEY=%s   in place of the bot's token\n", addr, addr, clientKey())
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/daemon"
 	"github.com/botnode/botnode/node/lab"
-	"github.com/botnode/botnode/proxy"
 )
 
 // nodeID names the only node.
@@ -36,12 +36,12 @@ type session struct {
 	// channels are the guild's channels in order; current is the one that the user writes in.
 	channels []channel
 	current  channel
-	fatal    chan error    // capacity 1
-	proxy    *proxy.Server // nil for none
-	console  *admin.Server // nil for none
-	switches string        // privileged intents to switch on at the real Discord, or ""
-	begun    time.Time     // when the bot was connected
-	failed   atomic.Bool   // a line was refused, or a handler has given up
+	fatal    chan error // capacity 1
+	daemon   *daemon.Daemon
+	crashes  uint64      // of the worker, up to the node's last start
+	switches string      // privileged intents to switch on at the real Discord, or ""
+	begun    time.Time   // when the bot was connected
+	failed   atomic.Bool // a line was refused, or a handler has given up
 
 	out  sync.Mutex // guards Stdout, and what follows
 	seen struct{ posted, requests int }
@@ -55,7 +55,7 @@ type channel struct {
 
 // start starts the node and waits until the bot is connected.
 func start(ctx context.Context, o Options) (*session, error) {
-	o.Stdout = escaping{o.Stdout}
+	o.Stdout, o.Stderr = escaping{o.Stdout}, zapcore.Lock(zapcore.AddSync(o.Stderr))
 	s := &session{o: o, fatal: make(chan error, 1)}
 	log := s.logger()
 	var err error
@@ -72,6 +72,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 			}
 			return p.Program
 		},
+		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker = len(o.Command) > 0 },
 		Fatal: func(_ string, err error) {
 			select {
 			case s.fatal <- err:
@@ -84,25 +85,33 @@ func start(ctx context.Context, o Options) (*session, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Patience)
 	defer cancel()
-	if err := errors.Join(s.lab.Add(ctx, nodeID), s.connected(ctx)); err != nil {
+	if err := s.open(ctx); err != nil {
 		s.close()
 		return nil, err
-	}
-	if err := s.openProxy(ctx, o.Proxy); err != nil {
-		s.close()
-		return nil, err
-	}
-	if o.Prompt { // for a person
-		if err := s.openConsole("127.0.0.1:0"); err != nil {
-			s.close()
-			return nil, err
-		}
 	}
 	s.begun = time.Now()
 	s.guild = s.lab.Discord().GuildIDs()[0]
 	s.channels = channelsOf(s.lab.Discord(), s.guild)
 	s.current = s.channels[0]
 	return s, nil
+}
+
+// open starts the node and what serves around it.
+func (s *session) open(ctx context.Context) error {
+	if err := s.lab.Add(ctx, nodeID); err != nil {
+		return err
+	}
+	console := ""
+	if s.o.Prompt { // for a person
+		console = "127.0.0.1:0"
+	}
+	if err := s.openDaemon(s.o.Proxy, console); err != nil {
+		return err
+	}
+	if err := s.connected(ctx); err != nil {
+		return err
+	}
+	return s.putClientKey(ctx)
 }
 
 // connected waits until the bot is connected, or returns why Discord refuses it.
@@ -116,7 +125,10 @@ func (s *session) connected(ctx context.Context) error {
 			refuse(refusal)
 		})
 	}
-	err := s.lab.WaitSettled(ctx)
+	err := s.workerStarted(ctx, true)
+	if err == nil {
+		err = s.lab.WaitSettled(ctx)
+	}
 	refuse(nil)
 	watch.Wait()
 	if err != nil && refusal != nil {
@@ -139,18 +151,11 @@ func (s *session) refusal(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *session) close() {
-	s.closeProxy()
-	if err := errors.Join(s.closeConsole(), s.lab.Close()); err != nil {
-		_, _ = fmt.Fprintf(s.o.Stderr, "stopping: %v\n", err)
-	}
-}
-
 // logger shows the node's warnings.
 func (s *session) logger() *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
 	enc.TimeKey, enc.NameKey = "", ""
-	return zap.New(attentive{zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.Lock(zapcore.AddSync(s.o.Stderr)), zapcore.WarnLevel), &s.failed})
+	return zap.New(attentive{zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(s.o.Stderr), zapcore.WarnLevel), &s.failed})
 }
 
 // lines reads the input on a goroutine. That goroutine outlives the session unless the input is
@@ -190,8 +195,8 @@ func (s *session) serve(ctx context.Context, in <-chan string) error {
 		case err := <-s.fatal:
 			return fmt.Errorf("the node can't go on: %w", err)
 		case line, ok := <-in:
-			if !ok && s.proxy == nil {
-				return s.settle(ctx)
+			if !ok && s.o.Proxy == "" {
+				return s.settleWithin(ctx, s.o.Patience)
 			}
 			if !ok {
 				in = nil // keep serving the proxy's clients
@@ -235,10 +240,16 @@ func (s *session) line(ctx context.Context, line string) error {
 }
 
 // settle waits until everything has been handled, and prints the results.
-func (s *session) settle(ctx context.Context) error {
+func (s *session) settle(ctx context.Context) error { return s.settleWithin(ctx, listenerTime) }
+
+// settleWithin is settle, with the time that a worker's listeners may take.
+func (s *session) settleWithin(ctx context.Context, listeners time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
 	defer cancel()
 	err := s.lab.WaitSettled(ctx)
+	if err == nil {
+		err = s.workerSettled(ctx, listeners)
+	}
 	s.show()
 	return err
 }

@@ -25,7 +25,7 @@ func (s *session) prompt() {
 func (s *session) greet() {
 	s.printf("The bot is connected to a simulated Discord. What you type, a user writes in #%s; \":help\" shows what else there is.\n",
 		s.current.name)
-	s.printf("Its console: http://%s\n", s.console.Addr())
+	s.printf("Its console: http://%s\n", s.daemon.AdminAddr())
 	if s.switches != "" {
 		s.printf("At the real Discord, switch on %s on its application's page Bot.\n", s.switches)
 	}

@@ -1,0 +1,176 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/crash"
+	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/worker"
+)
+
+// clientKeyVariable holds the key of `botnode run`, which has no flag.
+const clientKeyVariable = "BOTNODE_CLIENT_KEY"
+
+// clientKeyHint says how to get a key for `botnode run`.
+const clientKeyHint = "`botnode client-key create NAME --rights events,rest,catchup` makes one"
+
+func (a *starter) runCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "run --proxy HOST:PORT,... [flags] -- COMMAND [ARG...]", Args: WorkerArgs,
+		Short: "Run a bot's program for a cluster that is elsewhere",
+		Long: "Run a program in discord.js or discord.py as the worker of a cluster whose nodes are elsewhere, " +
+			"until SIGTERM or SIGINT: then it is handed over. Of all places that run it, one has the active copy. " +
+			"If a node falls silent, the program starts again through another.\n\n" +
+			"Every flag is also an environment variable, BOTNODE_ and its name in capitals.",
+		Example: "  botnode run --proxy joe:7301,mike:7301,robert:7301 --client-key-file key -- node bot.js",
+		RunE: func(cmd *cobra.Command, command []string) error {
+			_ = crash.Abort() // before the key is read; if it fails, a core dump has no more than the environment
+			if err := a.env.fill(cmd.Flags(), scopeRun); err != nil {
+				return err
+			}
+			o, err := a.runOptions(cmd.Flags(), command)
+			if err != nil {
+				return err
+			}
+			return a.supervise(cmd.Context(), o)
+		},
+	}
+	addFlags(c.Flags(), scopeRun)
+	return c
+}
+
+// runOptions puts together what run runs. It returns only usage errors.
+func (a *starter) runOptions(fs *pflag.FlagSet, command []string) (o worker.Options, err error) {
+	if err := worker.Check(command); err != nil {
+		return o, &usageError{err}
+	}
+	o.Command = command
+	if o.Settings, err = workerSettings(fs); err != nil {
+		return o, err
+	}
+	if o.Settings.Name = text(fs, "worker-name"); o.Settings.Name == "" {
+		if o.Settings.Name, err = os.Hostname(); err != nil {
+			return o, usagef("the host has no name: give one with --worker-name (%w)", err)
+		}
+	}
+	if o.Nodes, err = proxies(fs); err != nil {
+		return o, err
+	}
+	if o.Key, err = a.env.clientKey(text(fs, "client-key-file")); err != nil {
+		return o, err
+	}
+	log, err := logOptions(fs)
+	if err != nil {
+		return o, err
+	}
+	admins, _ := a.env("BOTNODE_ADMIN_TOKEN")
+	o.Environment = worker.Environment{Variables: a.o.Environ(), Secrets: []string{o.Key, admins}}
+	o.Hide = redact.New(o.Environment.Secrets)
+	o.Logger = log.newLogger(a.printer, io.Discard, o.Hide).Named("worker")
+	return o, nil
+}
+
+// clientKey reads the key from a file, or else from the environment.
+func (e environ) clientKey(file string) (key string, err error) {
+	from := clientKeyVariable
+	switch value, _ := e(clientKeyVariable); {
+	case file != "":
+		from = "--client-key-file"
+		key, err = readSecret(file)
+	case value != "":
+		key, err = unwrap(value)
+	default:
+		err = errors.New("it isn't set, and no --client-key-file is given")
+	}
+	if err != nil {
+		return "", admin.WithHint(usagef("no client key: %s: %w", from, err), clientKeyHint)
+	}
+	return key, nil
+}
+
+// proxies reads --proxy and --proxy-ca.
+func proxies(fs *pflag.FlagSet) (nodes []worker.Node, err error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if file := text(fs, "proxy-ca"); file != "" {
+		if config.RootCAs, err = readRoots("--proxy-ca", file); err != nil {
+			return nil, err
+		}
+	}
+	for _, word := range list(fs, "proxy") {
+		n, err := proxyNode(strings.TrimSpace(word), config)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(nodes, func(other worker.Node) bool { return other.Addr == n.Addr }) {
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil, usagef("--proxy is missing: give the --proxy-addr of each node")
+	}
+	return nodes, nil
+}
+
+// proxyNode reads one address of --proxy.
+func proxyNode(word string, config *tls.Config) (worker.Node, error) {
+	scheme, addr, named := strings.Cut(strings.TrimSuffix(word, "/"), "://")
+	if !named {
+		scheme, addr = "", scheme
+	}
+	if err := checkAddr("--proxy", addr, true); err != nil {
+		return worker.Node{}, err
+	}
+	var dialer interface {
+		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+	}
+	host, _, _ := net.SplitHostPort(addr) // checkAddr has split it
+	switch {
+	case scheme == "http", scheme == "" && admin.Loopback(host) && config.RootCAs == nil:
+		dialer = new(net.Dialer)
+	case scheme == "https", scheme == "":
+		dialer = &tls.Dialer{Config: config}
+	default:
+		return worker.Node{}, usagef("--proxy: %q begins with neither https:// nor http://", word)
+	}
+	dial := func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
+	return worker.Node{Addr: addr, Dial: dial}, nil
+}
+
+// supervise runs a supervisor until it is told to stop, or all nodes refuse its key.
+func (a *starter) supervise(ctx context.Context, o worker.Options) error {
+	signals, stopSignals := a.signals()
+	defer stopSignals()
+	s, err := worker.New(o)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }() // at worst a temporary folder stays
+	s.Start()
+	o.Logger.Info("serving", zap.String("name", o.Settings.Name), zap.String("version", a.o.Version))
+	select {
+	case err := <-s.Refused():
+		return &usageError{admin.WithHint(fmt.Errorf("every node refuses the client key: %w", err), clientKeyHint)}
+	case signal := <-signals:
+		o.Logger.Info("stopping: the worker is handed over; "+hurryText, zap.Stringer("signal", signal))
+	case <-ctx.Done():
+		o.Logger.Info("stopping")
+	}
+	if err := awaitLeave(s.Leave, s.Hurry, signals, nil, o.Logger); err != nil {
+		return err
+	}
+	o.Logger.Info("stopped")
+	return nil
+}

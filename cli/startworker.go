@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// addonDir is the folder of the data directory from which a node's worker loads its add-on.
+const addonDir = "addons"
+
+// storageVariables give access to the storage of --backup-s3.
+var storageVariables = []string{
+	"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY", "AWS_SESSION_TOKEN",
+	"AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE",
+}
+
+// WorkerArgs checks the arguments of a command that may run a worker: none, or after -- a program that can be run.
+func WorkerArgs(cmd *cobra.Command, args []string) error {
+	switch dash := cmd.ArgsLenAtDash(); {
+	case len(args) > 0 && dash != 0:
+		return usagef("%s takes no arguments: %q is too much; a bot's command goes after --, as in -- node bot.js",
+			cmd.CommandPath(), args[0])
+	case len(args) > 0:
+		return worker.Check(args)
+	}
+	return nil
+}
+
+// workerSettings reads the flags that say how a worker is run. It returns only usage errors.
+func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
+	s := link.Settings{Standby: truth(fs, "standby"), Exclusive: truth(fs, "worker-exclusive")}
+	if s.Standby && s.Exclusive {
+		return s, usagef("--standby and --worker-exclusive exclude each other: a standby is a second copy")
+	}
+	for name, to := range map[string]*int64{
+		"worker-start-timeout": &s.StartTimeoutMS,
+		"worker-event-timeout": &s.EventTimeoutMS,
+		"worker-drain-timeout": &s.DrainTimeoutMS,
+	} {
+		d, err := time.ParseDuration(text(fs, name))
+		if err != nil || d < time.Millisecond || d > 24*time.Hour {
+			return s, usagef("--%s: %q is no duration above 0 and up to a day, like 30s", name, text(fs, name))
+		}
+		*to = d.Milliseconds()
+	}
+	return s, nil
+}
+
+// addWorker has the node run a command, if there is one. It returns only usage errors.
+func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string) error {
+	if len(command) == 0 {
+		return nil
+	}
+	bot, err := workerBot(c.node.Bots, text(fs, "bot"))
+	if err != nil {
+		return err
+	}
+	bot.HasWorker = true
+	c.settings.Bot, c.settings.Name = bot.Name, c.node.ID
+	env := worker.Environment{Variables: a.o.Environ(), Token: bot.Token, Secrets: []string{c.adminToken}}
+	for _, b := range c.node.Bots {
+		env.Secrets = append(env.Secrets, b.Token)
+	}
+	if c.offsite != nil { // otherwise they are the program's own
+		env.Withheld = storageVariables
+	}
+	hide := redact.New(env.Secrets) // a program may read its token from a file, and print it
+	c.worker = &worker.Options{
+		Command: command, Settings: c.settings, Environment: env, AddonDir: filepath.Join(c.node.DataDir, addonDir),
+		Hide: func(line string) string { return c.node.Hide(hide(line)) },
+	}
+	return nil
+}
+
+// workerBot returns the bot that --bot names, or the only one.
+func workerBot(bots []*node.Bot, name string) (*node.Bot, error) {
+	switch i := slices.IndexFunc(bots, func(b *node.Bot) bool { return b.Name == name }); {
+	case i >= 0:
+		return bots[i], nil
+	case name != "":
+		return nil, usagef("--bot: this node has no bot %q to run the command for", name)
+	case len(bots) > 1:
+		return nil, usagef("there are %d bots: say with --bot whose worker the command is", len(bots))
+	}
+	return bots[0], nil
+}
+
+// hurryText says what awaitLeave does at further signals.
+const hurryText = "a second signal doesn't wait for the worker's successor, and a third ends it at once"
+
+// awaitLeave runs leave after a signal, unless a fatal error arrives. The next signal calls hurry, if that isn't nil.
+// The one after that ends the process.
+func awaitLeave(leave, hurry func(), signals <-chan os.Signal, fatal <-chan error, log *zap.Logger) error {
+	left := make(chan struct{})
+	go func() {
+		defer close(left)
+		leave()
+	}()
+	for last := time.Now(); ; {
+		select {
+		case <-left:
+			return nil
+		case err := <-fatal:
+			return err
+		case <-signals:
+			if time.Since(last) < duplicateSignal {
+				continue
+			}
+			if hurry == nil {
+				return stoppedHard(log)
+			}
+			hurry()
+			last, hurry = time.Now(), nil
+			log.Info("the worker finishes its events, and waits for no successor")
+		}
+	}
+}
+
+// stoppedHard ends a process that was signalled again while it stopped.
+func stoppedHard(log *zap.Logger) error {
+	log.Warn("ended at once by a second signal", zap.String("code", "stopped_hard"))
+	return exitError{admin.ExitFailed}
+}
