@@ -23,6 +23,7 @@ contents:
   - {src: "${STAGE}/completions/botnode.fish", dst: /usr/share/fish/vendor_completions.d/botnode.fish, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/botnode.zsh", dst: /usr/share/zsh/vendor-completions/_botnode, expand: true, packager: deb, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/botnode.zsh", dst: /usr/share/zsh/site-functions/_botnode, expand: true, packager: rpm, file_info: {mode: 0644}}
+  - {src: "${STAGE}/systemd/worker.conf", dst: /usr/share/botnode/systemd/worker.conf, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/LICENSE", dst: /usr/share/doc/botnode/copyright, expand: true, file_info: {mode: 0644}}
 scripts:
   postinstall: deploy/package/postinstall.sh

@@ -8,7 +8,7 @@
 //
 // In the second the proxy is judged (proxy_test.go, direct_test.go): bots of discord.js, discordgo, disgo,
 // oceanic.js and discord.py live side by side on a cluster of three botnode processes in front of the simulator,
-// while nodes are killed with kill -9. The code of docs/any-language.md is run as it stands there
+// while nodes are killed with kill -9. The code of docs/proxy*.md is run as it stands there
 // (recipes_test.go).
 //
 // A library is in a folder of its own, as a module of its own (Go) or with a lock

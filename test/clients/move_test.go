@@ -10,7 +10,7 @@ import (
 )
 
 // TestRunningBotMovesOver has a bot that is connected to Discord itself go on at the proxy, as
-// docs/any-language.md says: both run for a moment, and users see one answer to each message.
+// docs/proxy.md says: both run for a moment, and users see one answer to each message.
 func TestRunningBotMovesOver(t *testing.T) {
 	t.Parallel()
 	c := trio(t, true)

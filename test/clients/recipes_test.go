@@ -23,11 +23,11 @@ type recipe struct {
 }
 
 var recipes = []recipe{
-	{"docs/any-language.md", "discord.js", "discordjs"},
-	{"docs/any-language.md", "discordgo", "discordgo"},
-	{"docs/any-language.md", "disgo", "disgo"},
-	{"docs/any-language.md", "oceanic.js", "oceanicjs"},
-	{"docs/any-language.md", "discord.py", "discordpy"},
+	{"docs/proxy-libraries.md", "discord.js", "discordjs"},
+	{"docs/proxy-libraries.md", "discordgo", "discordgo"},
+	{"docs/proxy-libraries.md", "disgo", "disgo"},
+	{"docs/proxy-libraries.md", "oceanic.js", "oceanicjs"},
+	{"docs/proxy-libraries.md", "discord.py", "discordpy"},
 	{"README.md", "Any language, through the proxy", "discordjs"},
 }
 
@@ -118,7 +118,7 @@ func TestRecipes(t *testing.T) {
 		})
 	}
 	t.Run("Voice", func(t *testing.T) {
-		p := c.serve(t, "docs/any-language.md", "Voice", "discordjs")
+		p := c.serve(t, "docs/proxy.md", "Voice", "discordjs")
 		c.poll("both events of voice", 20*time.Second, func() error {
 			if !p.Logged("VOICE_STATE_UPDATE") || !p.Logged("VOICE_SERVER_UPDATE") {
 				return errNotYet

@@ -95,7 +95,7 @@ func (r *release) furnish(t target, stage string) error {
 		from["completions/botnode."+ending] = filepath.Join(r.work, "botnode."+ending)
 	}
 	if t.os == "linux" {
-		for _, name := range []string{"systemd/botnode.service", "systemd/botnode.env"} {
+		for _, name := range []string{"systemd/botnode.service", "systemd/botnode.env", "systemd/worker.conf"} {
 			from[name] = filepath.Join("deploy", name)
 		}
 	}
