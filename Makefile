@@ -54,6 +54,7 @@ test-race:
 lint:
 	tools/lint
 	tools/lint-python
+	tools/lint-js
 
 layout:
 	go test ./internal/layout

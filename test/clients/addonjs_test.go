@@ -1,0 +1,23 @@
+//go:build clients
+
+package clients
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// The add-on for discord.js has tests of its own, which run the real library against a fake node.
+func TestDiscordjsAddon(t *testing.T) {
+	t.Parallel()
+	npm(t, "discordjs")
+	files, err := filepath.Glob("discordjs/addon/*.test.js")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no tests were found: %v", err)
+	}
+	cmd := exec.CommandContext(t.Context(), "node", append([]string{"--test"}, files...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

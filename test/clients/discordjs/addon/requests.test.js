@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { APPLICATION, FakeNode, KEY, USER } from './node.js';
+
+// A dispatcher stands for Discord. No name is resolved, so that nothing leaves this machine if it is passed by.
+const START = `
+  import { Client, REST } from 'discord.js';
+  import { REST as ModuleREST } from '@discordjs/rest';
+  import dns from 'node:dns';
+  import { once } from 'node:events';
+  import undici from 'undici';
+  dns.lookup = (host) => { throw new Error('a connection to ' + host); };
+  const discord = new undici.MockAgent();
+  discord.disableNetConnect();
+  discord.enableNetConnect((host) => host.startsWith('127.0.0.1:'));
+  discord.get('https://discord.com').intercept({ path: () => true, method: () => true }).reply(({ path }) => {
+    console.log('discord', path);
+    return { statusCode: 200, data: '' };
+  }).persist();
+  undici.setGlobalDispatcher(discord);
+  const client = new Client({ intents: 1, rest: { agent: discord } });
+  await Promise.all([once(client, 'ready'), client.login()]);
+`;
+
+test(`the bot's requests go to the node with the key, and others don't`, async (t) => {
+  const node = await FakeNode.run(t, { 'bot.mjs': `${START}
+    await client.rest.post('/webhooks/${USER.id}/foreign', { auth: false });
+    await new REST({ authPrefix: 'Bearer', agent: discord }).setToken('of a user').get('/users/@me');
+    await new ModuleREST({ agent: discord }).post('/oauth2/token', { auth: false });
+    console.log('sent');
+    await client.rest.post('/webhooks/${APPLICATION}/own', { auth: false });
+    await client.rest.post('/interactions/${USER.id}/token/callback', { auth: false });
+    await new REST({ api: 'http://127.0.0.1:1/api' }).get('/without/token');
+    await new ModuleREST().setToken('real').get('/module');
+    await fetch('https://discord.com/api/v10/fetch', { headers: new Headers({ Authorization: 'Bot real' }) });
+  ` });
+  await node.printed('sent');
+  const foreign = [`/webhooks/${USER.id}/foreign`, '/users/@me', '/oauth2/token'];
+  assert.deepEqual(node.lines.slice(0, -1), foreign.map((path) => `discord /api/v10${path}`));
+  const own = [`/webhooks/${APPLICATION}/own`, `/interactions/${USER.id}/token/callback`, '/without/token', '/module'];
+  for (const [n, path] of [...own, '/fetch'].entries()) {
+    const { url, authorization, answer } = await node.request(n);
+    assert.deepEqual([url, authorization], [`/api/v10${path}`, `Bot ${KEY}`]);
+    answer();
+  }
+  assert.equal(node.identifies[0].token, KEY);
+});
+
+test('the library neither gives a request up nor repeats it', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.mjs': `${START}
+    const impatient = { timeout: 1, globalRequestsPerSecond: 1, rejectOnRateLimit: () => true };
+    const rest = new REST(impatient);
+    const results = [rest.post('/a'), rest.post('/b'), new ModuleREST(impatient).setToken('real').post('/c')];
+    setTimeout(() => console.log('the timeouts are over'), 100);
+    console.log((await Promise.allSettled(results)).map((result) => result.reason?.status ?? result.status).join());
+  ` });
+  await node.printed('the timeouts are over');
+  await node.request(2);
+  for (const request of node.requests) request.answer(request.url.endsWith('/a') ? 502 : 200);
+  await node.printed('502,fulfilled,fulfilled');
+  assert.equal(node.requests.length, 3);
+});
