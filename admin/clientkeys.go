@@ -16,7 +16,7 @@ import (
 type ClientKey struct {
 	Bot       string   `json:"bot"`
 	Name      string   `json:"name"`
-	Rights    []string `json:"rights"` // events, rest, read
+	Rights    []string `json:"rights"` // events, rest, read, catchup
 	CreatedMS int64    `json:"created_ms"`
 	// Sessions counts the key's gateway sessions that can still be continued.
 	Sessions int `json:"sessions"`
@@ -77,7 +77,13 @@ func (a accountRoutes) createClientKey(q *request) error {
 	if len(b.Rights) > 0 {
 		var ok bool
 		if rights, ok = fsm.ParseRights(strings.Join(b.Rights, ",")); !ok {
-			return WithHint(fmt.Errorf("%w: rights %s", ErrBadRequest, strings.Join(b.Rights, ",")), "the rights are events, rest and read")
+			return WithHint(fmt.Errorf("%w: rights %s", ErrBadRequest, strings.Join(b.Rights, ",")),
+				"the rights are events, rest, read and catchup")
+		}
+	}
+	if rights.Has(fsm.RightCatchUp) {
+		if err := q.needsConsumers("keys with the right catchup"); err != nil {
+			return err
 		}
 	}
 	key, err := a.makeClientKey(q, bot, b.Name, rights)

@@ -93,9 +93,17 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	if err != nil {
 		return 0, WithHint(fmt.Errorf("%w: %w", ErrBadRequest, err), "`botnode config show` prints a configuration that is right")
 	}
+	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 { // older rules would ignore them
+		if err := q.needsConsumers("catch_up_bytes and catch_up_time"); err != nil {
+			return 0, err
+		}
+	}
 	res, err := q.state.Command(ctx, &fsm.Configure{Bot: bot, Rev: rev, Config: config})
 	return res.Version, err
 }
+
+// minCatchUpBytes keeps a forgotten unit from dropping the events that a worker is about to get.
+const minCatchUpBytes = 64 << 10
 
 // CheckConfig rejects values that a node can't use, and completes the presence. It checks seeds,
 // files and requests alike.
@@ -114,6 +122,10 @@ func CheckConfig(c *fsm.Config) error {
 		return fmt.Errorf("api: %q is not an http or https address", c.API)
 	case c.RetainBytes < 0 || c.IdentifyReserve < 0 || c.RESTPerSecond < 0:
 		return errors.New("retain_bytes, identify_reserve and rest_per_second are not below 0")
+	case c.CatchUpBytes != 0 && c.CatchUpBytes < minCatchUpBytes:
+		return errors.New("catch_up_bytes is at least 64KiB, or 0 for the default")
+	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():
+		return errors.New("catch_up_ms is at least a second, or 0 for the default")
 	case c.MaxAttempts < 1:
 		return errors.New("max_attempts: an event is tried at least once")
 	case c.FailbackAfterMS < 0 || c.FailbackAfterMS > (24*time.Hour).Milliseconds():

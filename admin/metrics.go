@@ -69,6 +69,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	sendAll(to, nodeMetrics, &st)
 	for _, b := range st.Bots {
 		sendAll(to, botMetrics, &b, b.Name)
+		if b.Worker != nil {
+			sendAll(to, workerMetrics, b.Worker, b.Name)
+		}
 		var caches []cache.KindStats
 		_, _ = c.b.Replica.Bot(b.Name, func(bot *fsm.Bot) { caches = bot.Cache().Stats() }) // a bot that is gone has none
 		for _, k := range caches {

@@ -21,7 +21,8 @@ type MetricDoc struct {
 // Metrics lists a node's own metrics and those of its libraries. It leaves out those of the Go
 // runtime and the process.
 func Metrics() (own, libraries []MetricDoc) {
-	own = slices.Concat(docs(nodeMetrics), docs(botMetrics), docs(shardMetrics), docs(cacheMetrics), docs(hostMetrics), NewMeter().docs)
+	own = slices.Concat(docs(nodeMetrics), docs(botMetrics), docs(workerMetrics), docs(shardMetrics),
+		docs(cacheMetrics), docs(hostMetrics), NewMeter().docs)
 	for _, row := range bridgedMetrics {
 		d := MetricDoc{Name: row.name(), Type: row.kind, Help: row.help, Labels: strings.Fields(snake(row.labels))}
 		if old := prefix + row.old; old != d.Name {

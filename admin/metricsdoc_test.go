@@ -21,6 +21,7 @@ func everything(t *testing.T) *prometheus.Registry {
 	t.Helper()
 	f, m, reg := newFake(t), NewMeter(), prometheus.NewRegistry()
 	f.status.Bots[0].Backlog.Handler = "save"
+	f.status.Bots[0].Worker = &Worker{Copies: []WorkerCopy{{Node: "mike", State: "active"}}}
 	host := func() Host {
 		return Host{Disk: &Disk{Free: 1, Size: 2}, Storage: &Storage{LogBytes: 1, SnapshotBytes: 2, NewestSnapshot: time.Unix(3, 0)}, Certificates: map[string]time.Time{"cluster": time.Unix(4, 0)}}
 	}

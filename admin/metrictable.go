@@ -82,7 +82,8 @@ var botMetrics = []metric[*Bot]{
 			out(float64(b.Backlog.Pending+b.Backlog.DeadLetters), b.Backlog.Handler)
 		}
 	}},
-	{"session_gaps_total", "Times that Discord may have withheld events.", counter, ofBot, func(b *Bot, out sample) { out(float64(b.Gaps)) }},
+	{"session_gaps_total", "Times that Discord may have withheld events, or that events waited too long for a worker.",
+		counter, ofBot, func(b *Bot, out sample) { out(float64(b.Gaps)) }},
 	{"journal_position", "Position of the newest journal entry. A restore may turn it back.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.LastPos)) }},
 	{"identify_remaining", "Session starts that are left today.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Identify.Remaining)) }},
 	{"identify_limit", "Session starts of a day.", gauge, ofBot, func(b *Bot, out sample) { out(float64(b.Identify.Limit)) }},

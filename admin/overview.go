@@ -53,7 +53,7 @@ const (
 	HappenedTakeover = "takeover" // shards of a dead node got another owner
 	HappenedMove     = "moved"    // shards moved as planned
 	HappenedDown     = "down"     // no node had a leader, from SinceMS to AtMS
-	HappenedGap      = "gap"      // Discord may have withheld events; Code says why
+	HappenedGap      = "gap"      // events may be lost; Code says why
 	HappenedWarning  = "warning"  // a line of a node's log, with its code
 )
 

@@ -142,10 +142,13 @@ func TestRoutes(t *testing.T) {
 		{"PUT /v1/kv/botnode/timer/lottery/1?expires_ms=5", `7`, 200, `"version":`, "kv botnode/timer/lottery/1"},
 		{"POST /v1/timers/lottery/1/run", "", 409, "no node that has shards runs a program with the function lottery", "sync"},
 		{"DELETE /v1/timers/lottery/1", "", 200, `"ok":true`, "kv botnode/timer/lottery/1"},
+		{"GET /v1/worker", "", 404, "bot default has no worker", "status"},
+		{"POST /v1/worker/restart", "", 404, "bot default has no worker", "sync"},
+		{"DELETE /v1/worker", "", 404, "bot default has no worker", "sync"},
 		{"GET /v1/client-keys", "", 200, "[]", ""},
 		{"POST /v1/client-keys", `{"name":"web"}`, 200, `"rights":["events","rest"],"created_ms":0,"sessions":0,"key":"MTIz.client.`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"r","rights":["events"," read"]}`, 200, `"rights":["events","read"]`, "PutClientKey"},
-		{"POST /v1/client-keys", `{"name":"w","rights":["write"]}`, 400, `the rights are events, rest and read`, ""},
+		{"POST /v1/client-keys", `{"name":"w","rights":["write"]}`, 400, `the rights are events, rest, read and catchup`, ""},
 		{"POST /v1/client-keys", `{"name":"a b"}`, 400, `can't be the name`, ""},
 		{"POST /v1/client-keys", `{"name":".."}`, 400, `can't be the name`, ""},
 		{"POST /v1/client-keys", `{}`, 400, `can't be the name`, ""},
@@ -256,7 +259,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 71 {
+	if n := len(s.routes()); n != 74 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

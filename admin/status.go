@@ -116,6 +116,8 @@ type Bot struct {
 	Backlog Backlog `json:"backlog"`
 	// Timers sums up the bot's pending timers.
 	Timers BotTimers `json:"timers"`
+	// Worker is the program that the cluster runs for the bot; nil if there is none.
+	Worker *Worker `json:"worker,omitempty"`
 }
 
 // BotTimers sums up a bot's timers that haven't fired.

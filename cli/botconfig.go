@@ -52,7 +52,11 @@ var botKeyTable = []botKey{
 	{name: "failback_after", usage: "how long that node must have been up before, without a break: 10s", set: setFailbackAfter, effect: effectAtOnce},
 	{name: "retain_bytes",
 		usage: "how many bytes of the newest events are kept for readers that follow: a number, or a size like 64MiB",
-		set:   setRetainBytes, effect: effectAtOnce},
+		set:   setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectAtOnce},
+	{name: "catch_up_bytes", usage: "how many bytes of events may wait for a worker, on each node; 0 for 128MiB",
+		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectAtOnce},
+	{name: "catch_up_time", usage: "how long events may wait for a worker; 0 for 24h",
+		set: setCatchUpTime, effect: effectAtOnce},
 	{name: "max_attempts", usage: "how often an event is tried before it is a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectAtOnce},
 	{name: "identify_reserve", usage: "session starts of the daily limit that stay unused",
@@ -173,13 +177,24 @@ func setFailbackAfter(c botConfig, v string) error {
 	return nil
 }
 
-func setRetainBytes(c botConfig, v string) error {
-	n, err := typed.Size(v, 1)
-	if err != nil {
-		return fmt.Errorf("%q: %w", v, err)
+func setCatchUpTime(c botConfig, v string) error {
+	d, err := typed.Duration(v)
+	if err != nil || d != 0 && d < time.Second {
+		return fmt.Errorf("%q is no duration like 12h, of a second or more", v)
 	}
-	c.RetainBytes = n
+	c.CatchUpMS = d.Milliseconds()
 	return nil
+}
+
+func setSize(set func(*fsm.Config, int64)) func(botConfig, string) error {
+	return func(c botConfig, v string) error {
+		n, err := typed.Size(v, 1)
+		if err != nil {
+			return fmt.Errorf("%q: %w", v, err)
+		}
+		set(c.Config, n)
+		return nil
+	}
 }
 
 func setNumber(set func(*fsm.Config, int64)) func(botConfig, string) error {

@@ -170,7 +170,7 @@ func (a *app) command() *cobra.Command {
 		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(),
 		shards.command(), shards.takeover(), shards.reshard(),
 		kvCommands{a.asker}.command(), eventCommands{a.asker}.command(), deadLetterCommands{a.asker}.command(), timerCommands{a.asker}.command(),
-		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(),
+		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(), workerCommands{a.asker}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
 		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
 	)

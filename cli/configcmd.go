@@ -83,6 +83,12 @@ func configLines(c fsm.Config) []configLine {
 		{"identify_reserve", strconv.Itoa(c.IdentifyReserve)},
 		{"rest_per_second", strconv.Itoa(c.RESTPerSecond)},
 	}
+	if c.CatchUpBytes != 0 {
+		lines = append(lines, configLine{"catch_up_bytes", strconv.FormatInt(c.CatchUpBytes, 10)})
+	}
+	if c.CatchUpMS != 0 {
+		lines = append(lines, configLine{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
+	}
 	if len(c.Journal) > 0 {
 		lines = append(lines, configLine{"journal", "[" + strings.Join(c.Journal, ", ") + "]"})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 )
 
@@ -104,7 +105,7 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 // All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
 // other handlers gave up too.
 func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handler, done string, retry bool) error {
-	count, kept := 0, 0
+	count, kept, workers := 0, 0, 0
 	act := func(ctx context.Context, d admin.DeadLetter) (bool, error) {
 		err := client.DeadLetter(ctx, d.Pos, retry)
 		if errors.Is(err, admin.ErrNotFound) {
@@ -118,6 +119,10 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })
 		}
 		kept += listed - len(letters)
+		if listed = len(letters); retry {
+			letters = slices.DeleteFunc(letters, ofWorker)
+			workers += listed - len(letters)
+		}
 		n, err := eachOf(ctx, atOnce, letters, act)
 		count += n
 		return err
@@ -126,5 +131,13 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 	if kept > 0 {
 		_, _ = fmt.Fprintf(a.errOut, "kept: %s that other handlers gave up, too; `dead-letter drop POS` drops one for all of them\n", plural.Of(kept, "event"))
 	}
+	if workers > 0 {
+		_, _ = fmt.Fprintf(a.errOut, "kept: %s of a worker, which can only be dropped\n", plural.Of(workers, "event"))
+	}
 	return err
+}
+
+// ofWorker reports whether a dead letter is a consumer's, which can't be retried.
+func ofWorker(d admin.DeadLetter) bool {
+	return slices.ContainsFunc(d.Handlers, func(name string) bool { return strings.HasPrefix(name, fsm.ConsumerHandler) })
 }

@@ -71,6 +71,11 @@ func (d *doctor) examine(ctx context.Context, client *admin.Client) error {
 	default:
 		d.fail("`botnode status` shows more", "it is not ready: %s", strings.Join(missing, ", "))
 	}
+	for _, b := range st.Bots {
+		if w := b.Worker; w != nil && w.State == admin.WorkerActive {
+			d.ok("the worker of bot %s is active at %s", b.Name, visible(w.Where))
+		}
+	}
 	d.versions(&st)
 	d.digests(ctx, client, &st)
 	if st.StateHash.AppliedIndex > 0 {

@@ -78,9 +78,10 @@ func (s style) red(t string) painted    { return s.paint("31", t) }
 // grade colours a word by how good it is.
 func (s style) grade(word string) painted {
 	switch word {
-	case "ok", "ready", "alive", "leader":
+	case "ok", "ready", "alive", "leader", "active":
 		return s.green(word)
-	case "degraded", "suspect", "moving", "resuming", "connecting", "joining", "idle", "nonvoter", "candidate":
+	case "degraded", "suspect", "moving", "resuming", "connecting", "joining", "idle", "nonvoter", "candidate",
+		"starting", "replacing":
 		return s.yellow(word)
 	case "down", "dead", "left", "unassigned", "refused", "stalled", "unknown":
 		return s.red(word)

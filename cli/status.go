@@ -122,6 +122,7 @@ func (a viewCommands) statusText(st *admin.Status) string {
 			fmt.Fprintf(&b, "  %s\n", s.red(bot.Name+": "+bot.Fatal))
 		}
 	}
+	b.WriteString(workersText(s, st))
 	if len(st.Shards) > 0 {
 		fmt.Fprintf(&b, "\n%s%s\n%s", s.bold("shards"), hidden(s, st), shardTable(s, st.Shards, len(st.Bots) > 1).indent("  "))
 	}

@@ -20,9 +20,10 @@ func (a viewCommands) wait() *cobra.Command {
 	c := &cobra.Command{
 		Use: "wait --for CONDITION", Short: "Wait until the cluster is ready, has a leader, or has so many nodes", Args: exactly(),
 		Long: "Wait until a condition holds:\n  ready    every shard of every bot is ready, but for those that are disconnected by hand, and the cluster is not down\n  leader   a leader is known\n  nodes=N  at least N voters are alive and have caught up\n" +
+			"  worker   a bot has a worker, and each worker has an active copy\n" +
 			"Exits with 1 if it doesn't hold in time, with 3 if the node can't be reached in time.",
 	}
-	condition := c.Flags().String("for", "", "ready, leader or nodes=N")
+	condition := c.Flags().String("for", "", "ready, leader, worker or nodes=N")
 	timeout := c.Flags().Duration("timeout", time.Minute, "how long to wait")
 	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
 		holds, err := parseCondition(*condition)
@@ -54,6 +55,8 @@ func parseCondition(text string) (condition, error) {
 	switch text {
 	case "ready":
 		return notReady, nil
+	case "worker":
+		return noActiveWorker, nil
 	case "leader":
 		return func(st *admin.Status) string {
 			if st.Leader == nil {
@@ -62,7 +65,7 @@ func parseCondition(text string) (condition, error) {
 			return ""
 		}, nil
 	}
-	return nil, usagef("--for %q is none of ready, leader and nodes=N", text)
+	return nil, usagef("--for %q is none of ready, leader, worker and nodes=N", text)
 }
 
 func fewer(st *admin.Status, want int) string {

@@ -222,7 +222,7 @@ func (n *Node) Start() error {
 		n.history.Record, n.history.Keep, n.history.Mark, n.history.FollowOutages,
 		n.peers.Follow, n.peers.Find, n.clock.Follow,
 		n.removal.Follow, n.claims.Follow, n.registrar.Follow,
-		n.report.TellUnfit, n.report.TellRefusals, n.report.Measure,
+		n.report.TellUnfit, n.report.TellRefusals, n.report.Measure, n.report.WatchWorkers,
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },

@@ -87,3 +87,36 @@ tests:
             exp_annotations:
               summary: More than a tenth of the turns of handler ban fail
               action: "`handler_failed` in the nodes' logs has the error"
+
+  - name: a worker crashes once, then again and again
+    interval: 15s
+    input_series:
+      - {series: 'botnode_stale{job="botnode",instance="a"}', values: '0x60'}
+      - {series: 'botnode_worker_up{job="botnode",instance="a",bot="default"}', values: '1x8 0 1x14 0 0 0 1 0 0 0 1 0 0 0 1 0x24'}
+      - {series: 'botnode_worker_crashes_total{job="botnode",instance="a",bot="default"}', values: '0x8 1x15 2+1x35'}
+      - {series: 'botnode_problem{job="botnode",instance="a",code="worker_down"}', values: '_x25 1x35'}
+      - {series: 'botnode_problem{job="botnode",instance="a",code="worker_lags"}', values: '_x25 1x35'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: BotnodeWorkerDown}
+      - {eval_time: 4m, alertname: BotnodeWorkerCrashes}
+      - eval_time: 9m
+        alertname: BotnodeWorkerDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: botnode, bot: default}
+            exp_annotations:
+              summary: Bot default has no active worker, so its events wait
+              action: "`botnode status` says how the last copy has ended; the program's output is in its node's"
+      - eval_time: 9m
+        alertname: BotnodeWorkerCrashes
+        exp_alerts:
+          - exp_labels: {severity: warn, job: botnode, bot: default}
+            exp_annotations:
+              summary: The worker of bot default crashes again and again
+              action: "`botnode worker status` says how the last copy has ended"
+      - eval_time: 13m
+        alertname: BotnodeProblem
+        exp_alerts:
+          - exp_labels: {severity: warn, job: botnode, code: worker_lags}
+            exp_annotations:
+              summary: "`botnode status` shows the problem worker_lags"
+              action: docs/errors.md says what to do

@@ -31,6 +31,14 @@ groups:
         annotations:
           summary: "Events of the bot are not read from Discord: {{ $labels.code }}"
           action: "`botnode status` has the command to run"
+      - alert: BotnodeWorkerDown
+        # An average, since a worker that crashes again and again is up now and then.
+        expr: max by (job, bot) (avg_over_time(botnode_worker_up{job="botnode"}[2m]) and on (instance) (botnode_stale == 0)) < 0.5
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: Bot {{ $labels.bot }} has no active worker, so its events wait
+          action: "`botnode status` says how the last copy has ended; the program's output is in its node's"
       - alert: BotnodeNodeDown
         expr: max by (job, node) (botnode_node_up{job="botnode"} and on (instance) (botnode_stale == 0)) == 0
         for: 2m
@@ -38,6 +46,12 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is down. Of three nodes one may be, not two
           action: Start it again, or replace it after `botnode node remove {{ $labels.node }}`
+      - alert: BotnodeWorkerCrashes
+        expr: max by (job, bot) (increase(botnode_worker_crashes_total{job="botnode"}[15m])) >= 3
+        labels: {severity: warn}
+        annotations:
+          summary: The worker of bot {{ $labels.bot }} crashes again and again
+          action: "`botnode worker status` says how the last copy has ended"
       - alert: BotnodeHandlersFail
         expr: |-
           sum by (job, bot, handler) (rate(botnode_handler_seconds_count{job="botnode", result=~"failed|panicked|timed_out"}[5m]))
@@ -57,8 +71,8 @@ groups:
         expr: max by (job, bot) (increase(botnode_session_gaps_total{job="botnode"}[10m])) > 0
         labels: {severity: warn}
         annotations:
-          summary: A session of bot {{ $labels.bot }} could not be resumed, so Discord may have withheld events
-          action: "`session_lost` in the logs has the reason"
+          summary: Bot {{ $labels.bot }} may have lost events. A session was not resumed, or they waited too long for a worker
+          action: "`session_lost` in the logs has the reason; `botnode worker status` counts a worker's lost events"
       - alert: BotnodeCertificateEnds
         expr: min by (job, instance, listener) (botnode_certificate_expiry_timestamp_seconds{job="botnode"}) - time() < 7 * 86400
         for: 1h
@@ -78,7 +92,7 @@ groups:
       - alert: BotnodeProblem
         # Left out is what has an alert above, what ends by itself, and what somebody has chosen.
         expr: |-
-          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied"}) > 0
+          max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing"}) > 0
         for: 5m
         labels: {severity: warn}
         annotations:

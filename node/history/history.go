@@ -112,13 +112,25 @@ func (h *History) gaps() (out []admin.Happening) {
 		for _, name := range s.BotNames() {
 			all := s.Bot(name).Gaps
 			for _, g := range all[max(len(all)-gapsShown, 0):] {
-				out = append(out, admin.Happening{
-					ID: fmt.Sprintf("gap/%s/%d/%d/%d", name, g.Shard.Index, g.At, g.From), AtMS: g.At, Kind: admin.HappenedGap,
-					Bot: name, Shards: []int{int(g.Shard.Index)}, Code: g.Kind,
-				})
+				out = append(out, gapHappening(name, g))
 			}
 		}
 	})
+	return out
+}
+
+// gapHappening describes a gap. A consumer's is of no shard.
+func gapHappening(bot string, g fsm.GapRecord) admin.Happening {
+	out := admin.Happening{
+		ID: fmt.Sprintf("gap/%s/%d/%d/%d", bot, g.Shard.Index, g.At, g.From), AtMS: g.At, Kind: admin.HappenedGap,
+		Bot: bot, Code: g.Kind,
+	}
+	if g.Kind == fsm.GapConsumer {
+		out.Message = fmt.Sprintf("events %d to %d were dropped before a worker or a client had caught up with them",
+			g.From+1, g.To)
+	} else {
+		out.Shards = []int{int(g.Shard.Index)}
+	}
 	return out
 }
 

@@ -45,6 +45,8 @@ func KeyOf(field string) string {
 		return "discord_api"
 	case "failback_after_ms":
 		return "failback_after"
+	case "catch_up_ms":
+		return "catch_up_time"
 	}
 	return field
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Cluster makes the status of a node's cluster. All fields are required.
+// Cluster makes the status of a node's cluster. All exported fields are required.
 type Cluster struct {
 	*Own
 	HTTPAddr  string
@@ -39,6 +39,8 @@ type Cluster struct {
 	Log       *zap.Logger
 	// Holds returns the rules that nodes hold, by node.
 	Holds func() map[string]uint64
+
+	workers status.Workers
 }
 
 // startGrace is how long after its start a node that is catching up hides the cluster's problems.
@@ -84,6 +86,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 	st.Nodes = c.nodes(reports)
 	st.Quorum = status.Quorum(st.Nodes)
 	st.AppliedIndex = c.Raft.AppliedIndex()
+	live := c.State.CaughtUp()
 	c.State.View(func(s *fsm.State) {
 		st.BotsHeld = s.BotsHeld
 		st.Rules, st.StateHash = s.Rules, stateHash(s.Agreed())
@@ -91,6 +94,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 			bot, shards := status.Bot(s.Bot(name), reports, s)
 			bot.Backlog = status.Backlog(s.Bot(name), c.Manager.BacklogBound(s), shards)
 			bot.Timers = status.Timers(s, s.Bot(name), c.Clock())
+			bot.Worker = c.workers.Look(s.Bot(name), time.Now(), live)
 			st.Bots = append(st.Bots, bot)
 			st.Shards = append(st.Shards, shards...)
 		}

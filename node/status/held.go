@@ -9,6 +9,7 @@ import (
 // followFromHold are the problems that a held cluster has by design. Their hints would mislead.
 var followFromHold = []string{
 	"shards_not_ready", "no_room", "sessions_outdated", "handlers_lag", "timers_stuck", "backup_overdue",
+	"worker_down", "worker_lags",
 }
 
 // held puts the hold of the bots in place of the problems that follow from it.

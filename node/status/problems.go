@@ -144,6 +144,7 @@ func (f *finder) bot(b *admin.Bot) {
 	}
 	f.contested(b)
 	f.shards(b)
+	f.worker(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {
 		f.add("dead_letters", "botnode dead-letter list", "bot %s has %s", b.Name, plural.Of(b.DeadLetters, "dead letter"))

@@ -114,7 +114,7 @@ func (f *finder) disallowed(b *admin.Bot, have discord.Intents) (message, hint s
 		again = "which is noticed within an hour"
 	}
 	return message, "switch on " + refused.Switches() + " on the application's page Bot in Discord's developer portal, " + again +
-		"; or do without: `botnode config set intents=" + without.Setting(p.Needs) + "`"
+		"; or do without: " + f.doWithout(b, without)
 }
 
 // needing lists privileged intents with the handlers that need them.

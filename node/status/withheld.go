@@ -29,7 +29,7 @@ func (f *finder) withheld(b *admin.Bot) (found bool) {
 	hint := "switch on " + intents.Switches() + " on the application's page Bot in Discord's developer portal, " +
 		"or apply for it there; that is noticed within an hour, or by `botnode shard renew " + f.refusedShard(b) +
 		"`; " +
-		"or do without for good: `botnode config set intents=" + without.Setting(p.Needs) + "`"
+		"or do without for good: " + f.doWithout(b, without)
 	f.add("intents_withheld", hint, "discord no longer allows bot %s the intents %v, and it goes on without them%s",
 		b.Name, intents, lacking)
 	return true

@@ -17,7 +17,8 @@ function chart(title, list, bad) {
     h('p', { class: 'axis' }, h('span', {}, 'a minute ago'), h('span', {}, `at most ${number(top)}`), h('span', {}, 'now')))
 }
 
-function handlers(list) {
+function handlers(list, b) {
+  if (list.length === 0 && b.worker) return h('p', { class: 'empty' }, 'The bot\'s listeners run in its worker, which the first view shows.')
   if (list.length === 0) {
     return h('p', { class: 'empty' }, 'No handler ran in the last five minutes. Write to the bot in a channel that it can see, or run one of its commands.')
   }
@@ -54,7 +55,7 @@ export function bot(v, name, draw) {
   return [
     h('div', { key: 'charts', class: 'charts' }, chart('events', a?.events ?? none), chart('handler runs', a?.answers ?? none, a?.failures)),
     h('div', { key: 'columns', class: 'columns' },
-      h('section', {}, h('h2', {}, 'From the event to the handler\'s end'), handlers(a?.handlers ?? []),
+      h('section', {}, h('h2', {}, 'From the event to the handler\'s end'), handlers(a?.handlers ?? [], b),
         h('h2', {}, 'Errors'), errors(v.timeline.filter((x) => x.handler && x.bot === name))),
       h('section', {}, h('h2', {}, 'Limits'), limits(b, a), h('h2', {}, 'Dead letters'), letters(v, b, draw),
         b.timers && [h('h2', {}, 'Timers'), timers(v, b, draw)])),

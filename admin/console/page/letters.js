@@ -7,6 +7,9 @@ const first = polled((bot) => get(path`/dead-letters?limit=50&bot=${bot}`))
 
 const verbs = { retry: 'Retried', drop: 'Dropped' }
 
+// A worker's dead letter can only be dropped.
+const retriable = (handler) => !handler.startsWith('botnode: ')
+
 async function one(bot, pos, verb) {
   try {
     await request('POST', path`/dead-letters/${pos}/${verb}?bot=${bot}`)
@@ -46,12 +49,12 @@ export function letters(v, b, draw) {
   return [
     error && h('p', { key: 'error', class: 'bad' }, error),
     may('operator') && handlers.map((x) => h('p', { key: x, class: 'buttons', 'data-all': x }, h('span', {}, x),
-      h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'), h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
+      retriable(x) && h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'), h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
     h('ul', { class: 'errors' }, list.map((d) => h('li', { key: d.pos, 'data-letter': d.pos },
       h('p', {}, h('time', { title: full(d.at_ms) }, clock(d.at_ms)), h('b', {}, d.handlers.join(', ')), ` at ${d.type}, ${plural(d.attempts, 'attempt')}`),
       h('pre', {}, d.error),
       may('operator') && h('p', { class: 'buttons' },
-        h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'), h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
+        d.handlers.every(retriable) && h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'), h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
     list.length > 0 && total > list.length && h('p', { class: 'empty' }, `The first ${number(list.length)} of ${number(total)}.`),
   ]
 }

@@ -4,6 +4,7 @@ import { may, path, request } from './api.js'
 import { bytes, number, plural, rate, since } from './text.js'
 import { cells, legend } from './shards.js'
 import { timeline } from './timeline.js'
+import { worker } from './worker.js'
 
 // act sends a command and shows its outcome.
 export async function act(method, to, body, done) {
@@ -111,8 +112,8 @@ export function now(v, bot) {
       figure('ready', `${number(b.shards_by_state.ready ?? 0)} / ${number(b.layout)}`, 'shards ready'),
       figure('guilds', number(b.guilds), 'guilds'),
       figure('events', rate(last(a?.events)), 'events/s'),
-      figure('answers', rate(last(a?.answers)), 'handler runs/s', 'Runs of handlers that succeeded, whether they sent a message or not'),
-      figure('waiting', number(b.unacked), 'events wait'),
+      (!b.worker || a?.handlers?.length > 0) && figure('answers', rate(last(a?.answers)), 'handler runs/s', 'Runs of handlers that succeeded, whether they sent a message or not'),
+      figure('waiting', number(b.unacked + (b.worker?.unfinished ?? 0)), 'events wait'),
       figure('starts', b.identify.limit ? number(b.identify.remaining) : '–', 'starts left', 'How many sessions Discord lets the bot begin today')),
     h('div', { key: 'columns', class: 'columns' },
       h('section', {},
@@ -120,7 +121,8 @@ export function now(v, bot) {
         h('ul', { class: 'nodes' }, st.nodes.map((n) => node(n, st, bot)),
           lone.length > 0 && h('li', { key: '', class: 'node lone' }, h('div', { class: 'head' }, h('b', {}, 'On no node')), cells(lone, st))),
         st.nodes.length === 0 && h('p', { class: 'empty' }, 'This node belongs to no cluster yet. ', command('botnode init'), ' makes one of it.'),
-        st.shards.length > 0 && legend()),
+        st.shards.length > 0 && legend(),
+        b?.worker && worker(b.worker)),
       h('section', {}, h('h2', {}, 'What happened'), timeline(v.timeline))),
   ]
 }

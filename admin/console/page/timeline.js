@@ -19,7 +19,7 @@ const sentences = {
   placed: (x) => [name(x.node), ` has ${shards(x.shards)}`],
   takeover: (x) => [name(x.node), x.from === x.node ? ` has ${shards(x.shards)} again` : [` took over ${shards(x.shards)} of `, name(x.from)]],
   moved: (x) => [`${shards(x.shards)} moved to `, name(x.node), x.from && [' from ', name(x.from)]],
-  gap: (x) => [`${shards(x.shards)} ${gaps[x.code] ?? x.code}`],
+  gap: (x) => [x.message ?? `${shards(x.shards)} ${gaps[x.code] ?? x.code}`],
   warning: (x) => [name(x.node), `: ${x.message}`, x.times > 1 && ` (${x.times} times)`],
 }
 

@@ -1,0 +1,34 @@
+// The program that the cluster runs for a bot.
+import { ask, h, say } from './dom.js'
+import { may, path, request } from './api.js'
+import { ms, number } from './text.js'
+
+async function restart(w) {
+  if (!await ask('Restart the worker?', 'Its command runs again, and the new copy takes over when it is ready. No event is lost.', 'Restart')) return
+  try {
+    await request('POST', path`/worker/restart?bot=${w.bot}`)
+    say('A new copy starts')
+  } catch (e) {
+    say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
+  }
+}
+
+const row = (name, value, bad) => [h('dt', {}, name), h('dd', { class: bad ? 'bad' : '' }, value)]
+const count = (name, n) => n > 0 && row(name, number(n), true)
+const copy = (c) => row(c.standby ? 'Standby' : 'Copy', `${c.crashed ? 'crashed' : c.state} at ${c.where}`, c.crashed)
+
+export function worker(w) {
+  const others = w.copies.filter((c) => c.state !== 'offered' && c.state !== 'active')
+  return h('div', { key: 'worker', 'data-worker': w.state },
+    h('h2', {}, 'Worker'),
+    h('dl', { class: 'limits' },
+      row('State', w.where ? `${w.state} at ${w.where}` : w.state, w.state === 'down'),
+      others.map(copy),
+      row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none', w.waiting_ms > 60000),
+      row('Restarts', number(w.version)),
+      row('Crashes', number(w.crashes), w.recent_crashes > 0),
+      count('Lost events', w.lost), count('Interactions too old to answer', w.stale), count('Errors in listeners', w.thrown),
+      count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
+    w.why && h('p', { class: 'empty' }, `The last crash was at ${w.why}`),
+    may('operator') && w.copies.length > 0 && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')))
+}

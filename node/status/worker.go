@@ -1,0 +1,118 @@
+package status
+
+import (
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/fsm"
+)
+
+const (
+	// crashWindow is for how long a crash counts as recent.
+	crashWindow = 5 * time.Minute
+	// replaceGrace is how long a planned hand-over may leave a bot without an active copy.
+	replaceGrace = time.Minute
+)
+
+// Workers describes the bots' workers. The replicated state has no times, so it remembers when this node saw what.
+// The zero value is ready for use, and safe for concurrent use.
+type Workers struct {
+	mu   sync.Mutex // guards seen
+	seen map[string]*workerPast
+}
+
+// workerPast is what a node has seen of one worker.
+type workerPast struct {
+	crashes uint64      // the consumer's at the last look
+	crashed []time.Time // when the recent ones were seen
+	// served is when a copy was last seen active. It is zero after a crash.
+	served time.Time
+}
+
+// note records a look at the worker.
+func (p *workerPast) note(c *fsm.Consumer, now time.Time) {
+	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
+		p.crashed, p.served = append(p.crashed, now), time.Time{}
+	}
+	p.crashes = c.Crashes
+	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
+	if _, active := c.Active(); active {
+		p.served = now
+	}
+}
+
+// state returns the worker's state after note.
+func (p *workerPast) state(c *fsm.Consumer, now time.Time) string {
+	has := func(from, to fsm.CopyState) bool {
+		return slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State >= from && cp.State <= to })
+	}
+	switch {
+	case has(fsm.CopyActive, fsm.CopyActive):
+		return admin.WorkerActive
+	case has(fsm.CopyStarting, fsm.CopyStopping) && now.Sub(p.served) < replaceGrace:
+		return admin.WorkerReplacing
+	case has(fsm.CopyStarting, fsm.CopyReady):
+		return admin.WorkerStarting
+	}
+	return admin.WorkerDown
+}
+
+// Look describes a bot's worker, or returns nil if it has none. Call it about once a second. live is false while the
+// node still replays its log, in which nothing happens now.
+func (ws *Workers) Look(b *fsm.Bot, now time.Time, live bool) *admin.Worker {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	c, found := b.Consumer(fsm.WorkerConsumer)
+	if !found {
+		delete(ws.seen, b.Name)
+		return nil
+	}
+	past := ws.seen[b.Name]
+	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
+		past = &workerPast{crashes: c.Crashes}
+	}
+	if ws.seen == nil {
+		ws.seen = make(map[string]*workerPast)
+	}
+	if live {
+		ws.seen[b.Name] = past
+	}
+	past.note(&c, now)
+	w := describeWorker(b, &c, now)
+	w.State, w.RecentCrashes = past.state(&c, now), len(past.crashed)
+	return w
+}
+
+// describeWorker returns what the replicated state says of a worker.
+func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *admin.Worker {
+	w := &admin.Worker{
+		Bot: b.Name, Copies: []admin.WorkerCopy{}, Intents: c.Intents,
+		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.Why,
+		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut,
+	}
+	if active, ok := c.Active(); ok {
+		w.Node, w.Where = active.Node.ID, active.Where
+	}
+	for _, cp := range c.Copies {
+		w.Copies = append(w.Copies, admin.WorkerCopy{
+			ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
+			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
+		})
+	}
+	if c.Begun {
+		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
+		w.OldestMS, w.WaitingMS = ageAfter(b, c.Watermark(), now), ageAfter(b, c.Read, now)
+	}
+	return w
+}
+
+// ageAfter returns the age in milliseconds of the journal's first event after a position, or 0 if there is none.
+func ageAfter(b *fsm.Bot, pos uint64, now time.Time) int64 {
+	for e := range b.RetainedFrom(pos + 1) {
+		return max(0, now.UnixMilli()-e.At)
+	}
+	return 0
+}

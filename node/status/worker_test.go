@@ -1,0 +1,95 @@
+package status
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// TestWorkerStates: a planned hand-over isn't an outage, unless it lasts or a copy crashes in it.
+func TestWorkerStates(t *testing.T) {
+	var past workerPast
+	start := time.Now()
+	for i, step := range []struct {
+		second  int
+		copy    fsm.CopyState
+		crashes uint64
+		state   string
+		recent  int
+	}{
+		{0, fsm.CopyOffered, 0, admin.WorkerDown, 0},
+		{1, fsm.CopyStarting, 0, admin.WorkerStarting, 0},
+		{2, fsm.CopyActive, 0, admin.WorkerActive, 0},
+		{3, fsm.CopyDraining, 0, admin.WorkerReplacing, 0},
+		{4, fsm.CopyStopping, 0, admin.WorkerReplacing, 0},
+		{5, fsm.CopyStarting, 0, admin.WorkerReplacing, 0},
+		{70, fsm.CopyStarting, 0, admin.WorkerStarting, 0},
+		{71, fsm.CopyActive, 0, admin.WorkerActive, 0},
+		{72, fsm.CopyStopping, 1, admin.WorkerDown, 1},
+		{73, fsm.CopyStarting, 3, admin.WorkerStarting, 3},
+		{373, fsm.CopyActive, 3, admin.WorkerActive, 2},
+		{374, fsm.CopyActive, 3, admin.WorkerActive, 0},
+	} {
+		c := fsm.Consumer{Copies: []fsm.Copy{{State: step.copy}}, Crashes: step.crashes}
+		now := start.Add(time.Duration(step.second) * time.Second)
+		past.note(&c, now)
+		if got := past.state(&c, now); got != step.state || len(past.crashed) != step.recent {
+			t.Errorf("step %d: %s with %d recent crashes, want %+v", i, got, len(past.crashed), step)
+		}
+	}
+}
+
+func TestWorkerProblems(t *testing.T) {
+	const members = uint64(discord.IntentGuildMembers)
+	for name, tt := range map[string]struct {
+		worker admin.Worker
+		codes  string
+		words  string
+	}{
+		"active":       {admin.Worker{State: admin.WorkerActive, RecentCrashes: 2}, "", ""},
+		"hand-over":    {admin.Worker{State: admin.WorkerReplacing}, "", ""},
+		"slow command": {admin.Worker{State: admin.WorkerActive, Unfinished: 1, OldestMS: 300_000}, "", ""},
+		"gone":         {admin.Worker{State: admin.WorkerDown}, "worker_down", "`botnode worker remove`"},
+		"draining nodes": {
+			admin.Worker{State: admin.WorkerDown, Copies: []admin.WorkerCopy{{State: "offered"}}},
+			"worker_down", "draining",
+		},
+		"crash loop": {
+			admin.Worker{State: admin.WorkerDown, RecentCrashes: 3, Why: "joe: exit status 1"},
+			"worker_down worker_crashing", "3 times in five minutes, last at joe: exit status 1",
+		},
+		"behind": {
+			admin.Worker{State: admin.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
+			"worker_lags", "900 events unfinished, the oldest for 1m2s",
+		},
+		"intent taken out": {
+			admin.Worker{State: admin.WorkerActive, Node: "joe", Intents: members}, "missing_intents", "guild_members",
+		},
+	} {
+		var f finder
+		f.worker(&admin.Bot{Name: "default", Worker: &tt.worker})
+		var codes, text []string
+		for _, p := range f.out {
+			codes, text = append(codes, p.Code), append(text, p.Message, p.Hint)
+		}
+		if strings.Join(codes, " ") != tt.codes || !strings.Contains(strings.Join(text, " "), tt.words) {
+			t.Errorf("%s: %+v", name, f.out)
+		}
+	}
+}
+
+// TestDoingWithoutAWorkersIntent begins in its program, which would add it again.
+func TestDoingWithoutAWorkersIntent(t *testing.T) {
+	var f finder
+	b := admin.Bot{Worker: &admin.Worker{Intents: uint64(discord.IntentGuilds | discord.IntentGuildMembers)}}
+	if got := f.doWithout(&b, discord.IntentsDefault); !strings.HasPrefix(got, "take guild_members out of the worker's") {
+		t.Error(got)
+	}
+	if got := f.doWithout(&b, discord.IntentsAll); !strings.HasPrefix(got, "`botnode config set") {
+		t.Error(got)
+	}
+}
