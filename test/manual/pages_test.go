@@ -28,6 +28,8 @@ var notHere = map[string]string{
 	"botnode (root package)          an author's API: Bot, On, Command, Context, KV, Cache, Main. Below it, in internal: drafts": "it is a drawing of the packages",
 	"botnode reshard --to 8": "it takes minutes; test/integration gives a bot more shards",
 	"botnode demo":           "it is a cluster of its own, which package cli/demo tests",
+	"botnode worker restart": "it needs a worker; test/workers runs it",
+	"botnode worker remove":  "it needs a worker; TestWorkerCommands of package cli runs it",
 	`curl -d '{"content":"!ping","wait_ms":3000}' http://127.0.0.1:7400/_sim/say`: "it asks the containers of " +
 		"deploy/docker, which test/live runs",
 
