@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -55,7 +56,7 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 	case active:
 		return nil
 	case late == nil:
-		return errors.New("the program doesn't start: " + c.Why)
+		return errors.New("the program doesn't start: " + strings.TrimPrefix(c.Why, nodeID+": "))
 	}
 	return fmt.Errorf("the program hasn't logged in with discord.js or discord.py: %w", late)
 }

@@ -2,6 +2,7 @@ package install
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,8 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/worker"
 )
 
 // tool runs a program that checks a file of deploy/, where the machine has it.
@@ -36,14 +39,41 @@ func TestUnit(t *testing.T) {
 			t.Errorf("the unit lacks %s, by which a crash is restarted and a wrong setting isn't", line)
 		}
 	}
+	analyze(t, "")
+}
+
+// TestUnitWithAWorker does the same with the addition for a worker, whose time to stop has to cover the defaults.
+func TestUnitWithAWorker(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "deploy/systemd/worker.conf"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const ending = 15*time.Second + 25*time.Second // of the program, and of the node
+	stop := worker.DefaultStartTimeout + worker.DefaultDrainTimeout + ending + 5*time.Second
+	timeout := fmt.Sprintf("TimeoutStopSec=%.0f", stop.Seconds())
+	for _, line := range []string{"KillMode=mixed", "MemoryDenyWriteExecute=no", timeout} {
+		if !strings.Contains(string(text), "\n"+line+"\n") {
+			t.Errorf("worker.conf lacks %s", line)
+		}
+	}
+	analyze(t, string(text))
+}
+
+// analyze has systemd check the unit with an addition, and rate its exposure.
+func analyze(t *testing.T, addition string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, "deploy/systemd/botnode.service"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	// It wants a program that is there, and this one is.
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	unit := filepath.Join(t.TempDir(), "botnode.service")
-	here := strings.Replace(string(text), "ExecStart=botnode", "ExecStart="+self, 1)
-	if here == string(text) {
+	here := strings.ReplaceAll(string(text)+addition, "ExecStart=botnode", "ExecStart="+self)
+	if !strings.Contains(here, self) {
 		t.Fatal("the unit doesn't start botnode")
 	}
 	if err := os.WriteFile(unit, []byte(here), 0o600); err != nil {
