@@ -1,5 +1,5 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-browser guards chaos load soak tickets refusals fuzz layout clean
+.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-workers workers test-browser guards chaos load soak tickets refusals fuzz layout clean
 
 # The packages whose concurrency matters most; .ci/run races them too.
 CORE = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... ./shard/... ./proxy/...
@@ -66,6 +66,14 @@ bench:
 # Python with discord.py are used where they are. `test/clients/run -v -full` is the long form.
 test-clients:
 	tools/clients
+
+# Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
+test-workers:
+	test/workers/run -parallel 4
+
+# The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.
+workers:
+	test/workers/run -v -parallel 1 -times 10
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
 test-browser:

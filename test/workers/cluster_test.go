@@ -22,6 +22,7 @@ type setup struct {
 	flags   []string // of `botnode start`
 	dir     string   // the working directory, if it isn't the site's
 	env     []string
+	standby bool
 	oneHost bool // all nodes share the first host, and talk over loopback
 }
 
@@ -33,6 +34,8 @@ type cluster struct {
 	nodes []*node
 	calls *recording // of all copies of the worker
 	runs  int        // of client commands
+	// supervisor is the process of `botnode run`, if the nodes have no command.
+	supervisor *testproc.Proc
 }
 
 // node is a node, whose addresses and directory outlive its processes.
@@ -79,6 +82,9 @@ func (c *cluster) newNode(i int, id string) *node {
 		"start", "--id", id, "--data-dir", c.path(id), "--cluster-addr", n.addr, "--http-addr", api, "--cluster-tls",
 		"--config", c.path("botnode.yaml"),
 	}, c.setup.flags...)
+	if c.setup.standby {
+		n.args = append(n.args, "--standby")
+	}
 	if i == 0 {
 		n.args = append(n.args, "--bootstrap")
 	} else {
@@ -202,5 +208,24 @@ func (c *cluster) serving() {
 			return fmt.Errorf("%d sessions", have)
 		}
 		return c.well()
+	})
+	c.awaitStandby()
+}
+
+// worker returns what the first node says of the worker.
+func (c *cluster) worker() (admin.Worker, error) {
+	return c.nodes[0].admin.Worker().Status(c.t.Context())
+}
+
+// awaitStandby waits until a standby is ready, if there is to be one.
+func (c *cluster) awaitStandby() {
+	c.t.Helper()
+	c.until("a standby is ready", func() error {
+		w, err := c.worker()
+		ready := slices.ContainsFunc(w.Copies, func(c admin.WorkerCopy) bool { return c.Standby && c.State == "ready" })
+		if err == nil && c.setup.standby && !ready {
+			return fmt.Errorf("the copies are %+v", w.Copies)
+		}
+		return err
 	})
 }

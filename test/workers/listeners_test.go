@@ -106,11 +106,8 @@ func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		s, o := newSite(t, 4), setup{command: command}
-		if *standby {
-			o.flags = []string{"--standby"}
-		}
-		c := newCluster(s, o)
+		s := newSite(t, 4)
+		c := newCluster(s, setup{command: command, standby: *standby})
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 		c.serving()
 		tr := s.begin(undisturbed)

@@ -3,6 +3,8 @@
 package workers
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -57,20 +59,23 @@ type worker struct {
 }
 
 // active finds the process that made the last call. Of a bot that records no calls it takes the innermost process.
-// It finds nothing but descendants of the test's nodes, so no other process is ever signalled.
+// It finds nothing but descendants of the test's processes, so no other process is ever signalled.
 func (c *cluster) active() (w worker) {
 	c.t.Helper()
-	c.until("a node runs the worker", func() error {
-		calls := c.calls.read()
-		for _, n := range c.nodes {
-			for _, pid := range slices.Backward(descendants(n.proc.PID())) {
-				if len(calls) == 0 || calls[len(calls)-1].pid == pid {
-					w = worker{pid, n}
-					return nil
-				}
+	c.until("a copy is active", func() error {
+		status, err := c.worker()
+		i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == status.Node })
+		if i < 0 {
+			return errors.Join(err, fmt.Errorf("the worker is %s", status.State))
+		}
+		calls, parent := c.calls.read(), cmp.Or(c.supervisor, c.nodes[i].proc)
+		for _, pid := range slices.Backward(descendants(parent.PID())) {
+			if len(calls) == 0 || calls[len(calls)-1].pid == pid {
+				w = worker{pid, c.nodes[i]}
+				return nil
 			}
 		}
-		return os.ErrProcessDone
+		return fmt.Errorf("the status names %s, which doesn't run the process", status.Node)
 	})
 	return w
 }

@@ -96,16 +96,18 @@ func (c *cluster) interrupt(l *load, s stop) outage {
 	c.until("the old process has ended", func() error { return ended(w.pid) })
 	c.until("the cluster is well", c.well)
 	l.served(0)
+	c.awaitStandby()
 	l.served(time.Second) // the next stop meets a bot that has worked off its backlog
 	return outage{s, from, time.Now()}
 }
 
-// byStop groups outages by their kind, in the order of allStops.
+// byStop groups outages by their kind.
 func byStop(outages []outage) (groups [][]outage) {
-	for _, s := range allStops {
-		group := slices.DeleteFunc(slices.Clone(outages), func(o outage) bool { return o.name != s.name })
-		if len(group) > 0 {
-			groups = append(groups, group)
+	for _, o := range outages {
+		if i := slices.IndexFunc(groups, func(g []outage) bool { return g[0].name == o.name }); i >= 0 {
+			groups[i] = append(groups[i], o)
+		} else {
+			groups = append(groups, []outage{o})
 		}
 	}
 	return groups

@@ -1,0 +1,92 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+// standbySilence is the longest time without an answer that a standby may leave.
+const standbySilence = 300 * time.Millisecond
+
+// score is what became of the commands of some outages.
+type score struct {
+	asked, failed, doubled int
+	slowest                time.Duration // to the deferral
+}
+
+// add counts a command. It has to be deferred in time, and to show its edit and its follow-up.
+func (s *score) add(q question, r sim.InteractionRecord) {
+	count := map[string]int{}
+	for _, p := range q.answers {
+		count[p.Content]++
+	}
+	s.asked++
+	switch {
+	case !r.Acked || count["edit"] == 0 || count["follow-up"] == 0:
+		s.failed++
+	case len(q.answers) > 2:
+		s.doubled++
+	}
+	if r.Acked {
+		s.slowest = max(s.slowest, r.Answered.Sub(r.At).Round(time.Millisecond))
+	}
+}
+
+// scoreOf counts the commands that were open during outages. It reads the ledger's records in the questions' order.
+func scoreOf(questions []question, records []sim.InteractionRecord, outages []outage) (s score) {
+	const open = 500 * time.Millisecond // a command's three requests, and its acknowledgement
+	for i, q := range questions {
+		if slices.ContainsFunc(outages, func(o outage) bool { return o.covers(q.at.Add(open)) }) {
+			s.add(q, records[i])
+		}
+	}
+	return s
+}
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Run("standby", func(t *testing.T) { testCommands(t, setup{command: command, standby: true}) })
+		t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command}) })
+	})
+}
+
+func testCommands(t *testing.T, o setup) {
+	t.Parallel()
+	c := newCluster(newSite(t, 4), o)
+	c.serving()
+	l := c.commands(20, "work")
+	l.served(time.Second)
+	outages := c.disturb(l, killWorker, deploy, killNode)
+	asked := len(l.read())
+	l.served(2 * time.Second)
+	l.stop()
+
+	questions, records := l.read()[:asked], c.sim.Ledger().Interactions()
+	var deferrals []time.Time
+	for _, r := range records {
+		if r.Acked {
+			deferrals = append(deferrals, r.Answered)
+		}
+	}
+	for _, group := range byStop(outages) {
+		kind, s := group[0].stop, scoreOf(questions, records, group)
+		typical, longest := silences(group, deferrals)
+		t.Logf("FIGURE %-11s %d times: of %d commands %d failed, %d have two follow-ups; slowest %v; "+
+			"silent for %v, at most %v", kind.name, len(group), s.asked, s.failed, s.doubled, s.slowest, typical, longest)
+		if s.failed > 0 && (kind.planned || o.standby) {
+			t.Errorf("%s: %d commands have failed", kind.name, s.failed)
+		}
+		if s.doubled > 0 && kind.name != killNode.name {
+			t.Errorf("%s: %d follow-ups are shown twice, though their node lived", kind.name, s.doubled)
+		}
+		if long() && o.standby && longest >= standbySilence {
+			t.Errorf("%s: silent for %v with a standby", kind.name, longest)
+		}
+	}
+}

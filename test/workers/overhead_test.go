@@ -1,0 +1,63 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"testing"
+	"time"
+)
+
+// What a worker may cost, beside the same bot connected directly.
+const (
+	maxAddedLatency = 3 * time.Millisecond
+	maxCPURatio     = 1.1
+)
+
+// latency returns the median time to an answer.
+func latency(questions []question) time.Duration {
+	var all []time.Duration
+	for _, q := range questions {
+		all = append(all, q.answers[0].At.Sub(q.at))
+	}
+	return median(all)
+}
+
+// Each bot has a Discord of its own, and both are measured at the same time. The latency includes the way through the
+// cluster's log, and through the proxy.
+func TestOverhead(t *testing.T) {
+	if !long() {
+		t.Skip("it needs a quiet machine: -times 10")
+	}
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
+		bot, _ := alone.direct("bot", command)
+		c.serving()
+
+		behind := c.messages()
+		<-time.After(10 * time.Millisecond) // half the time between two messages, so that the bots take turns
+		direct := alone.messages()
+		stopBehind, stopDirect := c.changes(behind), alone.changes(direct)
+		direct.served(20 * time.Second) // V8 has compiled what is hot
+		first, w := len(direct.read()), c.active()
+		var ratios []float64
+		for range 5 {
+			workerBefore, botBefore := cpuTime(w.pid), cpuTime(bot.PID())
+			direct.served(10 * time.Second)
+			ratios = append(ratios, float64(cpuTime(w.pid)-workerBefore)/float64(cpuTime(bot.PID())-botBefore))
+		}
+		last := len(direct.read())
+		stopBehind()
+		stopDirect()
+		behind.served(time.Second)
+
+		with, without := behind.read()[first:last], direct.read()[first:last]
+		must(t, shown(with, 1))
+		must(t, shown(without, 1))
+		added := latency(with) - latency(without)
+		t.Logf("FIGURE an answer takes %v directly, and %v more as a worker; CPU %.2f times as much, of %.2f",
+			latency(without), added, median(ratios), ratios)
+		if added > maxAddedLatency || median(ratios) > maxCPURatio {
+			t.Errorf("want at most %v more, and %v times the CPU", maxAddedLatency, maxCPURatio)
+		}
+	})
+}
