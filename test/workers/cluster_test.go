@@ -174,15 +174,19 @@ func (c *cluster) joined(n *node) error {
 	return err
 }
 
-// well returns nil if all nodes say "ok", which they do only while a worker lives.
+// well returns nil if a worker is active, and no node sees a problem other than the crashes that the test has caused.
 func (c *cluster) well() error {
 	for _, n := range c.nodes {
 		st, err := c.status(n)
 		if err != nil {
 			return err
 		}
-		if st.Health != "ok" || st.Stale || st.Quorum.Have != len(c.nodes) {
-			return fmt.Errorf("%s says %s, quorum %+v: %+v", n.id, st.Health, st.Quorum, st.Problems)
+		troubled := slices.ContainsFunc(st.Problems, func(p admin.Problem) bool { return p.Code != "worker_crashing" })
+		active := slices.ContainsFunc(st.Bots, func(b admin.Bot) bool {
+			return b.Worker != nil && b.Worker.State == admin.WorkerActive
+		})
+		if troubled || !active || st.Stale || st.Quorum.Have != len(c.nodes) {
+			return fmt.Errorf("%s: active %t, quorum %+v, problems %+v", n.id, active, st.Quorum, st.Problems)
 		}
 	}
 	return nil

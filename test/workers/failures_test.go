@@ -84,8 +84,8 @@ func TestProgramThatNeverComesIsStopped(t *testing.T) {
 		output, _ := c.run("worker", "status")
 		return mentions(output, "NODE_OPTIONS")
 	})
-	if c.well() == nil {
-		t.Error("the cluster is ok without a worker")
+	if st, err := c.status(c.nodes[0]); err != nil || st.Health == "ok" {
+		t.Errorf("without a worker the cluster is %q: %v", st.Health, err)
 	}
 }
 
