@@ -114,10 +114,23 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	n, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
 	complete := n <= mostInBurst && b.frozen.MembersComplete(guild)
-	if !s.intents.Has(discord.IntentGuildMembers) || n > int64(threshold) && !complete {
+	// A copy also needs those that its predecessor has met: discord.js calls no listener for a member that it lacks.
+	met := s.stream != nil && fewMembers(b.frozen, guild)
+	if !s.intents.Has(discord.IntentGuildMembers) || n > int64(threshold) && !complete && !met {
 		v.Members = cache.MembersInUse
 	}
 	return v
+}
+
+// fewMembers reports whether a guild's cached members fit into the burst.
+func fewMembers(ca *cache.Cache, guild discord.Snowflake) bool {
+	n := 0
+	for range ca.GuildMembers(guild) {
+		if n++; n > mostInBurst {
+			return false
+		}
+	}
+	return true
 }
 
 // readyData returns the d of READY (events/gateway-events.mdx, "Ready"), plus the other fields that libraries expect.
