@@ -75,7 +75,7 @@ func (s *site) spawn(name string, host int, o testproc.Options) *testproc.Proc {
 	s.t.Cleanup(func() {
 		if p.Kill() == nil && s.t.Failed() {
 			lines := strings.Split(p.Log(), "\n")
-			s.t.Logf("the end of %s.log:\n%s", name, strings.Join(lines[max(0, len(lines)-20):], "\n"))
+			s.t.Logf("the end of %s.log:\n%s", name, strings.Join(lines[max(0, len(lines)-15):], "\n"))
 		}
 	})
 	return p

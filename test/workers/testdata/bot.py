@@ -98,7 +98,8 @@ class Bot(discord.Client):
             await m.channel.send(f"echo {words[1]}")
 
 
-bot = Bot(intents=discord.Intents(
+# The answers to a backlog would push the messages that are edited next out of the default cache.
+bot = Bot(max_messages=5000, intents=discord.Intents(
     guilds=True, members=True, voice_states=True, guild_messages=True, guild_reactions=True, message_content=True,
 ))
 tree = discord.app_commands.CommandTree(bot)
