@@ -20,6 +20,11 @@ const checkpointShare = 8
 // GapConsumer is the kind of a gap in which events have waited too long for a consumer. From and To are positions.
 const GapConsumer = "worker"
 
+// consumerGap has the shard 0 of 1, which stands for all guilds.
+func consumerGap(from, to uint64, at int64) GapRecord {
+	return GapRecord{Shard: ShardKey{Layout: 1}, Kind: GapConsumer, From: int64(from), To: int64(to), At: at}
+}
+
 // checkpoint is the cache as it was after the event at pos.
 type checkpoint struct {
 	pos    uint64
@@ -89,7 +94,7 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 		open, read := len(c.Open), c.Read
 		c.merge(Progress{Read: pos})
 		c.Lost += uint64(open-len(c.Open)) + c.Read - read
-		b.gap(GapRecord{Kind: GapConsumer, From: int64(from), To: int64(pos), At: at})
+		b.gap(consumerGap(from, pos, at))
 		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
 			delete(b.consumers.byName, c.Name)
 		}
@@ -169,7 +174,7 @@ func (b *Bot) renewConsumers() {
 		if from := c.Watermark(); c.Begun && from < b.LastPos {
 			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
-			b.gap(GapRecord{Kind: GapConsumer, From: int64(from), To: int64(b.LastPos), At: at})
+			b.gap(consumerGap(from, b.LastPos, at))
 		}
 		c.Begun, c.Progress, c.Copies = false, Progress{}, nil
 	}

@@ -30,7 +30,7 @@ func (g *gen) begun() []byte {
 	}
 	var raws [][]byte
 	for _, c := range []Command{
-		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe}, &Configure{Bot: testBot, Config: []byte(`{"max_attempts":2}`)},
+		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe}, &Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600}`)},
 		&Layout{Bot: testBot, Total: 2, From: 0, To: 1}, &Grant{Bot: testBot, Shard: shard0, To: joe}, &Grant{Bot: testBot, Shard: shard1, To: joe},
 		&Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{
 			{Type: "MESSAGE_CREATE", Handlers: []string{"log", "ping"}}, {Type: EventTimer, Handlers: []string{"x", "y"}},
@@ -62,7 +62,9 @@ func (g *gen) command(s *State) Command {
 	if g.n("sweep", 0, 9) == 0 {
 		return &Sweep{Bot: b.Name, Step: g.near(b.Sweeps), Most: uint32(g.n("most", 0, 3))}
 	}
-	switch g.n("kind", 0, 14) {
+	switch g.n("kind", 0, 18) {
+	case 15, 16, 17, 18:
+		return g.consumer(b)
 	case 14:
 		return g.client(b)
 	case 13:
@@ -128,7 +130,7 @@ func (g *gen) rare(s *State) Command {
 		if b := s.bots[bot]; b != nil {
 			rev = g.near(b.ConfigRev)
 		}
-		return &Configure{Bot: bot, Rev: rev, Config: fmt.Appendf(nil, `{"retain_bytes":%d,"max_attempts":3,"intents":%d,"presence":{"x":%d},"caches":{"messages":{"mode":"bounded","max_count":%d,"filter":%q}}}`,
+		return &Configure{Bot: bot, Rev: rev, Config: fmt.Appendf(nil, `{"retain_bytes":%d,"catch_up_bytes":1600,"max_attempts":3,"intents":%d,"presence":{"x":%d},"caches":{"messages":{"mode":"bounded","max_count":%d,"filter":%q}}}`,
 			rapid.SampledFrom([]int{0, 600, 1 << 20}).Draw(g.t, "retain"), g.n("intents", 0, 1), g.n("presence", 0, 1), g.n("messages", 1, 3),
 			rapid.SampledFrom([]string{"", "id > 3", "author.bot == false"}).Draw(g.t, "filter"))}
 	case 6, 7:
@@ -400,4 +402,44 @@ func (g *gen) ranges(b *Bot) []KVRange {
 		sum.Add(key, g.near(item.Version))
 	}
 	return []KVRange{{Sum: sum.Sum()}}
+}
+
+// consumer draws what becomes of a worker's copies. Mostly it is the next step of one.
+func (g *gen) consumer(b *Bot) Command {
+	ref := ConsumerRef{Bot: b.Name, Consumer: WorkerConsumer}
+	c, _ := b.Consumer(WorkerConsumer)
+	if len(c.Copies) == 0 || g.n("offer", 0, 4) == 0 {
+		g.requests++
+		cp := Copy{
+			ID: g.requests, Node: rapid.SampledFrom([]NodeRef{joe, joe, mike}).Draw(g.t, "node"), Where: "here",
+			Supervisor: uint64(g.n("supervisor", 1, 2)), WantsStandby: g.n("standby", 0, 1) == 1, Exclusive: g.n("alone", 0, 5) == 5,
+		}
+		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
+	}
+	cp := rapid.SampledFrom(c.Copies).Draw(g.t, "copy")
+	switch what := g.n("step", 0, 12); {
+	case what == 12:
+		return &DropConsumer{ref}
+	case what == 11:
+		return &RestartConsumer{ConsumerRef: ref, Version: g.near(c.Version + 1)}
+	case what == 10:
+		return &Leave{ConsumerRef: ref, Supervisor: cp.Supervisor}
+	case what >= 8:
+		return &UpdateCopy{
+			ConsumerRef: ref, ID: cp.ID, State: CopyState(g.n("state", 4, 6)), Why: []string{"", "crash"}[g.n("why", 0, 1)],
+			Failed: g.n("failed", 0, 1) == 1, Suspects: []uint64{c.Watermark() + 1},
+		}
+	case cp.Intents == 0:
+		return &BeginCopy{ConsumerRef: ref, ID: cp.ID, Intents: uint64(discord.IntentsDefault), Now: 5}
+	case cp.State == CopyStarting:
+		return &UpdateCopy{ConsumerRef: ref, ID: cp.ID, State: CopyReady}
+	}
+	ack := &Ack{ConsumerRef: ref, ID: cp.ID, CaughtUp: g.n("caught up", 0, 1) == 1, Last: g.n("last", 0, 3) == 3}
+	ack.Read, ack.Counters.Late = g.near(b.LastPos), uint64(g.n("late", 0, 2))
+	for pos := c.Watermark() + 1; pos <= ack.Read; pos++ {
+		if g.n("open", 0, 2) == 2 {
+			ack.Open = append(ack.Open, OpenEvent{Pos: pos, Answered: g.n("answered", 0, 1) == 1})
+		}
+	}
+	return ack
 }

@@ -89,8 +89,24 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard0, To: ShardKey{Layout: 4, Index: 2}, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "wss://b", S: 7, Intents: 513, At: 1700000000000, Unsure: true,
 			Owed: []Owed{{Print: 300, Times: 1}, {Print: 1 << 63, Times: 2}},
 		},
-		KindPart:      &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
-		KindHoldBots:  &HoldBots{Why: "a trial"},
+		KindPart:     &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
+		KindHoldBots: &HoldBots{Why: "a trial"},
+
+		KindOffer: &Offer{ConsumerRef: theWorker, Running: true, Copy: Copy{
+			ID: 300, Node: joe, Supervisor: 7, Where: "joe", WantsStandby: true, Exclusive: true,
+		}},
+		KindBeginCopy: &BeginCopy{ConsumerRef: theWorker, ID: 300, Intents: 513, Now: 9},
+		KindUpdateCopy: &UpdateCopy{
+			ConsumerRef: theWorker, ID: 300, State: CopyStopping, Why: "killed", Failed: true, Suspects: []uint64{3, 5},
+		},
+		KindLeave: &Leave{ConsumerRef: theWorker, Supervisor: 7, Node: joe},
+		KindAck: &Ack{
+			ConsumerRef: theWorker, ID: 300, Progress: Progress{Read: 9, Open: []OpenEvent{{Pos: 3}, {Pos: 5, Answered: true}}},
+			Counters: Counters{Stale: 1, Thrown: 2, Late: 3, TimedOut: 4}, CaughtUp: true, Last: true,
+		},
+		KindRestartConsumer: &RestartConsumer{ConsumerRef: theWorker, Version: 2},
+		KindDropConsumer:    &DropConsumer{ConsumerRef: theWorker},
+
 		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},
 		KindSettle:    &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},
 		KindDone: &Done{

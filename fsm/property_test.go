@@ -61,6 +61,7 @@ func (r *replica) check(t *rapid.T) {
 				t.Fatalf("answers are kept for event %d, which is done", pos)
 			}
 		}
+		checkConsumers(t, r.state, b)
 		var bytes int64
 		n := 0
 		for e := range b.PendingEntries() {
@@ -84,6 +85,27 @@ func (r *replica) check(t *rapid.T) {
 			if _, ok := b.journal.retained.Get(b.LastPos); !ok {
 				t.Fatalf("%d bytes are retained, %d are allowed", b.journal.bytes, b.Config.RetainBytes)
 			}
+		}
+	}
+}
+
+// checkConsumers looks at what a new copy needs, and at who may run events.
+func checkConsumers(t *rapid.T, s *State, b *Bot) {
+	for _, c := range b.consumers.byName {
+		active := 0
+		for _, cp := range c.Copies {
+			if cp.State == CopyActive {
+				active++
+			}
+			if !s.IsUp(cp.Node) {
+				t.Fatalf("%+v is at a node that is down", cp)
+			}
+		}
+		if active > 1 {
+			t.Fatalf("%d copies are active: %+v", active, c.Copies)
+		}
+		if _, ok := s.Past(b, c.Watermark()); c.Begun && (!ok || !b.HasFrom(c.Watermark()+1)) {
+			t.Fatalf("no copy can begin at %d of %d", c.Watermark(), b.LastPos)
 		}
 	}
 }

@@ -24,6 +24,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 const (
 	bedBot  = "default"
 	bedSelf = 99
+
+	bedSecret = "of the node's own supervisor"
 )
 
 // tb is what these tests need of a test, or of one run of a property.
@@ -53,6 +55,7 @@ type bed struct {
 	intents uint64        // of the bot
 	heard   chan struct{} // closed and replaced when something is spoken
 	rules   uint64
+	at      int64 // when the next events are read
 }
 
 // spoken is what was to be sent to Discord.
@@ -139,7 +142,7 @@ func newBed(t tb, o bedOptions) *bed {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n.server, err = New(Options{Listener: ln, Backend: n, times: o.times}); err != nil {
+		if n.server, err = New(Options{Listener: ln, LocalSecret: bedSecret, Backend: n, times: o.times}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -206,7 +209,7 @@ func (b *bed) event(kind string, guild discord.Snowflake, d []byte) *fsm.Events 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.s++
-	return &fsm.Events{Bot: bedBot, Shard: b.shard, Epoch: b.epoch, SID: b.sid, Prev: b.s - 1, At: 1, Evs: []fsm.Event{{
+	return &fsm.Events{Bot: bedBot, Shard: b.shard, Epoch: b.epoch, SID: b.sid, Prev: b.s - 1, At: max(b.at, 1), Evs: []fsm.Event{{
 		S: b.s, Type: kind, Guild: guild, Lane: guild, Raw: d, Slices: cache.Slice(d).Slices,
 	}}}
 }

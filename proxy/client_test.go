@@ -144,6 +144,9 @@ func (c *client) event(event string) message {
 	c.t.Helper()
 	m := c.next()
 	if m.Op != discord.OpDispatch || m.T != event {
+		if m.Op == discord.OpReconnect {
+			_, m.T = c.closed()
+		}
 		c.t.Fatalf("want %s, got %d %s %.200s", event, m.Op, m.T, m.D)
 	}
 	return m

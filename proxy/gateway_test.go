@@ -30,7 +30,7 @@ func TestReadyAndGuilds(t *testing.T) {
 			if m := c.next(); m.Op != discord.OpHeartbeatACK {
 				t.Fatalf("a heartbeat before IDENTIFY: %+v", m)
 			}
-			c.identify(bedIntents, `,"shard":[1,2]`)
+			c.identify(bedIntents|discord.IntentGuildMembers, `,"shard":[1,2]`)
 			r := c.isReady()
 			if r.V != 10 || r.User.ID != "99" || r.Application.Flags != 5 || fmt.Sprint(r.Shard) != "[1 2]" || len(r.Guilds) != 2 ||
 				!r.Guilds[0].Unavailable || r.URL != "ws://"+b.nodes[0].server.Addr().String() || c.seq != 1 {

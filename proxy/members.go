@@ -140,7 +140,9 @@ func (c *conn) requestMembers(d []byte) {
 	}
 	told := false
 	c.viewBot(s, func(b *fsm.Bot) { told = b.HearsOfMembers(r.guild) })
-	if told && knows(frozen, &r) {
+	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer.
+	_, in := frozen.Home(r.guild)
+	if told && knows(frozen, &r) || !in && s.stream != nil {
 		found, missing := find(frozen, &r)
 		c.answers = append(c.answers, &memberAnswer{
 			memberRequest: r, found: found, missing: missing,

@@ -73,14 +73,15 @@ func (c *Copy) issueKey(user discord.Snowflake) (key string) {
 	return key
 }
 
-// start runs the copy until it is gone. It reports false if the host is closed.
-func (c *Copy) start() bool {
+// start runs the copy until it is gone, and gives its supervisor the key. It reports false if the host is closed.
+func (c *Copy) start(key string) bool {
 	h := c.host
 	if !h.enter(func() { h.copies[c.id] = c }) {
 		c.stopServing()
 		h.forget(c.id)
 		return false
 	}
+	c.tell(link.Message{Op: link.OpStart, Copy: c.id, Key: key, Standby: c.standby})
 	go func() {
 		defer h.wg.Done()
 		var reports sync.WaitGroup
@@ -138,10 +139,9 @@ func (c *Copy) step(v *view) (more bool) {
 
 // checkStart proposes that the copy is ready, or stops one that takes too long. The lock is held.
 func (c *Copy) checkStart(v *view) {
-	_, other := v.consumer.Active()
 	limit := time.Duration(c.settings.StartTimeoutMS) * time.Millisecond
 	switch {
-	case c.following && c.state == fsm.CopyStarting && (!other || c.hasCaughtUp()):
+	case c.following && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
 		c.propose(fsm.CopyReady)
 	case c.following && c.state > fsm.CopyStarting, limit == 0, time.Since(c.started) < limit:
 	case !c.contacted:

@@ -75,6 +75,11 @@ type view struct {
 	answered uint64 // the position up to which answers were looked for; 0 if they weren't
 }
 
+func (v *view) hasActive() bool {
+	_, ok := v.consumer.Active()
+	return ok
+}
+
 func (c *Copy) look() (v view) {
 	c.mu.Lock()
 	begun, following, answers := c.keyPrefix != "", c.following, c.answers
@@ -133,6 +138,8 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		return false
 	case !c.following:
 		return c.startFollowing()
+	case me.State == fsm.CopyStarting && !v.hasActive():
+		return false // it is about to be promoted, and then needn't hold anything
 	case me.Serves() && !c.active:
 		c.active = true
 		for _, s := range c.streams {

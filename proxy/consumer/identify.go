@@ -52,7 +52,7 @@ func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards in
 		return nil, err
 	}
 	c := newCopy(h, ref, id, link.Settings{DrainTimeoutMS: keyDrainTimeout.Milliseconds()})
-	if !c.start() {
+	if !c.start("") {
 		return nil, errClosed
 	}
 	return c, nil

@@ -323,8 +323,7 @@ func (s *supervisor) start(cp fsm.Copy) {
 	s.mu.Lock()
 	s.copies[c.id] = c
 	s.mu.Unlock()
-	s.send(link.Message{Op: link.OpStart, Copy: c.id, Key: key, Standby: cp.Standby})
-	c.start()
+	c.start(key)
 }
 
 // leave has the copies replaced, and tells the supervisor when they have ended.
