@@ -34,6 +34,8 @@ type Options struct {
 	Width int
 	// Browse opens an address in a browser, to show the console; nil for none.
 	Browse func(url string) error
+	// Worker shows a discord.js bot that the nodes run, in place of the built-in one. It needs Node.js.
+	Worker bool
 }
 
 func (o *Options) fill() (err error) {
@@ -82,13 +84,24 @@ func simulated() *sim.Server {
 // Run runs the demo. It returns nil only if nothing was lost or duplicated and
 // no session had to be begun anew. However it ends, it leaves no process
 // behind, and no file but the nodes' logs after a failure.
-func Run(ctx context.Context, o Options) (err error) {
+func Run(ctx context.Context, o Options) error {
 	if err := o.fill(); err != nil {
 		return err
 	}
+	if o.Worker {
+		return runWorker(ctx, o)
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errSlow)
 	defer cancel()
-	began := time.Now()
+	return staged(ctx, o, newScreen(o), func(s *show) error { return s.play(ctx) })
+}
+
+func newScreen(o Options) *screen {
+	return &screen{w: o.Stdout, p: palette(o.Color), live: o.Color, width: o.Width, began: time.Now()}
+}
+
+// staged gives play a simulated Discord and a cluster that isn't started, and cleans up afterwards.
+func staged(ctx context.Context, o Options, screen *screen, play func(*show) error) (err error) {
 	srv := simulated()
 	if err := srv.Start(); err != nil {
 		return err
@@ -100,20 +113,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer func() { err = ended(c, err) }()
 
-	s := &show{
-		srv: srv, c: c, browse: o.Browse,
-		screen: &screen{w: o.Stdout, p: palette(o.Color), live: o.Color, width: o.Width, began: began},
-	}
+	s := &show{srv: srv, c: c, browse: o.Browse, screen: screen}
 	stop := s.animate()
 	defer stop()
-	if err := s.play(ctx); err != nil {
-		return err
+	if err = play(s); err == nil || errors.Is(err, ErrLedger) {
+		s.look(ctx)
 	}
-	if err := s.screen.failed(); err != nil {
-		return fmt.Errorf("demo: %w", err)
-	}
-	err = s.verdict()
-	s.look(ctx)
 	return err
 }
 

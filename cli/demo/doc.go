@@ -5,4 +5,6 @@
 // it runs for seconds, on whatever machine it finds, and the figures of other libraries that it
 // shows are quoted, never measured. It needs no internet and no token, and leaves no process and no
 // file behind, except the nodes' logs after a failure.
+//
+// With Options.Worker the nodes run bot.js, and that is what is killed. npm may then download discord.js.
 package demo

@@ -63,7 +63,12 @@ func (s *show) verdict() error {
 	s.screen.print("")
 	s.screen.print(nostrumLines(p, &s.res)...)
 	s.screen.print("")
-	s.screen.print(judgement(p, &s.res)...)
+	return s.judge()
+}
+
+// judge prints the verdict, and returns ErrLedger unless the ledger is clean.
+func (s *show) judge() error {
+	s.screen.print(judgement(s.screen.p, &s.res)...)
 	if bad := s.res.problems(); len(bad) > 0 {
 		return fmt.Errorf("%w: %s", ErrLedger, strings.Join(bad, "; "))
 	}
@@ -127,33 +132,47 @@ func busyNote(p palette, r *result) []string {
 		"This machine or its disk is busy: a typical answer took %s. Bars are even on one that isn't.", millis(r.sum.P50MS)))}
 }
 
-// ledgerLines is the ledger.
-func ledgerLines(p palette, r *result) []string {
-	sum := &r.sum
-	row := func(name, value, note string, bad bool) string {
-		v := padLeft(value, 9)
-		if bad {
-			v = p.red(v)
-		} else {
-			v = p.bold(v)
-		}
-		if note == "" {
-			return "  " + pad(name, 19) + v
-		}
-		return "  " + pad(name, 19) + v + "   " + p.dim(note)
+// ledgerRow is one line of the ledger.
+func ledgerRow(p palette, name, value, note string, bad bool) string {
+	v := padLeft(value, 9)
+	if bad {
+		v = p.red(v)
+	} else {
+		v = p.bold(v)
 	}
+	if note == "" {
+		return "  " + pad(name, 19) + v
+	}
+	return "  " + pad(name, 19) + v + "   " + p.dim(note)
+}
+
+// countLines begin the ledger of so many pings a second.
+func countLines(p palette, r *result, rate int) []string {
+	sum := &r.sum
 	lost, twice := len(sum.Unanswered)+sum.Undeliverable, len(sum.Duplicated)
+	load := fmt.Sprintf("%d a second, %s", rate, short(r.load.to.Sub(r.load.from)))
+	times := fmt.Sprintf("p50 %s, p99 %s, slowest %s; %s of each on the way",
+		millis(sum.P50MS), millis(sum.P99MS), millis(sum.MaxMS), millis(onWay))
 	return []string{
 		"  " + p.bold("ledger") + p.dim("  (kept by the simulated Discord, not by the nodes)"),
-		row("pings sent", thousands(sum.Sent+sum.Undeliverable), fmt.Sprintf("%d a second, %s", rate, short(r.load.to.Sub(r.load.from))), false),
-		row("answered once", thousands(sum.AnsweredOnce), fmt.Sprintf("p50 %s, p99 %s, slowest %s; %s of each on the way", millis(sum.P50MS), millis(sum.P99MS), millis(sum.MaxMS), millis(onWay)), sum.AnsweredOnce != sum.Sent),
-		row("lost", thousands(lost), "", lost > 0),
-		row("duplicated", thousands(twice), surplus(sum.Deduped), twice > 0),
-		row("IDENTIFYs", thousands(sum.Identifies), identifyNote(sum), sum.Identifies > shards),
-		row("longest silence", millis(sum.LongestSilenceMS), "of the whole bot; a ping comes every 5 ms", false),
-		row("  after the kill", short(r.kill.silence), fmt.Sprintf("%s of %s: %s, %s replayed", shardList(r.kill.shards), r.kill.node, short(r.kill.own), count(r.kill.replays, "event")), false),
-		row("  at the move", short(r.move.silence), fmt.Sprintf("%s, %s to %s: %s", shardList(r.move.shards), r.move.from, r.move.node, short(r.move.own)), false),
+		ledgerRow(p, "pings sent", thousands(sum.Sent+sum.Undeliverable), load, false),
+		ledgerRow(p, "answered once", thousands(sum.AnsweredOnce), times, sum.AnsweredOnce != sum.Sent),
+		ledgerRow(p, "lost", thousands(lost), "", lost > 0),
+		ledgerRow(p, "duplicated", thousands(twice), surplus(sum.Deduped), twice > 0),
+		ledgerRow(p, "IDENTIFYs", thousands(sum.Identifies), identifyNote(sum), sum.Identifies > shards),
 	}
+}
+
+// ledgerLines is the ledger.
+func ledgerLines(p palette, r *result) []string {
+	kill := fmt.Sprintf("%s of %s: %s, %s replayed",
+		shardList(r.kill.shards), r.kill.node, short(r.kill.own), count(r.kill.replays, "event"))
+	move := fmt.Sprintf("%s, %s to %s: %s", shardList(r.move.shards), r.move.from, r.move.node, short(r.move.own))
+	return append(countLines(p, r, rate),
+		ledgerRow(p, "longest silence", millis(r.sum.LongestSilenceMS), "of the whole bot; a ping comes every 5 ms", false),
+		ledgerRow(p, "  after the kill", short(r.kill.silence), kill, false),
+		ledgerRow(p, "  at the move", short(r.move.silence), move, false),
+	)
 }
 
 func surplus(n int) string {

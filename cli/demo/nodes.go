@@ -30,8 +30,11 @@ type cluster struct {
 	http    *http.Client
 	env     []string
 	args    []string // arguments common to all nodes
-	spawner *spawner
-	nodes   []*node
+	// bot are the last arguments, which say what the nodes run. botShown is how the demo writes them.
+	bot      []string
+	botShown string
+	spawner  *spawner
+	nodes    []*node
 }
 
 // newCluster makes the folder and finds addresses. It starts nothing; close
@@ -48,7 +51,8 @@ func newCluster(program, discord, token string) (*cluster, error) {
 	}
 	c := &cluster{
 		program: program, dir: dir, env: childEnv(os.Environ(), token), spawner: newSpawner(),
-		args: []string{"start", "--builtin", "ping", "--discord-api", discord, "--log-format", "json"},
+		args: []string{"start", "--discord-api", discord, "--log-format", "json"},
+		bot:  []string{"--builtin", "ping"}, botShown: "--builtin ping",
 		// No keep-alive: connections to a killed node would be stale.
 		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
@@ -65,7 +69,7 @@ func newCluster(program, discord, token string) (*cluster, error) {
 func (c *cluster) start(n *node) error {
 	args := slices.Concat(c.args, []string{
 		"--id", n.id, "--data-dir", c.data(n), "--cluster-addr", n.cluster, "--http-addr", n.http,
-	})
+	}, c.bot)
 	p, err := startProcess(c.spawner, c.program, args, c.env, c.dir, n.log)
 	if err != nil {
 		return fmt.Errorf("%s does not start: %w", n.id, err)

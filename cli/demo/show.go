@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,12 +28,21 @@ type show struct {
 	marks []mark
 }
 
-// play runs all scenes.
+// play runs all scenes, and judges.
 func (s *show) play(ctx context.Context) error {
 	s.screen.print(intro(s.screen.p)...)
-	for _, scene := range []func(context.Context) error{
-		s.begin, s.join, s.settle, s.open, s.ping, s.kill, s.restart, s.move, s.finish,
-	} {
+	if err := playAll(ctx, s.begin, s.join, s.settle, s.open, s.ping, s.kill, s.restart, s.move); err != nil {
+		return err
+	}
+	if err := s.endLoad(ctx, grace); err != nil {
+		return err
+	}
+	return s.verdict()
+}
+
+// playAll runs scenes until one fails.
+func playAll(ctx context.Context, scenes ...func(context.Context) error) error {
+	for _, scene := range scenes {
 		if err := scene(ctx); err != nil {
 			return err
 		}
@@ -48,7 +58,7 @@ func (s *show) begin(ctx context.Context) error {
 		if err := s.c.start(n); err != nil {
 			return err
 		}
-		s.screen.event(time.Now(), n.id, "botnode start --builtin ping --id %s ...  %s", n.id, s.pid(n))
+		s.screen.event(time.Now(), n.id, "botnode start --id %s ... %s  %s", n.id, s.c.botShown, s.pid(n))
 	}
 	for _, n := range s.c.nodes {
 		if _, err := s.c.waitStatus(ctx, n, n.id+" to start", func(*admin.Status) bool { return true }); err != nil {
@@ -127,11 +137,16 @@ func (s *show) owners(st *admin.Status) string {
 
 // ping starts the load.
 func (s *show) ping(ctx context.Context) error {
-	s.res.load.from = time.Now()
-	s.load = s.srv.StartLoad(sim.Load{Kind: "ping", Rate: rate})
-	s.screen.event(s.res.load.from, "users", "write !ping N, %d a second, in all guilds; the bot answers pong N", rate)
+	s.startLoad(rate)
 	s.screen.show(s.area)
 	return s.wait(ctx, calm)
+}
+
+// startLoad lets users write so many pings a second.
+func (s *show) startLoad(rate float64) {
+	s.res.load.from = time.Now()
+	s.load = s.srv.StartLoad(sim.Load{Kind: "ping", Rate: rate})
+	s.screen.event(s.res.load.from, "users", "write !ping N, %v a second, in all guilds; the bot answers pong N", rate)
 }
 
 // kill sends SIGKILL to the leader and shows how the other nodes react.
@@ -255,8 +270,8 @@ func (s *show) move(ctx context.Context) error {
 	return s.wait(ctx, after)
 }
 
-// finish ends the load and gives late and surplus answers time to come.
-func (s *show) finish(ctx context.Context) error {
+// endLoad ends the load and gives late and surplus answers time to come.
+func (s *show) endLoad(ctx context.Context, grace time.Duration) error {
 	if err := s.load.Stop(); err != nil {
 		return err
 	}
@@ -268,7 +283,7 @@ func (s *show) finish(ctx context.Context) error {
 		return err
 	}
 	s.screen.show(nil)
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), s.screen.failed())
 }
 
 // wait sleeps for d, but fails early if a node exits or the output fails.

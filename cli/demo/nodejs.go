@@ -1,0 +1,68 @@
+package demo
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+//go:embed bot.js
+var botSource []byte
+
+// installLimit bounds npm.
+const installLimit = 5 * time.Minute
+
+// errNoNodeJS is returned where the demo of a worker can't run.
+var errNoNodeJS = errors.New("--worker needs Node.js, and `node` isn't in PATH: install it, or leave --worker out")
+
+// findScript prints the folder node_modules that has discord.js 14, or fails.
+const findScript = `
+const file = require.resolve('discord.js');
+if (!require(file).version.startsWith('14.')) process.exit(1);
+console.log(file.slice(0, file.lastIndexOf('node_modules') + 'node_modules'.length));`
+
+// installedModules returns the folder in which a program in the current folder finds discord.js 14, or "".
+func installedModules(ctx context.Context) string {
+	out, err := exec.CommandContext(ctx, "node", "-e", findScript).Output()
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// prepareBot writes the bot into a folder, and returns the folder with its library. It installs that if need be.
+func prepareBot(ctx context.Context, dir string, screen *screen) (modules string, err error) {
+	if _, err := exec.LookPath("node"); err != nil {
+		return "", errNoNodeJS
+	}
+	// With a package.json of its own, none in a folder above counts.
+	err = errors.Join(
+		os.WriteFile(filepath.Join(dir, "bot.js"), botSource, 0o600),
+		os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}\n"), 0o600),
+	)
+	if err != nil {
+		return "", err
+	}
+	if modules = installedModules(ctx); modules != "" {
+		screen.event(time.Now(), "bot.js", "uses the discord.js in %s", modules)
+		return modules, nil
+	}
+	screen.event(time.Now(), "npm", "this folder has no discord.js 14: downloading it into a temporary one")
+	ctx, cancel := context.WithTimeout(ctx, installLimit)
+	defer cancel()
+	npm := exec.CommandContext(ctx, "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund",
+		"--loglevel=error", "--cache=.cache", "discord.js@14")
+	npm.Dir, npm.WaitDelay = dir, time.Second
+	if out, err := npm.CombinedOutput(); ctx.Err() != nil {
+		return "", fmt.Errorf("npm install: %w", ctx.Err())
+	} else if err != nil {
+		return "", fmt.Errorf("npm install: %w; or run the demo in a folder that has discord.js 14\n%s", err, out)
+	}
+	return filepath.Join(dir, "node_modules"), nil
+}

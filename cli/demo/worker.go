@@ -1,0 +1,185 @@
+package demo
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+)
+
+// The plan of the demo with a worker.
+const (
+	workerRate  = 30                      // pings a second; discord.js sends at most 50 requests a second
+	workerCalm  = 1500 * time.Millisecond // load before and after each incident
+	workerGrace = 30 * time.Second        // wait for late answers
+	workerLimit = 3 * time.Minute         // timeout of the whole demo, without npm
+)
+
+// workerShow is the demo of a discord.js bot that the nodes run.
+type workerShow struct {
+	*show
+	incidents []workerIncident
+}
+
+// workerIncident is something that was done to the worker under load.
+type workerIncident struct {
+	name   string
+	window span // from then until another copy was active
+}
+
+// runWorker is Run with Options.Worker.
+func runWorker(ctx context.Context, o Options) error {
+	screen := newScreen(o)
+	screen.print(workerIntro(screen.p)...)
+	dir, err := os.MkdirTemp("", "botnode-demo-bot-")
+	if err != nil {
+		return fmt.Errorf("demo: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // it is in the system's temporary folder
+	modules, err := prepareBot(ctx, dir, screen)
+	if errors.Is(err, context.Canceled) {
+		err = ErrInterrupted
+	}
+	if err != nil {
+		return fmt.Errorf("demo: %w", err)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, workerLimit, errSlow)
+	defer cancel()
+	return staged(ctx, o, screen, func(s *show) error {
+		s.c.bot, s.c.botShown = []string{"--", "node", filepath.Join(dir, "bot.js")}, "-- node bot.js"
+		s.c.env = append(s.c.env, "NODE_PATH="+modules)
+		w := &workerShow{show: s}
+		if err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping, w.killCopy, w.deploy, w.killNode); err != nil {
+			return err
+		}
+		if err := s.endLoad(ctx, workerGrace); err != nil {
+			return err
+		}
+		return w.verdict()
+	})
+}
+
+// settle waits until the shards are connected and the bot serves.
+func (w *workerShow) settle(ctx context.Context) error {
+	if _, err := w.spread(ctx); err != nil {
+		return err
+	}
+	active, err := w.activeCopy(ctx, "")
+	if err == nil {
+		w.screen.event(time.Now(), active.Node, "runs bot.js; the cluster has the intents that it asked for")
+	}
+	return err
+}
+
+// activeCopy waits for an active copy other than the one with an id.
+func (w *workerShow) activeCopy(ctx context.Context, not string) (active admin.WorkerCopy, err error) {
+	_, err = w.c.waitStatus(ctx, w.c.running()[0], "an active copy of the bot", func(st *admin.Status) bool {
+		if len(st.Bots) == 0 || st.Bots[0].Worker == nil {
+			return false
+		}
+		return slices.ContainsFunc(st.Bots[0].Worker.Copies, func(c admin.WorkerCopy) bool {
+			active = c
+			return c.State == "active" && c.ID != not
+		})
+	})
+	return active, err
+}
+
+// ping starts the load.
+func (w *workerShow) ping(ctx context.Context) error {
+	w.startLoad(workerRate)
+	return w.wait(ctx, workerCalm)
+}
+
+// incident does something to the node of the active copy, and waits until another copy is active.
+func (w *workerShow) incident(ctx context.Context, name string, do func(*node) error) error {
+	old, err := w.activeCopy(ctx, "")
+	if err != nil {
+		return err
+	}
+	from := time.Now()
+	if err := do(w.c.byID(old.Node)); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	next, err := w.activeCopy(ctx, old.ID)
+	if err != nil {
+		return err
+	}
+	w.screen.event(time.Now(), next.Node, "a new copy of bot.js is active after %s", short(time.Since(from)))
+	w.incidents = append(w.incidents, workerIncident{name, span{from, time.Now().Add(aftermath)}})
+	return w.wait(ctx, workerCalm)
+}
+
+func (w *workerShow) killCopy(ctx context.Context) error {
+	return w.incident(ctx, "kill -9 of the bot", func(n *node) error {
+		process, err := workerProcess(n)
+		if err != nil {
+			return err
+		}
+		w.screen.event(time.Now(), n.id, "%s %d: the bot's process", w.screen.p.red("kill -9"), process.Pid)
+		return process.Kill()
+	})
+}
+
+func (w *workerShow) deploy(ctx context.Context) error {
+	return w.incident(ctx, "worker restart", func(n *node) error {
+		w.screen.event(time.Now(), n.id, "botnode worker restart: a deploy")
+		_, err := w.c.client(n).Worker().Restart(ctx)
+		return err
+	})
+}
+
+func (w *workerShow) killNode(ctx context.Context) error {
+	return w.incident(ctx, "kill -9 of its node", func(n *node) error {
+		w.screen.event(time.Now(), n.id, "%s %d: the node that runs the bot", w.screen.p.red("kill -9"), n.proc.pid())
+		w.c.kill(n)
+		return nil
+	})
+}
+
+// workerProcess returns the process that a node has started last, as its log says.
+func workerProcess(n *node) (*os.Process, error) {
+	log, err := os.ReadFile(n.log)
+	if err != nil {
+		return nil, err
+	}
+	for _, line := range slices.Backward(bytes.Split(log, []byte("\n"))) {
+		var entry struct {
+			Msg string `json:"msg"`
+			PID int    `json:"pid"`
+		}
+		if json.Unmarshal(line, &entry) == nil && entry.Msg == "worker started" && entry.PID > 0 {
+			return os.FindProcess(entry.PID)
+		}
+	}
+	return nil, fmt.Errorf("the log of %s names no process of the bot", n.id)
+}
+
+func workerIntro(p palette) []string {
+	return []string{
+		p.bold("botnode demo --worker") + ": an ordinary discord.js bot on three nodes is killed under load.",
+		p.dim("The nodes and the bot are real processes; Discord is simulated, and takes 100 ms for a request."),
+		"",
+	}
+}
+
+// verdict reads the ledger, prints it, and judges.
+func (w *workerShow) verdict() error {
+	w.res.sum, w.res.took = w.srv.Ledger().Summary(), time.Since(w.screen.began)
+	p, answers := w.screen.p, w.answers()
+	lines := append([]string{""}, countLines(p, &w.res, workerRate)...)
+	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
+		"pings wait meanwhile; --standby keeps a second copy ready", false))
+	for _, x := range w.incidents {
+		lines = append(lines, ledgerRow(p, "", short(silence(answers, w.res.load, x.window, nil)), x.name, false))
+	}
+	w.screen.print(append(lines, "")...)
+	return w.judge()
+}

@@ -1,0 +1,56 @@
+//go:build unix
+
+package demo
+
+import (
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestWorkerDemo runs the whole of it, with a discord.js that NODE_PATH names.
+func TestWorkerDemo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs three nodes for some twenty seconds")
+	}
+	if installedModules(t.Context()) == "" {
+		t.Skip("it needs Node.js, and discord.js 14 in NODE_PATH")
+	}
+	binary := filepath.Join(t.TempDir(), "botnode")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../cmd/botnode")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	var out strings.Builder
+	if err := Run(t.Context(), Options{Executable: binary, Stdout: &out, Worker: true}); err != nil {
+		t.Fatalf("%v\n%s", err, &out)
+	}
+	if n := strings.Count(out.String(), "a new copy of bot.js is active"); n != 3 {
+		t.Errorf("%d new copies:\n%s", n, &out)
+	}
+	if !regexp.MustCompile(`answered once +[1-9].*\n +lost +0\n +duplicated +0`).MatchString(out.String()) {
+		t.Errorf("the ledger:\n%s", &out)
+	}
+	if left, _ := os.ReadDir(tmp); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
+
+func TestWorkerDemoWithoutNodeJS(t *testing.T) {
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	t.Setenv("PATH", tmp)
+	if err := Run(t.Context(), Options{Stdout: io.Discard, Worker: true}); !errors.Is(err, errNoNodeJS) {
+		t.Errorf("got %v", err)
+	}
+	if left, _ := os.ReadDir(tmp); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
+	}
+}
