@@ -91,6 +91,16 @@ async def on_member_update(before, after):
     say("member", before.nick, after.nick, after.name, "cached" if after is after.guild.get_member(9) else "copy")
 
 
+@bot.listen()
+async def on_guild_join(guild):
+    say("joined", bot.botnode_event_key)
+
+
+@bot.listen()
+async def on_guild_remove(guild):
+    say("left", bot.botnode_event_key)
+
+
 class Buttons(discord.ui.View):
     @discord.ui.button(label="press", custom_id="press")
     async def press(self, first, second):

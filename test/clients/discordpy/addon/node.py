@@ -51,6 +51,7 @@ class Node:
     def __init__(self, welcome):
         self.messages = asyncio.Queue()  # of the link, after the hello
         self.requests = asyncio.Queue()  # those that write
+        self.member_requests = asyncio.Queue()
         self.answering = asyncio.Event()  # they wait while it is clear
         self.answering.set()
         self.identified = asyncio.Event()
@@ -122,6 +123,8 @@ class Node:
             payload = frame.json()
             if payload["op"] == 2:
                 await self._identify(ws, payload["d"])
+            elif payload["op"] == 8:
+                self.member_requests.put_nowait(payload["d"])
         return ws
 
     async def _identify(self, ws, identify):

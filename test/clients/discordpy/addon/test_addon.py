@@ -10,7 +10,7 @@ import tempfile
 import time
 import unittest
 
-from node import KEY, Node, interaction, member, message, user
+from node import KEY, Node, guild, interaction, member, message, user
 
 HERE = pathlib.Path(__file__).resolve().parent
 ADDON = HERE.parents[3] / "worker" / "addon" / "discordpy"
@@ -153,6 +153,28 @@ class Worker(unittest.IsolatedAsyncioTestCase):
             await self.node.event("run", pos, "GUILD_MEMBER_UPDATE", member(nick=str(pos)))
         self.bot.send_signal(signal.SIGCONT)
         await self.prints(*(f"member {pos - 1 or None} {pos} anna cached" for pos in range(1, 6)))
+
+    async def test_a_join_that_waits_for_members_comes_before_the_leave(self):
+        await self.start()
+        joined = {**guild("5"), "member_count": 3, "unavailable": None}
+        await self.node.event("hold", 1, "GUILD_CREATE", joined)
+        await self.node.event("hold", 2, "GUILD_DELETE", {"id": "5"})
+        await self.node.dispatch("BOTNODE", {"run": [1, 2]})
+        await self.prints("joined key-1", "left key-2")
+        await self.finishes(1, 2)
+
+        await self.node.event("run", 3, "GUILD_CREATE", joined)
+        await self.nothing_else_happens(4)
+        await self.node.event("run", 5, "GUILD_DELETE", {"id": "5"})
+        await self.prints("joined key-3", "left key-5")
+        await self.finishes(3, 5)
+
+        await self.node.event("run", 6, "GUILD_CREATE", {**joined, "id": "6"})
+        while (request := await soon(self.node.member_requests.get()))["guild_id"] not in (6, "6"):
+            pass
+        await self.node.dispatch("GUILD_MEMBERS_CHUNK", {**request, "members": [], "chunk_index": 0, "chunk_count": 1})
+        await self.prints("joined key-6")
+        await self.finishes(6)
 
     async def test_ready_waits_for_on_ready_but_not_for_ever(self):
         await self.launch(HERE / "bot.py", "slow-start")

@@ -60,12 +60,14 @@ class Tracker:
         self._expiry_due = False
         self._stopped = False
 
-    def start(self, event: Event) -> None:
-        """Lets an event run."""
-        # Checked each time, since a program may set a factory of its own whenever it likes.
+    def watch_tasks(self) -> None:
+        """Is called before each event, since a program may set a task factory of its own whenever it likes."""
         factory = self.loop.get_task_factory()
         if not isinstance(factory, _TaskFactory):
             self.loop.set_task_factory(_TaskFactory(factory))
+
+    def start(self, event: Event) -> None:
+        """Lets an event run."""
         event.mode = RUN
         event.deadline = self.loop.time() + self._link.event_timeout
         self._running[event.pos] = event

@@ -9,6 +9,7 @@ from typing import Any, Callable
 
 from .events import HOLD, MUTE, RUN, Event, Tracker, count_failure, current
 from .guilds import FirstGuilds
+from .joins import Joins
 from .link import Link, warn
 from .snapshot import Snapshot
 from .standby import Standby
@@ -33,6 +34,7 @@ class Gateway:
         self._standby = standby
         self._state = state = client._connection
         self._guilds = FirstGuilds(state)
+        self._joins = Joins(state, Event(self.tracker, {"mode": MUTE}))
         self._shards: list[int] = []
         self._held: dict[int, Event] = {}
         self._reporting: asyncio.Task[None] | None = None  # the event loop keeps no reference to a task
@@ -43,6 +45,9 @@ class Gateway:
     def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
         """Takes a dispatch of the gateway. parse hands it to the library."""
         mark = data.pop("botnode", None) if isinstance(data, dict) else None
+        self.tracker.watch_tasks()
+        if name == "GUILD_DELETE" and not data.get("unavailable"):
+            self._joins.leave(int(data["id"]))
         if name == ORDER:
             self._obey(data)
         elif mark is None:

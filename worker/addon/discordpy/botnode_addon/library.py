@@ -28,7 +28,8 @@ HOOKS = {
     "gateway.DiscordWebSocket.from_client": ("_connection", "_discord_parsers", "_dispatch"),
     "gateway.DiscordWebSocket.poll_event": ("received_message",),
     "gateway.DiscordWebSocket.received_message": ("_discord_parsers",),
-    "state.ConnectionState.__init__": ("dispatch", "handlers"),
+    "state.ConnectionState.__init__": ("dispatch", "handlers", "_chunk_requests"),
+    "state.ConnectionState.parse_guild_create": ("_chunk_and_dispatch",),
     "ext.tasks.Loop._loop": (),
 }
 
