@@ -94,11 +94,11 @@ func TestRunLeavesASilentNode(t *testing.T) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
 	c := newCluster(s, setup{oneHost: true})
-	key := strings.Fields(c.ok("client-key", "create", "bot", "--rights", "events,rest,catchup"))[0]
+	c.ok("client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
 	proxies := strings.Join([]string{c.nodes[0].proxy, c.nodes[1].proxy, c.nodes[2].proxy}, ",")
 	c.supervisor = s.spawn("run", 0, testproc.Options{
-		Path: c.bin, Args: append([]string{"run", "--proxy", proxies, "--"}, command...),
-		Env: []string{"BOTNODE_CLIENT_KEY=" + key, "CALLS=" + c.calls.path},
+		Path: c.bin, Args: append([]string{"run", "--proxy", proxies, "--client-key-file", "key", "--"}, command...),
+		Env: []string{"CALLS=" + c.calls.path},
 	})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()

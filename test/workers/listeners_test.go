@@ -7,10 +7,12 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/proxy/api"
 )
 
 var standby = flag.Bool("standby", false, "run the nodes of TestListeners with --standby")
@@ -70,6 +72,7 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 	t := tr.t
 	t.Helper()
 	v := tr.end(calls)
+	v.wrong = slices.DeleteFunc(v.wrong, func(c call) bool { return fenced(c, outages) })
 	if err := errors.Join(v.err(), shown(tr.read(), 1)); err != nil {
 		t.Error(err)
 	}
@@ -96,6 +99,13 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 	if len(v.repeats) > 0 {
 		t.Errorf("calls were repeated without a stop: %s", describe(v.repeats))
 	}
+}
+
+// fenced reports whether a call is the error of a request that was refused since its copy had crashed. A process sees
+// that if it outlives another of its copy, or its node's contact. Its event runs again.
+func fenced(c call, outages []outage) bool {
+	return c.kind == "error" && strings.Contains(c.text, api.ErrWorkerStopped.Error()) &&
+		slices.ContainsFunc(outages, func(o outage) bool { return !o.planned && o.covers(c.at) })
 }
 
 func during(o outage, calls []call) []call {
