@@ -19,7 +19,7 @@ class Joins:
     def __init__(self, state: Any, muted: Event) -> None:
         self._state = state
         self._muted = muted
-        self._waiting: dict[Any, tuple[int, Callable[[], None]]] = {}  # by task: the guild's id, and the announcement
+        self._waiting: dict[Any, tuple[int, Callable[[], Any]]] = {}  # by task: the guild's id, and the announcement
         self._chunk_and_dispatch = state._chunk_and_dispatch
         state._chunk_and_dispatch = self._join
 
