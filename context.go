@@ -109,7 +109,7 @@ func (c *Context) Replayed() bool { return c.repeat }
 // 24 characters that are safe in a URL. Give it to other services as an idempotency key.
 func (c *Context) Key() string {
 	h := sha256.New()
-	for _, part := range []string{c.entry.Bot, stream(c.entry), strconv.FormatInt(c.entry.S, 10), c.handler} {
+	for _, part := range []string{c.entry.Bot, c.entry.Stream(), strconv.FormatInt(c.entry.S, 10), c.handler} {
 		_, _ = fmt.Fprintf(h, "%d:%s", len(part), part) // a hash never fails
 	}
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))[:24]
@@ -176,7 +176,3 @@ func (c *Context) SendIn(channel snowflake.ID, content string) error {
 func (c *Context) Send(channel discord.Snowflake, content string) error {
 	return c.api.Send(channel, content)
 }
-
-// stream names the events among which a sequence number is unique: the session,
-// and the guild, since the deletions that follow from a READY share its number.
-func stream(e *fsm.Entry) string { return e.SID + "/" + e.Guild.String() }

@@ -47,7 +47,7 @@ func TestHandlerNamesAreUnique(t *testing.T) {
 func TestEventsOfOneNumberHaveNoncesOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	a, b := &fsm.Entry{SID: "s", S: 1, Guild: 7}, &fsm.Entry{SID: "s", S: 1, Guild: 8}
-	if stream(a) == stream(b) {
+	if a.Stream() == b.Stream() {
 		t.Error("the deletions of two guilds by one READY would share their nonces")
 	}
 }

@@ -242,7 +242,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 // newAttempt returns what names the requests of one run of a handler.
 func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Turn) *rest.Attempt {
 	o := rest.AttemptOptions{
-		Bot: d.Entry.Bot, SID: stream(d.Entry), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
+		Bot: d.Entry.Bot, SID: d.Entry.Stream(), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
 		Waits: d.Waits,
 	}
 	if !rt.bot.ResendRequests {

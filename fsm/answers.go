@@ -167,7 +167,7 @@ func (b *Bot) Unfinished(pos uint64) bool {
 // body is immutable.
 func (b *Bot) Answer(name string, now int64) (Answer, bool) {
 	a, ok := b.answers.byName.Get(name)
-	if !ok || a.pos == 0 && a.expires <= now {
+	if !ok || a.pos == 0 && a.expires <= b.answersClock(now) {
 		return Answer{}, false
 	}
 	return a.Answer, true

@@ -33,6 +33,11 @@ type checkpoint struct {
 	frozen *cache.Cache
 }
 
+// checkpoint returns one at the journal's end.
+func (b *Bot) checkpoint(at int64) checkpoint {
+	return checkpoint{pos: b.LastPos, at: at, frozen: b.cache.Freeze()}
+}
+
 // CatchUpBounds returns how many bytes of events may wait for a consumer, and for how many milliseconds.
 func (c *Config) CatchUpBounds() (bytes, ms int64) {
 	return cmp.Or(c.CatchUpBytes, DefaultCatchUpBytes), cmp.Or(c.CatchUpMS, DefaultCatchUpMS)
@@ -64,7 +69,7 @@ func (b *Bot) countForConsumers(e *Entry) {
 	if last.bytes < bytes/checkpointShare && e.At-last.at < ms/checkpointShare {
 		return
 	}
-	cs.checkpoints = append(cs.checkpoints, checkpoint{pos: e.Pos, at: e.At, frozen: b.cache.Freeze()})
+	cs.checkpoints = append(cs.checkpoints, b.checkpoint(e.At))
 	cs.trimCheckpoints()
 	// A stretch goes when those after it fill the bound, so that nothing within the bound is lost.
 	for len(cs.checkpoints) > 1 && (cs.waiting(1) >= bytes || e.At-cs.checkpoints[1].at >= ms) {
@@ -155,7 +160,7 @@ func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
 	return Past{}, false
 }
 
-// Cache returns the cache, frozen. It lacks the effects of events that no consumer wanted, since the last checkpoint.
+// Cache returns the cache, frozen. It lacks the members that the cluster has fetched for itself since the checkpoint.
 func (p Past) Cache() *cache.Cache {
 	if len(p.entries) == 0 {
 		return p.frozen
@@ -168,7 +173,7 @@ func (p Past) Cache() *cache.Cache {
 	return c.Freeze()
 }
 
-// renewConsumers lets each consumer begin anew, since the positions of a new generation don't follow the old ones.
+// renewConsumers gives up what waits for the consumers, since the positions of a new generation don't follow the old ones.
 func (b *Bot) renewConsumers() {
 	for _, c := range sortedValues(b.consumers.byName) {
 		if from := c.Watermark(); c.Begun && from < b.LastPos {
@@ -176,7 +181,20 @@ func (b *Bot) renewConsumers() {
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
 			b.gap(consumerGap(from, b.LastPos, at))
 		}
-		c.Begun, c.Progress, c.Copies = false, Progress{}, nil
+		c.Copies = nil
 	}
+	b.moveConsumersToEnd()
+}
+
+// moveConsumersToEnd has the consumers wait for the events that follow the journal's last position.
+func (b *Bot) moveConsumersToEnd() {
+	cs := &b.consumers
+	if len(cs.checkpoints) == 0 {
+		return
+	}
+	for _, c := range cs.byName {
+		c.Progress = Progress{Read: b.LastPos}
+	}
+	cs.checkpoints = []checkpoint{b.checkpoint(cs.checkpoints[len(cs.checkpoints)-1].at)}
 	b.tidyConsumers()
 }

@@ -109,7 +109,7 @@ func (c *PutClientKey) apply(s *State) Result {
 	case len(k.Name) == 0 || len(k.Name) > MaxClientKeyName:
 		return refused("a client key's name has 1 to 64 bytes")
 	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.since(rulesConsumers):
-		return refused("a client key needs rights: events, rest, read")
+		return refused("a client key needs rights: events, rest, read, catchup")
 	case ok && had.Hash != k.Hash:
 		return Result{Code: Conflict, Msg: "there is a client key of that name; revoke it first"}
 	case !ok && k.At <= b.clients.dropped[k.Name]:

@@ -208,8 +208,7 @@ func (c *Consumer) remove(match func(*Copy) bool) {
 // consumers are a bot's consumers, with what the journal keeps for them.
 type consumers struct {
 	byName      map[string]*Consumer
-	intents     discord.Intents // of all that have begun
-	checkpoints []checkpoint    // the oldest first; empty while no consumer has begun
+	checkpoints []checkpoint // the oldest first; empty while no consumer has begun
 }
 
 // Consumer returns a consumer, which shares no memory that a later command changes.
@@ -226,10 +225,10 @@ func (cs *consumers) Consumer(name string) (Consumer, bool) {
 // ConsumerNames returns the names of the bot's consumers, sorted.
 func (cs *consumers) ConsumerNames() []string { return sortedNames(cs.byName) }
 
-// wants reports whether the journal takes events of a type for the consumers.
+// wants reports whether the journal takes events of a type for the consumers. It takes all, since the guilds at a
+// watermark are made from it, and the next copy may have other intents.
 func (cs *consumers) wants(event string) bool {
-	return len(cs.checkpoints) > 0 && event != discord.EventResumed &&
-		(event == discord.EventReady || cs.intents.BringsAny(event))
+	return len(cs.checkpoints) > 0 && event != discord.EventResumed
 }
 
 // unfinished reports whether any consumer has yet to finish the event at a position.
@@ -252,19 +251,27 @@ func (b *Bot) dropKeyConsumers(key string) {
 	b.tidyConsumers()
 }
 
-// tidyConsumers drops what the consumers need no more, and derives their intents.
+// tidyConsumers drops what the consumers need no more.
 func (b *Bot) tidyConsumers() {
 	cs := &b.consumers
-	cs.sumIntents()
 	cs.trimCheckpoints()
+	// While all keep up, two checkpoints follow them, so that few events lie between a checkpoint and a watermark.
+	if len(cs.checkpoints) == 1 && cs.checkpoints[0].pos < b.LastPos {
+		cs.checkpoints = append(cs.checkpoints, b.checkpoint(cs.checkpoints[0].at))
+		cs.trimCheckpoints()
+	}
 	for pos := range b.answers.byEvent {
 		b.releaseAnswers(pos)
 	}
 }
 
-func (cs *consumers) sumIntents() {
-	cs.intents = 0
-	for _, c := range cs.byName {
-		cs.intents |= discord.Intents(c.Intents)
+// answersClock returns the time by which answers expire. It stands still while an event waits for a consumer: a run
+// of that event may have sent messages that only the gateway has told of.
+func (b *Bot) answersClock(now int64) int64 {
+	for _, c := range b.consumers.byName {
+		if e, waits := b.journal.retained.Get(c.Watermark() + 1); waits && c.Begun {
+			now = min(now, e.At)
+		}
 	}
+	return now
 }

@@ -126,7 +126,7 @@ func (c *BeginCopy) apply(s *State) Result {
 			consumer.Begun, consumer.Read = true, b.LastPos
 		}
 		if cs := &b.consumers; len(cs.checkpoints) == 0 {
-			cs.checkpoints = []checkpoint{{pos: b.LastPos, at: c.Now, frozen: b.cache.Freeze()}}
+			cs.checkpoints = []checkpoint{b.checkpoint(c.Now)}
 		}
 		if cp.From == 0 && !cp.Pinned {
 			cp.Pinned, cp.From = true, consumer.Watermark()
@@ -228,7 +228,7 @@ func (b *Bot) blame(c *Consumer, suspects []uint64) {
 		}
 		letter := *entry
 		letter.Handlers, letter.Deaths, letter.Attempts = []string{ConsumerHandler + c.Name}, e.Deaths, e.Deaths
-		b.journal.inter(&letter, "three processes ended while it ran, the last one while it ran alone")
+		b.journal.inter(&letter, "three processes ended while it ran")
 		found = true
 	}
 	if found { // the others were only running beside it

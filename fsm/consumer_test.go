@@ -249,3 +249,38 @@ func TestGuildsAsTheyWere(t *testing.T) {
 		}
 	})
 }
+
+// TestWorkerGoesOnAfterARestore: the shards resume before the worker has started, and their events wait for it.
+func TestWorkerGoesOnAfterARestore(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(offer(1, joe), identify(1))
+	b.messages(2)
+	if r := b.Renew(Renewal{Generation: 2, ClusterID: "c", KeepSessions: true, Members: []string{"joe"}}); r.Code != OK {
+		t.Fatal(r)
+	}
+	b.must(&Up{Node: joe}, &Grant{Bot: testBot, Shard: shard0, Epoch: b.shard(shard0).Epoch, To: joe})
+	sh := b.shard(shard0)
+	b.must(events(sh.Epoch, sh.C, message(sh.C+1, 40)), offer(2, joe))
+	from := b.do(identify(2))[0].Version
+	if _, ok := b.state.Past(b.bot(), from); !ok || from != b.bot().LastPos-1 || b.worker().Lost != 2 {
+		t.Errorf("the copy begins at %d of %d (%v): %+v", from, b.bot().LastPos, ok, b.worker())
+	}
+}
+
+// TestAnswersOutlastAnAbsentWorker: the event that an answer belongs to may run again hours later.
+func TestAnswersOutlastAnAbsentWorker(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(offer(1, joe), identify(1), raise(1, CopyReady))
+	b.messages(1)
+	b.must(&Remember{Bot: testBot, Now: 2000, Answers: []Answer{{Name: "reply", Status: 200}}})
+	later := events(1, b.shard(shard0).C, message(b.shard(shard0).C+1, 40))
+	later.At += 10 * AnswerLife
+	b.must(later)
+	if _, kept := b.bot().Answer("reply", later.At); !kept {
+		t.Error("the answer has expired while its event waits")
+	}
+	b.must(ack(1, b.bot().LastPos))
+	if _, kept := b.bot().Answer("reply", later.At); kept {
+		t.Error("the answer doesn't expire")
+	}
+}

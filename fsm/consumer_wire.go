@@ -156,7 +156,6 @@ func (s *State) decodeConsumers(r *reader) {
 		if begun != (len(cs.checkpoints) > 0) {
 			r.fail("consumers without a checkpoint, or the reverse")
 		}
-		cs.sumIntents()
 	}
 }
 

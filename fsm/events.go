@@ -148,7 +148,7 @@ func (c *Events) apply(s *State) Result {
 		b.gap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
 	b.parts.drop(sh.Key, b.shards)
-	b.answers.expire(c.At)
+	b.answers.expire(b.answersClock(c.At))
 	in := intake{at: c.At, sid: sh.session(s), handlers: s.handlersOf(sh.Owner, b)}
 	for i := range c.Evs {
 		e := &c.Evs[i]

@@ -35,6 +35,10 @@ type Entry struct {
 	sum Digest // digest of the fields above; set once the entry is pending
 }
 
+// Stream names the events among which a sequence number is unique: the session, and the guild, since the deletions
+// that follow from a READY share its number.
+func (e *Entry) Stream() string { return e.SID + "/" + e.Guild.String() }
+
 // clone returns a copy whose payload keeps no batch in memory.
 func (e *Entry) clone() *Entry {
 	c := *e

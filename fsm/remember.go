@@ -58,7 +58,7 @@ func (c *Remember) apply(s *State) Result {
 		}
 	}
 	b.answers.markDeleted(c.Deleted)
-	b.answers.expire(c.Now)
+	b.answers.expire(b.answersClock(c.Now))
 	return Result{}
 }
 

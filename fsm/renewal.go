@@ -51,6 +51,7 @@ func (s *State) renew(r Renewal) Result {
 	for _, b := range s.botsAndRemoved() {
 		b.LastPos += renewalRoom
 		b.kv.rev += renewalRoom
+		b.moveConsumersToEnd()
 	}
 	for id := range s.nodes {
 		if !slices.Contains(r.Members, id) {

@@ -27,6 +27,8 @@ type client struct {
 	sid string
 	seq int64
 	url string
+
+	catchesUp bool
 }
 
 // message is what a client is sent.
@@ -122,7 +124,7 @@ func (c *client) counts(m *message) {
 		return
 	case m.T == discord.EventReady:
 		want = 1
-	case m.T == discord.EventResumed, forRequester(m.T):
+	case m.T == discord.EventResumed, forRequester(m.T) && !c.catchesUp:
 		want = c.seq
 	}
 	if *m.S != want {

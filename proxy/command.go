@@ -68,7 +68,7 @@ func (c *conn) command(f frame) {
 			return
 		}
 		pair := []int64{int64(c.sess.shard), int64(c.sess.shards)}
-		c.enqueue(func(ctx context.Context) { c.setPresence(ctx, bot, pair, f.d) })
+		c.present(func(ctx context.Context) { c.setPresence(ctx, bot, pair, f.d) })
 	case discord.OpRequestGuildMembers:
 		c.requestMembers(f.d)
 	default:
@@ -80,7 +80,7 @@ func (c *conn) command(f frame) {
 		f.d = d
 		guilds := guildsOf(f.d)
 		guilds = slices.DeleteFunc(guilds, func(g discord.Snowflake) bool { return g == 0 || !c.sess.owns(g) })
-		if len(guilds) > 0 {
+		if len(guilds) > 0 && (f.op != discord.OpVoiceStateUpdate || !c.isStandby()) {
 			c.enqueue(func(ctx context.Context) { c.speak(ctx, bot, f, guilds) })
 		}
 	}

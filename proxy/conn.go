@@ -66,6 +66,7 @@ type conn struct {
 	answers []*memberAnswer // requests for members that are being answered
 	cmds    chan command    // to the worker that speaks to Discord; nil until it is needed
 	over    *ending
+	status  command // sets the presence of a copy, once it has taken over
 	until   *time.Timer
 	head    []byte // scratch
 }

@@ -74,6 +74,9 @@ func (c *conn) sendStream() <-chan struct{} {
 		c.end(dropped("this client has been replaced or stopped"))
 		return always
 	}
+	if c.status != nil {
+		c.present(c.status)
+	}
 	if len(items) > 0 {
 		c.batch(func() {
 			for _, it := range items {
@@ -104,6 +107,26 @@ func (c *conn) sendItem(it consumer.Item) {
 	}
 	c.sess.lastS++
 	c.dispatch(it.Type, c.sess.lastS, &body{d: d})
+}
+
+// present sets the presence. That of a copy waits until the copy has taken over: libraries identify with an empty one.
+func (c *conn) present(set command) {
+	c.status = nil
+	if stream := c.stream.Load(); stream != nil {
+		if serves, _ := stream.Serves(); !serves {
+			c.status = set
+			return
+		}
+	}
+	c.enqueue(set)
+}
+
+// isStandby reports whether the client is a copy that may change nothing yet.
+func (c *conn) isStandby() (standby bool) {
+	if stream := c.stream.Load(); stream != nil {
+		_, standby = stream.Serves()
+	}
+	return standby
 }
 
 // pong passes the answer to a ping on to the copy. It runs in the reader.

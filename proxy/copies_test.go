@@ -150,6 +150,29 @@ func TestOldMessagesChangeNoMember(t *testing.T) {
 	}
 }
 
+// TestMembersOfThePast: a copy that asks while it catches up gets the members of its position.
+func TestMembersOfThePast(t *testing.T) {
+	t.Parallel()
+	b, c, _ := workerBed(t, 1, link.Settings{})
+	g := guildID(0)
+	for range 1000 { // more than run at once
+		b.say(g, "x")
+	}
+	b.emit(discord.EventGuildMemberUpdate, g, fmt.Appendf(nil, `{"guild_id":"%d","user":{"id":"1000"},"nick":"later"}`, g))
+	c = c.crash()
+	c.gets("active", "run x")
+	c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","query":"","limit":0}`, g))
+	for e := range c.events {
+		if e.T == discord.EventGuildMembersChunk {
+			if d := string(e.D); strings.Contains(d, "later") || !strings.Contains(d, "user0") {
+				t.Errorf("%s", d)
+			}
+			return
+		}
+	}
+	t.Error("no answer")
+}
+
 // TestDeployOverlaps: the old copy finishes what it has begun, and the new one holds that meanwhile.
 func TestDeployOverlaps(t *testing.T) {
 	t.Parallel()
@@ -197,13 +220,25 @@ func TestStandbyTakesOver(t *testing.T) {
 	})
 	standby.wantAnswer(tagged{}, "POST", "/channels/1/messages", `{}`, "worker_standby")
 	standby.wantAnswer(tagged{}, "PUT", "/applications/99/commands", `[]`, "200")
+	presence := func() (text string) {
+		b.nodes[0].View(func(s *fsm.State) {
+			raw, _ := s.Bot(bedBot).PresenceOf(0)
+			text = string(raw)
+		})
+		return text
+	}
+	standby.send(discord.OpPresenceUpdate, `{"status":"idle","activities":[],"since":null,"afk":false}`)
 	b.say(guildID(0), "one")
 	b.say(guildID(0), "two")
 	standby.gets("hold one", "hold two")
 	active.done(active.gets("run one"))
 	standby.gets("run 0, drop 1")
+	if strings.Contains(presence(), "idle") {
+		t.Error("a standby has set the presence")
+	}
 	active.kill()
 	standby.gets("active", "run 1, drop 0")
+	await(t, "the presence", func() bool { return strings.Contains(presence(), "idle") })
 	standby.wantAnswer(tagged{}, "POST", "/channels/1/messages", `{}`, "200")
 }
 

@@ -138,10 +138,12 @@ func (c *conn) requestMembers(d []byte) {
 	if frozen == nil {
 		return
 	}
-	told := false
-	c.viewBot(s, func(b *fsm.Bot) { told = b.HearsOfMembers(r.guild) })
+	told, in := false, false
+	c.viewBot(s, func(b *fsm.Bot) {
+		told = b.HearsOfMembers(r.guild)
+		_, in = b.Cache().Home(r.guild)
+	})
 	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer.
-	_, in := frozen.Home(r.guild)
 	if told && knows(frozen, &r) || !in && s.stream != nil {
 		found, missing := find(frozen, &r)
 		c.answers = append(c.answers, &memberAnswer{
@@ -224,6 +226,9 @@ func (c *conn) sendMembers() (more bool) {
 	}
 	part := a.found[min(len(a.found), a.sent*chunkSize):min(len(a.found), (a.sent+1)*chunkSize)]
 	d := a.chunk(frozen, part, a.missing, a.sent, a.chunks)
+	if c.sess.stream != nil { // discord.js lets an event whose number isn't higher overtake others
+		c.sess.lastS++
+	}
 	c.dispatch(discord.EventGuildMembersChunk, c.sess.lastS, &body{d: d})
 	if a.sent++; a.sent == a.chunks {
 		c.answers = c.answers[1:]

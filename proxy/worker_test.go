@@ -161,6 +161,7 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 	c := &fakeCopy{s: s, id: start.Copy, key: start.Key, events: make(chan tagged, 10_000)}
 	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none"})
 	c.client = s.n.dial("v=10")
+	c.catchesUp = true
 	c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d}`, c.key, discord.IntentsAll))
 	for range c.isReady().Guilds {
 		c.guilds = append(c.guilds, string(c.event(discord.EventGuildCreate).D))

@@ -19,8 +19,10 @@ const (
 	maxOpen = 2000
 	// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
 	staleAfter = 2800 * time.Millisecond
-	// aloneFor bounds how long others wait for an event that runs alone, and it for them. It may be waiting for a reply.
-	aloneFor = 5 * time.Second
+	// An event is young for a second. After that it may be waiting for a limit or a reply, and others go ahead.
+	youngFor = time.Second
+	// maxYoung bounds the young events while a backlog runs, so that a crash has few suspects.
+	maxYoung = 64
 )
 
 // cursor is a copy's place in the journal. Copy.mu guards it.
@@ -42,8 +44,7 @@ type cursor struct {
 	pings    uint64
 	last     bool // it is draining, and reads no further
 
-	alone      *event    // the suspect that runs alone
-	aloneSince time.Time // since when it runs, or the next one waits to
+	young []*event // the running events that began last, the oldest first
 }
 
 // event is an open event of a copy.
@@ -51,6 +52,8 @@ type event struct {
 	*fsm.Entry
 	stream  *Stream
 	running bool // else it is held
+	begun   time.Time
+	suspect bool // it runs alone while it is young
 	ping    uint64
 	requests
 }
@@ -100,7 +103,7 @@ func (c *Copy) look() (v view) {
 		}
 		v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
 		for e := range b.RetainedFrom(answers + 1) {
-			if e.Type == discord.EventGuildMembersChunk || e.Type == discord.EventRateLimited {
+			if isAnswer(e) {
 				v.answers = append(v.answers, e)
 			}
 		}
@@ -112,6 +115,11 @@ func (c *Copy) look() (v view) {
 		}
 	})
 	return v
+}
+
+// isAnswer reports whether an event answers a request for members.
+func isAnswer(e *fsm.Entry) bool {
+	return e.Type == discord.EventGuildMembersChunk || e.Type == discord.EventRateLimited
 }
 
 // full reports whether the copy has to finish events, or to read its connections, before it gets more.
@@ -213,7 +221,7 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 		case !mine:
 			return false
 		case c.begin(v, e):
-			o.Run, e.again = append(o.Run, e.Pos), true
+			o.Run = append(o.Run, e.Pos)
 		default:
 			blocked = true
 			return false
@@ -296,30 +304,26 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 	return true
 }
 
-// begin marks an event as running. It reports false if the event has to wait, for a suspect or as one.
+// begin marks an event as running. It reports false if the event has to wait for young ones.
 func (c *Copy) begin(v *view, e *event) bool {
-	if c.runsAlone() {
+	was, _ := v.consumer.Opened(e.Pos)
+	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Pos <= c.takeover
+	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung {
 		return false
 	}
-	if c.alone != nil {
-		c.alone, c.aloneSince = nil, time.Time{}
-	}
-	was, _ := v.consumer.Opened(e.Pos)
-	if was.Deaths >= fsm.AloneAfter && !c.plain {
-		c.aloneSince = cmp.Or(c.aloneSince, time.Now())
-		if c.running > 0 && time.Since(c.aloneSince) < aloneFor {
-			return false
-		}
-		c.alone, c.aloneSince = e, time.Now()
-	}
-	e.running, e.answered, e.again = true, was.Answered, e.Pos <= c.takeover
-	e.ping = c.pings + 1
+	e.running, e.begun, e.suspect, e.ping = true, time.Now(), suspect, c.pings+1
+	e.answered, e.again = was.Answered, again
 	c.running++
+	if again || suspect {
+		c.young = append(c.young, e)
+	}
 	return true
 }
 
+// runsAlone reports whether a suspect is young. It forgets the events that aren't any more.
 func (c *Copy) runsAlone() bool {
-	return c.alone != nil && c.alone.running && time.Since(c.aloneSince) < aloneFor
+	c.young = slices.DeleteFunc(c.young, func(e *event) bool { return !e.running || time.Since(e.begun) >= youngFor })
+	return len(c.young) > 0 && c.young[0].suspect
 }
 
 // find returns the index of a running event in open.

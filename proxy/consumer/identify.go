@@ -125,16 +125,8 @@ func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first b
 	case !first:
 		return nil
 	}
-	var past fsm.Past
-	var last uint64
-	var name string
-	from, ok := res.Version, false
-	backend.View(func(s *fsm.State) {
-		if b := s.Bot(c.ref.Bot); b != nil {
-			past, ok = s.Past(b, from)
-			last, name = b.LastPos, fmt.Sprintf("%s %d %s", s.ClusterID, s.Generation, b.Name)
-		}
-	})
+	from := res.Version
+	past, ok := c.past(from)
 	if !ok {
 		c.Fail("the events that waited for it were dropped while it started")
 		return errStopping
@@ -143,11 +135,27 @@ func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first b
 	if !c.plain {
 		o.history = c.history(o.guilds, from)
 	}
-	sum := sha256.Sum256([]byte(name))
+	cluster, last := "", from
+	backend.View(func(s *fsm.State) {
+		if b := s.Bot(c.ref.Bot); b != nil {
+			cluster, last = fmt.Sprint(s.ClusterID, " ", s.Generation), b.LastPos
+		}
+	})
+	sum := sha256.Sum256([]byte(cluster + " " + c.ref.Bot))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.origin, c.read, c.answers, c.keyPrefix = o, from, last, fmt.Sprintf("%x", sum[:4])
 	return nil
+}
+
+// past returns what makes the cache at a position that the journal keeps for the copy.
+func (c *Copy) past(pos uint64) (past fsm.Past, ok bool) {
+	c.host.o.Backend.View(func(s *fsm.State) {
+		if b := s.Bot(c.ref.Bot); b != nil {
+			past, ok = s.Past(b, pos)
+		}
+	})
+	return past, ok
 }
 
 func (c *Copy) addStream(id Identify) (*Stream, *cache.Cache, error) {
@@ -167,19 +175,9 @@ func (c *Copy) addStream(id Identify) (*Stream, *cache.Cache, error) {
 		old.over = true
 		old.wake.raise()
 	}
-	s := &Stream{copy: c, shard: shard, passes: id.Passes, since: time.Now(), wake: newSignal()}
+	s := &Stream{copy: c, shard: shard, passes: id.Passes, since: time.Now(), wake: newSignal(), taken: c.read}
+	s.past, s.pastPos = c.origin.guilds, c.read
 	c.streams[shard], c.shards = s, shards
 	c.wake.raise()
 	return s, c.origin.guilds, nil
-}
-
-// Guilds returns the cache at the copy's position while it has had no event; nil afterwards.
-func (s *Stream) Guilds() *cache.Cache {
-	c := s.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.origin == nil {
-		return nil
-	}
-	return c.origin.guilds
 }

@@ -68,8 +68,8 @@ func (x *request) admit(pos uint64) error {
 	}
 	if e.attempt == nil {
 		e.attempt = rest.NewAttempt(rest.AttemptOptions{
-			Bot: c.ref.Bot, SID: e.SID, Seq: uint64(e.S), Handler: fsm.ConsumerHandler + c.ref.Consumer, Event: e.Pos,
-			Gate: x.gate, ReplaceNonces: true,
+			Bot: c.ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + c.ref.Consumer,
+			Event: e.Pos, Gate: x.gate, ReplaceNonces: true,
 		})
 	}
 	x.event, x.attempt, x.again = e, e.attempt, e.again

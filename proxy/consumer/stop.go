@@ -28,12 +28,11 @@ const whyRemoved = "the cluster has given it up, as it does when a node is silen
 const (
 	// healthyAfter is how long a copy must have served for its crash not to count against its supervisor.
 	healthyAfter = 5 * time.Second
-	// maxSuspects is how many running events a crash counts against.
-	maxSuspects = 64
 	// lastWordsWait is how long the links of a crashed copy are read on: they may still tell of finished events.
 	lastWordsWait = 20 * time.Millisecond
-	// requestsWait bounds the wait for a stopped copy's requests, whose answers the next run needs.
-	requestsWait = time.Second
+	// requestsWait bounds the wait for a stopped copy's requests, whose answers the next run needs. Only those that
+	// are on the wire take any time.
+	requestsWait = 30 * time.Second
 	// secondSignalWait is how long a program may act on a SIGTERM from elsewhere before it gets botnode's.
 	secondSignalWait = 2 * time.Second
 )
@@ -158,10 +157,10 @@ func (c *Copy) suspects(why end) (positions []uint64) {
 		return nil
 	}
 	if c.runsAlone() {
-		return []uint64{c.alone.Pos}
+		return []uint64{c.young[0].Pos}
 	}
 	for _, e := range c.open {
-		if e.running && len(positions) < maxSuspects {
+		if e.running {
 			positions = append(positions, e.Pos)
 		}
 	}

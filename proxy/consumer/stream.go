@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -30,6 +31,10 @@ type Stream struct {
 	ready bool
 	pong  uint64
 	over  bool
+	taken uint64 // the position of the last event that the connection has got
+	// past is the cache at pastPos, while the copy catches up.
+	past    *cache.Cache
+	pastPos uint64
 }
 
 // Take returns the items that wait, and a channel that tells of more. over means that the connection has to end.
@@ -42,12 +47,50 @@ func (s *Stream) Take() (items []Item, wake <-chan struct{}, over bool) {
 	}
 	n := min(len(s.queue), pageSize)
 	items, s.queue = s.queue[:n:n], s.queue[n:]
+	for _, it := range items {
+		if it.Entry != nil && !isAnswer(it.Entry) {
+			s.taken = max(s.taken, it.Pos)
+		}
+	}
+	if len(s.queue) == 0 && c.caughtUp {
+		s.past = nil
+	}
 	if len(s.queue) == 0 {
 		s.queue = nil
 	} else {
 		s.wake.raise()
 	}
 	return items, s.wake, s.over
+}
+
+// Guilds returns the cache as of the last item taken, while the copy catches up; nil afterwards. Members from a later
+// cache would hide the changes that the library has yet to see.
+func (s *Stream) Guilds() *cache.Cache {
+	c := s.copy
+	c.mu.Lock()
+	guilds, stale, pos := s.past, s.pastPos != s.taken, s.taken
+	c.mu.Unlock()
+	if guilds == nil || !stale {
+		return guilds
+	}
+	past, ok := c.past(pos)
+	if !ok {
+		return nil
+	}
+	guilds = past.Cache()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s.past, s.pastPos = guilds, pos
+	return guilds
+}
+
+// Serves reports whether the copy has taken over, and else whether it waits as a standby.
+func (s *Stream) Serves() (serves, standby bool) {
+	c := s.copy
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	serves = c.plain || !c.activeAt.IsZero()
+	return serves, c.standby && !serves
 }
 
 // Pong records that the client has read everything before a ping.

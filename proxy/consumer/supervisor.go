@@ -52,13 +52,13 @@ type supervisor struct {
 	copies map[uint64]*Copy
 
 	// Owned by the loop.
-	user     discord.Snowflake // the bot's
-	offer    uint64            // 0 for none
-	offered  bool              // the state has had the offer
-	backoff  time.Duration
-	failedAt time.Time
-	left     extent // the widest Leave that is committed
-	toldLeft bool
+	user      discord.Snowflake // the bot's
+	offer     uint64            // 0 for none
+	offered   bool              // the state has had the offer
+	backoff   time.Duration
+	notBefore time.Time // of the next offer
+	left      extent    // the widest Leave that is committed
+	toldLeft  bool
 }
 
 // extent says what a supervisor leaves.
@@ -231,7 +231,7 @@ func (s *supervisor) step(ctx context.Context) {
 	switch {
 	case s.leaves.Load() > 0 || s.evicted.Load():
 		s.leave(ctx, &consumer)
-	case !s.offered && s.fresh() && time.Since(s.failedAt) >= s.backoff:
+	case !s.offered && s.fresh() && time.Now().After(s.notBefore):
 		s.makeOffer(ctx)
 	}
 }
@@ -248,21 +248,19 @@ func (s *supervisor) followOffer(consumer *fsm.Consumer) {
 		s.host.forget(s.offer)
 	default:
 		s.host.forget(s.offer)
-		if s.recovered.Swap(false) || time.Since(s.failedAt) > backoffMemory {
+		if s.recovered.Swap(false) || time.Since(s.notBefore) > backoffMemory {
 			s.backoff = 0
 		}
-		s.backoff, s.failedAt = min(max(2*s.backoff, firstBackoff), lastBackoff), time.Now()
+		s.backoff = min(max(2*s.backoff, firstBackoff), lastBackoff)
+		s.notBefore = time.Now().Add(s.backoff)
 	}
 	s.offer, s.offered = 0, false
 }
 
 func (s *supervisor) makeOffer(ctx context.Context) {
-	if s.user == 0 {
-		if s.user = s.botUser(ctx); s.user == 0 {
-			s.backoff, s.failedAt = time.Second, time.Now()
-			return
-		}
-		s.backoff = 0
+	if s.user = s.botUser(ctx); s.user == 0 {
+		s.notBefore = time.Now().Add(time.Second)
+		return
 	}
 	if s.offer == 0 {
 		s.offer = s.host.newID()
@@ -272,20 +270,24 @@ func (s *supervisor) makeOffer(ctx context.Context) {
 		WantsStandby: s.settings.Standby, Exclusive: s.settings.Exclusive,
 	}})
 	if s.offered = err == nil && res.Code == fsm.OK; !s.offered {
-		s.backoff, s.failedAt = max(s.backoff, firstBackoff), time.Now()
+		s.notBefore = time.Now().Add(time.Second)
 	}
 }
 
 // botUser returns the bot's user id, or 0. Programs read it from their token, so a copy's key has it too.
 func (s *supervisor) botUser(ctx context.Context) (id discord.Snowflake) {
+	exists := false
 	s.host.o.Backend.View(func(st *fsm.State) {
 		if b := st.Bot(s.ref.Bot); b != nil {
-			id = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
+			id, exists = cmp.Or(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))), s.user), true
 		}
 	})
-	trip, base, err := s.host.o.Backend.REST(s.ref.Bot)
-	if id != 0 || err != nil {
+	if id != 0 || !exists {
 		return id
+	}
+	trip, base, err := s.host.o.Backend.REST(s.ref.Bot)
+	if err != nil {
+		return 0
 	}
 	// A new bot has no session yet: it waits for the intents that the program asks for.
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)

@@ -28,7 +28,7 @@ var recipes = []recipe{
 	{"docs/proxy-libraries.md", "disgo", "disgo"},
 	{"docs/proxy-libraries.md", "oceanic.js", "oceanicjs"},
 	{"docs/proxy-libraries.md", "discord.py", "discordpy"},
-	{"README.md", "Any language, through the proxy", "discordjs"},
+	{"README.md", "Other libraries, through the proxy", "discordjs"},
 }
 
 // fence matches a block of code with its language.

@@ -28,8 +28,8 @@ func discordGuards() []guard {
 		{
 			name: "answers/dead-letter", protects: "A dead letter keeps its answers for its retry.",
 			file: "fsm/answers.go",
-			cut:  "return dead\n",
-			with: "return dead && pos == 0\n",
+			cut:  "return dead ||",
+			with: "return dead && pos == 0 ||",
 			test: "TestHowLongAnswersAreKept",
 		},
 		{
