@@ -56,8 +56,8 @@ func discordGuards() []guard {
 		{
 			name: "dedupe/answered", protects: "The answer to an interaction that an earlier turn has answered (40060) counts as success.",
 			file: "internal/restclient/answer.go",
-			cut:  "case code == codeAcknowledged && !t.answered[req.URL.Path]:",
-			with: "case code == codeAcknowledged && t.answered[req.URL.Path]:",
+			cut:  "case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:",
+			with: "case code == rest.CodeAcknowledged && t.answered[req.URL.Path]:",
 			pkg:  "test/cluster", test: "TestSecondTurnsAnswerSucceeds",
 		},
 		{
