@@ -50,8 +50,8 @@ func (r *recording) read() []call {
 func parseCall(line string) call {
 	fields := strings.SplitN(strings.TrimSpace(line), " ", 5)
 	pid, _ := strconv.Atoi(fields[0])
-	ms, _ := strconv.ParseInt(fields[1], 10, 64)
-	return call{pid, time.UnixMilli(ms), fields[2], fields[3], strings.Join(fields[2:], " ")}
+	at, _ := strconv.ParseInt(fields[1], 10, 64)
+	return call{pid, time.UnixMicro(at), fields[2], fields[3], strings.Join(fields[2:], " ")}
 }
 
 // has returns nil if a process, or any for 0, has made a call of a kind.

@@ -3,7 +3,7 @@
 //
 // The bots in testdata append each call of a listener to a file, a line each:
 //
-//	PID MILLISECONDS KIND GUILD ARGUMENTS
+//	PID MICROSECONDS KIND GUILD ARGUMENTS
 //
 // The calls of all processes that botnode ran are compared with those of a copy that is connected directly and never
 // stops. Answers are judged by the simulator's ledger.

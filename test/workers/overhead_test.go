@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -13,13 +14,23 @@ const (
 	maxCPURatio     = 1.1
 )
 
-// latency returns the median time to an answer.
-func latency(questions []question) time.Duration {
-	var all []time.Duration
-	for _, q := range questions {
-		all = append(all, q.answers[0].At.Sub(q.at))
+// latency is the median time from a message to the call of its listener, and to its answer.
+type latency struct{ listener, answer time.Duration }
+
+func latencyOf(questions []question, calls *recording) latency {
+	called := map[string]time.Time{}
+	for _, c := range calls.read() {
+		if _, arguments, _ := strings.Cut(c.text, "[["); c.kind == "message" {
+			id, _, _ := strings.Cut(arguments, ",")
+			called[strings.Trim(id, `"`)] = c.at
+		}
 	}
-	return median(all)
+	var listener, answer []time.Duration
+	for _, q := range questions {
+		listener = append(listener, called[q.id.String()].Sub(q.at).Round(10*time.Microsecond))
+		answer = append(answer, q.answers[0].At.Sub(q.at).Round(10*time.Microsecond))
+	}
+	return latency{median(listener), median(answer)}
 }
 
 // Each bot has a Discord of its own, and both are measured at the same time. The latency includes the way through the
@@ -30,7 +41,7 @@ func TestOverhead(t *testing.T) {
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
-		bot, _ := alone.direct("bot", command)
+		bot, calls := alone.direct("bot", command)
 		c.serving()
 
 		behind := c.messages()
@@ -53,10 +64,10 @@ func TestOverhead(t *testing.T) {
 		with, without := behind.read()[first:last], direct.read()[first:last]
 		must(t, shown(with, 1))
 		must(t, shown(without, 1))
-		added := latency(with) - latency(without)
-		t.Logf("FIGURE an answer takes %v directly, and %v more as a worker; CPU %.2f times as much, of %.2f",
-			latency(without), added, median(ratios), ratios)
-		if added > maxAddedLatency || median(ratios) > maxCPURatio {
+		slow, fast := latencyOf(with, c.calls), latencyOf(without, calls)
+		t.Logf("FIGURE to the listener %v, directly %v; to the answer %v, directly %v; CPU %.2f times as much, of %.2f",
+			slow.listener, fast.listener, slow.answer, fast.answer, median(ratios), ratios)
+		if slow.answer-fast.answer > maxAddedLatency || median(ratios) > maxCPURatio {
 			t.Errorf("want at most %v more, and %v times the CPU", maxAddedLatency, maxCPURatio)
 		}
 	})

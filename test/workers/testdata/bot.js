@@ -9,7 +9,8 @@ const { CALLS, DISCORD_API, DISCORD_TOKEN, QUIET } = process.env;
 const calls = fs.openSync(CALLS, 'a');
 
 function record(kind, guild, ...details) {
-  fs.writeSync(calls, `${process.pid} ${Date.now()} ${kind} ${guild?.id ?? 0} ${JSON.stringify(details)}\n`);
+  const now = Math.round((performance.timeOrigin + performance.now()) * 1000);
+  fs.writeSync(calls, `${process.pid} ${now} ${kind} ${guild?.id ?? 0} ${JSON.stringify(details)}\n`);
 }
 
 const client = new Client({

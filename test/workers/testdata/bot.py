@@ -18,7 +18,7 @@ calls = open(os.environ["CALLS"], "ab", buffering=0)
 
 
 def record(kind, guild=None, *details):
-    now = time.time_ns() // 1_000_000
+    now = time.time_ns() // 1000
     calls.write(f"{os.getpid()} {now} {kind} {guild.id if guild else 0} {json.dumps(details)}\n".encode())
 
 
