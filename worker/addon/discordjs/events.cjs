@@ -35,7 +35,7 @@ function scheduleReport() {
 
 /**
  * Counts an incident for the next report.
- * @param {keyof typeof counts} what
+ * @param {'failed' | 'late'} what
  */
 function count(what) {
   counts[what]++;
@@ -46,8 +46,9 @@ function count(what) {
 class RunningEvent {
   /** It is open until it is reported. */
   open = true;
-  /** Listeners and requests that haven't settled. */
-  #pending = 0;
+  /** What hasn't settled. */
+  #pending = { listeners: 0, requests: 0 };
+  /** The timeout has passed. It ends the wait for listeners alone: a request in a long queue would be lost. */
   #expired = false;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
@@ -64,44 +65,53 @@ class RunningEvent {
   /**
    * Calls the listeners, in this event's context.
    * @param {() => void} dispatch
-   * @param {number} [timeoutMs] how long the event may stay open
+   * @param {number} [timeoutMs] how long its listeners may take
    */
   run(dispatch, timeoutMs) {
-    this.retain();
     try {
       context.run(this, dispatch);
     } catch (error) {
       count('failed');
-      Promise.reject(error); // unhandled, as it is when the library's reader of the gateway is interrupted
+      Promise.reject(error); // unhandled, as it is without the add-on
     }
-    this.release();
-    if (this.#pending > 0 && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
+    if (!this.#settled && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
+    this.#propose();
   }
 
-  /** Keeps the event open until release is called. */
-  retain() {
-    this.#pending++;
+  /**
+   * Keeps the event open until release is called.
+   * @param {'listeners' | 'requests'} kind
+   */
+  retain(kind) {
+    this.#pending[kind]++;
   }
 
-  release() {
-    if (--this.#pending === 0) this.#propose();
+  /** @param {'listeners' | 'requests'} kind */
+  release(kind) {
+    this.#pending[kind]--;
+    this.#propose();
   }
 
   /** Closes the event if it is finished, and reports whether this call did so. */
   finish() {
-    if (!this.open || (this.#pending > 0 && !this.#expired)) return false;
+    if (!this.open || !this.#settled) return false;
+    if (this.#pending.listeners > 0) counts.timed_out++;
     this.open = false;
     clearTimeout(this.#timer);
     return true;
   }
 
+  get #settled() {
+    return this.#pending.requests === 0 && (this.#pending.listeners === 0 || this.#expired);
+  }
+
   #expire() {
     this.#expired = true;
-    count('timed_out');
     this.#propose();
   }
 
   #propose() {
+    if (!this.open || !this.#settled) return;
     candidates.push(this);
     scheduleReport();
   }
@@ -113,7 +123,7 @@ function current() {
 }
 
 /**
- * Keeps the current event open until a promise has settled.
+ * Keeps the current event open until a request has ended.
  * @template T
  * @param {Promise<T>} promise
  * @returns {Promise<T>} takes the place of promise, so that a rejection that nobody handles stays unhandled
@@ -121,14 +131,14 @@ function current() {
 function track(promise) {
   const event = current();
   if (!event?.open) return promise;
-  event.retain();
+  event.retain('requests');
   return promise.then(
     (value) => {
-      event.release();
+      event.release('requests');
       return value;
     },
     (error) => {
-      event.release();
+      event.release('requests');
       throw error;
     },
   );

@@ -24,9 +24,11 @@ function withhold(dispatch) {
   withheld = calls;
   try {
     dispatch();
-  } finally {
-    withheld = undefined;
+  } catch {
+    // An event that the library can't parse would end every copy that follows, even once it is a dead letter.
+    count('failed');
   }
+  withheld = undefined;
   return calls;
 }
 
@@ -61,12 +63,12 @@ function emitAsError({ emitter, name, args }, error) {
 function callListener(event, listener, call, rejected) {
   const result = listener.apply(call.emitter, call.args);
   if (typeof result?.then !== 'function') return;
-  event.retain();
+  event.retain('listeners');
   result.then(
-    () => event.release(),
+    () => event.release('listeners'),
     (/** @type {unknown} */ error) => {
       count('failed');
-      event.release();
+      event.release('listeners');
       rejected(call, error);
     },
   );

@@ -58,13 +58,23 @@ test('an event is done when its listeners and requests are', async (t) => {
   assert.deepEqual(node.lines, ['key-1', 'error rejected']);
 });
 
-test('an event that stays open is closed', async (t) => {
-  const bot = `${CLIENT} client.on('messageCreate', () => new Promise(() => {}));`;
-  const node = await FakeNode.run(t, { 'bot.js': bot }, { timeout_ms: 20 });
+test('the timeout closes an event, but not before its requests have ended', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `${CLIENT}
+    client.on('messageCreate', async (m) => {
+      if (m.content) await m.reply(m.content);
+      await new Promise(() => {});
+    });
+  ` }, { timeout_ms: 20 });
   await node.received('ready');
-  node.event('run', 1, 'MESSAGE_CREATE', message(1, ''));
-  await node.finished(1);
-  assert.equal(node.count('timed_out'), 1);
+  for (const [n, content] of ['sent', 'queued', ''].entries()) {
+    node.event('run', n + 1, 'MESSAGE_CREATE', message(n + 1, content));
+  }
+  await node.finished(3);
+  assert.deepEqual(node.done, [3]);
+  for (const n of [0, 1]) (await node.request(n)).answer();
+  await node.finished(2);
+  assert.deepEqual(node.done, [3, 1, 2]);
+  assert.equal(node.count('timed_out'), 3);
 });
 
 for (const [kind, listener] of Object.entries({
@@ -96,6 +106,7 @@ test('a standby keeps its cache, and makes the held calls with the objects as th
   await node.received('ready');
   const data = { id: APPLICATION, type: 1, name: 'ping' };
   const command = { id: USER.id, application_id: APPLICATION, type: 2, user: USER, data, entitlements: [] };
+  node.event('mute', 0, 'MESSAGE_CREATE', { ...message(0, 'the library throws'), attachments: [null] });
   node.event('mute', 1, 'MESSAGE_CREATE', message(1, 'a'));
   node.event('hold', 2, 'MESSAGE_UPDATE', message(1, 'b'));
   node.event('hold', 3, 'MESSAGE_UPDATE', message(1, 'c'));
@@ -105,6 +116,7 @@ test('a standby keeps its cache, and makes the held calls with the objects as th
   node.dispatch('BOTNODE', { drop: [3] });
   await node.sync();
   assert.deepEqual(node.lines, []);
+  assert.equal(node.count('failed'), 1);
 
   node.dispatch('BOTNODE', { active: true, run: [2, 4, 5] });
   await node.printed('command ping');
