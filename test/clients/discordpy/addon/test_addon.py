@@ -117,8 +117,15 @@ class Worker(unittest.IsolatedAsyncioTestCase):
 
     async def test_failures_and_timeouts_are_counted(self):
         await self.start(timeout_ms=500)
+        self.node.answering.clear()
+        await self.say(8, "!ping")
+        await self.say(9, "!ping")  # discord.py queues its answer behind the first
         await self.say(1, "!ask")
         await self.reports(events=[1], timed_out=1)
+        self.node.answering.set()
+        await self.requests(SEND, "8")
+        await self.requests(SEND, "9")
+        await self.finishes(8, 9)
         await self.say(2, "yes")
         await self.requests(SEND, None)
         await self.say(3, "!throw")

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from contextvars import ContextVar
-from typing import Any, Callable
+from itertools import takewhile
+from typing import Any, Awaitable, Callable
 
 from .link import Link
 
@@ -26,7 +27,7 @@ current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
 class Event:
     """An event of the journal, from its arrival until it is finished."""
 
-    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "_pending")
+    __slots__ = ("tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "_pending")
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
         self.tracker = tracker
@@ -35,6 +36,8 @@ class Event:
         self.mode: str = mark["mode"]
         self.calls: list[Callable[[], None]] = []  # what is left to do if a held event is run
         self.deadline = 0.0
+        self.overdue = False  # its first deadline has passed
+        self.requests = 0  # those under way that began before it was overdue
         self._pending = 0
 
     def enter(self) -> None:
@@ -69,7 +72,11 @@ class Tracker:
     def start(self, event: Event) -> None:
         """Lets an event run."""
         event.mode = RUN
+        self._set_deadline(event)
+
+    def _set_deadline(self, event: Event) -> None:
         event.deadline = self.loop.time() + self._link.event_timeout
+        self._running.pop(event.pos, None)
         self._running[event.pos] = event
         if self._link.event_timeout and not self._expiry_due:
             self._expiry_due = True
@@ -110,19 +117,36 @@ class Tracker:
 
     def _expire(self) -> None:
         now = self.loop.time()
-        for event in list(self._running.values()):
-            if event.deadline > now:
-                self.loop.call_at(event.deadline, self._expire)
-                return
-            self.count("timed_out")
-            self.finish(event)
-        self._expiry_due = False
+        for event in list(takewhile(lambda event: event.deadline <= now, self._running.values())):
+            event.overdue = True
+            if event.requests:  # an answer that waits behind a rate limit would be lost at the next stop
+                self._set_deadline(event)
+            else:
+                self.count("timed_out")
+                self.finish(event)
+        self._expiry_due = bool(self._running)
+        if self._running:
+            self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
 
 
 def own_event() -> Event | None:
     """Returns the current event, unless the caller runs on another event loop than the event's."""
     event = current.get()
     return event if event is not None and event.tracker.loop is asyncio._get_running_loop() else None
+
+
+async def follow_request(send: Callable[..., Awaitable[Any]], /, *args: Any, **kwargs: Any) -> Any:
+    """Makes a request, and keeps the current event open meanwhile, even past its deadline."""
+    event = own_event()
+    if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
+        return await send(*args, **kwargs)
+    event.requests += 1
+    event.enter()
+    try:
+        return await send(*args, **kwargs)
+    finally:
+        event.requests -= 1
+        event.exit()
 
 
 def count_failure() -> None:

@@ -10,7 +10,7 @@ import weakref
 from typing import Any
 
 from .connection import Connection
-from .events import count_failure, current
+from .events import count_failure, current, follow_request
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
@@ -30,6 +30,8 @@ HOOKS = {
     "gateway.DiscordWebSocket.received_message": ("_discord_parsers",),
     "state.ConnectionState.__init__": ("dispatch", "handlers", "_chunk_requests"),
     "state.ConnectionState.parse_guild_create": ("_chunk_and_dispatch",),
+    "http.HTTPClient.request": (),
+    "webhook.async_.AsyncWebhookAdapter.request": (),
     "ext.tasks.Loop._loop": (),
 }
 
@@ -121,6 +123,9 @@ def _follow_events(package: Any, link: Link) -> None:
 
     websocket.from_client = classmethod(connect)
     package.ext.tasks.Loop._loop = run_loop_when_active
+    # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
+    around(package.http.HTTPClient, "request")(follow_request)
+    around(package.webhook.async_.AsyncWebhookAdapter, "request")(follow_request)
     around(package.Client, "close")(close)
     around(package.AutoShardedClient, "close")(close)
     package.Client.botnode_event_key = property(lambda _: getattr(current.get(), "key", None))

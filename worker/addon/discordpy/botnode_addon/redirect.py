@@ -41,7 +41,8 @@ class Redirect:
             if self._is_own(api["route"], headers.get("Authorization", "")):
                 headers["Authorization"] = "Bot " + self._link.key
                 options.update(headers=headers, timeout=self._no_timeout, proxy=None, proxy_auth=None)
-                return _send_for_event(send, session, method, self._link.url + api["path"], options)
+                _name_event(headers)
+                str_or_url = self._link.url + api["path"]
         elif (gateway := _GATEWAY.match(url)) and _is_library(options.get("headers") or {}):
             self._link.open()
             options.update(proxy=None, proxy_auth=None)
@@ -60,15 +61,9 @@ def _is_library(headers: Any) -> bool:
     return str(headers.get("User-Agent")).startswith("DiscordBot")
 
 
-async def _send_for_event(send: Any, session: Any, method: str, url: str, options: dict[str, Any]) -> Any:
+def _name_event(headers: Any) -> None:
     event = own_event()
-    if event is None or event.mode != RUN:
-        if event is not None:
-            event.tracker.count("late")
-        return await send(session, method, url, **options)
-    options["headers"][HEADER_EVENT] = str(event.pos)
-    event.enter()
-    try:
-        return await send(session, method, url, **options)
-    finally:
-        event.exit()
+    if event is not None and event.mode == RUN:
+        headers[HEADER_EVENT] = str(event.pos)
+    elif event is not None:
+        event.tracker.count("late")
