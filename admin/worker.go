@@ -37,7 +37,7 @@ type Worker struct {
 	Started uint64 `json:"started"`
 	Failed  uint64 `json:"failed"`
 	// Crashes counts the copies that have ended unplanned, and RecentCrashes those that the answering node has seen
-	// in the last five minutes. Why says where and how the last one ended.
+	// in the last five minutes, and since the last restart. Why says where and how the last one ended.
 	Crashes       uint64 `json:"crashes"`
 	RecentCrashes int    `json:"recent_crashes"`
 	Why           string `json:"why"`
@@ -140,10 +140,6 @@ func (r workerRoutes) restart(q *request) error {
 	ref, c, err := q.currentWorker(ctx)
 	if err != nil {
 		return err
-	}
-	if len(c.Copies) == 0 {
-		return WithHint(fmt.Errorf("%w: nothing runs the worker of bot %s now, or is ready to", ErrRefused, ref.Bot),
-			"`botnode worker status` says how its last copy has ended; a supervisor tries again by itself")
 	}
 	res, err := q.state.Command(ctx, &fsm.RestartConsumer{ConsumerRef: ref, Version: c.Version + 1})
 	switch {

@@ -72,7 +72,8 @@ func (a workerCommands) restart() *cobra.Command {
 // awaitRestart returns the worker once the restart of a version has succeeded or failed.
 func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, version uint64) (w admin.Worker, err error) {
 	f := follower{printer: a.printer, reached: true}
-	for {
+	told := false
+	for begun := time.Now(); ; {
 		var gone error
 		err := f.ask(ctx, func(ctx context.Context) (err error) {
 			if w, err = c.Worker().Status(ctx); errors.Is(err, admin.ErrNotFound) {
@@ -88,10 +89,19 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, versi
 		if w.Started >= version || w.Failed >= version && !ending {
 			return w, nil
 		}
+		if !told && time.Since(begun) > time.Second && !slices.ContainsFunc(w.Copies, underWay) {
+			a.warnf("waiting for a node or `botnode run` that has the command; after a crash each pauses a while\n")
+			told = true
+		}
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return w, err
 		}
 	}
+}
+
+// underWay reports whether a copy is being started or stopped.
+func underWay(c admin.WorkerCopy) bool {
+	return c.State != "offered" && c.State != "active" && !c.Standby
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
@@ -101,7 +111,7 @@ func restartFailed(w *admin.Worker) error {
 		now = "no copy is active, and the command is tried again"
 	}
 	return admin.WithHint(fmt.Errorf("the new copy has ended before it was ready, at %s; %s", w.Why, now),
-		"the program's output is in that of its node, or of its `botnode run`")
+		"the program's output is in the log of what runs it")
 }
 
 func (a workerCommands) show(w admin.Worker) {

@@ -149,14 +149,13 @@ func TestWorkerCommands(t *testing.T) {
 	b.during(func() { b.ready(3) }, "worker restart", 0, "the new copy is active at joe")
 	b.run("worker status", 0, `\n1 +draining +joe`, `\n3 +active +joe`, "last crash: joe: exit status 1")
 	b.end(1, fsm.CopyGone, "")
-	b.run("worker restart --timeout 2s", 3)
+	b.run("worker restart --timeout 1s", 3)
 
 	b.end(3, fsm.CopyGone, "signal: killed")
 	b.lab.Discord().Ping()
 	b.must(b.lab.WaitSettled(b.ctx))
 	b.run("status --check", 1, "no active worker; waiting for it: 1 event, .*joe: signal: killed")
 	b.run("worker status --json", 0, `"state": "down"`, `"unfinished": 1,`, `"crashes": 2,`)
-	b.run("worker restart", 1, "nothing runs the worker")
 	b.run("worker remove", 0, "the worker is removed")
 	b.run("status --check", 0)
 }

@@ -27,6 +27,7 @@ type Workers struct {
 // workerPast is what a node has seen of one worker.
 type workerPast struct {
 	crashes uint64      // the consumer's at the last look
+	started uint64      // likewise
 	crashed []time.Time // when the recent ones were seen
 	// served is when a copy was last seen active. It is zero after a crash.
 	served time.Time
@@ -37,7 +38,10 @@ func (p *workerPast) note(c *fsm.Consumer, now time.Time) {
 	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
 		p.crashed, p.served = append(p.crashed, now), time.Time{}
 	}
-	p.crashes = c.Crashes
+	if c.Started > p.started { // the crashes were those of a version that is replaced now
+		p.crashed = nil
+	}
+	p.crashes, p.started = c.Crashes, c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
 	if _, active := c.Active(); active {
 		p.served = now
@@ -72,7 +76,7 @@ func (ws *Workers) Look(b *fsm.Bot, now time.Time, live bool) *admin.Worker {
 	}
 	past := ws.seen[b.Name]
 	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
-		past = &workerPast{crashes: c.Crashes}
+		past = &workerPast{crashes: c.Crashes, started: c.Started}
 	}
 	if ws.seen == nil {
 		ws.seen = make(map[string]*workerPast)

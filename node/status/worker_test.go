@@ -43,6 +43,17 @@ func TestWorkerStates(t *testing.T) {
 	}
 }
 
+// TestRestartEndsACrashLoop: the problem goes with its cure.
+func TestRestartEndsACrashLoop(t *testing.T) {
+	var past workerPast
+	past.note(&fsm.Consumer{Crashes: 5}, time.Now())
+	past.note(&fsm.Consumer{Crashes: 5, Started: 1}, time.Now())
+	past.note(&fsm.Consumer{Crashes: 6, Started: 1}, time.Now())
+	if len(past.crashed) != 1 {
+		t.Errorf("%d recent crashes", len(past.crashed))
+	}
+}
+
 func TestWorkerProblems(t *testing.T) {
 	const members = uint64(discord.IntentGuildMembers)
 	for name, tt := range map[string]struct {

@@ -18,7 +18,7 @@ const (
 )
 
 // hintWorkerOutput says where the cause of a worker's failure is.
-const hintWorkerOutput = "the program's output is in that of its node, or of its `botnode run`"
+const hintWorkerOutput = "the program's output is in the log of what runs it"
 
 // worker finds what keeps a bot's worker from its events.
 func (f *finder) worker(b *admin.Bot) {
@@ -47,18 +47,19 @@ func (f *finder) worker(b *admin.Bot) {
 func (f *finder) workerDown(w *admin.Worker) {
 	message := "bot " + w.Bot + " has no active worker"
 	hint := "start a node with the program, `botnode start ... -- COMMAND`; to do without it, `botnode worker remove`"
-	if i := slices.IndexFunc(w.Copies, starts); i >= 0 {
+	switch i := slices.IndexFunc(w.Copies, starts); {
+	case i >= 0:
 		message += ": a copy is starting at " + w.Copies[i].Where
 		hint = "wait: `botnode wait --for worker`; if it lasts, " + hintWorkerOutput
-	} else if len(w.Copies) > 0 && w.RecentCrashes == 0 {
+	case w.RecentCrashes > 0:
+		hint = "it is started again after a pause, if a node has the command; " + hintWorkerOutput
+	case len(w.Copies) > 0:
 		hint = "`botnode worker status` shows its copies; none starts on a node that is draining"
-	} else if w.RecentCrashes > 0 {
-		hint = hintWorkerOutput + ", which tries again; if that is gone too, " + hint
 	}
 	if w.Unfinished > 0 {
 		message += "; waiting for it: " + events(w.Unfinished) + ", the oldest for " + age(w.OldestMS)
 	}
-	if w.Why != "" {
+	if w.Why != "" && w.RecentCrashes < crashLoop { // else worker_crashing says it
 		message += "; the last crash was at " + w.Why
 	}
 	f.add("worker_down", hint, "%s", message)

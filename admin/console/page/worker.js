@@ -7,7 +7,7 @@ async function restart(w) {
   if (!await ask('Restart the worker?', 'Its command runs again, and the new copy takes over when it is ready. No event is lost.', 'Restart')) return
   try {
     await request('POST', path`/worker/restart?bot=${w.bot}`)
-    say('A new copy starts')
+    say('A new copy is asked for')
   } catch (e) {
     say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
   }
@@ -19,9 +19,9 @@ const copy = (c) => row(c.standby ? 'Standby' : 'Copy', `${c.crashed ? 'crashed'
 
 export function worker(w) {
   const others = w.copies.filter((c) => c.state !== 'offered' && c.state !== 'active')
-  return h('div', { key: 'worker', 'data-worker': w.state },
+  return [
     h('h2', {}, 'Worker'),
-    h('dl', { class: 'limits' },
+    h('dl', { class: 'limits', 'data-worker': w.state },
       row('State', w.where ? `${w.state} at ${w.where}` : w.state, w.state === 'down'),
       others.map(copy),
       row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none', w.waiting_ms > 60000),
@@ -30,5 +30,6 @@ export function worker(w) {
       count('Lost events', w.lost), count('Interactions too old to answer', w.stale), count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
     w.why && h('p', { class: 'empty' }, `The last crash was at ${w.why}`),
-    may('operator') && w.copies.length > 0 && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')))
+    may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')),
+  ]
 }
