@@ -196,6 +196,29 @@ func TestDeployOverlaps(t *testing.T) {
 	}
 }
 
+// TestDeployWaitsForTheProgramsStart: a version that fails in its ready listener leaves the old one active.
+func TestDeployWaitsForTheProgramsStart(t *testing.T) {
+	t.Parallel()
+	b, old, _ := workerBed(t, 1, link.Settings{})
+	old.s.awaitOffer()
+	old.s.busy = true
+	b.restartWorker()
+	next := old.s.launch()
+	for range 20 { // each waits for a report, so a promotion would have come
+		b.say(guildID(0), "x")
+		old.done(old.gets("run x"))
+		for e := range next.events {
+			if e.String() == "mute x" || len(e.Drop) > 0 {
+				break
+			}
+		}
+	}
+	next.kill()
+	await(t, "the failure", func() bool { return b.nodes[0].worker().Failed == 1 })
+	b.say(guildID(0), "still")
+	old.gets("run still")
+}
+
 // TestDrainEndsInTime: what the old copy doesn't finish runs in the new one, and the old one's requests are refused.
 func TestDrainEndsInTime(t *testing.T) {
 	t.Parallel()

@@ -17,6 +17,7 @@ type fakeSupervisor struct {
 	n     *bedNode
 	conn  *link.Conn
 	heard chan link.Message // all but beats
+	busy  bool              // its programs don't finish their start
 
 	mu    sync.Mutex
 	fresh bool
@@ -99,6 +100,9 @@ func (s *fakeSupervisor) expect(op string) link.Message {
 	s.n.t.Helper()
 	select {
 	case m := <-s.heard:
+		if m.Op == link.OpStop && op == link.OpStart && m.Why != "" { // of a crash, on a slow machine
+			return s.expect(op)
+		}
 		if m.Op != op {
 			s.n.t.Fatalf("the supervisor is told %+v, want %s", m, op)
 		}
@@ -175,7 +179,7 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 			c.events <- e
 		}
 	}()
-	_ = c.addon.Send(link.Message{Op: link.OpReady, Shards: []int{0}})
+	_ = c.addon.Send(link.Message{Op: link.OpReady, Shards: []int{0}, Busy: s.busy})
 	return c
 }
 
@@ -216,6 +220,11 @@ func (c *fakeCopy) kill() {
 func (c *fakeCopy) crash() *fakeCopy {
 	c.t.Helper()
 	_ = c.addon.Close()
-	c.exit()
+	await(c.t, "the crash", func() bool {
+		w := c.s.n.worker()
+		cp, _ := w.Copy(c.id)
+		return cp.State == fsm.CopyStopping
+	})
+	c.kill()
 	return c.s.launch()
 }

@@ -364,10 +364,10 @@ func (c *Copy) askReceipts() {
 	}
 }
 
-// hasCaughtUp reports whether the library has read what came before the barrier.
+// hasCaughtUp reports whether the program has started, and its library has read what came before the barrier.
 func (c *Copy) hasCaughtUp() bool {
 	for _, s := range c.streams {
-		if s.pong < c.barrier {
+		if s.busy || s.pong < c.barrier {
 			return false
 		}
 	}

@@ -143,7 +143,7 @@ func (c *Copy) hear(conn *link.Conn, m link.Message) {
 	case link.OpReady:
 		for _, shard := range m.Shards {
 			if s := c.streams[shard]; s != nil {
-				s.ready = true
+				s.ready, s.busy = true, m.Busy
 			}
 		}
 	case link.OpDone:

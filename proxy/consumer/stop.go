@@ -33,8 +33,9 @@ const (
 	// requestsWait bounds the wait for a stopped copy's requests, whose answers the next run needs. Only those that
 	// are on the wire take any time.
 	requestsWait = 30 * time.Second
-	// secondSignalWait is how long a program may act on a SIGTERM from elsewhere before it gets botnode's.
-	secondSignalWait = 2 * time.Second
+	// ownExitWait is how long a program that is ending by itself may do so before it gets botnode's SIGTERM. That
+	// would hide the exit status of `npm start`, or interrupt the handler of a SIGTERM from elsewhere.
+	ownExitWait = 2 * time.Second
 )
 
 // halt begins to stop the copy. The first reason counts. The lock is held.
@@ -176,8 +177,8 @@ func (c *Copy) endProcesses(e end) (exit string) {
 	c.released = true
 	c.answerLeaves()
 	var wait time.Duration
-	if c.signaled {
-		wait = secondSignalWait
+	if c.signaled || e.vague {
+		wait = ownExitWait
 	}
 	c.mu.Unlock()
 	for signal := time.After(wait); ; {

@@ -29,6 +29,7 @@ type Stream struct {
 	// Guarded by Copy.mu.
 	queue []Item
 	ready bool
+	busy  bool // its program may still fail in its start
 	pong  uint64
 	over  bool
 	taken uint64 // the position of the last event that the connection has got

@@ -55,6 +55,7 @@ type supervisor struct {
 	user      discord.Snowflake // the bot's
 	offer     uint64            // 0 for none
 	offered   bool              // the state has had the offer
+	version   uint64            // the consumer's
 	backoff   time.Duration
 	notBefore time.Time // of the next offer
 	left      extent    // the widest Leave that is committed
@@ -227,6 +228,9 @@ func (s *supervisor) step(ctx context.Context) {
 	consumer := s.host.consumer(s.ref)
 	if s.offered {
 		s.followOffer(&consumer)
+	}
+	if consumer.Version != s.version { // whoever asks for a restart has changed something
+		s.version, s.backoff, s.notBefore = consumer.Version, 0, time.Time{}
 	}
 	switch {
 	case s.leaves.Load() > 0 || s.evicted.Load():

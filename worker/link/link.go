@@ -71,7 +71,10 @@ type Message struct {
 	// TimeoutMS, in the welcome of an add-on, is how long an event may stay open.
 	TimeoutMS int64 `json:"timeout_ms,omitempty"`
 
-	Shards []int    `json:"shards,omitempty"` // ready
+	Shards []int `json:"shards,omitempty"` // ready
+	// Busy, in ready, means that the program's own start is still running. Another ready follows.
+	Busy bool `json:"busy,omitempty"`
+
 	Events []uint64 `json:"events,omitempty"` // done
 	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
 	// an event that was done already, and events that were closed after TimeoutMS.
