@@ -173,7 +173,7 @@ func (p Past) Cache() *cache.Cache {
 	return c.Freeze()
 }
 
-// renewConsumers gives up what waits for the consumers, since the positions of a new generation don't follow the old ones.
+// renewConsumers gives up what waits for the consumers, since a new generation has other positions.
 func (b *Bot) renewConsumers() {
 	for _, c := range sortedValues(b.consumers.byName) {
 		if from := c.Watermark(); c.Begun && from < b.LastPos {

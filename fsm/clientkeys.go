@@ -13,7 +13,7 @@ const (
 	RightREST
 	// RightRead lets a client send requests that change nothing: GET and HEAD.
 	RightRead
-	// RightCatchUp gives a client's new session the events that its last one missed, and lets `botnode run` use the key.
+	// RightCatchUp gives a client's new session what its last one missed, and lets `botnode run` use the key.
 	RightCatchUp
 
 	allRights = RightEvents | RightREST | RightRead | RightCatchUp

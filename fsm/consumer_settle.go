@@ -139,7 +139,8 @@ func (x settler) bestOffer(active *Copy, standby bool) *Copy {
 	var offers []*Copy
 	for i := range x.Copies {
 		cp := &x.Copies[i]
-		if cp.State == CopyOffered && !x.leaves(cp) && (!standby || cp.Supervisor != active.Supervisor && !cp.Exclusive) {
+		fits := !standby || cp.Supervisor != active.Supervisor && !cp.Exclusive
+		if fits && cp.State == CopyOffered && !x.leaves(cp) {
 			offers = append(offers, cp)
 		}
 	}

@@ -27,7 +27,8 @@ func workerBench(t *testing.T, config string) *bench {
 
 // offer is that of a node's own supervisor.
 func offer(id uint64, node NodeRef) *Offer {
-	return &Offer{ConsumerRef: theWorker, Copy: Copy{ID: id, Node: node, Supervisor: uint64(node.ID[0]), Where: node.ID}}
+	cp := Copy{ID: id, Node: node, Supervisor: uint64(node.ID[0]), Where: node.ID}
+	return &Offer{ConsumerRef: theWorker, Copy: cp}
 }
 
 func standbyOffer(id uint64, node NodeRef) *Offer {
@@ -47,7 +48,9 @@ func raise(id uint64, state CopyState) *UpdateCopy {
 }
 
 func crash(id uint64, failed bool, suspects ...uint64) *UpdateCopy {
-	return &UpdateCopy{ConsumerRef: theWorker, ID: id, State: CopyGone, Why: "killed", Failed: failed, Suspects: suspects}
+	return &UpdateCopy{
+		ConsumerRef: theWorker, ID: id, State: CopyGone, Why: "killed", Failed: failed, Suspects: suspects,
+	}
 }
 
 func identify(id uint64) *BeginCopy {
@@ -76,34 +79,35 @@ func (b *bench) messages(n int) {
 }
 
 func TestWhichCopyRuns(t *testing.T) {
+	type then = []Command
 	restart := &RestartConsumer{ConsumerRef: theWorker, Version: 1}
 	joeLeaves := &Leave{ConsumerRef: theWorker, Supervisor: 'j'}
 	running := []Command{offer(1, joe), offer(2, mike), offer(3, joe), raise(1, CopyReady)}
-	withStandby := []Command{standbyOffer(1, joe), standbyOffer(2, mike), standbyOffer(3, joe), raise(1, CopyReady)}
+	paired := []Command{standbyOffer(1, joe), standbyOffer(2, mike), standbyOffer(3, joe), raise(1, CopyReady)}
 	alone := []Command{exclusiveOffer(1, joe), exclusiveOffer(3, joe), raise(1, CopyReady)}
 	for name, c := range map[string]struct {
-		first, then []Command
+		first, next []Command
 		want        string
 	}{
 		"one of all offers":          {running, nil, "1 active, 2 offered, 3 offered"},
-		"again where its files are":  {running, []Command{crash(1, false)}, "2 offered, 3 starting"},
-		"elsewhere after a failure":  {running, []Command{crash(1, true)}, "2 starting"},
-		"elsewhere if its node dies": {running, []Command{&Down{Node: joe}}, "2 starting"},
-		"a deploy overlaps":          {running, []Command{restart}, "1 active, 2 offered, 3 starting"},
-		"and hands over":             {running, []Command{restart, raise(3, CopyReady)}, "1 draining, 2 offered, 3 active"},
-		"a bad version is given up":  {running, []Command{restart, crash(3, true)}, "1 active, 2 offered"},
-		"leaving waits":              {running, []Command{joeLeaves}, "1 active, 2 starting"},
-		"but not for nobody":         {running, []Command{joeLeaves, crash(2, true)}, "1 draining"},
-		"a drained node":             {running, []Command{&Drain{ID: "joe", On: true}}, "1 active, 2 starting, 3 offered"},
-		"a standby is elsewhere":     {withStandby, []Command{raise(2, CopyReady)}, "1 active, 2 ready, 3 offered"},
-		"and takes over at once":     {withStandby, []Command{raise(2, CopyReady), crash(1, false)}, "2 active, 3 starting"},
-		"and is no new version":      {withStandby, []Command{raise(2, CopyReady), restart}, "1 active, 2 ready, 3 starting"},
-		"exclusive drains first":     {alone, []Command{restart, raise(1, CopyStopping)}, "1 stopping, 3 offered"},
-		"and starts afterwards":      {alone, []Command{restart, raise(1, CopyGone)}, "3 starting"},
+		"again where its files are":  {running, then{crash(1, false)}, "2 offered, 3 starting"},
+		"elsewhere after a failure":  {running, then{crash(1, true)}, "2 starting"},
+		"elsewhere if its node dies": {running, then{&Down{Node: joe}}, "2 starting"},
+		"a deploy overlaps":          {running, then{restart}, "1 active, 2 offered, 3 starting"},
+		"and hands over":             {running, then{restart, raise(3, CopyReady)}, "1 draining, 2 offered, 3 active"},
+		"a bad version is given up":  {running, then{restart, crash(3, true)}, "1 active, 2 offered"},
+		"leaving waits":              {running, then{joeLeaves}, "1 active, 2 starting"},
+		"but not for nobody":         {running, then{joeLeaves, crash(2, true)}, "1 draining"},
+		"a drained node":             {running, then{&Drain{ID: "joe", On: true}}, "1 active, 2 starting, 3 offered"},
+		"a standby is elsewhere":     {paired, then{raise(2, CopyReady)}, "1 active, 2 ready, 3 offered"},
+		"and takes over at once":     {paired, then{raise(2, CopyReady), crash(1, false)}, "2 active, 3 starting"},
+		"and is no new version":      {paired, then{raise(2, CopyReady), restart}, "1 active, 2 ready, 3 starting"},
+		"exclusive drains first":     {alone, then{restart, raise(1, CopyStopping)}, "1 stopping, 3 offered"},
+		"and starts afterwards":      {alone, then{restart, raise(1, CopyGone)}, "3 starting"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := workerBench(t, "")
-			b.must(slices.Concat(c.first, c.then)...)
+			b.must(slices.Concat(c.first, c.next)...)
 			var got []string
 			for _, cp := range b.worker().Copies {
 				got = append(got, fmt.Sprint(cp.ID, " ", cp.State))
@@ -137,7 +141,7 @@ func TestEventsHaveOneOwner(t *testing.T) {
 	last := ack(1, p+2, p+1)
 	last.Last = true
 	b.must(last, ack(2, p+4, p+1, p+2, p+3), ack(1, p+1, p+1))
-	if c := b.worker(); owners() != "1 1 2 2" || fmt.Sprint(c.Open) != fmt.Sprint([]OpenEvent{{Pos: p + 1}, {Pos: p + 3}}) {
+	if c := b.worker(); owners() != "1 1 2 2" || !slices.Equal(c.Open, []OpenEvent{{Pos: p + 1}, {Pos: p + 3}}) {
 		t.Errorf("after the reports: %s, %+v", owners(), c.Progress)
 	}
 	b.must(raise(1, CopyStopping))
@@ -175,9 +179,9 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	}
 	b.messages(400)
 	c, last := b.worker(), b.bot().Gaps[len(b.bot().Gaps)-1]
-	waiting := b.bot().LastPos - c.Watermark()
-	if waiting < 100 || waiting > 130 || c.Lost+waiting != 500 || last.Kind != GapConsumer || b.bot().journal.bytes > 40000 {
-		t.Errorf("%d wait, %d are lost, %d bytes are retained, and the gap is %+v", waiting, c.Lost, b.bot().journal.bytes, last)
+	waiting, retained := b.bot().LastPos-c.Watermark(), b.bot().journal.bytes
+	if waiting < 100 || waiting > 130 || c.Lost+waiting != 500 || last.Kind != GapConsumer || retained > 40000 {
+		t.Errorf("%d wait, %d are lost, %d bytes are retained, and the gap is %+v", waiting, c.Lost, retained, last)
 	}
 	late := events(1, b.shard(shard0).C, message(b.shard(shard0).C+1, 40))
 	late.At += DefaultCatchUpMS
@@ -193,8 +197,9 @@ func change(t *rapid.T) (kind string, guild discord.Snowflake, raw string) {
 	id, name := int(guild)+rapid.IntRange(1, 4).Draw(t, "id"), rapid.IntRange(0, 9).Draw(t, "name")
 	member := fmt.Sprintf(`"user":{"id":"%d","username":"u%d"},"roles":[]`, id, name)
 	channel := fmt.Sprintf(`"id":"%d","type":0,"name":"c%d"`, id, name)
+	whole := fmt.Sprintf(`"id":"%d","channels":[{%s}],"roles":[],"members":[{%s}]`, guild, channel, member)
 	of := map[string]string{
-		"GUILD_CREATE":     fmt.Sprintf(`"id":"%d","channels":[{%s}],"roles":[],"members":[{%s}]`, guild, channel, member),
+		"GUILD_CREATE":     whole,
 		"GUILD_DELETE":     fmt.Sprintf(`"id":"%d"`, guild),
 		"CHANNEL_CREATE":   channel,
 		"CHANNEL_DELETE":   channel,
@@ -255,7 +260,8 @@ func TestWorkerGoesOnAfterARestore(t *testing.T) {
 	b := workerBench(t, "")
 	b.must(offer(1, joe), identify(1))
 	b.messages(2)
-	if r := b.Renew(Renewal{Generation: 2, ClusterID: "c", KeepSessions: true, Members: []string{"joe"}}); r.Code != OK {
+	renewal := Renewal{Generation: 2, ClusterID: "c", KeepSessions: true, Members: []string{"joe"}}
+	if r := b.Renew(renewal); r.Code != OK {
 		t.Fatal(r)
 	}
 	b.must(&Up{Node: joe}, &Grant{Bot: testBot, Shard: shard0, Epoch: b.shard(shard0).Epoch, To: joe})

@@ -30,7 +30,8 @@ func (g *gen) begun() []byte {
 	}
 	var raws [][]byte
 	for _, c := range []Command{
-		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe}, &Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600}`)},
+		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe},
+		&Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600}`)},
 		&Layout{Bot: testBot, Total: 2, From: 0, To: 1}, &Grant{Bot: testBot, Shard: shard0, To: joe}, &Grant{Bot: testBot, Shard: shard1, To: joe},
 		&Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{
 			{Type: "MESSAGE_CREATE", Handlers: []string{"log", "ping"}}, {Type: EventTimer, Handlers: []string{"x", "y"}},
@@ -130,7 +131,9 @@ func (g *gen) rare(s *State) Command {
 		if b := s.bots[bot]; b != nil {
 			rev = g.near(b.ConfigRev)
 		}
-		return &Configure{Bot: bot, Rev: rev, Config: fmt.Appendf(nil, `{"retain_bytes":%d,"catch_up_bytes":1600,"max_attempts":3,"intents":%d,"presence":{"x":%d},"caches":{"messages":{"mode":"bounded","max_count":%d,"filter":%q}}}`,
+		return &Configure{Bot: bot, Rev: rev, Config: fmt.Appendf(nil,
+			`{"retain_bytes":%d,"catch_up_bytes":1600,"max_attempts":3,"intents":%d,"presence":{"x":%d},`+
+				`"caches":{"messages":{"mode":"bounded","max_count":%d,"filter":%q}}}`,
 			rapid.SampledFrom([]int{0, 600, 1 << 20}).Draw(g.t, "retain"), g.n("intents", 0, 1), g.n("presence", 0, 1), g.n("messages", 1, 3),
 			rapid.SampledFrom([]string{"", "id > 3", "author.bot == false"}).Draw(g.t, "filter"))}
 	case 6, 7:
@@ -412,7 +415,8 @@ func (g *gen) consumer(b *Bot) Command {
 		g.requests++
 		cp := Copy{
 			ID: g.requests, Node: rapid.SampledFrom([]NodeRef{joe, joe, mike}).Draw(g.t, "node"), Where: "here",
-			Supervisor: uint64(g.n("supervisor", 1, 2)), WantsStandby: g.n("standby", 0, 1) == 1, Exclusive: g.n("alone", 0, 5) == 5,
+			Supervisor: uint64(g.n("supervisor", 1, 2)), WantsStandby: g.n("standby", 0, 1) == 1,
+			Exclusive: g.n("alone", 0, 5) == 5,
 		}
 		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
 	}
@@ -426,7 +430,8 @@ func (g *gen) consumer(b *Bot) Command {
 		return &Leave{ConsumerRef: ref, Supervisor: cp.Supervisor}
 	case what >= 8:
 		return &UpdateCopy{
-			ConsumerRef: ref, ID: cp.ID, State: CopyState(g.n("state", 4, 6)), Why: []string{"", "crash"}[g.n("why", 0, 1)],
+			ConsumerRef: ref, ID: cp.ID, State: CopyState(g.n("state", 4, 6)),
+			Why:    []string{"", "crash"}[g.n("why", 0, 1)],
 			Failed: g.n("failed", 0, 1) == 1, Suspects: []uint64{c.Watermark() + 1},
 		}
 	case cp.Intents == 0:

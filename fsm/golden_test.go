@@ -101,7 +101,8 @@ func samples() map[Kind]Command {
 		},
 		KindLeave: &Leave{ConsumerRef: theWorker, Supervisor: 7, Node: joe},
 		KindAck: &Ack{
-			ConsumerRef: theWorker, ID: 300, Progress: Progress{Read: 9, Open: []OpenEvent{{Pos: 3}, {Pos: 5, Answered: true}}},
+			ConsumerRef: theWorker, ID: 300,
+			Progress: Progress{Read: 9, Open: []OpenEvent{{Pos: 3}, {Pos: 5, Answered: true}}},
 			Counters: Counters{Stale: 1, Thrown: 2, Late: 3, TimedOut: 4}, CaughtUp: true, Last: true,
 		},
 		KindRestartConsumer: &RestartConsumer{ConsumerRef: theWorker, Version: 2},

@@ -194,7 +194,8 @@ func (b *Bot) fire(s *State, sh *Shard, key string, item KVItem, at int64) {
 		lane = discord.Snowflake(xxh3.HashString(function))
 	}
 	b.append(s, sh, &Entry{
-		Bot: b.Name, Shard: sh.Key, SID: key + "#" + strconv.FormatUint(item.Version, 10), S: item.Expires, Type: EventTimer,
+		Bot: b.Name, Shard: sh.Key, SID: key + "#" + strconv.FormatUint(item.Version, 10), S: item.Expires,
+		Type:  EventTimer,
 		Guild: guild, Lane: lane, At: at, Raw: firedBody(function, id, item), Handlers: []string{function}, Runner: sh.Owner, Why: sh.Why,
 	})
 }

@@ -209,7 +209,8 @@ func (b *bed) event(kind string, guild discord.Snowflake, d []byte) *fsm.Events 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.s++
-	return &fsm.Events{Bot: bedBot, Shard: b.shard, Epoch: b.epoch, SID: b.sid, Prev: b.s - 1, At: max(b.at, 1), Evs: []fsm.Event{{
+	at := max(b.at, 1)
+	return &fsm.Events{Bot: bedBot, Shard: b.shard, Epoch: b.epoch, SID: b.sid, Prev: b.s - 1, At: at, Evs: []fsm.Event{{
 		S: b.s, Type: kind, Guild: guild, Lane: guild, Raw: d, Slices: cache.Slice(d).Slices,
 	}}}
 }

@@ -134,8 +134,9 @@ func TestOldMessagesChangeNoMember(t *testing.T) {
 	b, c, _ := workerBed(t, 1, link.Settings{})
 	g := guildID(0)
 	for id := 1000; id <= 1001; id++ {
-		b.emit(discord.EventMessageCreate, g, fmt.Appendf(nil, `{"id":"%d","channel_id":"%d","guild_id":"%d","content":"m",`+
-			`"author":{"id":"%[1]d","username":"past"},"member":{"roles":[],"nick":"past"}}`, id, g+1, g))
+		b.emit(discord.EventMessageCreate, g, fmt.Appendf(nil,
+			`{"id":"%d","channel_id":"%d","guild_id":"%d","content":"m",`+
+				`"author":{"id":"%[1]d","username":"past"},"member":{"roles":[],"nick":"past"}}`, id, g+1, g))
 	}
 	user := `{"guild_id":"%d","user":{"id":"%d","username":"now"},"nick":"now","roles":[]}`
 	b.emit(discord.EventGuildMemberUpdate, g, fmt.Appendf(nil, user, g, 1000))
@@ -158,7 +159,8 @@ func TestMembersOfThePast(t *testing.T) {
 	for range 1000 { // more than run at once
 		b.say(g, "x")
 	}
-	b.emit(discord.EventGuildMemberUpdate, g, fmt.Appendf(nil, `{"guild_id":"%d","user":{"id":"1000"},"nick":"later"}`, g))
+	b.emit(discord.EventGuildMemberUpdate, g,
+		fmt.Appendf(nil, `{"guild_id":"%d","user":{"id":"1000"},"nick":"later"}`, g))
 	c = c.crash()
 	c.gets("active", "run x")
 	c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","query":"","limit":0}`, g))
@@ -455,7 +457,9 @@ func TestKeyCatchesUp(t *testing.T) {
 func TestMembersAtTheStart(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, bedOptions{guilds: 1, members: 300})
-	for intents, want := range map[discord.Intents]int{discord.IntentGuilds: 1, discord.IntentGuilds | discord.IntentGuildMembers: 301} {
+	for intents, want := range map[discord.Intents]int{
+		discord.IntentGuilds: 1, discord.IntentGuilds | discord.IntentGuildMembers: 301,
+	} {
 		c := b.nodes[0].dial("v=10")
 		c.identify(intents, `,"large_threshold":250`)
 		c.isReady()

@@ -166,7 +166,8 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	return func() {
 		c.start(sess, b, sending)
 		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
-			c.present(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, firstPresence(p.Presence)) })
+			presence := firstPresence(p.Presence)
+			c.present(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, presence) })
 		}
 	}
 }

@@ -109,7 +109,8 @@ func New(o Options) (*Server, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = consumer.New(consumer.Options{
-		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup, Logger: s.log,
+		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
+		Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,
@@ -208,7 +209,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/api" || strings.HasPrefix(r.URL.Path, "/api/"):
 		s.api.ServeHTTP(w, r)
 	case r.URL.Path == link.PathSupervisor:
-		s.host.ServeSupervisor(w, r, func() { _ = pause.For(r.Context(), s.attempts.wrong(peer(r.RemoteAddr), time.Now())) })
+		s.host.ServeSupervisor(w, r, func() {
+			_ = pause.For(r.Context(), s.attempts.wrong(peer(r.RemoteAddr), time.Now()))
+		})
 	case r.URL.Path == link.PathAddon:
 		s.host.ServeAddon(w, r)
 	default:

@@ -146,8 +146,8 @@ func (c *Copy) checkStart(v *view) {
 	case c.following && c.state > fsm.CopyStarting, limit == 0, time.Since(c.started) < limit:
 	case !c.contacted:
 		c.halt(end{why: fmt.Sprintf("it didn't come to the node within %v, and was stopped, since it might reach "+
-			"Discord by itself. Workers need discord.js 14 or discord.py 2, and must keep NODE_OPTIONS and PYTHONPATH; "+
-			"any other library has to be pointed at %s", limit, link.EnvURL)})
+			"Discord by itself. Workers need discord.js 14 or discord.py 2, and must keep NODE_OPTIONS and "+
+			"PYTHONPATH; any other library has to be pointed at %s", limit, link.EnvURL)})
 	default:
 		c.halt(end{why: fmt.Sprintf("it wasn't ready within %v (%d of %d shards have identified); read its output, or "+
 			"raise --worker-start-timeout", limit, len(c.streams), max(c.shards, 1))})

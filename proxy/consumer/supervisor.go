@@ -3,9 +3,6 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,17 +10,11 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
 )
 
 const (
-	beatEvery = link.BeatMS * time.Millisecond
-	// freshFor is how long one look at the node's contact counts. After a longer pause the process may have been
-	// suspended, and its copies replaced.
-	freshFor = time.Second
 	// silentAfter ends the link of a remote supervisor. The supervisor gives a node up sooner.
 	silentAfter = 3 * time.Second
 	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles up to lastBackoff.
@@ -138,54 +129,6 @@ func (s *supervisor) send(m link.Message) {
 	}
 }
 
-// fresh reports whether the copies may act: the node is in contact, and knows whether they have been replaced.
-func (s *supervisor) fresh() bool {
-	until := s.freshUntil.Load()
-	return until != nil && time.Now().Before(*until) && s.host.o.Contact() == nil
-}
-
-// beat sends the beats, and keeps fresh up to date.
-func (s *supervisor) beat(ctx context.Context) {
-	for {
-		begun, fresh := time.Now(), s.fresh()
-		if !fresh {
-			s.freshUntil.Store(nil)
-			fresh = s.catchUp(ctx)
-		}
-		wait := retryAfter
-		if fresh {
-			until := begun.Add(freshFor)
-			s.freshUntil.Store(&until)
-			wait = beatEvery
-		}
-		s.send(link.Message{Op: link.OpBeat, Fresh: fresh})
-		if s.remote() && s.revoked() {
-			_ = s.conn.Close()
-		}
-		if pause.For(ctx, wait) != nil {
-			return
-		}
-	}
-}
-
-// catchUp applies what the node has missed, and kills the copies that were replaced meanwhile.
-func (s *supervisor) catchUp(ctx context.Context) (ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, freshFor/2)
-	defer cancel()
-	if s.host.o.Contact() != nil || s.host.o.Backend.Sync(ctx) != nil {
-		return false
-	}
-	copies := s.running() // first: the state has had each of them
-	consumer := s.host.consumer(s.ref)
-	for _, c := range copies {
-		if _, there := consumer.Copy(c.id); !there {
-			s.send(link.Message{Op: link.OpStop, Copy: c.id, Kill: true, Why: whyRemoved})
-		}
-	}
-	s.wake.raise()
-	return true
-}
-
 func (s *supervisor) revoked() bool {
 	now, known := s.host.o.Keys.Of(s.client.Hash)
 	return !known || now.Rights&supervisorRights != supervisorRights
@@ -276,50 +219,6 @@ func (s *supervisor) makeOffer(ctx context.Context) {
 	if s.offered = err == nil && res.Code == fsm.OK; !s.offered {
 		s.notBefore = time.Now().Add(time.Second)
 	}
-}
-
-// botUser returns the bot's user id, or 0. Programs read it from their token, so a copy's key has it too.
-func (s *supervisor) botUser(ctx context.Context) (id discord.Snowflake) {
-	exists := false
-	s.host.o.Backend.View(func(st *fsm.State) {
-		if b := st.Bot(s.ref.Bot); b != nil {
-			id, exists = cmp.Or(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))), s.user), true
-		}
-	})
-	if id != 0 || !exists {
-		return id
-	}
-	trip, base, err := s.host.o.Backend.REST(s.ref.Bot)
-	if err != nil {
-		return 0
-	}
-	// A new bot has no session yet: it waits for the intents that the program asks for.
-	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
-	defer cancel()
-	var user struct{ ID discord.Snowflake }
-	_ = json.Unmarshal(get(ctx, trip, base+"/users/@me"), &user) // the node reports why Discord doesn't answer
-	return user.ID
-}
-
-// maxObject bounds the answers of Discord that this package reads, in bytes.
-const maxObject = 1 << 20
-
-// get returns an object of Discord's API, or nil.
-func get(ctx context.Context, trip http.RoundTripper, url string) []byte {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil
-	}
-	res, err := trip.RoundTrip(req)
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = res.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxObject))
-	if err != nil || res.StatusCode != http.StatusOK || !json.Valid(body) {
-		return nil
-	}
-	return body
 }
 
 func (s *supervisor) start(cp fsm.Copy) {
