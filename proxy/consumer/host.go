@@ -213,7 +213,7 @@ func (h *Host) ready() error {
 	err := h.o.Contact()
 	h.o.Backend.View(func(s *fsm.State) {
 		if err == nil && !s.Allows(fsm.KindOffer) {
-			err = errors.New("the cluster's rules are older than 7; finish its upgrade: botnode upgrade status")
+			err = errors.New("the rules in force are below 7: upgrade all nodes, then run botnode upgrade finalize")
 		}
 	})
 	return err
