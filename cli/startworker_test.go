@@ -66,19 +66,20 @@ func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Se
 		"--cluster-addr", freeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", discord.APIURL(), "--",
 	}, command...)...)
 	p.logs(`"msg":"serving"`)
-	p.http = "http://" + serving.FindStringSubmatch(p.log.String())[1]
+	addrs := serving.FindStringSubmatch(p.log.String())
+	p.http, p.cluster = "http://"+addrs[1], addrs[2]
 	return discord, p
 }
 
-// finishesAtSIGTERM stops the process that runs testdata/bot.py while a listener runs. The answer has to come.
-func finishesAtSIGTERM(t *testing.T, discord *sim.Server, p *process) {
+// finishes stops the process that runs testdata/bot.py while a listener runs. The answer has to come.
+func finishes(t *testing.T, discord *sim.Server, p *process, stop func()) {
 	t.Helper()
 	channel := discord.TextChannels(discord.GuildIDs()[0])[0]
 	if _, err := discord.Say(sim.Say{Channel: channel, Content: "!slow"}); err != nil {
 		t.Fatal(err)
 	}
 	p.logs("slow has begun")
-	p.terminate()
+	stop()
 	posted := discord.Ledger().PostedFrom(0)
 	if len(posted) != 1 || posted[0].Content != "slow is done" {
 		t.Errorf("posted %+v\n%s", posted, p.log)
@@ -94,7 +95,24 @@ func TestStartWithAWorker(t *testing.T) {
 	discord, joe := startWith(t, map[string]string{"DISCORD_TOKEN": secret}, testproc.DiscordPy(t), "testdata/bot.py")
 	joe.must("wait", "--for", "worker", "--timeout", "1m")
 	joe.must("wait", "--for", "ready", "--timeout", "1m")
-	finishesAtSIGTERM(t, discord, joe)
+	finishes(t, discord, joe, joe.terminate)
+}
+
+func TestLeaveHandsTheWorkerOver(t *testing.T) {
+	t.Parallel()
+	discord, joe := startWith(t, map[string]string{"DISCORD_TOKEN": secret}, testproc.DiscordPy(t), "testdata/bot.py")
+	mike := startNode(t, discord.APIURL(), "mike", t.TempDir())
+	defer mike.terminate()
+	joe.must("wait", "--for", "worker", "--timeout", "1m")
+	mike.must("join", joe.cluster)
+	joe.must("wait", "--for", "nodes=2", "--timeout", "1m")
+	joe.must("wait", "--for", "ready", "--timeout", "1m")
+	finishes(t, discord, joe, func() {
+		joe.must("leave")
+		if code := joe.exitCode(); code != 0 {
+			t.Errorf("exit code %d: %s", code, joe.log)
+		}
+	})
 }
 
 func TestAWorkerGetsNoSecret(t *testing.T) {
@@ -142,7 +160,7 @@ func TestRun(t *testing.T) {
 	if out := joe.must("worker", "status"); !strings.Contains(out, "box") {
 		t.Error(out)
 	}
-	finishesAtSIGTERM(t, discord, box)
+	finishes(t, discord, box, box.terminate)
 }
 
 func TestMistakesAboutWorkers(t *testing.T) {

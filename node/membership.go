@@ -86,3 +86,6 @@ func (n *Node) Join(ctx context.Context, peer, token string, stage func(string))
 
 // Leave hands everything over and removes this node from its cluster.
 func (n *Node) Leave(ctx context.Context) error { return n.leaver.Leave(ctx) }
+
+// SetWorkers tells the node how the workers that run through it are handed over, before it leaves its cluster.
+func (n *Node) SetWorkers(handOver func()) { n.leaver.SetWorkers(handOver) }

@@ -55,11 +55,7 @@ func (l *nodeLink) run() {
 			return
 		}
 		l.log.Debug("the supervisor is linked to the node")
-		err := newSession(l, conn).run()
-		if err != nil && l.s.ctx.Err() == nil {
-			l.log.Warn("the link to the node has ended, and its copies with it",
-				zap.String("code", "worker_link"), zap.Error(err))
-		}
+		newSession(l, conn).run()
 		if pause.For(l.s.leaving, firstRetry) != nil {
 			return
 		}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -38,7 +39,7 @@ func newSession(l *nodeLink, conn *link.Conn) *session {
 }
 
 // run obeys the node until the link ends. No copy is left when it returns.
-func (x *session) run() error {
+func (x *session) run() {
 	orders := make(chan link.Message)
 	var broken error // set before orders is closed
 	go func() {
@@ -61,16 +62,17 @@ func (x *session) run() error {
 	for range len(x.copies) {
 		<-x.ended
 	}
-	switch {
-	case err == nil:
-		return broken
-	case errors.Is(err, errLeft):
-		return nil
+	switch err = cmp.Or(err, broken); {
+	case errors.Is(err, errLeft), x.s.ctx.Err() != nil:
+	case len(x.copies) == 0:
+		x.log.Info("the link to the node has ended", zap.Error(err))
+	default:
+		x.log.Warn("the link to the node has ended, and its copies were killed",
+			zap.String("code", "worker_link"), zap.Error(err))
 	}
-	return err
 }
 
-// serve returns why the link is to end, or nil if orders was closed.
+// serve returns why the link is to end, or nil if orders was closed or the supervisor is.
 func (x *session) serve(orders <-chan link.Message) (err error) {
 	beat := time.NewTicker(link.BeatMS * time.Millisecond)
 	defer beat.Stop()
@@ -106,7 +108,7 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 		case <-x.s.ctx.Done():
 		}
 	}
-	return errors.Join(err, x.s.ctx.Err())
+	return err
 }
 
 func (x *session) leave() error {

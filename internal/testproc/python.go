@@ -8,7 +8,7 @@ import (
 // DiscordPy returns a Python that has discord.py 2, and skips the test if there is none.
 func DiscordPy(t testing.TB) string {
 	t.Helper()
-	for _, python := range []string{"/usr/bin/python3", "python3"} {
+	for _, python := range []string{"python3", "/usr/bin/python3"} {
 		if exec.CommandContext(t.Context(), python, "-c", "import discord.app_commands").Run() == nil {
 			return python
 		}

@@ -45,7 +45,7 @@ type Options struct {
 	Worker *worker.Options
 }
 
-// Daemon is a node's servers and its supervisor. Only Hurry may be called while another method runs.
+// Daemon is a node's servers and its supervisor. Leave and Hurry may be called at any time after Start.
 type Daemon struct {
 	node       *node.Node
 	admins     []*admin.Server // the admin API first
@@ -118,6 +118,7 @@ func (d *Daemon) Start() (err error) {
 		if d.proxy, err = proxy.New(d.proxying); err != nil {
 			return err
 		}
+		d.node.SetWorkers(d.Leave)
 	}
 	if d.proxying.Listener != nil {
 		d.node.ServesProxy(d.ProxyAddr(), d.proxy.Clients)

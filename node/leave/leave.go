@@ -53,6 +53,7 @@ type Leaver struct {
 	o        Options
 	left     chan struct{} // closed when the node has left its cluster
 	leftOnce sync.Once
+	workers  atomic.Pointer[func()] // hands the workers over; nil if there can be none
 
 	mu      sync.Mutex   // held while handing changes
 	handing atomic.Int32 // leaves and stops in progress
@@ -63,6 +64,9 @@ func New(o Options) *Leaver { return &Leaver{o: o, left: make(chan struct{})} }
 
 // Left is closed when the node has left its cluster and should end.
 func (l *Leaver) Left() <-chan struct{} { return l.left }
+
+// SetWorkers has Leave call handOver before anything else is given up. Its effect can't be undone.
+func (l *Leaver) SetWorkers(handOver func()) { l.workers.Store(&handOver) }
 
 // UnderWay returns how many leaves and stops are handing this node's shards over. There can be two,
 // since a leave continues after its client has given up.
@@ -92,6 +96,9 @@ func (l *Leaver) Leave(ctx context.Context) error {
 	if refused, hint := l.o.Remainder(ctx, l.o.Self.ID); refused != "" {
 		return admin.WithHint(fmt.Errorf("%w: %s", admin.ErrRefused, refused), hint)
 	}
+	if err := l.handWorkersOver(ctx); err != nil {
+		return err
+	}
 	during, end := l.whileQuorum(ctx)
 	defer end()
 	l.add(1)
@@ -106,6 +113,20 @@ func (l *Leaver) Leave(ctx context.Context) error {
 	l.o.Log.Info("left the cluster")
 	l.leftOnce.Do(func() { close(l.left) })
 	return nil
+}
+
+// handWorkersOver waits for the workers, which may take longer than a request may. They go on leaving then.
+func (l *Leaver) handWorkersOver(ctx context.Context) error {
+	handOver := l.workers.Load()
+	if handOver == nil {
+		return nil
+	}
+	pause.Abandon(ctx, 0, func(context.Context) { (*handOver)() })
+	if ctx.Err() == nil {
+		return nil
+	}
+	return admin.WithHint(fmt.Errorf("%w: the node is still a member, and is handing its worker over", admin.ErrRefused),
+		"leave again in a minute; if the node is to stay, restart it, or it runs no worker")
 }
 
 // leavable checks that a quorum answers.

@@ -86,11 +86,5 @@ func npm(t *testing.T, dir string) {
 // python is an interpreter that has discord.py: Debian's is in python3-discord.
 func python(t *testing.T) string {
 	t.Helper()
-	for _, name := range []string{"python3", "/usr/bin/python3"} {
-		if exec.CommandContext(t.Context(), name, "-c", "import discord.app_commands").Run() == nil {
-			return name
-		}
-	}
-	t.Skip("no Python with discord.py here")
-	return ""
+	return testproc.DiscordPy(t)
 }
