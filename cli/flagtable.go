@@ -100,8 +100,10 @@ var flagTable = []flagDef{
 		usage: "how long the worker's listeners may take, before their event counts as finished"},
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,
 		usage: "how long a copy of the worker that is replaced may take to finish its events"},
-	{scope: scopeStart | scopeRun, name: "log-level", value: "LEVEL", def: "info", usage: "debug, info, warn or error", words: []string{"debug", "info", "warn", "error"}},
-	{scope: scopeStart | scopeRun, name: "log-format", value: "json|console", def: "json", usage: "form of the log on standard error", words: []string{"json", "console"}},
+	{scope: scopeStart | scopeRun, name: "log-level", value: "LEVEL", def: "info",
+		usage: "debug, info, warn or error", words: []string{"debug", "info", "warn", "error"}},
+	{scope: scopeStart | scopeRun, name: "log-format", value: "json|console", def: "json",
+		usage: "form of the log on standard error", words: []string{"json", "console"}},
 	{scope: scopeStart, name: "insecure", def: false, usage: "allow open ports beyond loopback: no TLS between nodes, no token for the admin API"},
 
 	{scope: scopeRun, name: "proxy", value: "HOST:PORT,...", def: []string(nil), usage: "the proxy of each node, " +

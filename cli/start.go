@@ -119,8 +119,8 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 		return classify(explainDataDir(r.log, err))
 	}
 	r.log.Info("serving", zap.String("http", r.daemon.AdminAddr()), zap.String("cluster", c.node.ClusterAddr),
-		zap.String("proxy", r.daemon.ProxyAddr()), zap.String("data_dir", c.node.DataDir), zap.String("version", c.node.Version),
-		zap.Int64("heap_limit_mib", heap>>20))
+		zap.String("proxy", r.daemon.ProxyAddr()), zap.String("data_dir", c.node.DataDir),
+		zap.String("version", c.node.Version), zap.Int64("heap_limit_mib", heap>>20))
 	return r.wait(ctx, signals, c)
 }
 

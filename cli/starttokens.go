@@ -18,7 +18,8 @@ import (
 )
 
 // errNoToken means that no token is configured for the bot.
-var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file")
+var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file; " +
+	"botnode reads no .env file")
 
 // noTokenError matches errNoToken but has its own message.
 type noTokenError struct{ words string }

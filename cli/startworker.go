@@ -32,7 +32,7 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 	case len(args) > 0 && dash != 0:
 		return usagef("%s takes no arguments: %q is too much; a bot's command goes after --, as in -- node bot.js",
 			cmd.CommandPath(), args[0])
-	case len(args) > 0:
+	case dash == 0:
 		return worker.Check(args)
 	}
 	return nil

@@ -119,8 +119,11 @@ func TestAWorkerGetsNoSecret(t *testing.T) {
 	t.Parallel()
 	const admins = "a-token-of-the-admin-api-that-is-long-enough"
 	file := filepath.Join(t.TempDir(), "env")
-	vars := map[string]string{"BOTNODE_TOKEN": secret, "MY_TOKEN": secret, "BOTNODE_ADMIN_TOKEN": admins, "COPY": admins}
-	_, joe := startWith(t, vars, "sh", "-c", `env >"$0"; cat "$1"; echo written; exec sleep 300`, file, write(t, secret+"\n"))
+	vars := map[string]string{
+		"BOTNODE_TOKEN": secret, "MY_TOKEN": secret, "BOTNODE_ADMIN_TOKEN": admins, "COPY": admins,
+	}
+	const script = `env >"$0"; cat "$1"; echo written; exec sleep 300`
+	_, joe := startWith(t, vars, "sh", "-c", script, file, write(t, secret+"\n"))
 	joe.logs(`"msg":"written"`)
 	inherited, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(inherited), "MY_TOKEN=") {
@@ -168,6 +171,7 @@ func TestMistakesAboutWorkers(t *testing.T) {
 	vars := map[string]string{"BOTNODE_TOKEN": secret, "BOTNODE_TOKEN_A": secret, "BOTNODE_TOKEN_B": secret}
 	for line, want := range map[string]string{
 		"start -- no-such-program": "install it",
+		"start --":                 "no command",
 		"start sh":                 "goes after --",
 		"start --standby --worker-exclusive -- sh":    "exclude each other",
 		"start --worker-start-timeout 0s -- sh":       "--worker-start-timeout",

@@ -18,6 +18,9 @@ func Check(command []string) error {
 		return errors.New("no command is given: put it after --, as in -- node bot.js")
 	}
 	name := command[0]
+	if variable, _, ok := strings.Cut(name, "="); ok && !strings.Contains(variable, "/") { // its value may be a secret
+		return fmt.Errorf("%s=... is no program: set it before botnode, and the program inherits it", variable)
+	}
 	_, err := exec.LookPath(name)
 	if err == nil {
 		return nil

@@ -35,7 +35,8 @@ var (
 	// colour matches a terminal's escape sequences.
 	colour = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
 	// noCause matches what runtimes print around an error's message: frames, which are indented, and trailers.
-	noCause = regexp.MustCompile(`^(\s|\W*$|Node\.js v\d|Traceback \(|Require stack:|- /|npm (ERR!|error) )`)
+	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
+		`Traceback \(|The above exception |During handling of |npm (ERR!|error) )`)
 )
 
 // output reads what a copy prints. A copy that prints faster than the lines are taken has to wait.

@@ -106,9 +106,10 @@ func TestAProgramThatIgnoresSIGTERMIsKilled(t *testing.T) {
 }
 
 func TestWhyQuotesTheError(t *testing.T) {
-	b := newBed(t, `echo starting; printf '%s\n' "old news" "bot.js:3" "    throw e" "    ^" "" \
-		"Error: bad key $DISCORD_TOKEN" "    at main (bot.js:3:9)" "}" "Node.js v22.1.0" >&2; exit 7`)
-	const want = "exit status 7: bot.js:3 | Error: bad key [hidden]"
+	b := newBed(t, `echo starting; printf '%s\n' "old news" "connecting" "/app/bot.js:3" "    throw e" "    ^" "" \
+		"Error: bad key $DISCORD_TOKEN" "    at main (bot.js:3:9)" "Emitted 'error' event on Client instance at:" \
+		"}" "Node.js v22.1.0" >&2; exit 7`)
+	const want = "exit status 7: connecting | Error: bad key [hidden]"
 	if m := b.started().expect(link.OpEnded); m.Why != want {
 		t.Errorf("%q, want %q", m.Why, want)
 	}
@@ -153,6 +154,7 @@ func TestCheck(t *testing.T) {
 		"no-such-program": `can't run "no-such-program": executable file not found in $PATH; install it`,
 		"bot.js":          "name its interpreter first",
 		"./bot.js":        "permission denied; name its interpreter first",
+		"DEBUG=1":         "DEBUG=... is no program: set it before botnode",
 		"node bot.js":     "a word of its own",
 	} {
 		if err := Check([]string{name}); err == nil || !strings.Contains(err.Error(), want) {

@@ -171,7 +171,8 @@ func (x *session) stop(m link.Message) {
 
 func (x *session) beat() error {
 	x.pauseOrResume()
-	if x.s.leaving.Err() != nil && !x.paused.IsZero() && time.Since(x.paused) >= x.s.o.times.stale {
+	stuck := x.s.leaving.Err() != nil && !x.paused.IsZero()
+	if stuck && (len(x.copies) == 0 || time.Since(x.paused) >= x.s.o.times.stale) {
 		return errStale
 	}
 	return x.conn.Send(link.Message{Op: link.OpBeat})

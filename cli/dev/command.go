@@ -59,7 +59,7 @@ has switched on a privileged intent.`,
 			case addr != "":
 				program = beside
 			case len(command) > 0:
-				program = func() cli.Program { return cli.Program{Program: node.Program{Intents: discord.IntentsDefault}} }
+				program = noHandlers
 			}
 			return Run(ctx, Options{
 				Program: program, Stdin: cmd.InOrStdin(), Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
@@ -72,6 +72,11 @@ has switched on a privileged intent.`,
 	cmd.Flags().Lookup("proxy").NoOptDefVal = "127.0.0.1:7301"
 	cmd.Flags().BoolVar(&fresh, "new-application", false, "refuse privileged intents, as Discord does until they are switched on")
 	return cmd
+}
+
+// noHandlers is the program of a node whose worker is the bot. The worker adds the intents that it needs.
+func noHandlers() cli.Program {
+	return cli.Program{Program: node.Program{Intents: discord.IntentsDefault}}
 }
 
 func isTerminal(r io.Reader) bool {

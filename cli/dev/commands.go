@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +35,9 @@ func commands() []command {
 	return []command{
 		{"help", "", "list the commands", (*session).help},
 		{"channel", "[NAME]", "write in another channel; without a name, list them", (*session).channel},
+		{"edit", "TEXT", "change your last message", (*session).edit},
+		{"delete", "", "delete your last message", (*session).delete},
+		{"members", "", "list the members, whom a command's options name", (*session).members},
 		{"slash", "NAME [KEY=VALUE ...]", "run a slash command: /NAME does so, too", (*session).slash},
 		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu", (*session).click},
 		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal", (*session).submit},
@@ -79,6 +83,23 @@ func (s *session) channel(_ context.Context, name string) error {
 	if name != "" {
 		return fmt.Errorf("there is no channel %s; \":channel\" lists those that there are", name)
 	}
+	return nil
+}
+
+// memberNames returns the user names of the guild's members, sorted.
+func (s *session) memberNames() (names []string) {
+	truth, _ := s.lab.Discord().Truth(s.guild)
+	for _, raw := range truth.Members {
+		var m struct{ User struct{ Username string } }
+		_ = json.Unmarshal(raw, &m) // the simulator's own JSON
+		names = append(names, m.User.Username)
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (s *session) members(context.Context, string) error {
+	s.printf("%s\n", strings.Join(s.memberNames(), "\n"))
 	return nil
 }
 

@@ -27,7 +27,11 @@ func (s *session) slash(ctx context.Context, rest string) error {
 	if all := s.offered(ctx); len(all) > 0 && !slices.Contains(all, words[0]) {
 		return unknown(words[0], all)
 	}
-	return heard(s.lab.Discord().Typed(s.current.id, words))
+	err = heard(s.lab.Discord().Typed(s.current.id, words))
+	if err != nil && strings.Contains(err.Error(), "a member") { // the simulator's refusals have no types
+		return fmt.Errorf("%w; \":members\" lists their names", err)
+	}
+	return err
 }
 
 // offered lists the commands that Discord offers to users. If the bot has registered none, the

@@ -36,6 +36,7 @@ type session struct {
 	// channels are the guild's channels in order; current is the one that the user writes in.
 	channels []channel
 	current  channel
+	said     *sim.Said  // the user's last message, or nil
 	fatal    chan error // capacity 1
 	daemon   *daemon.Daemon
 	crashes  uint64      // of the worker, up to the node's last start
@@ -44,7 +45,10 @@ type session struct {
 	failed   atomic.Bool // a line was refused, or a handler has given up
 
 	out  sync.Mutex // guards Stdout, and what follows
-	seen struct{ posted, requests int }
+	seen struct {
+		posted, requests int
+		messages         []shownMessage
+	}
 }
 
 // channel is a text channel.
@@ -155,7 +159,8 @@ func (s *session) refusal(ctx context.Context) (err error) {
 func (s *session) logger() *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
 	enc.TimeKey, enc.NameKey = "", ""
-	return zap.New(attentive{zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(s.o.Stderr), zapcore.WarnLevel), &s.failed})
+	core := zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(s.o.Stderr), zapcore.WarnLevel)
+	return zap.New(attentive{core, &s.failed})
 }
 
 // lines reads the input on a goroutine. That goroutine outlives the session unless the input is
@@ -233,6 +238,7 @@ func (s *session) line(ctx context.Context, line string) error {
 	if err != nil {
 		return err
 	}
+	s.said = m
 	if m.Delivered == 0 {
 		return errors.New("the bot doesn't hear that: do its Intents include those of guild messages?")
 	}

@@ -49,7 +49,7 @@ func (s *session) show() {
 	s.seen.posted += len(posted)
 	for _, p := range posted {
 		if !p.Deduped {
-			_, _ = fmt.Fprintln(s.o.Stdout, s.messageLine(p))
+			s.showPosted(p)
 		}
 	}
 	requests := l.RequestsFrom(s.seen.requests)
@@ -59,22 +59,9 @@ func (s *session) show() {
 			_, _ = fmt.Fprintln(s.o.Stdout, line)
 		}
 	}
-}
-
-// messageLine formats a message of the bot, naming its channel unless that is the current one.
-func (s *session) messageLine(p sim.Posted) string {
-	where := ""
-	if p.Channel != s.current.id {
-		where = " in #" + s.channelName(p.Channel)
+	if len(requests) > 0 {
+		s.showEdits()
 	}
-	text := p.Content
-	if text == "" {
-		text = "(a message without text)"
-	}
-	for _, c := range s.lab.Discord().Components(p.Channel, p.ID) {
-		text += "\n" + componentLine(c)
-	}
-	return fmt.Sprintf("bot%s: %s", where, strings.ReplaceAll(text, "\n", "\n     "))
 }
 
 // componentLine formats a button or a menu with the command that operates it.

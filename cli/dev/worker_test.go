@@ -39,6 +39,20 @@ func TestWorker(t *testing.T) {
 	}
 }
 
+func TestEditsAndEmbeds(t *testing.T) {
+	t.Parallel()
+	const input = ":delete\none\n:edit two\n:delete\n/rank user=ada\n:members\n/rank user=user1\n"
+	out, errs, _ := withWorker(t, input, testproc.DiscordPy(t), "../testdata/bot.py")
+	for _, want := range []string{
+		"type one first", "bot: was one, is two\n", "bot: gone: two\n", `":members" lists`, "\nuser1\n",
+		"bot: counting\n", "bot (edited): done\n     | Rank\n     | xp: 7\n",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s%s", want, out, errs)
+		}
+	}
+}
+
 func TestAListenerThatThrowsFailsAScript(t *testing.T) {
 	t.Parallel()
 	out, errs, err := withWorker(t, "!throw\n", testproc.DiscordPy(t), "../testdata/bot.py")

@@ -19,6 +19,24 @@ async def hello(interaction):
     await interaction.response.send_message("hi")
 
 
+@tree.command(description="Shows an embed, and edits it")
+async def rank(interaction, user: discord.Member):
+    await interaction.response.send_message("counting")
+    embed = discord.Embed(title="Rank").add_field(name="xp", value=7)
+    await interaction.edit_original_response(content="done", embed=embed)
+
+
+@client.event
+async def on_message_edit(before, after):
+    if not after.author.bot:
+        await after.channel.send(f"was {before.content}, is {after.content}")
+
+
+@client.event
+async def on_message_delete(message):
+    await message.channel.send(f"gone: {message.content}")
+
+
 @client.event
 async def setup_hook():
     await tree.sync()

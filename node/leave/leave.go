@@ -125,8 +125,8 @@ func (l *Leaver) handWorkersOver(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil
 	}
-	return admin.WithHint(fmt.Errorf("%w: the node is still a member, and is handing its worker over", admin.ErrRefused),
-		"leave again in a minute; if the node is to stay, restart it, or it runs no worker")
+	err := fmt.Errorf("%w: the node is still a member, and is handing its worker over", admin.ErrRefused)
+	return admin.WithHint(err, "leave again in a minute; if the node is to stay, restart it, or it runs no worker")
 }
 
 // leavable checks that a quorum answers.
