@@ -77,6 +77,8 @@ async def on_socket_raw_receive(frame):
 
 @bot.listen()
 async def on_message(message):
+    if message.content == "!fail":
+        raise ValueError("on purpose")
     if not message.content.startswith("!"):
         say("message", message.content, getattr(bot, "botnode_event_key", None))
 

@@ -22,6 +22,7 @@ class Connection:
         ws._discord_parsers = self
         ws.received_message = self._receive_frame
         ws._dispatch = self._dispatch_frame
+        ws._max_heartbeat_timeout = None  # a timer for each frame, to notice what the link's end tells sooner
 
     def __getitem__(self, name: str) -> Callable[[Any], None]:
         return partial(self._receive, name)

@@ -6,19 +6,15 @@ import asyncio
 from collections import Counter
 from contextvars import ContextVar
 from itertools import takewhile
-from typing import Any, Awaitable, Callable
+from typing import Any, Callable
 
 from .link import Link
 
 # The modes of an event. The node gives the first three, and an event that was reported has the last.
 RUN, HOLD, MUTE, DONE = "run", "hold", "mute", "done"
 
-# How long a finished event waits for others to be reported with, in seconds.
-BATCH_DELAY = 0.01
-
-# How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
-# of views and modals, tasks.loop, and a voice connection.
-BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "._poll_voice_ws", ".poll_voice_ws")
+# The least time between two reports, in seconds.
+REPORT_INTERVAL = 0.01
 
 # The event for which the running code works. Tasks inherit it.
 current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
@@ -44,10 +40,11 @@ class Event:
         """Keeps the event open until the matching exit."""
         self._pending += 1
 
-    def exit(self, _task: object = None) -> None:
+    def exit(self, task: object = None) -> None:
+        """Is also a task's callback. A task may have been cancelled by a stop, so its report waits for Tracker.stop."""
         self._pending -= 1
         if self._pending == 0 and self.mode == RUN:
-            self.tracker.finish(self)
+            self.tracker.finish(self, may_wait=task is not None)
 
 
 class Tracker:
@@ -59,15 +56,10 @@ class Tracker:
         self._running: dict[int, Event] = {}  # in the order of their deadlines
         self._finished: list[int] = []
         self._counts: Counter[str] = Counter()
+        self._reported_at = 0.0
         self._report_due = False
         self._expiry_due = False
         self._stopped = False
-
-    def watch_tasks(self) -> None:
-        """Is called before each event, since a program may set a task factory of its own whenever it likes."""
-        factory = self.loop.get_task_factory()
-        if not isinstance(factory, _TaskFactory):
-            self.loop.set_task_factory(_TaskFactory(factory))
 
     def start(self, event: Event) -> None:
         """Lets an event run."""
@@ -82,11 +74,14 @@ class Tracker:
             self._expiry_due = True
             self.loop.call_at(event.deadline, self._expire)
 
-    def finish(self, event: Event) -> None:
+    def finish(self, event: Event, may_wait: bool) -> None:
         event.mode = DONE
         self._running.pop(event.pos, None)
         self._finished.append(event.pos)
-        self._report_soon()
+        if may_wait or self._report_due or self.loop.time() < self._reported_at + REPORT_INTERVAL:
+            self._report_soon()
+        else:
+            self._report()
 
     def count(self, what: str) -> None:
         """Adds one to a counter of the next report: failed, late or timed_out."""
@@ -106,13 +101,14 @@ class Tracker:
     def _report_soon(self) -> None:
         if not self._report_due:
             self._report_due = True
-            self.loop.call_later(BATCH_DELAY, self._report)
+            self.loop.call_later(REPORT_INTERVAL, self._report)
 
     def _report(self) -> None:
         if not self._stopped and (self._finished or self._counts):
             self._link.send("done", events=self._finished, **self._counts)
         self._finished = []
         self._counts.clear()
+        self._reported_at = self.loop.time()
         self._report_due = False
 
     def _expire(self) -> None:
@@ -123,7 +119,7 @@ class Tracker:
                 self._set_deadline(event)
             else:
                 self.count("timed_out")
-                self.finish(event)
+                self.finish(event, may_wait=True)
         self._expiry_due = bool(self._running)
         if self._running:
             self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
@@ -133,53 +129,3 @@ def own_event() -> Event | None:
     """Returns the current event, unless the caller runs on another event loop than the event's."""
     event = current.get()
     return event if event is not None and event.tracker.loop is asyncio._get_running_loop() else None
-
-
-async def follow_request(send: Callable[..., Awaitable[Any]], /, *args: Any, **kwargs: Any) -> Any:
-    """Makes a request, and keeps the current event open meanwhile, even past its deadline."""
-    event = own_event()
-    if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
-        return await send(*args, **kwargs)
-    event.requests += 1
-    event.enter()
-    try:
-        return await send(*args, **kwargs)
-    finally:
-        event.requests -= 1
-        event.exit()
-
-
-def count_failure() -> None:
-    """Records that a listener of the current event has raised an exception."""
-    event = own_event()
-    if event is not None:
-        event.tracker.count("failed")
-
-
-class _TaskFactory:
-    """Keeps an event open while a task runs that was made in its context."""
-
-    def __init__(self, previous: Any) -> None:
-        self._previous = previous
-
-    def __call__(self, loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> asyncio.Future[Any]:
-        context = options.get("context")
-        event = current.get() if context is None else context.get(current)
-        if event is None:
-            return self._create(loop, coro, options)
-        if getattr(coro, "__qualname__", "").endswith(BACKGROUND):
-            token = current.set(None)
-            try:
-                return self._create(loop, coro, options)
-            finally:
-                current.reset(token)
-        task = self._create(loop, coro, options)
-        event.enter()
-        task.add_done_callback(event.exit)
-        return task
-
-    def _create(self, loop: asyncio.AbstractEventLoop, coro: Any, options: dict[str, Any]) -> asyncio.Future[Any]:
-        if self._previous is None:
-            return asyncio.Task(coro, loop=loop, **options)
-        task: asyncio.Future[Any] = self._previous(loop, coro, **options)
-        return task

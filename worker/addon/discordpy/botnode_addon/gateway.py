@@ -7,7 +7,8 @@ import traceback
 from functools import partial
 from typing import Any, Callable
 
-from .events import HOLD, MUTE, RUN, Event, Tracker, count_failure, current
+from .events import HOLD, MUTE, RUN, Event, Tracker, current
+from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
@@ -45,7 +46,7 @@ class Gateway:
     def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
         """Takes a dispatch of the gateway. parse hands it to the library."""
         mark = data.pop("botnode", None) if isinstance(data, dict) else None
-        self.tracker.watch_tasks()
+        follow_tasks(self.tracker.loop)
         if name == "GUILD_DELETE" and not data.get("unavailable"):
             self._joins.leave(int(data["id"]))
         if name == ORDER:

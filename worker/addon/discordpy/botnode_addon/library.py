@@ -10,7 +10,8 @@ import weakref
 from typing import Any
 
 from .connection import Connection
-from .events import count_failure, current, follow_request
+from .events import current
+from .follow import count_failure, follow_listener, follow_request
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
@@ -115,14 +116,15 @@ def _follow_events(package: Any, link: Link) -> None:
         await standby.wait()
         await run_loop(*args, **kwargs)
 
-    def close(original: Any, client: Any) -> Any:
+    async def close(original: Any, client: Any) -> None:
         if client in gateways:
             link.stopping = True
             gateways[client].tracker.stop()
-        return original(client)
+        await original(client)
 
     websocket.from_client = classmethod(connect)
     package.ext.tasks.Loop._loop = run_loop_when_active
+    around(package.Client, "_run_event")(follow_listener)
     # Here and not at aiohttp, so that a request counts while it waits in the library's queue.
     around(package.http.HTTPClient, "request")(follow_request)
     around(package.webhook.async_.AsyncWebhookAdapter, "request")(follow_request)
@@ -132,21 +134,9 @@ def _follow_events(package: Any, link: Link) -> None:
 
 
 def _count_failures(package: Any) -> None:
-    @around(package.Client, "_run_event")
-    def run_event(original: Any, client: Any, listener: Any, /, *args: Any, **kwargs: Any) -> Any:
-        return original(client, functools.partial(_call_listener, listener), *args, **kwargs)
-
     for path in FAILURES:
         _count_calls(package, path)
     after_import(package.__name__ + ".ext.commands", lambda module: _count_calls(module, "CommandInvokeError.__init__"))
-
-
-async def _call_listener(listener: Any, /, *args: Any, **kwargs: Any) -> None:
-    try:
-        await listener(*args, **kwargs)
-    except Exception:
-        count_failure()
-        raise
 
 
 def _count_calls(module: Any, path: str) -> None:

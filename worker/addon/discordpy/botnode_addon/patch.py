@@ -3,26 +3,19 @@
 from __future__ import annotations
 
 import functools
-import inspect
 from typing import Any, Callable
 
 
 def around(owner: Any, name: str) -> Callable[[Callable[..., Any]], None]:
-    """Is a decorator that puts a function in the place of owner.name. It gets the original as its first argument.
-
-    If the original is a coroutine function then so is its replacement, which awaits what the function returns.
-    """
+    """Is a decorator that puts a function in the place of owner.name. It gets the original as its first argument."""
     original = getattr(owner, name)
 
     def replace(wrapper: Callable[..., Any]) -> None:
-        def call(*args: Any, **kwargs: Any) -> Any:
+        @functools.wraps(original)
+        def replacement(*args: Any, **kwargs: Any) -> Any:
             return wrapper(original, *args, **kwargs)
 
-        async def call_and_await(*args: Any, **kwargs: Any) -> Any:
-            return await wrapper(original, *args, **kwargs)
-
-        replacement = call_and_await if inspect.iscoroutinefunction(original) else call
-        setattr(owner, name, functools.wraps(original)(replacement))
+        setattr(owner, name, replacement)
 
     return replace
 

@@ -1,0 +1,93 @@
+"""Ties the listeners, tasks and requests of a program to the event for which they work."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import Any, Awaitable, Callable
+
+from .events import Event, current, own_event
+
+# How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
+# of views and modals, tasks.loop, and a voice connection.
+BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "._poll_voice_ws", ".poll_voice_ws")
+
+
+def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
+    """Is called before each event, since a program may set a task factory of its own whenever it likes."""
+    factory = loop.get_task_factory()
+    if not isinstance(factory, _TaskFactory):
+        loop.set_task_factory(_TaskFactory(factory))
+
+
+async def follow_request(send: Callable[..., Awaitable[Any]], /, *args: Any, **kwargs: Any) -> Any:
+    """Makes a request, and keeps the current event open meanwhile, even past its deadline."""
+    event = own_event()
+    if event is None or event.overdue:  # a listener that never ends its requests mustn't keep it open for ever
+        return await send(*args, **kwargs)
+    event.requests += 1
+    event.enter()
+    try:
+        return await send(*args, **kwargs)
+    finally:
+        event.requests -= 1
+        event.exit()
+
+
+def follow_listener(run_event: Any, client: Any, listener: Any, /, *args: Any, **kwargs: Any) -> Any:
+    """Is Client._run_event, the coroutine of a listener's task."""
+    event = own_event()
+    if event is not None:
+        event.enter()
+        listener = partial(_call_listener, event, listener)
+    return run_event(client, listener, *args, **kwargs)
+
+
+async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: Any) -> None:
+    try:
+        await listener(*args, **kwargs)
+    except BaseException as error:
+        if isinstance(error, Exception):
+            event.tracker.count("failed")
+        if task := asyncio.current_task():
+            task.add_done_callback(event.exit)  # on_error is still to come
+        raise
+    event.exit()
+
+
+def count_failure() -> None:
+    """Records that a listener of the current event has raised an exception."""
+    event = own_event()
+    if event is not None:
+        event.tracker.count("failed")
+
+
+class _TaskFactory:
+    """Keeps an event open while a task runs that was made in its context."""
+
+    def __init__(self, previous: Any) -> None:
+        self._previous = previous
+
+    def __call__(self, loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> asyncio.Future[Any]:
+        context = options.get("context")
+        event = current.get() if context is None else context.get(current)
+        name = getattr(coro, "__qualname__", "")
+        # follow_listener spares the commonest task its callback, which costs a turn of the event loop.
+        if event is None or name == "Client._run_event":
+            return self._create(loop, coro, options)
+        if name.endswith(BACKGROUND):
+            token = current.set(None)
+            try:
+                return self._create(loop, coro, options)
+            finally:
+                current.reset(token)
+        task = self._create(loop, coro, options)
+        event.enter()
+        task.add_done_callback(event.exit)
+        return task
+
+    def _create(self, loop: asyncio.AbstractEventLoop, coro: Any, options: dict[str, Any]) -> asyncio.Future[Any]:
+        if self._previous is None:
+            return asyncio.Task(coro, loop=loop, **options)
+        task: asyncio.Future[Any] = self._previous(loop, coro, **options)
+        return task
