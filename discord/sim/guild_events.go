@@ -258,7 +258,8 @@ func (c *changes) guildReturn(g *guild) {
 func (c *changes) greet(g *guild) {
 	for _, sess := range c.hub.live(-1) {
 		if sess.wants(g.id, "GUILD_CREATE", false) {
-			sess.push(g.id, "GUILD_CREATE", bytes.Replace(g.create(sess.view()), []byte(`"unavailable":false,`), nil, 1))
+			joined := bytes.Replace(g.create(sess.view()), []byte(`"unavailable":false,`), nil, 1)
+			sess.push(g.id, "GUILD_CREATE", joined)
 		}
 	}
 }

@@ -121,7 +121,8 @@ func (v verdict) err() error {
 	if len(v.missing)+len(v.wrong)+len(v.early) == 0 {
 		return nil
 	}
-	return fmt.Errorf("missing: %s\nwrong: %s\nout of order: %s", describe(v.missing), describe(v.wrong), describe(v.early))
+	return fmt.Errorf("missing: %s\nwrong: %s\nout of order: %s",
+		describe(v.missing), describe(v.wrong), describe(v.early))
 }
 
 // describe counts calls by kind, and shows the first of each.

@@ -53,7 +53,8 @@ func newCluster(s *site, o setup) *cluster {
 	bin, err := botnode()
 	must(s.t, err)
 	c := &cluster{site: s, setup: o, bin: bin, calls: &recording{path: s.path("worker.calls")}}
-	config := fmt.Appendf(nil, "bots: {default: {discord_api: %q, rest_per_second: %d}}\n", s.sim.APIURL(), rest.Unlimited)
+	config := fmt.Appendf(nil, "bots: {default: {discord_api: %q, rest_per_second: %d}}\n",
+		s.sim.APIURL(), rest.Unlimited)
 	must(s.t, os.WriteFile(s.path("botnode.yaml"), config, 0o600))
 	for i, id := range []string{"joe", "mike", "robert"} {
 		n := c.newNode(i, id)
@@ -76,7 +77,8 @@ func (c *cluster) newNode(i int, id string) *node {
 	n.addr = fmt.Sprintf("%s:%d", host.Addr, 7101+i)
 	transport := &http.Transport{DialContext: host.DialContext}
 	c.t.Cleanup(transport.CloseIdleConnections)
-	n.admin = &admin.Client{BaseURL: "http://" + api, HTTP: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
+	client := &http.Client{Transport: transport, Timeout: 5 * time.Second}
+	n.admin = &admin.Client{BaseURL: "http://" + api, HTTP: client}
 
 	n.args = append([]string{
 		"start", "--id", id, "--data-dir", c.path(id), "--cluster-addr", n.addr, "--http-addr", api, "--cluster-tls",

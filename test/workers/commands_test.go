@@ -39,9 +39,8 @@ func (s *score) add(q question, r sim.InteractionRecord) {
 
 // scoreOf counts the commands that were open during outages. It reads the ledger's records in the questions' order.
 func scoreOf(questions []question, records []sim.InteractionRecord, outages []outage) (s score) {
-	const open = 500 * time.Millisecond // a command's three requests, and its acknowledgement
 	for i, q := range questions {
-		if slices.ContainsFunc(outages, func(o outage) bool { return o.covers(q.at.Add(open)) }) {
+		if slices.ContainsFunc(outages, func(o outage) bool { return o.covers(q.at.Add(openFor)) }) {
 			s.add(q, records[i])
 		}
 	}
@@ -78,11 +77,12 @@ func testCommands(t *testing.T, o setup) {
 		kind, s := group[0].stop, scoreOf(questions, records, group)
 		typical, longest := silences(group, deferrals)
 		t.Logf("FIGURE %-11s %d times: of %d commands %d failed, %d have two follow-ups; slowest %v; "+
-			"silent for %v, at most %v", kind.name, len(group), s.asked, s.failed, s.doubled, s.slowest, typical, longest)
+			"silent for %v, at most %v",
+			kind.name, len(group), s.asked, s.failed, s.doubled, s.slowest, typical, longest)
 		if s.failed > 0 && (kind.planned || o.standby) {
 			t.Errorf("%s: %d commands have failed", kind.name, s.failed)
 		}
-		if s.doubled > 0 && kind.name != killNode.name {
+		if s.doubled > 0 && !kind.losesNode() {
 			t.Errorf("%s: %d follow-ups are shown twice, though their node lived", kind.name, s.doubled)
 		}
 		if long() && o.standby && longest >= standbySilence {

@@ -40,8 +40,8 @@ func (s *site) triggers(perSecond int, trigger string) *load {
 	})
 }
 
-// Any bot is judged by its answers: each question gets as many as one got before the first stop. A command that
-// nobody answers within Discord's three seconds is only counted, unless the stop was a deploy.
+// Any bot is judged by its answers: each question gets as many as one got before the first stop. Commands are only
+// counted if no process ran within Discord's three seconds, or if their follow-up was in flight at a node's death.
 func TestForeignBot(t *testing.T) {
 	if *foreignCommand == "" {
 		t.Skip("no -bot")
@@ -67,19 +67,26 @@ func TestForeignBot(t *testing.T) {
 	l.served(5 * time.Second)
 	l.stop()
 	questions := l.read()[first:asked]
+	late, doubled := 0, 0
 	if strings.HasPrefix(*foreignTrigger, "/") {
 		questions = slices.DeleteFunc(questions, func(q question) bool {
-			return len(q.answers) == 0 && !slices.ContainsFunc(outages, func(o outage) bool {
-				return o.covers(q.at) && o.overlaps()
-			})
+			switch {
+			case len(q.answers) == 0 && slices.ContainsFunc(outages, q.meets(stop.pauses)):
+				late++
+			case len(q.answers) > want && slices.ContainsFunc(outages, q.meets(stop.losesNode)):
+				doubled++
+			default:
+				return false
+			}
+			return true
 		})
 	}
-	t.Logf("FIGURE %d stops, %d questions with %d answers each, %d more came too late",
-		len(outages), len(questions), want, asked-first-len(questions))
+	t.Logf("FIGURE %d stops, %d questions with %d answers each; %d commands came too late, %d have two follow-ups",
+		len(outages), asked-first, want, late, doubled)
 	must(t, shown(questions, want))
 }
 
-// overlaps reports whether the old process serves until the new one is ready.
-func (o outage) overlaps() bool {
-	return (o.name == deploy.name || o.name == rolling.name) && !strings.Contains(*foreignFlags, "exclusive")
+// pauses reports whether the old process ends before the new one is ready.
+func (s stop) pauses() bool {
+	return s.name != deploy.name && s.name != rolling.name || strings.Contains(*foreignFlags, "exclusive")
 }

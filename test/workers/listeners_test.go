@@ -6,8 +6,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -134,6 +136,43 @@ func TestShardingManager(t *testing.T) {
 	c.serving()
 	tr := s.begin(undisturbed)
 	tr.judge(c.calls, c.disturb(tr.load, killWorker, deploy))
+}
+
+// No copy can start while 20,000 events come. Then all nodes are restarted, from their snapshots.
+func TestLongAbsence(t *testing.T) {
+	if !long() {
+		t.Skip("it is part of the long form: -times 10")
+	}
+	command := discordJS.command(t)
+	s := newSite(t, 4)
+	s.speed = 5
+	c := newCluster(s, setup{command: command})
+	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
+	c.serving()
+	must(t, os.Rename(s.path("bot.js"), s.path("away.js")))
+	must(t, syscall.Kill(c.active().pid, syscall.SIGKILL))
+
+	tr := s.begin(undisturbed)
+	s.until("the events have come", func() error {
+		if n := len(undisturbed.read()); n < 20_000 {
+			return fmt.Errorf("%d so far", n)
+		}
+		return nil
+	})
+	tr.stopChanges()
+	tr.stop()
+	c.end(syscall.SIGTERM, c.nodes...)
+	must(t, os.Rename(s.path("away.js"), s.path("bot.js")))
+	began := time.Now()
+	for _, n := range c.nodes {
+		c.start(n)
+	}
+	tr.finish()
+	t.Logf("FIGURE all is answered %v after the nodes' start", time.Since(began).Round(time.Second))
+	tr.judge(c.calls, nil)
+	if !c.active().node.proc.Logged("restored from snapshot") {
+		t.Error("the worker's node has started without a snapshot")
+	}
 }
 
 // Without botnode, two copies agree until one of them is killed and started again.

@@ -25,7 +25,7 @@ func (s *site) repeat(perSecond int, step func(i int) error) (stop func()) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(perSecond)))):
+			case <-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(perSecond*s.speed)))):
 			}
 			if err := step(i); err != nil {
 				s.t.Errorf("the load has ended at step %d: %v", i, err)

@@ -33,6 +33,8 @@ type site struct {
 	sim *sim.Server
 	// channels are the text channels that are there from the beginning.
 	channels []sim.ID
+	// speed multiplies the rates of the loads that are started.
+	speed int
 }
 
 // newSite starts Discord with nine guilds, which have that many text channels each.
@@ -45,7 +47,7 @@ func newSite(t *testing.T, channels int) *site {
 	must(t, err)
 	t.Cleanup(lab.Close)
 
-	s := &site{t: t, net: lab}
+	s := &site{t: t, net: lab, speed: 1}
 	s.dir, err = os.MkdirTemp(cmp.Or(os.Getenv("BOTNODE_LOGS"), t.TempDir()), strings.ReplaceAll(t.Name(), "/", "-"))
 	must(t, err)
 	must(t, os.CopyFS(s.dir, os.DirFS("testdata")))

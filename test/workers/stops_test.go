@@ -58,6 +58,11 @@ var (
 	allStops = []stop{killWorker, termWorker, deploy, killNode, cutNode, termAll, killAll, rolling}
 )
 
+// losesNode reports whether the worker's node goes, and with it Discord's answers to the requests in flight.
+func (s stop) losesNode() bool {
+	return s.name == killNode.name || s.name == cutNode.name || s.name == killAll.name
+}
+
 func (c *cluster) restart(signal syscall.Signal, nodes ...*node) {
 	c.t.Helper()
 	c.end(signal, nodes...)
@@ -73,6 +78,14 @@ type outage struct {
 }
 
 func (o outage) covers(t time.Time) bool { return !t.Before(o.from) && t.Before(o.to) }
+
+// openFor is how long a question is open: a command's three requests, and its acknowledgement.
+const openFor = 500 * time.Millisecond
+
+// meets returns a test for outages of some kinds during which the question was open.
+func (q question) meets(kind func(stop) bool) func(outage) bool {
+	return func(o outage) bool { return kind(o.stop) && (o.covers(q.at) || o.covers(q.at.Add(openFor))) }
+}
 
 // disturb makes each stop as often as -times says.
 func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
