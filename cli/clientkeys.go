@@ -37,7 +37,8 @@ func (a secretCommands) createClientKey() *cobra.Command {
 		Use: "create NAME", Short: "Make a client key and print it, this once", Args: exactly("NAME"),
 		Long: "Make a key that a client of the proxy shows in place of the bot's token, and print it: the cluster keeps its hash alone, so it can't be shown again. " +
 			"Rights: events lets a client open gateway sessions, rest lets it send any request, read only GET and HEAD. " +
-			"With catchup a new session gets the events that the last one missed; `botnode run` needs events,rest,catchup.",
+			"With catchup a new session gets the events that the last one missed; " +
+			"`botnode run` needs events,rest,catchup.",
 		Example: "  botnode client-key create web --out web.key\n  botnode client-key create dashboard --rights read",
 	}
 	rights := c.Flags().String("rights", admin.DefaultClientRights.String(), "what the key allows: events, rest, read, catchup, with commas between")

@@ -139,5 +139,7 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 
 // ofWorker reports whether a dead letter is a consumer's, which can't be retried.
 func ofWorker(d admin.DeadLetter) bool {
-	return slices.ContainsFunc(d.Handlers, func(name string) bool { return strings.HasPrefix(name, fsm.ConsumerHandler) })
+	return slices.ContainsFunc(d.Handlers, func(name string) bool {
+		return strings.HasPrefix(name, fsm.ConsumerHandler)
+	})
 }

@@ -14,8 +14,12 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// restartEvery is how often the outcome of a restart is polled.
-const restartEvery = 100 * time.Millisecond
+const (
+	// restartEvery is how often the outcome of a restart is polled.
+	restartEvery = 100 * time.Millisecond
+	// offerWait is how long a restart waits for any supervisor. One that pauses after a crash offers a copy at once.
+	offerWait = 5 * time.Second
+)
 
 // workerCommands manage the program that the cluster runs for a bot.
 type workerCommands struct{ *asker }
@@ -72,8 +76,8 @@ func (a workerCommands) restart() *cobra.Command {
 // awaitRestart returns the worker once the restart of a version has succeeded or failed.
 func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, version uint64) (w admin.Worker, err error) {
 	f := follower{printer: a.printer, reached: true}
-	told := false
-	for begun := time.Now(); ; {
+	seen := time.Now() // when there was a copy or an offer last
+	for {
 		var gone error
 		err := f.ask(ctx, func(ctx context.Context) (err error) {
 			if w, err = c.Worker().Status(ctx); errors.Is(err, admin.ErrNotFound) {
@@ -89,19 +93,16 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, versi
 		if w.Started >= version || w.Failed >= version && !ending {
 			return w, nil
 		}
-		if !told && time.Since(begun) > time.Second && !slices.ContainsFunc(w.Copies, underWay) {
-			a.warnf("waiting for a node or `botnode run` that has the command; after a crash each pauses a while\n")
-			told = true
+		if len(w.Copies) > 0 {
+			seen = time.Now()
+		} else if time.Since(seen) > offerWait {
+			return w, admin.WithHint(fmt.Errorf("%w: nothing runs the worker, or offers to", admin.ErrRefused),
+				"start a node with the program: `botnode start ... -- COMMAND`")
 		}
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return w, err
 		}
 	}
-}
-
-// underWay reports whether a copy is being started or stopped.
-func underWay(c admin.WorkerCopy) bool {
-	return c.State != "offered" && c.State != "active" && !c.Standby
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
@@ -116,13 +117,20 @@ func restartFailed(w *admin.Worker) error {
 
 func (a workerCommands) show(w admin.Worker) {
 	a.printf("%s", workerTable(a.style, []admin.Worker{w}))
-	if len(w.Copies) > 0 {
-		t := newTable(a.style, "copy", "state", "where", "node")
-		for _, c := range w.Copies {
-			t.add(c.ID, copyState(a.style, c), c.Where, c.Node)
+	var offers []string
+	copies := newTable(a.style, "copy", "state", "where", "node")
+	for _, c := range w.Copies {
+		if c.State == "offered" {
+			offers = append(offers, c.Where)
+		} else {
+			copies.add(c.ID, copyState(a.style, c), c.Where, c.Node)
 		}
-		a.printf("\n%s", t)
 	}
+	if len(offers) < len(w.Copies) {
+		a.printf("\n%s", copies)
+	}
+	slices.Sort(offers)
+	a.printf("\na new copy can start at: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
 	a.printf("\nlisteners that ended with an error: %d\nevents closed after their timeout:  %d\n", w.Thrown, w.TimedOut)
 	a.printf("requests after their event's end:   %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	if w.Why != "" {

@@ -139,6 +139,7 @@ func TestWorkerCommands(t *testing.T) {
 	b.run("worker remove", 1, "in use: joe still runs it")
 
 	b.offer(2)
+	b.run("worker status", 0, `\n1 +active +joe +joe\n\na new copy can start at: joe\n`)
 	b.during(func() {
 		b.awaitStart(2)
 		b.end(2, fsm.CopyStopping, "its link has closed")
@@ -156,6 +157,7 @@ func TestWorkerCommands(t *testing.T) {
 	b.must(b.lab.WaitSettled(b.ctx))
 	b.run("status --check", 1, "no active worker; waiting for it: 1 event, .*joe: signal: killed")
 	b.run("worker status --json", 0, `"state": "down"`, `"unfinished": 1,`, `"crashes": 2,`)
+	b.run("worker restart", 1, "nothing runs the worker")
 	b.run("worker remove", 0, "the worker is removed")
 	b.run("status --check", 0)
 }

@@ -169,7 +169,8 @@ func ledgerLines(p palette, r *result) []string {
 		shardList(r.kill.shards), r.kill.node, short(r.kill.own), count(r.kill.replays, "event"))
 	move := fmt.Sprintf("%s, %s to %s: %s", shardList(r.move.shards), r.move.from, r.move.node, short(r.move.own))
 	return append(countLines(p, r, rate),
-		ledgerRow(p, "longest silence", millis(r.sum.LongestSilenceMS), "of the whole bot; a ping comes every 5 ms", false),
+		ledgerRow(p, "longest silence", millis(r.sum.LongestSilenceMS),
+			"of the whole bot; a ping comes every 5 ms", false),
 		ledgerRow(p, "  after the kill", short(r.kill.silence), kill, false),
 		ledgerRow(p, "  at the move", short(r.move.silence), move, false),
 	)

@@ -97,7 +97,8 @@ func TestWorkerProblems(t *testing.T) {
 func TestDoingWithoutAWorkersIntent(t *testing.T) {
 	var f finder
 	b := admin.Bot{Worker: &admin.Worker{Intents: uint64(discord.IntentGuilds | discord.IntentGuildMembers)}}
-	if got := f.doWithout(&b, discord.IntentsDefault); !strings.HasPrefix(got, "take guild_members out of the worker's") {
+	got := f.doWithout(&b, discord.IntentsDefault)
+	if !strings.HasPrefix(got, "take guild_members out of the worker's") {
 		t.Error(got)
 	}
 	if got := f.doWithout(&b, discord.IntentsAll); !strings.HasPrefix(got, "`botnode config set") {
