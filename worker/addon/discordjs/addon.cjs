@@ -15,7 +15,7 @@ function hook(file, exported) {
   if (file.endsWith('/undici/index.js')) {
     require('./redirect.cjs').hookUndici(exported);
   } else if (file.endsWith('/@discordjs/rest/dist/index.js')) {
-    require('./rest.cjs').hookRest(exported);
+    require('./rest.cjs').hookRest(exported, file);
   } else if (file.endsWith('/discord.js/src/index.js')) {
     require('./library.cjs').hookLibrary(exported);
   }

@@ -1,5 +1,5 @@
-// Sends the bot's requests to the node. That is done where they leave the process: the ES module of @discordjs/rest,
-// the automatic shard count and a program's own fetch can't be reached anywhere else.
+// Which requests go to the node, and with what headers. undici and fetch are hooked for those that rest.cjs can't
+// reach: of the ES module of @discordjs/rest, for the automatic shard count, and a program's own.
 'use strict';
 
 const { url: nodeUrl, key } = require('./environment.cjs');
@@ -48,6 +48,26 @@ function readHeaders(given) {
 }
 
 /**
+ * Adds the key and the current event to the headers of a request.
+ * @param {Record<string, string>} headers
+ */
+function forNode(headers) {
+  headers.Authorization = `Bot ${key}`;
+  const event = current();
+  if (event?.open) headers['Botnode-Event'] = String(event.position);
+  else if (event) count('late');
+  return headers;
+}
+
+/**
+ * Returns a pool of connections to the node, which holds a request for as long as a rate limit or an election takes.
+ * @param {any} undici
+ */
+function nodeAgent(undici) {
+  return new undici.Agent({ headersTimeout: 0 });
+}
+
+/**
  * Returns the path of a request to Discord's API or to the node, and undefined for any other.
  * @param {unknown} target
  */
@@ -70,14 +90,10 @@ function redirecting(send, dispatcher) {
     if (!path) return Reflect.apply(send, undefined, args);
     const { headers, authorization } = readHeaders(options?.headers);
     if (!isForNode(path.replace(VERSION, ''), authorization)) return send(target, options);
-    headers.Authorization = `Bot ${key}`;
-    const event = current();
-    if (event?.open) headers['Botnode-Event'] = String(event.position);
-    else if (event) count('late');
     // rest.cjs can't reach the ES module of @discordjs/rest, whose timeout would send a held request again.
     const timed = headers['User-Agent']?.includes('discord.js.org') && DISCORD.test(String(target));
     const signal = timed ? undefined : options?.signal;
-    return track(send(nodeUrl + path, { ...options, headers, signal, dispatcher: dispatcher() }));
+    return track(send(nodeUrl + path, { ...options, headers: forNode(headers), signal, dispatcher: dispatcher() }));
   };
 }
 
@@ -90,12 +106,11 @@ let fetchIsHooked = false;
 function hookUndici(undici) {
   /** @type {unknown} */
   let agent;
-  // The node holds a request for as long as a rate limit or an election takes.
-  const dispatcher = () => (agent ??= new undici.Agent({ headersTimeout: 0 }));
+  const dispatcher = () => (agent ??= nodeAgent(undici));
   undici.request = redirecting(undici.request, dispatcher);
   if (undici.fetch) undici.fetch = redirecting(undici.fetch, dispatcher);
   if (!fetchIsHooked && globalThis.fetch) globalThis.fetch = redirecting(globalThis.fetch, () => undefined);
   fetchIsHooked = true;
 }
 
-module.exports = { addClient, hookUndici, isForNode, readHeaders };
+module.exports = { addClient, forNode, hookUndici, isForNode, nodeAgent, readHeaders };

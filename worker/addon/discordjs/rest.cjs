@@ -4,6 +4,7 @@
 const { url, key } = require('./environment.cjs');
 const { track } = require('./events.cjs');
 const { isForNode, readHeaders } = require('./redirect.cjs');
+const { transport } = require('./transport.cjs');
 
 /**
  * The options of a REST object that talks to the node. The node finishes a request whose client has given up, and
@@ -21,17 +22,17 @@ const originals = new WeakMap();
  * Returns the REST object that is to send a request.
  * @param {any} rest the one that the program has asked
  * @param {any} request
- * @param {any} library the exports of @discordjs/rest
+ * @param {{ REST: any, makeRequest: Function }} library
  */
-function sender(rest, request, library) {
-  const manager = rest.requestManager ?? rest; // one object from version 2 on
+function sender(rest, request, { REST, makeRequest }) {
+  const manager = rest.requestManager ?? rest; // version 1 has two objects, and sends through undici alone
   const authorization = request.auth === false
     ? readHeaders(request.headers).authorization
     : `${request.authPrefix ?? manager.options.authPrefix} `;
   if (!isForNode(request.fullRoute, authorization)) return originals.get(rest) ?? rest;
   if (!originals.has(rest)) {
-    originals.set(rest, new library.REST({ ...manager.options, agent: manager.agent }));
-    Object.assign(manager.options, OPTIONS, { makeRequest: library.DefaultRestOptions.makeRequest });
+    originals.set(rest, new REST({ ...manager.options, agent: manager.agent }));
+    Object.assign(manager.options, OPTIONS, { makeRequest });
   }
   rest.setToken(key); // the program may have found none
   return rest;
@@ -39,12 +40,14 @@ function sender(rest, request, library) {
 
 /**
  * Hooks a copy of @discordjs/rest that has just been loaded.
- * @param {any} library its exports
+ * @param {any} exported
+ * @param {string} file
  */
-function hookRest(library) {
-  const send = library.REST?.prototype.request;
+function hookRest({ REST }, file) {
+  const send = REST?.prototype.request;
   if (!send) return;
-  library.REST.prototype.request = function (/** @type {object} */ request) {
+  const library = { REST, makeRequest: transport(file) };
+  REST.prototype.request = function (/** @type {object} */ request) {
     return track(send.call(sender(this, request, library), request));
   };
 }

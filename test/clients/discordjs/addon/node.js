@@ -168,8 +168,8 @@ export class FakeNode {
   }
 
   async #serve(request, response) {
-    const answer = (status = 200, body = message(9, 'an answer')) => {
-      response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
+    const answer = (status = 200, body = message(9, 'an answer'), more = {}) => {
+      response.writeHead(status, { 'Content-Type': 'application/json', ...more }).end(JSON.stringify(body));
     };
     const { url, headers } = request;
     if (url === '/api/v10/gateway/bot' && headers.authorization === `Bot ${KEY}`) {

@@ -60,3 +60,23 @@ test('the library neither gives a request up nor repeats it', async (t) => {
   await node.printed('502,fulfilled,fulfilled');
   assert.equal(node.requests.length, 3);
 });
+
+test('files, rate limits, long answers and an abort work as ever', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.mjs': `${START}
+    const query = new URLSearchParams({ wait: true });
+    const answer = await client.rest.post('/é', { query, files: [{ name: 'a.txt', data: 'of the file' }] });
+    console.log(answer.length);
+    const aborter = new AbortController();
+    process.stdin.once('data', () => aborter.abort());
+    await client.rest.get('/slow', { signal: aborter.signal }).catch((error) => console.log(error.name));
+  ` });
+  (await node.request(0)).answer(429, {}, { 'Retry-After': '0.01' });
+  const { url, body, answer } = await node.request(1);
+  assert.equal(url, '/api/v10/%C3%A9?wait=true');
+  assert.match(body, /filename="a.txt"[^]*of the file/);
+  answer(200, 'é'.repeat(200_000));
+  await node.request(2);
+  node.program.stdin.write('\n');
+  await node.printed('AbortError');
+  assert.deepEqual(node.lines, ['200000', 'AbortError']);
+});
