@@ -36,13 +36,17 @@ func (a secretCommands) createClientKey() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create NAME", Short: "Make a client key and print it, this once", Args: exactly("NAME"),
 		Long: "Make a key that a client of the proxy shows in place of the bot's token, and print it: the cluster keeps its hash alone, so it can't be shown again. " +
-			"Rights: events lets a client open gateway sessions, rest lets it send any request, read only GET and HEAD. " +
+			"Rights: events lets a client open gateway sessions, rest lets it send any request, " +
+			"read only GET and HEAD. " +
 			"With catchup a new session gets the events that the last one missed; " +
 			"`botnode run` needs events,rest,catchup.",
 		Example: "  botnode client-key create web --out web.key\n  botnode client-key create dashboard --rights read",
 	}
-	rights := c.Flags().String("rights", admin.DefaultClientRights.String(), "what the key allows: events, rest, read, catchup, with commas between")
-	_ = c.RegisterFlagCompletionFunc("rights", cobra.FixedCompletions([]string{"events,rest", "events,rest,catchup", "events,read", "rest", "read", "events"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	rights := c.Flags().String("rights", admin.DefaultClientRights.String(),
+		"what the key allows: events, rest, read, catchup, with commas between")
+	usual := []string{"events,rest", "events,rest,catchup", "events,read", "rest", "read", "events"}
+	_ = c.RegisterFlagCompletionFunc("rights",
+		cobra.FixedCompletions(usual, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
 		words := strings.Split(*rights, ",")
 		for i := range words {

@@ -27,7 +27,8 @@ func stubClientKeys(mux *http.ServeMux) {
 		case b.Name == "web":
 			refuse(w, &admin.APIError{Status: 412, Code: "conflict", Message: "conflict: there is a client key of that name", Hint: "`botnode client-key revoke web` first"})
 		case slices.Contains(b.Rights, "write"):
-			refuse(w, &admin.APIError{Status: 400, Code: "bad_request", Message: "bad request: rights write", Hint: "the rights are events, rest, read and catchup"})
+			refuse(w, &admin.APIError{Status: 400, Code: "bad_request", Message: "bad request: rights write",
+				Hint: "the rights are events, rest, read and catchup"})
 		default:
 			_ = json.NewEncoder(w).Encode(admin.ClientKey{Bot: "default", Name: b.Name, Rights: b.Rights, Key: "MTIz.client.abc"})
 		}

@@ -18,7 +18,9 @@ function chart(title, list, bad) {
 }
 
 function handlers(list, b) {
-  if (list.length === 0 && b.worker) return h('p', { class: 'empty' }, 'The bot\'s listeners run in its worker, which the first view shows.')
+  if (list.length === 0 && b.worker) {
+    return h('p', { class: 'empty' }, 'The bot\'s listeners run in its worker, which the first view shows.')
+  }
   if (list.length === 0) {
     return h('p', { class: 'empty' }, 'No handler ran in the last five minutes. Write to the bot in a channel that it can see, or run one of its commands.')
   }

@@ -49,12 +49,14 @@ export function letters(v, b, draw) {
   return [
     error && h('p', { key: 'error', class: 'bad' }, error),
     may('operator') && handlers.map((x) => h('p', { key: x, class: 'buttons', 'data-all': x }, h('span', {}, x),
-      retriable(x) && h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'), h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
+      retriable(x) && h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'),
+      h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
     h('ul', { class: 'errors' }, list.map((d) => h('li', { key: d.pos, 'data-letter': d.pos },
       h('p', {}, h('time', { title: full(d.at_ms) }, clock(d.at_ms)), h('b', {}, d.handlers.join(', ')), ` at ${d.type}, ${plural(d.attempts, 'attempt')}`),
       h('pre', {}, d.error),
       may('operator') && h('p', { class: 'buttons' },
-        d.handlers.every(retriable) && h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'), h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
+        d.handlers.every(retriable) && h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'),
+        h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
     list.length > 0 && total > list.length && h('p', { class: 'empty' }, `The first ${number(list.length)} of ${number(total)}.`),
   ]
 }

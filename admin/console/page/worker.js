@@ -4,7 +4,8 @@ import { may, path, request } from './api.js'
 import { ms, number } from './text.js'
 
 async function restart(w) {
-  if (!await ask('Restart the worker?', 'Its command runs again, and the new copy takes over when it is ready. No event is lost.', 'Restart')) return
+  const detail = 'Its command runs again, and the new copy takes over when it is ready. No event is lost.'
+  if (!await ask('Restart the worker?', detail, 'Restart')) return
   try {
     await request('POST', path`/worker/restart?bot=${w.bot}`)
     say('A new copy is asked for')
@@ -24,10 +25,12 @@ export function worker(w) {
     h('dl', { class: 'limits', 'data-worker': w.state },
       row('State', w.where ? `${w.state} at ${w.where}` : w.state, w.state === 'down'),
       others.map(copy),
-      row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none', w.waiting_ms > 60000),
+      row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none',
+        w.waiting_ms > 60000),
       row('Restarts', number(w.version)),
       row('Crashes', number(w.crashes), w.recent_crashes > 0),
-      count('Lost events', w.lost), count('Interactions too old to answer', w.stale), count('Errors in listeners', w.thrown),
+      count('Lost events', w.lost), count('Interactions too old to answer', w.stale),
+      count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
     w.why && h('p', { class: 'empty' }, `The last crash was at ${w.why}`),
     may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')),
