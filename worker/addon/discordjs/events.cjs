@@ -20,7 +20,7 @@ let scheduled = false;
 function report() {
   const events = [];
   for (const event of candidates) {
-    if (event.finish()) events.push(event.position);
+    if (event.finish() && event.position) events.push(event.position);
   }
   if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
   candidates = [];
@@ -42,10 +42,12 @@ function count(what) {
   scheduleReport();
 }
 
-/** An event whose listeners have been called. */
+/** An event whose listeners have been called. The library's `ready` is one too, without a position and a key. */
 class RunningEvent {
   /** It is open until it is reported. */
   open = true;
+  /** Is called when it is closed. */
+  onFinish = () => {};
   /** What hasn't settled. */
   #pending = { listeners: 0, requests: 0 };
   /** The timeout has passed. It ends the wait for listeners alone: a request in a long queue would be lost. */
@@ -54,8 +56,8 @@ class RunningEvent {
   #timer;
 
   /**
-   * @param {number} position
-   * @param {string} key
+   * @param {number} [position]
+   * @param {string} [key]
    */
   constructor(position, key) {
     this.position = position;
@@ -98,6 +100,7 @@ class RunningEvent {
     if (this.#pending.listeners > 0) counts.timed_out++;
     this.open = false;
     clearTimeout(this.#timer);
+    this.onFinish();
     return true;
   }
 

@@ -1,7 +1,7 @@
 // What a client gets from the gateway: events in their three modes, the node's orders, and the library's start.
 'use strict';
 
-const { setImmediate } = require('node:timers');
+const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { RunningEvent } = require('./events.cjs');
 const { keep } = require('./held.cjs');
 const link = require('./link.cjs');
@@ -12,6 +12,8 @@ const { withhold } = require('./listeners.cjs');
 
 /** The events in whose listeners programs start their own work. */
 const START = new Set(['shardReady', 'ready', 'clientReady']);
+/** How long a deploy waits for the program's ready listeners. Some never return. */
+const BUSY_MS = 10_000;
 
 /** The events of one client, of all its shards. */
 class Feed {
@@ -95,6 +97,24 @@ class Feed {
 }
 
 /**
+ * Tells the node that the library is ready. While the program's listeners run, the copy is busy: it gets events, but
+ * doesn't replace a living one, since those listeners may yet end the process.
+ * @param {RunningEvent} start
+ * @param {number[]} shards
+ */
+function reportReady(start, shards) {
+  link.send({ op: 'ready', shards, busy: start.open });
+  if (!start.open) return;
+  const settled = () => {
+    clearTimeout(timer);
+    start.onFinish = () => {};
+    link.send({ op: 'ready', shards });
+  };
+  const timer = setTimeout(settled, BUSY_MS).unref();
+  start.onFinish = settled;
+}
+
+/**
  * Puts a Feed between each client and its connections.
  * @param {any} library the exports of discord.js
  * @param {() => import('./link.cjs').Welcome} welcome is called after the link has been opened
@@ -118,12 +138,9 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
   };
 
   prototype.triggerClientReady = function () {
-    try {
-      triggerClientReady.call(this);
-    } finally {
-      // In the next turn, so that a version whose ready listener ends the process doesn't replace a good one.
-      setImmediate(link.send, { op: 'ready', shards: [...this.shards.keys()] });
-    }
+    const start = new RunningEvent();
+    start.run(() => triggerClientReady.call(this));
+    setImmediate(reportReady, start, [...this.shards.keys()]); // by then it is closed, if its listeners have ended
   };
 }
 

@@ -54,8 +54,9 @@ function readHeaders(given) {
 function forNode(headers) {
   headers.Authorization = `Bot ${key}`;
   const event = current();
-  if (event?.open) headers['Botnode-Event'] = String(event.position);
-  else if (event) count('late');
+  if (!event?.position) return headers;
+  if (event.open) headers['Botnode-Event'] = String(event.position);
+  else count('late');
   return headers;
 }
 

@@ -25,7 +25,7 @@ test('a program gets SIGTERM when it has left, once', async (t) => {
 
 test('internal shards start at once, and a program without a handler ends by SIGTERM', async (t) => {
   const node = await FakeNode.run(t, { 'bot.js': CLIENT.replace('intents:', `shards: 'auto', intents:`) });
-  assert.deepEqual((await node.received('ready')).shards, [0, 1]);
+  assert.deepEqual(await node.received('ready'), { op: 'ready', shards: [0, 1], busy: false });
   const [first, second] = node.identifies;
   assert.equal(first.links, 1);
   assert.ok(second.at - first.at < 5000);
@@ -54,6 +54,20 @@ for (const mode of ['process', 'worker']) {
     for (const link of node.links) link.destroy();
     assert.notEqual((await node.ended)[0], 0);
     assert.match(node.lines.at(-1), /^botnode: /);
+  });
+}
+
+for (const status of [200, 400]) {
+  test(`a program is busy until the request of its ready listener gets ${status}`, async (t) => {
+    const node = await FakeNode.run(t, { 'bot.js': `${CLIENT} client.once('ready', () => client.rest.put('/a'));` });
+    const busy = () => node.messages.filter((m) => m.op === 'ready').map((m) => Boolean(m.busy));
+    const request = await node.request(0);
+    assert.equal(request.event, undefined);
+    await node.received('ready');
+    request.answer(status, {});
+    await node.until(() => (status === 200 ? busy().length > 1 : node.closed.length > 0));
+    assert.deepEqual(busy(), status === 200 ? [true, false] : [true]);
+    assert.deepEqual(node.done, []);
   });
 }
 
