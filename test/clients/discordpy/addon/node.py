@@ -116,6 +116,7 @@ class Node:
 
     async def _serve_gateway(self, request):
         assert self.hello, "the link comes before the gateway"
+        assert "compress" not in request.query
         ws = web.WebSocketResponse()
         await ws.prepare(request)
         await ws.send_json({"op": 10, "s": None, "t": None, "d": {"heartbeat_interval": 600000}})

@@ -79,7 +79,6 @@ class Link:
         threading.Thread(target=self._read, args=(lines,), name="botnode link", daemon=True).start()
 
     def send(self, op: str, **fields: Any) -> None:
-        """Sends a message without its empty fields."""
         with self._lock:
             try:
                 if self._socket is not None:
@@ -124,4 +123,4 @@ class Link:
 
 
 def _line(op: str, fields: dict[str, Any]) -> bytes:
-    return json.dumps({"op": op, **{name: value for name, value in fields.items() if value}}).encode() + b"\n"
+    return json.dumps({"op": op, **fields}).encode() + b"\n"

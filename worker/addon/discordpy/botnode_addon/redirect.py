@@ -46,7 +46,8 @@ class Redirect:
         elif (gateway := _GATEWAY.match(url)) and _is_library(options.get("headers") or {}):
             self._link.open()
             options.update(proxy=None, proxy_auth=None)
-            str_or_url = f"{self._gateway}/{gateway['query']}"
+            query = re.sub(r"&compress=[^&]*", "", gateway["query"])  # on loopback it only costs time
+            str_or_url = f"{self._gateway}/{query}"
         return send(session, method, str_or_url, **options)
 
     def _is_own(self, route: str, authorization: str) -> bool:
