@@ -40,7 +40,7 @@ for (const mode of ['process', 'worker']) {
     const node = await FakeNode.run(t, {
       'manager.js': `
         const { ShardingManager } = require('discord.js');
-        const manager = new ShardingManager('bot.js', { mode: '${mode}', token: 'a token from a file' });
+        const manager = new ShardingManager('bot.js', { mode: '${mode}', token: 'from a file', respawn: false });
         manager.spawn({ delay: 600_000, timeout: 60_000 }).then(() => console.log('spawned'));
       `,
       'bot.js': `${CLIENT} client.on('shardReady', (id) => console.log('shard', id));`,
