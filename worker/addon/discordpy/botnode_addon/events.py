@@ -1,4 +1,4 @@
-"""Follows the tasks and requests of each event, and reports an event when all of them have ended."""
+"""Keeps the events that run, and reports each when nothing keeps it open any more, or its time is up."""
 
 from __future__ import annotations
 

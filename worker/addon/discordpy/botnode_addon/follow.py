@@ -10,7 +10,7 @@ from .events import Event, current, own_event
 
 # How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
 # of views and modals, tasks.loop, and a voice connection.
-BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "._poll_voice_ws", ".poll_voice_ws")
+BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "poll_voice_ws", "._poll_ws")
 
 
 def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
