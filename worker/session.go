@@ -57,7 +57,7 @@ func (x *session) run() {
 		p.kill()
 	}
 	_ = x.conn.Close()
-	for range orders { //nolint:revive // waits for the reader
+	for range orders { // waits for the reader
 	}
 	for range len(x.copies) {
 		<-x.ended

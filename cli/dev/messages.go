@@ -58,11 +58,11 @@ func (s *session) text(channel sim.ID, m message) string {
 	if m.Content != "" {
 		embeds = slices.Insert(embeds, 0, m.Content)
 	}
-	text := cmp.Or(strings.Join(embeds, "\n"), "(a message without text)")
+	lines := []string{cmp.Or(strings.Join(embeds, "\n"), "(a message without text)")}
 	for _, c := range s.lab.Discord().Components(channel, m.ID) {
-		text += "\n" + componentLine(c)
+		lines = append(lines, componentLine(c))
 	}
-	return text
+	return strings.Join(lines, "\n")
 }
 
 // showPosted prints a message that the bot has posted. The caller holds s.out, as for showEdits.
