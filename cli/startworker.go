@@ -32,8 +32,10 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 	case len(args) > 0 && dash != 0:
 		return usagef("%s takes no arguments: %q is too much; a bot's command goes after --, as in -- node bot.js",
 			cmd.CommandPath(), args[0])
-	case dash == 0:
+	case len(args) > 0:
 		return worker.Check(args)
+	case dash == 0: // no error: scripts pass -- "$@", which may be empty
+		cmd.PrintErrln("botnode: no command follows --, so no worker is run")
 	}
 	return nil
 }

@@ -171,7 +171,6 @@ func TestMistakesAboutWorkers(t *testing.T) {
 	vars := map[string]string{"BOTNODE_TOKEN": secret, "BOTNODE_TOKEN_A": secret, "BOTNODE_TOKEN_B": secret}
 	for line, want := range map[string]string{
 		"start -- no-such-program": "install it",
-		"start --":                 "no command",
 		"start sh":                 "goes after --",
 		"start --standby --worker-exclusive -- sh":    "exclude each other",
 		"start --worker-start-timeout 0s -- sh":       "--worker-start-timeout",
