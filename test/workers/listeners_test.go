@@ -8,13 +8,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/proxy/api"
 )
 
 var standby = flag.Bool("standby", false, "run the nodes of TestListeners with --standby")
@@ -74,11 +72,13 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 	t := tr.t
 	t.Helper()
 	v := tr.end(calls)
-	v.wrong = slices.DeleteFunc(v.wrong, func(c call) bool { return fenced(c, outages) })
+	unexpected := len(v.wrong)
+	v.wrong = slices.DeleteFunc(v.wrong, func(c call) bool { return ofCrashedCopy(c, calls.read(), outages) })
 	if err := errors.Join(v.err(), shown(tr.read(), 1)); err != nil {
 		t.Error(err)
 	}
-	t.Logf("FIGURE %d messages, %d calls", len(tr.read()), len(tr.undisturbed.read()))
+	t.Logf("FIGURE %d messages, %d calls; %d errors in crashed copies",
+		len(tr.read()), len(tr.undisturbed.read()), unexpected-len(v.wrong))
 	var answers []time.Time
 	for _, p := range tr.sim.Ledger().Posted() {
 		answers = append(answers, p.At)
@@ -103,11 +103,13 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 	}
 }
 
-// fenced reports whether a call is the error of a request that was refused since its copy had crashed. A process sees
-// that if it outlives another of its copy, or its node's contact. Its event runs again.
-func fenced(c call, outages []outage) bool {
-	return c.kind == "error" && strings.Contains(c.text, api.ErrWorkerStopped.Error()) &&
-		slices.ContainsFunc(outages, func(o outage) bool { return !o.planned && o.covers(c.at) })
+// ofCrashedCopy reports whether a call is an error in a process that a crash is about to end. Its requests fail if it
+// outlives its node, or another process of its copy, by a moment. Their events run again.
+func ofCrashedCopy(c call, calls []call, outages []outage) bool {
+	began := calls[slices.IndexFunc(calls, func(first call) bool { return first.pid == c.pid })].at
+	return c.kind == "error" && slices.ContainsFunc(outages, func(o outage) bool {
+		return !o.planned && o.name != termWorker.name && o.covers(c.at) && began.Before(o.from)
+	})
 }
 
 func during(o outage, calls []call) []call {
