@@ -69,7 +69,7 @@ test-clients:
 
 # Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
 test-workers:
-	test/workers/run -parallel 4
+	test/workers/run -parallel 3
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
 
 # The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.

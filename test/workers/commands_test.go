@@ -40,15 +40,15 @@ func (s *score) add(q question, r sim.InteractionRecord) {
 // scoreOf counts the commands that were open during outages. It reads the ledger's records in the questions' order.
 func scoreOf(questions []question, records []sim.InteractionRecord, outages []outage) (s score) {
 	for i, q := range questions {
-		if slices.ContainsFunc(outages, func(o outage) bool { return o.covers(q.at.Add(openFor)) }) {
+		if slices.ContainsFunc(outages, func(o outage) bool { return o.hits(q) }) {
 			s.add(q, records[i])
 		}
 	}
 	return s
 }
 
+// Discord allows three seconds for a deferral, so no other test runs beside this one.
 func TestCommands(t *testing.T) {
-	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Run("standby", func(t *testing.T) { testCommands(t, setup{command: command, standby: true}) })
 		t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command}) })
@@ -60,7 +60,7 @@ func testCommands(t *testing.T, o setup) {
 	c := newCluster(newSite(t, 4), o)
 	c.serving()
 	l := c.commands(20, "work")
-	l.served(time.Second)
+	l.served(0)
 	outages := c.disturb(l, killWorker, deploy, killNode)
 	asked := len(l.read())
 	l.served(2 * time.Second)

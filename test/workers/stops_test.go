@@ -75,25 +75,30 @@ func (c *cluster) restart(signal syscall.Signal, nodes ...*node) {
 type outage struct {
 	stop
 	from, to time.Time
+	// The questions between these two may have been open during the outage. The earlier ones were answered before it,
+	// and the later ones belong to the next.
+	firstAsked, lastAsked time.Time
 }
 
 func (o outage) covers(t time.Time) bool { return !t.Before(o.from) && t.Before(o.to) }
 
-// openFor is how long a question is open: a command's three requests, and its acknowledgement.
-const openFor = 500 * time.Millisecond
+func (o outage) hits(q question) bool { return !q.at.Before(o.firstAsked) && q.at.Before(o.lastAsked) }
 
-// meets returns a test for outages of some kinds during which the question was open.
+// meets returns a test for outages of some kinds that may have hit the question.
 func (q question) meets(kind func(stop) bool) func(outage) bool {
-	return func(o outage) bool { return kind(o.stop) && (o.covers(q.at) || o.covers(q.at.Add(openFor))) }
+	return func(o outage) bool { return kind(o.stop) && o.hits(q) }
 }
 
 // disturb makes each stop as often as -times says.
 func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
 	c.t.Helper()
+	settled := l.settle()
 	for range *times {
 		for _, s := range stops {
 			if *only == "" || slices.Contains(strings.Split(*only, ","), s.name) {
-				outages = append(outages, c.interrupt(l, s))
+				o := c.interrupt(l, s)
+				o.firstAsked, settled = settled, o.lastAsked
+				outages = append(outages, o)
 			}
 		}
 	}
@@ -110,8 +115,16 @@ func (c *cluster) interrupt(l *load, s stop) outage {
 	c.until("the cluster is well", c.well)
 	l.served(0)
 	c.awaitStandby()
-	l.served(time.Second) // the next stop meets a bot that has worked off its backlog
-	return outage{s, from, time.Now()}
+	settled := l.settle()
+	return outage{stop: s, from: from, to: time.Now(), lastAsked: settled}
+}
+
+// settle returns the time of its call, once the bot has worked off what was asked until then.
+func (l *load) settle() time.Time {
+	l.t.Helper()
+	now := time.Now()
+	l.served(time.Second)
+	return now
 }
 
 // byStop groups outages by their kind.
