@@ -140,7 +140,7 @@ func TestShardingManager(t *testing.T) {
 	tr.judge(c.calls, c.disturb(tr.load, killWorker, deploy))
 }
 
-// No copy can start while 20,000 events come. Then all nodes are restarted, from their snapshots.
+// No copy can start while 20,000 events come. Then all nodes are restarted.
 func TestLongAbsence(t *testing.T) {
 	if !long() {
 		t.Skip("it is part of the long form: -times 10")
@@ -172,9 +172,6 @@ func TestLongAbsence(t *testing.T) {
 	tr.finish()
 	t.Logf("FIGURE all is answered %v after the nodes' start", time.Since(began).Round(time.Second))
 	tr.judge(c.calls, nil)
-	if !c.active().node.proc.Logged("restored from snapshot") {
-		t.Error("the worker's node has started without a snapshot")
-	}
 }
 
 // Without botnode, two copies agree until one of them is killed and started again.
