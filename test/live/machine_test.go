@@ -19,6 +19,9 @@ const atMost = 15 * time.Minute
 // TestSystemd installs the package, and starts, kills, upgrades and removes the node.
 func TestSystemd(t *testing.T) { boot(t, "systemd") }
 
+// TestWorker runs a bot in discord.js under the unit, and kills and stops it.
+func TestWorker(t *testing.T) { boot(t, "worker") }
+
 // TestDocker runs the containers of deploy/docker and one of the image alone.
 func TestDocker(t *testing.T) { boot(t, "docker") }
 
