@@ -191,6 +191,7 @@ func TestAlerts(t *testing.T) {
 	must(t, err)
 	cert, key := c.shortLived()
 	stranger := c.New("stranger", "--bootstrap", "--proxy-addr", proxy, "--proxy-tls-cert", cert, "--proxy-tls-key", key)
+	stranger.worker = []string{"--", "false"}
 	w := c.Watch(prometheus, c.nodes["joe"], c.nodes["mike"], c.nodes["robert"], stranger)
 	w.WaitAlert("BotnodeBackupsNotCopied", "botnode") // nothing listens there
 	w.WaitQuiet("BotnodeBackupsNotCopied")
@@ -218,6 +219,8 @@ func TestAlerts(t *testing.T) {
 		{"BotnodeNotConnected", "shards_not_ready", func() { must(t, c.sim.Inject(sim.Fault{Kind: "outage", MS: 15_000})) }},
 		{"BotnodeCertificateEnds", "proxy", func() { c.Launch(stranger, c.bin) }},
 		{"BotnodeTwoClusters", "botnode", func() {}}, // the stranger's
+		{"BotnodeWorkerDown", "default", func() {}},  // its worker ends at once
+		{"BotnodeWorkerCrashes", "default", func() {}},
 		{"BotnodeNodeDown", "robert", func() { c.Kill9("stranger"); c.Kill9("robert") }},
 		{"BotnodeNoLeader", "page", func() { c.Kill9("mike") }},
 	}

@@ -47,6 +47,8 @@ type member struct {
 	id, cluster, http, dir, log string
 	args, env                   []string
 	proc                        *testproc.Proc
+
+	worker []string // -- and a command, after all flags
 }
 
 // simOptions are a Discord that limits nothing. A guild's messages are answered one
@@ -155,7 +157,8 @@ func (c *cluster) Launch(n *member, bin string) {
 		args = append(args, "--config", c.config)
 	}
 	p, err := testproc.Start(testproc.Options{
-		Path: bin, Args: args, Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.token}, coreShare(), c.env, n.env), Log: n.log,
+		Path: bin, Args: append(args, n.worker...), Log: n.log,
+		Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.token}, coreShare(), c.env, n.env),
 	})
 	if err != nil {
 		c.t.Fatal(err)
