@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/proxy/consumer"
 )
 
 // wait bounds every wait of these tests.
@@ -124,7 +125,7 @@ func (c *client) counts(m *message) {
 		return
 	case m.T == discord.EventReady:
 		want = 1
-	case m.T == discord.EventResumed, forRequester(m.T) && !c.catchesUp:
+	case m.T == discord.EventResumed, consumer.ForRequester(m.T) && !c.catchesUp:
 		want = c.seq
 	}
 	if *m.S != want {

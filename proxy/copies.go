@@ -96,7 +96,7 @@ func (c *conn) sendItem(it consumer.Item) {
 		return
 	}
 	d, _ := c.sess.content(it.Entry)
-	if forRequester(it.Type) {
+	if consumer.ForRequester(it.Type) {
 		var mine bool
 		if d, mine = c.asked.answer(it.Type, d); !mine {
 			return

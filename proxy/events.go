@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/proxy/consumer"
 )
 
 // sendEvents sends a page of the session's pending events, and returns a channel to wait on.
@@ -54,7 +55,7 @@ func (c *conn) sendEvent(it *item) {
 	s := c.sess
 	b := body{d: it.Raw, shared: &it.deflation}
 	switch {
-	case forRequester(it.Type):
+	case consumer.ForRequester(it.Type):
 		d, mine := c.asked.answer(it.Type, it.Raw)
 		if !mine {
 			return

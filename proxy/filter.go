@@ -32,7 +32,7 @@ func (f *filter) passes(e *fsm.Entry) bool {
 	case fsm.EventTick, fsm.EventTimer:
 		return false
 	case discord.EventGuildMembersChunk, discord.EventRateLimited:
-		return false // see forRequester
+		return false // see consumer.ForRequester
 	case discord.EventUserUpdate:
 		// USER_UPDATE has no guild, but every session needs it to update its copy of the bot's user. So each session
 		// gets exactly one, whether Discord sends it on one shard or on all (which is undocumented).
@@ -74,9 +74,4 @@ func (f *filter) joinsOrLeaves(d []byte) (yes bool) {
 		return !yes
 	})
 	return yes
-}
-
-// forRequester reports whether an event is the answer to a request.
-func forRequester(event string) bool {
-	return event == discord.EventGuildMembersChunk || event == discord.EventRateLimited
 }

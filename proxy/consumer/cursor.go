@@ -103,7 +103,7 @@ func (c *Copy) look() (v view) {
 		}
 		v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
 		for e := range b.RetainedFrom(answers + 1) {
-			if isAnswer(e) {
+			if ForRequester(e.Type) {
 				v.answers = append(v.answers, e)
 			}
 		}
@@ -117,9 +117,9 @@ func (c *Copy) look() (v view) {
 	return v
 }
 
-// isAnswer reports whether an event answers a request for members.
-func isAnswer(e *fsm.Entry) bool {
-	return e.Type == discord.EventGuildMembersChunk || e.Type == discord.EventRateLimited
+// ForRequester reports whether an event is the answer to a request for members.
+func ForRequester(event string) bool {
+	return event == discord.EventGuildMembersChunk || event == discord.EventRateLimited
 }
 
 // full reports whether the copy has to finish events, or to read its connections, before it gets more.

@@ -49,17 +49,17 @@ func (s *Stream) Take() (items []Item, wake <-chan struct{}, over bool) {
 	n := min(len(s.queue), pageSize)
 	items, s.queue = s.queue[:n:n], s.queue[n:]
 	for _, it := range items {
-		if it.Entry != nil && !isAnswer(it.Entry) {
+		if it.Entry != nil && !ForRequester(it.Type) {
 			s.taken = max(s.taken, it.Pos)
 		}
 	}
-	if len(s.queue) == 0 && c.caughtUp {
-		s.past = nil
-	}
-	if len(s.queue) == 0 {
-		s.queue = nil
-	} else {
+	switch {
+	case len(s.queue) > 0:
 		s.wake.raise()
+	case c.caughtUp:
+		s.queue, s.past = nil, nil
+	default:
+		s.queue = nil
 	}
 	return items, s.wake, s.over
 }
