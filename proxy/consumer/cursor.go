@@ -177,7 +177,8 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 
 // startFollowing begins with the events once all shards are ready: libraries drop or reorder those that come earlier.
 func (c *Copy) startFollowing() bool {
-	if c.origin == nil || len(c.streams) < c.shards {
+	// The first connection has its origin a moment before it has its stream, and until then shards is 0.
+	if c.origin == nil || len(c.streams) < max(c.shards, 1) {
 		return false
 	}
 	for _, s := range c.streams {
