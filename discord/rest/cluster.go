@@ -52,7 +52,7 @@ type ClusterOptions struct {
 	// Peers reaches the others.
 	Peers Peers
 	// GlobalPerSecond is the global limit of the whole cluster; Unlimited or more turns it off. It may be
-	// OnDemand.
+	// a result of OnDemand.
 	GlobalPerSecond int
 	// Logger is told when a limit on demand is switched on; it may be nil.
 	Logger *zap.Logger
@@ -80,7 +80,7 @@ type Cluster struct {
 	without time.Time            // when the node lost its leader; zero while it has one
 	lost    map[string]time.Time // unreachable nodes, and since when
 
-	setting   int  // of the global limit, which may be OnDemand
+	setting   int  // of the global limit; below 0 for one on demand
 	sawGlobal bool // some node has got a global 429
 
 	ids  uint64             // id of the newest request

@@ -12,10 +12,11 @@ const (
 	DiscordsLimit = 50
 	// Unlimited is the value at and above which the global limit is not enforced.
 	Unlimited = 1 << 20
-	// OnDemand is no limit until any node gets a global 429, and DiscordsLimit from then on. It is for an address
-	// that may or may not be a relay to Discord.
-	OnDemand = -1
 )
+
+// OnDemand returns the value for no global limit until any node gets a global 429, and for perSecond from then on. It
+// is for an address that may or may not be a relay to Discord.
+func OnDemand(perSecond int) int { return -perSecond }
 
 // SetGlobalPerSecond changes the global limit of the whole cluster. All nodes
 // must be told; while they differ, the leader decides.
@@ -34,18 +35,18 @@ func (c *Cluster) noteGlobal(seen bool, now time.Time) {
 	}
 	c.sawGlobal = true
 	c.applyLimit(now)
-	if c.setting == OnDemand && c.o.Logger != nil {
+	if c.setting < 0 && c.o.Logger != nil {
 		c.o.Logger.Warn("the API has a global rate limit, so the cluster keeps Discord's from now on; "+
-			"if the bot is allowed more, set rest_per_second", zap.Int("per_second", DiscordsLimit))
+			"if the bot is allowed more, set rest_per_second", zap.Int("per_second", c.limit))
 	}
 }
 
 func (c *Cluster) applyLimit(now time.Time) {
 	switch {
-	case c.setting != OnDemand:
+	case c.setting >= 0:
 		c.limit = c.setting
 	case c.sawGlobal:
-		c.limit = DiscordsLimit
+		c.limit = -c.setting
 	default:
 		c.limit = Unlimited
 	}

@@ -17,7 +17,7 @@ func TestTheFirstGlobal429SwitchesTheLimitOn(t *testing.T) {
 		api := relayed(DiscordsLimit)
 		m, nodes := trio(t, Options{}, api)
 		for _, n := range nodes {
-			n.c.SetGlobalPerSecond(OnDemand)
+			n.c.SetGlobalPerSecond(OnDemand(DiscordsLimit))
 		}
 		leader, refused := m.lead(nodes)
 		burst(t, DiscordsLimit+1, refused)
@@ -26,7 +26,7 @@ func TestTheFirstGlobal429SwitchesTheLimitOn(t *testing.T) {
 		}
 		api.forget()
 		for _, n := range nodes {
-			n.c.SetGlobalPerSecond(OnDemand) // as a node does before each request
+			n.c.SetGlobalPerSecond(OnDemand(DiscordsLimit)) // as a node does before each request
 		}
 		burst(t, 300, nodes...)
 		if n := api.refused(); n > 0 {
@@ -45,11 +45,34 @@ func TestTheFirstGlobal429SwitchesTheLimitOn(t *testing.T) {
 	})
 }
 
+// Discord counts the requests of all clusters of a bot together.
+func TestClustersKeepTheGlobalLimitByShares(t *testing.T) {
+	for name, setting := range map[string]func(int) int{"fixed": func(n int) int { return n }, "on demand": OnDemand} {
+		synctest.Test(t, func(t *testing.T) {
+			api := relayed(DiscordsLimit)
+			var all []*meshNode
+			for _, share := range []int{12, 37} {
+				_, nodes := trio(t, Options{}, api)
+				for _, n := range nodes {
+					n.c.SetGlobalPerSecond(setting(share))
+				}
+				all = append(all, nodes...)
+			}
+			burst(t, 300, all...) // a limit on demand needs its 429
+			api.forget()
+			burst(t, 600, all...)
+			if n := api.refused(); n > 0 {
+				t.Errorf("%s: %d 429s", name, n)
+			}
+		})
+	}
+}
+
 func TestOnlyAGlobal429SwitchesOnlyALimitOnDemandOn(t *testing.T) {
 	for _, tt := range []struct {
 		setting int
 		scope   string
-	}{{OnDemand, "user"}, {OnDemand, "shared"}, {Unlimited, "global"}, {400, "global"}} {
+	}{{OnDemand(5), "user"}, {OnDemand(5), "shared"}, {Unlimited, "global"}, {400, "global"}} {
 		synctest.Test(t, func(t *testing.T) {
 			api := &script{}
 			api.replies = append(api.replies, status(429, limitedBy(tt.scope, "1")))

@@ -21,12 +21,13 @@ import (
 
 // client returns the transport for the API that the replicated configuration names.
 func (b *Bot) client() (*rest.RoundTripper, string, error) {
-	api, perSecond := b.Seed.API, b.Seed.RESTPerSecond
+	config := b.Seed
 	b.of.o.State.View(func(s *fsm.State) {
 		if have := s.Bot(b.Name); have != nil {
-			api, perSecond = have.Config.API, have.Config.RESTPerSecond
+			config = have.Config
 		}
 	})
+	api, limit := config.API, globalLimit(&config)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.limiter == nil {
@@ -34,12 +35,12 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 		// account of its requests and its places.
 		b.limiter = rest.NewCluster(rest.ClusterOptions{
 			Self: rest.Member{ID: b.of.o.Self.ID, Inc: b.of.o.Self.Inc}, Peers: peers{b.of, b.Name},
-			GlobalPerSecond: globalLimit(api, perSecond),
+			GlobalPerSecond: limit,
 			Logger:          b.of.o.Log.Named("rest").With(zap.String("bot", b.Name)),
 		})
 		b.limiter.SetLeader(b.of.leader())
 	}
-	b.limiter.SetGlobalPerSecond(globalLimit(api, perSecond))
+	b.limiter.SetGlobalPerSecond(limit)
 	if b.trip != nil && b.api == api {
 		return b.trip, api, nil
 	}
@@ -76,14 +77,24 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 
 // globalLimit is the cluster's maximum of requests a second. Another address than Discord's may be a simulator
 // without a limit or a relay to Discord; only its answers tell which.
-func globalLimit(api string, setting int) int {
-	switch u, err := url.Parse(api); {
-	case setting > 0:
-		return setting
+func globalLimit(c *fsm.Config) int {
+	switch u, err := url.Parse(c.API); {
+	case c.RESTPerSecond > 0:
+		return c.RESTPerSecond
 	case err == nil && (u.Hostname() == "discord.com" || strings.HasSuffix(u.Hostname(), ".discord.com")):
+		return shareOfLimit(c.Shards)
+	}
+	return rest.OnDemand(shareOfLimit(c.Shards))
+}
+
+// shareOfLimit returns the part of Discord's global limit that goes with a shard setting. The limit is the bot's, and
+// clusters with ranges of its shards don't know of each other. So each rounds its share down, though not below 1.
+func shareOfLimit(shards string) int {
+	set, err := fsm.ParseShards(shards)
+	if err != nil || set.Total == 0 {
 		return rest.DiscordsLimit
 	}
-	return rest.OnDemand
+	return max(rest.DiscordsLimit*int(set.To-set.From+1)/int(set.Total), 1)
 }
 
 // get reads a JSON object of the API.
