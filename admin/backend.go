@@ -1,6 +1,10 @@
 package admin
 
-import "github.com/botnode/botnode/replica"
+import (
+	"context"
+
+	"github.com/botnode/botnode/replica"
+)
 
 // Backend is the node behind the API. Routes read and change the cluster's state through Replica.
 // Everything else has an interface, declared in the file of the routes that use it. A field may be
@@ -19,4 +23,6 @@ type Backend struct {
 	Upgrades Upgrades
 	Bots     Bots
 	Origins  Origins
+	// Flush, if set, returns when the events that the cluster has read from Discord are committed.
+	Flush func(context.Context)
 }

@@ -93,8 +93,8 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	if err != nil {
 		return 0, WithHint(fmt.Errorf("%w: %w", ErrBadRequest, err), "`botnode config show` prints a configuration that is right")
 	}
-	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 { // older rules would ignore them
-		if err := q.needsConsumers("catch_up_bytes and catch_up_time"); err != nil {
+	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil { // older rules would ignore them
+		if err := q.needsConsumers("catch_up_bytes, catch_up_time and event_delay"); err != nil {
 			return 0, err
 		}
 	}
@@ -126,6 +126,8 @@ func CheckConfig(c *fsm.Config) error {
 		return errors.New("catch_up_bytes is at least 64KiB, or 0 for the default")
 	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():
 		return errors.New("catch_up_ms is at least a second, or 0 for the default")
+	case c.EventDelayMS != nil && (*c.EventDelayMS < 0 || *c.EventDelayMS > fsm.MaxEventDelay.Milliseconds()):
+		return errors.New("event_delay_ms is not below 0, and not above 1000")
 	case c.MaxAttempts < 1:
 		return errors.New("max_attempts: an event is tried at least once")
 	case c.FailbackAfterMS < 0 || c.FailbackAfterMS > (24*time.Hour).Milliseconds():

@@ -20,19 +20,23 @@ import (
 // request is one request of the API on its way through a route.
 type request struct {
 	*http.Request
-	state *replica.Replica
-	page  int             // see cachePage
-	ends  context.Context // done when streams are to end
-	w     http.ResponseWriter
-	begun bool          // the response's header has been sent
-	whole io.ReadCloser // the body without the maxBody limit
+	state        *replica.Replica
+	commitEvents func(context.Context) // Backend.Flush
+	page         int                   // see cachePage
+	ends         context.Context       // done when streams are to end
+	w            http.ResponseWriter
+	begun        bool          // the response's header has been sent
+	whole        io.ReadCloser // the body without the maxBody limit
 }
 
 // serve turns a route's function into a handler: it bounds the body, makes
 // reads linearizable if asked, and writes the error.
 func (s *Server) serve(f func(*request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		q := &request{Request: r, state: s.o.Backend.Replica, page: s.page, ends: s.streams, w: w, whole: r.Body}
+		q := &request{
+			Request: r, state: s.o.Backend.Replica, commitEvents: s.o.Backend.Flush, page: s.page, ends: s.streams, w: w,
+			whole: r.Body,
+		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 		err := q.sync()
 		q.freshness(Read(q.state.Freshness()))
@@ -55,6 +59,9 @@ func (q *request) sync() error {
 	case "", "local":
 		return nil
 	case "linearizable":
+		if q.commitEvents != nil && strings.Contains(q.Pattern, "/cache/") { // only the caches follow events directly
+			q.commitEvents(q.Context())
+		}
 		return q.state.Sync(q.Context())
 	default:
 		return fmt.Errorf("%w: consistency=%s is neither local nor linearizable", ErrBadRequest, c)

@@ -43,6 +43,8 @@ func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 			p := botnode.Program(bot())
 			return p.Program
 		},
+		// A test says one thing after the other, and would wait each time for events that never come.
+		Tune: func(_ string, o *node.Options) { o.Bots[0].Seed.EventDelayMS = new(int64(0)) },
 	}
 	if c.o.disk {
 		o.Dir = t.TempDir()

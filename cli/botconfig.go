@@ -57,6 +57,8 @@ var botKeyTable = []botKey{
 		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectAtOnce},
 	{name: "catch_up_time", usage: "how long events may wait for a worker; 0 for 24h",
 		set: setCatchUpTime, effect: effectAtOnce},
+	{name: "event_delay", set: setEventDelay, effect: effectAtOnce,
+		usage: "how long an event may wait to share a write with others: up to 1s, off, or default (40ms)"},
 	{name: "max_attempts", usage: "how often an event is tried before it is a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectAtOnce},
 	{name: "identify_reserve", usage: "session starts of the daily limit that stay unused",
@@ -183,6 +185,22 @@ func setCatchUpTime(c botConfig, v string) error {
 		return fmt.Errorf("%q is no duration like 12h, of a second or more", v)
 	}
 	c.CatchUpMS = d.Milliseconds()
+	return nil
+}
+
+func setEventDelay(c botConfig, v string) error {
+	switch v {
+	case "default":
+		c.EventDelayMS = nil
+		return nil
+	case "off", "false": // YAML 1.1 has made the second of the first
+		v = "0"
+	}
+	d, err := typed.Duration(v)
+	if err != nil || d < 0 || d > fsm.MaxEventDelay || d%time.Millisecond != 0 {
+		return fmt.Errorf("%q is none of off, default, and whole milliseconds like 20ms, up to 1s", v)
+	}
+	c.EventDelayMS = new(d.Milliseconds())
 	return nil
 }
 

@@ -89,6 +89,9 @@ func configLines(c fsm.Config) []configLine {
 	if c.CatchUpMS != 0 {
 		lines = append(lines, configLine{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
 	}
+	if ms := c.EventDelayMS; ms != nil {
+		lines = append(lines, configLine{"event_delay", (time.Duration(*ms) * time.Millisecond).String()})
+	}
 	if len(c.Journal) > 0 {
 		lines = append(lines, configLine{"journal", "[" + strings.Join(c.Journal, ", ") + "]"})
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	// CatchUpBytes and CatchUpMS bound the events that wait for a consumer; 0 stands for the default.
 	CatchUpBytes int64 `json:"catch_up_bytes,omitempty"`
 	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
+	// EventDelayMS is how long an event may wait to share an entry of the log with others; nil stands for the default.
+	EventDelayMS *int64 `json:"event_delay_ms,omitempty"`
 	// MaxAttempts is how often an entry is started before it is a dead letter.
 	MaxAttempts int `json:"max_attempts"`
 	// IdentifyReserve is how many identifies of the daily limit stay unused.
@@ -162,6 +164,9 @@ func (c *Configure) apply(s *State) Result {
 	}
 	if !s.since(rulesConsumers) { // as an older node reads it
 		cfg.CatchUpBytes, cfg.CatchUpMS = 0, 0
+	}
+	if !s.since(RulesEventDelay) {
+		cfg.EventDelayMS = nil
 	}
 	policies, err := cfg.Policies()
 	if err != nil {

@@ -39,7 +39,7 @@ type Events struct {
 	Epoch uint64
 	SID   string
 	Prev  int64 // the sequence read before the first event, or the one sent in RESUME
-	At    int64 // when the first was read, Unix milliseconds
+	At    int64 // when the most urgent was read, Unix milliseconds
 	// Jump says that the first event follows a RESUME and skips a number: Discord may have withheld
 	// something. It is recorded as a gap, unless the number turns out to be the one after C.
 	Jump bool
@@ -155,7 +155,7 @@ func (c *Events) apply(s *State) Result {
 		if e.S <= sh.C {
 			continue
 		}
-		if !b.superseded(s, sh, e) && !sh.repays(e) {
+		if !s.blank(e) && !b.superseded(s, sh, e) && !sh.repays(e) {
 			b.dispatch(s, sh, &in, e)
 		}
 		sh.C = max(sh.C, e.S) // per event, so that a number that doesn't rise has no effect

@@ -35,6 +35,9 @@ var rulesOf = map[Kind]uint64{
 // RulesHoldBots are the first rules under which bots can be held.
 const RulesHoldBots = 7
 
+// RulesEventDelay are the first rules under which events wait for each other, and a presence may lack its data.
+const RulesEventDelay = 7
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions

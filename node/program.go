@@ -48,6 +48,21 @@ func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opco
 	}
 }
 
+// Report proposes a command that may wait for the next entry of the log, and returns when it is committed. After an
+// error its outcome is unknown.
+func (n *Node) Report(ctx context.Context, cmd fsm.Command) error {
+	var raw []byte
+	n.View(func(s *fsm.State) { raw = fsm.Encode(s.Generation, cmd) })
+	done := make(chan error, 1)
+	n.late.SubmitRider(raw, func(_ []byte, err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // Logger returns the node's logger, for use by its programs.
 func (n *Node) Logger() *zap.Logger { return n.log }
 

@@ -63,7 +63,7 @@ func (n *Node) Admin() admin.Backend {
 		Replica: n.Replica, Reporter: reporter{n.report, n.examiner}, Member: member{n.founder, n.joiner, n.leaver},
 		Nodes:  &nodeops.Ops{State: n.Replica, Raft: n.raft.Load(), Peers: n.peers, Leave: n.leaver.Leave},
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
-		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups,
+		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups, Flush: n.manager.Flush,
 	}
 }
 

@@ -35,6 +35,8 @@ type Replica interface {
 // concurrent use.
 type Backend interface {
 	Replica
+	// Report proposes a command that may wait for the next entry of the log, and returns when it is committed.
+	Report(ctx context.Context, cmd fsm.Command) error
 	// Self names this process.
 	Self() fsm.NodeRef
 	// Wall is the clock by which sessions end. The leader removes them by its own.

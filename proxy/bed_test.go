@@ -304,6 +304,11 @@ func (n *bedNode) Apply(_ context.Context, build func(*fsm.State) fsm.Command) (
 	return n.commit(n, build), nil
 }
 
+func (n *bedNode) Report(ctx context.Context, cmd fsm.Command) error {
+	_, err := n.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+	return err
+}
+
 func (*bedNode) Wall() time.Time { return time.Now() }
 
 func (n *bedNode) Serving() error {

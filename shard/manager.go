@@ -264,6 +264,9 @@ func (m *Manager) Applied(index uint64, c fsm.Changes) {
 	if c.Topology || c.Locks {
 		m.locks.poke()
 	}
+	if c.Clients {
+		m.touchAll() // they may want other events
+	}
 	if c.Sweep {
 		m.lead.poke()
 	}
@@ -328,7 +331,7 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			Why: sh.Why, From: sh.From, Key: protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)), ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
 			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key),
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
-			NoSuccessors: !s.Allows(fsm.KindSuccession),
+			NoSuccessors: !s.Allows(fsm.KindSuccession), Delay: s.EventDelay(b), Audience: s.Audience(b, &sh),
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})

@@ -30,6 +30,7 @@ const (
 	msgTry      = "try"      // leader to such an owner: dial now, another node does
 	msgReleased = "released" // old owner to new owner: my connection is gone
 	msgSilent   = "silent"   // target to owner: since when has the shard been silent?
+	msgFlush    = "flush"    // any node to owner: commit the events that you have read
 	msgSpeak    = "speak"    // any node to owner: send a payload on the gateway connection
 )
 
@@ -113,6 +114,9 @@ func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 		return m.infoFor(ctx, msg.Bot)
 	case msgSilent:
 		return m.answerSilent(fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard})
+	case msgFlush:
+		m.flushOwn(ctx)
+		return nil, nil
 	case msgSpeak:
 		return nil, m.speak(ctx, msg)
 	}

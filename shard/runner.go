@@ -49,6 +49,7 @@ type runner struct {
 
 	permitAt atomic.Int64 // Time until which the leader gives no permit
 
+	flushes []flush
 	showing showing
 	here    bool          // OnLive was called for the shard, and OnGone not yet
 	looked  protocol.Time // when a full backlog was last checked
@@ -151,6 +152,7 @@ func (r *runner) run() {
 				r.showPresence()
 			}
 		}
+		r.endFlushes()
 		r.publish()
 	}
 }
@@ -198,6 +200,9 @@ func (r *runner) step(in protocol.Input) {
 	switch in := in.(type) {
 	case mark:
 		close(in.reached)
+		return
+	case flush:
+		r.beginFlush(in)
 		return
 	case ownerSilent:
 		r.told = in

@@ -34,7 +34,8 @@ type Options struct {
 	MaxInFlight int
 	// QueueBytes bounds the commands that wait to be sent (default 8 MiB).
 	QueueBytes int
-	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 15 ms).
+	// Linger is how long a rider (see SubmitRider) waits for a batch to join (default 50 ms, which is
+	// longer than the time between two batches of events).
 	Linger time.Duration
 	// CallTimeout bounds one batch (default 5 s, plus time for the bytes in flight); then its outcome is unknown.
 	CallTimeout time.Duration
@@ -87,7 +88,7 @@ func New(o Options) *Proposer {
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 4)
 	o.QueueBytes = cmp.Or(o.QueueBytes, 8<<20)
 	o.CallTimeout = cmp.Or(o.CallTimeout, 5*time.Second)
-	o.Linger = cmp.Or(o.Linger, 15*time.Millisecond)
+	o.Linger = cmp.Or(o.Linger, 50*time.Millisecond)
 	o.HoldTimeout = cmp.Or(o.HoldTimeout, time.Second)
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()

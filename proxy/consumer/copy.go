@@ -13,8 +13,8 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// Copy is one run of a program at this node. One goroutine follows the state and the journal for it, and another
-// reports to the cluster.
+// Copy is one run of a program at this node. One goroutine follows the state and the journal for it, and two
+// report to the cluster.
 type Copy struct {
 	host       *Host
 	ref        fsm.ConsumerRef
@@ -85,7 +85,8 @@ func (c *Copy) start(key string) bool {
 	go func() {
 		defer h.wg.Done()
 		var reports sync.WaitGroup
-		reports.Go(c.report)
+		reports.Go(c.reportProgress)
+		reports.Go(c.reportStates)
 		c.loop()
 		reports.Wait()
 		c.finish()

@@ -23,6 +23,7 @@ type Backend interface {
 	clients.Replica
 	Changed() <-chan struct{}
 	Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error)
+	Report(ctx context.Context, cmd fsm.Command) error
 	Self() fsm.NodeRef
 	Wall() time.Time
 	REST(bot string) (http.RoundTripper, string, error)

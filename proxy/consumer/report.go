@@ -1,18 +1,48 @@
 package consumer
 
 import (
+	"context"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
-// ackEvery is how long progress is collected for one entry of the log.
-const ackEvery = 50 * time.Millisecond
+// ackAfter is how long progress is collected. The report then goes with the next entry of the log.
+const ackAfter = 20 * time.Millisecond
 
-// report proposes the copy's progress and states until it begins to stop.
-func (c *Copy) report() {
+// reportProgress proposes the copy's progress until it begins to stop.
+func (c *Copy) reportProgress() {
+	for {
+		select {
+		case <-c.dirty:
+		case <-c.serving.Done():
+			return
+		}
+		if pause.For(c.serving, ackAfter) != nil {
+			return
+		}
+		select {
+		case <-c.dirty: // this report covers it
+		default:
+		}
+		ctx, cancel := context.WithTimeout(c.serving, applyTimeout)
+		if c.host.o.Backend.Report(ctx, c.ack()) != nil {
+			c.dirty.raise()
+		}
+		cancel()
+	}
+}
+
+// reportStates proposes what another copy waits for, until the copy begins to stop.
+func (c *Copy) reportStates() {
 	var proposed fsm.CopyState
-	for c.awaitNews() {
+	for {
+		select {
+		case <-c.urgent:
+		case <-c.serving.Done():
+			return
+		}
 		c.mu.Lock()
 		want := c.want
 		c.mu.Unlock()
@@ -23,25 +53,6 @@ func (c *Copy) report() {
 		}
 		if _, err := c.host.apply(c.serving, c.ack()); err != nil {
 			c.dirty.raise()
-		}
-	}
-}
-
-// awaitNews waits until a report is due. It reports false when the copy begins to stop.
-func (c *Copy) awaitNews() bool {
-	var due <-chan time.Time
-	for {
-		select {
-		case <-c.dirty:
-			if due == nil {
-				due = time.After(ackEvery)
-			}
-		case <-due:
-			return true
-		case <-c.urgent:
-			return true
-		case <-c.serving.Done():
-			return false
 		}
 	}
 }

@@ -39,6 +39,9 @@ type View struct {
 	Retired   bool   // the bot has other shards now
 	// NoSuccessors: the rules are too old for them, so the leader ends a session that lacks a configured intent.
 	NoSuccessors bool
+	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
+	Delay    time.Duration
+	Audience fsm.Audience
 }
 
 // Phase is the state of an owner's connection.
@@ -104,6 +107,8 @@ type Owner struct {
 
 	buf      []bufEvent // read events above the committed sequence
 	bufBytes int        // total size of buf
+	due      Time       // when the first of buf is due
+	quietAt  Time       // from when on the shard counts as quiet
 	full     bool       // the backlog reached its bound and hasn't fallen to goOnBelow since
 	flight   *flight    // the proposal in flight
 	clear    *flight    // the Clear in flight
@@ -134,6 +139,7 @@ type bufEvent struct {
 	fsm.Event
 	prev int64
 	at   int64
+	due  Time // when it is to be proposed
 	jump bool
 }
 
@@ -212,7 +218,9 @@ func (o *Owner) decide(now Time) {
 		if !o.full {
 			o.takeOver(now)
 			o.settle(now)
-			o.pump(o.conn.sid, o.conn.epoch)
+			if now >= o.waitsUntil() {
+				o.pump(o.conn.sid, o.conn.epoch)
+			}
 		}
 	}
 	o.planSuccessor(now)

@@ -16,6 +16,9 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 			sooner(f.retryAt)
 		}
 	}
+	if o.flight == nil {
+		sooner(o.waitsUntil())
+	}
 	if at := o.strandedAt(); at >= 0 {
 		sooner(at)
 	}

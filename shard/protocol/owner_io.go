@@ -248,7 +248,10 @@ func (in EventRead) step(o *Owner, now Time) {
 	if in.Conn != c.id || c.sid == "" || in.Event.S <= c.prev {
 		return
 	}
-	ev := bufEvent{Event: in.Event, prev: c.prev, at: in.At}
+	ev := bufEvent{Event: in.Event, prev: c.prev, at: in.At, due: o.dueAt(now, &in)}
+	if len(o.buf) == 0 || ev.due < o.due {
+		o.due = ev.due
+	}
 	if c.first {
 		ev.jump = in.Event.S > c.prev+1
 		c.first = false
@@ -411,6 +414,11 @@ func (o *Owner) forget(n int) {
 	left := copy(o.buf, o.buf[n:])
 	clear(o.buf[left:])
 	o.buf = o.buf[:left]
+	for i := range o.buf {
+		if i == 0 || o.buf[i].due < o.due {
+			o.due = o.buf[i].due
+		}
+	}
 }
 
 // events returns the batch that f proposes, or nil if f is nil or proposes another command.
@@ -439,10 +447,14 @@ func (o *Owner) pump(sid string, epoch uint64) {
 	first := &o.buf[0]
 	cmd := &fsm.Events{
 		Bot: o.Bot, Shard: o.Shard, Epoch: epoch, SID: sid,
-		Prev: first.prev, At: first.at, Jump: first.jump, Evs: make([]fsm.Event, n), Session: o.view.Session,
+		Prev: first.prev, At: o.readAt(o.buf[:n]), Jump: first.jump, Evs: make([]fsm.Event, n), Session: o.view.Session,
+	}
+	audience := o.view.Audience
+	if o.view.Owes > 0 {
+		audience = fsm.Audience{} // repeats are recognized by their data
 	}
 	for i := range n {
-		cmd.Evs[i] = o.buf[i].Event
+		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
 	o.flight = o.propose(cmd)
 	o.flight.last = cmd.Evs[n-1].S

@@ -401,7 +401,7 @@ func (o *Owner) inherit(now Time) {
 	}
 	o.do(Inherit{Conn: n.id})
 	o.conn, o.buf, o.bufBytes, o.flight = n.conn, n.buf, n.bytes, nil
-	o.conn.since, o.failures, o.refusals = now, 0, refusals{}
+	o.conn.since, o.due, o.failures, o.refusals = now, 0, 0, refusals{}
 	o.withheld &^= o.conn.intents
 	o.next = successor{}
 	o.trim(o.view.C)

@@ -29,6 +29,7 @@ type Knobs struct {
 	NoIndex bool // freshness without having applied what was committed
 
 	EventEvery Time // between two events of a shard
+	Delay      Time // for which an event waits for others
 	Run        Time // of a handler, at most
 	Aside      Time // for which a handler holds up others, at most
 	Places     int  // of a handler
@@ -135,5 +136,6 @@ func drawKnobs(s *Sim) Knobs {
 	if s.seed%3 == 0 { // drawn from nothing that others are drawn from
 		k.Successions, k.Late = 1+int(s.seed/3%4), Time(s.seed/12%3)*120*time.Millisecond
 	}
+	k.Delay = []Time{0, 40 * time.Millisecond, 0, 40 * time.Millisecond, 300 * time.Millisecond}[s.seed%5]
 	return k
 }

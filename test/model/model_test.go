@@ -45,6 +45,9 @@ func TestModel(t *testing.T) {
 	if v == nil && stats.Histories < n {
 		t.Logf("this machine is too busy for %d seeds in %v", n, searchTime)
 	}
+	if v == nil && stats.Histories >= 300 && stats.KillsWhileWaiting == 0 {
+		t.Error("no node has died while events waited")
+	}
 	t.Logf("%d seeds in %v: %+v", stats.Histories, time.Since(began).Round(time.Millisecond), stats)
 }
 

@@ -149,6 +149,9 @@ func (n *node) kill() {
 	n.s.clientsOf(n, n.life)
 	n.life++
 	for _, b := range n.owners {
+		if n.s.knobs.Delay > 0 && b.o.BufferedEvents() > 1 {
+			n.s.stats.KillsWhileWaiting++
+		}
 		for _, id := range slices.Sorted(maps.Keys(b.conns)) {
 			b.conns[id].drop()
 		}

@@ -49,6 +49,7 @@ type Stats struct {
 	Commands, Events, Identifies, Resumes, Elections, Kills, Moves int
 	Restores, Gaps, Starts, Conflicts, Sessions, Dead, Fenced      int
 	Anew, Resumed, Sent, Guarded, Locks, Ticks                     int // of clients, writes and schedules
+	KillsWhileWaiting                                              int // owners that died while events waited for each other
 	Parks                                                          int // shards that an operator disconnected
 	Rescues                                                        int // moves of shards whose owner didn't reach Discord
 	Renewed                                                        int // sessions that were ended for other intents
@@ -63,6 +64,7 @@ func (s *Stats) add(o Stats) {
 	s.Resumes += o.Resumes
 	s.Elections += o.Elections
 	s.Kills += o.Kills
+	s.KillsWhileWaiting += o.KillsWhileWaiting
 	s.Moves += o.Moves
 	s.Restores += o.Restores
 	s.Gaps += o.Gaps

@@ -34,7 +34,7 @@ func latencyOf(questions []question, calls *recording) latency {
 }
 
 // Each bot has a Discord of its own, and both are measured at the same time. The latency includes the way through the
-// cluster's log, and through the proxy.
+// cluster's log, and through the proxy, but no wait for other events: `make bench` measures that.
 func TestOverhead(t *testing.T) {
 	if !long() {
 		t.Skip("it needs a quiet machine: -times 10")
@@ -42,6 +42,7 @@ func TestOverhead(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
 		bot, calls := alone.direct("bot", command)
+		c.ok("config", "set", "event_delay=off")
 		c.serving()
 
 		behind := c.messages()

@@ -1,0 +1,82 @@
+package shard
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// flush asks a runner to commit the events that it has read. The Owner never sees it.
+type flush struct {
+	protocol.Input
+	last int64         // the newest of those events
+	done chan struct{} // closed when the runner holds that event no more
+}
+
+// Flush has all owners commit the events that they have read, and waits for that. It gives an owner up after
+// messageTimeout: what that one holds, its successor reads again.
+func (m *Manager) Flush(ctx context.Context) {
+	owners := map[string]bool{}
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		for _, name := range s.BotNames() {
+			b := s.Bot(name)
+			for _, sh := range b.Shards() {
+				if !sh.Owner.None() && s.EventDelay(b) > 0 {
+					owners[sh.Owner.ID] = true
+				}
+			}
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, messageTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for id := range owners {
+		wg.Go(func() { _, _ = m.send(ctx, id, message{Kind: msgFlush}) })
+	}
+	wg.Wait()
+}
+
+// flushOwn is Flush for the shards of this node.
+func (m *Manager) flushOwn(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, messageTimeout)
+	defer cancel()
+	var waits []chan struct{}
+	for ref, st := range m.Status() {
+		if !st.Mine || st.Full {
+			continue
+		}
+		f := flush{done: make(chan struct{})}
+		select {
+		case m.known(ref).events <- f: // behind what its connection has read
+			waits = append(waits, f.done)
+		case <-ctx.Done():
+		}
+	}
+	for _, done := range waits {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// beginFlush proposes what the runner holds.
+func (r *runner) beginFlush(f flush) {
+	f.last = r.owner.LastRead()
+	r.flushes = append(r.flushes, f)
+	r.step(protocol.Hurry{})
+}
+
+// endFlushes answers the flushes whose events are committed, or dropped with their connection.
+func (r *runner) endFlushes() {
+	r.flushes = slices.DeleteFunc(r.flushes, func(f flush) bool {
+		if r.owner.Holds(f.last) {
+			return false
+		}
+		close(f.done)
+		return true
+	})
+}
