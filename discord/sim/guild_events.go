@@ -145,8 +145,8 @@ func (c *changes) roleDelete(g *guild, id ID) {
 
 func (c *changes) memberAdd(g *guild) ID {
 	w := c.world
-	id := userID(w.users)
-	r := newMember(renderUser(id, w.users), nil, 2025, false)
+	id := w.people.id(w.users)
+	r := newMember(w.people.render(id, w.users), nil, 2025, false)
 	w.users++
 	g.members.set(id, r)
 	c.hub.emit(g.id, "GUILD_MEMBER_ADD", g.in(r))
@@ -190,7 +190,10 @@ func (c *changes) memberRemove(g *guild, id ID) {
 }
 
 func (c *changes) presenceUpdate(g *guild, id ID, status string) {
-	r := presenceObject(id, status)
+	c.putPresence(g, id, status, presenceObject(id, status))
+}
+
+func (c *changes) putPresence(g *guild, id ID, status string, r raw) {
 	if status == "offline" {
 		delete(g.presences, id)
 	} else {

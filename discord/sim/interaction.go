@@ -179,7 +179,7 @@ func (s *Server) interactionEvent(x *interaction, in *Interact, a actor) raw {
 		body["channel"] = g.in(g.row(x.channel))
 	} else {
 		body["user"], _ = w.user(x.user)
-		body["context"], body["channel"] = contextBotDM, dmObject(x.channel, x.user)
+		body["context"], body["channel"] = contextBotDM, s.world.dmObject(x.channel, x.user)
 	}
 	if m, has := w.history(x.channel).rows[x.message]; has {
 		body["message"] = m

@@ -10,7 +10,7 @@ import (
 
 // Load is events at a rate.
 type Load struct {
-	// Kind is "ping", "message", "firehose", "interaction", or a kind of Mutate.
+	// Kind is "ping", "message", "firehose", "interaction", "blend", or a kind of Mutate.
 	Kind string `json:"kind"`
 	// Rate is events per second; a firehose ignores it.
 	Rate float64 `json:"rate"`
@@ -24,6 +24,11 @@ type Load struct {
 	Interact *Interact `json:"interact,omitempty"`
 	// Users is how many members take turns in an "interaction" load; 0 is all.
 	Users int `json:"users,omitempty"`
+	// Presences is how many of a hundred events of a "blend" are presences. Of the others 45 % are messages, 25 %
+	// typing, 10 % edits, 10 % reactions, 5 % deletions and 5 % changes of members.
+	Presences int `json:"presences,omitempty"`
+	// PingEvery makes one of so many messages of a "blend" a ping; default 100.
+	PingEvery int `json:"ping_every,omitempty"`
 	// Shard limits a firehose to one shard of Options.Shards; nil is all.
 	Shard *int `json:"shard,omitempty"`
 }
@@ -62,6 +67,8 @@ func (s *Server) loadStep(l *Load) (func(i int), error) {
 		return func(i int) { s.chatter(i) }, nil
 	case "interaction":
 		return s.interactionLoad(l)
+	case "blend":
+		return s.blendLoad(l)
 	}
 	if _, ok := mutations[l.Kind]; !ok && l.Kind != "mixed" {
 		return nil, fmt.Errorf("%w: kind %q", ErrLoad, l.Kind)

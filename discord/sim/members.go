@@ -9,6 +9,8 @@ import (
 // memberSet is the members of a guild. Members that never changed are not
 // stored but rendered from their number, so that a guild may have a million.
 type memberSet struct {
+	users   users
+	varied  bool  // see Options.Varied
 	first   int64 // world-wide user number of member 0
 	n       int   // members 0 <= i < n were there from the start; 0 is the bot
 	roles   []ID
@@ -20,8 +22,6 @@ type memberSet struct {
 	version int
 }
 
-func userID(number int64) ID { return ID(userMS<<22 + number*userStep) }
-
 // count is the number of members.
 func (m *memberSet) count() int { return m.n - len(m.gone) + len(m.extra) }
 
@@ -30,19 +30,16 @@ func (m *memberSet) index(id ID) (int, bool) {
 	if id == BotID {
 		return 0, true
 	}
-	off := int64(id) - userMS<<22
-	if off < 0 || off%userStep != 0 {
-		return 0, false
-	}
-	i := off/userStep - m.first
-	return int(i), i > 0 && i < int64(m.n)
+	number := m.users.number(id)
+	i := number - m.first
+	return int(i), i > 0 && i < int64(m.n) && m.users.id(number) == id
 }
 
 func (m *memberSet) id(i int) ID {
 	if i == 0 {
 		return BotID
 	}
-	return userID(m.first + int64(i))
+	return m.users.id(m.first + int64(i))
 }
 
 // has reports whether a user is a member.
@@ -65,6 +62,9 @@ func (m *memberSet) get(id ID) (raw, bool) {
 
 // render is original member i as it was at the start.
 func (m *memberSet) render(i int) raw {
+	if m.varied {
+		return m.variedMember(i)
+	}
 	var roles []ID
 	if role, isStaff := m.staff[i]; isStaff {
 		roles = []ID{role}
@@ -74,7 +74,7 @@ func (m *memberSet) render(i int) raw {
 			roles = append(roles, second)
 		}
 	}
-	return newMember(renderUser(m.id(i), m.first+int64(i)), roles, 2017+i%8, i%7 == 3)
+	return newMember(m.users.render(m.id(i), m.first+int64(i)), roles, 2017+i%8, i%7 == 3)
 }
 
 func newMember(user raw, roles []ID, year int, nick bool) raw {
@@ -100,20 +100,6 @@ func newMember(user raw, roles []ID, year int, nick bool) raw {
 		`"flags":0,"pending":false,"unusual_dm_activity_until":null,"communication_disabled_until":null}`, year)
 	return b
 }
-
-// renderUser is a user object (resources/user.mdx); the bot is the only bot.
-func renderUser(id ID, number int64) raw {
-	if id == BotID {
-		return botUser
-	}
-	return fmt.Appendf(nil, `{"id":"%d","username":"user%d","global_name":"User %d","avatar":"%016x%016x",`+
-		`"discriminator":"0","public_flags":%d,"avatar_decoration_data":null,"primary_guild":null,"clan":null}`,
-		id, number, number, uint64(number)*0x9e3779b97f4a7c15, uint64(number)*0xbf58476d1ce4e5b9, (number%3)*64)
-}
-
-// botUser is the bot's user object as others see it.
-var botUser = raw(`{"id":"` + BotID.String() + `","username":"simbot","global_name":null,"avatar":null,` +
-	`"discriminator":"0001","public_flags":0,"avatar_decoration_data":null,"primary_guild":null,"clan":null,"bot":true}`)
 
 // set stores a changed or a new member.
 func (m *memberSet) set(id ID, r raw) {

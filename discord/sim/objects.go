@@ -143,6 +143,11 @@ func (g *guild) someMembers(v guildView) []raw {
 			add(id)
 		}
 	}
+	for i := 1; g.members.varied && i < g.members.n; i++ {
+		if id := g.members.id(i); listed(i) && g.presences[id] == nil && g.voice[id] == nil {
+			add(id)
+		}
+	}
 	return out
 }
 

@@ -39,6 +39,10 @@ type Options struct {
 	Threads int
 	// Presences is the number of members of each guild that are online; default 5.
 	Presences int
+	// Varied makes guilds differ as real ones do, for measurements. Each has 5 to 50 channels, 3 to 38 roles, up to
+	// 40 emojis and no thread, whatever the fields above say. Members is the mean of a log-normal distribution, and a
+	// tenth of them are online. Ids come from ten years, and names and hashes don't repeat.
+	Varied bool
 	// Seed makes the world and its random changes repeatable; default 1.
 	Seed int64
 

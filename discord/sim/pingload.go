@@ -30,10 +30,9 @@ func (s *Server) Ping() int {
 	return s.ping(i)
 }
 
-// ping sends the next ping to slot i. It records the ping before dispatching it, because the answer
-// may arrive before deliver returns.
+// ping sends the next ping to slot i.
 func (s *Server) ping(i int) int {
-	w, led := s.world, s.ledger
+	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g, channel := s.slot(i)
@@ -45,12 +44,18 @@ func (s *Server) ping(i int) int {
 		return 0
 	}
 	now := time.Now()
+	return s.sendPing(g, channel, now, func(content string) raw { return t.render(w.ids.next(), now, content) })
+}
+
+// sendPing records the next ping before dispatching it, because the answer may arrive before deliver returns. The
+// caller holds the world's lock.
+func (s *Server) sendPing(g *guild, channel ID, now time.Time, render func(content string) raw) int {
+	led := s.ledger
 	led.mu.Lock()
 	led.pings.list = append(led.pings.list, ping{at: now, guild: g.id, channel: channel})
 	n := len(led.pings.list)
 	led.mu.Unlock()
-	r := t.render(w.ids.next(), now, "!ping "+strconv.Itoa(n))
-	if s.emitMessage(g, channel, "MESSAGE_CREATE", r) == 0 {
+	if s.emitMessage(g, channel, "MESSAGE_CREATE", render("!ping "+strconv.Itoa(n))) == 0 {
 		led.mu.Lock()
 		led.pings.list[n-1].at = time.Time{}
 		led.pings.undeliverable++

@@ -65,7 +65,7 @@ func getChannel(c *call) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if user := w.dms[c.id(0)]; user != 0 {
-		return ok(dmObject(c.id(0), user))
+		return ok(w.dmObject(c.id(0), user))
 	}
 	g, r, _ := c.channel()
 	if g == nil {

@@ -115,7 +115,7 @@ func (c *call) memberRole(add bool) reply {
 func banMember(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		c.srv.changes.memberRemove(g, c.id(1))
-		user := renderUser(c.id(1), 0)
+		user := c.srv.world.people.render(c.id(1), 0)
 		g.bans.put(c.id(1), encode(obj{"reason": nil, "user": user}))
 		c.srv.hub.emit(g.id, "GUILD_BAN_ADD", encode(obj{"guild_id": g.id, "user": user}))
 		return noContent()
@@ -132,7 +132,7 @@ func unbanMember(c *call) reply {
 			return unknown(10026, "Ban")
 		}
 		g.bans.del(c.id(1))
-		c.srv.hub.emit(g.id, "GUILD_BAN_REMOVE", encode(obj{"guild_id": g.id, "user": renderUser(c.id(1), 0)}))
+		c.srv.hub.emit(g.id, "GUILD_BAN_REMOVE", encode(obj{"guild_id": g.id, "user": c.srv.world.people.render(c.id(1), 0)}))
 		return reply{status: http.StatusNoContent}
 	})
 }

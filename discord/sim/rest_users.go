@@ -102,15 +102,15 @@ func createDM(c *call) reply {
 	defer w.mu.Unlock()
 	id, isNew := w.dmWith(b.Recipient)
 	if isNew {
-		c.srv.hub.deliver(0, "CHANNEL_CREATE", dmObject(id, b.Recipient), nil, true)
+		c.srv.hub.deliver(0, "CHANNEL_CREATE", w.dmObject(id, b.Recipient), nil, true)
 	}
-	return ok(dmObject(id, b.Recipient))
+	return ok(w.dmObject(id, b.Recipient))
 }
 
-func dmObject(id, user ID) raw {
-	number := (int64(user) - userMS<<22) / userStep
+func (w *world) dmObject(id, user ID) raw {
+	recipient, _ := w.user(user)
 	return encode(obj{
-		"id": id, "type": 1, "last_message_id": nil, "flags": 0, "recipients": []raw{renderUser(user, number)},
+		"id": id, "type": 1, "last_message_id": nil, "flags": 0, "recipients": []raw{recipient},
 	})
 }
 

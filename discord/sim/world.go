@@ -23,6 +23,9 @@ type world struct {
 	users int64 // users numbered so far
 	ids   idGen
 
+	people  users
+	objects uint64 // ids that variedID has given out
+
 	dmOf      map[ID]ID   // recipient -> channel
 	closedDMs map[ID]bool // by user
 	left      map[ID]bool // the channels of guilds that the bot was removed from
@@ -66,9 +69,16 @@ func newWorld(o *Options) *world {
 	w := &world{
 		byID: map[ID]*guild{}, owner: map[ID]*guild{}, dms: map[ID]ID{}, msgs: map[ID]*history{},
 		rng: newRand(o.Seed), dmOf: map[ID]ID{}, closedDMs: map[ID]bool{}, left: map[ID]bool{},
+		people: plainUsers{},
+	}
+	if o.Varied {
+		w.people = variedUsers{}
 	}
 	for i := range max(0, o.Guilds) {
 		size := o.Members
+		if o.Varied {
+			size = variedSize(dice{w.rng}, o.Members)
+		}
 		if i < len(o.GuildSizes) {
 			size = o.GuildSizes[i]
 		}
@@ -87,8 +97,23 @@ func (w *world) addGuild(o *Options, members int) *guild {
 		members: memberSet{first: w.users, n: members, gone: map[int]bool{}, changed: map[ID]raw{}},
 		lenient: o.AllRights, states: map[ID]*channelState{}, spoke: map[speaker]time.Time{},
 	}
+	g.members.users, g.members.varied = w.people, o.Varied
 	g.owner = g.members.id(min(1, members-1))
 	w.users += int64(members)
+	if o.Varied {
+		g.id = w.variedID()
+		w.furnishVaried(g)
+	} else {
+		w.furnish(o, g)
+	}
+	g.addStaff(o.BotPermissions)
+	w.guilds = append(w.guilds, g)
+	w.byID[g.id] = g
+	return g
+}
+
+// furnish gives a new guild what the options say that each has.
+func (w *world) furnish(o *Options, g *guild) {
 	next := g.id
 	id := func() ID { next += 1 << 8; return next }
 	g.base = baseGuild(g)
@@ -117,15 +142,11 @@ func (w *world) addGuild(o *Options, members int) *guild {
 			w.placeThread(g, th, threadObject(th, g.text[t%len(g.text)], g.members.id(0), fmt.Sprintf("thread %d", t)))
 		}
 	}
-	for p := 0; p < min(o.Presences, members-1); p++ {
+	for p := 0; p < min(o.Presences, g.members.n-1); p++ {
 		u := g.members.id(p + 1)
 		g.presences[u] = presenceObject(u, "online")
 	}
 	g.botRole, g.moderators = id(), id()
-	g.addStaff(o.BotPermissions)
-	w.guilds = append(w.guilds, g)
-	w.byID[g.id] = g
-	return g
 }
 
 // addStaff gives the bot its role, above the ordinary ones, and makes the member after the owner a moderator.
@@ -165,8 +186,8 @@ func (g *guild) partialMember(user ID) raw {
 
 // user renders a user, and reports whether the world has or had that user.
 func (w *world) user(id ID) (raw, bool) {
-	number := (int64(id) - userMS<<22) / userStep
-	return renderUser(id, number), id == BotID || number >= 1 && number < w.users && userID(number) == id
+	number := w.people.number(id)
+	return w.people.render(id, number), id == BotID || number >= 1 && number < w.users && w.people.id(number) == id
 }
 
 // dmWith returns the channel of the direct messages with a user, and whether it is new.

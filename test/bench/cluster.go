@@ -3,48 +3,54 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
-// cluster is real nodes and a simulator in this process.
+// cluster is real nodes, or one process of a library's bot, and a simulator in this process.
 type cluster struct {
-	sim   *sim.Server
-	dir   string
-	nodes []*proc
-	begun time.Time // when a library's bot was started
+	sim     *sim.Server
+	dir     string
+	nodes   []*proc
+	library bool
+	begun   time.Time // when a library's bot was started
 }
 
 // program is what the nodes of a cluster run.
 type program struct {
-	bin   string   // built from pkg if it is ""
-	pkg   string   // "" for the stock binary
+	bin   string // built from pkg if it is ""
+	pkg   string
 	args  []string // for `start`
 	env   []string
-	nodes int // 0 for three
+	dir   string // the working directory, "" for the bench's
+	nodes int    // 0 for three
 }
 
-// clusterTLS has all nodes speak TLS to each other.
-var clusterTLS bool
+// Settings of all clusters.
+var (
+	// clusterTLS has all nodes speak TLS to each other.
+	clusterTLS bool
+	// setting is a KEY=VALUE of the bot's configuration, or "".
+	setting string
+)
+
+// ports are those of all nodes on loopback.
+var ports testproc.Ports
 
 // stock is the stock binary with one of its built-in bots.
 func stock(bin, builtin string) program {
-	return program{bin: bin, args: []string{"--builtin", builtin}}
+	return program{bin: bin, pkg: "./cmd/botnode", args: []string{"--builtin", builtin}}
 }
 
 // ids are the names of the nodes.
@@ -56,129 +62,134 @@ func (p *program) ids() []string {
 	return ids
 }
 
-// proc is one node's process.
-type proc struct {
-	id, http, addr, dir string
-	cmd                 *exec.Cmd
-}
-
-// restart waits until the process has ended, and starts its program again.
-func (p *proc) restart() (begun time.Time, err error) {
-	_ = p.cmd.Wait() // it was ended, which is no failure
-	old := p.cmd
-	p.cmd = exec.Command(old.Path, old.Args[1:]...)
-	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = old.Dir, old.Env, old.Stdout, old.Stderr, old.SysProcAttr
-	return time.Now(), p.cmd.Start()
-}
-
-// newCluster builds the binary, starts the simulator and the nodes, and waits
-// until all shards are ready.
+// newCluster starts the simulator and the nodes, and waits until all shards are ready.
 func newCluster(ctx context.Context, p program, o sim.Options) (*cluster, error) {
-	dir, err := os.MkdirTemp("", "botnode-bench-")
+	dir, err := os.MkdirTemp(scratch, "cluster-")
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{sim: sim.New(o), dir: dir}
 	if err := c.start(ctx, p); err != nil {
+		err = fmt.Errorf("%w\n%s", err, c.logs())
 		c.close()
 		return nil, err
 	}
 	return c, nil
 }
 
-func (c *cluster) start(ctx context.Context, what program) error {
+func (c *cluster) start(ctx context.Context, what program) (err error) {
 	if what.bin == "" {
-		what.bin = filepath.Join(c.dir, "botnode")
-		build := exec.CommandContext(ctx, "go", "build", "-o", what.bin, cmp.Or(what.pkg, "./cmd/botnode"))
-		build.Stderr = os.Stderr
-		if err := build.Run(); err != nil {
-			return fmt.Errorf("build: %w", err)
+		if what.bin, err = build(ctx, ".", what.pkg); err != nil {
+			return err
 		}
 	}
 	if err := c.sim.Start(); err != nil {
 		return err
 	}
-	ids := what.ids()
-	for i, id := range ids {
-		p := &proc{id: id, http: freeAddr(), addr: freeAddr(), dir: filepath.Join(c.dir, id)}
-		args := []string{
-			"start", "--id", id, "--data-dir", p.dir, "--cluster-addr", p.addr, "--http-addr", p.http,
-			"--discord-api", c.sim.APIURL(), "--intents", "all", "--log-level", "warn",
-		}
-		args = append(args, what.args...)
-		if i == 0 {
-			args = append(args, "--bootstrap")
-		} else {
-			args = append(args, "--join", c.nodes[0].addr)
-		}
-		if clusterTLS {
-			args = append(args, "--cluster-tls")
-			if i > 0 {
-				token, err := c.joinToken(ctx, what.bin)
-				if err != nil {
-					return err
-				}
-				args = append(args, "--join-token-file", token)
-			}
-		}
-		log, err := os.Create(p.dir + ".log")
-		if err != nil {
-			return err
-		}
-		p.cmd = exec.Command(what.bin, args...)
-		p.cmd.Env = append(append(os.Environ(), "BOTNODE_TOKEN="+c.sim.Token()), what.env...)
-		p.cmd.Stdout, p.cmd.Stderr = log, log
-		p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := p.cmd.Start(); err != nil {
-			return err
-		}
-		c.nodes = append(c.nodes, p)
-		// One after the other, so that the first has a cluster to join.
-		if err := c.until(ctx, 20*time.Second, func() bool { return len(c.status(p).Nodes) == i+1 }); err != nil {
+	// One after the other, so that the first has a cluster to join.
+	for _, id := range what.ids() {
+		if err := c.add(ctx, id, what); err != nil {
 			return fmt.Errorf("%s did not join: %w", id, err)
 		}
 	}
-	// A node that has just joined does nothing before a leader has answered it.
-	err := c.until(ctx, 60*time.Second, func() bool {
-		for _, p := range c.nodes {
-			if st := c.status(p); st.Health != "ok" || len(st.Nodes) != len(ids) || st.Stale {
-				return false
-			}
-		}
-		return true
-	})
-	if err != nil || setting == "" {
-		return err
+	if err := c.until(ctx, 3*time.Minute, c.healthy); err != nil {
+		return fmt.Errorf("the cluster isn't healthy: %w", err)
 	}
-	if out, err := exec.CommandContext(ctx, what.bin, "config", "set", "--http", "http://"+c.nodes[0].http, setting).CombinedOutput(); err != nil {
-		return fmt.Errorf("-set %s: %w: %s", setting, err, out)
+	if setting == "" {
+		return nil
 	}
-	return nil
+	return c.set(ctx, setting)
 }
 
-// setting is a KEY=VALUE of the bot's configuration that every cluster gets, or "".
-var setting string
+// add starts a node, and waits until it is a member.
+func (c *cluster) add(ctx context.Context, id string, what program) error {
+	p := &proc{id: id, dir: filepath.Join(c.dir, id)}
+	var errHTTP, errAddr error
+	p.http, errHTTP = ports.Addr()
+	p.addr, errAddr = ports.Addr()
+	joining, err := c.joining(ctx)
+	if err := errors.Join(errHTTP, errAddr, err); err != nil {
+		return err
+	}
+	args := []string{
+		"start", "--id", id, "--data-dir", p.dir, "--cluster-addr", p.addr, "--http-addr", p.http,
+		"--discord-api", c.sim.APIURL(), "--intents", "all", "--log-level", "warn",
+	}
+	p.options = testproc.Options{
+		Path: what.bin, Args: slices.Concat(args, joining, what.args), Dir: what.dir, Log: p.dir + ".log",
+		Env: slices.Concat(os.Environ(), c.discordEnv(), []string{"BOTNODE_TOKEN=" + c.sim.Token()}, what.env),
+	}
+	if err := p.start(); err != nil {
+		return err
+	}
+	c.nodes = append(c.nodes, p)
+	return c.until(ctx, time.Minute, func() bool { return len(c.status(p).Nodes) == len(c.nodes) })
+}
 
-// joinToken has the first node make a join token, and returns the file with it.
-func (c *cluster) joinToken(ctx context.Context, bin string) (string, error) {
-	var out []byte
+// discordEnv tells a library's bot where the simulator is.
+func (c *cluster) discordEnv() []string {
+	return []string{"API=" + strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN=" + c.sim.Token()}
+}
+
+// joining returns the flags with which the next node comes into the cluster.
+func (c *cluster) joining(ctx context.Context) ([]string, error) {
+	var flags []string
+	if clusterTLS {
+		flags = append(flags, "--cluster-tls")
+	}
+	if len(c.nodes) == 0 {
+		return append(flags, "--bootstrap"), nil
+	}
+	flags = append(flags, "--join", c.nodes[0].addr)
+	if !clusterTLS {
+		return flags, nil
+	}
+	var token string
 	var err error
-	made := c.until(ctx, 20*time.Second, func() bool { // once it leads
-		out, err = exec.CommandContext(ctx, bin, "join-token", "create", "--http", "http://"+c.nodes[0].http).Output()
+	made := c.until(ctx, 20*time.Second, func() bool { // once the first node leads
+		token, err = c.command(ctx, "join-token", "create")
 		return err == nil
 	})
 	if made != nil {
-		return "", fmt.Errorf("no join token: %w", errors.Join(made, err))
+		return nil, fmt.Errorf("no join token: %w", errors.Join(made, err))
 	}
 	file := filepath.Join(c.dir, "join-token")
-	return file, os.WriteFile(file, out, 0o600)
+	return append(flags, "--join-token-file", file), os.WriteFile(file, []byte(token), 0o600)
+}
+
+// command runs a command of botnode against the first node, and returns its output.
+func (c *cluster) command(ctx context.Context, args ...string) (string, error) {
+	first := c.nodes[0]
+	res, err := testproc.Run(ctx, testproc.Options{
+		Path: first.options.Path, Args: append(args, "--http", "http://"+first.http), Env: first.options.Env,
+	})
+	if err == nil && res.Code != 0 {
+		err = fmt.Errorf("botnode %s: %s", strings.Join(args, " "), strings.TrimSpace(res.Stderr))
+	}
+	return res.Stdout, err
+}
+
+// set changes a KEY=VALUE of the bot's configuration.
+func (c *cluster) set(ctx context.Context, keyValue string) error {
+	_, err := c.command(ctx, "config", "set", keyValue)
+	return err
+}
+
+// logs returns the end of what each process has written.
+func (c *cluster) logs() string {
+	const most = 1500
+	var all strings.Builder
+	for _, p := range c.nodes {
+		log := p.Log()
+		fmt.Fprintf(&all, "%s: %s\n", p.id, log[max(0, len(log)-most):])
+	}
+	return all.String()
 }
 
 func (c *cluster) close() {
 	for _, p := range c.nodes {
-		if p.cmd != nil && p.cmd.Process != nil {
-			_ = p.cmd.Process.Kill()
-			_ = p.cmd.Wait()
+		if p.Proc != nil {
+			p.Close()
 		}
 	}
 	c.sim.Close()
@@ -190,10 +201,7 @@ type status struct {
 	Health string
 	Stale  bool
 	Leader *struct{ ID string }
-	Nodes  []struct {
-		ID           string
-		AppliedIndex uint64 `json:"applied_index"`
-	}
+	Nodes  []struct{ ID string }
 	Bots   []struct{ Unacked int }
 	Shards []struct {
 		ID    int
@@ -207,102 +215,59 @@ func (c *cluster) status(p *proc) (st status) {
 	return st
 }
 
+// get leaves into as it is if the node doesn't answer: a zero value is a state that is waited on.
 func (c *cluster) get(p *proc, path string, into any) {
-	client := http.Client{Timeout: 2 * time.Second}
-	res, err := client.Get("http://" + p.http + path)
-	if err != nil {
-		return
+	if body, err := p.ask(2*time.Second, http.MethodGet, path, ""); err == nil {
+		_ = json.Unmarshal(body, into)
 	}
-	defer func() { _ = res.Body.Close() }()
-	_ = json.NewDecoder(res.Body).Decode(into) // a zero value is a state that is waited on
 }
 
 func (c *cluster) post(p *proc, path, body string) error {
-	client := http.Client{Timeout: 20 * time.Second}
-	res, err := client.Post("http://"+p.http+path, "application/json", bytes.NewBufferString(body))
-	if err != nil {
-		return err
+	_, err := p.ask(20*time.Second, http.MethodPost, path, body)
+	return err
+}
+
+// healthy reports whether each node knows all others, and finds nothing wrong. A node that has just joined does
+// nothing before a leader has answered it.
+func (c *cluster) healthy() bool {
+	for _, p := range c.nodes {
+		if st := c.status(p); st.Health != "ok" || len(st.Nodes) != len(c.nodes) || st.Stale {
+			return false
+		}
 	}
-	defer func() { _ = res.Body.Close() }()
-	if res.StatusCode/100 != 2 {
-		return errors.New(path + ": " + res.Status)
+	return true
+}
+
+// caughtUp reports whether every guild has come, and a node has applied all that was sent.
+func (c *cluster) caughtUp(p *proc) bool {
+	live := c.sim.LiveSessions()
+	seq := make(map[int]int64)
+	for _, sh := range c.status(p).Shards {
+		seq[sh.ID] = sh.Seq
 	}
-	return nil
+	for _, s := range live {
+		if s.Pending > 0 || s.Seq == 0 || seq[int(s.Shard[0])] < s.Seq {
+			return false
+		}
+	}
+	return len(live) == len(seq) && len(live) > 0
 }
 
 func (c *cluster) until(ctx context.Context, limit time.Duration, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !ok() {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := pause(ctx, 20*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// freeAddr returns a loopback address that was free a moment ago.
-func freeAddr() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "127.0.0.1:0"
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
-}
-
-// cpu returns the CPU time that the nodes' processes have used together
-// (proc(5): utime and stime, in ticks of 1/100 s).
-func (c *cluster) cpu() time.Duration {
-	total := time.Duration(0)
+// cpu returns the CPU time that the cluster's processes have used together, without those that they have started.
+func (c *cluster) cpu() (total time.Duration) {
 	for _, p := range c.nodes {
-		total += cpuOf(p.cmd.Process.Pid)
+		total += cpuOf(p.PID())
 	}
 	return total
-}
-
-// cpuOf returns the CPU time that a process has used.
-func cpuOf(pid int) time.Duration {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return 0
-	}
-	_, rest, _ := strings.Cut(string(b), ") ")
-	f := strings.Fields(rest)
-	if len(f) <= 12 {
-		return 0
-	}
-	u, _ := strconv.Atoi(f[11])
-	s, _ := strconv.Atoi(f[12])
-	return time.Duration(u+s) * 10 * time.Millisecond
-}
-
-// rss returns a node's resident memory in bytes.
-func (p *proc) rss() int64 {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(p.cmd.Process.Pid) + "/statm")
-	if err != nil {
-		return 0
-	}
-	f := strings.Fields(string(b))
-	pages, _ := strconv.ParseInt(f[1], 10, 64)
-	return pages * int64(os.Getpagesize())
-}
-
-// written returns the bytes that a node's process has given to the disk's
-// files (proc(5), io: wchar counts sockets too, so the log's growth is read
-// from write_bytes, which counts pages).
-func (p *proc) written() int64 {
-	b, err := os.ReadFile("/proc/" + strconv.Itoa(p.cmd.Process.Pid) + "/io")
-	if err != nil {
-		return 0
-	}
-	for line := range strings.Lines(string(b)) {
-		if v, ok := strings.CutPrefix(line, "write_bytes: "); ok {
-			n, _ := strconv.ParseInt(strings.TrimSpace(v), 10, 64)
-			return n
-		}
-	}
-	return 0
 }

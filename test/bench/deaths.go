@@ -57,11 +57,8 @@ func (c *cluster) owner() (*proc, error) {
 	if len(c.nodes) == 1 {
 		return c.nodes[0], nil
 	}
-	if err := c.moveTo("leader"); err != nil {
-		return nil, err
-	}
-	leader := c.status(c.nodes[0]).Leader.ID
-	return c.nodes[slices.IndexFunc(c.nodes, func(p *proc) bool { return p.id == leader })], nil
+	leader := c.leader()
+	return leader, c.post(leader, "/v1/shards/0/move", `{"to":"`+leader.id+`"}`)
 }
 
 // death is what users have seen of one.
@@ -81,7 +78,7 @@ func (c *cluster) death(ctx context.Context, victim *proc) (d death, err error) 
 	case <-ctx.Done():
 		return d, ctx.Err()
 	}
-	if err := victim.cmd.Process.Kill(); err != nil {
+	if err := victim.Kill(); err != nil {
 		return d, err
 	}
 	if _, err := victim.restart(); err != nil {

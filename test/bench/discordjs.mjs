@@ -1,20 +1,42 @@
-// The discord.js bot that the bench measures, as its users write them: it answers
-// "!ping X" with "pong X", and the command /hello. discord.js is taken from the
-// working directory, which is that of the client tests' bot. Its own limit of 50
-// requests a second is off, as for a bot that Discord allows more.
+// The ordinary bot in discord.js, the same as bot/ordinary.go: four listeners of messages that mostly find nothing to
+// do, one each for edits, deletions and reactions, and the command /hello. discord.js is taken from the working
+// directory, which is that of the client tests' bot. Its own limit of 50 requests a second is off, as for a bot that
+// Discord allows more.
 import { createRequire } from 'node:module';
 
 const { Client, GatewayIntentBits } = createRequire(`${process.cwd()}/`)('discord.js');
 const { API, TOKEN, INTENTS } = process.env;
 
+// A channel, a message and a user that the load never names.
+const watched = '1';
+
 const client = new Client({
-  intents: Number(INTENTS) || [GatewayIntentBits.Guilds, GatewayIntentBits.GuildMessages, GatewayIntentBits.MessageContent],
+  intents:
+    Number(INTENTS) || [GatewayIntentBits.Guilds, GatewayIntentBits.GuildMessages, GatewayIntentBits.MessageContent],
   rest: { api: API, globalRequestsPerSecond: 1_000_000 },
   shards: 'auto',
 });
 client.on('messageCreate', async (m) => {
   if (m.author.bot || !m.content.startsWith('!ping ')) return;
   await m.channel.send({ content: `pong ${m.content.slice(6)}`, nonce: m.id, enforceNonce: true });
+});
+client.on('messageCreate', async (m) => {
+  if (m.content.includes('discord.gg/')) await m.reply('No invites, please.');
+});
+client.on('messageCreate', async (m) => {
+  if (m.content.toLowerCase().includes('free nitro')) await m.reply('That looks like a scam.');
+});
+client.on('messageCreate', async (m) => {
+  if (m.mentions.users.has(watched)) await m.reply('They are away.');
+});
+client.on('messageUpdate', async (_, m) => {
+  if (m.content.includes('discord.gg/')) await m.reply('No invites, please.');
+});
+client.on('messageDelete', async (m) => {
+  if (m.channelId === watched) await m.channel.send('A message was deleted.');
+});
+client.on('messageReactionAdd', async (r) => {
+  if (r.message.id === watched) await r.message.reply('Thanks for your vote.');
 });
 client.on('interactionCreate', async (i) => {
   if (i.isChatInputCommand() && i.commandName === 'hello') await i.reply('pong');

@@ -12,85 +12,79 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
-// library is another library and the folder of its bot in the client tests, which
-// answers "!ping X". What is run of discord.js is discordjs.mjs.
-type library struct{ name, dir string }
+// library is another library. Its bot answers "!ping X" and commands: discordjs.mjs, or that of the client tests.
+type library string
 
-// libraries are those that botnode is measured beside; the first is the one for
-// what is measured of one alone.
-var libraries = []library{{"discord.js", "discordjs"}, {"discordgo", "discordgo"}, {"disgo", "disgo"}}
+const discordJS library = "discord.js"
 
-// peers names those of the libraries that are measured in this run.
+// libraries are those that botnode is measured beside.
+var libraries = []library{discordJS, "discordgo", "disgo"}
+
+// peers names the sides that are measured in this run.
 var peers string
 
-// errMissing says that a library can't be run here.
-var errMissing = errors.New("no Node.js here")
+// everyIntent has a library's bot ask for all events, as the nodes do. Without the intent for presences Discord
+// doesn't send a guild's members.
+var everyIntent = fmt.Sprint("INTENTS=", int(discord.IntentsAll))
 
 // errSlow says that a library hasn't taken its guilds in time. That is a result, and ends no run.
 var errSlow = errors.New("it hasn't taken all guilds within 4 minutes")
 
-// program gets a library and returns its bot, built into dir if it is in Go.
-func (l library) program(ctx context.Context, dir string) (*exec.Cmd, error) {
-	from := filepath.Join("test/clients", l.dir) // relative to the repository's root
-	get := exec.CommandContext(ctx, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error")
-	run := exec.CommandContext(ctx, "node", "../../bench/discordjs.mjs")
-	if l.name != "discord.js" {
-		bin := filepath.Join(dir, l.dir)
-		get = exec.CommandContext(ctx, "go", "build", "-o", bin, ".")
-		run = exec.CommandContext(ctx, bin)
-	} else if _, err := exec.LookPath("npm"); err != nil {
-		return nil, errMissing
+// program gets a library, and returns how its bot is started.
+func (l library) program(ctx context.Context) (testproc.Options, error) {
+	dir := filepath.Join("test/clients", strings.ReplaceAll(string(l), ".", "")) // from the repository's root
+	if l != discordJS {
+		bin, err := build(ctx, dir, ".")
+		return testproc.Options{Path: bin}, err
 	}
-	get.Dir, run.Dir = from, from
-	if out, err := get.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", l.name, err, out)
+	if err := prepare(ctx, dir, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"); err != nil {
+		return testproc.Options{}, err
 	}
-	return run, nil
+	node, err := exec.LookPath("node")
+	return testproc.Options{Path: node, Args: []string{"../../bench/discordjs.mjs"}, Dir: dir}, err
 }
 
 // alone starts a simulated Discord and one process of a library's bot, and waits
 // until it has heard of every guild.
 func alone(ctx context.Context, l library, o sim.Options) (_ *cluster, err error) {
-	c := &cluster{sim: sim.New(o)}
+	c := &cluster{sim: sim.New(o), library: true}
 	defer func() {
 		if err != nil {
 			c.close()
 		}
 	}()
-	if c.dir, err = os.MkdirTemp("", "botnode-bench-"); err != nil {
+	if c.dir, err = os.MkdirTemp(scratch, "library-"); err != nil {
 		return nil, err
 	}
-	cmd, err := l.program(ctx, c.dir)
-	if err != nil {
+	p := &proc{id: string(l)}
+	if p.options, err = l.program(ctx); err != nil {
 		return nil, err
 	}
 	if err := c.sim.Start(); err != nil {
 		return nil, err
 	}
-	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	cmd.Env = append(os.Environ(), "API="+strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN="+c.sim.Token())
-	cmd.Env = append(cmd.Env, "SHARD_TOTAL="+strconv.Itoa(max(1, o.Shards)))
-	if o.Presences > 0 { // without this intent Discord doesn't send the members
-		cmd.Env = append(cmd.Env, fmt.Sprint("INTENTS=", int(discord.IntentsAll)))
+	p.options.Log = filepath.Join(c.dir, "log")
+	p.options.Env = append(c.discordEnv(), "SHARD_TOTAL="+strconv.Itoa(max(1, o.Shards)))
+	if o.Varied || o.Presences > 0 {
+		p.options.Env = append(p.options.Env, everyIntent)
 	}
 	c.begun = time.Now()
-	if err := cmd.Start(); err != nil {
+	if err := p.start(); err != nil {
 		return nil, err
 	}
-	c.nodes = []*proc{{id: l.name, cmd: cmd}}
+	c.nodes = []*proc{p}
 	if err := c.until(ctx, 4*time.Minute, func() bool { return c.heard(max(1, o.Shards)) }); err != nil {
 		if ctx.Err() == nil && len(c.sim.LiveSessions()) > 0 {
 			return nil, errSlow
 		}
-		return nil, fmt.Errorf("%s doesn't connect: %w", l.name, err)
+		return nil, fmt.Errorf("%s doesn't connect: %w\n%s", l, err, c.logs())
 	}
 	return c, nil
 }
@@ -111,18 +105,18 @@ func (c *cluster) heard(shards int) bool {
 // minutes.
 func beside(ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
 	for _, l := range list {
-		if !named(peers, l.name) {
+		if !named(peers, string(l)) {
 			continue
 		}
 		c, err := alone(ctx, l, o)
 		if errors.Is(err, errMissing) || errors.Is(err, errSlow) {
-			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l.name, err)
+			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l, err)
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		err = measure(c, t.of(l.name, ""))
+		err = measure(c, t.of(string(l), ""))
 		c.close()
 		if err != nil {
 			return err
@@ -145,12 +139,9 @@ func compare(ctx context.Context, t *table, p program, list []library, o sim.Opt
 	return beside(ctx, t, list, o, measure)
 }
 
-// foreign measures the other libraries under the load of the cluster run, and when they are idle.
+// foreign measures the other libraries under the load of the cluster run.
 func foreign(ctx context.Context, t *table, events int) error {
 	return beside(ctx, t, libraries, firehoseOptions(), func(c *cluster, t column) error {
-		if err := c.idle(ctx, t); err != nil {
-			return err
-		}
 		// As for the cluster: the first, shorter run warms the process up.
 		if err := c.floodClient(ctx, events/2); err != nil {
 			return err
@@ -183,7 +174,15 @@ func (c *cluster) answered(ctx context.Context, n int) error {
 	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 1000, N: n}); err != nil {
 		return err
 	}
+	return c.allAnswered(ctx)
+}
+
+// allAnswered waits until every ping has its answer.
+func (c *cluster) allAnswered(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	return c.sim.Ledger().WaitAnswered(ctx)
+	if err := c.sim.Ledger().WaitAnswered(ctx); err != nil {
+		return fmt.Errorf("pings without an answer: %w", err)
+	}
+	return nil
 }

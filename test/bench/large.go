@@ -89,12 +89,12 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 		return err
 	}
 	defer c.close()
-	if err := c.until(ctx, 4*time.Minute, c.caughtUp); err != nil {
+	if err := c.until(ctx, 4*time.Minute, func() bool { return c.caughtUp(c.nodes[0]) }); err != nil {
 		return fmt.Errorf("guilds not cached in time: %w", err)
 	}
 	what := s.String()
 	node := c.nodes[0]
-	if got, want := node.cached("members"), s.guilds*s.members; got < want-want/100 {
+	if got, want := node.members(), s.guilds*s.members; got < want-want/100 {
 		return fmt.Errorf("%d members are cached, want %d", got, want)
 	}
 	t.add(what+residentMemory, s.memory, "%.0f MB, at most %.0f", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
@@ -109,6 +109,9 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 	t.add(what+"resident memory after that", "", "%.0f MB", float64(node.settled(ctx))/1e6)
 	return nil
 }
+
+// members returns how many members a node caches.
+func (p *proc) members() int { return int(p.metrics().sum("botnode_cache_objects", `kind="members"`)) }
 
 // answers returns the median time that a node takes to answer a request.
 func (p *proc) answers(path string) time.Duration {
@@ -126,13 +129,13 @@ func (p *proc) answers(path string) time.Duration {
 
 // again ends a node in order, starts it again and returns how long it takes to catch up.
 func (c *cluster) again(ctx context.Context, p *proc) (time.Duration, error) {
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return 0, err
 	}
 	begun, err := p.restart()
 	if err != nil {
 		return 0, err
 	}
-	err = c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp() })
+	err = c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp(p) })
 	return time.Since(begun), err
 }

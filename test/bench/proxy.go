@@ -39,7 +39,10 @@ type way struct {
 // environment the address to listen on (BIND_IP, PORT) and the address of the API
 // (TARGET). All in turns, so that what the machine does else meets all alike.
 func proxyREST(ctx context.Context, t *table, bin, beside string) error {
-	addr := freeAddr()
+	addr, err := ports.Addr()
+	if err != nil {
+		return err
+	}
 	p := stock(bin, "none")
 	p.nodes, p.args = 1, append(p.args, "--proxy-addr", addr)
 	c, err := newCluster(ctx, p, sim.Options{Latency: -1, Channels: 20, NoRouteLimits: true, GlobalLimit: -1, Switches: sim.Switches{NoEcho: true}})
@@ -53,7 +56,7 @@ func proxyREST(ctx context.Context, t *table, bin, beside string) error {
 	}
 	ways := []*way{
 		{name: "direct", base: c.sim.URL(), auth: "Bot " + c.sim.Token()},
-		{name: "botnode's proxy", base: "http://" + addr, auth: "Bot " + key, pid: c.nodes[0].cmd.Process.Pid},
+		{name: "botnode's proxy", base: "http://" + addr, auth: "Bot " + key, pid: c.nodes[0].PID()},
 	}
 	if beside != "" {
 		other, stop, err := startBeside(ctx, beside, c)
@@ -108,7 +111,10 @@ func (c *cluster) clientKey() (string, error) {
 
 // startBeside starts another proxy and waits until it answers.
 func startBeside(ctx context.Context, program string, c *cluster) (w *way, stop func(), err error) {
-	addr := freeAddr()
+	addr, err := ports.Addr()
+	if err != nil {
+		return nil, nil, err
+	}
 	_, port, _ := strings.Cut(addr, ":")
 	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), "BIND_IP=127.0.0.1", "PORT="+port, "TARGET="+c.sim.URL())

@@ -58,14 +58,14 @@ func firehose(ctx context.Context, t *table, p program, name, aim string, events
 	if err := c.flood(ctx, events/2); err != nil {
 		return err
 	}
-	cpu, disk, begun := c.cpu(), c.nodes[1].written(), time.Now()
+	cpu, disk, begun := c.cpu(), diskWrites(c.dir), time.Now()
 	if err := c.flood(ctx, events); err != nil {
 		return err
 	}
 	took, used := time.Since(begun), c.cpu()-cpu
 	t.add(eventRate+name, ">= 25,000", "%.0f", float64(events)/took.Seconds())
 	t.add(eventCPU+name, aim, "%.1f us", float64(used.Microseconds())/float64(events))
-	t.add("bytes to disk an event and node"+name, "", "%.0f", float64(c.nodes[1].written()-disk)/float64(events))
+	t.add("bytes to disk an event and node"+name, "", "%.0f", float64(diskWrites(c.dir)-disk)/float64(events*len(c.nodes)))
 	for _, p := range c.nodes[:1] {
 		t.add("resident memory of a node after these events"+name, "", "%.0f MB", float64(p.rss())/1e6)
 	}
@@ -98,30 +98,5 @@ func (c *cluster) flood(ctx context.Context, n int) error {
 	if err != nil {
 		return fmt.Errorf("events not applied in time: %w", err)
 	}
-	return nil
-}
-
-// idle measures the CPU of three nodes that have nothing to do.
-func idle(ctx context.Context, t *table, bin string) error {
-	c, err := newCluster(ctx, stock(bin, "ping"), sim.Options{Shards: 3, MaxConcurrency: 3})
-	if err != nil {
-		return err
-	}
-	defer c.close()
-	if err := c.idle(ctx, t.of(ours, "")); err != nil {
-		return err
-	}
-	t.add("resident memory of an idle node", "<= 50 MB", "%.0f MB", float64(c.nodes[0].rss())/1e6)
-	return nil
-}
-
-func (c *cluster) idle(ctx context.Context, t column) error {
-	before, begun := c.cpu(), time.Now()
-	select {
-	case <-time.After(10 * time.Second):
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	t.add("idle CPU", "<= 3 %", "%.1f %% of a core", 100*(c.cpu()-before).Seconds()/time.Since(begun).Seconds())
 	return nil
 }

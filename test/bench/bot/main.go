@@ -1,24 +1,20 @@
-// Command bot is the bot that the bench measures: handlers of disgo's types that
-// do as little as there is to do, or use the store. BENCH_HANDLERS says how many
-// handlers it has, BENCH_WORK what each does with a message:
+// Command bot is the bot that the bench measures. BENCH_WORK says which:
 //
-//	none   nothing
-//	raw    the same, with Discord's JSON in place of disgo's type
-//	write  one write of 100 bytes, to a key of its own
-//	read   100 reads, each of a key that is there
-//
-// With BENCH_WORK=hello it has no such handler, but answers the command /hello; with
-// BENCH_WORK=timers it sets timers.
+//	(empty)  the ordinary bot, with BENCH_HANDLERS further handlers of messages
+//	raw      one handler that looks at the JSON of each message
+//	write    one write of 100 bytes for each message
+//	read     100 reads for each message, each of a key that is there
+//	timers   sets timers
 package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"strconv"
 
-	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
 	"github.com/tidwall/gjson"
 
@@ -38,45 +34,29 @@ func main() {
 }
 
 func newBot(handlers, work string) (*botnode.Bot, error) {
-	if work == "timers" {
-		return timers(), nil
-	}
-	if work == "hello" {
-		b := botnode.New()
-		b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Answers"}, func(i *botnode.Interaction) error {
-			return i.Reply("pong")
-		})
-		return b, nil
-	}
-	if work == "raw" {
-		b := botnode.New()
-		botnode.OnRaw(b, "bench", "MESSAGE_CREATE", lookRaw)
-		return b, nil
-	}
-	n, err := strconv.Atoi(handlers)
-	if err != nil {
-		return nil, fmt.Errorf("BENCH_HANDLERS: %w", err)
-	}
-	do := map[string]func(*botnode.Context, gateway.EventMessageCreate) error{"none": look, "write": write, "read": read}[work]
-	if do == nil {
-		return nil, fmt.Errorf("BENCH_WORK: %q is none, raw, write, read or hello", work)
-	}
 	b := botnode.New()
-	for i := range n {
-		botnode.On(b, fmt.Sprintf("bench%d", i), do)
+	switch work {
+	case "":
+		further, err := strconv.Atoi(cmp.Or(handlers, "0"))
+		if err != nil {
+			return nil, fmt.Errorf("BENCH_HANDLERS: %w", err)
+		}
+		return ordinary(further), nil
+	case "timers":
+		return timers(), nil
+	case "raw":
+		botnode.OnRaw(b, "bench", "MESSAGE_CREATE", lookRaw)
+	case "write":
+		botnode.On(b, "bench", write)
+	case "read":
+		botnode.On(b, "bench", read)
+	default:
+		return nil, fmt.Errorf("BENCH_WORK: %q is not raw, write, read, timers or empty", work)
 	}
 	return b, nil
 }
 
-// look is what a handler does that has no use for a message.
-func look(_ *botnode.Context, e gateway.EventMessageCreate) error {
-	if e.Content == "" {
-		return errors.New("a message without content")
-	}
-	return nil
-}
-
-// lookRaw is look without decoding.
+// lookRaw is what a handler does that has no use for a message, without decoding it.
 func lookRaw(c *botnode.Context) error {
 	if gjson.GetBytes(c.Raw(), "content").Str == "" {
 		return errors.New("a message without content")

@@ -1,0 +1,166 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+// traffic is a blend of events at a rate.
+type traffic struct {
+	rate      int
+	presences bool // nine of ten events are presences
+}
+
+func (t traffic) String() string {
+	if t.presences {
+		return fmt.Sprintf("%d/s, presences", t.rate)
+	}
+	return fmt.Sprintf("%d/s", t.rate)
+}
+
+// load is the traffic for a time.
+func (t traffic) load(d time.Duration) sim.Load {
+	l := sim.Load{Kind: "blend", Rate: float64(t.rate), Seconds: d.Seconds()}
+	if t.presences {
+		l.Presences = 90
+	}
+	return l
+}
+
+// send returns when the time is over.
+func (c *cluster) send(ctx context.Context, t traffic, d time.Duration) error {
+	if t.rate == 0 {
+		return pause(ctx, d)
+	}
+	return errors.Join(c.sim.RunLoad(ctx, t.load(d)), ctx.Err())
+}
+
+// cost is what a cluster uses: since its start, or in a second.
+type cost struct {
+	cpu, worker float64   // seconds, of all its processes and of the worker among them
+	each        []float64 // seconds of each node
+	// These are the mean of a node.
+	disk, logged   float64 // bytes: by the device's count, and of the log's entries
+	syncs, entries float64
+
+	slowest time.Duration // of the answers
+	library bool          // it has no log
+}
+
+func (c cost) String() string {
+	text := fmt.Sprintf("CPU %5.1f %%", 100*c.cpu)
+	if c.library {
+		return text
+	}
+	var parts []string
+	for _, node := range c.each {
+		parts = append(parts, fmt.Sprintf("%.1f", 100*node))
+	}
+	if c.worker > 0 {
+		parts = append(parts, fmt.Sprintf("worker %.1f", 100*c.worker))
+	}
+	return fmt.Sprintf("%s (%s); a node: %.3f MB/s to the device, %.3f of entries; %.0f syncs/s, "+
+		"%.0f entries/s; slowest answer %.0f ms", text, strings.Join(parts, " + "), c.disk/1e6,
+		c.logged/1e6, c.syncs, c.entries, ms(c.slowest))
+}
+
+// readCPU notes the CPU time used so far.
+func (c *cluster) readCPU(into *cost) {
+	for _, p := range c.nodes {
+		own, below := cpuOf(p.PID()).Seconds(), cpuBelow(p.PID()).Seconds()
+		into.cpu += own + below
+		into.worker += below
+		into.each = append(into.each, own)
+	}
+}
+
+// readDisk notes what was written so far. Asking a node costs it CPU time.
+func (c *cluster) readDisk(into *cost) {
+	if c.library {
+		return
+	}
+	nodes := float64(len(c.nodes))
+	into.disk = float64(diskWrites(c.dir)) / nodes
+	for _, p := range c.nodes {
+		m := p.metrics()
+		into.logged += m.sum("botnode_log_bytes_total", "") / nodes
+		into.syncs += m.sum("botnode_log_append_seconds_count", "") / nodes
+		into.entries += m.sum("botnode_log_entries_total", "") / nodes
+	}
+}
+
+// since returns what was used in a second since an earlier reading.
+func (c cost) since(before cost, d time.Duration) cost {
+	rate := func(now, then float64) float64 { return (now - then) / d.Seconds() }
+	out := cost{
+		cpu: rate(c.cpu, before.cpu), worker: rate(c.worker, before.worker), disk: rate(c.disk, before.disk),
+		logged: rate(c.logged, before.logged), syncs: rate(c.syncs, before.syncs),
+		entries: rate(c.entries, before.entries),
+	}
+	for i := range c.each {
+		out.each = append(out.each, rate(c.each[i], before.each[i]))
+	}
+	return out
+}
+
+// costOf sends traffic for a time, and returns what the cluster used in a second of it.
+func (c *cluster) costOf(ctx context.Context, t traffic, d time.Duration) (cost, error) {
+	var before, after cost
+	syscall.Sync() // or the device counts what was written earlier
+	c.readDisk(&before)
+	c.readCPU(&before)
+	begun := time.Now()
+	if err := c.send(ctx, t, d); err != nil {
+		return cost{}, err
+	}
+	c.readCPU(&after)
+	took := time.Since(begun)
+	c.readDisk(&after)
+	used := after.since(before, took)
+	used.library = c.library
+	if err := c.allAnswered(ctx); err != nil {
+		return cost{}, err
+	}
+	used.slowest = time.Duration(c.sim.Ledger().SummarySince(begun).MaxMS * float64(time.Millisecond))
+	return used, nil
+}
+
+// profiles is the folder for the nodes' CPU profiles, or "".
+var profiles string
+
+// profile sends traffic for a time, and saves a CPU profile of each node.
+func (c *cluster) profile(ctx context.Context, name string, t traffic, d time.Duration) error {
+	if err := os.MkdirAll(profiles, 0o750); err != nil {
+		return err
+	}
+	leader := c.leader()
+	errs := make([]error, len(c.nodes))
+	var wg sync.WaitGroup
+	for i, p := range c.nodes {
+		role := "follower"
+		if p == leader {
+			role = "leader"
+		}
+		file := strings.NewReplacer(" ", "-", "/s", "", ",", "").Replace(fmt.Sprint(name, " ", t, " ", p.id, " ", role))
+		wg.Go(func() {
+			path := fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", d.Seconds())
+			data, err := p.ask(d+time.Minute, http.MethodGet, path, "")
+			errs[i] = errors.Join(err, os.WriteFile(filepath.Join(profiles, file+".pprof"), data, 0o600))
+		})
+	}
+	err := c.send(ctx, t, d)
+	wg.Wait()
+	return errors.Join(append(errs, err)...)
+}

@@ -1,0 +1,69 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// trafficOf reads a list of rates, in which "2000p" is the blend with presences.
+func trafficOf(list string) ([]traffic, error) {
+	var all []traffic
+	for field := range strings.SplitSeq(list, ",") {
+		digits, presences := strings.CutSuffix(field, "p")
+		rate, err := strconv.Atoi(digits)
+		if err != nil || rate < 0 {
+			return nil, fmt.Errorf("-rates: %q is no rate; write 200, or 200p for the blend with presences", field)
+		}
+		all = append(all, traffic{rate, presences})
+	}
+	return all, nil
+}
+
+// warm has a bot take each kind of event, so that it isn't charged for its first connections, for what its runtime
+// compiles, or for what follows from its guilds' arrival.
+func (c *cluster) warm(ctx context.Context) error {
+	if err := c.send(ctx, traffic{rate: 2000}, warmUp); err != nil {
+		return err
+	}
+	return c.allAnswered(ctx)
+}
+
+// rates prints in full what each kind of traffic costs each side.
+func rates(ctx context.Context, sides []side, all []traffic, d time.Duration) error {
+	for _, s := range sides {
+		if err := s.rates(ctx, all, d); err != nil {
+			return fmt.Errorf("%v: %w", s, err)
+		}
+	}
+	return nil
+}
+
+func (s side) rates(ctx context.Context, all []traffic, d time.Duration) error {
+	c, err := s.start(ctx, ordinaryWorld())
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if err := c.warm(ctx); err != nil {
+		return err
+	}
+	for _, t := range all {
+		used, err := c.costOf(ctx, t, d)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%-18v %-18v %v\n", s, t, used)
+		if profiles == "" || c.library {
+			continue
+		}
+		if err := c.profile(ctx, s.String(), t, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+)
+
+// Names of the sides that aren't libraries.
+const (
+	threeNodes = "three"
+	oneNode    = "one"
+	withWorker = "worker"
+)
+
+// side is one way to run the ordinary bot.
+type side struct {
+	name    string
+	bin     string // of test/bench/bot; "" to have it built
+	further int    // handlers of messages beyond the ordinary ones
+}
+
+func (s side) String() string {
+	if s.bin == "" {
+		return s.name
+	}
+	return s.name + " " + filepath.Base(s.bin)
+}
+
+// sidesOf returns the named sides. Those that run test/bench/bot come once for each of its binaries.
+func sidesOf(names, binaries string, further int) ([]side, error) {
+	var sides []side
+	for name := range strings.SplitSeq(names, ",") {
+		switch {
+		case name == threeNodes || name == oneNode:
+			for bin := range strings.SplitSeq(binaries, ",") {
+				sides = append(sides, side{name, bin, further})
+			}
+		case name == withWorker || slices.Contains(libraries, library(name)):
+			sides = append(sides, side{name: name})
+		default:
+			return nil, fmt.Errorf("-sides: there is no %q; choose of %s", name, allSides)
+		}
+	}
+	return sides, nil
+}
+
+// Settings of the world.
+var worldGuilds, worldShards int
+
+// ordinaryWorld is a Discord of guilds that differ as real ones do, with the shards that it recommends for them.
+func ordinaryWorld() sim.Options {
+	return sim.Options{
+		Varied: true, Guilds: worldGuilds, Members: 100, Shards: worldShards, MaxConcurrency: worldShards,
+		GlobalLimit: -1, NoRouteLimits: true, KeepSent: 1, ReplayBuffer: -1,
+	}
+}
+
+// start runs the side's bot, and waits until it has taken all guilds.
+func (s side) start(ctx context.Context, o sim.Options) (c *cluster, err error) {
+	p := benchBot(s.further, "")
+	p.bin = s.bin
+	switch s.name {
+	case threeNodes:
+	case oneNode:
+		p.nodes = 1
+	case withWorker:
+		if p, err = worker(ctx); err != nil {
+			return nil, err
+		}
+	default:
+		if c, err = alone(ctx, library(s.name), o); err != nil {
+			return nil, err
+		}
+		return c.ready(ctx)
+	}
+	if c, err = newCluster(ctx, p, o); err != nil {
+		return nil, err
+	}
+	return c.ready(ctx)
+}
+
+// worker is the stock binary that runs the bot in discord.js.
+func worker(ctx context.Context) (program, error) {
+	bot, err := discordJS.program(ctx)
+	return program{
+		bin: stockBinary, pkg: "./cmd/botnode", args: slices.Concat([]string{"--", bot.Path}, bot.Args), dir: bot.Dir,
+		env: []string{everyIntent},
+	}, err
+}
+
+// ready returns the cluster once its bot has taken all guilds and answers. Otherwise it closes it.
+func (c *cluster) ready(ctx context.Context) (*cluster, error) {
+	err := c.until(ctx, 4*time.Minute, func() bool {
+		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })
+	})
+	if err == nil {
+		err = c.answered(ctx, 20)
+	}
+	if err != nil {
+		err = fmt.Errorf("the bot hasn't taken its guilds: %w\n%s", err, c.logs())
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
