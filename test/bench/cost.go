@@ -155,7 +155,7 @@ func (c *cluster) profile(ctx context.Context, name string, t traffic, d time.Du
 		}
 		file := strings.NewReplacer(" ", "-", "/s", "", ",", "").Replace(fmt.Sprint(name, " ", t, " ", p.id, " ", role))
 		wg.Go(func() {
-			path := fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", d.Seconds())
+			path := fmt.Sprintf("/v1/debug/pprof/profile?seconds=%.0f", d.Seconds())
 			data, err := p.ask(d+time.Minute, http.MethodGet, path, "")
 			errs[i] = errors.Join(err, os.WriteFile(filepath.Join(profiles, file+".pprof"), data, 0o600))
 		})
