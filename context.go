@@ -19,7 +19,6 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/payload"
 	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/shard"
 )
@@ -71,7 +70,8 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //
 // Raw has everything as Discord sent it, and handlers of [OnRaw] get every event.
 func (c *Context) Decode() (gateway.EventData, error) {
-	v, err := payload.Decode(c.entry.Type, c.entry.Raw)
+	e := c.entry
+	v, err := c.rt.decoded.Decode(e.Pos, e.Type, e.Raw, len(e.Handlers) > 1)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w; a newer version of disgo may, and OnRaw gets it as it is", shard.ErrUnreadable, err)
 	}

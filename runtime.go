@@ -35,6 +35,8 @@ type runtime struct {
 	drafts *drafts.Drafts
 	// filters lists the handlers that have a filter, by event.
 	filters map[string][]string
+	// decoded has the events that several handlers want.
+	decoded payload.Recent
 	// silent throttles the warnings about commands that return without an answer, or are outdated.
 	silent seldom.Log[string]
 	// jobs is what the program does outside of handlers.

@@ -63,7 +63,7 @@ func decode(event string, d []byte) (v gateway.EventData, err error) {
 			v, err = nil, errPanic
 		}
 	}()
-	v, err = gateway.UnmarshalEventData(d, gateway.EventType(event))
+	v, err = unmarshal(gateway.EventType(event), d)
 	return filled(v), err
 }
 
