@@ -146,9 +146,10 @@ type dispatcher struct {
 	lanes   *protocol.Lanes
 	running map[*protocol.Turn]*execution
 	repeats []repeat
-	grace   time.Duration        // handlerGrace, except in tests
-	upTo    uint64               // the index that the lanes were last rebuilt at
-	work    chan *execution      // taken by idle workers
+	grace   time.Duration   // handlerGrace, except in tests
+	upTo    uint64          // the index that the lanes were last rebuilt at
+	work    chan *execution // taken by idle workers
+	queue   runQueue
 	timers  *mailbox[*execution] // see startTimers
 	workers sync.WaitGroup
 	idle    atomic.Int32 // workers that wait for work
@@ -164,6 +165,8 @@ func newDispatcher(m *Manager) *dispatcher {
 		running: make(map[*protocol.Turn]*execution), work: make(chan *execution), grace: handlerGrace,
 		timers: newMailbox[*execution](),
 	}
+	d.queue.callWorker = func() { d.execute(nil) }
+	d.queue.wakeLoop = d.mail.poke
 	if m.o.Workers > 0 {
 		d.lanes.Places = m.o.Workers
 	}
@@ -322,41 +325,13 @@ func (d *dispatcher) begin() {
 	for _, f := range record {
 		d.acknowledge(protocol.EntryKey{Bot: f.Bot, Pos: f.Pos}, generation, f)
 	}
-	for _, t := range start {
-		x := newExecution(d, t, generation)
-		d.running[t] = x
+	turns := make([]*execution, len(start))
+	for i, t := range start {
+		turns[i] = newExecution(d, t, generation)
+		d.running[t] = turns[i]
 		d.m.stats.Started.Add(1)
-		d.start(x)
 	}
-}
-
-// maxIdle bounds the workers that wait for work.
-const maxIdle = 256
-
-// execute hands x to an idle worker, or starts a new one. Workers are reused because a new goroutine's stack is too
-// small for most handlers and would be copied as it grows. A worker whose handler never returns is lost.
-func (d *dispatcher) execute(x *execution) {
-	select {
-	case d.work <- x:
-	default:
-		d.workers.Go(func() { d.worker(x) })
-	}
-}
-
-func (d *dispatcher) worker(x *execution) {
-	for {
-		x.run()
-		if d.idle.Add(1) > maxIdle {
-			d.idle.Add(-1)
-			return
-		}
-		select {
-		case x = <-d.work:
-			d.idle.Add(-1)
-		case <-d.m.ctx.Done():
-			return
-		}
-	}
+	d.start(turns)
 }
 
 func (d *dispatcher) finish(v *verdict) {

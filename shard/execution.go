@@ -39,6 +39,10 @@ type execution struct {
 	queued  atomic.Bool // it waits for startTimers
 	suspect *suspect    // nil unless the turn began alone
 
+	sibling *execution // the entry's next turn in the run queue, or nil
+	taken   bool       // a worker has taken it from the run queue
+	urgent  bool       // a person waits for the entry
+
 	spent      time.Duration // by the handler itself, not by waiting for others or for limits
 	generation uint64        // the generation in which the entry was read
 	ran        bool          // the handler has already run in this turn, and had a conflict
@@ -94,7 +98,8 @@ func (x *execution) run() {
 // end reports the outcome to the loop.
 func (x *execution) end(tell func(*protocol.Lanes, protocol.Time)) {
 	x.acked.Store(true)
-	x.d.mail.push(dispatchInput{over: &verdict{x, tell}})
+	x.d.mail.put(dispatchInput{over: &verdict{x, tell}})
+	x.d.queue.reported()
 }
 
 func (x *execution) policy() HandlerPolicy { return x.d.m.policy(x.turn.Entry.Bot, x.turn.Handler) }
@@ -299,16 +304,19 @@ func (x *execution) pause(try int) error {
 // once runs the handler once, within its time.
 func (x *execution) once() (out Outcome, err error) {
 	name := x.turn.Handler
-	t, urgent := &attempt{handler: name, since: time.Now()}, x.d.m.urgent(x.turn.Entry)
+	if x.ran {
+		x.urgent = x.d.m.urgent(x.turn.Entry) // time has passed
+	}
+	t := &attempt{handler: name, since: time.Now()}
 	ctx := newDeadline(x.ctx, t.since.Add(x.timeout()), x.d.grace, func() { x.abandon(t) })
 	defer func() { x.spent += time.Since(t.since) - ctx.end() }()
 	t.waits.ctx, t.waits.suspect = ctx, x.suspect
-	if x.current.Store(t); urgent || x.hurried.Load() {
+	if x.current.Store(t); x.urgent || x.hurried.Load() {
 		t.waits.hurry()
 	}
 	out, panicked := x.protect(ctx, Delivery{
 		Entry: x.turn.Entry, Handler: name, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran,
-		Excused: x.turn.Excused, Urgent: urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx),
+		Excused: x.turn.Excused, Urgent: x.urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx),
 	})
 	if !x.current.CompareAndSwap(t, nil) {
 		return out, errDeadline // abandoned

@@ -13,10 +13,15 @@ type mailbox[T any] struct {
 func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: make(chan struct{}, 1)} }
 
 func (m *mailbox[T]) push(v T) {
-	m.mu.Lock()
-	m.items = append(m.items, v)
-	m.mu.Unlock()
+	m.put(v)
 	m.poke()
+}
+
+// put is push for a sender that wakes the loop later.
+func (m *mailbox[T]) put(v T) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.items = append(m.items, v)
 }
 
 // poke wakes the loop even if there is no item.

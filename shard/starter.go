@@ -3,6 +3,7 @@ package shard
 import (
 	"runtime"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -10,15 +11,29 @@ import (
 // startAtOnce is how many timers' turns begin before the goroutines that are ready get the processors.
 const startAtOnce = 8
 
-// start begins a turn, or leaves it to startTimers if it is a timer's for which nobody waits.
-func (d *dispatcher) start(x *execution) {
-	e := x.turn.Entry
-	if e.Type == fsm.EventTimer && !e.Alone && !x.turn.Hurried && !d.m.urgent(e) {
-		x.queued.Store(true)
-		d.timers.push(x)
-		return
+// start finds workers for turns. An interaction gets one of its own, and a timer for which nobody waits is left to
+// startTimers. Other events go through the run queue.
+func (d *dispatcher) start(turns []*execution) {
+	events := turns[:0]
+	for _, x := range turns {
+		e := x.turn.Entry
+		if n := len(events); n > 0 && events[n-1].turn.Entry == e {
+			events[n-1].sibling = x
+			x.urgent = events[n-1].urgent
+		} else {
+			x.urgent = d.m.urgent(e)
+		}
+		switch {
+		case e.Type == fsm.EventTimer && !e.Alone && !x.turn.Hurried && !x.urgent:
+			x.queued.Store(true)
+			d.timers.push(x)
+		case e.Type == fsm.EventTimer, e.Type == discord.EventInteractionCreate:
+			d.execute(x)
+		default:
+			events = append(events, x)
+		}
 	}
-	d.execute(x)
+	d.queue.add(events)
 }
 
 // startTimers begins the turns of timers as fast as the processors have time for them. Thousands may be due at one

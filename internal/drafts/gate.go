@@ -1,10 +1,6 @@
 package drafts
 
-import (
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // patience is how long a turn waits at a gate. Then it proceeds alongside the turn inside, and waits at no other
 // gate: the author's function inside may take any time, and hold many keys.
@@ -37,10 +33,8 @@ func (t *Turn) pass(key string) bool {
 		t.d.quit(key, g)
 		return false
 	}
-	if t.gates == nil {
-		t.gates = make(map[string]*gate)
-	}
-	t.gates[key], g.since = g, t.d.now()
+	put(&t.gates, key, g)
+	g.since = t.d.now()
 	return true
 }
 
@@ -78,7 +72,11 @@ func (t *Turn) out(keys ...string) {
 }
 
 // outOfAll has the turn leave all gates: its writes are visible to others now, or never will be.
-func (t *Turn) outOfAll() { t.out(slices.Collect(maps.Keys(t.gates))...) }
+func (t *Turn) outOfAll() {
+	for key := range t.gates {
+		t.out(key)
+	}
+}
 
 // spoil marks the turn's run as stale.
 func (t *Turn) spoil() {

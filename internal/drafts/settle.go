@@ -112,7 +112,7 @@ func (t *Turn) remake() (ok bool) {
 	if len(t.seen) == 0 {
 		return true // no updates to recompute, and the reads are valid again
 	}
-	t.view = newView()
+	t.view = view{}
 	for _, op := range t.log {
 		if err := t.play(op); err != nil {
 			return false

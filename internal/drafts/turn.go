@@ -146,9 +146,13 @@ type view struct {
 
 func newTurn(d *Drafts, r run) *Turn {
 	r.running, r.begun = true, d.now()
-	return &Turn{d: d, run: r, reads: make(map[string]seen), view: newView()}
+	return &Turn{d: d, run: r}
 }
 
-func newView() view {
-	return view{writes: make(map[string]fsm.KVChange), seen: make(map[string]seen)}
+// put sets a key of a map that is made on first use: most handlers never use the store.
+func put[V any](m *map[string]V, key string, v V) {
+	if *m == nil {
+		*m = make(map[string]V)
+	}
+	(*m)[key] = v
 }

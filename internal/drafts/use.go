@@ -33,7 +33,7 @@ func (t *Turn) read(key string) ([]byte, error) {
 	}
 	return t.get(key, func(was seen) {
 		if _, again := t.reads[key]; !again {
-			t.reads[key] = was
+			put(&t.reads, key, was)
 		}
 	})
 }

@@ -34,7 +34,7 @@ func (t *Turn) KeepUpdates() {
 	defer t.d.mu.Unlock()
 	for key, was := range t.seen {
 		if _, read := t.reads[key]; !read && t.running {
-			t.reads[key] = was
+			put(&t.reads, key, was)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (t *Turn) make(key string, f func([]byte) ([]byte, error)) (value []byte, e
 			if !t.d.same(*was, t.under(key).item) && try < updateTries {
 				continue
 			}
-			t.seen[key] = *was
+			put(&t.seen, key, *was)
 		}
 		if err == nil && len(value) > fsm.MaxValue {
 			err = ErrTooLarge
@@ -158,7 +158,7 @@ func (t *Turn) write(ch fsm.KVChange) error {
 			return nil
 		}
 	}
-	t.writes[ch.Key] = ch
+	put(&t.writes, ch.Key, ch)
 	return nil
 }
 
