@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/payload"
 	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/shard"
 )
@@ -69,13 +70,15 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //     disgo. An interaction is dropped instead, since it would have expired by then.
 //
 // Raw has everything as Discord sent it, and handlers of [OnRaw] get every event.
-func (c *Context) Decode() (gateway.EventData, error) {
-	e := c.entry
-	v, err := c.rt.decoded.Decode(e.Pos, e.Type, e.Raw, len(e.Handlers) > 1)
+func (c *Context) Decode() (gateway.EventData, error) { return decodeAs[gateway.EventData](c) }
+
+func decodeAs[E gateway.EventData](c *Context) (E, error) {
+	e := payload.Event{Pos: c.entry.Pos, Type: c.entry.Type, Raw: c.entry.Raw, Shared: len(c.entry.Handlers) > 1}
+	event, err := payload.DecodeAs[E](&c.rt.decoded, e)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w; a newer version of disgo may, and OnRaw gets it as it is", shard.ErrUnreadable, err)
+		err = fmt.Errorf("%w: %w; a newer version of disgo may, and OnRaw gets it as it is", shard.ErrUnreadable, err)
 	}
-	return v, nil
+	return event, err
 }
 
 // Before returns the object that an update or a deletion changed, as it was cached

@@ -39,13 +39,9 @@ func On[E gateway.EventData](b *Bot, name string, f func(*Context, E) error, opt
 		panic(fmt.Errorf("botnode: handler %q has no function", name))
 	}
 	b.register(name, event, func(c *Context) error {
-		v, err := c.Decode()
+		e, err := decodeAs[E](c)
 		if err != nil {
 			return err
-		}
-		e, ok := v.(E)
-		if !ok {
-			return fmt.Errorf("%s decodes into %T", event, v)
 		}
 		return f(c, e)
 	}, opts)

@@ -107,7 +107,7 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 // that one huge object made large.
 func (c *applier) reset() {
 	c.ev.clear()
-	for _, b := range [...]*[]byte{&c.buf, &c.hashed, &c.packed} {
+	for _, b := range [...]*[]byte{&c.old, &c.buf, &c.hashed, &c.packed} {
 		if cap(*b) > roomy {
 			*b = nil
 		}

@@ -21,11 +21,6 @@ type rec struct {
 // json returns the object, in memory of its own.
 func (r rec) json() []byte { return raw(r.text.String()) }
 
-// is reports whether the object's JSON equals text.
-func (r rec) is(text []byte) bool {
-	return r.text.Len() == len(text) && r.text.String() == string(text)
-}
-
 // dense are the kinds of which a bot has many, in few shapes. They are kept packed.
 var dense = [kindCount]bool{Guilds: true, Members: true, Users: true, Channels: true, Threads: true, Roles: true, Emojis: true}
 

@@ -1,6 +1,8 @@
 package cache
 
 import (
+	"bytes"
+
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/packed"
 )
@@ -21,6 +23,7 @@ const (
 // bounds up to date.
 type writer struct {
 	*Cache
+	old     []byte // the cached object that store compares with
 	buf     []byte // for Merge
 	hashed  []byte // for hash
 	packed  []byte // for pack
@@ -51,23 +54,23 @@ func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte)
 	if !had && m == amend {
 		return false
 	}
+	c.old = old.text.Append(c.old[:0])
+	if had && (bytes.Equal(c.old, obj) || m != replace && jsonscan.Covers(c.old, obj, skip)) {
+		if m != replace {
+			c.repeats.remember(kind, k, obj)
+		}
+		return true
+	}
 	var base []byte
 	if had && m != replace {
-		base = old.json()
-		if jsonscan.Covers(base, obj, skip) {
-			c.repeats.remember(kind, k, obj)
-			return true
-		}
-	}
-	if had && old.is(obj) {
-		return true
+		base = c.old
 	}
 	c.buf = jsonscan.Merge(c.buf[:0], base, obj, skip)
 	switch {
 	case len(c.buf) == 0:
 	case !c.admits(t, k, c.buf):
 		c.discard(t, k)
-	case !had || !old.is(c.buf):
+	case !had || !bytes.Equal(c.old, c.buf):
 		c.put(t, k, borrow(c.buf))
 	}
 	return had

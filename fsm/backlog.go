@@ -1,7 +1,5 @@
 package fsm
 
-import "slices"
-
 // Backlog is what a bot's journal keeps in memory for its handlers: pending entries and dead
 // letters. A node uses it to decide whether to read more events. It is not part of the replicated
 // state.
@@ -66,12 +64,14 @@ func (t *tally) count(handlers []string, by load) {
 	}
 }
 
-// replaced updates the counts when e replaces old. The handlers are usually the same.
+// replaced updates the counts when e replaces old. Handlers that both lists end with stay as they are.
 func (t *tally) replaced(old, e *Entry) {
-	if !slices.Equal(old.Handlers, e.Handlers) {
-		t.count(old.Handlers, load{pending: -1})
-		t.count(e.Handlers, load{pending: 1})
+	was, is := old.Handlers, e.Handlers
+	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
+		was, is = was[:len(was)-1], is[:len(is)-1]
 	}
+	t.count(was, load{pending: -1})
+	t.count(is, load{pending: 1})
 }
 
 // Backlog returns how much waits for the bot's handlers.

@@ -130,6 +130,9 @@ func (b *Bot) settle(s *State, sh *Shard, e *Entry, i int) {
 		return
 	}
 	next := *e
-	next.Handlers = slices.Concat(e.Handlers[:i], e.Handlers[i+1:])
+	next.Handlers = e.Handlers[1:] // handlers usually finish in their order
+	if i > 0 {
+		next.Handlers = slices.Concat(e.Handlers[:i], e.Handlers[i+1:])
+	}
 	b.journal.replace(s, sh, e, &next)
 }

@@ -22,9 +22,19 @@ func (m *Manager) urgent(e *fsm.Entry) bool {
 		return string(jsonscan.Get(e.Raw, "urgent")) == "true"
 	case discord.EventMessageCreate:
 		// After an outage old messages have just been read. Only the id tells their age.
-		id := discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id")))
-		return m.o.Wall().Sub(id.Time()) < urgentFor
+		return m.o.Wall().Sub(idOf(e.Raw).Time()) < urgentFor
 	}
 	asks := strings.HasPrefix(e.Type, "MESSAGE_") || e.Type == discord.EventVoiceStateUpdate
 	return asks && m.age(e) < urgentFor
+}
+
+// idOf returns an object's id, and reads no further.
+func idOf(obj []byte) (id discord.Snowflake) {
+	_ = jsonscan.Fields(obj, func(name, val []byte) bool {
+		if string(name) == "id" {
+			id = discord.Snowflake(jsonscan.ID(val))
+		}
+		return id == 0
+	})
+	return id
 }

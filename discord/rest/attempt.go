@@ -44,7 +44,7 @@ type AttemptOptions struct {
 func NewAttempt(o AttemptOptions) *Attempt {
 	return &Attempt{
 		bot: o.Bot, sid: o.SID, seq: o.Seq, event: o.Event, handler: o.Handler, gate: o.Gate, waits: o.Waits,
-		replaceNonces: o.ReplaceNonces, ordinals: map[string]uint64{},
+		replaceNonces: o.ReplaceNonces,
 	}
 }
 
@@ -113,6 +113,9 @@ func (a *Attempt) name(method, route, key string, body uint64) string {
 	if name, ok := a.unused[same]; ok {
 		delete(a.unused, same)
 		return name
+	}
+	if a.ordinals == nil {
+		a.ordinals = make(map[string]uint64)
 	}
 	p.Ordinal = a.ordinals[method+" "+route]
 	a.ordinals[method+" "+route]++

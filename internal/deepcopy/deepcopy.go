@@ -57,11 +57,11 @@ func replace(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
 		own, ok := clone(v.Elem())
-		v.Set(own.Addr())
+		v.Set(own)
 		return ok
 	case reflect.Interface:
 		own, ok := clone(v.Elem())
-		v.Set(own)
+		v.Set(own.Elem())
 		return ok
 	case reflect.Slice:
 		return replaceSlice(v)
@@ -70,11 +70,11 @@ func replace(v reflect.Value) bool {
 	}
 }
 
-// clone returns a deep copy that has an address.
+// clone returns a pointer to a deep copy.
 func clone(v reflect.Value) (own reflect.Value, ok bool) {
-	own = reflect.New(v.Type()).Elem()
-	own.Set(v)
-	return own, detach(own)
+	own = reflect.New(v.Type())
+	own.Elem().Set(v)
+	return own, detach(own.Elem())
 }
 
 func replaceSlice(v reflect.Value) bool {
@@ -97,7 +97,7 @@ func replaceMap(v reflect.Value) bool {
 		if !ok {
 			return false
 		}
-		own.SetMapIndex(key, val)
+		own.SetMapIndex(key, val.Elem())
 	}
 	v.Set(own)
 	return true

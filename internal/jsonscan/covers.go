@@ -19,7 +19,7 @@ func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 		if bytes.IndexByte(raw, '\\') >= 0 {
 			return false
 		}
-		if skip != nil && skip(raw) {
+		if skip != nil && skip(raw) || b.pass(raw, val) {
 			continue
 		}
 		have, ok := b.seek(base, raw)
@@ -27,6 +27,29 @@ func Covers(base, patch []byte, skip func(key []byte) bool) bool {
 			return false
 		}
 	}
+}
+
+// pass steps over the next member if it has this name and value, without white space. Comparing bytes is several
+// times cheaper than finding where a member ends.
+func (m *members) pass(name, val []byte) bool {
+	i := m.i
+	if m.n > 0 {
+		if at(m.b, i) != ',' {
+			return false
+		}
+		i++
+	}
+	value := i + len(`"`) + len(name) + len(`":`)
+	end := value + len(val)
+	if after := at(m.b, end); after != ',' && after != '}' {
+		return false
+	}
+	same := m.b[i] == '"' && bytes.Equal(m.b[i+1:value-2], name) && string(m.b[value-2:value]) == `":` &&
+		bytes.Equal(m.b[value:end], val)
+	if same {
+		m.i, m.n = end, m.n+1
+	}
+	return same
 }
 
 // seek returns the value of the next member with this name, wrapping around once. Discord keeps its

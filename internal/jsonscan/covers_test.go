@@ -43,7 +43,8 @@ func TestCoversAgreesWithMerge(t *testing.T) {
 			}
 			out = append(out, '"')
 			out = append(out, name...)
-			out = append(out, '"', ':', byte('0'+rapid.IntRange(0, 1).Draw(t, "value")))
+			out = append(out, '"', ':')
+			out = append(out, rapid.SampledFrom([]string{`1`, `1`, `10`, `{"a":1,"b":1}`, `"1,"`}).Draw(t, "value")...)
 		}
 		return append(out, '}')
 	})

@@ -1,6 +1,7 @@
 package payload
 
 import (
+	"fmt"
 	"sync/atomic"
 
 	"github.com/disgoorg/disgo/gateway"
@@ -30,23 +31,44 @@ type original struct {
 // of reports whether o was decoded from these very bytes. Positions won't tell: they start again after a restore.
 func (o *original) of(d []byte) bool { return o != nil && len(o.d) == len(d) && &o.d[0] == &d[0] }
 
-// Decode is the function Decode for the event at a position of the journal. shared says that other handlers will ask
-// for it, too. d must never change.
-func (r *Recent) Decode(pos uint64, event string, d []byte, shared bool) (gateway.EventData, error) {
-	slot := &r.events[pos%recentEvents]
-	if o := slot.Load(); o.of(d) {
-		if v, ok := deepcopy.Of(o.value); ok {
-			return v, nil
+// Event is an event of the journal.
+type Event struct {
+	Pos    uint64
+	Type   string
+	Raw    []byte // must never change
+	Shared bool   // other handlers will ask for it, too
+}
+
+// DecodeAs is Decode for one of an event's handlers. E is the event's type, or gateway.EventData.
+func DecodeAs[E gateway.EventData](r *Recent, e Event) (event E, err error) {
+	slot := &r.events[e.Pos%recentEvents]
+	if o := slot.Load(); o.of(e.Raw) {
+		if event, ok := copyAs[E](o.value); ok {
+			return event, nil
 		}
 	}
-	v, err := Decode(event, d)
-	if err != nil || !shared || len(d) == 0 || len(d) > maxShared {
-		return v, err
+	v, err := Decode(e.Type, e.Raw)
+	if err != nil {
+		return event, err
 	}
-	own, ok := deepcopy.Of(v)
+	if e.Shared && len(e.Raw) > 0 && len(e.Raw) <= maxShared {
+		if event, ok := copyAs[E](v); ok {
+			slot.Store(&original{d: e.Raw, value: v})
+			return event, nil
+		}
+	}
+	event, ok := v.(E)
 	if !ok {
-		return v, nil
+		return event, fmt.Errorf("%s decodes into %T", e.Type, v)
 	}
-	slot.Store(&original{d: d, value: v})
-	return own, nil
+	return event, nil
+}
+
+// copyAs copies the event as its own type, which saves the allocation of an interface's value.
+func copyAs[E gateway.EventData](v gateway.EventData) (E, bool) {
+	event, ok := v.(E)
+	if !ok {
+		return event, false
+	}
+	return deepcopy.Of(event)
 }

@@ -51,7 +51,7 @@ func TestHandlerChangesOnlyItsOwnEvent(t *testing.T) {
 		for d := range examples(event, n) {
 			want, wantErr := Decode(event, bytes.Clone(d))
 			for handler := range 3 {
-				got, err := recent.Decode(1, event, d, true) // the event before had this position, too
+				got, err := DecodeAs[gateway.EventData](&recent, Event{1, event, d, true}) // a position repeats
 				if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) {
 					t.Fatalf("handler %d of %s %q\n got %+v, %v\nwant %+v, %v", handler, event, d, got, err, want, wantErr)
 				}
@@ -65,12 +65,12 @@ func TestMessageIsDecodedOnce(t *testing.T) {
 	t.Parallel()
 	var recent Recent
 	d := usualMessage(t)
-	if _, err := recent.Decode(1, "MESSAGE_CREATE", d, true); err != nil {
+	if _, err := DecodeAs[gateway.EventMessageCreate](&recent, Event{1, "MESSAGE_CREATE", d, true}); err != nil {
 		t.Fatal(err)
 	}
 	clear(d) // a second decoding would fail
-	v, err := recent.Decode(1, "MESSAGE_CREATE", d, false)
-	if err != nil || v.(gateway.EventMessageCreate).Member.User.Username != "harbourcat" {
+	v, err := DecodeAs[gateway.EventMessageCreate](&recent, Event{1, "MESSAGE_CREATE", d, false})
+	if err != nil || v.Member.User.Username != "harbourcat" {
 		t.Errorf("the second handler got %+v, %v", v, err)
 	}
 }
@@ -81,7 +81,10 @@ func BenchmarkMessage(b *testing.B) {
 	for name, decode := range map[string]func() (gateway.EventData, error){
 		"disgo":   func() (gateway.EventData, error) { return gateway.UnmarshalEventData(d, "MESSAGE_CREATE") },
 		"first":   func() (gateway.EventData, error) { return Decode("MESSAGE_CREATE", d) },
-		"further": func() (gateway.EventData, error) { return recent.Decode(1, "MESSAGE_CREATE", d, true) },
+		"further": func() (gateway.EventData, error) {
+			_, err := DecodeAs[gateway.EventMessageCreate](&recent, Event{1, "MESSAGE_CREATE", d, true})
+			return nil, err
+		},
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -220,7 +220,7 @@ func (l *Lanes) alter(j *job, e *fsm.Entry, unsure bool) (cancel []*Turn) {
 	l.blame(j)
 	retried, counted := was.Retries != e.Retries, was.Attempts != e.Attempts
 	moved := was.Runner != e.Runner || unsure && (retried || counted)
-	kept := make([]*want, 0, len(e.Handlers))
+	kept := j.turns[:0]
 	for _, t := range j.turns {
 		if !slices.Contains(e.Handlers, t.handler) {
 			cancel = append(cancel, l.drop(t)...)

@@ -76,7 +76,7 @@ type want struct {
 type job struct {
 	entry    *fsm.Entry
 	turns    []*want
-	spare    *want  // preallocated turn
+	spare    []want // preallocated turns
 	excused  uint32 // the entry's attempts that are known to be no failures
 	telling  bool   // a Fail for this entry is in flight
 	listed   bool   // listed in Lanes.telling
@@ -88,24 +88,25 @@ type job struct {
 // newJob returns the job of an entry, without turns. Most entries have one handler:
 // its turn is allocated with the job.
 func newJob(e *fsm.Entry) *job {
-	if len(e.Handlers) != 1 {
-		return &job{entry: e, turns: make([]*want, 0, len(e.Handlers))}
+	if n := len(e.Handlers); n != 1 {
+		return &job{entry: e, turns: make([]*want, 0, n), spare: make([]want, n)}
 	}
 	one := new(struct {
 		job
-		first want
+		first [1]want
 		turns [1]*want
 	})
-	one.entry, one.job.turns, one.spare = e, one.turns[:0], &one.first
+	one.entry, one.job.turns, one.spare = e, one.turns[:0], one.first[:]
 	return &one.job
 }
 
 // want adds the turn of a handler.
 func (j *job) want(handler string) *want {
-	t := j.spare
-	if j.spare = nil; t == nil {
-		t = new(want)
+	if len(j.spare) == 0 {
+		j.spare = make([]want, 1)
 	}
+	t := &j.spare[0]
+	j.spare = j.spare[1:]
 	t.job, t.handler = j, handler
 	j.turns = append(j.turns, t)
 	return t
