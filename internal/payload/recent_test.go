@@ -79,8 +79,8 @@ func BenchmarkMessage(b *testing.B) {
 	var recent Recent
 	d := usualMessage(b)
 	for name, decode := range map[string]func() (gateway.EventData, error){
-		"disgo":   func() (gateway.EventData, error) { return gateway.UnmarshalEventData(d, "MESSAGE_CREATE") },
-		"first":   func() (gateway.EventData, error) { return Decode("MESSAGE_CREATE", d) },
+		"disgo": func() (gateway.EventData, error) { return gateway.UnmarshalEventData(d, "MESSAGE_CREATE") },
+		"first": func() (gateway.EventData, error) { return Decode("MESSAGE_CREATE", d) },
 		"further": func() (gateway.EventData, error) {
 			_, err := DecodeAs[gateway.EventMessageCreate](&recent, Event{1, "MESSAGE_CREATE", d, true})
 			return nil, err
