@@ -12,6 +12,7 @@ import (
 	"github.com/disgoorg/disgo/gateway"
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/commands"
@@ -199,7 +200,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	switch {
 	case !ok:
 		return shard.Outcome{Err: fmt.Errorf("%w: %q", shard.ErrNoHandler, d.Handler)}
-	case h.skips(d.Entry, d.Repeat, rt.wall()):
+	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wall()):
 		return shard.Outcome{Late: true}
 	case h.filter != nil && !h.filter(d.Entry.Raw):
 		return shard.Outcome{}

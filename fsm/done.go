@@ -59,6 +59,9 @@ type Done struct {
 	Reads   []KVRead
 	Ranges  []KVRange
 	Writes  []KVChange
+	// Also names further handlers that have finished the entry. It stands for a Done of each, and only a Done without
+	// reads and writes may have it. See RulesDoneTogether.
+	Also []string
 }
 
 // Kind implements Command.
@@ -82,6 +85,9 @@ func (c *Done) encode(w *writer) {
 		w.string(rg.To)
 		w.uint(rg.Sum)
 	}
+	if len(c.Also) > 0 {
+		w.strings(c.Also)
+	}
 }
 
 func (c *Done) decode(r *reader) {
@@ -93,6 +99,11 @@ func (c *Done) decode(r *reader) {
 	for range r.count(3) {
 		c.Ranges = append(c.Ranges, KVRange{Prefix: r.string(), To: r.string(), Sum: r.uint()})
 	}
+	if len(r.b) > 0 {
+		if c.Also = r.strings(); len(c.Also) == 0 || len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 {
+			r.fail("further handlers that are none, or go with reads or writes")
+		}
+	}
 }
 
 func (c *Done) apply(s *State) Result {
@@ -100,8 +111,7 @@ func (c *Done) apply(s *State) Result {
 	if e == nil {
 		return res
 	}
-	i := slices.Index(e.Handlers, c.Handler)
-	if i < 0 {
+	if !slices.ContainsFunc(e.Handlers, c.names) {
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
 	if e.Runner != c.Runner {
@@ -117,22 +127,36 @@ func (c *Done) apply(s *State) Result {
 		return Result{Code: Conflict, Msg: "keys with the prefix " + prefix + " have changed since they were listed"}
 	}
 	b.kv.write(c.Writes)
-	b.settle(s, sh, e, i)
+	b.settle(s, sh, e, c.leaves(e.Handlers))
 	b.rewritten(s, c.Writes) // after settle: a timer's own function may set it again
 	return sh.ok()
 }
 
-// settle takes handler i out of an entry.
-func (b *Bot) settle(s *State, sh *Shard, e *Entry, i int) {
-	if len(e.Handlers) == 1 {
+// names reports whether the command acknowledges a handler.
+func (c *Done) names(handler string) bool {
+	return handler == c.Handler || slices.Contains(c.Also, handler)
+}
+
+// leaves returns the handlers that the command doesn't acknowledge. Handlers usually finish in their order, and then
+// that needs no new list.
+func (c *Done) leaves(handlers []string) []string {
+	for len(handlers) > 0 && c.names(handlers[0]) {
+		handlers = handlers[1:]
+	}
+	if slices.ContainsFunc(handlers, c.names) {
+		return slices.DeleteFunc(slices.Clone(handlers), c.names)
+	}
+	return handlers
+}
+
+// settle takes all handlers out of an entry but those that are left.
+func (b *Bot) settle(s *State, sh *Shard, e *Entry, left []string) {
+	if len(left) == 0 {
 		b.journal.remove(s, sh, e)
 		b.releaseAnswers(e.Pos)
 		return
 	}
 	next := *e
-	next.Handlers = e.Handlers[1:] // handlers usually finish in their order
-	if i > 0 {
-		next.Handlers = slices.Concat(e.Handlers[:i], e.Handlers[i+1:])
-	}
+	next.Handlers = left
 	b.journal.replace(s, sh, e, &next)
 }

@@ -171,6 +171,7 @@ func TestGoldenAdditions(t *testing.T) {
 			{S: 3, Type: "MESSAGE_CREATE", Raw: []byte(`{}`), Skips: []string{"log", "ping"}}, {S: 4, Type: "MESSAGE_CREATE", Raw: []byte(`{}`)},
 		}, Session: 300},
 		&Lost{Bot: testBot, Shard: shard1, Epoch: 1, SID: "s", Session: 300, Planned: true},
+		&Done{Bot: testBot, Shard: shard1, Pos: 300, Handler: "log", Runner: joe, Also: []string{"ping", "words"}},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {

@@ -38,6 +38,9 @@ const RulesHoldBots = 7
 // RulesEventDelay are the first rules under which events wait for each other, and a presence may lack its data.
 const RulesEventDelay = 7
 
+// RulesDoneTogether are the first rules under which a Done may name several handlers.
+const RulesDoneTogether = 7
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions

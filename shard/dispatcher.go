@@ -146,13 +146,13 @@ type dispatcher struct {
 	lanes   *protocol.Lanes
 	running map[*protocol.Turn]*execution
 	repeats []repeat
-	grace   time.Duration   // handlerGrace, except in tests
-	upTo    uint64          // the index that the lanes were last rebuilt at
-	work    chan *execution // taken by idle workers
+	grace   time.Duration // handlerGrace, except in tests
+	upTo    uint64        // the index that the lanes were last rebuilt at
 	queue   runQueue
+	passed  passed
 	timers  *mailbox[*execution] // see startTimers
 	workers sync.WaitGroup
-	idle    atomic.Int32 // workers that wait for work
+	idle    idleWorkers
 	riding  atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
 	mu          sync.Mutex // guards what follows
@@ -162,11 +162,14 @@ type dispatcher struct {
 func newDispatcher(m *Manager) *dispatcher {
 	d := &dispatcher{
 		m: m, mail: newMailbox[dispatchInput](), lanes: protocol.NewLanes(m.o.Self),
-		running: make(map[*protocol.Turn]*execution), work: make(chan *execution), grace: handlerGrace,
+		running: make(map[*protocol.Turn]*execution), grace: handlerGrace,
 		timers: newMailbox[*execution](),
 	}
 	d.queue.callWorker = func() { d.execute(nil) }
-	d.queue.wakeLoop = d.mail.poke
+	d.queue.wakeLoop = func() {
+		d.acknowledgePassed()
+		d.mail.poke()
+	}
 	if m.o.Workers > 0 {
 		d.lanes.Places = m.o.Workers
 	}
@@ -205,6 +208,7 @@ func (d *dispatcher) run() {
 		select {
 		case <-d.m.ctx.Done():
 			d.shutdown()
+			d.acknowledgePassed()
 			d.flushAcks()
 			return
 		case <-d.mail.wake:
@@ -216,6 +220,7 @@ func (d *dispatcher) run() {
 		for _, in := range d.mail.take() {
 			d.take(in)
 		}
+		d.acknowledgePassed() // the run queue may never be empty
 		for _, t := range d.lanes.Hurried() {
 			if x := d.running[t]; x != nil {
 				x.hurry()

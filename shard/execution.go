@@ -156,7 +156,7 @@ func (x *execution) fail(err error) {
 	}
 	if over {
 		// A dead letter would be useless: the interaction would be too old by the time of a retry.
-		x.pass(&Outcome{})
+		x.pass()
 		x.end(func(l *protocol.Lanes, _ protocol.Time) { l.Passed(x.turn) })
 		return
 	}
@@ -208,7 +208,7 @@ func (x *execution) handle() (plain bool, err error) {
 			}
 		}
 		if len(out.Reads)+len(out.Ranges)+len(out.Writes) == 0 {
-			x.pass(&out)
+			x.pass()
 			out.end(true)
 			return true, nil
 		}
@@ -241,14 +241,8 @@ func (x *execution) handle() (plain bool, err error) {
 	return false, fmt.Errorf("handler %s: its keys changed under it %d times", name, conflictTries)
 }
 
-// pass acknowledges the entry for the handler, with an outcome that has no reads and so can't conflict.
-func (x *execution) pass(out *Outcome) {
-	done := x.done(out)
-	x.d.acknowledgeLater(protocol.EntryKey{Bot: done.Bot, Pos: done.Pos}, x.generation, done)
-	if x.d.m.awaited(x.turn.Entry) {
-		x.d.m.hurry()
-	}
-}
+// pass acknowledges the entry for the handler, without reads, so that nothing can conflict.
+func (x *execution) pass() { x.d.passed.add(x.turn, x.generation) }
 
 // named prefixes an error with the name of the failed function, if the handler has several.
 func (x *execution) named(err string) string {

@@ -9,31 +9,58 @@ const maxIdle = 256
 // are reused because a new goroutine's stack is too small for most handlers and would be copied as it grows. A worker
 // whose handler never returns is lost.
 func (d *dispatcher) execute(x *execution) {
-	select {
-	case d.work <- x:
-	default:
-		d.workers.Go(func() { d.worker(x) })
+	if work := d.idle.pop(); work != nil {
+		work <- x
+		return
 	}
+	d.workers.Go(func() { d.worker(x) })
 }
 
 func (d *dispatcher) worker(x *execution) {
+	work := make(chan *execution, 1)
 	for {
 		if x != nil {
 			x.run()
 		} else {
 			d.queue.drain()
 		}
-		if d.idle.Add(1) > maxIdle {
-			d.idle.Add(-1)
+		if !d.idle.push(work) {
 			return
 		}
 		select {
-		case x = <-d.work:
-			d.idle.Add(-1)
+		case x = <-work:
 		case <-d.m.ctx.Done():
 			return
 		}
 	}
+}
+
+// idleWorkers has the channels of the workers that wait for work. The last to come is the first to get some: the
+// collector has shrunk the stacks of the others.
+type idleWorkers struct {
+	mu    sync.Mutex // guards stack
+	stack []chan<- *execution
+}
+
+// push adds a worker, unless there are enough.
+func (w *idleWorkers) push(work chan<- *execution) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.stack) == maxIdle {
+		return false
+	}
+	w.stack = append(w.stack, work)
+	return true
+}
+
+// pop takes a worker out. It returns nil if there is none.
+func (w *idleWorkers) pop() (work chan<- *execution) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.stack); n > 0 {
+		work, w.stack = w.stack[n-1], w.stack[:n-1]
+	}
+	return work
 }
 
 // runQueue holds turns that have begun and have no worker yet. Most handlers return within microseconds, which is
@@ -42,7 +69,7 @@ func (d *dispatcher) worker(x *execution) {
 // While a turn is in the queue, one more worker is on its way to it. So no turn waits for a handler that blocks.
 type runQueue struct {
 	callWorker func() // makes a worker call drain
-	wakeLoop   func() // makes the dispatcher's loop read its mail
+	wakeLoop   func() // proposes acknowledgements, and makes the dispatcher's loop read its mail
 
 	mu      sync.Mutex   // guards what follows, and execution.taken
 	turns   []*execution // may include turns that are taken

@@ -1,0 +1,72 @@
+package shard
+
+import (
+	"sync"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// passed collects the acknowledgements of turns without reads or writes while the run queue has more turns. The
+// handlers of an entry then share one command, which every node has to decode and apply.
+type passed struct {
+	mu    sync.Mutex // guards what follows
+	acks  []ack
+	index map[*fsm.Entry]int // in acks
+}
+
+// ack names the handlers that have finished an entry.
+type ack struct {
+	entry      *fsm.Entry
+	generation uint64
+	handlers   []string
+}
+
+func (p *passed) add(t *protocol.Turn, generation uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i, ok := p.index[t.Entry]
+	if !ok || p.acks[i].generation != generation {
+		if p.index == nil {
+			p.index = make(map[*fsm.Entry]int)
+		}
+		i = len(p.acks)
+		p.index[t.Entry] = i
+		p.acks = append(p.acks, ack{t.Entry, generation, make([]string, 0, len(t.Entry.Handlers))})
+	}
+	p.acks[i].handlers = append(p.acks[i].handlers, t.Handler)
+}
+
+func (p *passed) take() []ack {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	acks := p.acks
+	p.acks = nil
+	clear(p.index)
+	return acks
+}
+
+// acknowledgePassed proposes what passed has collected.
+func (d *dispatcher) acknowledgePassed() {
+	acks := d.passed.take()
+	if len(acks) == 0 {
+		return
+	}
+	var together, awaited bool
+	d.m.o.Machine.View(func(_ uint64, s *fsm.State) { together = s.Rules >= fsm.RulesDoneTogether })
+	for _, a := range acks {
+		e := a.entry
+		key := protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}
+		for rest := a.handlers; len(rest) > 0; {
+			done := &fsm.Done{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: rest[0], Runner: d.m.o.Self}
+			if rest = rest[1:]; together {
+				done.Also, rest = rest, nil
+			}
+			d.acknowledgeLater(key, a.generation, done)
+		}
+		awaited = awaited || d.m.awaited(e)
+	}
+	if awaited {
+		d.m.hurry()
+	}
+}
