@@ -8,6 +8,7 @@ import (
 // One Done with further handlers must do what one for each of them does, in any order and with repeats.
 func TestDoneOfSeveralHandlersIsOneOfEach(t *testing.T) {
 	handlers := []string{"a", "b", "c", "d"}
+	list := []Interest{{Type: "MESSAGE_CREATE", Handlers: handlers}}
 	for _, acks := range [][][]string{
 		{{"a", "b", "c", "d"}},
 		{{"d", "b"}, {"c", "a"}},
@@ -16,7 +17,7 @@ func TestDoneOfSeveralHandlersIsOneOfEach(t *testing.T) {
 	} {
 		together, apart := setup(t), setup(t)
 		for _, b := range []*bench{together, apart} {
-			b.must(&Interests{Bot: testBot, List: []Interest{{Type: "MESSAGE_CREATE", Handlers: slices.Clone(handlers)}}})
+			b.must(&Interests{Bot: testBot, Rev: 1, List: list})
 			b.must(events(1, 1, message(2, 40), message(3, 40)))
 		}
 		for _, names := range acks {
