@@ -19,6 +19,13 @@ const (
 	arrivals = 7
 )
 
+// pingOptions are a Discord of many guilds: the events of each come in order.
+func pingOptions() sim.Options {
+	return sim.Options{
+		Shards: 1, Guilds: 100, GlobalLimit: -1, NoRouteLimits: true, Switches: sim.Switches{NoEcho: true},
+	}
+}
+
 // arrival measures how long pings of other guilds wait once a very large guild has come. On its own
 // shard they stand behind it in the connection.
 func arrival(ctx context.Context, t *table, bin string) error {

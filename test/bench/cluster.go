@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/netlab"
 	"github.com/botnode/botnode/internal/testproc"
 )
 
@@ -23,6 +24,8 @@ type cluster struct {
 	sim     *sim.Server
 	dir     string
 	nodes   []*proc
+	net     *netlab.Lab // nil on loopback
+	bin     string      // of the nodes
 	library bool
 	begun   time.Time // when a library's bot was started
 }
@@ -35,6 +38,10 @@ type program struct {
 	env   []string
 	dir   string // the working directory, "" for the bench's
 	nodes int    // 0 for three
+	// wrapper is a command that runs each node, or nil.
+	wrapper []string
+	// apart gives each node a host of its own, in a network that can be slowed and cut.
+	apart bool
 }
 
 // Settings of all clusters.
@@ -68,7 +75,13 @@ func newCluster(ctx context.Context, p program, o sim.Options) (*cluster, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{sim: sim.New(o), dir: dir}
+	c := &cluster{dir: dir}
+	if p.apart {
+		if c.net, err = newNetwork(&o); err != nil {
+			return nil, err
+		}
+	}
+	c.sim = sim.New(o)
 	if err := c.start(ctx, p); err != nil {
 		err = fmt.Errorf("%w\n%s", err, c.logs())
 		c.close()
@@ -78,8 +91,8 @@ func newCluster(ctx context.Context, p program, o sim.Options) (*cluster, error)
 }
 
 func (c *cluster) start(ctx context.Context, what program) (err error) {
-	if what.bin == "" {
-		if what.bin, err = build(ctx, ".", what.pkg); err != nil {
+	if c.bin = what.bin; c.bin == "" {
+		if c.bin, err = build(ctx, ".", what.pkg); err != nil {
 			return err
 		}
 	}
@@ -104,21 +117,18 @@ func (c *cluster) start(ctx context.Context, what program) (err error) {
 // add starts a node, and waits until it is a member.
 func (c *cluster) add(ctx context.Context, id string, what program) error {
 	p := &proc{id: id, dir: filepath.Join(c.dir, id)}
-	var errHTTP, errAddr error
-	p.http, errHTTP = ports.Addr()
-	p.addr, errAddr = ports.Addr()
 	joining, err := c.joining(ctx)
-	if err := errors.Join(errHTTP, errAddr, err); err != nil {
+	if err := errors.Join(err, c.place(p)); err != nil {
 		return err
 	}
 	args := []string{
-		"start", "--id", id, "--data-dir", p.dir, "--cluster-addr", p.addr, "--http-addr", p.http,
+		c.bin, "start", "--id", id, "--data-dir", p.dir, "--cluster-addr", p.addr, "--http-addr", p.http,
 		"--discord-api", c.sim.APIURL(), "--intents", "all", "--log-level", "warn",
 	}
-	p.options = testproc.Options{
-		Path: what.bin, Args: slices.Concat(args, joining, what.args), Dir: what.dir, Log: p.dir + ".log",
-		Env: slices.Concat(os.Environ(), c.discordEnv(), []string{"BOTNODE_TOKEN=" + c.sim.Token()}, what.env),
-	}
+	args = slices.Concat(what.wrapper, args, joining, what.args)
+	o := &p.options
+	o.Path, o.Args, o.Dir, o.Log = args[0], args[1:], what.dir, p.dir+".log"
+	o.Env = slices.Concat(os.Environ(), c.discordEnv(), []string{"BOTNODE_TOKEN=" + c.sim.Token()}, what.env)
 	if err := p.start(); err != nil {
 		return err
 	}
@@ -136,6 +146,8 @@ func (c *cluster) joining(ctx context.Context) ([]string, error) {
 	var flags []string
 	if clusterTLS {
 		flags = append(flags, "--cluster-tls")
+	} else if c.net != nil {
+		flags = append(flags, "--insecure") // as on loopback: nothing else reaches that network
 	}
 	if len(c.nodes) == 0 {
 		return append(flags, "--bootstrap"), nil
@@ -159,10 +171,9 @@ func (c *cluster) joining(ctx context.Context) ([]string, error) {
 
 // command runs a command of botnode against the first node, and returns its output.
 func (c *cluster) command(ctx context.Context, args ...string) (string, error) {
-	first := c.nodes[0]
-	res, err := testproc.Run(ctx, testproc.Options{
-		Path: first.options.Path, Args: append(args, "--http", "http://"+first.http), Env: first.options.Env,
-	})
+	o := c.nodes[0].options
+	o.Path, o.Args = c.bin, append(args, "--http", "http://"+c.nodes[0].http)
+	res, err := testproc.Run(ctx, o)
 	if err == nil && res.Code != 0 {
 		err = fmt.Errorf("botnode %s: %s", strings.Join(args, " "), strings.TrimSpace(res.Stderr))
 	}
@@ -193,6 +204,9 @@ func (c *cluster) close() {
 		}
 	}
 	c.sim.Close()
+	if c.net != nil {
+		c.net.Close()
+	}
 	_ = os.RemoveAll(c.dir)
 }
 
@@ -225,6 +239,12 @@ func (c *cluster) get(p *proc, path string, into any) {
 func (c *cluster) post(p *proc, path, body string) error {
 	_, err := p.ask(20*time.Second, http.MethodPost, path, body)
 	return err
+}
+
+// leader returns the node that leads, or the first if none does.
+func (c *cluster) leader() *proc {
+	leader := c.status(c.nodes[0]).Leader
+	return c.nodes[max(0, slices.IndexFunc(c.nodes, func(p *proc) bool { return leader != nil && p.id == leader.ID }))]
 }
 
 // healthy reports whether each node knows all others, and finds nothing wrong. A node that has just joined does

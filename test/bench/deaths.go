@@ -4,7 +4,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -13,110 +15,150 @@ import (
 
 const (
 	deathRounds = 5
-	// deathLoad is longer than the five seconds that Discord wants between two new sessions.
-	deathLoad = 6 * time.Second
 	// tooLate is when an answer that isn't there is taken for lost.
 	tooLate = 2 * time.Second
 )
 
-// deaths measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader,
-// which has the bot's only shard, and of the single process of another library. Both are started again
-// at once, as a supervisor does it.
-func deaths(ctx context.Context, t *table, bin string) error {
-	o := pingOptions()
-	o.RoundTrip, o.Latency = 50*time.Millisecond, -1
-	return compare(ctx, t, stock(bin, "ping"), libraries, o, func(c *cluster, t column) error { return c.deaths(ctx, t) })
+// deathWorld has one shard, so that a death hits all guilds. Requests take no time but the way.
+func deathWorld() sim.Options {
+	o := ordinaryWorld()
+	o.Shards, o.Latency, o.NoEcho = 1, -1, true
+	return o
 }
 
-func (c *cluster) deaths(ctx context.Context, t column) error {
-	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: deathLoad.Seconds()}); err != nil {
+// silence measures what users see when the machine of the leader, which has the shard, falls silent.
+func (g *goals) silence(ctx context.Context) error {
+	const most = 1200 // milliseconds
+	p := benchBot(0, "")
+	p.apart = true
+	c, err := warmed(ctx, p, deathWorld())
+	if err != nil {
 		return err
 	}
-	var silences, slowest []float64
-	sent, lost := 0, 0
-	for range deathRounds {
-		victim, err := c.owner()
-		if err != nil {
-			return err
-		}
-		r, err := c.death(ctx, victim)
-		if err != nil {
-			return fmt.Errorf("%s: %w", t.who, err)
-		}
-		slowest = append(slowest, ms(r.slowest))
-		silences, sent, lost = append(silences, ms(r.silence)), sent+r.sent, lost+r.lost
+	defer c.close()
+	all, err := c.deaths(ctx, 4*time.Second, func(victim *proc) (func(), error) {
+		return c.unplug(slices.Index(c.nodes, victim)), nil
+	})
+	if err != nil {
+		return err
 	}
-	t.add("kill -9, Discord 50 ms away: silence", "", "%.0f ms, at most %.0f", median(silences), slices.Max(silences))
-	t.add("kill -9, Discord 50 ms away: slowest answer", "230 ms", "%.0f ms, at most %.0f", median(slowest), slices.Max(slowest))
-	t.add("kill -9, Discord 50 ms away: messages without an answer", "0", "%d of %d", lost, sent)
+	row := all.slowestRow("a machine falls silent: slowest answer", most)
+	if lost := slices.Max(all.lost); lost > 0 {
+		row.ours, row.met = fmt.Sprintf("%s; up to %.0f got none", row.ours, lost), false
+	}
+	g.add(row)
 	return nil
 }
 
-// owner returns the process that has the only shard. A cluster's leader has it.
-func (c *cluster) owner() (*proc, error) {
-	if len(c.nodes) == 1 {
-		return c.nodes[0], nil
+// kill measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader, which has the
+// shard, and of the single process of a library. Both are started again at once, as a supervisor does it.
+func (g *goals) kill(ctx context.Context) error {
+	const most = 230 // milliseconds
+	all, err := side{name: threeNodes, bin: botBinary}.kill(ctx)
+	if err != nil {
+		return err
 	}
-	leader := c.leader()
-	return leader, c.post(leader, "/v1/shards/0/move", `{"to":"`+leader.id+`"}`)
+	silence := goal{what: "the longest silence then", ours: fmt.Sprintf("%.0f ms", median(all.silence))}
+	lost := goal{what: "messages without an answer then", ours: fmt.Sprintf("%.0f", slices.Max(all.lost))}
+	lost.aim, lost.met = "0", slices.Max(all.lost) == 0
+	silence.theirs, lost.theirs = map[library]string{}, map[library]string{}
+	var failed error
+	for _, l := range libraries {
+		if !named(peers, string(l)) {
+			continue
+		}
+		switch its, err := (side{name: string(l)}).kill(ctx); {
+		case errors.Is(err, errMissing):
+			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l, err)
+		case err != nil:
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", l, err))
+		default:
+			silence.theirs[l], lost.theirs[l] = fmt.Sprintf("%.0f ms", its.silence[0]), fmt.Sprintf("%.0f", its.lost[0])
+		}
+	}
+	g.add(all.slowestRow("kill -9, Discord 50 ms away: slowest answer", most))
+	g.add(silence)
+	g.add(lost)
+	return failed
 }
 
-// death is what users have seen of one.
-type death struct {
-	silence    time.Duration // the longest time between two answers
-	slowest    time.Duration // from a message to its answer
-	sent, lost int
+func (s side) kill(ctx context.Context) (all deaths, err error) {
+	o := deathWorld()
+	// A bot that is killed has run for longer than the five seconds between two new sessions.
+	o.RoundTrip, o.IdentifyWindow = 50*time.Millisecond, time.Nanosecond
+	c, err := s.warmed(ctx, o)
+	if err != nil {
+		return all, err
+	}
+	defer c.close()
+	kill := func(victim *proc) (func(), error) {
+		if err := victim.Kill(); err != nil {
+			return nil, err
+		}
+		_, err := victim.restart()
+		return func() {}, err
+	}
+	if c.library { // it takes all guilds anew, which is too slow for several rounds
+		return all, c.death(ctx, &all, 8*time.Second, func() (func(), error) { return kill(c.nodes[0]) })
+	}
+	return c.deaths(ctx, 2*time.Second, kill)
 }
 
-// death ends a process under load.
-func (c *cluster) death(ctx context.Context, victim *proc) (d death, err error) {
+// deaths is what users have seen of several: an element for each.
+type deaths struct {
+	silence []float64 // the most milliseconds between two answers
+	slowest []float64 // and from a message to its answer
+	lost    []float64 // messages
+}
+
+// slowestRow judges the median of the slowest answers.
+func (d deaths) slowestRow(what string, most float64) goal {
+	return goal{
+		what: what, ours: fmt.Sprintf("%.0f ms, at most %.0f", median(d.slowest), slices.Max(d.slowest)),
+		aim: fmt.Sprintf("%.0f ms", most), met: median(d.slowest) <= most,
+	}
+}
+
+// deaths gives the leader the shard and has it fail, several times. fail returns what ends the fault.
+func (c *cluster) deaths(
+	ctx context.Context, span time.Duration, fail func(*proc) (func(), error),
+) (all deaths, err error) {
+	for range deathRounds {
+		victim := c.leader()
+		if err := c.post(victim, "/v1/shards/0/move", `{"to":"`+victim.id+`"}`); err != nil {
+			return all, err
+		}
+		if err := c.death(ctx, &all, span, func() (func(), error) { return fail(victim) }); err != nil {
+			return all, err
+		}
+		if err := c.until(ctx, time.Minute, func() bool { return c.healthy() && c.caughtUp(victim) }); err != nil {
+			return all, fmt.Errorf("%s hasn't come back: %w\n%s", victim.id, err, c.logs())
+		}
+	}
+	return all, nil
+}
+
+// death sends 200 pings a second for a span, calls fail after the first second, and adds what users have seen.
+func (c *cluster) death(ctx context.Context, all *deaths, span time.Duration, fail func() (func(), error)) error {
 	led, begun := c.sim.Ledger(), time.Now()
 	missed := led.Summary().Undeliverable
-	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 200, Seconds: deathLoad.Seconds()})
-	select {
-	case <-time.After(deathLoad / 4):
-	case <-ctx.Done():
-		return d, ctx.Err()
+	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 200, Seconds: span.Seconds()})
+	if err := pause(ctx, time.Second); err != nil {
+		return err
 	}
-	if err := victim.Kill(); err != nil {
-		return d, err
+	mend, err := fail()
+	if err != nil {
+		return err
 	}
-	if _, err := victim.restart(); err != nil {
-		return d, err
-	}
+	defer mend()
 	if err := running.Wait(); err != nil {
-		return d, err
+		return err
 	}
-	ended := time.Now()
-	late, cancel := context.WithTimeout(ctx, tooLate)
-	defer cancel()
-	_ = led.WaitAnswered(late) // what has no answer then is counted
-	var answers []time.Time
-	for _, p := range led.Pings() {
-		if p.At.Before(begun) {
-			continue
-		}
-		if d.sent++; p.Answered.IsZero() {
-			d.lost++
-			continue
-		}
-		answers, d.slowest = append(answers, p.Answered), max(d.slowest, p.Answered.Sub(p.At))
-	}
-	missed = led.Summary().Undeliverable - missed
-	d.sent, d.lost = d.sent+missed, d.lost+missed
-	answers = append(answers, ended) // a silence may last beyond the load
-	slices.SortFunc(answers, time.Time.Compare)
-	for i := 1; i < len(answers); i++ {
-		d.silence = max(d.silence, answers[i].Sub(answers[i-1]))
-	}
-	return d, c.until(ctx, time.Minute, func() bool { return c.whole(victim) })
-}
-
-// whole reports whether a process that was started again is ready for the next death.
-func (c *cluster) whole(p *proc) bool {
-	if len(c.nodes) == 1 {
-		return c.heard(1)
-	}
-	st := c.status(p)
-	return st.Health == "ok" && !st.Stale && len(st.Nodes) == len(c.nodes)
+	// What has no answer by then is counted.
+	_ = c.until(ctx, tooLate, func() bool { return len(led.SummarySince(begun).Unanswered) == 0 })
+	s := led.SummarySince(begun)
+	all.silence = append(all.silence, s.LongestSilenceMS)
+	all.slowest = append(all.slowest, s.MaxMS)
+	all.lost = append(all.lost, float64(len(s.Unanswered)+s.Undeliverable-missed))
+	return ctx.Err()
 }

@@ -1,19 +1,13 @@
 //go:build linux
 
-// Command bench measures botnode and prints a table. It needs nothing but the
-// checkout: it builds the binary, runs three real nodes on loopback against the
-// simulator, and measures the state machine alone for what needs no cluster.
-// The simulator takes as long for a request as Discord: a message shows when half
-// of that is over, and so do the times of answers begin. Other libraries are
-// measured beside it, as one process each that nothing replicates: discord.js where
-// Node.js is, discordgo and disgo.
+// Command bench measures botnode and prints tables in Markdown. It needs nothing but the checkout, and is run in its
+// root: it builds the programs, and runs real nodes against the simulator. Other libraries are measured beside them, as
+// one process each that nothing replicates: discord.js where Node.js is, discordgo and disgo.
 //
-// A bot of its own (test/bench/bot) shows what handlers and their store cost.
+//	go run ./test/bench               # the table with which docs/benchmarks.md begins
+//	go run ./test/bench -only rates -sides three,discord.js -rates 200,2000 -bot OLD,NEW -profile DIR
 //
-//	go run ./test/bench [-only cluster,foreign,pings,commands,idle,deaths,disk,handlers,kv,timers,memory,sizes,arrival,cache,snapshot,proxy] [-events 400000]
-//
-// Figures of a shared machine are noisy: compare ratios, and quote medians of
-// several runs.
+// Figures of a shared machine are noisy: compare ratios of one run.
 package main
 
 import (
@@ -24,14 +18,18 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
 
 func main() { os.Exit(run()) }
 
-// parts are the names of all that can be measured.
-const parts = "rates,cluster,foreign,deaths,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
+// goalParts make the table of goals, and otherParts are the rest of what can be measured.
+const (
+	goalParts  = "ordinary,handlers,slow,silence,kill,restart"
+	otherParts = "rates,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
+)
 
 // allSides are the names of all ways to run the ordinary bot.
 const allSides = "three,one,worker,discord.js,discordgo,disgo"
@@ -39,76 +37,111 @@ const allSides = "three,one,worker,discord.js,discordgo,disgo"
 // named reports whether a list with commas has a name.
 func named(list, name string) bool { return strings.Contains(","+list+",", ","+name+",") }
 
-func run() int {
-	only := flag.String("only", "rates", "what to measure, of "+parts)
-	events := flag.Int("events", 400_000, "events of the throughput run")
-	members := flag.Int("members", 1_000_000, "cached members of the memory, snapshot and cache runs")
-	bin := &stockBinary
-	flag.StringVar(bin, "bin", "", "a botnode binary to measure instead of building one")
-	builtin := flag.String("builtin", "", "measure the throughput of this bot only: none, ping or raw")
-	bots := flag.String("bot", "", "binaries of test/bench/bot to measure in turn; an empty name is the checkout's")
+// options are the flags that single parts read.
+type options struct {
+	only, builtin, beside string
+	events, members       int
+	span                  time.Duration
+	sides                 []side
+	traffic               []traffic
+}
+
+func parseFlags() (o options, err error) {
+	flag.StringVar(&o.only, "only", goalParts, "what to measure; there is also "+otherParts)
 	flag.StringVar(&peers, "sides", allSides, "who runs the bot")
-	rateList := flag.String("rates", "0,50,200,2000,2000p", "events a second; with p, nine of ten are presences")
-	further := flag.Int("further", 0, "handlers of messages that the bot has beyond its four")
-	seconds := flag.Int("seconds", 10, "how long each rate is measured")
+	seconds := flag.Int("seconds", 8, "how long each rate is measured, at least 2")
 	flag.IntVar(&worldGuilds, "guilds", 2000, "guilds of the ordinary bot")
 	flag.IntVar(&worldShards, "shards", 2, "its shards")
-	flag.StringVar(&profiles, "profile", "", "a folder for a CPU profile of each node, taken after each rate")
+	flag.StringVar(&stockBinary, "bin", "", "a botnode binary to measure instead of building one")
+	bots := flag.String("bot", "", "a binary of test/bench/bot instead of building one; rates takes several in turn")
 	flag.StringVar(&setting, "set", "", "KEY=VALUE of the bot's configuration, as for botnode config set")
-	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes of the cluster runs speak TLS to each other")
-	beside := flag.String("beside", "", "another REST proxy to measure beside the node's: a program that reads BIND_IP, PORT and TARGET from its environment")
-	flag.Parse() //nolint:revive // run is main, but for the exit code
+	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes speak TLS to each other")
+	rates := flag.String("rates", "0,50,200,2000,2000p", "rates: events a second; with p, nine of ten are presences")
+	further := flag.Int("further", 0, "rates: handlers of messages that the bot has beyond its four")
+	flag.StringVar(&profiles, "profile", "", "rates: a folder for a CPU profile of each node, taken after each rate")
+	flag.IntVar(&o.events, "events", 400_000, "firehose, kv: how many events")
+	flag.StringVar(&o.builtin, "builtin", "", "firehose: only this bot, of none, ping and raw")
+	flag.IntVar(&o.members, "members", 1_000_000, "memory, snapshot, cache: cached members")
+	flag.StringVar(&o.beside, "beside", "", "proxy: another proxy, which reads BIND_IP, PORT and TARGET from its environment")
+	flag.Parse() //nolint:revive // a part of main
+	for name := range strings.SplitSeq(o.only, ",") {
+		if all := goalParts + "," + otherParts; !named(all, name) {
+			return o, fmt.Errorf("-only: there is no %q; choose of %s", name, all)
+		}
+	}
+	if *seconds < 2 {
+		return o, errors.New("-seconds: a measurement needs at least 2")
+	}
+	o.span = time.Duration(*seconds) * time.Second
 	botBinary, _, _ = strings.Cut(*bots, ",")
-	sides, errSides := sidesOf(peers, *bots, *further)
-	traffic, errRates := trafficOf(*rateList)
-	var err error
-	scratch, err = os.MkdirTemp("", "botnode-bench-")
-	defer func() { _ = os.RemoveAll(scratch) }()
-	if err := errors.Join(errSides, errRates, err); err != nil {
+	if o.sides, err = sidesOf(peers, *bots, *further); err != nil {
+		return o, err
+	}
+	o.traffic, err = trafficOf(*rates)
+	return o, err
+}
+
+// part is one thing that can be measured.
+type part struct {
+	name string
+	run  func() error
+}
+
+// parts returns those that were asked for.
+func (o options) parts(ctx context.Context, g *goals, t *table) []part {
+	return slices.DeleteFunc([]part{
+		{"ordinary", func() error { return g.ordinary(ctx, o.span) }},
+		{"slow", func() error { return g.slow(ctx, o.span) }},
+		{"handlers", func() error { return g.handlers(ctx, o.span) }},
+		{"silence", func() error { return g.silence(ctx) }},
+		{"kill", func() error { return g.kill(ctx) }},
+		{"restart", func() error { return g.restart(ctx) }},
+		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
+		{"firehose", func() error {
+			return errors.Join(throughput(ctx, t, stockBinary, o.builtin, o.events), foreign(ctx, t, o.events))
+		}},
+		{"kv", func() error { return kv(ctx, t, o.events/4) }},
+		{"timers", func() error { return timers(ctx, t) }},
+		{"memory", func() error { return memory(ctx, t, stockBinary, o.members) }},
+		{"sizes", func() error { return sizes(ctx, t, stockBinary) }},
+		{"arrival", func() error { return arrival(ctx, t, stockBinary) }},
+		{"cache", func() error { return caches(t, o.members) }},
+		{"snapshot", func() error { return snapshots(t, o.members) }},
+		{"proxy", func() error { return proxyREST(ctx, t, stockBinary, o.beside) }},
+	}, func(p part) bool { return !named(o.only, p.name) })
+}
+
+func run() (code int) {
+	o, err := parseFlags()
+	if err == nil {
+		scratch, err = os.MkdirTemp("", "botnode-bench-")
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		return 2
 	}
+	defer func() { _ = os.RemoveAll(scratch) }()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
 	fmt.Fprintf(os.Stderr, "%s, %d CPUs, %s\n", runtime.Version(), runtime.NumCPU(), runtime.GOARCH)
-	t := &table{}
-	steps := []struct {
-		name string
-		run  func(context.Context, *table) error
-	}{
-		{"rates", func(ctx context.Context, _ *table) error {
-			return rates(ctx, sides, traffic, time.Duration(*seconds)*time.Second)
-		}},
-		{"cluster", func(ctx context.Context, t *table) error { return throughput(ctx, t, *bin, *builtin, *events) }},
-		{"foreign", func(ctx context.Context, t *table) error { return foreign(ctx, t, *events) }},
-		{"deaths", func(ctx context.Context, t *table) error { return deaths(ctx, t, *bin) }},
-		{"kv", func(ctx context.Context, t *table) error { return kv(ctx, t, *events/4) }},
-		{"timers", timers},
-		{"memory", func(ctx context.Context, t *table) error { return memory(ctx, t, *bin, *members) }},
-		{"sizes", func(ctx context.Context, t *table) error { return sizes(ctx, t, *bin) }},
-		{"arrival", func(ctx context.Context, t *table) error { return arrival(ctx, t, *bin) }},
-		{"cache", func(_ context.Context, t *table) error { return caches(t, *members) }},
-		{"snapshot", func(_ context.Context, t *table) error { return snapshots(t, *members) }},
-		{"proxy", func(ctx context.Context, t *table) error { return proxyREST(ctx, t, *bin, *beside) }},
-	}
-	for name := range strings.SplitSeq(*only, ",") {
-		if !named(parts, name) {
-			fmt.Fprintf(os.Stderr, "bench: -only: there is no %q; choose of %s\n", name, parts)
-			return 2
-		}
-	}
-	code := 0
-	for _, s := range steps {
-		if !named(*only, s.name) {
-			continue
-		}
-		fmt.Fprintln(os.Stderr, s.name)
-		if err := s.run(ctx, t); err != nil {
-			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", s.name, err)
+	g, t := &goals{sides: map[string]*figures{}}, &table{}
+	for _, p := range o.parts(ctx, g, t) {
+		begun := time.Now()
+		fmt.Fprintln(os.Stderr, p.name)
+		switch err := p.run(); {
+		case errors.Is(err, errMissing):
+			fmt.Fprintf(os.Stderr, "  skipped: %v\n", err)
+		case err != nil:
+			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", p.name, err)
 			code = 1
 		}
+		fmt.Fprintf(os.Stderr, "  %s took %.0f s\n", p.name, time.Since(begun).Seconds())
+		if ctx.Err() != nil {
+			break
+		}
 	}
+	g.print(os.Stdout)
 	t.print(os.Stdout)
 	return code
 }

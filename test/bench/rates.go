@@ -24,15 +24,6 @@ func trafficOf(list string) ([]traffic, error) {
 	return all, nil
 }
 
-// warm has a bot take each kind of event, so that it isn't charged for its first connections, for what its runtime
-// compiles, or for what follows from its guilds' arrival.
-func (c *cluster) warm(ctx context.Context) error {
-	if err := c.send(ctx, traffic{rate: 2000}, warmUp); err != nil {
-		return err
-	}
-	return c.allAnswered(ctx)
-}
-
 // rates prints in full what each kind of traffic costs each side.
 func rates(ctx context.Context, sides []side, all []traffic, d time.Duration) error {
 	for _, s := range sides {
@@ -44,14 +35,11 @@ func rates(ctx context.Context, sides []side, all []traffic, d time.Duration) er
 }
 
 func (s side) rates(ctx context.Context, all []traffic, d time.Duration) error {
-	c, err := s.start(ctx, ordinaryWorld())
+	c, err := s.warmed(ctx, ordinaryWorld())
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	if err := c.warm(ctx); err != nil {
-		return err
-	}
 	for _, t := range all {
 		used, err := c.costOf(ctx, t, d)
 		if err != nil {

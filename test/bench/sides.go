@@ -63,8 +63,8 @@ func ordinaryWorld() sim.Options {
 	}
 }
 
-// start runs the side's bot, and waits until it has taken all guilds.
-func (s side) start(ctx context.Context, o sim.Options) (c *cluster, err error) {
+// warmed runs the side's bot until it can be measured.
+func (s side) warmed(ctx context.Context, o sim.Options) (c *cluster, err error) {
 	p := benchBot(s.further, "")
 	p.bin = s.bin
 	switch s.name {
@@ -79,12 +79,18 @@ func (s side) start(ctx context.Context, o sim.Options) (c *cluster, err error) 
 		if c, err = alone(ctx, library(s.name), o); err != nil {
 			return nil, err
 		}
-		return c.ready(ctx)
+		return c.warm(ctx)
 	}
-	if c, err = newCluster(ctx, p, o); err != nil {
+	return warmed(ctx, p, o)
+}
+
+// warmed runs a program on a cluster until it can be measured.
+func warmed(ctx context.Context, p program, o sim.Options) (*cluster, error) {
+	c, err := newCluster(ctx, p, o)
+	if err != nil {
 		return nil, err
 	}
-	return c.ready(ctx)
+	return c.warm(ctx)
 }
 
 // worker is the stock binary that runs the bot in discord.js.
@@ -96,18 +102,27 @@ func worker(ctx context.Context) (program, error) {
 	}, err
 }
 
-// ready returns the cluster once its bot has taken all guilds and answers. Otherwise it closes it.
-func (c *cluster) ready(ctx context.Context) (*cluster, error) {
-	err := c.until(ctx, 4*time.Minute, func() bool {
+// warmUp is how long a bot works before it is measured, so that it isn't charged for its first connections or for what
+// its runtime compiles.
+const warmUp = 3 * time.Second
+
+// warm returns the cluster once its bot has taken all guilds, and then each kind of event. If it fails, it closes it.
+func (c *cluster) warm(ctx context.Context) (*cluster, error) {
+	cached := func() bool {
 		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })
-	})
-	if err == nil {
-		err = c.answered(ctx, 20)
 	}
-	if err != nil {
-		err = fmt.Errorf("the bot hasn't taken its guilds: %w\n%s", err, c.logs())
-		c.close()
-		return nil, err
+	for _, step := range []func() error{
+		func() error { return c.until(ctx, 4*time.Minute, cached) },
+		func() error { return c.answered(ctx, 20) },
+		func() error { return c.send(ctx, busy, warmUp) },
+		func() error { return c.allAnswered(ctx) },
+		func() error { return pause(ctx, time.Second) }, // for events that wait for their commit
+	} {
+		if err := step(); err != nil {
+			err = fmt.Errorf("the bot doesn't get ready: %w\n%s", err, c.logs())
+			c.close()
+			return nil, err
+		}
 	}
 	return c, nil
 }

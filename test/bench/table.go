@@ -3,13 +3,11 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
-	"text/tabwriter"
 )
 
 // ours is the column of what is measured of botnode.
@@ -78,18 +76,28 @@ func (t *table) print(to io.Writer) {
 }
 
 func lines(to io.Writer, title string, who []string, rows []*row) {
+	var all [][]string
+	for _, r := range rows {
+		cells := []string{r.what}
+		for _, name := range who {
+			cells = append(cells, r.of[name])
+		}
+		all = append(all, append(cells, r.aim))
+	}
+	markdown(to, slices.Concat([]string{title}, who, []string{"aim"}), all)
+}
+
+// markdown writes a table, unless it has no rows.
+func markdown(to io.Writer, head []string, rows [][]string) {
 	if len(rows) == 0 {
 		return
 	}
-	w := tabwriter.NewWriter(to, 0, 4, 2, ' ', 0)
-	_, _ = fmt.Fprintf(w, "%s\t%s\taim\n", title, strings.Join(who, "\t"))
-	for _, r := range rows {
-		_, _ = fmt.Fprint(w, r.what)
-		for _, name := range who {
-			_, _ = fmt.Fprintf(w, "\t%s", cmp.Or(r.of[name], "-"))
-		}
-		_, _ = fmt.Fprintf(w, "\t%s\n", r.aim)
+	line := func(cells []string) string {
+		return strings.ReplaceAll("| "+strings.Join(cells, " | ")+" |\n", "  ", " ")
 	}
-	_ = w.Flush()
-	_, _ = fmt.Fprintln(to)
+	text := line(head) + strings.Repeat("|---", len(head)) + "|\n"
+	for _, cells := range rows {
+		text += line(cells)
+	}
+	_, _ = fmt.Fprintln(to, text)
 }

@@ -59,6 +59,16 @@ func timers(ctx context.Context, t *table) error {
 	return c.pings(ctx, t.of(ours, ", a million timers far ahead"))
 }
 
+// pings measures the answers to 200 pings a second.
+func (c *cluster) pings(ctx context.Context, t column) error {
+	if err := c.sim.RunLoad(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: warmUp.Seconds()}); err != nil {
+		return err
+	}
+	w, err := c.pingWaits(ctx, sim.Load{Kind: "ping", Rate: 200, Seconds: 10})
+	t.add("ping to answer at 200/s: p50, p99", "", "%v", w)
+	return err
+}
+
 // setTimers has handlers set timers, and waits until they are.
 func (c *cluster) setTimers(ctx context.Context, n int, wait time.Duration) error {
 	for range n / eachSets {
