@@ -69,6 +69,7 @@ func options(args []string) (o sim.Options, jsonLog bool, err error) {
 	}
 	f.BoolVar(&o.OneToken, "one-token", false, "take one token only: that of DISCORDSIM_TOKEN, else the one that GET /_sim/info tells")
 	f.BoolVar(&o.NewApplication, "new-application", false, "nobody has switched on privileged intents: asking for one closes with 4014")
+	f.BoolVar(&o.Varied, "varied", false, "guilds differ as real ones do, and -members is their mean")
 	f.BoolVar(&o.AllRights, "all-rights", false, "the bot may do everything, and users are refused nothing")
 	f.Uint64Var((*uint64)(&o.BotPermissions), "bot-permissions", 0,
 		"permission bits of the bot's role (default all but Administrator and Bypass Slowmode)")
