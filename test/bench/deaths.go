@@ -36,8 +36,16 @@ func (g *goals) silence(ctx context.Context) error {
 		return err
 	}
 	defer c.close()
-	all, err := c.deaths(ctx, 4*time.Second, func(victim *proc) (func(), error) {
-		return c.unplug(slices.Index(c.nodes, victim)), nil
+	var plug func()
+	all, err := c.deaths(ctx, 4*time.Second, fault{
+		begin: func(victim *proc) error {
+			plug = c.unplug(slices.Index(c.nodes, victim))
+			return nil
+		},
+		end: func(*proc) error {
+			plug()
+			return nil
+		},
 	})
 	if err != nil {
 		return err
@@ -51,7 +59,7 @@ func (g *goals) silence(ctx context.Context) error {
 }
 
 // kill measures what users see of kill -9 where Discord is a round trip of 50 ms away: of the leader, which has the
-// shard, and of the single process of a library. Both are started again at once, as a supervisor does it.
+// shard, and of the single process of a library. That is started again at once, as a supervisor does it.
 func (g *goals) kill(ctx context.Context) error {
 	const most = 230 // milliseconds
 	all, err := side{name: threeNodes, bin: botBinary}.kill(ctx)
@@ -91,18 +99,18 @@ func (s side) kill(ctx context.Context) (all deaths, err error) {
 		return all, err
 	}
 	defer c.close()
-	kill := func(victim *proc) (func(), error) {
-		if err := victim.Kill(); err != nil {
-			return nil, err
-		}
-		_, err := victim.restart()
-		return func() {}, err
+	if !c.library {
+		// The node comes back after the load: here its start would take the cores of those that take over.
+		return c.deaths(ctx, 2*time.Second, fault{begin: (*proc).Kill, end: (*proc).start})
 	}
-	if c.library { // it takes all guilds anew, which is too slow for several rounds
-		return all, c.death(ctx, &all, 8*time.Second, func() (func(), error) { return kill(c.nodes[0]) })
-	}
-	return c.deaths(ctx, 2*time.Second, kill)
+	// A library takes all guilds anew, which is too slow for several rounds.
+	p := c.nodes[0]
+	err = c.death(ctx, &all, 8*time.Second, func() error { return errors.Join(p.Kill(), p.start()) })
+	return all, err
 }
+
+// fault is what happens to a node, and what brings it back.
+type fault struct{ begin, end func(*proc) error }
 
 // deaths is what users have seen of several: an element for each.
 type deaths struct {
@@ -119,16 +127,17 @@ func (d deaths) slowestRow(what string, most float64) goal {
 	}
 }
 
-// deaths gives the leader the shard and has it fail, several times. fail returns what ends the fault.
-func (c *cluster) deaths(
-	ctx context.Context, span time.Duration, fail func(*proc) (func(), error),
-) (all deaths, err error) {
+// deaths gives the leader the shard and has it fail, several times.
+func (c *cluster) deaths(ctx context.Context, span time.Duration, f fault) (all deaths, err error) {
 	for range deathRounds {
 		victim := c.leader()
 		if err := c.post(victim, "/v1/shards/0/move", `{"to":"`+victim.id+`"}`); err != nil {
 			return all, err
 		}
-		if err := c.death(ctx, &all, span, func() (func(), error) { return fail(victim) }); err != nil {
+		if err := c.death(ctx, &all, span, func() error { return f.begin(victim) }); err != nil {
+			return all, err
+		}
+		if err := f.end(victim); err != nil {
 			return all, err
 		}
 		if err := c.until(ctx, time.Minute, func() bool { return c.healthy() && c.caughtUp(victim) }); err != nil {
@@ -139,19 +148,14 @@ func (c *cluster) deaths(
 }
 
 // death sends 200 pings a second for a span, calls fail after the first second, and adds what users have seen.
-func (c *cluster) death(ctx context.Context, all *deaths, span time.Duration, fail func() (func(), error)) error {
+func (c *cluster) death(ctx context.Context, all *deaths, span time.Duration, fail func() error) error {
 	led, begun := c.sim.Ledger(), time.Now()
 	missed := led.Summary().Undeliverable
 	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 200, Seconds: span.Seconds()})
 	if err := pause(ctx, time.Second); err != nil {
 		return err
 	}
-	mend, err := fail()
-	if err != nil {
-		return err
-	}
-	defer mend()
-	if err := running.Wait(); err != nil {
+	if err := errors.Join(fail(), running.Wait()); err != nil {
 		return err
 	}
 	// What has no answer by then is counted.

@@ -132,10 +132,11 @@ func (c *cluster) again(ctx context.Context, p *proc) (time.Duration, error) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return 0, err
 	}
-	begun, err := p.restart()
-	if err != nil {
+	<-p.Done()
+	begun := time.Now()
+	if err := p.start(); err != nil {
 		return 0, err
 	}
-	err = c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp(p) })
+	err := c.until(ctx, 2*time.Minute, func() bool { return c.status(p).Health == "ok" && c.caughtUp(p) })
 	return time.Since(begun), err
 }

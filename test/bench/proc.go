@@ -35,12 +35,6 @@ func (p *proc) start() (err error) {
 	return err
 }
 
-// restart waits until the process has ended, and starts its program again.
-func (p *proc) restart() (begun time.Time, err error) {
-	<-p.Done()
-	return time.Now(), p.start()
-}
-
 // ask sends a request to a node's admin API, and returns the answer's body.
 func (p *proc) ask(limit time.Duration, method, path, body string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -29,8 +29,8 @@ func (g *goals) restart(ctx context.Context) error {
 	if err := node.Kill(); err != nil {
 		return err
 	}
-	begun, err := node.restart()
-	if err != nil {
+	begun := time.Now()
+	if err := node.start(); err != nil {
 		return err
 	}
 	if err := c.until(ctx, 2*time.Minute, func() bool { return c.healthy() && c.caughtUp(node) }); err != nil {
