@@ -17,7 +17,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// The population that docs/benchmarks.md speaks of: 999,500 members in 10,000
+// The population that docs/benchmarks-parts.md speaks of: 999,500 members in 10,000
 // guilds, one of 50,000, 499 of 500, 4,500 of 100, 5,000 of 50, drawn from
 // 200,000 users. BOTNODE_BENCH_SCALE divides it.
 func population() (guildOf []int, users int) {
@@ -119,7 +119,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// TestFigures prints figures of docs/benchmarks.md. It is a measurement,
+// TestFigures prints figures of docs/benchmarks-parts.md. It is a measurement,
 // run by hand (BOTNODE_FIGURES=1 go test -run TestFigures -v ./cache).
 func TestFigures(t *testing.T) {
 	if os.Getenv("BOTNODE_FIGURES") == "" {

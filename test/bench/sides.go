@@ -28,7 +28,7 @@ type side struct {
 }
 
 func (s side) String() string {
-	if s.bin == "" {
+	if s.bin == "" || s.name != threeNodes && s.name != oneNode {
 		return s.name
 	}
 	return s.name + " " + filepath.Base(s.bin)
