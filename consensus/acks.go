@@ -14,6 +14,7 @@ import (
 type acks struct {
 	mu     sync.Mutex
 	newest map[raft.ServerID]ack
+	asked  time.Time // when the newest check of the leadership began
 }
 
 // ack is a request that a follower accepted from the leader of a term.
@@ -31,6 +32,23 @@ func (a *acks) note(id raft.ServerID, term uint64, sent time.Time) {
 	if old := a.newest[id]; term > old.term || term == old.term && sent.After(old.sent) {
 		a.newest[id] = ack{term, sent}
 	}
+}
+
+// ask returns the present time, as the beginning of a check that needs a new request to every follower.
+func (a *acks) ask() time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.asked = time.Now()
+	return a.asked
+}
+
+// current reports whether a heartbeat to a follower would tell nothing new: it has accepted a request of term that was
+// sent within the given time, and after the newest check began.
+func (a *acks) current(id raft.ServerID, term uint64, within time.Duration) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	got := a.newest[id]
+	return got.term == term && !got.sent.Before(a.asked) && time.Since(got.sent) < within
 }
 
 // quorum reports whether a majority of the voters, self included, has accepted a request sent in term and no earlier

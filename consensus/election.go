@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 const (
@@ -35,6 +37,9 @@ func (r *Raft) NodeAlive(id string) { r.elector.send(electorEvent{alive: id}) }
 // HandleElection receives another voter's report and answers with this node's own, if it has one. It serves the
 // requests that other nodes send through Options.Caller. from must be the authenticated id of the sender.
 func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
+	if len(req) > 0 && req[0] == supportQuery {
+		return r.answerSupport(req[1:])
+	}
 	rep, err := decodeReport(req)
 	if err != nil {
 		return nil, err
@@ -144,6 +149,8 @@ func (e *elector) moved(r report) bool {
 }
 
 func (e *elector) run() {
+	look := time.NewTimer(0)
+	defer look.Stop()
 	for {
 		graceOver := false
 		select {
@@ -157,6 +164,10 @@ func (e *elector) run() {
 			}
 		case <-e.grace:
 			graceOver = true
+		case <-look.C:
+			if e.r.opts.Timeouts.Silence > 0 {
+				look.Reset(e.nextLook())
+			}
 		case <-e.r.ctx.Done():
 			return
 		}
@@ -176,13 +187,28 @@ func (e *elector) take(ev electorEvent) {
 		delete(e.down, ev.alive)
 	case ev.report.Voter != "":
 		e.reports[ev.report.Voter] = ev.report
-	case ev.drained.number > 0 && ev.drained == e.lost:
+	case ev.drained.number > 0 && ev.drained == e.lost && e.gone(e.r.Leader()):
 		e.tellAll()
 	}
 }
 
-// gone reports whether the leader is known to have died in its term.
-func (e *elector) gone(l Leader) bool { return e.down[l.ID] || l.Term <= e.died[l.ID] }
+// gone reports whether the leader is known to have died in its term, or has been silent for too long. A silent leader's
+// connections stay open, so the wait for their drain runs out. If the silence was a pause of this process, the
+// heartbeats that were waiting end it meanwhile.
+func (e *elector) gone(l Leader) bool {
+	limit := e.r.opts.Timeouts.Silence
+	return e.down[l.ID] || l.Term <= e.died[l.ID] || limit > 0 && time.Since(e.r.raft.LastContact()) >= limit
+}
+
+// nextLook returns the wait until the leader's silence is checked again: to the next beat, or to the moment at which
+// it will have lasted too long.
+func (e *elector) nextLook() time.Duration {
+	wait := pause.Next(pause.Beat)
+	if left := e.r.opts.Timeouts.Silence - time.Since(e.r.raft.LastContact()); left > 0 {
+		return min(wait, left)
+	}
+	return wait
+}
 
 // step records a new loss of the leader, if any, and acts on the verdict of decide.
 func (e *elector) step(graceOver bool) {

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,8 +78,10 @@ type leadership struct {
 	last LeadershipChange
 	// established is the term whose barrier succeeded, 0 for none.
 	established uint64
-	subs        []chan LeadershipChange
-	closed      bool
+	// voters are those with which that term began.
+	voters []Server
+	subs   []chan LeadershipChange
+	closed bool
 
 	// trying is the term whose barrier was started; only run reads and writes it.
 	trying uint64
@@ -158,12 +161,15 @@ func replace(sub chan LeadershipChange, now LeadershipChange) {
 // apply them, it offers the leadership to the others. If no majority has them yet, no other leader could do better.
 func (l *leadership) establish(term uint64) {
 	first := l.r.LastIndex() + 1 // no later than the first barrier
+	voters := slices.DeleteFunc(slices.Clone(l.r.Servers()), func(s Server) bool { return !s.Voter })
 	for l.leads(term) {
 		committed := l.r.CommitIndex() >= first
 		err := l.barrier()
 		if err == nil {
 			l.mu.Lock()
-			l.established = max(l.established, term)
+			if term > l.established {
+				l.established, l.voters = term, voters
+			}
 			l.mu.Unlock()
 			l.poke()
 			return
@@ -186,6 +192,16 @@ func (l *leadership) establish(term uint64) {
 		case <-l.r.ctx.Done():
 		}
 	}
+}
+
+// electorate returns the voters with which a term began, or nil unless it is the last one that this node established.
+func (l *leadership) electorate(term uint64) []Server {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.established != term {
+		return nil
+	}
+	return l.voters
 }
 
 // leads reports whether this node runs and leads in a term.

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Machine is the replicated state machine.
@@ -77,6 +78,12 @@ type Timeouts struct {
 	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification was
 	// lost. A short timeout costs CPU time constantly.
 	Commit time.Duration
+	// Pace is how long after a request that a follower has accepted it needs no heartbeat. With 0 it gets all of
+	// raft's, about seven in a Heartbeat.
+	Pace time.Duration
+	// Silence is how long a follower hears nothing of its leader before it begins a fast election; 0 means never. It
+	// should be well below Heartbeat: raft's own timer, which is checked at random times, then remains the fallback.
+	Silence time.Duration
 }
 
 // Safe returns the default timeouts, which tolerate a busy disk and long garbage collection pauses.
@@ -87,8 +94,8 @@ func Safe() Timeouts {
 // Fast returns timeouts for a quiet network. Shorter ones cause spurious elections on a small machine.
 func Fast() Timeouts {
 	return Timeouts{
-		Heartbeat: 400 * time.Millisecond, Election: 400 * time.Millisecond,
-		Lease: 300 * time.Millisecond, Commit: 50 * time.Millisecond,
+		Heartbeat: 750 * time.Millisecond, Election: 750 * time.Millisecond, Lease: 500 * time.Millisecond,
+		Commit: 400 * time.Millisecond, Pace: pause.Beat, Silence: 450 * time.Millisecond,
 	}
 }
 

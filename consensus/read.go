@@ -104,6 +104,8 @@ type verifier struct {
 	// next is the round that new callers join, or nil if none waits. flying is true while a round is in flight.
 	next   *round
 	flying bool
+	// passed is when the last successful round ended.
+	passed time.Time
 }
 
 type round struct {
@@ -132,6 +134,13 @@ func (v *verifier) verify(ctx context.Context) error {
 	}
 }
 
+// recent reports whether a round has succeeded within the given time.
+func (v *verifier) recent(within time.Duration) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return time.Since(v.passed) < within
+}
+
 // launch starts the next round. The lock is held.
 func (v *verifier) launch() {
 	cur := v.next
@@ -142,6 +151,9 @@ func (v *verifier) launch() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		v.flying = false
+		if cur.err == nil {
+			v.passed = time.Now()
+		}
 		if v.next != nil {
 			v.launch()
 		}
@@ -154,10 +166,11 @@ func (v *verifier) launch() {
 
 // ask repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
 func (v *verifier) ask() error {
-	begun, limit := time.Now(), time.NewTimer(verifyTimeout)
+	begun, limit := v.r.wire.acks.ask(), time.NewTimer(verifyTimeout)
 	defer limit.Stop()
 	for {
 		term := v.r.raft.CurrentTerm()
+		v.r.wire.support.note(term)
 		answer := make(chan error, 1)
 		go func() { answer <- v.r.raft.VerifyLeader().Error() }()
 		select {

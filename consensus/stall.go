@@ -16,7 +16,7 @@ var ErrStalled = errors.New("the leader commits nothing")
 const (
 	// stallSteps is the number of checks in a StallTimeout. Checks are counted instead of time, so that a pause of the
 	// process costs only one.
-	stallSteps = 14
+	stallSteps = 35
 	// fatalStalls is how many StallTimeouts a leader may stay stalled in one term before its process ends.
 	fatalStalls = 5
 	// mutedHeartbeats is how many heartbeat timeouts a stalled leader sends nothing: enough for the others to elect

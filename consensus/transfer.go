@@ -73,6 +73,7 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 // after catchUpHeartbeats of them.
 func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) {
 	begun, last, limit := time.Now(), r.LastIndex(), r.opts.Timeouts.Heartbeat
+	r.proposals.propose(nil) // an idle leader would send nothing to confirm before its commit timeout
 	for {
 		all := r.Progress()
 		if all == nil {

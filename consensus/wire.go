@@ -26,9 +26,12 @@ type wire struct {
 	push  *pusher
 	// timeout is Options.RPCTimeout.
 	timeout time.Duration
+	// pace is Timeouts.Pace.
+	pace time.Duration
 	// portions bounds the size of AppendEntries requests.
 	portions  *portions
 	acks      *acks
+	support   *support
 	followers *followers
 	// mutedUntil is the time before which no request is sent, or nil.
 	mutedUntil atomic.Pointer[time.Time]
@@ -59,7 +62,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, portions: newPortions(), acks: newAcks(), followers: newFollowers(commit),
-		timeout: o.RPCTimeout,
+		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, support: newSupport(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
 			// 1 turns pipelining off. With it a follower can stay stuck while its heartbeats look healthy, and it is
@@ -80,6 +83,7 @@ func (w *wire) pump() {
 	for {
 		select {
 		case rpc := <-w.NetworkTransport.Consumer():
+			w.received(rpc)
 			select {
 			case w.rpcs <- rpc:
 			case <-w.done:
@@ -91,12 +95,20 @@ func (w *wire) pump() {
 	}
 }
 
+// received records a leader's request before raft can accept it.
+func (w *wire) received(rpc raft.RPC) {
+	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+		w.support.note(req.Term)
+	}
+}
+
 // SetHeartbeatHandler sets raft's handler that answers heartbeats outside the main loop, which may be waiting for the
 // disk. The handler gets only heartbeats of the term in which this node follows; all others go through the main loop.
 // They change the term, and a main loop that is about to lead wouldn't notice: it would continue under its successor's
 // term, and logs would diverge (hashicorp/raft issue 695).
 func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 	w.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		w.received(rpc)
 		if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && w.follows(req.Term) {
 			f(rpc)
 			return
@@ -134,6 +146,9 @@ const unreachableWait = 50 * time.Millisecond
 // It blocks and retries while the follower can't be dialed. Raft would back off for up to 10 s between attempts, even
 // once the follower is back. A late request does no harm: it is idempotent, and rejected if its term is over.
 // Heartbeats fail at once, since the leader's lease depends on them.
+//
+// A heartbeat that would tell nothing new isn't sent, and counts as accepted. That can prolong the lease by
+// Timeouts.Pace. It can't pass a check of the leadership, which counts only requests that were sent: see acks.
 func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -150,6 +165,10 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return nil
 	}
 	if isHeartbeat(req) {
+		if w.acks.current(id, req.Term, w.pace) {
+			*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
+			return nil
+		}
 		return w.request(send)
 	}
 	for {

@@ -46,6 +46,18 @@ func (c clusterView) Verify(ctx context.Context, term uint64) error {
 	return r.VerifyTerm(ctx, term)
 }
 
+// Vouch implements shard.Cluster.
+func (c clusterView) Vouch() uint64 {
+	r := c.n.raft.Load()
+	if r == nil {
+		return 0
+	}
+	return r.Vouch()
+}
+
+// Vouched implements shard.Cluster.
+func (c clusterView) Vouched(id string, term uint64) bool { return c.n.raft.Load().Vouched(id, term) }
+
 // Lag implements shard.Cluster.
 func (c clusterView) Lag(id string) time.Duration { return c.n.raft.Load().Progress()[id].Lag() }
 

@@ -11,7 +11,7 @@ import (
 // lookEvery is how often the server checks whether this node may serve. patience is how long the node may
 // be unable to before its clients are sent away.
 const (
-	lookEvery = 250 * time.Millisecond
+	lookEvery = pause.Beat
 	patience  = 1500 * time.Millisecond
 )
 

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -57,7 +58,7 @@ func (m *Manager) freshLoop() {
 			wait /= 10
 		}
 		select {
-		case <-time.After(wait):
+		case <-time.After(pause.Next(wait)):
 		case <-m.lead.changed:
 		case <-m.ctx.Done():
 			return
@@ -68,7 +69,8 @@ func (m *Manager) freshLoop() {
 func (m *Manager) askFresh(ctx context.Context) {
 	before := m.Fresh()
 	sent := m.now()
-	answer, err := m.send(ctx, "", message{Kind: msgFresh, Node: m.o.Self, Leaving: m.leaving.Load(), Quiet: !before})
+	request := message{Kind: msgFresh, Node: m.o.Self, Leaving: m.leaving.Load(), Quiet: !before, Term: m.o.Cluster.Vouch()}
+	answer, err := m.send(ctx, "", request)
 	if err == nil && !m.Fresh() {
 		err = m.catchUp(ctx, answer)
 	}

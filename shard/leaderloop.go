@@ -150,24 +150,27 @@ func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
 // has reached them. A node that is further behind goes quiet, and so loses its shards like a silent one.
 const maxLag = 4 * time.Second
 
-// fresh answers a node's request for freshness. Leadership is verified by a round that begins after the request
-// arrived, and in the term of the current Leader. Otherwise a node that was deposed and reelected could answer
-// without having applied the Grants made in between.
-func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving, quiet bool) error {
+// fresh answers a node's request for freshness. Leadership is verified for a time after the request was sent: by the
+// sender's own word, or by a round that begins after the request arrived. Both hold for the term of the current Leader
+// only. Otherwise a node that was deposed and reelected could answer without having applied the Grants made in between.
+func (l *leaderLoop) fresh(ctx context.Context, msg message) error {
+	node := msg.Node
 	l.mu.Lock()
 	led, term := l.leader, l.term
 	l.mu.Unlock()
 	if led == nil {
 		return ErrNotLeading
 	}
-	if err := l.m.o.Cluster.Verify(ctx, term); err != nil {
-		return err
+	if msg.Term != term || !l.m.o.Cluster.Vouched(node.ID, term) {
+		if err := l.m.o.Cluster.Verify(ctx, term); err != nil {
+			return err
+		}
 	}
 	if lag := l.m.o.Cluster.Lag(node.ID); lag > maxLag {
 		return fmt.Errorf("node %s is %v behind the log", node.ID, lag.Round(time.Second))
 	}
 	stuck := false
-	if quiet { // a fresh node's answer mustn't wait for the state
+	if msg.Quiet { // a fresh node's answer mustn't wait for the state
 		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.OwnsAShard(s, node) })
 	}
 	l.mu.Lock()
@@ -178,7 +181,7 @@ func (l *leaderLoop) fresh(ctx context.Context, node fsm.NodeRef, leaving, quiet
 	if led.Refuses(l.m.now(), node, stuck) {
 		return fmt.Errorf("the answers don't reach node %s in time, so its shards go to others", node.ID)
 	}
-	led.Answered(node, l.m.now(), leaving)
+	led.Answered(node, l.m.now(), msg.Leaving)
 	return nil
 }
 

@@ -37,6 +37,10 @@ type Cluster interface {
 	Leader() (id string, known bool)
 	// Verify returns nil if this node still led in a term after the call began.
 	Verify(ctx context.Context, term uint64) error
+	// Vouch returns this node's term, as its word that it has voted in no later one.
+	Vouch() uint64
+	// Vouched reports whether a node's Vouch proves that this node led in the term then, so that Verify is needless.
+	Vouched(id string, term uint64) bool
 	// Lag returns, on the leader, how long a node takes to get a committed entry.
 	Lag(id string) time.Duration
 	// Call sends a message to HandleMessage of a node.

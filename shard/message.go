@@ -45,6 +45,7 @@ type message struct {
 	Node    fsm.NodeRef  `json:"node,omitzero"`
 	Leaving bool         `json:"leaving,omitempty"`
 	Quiet   bool         `json:"quiet,omitempty"` // the sender isn't fresh
+	Term    uint64       `json:"term,omitempty"`  // the sender's: see Cluster.Vouch
 
 	Op   discord.Opcode  `json:"op,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`
@@ -103,7 +104,7 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	switch msg.Kind {
 	case msgFresh:
-		if err := m.lead.fresh(ctx, msg.Node, msg.Leaving, msg.Quiet); err != nil {
+		if err := m.lead.fresh(ctx, msg); err != nil {
 			return nil, err
 		}
 		answer := binary.AppendUvarint(nil, m.o.Machine.Index())

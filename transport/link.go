@@ -253,7 +253,7 @@ var errSilent = errors.New("nothing heard on the link")
 // connection and not on this one, the network was down and this connection waits for the kernel to retransmit, so
 // monitor closes it.
 func (l *link) monitor(ctx context.Context, c *clientConn) error {
-	tick := time.NewTicker(l.t.timing.ping)
+	tick := time.NewTimer(pause.Next(l.t.timing.ping))
 	defer tick.Stop()
 	// Silence is counted in ticks, not by the clock: a pause of this process
 	// must not look like a pause of the peer.
@@ -273,6 +273,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 			probe, answers = nil, answer && l.state == Lost
 			continue
 		case <-tick.C:
+			tick.Reset(pause.Next(l.t.timing.ping))
 		}
 		if n := c.heard.Load(); n != heard {
 			heard, heardAt, silent, answers = n, time.Now(), 0, false

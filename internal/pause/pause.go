@@ -44,20 +44,6 @@ func Try(ctx context.Context, period time.Duration, f func() error) (err error) 
 	return err
 }
 
-// Every calls f once per period until ctx ends.
-func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
-	tick := time.NewTicker(period)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-tick.C:
-			f(now)
-		}
-	}
-}
-
 // Abandon runs f(ctx), and stops waiting for it once ctx has been over for grace. It is for work that
 // can't be interrupted, and that the end of the process may cut off.
 func Abandon(ctx context.Context, grace time.Duration, f func(context.Context)) {

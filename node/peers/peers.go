@@ -104,8 +104,6 @@ func (p *Peers) Call(ctx context.Context, id string, m transport.Method, msg []b
 // Follow keeps a link to every other node of the cluster, and starts gossip with those that gossip
 // doesn't know yet.
 func (p *Peers) Follow(ctx context.Context) {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		p.watchPeers()
 		select {
@@ -113,7 +111,7 @@ func (p *Peers) Follow(ctx context.Context) {
 			return
 		case <-p.members.Load().Changed():
 		case <-p.look:
-		case <-tick.C:
+		case <-time.After(pause.Next(pause.Beat)):
 		}
 	}
 }

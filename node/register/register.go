@@ -71,7 +71,7 @@ func (r *Registrar) Follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-		case <-time.After(look):
+		case <-time.After(pause.Next(look)):
 		}
 	}
 }

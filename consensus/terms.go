@@ -1,0 +1,167 @@
+package consensus
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/varint"
+)
+
+// support records when this node last did something that a leader may count toward a majority: it received the
+// leader's request, vouched for it, or verified its own leadership. Each is recorded before it takes effect.
+type support struct {
+	mu   sync.Mutex
+	term uint64    // the highest term that was supported
+	at   time.Time // when it last was
+	// earlier is the same for all lower terms. It begins at the start of the process, which doesn't know what its
+	// predecessor did.
+	earlier time.Time
+}
+
+func newSupport() *support {
+	now := time.Now()
+	return &support{at: now, earlier: now}
+}
+
+// note records support for the leader of a term.
+func (s *support) note(term uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if term < s.term {
+		s.earlier = now
+		return
+	}
+	if term > s.term && s.at.After(s.earlier) {
+		s.earlier = s.at
+	}
+	s.term, s.at = term, now
+}
+
+// before returns a time after which no leader of a term below the given one was supported.
+func (s *support) before(term uint64) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.term < term && s.at.After(s.earlier) {
+		return s.at
+	}
+	return s.earlier
+}
+
+// Vouch returns this node's term, to be sent to the leader with a request: see Vouched. It returns 0 if the term is
+// just changing.
+func (r *Raft) Vouch() uint64 {
+	term := r.Term()
+	r.wire.support.note(term)
+	if r.Term() != term {
+		return 0 // the next leader may have asked before the note
+	}
+	return term
+}
+
+// Vouched reports whether this node led in term when the voter id got that term from Vouch. It needs no request if the
+// two are a majority: neither had voted in a later term by then. If it reports false, ask VerifyTerm.
+func (r *Raft) Vouched(id string, term uint64) bool {
+	if id == r.opts.ID || !r.verify.recent(2*r.opts.Timeouts.Pace) {
+		return false // a leader whose main loop hangs must still stop answering
+	}
+	voters, yes := 0, 0
+	for _, s := range r.Servers() {
+		if !s.Voter {
+			continue
+		}
+		voters++
+		if s.ID == id || s.ID == r.opts.ID {
+			yes++
+		}
+	}
+	r.wire.support.note(term)
+	return 2*yes > voters && r.lead.leads(term)
+}
+
+// supportQuery is the first byte of a new leader's question when a voter last supported an earlier one. The term
+// follows as a uvarint, and the answer is the nanoseconds since then. Older versions refuse it as a malformed report.
+const supportQuery = 2
+
+var errEarlierTerm = errors.New("this node is still in an earlier term")
+
+// EarlierTermsEnded returns, on the established leader of term, a time after which no earlier leader has begun a check
+// of its leadership that succeeded. Such a check needs a majority, so one of any majority of the voters has supported
+// it, and a voter that has reached term supports no more of them.
+func (r *Raft) EarlierTermsEnded(ctx context.Context, term uint64) (time.Time, error) {
+	voters := r.lead.electorate(term)
+	if len(voters) == 0 || r.opts.Caller == nil {
+		return time.Time{}, ErrNotLeader
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	type answer struct {
+		at  time.Time
+		err error
+	}
+	answers := make(chan answer, len(voters))
+	for _, s := range voters {
+		asking.Go(func() {
+			at, err := r.askSupport(ctx, s, term)
+			answers <- answer{at, err}
+		})
+	}
+	var (
+		latest time.Time
+		failed error
+	)
+	missing := len(voters)/2 + 1
+	for range voters {
+		a := <-answers
+		if a.err != nil {
+			failed = errors.Join(failed, a.err)
+			continue
+		}
+		if a.at.After(latest) {
+			latest = a.at
+		}
+		missing--
+		if missing == 0 {
+			return latest, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("no majority says when it last heard an earlier leader: %w", failed)
+}
+
+// askSupport returns when a voter last supported a leader before term, by this node's clock. The answer's time in
+// transit makes it later, which is the safe side.
+func (r *Raft) askSupport(ctx context.Context, s Server, term uint64) (time.Time, error) {
+	if s.ID == r.opts.ID {
+		return r.wire.support.before(term), nil
+	}
+	answer, err := r.opts.Caller.Call(ctx, r.addrOf(s.ID, s.Addr), binary.AppendUvarint([]byte{supportQuery}, term))
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%s: %w", s.ID, err)
+	}
+	d := varint.Reader{Rest: answer}
+	ago := time.Duration(d.Uint(63)) //nolint:gosec // 63 bits
+	if d.Bad {
+		return time.Time{}, fmt.Errorf("%s: %w", s.ID, errReport)
+	}
+	return time.Now().Add(-ago), nil
+}
+
+// answerSupport answers a supportQuery, given without its first byte.
+func (r *Raft) answerSupport(query []byte) ([]byte, error) {
+	d := varint.Reader{Rest: query}
+	term := d.Uint(64)
+	if d.Bad || len(d.Rest) != 0 {
+		return nil, errReport
+	}
+	if r.Term() < term {
+		return nil, errEarlierTerm
+	}
+	ago := time.Since(r.wire.support.before(term))
+	return binary.AppendUvarint(nil, uint64(ago)), nil //nolint:gosec // the clock is monotonic
+}

@@ -1,0 +1,38 @@
+package pause
+
+import (
+	"context"
+	"time"
+)
+
+// Beat is the interval of the instants at which a process does its periodic work. Waking an idle process costs more
+// than most of that work, so loops whose periods are multiples of Beat wake together.
+const Beat = 200 * time.Millisecond
+
+// Next returns the wait before the next run of periodic work. If period is a multiple of Beat, the wait ends at the
+// last beat within it; any other period is returned as it is.
+func Next(period time.Duration) time.Duration {
+	if period%Beat != 0 {
+		return period
+	}
+	wait := period - time.Duration(time.Now().UnixNano())%Beat
+	if wait < Beat/10 {
+		wait += Beat // a caller that is early must not run twice for one beat
+	}
+	return wait
+}
+
+// Every calls f once per period until ctx ends. The calls fall on beats if the period allows it: see Next.
+func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
+	timer := time.NewTimer(Next(period))
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-timer.C:
+			timer.Reset(Next(period))
+			f(now)
+		}
+	}
+}
