@@ -52,18 +52,14 @@ func (s *support) before(term uint64) time.Time {
 	return s.earlier
 }
 
-// Vouch returns this node's term, to be sent to the leader with a request: see Vouched. It returns 0 if the term is
-// just changing.
-func (r *Raft) Vouch() uint64 {
-	term := r.Term()
+// Vouch reports whether this node is still in a term. A node that has sent its term to the leader calls it before it
+// relies on the answer, so that a later leader learns of that: see Vouched and EarlierTermsEnded.
+func (r *Raft) Vouch(term uint64) bool {
 	r.wire.support.note(term)
-	if r.Term() != term {
-		return 0 // the next leader may have asked before the note
-	}
-	return term
+	return r.Term() == term
 }
 
-// Vouched reports whether this node led in term when the voter id got that term from Vouch. It needs no request if the
+// Vouched reports whether this node led in term when the voter id sent that term as its own. It needs no request if the
 // two are a majority: neither had voted in a later term by then. If it reports false, ask VerifyTerm.
 func (r *Raft) Vouched(id string, term uint64) bool {
 	if id == r.opts.ID || !r.verify.recent(2*r.opts.Timeouts.Pace) {

@@ -33,7 +33,7 @@ type Options struct {
 	// OnConflict is called once for each pair of live processes with one id, on
 	// a goroutine that Close waits for.
 	OnConflict func(Conflict)
-	// ProbeInterval scales all of gossip's timers; default 300 ms.
+	// ProbeInterval scales all of gossip's timers; default 600 ms.
 	ProbeInterval time.Duration
 	// RejoinInterval is how often dead members are contacted, so that the halves of a healed partition merge again;
 	// default 5 s.
@@ -62,7 +62,7 @@ func (o *Options) validate() error {
 		return fmt.Errorf("membership: cluster address: %w", err)
 	}
 	if o.ProbeInterval <= 0 {
-		o.ProbeInterval = 300 * time.Millisecond
+		o.ProbeInterval = 600 * time.Millisecond
 	}
 	if o.RejoinInterval <= 0 {
 		o.RejoinInterval = 5 * time.Second
@@ -156,7 +156,7 @@ func (m *Membership) Start() error {
 }
 
 // config is memberlist's LAN configuration, tighter: a node is suspected after
-// about a probe interval and called dead two to nine intervals later.
+// about a probe interval and called dead two intervals later.
 func (m *Membership) config() *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	interval := m.o.ProbeInterval
@@ -164,13 +164,12 @@ func (m *Membership) config() *memberlist.Config {
 	c.Transport = m.port
 	c.ProbeInterval = interval
 	c.ProbeTimeout = interval / 2
-	c.SuspicionMult = 3
-	c.SuspicionMaxTimeoutMult = 3
+	c.SuspicionMult = 2
 	c.AwarenessMaxMultiplier = 4
 	c.IndirectChecks = 2
-	c.GossipInterval = interval / 3
-	c.GossipToTheDeadTime = 30 * interval
-	c.PushPullInterval = 30 * interval
+	c.GossipInterval = interval / 2
+	c.GossipToTheDeadTime = 15 * interval
+	c.PushPullInterval = 15 * interval
 	c.TCPTimeout = 3 * time.Second
 	c.UDPBufferSize = 1390 // leaves room for the transport's prefix
 	c.EnableCompression = false

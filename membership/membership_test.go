@@ -41,7 +41,7 @@ func startWith(t *testing.T, id string, incarnation uint64, bind string, keys ..
 			return p.ID, p.Incarnation, err
 		},
 		OnConflict:     func(c Conflict) { n.conflicts <- c },
-		ProbeInterval:  60 * time.Millisecond,
+		ProbeInterval:  120 * time.Millisecond,
 		RejoinInterval: 200 * time.Millisecond,
 		Encrypt:        keys != nil,
 	})

@@ -31,10 +31,22 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 			if c.Established {
 				ctx, cancel := context.WithCancel(life)
 				end = cancel
+				n.wg.Go(func() { n.askEarlierTerms(ctx, c.Leader.Term) })
 				n.wg.Go(func() { n.lead(ctx, c.Leader.Term) })
 			}
 		}
 	}
+}
+
+// askEarlierTerms finds out since when the earlier leaders have made no node fresh. Without an answer, as from voters
+// of an older version, the shard manager counts silences from the beginning of the term.
+func (n *Node) askEarlierTerms(ctx context.Context, term uint64) {
+	at, err := n.raft.Load().EarlierTermsEnded(ctx, term)
+	if err != nil {
+		n.log.Debug("the end of the earlier terms isn't known", zap.Error(err))
+		return
+	}
+	n.manager.EarlierTermsEnded(term, at)
 }
 
 // lead runs the leader's duties and the programs' Lead functions until ctx ends.

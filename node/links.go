@@ -34,6 +34,9 @@ func (n *Node) onLink(e transport.LinkEvent) {
 	case transport.Lost:
 		n.bots.SetReachable(e.Peer.ID, false)
 		n.peers.DropLink(e.Peer.ID)
+		if peer.Inc != 0 {
+			n.manager.Unreachable(peer)
+		}
 		if errors.Is(e.Err, transport.ErrWrongCluster) {
 			n.log.Error("a node of this cluster belongs to another one now", zap.String("code", "other_cluster"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
 			return

@@ -46,14 +46,17 @@ func (c clusterView) Verify(ctx context.Context, term uint64) error {
 	return r.VerifyTerm(ctx, term)
 }
 
-// Vouch implements shard.Cluster.
-func (c clusterView) Vouch() uint64 {
+// Term implements shard.Cluster.
+func (c clusterView) Term() uint64 {
 	r := c.n.raft.Load()
 	if r == nil {
 		return 0
 	}
-	return r.Vouch()
+	return r.Term()
 }
+
+// Vouch implements shard.Cluster.
+func (c clusterView) Vouch(term uint64) bool { return c.n.raft.Load().Vouch(term) }
 
 // Vouched implements shard.Cluster.
 func (c clusterView) Vouched(id string, term uint64) bool { return c.n.raft.Load().Vouched(id, term) }

@@ -2,10 +2,8 @@ package replica
 
 import (
 	"context"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 )
 
 // BotsHeld returns why the cluster's bots are held, or "" if they may run.
@@ -17,19 +15,15 @@ func (r *Replica) BotsHeld() (why string) {
 // WhileReleased calls f whenever the bots may run, with a context that ends when they are held. It
 // returns when ctx has ended.
 func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
-	for r.Await(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }) == nil && ctx.Err() == nil {
+	for r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }) == nil && ctx.Err() == nil {
 		released, cancel := context.WithCancel(ctx)
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			f(released)
 		}()
-		// Polled, since Await would wake with every entry of a busy cluster.
-		_ = pause.Asking(ctx, heldLook, func() bool { return r.BotsHeld() != "" }) // or ctx has ended
+		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" }) // or ctx has ended
 		cancel()
 		<-done
 	}
 }
-
-// heldLook is how often a running cluster is checked for a restore that has held its bots.
-const heldLook = 200 * time.Millisecond

@@ -43,12 +43,17 @@ type Options struct {
 
 // Replica is a node's copy of the state. Its methods are safe for concurrent use.
 type Replica struct {
-	o      Options
-	synced atomic.Bool // Sync has succeeded once
+	o        Options
+	synced   atomic.Bool // Sync has succeeded once
+	topology topology
 }
 
 // New returns the replica of a node.
-func New(o Options) *Replica { return &Replica{o: o} }
+func New(o Options) *Replica {
+	r := &Replica{o: o}
+	o.Machine.Observe(&r.topology)
+	return r
+}
 
 // View shows the applied state, and returns the index up to which it was applied. f
 // must be quick, and may keep only what package fsm documents as immutable.
@@ -82,8 +87,12 @@ func (r *Replica) Changed() <-chan struct{} { return r.o.Machine.Changed() }
 // Await waits until ok is true of the applied state. It returns an error if ctx ends
 // before that.
 func (r *Replica) Await(ctx context.Context, ok func(s *fsm.State) bool) error {
+	return r.await(ctx, r.Changed, ok)
+}
+
+func (r *Replica) await(ctx context.Context, next func() <-chan struct{}, ok func(s *fsm.State) bool) error {
 	for {
-		changed, done := r.Changed(), false
+		changed, done := next(), false
 		r.View(func(s *fsm.State) { done = ok(s) })
 		if done {
 			return nil

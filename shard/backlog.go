@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -84,7 +85,7 @@ type backlogSeen struct {
 
 // watchBacklog logs changes of the backlog level for bots of which this node owns a shard, and calls OnFull.
 func (m *Manager) watchBacklog() {
-	tick := time.NewTicker(backlogLook)
+	tick := pause.NewTicker(backlogLook)
 	defer tick.Stop()
 	seen := make(map[string]*backlogSeen)
 	for name := range m.bots {

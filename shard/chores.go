@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // chores plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
-// expired keys and client sessions. Its arguments are those of Options.Reached. The lock is held.
-func (l *leaderLoop) chores(wall time.Time, sure bool) {
+// expired keys and client sessions. Its arguments are those of Options.Reached. It reports whether a timer or a
+// schedule is due before the next beat. The lock is held.
+func (l *leaderLoop) chores(wall time.Time, sure bool) (dueSoon bool) {
 	if wall.IsZero() {
-		return
+		return false
 	}
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
@@ -26,14 +28,20 @@ func (l *leaderLoop) chores(wall time.Time, sure bool) {
 				l.leader.Want(l.m.now(), s, step, &fsm.ExpireClients{Bot: name, Now: wall.UnixMilli()})
 			}
 			l.leader.Fire(l.m.now(), wall, s, b)
+			for _, next := range s.TimerFunctions(b) {
+				dueSoon = dueSoon || next.Known && next.Due <= wall.Add(pause.Beat).UnixMilli()
+			}
 			if bot := l.m.bots[name]; bot != nil && b.Serves() {
 				for _, sched := range bot.Schedules {
 					if sure {
 						l.leader.Rewind(l.m.now(), wall, s, b, sched)
 					}
 					l.leader.Tick(l.m.now(), wall, s, b, sched)
+					_, due := sched.Due(wall, wall.Add(pause.Beat))
+					dueSoon = dueSoon || due
 				}
 			}
 		}
 	})
+	return dueSoon
 }

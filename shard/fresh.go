@@ -69,8 +69,11 @@ func (m *Manager) freshLoop() {
 func (m *Manager) askFresh(ctx context.Context) {
 	before := m.Fresh()
 	sent := m.now()
-	request := message{Kind: msgFresh, Node: m.o.Self, Leaving: m.leaving.Load(), Quiet: !before, Term: m.o.Cluster.Vouch()}
-	answer, err := m.send(ctx, "", request)
+	term := m.o.Cluster.Term()
+	answer, err := m.send(ctx, "", message{Kind: msgFresh, Leaving: m.leaving.Load(), Quiet: !before, Term: term})
+	if err == nil && !m.o.Cluster.Vouch(term) {
+		err = errors.New("the term has changed since the request")
+	}
 	if err == nil && !m.Fresh() {
 		err = m.catchUp(ctx, answer)
 	}

@@ -103,6 +103,33 @@ func TestFreshTakesAVerifiedLeader(t *testing.T) {
 	}
 }
 
+// vouching is a cluster whose leader reaches no majority but with the node that asks.
+type vouching struct {
+	cutOff
+	moved bool // the term changes during each request
+}
+
+func (vouching) Term() uint64                { return 3 }
+func (vouching) Vouched(string, uint64) bool { return true }
+func (c vouching) Vouch(uint64) bool         { return !c.moved }
+
+// TestFreshByANodesWord: it replaces the majority's only if the node stays in the leader's term from request to answer.
+func TestFreshByANodesWord(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		leads        uint64
+		moved, fresh bool
+	}{{leads: 3, fresh: true}, {leads: 2}, {leads: 3, moved: true}} {
+		c := vouching{cutOff{fakeCluster{leader: "joe"}}, tc.moved}
+		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: c})
+		m.SetLeadership(tc.leads, true)
+		m.askFresh(t.Context())
+		if fresh := m.freshUntil() > 0; fresh != tc.fresh {
+			t.Errorf("%+v: fresh is %v", tc, fresh)
+		}
+	}
+}
+
 // inTerm is a cluster in which this node leads in a term.
 type inTerm struct {
 	fakeCluster
@@ -151,7 +178,7 @@ func TestWhoIsFarBehindIsNotFresh(t *testing.T) {
 		c := withLags{inTerm{fakeCluster{leader: "joe"}, 3}, map[string]time.Duration{refMike.ID: lag}}
 		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: c})
 		m.SetLeadership(3, true)
-		if err := m.lead.fresh(t.Context(), refMike, false, false); (err == nil) != fresh {
+		if err := m.lead.fresh(t.Context(), message{Node: refMike}); (err == nil) != fresh {
 			t.Errorf("%v behind: %v", lag, err)
 		}
 	}

@@ -10,17 +10,23 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// planEvery is how often a leader plans when nothing has changed, since some of its rules depend on time.
-const planEvery = 50 * time.Millisecond
+// A leader also plans when nothing has changed, since some of its rules depend on time: at every beat, and more often
+// shortly before a timer or schedule is due, and after it was woken.
+const (
+	planEvery = 50 * time.Millisecond
+	activeFor = 6 * time.Second // spans the wait between two permits
+)
 
 // leaderLoop carries out the Leader's actions while this node leads.
 type leaderLoop struct {
 	m       *Manager
 	wake    chan struct{} // holds a token if there may be something to plan
 	changed chan struct{} // holds a token after a change of leadership
+	active  protocol.Time // when the loop was last woken; only run uses it
 
 	// mu guards what follows. It is held for a step of the rules, but never while a proposal waits for room: requests
 	// for freshness must be answered meanwhile.
@@ -33,6 +39,7 @@ type leaderLoop struct {
 	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
 	awaitUntil protocol.Time
 	killed     map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
+	lost       map[fsm.NodeRef]bool        // the same for processes that are unreachable
 	unread     map[string]complaint        // the last warning about an unread session start limit, by bot
 	reading    map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
@@ -40,7 +47,7 @@ type leaderLoop struct {
 func newLeaderLoop(m *Manager) *leaderLoop {
 	return &leaderLoop{
 		m: m, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), killed: make(map[fsm.NodeRef]bool),
-		unread: make(map[string]complaint), reading: make(map[string]*protocol.Leader),
+		lost: make(map[fsm.NodeRef]bool), unread: make(map[string]complaint), reading: make(map[string]*protocol.Leader),
 	}
 }
 
@@ -99,26 +106,54 @@ func (l *leaderLoop) set(term uint64, established bool) {
 		for ref := range l.killed {
 			l.leader.Killed(ref)
 		}
+		for ref := range l.lost {
+			l.leader.Unreachable(ref)
+		}
 	}
 	l.mu.Unlock()
 	signal(l.changed)
 	l.poke()
 }
 
-// death records that a process is dead, or that it is alive after all: a firewall may have refused the dial.
-func (l *leaderLoop) death(ref fsm.NodeRef, dead bool) {
+// death records that a process is dead.
+func (l *leaderLoop) death(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !dead {
-		delete(l.killed, ref)
-		if l.leader != nil {
-			l.leader.Lives(ref)
-		}
-		return
-	}
 	l.killed[ref] = true
 	if l.leader != nil {
 		l.leader.Killed(ref)
+		l.poke()
+	}
+}
+
+// loss records that a process is unreachable.
+func (l *leaderLoop) loss(ref fsm.NodeRef) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lost[ref] = true
+	if l.leader != nil {
+		l.leader.Unreachable(ref)
+		l.poke()
+	}
+}
+
+// life records that a process answers, perhaps after it was taken for dead: a firewall may have refused the dial.
+func (l *leaderLoop) life(ref fsm.NodeRef) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.killed, ref)
+	delete(l.lost, ref)
+	if l.leader != nil {
+		l.leader.Lives(ref)
+	}
+}
+
+// earlierTermsEnded passes on when the leaders before term gave their last answers, if this node still leads in term.
+func (l *leaderLoop) earlierTermsEnded(term uint64, at protocol.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.leader != nil && l.term == term {
+		l.leader.EarlierTermsEnded(at)
 		l.poke()
 	}
 }
@@ -186,33 +221,34 @@ func (l *leaderLoop) fresh(ctx context.Context, msg message) error {
 }
 
 func (l *leaderLoop) run() {
-	tick := time.NewTicker(planEvery)
-	defer tick.Stop()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for {
 		select {
 		case <-l.m.ctx.Done():
 			return
 		case <-l.wake:
-		case <-tick.C:
+			l.active = l.m.now()
+		case <-timer.C:
 		}
-		if l.plan() {
-			tick.Reset(planEvery)
+		if wait, leads := l.plan(); leads {
+			timer.Reset(wait)
 		} else {
-			tick.Stop() // set wakes the loop when this node becomes leader
+			timer.Stop() // set wakes the loop when this node becomes leader
 		}
 	}
 }
 
-// plan steps the rules and carries out their actions, if this node leads. Only the loop calls it, so that proposals
-// keep their order.
-func (l *leaderLoop) plan() (leads bool) {
+// plan steps the rules and carries out their actions, if this node leads, and returns the wait until the next step.
+// Only the loop calls it, so that proposals keep their order.
+func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	l.mu.Lock()
 	led, term := l.leader, l.term
 	if led == nil {
 		l.mu.Unlock()
-		return false
+		return 0, false
 	}
-	held := false
+	held, dueSoon := false, false
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		led.Plan(l.m.now(), s)
 		held = s.BotsHeld != ""
@@ -220,12 +256,18 @@ func (l *leaderLoop) plan() (leads bool) {
 	l.begins(led)
 	if !held {
 		l.layouts()
-		l.chores(l.m.o.Reached())
+		dueSoon = l.chores(l.m.o.Reached())
 	}
 	todo := led.TakeOut()
+	now := l.m.now()
+	wait = pause.Next(min(pause.Beat, l.m.o.Timing.Fresh/5))
+	if dueSoon || len(todo) > 0 || now < l.active+activeFor {
+		wait = min(wait, planEvery)
+	}
+	wait = max(led.NextSilence(now+wait)-now, time.Millisecond)
 	l.mu.Unlock()
 	l.perform(led, term, todo)
-	return true
+	return wait, true
 }
 
 // layouts asks Discord for the shard count of bots that have no layout yet. The lock is held.

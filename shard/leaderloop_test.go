@@ -26,6 +26,9 @@ type fakeCluster struct{ leader string }
 func (c fakeCluster) Leader() (string, bool) { return c.leader, c.leader != "" }
 func (fakeCluster) Lag(string) time.Duration { return 0 }
 
+func (fakeCluster) Term() uint64                         { return 0 }
+func (fakeCluster) Vouch(uint64) bool                    { return true }
+func (fakeCluster) Vouched(string, uint64) bool          { return false }
 func (fakeCluster) Verify(context.Context, uint64) error { return nil }
 func (fakeCluster) Call(context.Context, string, []byte) ([]byte, error) {
 	return nil, errors.New("nobody is there")

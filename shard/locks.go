@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // ErrLockLost ends the context of a lock that another process may hold now.
@@ -130,7 +131,7 @@ func (t *lockTable) run() {
 		if t.look() {
 			wait = lockLook
 		}
-		timer.Reset(wait)
+		timer.Reset(pause.Next(wait))
 	}
 }
 

@@ -37,10 +37,12 @@ type Cluster interface {
 	Leader() (id string, known bool)
 	// Verify returns nil if this node still led in a term after the call began.
 	Verify(ctx context.Context, term uint64) error
-	// Vouch returns this node's term, as its word that it has voted in no later one.
-	Vouch() uint64
-	// Vouched reports whether a node's Vouch proves that this node led in the term then, so that Verify is needless.
+	// Term returns this node's term. Sent with a request, it is the node's word that it has voted in no later one.
+	Term() uint64
+	// Vouched reports whether a node's word proves that this node led in the term then, so that Verify is needless.
 	Vouched(id string, term uint64) bool
+	// Vouch reports whether this node may rely on the answer to a request with that term.
+	Vouch(term uint64) bool
 	// Lag returns, on the leader, how long a node takes to get a committed entry.
 	Lag(id string) time.Duration
 	// Call sends a message to HandleMessage of a node.
@@ -385,12 +387,25 @@ func (m *Manager) leadSubmit(term uint64, cmd []byte, done func(fsm.Result, erro
 
 // Killed records the confirmed death of a node's process.
 func (m *Manager) Killed(ref fsm.NodeRef) {
-	m.lead.death(ref, true)
+	m.lead.death(ref)
+	if leader, known := m.o.Cluster.Leader(); !known || leader == ref.ID { // else its shards are granted at once
+		m.dialOrphans(ref)
+	}
+}
+
+// Unreachable records that a node's process answers nothing on its link.
+func (m *Manager) Unreachable(ref fsm.NodeRef) {
+	m.lead.loss(ref)
 	m.dialOrphans(ref)
 }
 
-// Alive retracts Killed: the process has answered since.
-func (m *Manager) Alive(ref fsm.NodeRef) { m.lead.death(ref, false) }
+// Alive retracts Killed and Unreachable: the process has answered since.
+func (m *Manager) Alive(ref fsm.NodeRef) { m.lead.life(ref) }
+
+// EarlierTermsEnded tells the leader of term a time after which no earlier leader has verified its leadership.
+func (m *Manager) EarlierTermsEnded(term uint64, at time.Time) {
+	m.lead.earlierTermsEnded(term, at.Sub(m.start)+startsAt)
+}
 
 // SetLeadership says whether this node leads a term whose Barrier has
 // succeeded.

@@ -45,7 +45,7 @@ type message struct {
 	Node    fsm.NodeRef  `json:"node,omitzero"`
 	Leaving bool         `json:"leaving,omitempty"`
 	Quiet   bool         `json:"quiet,omitempty"` // the sender isn't fresh
-	Term    uint64       `json:"term,omitempty"`  // the sender's: see Cluster.Vouch
+	Term    uint64       `json:"term,omitempty"`  // the sender's: see Cluster.Term
 
 	Op   discord.Opcode  `json:"op,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`

@@ -8,17 +8,18 @@ import (
 // maxEarlyDials bounds the connections that a node opens for shards which it may never get.
 const maxEarlyDials = 16
 
-// dialOrphans connects up to HELLO for the shards of a dead leader. That takes two or three round trips to Discord,
-// during which the next leader is elected and grants them. Nodes that don't get a shard hang up.
-func (m *Manager) dialOrphans(dead fsm.NodeRef) {
-	if leader, known := m.o.Cluster.Leader(); known && leader != dead.ID || !m.started.Load() || m.leaving.Load() {
+// dialOrphans connects up to HELLO for the shards of a dead leader or of an unreachable node. That takes two or three
+// round trips to Discord, during which a leader is elected or the node's freshness lapses. Nodes that don't get a shard
+// hang up.
+func (m *Manager) dialOrphans(owner fsm.NodeRef) {
+	if !m.started.Load() || m.leaving.Load() {
 		return
 	}
 	epochs := make(map[fsm.ShardRef]uint64)
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
 			for _, sh := range s.Bot(name).Shards() {
-				if sh.Owner == dead && sh.SID != "" && len(epochs) < maxEarlyDials {
+				if sh.Owner == owner && sh.SID != "" && len(epochs) < maxEarlyDials {
 					epochs[fsm.ShardRef{Bot: name, Shard: sh.Key}] = sh.Epoch + 1
 				}
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/shard/protocol"
 	"github.com/botnode/botnode/shard/silence"
 )
@@ -99,7 +100,7 @@ const listenEvery = time.Second
 
 // listen looks once a minute for kinds of events that a shard of this node lacks.
 func (m *Manager) listen() {
-	tick := time.NewTicker(listenEvery)
+	tick := pause.NewTicker(listenEvery)
 	defer tick.Stop()
 	for last := int64(0); ; {
 		select {

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Intervals for verifying members. Discord answers a request for a whole guild once in 30 s, and accepts 120 payloads
@@ -40,7 +41,7 @@ type verifier struct {
 // verifyMembers runs a connection's verifier until ctx or the connection ends.
 func (r *runner) verifyMembers(ctx context.Context, c *gateway.Conn) {
 	v := &verifier{r: r, conn: c}
-	tick := time.NewTicker(verifyEvery)
+	tick := pause.NewTicker(verifyEvery)
 	defer tick.Stop()
 	for {
 		select {

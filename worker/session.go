@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -74,7 +75,7 @@ func (x *session) run() {
 
 // serve returns why the link is to end, or nil if orders was closed or the supervisor is.
 func (x *session) serve(orders <-chan link.Message) (err error) {
-	beat := time.NewTicker(link.BeatMS * time.Millisecond)
+	beat := pause.NewTicker(link.BeatMS * time.Millisecond)
 	defer beat.Stop()
 	silence := time.NewTimer(x.s.o.times.silent)
 	defer silence.Stop()

@@ -117,7 +117,7 @@ func (c *Cluster) call(ctx context.Context, to string, m message, into any) erro
 
 // teller sends updates to the leader, one at a time; what accumulates meanwhile forms the next.
 func (c *Cluster) teller() {
-	tick := time.NewTicker(tellEvery)
+	tick := pause.NewTicker(tellEvery)
 	defer tick.Stop()
 	for {
 		open := false

@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 const (
@@ -32,7 +34,7 @@ func Tune(ctx context.Context) {
 		return
 	}
 	percent, used := most, spent()
-	tick := time.NewTicker(period)
+	tick := pause.NewTicker(period)
 	defer tick.Stop()
 	for {
 		select {

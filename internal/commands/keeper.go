@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/restclient"
 )
 
@@ -102,7 +103,7 @@ func (k *Keeper) awaitChange(ctx context.Context, before map[snowflake.ID]string
 	if wait > 0 {
 		again = time.After(wait)
 	}
-	look := time.NewTicker(changesLook)
+	look := pause.NewTicker(changesLook)
 	defer look.Stop()
 	for {
 		select {

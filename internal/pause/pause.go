@@ -28,7 +28,7 @@ func Until(ctx context.Context, ok func() bool) error { return Asking(ctx, look,
 // Asking is Until with the given polling interval.
 func Asking(ctx context.Context, period time.Duration, ok func() bool) error {
 	for !ok() {
-		if err := For(ctx, period); err != nil {
+		if err := For(ctx, Next(period)); err != nil {
 			return err
 		}
 	}

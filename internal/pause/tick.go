@@ -2,6 +2,7 @@ package pause
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -35,4 +36,41 @@ func Every(ctx context.Context, period time.Duration, f func(now time.Time)) {
 			f(now)
 		}
 	}
+}
+
+// Ticker is like time.Ticker, but its ticks fall on beats if the period allows it: see Next.
+type Ticker struct {
+	C <-chan time.Time
+
+	mu    sync.Mutex  // guards timer
+	timer *time.Timer // nil once stopped
+}
+
+// NewTicker starts a Ticker.
+func NewTicker(period time.Duration) *Ticker {
+	c := make(chan time.Time, 1)
+	t := &Ticker{C: c}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.timer = time.AfterFunc(Next(period), func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.timer == nil {
+			return
+		}
+		t.timer.Reset(Next(period))
+		select {
+		case c <- time.Now():
+		default:
+		}
+	})
+	return t
+}
+
+// Stop ends the ticks. It is called once.
+func (t *Ticker) Stop() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.timer.Stop()
+	t.timer = nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Kept is how long after its event a refused letter is dropped: long enough for a weekend.
@@ -33,7 +34,7 @@ type Node interface {
 // Sweep drops a bot's refused letters until ctx ends: those that are older than Kept, and the oldest ones
 // while they take more than fsm.RefusedBytes.
 func Sweep(ctx context.Context, n Node, bot string) {
-	tick := time.NewTicker(every)
+	tick := pause.NewTicker(every)
 	defer tick.Stop()
 	var swept time.Time
 	for {

@@ -64,7 +64,7 @@ func (a *Bots) waitTokens(ctx context.Context, seen map[string]tokenSeen, epoch 
 	}
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	_ = a.o.State.Await(ctx, func(s *fsm.State) bool { // on timeout, the caller checks again
+	_ = a.o.State.AwaitTopology(ctx, func(s *fsm.State) bool { // on timeout, the caller checks again
 		other := s.Trust().Epoch != epoch
 		for _, b := range a.all {
 			other = other || s.BotToken(b.Name).Rev != seen[b.Name].rev

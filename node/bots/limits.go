@@ -5,10 +5,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/transport"
 )
 
@@ -93,7 +95,7 @@ func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.Leader
 	}
 	var last rest.Leader
 	for {
-		changed := a.o.State.Changed()
+		changed := a.o.State.TopologyChanged()
 		leader := a.leader()
 		if leader.Term != last.Term || leader.ID != last.ID || leader.None != last.None || !slices.Equal(leader.Nodes, last.Nodes) {
 			last = leader
@@ -107,6 +109,7 @@ func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.Leader
 		case <-ctx.Done():
 			return
 		case <-changed:
+		case <-time.After(pause.Next(pause.Beat)): // nodes with old limiters aren't in the state
 		case _, ok := <-changes:
 			if !ok {
 				return

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/watch"
@@ -138,7 +139,7 @@ func gapHappening(bot string, g fsm.GapRecord) admin.Happening {
 func (h *History) Record(ctx context.Context) {
 	h.Own.Started(h.Version)
 	changes := h.Raft.Leadership()
-	tick := time.NewTicker(time.Second)
+	tick := pause.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {

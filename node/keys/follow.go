@@ -85,7 +85,7 @@ func (k *Keys) CloseRemoved(ctx context.Context) {
 func (k *Keys) wait(ctx context.Context, rev uint64, wait time.Duration) bool {
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_ = k.state.Await(bounded, func(s *fsm.State) bool { return s.Trust().Rev != rev }) // a timeout is fine
+	_ = k.state.AwaitTopology(bounded, func(s *fsm.State) bool { return s.Trust().Rev != rev }) // a timeout is fine
 	return ctx.Err() == nil
 }
 

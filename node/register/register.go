@@ -60,9 +60,9 @@ func (r *Registrar) due() bool {
 // Follow registers the process with the cluster, again after a restore, until ctx ends.
 func (r *Registrar) Follow(ctx context.Context) {
 	for {
-		changed, look := r.o.State.Changed(), time.Second
+		changed, look := r.o.State.TopologyChanged(), time.Second
 		if r.due() {
-			look = 100 * time.Millisecond // leader and membership changes don't signal Changed
+			look = 100 * time.Millisecond // leader and membership changes aren't signalled
 			if r.o.Raft.Leader().Known && r.o.State.Member() {
 				r.register(ctx)
 			}

@@ -39,7 +39,7 @@ func (s *supervisor) beat(ctx context.Context) {
 		if s.remote() && s.revoked() {
 			_ = s.conn.Close()
 		}
-		if pause.For(ctx, wait) != nil {
+		if pause.For(ctx, pause.Next(wait)) != nil {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/trust"
 	"github.com/botnode/botnode/worker/link"
@@ -52,7 +53,7 @@ type Copy struct {
 }
 
 // lookEvery is how often a copy checks its timeouts.
-const lookEvery = 250 * time.Millisecond
+const lookEvery = pause.Beat
 
 func newCopy(h *Host, ref fsm.ConsumerRef, id uint64, settings link.Settings) *Copy {
 	c := &Copy{
@@ -95,7 +96,7 @@ func (c *Copy) start(key string) bool {
 }
 
 func (c *Copy) loop() {
-	tick := time.NewTicker(lookEvery)
+	tick := pause.NewTicker(lookEvery)
 	defer tick.Stop()
 	for c.serving.Err() == nil {
 		changed := c.host.o.Backend.Changed() // first, so that no change is missed

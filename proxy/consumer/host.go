@@ -159,7 +159,7 @@ func (h *Host) Copy(client clients.Client) *Copy {
 
 // sweepLoop removes those copies of this process from the state that the host doesn't know.
 func (h *Host) sweepLoop() {
-	tick := time.NewTicker(sweepEvery)
+	tick := pause.NewTicker(sweepEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -152,7 +153,7 @@ func (s *supervisor) drop(c *Copy) {
 }
 
 func (s *supervisor) loop(ctx context.Context) {
-	tick := time.NewTicker(firstBackoff)
+	tick := pause.NewTicker(pause.Beat)
 	defer tick.Stop()
 	for {
 		changed := s.host.o.Backend.Changed() // first, so that no change is missed

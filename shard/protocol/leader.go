@@ -81,6 +81,7 @@ type Leader struct {
 	renewed    Time     // when the generation last changed
 	planned    Time     // when Plan was last called
 	resumed    Time     // when this leader last resumed after a pause
+	earlier    Time     // see EarlierTermsEnded; Established until it is known
 
 	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
 	firstUp  map[fsm.NodeRef]Time
@@ -97,7 +98,8 @@ type Leader struct {
 	paces    map[string]*pace
 	growths  map[string]growth
 
-	quietSince map[fsm.NodeRef]Time // see Refuses
+	quietSince  map[fsm.NodeRef]Time // see Refuses
+	unreachable map[fsm.NodeRef]bool
 
 	// placed counts the shards that each node has or is to have, by bot.
 	placed map[string]map[string]int
@@ -112,7 +114,7 @@ type Leader struct {
 // NewLeader returns the leader's rules at the beginning of a term.
 func NewLeader(t Timing, established Time) *Leader {
 	return &Leader{
-		Timing: t, Established: established, Stable: 2 * time.Second, MaxMoves: 2,
+		Timing: t, Established: established, earlier: established, Stable: 2 * time.Second, MaxMoves: 2,
 		answered: make(map[fsm.NodeRef]Time),
 		firstUp:  make(map[fsm.NodeRef]Time),
 		falls:    make(map[string]int),
@@ -129,7 +131,8 @@ func NewLeader(t Timing, established Time) *Leader {
 		growths:  make(map[string]growth),
 		Crowded:  Crowded,
 
-		quietSince: make(map[fsm.NodeRef]Time),
+		quietSince:  make(map[fsm.NodeRef]Time),
+		unreachable: make(map[fsm.NodeRef]bool),
 	}
 }
 
@@ -146,14 +149,6 @@ func (l *Leader) Answered(ref fsm.NodeRef, now Time, leaving bool) {
 
 // Killed records the confirmed death of a process.
 func (l *Leader) Killed(ref fsm.NodeRef) { l.killed[ref] = true }
-
-// silent reports whether a node has gone unanswered for so long that it can't be fresh any more. An earlier leader's
-// answers count as given at this leader's Barrier, since that leader verified itself before then. A pause of this
-// leader doesn't count as silence of the nodes.
-func (l *Leader) silent(ref fsm.NodeRef, now Time) bool {
-	since := max(l.answered[ref], l.Established, l.resumed)
-	return now-since > l.Timing.Unheard()
-}
 
 // proposed reports whether a proposal with this key was sent recently, and records it if not. A lost proposal is thus
 // retried after a while. That is safe: every command is guarded by the state it was made from.
@@ -309,5 +304,8 @@ func (l *Leader) Want(now Time, s *fsm.State, step string, cmd fsm.Command) {
 	l.propose(now, s, step, cmd)
 }
 
-// Lives retracts a death that was reported with Killed.
-func (l *Leader) Lives(ref fsm.NodeRef) { delete(l.killed, ref) }
+// Lives retracts what was reported with Killed or Unreachable.
+func (l *Leader) Lives(ref fsm.NodeRef) {
+	delete(l.killed, ref)
+	delete(l.unreachable, ref)
+}

@@ -56,6 +56,9 @@ type Timing struct {
 // Unheard is how long a leader goes without a node's request for freshness before it gives the node's shards away.
 func (t Timing) Unheard() time.Duration { return t.Fresh * 5 / 4 }
 
+// Lapsed is Unheard for a node that is unreachable as well: Fresh, and a margin for clocks that differ in speed.
+func (t Timing) Lapsed() time.Duration { return t.Fresh * 21 / 20 }
+
 // DefaultTiming returns the intervals of a cluster.
 func DefaultTiming() Timing {
 	return Timing{

@@ -18,13 +18,26 @@ func (n *node) establish(term uint64) {
 	for ref := range n.killed {
 		n.lead.Killed(ref)
 	}
+	n.lead.EarlierTermsEnded(n.s.raft.verified + n.offset)
 	n.planLoop(n.lead)
+}
+
+// watchLinks tells the rules who is unreachable. It does so at once, which leaves the least time to a fresh node.
+func (n *node) watchLinks() {
+	for _, m := range n.s.nodes {
+		if n.s.raft.reach(m) {
+			n.lead.Lives(m.ref)
+		} else {
+			n.lead.Unreachable(m.ref)
+		}
+	}
 }
 
 func (n *node) planLoop(led *protocol.Leader) {
 	if n.lead != led {
 		return
 	}
+	n.watchLinks()
 	n.plan()
 	n.chores()
 	n.s.on(n, 100*time.Millisecond, func() { n.planLoop(led) })

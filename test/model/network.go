@@ -196,6 +196,7 @@ func (n *node) verified(ref fsm.NodeRef, leaving bool, answer func(at Time, term
 		if !n.s.raft.leads(n) {
 			return
 		}
+		n.s.raft.verified = n.s.now
 		at, term, index := n.s.now, n.leadTerm, len(n.s.raft.log)
 		n.s.on(n, 0, func() {
 			if n.lead != led {

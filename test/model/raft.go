@@ -43,6 +43,8 @@ type raft struct {
 	undecided *node
 	voting    bool // an election is under way
 
+	verified Time // when a leader last verified itself
+
 	restored []int // restores up to each length of the log
 }
 

@@ -1,0 +1,52 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+)
+
+// TestWhenASilentOwnerLosesItsShard: never while it may be fresh, and at the moment that NextSilence names.
+func TestWhenASilentOwnerLosesItsShard(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tc := range map[string]struct {
+		elected          Time // when a new term is established, after the owner's last answer; 0 for never
+		told, lost, back bool
+		want             Time
+	}{
+		"only late":                      {want: 1250 * ms},
+		"unreachable":                    {lost: true, want: 1050 * ms},
+		"reachable again":                {lost: true, back: true, want: 1250 * ms},
+		"a new leader":                   {elected: 600 * ms, told: true, lost: true, want: 1050 * ms},
+		"a new leader that reaches it":   {elected: 600 * ms, told: true, want: 1850 * ms},
+		"a new leader that is not told":  {elected: 600 * ms, lost: true, want: 1650 * ms},
+		"a new leader after a long time": {elected: 3000 * ms, told: true, lost: true, want: 4050 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newLeaderBench(t, 1, "a", "b")
+			b.settle()
+			owner, answered := b.shard(0).Owner, b.now
+			b.l.Answered(owner, answered, false)
+			if tc.elected > 0 {
+				b.now += tc.elected
+				b.l = NewLeader(DefaultTiming(), b.now)
+			}
+			if tc.told {
+				b.l.EarlierTermsEnded(answered)
+			}
+			if tc.lost {
+				b.l.Unreachable(owner)
+			}
+			if tc.back {
+				b.l.Lives(owner)
+			}
+			for b.settle(); b.shard(0).Owner == owner && b.now < answered+5*time.Second; b.settle() {
+				next := b.l.NextSilence(b.now+333*ms) + 1
+				b.pass(1, owner.ID)
+				b.now = next
+			}
+			if got := b.now - answered - 1; got != tc.want {
+				t.Errorf("after %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
