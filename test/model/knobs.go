@@ -26,6 +26,7 @@ type Knobs struct {
 
 	SplitVote float64 // two stand for election at once, and nobody wins
 
+	Links   bool // leaders learn who is unreachable
 	NoIndex bool // freshness without having applied what was committed
 
 	EventEvery Time // between two events of a shard

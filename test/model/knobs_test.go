@@ -16,6 +16,13 @@ func TestHistories(t *testing.T) {
 	}
 }
 
+// TestUnreachableOwners has leaders take shards as early as they may: none is taken from a node that is still fresh.
+func TestUnreachableOwners(t *testing.T) {
+	if v, _ := search(1, max(*seeds, 100), Options{Tune: func(k *Knobs) { k.Links = true }}); v != nil {
+		t.Error(v)
+	}
+}
+
 // TestGuardsOfNodes takes guards out of what the model does itself, as package shard and
 // the proxy do.
 func TestGuardsOfNodes(t *testing.T) {

@@ -37,7 +37,9 @@ func (n *node) planLoop(led *protocol.Leader) {
 	if n.lead != led {
 		return
 	}
-	n.watchLinks()
+	if n.s.knobs.Links {
+		n.watchLinks()
+	}
 	n.plan()
 	n.chores()
 	n.s.on(n, 100*time.Millisecond, func() { n.planLoop(led) })
