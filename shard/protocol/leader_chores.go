@@ -25,7 +25,7 @@ func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
 func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	b.Locks(func(name string, lock fsm.LockState) {
 		n, ok := live[lock.Holder.ID]
-		if (!ok || n.ref != lock.Holder) && l.silent(lock.Holder, now) {
+		if (!ok || n.ref != lock.Holder) && now > l.unheardAfter(lock.Holder) {
 			l.propose(now, s, "unlock "+b.Name+"/"+name, &fsm.Unlock{Bot: b.Name, Name: name, Fence: lock.Fence})
 		}
 	})
@@ -38,7 +38,7 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 		// Offers go first, or the removal of a running copy would start one of them.
 		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
 		for _, cp := range c.Copies {
-			if n, ok := live[cp.Node.ID]; ok && n.ref == cp.Node || !l.silent(cp.Node, now) {
+			if n, ok := live[cp.Node.ID]; ok && n.ref == cp.Node || now <= l.unheardAfter(cp.Node) {
 				continue
 			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{

@@ -16,19 +16,24 @@ func (l *Leader) EarlierTermsEnded(at Time) {
 // silent reports whether a node has gone unanswered for so long that it can't be fresh any more.
 func (l *Leader) silent(ref fsm.NodeRef, now Time) bool { return now > l.silentAfter(ref) }
 
-// silentAfter returns when a node will count as silent. An earlier leader's answers count as given at this leader's
-// Barrier, since that leader verified itself before then. A pause of this leader doesn't count as silence of the nodes.
-//
-// A node that is also unreachable isn't merely late, so it gets only the time for which it may still be fresh.
+// silentAfter returns when a node will count as silent. One that is also unreachable isn't merely late, so it gets only
+// the time for which it may still be fresh.
 func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
-	since := max(l.answered[ref], l.resumed)
 	if l.unreachable[ref] {
-		return max(since, l.earlier) + l.Timing.Lapsed()
+		return max(l.answered[ref], l.earlier, l.resumed) + l.Timing.Lapsed()
 	}
-	return max(since, l.Established) + l.Timing.Unheard()
+	return l.unheardAfter(ref)
 }
 
-// NextSilence returns the last moment up to limit before a node of the last Plan counts as silent.
+// unheardAfter returns when a node will have gone unanswered for Timing.Unheard. An earlier leader's answers count as
+// given at this leader's Barrier, since that leader verified itself before then. A pause of this leader doesn't count.
+//
+// Locks and the copies of workers always get this long: their node needs time to stop them once it isn't fresh.
+func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
+	return max(l.answered[ref], l.Established, l.resumed) + l.Timing.Unheard()
+}
+
+// NextSilence returns the earliest moment after which a live node of the last Plan counts as silent, or limit.
 func (l *Leader) NextSilence(limit Time) Time {
 	for ref := range l.firstUp {
 		limit = min(limit, l.silentAfter(ref))
