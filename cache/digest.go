@@ -53,7 +53,7 @@ func (c *Cache) Recompute() Digest {
 func (v *view) digest() Digest {
 	var sum, h Digest
 	var buf []byte
-	v.entries(func(tag uint8, k key, val string, _ uint64) bool {
+	v.entries(nil, func(tag uint8, k key, val string, _ uint64) bool {
 		h, buf = hash(buf, tag, k, val)
 		sum.add(h)
 		return true

@@ -13,38 +13,51 @@ const lotBytes = 256 << 10
 // lot is a batch of objects of one kind that are read from a snapshot. Packing and hashing take
 // longer than reading, so each lot does both in its own goroutine.
 type lot struct {
-	kind  Kind
-	keys  []key
-	seqs  []uint64
-	texts []byte
-	ends  []int // where each text ends
+	kind   Kind
+	packed bool // the texts are records of stream, not JSON
+	stream packed.Decoder
+	keys   []key
+	seqs   []uint64
+	texts  []byte
+	ends   []int // where each text ends
 
-	ready  chan struct{} // closed once the fields below are set
-	recs   []rec
-	stored []byte // the texts of recs
-	sum    Digest
+	ready   chan struct{} // closed once the fields below are set
+	recs    []rec
+	stored  []byte // the texts of recs
+	bytes   int64  // as a table counts them
+	sum     Digest
+	invalid bool
 }
 
-// text returns the JSON of the i-th object. It is good until the lot is used again.
-func (l *lot) text(i int) string {
+// text returns the i-th object as it was read. It is good until the lot is used again.
+func (l *lot) text(i int) []byte {
 	from := 0
 	if i > 0 {
 		from = l.ends[i-1]
 	}
-	return borrow(l.texts[from:l.ends[i]])
+	return l.texts[from:l.ends[i]]
 }
 
 // pack makes records of the texts.
 func (l *lot) pack() {
 	defer close(l.ready)
 	var h Digest
-	var buf []byte
+	var buf, json []byte
 	for i, k := range l.keys {
-		text := l.text(i)
-		from := len(l.stored)
-		l.stored = pack(l.stored, l.kind, text)
+		from, ok := len(l.stored), true
+		if l.packed {
+			l.stored, json, ok = l.stream.Decode(l.stored, json[:0], l.text(i))
+		} else {
+			json = l.text(i)
+			l.stored = pack(l.stored, l.kind, borrow(json))
+		}
+		if !ok || len(json) < len("{}") || json[0] != '{' {
+			l.invalid = true
+			return
+		}
 		l.recs = append(l.recs, rec{text: packed.Text(borrow(l.stored[from:])), seq: l.seqs[i]})
-		h, buf = hash(buf, uint8(l.kind), k, text)
+		l.bytes += int64(len(json)) + overhead
+		h, buf = hash(buf, uint8(l.kind), k, borrow(json))
 		l.sum.add(h)
 	}
 }
@@ -53,6 +66,8 @@ func (l *lot) pack() {
 // appending.
 type objects struct {
 	c       *Cache
+	packed  bool // the snapshot has the second format
+	stream  packed.Decoder
 	lot     *lot   // the lot being read; nil at first
 	packing []*lot // in order
 	idle    []*lot // finished lots, for reuse
@@ -72,13 +87,14 @@ func (o *objects) room(kind Kind) (*lot, error) {
 	if n := len(o.idle); n > 0 {
 		o.lot, o.idle = o.idle[n-1], o.idle[:n-1]
 	}
-	o.lot.kind, o.lot.ready = kind, make(chan struct{})
+	o.lot.kind, o.lot.packed, o.lot.ready = kind, o.packed && dense[kind], make(chan struct{})
 	return o.lot, err
 }
 
 // pass starts packing the current lot, and inserts the oldest lots until no more than most are in flight.
 func (o *objects) pass(most int) error {
 	if o.lot != nil {
+		o.lot.stream = o.stream
 		go o.lot.pack()
 		o.packing, o.lot = append(o.packing, o.lot), nil
 	}
@@ -98,21 +114,23 @@ func (o *objects) enter(l *lot) error {
 	if err := o.until(l.kind); err != nil {
 		return err
 	}
+	if l.invalid {
+		return errEntry
+	}
 	t := &o.c.tables[l.kind]
+	t.bytes += l.bytes
 	for i, k := range l.keys {
-		text := l.text(i)
-		if len(text) < len("{}") || text[0] != '{' || l.kind == Users && !o.member(k.a) {
+		if l.kind == Users && !o.member(k.a) {
 			return errEntry
 		}
 		t.recs.add(k, l.recs[i])
-		t.bytes += int64(len(text)) + overhead
 		switch l.kind {
 		case Channels, Threads:
 			o.channels = append(o.channels, key{k.b, k.a})
 		case Members:
 			o.members = append(o.members, key{k.b, k.a})
 		case Messages:
-			o.c.by.linkMessage(l.kind, k, text)
+			o.c.by.linkMessage(l.kind, k, borrow(l.text(i)))
 		}
 	}
 	o.c.sum.add(l.sum)

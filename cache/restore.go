@@ -68,7 +68,7 @@ func (r *reader) read() error {
 	if _, err := io.ReadFull(r.in, head[:]); err != nil {
 		return corrupt(err)
 	}
-	if string(head[:]) != magic {
+	if r.packed = string(head[:]) == magicPacked; !r.packed && string(head[:]) != magic {
 		return fmt.Errorf("%w: it doesn't begin like one", ErrCorrupt)
 	}
 	for {
@@ -127,8 +127,12 @@ func (r *reader) entry(tag uint8) error {
 		if err != nil {
 			return err
 		}
+		from := len(l.texts)
 		if l.texts, err = r.value(l.texts, int(size)); err != nil {
 			return err
+		}
+		if l.packed && !r.stream.Note(l.texts[from:]) {
+			return errEntry
 		}
 		l.keys, l.seqs, l.ends = append(l.keys, k), append(l.seqs, seq), append(l.ends, len(l.texts))
 		return nil

@@ -5,10 +5,16 @@ import (
 	"encoding/binary"
 	"io"
 	"sync"
+
+	"github.com/botnode/botnode/internal/packed"
 )
 
-// magic begins every snapshot; its last byte is the format's version.
-const magic = "bncache\x01"
+// A snapshot begins with one of these; the last byte is the format's version. In the first format objects are JSON. In
+// the second, those of the dense kinds are the records of a stream of package packed.
+const (
+	magic       = "bncache\x01"
+	magicPacked = "bncache\x02"
+)
 
 // tagEnd follows the last entry.
 const tagEnd = 0xff
@@ -36,12 +42,16 @@ func (c *Cache) view() view {
 }
 
 // entries calls yield for every entry: tags rise, and keys within a tag. val is good until yield
-// returns.
-func (v *view) entries(yield func(tag uint8, k key, val string, seq uint64) bool) {
+// returns. Objects of the dense kinds are encoded by stream, unless that is nil.
+func (v *view) entries(stream *packed.Encoder, yield func(tag uint8, k key, val string, seq uint64) bool) {
 	var buf []byte // reused, to avoid garbage for each of a million texts
 	for kind := range v.recs {
 		v.recs[kind].ascend(key{}, func(k key, r rec) bool {
-			buf = r.text.Append(buf[:0])
+			if stream != nil && dense[kind] {
+				buf = stream.Append(buf[:0], r.text)
+			} else {
+				buf = r.text.Append(buf[:0])
+			}
 			return yield(uint8(kind), k, borrow(buf), r.seq)
 		})
 	}
@@ -106,14 +116,21 @@ func (cp *Capture) held() *view {
 
 // WriteTo writes a snapshot. Equal caches write equal bytes. It may run while the
 // live cache changes. After Release it writes nothing and returns io.ErrClosedPipe.
-func (cp *Capture) WriteTo(w io.Writer) (int64, error) {
+func (cp *Capture) WriteTo(w io.Writer) (int64, error) { return cp.write(w, magic, nil) }
+
+// WritePacked is WriteTo in the second format, which is smaller, and quicker to write and to read.
+func (cp *Capture) WritePacked(w io.Writer) (int64, error) {
+	return cp.write(w, magicPacked, new(packed.Encoder))
+}
+
+func (cp *Capture) write(w io.Writer, format string, stream *packed.Encoder) (int64, error) {
 	v := cp.held()
 	if v == nil {
 		return 0, io.ErrClosedPipe
 	}
 	out := &counter{w: bufio.NewWriterSize(w, 256<<10)}
-	out.string(magic)
-	v.entries(func(tag uint8, k key, val string, seq uint64) bool {
+	out.string(format)
+	v.entries(stream, func(tag uint8, k key, val string, seq uint64) bool {
 		out.entry(tag, k, val, seq)
 		return out.err == nil
 	})

@@ -15,10 +15,21 @@ import (
 // saved returns a snapshot of the cache.
 func saved(t fataler, c *Cache) []byte {
 	t.Helper()
+	return savedBy(t, c, (*Capture).WriteTo)
+}
+
+// format writes a snapshot.
+type format func(*Capture, io.Writer) (int64, error)
+
+var formats = []format{(*Capture).WriteTo, (*Capture).WritePacked}
+
+// savedBy is saved in any format.
+func savedBy(t fataler, c *Cache, write format) []byte {
+	t.Helper()
 	cp := c.Capture()
 	defer cp.Release()
 	var out bytes.Buffer
-	n, err := cp.WriteTo(&out)
+	n, err := write(cp, &out)
 	if err != nil || n != int64(out.Len()) {
 		t.Fatalf("wrote %d of %d bytes: %v", n, out.Len(), err)
 	}
@@ -37,7 +48,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 			p = policies().Draw(t, "policies")
 			c.by.setPolicies(p, rapid.IntRange(0, 5).Draw(t, "first"))
 		}
-		snapshot := saved(t, c)
+		write := formats[rapid.IntRange(0, len(formats)-1).Draw(t, "format")]
+		snapshot := savedBy(t, c, write)
 		restored, err := Read(bytes.NewReader(snapshot), p)
 		if err != nil {
 			t.Fatalf("read: %v", err)
@@ -53,14 +65,20 @@ func TestSnapshotRoundTrip(t *testing.T) {
 				t.Fatalf("digests differ after %d events: %s", i, difference(contents(c), contents(restored)))
 			}
 		}
-		if !bytes.Equal(saved(t, c), saved(t, restored)) {
+		if !bytes.Equal(savedBy(t, c, write), savedBy(t, restored, write)) {
 			t.Fatalf("equal caches write different snapshots")
 		}
 	})
 }
 
 func TestSnapshotErrors(t *testing.T) {
-	good := saved(t, filled(everything()))
+	for _, write := range formats {
+		testSnapshotErrors(t, write)
+	}
+}
+
+func testSnapshotErrors(t *testing.T, write format) {
+	good := savedBy(t, filled(everything()), write)
 	for n := range good {
 		if _, err := Read(bytes.NewReader(good[:n]), everything()); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("cut at %d of %d: %v", n, len(good), err)
@@ -78,7 +96,7 @@ func TestSnapshotErrors(t *testing.T) {
 	if _, err := Read(io.MultiReader(bytes.NewReader(good[:99]), iotest.ErrReader(boom)), everything()); !errors.Is(err, boom) {
 		t.Errorf("the source's error is %v", err)
 	}
-	if _, err := filled(everything()).Capture().WriteTo(failing{}); !errors.Is(err, io.ErrShortWrite) {
+	if _, err := write(filled(everything()).Capture(), failing{}); !errors.Is(err, io.ErrShortWrite) {
 		t.Errorf("the target's error is %v", err)
 	}
 }
@@ -156,7 +174,9 @@ func TestReleasedCapture(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	f.Add(saved(f, New(everything())))
-	f.Add(saved(f, filled(everything())))
+	for _, write := range formats {
+		f.Add(savedBy(f, filled(everything()), write))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p := everything()
 		p[Members] = Policy{Mode: Bounded, MaxCount: 1}

@@ -9,10 +9,16 @@ import (
 // A snapshot is the magic and the format's version, then a compressed stream of sections. A section
 // is an id, length-prefixed chunks, and a length of 0. The last section holds the checksum of all
 // before it.
+const snapshotMagic = "BNSNAP\x00"
+
+// The formats of a snapshot. They differ in the caches' objects alone.
 const (
-	snapshotMagic   = "BNSNAP\x00"
-	snapshotVersion = 1
+	formatJSON   byte = 1
+	formatPacked byte = 2
 )
+
+// rulesPackedSnapshots are the first rules under which every node reads formatPacked.
+const rulesPackedSnapshots = 7
 
 // The sections of a snapshot. The head has the index, the digest and the
 // metadata; then, for every bot, the others in this order.
@@ -41,6 +47,7 @@ const (
 
 // Capture is a state at one moment. It shares memory with the live state, which copies on write.
 type Capture struct {
+	format     byte
 	index      uint64
 	generation uint64
 	digest     Digest
@@ -69,6 +76,10 @@ func (s *State) capture(index uint64) *Capture {
 	var w writer
 	s.encodeMetadata(&w)
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
+	c.format = formatJSON
+	if s.since(rulesPackedSnapshots) {
+		c.format = formatPacked
+	}
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{

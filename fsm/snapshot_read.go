@@ -91,8 +91,8 @@ func readMagic(from io.Reader) error {
 	if string(magic[:len(snapshotMagic)]) != snapshotMagic {
 		return fmt.Errorf("%w: not a snapshot", ErrMalformed)
 	}
-	if v := magic[len(snapshotMagic)]; v != snapshotVersion {
-		return fmt.Errorf("%w: a snapshot of format %d; this version reads format %d", ErrMalformed, v, snapshotVersion)
+	if v := magic[len(snapshotMagic)]; v != formatJSON && v != formatPacked {
+		return fmt.Errorf("%w: a snapshot of format %d; this version reads formats up to %d", ErrMalformed, v, formatPacked)
 	}
 	return nil
 }

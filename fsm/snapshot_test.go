@@ -179,9 +179,9 @@ func TestDamagedSnapshots(t *testing.T) {
 
 func TestSnapshotOfAnotherVersion(t *testing.T) {
 	snap := full(t).snapshot()
-	snap[len(snapshotMagic)] = 2
+	snap[len(snapshotMagic)] = 3
 	_, _, err := ReadSnapshot(bytes.NewReader(snap))
-	if want := "fsm: malformed bytes: a snapshot of format 2; this version reads format 1"; err == nil || err.Error() != want {
+	if want := "fsm: malformed bytes: a snapshot of format 3; this version reads formats up to 2"; err == nil || err.Error() != want {
 		t.Errorf("%v", err)
 	}
 	b := full(t)

@@ -15,14 +15,14 @@ import (
 // writes equal bytes for equal states.
 func (c *Capture) WriteTo(to io.Writer) (int64, error) {
 	count := &counter{w: to}
-	if _, err := io.WriteString(count, snapshotMagic+string(rune(snapshotVersion))); err != nil {
+	if _, err := count.Write(append([]byte(snapshotMagic), c.format)); err != nil {
 		return count.n, err
 	}
 	packed := s2.NewWriter(count, s2.WriterConcurrency(1), s2.WriterBlockSize(256<<10))
 	w := &sectionWriter{w: bufio.NewWriterSize(packed, 64<<10), hash: xxh3.New()}
 	c.writeHead(w)
 	for i := range c.bots {
-		c.bots[i].write(w)
+		c.bots[i].write(w, c.format)
 	}
 	sum := w.hash.Sum128().Bytes()
 	w.section(sectionEnd)
@@ -48,7 +48,7 @@ func (c *Capture) writeHead(w *sectionWriter) {
 	w.end()
 }
 
-func (b *botCapture) write(w *sectionWriter) {
+func (b *botCapture) write(w *sectionWriter, format byte) {
 	for _, tree := range b.pending {
 		w.entries(sectionPending, tree)
 	}
@@ -89,7 +89,11 @@ func (b *botCapture) write(w *sectionWriter) {
 	b.parts.write(w)
 	w.section(sectionCache)
 	w.chunk([]byte(b.name))
-	if _, err := b.cache.WriteTo(chunkWriter{w}); err != nil && w.err == nil {
+	writeCache := b.cache.WriteTo
+	if format == formatPacked {
+		writeCache = b.cache.WritePacked
+	}
+	if _, err := writeCache(chunkWriter{w}); err != nil && w.err == nil {
 		w.err = err
 	}
 	w.end()

@@ -2,16 +2,14 @@
 // keys in the same order, so a text is stored as the number of its shape plus its values, with ids,
 // hashes and times in binary. Unpacking restores the text byte for byte.
 //
-// Shape numbers are local to the process. Never write a packed text to disk or send it elsewhere.
+// Shape numbers are local to the process. Never write a Text to disk or send it elsewhere: use an Encoder.
 package packed
 
 import (
 	"bytes"
 	"encoding/binary"
-	"hash/maphash"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"unsafe"
 )
 
@@ -29,29 +27,8 @@ const (
 // mark is the first byte of a packed text. No JSON text starts with it.
 const mark = 0
 
-const (
-	maxShapes = 1 << 15
-	// maxShape bounds a shape: longer ones are rarely seen again.
-	maxShape = 4 << 10
-	// worth is the minimum saving, in percent, for a text to be packed.
-	worth = 25
-)
-
-// shapes holds the shapes that were seen twice. list only grows, and is read without the lock.
-var shapes struct {
-	sync.Mutex // guards all, but for reads of list
-	of         map[string]uint64
-	list       atomic.Pointer[[][]part]
-	once       [1 << 13]uint64 // hashes of shape names seen once; a collision overwrites
-}
-
-var seed = maphash.MakeSeed()
-
-// part is a literal piece of a shape, and the kind of the value that follows it (0 in the last part).
-type part struct {
-	text  string
-	value byte
-}
+// worth is the minimum saving, in percent, for a text to be packed.
+const worth = 25
 
 // packer splits a text into the shape's literal, the places where values were cut out, and the values.
 type packer struct{ literal, places, values []byte }
@@ -68,6 +45,30 @@ func (p *packer) cut(kind byte) {
 func Pack(dst, text []byte) []byte {
 	p, _ := packers.Get().(*packer)
 	defer packers.Put(p)
+	name, ok := p.split(text)
+	if !ok {
+		return plain(dst, text)
+	}
+	return assemble(dst, numberOf(name), p.values, text)
+}
+
+// assemble appends the Text of a text that has been split. n is its shape's number, 0 for none.
+func assemble(dst []byte, n uint64, values, text []byte) []byte {
+	if n == 0 {
+		return plain(dst, text)
+	}
+	out := append(dst, mark)
+	out = binary.AppendUvarint(out, n)
+	out = binary.AppendUvarint(out, uint64(len(text)))
+	out = append(out, values...)
+	if (len(out)-len(dst))*100 > len(text)*(100-worth) {
+		return plain(dst, text)
+	}
+	return out
+}
+
+// split takes the values out of a text, and returns the name of its shape. Both are good until the next call.
+func (p *packer) split(text []byte) (name []byte, ok bool) {
 	p.literal, p.places, p.values = p.literal[:0], p.places[:0], p.values[:0]
 	from := 0 // start of the part not yet copied to the literal
 	for i := 0; i < len(text); {
@@ -75,7 +76,7 @@ func Pack(dst, text []byte) []byte {
 		case c == '"':
 			end := closing(text, i+1)
 			if end < 0 {
-				return plain(dst, text) // not JSON
+				return nil, false // not JSON
 			}
 			if end+1 < len(text) && text[end+1] == ':' { // a key
 				i = end + 2
@@ -101,18 +102,11 @@ func Pack(dst, text []byte) []byte {
 		}
 	}
 	p.literal = append(p.literal, text[from:]...)
-	n, ok := p.shape()
-	if !ok {
-		return plain(dst, text)
+	if len(p.literal) >= maxShape || len(p.places) >= maxShape {
+		return nil, false
 	}
-	out := append(dst, mark)
-	out = binary.AppendUvarint(out, n)
-	out = binary.AppendUvarint(out, uint64(len(text)))
-	out = append(out, p.values...)
-	if (len(out)-len(dst))*100 > len(text)*(100-worth) {
-		return plain(dst, text)
-	}
-	return out
+	p.literal = binary.LittleEndian.AppendUint16(append(p.literal, p.places...), uint16(len(p.places)))
+	return p.literal, true
 }
 
 // closing returns the place of the quote that ends a string, -1 for none.
@@ -158,58 +152,6 @@ func (p *packer) take(s []byte) {
 	p.values = append(binary.AppendUvarint(p.values, uint64(len(s))), s...)
 }
 
-// shape returns the number of the text's shape. A shape's unique name is its literal, its places,
-// and the length of the places.
-func (p *packer) shape() (n uint64, ok bool) {
-	if len(p.literal) >= maxShape || len(p.places) >= maxShape {
-		return 0, false
-	}
-	size := len(p.literal)
-	name := append(p.literal, p.places...)
-	name = binary.LittleEndian.AppendUint16(name, uint16(len(p.places)))
-	p.literal = name[:size]
-	s := &shapes
-	s.Lock()
-	defer s.Unlock()
-	if n, ok = s.of[string(name)]; ok {
-		return n, true
-	}
-	if len(s.of) == maxShapes || !seenAgain(name) {
-		return 0, false
-	}
-	var list [][]part
-	if s.of == nil {
-		s.of = make(map[string]uint64)
-	} else {
-		list = *s.list.Load()
-	}
-	list = append(list, parts(name[:size], p.places))
-	s.list.Store(&list)
-	n = uint64(len(list)) // 0 is reserved for plain
-	s.of[string(name)] = n
-	return n, true
-}
-
-// seenAgain records the name of a new shape, and reports whether it was recorded before. A shape
-// used by only one text costs more than it saves. The lock is held.
-func seenAgain(name []byte) bool {
-	sum := maphash.Bytes(seed, name)
-	slot := &shapes.once[sum%uint64(len(shapes.once))]
-	again := *slot == sum
-	*slot = sum
-	return again
-}
-
-// parts splits a shape's literal at its places.
-func parts(literal, places []byte) (out []part) {
-	text, from := string(literal), 0
-	for ; len(places) > 0; places = places[3:] {
-		to := int(binary.LittleEndian.Uint16(places))
-		out, from = append(out, part{text[from:to], places[2]}), to
-	}
-	return append(out, part{text: text[from:]})
-}
-
 // plain appends a text unpacked. A text that starts with mark is wrapped as the only value of shape 0.
 func plain(dst, text []byte) []byte {
 	if len(text) == 0 || text[0] != mark {
@@ -222,17 +164,11 @@ func plain(dst, text []byte) []byte {
 // packed reports whether the text is in its shorter form.
 func (t Text) packed() bool { return len(t) > 0 && t[0] == mark }
 
-// whole is shape 0: the entire text is one value.
-var whole = []part{{value: other}}
-
 // head reads the header of a packed text.
-func (t Text) head() (shape []part, size int, values string) {
+func (t Text) head() (shape uint64, size int, values string) {
 	n, rest := uvarint(string(t[1:]))
 	long, rest := uvarint(rest)
-	if n == 0 {
-		return whole, int(long), rest
-	}
-	return (*shapes.list.Load())[n-1], int(long), rest
+	return n, int(long), rest
 }
 
 // Len returns the length of the original text.
@@ -255,8 +191,13 @@ func (t Text) Append(out []byte) []byte {
 	if !t.packed() {
 		return append(out, t...)
 	}
-	shape, _, values := t.head()
-	for _, p := range shape {
+	n, _, values := t.head()
+	return shapeOf(n).fill(out, values)
+}
+
+// fill appends the text that has this shape and these values. They must fit it.
+func (s *shape) fill(out []byte, values string) []byte {
+	for _, p := range s.parts {
 		out = append(out, p.text...)
 		var n uint64
 		switch p.value {
