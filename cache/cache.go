@@ -63,6 +63,9 @@ func (c *Cache) Policies() Policies {
 	return p
 }
 
+// Writes returns how many objects have been written since the cache was made.
+func (c *Cache) Writes() uint64 { return c.seq }
+
 // KindStats counts the objects of a kind.
 type KindStats struct {
 	Kind    Kind

@@ -2,7 +2,6 @@ package cache
 
 import (
 	"runtime"
-	"slices"
 
 	"github.com/botnode/botnode/internal/packed"
 )
@@ -150,7 +149,7 @@ func (o *objects) until(kind Kind) error {
 	for ; o.kind < kind; o.kind++ {
 		switch o.kind {
 		case Threads: // which come after the channels
-			slices.SortFunc(o.channels, key.compare)
+			o.channels = sortStable(o.channels, groupOf)
 			for i, k := range o.channels {
 				if i > 0 && o.channels[i-1].a == k.a {
 					return errEntry // an id is in one guild, and is either a channel or a thread
@@ -159,7 +158,7 @@ func (o *objects) until(kind Kind) error {
 			}
 			o.channels = nil
 		case Members:
-			slices.SortFunc(o.members, key.compare)
+			o.members = sortStable(o.members, groupOf) // they came in the order of guilds
 			for _, k := range o.members {
 				o.c.index.places.add(k, struct{}{})
 			}
@@ -167,6 +166,8 @@ func (o *objects) until(kind Kind) error {
 	}
 	return nil
 }
+
+func groupOf(k key) uint64 { return k.a }
 
 // end inserts the remaining lots.
 func (o *objects) end() error {

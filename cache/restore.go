@@ -95,6 +95,9 @@ func corrupt(err error) error {
 
 // numbers reads uvarints.
 func (r *reader) numbers(dst ...*uint64) error {
+	if in, ok := r.in.(*bufio.Reader); ok && bufferedNumbers(in, dst) {
+		return nil
+	}
 	for _, d := range dst {
 		n, err := binary.ReadUvarint(r.in)
 		if err != nil {
@@ -106,6 +109,23 @@ func (r *reader) numbers(dst ...*uint64) error {
 		*d = n
 	}
 	return nil
+}
+
+// bufferedNumbers is numbers without a call for each byte. It reads nothing and reports false unless all are valid and
+// in the buffer.
+func bufferedNumbers(in *bufio.Reader, dst []*uint64) bool {
+	b, _ := in.Peek(in.Buffered())
+	used := 0
+	for _, d := range dst {
+		n, size := binary.Uvarint(b[used:])
+		if size <= 0 {
+			return false
+		}
+		*d = n
+		used += size
+	}
+	_, _ = in.Discard(used) // they are buffered
+	return true
 }
 
 // entry reads one entry and stores it.

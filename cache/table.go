@@ -1,10 +1,6 @@
 package cache
 
-import (
-	"slices"
-
-	"github.com/botnode/botnode/internal/packed"
-)
+import "github.com/botnode/botnode/internal/packed"
 
 // overhead is what an entry counts beside its bytes. It stands for the tree and
 // the allocator; it is a constant, since real memory differs between nodes and
@@ -95,7 +91,7 @@ func (t *table) reorder() {
 		writes = append(writes, write{key{r.seq, k.a}, k.b})
 		return true
 	})
-	slices.SortFunc(writes, func(a, b write) int { return a.at.compare(b.at) })
+	writes = sortStable(writes, func(w write) uint64 { return w.at.a })
 	for i, w := range writes {
 		if i+1 == len(writes) || writes[i+1].at != w.at { // a damaged snapshot may repeat one
 			t.order.add(w.at, w.id)

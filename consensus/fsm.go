@@ -21,6 +21,8 @@ type machineFSM struct {
 	failed error
 	// committed is called before committed entries are applied; it doesn't block.
 	committed func()
+	// worked is called after entries were applied; it doesn't block.
+	worked func()
 }
 
 var _ raft.BatchingFSM = (*machineFSM)(nil)
@@ -39,6 +41,7 @@ func (m *machineFSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	m.applied.advance(logs[len(logs)-1].Index)
+	m.worked()
 	return out
 }
 

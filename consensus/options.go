@@ -134,9 +134,12 @@ type Options struct {
 	StallTimeout time.Duration
 
 	// SnapshotBytes is the most new log between two snapshots (default 256 MiB). A snapshot is due earlier once the new
-	// log is twice the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority until
-	// it has applied all entries above its snapshot.
+	// log is four times the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority
+	// until it has applied all entries above its snapshot.
 	SnapshotBytes int64
+	// Effort estimates how long all entries that Machine has applied would take again. A snapshot is also due when it
+	// has grown by two seconds. It is called on any goroutine, and must not block. Without it only bytes count.
+	Effort func() time.Duration
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
 	// continues from this log, so the log must reach back to the start of the transfer.
 	TrailingBytes int64
@@ -192,6 +195,9 @@ func (o Options) withDefaults() Options {
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
 	o.drain = cmp.Or(o.drain, drainMost)
+	if o.Effort == nil {
+		o.Effort = func() time.Duration { return 0 }
+	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
 	}

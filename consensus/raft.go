@@ -96,7 +96,7 @@ func (r *Raft) start() error {
 	r.logs = newLogCache(r.sizes, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
-		fatal: r.fatal, running: func() bool { return r.live.Load() != nil },
+		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.worked,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)

@@ -403,7 +403,7 @@ func TestSnapshotsFollowTheState(t *testing.T) {
 	if err := l.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := l.snapshotAfter(); got < 120<<10 || got > 140<<10 {
+	if got := l.snapshotAfter(); got < 240<<10 || got >= 256<<10 {
 		t.Errorf("after a snapshot of 60 KiB the next is due after %d bytes", got)
 	}
 	c.propose(l, "huge "+strings.Repeat("h", 600<<10))

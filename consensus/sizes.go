@@ -161,6 +161,13 @@ func (s *logSizes) above() int64 {
 	return s.since
 }
 
+// isFull reports whether the bytes above the last snapshot have reached the limit.
+func (s *logSizes) isFull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.since >= s.limit
+}
+
 // snapshotted resets the count of bytes above the snapshot, and returns its previous value.
 func (s *logSizes) snapshotted() (covered int64) {
 	s.mu.Lock()

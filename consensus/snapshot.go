@@ -4,44 +4,66 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 )
 
-// snapshotter takes a snapshot when the log has grown enough.
+// snapshotter takes a snapshot when the log above the last one has grown large, or would take long to apply.
 type snapshotter struct {
 	r *Raft
-	// due holds one token if a snapshot should be taken.
-	due chan struct{}
+	// due holds one token if the log's size may call for a snapshot, and slow if its effort may.
+	due, slow chan struct{}
+	// effort is Options.Effort when the last snapshot began.
+	effort atomic.Int64
 	// one serializes snapshots and restores, so that a restore can tell whether it wrote the newest snapshot.
 	one sync.Mutex
 }
 
-func newSnapshotter(r *Raft) *snapshotter { return &snapshotter{r: r, due: make(chan struct{}, 1)} }
+func newSnapshotter(r *Raft) *snapshotter {
+	return &snapshotter{r: r, due: make(chan struct{}, 1), slow: make(chan struct{}, 1)}
+}
 
 // trigger is called on each append above the limit; it doesn't block.
-func (s *snapshotter) trigger() {
+func (s *snapshotter) trigger() { leaveToken(s.due) }
+
+// worked is called after entries were applied; it doesn't block.
+func (s *snapshotter) worked() {
+	if s.isSlow() {
+		leaveToken(s.slow)
+	}
+}
+
+func leaveToken(in chan<- struct{}) {
 	select {
-	case s.due <- struct{}{}:
+	case in <- struct{}{}:
 	default:
 	}
 }
 
+const (
+	// mostEffort is how long a starting node should need for the log above its snapshot.
+	mostEffort = 2 * time.Second
+	// pauseTimes is how many times as long as a snapshot has taken no other is due by effort. While all guilds arrive,
+	// one would else follow the other.
+	pauseTimes = 4
+	// snapshotRetry keeps a failing snapshot from being tried again with every append.
+	snapshotRetry = 10 * time.Second
+)
+
+func (s *snapshotter) isSlow() bool {
+	return s.r.opts.Effort()-time.Duration(s.effort.Load()) >= mostEffort
+}
+
 func (s *snapshotter) start() { s.r.wg.Go(s.run) }
 
-// snapshotRetry keeps a failing snapshot from being tried again with every append.
-const snapshotRetry = 10 * time.Second
-
 func (s *snapshotter) run() {
-	for {
-		select {
-		case <-s.due:
-		case <-s.r.ctx.Done():
-			return
-		}
+	for pause := time.Duration(0); s.await(pause); {
+		start := time.Now()
 		err := s.r.Snapshot(s.r.ctx)
+		pause = pauseTimes * time.Since(start)
 		if err == nil || errors.Is(err, ErrNothingToSnapshot) {
 			continue
 		}
@@ -50,6 +72,29 @@ func (s *snapshotter) run() {
 		case <-time.After(snapshotRetry):
 		case <-s.r.ctx.Done():
 			return
+		}
+	}
+}
+
+// await waits until a snapshot is due: by size at any time, by effort after the pause. A token may be older than the
+// last snapshot. It reports false when the node closes.
+func (s *snapshotter) await(pause time.Duration) bool {
+	var slow <-chan struct{}
+	paused := time.After(pause)
+	for {
+		select {
+		case <-paused:
+			slow = s.slow
+		case <-slow:
+			if s.isSlow() {
+				return true
+			}
+		case <-s.due:
+			if s.r.sizes.isFull() {
+				return true
+			}
+		case <-s.r.ctx.Done():
+			return false
 		}
 	}
 }
@@ -63,10 +108,12 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		if err := r.setTrailing(); err != nil {
 			return err
 		}
-		covered := r.sizes.snapshotted()
+		covered, effort := r.sizes.snapshotted(), r.opts.Effort()
 		err := r.raft.Snapshot().Error()
 		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			r.sizes.notSnapshotted(covered) // else the retry would wait for as much new log again
+		} else {
+			r.snapshots.effort.Store(int64(effort))
 		}
 		r.sizes.setLimit(r.snapshotAfter())
 		return err
@@ -92,11 +139,10 @@ func (r *Raft) Rest(ctx context.Context) error {
 	return nil
 }
 
-// snapshotAfter returns how many bytes of new log trigger the next snapshot: twice the size of the last one, within
-// bounds, so that snapshots add 50% to the log's writes. That log should be short, because a starting node neither
-// votes nor accepts entries until it has applied the log above its snapshot.
+// snapshotAfter returns how many bytes of new log trigger the next snapshot: four times the size of the last one, within
+// bounds, so that such snapshots add a quarter to the log's writes.
 func (r *Raft) snapshotAfter() int64 {
-	return min(max(2*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
+	return min(max(4*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
 }
 
 // lastSnapshot returns the size of the newest snapshot, 0 if there is none.

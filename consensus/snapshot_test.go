@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/consensus/store"
 )
@@ -34,6 +36,25 @@ func TestSnapshotThatFailedStaysDue(t *testing.T) {
 	}
 	c.propose(l, "b "+strings.Repeat("b", 2<<10))
 	c.eventually("a snapshot", func() bool { return l.snapshotIndex() > 0 })
+}
+
+// A few bytes of log can take long to apply, and no further entry may come after them.
+func TestSnapshotIsDueByEffort(t *testing.T) {
+	t.Parallel()
+	var effort atomic.Int64
+	c := newCluster(t, 1, func(o *Options) { o.Effort = func() time.Duration { return time.Duration(effort.Load()) } })
+	l := c.Leader()
+	for round := range 2 {
+		effort.Add(int64(mostEffort - 1))
+		c.propose(l, fmt.Sprintf("light%d x", round))
+		if l.snapshots.isSlow() {
+			t.Fatal("a snapshot is due too early")
+		}
+		before := l.snapshotIndex()
+		effort.Add(1)
+		c.propose(l, fmt.Sprintf("heavy%d x", round))
+		c.eventually("a snapshot", func() bool { return l.snapshotIndex() > before && !l.snapshots.isSlow() })
+	}
 }
 
 // TestLogOfANodeThatStartsOften is compacted as well: what trails a snapshot is counted in bytes, and a process knows the

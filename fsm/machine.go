@@ -34,7 +34,8 @@ type Machine struct {
 	state     *State
 	index     uint64 // index of the last applied entry
 	hashes    hashes // digests at recent hash points
-	stopped   error  // why nothing is applied any more, or nil
+	effort    effort
+	stopped   error // why nothing is applied any more, or nil
 	observers []Observer
 	scratch   []byte        // buffer to unpack the next entry; only the applying goroutine uses it
 	changed   chan struct{} // closed and replaced after each entry
@@ -74,6 +75,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 			results[i] = m.state.judge(c)
 		}
 	}
+	m.effort.add(m.state, max(len(buf), len(entry)))
 	m.hashes.every = m.HashEvery
 	m.hashes.passed(m.index, index, m.state.Digest)
 	m.index = index
@@ -270,6 +272,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	defer m.mu.Unlock()
 	next.clientsRev = m.state.clientsRev + 1
 	m.state, m.index = next, index
+	m.effort.writes = next.cacheWrites()
 	m.hashes.points = nil // they describe the old state
 	for _, o := range m.observers {
 		o.Restored(index)

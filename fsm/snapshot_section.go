@@ -97,7 +97,7 @@ type chunkReader struct {
 
 func (c *chunkReader) Read(p []byte) (int, error) {
 	if len(c.left) == 0 && !c.over {
-		c.left = c.r.chunk()
+		c.left = c.r.borrow()
 		c.over = c.left == nil
 	}
 	if c.r.err != nil {

@@ -1,0 +1,40 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+)
+
+func TestEffortCountsBytesAndWritesOfEntriesAlone(t *testing.T) {
+	const members = 200
+	list := make([][]byte, members)
+	for i := range list {
+		list[i] = fmt.Appendf(nil, `{"user":{"id":"%d"}}`, i+1)
+	}
+	guild := fmt.Appendf(nil, `{"id":"40","members":[%s]}`, bytes.Join(list, []byte(",")))
+	ofBytes := time.Duration(len(guild)) * effortOfByte
+	b := setup(t)
+	send := func(s int64) time.Duration {
+		before := b.Effort()
+		b.must(events(1, s-1, Event{S: s, Type: discord.EventGuildCreate, Guild: 40, Raw: guild}))
+		return b.Effort() - before
+	}
+	if got, want := send(2), ofBytes+2*members*effortOfWrite; got < want {
+		t.Errorf("a new guild takes %v, want %v for its bytes, members and users", got, want)
+	}
+
+	snap := b.snapshot()
+	next := b.next
+	b = newBench(t)
+	if err := b.Restore(bytes.NewReader(snap)); err != nil {
+		t.Fatal(err)
+	}
+	b.next = next
+	if got := send(3); got < ofBytes || got > 2*ofBytes {
+		t.Errorf("after a restore the same guild takes %v, want about %v for its bytes", got, ofBytes)
+	}
+}
