@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,7 +52,15 @@ const (
 	pauseTimes = 4
 	// snapshotRetry keeps a failing snapshot from being tried again with every append.
 	snapshotRetry = 10 * time.Second
+	// behindRetry is the same for a snapshot that came too early: see behindMembers.
+	behindRetry = time.Second
 )
+
+// behindMembers reports whether raft has refused a snapshot because a committed change of members isn't applied yet.
+// That is usual on a node that has just joined, and no failure.
+func behindMembers(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "cannot take snapshot now")
+}
 
 func (s *snapshotter) isSlow() bool {
 	return s.r.opts.Effort()-time.Duration(s.effort.Load()) >= mostEffort
@@ -67,9 +76,13 @@ func (s *snapshotter) run() {
 		if err == nil || errors.Is(err, ErrNothingToSnapshot) {
 			continue
 		}
-		s.r.log.Warn("snapshot failed", zap.Error(err), zap.String("code", "snapshot_failed"))
+		retry := behindRetry
+		if !behindMembers(err) {
+			retry = snapshotRetry
+			s.r.log.Warn("snapshot failed", zap.Error(err), zap.String("code", "snapshot_failed"))
+		}
 		select {
-		case <-time.After(snapshotRetry):
+		case <-time.After(retry):
 		case <-s.r.ctx.Done():
 			return
 		}
@@ -118,7 +131,7 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		r.sizes.setLimit(r.snapshotAfter())
 		return err
 	})
-	if !errors.Is(err, ErrNothingToSnapshot) { // that is no failure
+	if !errors.Is(err, ErrNothingToSnapshot) && !behindMembers(err) { // these are no failures
 		r.opts.Metrics.SnapshotTaken(time.Since(start), err)
 	}
 	return err
