@@ -57,6 +57,37 @@ func TestSnapshotIsDueByEffort(t *testing.T) {
 	}
 }
 
+// pausing is a machine that calls a function before each capture.
+type pausing struct {
+	Machine
+	before func()
+}
+
+func (m pausing) Capture() (Snapshot, error) {
+	m.before()
+	return m.Machine.Capture()
+}
+
+// Raft has no sentinel for this refusal, so behindMembers knows its words.
+func TestSnapshotBehindAChangeOfMembersIsRecognized(t *testing.T) {
+	t.Parallel()
+	capturing, committed := make(chan struct{}), make(chan struct{})
+	c := newCluster(t, 1, func(o *Options) {
+		o.Machine = pausing{o.Machine, func() { close(capturing); <-committed }}
+	})
+	l := c.Leader()
+	last := c.propose(l, "a x")
+	result := make(chan error, 1)
+	go func() { result <- l.Snapshot(t.Context()) }()
+	<-capturing
+	l.raft.AddNonvoter("new", "127.0.0.1:1", 0, 0)
+	c.eventually("the change is committed", func() bool { return l.CommitIndex() > last })
+	close(committed)
+	if err := <-result; !behindMembers(err) {
+		t.Errorf("the snapshot's error is %v", err)
+	}
+}
+
 // TestLogOfANodeThatStartsOften is compacted as well: what trails a snapshot is counted in bytes, and a process knows the
 // sizes of those entries alone that came while it ran, or since the last snapshot before.
 func TestLogOfANodeThatStartsOften(t *testing.T) {
