@@ -137,9 +137,9 @@ type Options struct {
 	// log is four times the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority
 	// until it has applied all entries above its snapshot.
 	SnapshotBytes int64
-	// Effort estimates how long all entries that Machine has applied would take again. A snapshot is also due when it
-	// has grown by two seconds. It is called on any goroutine, and must not block. Without it only bytes count.
-	Effort func() time.Duration
+	// Effort estimates the nanoseconds that all entries which Machine has applied would take again. A snapshot is also
+	// due when it has grown by two seconds. It is called on any goroutine, and must not block. It may be nil.
+	Effort func() int64
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
 	// continues from this log, so the log must reach back to the start of the transfer.
 	TrailingBytes int64
@@ -196,7 +196,7 @@ func (o Options) withDefaults() Options {
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
 	o.drain = cmp.Or(o.drain, drainMost)
 	if o.Effort == nil {
-		o.Effort = func() time.Duration { return 0 }
+		o.Effort = func() int64 { return 0 }
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()

@@ -63,7 +63,7 @@ func behindMembers(err error) bool {
 }
 
 func (s *snapshotter) isSlow() bool {
-	return s.r.opts.Effort()-time.Duration(s.effort.Load()) >= mostEffort
+	return time.Duration(s.r.opts.Effort()-s.effort.Load()) >= mostEffort
 }
 
 func (s *snapshotter) start() { s.r.wg.Go(s.run) }
@@ -126,7 +126,7 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			r.sizes.notSnapshotted(covered) // else the retry would wait for as much new log again
 		} else {
-			r.snapshots.effort.Store(int64(effort))
+			r.snapshots.effort.Store(effort)
 		}
 		r.sizes.setLimit(r.snapshotAfter())
 		return err

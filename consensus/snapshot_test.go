@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/consensus/store"
 )
@@ -42,7 +41,7 @@ func TestSnapshotThatFailedStaysDue(t *testing.T) {
 func TestSnapshotIsDueByEffort(t *testing.T) {
 	t.Parallel()
 	var effort atomic.Int64
-	c := newCluster(t, 1, func(o *Options) { o.Effort = func() time.Duration { return time.Duration(effort.Load()) } })
+	c := newCluster(t, 1, func(o *Options) { o.Effort = effort.Load })
 	l := c.Leader()
 	for round := range 2 {
 		effort.Add(int64(mostEffort - 1))

@@ -1,15 +1,12 @@
 package fsm
 
-import (
-	"sync/atomic"
-	"time"
-)
+import "sync/atomic"
 
-// What applying takes on a small machine, roughly. A log's size alone doesn't tell: a byte of new guilds takes several
-// times as long as a byte of messages.
+// What applying takes on a small machine, roughly, in nanoseconds. A log's size alone doesn't tell: a byte of new guilds
+// takes several times as long as a byte of messages.
 const (
-	effortOfByte  = 8 * time.Nanosecond  // of an unpacked entry
-	effortOfWrite = 4 * time.Microsecond // of an object to a cache
+	effortOfByte  = 8    // of an unpacked entry
+	effortOfWrite = 4000 // of an object to a cache
 )
 
 // effort estimates the time that the applied entries take. A clock would also count waits, and the cold caches of a
@@ -24,7 +21,7 @@ func (e *effort) add(s *State, unpacked int) {
 	before := e.writes
 	e.writes = s.cacheWrites()
 	written := e.writes - min(before, e.writes) // the count falls when a bot is removed
-	e.total.Add(int64(unpacked)*int64(effortOfByte) + int64(written)*int64(effortOfWrite))
+	e.total.Add(int64(unpacked)*effortOfByte + int64(written)*effortOfWrite)
 }
 
 func (s *State) cacheWrites() (sum uint64) {
@@ -34,5 +31,5 @@ func (s *State) cacheWrites() (sum uint64) {
 	return sum
 }
 
-// Effort estimates how long it would take to apply again all entries that this machine has applied. It never falls.
-func (m *Machine) Effort() time.Duration { return time.Duration(m.effort.total.Load()) }
+// Effort estimates the nanoseconds that all entries which this machine has applied would take again. It never falls.
+func (m *Machine) Effort() int64 { return m.effort.total.Load() }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 )
@@ -16,15 +15,15 @@ func TestEffortCountsBytesAndWritesOfEntriesAlone(t *testing.T) {
 		list[i] = fmt.Appendf(nil, `{"user":{"id":"%d"}}`, i+1)
 	}
 	guild := fmt.Appendf(nil, `{"id":"40","members":[%s]}`, bytes.Join(list, []byte(",")))
-	ofBytes := time.Duration(len(guild)) * effortOfByte
+	ofBytes := int64(len(guild)) * effortOfByte
 	b := setup(t)
-	send := func(s int64) time.Duration {
+	send := func(s int64) int64 {
 		before := b.Effort()
 		b.must(events(1, s-1, Event{S: s, Type: discord.EventGuildCreate, Guild: 40, Raw: guild}))
 		return b.Effort() - before
 	}
 	if got, want := send(2), ofBytes+2*members*effortOfWrite; got < want {
-		t.Errorf("a new guild takes %v, want %v for its bytes, members and users", got, want)
+		t.Errorf("a new guild takes %d ns, want %d for its bytes, members and users", got, want)
 	}
 
 	snap := b.snapshot()
@@ -35,6 +34,6 @@ func TestEffortCountsBytesAndWritesOfEntriesAlone(t *testing.T) {
 	}
 	b.next = next
 	if got := send(3); got < ofBytes || got > 2*ofBytes {
-		t.Errorf("after a restore the same guild takes %v, want about %v for its bytes", got, ofBytes)
+		t.Errorf("after a restore the same guild takes %d ns, want about %d for its bytes", got, ofBytes)
 	}
 }
