@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"bytes"
-	"strconv"
-
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
@@ -91,16 +88,12 @@ func (b *Bot) learnAnswers(e *Event, at int64) {
 
 // learnMessage keeps a message of the bot itself as the answer to the request with its nonce.
 func (b *Bot) learnMessage(message []byte, at int64) {
-	self := jsonscan.ID(jsonscan.Get(b.cache.Self(), "id"))
-	var digits [20]byte
-	if self == 0 || !bytes.Contains(message, strconv.AppendUint(digits[:0], self, 10)) {
-		return // a search is cheaper than a scan, and most messages are of others
-	}
 	nonce := jsonscan.Get(message, "nonce")
 	if len(nonce) != nonceLength+len(`""`) {
 		return
 	}
-	if jsonscan.ID(jsonscan.Get(jsonscan.Get(message, "author"), "id")) != self {
+	author := jsonscan.ID(jsonscan.Get(jsonscan.Get(message, "author"), "id"))
+	if author == 0 || author != jsonscan.ID(jsonscan.Get(b.cache.Self(), "id")) {
 		return
 	}
 	b.answers.merge(keptAnswer{

@@ -67,7 +67,8 @@ func asDisgo(t *testing.T, name string, d []byte) (fast bool) {
 // odd are values that a field may not expect.
 var odd = []string{
 	`null`, `0`, `-0`, `-1`, `1.0`, `1e2`, `256`, `18446744073709551616`, `true`, `""`, `"null"`, `"\u0031"`, "\"\xff\"",
-	`"\ud800"`, `[]`, `[null]`, `[{"type":1}]`, `{}`, `"2020-01-02T3:04:05,5+24:00"`, `"2020-01-02T03:04:05\u005a"`, `tru`,
+	`"\ud800"`, `[]`, `[null]`, `[{"type":1}]`, `{}`, `tru`,
+	`"2020-01-02T3:04:05,5+24:00"`, `"2020-01-02T03:04:05\u005a"`,
 }
 
 // drawJSON draws JSON that mostly fits a type, with repeated names, names in capitals, and odd values.

@@ -53,7 +53,8 @@ func TestHandlerChangesOnlyItsOwnEvent(t *testing.T) {
 			for handler := range 3 {
 				got, err := DecodeAs[gateway.EventData](&recent, Event{1, event, d, true}) // a position repeats
 				if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) {
-					t.Fatalf("handler %d of %s %q\n got %+v, %v\nwant %+v, %v", handler, event, d, got, err, want, wantErr)
+					t.Fatalf("handler %d of %s %q\n got %+v, %v\nwant %+v, %v",
+						handler, event, d, got, err, want, wantErr)
 				}
 				erase(reflect.ValueOf(got))
 			}
