@@ -47,6 +47,8 @@ func KeyOf(field string) string {
 		return "failback_after"
 	case "catch_up_ms":
 		return "catch_up_time"
+	case "event_delay_ms":
+		return "event_delay"
 	}
 	return field
 }
