@@ -80,6 +80,9 @@ type proposals struct {
 
 	// order is held while an entry is handed to raft, so that entries are appended in the order of calls.
 	order sync.Mutex
+	// gathered waits for the timer gather; order guards it.
+	gathered []proposal
+	gather   *time.Timer
 	// inRaft queues the proposals handed to raft, in that order.
 	inRaft chan handed
 	// stop is closed when raft is gone.
@@ -105,13 +108,18 @@ type handed struct {
 const inRaftMax = 1024
 
 func newProposals(rf *raft.Raft, o Options) *proposals {
-	return &proposals{
+	p := &proposals{
 		raft: rf, metrics: o.Metrics, inRaft: make(chan handed, inRaftMax), stop: make(chan struct{}),
 		open: make(map[*Future]struct{}), empty: make(chan struct{}),
 	}
+	p.gather = time.AfterFunc(time.Hour, p.handOverGathered)
+	p.gather.Stop()
+	return p
 }
 
-func (p *proposals) propose(entry []byte) *Future {
+func (p *proposals) propose(entry []byte) *Future { return p.add(entry, false) }
+
+func (p *proposals) add(entry []byte, shared bool) *Future {
 	f := &Future{done: make(chan struct{})}
 	p.mu.Lock()
 	if p.closed {
@@ -127,14 +135,29 @@ func (p *proposals) propose(entry []byte) *Future {
 
 	p.order.Lock()
 	defer p.order.Unlock()
-	h := handed{future: f, at: time.Now()}
-	h.apply = p.raft.ApplyLog(raft.Log{Data: entry}, 0)
-	select {
-	case p.inRaft <- h:
-	case <-p.stop:
-		p.finish(f, 0, nil, Unknown(ErrShutdown))
+	p.gathered = append(p.gathered, proposal{f, entry})
+	if !shared {
+		p.handOver()
+	} else if len(p.gathered) == 1 {
+		p.gather.Reset(gatherFor)
 	}
 	return f
+}
+
+// handOver gives raft the gathered entries. order is held.
+func (p *proposals) handOver() {
+	p.gather.Stop()
+	for _, next := range p.gathered {
+		h := handed{future: next.future, at: time.Now()}
+		h.apply = p.raft.ApplyLog(raft.Log{Data: next.entry}, 0)
+		select {
+		case p.inRaft <- h:
+		case <-p.stop:
+			p.finish(next.future, 0, nil, Unknown(ErrShutdown))
+		}
+	}
+	clear(p.gathered)
+	p.gathered = p.gathered[:0]
 }
 
 // idle reports whether every proposal has its outcome.

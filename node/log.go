@@ -66,6 +66,15 @@ func (l *lateProposer) Submit(cmd []byte, done func([]byte, error)) {
 	done(nil, peers.ErrStarting)
 }
 
+// SubmitShared submits a command that may wait at the leader for those of other nodes.
+func (l *lateProposer) SubmitShared(cmd []byte, done func([]byte, error)) {
+	if p := l.p.Load(); p != nil {
+		p.SubmitShared(cmd, refusals(done))
+		return
+	}
+	done(nil, peers.ErrStarting)
+}
+
 // SubmitRider submits a command that may wait to be sent with the next batch.
 func (l *lateProposer) SubmitRider(cmd []byte, done func([]byte, error)) {
 	if p := l.p.Load(); p != nil {

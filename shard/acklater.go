@@ -9,6 +9,7 @@ import (
 
 // riders is a Proposer that can hold back a command for a few milliseconds, until it can ride along in a batch.
 type riders interface {
+	SubmitShared(cmd []byte, done func(res []byte, err error))
 	SubmitRider(cmd []byte, done func(res []byte, err error))
 	FlushRiders()
 }

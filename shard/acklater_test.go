@@ -16,6 +16,8 @@ type quietProposer struct {
 	waiting []func()
 }
 
+func (*quietProposer) SubmitShared([]byte, func([]byte, error)) {}
+
 func (q *quietProposer) SubmitRider(cmd []byte, done func([]byte, error)) {
 	q.lock.Lock()
 	defer q.lock.Unlock()

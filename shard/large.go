@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // errPartsLost means that a late part of another command has replaced this command's committed parts. As after any
@@ -14,9 +15,13 @@ var errPartsLost = errors.New("the command's parts were replaced")
 
 // submit proposes one of the owner's commands. A large event is split into parts, so that other shards' commands can
 // pass in between.
-func (r *runner) submit(generation uint64, cmd fsm.Command, done func(fsm.Result, error)) {
-	encoded := fsm.Encode(generation, cmd)
-	events, split := cmd.(*fsm.Events)
+func (r *runner) submit(p protocol.Propose, done func(fsm.Result, error)) {
+	encoded := fsm.Encode(p.Generation, p.Cmd)
+	if sharer, ok := r.m.o.Proposer.(riders); ok && p.Shared {
+		sharer.SubmitShared(encoded, decoding(done))
+		return
+	}
+	events, split := p.Cmd.(*fsm.Events)
 	if split = split && len(encoded) >= fsm.PartsFrom && len(encoded) <= fsm.MaxCommand; split {
 		r.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindPart) })
 	}
@@ -24,7 +29,7 @@ func (r *runner) submit(generation uint64, cmd fsm.Command, done func(fsm.Result
 		r.m.submit(encoded, done)
 		return
 	}
-	r.wg.Go(func() { done(r.commitParts(generation, events, encoded)) })
+	r.wg.Go(func() { done(r.commitParts(p.Generation, events, encoded)) })
 }
 
 // commitParts commits one part after the other, and returns the command's outcome.

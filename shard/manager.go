@@ -346,13 +346,18 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 
 // submit proposes a command. A malformed answer counts as unknown.
 func (m *Manager) submit(cmd []byte, done func(fsm.Result, error)) {
-	m.o.Proposer.Submit(cmd, func(b []byte, err error) {
+	m.o.Proposer.Submit(cmd, decoding(done))
+}
+
+// decoding turns a function that takes a result into one that takes a Proposer's answer.
+func decoding(done func(fsm.Result, error)) func([]byte, error) {
+	return func(b []byte, err error) {
 		if err != nil {
 			done(fsm.Result{}, err)
 			return
 		}
 		done(fsm.DecodeResult(b))
-	})
+	}
 }
 
 // await proposes a command and waits for its outcome, or until the manager stops.

@@ -301,7 +301,7 @@ func (r *runner) perform(a protocol.Action) {
 			r.log.Warn("discord has ended the session, or doesn't resume it; a new one begins, and events in between are lost",
 				zap.String("code", "session_lost"))
 		}
-		r.submit(a.Generation, a.Cmd, func(res fsm.Result, err error) {
+		r.submit(a, func(res fsm.Result, err error) {
 			large := errors.Is(err, ErrTooLarge)
 			if large {
 				r.tooLarge(a.Cmd, err)

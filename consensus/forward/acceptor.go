@@ -45,8 +45,9 @@ type sender struct {
 }
 
 type heldEntry struct {
-	entry []byte
-	reply func([]byte, error)
+	entry  []byte
+	reply  func([]byte, error)
+	shared bool
 }
 
 // Handle answers a request of the node from, whose id is authenticated. It doesn't block; reply is called exactly once,
@@ -57,13 +58,13 @@ func (a *Acceptor) Handle(from string, req []byte, reply func([]byte, error)) {
 		return
 	}
 	switch req[0] {
-	case askEntry:
+	case askEntry, askShared:
 		p, entry, err := decodeEntry(req[1:])
 		if err != nil {
 			reply(nil, err)
 			return
 		}
-		a.sender(from).accept(p, heldEntry{entry, reply}, a.propose)
+		a.sender(from).accept(p, heldEntry{entry, reply, req[0] == askShared}, a.propose)
 	case askIndex:
 		a.readIndex(reply)
 	default:
@@ -137,7 +138,7 @@ func (s *sender) begin(p place) {
 func refuse(e heldEntry) { e.reply([]byte{gotNotLeader}, nil) }
 
 func (a *Acceptor) propose(e heldEntry) {
-	f := a.raft.Propose(e.entry)
+	f := propose(a.raft, e.entry, e.shared)
 	answer := func(context.Context) {
 		index, res, err := f.Result()
 		if err != nil {
@@ -149,6 +150,13 @@ func (a *Acceptor) propose(e heldEntry) {
 	if !a.raft.Go(answer) {
 		refuse(e) // the node is closed, so Propose refused as well
 	}
+}
+
+func propose(r *consensus.Raft, entry []byte, shared bool) *consensus.Future {
+	if shared {
+		return r.ProposeShared(entry)
+	}
+	return r.Propose(entry)
 }
 
 func (a *Acceptor) readIndex(reply func([]byte, error)) {

@@ -80,6 +80,7 @@ type command struct {
 	bytes []byte
 	done  func(res []byte, err error)
 	at    time.Time
+	haste haste
 }
 
 // New makes a proposer; Start starts it.
@@ -140,11 +141,23 @@ func (p *Proposer) Submit(cmd []byte, done func(res []byte, err error)) {
 	}
 }
 
+// SubmitShared is Submit for a command that other nodes send theirs with: see consensus.Raft.ProposeShared. An older
+// leader refuses it.
+func (p *Proposer) SubmitShared(cmd []byte, done func(res []byte, err error)) {
+	if err := p.submit(context.Background(), command{bytes: cmd, done: done, haste: shares}); err != nil {
+		done(nil, err)
+	}
+}
+
 // SubmitContext is Submit, but waits for room in the queue only until ctx ends. If it returns an error, the command
 // wasn't queued and done won't be called.
 func (p *Proposer) SubmitContext(ctx context.Context, cmd []byte, done func(res []byte, err error)) error {
+	return p.submit(ctx, command{bytes: cmd, done: done})
+}
+
+func (p *Proposer) submit(ctx context.Context, c command) error {
 	for {
-		space, err := p.enqueue(cmd, done)
+		space, err := p.enqueue(c)
 		if !errors.Is(err, consensus.ErrBusy) {
 			return err
 		}
@@ -159,20 +172,21 @@ func (p *Proposer) SubmitContext(ctx context.Context, cmd []byte, done func(res 
 }
 
 // enqueue queues a command. With consensus.ErrBusy it returns a channel that is closed when there may be room.
-func (p *Proposer) enqueue(cmd []byte, done func([]byte, error)) (<-chan struct{}, error) {
+func (p *Proposer) enqueue(c command) (<-chan struct{}, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil, consensus.ErrClosed
 	}
-	if err := p.fits(cmd); err != nil {
+	if err := p.fits(c.bytes); err != nil {
 		return nil, err
 	}
-	if p.queued > 0 && p.queued+len(cmd) > p.o.QueueBytes {
+	if p.queued > 0 && p.queued+len(c.bytes) > p.o.QueueBytes {
 		return p.space, consensus.ErrBusy
 	}
-	p.queue = append(p.queue, command{cmd, done, time.Now()})
-	p.queued += len(cmd)
+	c.at = time.Now()
+	p.queue = append(p.queue, c)
+	p.queued += len(c.bytes)
 	p.poke()
 	return nil, nil
 }

@@ -33,7 +33,11 @@ func TestProposerKeepsOrder(t *testing.T) {
 			before := n.LastIndex()
 			for i := range total {
 				wg.Add(1)
-				p.Submit(fmt.Appendf(nil, "e%d v", i), func(res []byte, err error) {
+				submit := p.Submit
+				if i/70%2 == 1 { // several batches in a row wait at the leader, and the last ones do
+					submit = p.SubmitShared
+				}
+				submit(fmt.Appendf(nil, "e%d v", i), func(res []byte, err error) {
 					defer wg.Done()
 					if err != nil || string(res) != fmt.Sprintf("ok e%d", i) {
 						t.Errorf("command %d: %q, %v", i, res, err)

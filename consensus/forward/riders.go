@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/consensus"
@@ -8,6 +9,20 @@ import (
 
 // Riders are commands that aren't urgent: they wait up to Options.Linger to join another batch. An acknowledgement that
 // no caller waits for then needs no entry of its own, which halves the disk writes of a bot with few events.
+
+// haste is how long a command may wait for others.
+type haste uint8
+
+const (
+	atOnce haste = iota
+	shares       // at the leader, for the commands of other nodes
+	rides        // here, for the next batch
+)
+
+// isShared reports whether a batch may wait at the leader. Riders come last in it, and alone they have waited enough.
+func isShared(batch []command) bool {
+	return batch[0].haste == shares && !slices.ContainsFunc(batch, func(c command) bool { return c.haste == atOnce })
+}
 
 // SubmitRider queues a command that may wait for others. It may overtake commands of Submit, or be overtaken. It never
 // blocks; done is as for Submit.
@@ -23,7 +38,7 @@ func (p *Proposer) SubmitRider(cmd []byte, done func(res []byte, err error)) {
 		p.deliver.add(func() { done(nil, err) })
 		return
 	}
-	p.riders = append(p.riders, command{cmd, done, time.Now()})
+	p.riders = append(p.riders, command{cmd, done, time.Now(), rides})
 	if len(p.riders) == 1 {
 		p.linger.Reset(p.o.Linger)
 	}

@@ -16,3 +16,19 @@ func TestFullBatchesDontStarveRiders(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichBatchesWaitAtTheLeader(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		batch []command
+		want  bool
+	}{
+		"shared, with a rider":       {[]command{{haste: shares}, {haste: rides}}, true},
+		"shared, with an urgent one": {[]command{{haste: shares}, {haste: atOnce}}, false},
+		"riders that are due":        {[]command{{haste: rides}}, false},
+	} {
+		if got := isShared(tt.batch); got != tt.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

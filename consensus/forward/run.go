@@ -129,17 +129,21 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	limit := p.o.CallTimeout + time.Duration(f.bytes)*time.Second/slowestLine
 	at, ctx := f.place, f.ctx
 	f.place.seq++
+	shared := isShared(cmds)
 	if f.leader.ID == p.o.Raft.ID() {
-		future := p.o.Raft.Propose(entry)
+		future := propose(p.o.Raft, entry, shared)
 		f.wg.Go(func() {
 			b.waitLocal(ctx, future, limit, p.o.EncodeResult)
 			f.back <- b
 		})
 		return
 	}
-	addr := f.leader.Addr
+	addr, req := f.leader.Addr, encodeEntry(at, entry)
+	if shared {
+		req[0] = askShared
+	}
 	f.wg.Go(func() {
-		b.callRemote(ctx, p.o.Caller, addr, encodeEntry(at, entry), limit)
+		b.callRemote(ctx, p.o.Caller, addr, req, limit)
 		f.back <- b
 	})
 }

@@ -15,6 +15,8 @@ const (
 	askEntry = 1
 	// askIndex: nothing more. The answer is a linearizable index.
 	askIndex = 2
+	// askShared is askEntry for an entry that may wait for those of other nodes.
+	askShared = 3
 )
 
 // The first byte of an answer is the outcome. It travels in the answer, not as an error of the call, so that the kind

@@ -139,7 +139,7 @@ type bufEvent struct {
 	fsm.Event
 	prev int64
 	at   int64
-	due  Time // when it is to be proposed
+	due  Time // when it is to be proposed; 0 for at once
 	jump bool
 }
 
@@ -339,10 +339,12 @@ func (o *Owner) decideIdle(now Time) {
 	o.do(Dial{Conn: o.conn.id, URL: url})
 }
 
-func (o *Owner) propose(cmd fsm.Command) *flight {
+func (o *Owner) propose(cmd fsm.Command) *flight { return o.proposeShared(cmd, false) }
+
+func (o *Owner) proposeShared(cmd fsm.Command, shared bool) *flight {
 	o.propSeq++
 	f := &flight{id: o.propSeq, cmd: cmd, gen: o.view.Generation}
-	o.do(Propose{ID: f.id, Generation: f.gen, Cmd: cmd})
+	o.do(Propose{ID: f.id, Generation: f.gen, Cmd: cmd, Shared: shared})
 	return f
 }
 

@@ -30,19 +30,19 @@ func (Hurry) step(o *Owner, _ Time) {
 	o.due = 0
 }
 
-// dueAt returns when an event that has just been read is to be proposed.
+// dueAt returns when an event that has just been read is to be proposed; 0 for at once.
 func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	delay := o.view.Delay
 	switch e := &in.Event; {
 	case delay <= 0, e.Type == discord.EventInteractionCreate, answers(e.Type):
-		return now
+		return 0
 	case o.view.Audience.Ignores(e):
 		return now + ignoredDelay
 	}
 	quiet := now >= o.quietAt
 	o.quietAt = now + quietAfter
 	if quiet {
-		return now
+		return 0
 	}
 	// By the wall clock all shards of all nodes propose at the same moments, and so share writes to the disks. A wrong
 	// clock loses only that.

@@ -36,6 +36,7 @@ func (b *ownerBench) hear(s int64, kind, raw string) string {
 func busyBench(t *testing.T) *ownerBench {
 	b := newOwnerBench(t)
 	b.view.Delay, b.view.Audience = 40*ms, audience()
+	b.o.Shard.Layout = 2
 	b.live()
 	b.want(b.hear(11, discord.EventMessageCreate, ""), "Events(10..11)")
 	b.want(b.answer(fsm.Result{C: 11}), "")
@@ -79,6 +80,9 @@ func TestOwnerLetsEventsWait(t *testing.T) {
 				got = b.step(Tick{})
 			}
 			b.want(got, "Events(11..12)")
+			if shared := b.last().Shared; shared != (tt.wait > 0) {
+				t.Errorf("shared is %t", shared)
+			}
 		})
 	}
 }

@@ -118,6 +118,8 @@ type (
 		ID         uint64
 		Generation uint64
 		Cmd        fsm.Command
+		// Shared says that other shards propose at this moment too, and that nobody waits for the command in a hurry.
+		Shared bool
 	}
 	// AskPermit asks the leader for an identify permit.
 	AskPermit struct {
@@ -456,6 +458,6 @@ func (o *Owner) pump(sid string, epoch uint64) {
 	for i := range n {
 		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
-	o.flight = o.propose(cmd)
+	o.flight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
 	o.flight.last = cmd.Evs[n-1].S
 }

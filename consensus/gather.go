@@ -1,0 +1,29 @@
+package consensus
+
+import "time"
+
+// gatherFor is how long the leader holds a shared entry. Nodes send theirs at the same moments by their clocks, so
+// this covers what those and their timers differ by.
+const gatherFor = 3 * time.Millisecond
+
+// ProposeShared is Propose for an entry that others are about to follow. It waits for them until gatherFor has passed,
+// or Propose is called, so that one write and one message to each follower serve all.
+func (r *Raft) ProposeShared(entry []byte) *Future {
+	if err := r.Fits(entry); err != nil {
+		return failed(err)
+	}
+	return r.proposals.add(entry, true)
+}
+
+// proposal is an entry that raft doesn't have yet.
+type proposal struct {
+	future *Future
+	entry  []byte
+}
+
+// handOverGathered ends the wait of the shared entries.
+func (p *proposals) handOverGathered() {
+	p.order.Lock()
+	defer p.order.Unlock()
+	p.handOver()
+}
