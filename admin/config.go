@@ -126,7 +126,7 @@ func CheckConfig(c *fsm.Config) error {
 		return errors.New("catch_up_bytes is at least 64KiB, or 0 for the default")
 	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():
 		return errors.New("catch_up_ms is at least a second, or 0 for the default")
-	case c.EventDelayMS != nil && (*c.EventDelayMS < 0 || *c.EventDelayMS > fsm.MaxEventDelay.Milliseconds()):
+	case c.EventDelayMS != nil && (*c.EventDelayMS < 0 || *c.EventDelayMS > fsm.MaxEventDelayMS):
 		return errors.New("event_delay_ms is not below 0, and not above 1000")
 	case c.MaxAttempts < 1:
 		return errors.New("max_attempts: an event is tried at least once")

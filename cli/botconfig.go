@@ -197,7 +197,7 @@ func setEventDelay(c botConfig, v string) error {
 		v = "0"
 	}
 	d, err := typed.Duration(v)
-	if err != nil || d < 0 || d > fsm.MaxEventDelay || d%time.Millisecond != 0 {
+	if err != nil || d < 0 || d.Milliseconds() > fsm.MaxEventDelayMS || d%time.Millisecond != 0 {
 		return fmt.Errorf("%q is none of off, default, and whole milliseconds like 20ms, up to 1s", v)
 	}
 	c.EventDelayMS = new(d.Milliseconds())

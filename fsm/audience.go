@@ -3,29 +3,28 @@ package fsm
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// The time that an event may wait for others, so that they share an entry of the log.
+// The milliseconds that an event may wait for others, so that they share an entry of the log.
 const (
-	DefaultEventDelay = 40 * time.Millisecond
-	MaxEventDelay     = time.Second
+	DefaultEventDelayMS = 40
+	MaxEventDelayMS     = 1000
 )
 
-// EventDelay returns how long a bot's events may wait for others. Under older rules none waits, since the
+// EventDelayMS returns how long a bot's events may wait for others. Under older rules none waits, since the
 // configuration couldn't switch it off.
-func (s *State) EventDelay(b *Bot) time.Duration {
+func (s *State) EventDelayMS(b *Bot) int64 {
 	switch ms := b.Config.EventDelayMS; {
 	case !s.since(RulesEventDelay):
 		return 0
 	case ms != nil:
-		return time.Duration(*ms) * time.Millisecond
+		return *ms
 	}
-	return DefaultEventDelay
+	return DefaultEventDelayMS
 }
 
 // Audience tells a shard's owner which events anybody wants. It needs no lock. The zero value wants all.

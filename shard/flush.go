@@ -24,7 +24,7 @@ func (m *Manager) Flush(ctx context.Context) {
 		for _, name := range s.BotNames() {
 			b := s.Bot(name)
 			for _, sh := range b.Shards() {
-				if !sh.Owner.None() && s.EventDelay(b) > 0 {
+				if !sh.Owner.None() && s.EventDelayMS(b) > 0 {
 					owners[sh.Owner.ID] = true
 				}
 			}

@@ -337,7 +337,8 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			Why: sh.Why, From: sh.From, Key: protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)), ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
 			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key),
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
-			NoSuccessors: !s.Allows(fsm.KindSuccession), Delay: s.EventDelay(b), Audience: s.Audience(b, &sh),
+			NoSuccessors: !s.Allows(fsm.KindSuccession), Audience: s.Audience(b, &sh),
+			Delay: time.Duration(s.EventDelayMS(b)) * time.Millisecond,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})

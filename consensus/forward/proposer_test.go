@@ -247,7 +247,7 @@ func TestAcceptorHoldsBackAndRefuses(t *testing.T) {
 	t.Parallel()
 	var proposed, refused []string
 	entry := func(name string) heldEntry {
-		return heldEntry{[]byte(name), func(b []byte, _ error) {
+		return heldEntry{entry: []byte(name), reply: func(b []byte, _ error) {
 			if len(b) == 1 && b[0] == gotNotLeader {
 				refused = append(refused, name)
 			}
