@@ -73,7 +73,8 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 // after catchUpHeartbeats of them.
 func (r *Raft) AwaitCurrent(ctx context.Context, ids ...string) (string, error) {
 	begun, last, limit := time.Now(), r.LastIndex(), r.opts.Timeouts.Heartbeat
-	r.proposals.propose(nil) // an idle leader would send nothing to confirm before its commit timeout
+	// An idle leader would send nothing to confirm before its commit timeout. The proposal may wait for room.
+	r.spawn(&r.wg, func() { r.proposals.propose(nil) })
 	for {
 		all := r.Progress()
 		if all == nil {

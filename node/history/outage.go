@@ -19,7 +19,7 @@ import (
 const AnsweredFile = "answered"
 
 // markEvery is how often that time is written.
-const markEvery = 400 * time.Millisecond
+const markEvery = pause.Beat
 
 // LastAnswered returns when a leader last answered the node whose data directory is dir; zero if that is unknown.
 func LastAnswered(dir string) time.Time {
