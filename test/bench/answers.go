@@ -59,8 +59,9 @@ func (c *cluster) pingWaits(ctx context.Context, load sim.Load) (waits, error) {
 func (c *cluster) commandWaits(ctx context.Context, d time.Duration) (waits, error) {
 	others := c.sim.StartLoad(calm.load(0))
 	begun := time.Now().Add(time.Second)
-	err := c.sim.RunLoad(ctx, sim.Load{Kind: "interaction", Rate: 31, Seconds: d.Seconds(), Interact: &sim.Interact{Name: "hello"}})
-	if err := errors.Join(err, others.Stop()); err != nil {
+	// The rate is a prime, so that commands don't come in step with the other events or with the commits.
+	load := sim.Load{Kind: "interaction", Rate: 31, Seconds: d.Seconds(), Interact: &sim.Interact{Name: "hello"}}
+	if err := errors.Join(c.sim.RunLoad(ctx, load), others.Stop()); err != nil {
 		return waits{}, err
 	}
 	// Discord takes no answer after 3 s: what isn't there soon after that never comes.
@@ -82,7 +83,8 @@ func (row goal) beside(ours, theirs, most waits) goal {
 	row.compared = fmt.Sprintf("%+.0f, %+.0f ms", more.p50, more.p99)
 	switch {
 	case most.p99 > 0:
-		row.aim, row.met = fmt.Sprintf("%+.0f, %+.0f ms", most.p50, most.p99), more.p50 <= most.p50 && more.p99 <= most.p99
+		row.aim = fmt.Sprintf("%+.0f, %+.0f ms", most.p50, most.p99)
+		row.met = more.p50 <= most.p50 && more.p99 <= most.p99
 	case most.p50 > 0:
 		row.aim, row.met = fmt.Sprintf("%+.0f ms at p50", most.p50), more.p50 <= most.p50
 	}

@@ -156,7 +156,7 @@ func (c *cluster) profile(ctx context.Context, name string, t traffic, d time.Du
 		if p == leader {
 			role = "leader"
 		}
-		file := strings.NewReplacer(" ", "-", "/s", "").Replace(fmt.Sprint(name, " ", t, " ", p.id, " ", role))
+		file := strings.NewReplacer(" ", "-", "/s", "").Replace(fmt.Sprintf("%s %v %s %s", name, t, p.id, role))
 		wg.Go(func() {
 			path := fmt.Sprintf("/v1/debug/pprof/profile?seconds=%.0f", d.Seconds())
 			data, err := p.ask(d+time.Minute, http.MethodGet, path, "")

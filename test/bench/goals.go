@@ -40,7 +40,8 @@ func (g goal) cells() []string {
 
 func (g *goals) add(row goal) {
 	g.rows = append(g.rows, row)
-	fmt.Fprintln(os.Stderr, " ", strings.Join(slices.DeleteFunc(row.cells(), func(s string) bool { return s == "" }), " | "))
+	filled := slices.DeleteFunc(row.cells(), func(cell string) bool { return cell == "" })
+	fmt.Fprintln(os.Stderr, " ", strings.Join(filled, " | "))
 }
 
 // ofLibraries returns a cell for each library that was measured.

@@ -49,7 +49,7 @@ type options struct {
 func parseFlags() (o options, err error) {
 	flag.StringVar(&o.only, "only", goalParts, "what to measure; there is also "+otherParts)
 	flag.StringVar(&peers, "sides", allSides, "who runs the bot")
-	seconds := flag.Int("seconds", 8, "how long each rate is measured, at least 2")
+	seconds := flag.Int("seconds", 6, "how long each rate is measured, at least 2")
 	flag.IntVar(&worldGuilds, "guilds", 2000, "guilds of the ordinary bot")
 	flag.IntVar(&worldShards, "shards", 2, "its shards")
 	flag.StringVar(&stockBinary, "bin", "", "a botnode binary to measure instead of building one")
@@ -62,7 +62,7 @@ func parseFlags() (o options, err error) {
 	flag.IntVar(&o.events, "events", 400_000, "firehose, kv: how many events")
 	flag.StringVar(&o.builtin, "builtin", "", "firehose: only this bot, of none, ping and raw")
 	flag.IntVar(&o.members, "members", 1_000_000, "memory, snapshot, cache: cached members")
-	flag.StringVar(&o.beside, "beside", "", "proxy: another proxy, which reads BIND_IP, PORT and TARGET from its environment")
+	flag.StringVar(&o.beside, "beside", "", "proxy: another one; it reads the variables BIND_IP, PORT and TARGET")
 	flag.Parse() //nolint:revive // a part of main
 	for name := range strings.SplitSeq(o.only, ",") {
 		if all := goalParts + "," + otherParts; !named(all, name) {

@@ -73,7 +73,7 @@ func (s side) measure(ctx context.Context, d time.Duration) (*figures, error) {
 		if f.costs[t], err = c.costOf(ctx, t, d); err != nil {
 			return nil, fmt.Errorf("%v: %w", t, err)
 		}
-		fmt.Fprintf(os.Stderr, "  %-10v %-18v %v\n", s, t, f.costs[t])
+		fmt.Fprintf(os.Stderr, "  %-10v %-22v %v\n", s, t, f.costs[t])
 	}
 	if s.name == oneNode {
 		return f, nil
@@ -144,7 +144,7 @@ func (g *goals) addDisk() {
 // handlers measures what a further handler of messages adds to the CPU time of three nodes.
 func (g *goals) handlers(ctx context.Context, d time.Duration) error {
 	const (
-		further  = 20
+		further  = 40
 		messages = 0.45 // of the events
 		most     = 10.0 // microseconds
 	)
@@ -159,6 +159,9 @@ func (g *goals) handlers(ctx context.Context, d time.Duration) error {
 		return err
 	}
 	each := (with.cpu - without.cpu) * 1e6 / (further * messages * float64(busy.rate))
+	if each <= 0 {
+		return fmt.Errorf("%d more handlers took no more CPU time: the machine is too busy to tell", further)
+	}
 	g.add(goal{
 		what: "CPU of each further typed handler of a message", ours: fmt.Sprintf("%.1f us", each),
 		aim: fmt.Sprintf("%.0f us", most), met: each <= most,

@@ -45,7 +45,7 @@ func (s side) rates(ctx context.Context, all []traffic, d time.Duration) error {
 		if err != nil {
 			return err
 		}
-		fmt.Printf("%-18v %-18v %v\n", s, t, used)
+		fmt.Printf("%-18v %-22v %v\n", s, t, used)
 		if profiles == "" || c.library {
 			continue
 		}

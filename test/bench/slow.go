@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"os/exec"
 	"time"
 
@@ -32,7 +33,7 @@ func (g *goals) slow(ctx context.Context, d time.Duration) error {
 	defer c.close()
 	m := c.nodes[0].metrics()
 	mean := m.sum("botnode_log_append_seconds_sum", "") / m.sum("botnode_log_append_seconds_count", "")
-	if !(mean >= slowSync.Seconds()) {
+	if math.IsNaN(mean) || mean < slowSync.Seconds() {
 		return fmt.Errorf("an append takes %.1f ms: the log doesn't sync with the calls that are delayed", 1000*mean)
 	}
 	c.net.Break(netlab.Fault{From: nodeHosts, To: nodeHosts, Link: netlab.Link{Delay: nodeRoundTrip / 2}})
