@@ -150,9 +150,10 @@ func (b *blend) reaction() {
 	m := b.recent[i]
 	user := cmp.Or(m.guild.members.pick(b.dice.Rand), m.user)
 	member, _ := m.guild.members.get(user)
+	emoji := drawFrom(b.dice, []string{"👍", "😂", "🔥", "👀"})
 	b.emitIn(m.channel, "MESSAGE_REACTION_ADD", obj{
 		"user_id": user, "type": 0, "message_id": m.id, "message_author_id": m.user, "member": member,
-		"emoji": emojiOf(drawFrom(b.dice, []string{"👍", "😂", "🔥", "👀"})), "channel_id": m.channel, "burst": false,
+		"emoji": emojiOf(emoji), "channel_id": m.channel, "burst": false,
 	})
 }
 

@@ -29,7 +29,8 @@ func (plainUsers) render(id ID, number int64) raw {
 
 // botUser is the bot's user object as others see it. The bot is the only bot.
 var botUser = raw(`{"id":"` + BotID.String() + `","username":"simbot","global_name":null,"avatar":null,` +
-	`"discriminator":"0001","public_flags":0,"avatar_decoration_data":null,"primary_guild":null,"clan":null,"bot":true}`)
+	`"discriminator":"0001","public_flags":0,"avatar_decoration_data":null,"primary_guild":null,"clan":null,` +
+	`"bot":true}`)
 
 // variedUsers have ids from ten years, and names and hashes that don't repeat.
 type variedUsers struct{}

@@ -41,7 +41,8 @@ func (w *world) furnishVaried(g *guild) {
 	for range d.between(0, 40) {
 		emoji := w.variedID()
 		g.emojis.put(emoji, fmt.Appendf(nil, `{"version":%d,"roles":[],"require_colons":true,"name":"%s",`+
-			`"managed":false,"id":"%d","available":true,"animated":%t}`, d.Int64N(1<<40), d.name(), emoji, d.chance(20)))
+			`"managed":false,"id":"%d","available":true,"animated":%t}`,
+			d.Int64N(1<<40), d.name(), emoji, d.chance(20)))
 	}
 	for i := 1; i < g.members.n; i += 10 {
 		g.presences[g.members.id(i)] = variedPresence(d, g.members.id(i), "online")

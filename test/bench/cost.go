@@ -128,14 +128,15 @@ func (c *cluster) costOf(ctx context.Context, t traffic, d time.Duration) (cost,
 	if err := c.send(ctx, t, d); err != nil {
 		return cost{}, err
 	}
-	c.readCPU(&after)
 	took := time.Since(begun)
-	c.readDisk(&after)
-	used := after.since(before, took)
-	used.library = c.library
+	// A bot that has fallen behind is charged for catching up.
 	if err := c.allAnswered(ctx); err != nil {
 		return cost{}, err
 	}
+	c.readCPU(&after)
+	c.readDisk(&after)
+	used := after.since(before, took)
+	used.library = c.library
 	used.slowest = time.Duration(c.sim.Ledger().SummarySince(begun).MaxMS * float64(time.Millisecond))
 	return used, nil
 }

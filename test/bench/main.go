@@ -56,7 +56,7 @@ func parseFlags() (o options, err error) {
 	bots := flag.String("bot", "", "a binary of test/bench/bot instead of building one; rates takes several in turn")
 	flag.StringVar(&setting, "set", "", "KEY=VALUE of the bot's configuration, as for botnode config set")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes speak TLS to each other")
-	rates := flag.String("rates", "0,50,200,2000,2000p", "rates: events a second; with p, nine of ten are presences")
+	rates := flag.String("rates", "50,0,200,2000,2000p", "rates: events a second; with p, nine of ten are presences")
 	further := flag.Int("further", 0, "rates: handlers of messages that the bot has beyond its four")
 	flag.StringVar(&profiles, "profile", "", "rates: a folder for a CPU profile of each node, taken after each rate")
 	flag.IntVar(&o.events, "events", 400_000, "firehose, kv: how many events")

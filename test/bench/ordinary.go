@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -69,7 +70,8 @@ func (s side) measure(ctx context.Context, d time.Duration) (*figures, error) {
 	}
 	defer c.close()
 	f := &figures{costs: map[traffic]cost{}}
-	for _, t := range tableTraffic {
+	// Idleness isn't first: for some seconds after shards have got their owners, the leader plans more often.
+	for _, t := range slices.Concat(tableTraffic[1:2], tableTraffic[:1], tableTraffic[2:]) {
 		if f.costs[t], err = c.costOf(ctx, t, d); err != nil {
 			return nil, fmt.Errorf("%v: %w", t, err)
 		}
