@@ -1,7 +1,7 @@
 package cache
 
-// sortStable sorts by a number, and keeps the order of equal ones. It may use the memory of s for the result. It is a radix
-// sort, which is quicker than comparisons for the millions of keys of a snapshot.
+// sortStable sorts by a number, and keeps the order of equal ones. It may use the memory of s for the result. It is a
+// radix sort, which is quicker than comparisons for the millions of keys of a snapshot.
 func sortStable[T any](s []T, by func(T) uint64) []T {
 	const (
 		digitBits = 11

@@ -152,8 +152,8 @@ func (r *Raft) Rest(ctx context.Context) error {
 	return nil
 }
 
-// snapshotAfter returns how many bytes of new log trigger the next snapshot: four times the size of the last one, within
-// bounds, so that such snapshots add a quarter to the log's writes.
+// snapshotAfter returns how many bytes of new log trigger the next snapshot: four times the size of the last one,
+// within bounds, so that such snapshots add a quarter to the log's writes.
 func (r *Raft) snapshotAfter() int64 {
 	return min(max(4*r.lastSnapshot(), r.opts.leastLog), r.opts.SnapshotBytes)
 }

@@ -2,8 +2,8 @@ package fsm
 
 import "sync/atomic"
 
-// What applying takes on a small machine, roughly, in nanoseconds. A log's size alone doesn't tell: a byte of new guilds
-// takes several times as long as a byte of messages.
+// What applying takes on a small machine, roughly, in nanoseconds. A log's size alone doesn't tell: a byte of new
+// guilds takes several times as long as a byte of messages.
 const (
 	effortOfByte  = 8    // of an unpacked entry
 	effortOfWrite = 4000 // of an object to a cache

@@ -92,7 +92,7 @@ func readMagic(from io.Reader) error {
 		return fmt.Errorf("%w: not a snapshot", ErrMalformed)
 	}
 	if v := magic[len(snapshotMagic)]; v != formatJSON && v != formatPacked {
-		return fmt.Errorf("%w: a snapshot of format %d; this version reads formats up to %d", ErrMalformed, v, formatPacked)
+		return fmt.Errorf("%w: a snapshot of format %d; this version reads up to %d", ErrMalformed, v, formatPacked)
 	}
 	return nil
 }

@@ -181,7 +181,8 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 	snap := full(t).snapshot()
 	snap[len(snapshotMagic)] = 3
 	_, _, err := ReadSnapshot(bytes.NewReader(snap))
-	if want := "fsm: malformed bytes: a snapshot of format 3; this version reads formats up to 2"; err == nil || err.Error() != want {
+	const want = "fsm: malformed bytes: a snapshot of format 3; this version reads up to 2"
+	if err == nil || err.Error() != want {
 		t.Errorf("%v", err)
 	}
 	b := full(t)

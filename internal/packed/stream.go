@@ -32,7 +32,8 @@ type Encoder struct {
 // Append appends the next record.
 func (e *Encoder) Append(dst []byte, t Text) []byte {
 	if t.packed() {
-		if own, size, values := t.head(); own < uint64(len(e.byOwn)) && e.byOwn[own] != 0 && !tooShort(len(values), size) {
+		own, size, values := t.head()
+		if own < uint64(len(e.byOwn)) && e.byOwn[own] != 0 && !tooShort(len(values), size) {
 			return append(binary.AppendUvarint(dst, 2*e.byOwn[own]), values...)
 		}
 	}
