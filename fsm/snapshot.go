@@ -48,6 +48,7 @@ const (
 // Capture is a state at one moment. It shares memory with the live state, which copies on write.
 type Capture struct {
 	format     byte
+	rules      uint64
 	index      uint64
 	generation uint64
 	digest     Digest
@@ -76,10 +77,7 @@ func (s *State) capture(index uint64) *Capture {
 	var w writer
 	s.encodeMetadata(&w)
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
-	c.format = formatJSON
-	if s.since(rulesPackedSnapshots) {
-		c.format = formatPacked
-	}
+	c.format, c.rules = formatJSON, s.Rules
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{
@@ -101,6 +99,14 @@ func (s *State) capture(index uint64) *Capture {
 		c.bots = append(c.bots, bc)
 	}
 	return c
+}
+
+// Pack has WriteTo use the packed format if the captured rules allow it. It is for a node's own snapshots. Backups do
+// without: an older version must read them to their end before it says that their rules are too new.
+func (c *Capture) Pack() {
+	if c.rules >= rulesPackedSnapshots {
+		c.format = formatPacked
+	}
 }
 
 // Index returns the index of the last command in the captured state.

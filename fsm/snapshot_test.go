@@ -194,6 +194,29 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 	}
 }
 
+func TestSnapshotIsPackedOnceTheRulesAllowIt(t *testing.T) {
+	for rules, format := range map[uint64]byte{OldestHeldRules: formatJSON, rulesPackedSnapshots: formatPacked} {
+		b := full(t)
+		b.state.Rules = rules
+		c, err := b.Capture()
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Pack()
+		var buf bytes.Buffer
+		if _, err := c.WriteTo(&buf); err != nil {
+			t.Fatal(err)
+		}
+		snap := buf.Bytes()
+		if got := snap[len(snapshotMagic)]; got != format || bytes.Equal(snap, b.snapshot()) != (format == formatJSON) {
+			t.Errorf("rules %d: format %d, want %d, and a backup's bytes only in format 1", rules, got, format)
+		}
+		if s, _, err := ReadSnapshot(&buf); err != nil || s.Recompute() != b.state.Digest() {
+			t.Errorf("rules %d: another state is read, or %v", rules, err)
+		}
+	}
+}
+
 // TestLengthsAreNotBelieved reads a stream that promises a chunk of 100 MB.
 func TestLengthsAreNotBelieved(t *testing.T) {
 	bad := packed([]byte{sectionHead, 0x80, 0x80, 0x80, 0x30, 1, 2, 3})

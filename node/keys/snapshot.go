@@ -21,7 +21,11 @@ type Machine struct {
 // Capture implements consensus.Machine.
 func (m Machine) Capture() (consensus.Snapshot, error) {
 	c, err := m.Machine.Capture()
-	return Sealed(c, m.Keys), err
+	if err != nil {
+		return nil, err
+	}
+	c.Pack()
+	return Sealed(c, m.Keys), nil
 }
 
 // Sealed returns a captured state as it goes to the disk and to other nodes.
