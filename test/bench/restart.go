@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// restart measures how soon the node of a large bot is ready after kill -9. It is one node: three would share the
-// machine's cores while they take the guilds, and each reads the same from its disk.
+// restart measures how soon the node of a bot ten times as large is ready after kill -9. It is one node: three would
+// share the machine's cores while they take the guilds, and each reads the same from its disk.
 func (g *goals) restart(ctx context.Context) error {
 	const most = 5 * time.Second
 	o := ordinaryWorld()
-	o.Guilds, o.Shards, o.MaxConcurrency = 20_000, 20, 20
+	o.Guilds, o.Shards, o.MaxConcurrency = 10*o.Guilds, 10*o.Shards, 10*o.Shards
 	p := benchBot(0, "")
 	p.nodes = 1
 	c, err := warmed(ctx, p, o)
@@ -44,7 +44,7 @@ func (g *goals) restart(ctx context.Context) error {
 		return fmt.Errorf("the node has %d members, and had %d before", got, members)
 	}
 	g.add(goal{
-		what: fmt.Sprintf("a killed node answers again: 20,000 guilds, %.1f million members", float64(members)/1e6),
+		what: fmt.Sprintf("a killed node answers again: %d guilds, %.1f million members", o.Guilds, float64(members)/1e6),
 		ours: fmt.Sprintf("%.1f s", took.Seconds()), aim: fmt.Sprintf("%.0f s", most.Seconds()), met: took <= most,
 	})
 	g.add(goal{
