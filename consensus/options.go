@@ -137,6 +137,8 @@ type Options struct {
 	// log is four times the size of the last snapshot, and at least 16 MiB. A starting node is of no use to a majority
 	// until it has applied all entries above its snapshot.
 	SnapshotBytes int64
+	// Paced reports whether Timeouts.Pace applies now. It must not block. Nil means always.
+	Paced func() bool
 	// Effort estimates the nanoseconds that all entries which Machine has applied would take again. A snapshot is also
 	// due when it has grown by two seconds. It is called on any goroutine, and must not block. It may be nil.
 	Effort func() int64
@@ -195,6 +197,9 @@ func (o Options) withDefaults() Options {
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
 	o.drain = cmp.Or(o.drain, drainMost)
+	if o.Paced == nil {
+		o.Paced = func() bool { return true }
+	}
 	if o.Effort == nil {
 		o.Effort = func() int64 { return 0 }
 	}

@@ -12,6 +12,7 @@ func TestSilentLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(o *Options) {
 		o.Timeouts = Timeouts{Heartbeat: time.Hour, Election: time.Hour, Lease: time.Hour, Silence: 2 * time.Second}
+		o.drain = 900 * time.Millisecond // on a starved machine the voters notice the silence far apart
 	})
 	old := c.Leader()
 	c.WaitApplied(c.propose(old, "a 1"))

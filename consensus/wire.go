@@ -26,8 +26,9 @@ type wire struct {
 	push  *pusher
 	// timeout is Options.RPCTimeout.
 	timeout time.Duration
-	// pace is Timeouts.Pace.
-	pace time.Duration
+	// pace is Timeouts.Pace, and paced is Options.Paced.
+	pace  time.Duration
+	paced func() bool
 	// portions bounds the size of AppendEntries requests.
 	portions  *portions
 	acks      *acks
@@ -62,7 +63,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, portions: newPortions(), acks: newAcks(), followers: newFollowers(commit),
-		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, support: newSupport(),
+		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
 			// 1 turns pipelining off. With it a follower can stay stuck while its heartbeats look healthy, and it is
@@ -165,7 +166,7 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return nil
 	}
 	if isHeartbeat(req) {
-		if w.acks.current(id, req.Term, w.pace) {
+		if w.acks.current(id, req.Term, w.pace) && w.paced() {
 			*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
 			return nil
 		}

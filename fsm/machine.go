@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 )
 
 // Observer is told what each applied entry did. Its methods are called in log
@@ -20,6 +21,8 @@ type Observer interface {
 
 // Machine is a State behind a lock: one goroutine applies, any may read.
 type Machine struct {
+	rules atomic.Uint64 // a copy of state.Rules
+
 	// Strict compares the digest with one computed from scratch after each
 	// entry, and panics when they differ. For tests. Set before use.
 	Strict bool
@@ -79,6 +82,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	m.hashes.every = m.HashEvery
 	m.hashes.passed(m.index, index, m.state.Digest)
 	m.index = index
+	m.rules.Store(m.state.Rules)
 	for _, o := range m.observers {
 		o.Applied(index, *m.state.changes)
 	}
@@ -228,6 +232,9 @@ func timeless(c Command) bool {
 	return false
 }
 
+// Rules returns the rules in force. Unlike View it never waits for an entry that is being applied.
+func (m *Machine) Rules() uint64 { return m.rules.Load() }
+
 // Index returns the index of the last applied entry.
 func (m *Machine) Index() uint64 {
 	m.mu.RLock()
@@ -272,6 +279,7 @@ func (m *Machine) Restore(from io.Reader) error {
 	defer m.mu.Unlock()
 	next.clientsRev = m.state.clientsRev + 1
 	m.state, m.index = next, index
+	m.rules.Store(next.Rules)
 	m.effort.writes = next.cacheWrites()
 	m.hashes.points = nil // they describe the old state
 	for _, o := range m.observers {

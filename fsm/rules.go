@@ -41,6 +41,9 @@ const RulesEventDelay = 7
 // RulesDoneTogether are the first rules under which a Done may name several handlers.
 const RulesDoneTogether = 7
 
+// RulesFewHeartbeats are the first rules whose nodes all wait long enough for a leader that leaves heartbeats out.
+const RulesFewHeartbeats = 7
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions

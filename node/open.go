@@ -182,6 +182,7 @@ func (n *Node) openRaft() error {
 		Effort:        n.machine.Effort,
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
 		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics, Logger: n.log.Named("raft"), Fatal: n.fatal().raft,
+		Paced: func() bool { return n.machine.Rules() >= fsm.RulesFewHeartbeats },
 	})
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ type runner struct {
 	flushes []flush
 	showing showing
 	here    bool          // OnLive was called for the shard, and OnGone not yet
+	stepped protocol.Time // of the owner's last step
 	looked  protocol.Time // when a full backlog was last checked
 	ended   uint64        // id of the last Lost or Succeed proposal that was logged
 }
@@ -124,7 +125,7 @@ func (r *runner) run() {
 	defer timer.Stop()
 	for {
 		r.look()
-		r.schedule(timer)
+		timer.Reset(r.wait())
 		events := r.events
 		if !r.reading() {
 			events = nil
@@ -172,13 +173,15 @@ func (r *runner) drain() {
 	}
 }
 
-func (r *runner) schedule(timer *time.Timer) {
+// wait returns the time until the owner's next Tick.
+func (r *runner) wait() time.Duration {
 	now := r.m.now()
 	wait := time.Second
-	if at, ok := r.owner.Deadline(now); ok {
+	// The owner knows nothing of the time since its last step, in which a deadline may have passed.
+	if at, ok := r.owner.Deadline(r.stepped); ok {
 		wait = min(wait, max(at-now, 0))
 	}
-	timer.Reset(wait)
+	return wait
 }
 
 // refresh gives the owner the applied state, if it may have changed.
@@ -211,6 +214,7 @@ func (r *runner) step(in protocol.Input) {
 		r.askOwner(in.Epoch)
 	}
 	before, now := r.owner.Phase(), r.m.now()
+	r.stepped = now
 	r.takes.read(in, r.owner.Conn())
 	for _, a := range r.owner.Step(now, in) {
 		r.perform(a)

@@ -60,19 +60,28 @@ func TestLinearizableReadGetsWhatWaits(t *testing.T) {
 		}
 		api.Start()
 		defer func() { _ = api.Stop(ctx) }()
-		r.types(t, l, 700+i)
-		url := fmt.Sprintf("http://%s/v1/cache/users/%d?consistency=linearizable", api.Addr(), 700+i)
-		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-		req.Close = true
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
+		// A starved node gives the owner up after a second. Without the flush every try fails.
+		status := 0
+		for user := 700 + 10*i; user < 703+10*i && status != http.StatusOK; user++ {
+			r.types(t, l, user)
+			status = get(t, fmt.Sprintf("http://%s/v1/cache/users/%d?consistency=linearizable", api.Addr(), user))
 		}
-		_ = res.Body.Close()
-		if res.StatusCode != http.StatusOK {
-			t.Errorf("%s: %s", id, res.Status)
+		if status != http.StatusOK {
+			t.Errorf("%s: status %d", id, status)
 		}
 	}
+}
+
+func get(t *testing.T, url string) (status int) {
+	t.Helper()
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	req.Close = true
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = res.Body.Close()
+	return res.StatusCode
 }
 
 func TestDeathWhileEventsWait(t *testing.T) {

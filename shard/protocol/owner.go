@@ -366,6 +366,7 @@ func (o *Owner) closed(now Time, v discord.Verdict) {
 		return
 	}
 	o.unreached()
+	o.endWait()
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
 		o.doubt = now
 	}

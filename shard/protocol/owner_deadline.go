@@ -3,7 +3,7 @@ package protocol
 import "time"
 
 // Deadline returns the next instant at which the owner wants a Tick, and
-// whether there is one.
+// whether there is one. now is the time of its last Step.
 func (o *Owner) Deadline(now Time) (Time, bool) {
 	next := Time(-1)
 	sooner := func(t Time) {

@@ -58,6 +58,14 @@ func (o *Owner) waitsUntil() Time {
 	return o.due
 }
 
+// endWait proposes what waits before a connection is given up, in case Discord refuses the RESUME.
+func (o *Owner) endWait() {
+	if o.conn.phase == Live && !o.full && o.waitsUntil() > 0 {
+		Hurry{}.step(o, 0)
+		o.pump(o.conn.sid, o.conn.epoch)
+	}
+}
+
 // readAt returns the time that a batch carries for all its events: that of the first interaction, or else of the first
 // wanted event. Neither may seem as old as the events that have waited for it.
 func (o *Owner) readAt(batch []bufEvent) int64 {

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,10 +105,19 @@ func TestOwnerConfirmsNothingThatWaits(t *testing.T) {
 	if seq, _ := b.o.HeartbeatSeq(b.conn()); seq != 11 {
 		t.Errorf("a heartbeat carries %d", seq)
 	}
-	b.want(b.step(Closed{Conn: b.conn()}), "Dial(s)")
-	b.want(b.step(Connected{Conn: b.conn()}), "Resume(11)")
-	b.want(b.hear(12, discord.EventTypingStart, ""), "")
-	b.want(b.step(Invalidated{Conn: b.conn()}), "Drop Events(11..12)") // Discord won't send it again
+}
+
+// Discord may refuse the RESUME that follows.
+func TestOwnerProposesWhatWaitsWhenItsConnectionEnds(t *testing.T) {
+	for _, end := range []Input{
+		Closed{Conn: 1}, ReconnectAsked{Conn: 1}, Invalidated{Conn: 1, Resumable: true}, Invalidated{Conn: 1},
+	} {
+		b := busyBench(t)
+		b.want(b.hear(12, discord.EventMessageCreate, ""), "")
+		if got := b.step(end); !strings.HasPrefix(got, "Events(11..12)") {
+			t.Errorf("%#v: %s", end, got)
+		}
+	}
 }
 
 func TestOwnerHurries(t *testing.T) {

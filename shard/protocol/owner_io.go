@@ -273,6 +273,7 @@ func (in Invalidated) step(o *Owner, now Time) {
 	if in.Conn != c.id || c.phase == Idle {
 		return
 	}
+	o.endWait()
 	o.do(Drop{Conn: c.id})
 	least := time.Duration(0)
 	if in.Resumable {
@@ -295,6 +296,7 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 	if in.Conn != o.conn.id || o.conn.phase == Idle {
 		return
 	}
+	o.endWait()
 	least := o.interrupted(now)
 	if o.refused(now, false) {
 		o.do(Drop{Conn: o.conn.id})
