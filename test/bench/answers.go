@@ -78,17 +78,17 @@ func (c *cluster) commandWaits(ctx context.Context, d time.Duration) (waits, err
 var noLonger = waits{p50: 5}
 
 // beside compares the row's waits with others. most is the goal for the difference; a zero in it sets none.
-func (row goal) beside(ours, theirs, most waits) goal {
+func (g goal) beside(ours, theirs, most waits) goal {
 	more := waits{ours.p50 - theirs.p50, ours.p99 - theirs.p99}
-	row.compared = fmt.Sprintf("%+.0f, %+.0f ms", more.p50, more.p99)
+	g.compared = fmt.Sprintf("%+.0f, %+.0f ms", more.p50, more.p99)
 	switch {
 	case most.p99 > 0:
-		row.aim = fmt.Sprintf("%+.0f, %+.0f ms", most.p50, most.p99)
-		row.met = more.p50 <= most.p50 && more.p99 <= most.p99
+		g.aim = fmt.Sprintf("%+.0f, %+.0f ms", most.p50, most.p99)
+		g.met = more.p50 <= most.p50 && more.p99 <= most.p99
 	case most.p50 > 0:
-		row.aim, row.met = fmt.Sprintf("%+.0f ms at p50", most.p50), more.p50 <= most.p50
+		g.aim, g.met = fmt.Sprintf("%+.0f ms at p50", most.p50), more.p50 <= most.p50
 	}
-	return row
+	return g
 }
 
 func (g *goals) addAnswers() {

@@ -93,11 +93,11 @@ func markdown(to io.Writer, head []string, rows [][]string) {
 		return
 	}
 	line := func(cells []string) string {
-		return strings.ReplaceAll("| "+strings.Join(cells, " | ")+" |\n", "  ", " ")
+		return strings.ReplaceAll("| "+strings.Join(cells, " | ")+" |", "  ", " ")
 	}
-	text := line(head) + strings.Repeat("|---", len(head)) + "|\n"
+	text := []string{line(head), strings.Repeat("|---", len(head)) + "|"}
 	for _, cells := range rows {
-		text += line(cells)
+		text = append(text, line(cells))
 	}
-	_, _ = fmt.Fprintln(to, text)
+	_, _ = fmt.Fprintf(to, "%s\n\n", strings.Join(text, "\n"))
 }
