@@ -19,9 +19,10 @@ const (
 	tooLate = 2 * time.Second
 )
 
-// deathWorld has one shard, so that a death hits all guilds. Requests take no time but the way.
+// deathWorld is one shard of the ordinary world, so that a death hits all guilds. Requests take no time but the way.
 func deathWorld() sim.Options {
 	o := ordinaryWorld()
+	o.Guilds /= o.Shards
 	o.Shards, o.Latency, o.NoEcho = 1, -1, true
 	return o
 }
