@@ -83,8 +83,8 @@ func securityGuards() []guard {
 		{
 			name: "security/snapshots", protects: "No snapshot is on a disk in clear where the nodes have keys.",
 			file: "node/keys/snapshot.go",
-			cut:  "return Sealed(c, m.Keys), err",
-			with: "return c, err",
+			cut:  "return Sealed(c, m.Keys), nil",
+			with: "return c, nil",
 			test: "TestSnapshotsAreEncrypted",
 		},
 		{
