@@ -113,6 +113,7 @@ type cluster struct {
 	net      *cutnet.Net
 	listen   func(id string) (consensus.StreamLayer, error)
 	maxEntry int
+	timeouts consensus.Timeouts
 
 	mu    sync.Mutex
 	nodes map[string]*testNode // those that run
@@ -120,15 +121,28 @@ type cluster struct {
 
 func emptyCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, net: cutnet.New(), nodes: map[string]*testNode{}}
+	c.timeouts = consensus.Timeouts{
+		Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, Lease: 250 * time.Millisecond,
+		Commit: 10 * time.Millisecond,
+	}
 	c.listen = func(id string) (consensus.StreamLayer, error) { return c.net.Listen(id, "127.0.0.1:0") }
 	return c
 }
 
-// newCluster starts n voters. An entry has at most maxEntry bytes, 0 for the default.
+// newCluster starts n voters that keep their leader, however starved the machine is. An entry has at most maxEntry
+// bytes, 0 for the default.
 func newCluster(t testing.TB, n, maxEntry int) *cluster {
 	t.Helper()
 	c := emptyCluster(t)
 	c.maxEntry = maxEntry
+	c.timeouts.Heartbeat, c.timeouts.Election, c.timeouts.Lease = time.Minute, time.Minute, time.Minute
+	return c.grow(n)
+}
+
+// grow starts n voters.
+func (c *cluster) grow(n int) *cluster {
+	t := c.t
+	t.Helper()
 	if err := c.start("n1").Bootstrap(); err != nil {
 		t.Fatal(err)
 	}
@@ -157,11 +171,9 @@ func (c *cluster) start(id string) *testNode {
 	n := &testNode{addr: layer.Addr().String(), state: new(register), down: make(chan struct{})}
 	n.Raft, err = consensus.Open(consensus.Options{
 		ID: id, Addr: n.addr, Layer: layer, Peer: cutnet.Dialler, Machine: n.state, Memory: store.NewMemory(), MaxEntryBytes: c.maxEntry,
-		Timeouts: consensus.Timeouts{
-			Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, Lease: 250 * time.Millisecond, Commit: 10 * time.Millisecond,
-		},
-		Caller: c.caller(id, func(_ context.Context, to *testNode, req []byte) ([]byte, error) { return to.HandleElection(id, req) }),
-		Fatal:  func(err error) { c.t.Errorf("%s: %v", id, err) },
+		Timeouts: c.timeouts,
+		Caller:   c.caller(id, func(_ context.Context, to *testNode, req []byte) ([]byte, error) { return to.HandleElection(id, req) }),
+		Fatal:    func(err error) { c.t.Errorf("%s: %v", id, err) },
 	})
 	if err != nil {
 		c.t.Fatal(err)

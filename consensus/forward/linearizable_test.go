@@ -50,7 +50,7 @@ func (h *history) add(client int, op registerOp, call int64, out string, ret int
 // linearizable index, while two leaders are killed and one is cut off, and checks the history.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 5, 0)
+	c := emptyCluster(t).grow(5)
 	h := &history{start: time.Now()}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -97,7 +97,7 @@ func TestIdleProposerSendsAtOnce(t *testing.T) {
 
 func TestProposerSurvivesLeaderKills(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 5, 0)
+	c := emptyCluster(t).grow(5)
 	first := c.leader()
 	n := c.follower()
 	p := c.proposer(n, nil)
@@ -139,7 +139,7 @@ func TestProposerSurvivesLeaderKills(t *testing.T) {
 
 func TestProposerErrors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, 0)
+	c := emptyCluster(t).grow(3)
 	n := c.leader()
 	p := c.proposer(n, func(o *Options) { o.HoldTimeout = 50 * time.Millisecond; o.QueueBytes = 100 })
 	c.net.Cut(n.ID())
