@@ -97,6 +97,11 @@ func (c *Client) CacheStats(ctx context.Context) (out []CacheStats, err error) {
 	return out, c.get(ctx, "/cache/stats", nil, &out)
 }
 
+// SyncCaches returns when the node's caches have every event that the cluster had read from Discord before the call.
+func (c *Client) SyncCaches(ctx context.Context) error {
+	return c.get(ctx, "/cache/stats", url.Values{"consistency": {Linearizable}}, new([]CacheStats))
+}
+
 // Config returns the bot's replicated configuration.
 func (c *Client) Config(ctx context.Context) (out BotConfig, err error) {
 	return out, c.get(ctx, "/config", nil, &out)

@@ -198,7 +198,7 @@ func setEventDelay(c botConfig, v string) error {
 	}
 	d, err := typed.Duration(v)
 	if err != nil || d < 0 || d.Milliseconds() > fsm.MaxEventDelayMS || d%time.Millisecond != 0 {
-		return fmt.Errorf("%q is none of off, default, and whole milliseconds like 20ms, up to 1s", v)
+		return fmt.Errorf("%q is no delay: write off, default, or whole milliseconds from 1ms to 1s", v)
 	}
 	c.EventDelayMS = new(d.Milliseconds())
 	return nil

@@ -21,7 +21,7 @@ func (a viewCommands) cache() *cobra.Command {
 			return nil
 		},
 	}
-	a.remote(guild, 0, func(ctx context.Context, c *admin.Client, args []string) error {
+	a.remote(guild, 0, linearizable(guild, func(ctx context.Context, c *admin.Client, args []string) error {
 		if len(args) == 2 {
 			return a.guildList(ctx, c, args[0], args[1])
 		}
@@ -32,15 +32,15 @@ func (a viewCommands) cache() *cobra.Command {
 			return err
 		}
 		return a.printJSON(raw)
-	})
+	}))
 	user := &cobra.Command{Use: "user ID", Short: "Print a cached user as Discord's JSON", Args: exactly("ID")}
-	a.remote(user, readTimeout, func(ctx context.Context, c *admin.Client, args []string) error {
+	a.remote(user, readTimeout, linearizable(user, func(ctx context.Context, c *admin.Client, args []string) error {
 		raw, err := c.User(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		return a.printJSON(raw)
-	})
+	}))
 	stats := query(a.asker, &cobra.Command{Use: "stats", Short: "Show how much is cached", Args: exactly()},
 		func(ctx context.Context, c *admin.Client, _ []string) ([]admin.CacheStats, error) {
 			return c.CacheStats(ctx)
@@ -57,6 +57,24 @@ func (a viewCommands) cache() *cobra.Command {
 			a.printf("%s", t)
 		})
 	return group("cache", "What the cluster has cached", nil, guild, user, stats)
+}
+
+// cacheRead is what a command does that reads a cache.
+type cacheRead = func(ctx context.Context, c *admin.Client, args []string) error
+
+// linearizable gives a command the flag of that name, and returns read with the wait that the flag asks for.
+func linearizable(cmd *cobra.Command, read cacheRead) cacheRead {
+	asked := cmd.Flags().Bool("linearizable", false, "see every event that the cluster has read from Discord")
+	return func(ctx context.Context, c *admin.Client, args []string) error {
+		if *asked {
+			bounded, cancel := context.WithTimeout(ctx, readTimeout)
+			defer cancel()
+			if err := c.SyncCaches(bounded); err != nil {
+				return err
+			}
+		}
+		return read(ctx, c, args)
+	}
 }
 
 // guildList prints a list of a guild page by page: some guilds have a million members.

@@ -89,7 +89,9 @@ func configLines(c fsm.Config) []configLine {
 	if c.CatchUpMS != 0 {
 		lines = append(lines, configLine{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
 	}
-	if ms := c.EventDelayMS; ms != nil {
+	if ms := c.EventDelayMS; ms != nil && *ms == 0 {
+		lines = append(lines, configLine{"event_delay", "off"})
+	} else if ms != nil {
 		lines = append(lines, configLine{"event_delay", (time.Duration(*ms) * time.Millisecond).String()})
 	}
 	if len(c.Journal) > 0 {
@@ -199,7 +201,7 @@ func setKeys(c botConfig, pairs []string) error {
 		case !ok:
 			return usagef("%q: KEY=VALUE is wanted, as in intents=default", pair)
 		case i < 0:
-			return usagef("there is no key %q: `botnode config show` shows them", name)
+			return usagef("there is no key %q: %s", name, keyHint(name, botKeys()))
 		case botKeyTable[i].set == nil:
 			return usagef("%s can't be said in a word: `botnode config apply` takes it from a file", name)
 		}

@@ -122,15 +122,19 @@ func (f *file) pairs(n ast.Node, where string) ([]*ast.MappingValueNode, error) 
 }
 
 func (f *file) unknown(line int, where, key string, known []string) error {
-	msg := fmt.Sprintf("%s:%d: %sunknown key %q", f.path, line, where, key)
-	if near := nearest.Of(key, known); near != "" {
-		msg += fmt.Sprintf(": did you mean %q?", near)
-	} else {
-		sorted := slices.Clone(known)
-		slices.Sort(sorted)
-		msg += ": the keys are " + strings.Join(sorted, ", ")
+	hint := keyHint(key, known)
+	if where == "" && slices.Contains(botKeys(), key) {
+		hint = "it is a key of a bot, and goes below `bots:` and the bot's name, such as `default:`"
 	}
-	return &usageError{errors.New(msg)}
+	return usagef("%s:%d: %sunknown key %q: %s", f.path, line, where, key, hint)
+}
+
+// keyHint names the known key that is nearest to an unknown one, or else all.
+func keyHint(key string, known []string) string {
+	if near := nearest.Of(key, known); near != "" {
+		return fmt.Sprintf("did you mean %q?", near)
+	}
+	return "the keys are " + strings.Join(slices.Sorted(slices.Values(known)), ", ")
 }
 
 // fill gives the file's values to the flags that were not given otherwise.

@@ -162,6 +162,17 @@ func TestWorkerCommands(t *testing.T) {
 	b.run("status --check", 0)
 }
 
+func TestEventDelaySetting(t *testing.T) {
+	t.Parallel()
+	b := newWorkerBed(t, 0)
+	b.run("config set event_delay=0", 0)
+	b.run("config show", 0, "event_delay: off\n")
+	b.run("config set event_delay=200ms", 0, "200ms")
+	b.run("config set event-delay=1s", 2, `did you mean "event_delay"`)
+	b.run("config set event_delay=2s", 2, "from 1ms to 1s")
+	b.run("cache user 1 --linearizable", 1, "not found")
+}
+
 // TestCatchUpSettings are a bot's bounds, and a right that a key has only if it is asked for.
 func TestCatchUpSettings(t *testing.T) {
 	t.Parallel()

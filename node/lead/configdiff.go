@@ -14,7 +14,8 @@ import (
 // which takes precedence. Every node logs differences in the intents and Discord's address itself.
 func (l *Leader) tellDifference(b *Bot, current *fsm.Config) {
 	if keys := differing(*current, b.Seed); len(keys) > 0 {
-		l.Log.Info("flags differ from the bot's replicated configuration, which holds; `botnode config set` changes it",
+		l.Log.Info("this node's flags, file or defaults differ from the bot's replicated configuration, which holds; "+
+			"`botnode config set` changes it",
 			zap.String("bot", b.Name), zap.String("code", "config_differs"), zap.Strings("keys", keys))
 	}
 }
