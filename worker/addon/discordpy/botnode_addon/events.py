@@ -13,8 +13,8 @@ from .link import Link
 # The modes of an event. The node gives the first three, and an event that was reported has the last.
 RUN, HOLD, MUTE, DONE = "run", "hold", "mute", "done"
 
-# The least time between two reports, in seconds.
-REPORT_INTERVAL = 0.01
+# The least time between two reports, in seconds. Each costs a system call and often a wake-up.
+REPORT_INTERVAL = 0.025
 
 # The event for which the running code works. Tasks inherit it.
 current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
