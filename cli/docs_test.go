@@ -59,7 +59,8 @@ func reference(extra []*cobra.Command) string {
 	})
 	b.WriteString("\n## The admin API\n\nBelow `/v1`, with the right that a route takes of an admin token: operator has what read has, admin everything. " +
 		"A configuration that names another API, and a session that is brought along to `connect`, take admin, too: the bot's token is sent there. " +
-		"A read shows the node's own state; with `?consistency=linearizable` it first waits for all that is committed. " +
+		"A read shows the node's own state; with `?consistency=linearizable` " +
+		"it first waits for all that is committed. " +
 		"`/livez` and `/readyz` take none, `/metrics` takes read. The console logs in by `POST /session` and out by `DELETE /session`.\n\n| route | right |\n|---|---|\n")
 	for _, r := range admin.Routes() {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", r.Pattern, r.Right)

@@ -36,7 +36,8 @@ func TestWhoWantsAPresence(t *testing.T) {
 // Somebody may begin to want presences while a batch is on its way.
 func TestBlankPresenceOnlyCounts(t *testing.T) {
 	b := setup(t)
-	b.must(&Rules{N: KnownRules}, &Interests{Bot: testBot, Rev: 1, List: []Interest{{Type: discord.EventPresenceUpdate}}})
+	b.must(&Rules{N: KnownRules})
+	b.must(&Interests{Bot: testBot, Rev: 1, List: []Interest{{Type: discord.EventPresenceUpdate}}})
 	last := b.bot().LastPos
 	b.must(events(1, 1, Event{S: 2, Type: discord.EventPresenceUpdate, Guild: 40}))
 	if c := b.shard(shard0).C; c != 2 || b.bot().LastPos != last {

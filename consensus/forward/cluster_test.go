@@ -172,8 +172,10 @@ func (c *cluster) start(id string) *testNode {
 	n.Raft, err = consensus.Open(consensus.Options{
 		ID: id, Addr: n.addr, Layer: layer, Peer: cutnet.Dialler, Machine: n.state, Memory: store.NewMemory(), MaxEntryBytes: c.maxEntry,
 		Timeouts: c.timeouts,
-		Caller:   c.caller(id, func(_ context.Context, to *testNode, req []byte) ([]byte, error) { return to.HandleElection(id, req) }),
-		Fatal:    func(err error) { c.t.Errorf("%s: %v", id, err) },
+		Caller: c.caller(id, func(_ context.Context, to *testNode, req []byte) ([]byte, error) {
+			return to.HandleElection(id, req)
+		}),
+		Fatal: func(err error) { c.t.Errorf("%s: %v", id, err) },
 	})
 	if err != nil {
 		c.t.Fatal(err)

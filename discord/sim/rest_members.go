@@ -132,7 +132,8 @@ func unbanMember(c *call) reply {
 			return unknown(10026, "Ban")
 		}
 		g.bans.del(c.id(1))
-		c.srv.hub.emit(g.id, "GUILD_BAN_REMOVE", encode(obj{"guild_id": g.id, "user": c.srv.world.people.render(c.id(1), 0)}))
+		user := c.srv.world.people.render(c.id(1), 0)
+		c.srv.hub.emit(g.id, "GUILD_BAN_REMOVE", encode(obj{"guild_id": g.id, "user": user}))
 		return reply{status: http.StatusNoContent}
 	})
 }

@@ -28,7 +28,8 @@ func TestRangeOfShardsHasItsShareOfTheGlobalLimit(t *testing.T) {
 		{relay, "8-15/16", 600, 600},
 	} {
 		if got := globalLimit(&fsm.Config{API: tt.api, Shards: tt.shards, RESTPerSecond: tt.setting}); got != tt.want {
-			t.Errorf("shards %s at %s, rest_per_second %d: limit %d, want %d", tt.shards, tt.api, tt.setting, got, tt.want)
+			t.Errorf("shards %s at %s, rest_per_second %d: limit %d, want %d",
+				tt.shards, tt.api, tt.setting, got, tt.want)
 		}
 	}
 }

@@ -44,7 +44,8 @@ func (g *goals) restart(ctx context.Context) error {
 		return fmt.Errorf("the node has %d members, and had %d before", got, members)
 	}
 	g.add(goal{
-		what: fmt.Sprintf("a killed node answers again: %d guilds, %.1f million members", o.Guilds, float64(members)/1e6),
+		what: fmt.Sprintf("a killed node answers again: %d guilds, %.1f million members",
+			o.Guilds, float64(members)/1e6),
 		ours: fmt.Sprintf("%.1f s", took.Seconds()), aim: fmt.Sprintf("%.0f s", most.Seconds()), met: took <= most,
 	})
 	g.add(goal{

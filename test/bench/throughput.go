@@ -65,7 +65,8 @@ func firehose(ctx context.Context, t *table, p program, name, aim string, events
 	took, used := time.Since(begun), c.cpu()-cpu
 	t.add(eventRate+name, ">= 25,000", "%.0f", float64(events)/took.Seconds())
 	t.add(eventCPU+name, aim, "%.1f us", float64(used.Microseconds())/float64(events))
-	t.add("bytes to disk an event and node"+name, "", "%.0f", float64(diskWrites(c.dir)-disk)/float64(events*len(c.nodes)))
+	t.add("bytes to disk an event and node"+name, "", "%.0f",
+		float64(diskWrites(c.dir)-disk)/float64(events*len(c.nodes)))
 	for _, p := range c.nodes[:1] {
 		t.add("resident memory of a node after these events"+name, "", "%.0f MB", float64(p.rss())/1e6)
 	}

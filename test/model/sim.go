@@ -49,7 +49,7 @@ type Stats struct {
 	Commands, Events, Identifies, Resumes, Elections, Kills, Moves int
 	Restores, Gaps, Starts, Conflicts, Sessions, Dead, Fenced      int
 	Anew, Resumed, Sent, Guarded, Locks, Ticks                     int // of clients, writes and schedules
-	KillsWhileWaiting                                              int // owners that died while events waited for each other
+	KillsWhileWaiting                                              int // of owners whose events waited
 	Parks                                                          int // shards that an operator disconnected
 	Rescues                                                        int // moves of shards whose owner didn't reach Discord
 	Renewed                                                        int // sessions that were ended for other intents
