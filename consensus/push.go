@@ -40,12 +40,7 @@ func newPusher(w *wire, commit func() uint64) *pusher {
 }
 
 // poke wakes run; it doesn't block.
-func (p *pusher) poke() {
-	select {
-	case p.nudge <- struct{}{}:
-	default:
-	}
-}
+func (p *pusher) poke() { leaveToken(p.nudge) }
 
 // sending records a request that raft is about to send.
 func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest) {

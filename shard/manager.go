@@ -345,52 +345,6 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 	return v
 }
 
-// submit proposes a command. A malformed answer counts as unknown.
-func (m *Manager) submit(cmd []byte, done func(fsm.Result, error)) {
-	m.o.Proposer.Submit(cmd, decoding(done))
-}
-
-// decoding turns a function that takes a result into one that takes a Proposer's answer.
-func decoding(done func(fsm.Result, error)) func([]byte, error) {
-	return func(b []byte, err error) {
-		if err != nil {
-			done(fsm.Result{}, err)
-			return
-		}
-		done(fsm.DecodeResult(b))
-	}
-}
-
-// await proposes a command and waits for its outcome, or until the manager stops.
-func (m *Manager) await(cmd []byte) (fsm.Result, error) {
-	var res fsm.Result
-	answered := make(chan error, 1)
-	m.submit(cmd, func(r fsm.Result, err error) {
-		res = r
-		answered <- err
-	})
-	select {
-	case err := <-answered:
-		return res, err
-	case <-m.ctx.Done():
-		return fsm.Result{}, errStopping
-	}
-}
-
-// leadSubmit is submit for decisions of this node as the leader of term. It is
-// called on goroutines of the manager only.
-func (m *Manager) leadSubmit(term uint64, cmd []byte, done func(fsm.Result, error)) {
-	wait := m.o.Proposer.Lead(term, cmd)
-	m.wg.Go(func() {
-		b, err := wait(m.ctx)
-		if err != nil {
-			done(fsm.Result{}, err)
-			return
-		}
-		done(fsm.DecodeResult(b))
-	})
-}
-
 // Killed records the confirmed death of a node's process.
 func (m *Manager) Killed(ref fsm.NodeRef) {
 	m.lead.death(ref)

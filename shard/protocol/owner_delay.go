@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// An entry of the log costs far more than an event, so events wait for each other. That loses nothing: Discord keeps
-// what RESUME and the heartbeats haven't confirmed.
+// An entry of the log costs far more than an event, so events wait for each other. Discord keeps what RESUME and
+// the heartbeats haven't confirmed, as long as the session lasts.
 
 const (
 	// quietAfter is the time without a wanted event after which the next one doesn't wait.

@@ -1,0 +1,77 @@
+package protocol
+
+import "github.com/botnode/botnode/fsm"
+
+// covers reports whether the buffer holds all events after c.
+func (o *Owner) covers(c int64) bool { return len(o.buf) > 0 && o.buf[0].prev <= c }
+
+// trim forgets events that are committed.
+func (o *Owner) trim(c int64) {
+	i := 0
+	for i < len(o.buf) && o.buf[i].S <= c {
+		i++
+	}
+	o.forget(i)
+	if o.flight.events() != nil && o.flight.last <= c {
+		o.flight = nil
+	}
+}
+
+// forget removes the first n events from the buffer.
+func (o *Owner) forget(n int) {
+	if n == 0 {
+		return
+	}
+	for i := range n {
+		o.bufBytes -= o.buf[i].size()
+	}
+	// Copy to the front: a window that slides through its array would need a new array every few batches. Clearing
+	// the tail frees the payloads.
+	left := copy(o.buf, o.buf[n:])
+	clear(o.buf[left:])
+	o.buf = o.buf[:left]
+	for i := range o.buf {
+		if i == 0 || o.buf[i].due < o.due {
+			o.due = o.buf[i].due
+		}
+	}
+}
+
+// events returns the batch that f proposes, or nil if f is nil or proposes another command.
+func (f *flight) events() *fsm.Events {
+	if f == nil {
+		return nil
+	}
+	cmd, _ := f.cmd.(*fsm.Events)
+	return cmd
+}
+
+// pump proposes buffered events if nothing is in flight. The next batch accumulates while the previous one is in
+// flight.
+func (o *Owner) pump(sid string, epoch uint64) {
+	if o.flight != nil || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+		return
+	}
+	n, size := 0, 0
+	for n < len(o.buf) && (n == 0 || size+o.buf[n].size() <= fsm.MaxBatch) {
+		size += o.buf[n].size()
+		n++
+		if n < len(o.buf) && o.buf[n].jump {
+			break
+		}
+	}
+	first := &o.buf[0]
+	cmd := &fsm.Events{
+		Bot: o.Bot, Shard: o.Shard, Epoch: epoch, SID: sid,
+		Prev: first.prev, At: o.readAt(o.buf[:n]), Jump: first.jump, Evs: make([]fsm.Event, n), Session: o.view.Session,
+	}
+	audience := o.view.Audience
+	if o.view.Owes > 0 {
+		audience = fsm.Audience{} // repeats are recognized by their data
+	}
+	for i := range n {
+		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
+	}
+	o.flight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
+	o.flight.last = cmd.Evs[n-1].S
+}
