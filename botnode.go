@@ -38,6 +38,10 @@ type Bot struct {
 	// Intents are the gateway intents to ask for. Zero means DefaultIntents: all unprivileged
 	// ones, and the privileged ones that the handlers need.
 	Intents discord.Intents
+	// Caches are the caches that the program needs, each with the most objects to keep, or 0 for no limit. Messages
+	// and presences are cached only if they are here; then DefaultIntents has their privileged intents. A cluster that
+	// exists already keeps its configuration, and its status names the command that changes it (caches_differ).
+	Caches map[cache.Kind]int
 	// Order is the order of events for handlers without the option InOrder. Zero is UsualOrder.
 	Order Order
 	// AllowedMentions says whom messages and edits ping, unless they have AllowedMentions of their own. Nil means
@@ -97,7 +101,7 @@ func (b *Bot) running() (*runtime, *node.Node, error) {
 // Cache returns the bot's caches as they are on this node. Before the node has
 // started every query ends in ErrNotRunning.
 func (b *Bot) Cache() *Cache {
-	return &Cache{look: func(f func(*cache.Cache)) error {
+	return &Cache{now: b.Now, look: func(f func(*cache.Cache)) error {
 		rt, _, err := b.running()
 		if err != nil {
 			return err
@@ -144,8 +148,9 @@ func (b *Bot) intents() discord.Intents {
 	return want
 }
 
-// privileged returns the privileged intents that the bot's handlers need.
-func (b *Bot) privileged() (out discord.Intents) {
+// privileged returns the privileged intents that the bot's handlers and caches need.
+func (b *Bot) privileged() discord.Intents {
+	out := b.cacheIntents()
 	for event := range b.types {
 		out |= discord.Privileged(event)
 	}

@@ -1,6 +1,8 @@
 package botnode
 
 import (
+	"time"
+
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
 
@@ -22,14 +24,15 @@ import (
 //
 // Absence: what isn't there is [ErrNotCached], or an empty iterator. If the
 // bot's configuration keeps nothing of the kind (presences and messages are off
-// by default) it is [ErrCacheOff], also from iterators, so that nobody takes
+// unless [Bot.Caches] has them) it is [ErrCacheOff], also from iterators, so that nobody takes
 // "not kept" for "nobody". ErrCacheOff is an ErrNotCached. With a bounded kind
 // an object may be absent because later ones displaced it.
 //
 // Truth: members, users and who has a role are certain only if the bot has the
 // intent GUILD_MEMBERS. Without it, which is the default, no event tells that
 // somebody has other roles or has left: a member is cached as it was last seen, in a
-// message for instance. To check a permission, use [Context.FetchMember].
+// message for instance. To check a permission, give [Cache.Permissions] the member of
+// the event, or one from [Context.FetchMember].
 //
 // Cost: a single object takes one search in a tree (below a microsecond) and
 // one decoding of its JSON (some microseconds); an iterator the same for each
@@ -38,15 +41,18 @@ import (
 // depends on anything else says so. Raw gives the JSON without decoding it.
 //
 // A Cache is safe for concurrent use.
-type Cache struct{ look cacheview.Look }
+type Cache struct {
+	look cacheview.Look
+	now  func() time.Time // tells whether a timeout is over
+}
 
 // Cache returns the bot's caches as they are on this node.
-func (c *Context) Cache() *Cache { return &Cache{look: c.rt.lookAtCache} }
+func (c *Context) Cache() *Cache { return &Cache{look: c.rt.lookAtCache, now: c.rt.now} }
 
 // CacheOf returns a view of caches without a node, for tests of code that reads
 // a Cache. Nothing may change them while the view is read.
 func CacheOf(c *cache.Cache) *Cache {
-	return &Cache{look: func(f func(*cache.Cache)) error {
+	return &Cache{now: time.Now, look: func(f func(*cache.Cache)) error {
 		f(c)
 		return nil
 	}}

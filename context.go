@@ -82,10 +82,11 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 }
 
 // Before returns the object that an update or a deletion changed, as it was cached
-// before the event, in Discord's JSON. It is nil if the object wasn't cached.
+// before the event, in Discord's JSON. It is nil if the object wasn't cached. For a bulk
+// deletion it is a list of messages.
 func (c *Context) Before() []byte { return c.entry.Before }
 
-// Guild returns the event's guild, 0 if it has none.
+// Guild returns the event's guild, 0 if it has none. [Context.Origin] has it in the type that the cache and disgo take.
 func (c *Context) Guild() discord.Snowflake { return c.entry.Guild }
 
 // Shard returns the shard that the event came from, and the number of shards.
@@ -118,7 +119,7 @@ func (c *Context) Key() string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))[:24]
 }
 
-// Scheduled returns the time that a handler of [Bot.Every], [Bot.Cron] or [OnTimer] is run
+// Scheduled returns the time that a handler of [Bot.Every], [Bot.Cron] or [NewTimer] is run
 // for; zero for others.
 func (c *Context) Scheduled() time.Time {
 	if c.entry.Type != fsm.EventTick && c.entry.Type != fsm.EventTimer {
@@ -175,7 +176,7 @@ func (c *Context) SendIn(channel snowflake.ID, content string) error {
 	return c.Send(discord.Snowflake(channel), content)
 }
 
-// Send is SendIn for an id of botnode's own type.
+// Send is [Context.SendIn] for an id of botnode's own type. Prefer SendIn, which takes the ids of [Origin] and disgo.
 func (c *Context) Send(channel discord.Snowflake, content string) error {
 	return c.api.Send(channel, content)
 }

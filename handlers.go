@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/disgoorg/disgo/gateway"
-	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -60,6 +59,9 @@ func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 // gateway.EventGuildMemberUpdate that is a discord.Member. old is nil if the
 // cache did not hold the object. The old value is stored with the event in the
 // replicated journal, so every run of the handler gets the same one, on any node.
+//
+// Old messages and presences need an entry in [Bot.Caches]. For a gateway.EventMessageDeleteBulk,
+// Old is []discord.Message: those that were cached, oldest first.
 func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option) {
 	On(b, name, func(c *Context, e E) error {
 		var old *Old
@@ -69,10 +71,11 @@ func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Conte
 				// The decoder's error is left out, since it quotes the payload.
 				return fmt.Errorf("%w: what was before %s at position %d does not decode into %T", shard.ErrUnreadable, c.Event(), c.Position(), *old)
 			}
-			payload.SetGuild(old, snowflake.ID(c.Guild()))
+			payload.SetGuild(old, c.Origin().Guild)
 		}
 		return f(c, old, e)
 	}, opts...)
+	b.handlers[name].readsOld = true
 }
 
 // Option is a setting of one handler.
@@ -175,6 +178,7 @@ type handler struct {
 	run      HandlerFunc
 	filter   func(raw []byte) bool // nil for all events
 	anyAge   bool                  // wants interactions that are too old to be answered
+	readsOld bool                  // it is a handler of OnUpdate
 	clicks   bool                  // its questions are answered by clicks only
 	upcoming bool                  // this version may not know its event
 	policy   shard.HandlerPolicy

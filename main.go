@@ -60,6 +60,7 @@ func Program(b *Bot) cli.Program {
 	return cli.Program{Named: rt.named, Configure: b.settingsFrom, Program: node.Program{
 		Intents: b.intents(), Interests: b.interests(), Listening: b.listening(), Handlers: rt, Attach: rt.attach, Lead: rt.lead,
 		Schedules: b.allSchedules(), Timers: b.timerFunctions(),
+		Caches: b.cachePolicies(), CacheIntents: b.cacheIntents(), OldValues: b.oldValueReaders(),
 		OnLive: rt.onLive, OnGone: rt.onGone, Close: rt.close,
 	}}
 }

@@ -121,7 +121,7 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	if q.Channel = cmp.Or(q.Channel, snowflake.ID(c.channel())); q.Channel == 0 {
 		return ErrNoChannel
 	}
-	if q.User = cmp.Or(q.User, snowflake.ID(protocol.UserOf(c.entry.Raw))); q.User == 0 && !q.Anyone {
+	if q.User = cmp.Or(q.User, c.Origin().User); q.User == 0 && !q.Anyone {
 		return errors.New("botnode: the event has no user who could answer: set the question's User")
 	}
 	if q.Anyone {
@@ -137,7 +137,8 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 		return err
 	}
 	a.Asks, a.Question, open.Sent = key, open.ID, fsm.TimerKey(a.function, a.key)
-	if err := c.After(openQuestions, max(within, time.Millisecond), open, TimerKey(key), inChannel(q.Channel)); err != nil {
+	opts := []TimerOption{TimerKey(key), inChannel(q.Channel), forUser(q.User)}
+	if err := c.After(openQuestions, max(within, time.Millisecond), open, opts...); err != nil {
 		return err
 	}
 	return c.announce(a)

@@ -113,7 +113,7 @@ func (c *Context) giveUp(cause error) error {
 	if quiet || !shard.IsDenied(cause) || c.rt.bot.checkTimer(refusalListener) != nil {
 		return nil
 	}
-	setting := timerSetting{key: c.Key(), guild: c.Guild(), channel: c.channel()}
+	setting := timerSetting{key: c.Key(), origin: c.Origin()}
 	ch, err := c.rt.bot.timer(refusalListener, c.Now(), c.refusal(cause), setting, nil)
 	if err != nil {
 		return err

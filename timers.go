@@ -1,6 +1,7 @@
 package botnode
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,24 +13,17 @@ import (
 
 	"github.com/disgoorg/snowflake/v2"
 
+	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
 
-// OnTimer registers a function that runs later, at a time that a handler sets with
-// [Context.At] or [Context.After], or other code with [Store.At] or [Store.After]. It is run
-// like a handler of an event, with an acknowledgement, retries and a store that commits with
-// it, on any live node. T is the type of its argument, which is stored as JSON.
-//
-// Its Context has the guild and the channel of the event at which the timer was set, so that
-// Reply answers there. [Context.Scheduled] is its time.
-//
-// A later version of the program may add fields to T, or remove some. A value whose field seems
-// renamed, or has another type, isn't run with zeros: it becomes a dead letter, and the status
-// says so from the start of that version (timers_unreadable).
+// OnTimer is [NewTimer] without the handle: its timers are set by the function's name, with [Context.After] or
+// [Store.After]. Prefer NewTimer, with which a wrong name or value doesn't compile.
 func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
 	if strings.Contains(name, "/") {
 		panic(fmt.Errorf("botnode: the name of the timer function %q has a slash", name))
@@ -64,10 +58,9 @@ func valueOf[T any](b *Bot, raw []byte) (v T, err error) {
 type TimerOption func(*timerSetting)
 
 type timerSetting struct {
-	key     string
-	guild   discord.Snowflake
-	channel discord.Snowflake
-	urgent  bool // a person waits for its function
+	key    string
+	origin Origin
+	urgent bool // a person waits for its function
 }
 
 // TimerKey names a timer. A new timer of the same function and key replaces it.
@@ -75,11 +68,12 @@ func TimerKey(key string) TimerOption { return func(s *timerSetting) { s.key = k
 
 // inChannel gives a timer another channel than the event's.
 func inChannel(id snowflake.ID) TimerOption {
-	return func(s *timerSetting) {
-		if id != 0 {
-			s.channel = discord.Snowflake(id)
-		}
-	}
+	return func(s *timerSetting) { s.origin.Channel = cmp.Or(id, s.origin.Channel) }
+}
+
+// forUser gives a timer another user than the event's.
+func forUser(id snowflake.ID) TimerOption {
+	return func(s *timerSetting) { s.origin.User = cmp.Or(id, s.origin.User) }
 }
 
 // ErrNotYet is returned for what needs a newer version of botnode on a node of the cluster.
@@ -87,7 +81,7 @@ var ErrNotYet = errors.New("botnode: a node of the cluster runs an older version
 
 // After has a function of [OnTimer] run after a while, with a value. The timer is set when the
 // handler's writes commit, or not at all. It fires once, and its function is retried like any
-// handler. With d = 0 it fires right after the commit.
+// handler. With d = 0 it fires right after the commit. [TimerHandle.After] is the typed form.
 func (c *Context) After(function string, d time.Duration, value any, opts ...TimerOption) error {
 	return c.At(function, c.Now().Add(d), value, opts...)
 }
@@ -95,7 +89,7 @@ func (c *Context) After(function string, d time.Duration, value any, opts ...Tim
 // At is After for a point in time. A time in the past means now.
 func (c *Context) At(function string, t time.Time, value any, opts ...TimerOption) error {
 	c.timers++
-	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), guild: c.Guild(), channel: c.channel()}
+	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), origin: c.Origin()}
 	s.urgent = c.passesUrgency(function) && !t.After(c.Now())
 	ch, err := c.rt.bot.timer(function, t, value, s, opts)
 	if err != nil {
@@ -126,6 +120,10 @@ func (c *Context) CancelTimer(function, key string) (bool, error) {
 	}
 	c.kv.Delete(k)
 	return err == nil, err
+}
+
+func (c *Context) cancelTimer(function, key string) (bool, error) {
+	return c.CancelTimer(function, key)
 }
 
 // Now is [Bot.Now]. Use it to compute the times of timers.
@@ -170,6 +168,33 @@ func (s *Store) CancelTimer(function, key string) error {
 	return s.write(fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}, nil)
 }
 
+// cancelTimer is CancelTimer that reports whether there was a timer. The deletion is conditional even if this node
+// knows of none, since it may be behind the leader.
+func (s *Store) cancelTimer(function, key string) (bool, error) {
+	if err := s.bot.checkTimer(function); err != nil {
+		return false, err
+	}
+	_, n, _ := s.bot.running() // checkTimer has found it
+	var rules uint64
+	n.View(func(state *fsm.State) { rules = state.Rules })
+	if rules < fsm.RulesFiredVersion {
+		return false, ErrNotYet
+	}
+	ch := fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}
+	for {
+		var version uint64
+		if err := s.read(func(b *fsm.Bot) { version = b.KVRead(ch.Key).Version }); err != nil {
+			return false, err
+		}
+		if err := s.write(ch, &version); !errors.Is(err, admin.ErrConflict) {
+			return err == nil && version != 0, err
+		}
+		if err := pause.For(s.ctx, time.Millisecond); err != nil { // the conflicting write isn't applied here yet
+			return false, err
+		}
+	}
+}
+
 // Timer is a pending timer.
 type Timer struct {
 	Key   string
@@ -206,11 +231,12 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 		return ch, fmt.Errorf("botnode: timer %q: %v is no time to run at", function, t)
 	}
 	body := struct {
-		Guild   discord.Snowflake `json:"guild_id,omitempty"`
-		Channel discord.Snowflake `json:"channel_id,omitempty"`
-		Urgent  bool              `json:"urgent,omitempty"`
-		Value   any               `json:"value"`
-	}{s.guild, s.channel, s.urgent, value}
+		Guild   snowflake.ID `json:"guild_id,omitempty"`
+		Channel snowflake.ID `json:"channel_id,omitempty"`
+		User    snowflake.ID `json:"by,omitempty"` // as user_id, it would queue the timer in the order ByUser
+		Urgent  bool         `json:"urgent,omitempty"`
+		Value   any          `json:"value"`
+	}{s.origin.Guild, s.origin.Channel, s.origin.User, s.urgent, value}
 	ch = fsm.KVChange{Key: fsm.TimerKey(function, s.key), Expires: t.UnixMilli()}
 	if !t.After(b.Now()) {
 		ch.Expires = -ch.Expires // it needn't wait for a leader to look at its clock
@@ -230,7 +256,7 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 // has an older node, which wouldn't fire them.
 func (b *Bot) checkTimer(function string) error {
 	if h := b.handlers[function]; h == nil || h.event != fsm.EventTimer {
-		return fmt.Errorf("botnode: no function %q is registered with OnTimer", function)
+		return fmt.Errorf("botnode: no function %q is registered with NewTimer or OnTimer", function)
 	}
 	_, n, err := b.running()
 	if err == nil && !allows(n, fsm.KindFire) {

@@ -1,40 +1,56 @@
 package cache
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// changed says which object an update or delete event is about.
-var changed = map[string]func(c *Cache, e *event) ([]byte, bool){
-	"USER_UPDATE":                   func(c *Cache, _ *event) ([]byte, bool) { return c.Self(), true },
-	"GUILD_UPDATE":                  guildBefore,
-	"GUILD_DELETE":                  guildBefore,
-	"GUILD_ROLE_UPDATE":             func(c *Cache, e *event) ([]byte, bool) { return c.before(Roles, e.guild, idOf(e.role)) },
-	"GUILD_ROLE_DELETE":             func(c *Cache, e *event) ([]byte, bool) { return c.before(Roles, e.guild, jsonscan.ID(e.roleID)) },
-	"CHANNEL_UPDATE":                channelBefore,
-	"CHANNEL_DELETE":                channelBefore,
-	"THREAD_UPDATE":                 channelBefore,
-	"THREAD_DELETE":                 channelBefore,
-	"GUILD_MEMBER_UPDATE":           memberBefore,
-	"GUILD_MEMBER_REMOVE":           memberBefore,
-	"PRESENCE_UPDATE":               func(c *Cache, e *event) ([]byte, bool) { return c.before(Presences, e.guild, idOf(e.user)) },
-	"VOICE_STATE_UPDATE":            func(c *Cache, e *event) ([]byte, bool) { return c.before(VoiceStates, e.guild, e.userID) },
-	"GUILD_SCHEDULED_EVENT_UPDATE":  func(c *Cache, e *event) ([]byte, bool) { return c.before(ScheduledEvents, e.guild, e.id) },
-	"GUILD_SCHEDULED_EVENT_DELETE":  func(c *Cache, e *event) ([]byte, bool) { return c.before(ScheduledEvents, e.guild, e.id) },
-	"STAGE_INSTANCE_UPDATE":         func(c *Cache, e *event) ([]byte, bool) { return c.before(StageInstances, e.guild, e.id) },
-	"STAGE_INSTANCE_DELETE":         func(c *Cache, e *event) ([]byte, bool) { return c.before(StageInstances, e.guild, e.id) },
-	"GUILD_SOUNDBOARD_SOUND_UPDATE": soundBefore,
-	"GUILD_SOUNDBOARD_SOUND_DELETE": soundBefore,
-	"MESSAGE_UPDATE":                func(c *Cache, e *event) ([]byte, bool) { return c.before(Messages, e.channel, e.id) },
-	"MESSAGE_DELETE":                func(c *Cache, e *event) ([]byte, bool) { return c.before(Messages, e.channel, e.id) },
+// change says which kind of object an update or delete event is about, and finds it.
+type change struct {
+	kind Kind
+	find func(c *Cache, e *event) ([]byte, bool)
+}
+
+// changed is the read-only table of the events that have an old value.
+var changed = map[string]change{
+	"USER_UPDATE":                   {kindCount, func(c *Cache, _ *event) ([]byte, bool) { return c.Self(), true }},
+	"GUILD_UPDATE":                  {Guilds, guildBefore},
+	"GUILD_DELETE":                  {Guilds, guildBefore},
+	"GUILD_ROLE_UPDATE":             inGuild(Roles, func(e *event) uint64 { return idOf(e.role) }),
+	"GUILD_ROLE_DELETE":             inGuild(Roles, func(e *event) uint64 { return jsonscan.ID(e.roleID) }),
+	"CHANNEL_UPDATE":                {Channels, channelBefore},
+	"CHANNEL_DELETE":                {Channels, channelBefore},
+	"THREAD_UPDATE":                 {Threads, channelBefore},
+	"THREAD_DELETE":                 {Threads, channelBefore},
+	"GUILD_MEMBER_UPDATE":           {Members, memberBefore},
+	"GUILD_MEMBER_REMOVE":           {Members, memberBefore},
+	"PRESENCE_UPDATE":               inGuild(Presences, func(e *event) uint64 { return idOf(e.user) }),
+	"VOICE_STATE_UPDATE":            inGuild(VoiceStates, func(e *event) uint64 { return e.userID }),
+	"GUILD_SCHEDULED_EVENT_UPDATE":  inGuild(ScheduledEvents, eventID),
+	"GUILD_SCHEDULED_EVENT_DELETE":  inGuild(ScheduledEvents, eventID),
+	"STAGE_INSTANCE_UPDATE":         inGuild(StageInstances, eventID),
+	"STAGE_INSTANCE_DELETE":         inGuild(StageInstances, eventID),
+	"GUILD_SOUNDBOARD_SOUND_UPDATE": inGuild(SoundboardSounds, eventSound),
+	"GUILD_SOUNDBOARD_SOUND_DELETE": inGuild(SoundboardSounds, eventSound),
+	"MESSAGE_UPDATE":                {Messages, messageBefore},
+	"MESSAGE_DELETE":                {Messages, messageBefore},
+	"MESSAGE_DELETE_BULK":           {Messages, messagesBefore},
+}
+
+// KindBefore returns the kind that must be cached for Before to find anything at an event, if there is one.
+func KindBefore(name string) (Kind, bool) {
+	ch, ok := changed[name]
+	return ch.kind, ok && ch.kind < kindCount
 }
 
 // Before returns the cached object that an update or delete event is about to
 // change, in Discord's form, or nil. It is called before Apply; a handler is
-// shown both.
+// shown both. For a bulk deletion it returns a list of the cached messages.
 func (c *Cache) Before(name string, d []byte) []byte {
-	find, ok := changed[name]
+	ch, ok := changed[name]
 	if !ok {
 		return nil
 	}
@@ -42,7 +58,7 @@ func (c *Cache) Before(name string, d []byte) []byte {
 	if !e.scan(d) {
 		return nil
 	}
-	obj, _ := find(c, e)
+	obj, _ := ch.find(c, e)
 	return obj
 }
 
@@ -62,6 +78,33 @@ func memberBefore(c *Cache, e *event) ([]byte, bool) {
 	return c.MemberWithUser(discord.Snowflake(e.guild), discord.Snowflake(idOf(e.user)))
 }
 
-func soundBefore(c *Cache, e *event) ([]byte, bool) {
-	return c.before(SoundboardSounds, e.guild, jsonscan.ID(e.soundID))
+// inGuild describes the change of an object that is cached by its guild and an id.
+func inGuild(kind Kind, id func(*event) uint64) change {
+	return change{kind, func(c *Cache, e *event) ([]byte, bool) { return c.before(kind, e.guild, id(e)) }}
+}
+
+func eventID(e *event) uint64 { return e.id }
+
+func eventSound(e *event) uint64 { return jsonscan.ID(e.soundID) }
+
+func messageBefore(c *Cache, e *event) ([]byte, bool) { return c.before(Messages, e.channel, e.id) }
+
+// messagesBefore lists the cached messages of a bulk deletion, oldest first.
+func messagesBefore(c *Cache, e *event) ([]byte, bool) {
+	var ids []uint64
+	_ = jsonscan.Elements(e.ids, func(id []byte) bool {
+		ids = append(ids, jsonscan.ID(id))
+		return true
+	})
+	slices.Sort(ids)
+	var found [][]byte
+	for _, id := range slices.Compact(ids) {
+		if message, ok := c.before(Messages, e.channel, id); ok {
+			found = append(found, message)
+		}
+	}
+	if len(found) == 0 {
+		return nil, false
+	}
+	return slices.Concat([]byte("["), bytes.Join(found, []byte(",")), []byte("]")), true
 }

@@ -49,6 +49,34 @@ func decodeCaches(c *fsm.Config, n ast.Node) error {
 	return err
 }
 
+// setCache changes the policy of one kind, and leaves the others as they are.
+func setCache(c *fsm.Config, kind, value string) error {
+	if _, err := cache.ParseKind(kind); err != nil {
+		return unknownWord("kind", kind, kindNames())
+	}
+	raw, err := yaml.YAMLToJSON([]byte(value))
+	if err != nil {
+		return fmt.Errorf("invalid policy %q: use on, off, or a limit as in {max: 10000}", value)
+	}
+	p, err := decodePolicy(bytes.TrimSpace(raw))
+	if err != nil {
+		return err
+	}
+	c.Caches = withCaches(c.Caches, map[string]fsm.CachePolicy{kind: p})
+	_, err = c.Policies()
+	return err
+}
+
+// withCaches returns the policies of both maps. Those of over take precedence.
+func withCaches(base, over map[string]fsm.CachePolicy) map[string]fsm.CachePolicy {
+	if len(base) == 0 {
+		return over
+	}
+	all := maps.Clone(base)
+	maps.Copy(all, over)
+	return all
+}
+
 func kindNames() (names []string) {
 	for _, k := range cache.Kinds() {
 		names = append(names, k.String())

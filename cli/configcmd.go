@@ -51,8 +51,9 @@ func (a configCommands) command() *cobra.Command {
 	})
 	set := a.remote(&cobra.Command{
 		Use: "set KEY=VALUE...", Short: "Change single keys of the bot's replicated configuration", Args: cobra.MinimumNArgs(1),
-		Long:    "Change single keys of the bot's replicated configuration, as `config apply` does with a file.",
-		Example: "  botnode config set intents=default,guild_members\n  botnode config set max_attempts=10 failback=true",
+		Long: "Change single keys of the bot's replicated configuration, as `config apply` does with a file.",
+		Example: "  botnode config set intents=default,guild_members\n  botnode config set max_attempts=10 failback=true\n" +
+			"  botnode config set 'caches.messages={max: 10000}'",
 	}, commandTimeout, func(ctx context.Context, c *admin.Client, args []string) error {
 		now, err := c.Config(ctx)
 		if err != nil {
@@ -196,6 +197,12 @@ func (a configCommands) missingFiles(f *file, fs *pflag.FlagSet) {
 func setKeys(c botConfig, pairs []string) error {
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")
+		if kind, isCache := strings.CutPrefix(name, cachePrefix); ok && isCache {
+			if err := setCache(c.Config, kind, value); err != nil {
+				return usagef("%s: %w", name, err)
+			}
+			continue
+		}
 		i := slices.IndexFunc(botKeyTable, func(k botKey) bool { return k.name == name })
 		switch {
 		case !ok:
@@ -232,6 +239,9 @@ func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path
 	next, err := a.diff(now, func(c *fsm.Config) error {
 		if err := f.apply(botConfig{c, a.start.needed(now.Bot)}, now.Bot, section); err != nil {
 			return err
+		}
+		if _, replaced := section["caches"]; replaced {
+			c.Caches = withCaches(a.start.programOf(now.Bot).Caches, c.Caches)
 		}
 		if err := admin.CheckConfig(c); err != nil {
 			return usagef("%s: bots: %s: %w", path, now.Bot, err)

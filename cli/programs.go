@@ -34,6 +34,7 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 		if err := f.apply(cfg, p.Name, f.bots[p.Name]); err != nil {
 			return err
 		}
+		b.Seed.Caches = withCaches(p.Caches, b.Seed.Caches)
 		if err := seed(cfg, fs, seeded, len(programs)); err != nil {
 			return err
 		}
@@ -51,15 +52,18 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 	return nil
 }
 
-// needed returns the privileged intents that a bot's handlers need, according to this binary's
-// program. The stock binary has no program, and doesn't know what the nodes run.
-func (a *starter) needed(bot string) discord.Intents {
+// needed returns the privileged intents that a bot's handlers need, according to this binary's program.
+func (a *starter) needed(bot string) discord.Intents { return a.programOf(bot).Needs() }
+
+// programOf returns this binary's program for a bot. The stock binary has an empty one: it doesn't know what the
+// nodes run.
+func (a *starter) programOf(bot string) *Program {
 	for i := range a.o.Programs {
 		if p := &a.o.Programs[i]; cmp.Or(p.Name, DefaultBot) == bot || len(a.o.Programs) == 1 {
-			return p.Needs()
+			return p
 		}
 	}
-	return 0
+	return new(Program)
 }
 
 // programs returns the bots' code, one for each bot.

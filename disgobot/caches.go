@@ -3,7 +3,6 @@ package disgobot
 import (
 	"encoding/json"
 	"iter"
-	"time"
 
 	"github.com/disgoorg/disgo/cache"
 	"github.com/disgoorg/disgo/discord"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode"
 	kinds "github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // turn overlays the caches while one event is handled. disgo's handlers read the old object from
@@ -21,15 +21,12 @@ type turn struct {
 	kind   kinds.Kind // kind of the object in before
 	before []byte     // the object before the event; nil if there is none, or once replaced
 	guild  snowflake.ID
+	bulk   map[snowflake.ID][]byte // the old messages of a bulk deletion
 	// unready is set for a GUILD_CREATE of a guild that the bot was already in.
 	unready bool
 	// leaving is set while disgo's GUILD_DELETE handler is clearing the caches.
 	leaving bool
 }
-
-// joinedRecently bounds the time from joined_at to a GUILD_CREATE that means the bot has just
-// joined. A later GUILD_CREATE comes from a new session or the end of an outage.
-const joinedRecently = time.Minute
 
 // kindOf maps update and delete events to the kind of object that they change.
 var kindOf = map[gateway.EventType]kinds.Kind{
@@ -46,17 +43,29 @@ var kindOf = map[gateway.EventType]kinds.Kind{
 }
 
 func newTurn(c *botnode.Context, data gateway.EventData) *turn {
-	t := &turn{guild: snowflake.ID(c.Guild())}
+	t := &turn{guild: c.Origin().Guild}
 	if kind, ok := kindOf[gateway.EventType(c.Event())]; ok {
 		t.kind, t.before = kind, c.Before()
 	}
-	switch e := data.(type) {
+	switch data.(type) {
 	case gateway.EventGuildCreate:
-		t.unready = time.Now().Add(-c.Age()).Sub(e.JoinedAt) > joinedRecently
+		t.unready = !c.Invited()
+	case gateway.EventMessageDeleteBulk:
+		t.bulk = byID(c.Before())
 	case gateway.EventGuildDelete:
 		t.leaving = true
 	}
 	return t
+}
+
+// byID indexes a list of objects.
+func byID(list []byte) map[snowflake.ID][]byte {
+	objects := make(map[snowflake.ID][]byte)
+	_ = jsonscan.Elements(list, func(obj []byte) bool {
+		objects[snowflake.ID(jsonscan.ID(jsonscan.Get(obj, "id")))] = obj
+		return true
+	})
+	return objects
 }
 
 // ids holds the fields that can be an object's cache key.
@@ -71,6 +80,9 @@ type ids struct {
 
 // old returns the object from before the event, if it is the one asked for.
 func (t *turn) old(kind kinds.Kind, id snowflake.ID) []byte {
+	if t != nil && t.bulk != nil && kind == kinds.Messages {
+		return t.bulk[id]
+	}
 	if t == nil || t.before == nil || t.kind != kind {
 		return nil
 	}

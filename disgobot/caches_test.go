@@ -118,7 +118,10 @@ func TestListenersGetOldObjects(t *testing.T) {
 			}
 			got = append(got, fmt.Sprint(e.Guild.Name, " ", still, n))
 		}))
-	want := []string{"old100newnew", "old name100new namenew name", "left false 2"}
+	deliver(t, &turn{guild: 100, bulk: byID([]byte(`[{"id":"5","content":"first"},{"id":"6","content":"second"}]`))},
+		gateway.EventTypeMessageDeleteBulk, `{"ids":["6","4","5"],"channel_id":"201","guild_id":"100"}`,
+		bot.NewListenerFunc(func(e *events.MessageDelete) { got = append(got, e.Message.Content) }))
+	want := []string{"old100newnew", "old name100new namenew name", "left false 2", "second", "", "first"}
 	for i := range got {
 		got[i] = strings.ReplaceAll(got[i], "old 100 ", "old100")
 	}

@@ -41,9 +41,9 @@
 //     whatever the guild, as disgo's own manager does. Time spent waiting for other events counts
 //     toward the handler's timeout, so move a slow listener into a botnode handler, which can be
 //     registered alongside.
-//   - The bot can't write to the caches. botnode's configuration decides what is cached, not
+//   - The bot can't write to the caches. Bot.Caches and the configuration decide what is cached, not
 //     disgo's policies and flags. Thread members are not cached.
-//   - GuildReady and GuildJoin are told apart by the time at which the bot joined.
+//   - GuildJoin also comes for a guild that invited the bot while it was offline.
 //     GuildAvailable is reported as GuildReady, GuildsReady may come more than once.
 //   - Ready comes once per session, not once per process. Resumed, HeartbeatAck and raw events
 //     never come. Gateway status and latency don't reflect the node's connection.

@@ -115,6 +115,9 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 	if s.node(h.Runner) != nil {
 		in.runner = h.Runner // the handlers are those of its program
 	}
+	if !there { // an earlier held event has removed the guild
+		b.noteInvitations(s, sh, e)
+	}
 	switch {
 	case a.Stage != 0 && h.Type == discord.EventGuildDelete:
 		if !a.Remove(b.cache, a.guild, most) {

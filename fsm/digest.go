@@ -51,7 +51,7 @@ func (e *Entry) digest(w *writer) Digest {
 	w.uint(uint64(e.Attempts))
 	w.uint(uint64(e.Retries))
 	w.uint(uint64(e.Deaths))
-	w.bool(e.Alone)
+	w.byte(e.flags())
 	w.byte(byte(e.Why))
 	w.uint(xxh3.Hash(e.Raw))
 	w.uint(xxh3.Hash(e.Before))

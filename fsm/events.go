@@ -230,6 +230,7 @@ func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
 	if !e.Deep && s.since(rulesAnswers) {
 		b.learnAnswers(e, in.at)
 	}
+	b.noteInvitations(s, sh, e)
 	if !b.hold(s, sh, in, e) {
 		b.take(s, sh, in, e)
 	}
@@ -239,7 +240,7 @@ func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
 func (b *Bot) take(s *State, sh *Shard, in *intake, e *Event) {
 	handlers := in.wanting(e)
 	var before []byte
-	if len(handlers) > 0 && !e.Deep {
+	if len(handlers) > 0 && !e.Deep && (e.Type != discord.EventMessageDeleteBulk || s.since(rulesBulkBefore)) {
 		before = b.cache.Before(e.Type, e.Raw)
 	}
 	if e.Type == discord.EventInteractionCreate && !e.Deep && s.since(rulesInteractions) {
@@ -259,6 +260,7 @@ func (b *Bot) show(s *State, sh *Shard, e *Event) {
 
 // enter puts an event into the journal if anybody wants it there.
 func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string, before []byte) {
+	join := b.settleInvitation(s, e)
 	if !b.wants(in.handlers, e.Type) || len(in.handlers[e.Type]) == 0 && b.unasked(e) {
 		return
 	}
@@ -269,6 +271,6 @@ func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string
 	b.append(s, sh, &Entry{
 		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type,
 		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: before,
-		Handlers: handlers, Runner: runner, Why: sh.Why,
+		Handlers: handlers, Runner: runner, Why: sh.Why, Join: join,
 	})
 }

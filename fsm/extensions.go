@@ -16,6 +16,7 @@ const (
 	extensionRemovals    uint64 = 8
 	extensionHeld        uint64 = 9
 	extensionConsumers   uint64 = 10
+	extensionInvitations uint64 = 12
 )
 
 // extensions lists the state's extensions by number.
@@ -31,6 +32,7 @@ func (s *State) extensions() []extension {
 		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
 		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
 		{extensionConsumers, len(s.consumed()) > 0, s.encodeConsumers, s.decodeConsumers},
+		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
 	}
 }
 

@@ -148,6 +148,7 @@ func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	}
 	sh.Epoch++
 	sh.Owner, sh.From, sh.Why, sh.Parked = from.Owner, from.Owner, WhyHandoff, false
+	sh.listed = from.listed
 	b.cache.Rehome(int(to.Index), int(to.Layout))
 	return sh
 }

@@ -23,6 +23,7 @@ type Entry struct {
 	// Before is the cached object as it was before an update or delete event; nil if none was
 	// cached, or no handler wants the event.
 	Before []byte
+	Join   Join // why a GUILD_CREATE was sent
 
 	Handlers []string // unfinished handlers, sorted; nil once all are done
 	Runner   NodeRef  // who may run the handlers
@@ -38,6 +39,14 @@ type Entry struct {
 // Stream names the events among which a sequence number is unique: the session, and the guild, since the deletions
 // that follow from a READY share its number.
 func (e *Entry) Stream() string { return e.SID + "/" + e.Guild.String() }
+
+// flags returns Alone and Join as one byte. Before rules 7 it is 0 or 1.
+func (e *Entry) flags() byte {
+	if e.Alone {
+		return byte(e.Join)<<1 | 1
+	}
+	return byte(e.Join) << 1
+}
 
 // clone returns a copy whose payload keeps no batch in memory.
 func (e *Entry) clone() *Entry {

@@ -203,6 +203,9 @@ func (c *KVWrite) apply(s *State) Result {
 	}
 	req := kvRequest{id: c.ID}
 	item, _ := b.kv.items.Get(c.Change.Key)
+	if c.IfVersion&firedBit != 0 && s.since(RulesFiredVersion) {
+		item = b.KVRead(c.Change.Key)
+	}
 	if c.Conditional && item.Version != c.IfVersion {
 		req.version, req.conflict = item.Version, true
 	} else {

@@ -139,6 +139,7 @@ func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 		sh.owe(nil)
 	}
 	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.C
+	sh.listed = false // the session may have guilds that this cluster has never heard of
 	// The session's intents are unknown here. Assume the configured ones, or the imported session
 	// would be ended at once as outdated.
 	sh.Intents = b.Config.Intents

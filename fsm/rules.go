@@ -41,6 +41,9 @@ const RulesEventDelay = 7
 // RulesDoneTogether are the first rules under which a Done may name several handlers.
 const RulesDoneTogether = 7
 
+// RulesFiredVersion are the first rules under which a KVWrite may be conditional on a timer that has fired.
+const RulesFiredVersion = 7
+
 // RulesFewHeartbeats are the first rules whose nodes all wait long enough for a leader that leaves heartbeats out.
 const RulesFewHeartbeats = 7
 
@@ -65,6 +68,8 @@ const (
 	rulesObfuscation = 7 // an obfuscated channel keeps nothing of what was cached
 	rulesAnswers     = 7 // events tell the answers to messages, and which objects are deleted
 	rulesConsumers   = 7 // consumers, RightCatchUp and the bounds of catching up
+	rulesInvitations = 7 // the entry of a GUILD_CREATE says whether the bot was invited
+	rulesBulkBefore  = 7 // the entry of a MESSAGE_DELETE_BULK has the cached messages
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 )
 

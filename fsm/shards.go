@@ -163,6 +163,7 @@ func (c *Ready) apply(s *State) Result {
 		b.dispatch(s, sh, &in, &evs[i])
 	}
 	b.remind(sh, c.Raw)
+	sh.listed = s.since(rulesInvitations)
 	return sh.ok()
 }
 

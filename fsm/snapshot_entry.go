@@ -72,7 +72,7 @@ func (e *Entry) encode(w *writer) {
 	w.ref(e.Runner)
 	w.uint(uint64(e.Attempts))
 	w.uint(uint64(e.Deaths))
-	w.bool(e.Alone)
+	w.byte(e.flags())
 	w.byte(byte(e.Why))
 	w.uint(uint64(e.Retries))
 }
@@ -86,6 +86,10 @@ func decodeEntry(r *reader) *Entry {
 		e.Before = nil
 	}
 	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
-	e.Alone, e.Why, e.Retries = r.bool(), Why(r.byte()), r.uint32()
+	flags := r.byte()
+	if e.Alone, e.Join = flags&1 != 0, Join(flags>>1); e.Join > JoinNew {
+		r.fail("an entry with unknown flags")
+	}
+	e.Why, e.Retries = Why(r.byte()), r.uint32()
 	return e
 }

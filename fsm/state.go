@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
 )
 
 // NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
@@ -78,6 +79,8 @@ type Shard struct {
 	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
 
+	// listed: the cache knows all of the shard's guilds, from a READY. So any other guild is an invitation.
+	listed  bool
 	owed    map[uint64]uint32 // counts of those events, by Event.Print
 	pending pendingTree       // entries with handlers left, by position
 }
@@ -180,8 +183,9 @@ type Bot struct {
 	kv          kv
 	cache       *cache.Cache
 	arrivals    arrivals
-	waiting     int64            // see ArrivingBytes
-	ticks       map[string]int64 // the newest time of each schedule
+	invited     map[discord.Snowflake]bool // guilds that have invited the bot and haven't arrived yet
+	waiting     int64                      // see ArrivingBytes
+	ticks       map[string]int64           // the newest time of each schedule
 	locks       map[string]LockState
 	fence       uint64 // fence of the newest lock acquisition
 	presences   map[uint32]presence
@@ -257,6 +261,7 @@ func newBot(name string) *Bot {
 		shards:    make(map[ShardKey]*Shard),
 		journal:   newJournal(),
 		arrivals:  newArrivals(),
+		invited:   make(map[discord.Snowflake]bool),
 		kv:        newKVStore(),
 		ticks:     make(map[string]int64),
 		locks:     make(map[string]LockState),

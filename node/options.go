@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
@@ -43,6 +44,11 @@ type Bot struct {
 type Program struct {
 	// Intents seed the bot's intents; 0 means discord.IntentsDefault.
 	Intents discord.Intents
+	// Caches seed the bot's cache policies. CacheIntents are the privileged intents that they need.
+	Caches       map[string]fsm.CachePolicy
+	CacheIntents discord.Intents
+	// OldValues names the handlers that read old values, by their cache. The status warns if that cache is off.
+	OldValues map[cache.Kind][]string
 	// Interests are the event types that have handlers.
 	Interests []fsm.Interest
 	// Listening names handlers whose events are optional: the status doesn't warn if the bot's intents
@@ -70,8 +76,9 @@ type Program struct {
 	Attach func(*Node)
 }
 
-// Needs returns the privileged intents that the handlers need.
-func (p *Program) Needs() (out discord.Intents) {
+// Needs returns the privileged intents that the handlers and the caches need.
+func (p *Program) Needs() discord.Intents {
+	out := p.CacheIntents
 	for _, i := range p.Interests {
 		out |= discord.Privileged(i.Type)
 	}

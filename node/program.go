@@ -85,7 +85,10 @@ func (o *Options) botNames() (out []string) {
 // programs returns what this node's programs want of their bots.
 func (o *Options) programs() (out []status.Program) {
 	for _, b := range o.Bots {
-		out = append(out, status.Program{Bot: b.Name, Interests: b.Interests, Listening: b.Listening, Asks: discord.Intents(b.Seed.Intents), Needs: b.Needs(), API: b.Seed.API})
+		out = append(out, status.Program{
+			Bot: b.Name, Interests: b.Interests, Listening: b.Listening, Asks: discord.Intents(b.Seed.Intents),
+			Needs: b.Needs(), API: b.Seed.API, Caches: b.Seed.Caches, OldValues: b.OldValues,
+		})
 	}
 	return out
 }

@@ -55,6 +55,14 @@ func (l Look) Find(kind cache.Kind, query func(*cache.Cache) ([]byte, bool)) (ra
 	return raw, err
 }
 
+// Compute runs a function that reads several objects, which are then of one moment.
+func Compute[T any](l Look, f func(*cache.Cache) (T, error)) (out T, err error) {
+	if lookErr := l(func(c *cache.Cache) { out, err = f(c) }); lookErr != nil {
+		return out, lookErr
+	}
+	return out, err
+}
+
 // Object reads and decodes one object that is cached as Discord sends it.
 func Object[T any](l Look, kind cache.Kind, group, id snowflake.ID) (T, error) {
 	var out T

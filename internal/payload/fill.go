@@ -14,6 +14,8 @@ func filled(event gateway.EventData) gateway.EventData {
 		fillMessage(&e.Message)
 	case gateway.EventMessageUpdate:
 		fillMessage(&e.Message)
+	case gateway.EventInteractionCreate:
+		fillResolved(e.Interaction)
 	case gateway.EventGuildCreate:
 		fillGuild(&e.GatewayGuild)
 	case gateway.EventGuildUpdate:
@@ -42,6 +44,43 @@ func fillMessage(m *dgo.Message) {
 	if m.Member != nil {
 		m.Member.User = m.Author
 	}
+}
+
+// fillResolved gives the members that a user has chosen in an interaction their guild.
+func fillResolved(i dgo.Interaction) {
+	var data any
+	switch x := i.(type) {
+	case dgo.ApplicationCommandInteraction:
+		data = x.Data
+	case dgo.ComponentInteraction:
+		data = x.Data
+	case dgo.ModalSubmitInteraction:
+		data = x.Data
+	}
+	if data == nil || i.GuildID() == nil {
+		return
+	}
+	members := resolvedMembers(data)
+	for id, m := range members {
+		m.GuildID = *i.GuildID()
+		members[id] = m
+	}
+}
+
+func resolvedMembers(data any) map[snowflake.ID]dgo.ResolvedMember {
+	switch d := data.(type) {
+	case dgo.SlashCommandInteractionData:
+		return d.Resolved.Members
+	case dgo.UserCommandInteractionData:
+		return d.Resolved.Members
+	case dgo.UserSelectMenuInteractionData:
+		return d.Resolved.Members
+	case dgo.MentionableSelectMenuInteractionData:
+		return d.Resolved.Members
+	case dgo.ModalSubmitInteractionData:
+		return d.Resolved.Members
+	}
+	return nil
 }
 
 func fillGuild(g *dgo.GatewayGuild) {

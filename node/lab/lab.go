@@ -198,7 +198,7 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	p := l.o.Program(id)
 	proc.want, proc.schedules = p.Interests, p.Schedules
 	seed := fsm.DefaultConfig()
-	seed.API, seed.Intents = l.discord.APIURL(), uint64(p.Intents)
+	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
 	o := node.Options{
 		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host, Timeouts: patient,
 		ClusterTLS: l.o.TLS, Clock: l.Now,

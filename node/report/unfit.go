@@ -11,11 +11,10 @@ import (
 )
 
 // TellUnfit waits until this process is registered, then logs where a bot's configuration and this
-// node's program differ in their intents or in Discord's address.
+// node's program differ in their intents, their caches or Discord's address.
 func (c *Cluster) TellUnfit(ctx context.Context) {
 	for _, p := range c.Programs {
-		var have discord.Intents
-		var api string
+		var config fsm.Config
 		removed := false
 		err := c.State.Await(ctx, func(s *fsm.State) bool {
 			b := s.Bot(p.Bot)
@@ -23,7 +22,7 @@ func (c *Cluster) TellUnfit(ctx context.Context) {
 			if b == nil || !s.IsUp(c.Self) {
 				return removed
 			}
-			have, api = discord.Intents(b.Config.Intents), b.Config.API
+			config = b.Config
 			return true
 		})
 		if err != nil {
@@ -35,9 +34,14 @@ func (c *Cluster) TellUnfit(ctx context.Context) {
 				zap.String("code", "bot_removed"), zap.String("hint", status.RemovedHint(p.Bot)))
 			continue
 		}
-		if problem, ok := status.Elsewhere(&p, api); ok {
+		if problem, ok := status.Elsewhere(&p, config.API); ok {
 			log.Warn("the bot speaks to another Discord than this node was started for", zap.String("code", problem.Code), zap.String("problem", problem.Message), zap.String("hint", problem.Hint))
 		}
+		for _, problem := range status.UnfitCaches(&p, &config) {
+			log.Warn("a cache that this node's program needs is off", zap.String("code", problem.Code),
+				zap.String("problem", problem.Message), zap.String("hint", problem.Hint))
+		}
+		have := discord.Intents(config.Intents)
 		for _, problem := range status.Unfit(&p, have) {
 			log.Warn("the bot's intents don't fit this node's program", zap.String("code", problem.Code), zap.String("problem", problem.Message), zap.String("hint", problem.Hint))
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
@@ -21,6 +22,10 @@ type Program struct {
 	Needs discord.Intents
 	// API is the Discord address that a new cluster would have.
 	API string
+	// Caches are the cache policies that a new cluster would have, by the node's file and program.
+	Caches map[string]fsm.CachePolicy
+	// OldValues names the handlers that read old values, by their cache.
+	OldValues map[cache.Kind][]string
 }
 
 // Unfit reports the intents that a program wants and the bot's configuration lacks: those without which

@@ -85,6 +85,7 @@ func Problems(facts Facts) []admin.Problem {
 	for i := range f.Programs {
 		if c, known := f.Configs[f.Programs[i].Bot]; known {
 			f.out = append(f.out, Unfit(&f.Programs[i], discord.Intents(c.Intents))...)
+			f.out = append(f.out, UnfitCaches(&f.Programs[i], &c)...)
 		}
 	}
 	f.membership()
@@ -274,7 +275,7 @@ func Health(st *admin.Status) string {
 	for _, p := range st.Problems {
 		switch p.Code {
 		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node", "shards_growing", "intents_differ", "config_differs":
-		case "rules_held", "rules_not_held":
+		case "rules_held", "rules_not_held", "caches_differ":
 		case "bot_removed":
 			if len(st.Bots) == 0 {
 				return "degraded"

@@ -48,7 +48,7 @@ func lineOf(e *fsm.Entry, o Order) line {
 	case o == OrderGuild:
 		return line{order: o, id: guildOf(e), strict: true}
 	case o == OrderChannel:
-		if c := channelOf(e); c != 0 {
+		if c := ChannelOf(e); c != 0 {
 			return line{order: o, id: c, strict: true}
 		}
 		return line{order: OrderGuild, id: guildOf(e), strict: true}
@@ -61,7 +61,7 @@ func lineOf(e *fsm.Entry, o Order) line {
 		return line{}
 	case e.Lane == e.Guild && e.Guild != 0 && ofChannel(e.Type):
 		// An owner of an older version put the event into its guild's lane.
-		return line{order: OrderChannel, id: channelOf(e)}
+		return line{order: OrderChannel, id: ChannelOf(e)}
 	case ofChannel(e.Type):
 		return line{order: OrderChannel, id: e.Lane}
 	}
@@ -77,11 +77,11 @@ func guildOf(e *fsm.Entry) discord.Snowflake {
 	if e.Guild != 0 {
 		return e.Guild
 	}
-	return channelOf(e)
+	return ChannelOf(e)
 }
 
-// channelOf returns the channel that an event is about, 0 for none.
-func channelOf(e *fsm.Entry) discord.Snowflake {
+// ChannelOf returns the channel that an event is about, 0 for none.
+func ChannelOf(e *fsm.Entry) discord.Snowflake {
 	if strings.HasPrefix(e.Type, "CHANNEL_") || strings.HasPrefix(e.Type, "THREAD_") {
 		if id := jsonscan.ID(jsonscan.Get(e.Raw, "id")); id != 0 {
 			return discord.Snowflake(id)

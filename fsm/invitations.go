@@ -1,0 +1,119 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// Discord sends GUILD_CREATE for an invitation, after an outage, and in each new session. It is an invitation if the
+// bot wasn't in the guild as far as the cache knew. But READY, or a GUILD_CREATE during an outage, makes a guild known
+// before it arrives, so Bot.invited remembers such guilds until then.
+
+// Join says why a GUILD_CREATE was sent.
+type Join uint8
+
+// The values of Join.
+const (
+	JoinUnknown Join = iota // another event, or one under rules before 7
+	JoinOld                 // the bot was in the guild already, or the guild is unavailable
+	JoinNew                 // the bot was invited
+)
+
+// noteInvitations remembers the unknown guilds that an event names. It runs before the event changes the cache.
+func (b *Bot) noteInvitations(s *State, sh *Shard, e *Event) {
+	if e.Deep || !s.since(rulesInvitations) {
+		return
+	}
+	unknown := func(guild discord.Snowflake) bool {
+		_, in := b.cache.Home(guild)
+		return !in && guild != 0
+	}
+	switch {
+	case e.Type == discord.EventGuildCreate && unknown(e.Guild):
+		// Without the shard's list only Discord's convention is left: an invitation has no such field.
+		if sh.listed || jsonscan.Get(e.Raw, "unavailable") == nil {
+			b.invited[e.Guild] = true
+		}
+	case e.Type == discord.EventReady && sh.listed:
+		_ = jsonscan.Elements(jsonscan.Get(e.Raw, "guilds"), func(guild []byte) bool {
+			if id := discord.Snowflake(jsonscan.ID(jsonscan.Get(guild, "id"))); unknown(id) {
+				b.invited[id] = true
+			}
+			return true
+		})
+	}
+}
+
+// settleInvitation returns an event's Join, and forgets an invitation once its guild has arrived or is gone. It runs
+// after the event has changed the cache.
+func (b *Bot) settleInvitation(s *State, e *Event) Join {
+	created := e.Type == discord.EventGuildCreate
+	if !created && e.Type != discord.EventGuildDelete || !s.since(rulesInvitations) {
+		return JoinUnknown
+	}
+	unavailable, in := b.cache.Home(e.Guild)
+	arrived := in && !unavailable && b.invited[e.Guild]
+	if arrived || !in {
+		delete(b.invited, e.Guild)
+	}
+	switch {
+	case !created:
+		return JoinUnknown
+	case arrived:
+		return JoinNew
+	}
+	return JoinOld
+}
+
+// listedShards returns the shards whose guilds the cache knows completely, in order.
+func (b *Bot) listedShards() []*Shard {
+	return slices.DeleteFunc(b.sortedShards(), func(sh *Shard) bool { return !sh.listed })
+}
+
+func (s *State) anyInvitations() bool {
+	for _, b := range s.bots {
+		if len(b.invited) > 0 || len(b.listedShards()) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *State) encodeInvitations(w *writer) {
+	for _, b := range sortedValues(s.bots) {
+		w.string(b.Name)
+		listed := b.listedShards()
+		w.uint(uint64(len(listed)))
+		for _, sh := range listed {
+			w.shard(sh.Key)
+		}
+		w.uint(uint64(len(b.invited)))
+		for _, guild := range slices.Sorted(maps.Keys(b.invited)) {
+			w.uint(uint64(guild))
+		}
+	}
+}
+
+func (s *State) decodeInvitations(r *reader) {
+	for len(r.b) > 0 && r.err == nil {
+		b := s.bots[r.string()]
+		if b == nil {
+			r.fail("invitations of no bot")
+			return
+		}
+		for range r.count(2) {
+			sh := b.shards[r.shard()]
+			if sh == nil {
+				r.fail("a list of guilds of no shard")
+				return
+			}
+			sh.listed = true
+		}
+		for range r.count(1) {
+			b.invited[snowflake(r)] = true
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/fsm"
+)
+
+// suggestedMessages is the limit that a hint proposes for the cache of messages, which would grow without one.
+const suggestedMessages = 10_000
+
+// UnfitCaches reports the caches that a program needs and the bot's configuration turns off. Limits and filters are the
+// operator's choice, and so is a cache that the node's own file turns off.
+func UnfitCaches(p *Program, config *fsm.Config) (out []admin.Problem) {
+	have, err := config.Policies()
+	if err != nil {
+		return nil // the cluster accepts no such configuration
+	}
+	for _, kind := range cache.Kinds() {
+		want, named := p.Caches[kind.String()]
+		readers := p.OldValues[kind]
+		if have[kind].Mode != cache.Off || want.Mode == "off" || !named && len(readers) == 0 {
+			continue
+		}
+		message := fmt.Sprintf("this node's program or file asks for the cache of %s, which is off for bot %s", kind, p.Bot)
+		var declare string
+		if !named {
+			message = fmt.Sprintf("bot %s doesn't cache %s, so the old value is always nil in handler %s",
+				p.Bot, kind, strings.Join(readers, ", "))
+			declare = fmt.Sprintf("add %s to Bot.Caches in the program, and in a running cluster run ", kind)
+		}
+		if !named && kind == cache.Messages {
+			want.MaxCount = suggestedMessages
+		}
+		out = append(out, admin.Problem{
+			Code: "caches_differ", Message: message,
+			Hint: fmt.Sprintf("%s`botnode config set %s`; to do without it, put `caches: {%s: off}` into the nodes' files",
+				declare, cacheSetting(kind, want), kind),
+		})
+	}
+	return out
+}
+
+// cacheSetting returns the argument of `config set` that gives a kind a policy, quoted for a shell.
+func cacheSetting(kind cache.Kind, p fsm.CachePolicy) string {
+	var keys []string
+	if p.MaxCount > 0 {
+		keys = append(keys, fmt.Sprintf("max: %d", p.MaxCount))
+	}
+	if p.MaxBytes > 0 {
+		keys = append(keys, fmt.Sprintf("max_bytes: %d", p.MaxBytes))
+	}
+	if p.Filter != "" {
+		keys = append(keys, fmt.Sprintf("filter: %q", p.Filter))
+	}
+	if len(keys) == 0 {
+		return fmt.Sprintf("caches.%s=on", kind)
+	}
+	return fmt.Sprintf("'caches.%s={%s}'", kind, strings.ReplaceAll(strings.Join(keys, ", "), "'", `'\''`))
+}

@@ -1,0 +1,49 @@
+package botnode
+
+import "time"
+
+// TimerHandle sets and cancels the timers of one function, which takes a T. [NewTimer] returns it.
+type TimerHandle[T any] struct{ function string }
+
+// TimerScope says when a change of timers takes effect. With a handler's [*Context] or [*Interaction], that is
+// when the handler's writes commit. With a [*Store], it is when the call returns.
+type TimerScope interface {
+	At(function string, t time.Time, value any, opts ...TimerOption) error
+	After(function string, d time.Duration, value any, opts ...TimerOption) error
+	cancelTimer(function, key string) (bool, error)
+}
+
+// NewTimer registers a function that runs later, and returns the handle that sets its timers. The function is run
+// like an event handler, on any live node: it is acknowledged, is retried, and has a transaction. Its Context has the
+// [Origin] of the handler that set the timer, so Reply answers there.
+//
+// The name is stored with each timer, and T as JSON. A later version of the program may add fields to T, or remove
+// some. A value whose field seems renamed, or has another type, isn't run with zeros: it becomes a dead letter, and the
+// status says so from the start of that version (timers_unreadable).
+//
+// For a function that sets its own timer again, declare the handle first:
+//
+//	var nag botnode.TimerHandle[string]
+//	nag = botnode.NewTimer(bot, "nag", func(c *botnode.Context, text string) error {
+//		return nag.After(c, time.Hour, text)
+//	})
+func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) TimerHandle[T] {
+	OnTimer(b, name, f, opts...)
+	return TimerHandle[T]{name}
+}
+
+// After has the function run with value after a while. With d = 0 it runs right after the commit.
+func (h TimerHandle[T]) After(s TimerScope, d time.Duration, value T, opts ...TimerOption) error {
+	return s.After(h.function, d, value, opts...)
+}
+
+// At is After for a point in time. A time in the past means now.
+func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOption) error {
+	return s.At(h.function, t, value, opts...)
+}
+
+// Cancel cancels the timer with a [TimerKey]. After true its function won't run, or, if it is running, its
+// writes to the store are discarded. False means that the timer has run or never existed.
+func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
+	return s.cancelTimer(h.function, key)
+}
