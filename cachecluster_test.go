@@ -1,0 +1,245 @@
+package botnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/lab"
+)
+
+// noted runs a bot on one node, and collects what its handlers note. A handler that runs again notes the same line.
+type noted struct {
+	*lab.Lab
+	t   *testing.T
+	ctx context.Context
+	bot *Bot // of the present process
+
+	mu    sync.Mutex
+	lines map[string]bool
+}
+
+func startNoted(t *testing.T, register func(*noted, *Bot)) *noted {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	t.Cleanup(cancel)
+	n := &noted{t: t, ctx: ctx, lines: make(map[string]bool)}
+	var err error
+	n.Lab, err = lab.New(lab.Options{
+		Discord: sim.Options{Latency: -1, Guilds: 1, Members: 6, Shards: 1, IdentifyWindow: time.Millisecond},
+		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
+		Program: func(string) node.Program {
+			n.bot = New()
+			register(n, n.bot)
+			return Program(n.bot).Program
+		},
+	})
+	n.must(err)
+	t.Cleanup(func() { n.must(n.Close()) })
+	n.must(n.Add(ctx, "joe"))
+	n.must(n.WaitSettled(ctx))
+	return n
+}
+
+func (n *noted) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *noted) note(words ...any) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.lines[strings.TrimSpace(fmt.Sprintln(words...))] = true
+	return nil
+}
+
+func (n *noted) all() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Sorted(maps.Keys(n.lines))
+}
+
+// await waits until a handler has noted these words.
+func (n *noted) await(words ...any) {
+	n.t.Helper()
+	line := strings.TrimSpace(fmt.Sprintln(words...))
+	if pause.Until(n.ctx, func() bool { return slices.Contains(n.all(), line) }) != nil {
+		n.t.Fatalf("no handler noted %q, only %q", line, n.all())
+	}
+}
+
+func (n *noted) say(content string) *sim.Said {
+	n.t.Helper()
+	d := n.Discord()
+	said, err := d.Say(sim.Say{User: d.Members(d.GuildIDs()[0])[0], Content: content})
+	n.must(err)
+	return said
+}
+
+func (n *noted) cacheProblems() []admin.Problem {
+	n.t.Helper()
+	var st admin.Status
+	n.must(pause.Until(n.ctx, func() bool {
+		got, err := n.Node("joe").Status(n.ctx)
+		st = got
+		return err == nil && len(st.Bots) > 0
+	}))
+	return slices.DeleteFunc(st.Problems, func(p admin.Problem) bool { return p.Code != "caches_differ" })
+}
+
+// TestTimerHandle: a timer has the origin of its event, sets itself again, and is canceled by a handler or a Store.
+func TestTimerHandle(t *testing.T) {
+	t.Parallel()
+	var count TimerHandle[int]
+	n := startNoted(t, func(n *noted, b *Bot) {
+		count = NewTimer(b, "count", func(c *Context, left int) error {
+			_ = n.note("count", left, c.Origin())
+			switch {
+			case left < 0:
+				return errors.New("stays fired")
+			case left > 0:
+				return count.After(c, 0, left-1, TimerKey("counter"))
+			}
+			return nil
+		})
+		On(b, "start", func(c *Context, e gateway.EventMessageCreate) error {
+			if e.Content == "start" {
+				return count.At(c, c.Now(), 2, TimerKey("counter"))
+			}
+			if was, err := count.Cancel(c, "later"); err != nil || !was {
+				return err
+			}
+			return count.After(c, 0, 0)
+		})
+	})
+	guild := n.Discord().GuildIDs()[0]
+	said := n.say("start")
+	origin := Origin{snowflake.ID(guild), snowflake.ID(said.Channel), snowflake.ID(n.Discord().Members(guild)[0])}
+	n.await("count", 0, origin)
+
+	store := n.bot.Store(n.ctx)
+	cancel := func(key string, want bool) {
+		t.Helper()
+		if was, err := count.Cancel(store, key); was != want || err != nil {
+			t.Errorf("canceling %s: %v, %v; want %v", key, was, err, want)
+		}
+	}
+	n.must(count.After(store, time.Hour, 7, TimerKey("waiting")))
+	cancel("waiting", true)
+	cancel("waiting", false)
+	n.must(count.After(store, 0, -1, TimerKey("fired")))
+	n.await("count", -1, Origin{})
+	cancel("fired", true)
+	cancel("fired", false)
+
+	n.must(count.After(store, time.Hour, 7, TimerKey("later")))
+	n.say("cancel")
+	n.must(pause.Until(n.ctx, func() bool {
+		left, err := store.Timers("count", "")
+		return err == nil && len(left) == 0
+	}))
+}
+
+func TestInvitationsAndRemovals(t *testing.T) {
+	t.Parallel()
+	n := startNoted(t, func(n *noted, b *Bot) {
+		On(b, "hello", func(c *Context, e gateway.EventGuildCreate) error { return n.note("invited", e.ID, c.Invited()) })
+		On(b, "bye", func(_ *Context, e gateway.EventGuildDelete) error { return n.note("removed", e.ID, !e.Unavailable) })
+	})
+	d := n.Discord()
+	first, second := d.GuildIDs()[0], d.AddGuild(2)
+	n.await("invited", first, false)
+	n.await("invited", second, true)
+
+	n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second, On: true}))
+	n.await("removed", second, false)
+	n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second}))
+	n.await("invited", second, false)
+
+	n.Kill("joe")
+	n.must(d.Inject(sim.Fault{Kind: "expire"}))
+	third := d.AddGuild(2)
+	n.must(d.RemoveGuild(second))
+	n.must(n.Restart(n.ctx, "joe"))
+	n.await("invited", third, true)
+	n.await("removed", second, true)
+	n.must(n.WaitSettled(n.ctx))
+	if slices.Contains(n.all(), fmt.Sprint("invited ", first, " true")) {
+		t.Errorf("the first guild counts as an invitation: %q", n.all())
+	}
+}
+
+func noteOldMessages(n *noted, b *Bot) {
+	OnUpdate(b, "deleted", func(_ *Context, old *dgo.Message, _ gateway.EventMessageDelete) error {
+		if old == nil {
+			return n.note("deleted an unknown message")
+		}
+		return n.note("deleted", old.Content)
+	})
+	OnUpdate(b, "purged", func(_ *Context, old *[]dgo.Message, _ gateway.EventMessageDeleteBulk) error {
+		return n.note("purged", len(*old), (*old)[0].Content, (*old)[1].Content)
+	})
+}
+
+func TestProgramAsksForTheMessageCache(t *testing.T) {
+	t.Parallel()
+	n := startNoted(t, func(n *noted, b *Bot) {
+		b.Caches = map[cache.Kind]int{cache.Messages: 3}
+		noteOldMessages(n, b)
+	})
+	if !n.bot.intents().Has(discord.IntentMessageContent) || len(n.cacheProblems()) > 0 {
+		t.Errorf("intents %v, problems %v", n.bot.intents(), n.cacheProblems())
+	}
+	evicted, one, two, three := n.say("evicted"), n.say("one"), n.say("two"), n.say("three")
+	n.must(n.Discord().DeleteMessage(three.Channel, three.ID))
+	n.await("deleted three")
+	_, err := n.Emit(discord.EventMessageDeleteBulk, map[string]any{
+		"guild_id": n.Discord().GuildIDs()[0], "channel_id": one.Channel, "ids": []sim.ID{two.ID, one.ID, evicted.ID},
+	})
+	n.must(err)
+	n.await("purged 2 one two")
+}
+
+// TestMessagesAreNotCachedUnasked: the status says so, also once a newer program asks for them.
+func TestMessagesAreNotCachedUnasked(t *testing.T) {
+	t.Parallel()
+	var caches map[cache.Kind]int
+	n := startNoted(t, func(n *noted, b *Bot) {
+		b.Caches = caches
+		noteOldMessages(n, b)
+	})
+	warns := func(message, hint string) {
+		t.Helper()
+		p := n.cacheProblems()
+		if len(p) != 1 || !strings.Contains(p[0].Message, message) || !strings.Contains(p[0].Hint, hint) {
+			t.Errorf("problems: %+v, want one with %q and %q", p, message, hint)
+		}
+	}
+	said := n.say("secret")
+	n.must(n.Discord().DeleteMessage(said.Channel, said.ID))
+	n.await("deleted an unknown message")
+	warns("handler deleted, purged", "Bot.Caches")
+
+	n.Kill("joe")
+	caches = map[cache.Kind]int{cache.Messages: 500}
+	n.must(n.Restart(n.ctx, "joe"))
+	warns("asks for the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
+}
