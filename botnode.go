@@ -65,6 +65,7 @@ type Bot struct {
 	middleware []Middleware        // wraps the handlers that are registered next
 	starts     []func(*Task, Start) error
 	stops      []func(*Task, Stop) error
+	process    processHooks
 	leaders    []leaderJob
 	schedules  []protocol.Schedule
 	settings   any                                     // a pointer to the program's settings, or nil

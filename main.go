@@ -57,12 +57,14 @@ func Run(ctx context.Context, b *Bot, args []string) int {
 // a Program of its own; Main and Run make theirs.
 func Program(b *Bot) cli.Program {
 	rt := newRuntime(b, cli.DefaultBot)
-	return cli.Program{Named: rt.named, Configure: b.settingsFrom, Program: node.Program{
+	p := cli.Program{Named: rt.named, Configure: b.settingsFrom, Program: node.Program{
 		Intents: b.intents(), Interests: b.interests(), Listening: b.listening(), Handlers: rt, Attach: rt.attach, Lead: rt.lead,
 		Schedules: b.allSchedules(), Timers: b.timerFunctions(),
 		Caches: b.cachePolicies(), CacheIntents: b.cacheIntents(), OldValues: b.oldValueReaders(),
 		OnLive: rt.onLive, OnGone: rt.onGone, Close: rt.close,
 	}}
+	rt.addHooks(&p.Program)
+	return p
 }
 
 // RegisterCommand adds a command to the program's command line.

@@ -111,6 +111,9 @@ func (b *Bot) WithLock(ctx context.Context, name string, f func(*Task) error) er
 	if err != nil {
 		return err
 	}
+	if b.process.opening.Load() {
+		return errOpening
+	}
 	return rt.underLock(ctx, n, "lock/"+name, f)
 }
 

@@ -28,6 +28,7 @@ func (n *Node) openEntry() {
 	n.registrar = register.New(register.Options{
 		Up:      fsm.Up{Node: n.self, Weight: n.o.Weight, MaxShards: n.o.MaxShards},
 		Program: n.o.handlers(n.self), State: n.Replica, Raft: r, Founding: n.founding, Lacks: n.bots.LacksToken, Fatal: n.o.Fatal, Log: n.log,
+		Open: n.openPrograms,
 	})
 	n.founder = found.New(found.Options{
 		Cluster: &n.cluster, Founding: n.founding, Join: n.o.Join, Identity: n.identity, Keys: n.keys, Raft: r, Transport: n.transport,

@@ -94,6 +94,7 @@ type Node struct {
 	rules    sync.Mutex // held while a joiner is checked and admitted, or rules are raised; lock after joins
 	stopOnce sync.Once
 	stopErr  error
+	killed   bool // set under stopOnce
 }
 
 // cleanup undoes one acquisition.
@@ -210,6 +211,7 @@ func (n *Node) Start() error {
 		return err
 	}
 	n.proposer.Start()
+	n.acquired("hooks", n.finishPrograms)
 	n.manager.Start()
 	n.acquired("shards", func() error {
 		n.manager.Stop()

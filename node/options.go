@@ -64,6 +64,12 @@ type Program struct {
 	// when it has left the node. They must not block. May be nil.
 	OnLive func(fsm.ShardKey, shard.Takeover)
 	OnGone func(fsm.ShardKey)
+	// Open, if set, is called once, when the node has caught up with its cluster. The node gets no shards, locks or
+	// events before it has returned. Its context ends with the node, and its error is fatal.
+	Open func(context.Context) error
+	// Finish, if set, is called when the node's handlers have stopped and it can still write to the log. After Kill
+	// its context has ended.
+	Finish func(context.Context)
 	// Close is called once everything else of the node has stopped. May be nil.
 	Close func()
 	// Lead, if set, runs whenever this node has become the leader and the bot is set up. Its context

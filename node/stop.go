@@ -10,7 +10,10 @@ import (
 // Kill stops the node at once, as far as a process can do that to itself:
 // nothing is handed over. For tests that run several nodes in one process.
 func (n *Node) Kill() error {
-	n.stopOnce.Do(func() { n.stopErr = n.end() })
+	n.stopOnce.Do(func() {
+		n.killed = true
+		n.stopErr = n.end()
+	})
 	return n.stopErr
 }
 

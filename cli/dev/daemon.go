@@ -39,7 +39,7 @@ func (s *session) close() {
 		s.daemon.Leave()
 		err = s.daemon.Close()
 	}
-	if err := errors.Join(err, s.lab.Close()); err != nil {
+	if err := errors.Join(err, s.finish(), s.lab.Close()); err != nil {
 		_, _ = fmt.Fprintf(s.o.Stderr, "stopping: %v\n", err)
 	}
 }

@@ -39,6 +39,7 @@ type session struct {
 	said     *sim.Said  // the user's last message, or nil
 	fatal    chan error // capacity 1
 	daemon   *daemon.Daemon
+	finishes bool        // the program has functions for its end
 	crashes  uint64      // of the worker, up to the node's last start
 	switches string      // privileged intents to switch on at the real Discord, or ""
 	begun    time.Time   // when the bot was connected
@@ -74,7 +75,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 			if len(p.Interests) > 0 {
 				s.switches = p.Intents.Switches()
 			}
-			return p.Program
+			return s.configured(p)
 		},
 		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker = len(o.Command) > 0 },
 		Fatal: func(_ string, err error) {

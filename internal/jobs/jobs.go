@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// stopTimeout bounds a hook that runs when a shard goes.
+// stopTimeout bounds a hook that runs when a shard goes, and those of Finish together.
 const stopTimeout = 5 * time.Second
 
 // Bounds of Repeat's backoff after an error.
@@ -29,6 +29,7 @@ type Jobs struct {
 	ctx  context.Context // ends with the node
 	stop context.CancelFunc
 	wg   sync.WaitGroup
+	once sync.Once // of Close
 
 	mu   sync.Mutex // guards here
 	here map[fsm.ShardKey]context.CancelFunc
@@ -76,7 +77,7 @@ func (j *Jobs) Gone(k fsm.ShardKey, hooks []Hook) {
 }
 
 func (j *Jobs) hook(ctx context.Context, what string, f Hook) {
-	err := guard(what, func() error { return f(ctx) })
+	err := Guard(what, func() error { return f(ctx) })
 	if err != nil && !errors.Is(err, context.Canceled) {
 		j.log().Warn("a hook of the program failed", zap.String("code", "hook_failed"), zap.String("hook", what), zap.Error(err))
 	}
@@ -105,15 +106,15 @@ func (j *Jobs) Repeat(job string, f func(context.Context) error) {
 // Once runs f and returns its error. If f succeeds, Once blocks until ctx ends, so that the job
 // isn't started again before then.
 func Once(ctx context.Context, job string, f func() error) error {
-	err := guard("leader job "+job, f)
+	err := Guard("leader job "+job, f)
 	if err == nil {
 		<-ctx.Done()
 	}
 	return err
 }
 
-// guard turns a panic of the program into an error.
-func guard(what string, f func() error) (err error) {
+// Guard turns a panic of the program into an error.
+func Guard(what string, f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s panicked: %v", what, p)
@@ -122,9 +123,31 @@ func guard(what string, f func() error) (err error) {
 	return f()
 }
 
+// Finish ends all jobs, and then runs hooks one after the other.
+func (j *Jobs) Finish(ctx context.Context, hooks []Hook) {
+	j.Close()
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	// Hooks get their time also if ctx has ended already: they free what the next node in this process needs.
+	limit, done := context.WithTimeout(context.Background(), stopTimeout+time.Second)
+	defer done()
+	go func() {
+		defer done()
+		for _, f := range hooks {
+			j.hook(ctx, "close", f)
+		}
+	}()
+	<-limit.Done()
+	if errors.Is(limit.Err(), context.DeadlineExceeded) {
+		j.log().Warn("OnClose did not return; leaving it", zap.String("code", "handler_hangs"))
+	}
+}
+
 // Close cancels all jobs and waits for them, with a timeout: a hook that ignores its context must
 // not keep the process alive.
-func (j *Jobs) Close() {
+func (j *Jobs) Close() { j.once.Do(j.close) }
+
+func (j *Jobs) close() {
 	j.stop()
 	all := make(chan struct{})
 	go func() {

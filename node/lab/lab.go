@@ -87,9 +87,12 @@ type process struct {
 	host      *memnet.Host
 	want      []fsm.Interest // the program's interests
 	schedules []protocol.Schedule
-	over      atomic.Bool   // it was killed or stopped
-	gone      chan struct{} // closed when a killed process has been cleaned up
-	err       error         // error of the cleanup; set before gone is closed
+	opens     bool                  // its program has an Open
+	finishes  bool                  // its program has a Finish
+	fatal     atomic.Pointer[error] // why it can't go on
+	over      atomic.Bool           // it was killed or stopped
+	gone      chan struct{}         // closed when a killed process has been cleaned up
+	err       error                 // error of the cleanup; set before gone is closed
 }
 
 // New starts the simulated Discord, and no node.
@@ -144,6 +147,11 @@ func (l *Lab) Add(ctx context.Context, id string) error {
 	if _, err = n.Join(ctx, peer, token, nil); err != nil {
 		return err
 	}
+	if m.proc.opens {
+		if err := l.waitCounted(ctx, id, n); err != nil {
+			return err
+		}
+	}
 	return l.waitLinked(ctx)
 }
 
@@ -197,6 +205,7 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	proc := &process{host: l.net.Host(), gone: make(chan struct{})}
 	p := l.o.Program(id)
 	proc.want, proc.schedules = p.Interests, p.Schedules
+	proc.opens, proc.finishes = p.Open != nil, p.Finish != nil
 	seed := fsm.DefaultConfig()
 	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
 	o := node.Options{
@@ -206,6 +215,7 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 			if !proc.over.Load() {
 				l.o.Fatal(id, err)
 			}
+			proc.fatal.Store(&err)
 		},
 		Bots: []*node.Bot{{
 			Name: l.o.Bot, Token: l.discord.Token(), Seed: seed, Program: p,
@@ -287,13 +297,14 @@ func (l *Lab) Restart(ctx context.Context, id string) error {
 	if m == nil || l.Node(id) != nil {
 		return fmt.Errorf("node %q isn't down", id)
 	}
-	if m.memory == nil {
-		for _, p := range m.killed {
-			select {
-			case <-p.gone: // the directory is locked until then
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+	for _, p := range m.killed {
+		if m.memory != nil && !p.finishes {
+			continue
+		}
+		select {
+		case <-p.gone: // until then the directory is locked, and the program holds what it has opened
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 	n, err := l.start(id, m, false)

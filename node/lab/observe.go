@@ -25,17 +25,25 @@ func poll(ctx context.Context, cond func() error) error {
 	return nil
 }
 
-// waitCounted waits until a node that has just started is registered.
+// waitCounted waits until a node that has just started is registered, or can't go on.
 func (l *Lab) waitCounted(ctx context.Context, id string, n *node.Node) error {
-	return poll(ctx, func() error {
-		if err := n.Sync(ctx); err != nil {
+	p := l.machine(id).proc
+	err := poll(ctx, func() error {
+		switch err := n.Sync(ctx); {
+		case p.fatal.Load() != nil:
+			return nil
+		case n.Registered():
 			return err
+		case p.opens:
+			return errors.Join(err, fmt.Errorf("node %q isn't registered yet: has OnOpen returned?", id))
+		default:
+			return errors.Join(err, fmt.Errorf("node %q isn't registered with the cluster yet", id))
 		}
-		if !n.Registered() {
-			return fmt.Errorf("node %q isn't registered with the cluster yet", id)
-		}
-		return nil
 	})
+	if fatal := p.fatal.Load(); fatal != nil {
+		return *fatal
+	}
+	return err
 }
 
 // waitLinked waits until every living node is linked to every other, has what the leader has committed,

@@ -30,16 +30,22 @@ type Options struct {
 	Founding *found.Founding
 	// Lacks names a bot for which this node has no token, or "".
 	Lacks func() string
+	// Open prepares the process for work, and reports whether it may register. It is called once, when the state is
+	// recent.
+	Open func(context.Context) bool
 	// Fatal is called when the process must end.
 	Fatal func(error)
 	Log   *zap.Logger
 }
 
 // Registrar registers one process.
-type Registrar struct{ o Options }
+type Registrar struct {
+	o      Options
+	opened bool // Options.Open has succeeded; only Follow uses it
+}
 
 // New returns the Registrar of a process.
-func New(o Options) *Registrar { return &Registrar{o} }
+func New(o Options) *Registrar { return &Registrar{o: o} }
 
 // Registered reports whether the process is up in the state that this node has applied.
 func (r *Registrar) Registered() (ok bool) {
@@ -76,15 +82,33 @@ func (r *Registrar) Follow(ctx context.Context) {
 	}
 }
 
+// timeout bounds each of the two steps of an attempt: catching up, and registering.
+const timeout = 5 * time.Second
+
+// ready catches up and opens the process, and reports whether it may register now.
+func (r *Registrar) ready(life context.Context) bool {
+	ctx, cancel := context.WithTimeout(life, timeout)
+	defer cancel()
+	if err := r.o.State.Sync(ctx); err != nil || r.o.Lacks() != "" || r.o.Founding.Held() {
+		return false
+	}
+	if !r.opened && !r.o.Open(life) {
+		<-life.Done() // the process ends
+		return false
+	}
+	r.opened = true
+	return true
+}
+
 // register registers the process once its state is recent. If it registered
 // earlier, it would get shards while it still reads the log, and others could
 // serve them at once.
 func (r *Registrar) register(life context.Context) {
-	ctx, cancel := context.WithTimeout(life, 5*time.Second)
-	defer cancel()
-	if err := r.o.State.Sync(ctx); err != nil || r.o.Lacks() != "" || r.o.Founding.Held() {
+	if !r.ready(life) {
 		return
 	}
+	ctx, cancel := context.WithTimeout(life, timeout)
+	defer cancel()
 	// Register the handlers first: once the process is up, it may get a shard and its events.
 	res, err := r.o.State.Propose(ctx, r.o.Program)
 	if err == nil && res.Code == fsm.OK {

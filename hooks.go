@@ -1,0 +1,88 @@
+package botnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/botnode/botnode/internal/jobs"
+	"github.com/botnode/botnode/node"
+)
+
+// OnOpen runs f once in each process, before any handler: to open a database, or to start a web server. The
+// settings have been read, and the store is up to date and writable, so f waits for a cluster with a majority.
+//
+// The node gets no shard until f has returned, so start lasting work in a goroutine. The Task's context ends when
+// the node stops. An error or a panic ends the process with exit code 1. Several functions run in the order of
+// their registration. They can't use [Bot.WithLock].
+func (b *Bot) OnOpen(f func(*Task) error) {
+	if f == nil {
+		panic(errors.New("botnode: the function of OnOpen is nil"))
+	}
+	b.process.opens = append(b.process.opens, f)
+}
+
+// OnClose runs f when the node stops, after its last handler, if all functions of [Bot.OnOpen] have succeeded. The
+// store is still writable if the cluster has a majority. Several functions run in the reverse order of their
+// registration, and have 5 s together. An error is logged.
+//
+// A process that is killed runs nothing. A node that a test kills or leaves running does call f, to free what it
+// holds, with a context that has ended.
+func (b *Bot) OnClose(f func(*Task) error) {
+	if f == nil {
+		panic(errors.New("botnode: the function of OnClose is nil"))
+	}
+	b.process.closes = append(b.process.closes, f)
+}
+
+// processHooks are the functions of OnOpen and OnClose.
+type processHooks struct {
+	opens, closes []func(*Task) error
+	opening       atomic.Bool // a function of OnOpen is running
+}
+
+// errOpening: the cluster gives locks only to processes that have opened, so the wait would never end.
+var errOpening = errors.New("botnode: WithLock can't be used until OnOpen has returned: use LeaderOnly instead")
+
+// addHooks has a node's program run the functions of OnOpen and OnClose.
+func (rt *runtime) addHooks(p *node.Program) {
+	h := &rt.bot.process
+	var opened atomic.Bool
+	if len(h.opens) > 0 {
+		p.Open = func(ctx context.Context) error {
+			err := rt.open(ctx)
+			opened.Store(err == nil)
+			return err
+		}
+	}
+	if len(h.closes) > 0 {
+		p.Finish = func(ctx context.Context) {
+			if opened.Load() || len(h.opens) == 0 {
+				rt.finish(ctx)
+			}
+		}
+	}
+}
+
+func (rt *runtime) open(ctx context.Context) error {
+	h := &rt.bot.process
+	context.AfterFunc(ctx, rt.jobs.Close) // or they would log the end of their locks as failures
+	h.opening.Store(true)
+	defer h.opening.Store(false)
+	for _, f := range h.opens {
+		if err := jobs.Guard("its function", func() error { return f(&Task{Context: ctx, bot: rt.bot}) }); err != nil {
+			return fmt.Errorf("OnOpen failed: %w", err)
+		}
+	}
+	return nil
+}
+
+func (rt *runtime) finish(ctx context.Context) {
+	var hooks []jobs.Hook
+	for _, f := range slices.Backward(rt.bot.process.closes) {
+		hooks = append(hooks, func(ctx context.Context) error { return f(&Task{Context: ctx, bot: rt.bot}) })
+	}
+	rt.jobs.Finish(ctx, hooks)
+}
