@@ -41,8 +41,12 @@ test:
 test-processes:
 	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
 
+# The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
+# minutes to compile.
+SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
+
 test-packages:
-	$(SLACK) go test -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice -skip '$(TIMING)' \
+	$(SLACK) go test $(SQLITE) -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice -skip '$(TIMING)' \
 		$(SLOW) $$(go list ./... | grep -v '/test/integration$$')
 
 test-timing:

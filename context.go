@@ -110,7 +110,9 @@ func (c *Context) Attempt() int { return int(c.attempt) }
 func (c *Context) Replayed() bool { return c.repeat }
 
 // Key identifies this handler and this event, and is the same in every attempt. It has
-// 24 characters that are safe in a URL. Give it to other services as an idempotency key.
+// 24 characters that are safe in a URL. Give it to other services as an idempotency key, but not with values
+// from the store: the service would keep those of the first run, and the store those of the last. Send such values
+// from a timer that the handler sets. Package botnodesql does both for SQL.
 func (c *Context) Key() string {
 	h := sha256.New()
 	for _, part := range []string{c.entry.Bot, c.entry.Stream(), strconv.FormatInt(c.entry.S, 10), c.handler} {

@@ -217,7 +217,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		attempt = rt.newAttempt(d, t)
 		t.Committed = attempt.Discard
 		c = &Context{
-			Context: rest.WithAttempt(ctx, attempt), rt: rt, entry: d.Entry, handler: d.Handler,
+			Context: t.In(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
 			attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
 		}
 		c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions}

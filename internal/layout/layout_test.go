@@ -34,7 +34,7 @@ var ranks = map[string]int{
 	"node":        8,
 	"cli":         9,
 	".":           10,
-	"botnodetest": 11, "disgobot": 11,
+	"botnodetest": 11, "disgobot": 11, "botnodesql": 11,
 	"cmd": 12,
 }
 

@@ -1,0 +1,29 @@
+package botnodesql
+
+import (
+	"database/sql"
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode"
+)
+
+// AfterCommit registers a transaction that follows a handler's commit, and returns the function by which a handler
+// asks for it. The value is stored with the handler's writes, as JSON. If they commit, f runs with it and commits
+// once, whichever nodes die. If they don't, f doesn't run.
+//
+// f is a function of [botnode.OnTimer] with this name. It is retried for about twenty minutes, and then becomes a
+// dead letter. The transactions of one guild run in the order of their handlers' commits. opts change both.
+func AfterCommit[T any](
+	db *DB, name string, f func(tx *sql.Tx, value T) error, opts ...botnode.Option,
+) func(c Context, value T) error {
+	if f == nil {
+		panic(fmt.Errorf("botnodesql: the function of AfterCommit %q is nil", name))
+	}
+	opts = append([]botnode.Option{botnode.Retries(20, time.Second), botnode.InOrder(botnode.ByGuild)}, opts...)
+	botnode.OnTimer(db.bot, name, func(c *botnode.Context, value T) error {
+		_, err := once(c, db, name, func(tx *sql.Tx) (struct{}, error) { return struct{}{}, f(tx, value) })
+		return err
+	}, opts...)
+	return func(c Context, value T) error { return c.After(name, 0, value) }
+}

@@ -1,0 +1,51 @@
+//go:build linux
+
+package botnodesql_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/botnodesql"
+)
+
+// At each point the leader is killed while it runs the handler.
+func TestLeaderDiesAtEachPoint(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, d *database) {
+		reached := make(chan chan struct{}, 1) // has what lets the first run at a point end
+		var points sync.Map
+		tb := start(t, d, 3, func(bot *botnode.Bot, db *botnodesql.DB) {
+			ticketBot(bot, db, func(ctx context.Context, point string) error {
+				if _, again := points.LoadOrStore(point, true); again {
+					return nil
+				}
+				killed := make(chan struct{})
+				reached <- killed
+				select {
+				case <-killed: // also ends a run on a node that has lost the leadership meanwhile
+				case <-ctx.Done():
+				}
+				return errors.New("killed")
+			})
+		})
+		for _, way := range [][]string{pointsOfOnce, pointsOfAfterCommit} {
+			for i, point := range way {
+				if leader := tb.Leader(); tb.Owner(0) != leader {
+					tb.MoveShard(0, leader)
+				}
+				said := tb.Say(point)
+				tb.Wait("a handler is at "+point, func() bool { return len(reached) > 0 })
+				dead := tb.KillLeader()
+				close(<-reached)
+				said.Expect(fmt.Sprintf("%d:%s", i+1, point))
+				tb.Restart(dead)
+				tb.Settle()
+			}
+		}
+		d.wantTickets(afterDeaths)
+	})
+}

@@ -1,0 +1,108 @@
+package botnodesql
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/internal/drafts"
+)
+
+// Context is what a handler is given: a *botnode.Context or a *botnode.Interaction.
+type Context interface {
+	context.Context
+	Key() string
+	After(function string, d time.Duration, value any, opts ...botnode.TimerOption) error
+}
+
+// Once runs f in a transaction that commits once for the handler's event. f's result is stored with it, as JSON.
+// A later run of the handler gets that result, and f isn't called. If two nodes run the handler at the same time,
+// the second waits for the first. If f fails, nothing is stored, and Once returns its error.
+//
+// name tells a handler's transactions apart: a second call with the same name gets the first one's result. f must
+// use nothing but tx, since a later run skips it, and must not commit or roll back.
+//
+// The transaction stays if the handler fails afterwards. So f must not write values that the handler has computed
+// in the store: another run may compute others. Once refuses to run after the handler has read and written a key,
+// as Increment and Update do. Call it before that, or use [AfterCommit].
+func Once[T any](c Context, db *DB, name string, f func(tx *sql.Tx) (T, error)) (T, error) {
+	if key, found := drafts.Computed(c); found {
+		var none T
+		return none, botnode.Final(fmt.Errorf("botnodesql: Once is called after the handler has read and written "+
+			"the key %q, whose value may differ in the next run: call Once first, or use AfterCommit", key))
+	}
+	return once(c, db, name, f)
+}
+
+func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T, error) {
+	var none, result T
+	if err := db.ensureTable(c); err != nil {
+		return none, fmt.Errorf("botnodesql: %w", err)
+	}
+	id, first := c.Key()+"/"+name, false
+	err := db.transact(c, func(tx *sql.Tx) (err error) {
+		if first, err = db.claim(c, tx, id); err != nil {
+			return fmt.Errorf("botnodesql: %q: storing its key: %w", name, err)
+		}
+		var stored string
+		if first {
+			stored, err = run(c, tx, id, f)
+		} else {
+			stored, err = recall(c, tx, id)
+		}
+		if err != nil {
+			return err
+		}
+		// The first run decodes, too, so that all runs get the same.
+		if err := json.Unmarshal([]byte(stored), &result); err != nil {
+			return botnode.Final(fmt.Errorf("botnodesql: %q: its stored result doesn't fit %T: %w", name, none, err))
+		}
+		return nil
+	})
+	if err != nil {
+		return none, err
+	}
+	if first {
+		db.prune(c)
+	}
+	return result, nil
+}
+
+// errEnded: the key is committed without a result, and perhaps with a part of the writes.
+var errEnded = errors.New("botnodesql: the function must not commit or roll back its transaction")
+
+// run calls f and stores its result.
+func run[T any](ctx context.Context, tx *sql.Tx, id string, f func(*sql.Tx) (T, error)) (string, error) {
+	result, err := f(tx)
+	if err != nil {
+		return "", err
+	}
+	raw, err := json.Marshal(result)
+	if err != nil {
+		return "", botnode.Final(fmt.Errorf("botnodesql: the result can't be stored as JSON: %w", err))
+	}
+	_, err = tx.ExecContext(ctx, updateResult, string(raw), id)
+	switch {
+	case errors.Is(err, sql.ErrTxDone) && ctx.Err() == nil:
+		return "", botnode.Final(errEnded)
+	case err != nil:
+		return "", fmt.Errorf("botnodesql: storing the result: %w", err)
+	}
+	return string(raw), nil
+}
+
+// recall reads the result of an earlier run.
+func recall(ctx context.Context, tx *sql.Tx, id string) (string, error) {
+	var stored sql.NullString
+	if err := tx.QueryRowContext(ctx, selectResult, id).Scan(&stored); err != nil {
+		return "", fmt.Errorf("botnodesql: reading the stored result: %w", err)
+	}
+	if !stored.Valid {
+		return "", botnode.Final(errEnded)
+	}
+	return stored.String, nil
+}

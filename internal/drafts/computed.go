@@ -1,0 +1,31 @@
+package drafts
+
+import (
+	"context"
+	"strings"
+)
+
+// turnKey is the key under which a handler's context has its *Turn.
+type turnKey struct{}
+
+// In returns a context that has the turn, for Computed.
+func (t *Turn) In(ctx context.Context) context.Context { return context.WithValue(ctx, turnKey{}, t) }
+
+// Computed returns a key of the program that the handler of ctx has both read and written in this run, as Increment
+// and Update do. Another run may compute another value for it.
+func Computed(ctx context.Context) (key string, found bool) {
+	t, ok := ctx.Value(turnKey{}).(*Turn)
+	if !ok {
+		return "", false
+	}
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	for _, key := range t.order {
+		_, read := t.reads[key]
+		_, updated := t.seen[key]
+		if (read || updated) && !strings.HasPrefix(key, "botnode/") {
+			return key, true
+		}
+	}
+	return "", false
+}
