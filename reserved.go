@@ -8,11 +8,12 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/seldom"
 )
 
 // reservedPrefix begins the keys that botnode keeps in a bot's store.
-const reservedPrefix = "botnode/"
+const reservedPrefix = fsm.ReservedPrefix
 
 // ownPrefixes are the parts of reservedPrefix that botnode uses. Any other key there was stored by the program
 // before that was refused, or by an operator.

@@ -54,7 +54,7 @@ var _ shard.Handlers = (*runtime)(nil)
 
 func newRuntime(b *Bot, name string) *runtime {
 	rt := &runtime{bot: b, name: name, filters: b.filtersByEvent()}
-	rt.drafts = drafts.New(rt.readBot, rt.changed, rt.now)
+	rt.drafts = drafts.New(rt.readBot, rt.changed, rt.rules, rt.now)
 	rt.jobs = jobs.New(rt.log)
 	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnHeldBack)
 	rt.httpClient = restclient.Options(b.RESTOptions).HTTPClient()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"time"
 
 	"github.com/botnode/botnode/admin"
@@ -54,20 +53,6 @@ func (kv *KV) Get(key string) ([]byte, error) {
 		return nil, err
 	}
 	return kv.turn.Get(key)
-}
-
-// List returns the keys with a prefix and their values, in order of keys, with
-// the handler's own writes. The commit depends on the whole range that was read:
-// if another writer adds, changes or removes a key in it, the handler runs again.
-// The cost grows with the range, here and at the commit on every node.
-func (kv *KV) List(prefix string) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		for key, value := range kv.turn.List(prefix) {
-			if !kv.bot.hides(key) && !yield(key, value) {
-				return
-			}
-		}
-	}
 }
 
 // Put writes a key.
@@ -132,22 +117,11 @@ func (kv *KV) CompareAndSwap(key string, old, value []byte) (bool, error) {
 	return kv.turn.CompareAndSwap(key, old, value)
 }
 
-// Updater is a store whose keys [Update] can change: a handler's KV, or a Store.
-type Updater interface {
-	update(key string, f func(old []byte) ([]byte, error)) error
-}
-
-// Update changes the JSON value of a key by a function, which gets the zero
-// value where the key is absent, and returns the new value. On a conflict with
-// another writer only f runs again, not the handler. So f may run several times,
-// and must depend on nothing but its argument. The committed
-// value may then differ from the one that Update returned. So a handler that
-// tells somebody the value should use [Context.Announce]: after that, a conflict
-// reruns the whole handler.
-func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
-	var last T
-	err := kv.update(key, drafts.JSON(key, f, &last))
-	return last, err
+func (kv *KV) change(ch fsm.KVChange) error {
+	if err := kv.bot.checkKey(ch.Key); err != nil {
+		return err
+	}
+	return kv.turn.Change(ch)
 }
 
 func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error {

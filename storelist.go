@@ -21,16 +21,7 @@ type Item struct {
 
 // Items returns the keys with a prefix and their values, in order of keys, as they are at one
 // index of the state. It fails if the node hasn't started, or doesn't have the bot yet.
-func (s *Store) Items(prefix string) (items []Item, err error) {
-	err = s.read(func(b *fsm.Bot) {
-		for key, item := range b.KVScan(prefix, "") {
-			if !s.bot.hides(key) && s.live(item) {
-				items = append(items, Item{key, item.Value})
-			}
-		}
-	})
-	return items, err
-}
+func (s *Store) Items(prefix string) ([]Item, error) { return s.Range(Range{Prefix: prefix}) }
 
 // List is [Store.Items] without the error: a store that can't be read looks empty, and the log says so.
 func (s *Store) List(prefix string) iter.Seq2[string, []byte] {

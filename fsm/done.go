@@ -35,6 +35,8 @@ type KVChange struct {
 	// instead of replacing the value; 0 for a plain write. It needs no read, so
 	// that two of them never conflict.
 	Add int64
+	// DeletePrefix deletes all keys that begin with Key. It needs RulesRanges.
+	DeletePrefix bool
 }
 
 // expires returns the Expires to store in the item.
@@ -85,8 +87,14 @@ func (c *Done) encode(w *writer) {
 		w.string(rg.To)
 		w.uint(rg.Sum)
 	}
-	if len(c.Also) > 0 {
+	from := anyFrom(c.Ranges)
+	if len(c.Also) > 0 || from {
 		w.strings(c.Also)
+	}
+	if from {
+		for _, rg := range c.Ranges {
+			w.string(rg.From)
+		}
 	}
 }
 
@@ -99,10 +107,15 @@ func (c *Done) decode(r *reader) {
 	for range r.count(3) {
 		c.Ranges = append(c.Ranges, KVRange{Prefix: r.string(), To: r.string(), Sum: r.uint()})
 	}
-	if len(r.b) > 0 {
-		if c.Also = r.strings(); len(c.Also) == 0 || len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 {
-			r.fail("further handlers that are none, or go with reads or writes")
-		}
+	if len(r.b) == 0 {
+		return
+	}
+	c.Also = r.strings()
+	for i := range c.Ranges {
+		c.Ranges[i].From = r.string()
+	}
+	if len(c.Also) == 0 && !anyFrom(c.Ranges) || len(c.Also) > 0 && len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 {
+		r.fail("further handlers that are none, or go with reads or writes")
 	}
 }
 

@@ -16,6 +16,7 @@ const (
 	extensionRemovals    uint64 = 8
 	extensionHeld        uint64 = 9
 	extensionConsumers   uint64 = 10
+	extensionDeletions   uint64 = 11
 	extensionInvitations uint64 = 12
 )
 
@@ -32,6 +33,7 @@ func (s *State) extensions() []extension {
 		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
 		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
 		{extensionConsumers, len(s.consumed()) > 0, s.encodeConsumers, s.decodeConsumers},
+		{extensionDeletions, len(s.deleting()) > 0, s.encodeDeletions, s.decodeDeletions},
 		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
 	}
 }

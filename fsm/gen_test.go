@@ -352,6 +352,9 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 	if g.n("adds", 0, 3) == 0 {
 		change = KVChange{Key: "n", Add: int64(g.n("add", -3, 3))}
 	}
+	if g.n("prefix", 0, 9) == 0 {
+		change = KVChange{Key: key, DeletePrefix: true}
+	}
 	if g.n("timer", 0, 3) == 0 {
 		change = KVChange{Key: TimerKey(rapid.SampledFrom([]string{"x", "y"}).Draw(g.t, "function"), key), Value: change.Value, Delete: change.Delete, Expires: int64(g.n("due", -5, 20))}
 	}
@@ -404,7 +407,7 @@ func (g *gen) ranges(b *Bot) []KVRange {
 	for key, item := range b.KVScan("", "") {
 		sum.Add(key, g.near(item.Version))
 	}
-	return []KVRange{{Sum: sum.Sum()}}
+	return []KVRange{{Sum: sum.Sum(), From: rapid.SampledFrom([]string{"", "a"}).Draw(g.t, "from")}}
 }
 
 // consumer draws what becomes of a worker's copies. Mostly it is the next step of one.

@@ -172,6 +172,11 @@ func TestGoldenAdditions(t *testing.T) {
 		}, Session: 300},
 		&Lost{Bot: testBot, Shard: shard1, Epoch: 1, SID: "s", Session: 300, Planned: true},
 		&Done{Bot: testBot, Shard: shard1, Pos: 300, Handler: "log", Runner: joe, Also: []string{"ping", "words"}},
+		&Done{
+			Bot: testBot, Shard: shard1, Pos: 300, Handler: "log", Runner: joe,
+			Ranges: []KVRange{{Prefix: "p/", Sum: 1}, {Prefix: "q/", From: "q/a", To: "q/b", Sum: 300}},
+			Writes: []KVChange{{Key: "p/", DeletePrefix: true, Value: []byte{}}},
+		},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {
@@ -185,6 +190,10 @@ func TestGoldenAdditions(t *testing.T) {
 	var w writer
 	counted.state.encodeCounting(&w)
 	lines.Add("counted session", w.b)
+	counted.bot().kv.deletions = []deletion{{prefix: "p/", rev: 300, next: "p/q"}}
+	w = writer{}
+	counted.state.encodeDeletions(&w)
+	lines.Add("deleted prefix", w.b)
 	golden(t, "additions.txt", lines.String())
 }
 

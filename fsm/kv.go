@@ -29,6 +29,9 @@ type kv struct {
 	digest Digest
 	expiry dueIndex // items that expire; derived from items, like timers
 	timers timerIndexes
+
+	rankings  map[string]Ranking // by name; derived from items
+	deletions []deletion
 }
 
 // kvRequest remembers the answer to a request, so that a repeat gets the same one: a write isn't
@@ -55,7 +58,10 @@ func (r kvRequest) result() Result {
 const maxRecent = 1024
 
 func newKVStore() kv {
-	return kv{items: newTree[string, KVItem](), expiry: newDueIndex(), timers: timerIndexes{of: make(map[string]dueIndex)}}
+	return kv{
+		items: newTree[string, KVItem](), expiry: newDueIndex(), timers: timerIndexes{of: make(map[string]dueIndex)},
+		rankings: make(map[string]Ranking),
+	}
 }
 
 // allowed answers OK if all of the changes can be made.
@@ -63,6 +69,9 @@ func (kv *kv) allowed(changes []KVChange) Result {
 	for _, ch := range changes {
 		if len(ch.Key) == 0 || len(ch.Key) > MaxKey || len(ch.Value) > MaxValue {
 			return notAllowed
+		}
+		if ch.DeletePrefix && !DeletablePrefix(ch.Key) {
+			return notDeletable
 		}
 		if ch.Add != 0 {
 			if _, ok := kv.sum(ch); !ok {
@@ -75,7 +84,7 @@ func (kv *kv) allowed(changes []KVChange) Result {
 
 // sum returns what a key holds after an addition.
 func (kv *kv) sum(ch KVChange) (sum int64, ok bool) {
-	item, there := kv.items.Get(ch.Key)
+	item, there := kv.KVGet(ch.Key)
 	if there {
 		var err error
 		if sum, err = strconv.ParseInt(string(item.Value), 10, 64); err != nil {
@@ -91,6 +100,8 @@ func (kv *kv) sum(ch KVChange) (sum int64, ok bool) {
 var (
 	notAllowed = refused("a key has 1 to 512 bytes, a value at most 256 KiB")
 	notAddable = refused("the key holds no number to add to, or the sum would be too large")
+
+	notDeletable = refused("a prefix that is reserved, or part of a ranking, can't be deleted")
 )
 
 // current reports whether every read is still current. If not, it returns a stale key.
@@ -107,12 +118,16 @@ func (b *Bot) current(reads []KVRead) (key string, ok bool) {
 func (kv *kv) write(changes []KVChange) {
 	for _, ch := range changes {
 		kv.rev++
+		if ch.DeletePrefix {
+			kv.deletePrefix(ch.Key)
+			continue
+		}
 		if ch.Add != 0 && !ch.Delete {
 			n, ok := kv.sum(ch)
 			if !ok {
 				continue // two additions in one command overflow together
 			}
-			if item, _ := kv.items.Get(ch.Key); ch.Expires == 0 {
+			if item, _ := kv.KVGet(ch.Key); ch.Expires == 0 {
 				ch.Expires = item.Expires
 			}
 			ch.Value = strconv.AppendInt(nil, n, 10)
@@ -127,6 +142,7 @@ func (kv *kv) write(changes []KVChange) {
 // put adds a key that is absent.
 func (kv *kv) put(key string, item KVItem) {
 	kv.items.Set(key, item)
+	kv.rank(key, item)
 	kv.digest.add(kvDigest(key, item))
 	kv.bytes += int64(len(key) + len(item.Value))
 	if function, _, timer := splitTimer(key); item.Expires > 0 && timer {
@@ -142,6 +158,7 @@ func (kv *kv) drop(key string) {
 	if !had {
 		return
 	}
+	kv.unrank(key, old)
 	kv.digest.sub(kvDigest(key, old))
 	kv.bytes -= int64(len(key) + len(old.Value))
 	if function, _, timer := splitTimer(key); old.Expires > 0 && timer {
@@ -202,7 +219,7 @@ func (c *KVWrite) apply(s *State) Result {
 		return Result{Code: Fenced, Msg: "the lock " + c.Lock + " is another's by now"}
 	}
 	req := kvRequest{id: c.ID}
-	item, _ := b.kv.items.Get(c.Change.Key)
+	item, _ := b.KVGet(c.Change.Key)
 	if c.IfVersion&firedBit != 0 && s.since(RulesFiredVersion) {
 		item = b.KVRead(c.Change.Key)
 	}
@@ -241,11 +258,28 @@ func (kv *kv) remember(r kvRequest) {
 	kv.recent = append(kv.recent, r)
 }
 
+// What a change removes, as it is encoded.
+const (
+	removesNothing byte = iota
+	removesKey
+	removesPrefix
+)
+
+func (ch *KVChange) removal() byte {
+	switch {
+	case ch.DeletePrefix:
+		return removesPrefix
+	case ch.Delete:
+		return removesKey
+	}
+	return removesNothing
+}
+
 func encodeChanges(w *writer, changes []KVChange) {
 	w.uint(uint64(len(changes)))
 	for _, ch := range changes {
 		w.string(ch.Key)
-		w.bool(ch.Delete)
+		w.byte(ch.removal())
 		w.bytes(ch.Value)
 		w.int(ch.Expires)
 		w.int(ch.Add)
@@ -255,7 +289,14 @@ func encodeChanges(w *writer, changes []KVChange) {
 func decodeChanges(r *reader) []KVChange {
 	var changes []KVChange
 	for range r.count(5) {
-		changes = append(changes, KVChange{Key: r.string(), Delete: r.bool(), Value: r.bytes(), Expires: r.int(), Add: r.int()})
+		key, removal := r.string(), r.byte()
+		if removal > removesPrefix {
+			r.fail("an unknown kind of change")
+		}
+		changes = append(changes, KVChange{
+			Key: key, Delete: removal == removesKey, DeletePrefix: removal == removesPrefix,
+			Value: r.bytes(), Expires: r.int(), Add: r.int(),
+		})
 	}
 	return changes
 }

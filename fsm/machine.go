@@ -193,7 +193,10 @@ func (s *State) judge(c parsed) Result {
 		return Result{Code: StaleGeneration, Version: s.Generation, Msg: "proposed under another generation"}
 	}
 	if !s.Allows(c.cmd.Kind()) {
-		return notYet(c.cmd.Kind())
+		return notYet(rulesOf[c.cmd.Kind()])
+	}
+	if !s.since(RulesRanges) && needsRulesRanges(c.cmd) {
+		return notYet(RulesRanges)
 	}
 	if s.BotsHeld != "" && startsWork(c.cmd.Kind()) {
 		return botsHeld

@@ -84,9 +84,9 @@ func (s *State) since(rules uint64) bool { return s.Rules >= rules }
 func (s *State) Allows(k Kind) bool { return s.Rules >= rulesOf[k] }
 
 // notYet refuses a command whose rules aren't in force.
-func notYet(k Kind) Result {
+func notYet(rules uint64) Result {
 	return refused(fmt.Sprintf("this needs rules %d, which are in force once every node runs a version that knows them: "+
-		"upgrade the others; after --hold-rules, run `botnode upgrade finalize`", rulesOf[k]))
+		"upgrade the others; after --hold-rules, run `botnode upgrade finalize`", rules))
 }
 
 // Rules raises the number that selects the effects of commands. It is

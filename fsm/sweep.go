@@ -1,11 +1,11 @@
 package fsm
 
-// Sweep does the next step of stepwise work: caching or removing a very large guild, or applying
-// changed cache policies.
+// Sweep does the next step of stepwise work: caching or removing a very large guild, removing the
+// keys of a deleted prefix, or applying changed cache policies.
 //
 // Guard: Step is the number of sweeps that the bot has had, and work is left. Effect: up to Most
-// objects are processed, of the first queued guild if there is one. Otherwise those that the
-// policies reject are dropped.
+// objects are processed, of the first queued guild if there is one, else of the first deleted
+// prefix. Otherwise those that the policies reject are dropped.
 type Sweep struct {
 	Bot  string
 	Step uint64
@@ -31,9 +31,12 @@ func (c *Sweep) apply(s *State) Result {
 		return Result{Code: Old, Version: b.Sweeps}
 	}
 	b.Sweeps++
-	if most := int(min(c.Most, maxSweep)); len(b.arrivals.queue) > 0 {
+	switch most := int(min(c.Most, maxSweep)); {
+	case len(b.arrivals.queue) > 0:
 		b.arrive(s, most)
-	} else {
+	case len(b.kv.deletions) > 0:
+		b.kv.sweep(0, most)
+	default:
 		b.cache.Sweep(most)
 	}
 	return Result{Version: b.Sweeps}

@@ -112,7 +112,7 @@ const firedBit = 1 << 63
 // KVRead returns a key as handlers read it: a fired timer stays visible, without a value, until its
 // function is done. So a handler that cancels a timer knows whether the function has committed.
 func (b *Bot) KVRead(key string) KVItem {
-	item, there := b.kv.items.Get(key)
+	item, there := b.KVGet(key)
 	if e := b.journal.fired[key]; e != nil && !there {
 		version, _ := strconv.ParseUint(e.SID[len(key)+1:], 10, 64) // as fire has written it
 		return KVItem{Version: version | firedBit}

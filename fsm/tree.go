@@ -18,6 +18,7 @@ type tree[K cmp.Ordered, V any] interface {
 	Values() []V
 	Scan(yield func(K, V) bool)
 	Ascend(from K, yield func(K, V) bool)
+	Descend(from K, yield func(K, V) bool)
 
 	Set(key K, value V) (old V, had bool)
 	// Load is Set, and faster for a key above all others.
@@ -49,3 +50,17 @@ type dueIndex interface {
 
 //go:noinline
 func newDueIndex() dueIndex { return btree.NewBTreeGOptions(due.before, btree.Options{NoLocks: true}) }
+
+// scoreIndex orders the members of a ranking. It is an interface for the same reason as tree.
+type scoreIndex interface {
+	Len() int
+	GetAt(i int) (Score, bool)
+
+	Set(s Score) (old Score, had bool)
+	Delete(s Score) (old Score, had bool)
+}
+
+//go:noinline
+func newScoreIndex() scoreIndex {
+	return btree.NewBTreeGOptions(func(a, b Score) bool { return a.Compare(b) < 0 }, btree.Options{NoLocks: true})
+}

@@ -163,7 +163,13 @@ func (j *journal) DeadLettersFrom(pos uint64) iter.Seq[*DeadLetter] {
 func (j *journal) DeadCount() int { return j.dead.Len() }
 
 // KVGet returns a key's item.
-func (kv *kv) KVGet(key string) (KVItem, bool) { return kv.items.Get(key) }
+func (kv *kv) KVGet(key string) (KVItem, bool) {
+	item, there := kv.items.Get(key)
+	if !there || kv.deleted(key, item.Version) {
+		return KVItem{}, false
+	}
+	return item, true
+}
 
 // KVBytes returns the bytes that keys and values take.
 func (kv *kv) KVBytes() int64 { return kv.bytes }
@@ -171,20 +177,13 @@ func (kv *kv) KVBytes() int64 { return kv.bytes }
 // KVRev returns the last version assigned. It rises with every write.
 func (kv *kv) KVRev() uint64 { return kv.rev }
 
-// KVLen returns the number of keys.
+// KVLen returns the number of keys, including those of a deleted prefix that aren't swept yet.
 func (kv *kv) KVLen() int { return kv.items.Len() }
 
 // KVScan returns the items whose keys start with prefix, in order of keys,
 // beginning at the key from.
 func (kv *kv) KVScan(prefix, from string) iter.Seq2[string, KVItem] {
-	return func(yield func(string, KVItem) bool) {
-		kv.items.Ascend(max(prefix, from), func(key string, item KVItem) bool {
-			if !strings.HasPrefix(key, prefix) {
-				return false
-			}
-			return yield(key, item)
-		})
-	}
+	return kv.KVWalk(KVRange{Prefix: prefix, From: from}, false)
 }
 
 // WantsType reports whether the journal takes events of a type, and for which

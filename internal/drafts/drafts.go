@@ -23,6 +23,7 @@ const draftTime = 5 * time.Second
 type Drafts struct {
 	state   func(f func(*fsm.Bot)) // shows the state of this node
 	changed func() <-chan struct{} // closed at the next change of the state
+	rules   func() uint64          // the rules in force
 	now     func() time.Time
 	wall    func() time.Time // the clock by which keys expire
 	time    time.Duration    // draftTime, except in tests
@@ -30,17 +31,23 @@ type Drafts struct {
 	mu    sync.Mutex // guards what follows, and every Turn
 	last  uint64     // the last place given out
 	lines map[string]*line
+	index keySet           // the keys of lines
 	gates map[string]*gate // gates in use
 	ended []*Turn          // committed, and perhaps not applied here yet
 	again queue
-	// listers are the turns that have listed keys. They join every new line whose key their listings cover.
+	// listers are the turns that have listed or deleted ranges. They join every new line whose key is in one.
 	listers []*Turn
 }
 
 // New returns the drafts of a node. state shows the bot's state on that node, changed returns a channel that is
-// closed at the state's next change, and wall is the clock by which keys expire.
-func New(state func(func(*fsm.Bot)), changed func() <-chan struct{}, wall func() time.Time) *Drafts {
-	return &Drafts{state: state, changed: changed, now: time.Now, wall: wall, time: draftTime, lines: make(map[string]*line), gates: make(map[string]*gate), again: newQueue()}
+// closed at the state's next change, rules returns the rules in force, and wall is the clock by which keys expire.
+func New(
+	state func(func(*fsm.Bot)), changed func() <-chan struct{}, rules func() uint64, wall func() time.Time,
+) *Drafts {
+	return &Drafts{
+		state: state, changed: changed, rules: rules, now: time.Now, wall: wall, time: draftTime,
+		lines: make(map[string]*line), index: newKeySet(), gates: make(map[string]*gate), again: newQueue(),
+	}
 }
 
 // place puts a turn behind all others, if its reads are still valid there.
@@ -87,18 +94,22 @@ func (d *Drafts) enter(t *Turn, key string) {
 	l.slots[i].after = t.effect(key, l.before(i))
 }
 
-// begin creates a key's line, starting with the turns whose listings cover the key.
+// begin creates a key's line, starting with the turns whose ranges cover the key.
 func (d *Drafts) begin(key string) *line {
 	l := new(line)
 	l.base, l.version = d.committed(key)
 	for _, t := range d.listers {
-		if t.covers(key) {
+		if t.stretchOf(key) != nil || t.clears(key) {
 			t.lines[key] = struct{}{}
-			l.slots = append(l.slots, slot{turn: t, after: l.base})
+			l.slots = append(l.slots, slot{turn: t})
 		}
 	}
 	l.sort()
+	for i := range l.slots {
+		l.slots[i].after = l.slots[i].turn.effect(key, l.before(i))
+	}
 	d.lines[key] = l
+	d.index.Insert(key)
 	return l
 }
 
@@ -231,7 +242,8 @@ func (d *Drafts) remove(t *Turn) (keys []string) {
 		l.slots = slices.Delete(l.slots, i, i+1)
 		if len(l.slots) == 0 {
 			delete(d.lines, key)
-		} else if _, wrote := t.writes[key]; wrote {
+			d.index.Delete(key)
+		} else if _, wrote := t.written(key); wrote {
 			keys = append(keys, key)
 		}
 	}

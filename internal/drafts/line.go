@@ -44,6 +44,7 @@ func (d *Drafts) committed(key string) (it item, version uint64) {
 
 // sync reconciles a key's line with the state, and evicts handlers that have blocked the line for too long.
 func (d *Drafts) sync(key string) {
+	d.dropCleared(key)
 	for l := d.lines[key]; l != nil; l = d.lines[key] {
 		first := l.slots[0].turn
 		if first.running && d.now().Sub(first.since) > first.hold() {
@@ -61,6 +62,9 @@ func (d *Drafts) sync(key string) {
 func (d *Drafts) tail(key string) item {
 	if l := d.lines[key]; l != nil {
 		return l.slots[len(l.slots)-1].after
+	}
+	if slices.ContainsFunc(d.listers, func(t *Turn) bool { return t.clears(key) }) {
+		return item{}
 	}
 	it, _ := d.committed(key)
 	return it

@@ -1,6 +1,7 @@
 package drafts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -30,6 +31,9 @@ type script struct {
 	told   []string
 	same   []step
 	phases int
+
+	writes  []func(model) // to the ranking
+	glances []glance
 }
 
 func (s *script) did(told string, f step) {
@@ -55,6 +59,7 @@ type chaos struct {
 	nodes   []*stage
 	keys    int
 	lists   bool // handlers list all keys
+	ranges  bool // handlers read parts of ranges, delete prefixes and use a ranking
 	faults  bool // handlers fail, panic and hang
 	phases  int  // how often a handler goes on with the store after a request, at most
 	release chan struct{}
@@ -65,6 +70,10 @@ type chaos struct {
 
 // act has a handler do something at random with one key.
 func (x *chaos) act(r *rand.Rand, kv *Turn, s *script) {
+	if x.ranges && r.IntN(2) == 0 {
+		x.actOnRange(r, kv, s)
+		return
+	}
 	key, n := fmt.Sprint("k", r.IntN(x.keys)), r.Int64N(9)+1
 	text := strconv.AppendInt(nil, n, 10)
 	switch r.IntN(10) {
@@ -180,18 +189,22 @@ func (x *chaos) run(seed uint64, events, writes int) {
 // place. It returns how many there are.
 func (x *chaos) judge(seed uint64) (committed, requests int) {
 	m, l := model{}, x.nodes[0].ledger
+	past, rev := map[uint64]model{0: {}}, uint64(0)
 	for _, cmd := range l.history {
 		switch cmd := cmd.(type) {
 		case *fsm.KVWrite:
 			m[cmd.Change.Key], _ = number(cmd.Change.Value)
+			rev++
 		case *fsm.Done:
 			committed++
 			requests += x.scripts[cmd.Pos].phases
-			if err := x.scripts[cmd.Pos].check(m); err != nil {
+			rev += uint64(len(cmd.Writes))
+			if err := errors.Join(x.scripts[cmd.Pos].check(m), x.scripts[cmd.Pos].checkGlances(past)); err != nil {
 				x.t.Errorf("seed %d, event %d, the %d. to commit: %v", seed, cmd.Pos, committed, err)
 				return committed, requests
 			}
 		}
+		past[rev] = maps.Clone(m)
 	}
 	var want []string
 	for key, v := range m {
@@ -232,22 +245,26 @@ func seeds(t *testing.T) uint64 {
 func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 	for name, tt := range map[string]struct {
 		nodes, keys, phases, writes int
-		lists, faults               bool
+		lists, ranges, faults       bool
+		rules                       uint64  // 0 for the newest
 		repeats                     float64 // of requests, at most, for each that is needed
 	}{
-		"calm":             {nodes: 1, keys: 3, phases: 1, repeats: 0.02},
-		"lists":            {nodes: 1, keys: 3, phases: 1, lists: true, repeats: 0.02},
-		"several requests": {nodes: 1, keys: 3, phases: 3, repeats: 1.5},
-		"writes":           {nodes: 1, keys: 3, phases: 2, writes: 20, repeats: 1.5},
-		"nodes":            {nodes: 2, keys: 3, phases: 2, writes: 10, repeats: 3},
-		"faults":           {nodes: 2, keys: 4, phases: 3, writes: 10, lists: true, faults: true, repeats: 4},
+		"calm":              {nodes: 1, keys: 3, phases: 1, repeats: 0.02},
+		"lists":             {nodes: 1, keys: 3, phases: 1, lists: true, repeats: 0.02},
+		"several requests":  {nodes: 1, keys: 3, phases: 3, repeats: 1.5},
+		"writes":            {nodes: 1, keys: 3, phases: 2, writes: 20, repeats: 1.5},
+		"nodes":             {nodes: 2, keys: 3, phases: 2, writes: 10, repeats: 3},
+		"faults":            {nodes: 2, keys: 4, phases: 3, writes: 10, lists: true, faults: true, repeats: 4},
+		"ranges":            {nodes: 1, keys: 3, phases: 1, ranges: true, repeats: 9},
+		"ranges and faults": {nodes: 2, keys: 4, phases: 2, writes: 10, ranges: true, faults: true, repeats: 9},
+		"ranges, rules 6":   {nodes: 2, keys: 4, phases: 1, writes: 10, ranges: true, rules: 6, repeats: 9},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var total struct{ needed, sent int } // requests
 			for seed := range seeds(t) {
 				synctest.Test(t, func(t *testing.T) {
-					x := &chaos{t: t, keys: tt.keys, phases: tt.phases, lists: tt.lists, faults: tt.faults}
-					l := newLedger(t)
+					x := &chaos{t: t, keys: tt.keys, phases: tt.phases, lists: tt.lists, ranges: tt.ranges, faults: tt.faults}
+					l := ledgerUnder(t, cmp.Or(tt.rules, fsm.KnownRules))
 					l.m.Strict = false
 					for i := range tt.nodes {
 						x.nodes = append(x.nodes, stageOn(l, time.Duration(i)*4*time.Millisecond, map[string]handler{"h": x.handler(i, seed)}))

@@ -62,8 +62,9 @@ func (t *Turn) seal() (out shard.Outcome, first *Turn, ok bool) {
 		return out, first, false
 	}
 	out = shard.Outcome{Again: t.again, End: t.end}
+	from := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
 	d.state(func(b *fsm.Bot) {
-		out.Ranges, ok = d.sums(b, t, func(string) bool { return false })
+		out.Ranges, ok = t.sums(b, from), d.unchanged(b, t, func(string) bool { return false })
 		for _, key := range t.keys() {
 			was, depends := t.saw(key)
 			if !depends {
@@ -77,6 +78,9 @@ func (t *Turn) seal() (out shard.Outcome, first *Turn, ok bool) {
 	if !ok {
 		d.drop(t)
 		return shard.Outcome{}, nil, false
+	}
+	for _, prefix := range t.cleared {
+		out.Writes = append(out.Writes, fsm.KVChange{Key: prefix, DeletePrefix: true})
 	}
 	for _, key := range t.order {
 		out.Writes = append(out.Writes, t.writes[key])

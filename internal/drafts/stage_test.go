@@ -130,7 +130,7 @@ func (s *stage) empty(what string) {
 	defer d.mu.Unlock()
 	d.tidy()
 	d.release(newTurn(d, run{entry: new(fsm.Entry)}))
-	if len(d.lines)+len(d.listers)+len(d.ended)+len(d.again.holds)+len(d.again.losses)+len(d.gates) > 0 {
+	if len(d.lines)+d.index.Len()+len(d.listers)+len(d.ended)+len(d.again.holds)+len(d.again.losses)+len(d.gates) > 0 {
 		s.t.Errorf("%s: left behind: %d lines, %d listers, %d turns, %d claims, %d gates",
 			what, len(d.lines), len(d.listers), len(d.ended), len(d.again.holds), len(d.gates))
 	}

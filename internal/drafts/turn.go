@@ -60,10 +60,10 @@ func (t *Turn) saw(key string) (was seen, depends bool) {
 	if was, depends = t.seen[key]; depends {
 		return was, true
 	}
-	if was, depends = t.listed[key]; depends {
-		return was, true
+	if s := t.stretchOf(key); s != nil {
+		return s.shown[key], true // absent, if the listing didn't show it
 	}
-	return seen{}, len(t.ranges) > 0 && t.covers(key) // a listing showed the key to be absent
+	return seen{}, false
 }
 
 // keys lists what the turn has read and written.
@@ -83,8 +83,8 @@ func (t *Turn) keys() []string {
 
 // conflicting reports whether it matters which of two turns commits first.
 func conflicting(a, b *Turn, key string) bool {
-	x, wrote := a.writes[key]
-	y, wroteToo := b.writes[key]
+	x, wrote := a.written(key)
+	y, wroteToo := b.written(key)
 	_, read := a.saw(key)
 	_, readToo := b.saw(key)
 	if x.Add != 0 && y.Add != 0 && !read && !readToo {
@@ -115,7 +115,7 @@ func (t *Turn) used() []string {
 
 // idle reports whether the turn has nothing to commit but its acknowledgement.
 func (t *Turn) idle() bool {
-	return len(t.reads)+len(t.seen)+len(t.ranges)+len(t.writes) == 0
+	return len(t.reads)+len(t.seen)+len(t.ranges)+len(t.writes)+len(t.cleared) == 0
 }
 
 // Turn is the store as a handler sees it in one run, with the writes to commit. It is not safe for concurrent use.
@@ -129,7 +129,6 @@ type Turn struct {
 
 	reads  map[string]seen // what the commit depends on
 	ranges []*stretch
-	listed map[string]seen  // the items shown by all ranges
 	rev    uint64           // the version of the store at the first listing
 	log    []action         // the handler's writes, in order
 	gates  map[string]*gate // gates that the turn is inside
@@ -142,6 +141,8 @@ type view struct {
 	writes map[string]fsm.KVChange
 	order  []string        // keys in the order of their first write
 	seen   map[string]seen // the values that updates were computed from
+	// cleared are the deleted prefixes. They commit before writes, which has only what holds after them.
+	cleared []string
 }
 
 func newTurn(d *Drafts, r run) *Turn {

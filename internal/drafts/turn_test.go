@@ -19,7 +19,7 @@ import (
 
 // ledger is a store that commits handlers' turns as a cluster does.
 type ledger struct {
-	t     *testing.T
+	t     testing.TB
 	m     *fsm.Machine
 	mu    sync.Mutex // guards index
 	index uint64
@@ -73,14 +73,17 @@ func draftsOn(m *fsm.Machine) *Drafts {
 				f(b)
 			}
 		})
-	}, m.Changed, time.Now)
+	}, m.Changed, m.Rules, time.Now)
 }
 
-func newLedger(t *testing.T) *ledger {
+func newLedger(t *testing.T) *ledger { return ledgerUnder(t, fsm.KnownRules) }
+
+func ledgerUnder(t testing.TB, rules uint64) *ledger {
 	l := &ledger{t: t, m: fsm.NewMachine()}
 	l.drafts = draftsOn(l.m)
 	l.m.Strict = true
 	joe := fsm.NodeRef{ID: "joe", Inc: 1}
+	l.apply(&fsm.Rules{N: rules})
 	l.apply(&fsm.Up{Node: joe})
 	l.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
 	l.apply(&fsm.Layout{Bot: "default", Total: 1})
@@ -128,7 +131,11 @@ func (l *ledger) entry() *fsm.Entry {
 	defer l.mu.Unlock()
 	l.do(&fsm.Tick{Bot: "default", Name: "h", Due: int64(l.index + 1)})
 	l.do(&fsm.Tick{Bot: "default", Name: "h", Due: int64(l.index + 1)})
-	var last *fsm.Entry
+	return l.newest()
+}
+
+// newest returns the journal's last pending entry.
+func (l *ledger) newest() (last *fsm.Entry) {
 	l.m.View(func(_ uint64, s *fsm.State) {
 		for e := range s.Bot("default").PendingEntries() {
 			if last == nil || e.Pos > last.Pos {

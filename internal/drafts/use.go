@@ -41,14 +41,11 @@ func (t *Turn) read(key string) ([]byte, error) {
 // get reads a key, including the handler's own writes. If the value depends on an underlying item, get passes that
 // item to note.
 func (t *Turn) get(key string, note func(seen)) ([]byte, error) {
-	if w, written := t.writes[key]; written && w.Add == 0 {
+	if w, written := t.written(key); written && w.Add == 0 {
 		if was, made := t.seen[key]; made {
 			note(was) // an update computed the value from was
 		}
-		if w.Delete {
-			return nil, ErrNotFound
-		}
-		return w.Value, nil
+		return t.over(key, seen{})
 	}
 	was := t.under(key)
 	note(was)
@@ -63,18 +60,20 @@ func (t *Turn) under(key string) seen {
 	return t.d.show(t.d.under(t, key))
 }
 
-// over returns what a key holds with the handler's addition, if there is one.
-func (t *Turn) over(key string, was seen) (value []byte, err error) {
-	if was.live {
-		value = was.value
-	}
-	if w, written := t.writes[key]; written {
-		return plus(key, value, w.Add)
-	}
-	if !was.live {
+// over returns what a key holds with the handler's write, if there is one.
+func (v *view) over(key string, was seen) ([]byte, error) {
+	w, written := v.written(key)
+	switch {
+	case w.Delete, !written && !was.live:
 		return nil, ErrNotFound
+	case !written:
+		return was.value, nil
+	case w.Add == 0:
+		return w.Value, nil
+	case !was.live:
+		return plus(key, nil, w.Add)
 	}
-	return value, nil
+	return plus(key, was.value, w.Add)
 }
 
 // Put writes a key.

@@ -39,14 +39,21 @@ func (t *Turn) KeepUpdates() {
 	}
 }
 
+// Decode returns a key's JSON value, or the zero value for nil.
+func Decode[T any](key string, value []byte) (T, error) {
+	var v, zero T
+	if value != nil && json.Unmarshal(value, &v) != nil {
+		return zero, fmt.Errorf("botnode: key %q does not hold a %T", key, v)
+	}
+	return v, nil
+}
+
 // JSON turns a function on a key's decoded JSON value into an update function. The latest result is stored in last.
 func JSON[T any](key string, f func(*T) error, last *T) func(old []byte) ([]byte, error) {
 	return func(old []byte) ([]byte, error) {
-		var v T
-		if old != nil {
-			if err := json.Unmarshal(old, &v); err != nil {
-				return nil, fmt.Errorf("botnode: key %q does not hold a %T", key, v)
-			}
+		v, err := Decode[T](key, old)
+		if err != nil {
+			return nil, err
 		}
 		if err := f(&v); err != nil {
 			return nil, err
@@ -71,6 +78,10 @@ func (t *Turn) do(op action) error {
 // play applies an action to the view, and passes it on to the turns that read this turn's writes.
 func (t *Turn) play(op action) error {
 	ch := op.change
+	if ch.DeletePrefix {
+		t.clear(ch.Key)
+		return nil
+	}
 	if op.update != nil {
 		var err error
 		running := t.running // false during a remake
@@ -125,7 +136,7 @@ func (t *Turn) make(key string, f func([]byte) ([]byte, error)) (value []byte, e
 // peek is get for an update's function, which may be slow. It sets was to the item that the value depends on, unless
 // the turn already depends on the key.
 func (t *Turn) peek(key string, was **seen) ([]byte, error) {
-	w, written := t.writes[key]
+	w, written := t.written(key)
 	if _, again := t.saw(key); again || written && w.Add == 0 {
 		return t.get(key, func(seen) {})
 	}
@@ -143,11 +154,10 @@ func (t *Turn) aside(f func()) {
 
 // write adds a change to the view.
 func (t *Turn) write(ch fsm.KVChange) error {
-	w, again := t.writes[ch.Key]
-	if !again {
+	if _, again := t.writes[ch.Key]; !again {
 		t.order = append(t.order, ch.Key)
 	}
-	if ch.Add != 0 && again {
+	if w, written := t.written(ch.Key); ch.Add != 0 && written {
 		var err error
 		if ch, err = added(w, ch.Add); err != nil {
 			return err
@@ -185,7 +195,7 @@ func added(w fsm.KVChange, delta int64) (fsm.KVChange, error) {
 
 // effect returns what a key holds after the turn, if it held was before.
 func (t *Turn) effect(key string, was item) item {
-	w, written := t.writes[key]
+	w, written := t.written(key)
 	switch {
 	case !written:
 		return was

@@ -1,0 +1,105 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// ReservedPrefix begins the keys that botnode keeps in a bot's store. No deletion of a prefix removes them.
+const ReservedPrefix = "botnode/"
+
+// deletionStep is how many keys the deletion of a prefix visits at once. Sweeps remove the rest.
+const deletionStep = 200
+
+// deletion is a deleted prefix whose items still take memory. Every read skips them, so the deletion is atomic however
+// many keys it has.
+type deletion struct {
+	prefix string
+	rev    uint64 // items up to this version are deleted
+	next   string // those before this key are removed
+}
+
+// PrefixDeletes reports whether the deletion of a prefix includes a key.
+func PrefixDeletes(prefix, key string) bool {
+	return strings.HasPrefix(key, prefix) && !strings.HasPrefix(key, ReservedPrefix)
+}
+
+// DeletablePrefix reports whether a prefix may be deleted. Part of a ranking may not: its index is dropped as a whole.
+func DeletablePrefix(prefix string) bool {
+	_, _, member := splitRankingKey(prefix)
+	return prefix != "" && !strings.HasPrefix(prefix, ReservedPrefix) && !member
+}
+
+// deleted reports whether a version of a key is deleted with a prefix.
+func (kv *kv) deleted(key string, version uint64) bool {
+	for _, d := range kv.deletions {
+		if version <= d.rev && PrefixDeletes(d.prefix, key) {
+			return true
+		}
+	}
+	return false
+}
+
+// deletePrefix deletes all keys with a prefix that exist now.
+func (kv *kv) deletePrefix(prefix string) {
+	kv.deletions = append(kv.deletions, deletion{prefix: prefix, rev: kv.rev, next: prefix})
+	kv.sweep(len(kv.deletions)-1, deletionStep)
+}
+
+// sweep visits up to most keys of the i-th deletion, and removes those that are deleted.
+func (kv *kv) sweep(i, most int) {
+	d, done := &kv.deletions[i], true
+	var keys []string
+	kv.items.Ascend(d.next, func(key string, item KVItem) bool {
+		if !strings.HasPrefix(key, d.prefix) {
+			return false
+		}
+		if most == 0 {
+			d.next, done = key, false
+			return false
+		}
+		most--
+		if kv.deleted(key, item.Version) {
+			keys = append(keys, key)
+		}
+		return true
+	})
+	for _, key := range keys {
+		kv.drop(key)
+	}
+	if done {
+		kv.deletions = slices.Delete(kv.deletions, i, i+1)
+	}
+}
+
+// deleting returns the bots that have deleted prefixes to sweep, by name.
+func (s *State) deleting() []*Bot {
+	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.kv.deletions) == 0 })
+}
+
+func (s *State) encodeDeletions(w *writer) {
+	bots := s.deleting()
+	w.uint(uint64(len(bots)))
+	for _, b := range bots {
+		w.string(b.Name)
+		w.uint(uint64(len(b.kv.deletions)))
+		for _, d := range b.kv.deletions {
+			w.string(d.prefix)
+			w.uint(d.rev)
+			w.string(d.next)
+		}
+	}
+}
+
+func (s *State) decodeDeletions(r *reader) {
+	for range r.count(2) {
+		b := s.bots[r.string()]
+		if b == nil {
+			r.fail("a deleted prefix of no bot")
+			return
+		}
+		for range r.count(3) {
+			b.kv.deletions = append(b.kv.deletions, deletion{prefix: r.string(), rev: r.uint(), next: r.string()})
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package drafts
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// clears reports whether the handler has deleted a prefix of a key.
+func (v *view) clears(key string) bool {
+	return slices.ContainsFunc(v.cleared, func(prefix string) bool { return fsm.PrefixDeletes(prefix, key) })
+}
+
+// written returns the net effect of the handler's writes on a key, if they have one.
+func (v *view) written(key string) (fsm.KVChange, bool) {
+	w, written := v.writes[key]
+	if !written && v.clears(key) {
+		return fsm.KVChange{Key: key, Delete: true}, true
+	}
+	return w, written
+}
+
+// clear deletes a prefix in the view, and passes that on to the turns behind. It reads nothing.
+func (t *Turn) clear(prefix string) {
+	if t.d.open(t) {
+		t.d.forward(t)
+	}
+	t.cleared = append(t.cleared, prefix)
+	for key := range t.writes {
+		if fsm.PrefixDeletes(prefix, key) {
+			t.writes[key] = fsm.KVChange{Key: key, Delete: true}
+		}
+	}
+	t.d.listing(t)
+	if t.placed {
+		t.d.refresh(slices.Sorted(maps.Keys(t.lines))...)
+	}
+}
+
+// dropCleared removes the turns that have deleted a prefix of a key, once this node has applied that. They would hide
+// what has been written since.
+func (d *Drafts) dropCleared(key string) {
+	var applied []*Turn
+	for _, t := range d.listers {
+		if t.sealed && t.clears(key) {
+			d.state(func(b *fsm.Bot) {
+				if t.applied(b) {
+					applied = append(applied, t)
+				}
+			})
+		}
+	}
+	for _, t := range applied {
+		d.drop(t)
+	}
+}

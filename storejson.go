@@ -1,0 +1,53 @@
+package botnode
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/drafts"
+)
+
+// Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.
+type Updater interface {
+	get(key string) ([]byte, error)
+	change(ch fsm.KVChange) error
+	update(key string, f func(old []byte) ([]byte, error)) error
+}
+
+func (kv *KV) get(key string) ([]byte, error)   { return kv.Get(key) }
+func (s *Store) get(key string) ([]byte, error) { return s.Get(key) }
+
+// Get returns the JSON value of a key. An absent key is no error, and gives the zero value. To tell the two apart, ask
+// for a pointer: Get[*Ticket] returns nil.
+func Get[T any](kv Updater, key string) (T, error) {
+	value, err := kv.get(key)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		var zero T
+		return zero, err
+	}
+	return drafts.Decode[T](key, value)
+}
+
+// Put writes a value to a key, as JSON.
+func Put[T any](kv Updater, key string, value T) error {
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("botnode: key %q: %w", key, err)
+	}
+	return kv.change(fsm.KVChange{Key: key, Value: encoded})
+}
+
+// Update changes the JSON value of a key by a function, which gets the zero
+// value where the key is absent, and returns the new value. On a conflict with
+// another writer only f runs again, not the handler. So f may run several times,
+// and must depend on nothing but its argument. The committed
+// value may then differ from the one that Update returned. So a handler that
+// tells somebody the value should use [Context.Announce]: after that, a conflict
+// reruns the whole handler.
+func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
+	var last T
+	err := kv.update(key, drafts.JSON(key, f, &last))
+	return last, err
+}
