@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
