@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 func TestKVRoundTrip(t *testing.T) {
@@ -150,14 +150,7 @@ func TestJoinShowsStages(t *testing.T) {
 // TestWhatTheClientKnows tells apart what is certain after a failure.
 func TestWhatTheClientKnows(t *testing.T) {
 	t.Parallel()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead := &Client{BaseURL: "http://" + ln.Addr().String()}
-	if err := ln.Close(); err != nil {
-		t.Fatal(err)
-	}
+	dead := &Client{BaseURL: "http://" + testproc.FreeAddr(t)}
 	if _, err := dead.Status(t.Context(), false); !errors.Is(err, ErrUnreachable) || ExitCode(err) != ExitUnknown || Hint(err) == "" {
 		t.Errorf("nobody listens, read: %v", err)
 	}

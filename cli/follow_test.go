@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // following is a command that runs until the test interrupts it.
@@ -50,7 +51,7 @@ func (f *following) await(text string) {
 // TestFollowingSurvivesARestart: each event and each value is printed once, those of the time between too.
 func TestFollowingSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	dir, flags := t.TempDir(), []string{"--http-addr", freeAddr(t), "--cluster-addr", freeAddr(t), "--intents",
+	dir, flags := t.TempDir(), []string{"--http-addr", testproc.FreeAddr(t), "--cluster-addr", testproc.FreeAddr(t), "--intents",
 		"default,message_content"}
 	discord, joe := startReady(t, dir, flags...)
 	channel := discord.TextChannels(discord.GuildIDs()[0])[0]

@@ -29,7 +29,7 @@ func (p *process) stop() {
 
 // TestJoinWaitsForBothNodes runs the command first, then starts the node that joins, then its peer.
 func TestJoinWaitsForBothNodes(t *testing.T) {
-	api, http, peer := simulated(t), freeAddr(t), freeAddr(t)
+	api, http, peer := simulated(t), testproc.FreeAddr(t), testproc.FreeAddr(t)
 	var said output
 	code := make(chan int, 1)
 	go func() {

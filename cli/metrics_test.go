@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/certfile/certtest"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // scrape reads the metrics at an address.
@@ -43,7 +44,7 @@ func TestMetricsOfANode(t *testing.T) {
 	}
 	defer d.Close()
 	cert, key := certtest.Write(t, t.TempDir(), "localhost", 1)
-	addr := freeAddr(t)
+	addr := testproc.FreeAddr(t)
 	joe := startNode(t, d.APIURL(), "joe", t.TempDir(), "--bootstrap", "--cluster-tls", "--metrics-addr", addr,
 		"--http-tls-cert", cert, "--http-tls-key", key, "--proxy-addr", "127.0.0.1:0", "--proxy-tls-cert", cert, "--proxy-tls-key", key)
 	text := ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // TestRestartWithoutSecrets starts a node again by the same line, after the files that
@@ -31,7 +32,7 @@ func TestRestartWithoutSecrets(t *testing.T) {
 		}
 	}
 	joe.must("bot-token", "set", "--file", tokenFile)
-	line := []string{"--cluster-addr", freeAddr(t), "--join", joe.cluster, "--join-token-file", joinFile, "--token-file", tokenFile}
+	line := []string{"--cluster-addr", testproc.FreeAddr(t), "--join", joe.cluster, "--join-token-file", joinFile, "--token-file", tokenFile}
 	mike := startNodeWith(t, nil, discordSim.APIURL(), "mike", dir, line...)
 	joe.must("wait", "--for", "nodes=2", "--timeout", "20s")
 	mike.must("wait", "--for", "ready", "--timeout", "20s")

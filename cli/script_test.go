@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // secret is a token that no output may have.
@@ -38,14 +38,7 @@ func TestMain(m *testing.M) {
 // TestScripts runs the transcripts of testdata/script. BOTNODE_HTTP is a stub
 // of a node, DEAD an address at which nobody listens.
 func TestScripts(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead := "http://" + ln.Addr().String()
-	if err := ln.Close(); err != nil {
-		t.Fatal(err)
-	}
+	dead := "http://" + testproc.FreeAddr(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script", UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {

@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testproc"
 	"github.com/botnode/botnode/node"
 )
 
@@ -185,17 +186,6 @@ type process struct {
 
 var serving = regexp.MustCompile(`"msg":"serving".*"http":"([^"]+)","cluster":"([^"]+)"`)
 
-// freeAddr returns an address that was free a moment ago.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = ln.Close() }()
-	return ln.Addr().String()
-}
-
 func startNode(t *testing.T, api, id, dir string, args ...string) *process {
 	t.Helper()
 	return startNodeWith(t, map[string]string{"DISCORD_TOKEN": secret}, api, id, dir, args...)
@@ -207,7 +197,7 @@ func startNodeWith(t *testing.T, vars map[string]string, api, id, dir string, ar
 	p := &process{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
 	a := newApp(Options{
 		Version: "v1", Stderr: p.log, LookupEnv: env(vars),
-		Args: append([]string{"start", "--id", id, "--data-dir", dir, "--cluster-addr", freeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", api}, args...),
+		Args: append([]string{"start", "--id", id, "--data-dir", dir, "--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", api}, args...),
 	})
 	a.start.signals = func() (<-chan os.Signal, func()) { return p.signals, func() {} }
 	go func() {

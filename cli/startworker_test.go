@@ -63,7 +63,7 @@ func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Se
 	t.Cleanup(discord.Close)
 	p := launch(t, vars, append([]string{
 		"start", "--bootstrap", "--id", "joe", "--data-dir", filepath.Join(t.TempDir(), "my data"),
-		"--cluster-addr", freeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", discord.APIURL(), "--",
+		"--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", discord.APIURL(), "--",
 	}, command...)...)
 	p.logs(`"msg":"serving"`)
 	addrs := serving.FindStringSubmatch(p.log.String())

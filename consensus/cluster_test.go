@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/cutnet"
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // patience bounds every wait of a test. It is only used up by a failure.
@@ -101,7 +102,9 @@ func emptyCluster(t testing.TB, tune func(*Options)) *cluster {
 }
 
 // start opens a node; a node of the same id that ran before keeps its directory and gets a new address.
-func (c *cluster) start(id string) *testNode { return c.open(id, "127.0.0.1:0", store.NewMemory()) }
+func (c *cluster) start(id string) *testNode {
+	return c.open(id, testproc.FreeAddr(c.t), store.NewMemory())
+}
 
 // restart opens a node that was killed again, at its address.
 func (c *cluster) restart(n *testNode) *testNode {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 // The test binary re-executes itself as a peer process when peerEnv is set.
@@ -33,7 +35,7 @@ func node(t *testing.T, id string, change func(*Options)) *Transport {
 
 func listen(t *testing.T, id string, change func(*Options)) *Transport {
 	t.Helper()
-	o := Options{Bind: "127.0.0.1:0", ID: id, Incarnation: 1, ClusterID: func() string { return "c1" }}
+	o := Options{Bind: testproc.FreeAddr(t), ID: id, Incarnation: 1, ClusterID: func() string { return "c1" }}
 	if change != nil {
 		change(&o)
 	}

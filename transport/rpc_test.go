@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 const mEcho, mOrdered, mStuck, mFail Method = 1, 2, 3, 4
@@ -115,7 +117,7 @@ func TestCallErrorsTellWhatWasSent(t *testing.T) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	})
-	if _, err := a.Call(testContext(t), freePort(t), mStuck, nil); !errors.Is(err, ErrUnreachable) {
+	if _, err := a.Call(testContext(t), testproc.FreeAddr(t), mStuck, nil); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("nobody listens: %v", err)
 	}
 	if _, err := a.Call(testContext(t), b.Addr(), mStuck, make([]byte, MaxMessage+1)); !errors.Is(err, ErrTooLarge) {
@@ -270,17 +272,6 @@ func benchPair(b *testing.B) (x, y *Transport) {
 	}
 	pair[1].HandleOrdered(mEcho, func(_ Peer, _ []byte, reply func([]byte, error)) { reply(nil, nil) })
 	return pair[0], pair[1]
-}
-
-// freePort returns an address at which nobody listens.
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // TestOwnEndIsNoAnswer keeps a closing node from telling that a call failed: the

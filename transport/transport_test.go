@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testproc"
 )
 
 func TestListenRefusals(t *testing.T) {
@@ -33,7 +35,7 @@ func TestListenRefusals(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	udp, err := net.ListenPacket("udp", freePort(t)) // only the UDP twin is taken
+	udp, err := net.ListenPacket("udp", testproc.FreeAddr(t)) // only the UDP twin is taken
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,6 @@ func (s *session) restart(ctx context.Context, _ string) error {
 	if s.daemon == nil {
 		return errors.New("the last restart has failed: end with :quit")
 	}
-	proxyAddr, consoleAddr := s.daemon.ProxyAddr(), s.daemon.AdminAddr() // clients and pages come back there
 	err := s.daemon.Abort()
 	s.daemon = nil
 	if err != nil {
@@ -146,7 +145,7 @@ func (s *session) restart(ctx context.Context, _ string) error {
 	if err := s.lab.Restart(ctx, nodeID); err != nil {
 		return err
 	}
-	if err := s.openDaemon(proxyAddr, consoleAddr); err != nil {
+	if err := s.openDaemon(); err != nil {
 		return err
 	}
 	return s.workerStarted(ctx, false)

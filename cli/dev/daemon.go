@@ -9,26 +9,32 @@ import (
 	"github.com/botnode/botnode/proxy"
 )
 
-// openDaemon starts what serves around the node: the proxy and the console at their addresses, unless these are "",
-// and the worker.
-func (s *session) openDaemon(proxyAddr, consoleAddr string) error {
-	o := daemon.Options{Proxy: proxy.Options{Logger: s.logger()}, Worker: s.workerOptions()}
-	if consoleAddr != "" {
-		o.Admin = &admin.ServerOptions{Addr: consoleAddr}
-	}
-	var err error
-	if proxyAddr != "" {
-		if o.Proxy.Listener, err = listen(proxyAddr); err != nil {
+// openPorts binds the proxy's port if it is wanted, and the console's for a person.
+func (s *session) openPorts() (err error) {
+	if s.o.Proxy != "" {
+		if s.proxyPort, err = listen(s.o.Proxy); err != nil {
 			return err
 		}
 	}
-	if s.daemon, err = daemon.New(s.lab.Node(nodeID), o); err == nil {
-		return s.daemon.Start()
-	}
-	if o.Proxy.Listener != nil {
-		err = errors.Join(err, o.Proxy.Listener.Close())
+	if s.o.Prompt {
+		s.consolePort, err = listen("127.0.0.1:0")
 	}
 	return err
+}
+
+// openDaemon starts what serves around the node: the proxy and the console if they have ports, and the worker.
+func (s *session) openDaemon() (err error) {
+	o := daemon.Options{
+		Proxy:  proxy.Options{Listener: s.proxyPort.listener(), Logger: s.logger()},
+		Worker: s.workerOptions(),
+	}
+	if s.consolePort != nil {
+		o.Admin = &admin.ServerOptions{Listener: s.consolePort.listener()}
+	}
+	if s.daemon, err = daemon.New(s.lab.Node(nodeID), o); err != nil {
+		return err
+	}
+	return s.daemon.Start()
 }
 
 // close lets the worker end in order, and then ends everything.
@@ -39,7 +45,7 @@ func (s *session) close() {
 		s.daemon.Leave()
 		err = s.daemon.Close()
 	}
-	if err := errors.Join(err, s.finish(), s.lab.Close()); err != nil {
+	if err := errors.Join(err, s.finish(), s.lab.Close(), s.proxyPort.close(), s.consolePort.close()); err != nil {
 		_, _ = fmt.Fprintf(s.o.Stderr, "stopping: %v\n", err)
 	}
 }

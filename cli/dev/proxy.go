@@ -41,14 +41,17 @@ func (s *session) putClientKey(ctx context.Context) error {
 	return nil
 }
 
-// listen binds the proxy's address, which has to be a loopback one.
-func listen(addr string) (net.Listener, error) {
+// listen binds an address, which has to be a loopback one.
+func listen(addr string) (*port, error) {
 	ln, err := admin.Listen("--proxy", addr, false)
 	if errors.Is(err, admin.ErrInsecureBind) {
 		return nil, admin.WithHint(fmt.Errorf("%w: --proxy %s", proxy.ErrInsecureBind, addr),
 			"listen on 127.0.0.1: everybody knows this proxy's key")
 	}
-	return ln, err
+	if err != nil {
+		return nil, err
+	}
+	return &port{ln.(*net.TCPListener)}, nil
 }
 
 // introduce prints how a bot in another language reaches the proxy.

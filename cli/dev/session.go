@@ -50,6 +50,8 @@ type session struct {
 		posted, requests int
 		messages         []shownMessage
 	}
+
+	proxyPort, consolePort *port // nil for none
 }
 
 // channel is a text channel.
@@ -106,11 +108,10 @@ func (s *session) open(ctx context.Context) error {
 	if err := s.lab.Add(ctx, nodeID); err != nil {
 		return err
 	}
-	console := ""
-	if s.o.Prompt { // for a person
-		console = "127.0.0.1:0"
+	if err := s.openPorts(); err != nil {
+		return err
 	}
-	if err := s.openDaemon(s.o.Proxy, console); err != nil {
+	if err := s.openDaemon(); err != nil {
 		return err
 	}
 	if err := s.connected(ctx); err != nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"testing"
 )
 
 // Build builds a package of the module into a folder and returns the program's
@@ -53,6 +54,19 @@ func (p *Ports) Addr() (string, error) {
 		return addr, nil
 	}
 	return "", fmt.Errorf("testproc: no port is free in %d-%d", portLow, portHigh)
+}
+
+// shared is the Ports of FreeAddr.
+var shared Ports
+
+// FreeAddr is Ports.Addr for a test that needs an address before it listens, or listens there twice.
+func FreeAddr(t testing.TB) string {
+	t.Helper()
+	addr, err := shared.Addr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addr
 }
 
 func free(addr string) bool {

@@ -176,7 +176,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	cmd := exec.CommandContext(ctx, o.Path, o.Args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = o.Dir, &out, &errs
 	cmd.Env = append(baseEnv(), o.Env...)
-	err := cmd.Run()
+	ended := make(chan error)
+	go func() { ended <- runEntered(cmd, o.Enter) }()
+	err := <-ended
 	res := Result{Stdout: out.String(), Stderr: errs.String()}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		res.Code = exit.ExitCode()
@@ -186,4 +188,15 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		err = fmt.Errorf("testproc: %s: %w", strings.Join(o.Args, " "), context.Cause(ctx))
 	}
 	return res, err
+}
+
+// runEntered runs a command after enter, unless that is nil. The changed thread ends with the caller's goroutine.
+func runEntered(cmd *exec.Cmd, enter func() error) error {
+	if enter != nil {
+		runtime.LockOSThread()
+		if err := enter(); err != nil {
+			return err
+		}
+	}
+	return cmd.Run()
 }
