@@ -27,6 +27,8 @@ type Raft struct {
 	logs  raft.LogStore
 	sizes *logSizes
 	store *store.Store
+	// parallel is the part of logs that may still be writing.
+	parallel *parallelLog
 
 	proposals *proposals
 	lead      *leadership
@@ -93,13 +95,15 @@ func (r *Raft) start() error {
 	guarded := &guardedLog{guard: g, inner: inner, stored: r.opts.Metrics.StoredLogs, applied: applied.load}
 	r.store.Follow(r.liveCommit)
 	r.sizes = newLogSizes(guarded, r.opts.SnapshotBytes, r.store.Waste(), r.snapshots.trigger)
-	r.logs = newLogCache(r.sizes, r.opts.CacheBytes)
+	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
+	r.logs = newLogCache(r.parallel, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.worked,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
+	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})
 	if err != nil {
@@ -226,7 +230,11 @@ func (r *Raft) close() error {
 	err := r.wire.Close()
 	r.proposals.settle(func() bool { return r.fsm.applied.load() >= r.raft.CommitIndex() })
 	stopped := make(chan error, 1)
-	go func() { stopped <- r.raft.Shutdown().Error() }()
+	go func() {
+		err := r.raft.Shutdown().Error()
+		_ = r.parallel.wait() // the guard reports a failure
+		stopped <- err
+	}()
 	select {
 	case e := <-stopped:
 		err = errors.Join(err, e)

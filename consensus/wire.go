@@ -40,6 +40,8 @@ type wire struct {
 	follows func(term uint64) bool
 	// wanted reports whether this node still leads in term and still replicates to id.
 	wanted func(term uint64, id raft.ServerID) bool
+	// durable waits until this node's entries up to an index are on its disk.
+	durable func(index uint64) error
 
 	once sync.Once
 	done chan struct{}
@@ -181,6 +183,9 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		w.push.answered(id, req, resp, err)
 		if !errors.Is(err, errDial) {
 			w.portions.sent(id, req, err)
+			if n := len(req.Entries); err == nil && n > 0 {
+				return w.durable(req.Entries[n-1].Index) // raft commits by this response: see parallelLog
+			}
 			return err
 		}
 		if !w.keepTrying(req.Term, id) {

@@ -12,6 +12,13 @@ func storeGuards() []guard {
 			test: "TestGuardFailsOnceAndForEver",
 		},
 		{
+			name: "store/parallel", protects: "The leader counts its copy of an entry only once that is on its disk.",
+			file: "consensus/wire.go",
+			cut:  "err == nil && n > 0 {",
+			with: "err == nil && n < 0 {",
+			test: "TestLeaderSyncsBesideItsFollowers",
+		},
+		{
 			name: "store/hang", protects: "A node whose disk hangs ends, so that another leads.",
 			file: "consensus/guard.go",
 			cut:  "_ = g.fail(op, fmt.Errorf(\"%w: in flight for more than %v\", errStuck, g.limit))",
