@@ -154,6 +154,8 @@ type flight struct {
 	last    int64 // last sequence, if cmd is an Events
 	retryAt Time
 	waiting bool // to be retried at retryAt
+	// overtakes is set if cmd has replaced a shorter batch whose outcome wasn't known.
+	overtakes bool
 }
 
 type ask struct {

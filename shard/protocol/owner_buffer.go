@@ -1,6 +1,11 @@
 package protocol
 
-import "github.com/botnode/botnode/fsm"
+import (
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
 
 // covers reports whether the buffer holds all events after c.
 func (o *Owner) covers(c int64) bool { return len(o.buf) > 0 && o.buf[0].prev <= c }
@@ -46,10 +51,11 @@ func (f *flight) events() *fsm.Events {
 	return cmd
 }
 
-// pump proposes buffered events if nothing is in flight. The next batch accumulates while the previous one is in
-// flight.
+// pump proposes buffered events if nothing is in flight, or an interaction may overtake it. The next batch accumulates
+// meanwhile.
 func (o *Owner) pump(sid string, epoch uint64) {
-	if o.flight != nil || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+	overtakes := o.mayOvertake()
+	if o.flight != nil && !overtakes || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
 		return
 	}
 	n, size := 0, 0
@@ -74,4 +80,21 @@ func (o *Owner) pump(sid string, epoch uint64) {
 	}
 	o.flight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
 	o.flight.last = cmd.Evs[n-1].S
+	o.flight.overtakes = overtakes
+}
+
+// overtakeBytes bounds the events that the log may get twice for an interaction's sake.
+const overtakeBytes = 32 << 10
+
+// mayOvertake reports whether an interaction waits for the batch in flight, and a longer batch should replace that. The
+// state skips the events that it has, so either may be applied, or both. A replacement isn't replaced, which bounds the
+// repeats under a flood of commands.
+func (o *Owner) mayOvertake() bool {
+	f := o.flight
+	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {
+		return false
+	}
+	return slices.ContainsFunc(o.buf, func(e bufEvent) bool {
+		return e.S > f.last && e.Type == discord.EventInteractionCreate
+	})
 }

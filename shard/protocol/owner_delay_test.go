@@ -152,3 +152,17 @@ func TestOwnerLeavesPresencesOut(t *testing.T) {
 		})
 	}
 }
+
+func TestInteractionOvertakesTheBatchInFlight(t *testing.T) {
+	const command = discord.EventInteractionCreate
+	b := busyBench(t)
+	b.want(b.hear(12, command, ""), "Events(11..12)")
+	replaced := b.last().ID
+	b.want(b.hear(13, discord.EventMessageCreate, ""), "")
+	b.want(b.hear(14, command, ""), "Events(11..14)")
+	b.want(b.hear(15, command, ""), "") // a replacement isn't replaced
+	b.want(b.step(Answered{ID: replaced, Unknown: true}), "")
+	b.want(b.answer(fsm.Result{C: 14}), "Events(14..15)")
+	b.want(b.hear(16, command, string(make([]byte, overtakeBytes))), "")
+	b.want(b.answer(fsm.Result{C: 15}), "Events(15..16)")
+}
