@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
@@ -63,7 +64,11 @@ func (g *goals) silence(ctx context.Context) error {
 // shard, and of the single process of a library. That is started again at once, as a supervisor does it.
 func (g *goals) kill(ctx context.Context) error {
 	const most = 230 // milliseconds
-	all, err := side{name: threeNodes, bin: botBinary}.kill(ctx)
+	c, err := side{name: threeNodes, bin: botBinary}.warmed(ctx, killWorld())
+	if err != nil {
+		return err
+	}
+	all, err := c.kill(ctx)
 	if err != nil {
 		return err
 	}
@@ -71,17 +76,28 @@ func (g *goals) kill(ctx context.Context) error {
 	lost := goal{what: "messages without an answer then", ours: fmt.Sprintf("%.0f", slices.Max(all.lost))}
 	lost.aim, lost.met = "0", slices.Max(all.lost) == 0
 	silence.theirs, lost.theirs = map[library]string{}, map[library]string{}
-	var failed error
-	for _, l := range libraries {
-		if !named(peers, string(l)) {
-			continue
+	// The libraries take their guilds at the same time, which isn't measured, and are killed one after the other.
+	bots, errs := make([]*cluster, len(libraries)), make([]error, len(libraries))
+	var wg sync.WaitGroup
+	for i, l := range libraries {
+		if named(peers, string(l)) {
+			wg.Go(func() { bots[i], errs[i] = side{name: string(l)}.warmed(ctx, killWorld()) })
 		}
-		switch its, err := (side{name: string(l)}).kill(ctx); {
+	}
+	wg.Wait()
+	var failed error
+	for i, l := range libraries {
+		var its deaths
+		err := errs[i]
+		if bots[i] != nil {
+			its, err = bots[i].kill(ctx)
+		}
+		switch {
 		case errors.Is(err, errMissing):
 			fmt.Fprintf(os.Stderr, "  %s is skipped: %v\n", l, err)
 		case err != nil:
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", l, err))
-		default:
+		case bots[i] != nil:
 			silence.theirs[l], lost.theirs[l] = fmt.Sprintf("%.0f ms", its.silence[0]), fmt.Sprintf("%.0f", its.lost[0])
 		}
 	}
@@ -91,14 +107,15 @@ func (g *goals) kill(ctx context.Context) error {
 	return failed
 }
 
-func (s side) kill(ctx context.Context) (all deaths, err error) {
+func killWorld() sim.Options {
 	o := deathWorld()
 	// A bot that is killed has run for longer than the five seconds between two new sessions.
 	o.RoundTrip, o.IdentifyWindow = 50*time.Millisecond, time.Nanosecond
-	c, err := s.warmed(ctx, o)
-	if err != nil {
-		return all, err
-	}
+	return o
+}
+
+// kill measures the deaths of a cluster's leader or of a library's process, and closes the cluster.
+func (c *cluster) kill(ctx context.Context) (all deaths, err error) {
 	defer c.close()
 	if !c.library {
 		// The node comes back after the load: here its start would take the cores of those that take over.
