@@ -58,7 +58,7 @@ var botKeyTable = []botKey{
 	{name: "catch_up_time", usage: "how long events may wait for a worker; 0 for 24h",
 		set: setCatchUpTime, effect: effectAtOnce},
 	{name: "event_delay", set: setEventDelay, effect: effectAtOnce,
-		usage: "how long an event may wait to share a write with others: up to 1s, off, or default (40ms)"},
+		usage: "how long an event may wait to share a write with others: up to 1s, off, or default (30ms)"},
 	{name: "max_attempts", usage: "how often an event is tried before it is a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectAtOnce},
 	{name: "identify_reserve", usage: "session starts of the daily limit that stay unused",
