@@ -57,7 +57,7 @@ func Run(ctx context.Context, b *Bot, args []string) int {
 // a Program of its own; Main and Run make theirs.
 func Program(b *Bot) cli.Program {
 	rt := newRuntime(b, cli.DefaultBot)
-	p := cli.Program{Named: rt.named, Configure: b.settingsFrom, Program: node.Program{
+	p := cli.Program{Named: rt.named, Configure: b.settingsFrom, Commands: b.commandNames(), Program: node.Program{
 		Intents: b.intents(), Interests: b.interests(), Listening: b.listening(), Handlers: rt, Attach: rt.attach, Lead: rt.lead,
 		Schedules: b.allSchedules(), Timers: b.timerFunctions(),
 		Caches: b.cachePolicies(), CacheIntents: b.cacheIntents(), OldValues: b.oldValueReaders(),
@@ -65,6 +65,16 @@ func Program(b *Bot) cli.Program {
 	}}
 	rt.addHooks(&p.Program)
 	return p
+}
+
+// commandNames lists the commands that the bot registers at Discord.
+func (b *Bot) commandNames() (names []string) {
+	if b.router != nil {
+		for _, definition := range b.router.Defined {
+			names = append(names, definition.CommandName())
+		}
+	}
+	return names
 }
 
 // RegisterCommand adds a command to the program's command line.

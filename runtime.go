@@ -115,6 +115,15 @@ func (rt *runtime) wall() time.Time {
 	return time.Now()
 }
 
+// wallFor is wall without the time that a test doesn't count against an interaction.
+func (rt *runtime) wallFor(e *fsm.Entry) time.Time {
+	now := rt.wall()
+	if n := rt.node.Load(); n != nil {
+		return now.Add(-n.Excused(time.UnixMilli(e.At)))
+	}
+	return now
+}
+
 // now reads the node's wall clock, which tests can advance.
 func (rt *runtime) now() time.Time {
 	if n := rt.node.Load(); n != nil {
@@ -200,7 +209,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	switch {
 	case !ok:
 		return shard.Outcome{Err: fmt.Errorf("%w: %q", shard.ErrNoHandler, d.Handler)}
-	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wall()):
+	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wallFor(d.Entry)):
 		return shard.Outcome{Late: true}
 	case h.filter != nil && !h.filter(d.Entry.Raw):
 		return shard.Outcome{}

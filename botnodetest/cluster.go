@@ -3,14 +3,17 @@ package botnodetest
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/interactions"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -23,9 +26,15 @@ type Cluster struct {
 	lab  *lab.Lab
 	logs *logbook
 
-	mu       sync.Mutex // guards what follows
-	taken    map[int]bool
-	sent     []string // what was sent, for the report
+	begun    time.Time
+	channels []sim.ID // made by Channel
+	// unregistered says that the bot has commands, and that Discord may not know them yet.
+	unregistered atomic.Bool
+
+	mu       sync.Mutex   // guards what follows
+	shown    []*answer    // the start of the ledger's list, decoded
+	taken    map[int]bool // by index in shown
+	steps    []line
 	reported bool
 	failed   []string // fatal errors of nodes
 	dead     int      // number of dead letters that DeadLetters has returned
@@ -36,16 +45,20 @@ type Cluster struct {
 // Restart. The cluster stops when the test ends.
 func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, o: collect(opts), logs: &logbook{}, taken: make(map[int]bool)}
+	c := &Cluster{t: t, o: collect(opts), begun: time.Now(), taken: make(map[int]bool)}
+	c.logs = &logbook{all: os.Getenv(wholeLog) != ""}
 	o := lab.Options{
 		Discord: c.o.world(), Version: botnode.Version, Logger: c.logs.logger, Fatal: c.fatal,
 		Program: func(string) node.Program {
 			p := botnode.Program(bot())
+			c.unregistered.Store(len(p.Commands) > 0)
 			return p.Program
 		},
 		// A test says one thing after the other, and would wait each time for events that never come.
 		Tune: func(_ string, o *node.Options) { o.Bots[0].Seed.EventDelayMS = new(int64(0)) },
 	}
+	// A test that shortens the time for an answer, or names Discord's own, is about lateness.
+	o.ExcuseStalls = o.Discord.AckWindow == 0 || o.Discord.AckWindow > interactions.AnswerWindow
 	if c.o.disk {
 		o.Dir = t.TempDir()
 	}
@@ -97,7 +110,7 @@ func (c *Cluster) deadline() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), c.o.timeout)
 }
 
-// fail ends the test with a description of the cluster.
+// fail ends the test with a report.
 func (c *Cluster) fail(format string, args ...any) {
 	c.t.Helper()
 	c.mu.Lock()
@@ -146,6 +159,7 @@ func (c *Cluster) Owner(shard int) string {
 // peers and from Discord.
 func (c *Cluster) Kill(id string) {
 	c.t.Helper()
+	c.note("kill of " + id)
 	if !c.lab.Kill(id) {
 		c.fail("Kill: no node %q is up", id)
 	}
@@ -165,6 +179,7 @@ func (c *Cluster) Stop(id string) {
 	c.t.Helper()
 	ctx, cancel := c.deadline()
 	defer cancel()
+	c.note("stop of " + id)
 	if err := c.lab.Stop(ctx, id); err != nil {
 		c.fail("stopping %s: %v", id, err)
 	}
@@ -176,6 +191,7 @@ func (c *Cluster) Restart(id string) {
 	c.t.Helper()
 	ctx, cancel := c.deadline()
 	defer cancel()
+	c.note("restart of " + id)
 	if err := c.lab.Restart(ctx, id); err != nil {
 		c.fail("starting %s again: %v", id, err)
 	}
@@ -188,6 +204,7 @@ func (c *Cluster) MoveShard(shard int, to string) {
 	ctx, cancel := c.deadline()
 	defer cancel()
 	c.Leader()
+	c.note(fmt.Sprintf("move of shard %d to %s", shard, to))
 	if err := c.lab.Move(ctx, shard, to); err != nil {
 		c.fail("moving shard %d to %s: %v", shard, to, err)
 	}
@@ -230,25 +247,6 @@ func (c *Cluster) deadLetters() (letters []string) {
 		}
 	})
 	return letters
-}
-
-// Wait waits until cond returns true. what describes the condition in the failure message.
-func (c *Cluster) Wait(what string, cond func() bool) {
-	c.t.Helper()
-	if !c.within(cond) {
-		c.fail("waiting until %s: not within %v", what, c.o.timeout)
-	}
-}
-
-// within reports whether cond becomes true before the timeout.
-func (c *Cluster) within(cond func() bool) bool {
-	for end := time.Now().Add(c.o.timeout); !cond(); {
-		if time.Now().After(end) {
-			return false
-		}
-		<-time.After(time.Millisecond)
-	}
-	return true
 }
 
 // KV waits like Settle, and returns a key's value in the bot's replicated store, or "" if the key

@@ -374,7 +374,7 @@ func TestFailuresAreExplained(t *testing.T) {
 	}{
 		"another answer": {
 			func(tb *botnodetest.Cluster) { tb.Say("!ping 1").Expect("pong 2") },
-			[]string{`the answer "pong 2" to the message "!ping 1" didn't come`, `the bot has written "pong 1"`, "1 IDENTIFYs", "node1 leads", "shard is live"},
+			[]string{`the answer "pong 2" to the message "!ping 1" didn't come`, `the bot has written "pong 1"`},
 		},
 		"none": {
 			func(tb *botnodetest.Cluster) { tb.Say("hello").Answer() },

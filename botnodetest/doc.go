@@ -16,8 +16,8 @@
 // are in memory, so three nodes start in some tens of milliseconds and use no port of the machine.
 // Tests may run in parallel.
 //
-// Every step polls for its condition instead of sleeping, and on a timeout fails the test with a
-// description of the cluster. Everything stops when the test ends.
+// Every step polls for its condition instead of sleeping, and fails the test with a list of what the
+// test and the bot have done; BOTNODETEST_LOG=1 adds the nodes' whole log. Everything stops when the test ends.
 //
 // A killed node is cut off from its peers and from Discord in one instant, like
 // a process under kill -9. But it shares the process of the test: a handler that

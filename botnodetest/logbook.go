@@ -1,47 +1,114 @@
 package botnodetest
 
 import (
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
 
-// lastLines is how many lines of the nodes' logs are kept.
-const lastLines = 200
+// keptLines bounds the lines of the log that are kept.
+const keptLines = 10_000
 
-// logbook keeps the last lines that the nodes have logged, for a report.
+// line is a line of a report.
+type line struct {
+	at   time.Time
+	text string
+}
+
+// logbook keeps what the nodes have logged, for a report.
 type logbook struct {
+	all bool // also keep what isn't about the bot
+
 	mu    sync.Mutex // guards what follows
-	lines []string
+	lines []line
 }
 
 // logger returns a node's logger, which writes to b.
 func (b *logbook) logger(string) *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
-	enc.EncodeTime = zapcore.TimeEncoderOfLayout("15:04:05.000")
-	enc.EncodeName = nil
-	return zap.New(zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(b), zapcore.InfoLevel))
+	enc.TimeKey, enc.NameKey, enc.StacktraceKey, enc.ConsoleSeparator = "", "", "", " "
+	return zap.New(&logCore{zapcore.InfoLevel, b, zapcore.NewConsoleEncoder(enc), nil})
 }
 
-// Write keeps a line.
-func (b *logbook) Write(p []byte) (int, error) {
+func (b *logbook) add(l line) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.lines) == lastLines {
-		b.lines = append(b.lines[:0], b.lines[1:]...)
-	}
-	b.lines = append(b.lines, string(p))
-	return len(p), nil
+	b.lines = append(tail(b.lines, keptLines-1), l)
 }
 
-// report appends the kept lines.
-func (b *logbook) report(to *strings.Builder) {
+func (b *logbook) kept() []line {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	to.WriteString("the nodes' logs, from info on:\n")
-	for _, line := range b.lines {
-		to.WriteString("  " + line)
+	return slices.Clone(b.lines)
+}
+
+// logCore writes to a logbook.
+type logCore struct {
+	zapcore.LevelEnabler
+	book    *logbook
+	encoder zapcore.Encoder
+	fields  []zapcore.Field
+}
+
+// With implements zapcore.Core, as do the methods that follow.
+func (c *logCore) With(fields []zapcore.Field) zapcore.Core {
+	return &logCore{c.LevelEnabler, c.book, c.encoder, slices.Concat(c.fields, fields)}
+}
+
+// Check accepts the entries whose level is enabled.
+func (c *logCore) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	if c.Enabled(e.Level) {
+		return to.AddCore(e, c)
 	}
+	return to
+}
+
+// Write keeps an entry if the report is to show it.
+func (c *logCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
+	fields = slices.Concat(c.fields, fields)
+	if !c.book.all {
+		if !aboutBot(e, fields) {
+			return nil
+		}
+		fields = slices.DeleteFunc(fields, func(f zapcore.Field) bool { return slices.Contains(routineFields, f.Key) })
+	}
+	text, err := c.encoder.EncodeEntry(e, fields)
+	if err != nil {
+		return err
+	}
+	defer text.Free()
+	c.book.add(line{e.Time, "log: " + strings.TrimSpace(text.String())})
+	return nil
+}
+
+// Sync has nothing to do.
+func (*logCore) Sync() error { return nil }
+
+// routineFields tell an author nothing in a test.
+var routineFields = []string{"node", "bot", "pos", "shard", "guild", "last_at"}
+
+// aboutBot reports whether an entry is about a handler, is a problem with a code, or comes from the bot's own code.
+func aboutBot(e zapcore.Entry, fields []zapcore.Field) bool {
+	return slices.ContainsFunc(fields, func(f zapcore.Field) bool {
+		return f.Key == "handler" || f.Key == "code" && e.Level >= zapcore.WarnLevel
+	}) || throughSlog()
+}
+
+// throughSlog reports whether the caller logs through package slog, which only the bot's own code does. Nothing in
+// the entry tells a task's line from a node's.
+func throughSlog() bool {
+	var stack [12]uintptr
+	frames := runtime.CallersFrames(stack[:runtime.Callers(0, stack[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		if frame, more = frames.Next(); strings.HasPrefix(frame.Function, "log/slog.") {
+			return true
+		}
+	}
+	return false
 }

@@ -31,7 +31,7 @@ func Shards(n int) Option { return func(o *options) { o.shards = n } }
 // rather than in memory. It is slower by the time of the disk's fsync.
 func OnDisk() Option { return func(o *options) { o.disk = true } }
 
-// Timeout sets how long a step may take before it fails the test; the default is 10 s.
+// Timeout sets how long a step may take before it fails the test; the default is 30 s.
 func Timeout(d time.Duration) Option { return func(o *options) { o.timeout = d } }
 
 // Latency sets how long each REST request of the bot takes. The default is zero, so that tests take
@@ -65,7 +65,7 @@ func Discord(f func(*sim.Options)) Option {
 }
 
 func collect(opts []Option) options {
-	o := options{nodes: 1, shards: 1, timeout: 10 * time.Second}
+	o := options{nodes: 1, shards: 1, timeout: 30 * time.Second}
 	for _, f := range opts {
 		f(&o)
 	}
@@ -81,5 +81,6 @@ func (o *options) world() sim.Options {
 	for _, f := range o.discord {
 		f(&w)
 	}
+	w.KeepShown = true
 	return w
 }

@@ -13,32 +13,24 @@ import (
 // need them get 403. In a guild @everyone loses them, too.
 //
 //	tb.Deny(channel, dgo.PermissionSendMessages)
-func (c *Cluster) Deny(where discord.Snowflake, p dgo.Permissions) {
+func (c *Cluster) Deny(where ID, p dgo.Permissions) {
 	c.t.Helper()
-	c.changed("denying permissions in", where, c.Discord().Deny(sim.BotID, where, sim.Permissions(p)))
+	err := c.Discord().Deny(sim.BotID, simID(where), sim.Permissions(p))
+	c.changed("denying permissions in", simID(where), err)
 }
 
 // Allow gives permissions to the bot in a channel or in a whole guild, and waits like Settle.
-func (c *Cluster) Allow(where discord.Snowflake, p dgo.Permissions) {
+func (c *Cluster) Allow(where ID, p dgo.Permissions) {
 	c.t.Helper()
-	c.changed("allowing permissions in", where, c.Discord().Allow(sim.BotID, where, sim.Permissions(p)))
-}
-
-// Promote makes a member a moderator, and waits like Settle. A moderator may kick, ban, time out and manage
-// messages, and is above the bot, which can't do those things to them.
-func (c *Cluster) Promote(guild, user discord.Snowflake) {
-	c.t.Helper()
-	c.changed("promoting "+user.String()+" in", guild, c.Discord().Promote(guild, user))
+	err := c.Discord().Allow(sim.BotID, simID(where), sim.Permissions(p))
+	c.changed("allowing permissions in", simID(where), err)
 }
 
 // DeleteChannel deletes a channel or a thread, and waits like Settle. Requests about it get 404.
-func (c *Cluster) DeleteChannel(channel discord.Snowflake) {
+func (c *Cluster) DeleteChannel(channel ID) {
 	c.t.Helper()
-	c.changed("deleting channel", channel, c.Discord().DeleteChannel(channel))
+	c.changed("deleting channel", simID(channel), c.Discord().DeleteChannel(simID(channel)))
 }
-
-// CloseDMs has a user refuse direct messages: the bot's get 403 with code 50007.
-func (c *Cluster) CloseDMs(user discord.Snowflake) { c.Discord().CloseDMs(user) }
 
 // changed fails the test if a change of a guild has failed, and else waits until the bot knows of it.
 func (c *Cluster) changed(doing string, where discord.Snowflake, err error) {

@@ -87,7 +87,7 @@ func courier() *botnode.Bot {
 	return b
 }
 
-func about(id discord.Snowflake) map[string]any { return map[string]any{"id": id.String()} }
+func about(id botnodetest.ID) map[string]any { return map[string]any{"id": id.String()} }
 
 func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
 	t.Parallel()
@@ -106,11 +106,11 @@ func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
 	tb.Command("post", about(channels[2])).Expect("50013")
 	tb.DeleteChannel(channels[3])
 	tb.Command("post", about(channels[3])).Expect("10003")
-	tb.CloseDMs(users[2])
+	tb.User(users[2]).CloseDMs()
 	tb.Command("dm", about(users[2])).Expect("50007")
-	tb.Promote(guild, users[3])
-	tb.CommandAs(users[3], 0, "me", nil).Expect("may ban: true")
-	tb.Command("ban", about(users[3])).Expect("50013")
+	mod := tb.Member(dgo.PermissionBanMembers).Above(tb.Bot())
+	mod.Command("me", nil).Expect("may ban: true")
+	tb.Command("ban", about(mod.ID)).Expect("50013")
 }
 
 func TestPermissionsBringAnOwnerAndAModerator(t *testing.T) {
@@ -130,8 +130,9 @@ func TestPermissionsBringAnOwnerAndAModerator(t *testing.T) {
 func TestDirectMessagesEditsAndCallbacks(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, courier, patient)
-	tb.SayDM(0, "psst").Expect("in a guild: false")
-	tb.CommandDM(0, "me", nil).Expect("no member")
+	user := tb.Member(0).InDM()
+	user.Say("psst").Expect("in a guild: false")
+	user.Command("me", nil).Expect("no member")
 	tb.Edit(tb.Say("old").Expect("in a guild: true"), "new").Expect("now new")
 	if got := tb.Command("later", nil).Expect("done").Callback(); got.Type != sim.CallbackDeferred {
 		t.Errorf("the first answer has type %d", got.Type)

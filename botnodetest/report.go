@@ -2,26 +2,76 @@ package botnodetest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/transcript"
 )
 
-// How many recent items of each kind a report shows.
-const (
-	lastSent    = 20
-	lastPosted  = 30
-	lastRefused = 10
-)
+// wholeLog names the environment variable that puts everything into a report.
+const wholeLog = "BOTNODETEST_LOG"
 
-// report describes the cluster and the simulated Discord's traffic.
+// lastLines is how many steps, answers and lines of the log a short report shows.
+const lastLines = 40
+
+// report tells what the test and the bot have done. It describes the cluster if that isn't in order.
 func (c *Cluster) report() string {
 	var b strings.Builder
-	c.reportNodes(&b)
-	c.reportState(&b)
-	c.reportLedger(&b)
-	c.logs.report(&b)
+	lines := c.timeline()
+	if left := len(lines) - lastLines; left > 0 && !c.logs.all {
+		fmt.Fprintf(&b, "  (%d earlier lines)\n", left)
+		lines = lines[left:]
+	}
+	for _, l := range lines {
+		if c.logs.all {
+			l.text = l.at.Format("15:04:05.000 ") + l.text
+		}
+		fmt.Fprintf(&b, "  %s\n", strings.ReplaceAll(l.text, "\n", "\n  "))
+	}
+	for _, letter := range c.deadLetters() {
+		fmt.Fprintf(&b, "dead letter: %s\n", letter)
+	}
+	c.mu.Lock()
+	for _, why := range c.failed {
+		fmt.Fprintln(&b, why)
+	}
+	c.mu.Unlock()
+	if err := c.lab.Settled(); err != nil {
+		fmt.Fprintf(&b, "not settled: %v\n", err)
+		c.reportNodes(&b)
+	} else if c.logs.all {
+		c.reportNodes(&b)
+	}
+	if c.logs.all {
+		c.reportSessions(&b)
+	} else {
+		fmt.Fprintf(&b, "%s=1 shows the nodes' whole log.", wholeLog)
+	}
 	return b.String()
+}
+
+// timeline merges the steps, the bot's answers and requests, and the log.
+func (c *Cluster) timeline() []line {
+	c.mu.Lock()
+	lines := slices.Concat(c.steps, c.logs.kept())
+	c.mu.Unlock()
+	d := c.Discord()
+	shown := d.Ledger().ShownFrom(0)
+	for i, s := range shown {
+		l := line{at: s.At}
+		if c.logs.all || i >= len(shown)-lastLines { // naming a channel copies its guild
+			l.text = transcript.Shown(s, transcript.Where(d, s))
+		}
+		lines = append(lines, l)
+	}
+	for _, r := range d.Ledger().Requests() {
+		if text := transcript.Request(r); text != "" {
+			lines = append(lines, line{r.At, text})
+		}
+	}
+	slices.SortStableFunc(lines, func(a, b line) int { return a.at.Compare(b.at) })
+	return lines
 }
 
 func (c *Cluster) reportNodes(b *strings.Builder) {
@@ -41,52 +91,16 @@ func (c *Cluster) reportNodes(b *strings.Builder) {
 	b.WriteString("\n")
 }
 
-func (c *Cluster) reportState(b *strings.Builder) {
-	if err := c.lab.Settled(); err != nil {
-		fmt.Fprintf(b, "the bot: %v\n", err)
-	}
-	err := c.lab.View(func(bot *fsm.Bot) {
+func (c *Cluster) reportSessions(b *strings.Builder) {
+	_ = c.lab.View(func(bot *fsm.Bot) { // fails only if no node is up, which the report has said
 		for _, sh := range bot.Shards() {
 			fmt.Fprintf(b, "shard %d: of %s, events up to %d committed, %d not handled\n",
 				sh.Key.Index, sh.Owner.ID, sh.C, sh.PendingCount())
 		}
 	})
-	for _, letter := range c.deadLetters() {
-		fmt.Fprintf(b, "dead letter: %s\n", letter)
-	}
-	c.mu.Lock()
-	for _, why := range c.failed {
-		fmt.Fprintln(b, why)
-	}
-	c.mu.Unlock()
-	if err != nil {
-		fmt.Fprintf(b, "no state: %v\n", err)
-	}
-}
-
-func (c *Cluster) reportLedger(b *strings.Builder) {
-	l := c.Discord().Ledger()
-	sum := l.Summary()
+	sum := c.Discord().Ledger().Summary()
 	fmt.Fprintf(b, "discord: %d IDENTIFYs, %d RESUMEs (%d done), %d messages of the bot, REST answers %v\n",
 		sum.Identifies, sum.Resumes, sum.ResumesOK, sum.Posted, sum.Statuses)
-	c.mu.Lock()
-	sent := tail(c.sent, lastSent)
-	c.mu.Unlock()
-	for _, what := range sent {
-		fmt.Fprintf(b, "  sent: %s\n", what)
-	}
-	for _, p := range tail(l.Posted(), lastPosted) {
-		fmt.Fprintf(b, "  answered: %q%s\n", p.Content, map[bool]string{true: " (a repeat, not shown)"}[p.Deduped])
-	}
-	var refused []string
-	for _, r := range l.Requests() {
-		if r.Status/100 != 2 {
-			refused = append(refused, fmt.Sprintf("  refused: %s %s: %d\n", r.Method, r.Path, r.Status))
-		}
-	}
-	for _, line := range tail(refused, lastRefused) {
-		b.WriteString(line)
-	}
 }
 
 // tail returns the last n elements.

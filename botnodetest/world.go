@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
@@ -71,11 +72,8 @@ func (c *Cluster) Unreact(message *Sent, user discord.Snowflake, emoji string) *
 
 func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
-	if message.channel == 0 {
-		c.fail("reacting to %s, which is no message", message.what)
-	}
+	message.mustBeMessage("reacting to")
 	s := c.sending(fmt.Sprintf("the reaction %s to %s", emoji, message.what))
-	s.own = func(sim.Posted) bool { return true }
 	n, err := c.Discord().React(sim.Reaction{
 		Channel: message.channel, Message: message.id, User: user, Emoji: emoji,
 		Remove: event == discord.EventMessageReactionRemove,
@@ -91,13 +89,31 @@ func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, 
 	return s
 }
 
-// Edit has the author of a message that was said change its text. The bot's messages in that channel count as
-// answers.
+// Edit has the author of a message that was said change its text. Any message of the bot, in any channel, counts
+// as an answer.
 func (c *Cluster) Edit(message *Sent, content string) *Sent {
 	c.t.Helper()
-	s := c.sending("the edit of " + message.what)
-	s.id, s.channel, s.own = message.id, message.channel, message.own
+	message.mustBeMessage("editing")
+	s := c.sendingAs(0, "the edit of "+message.what, fmt.Sprintf(" to %q", content))
+	s.id, s.channel = message.id, message.channel
 	s.delivered(c.Discord().Edit(sim.Edit{Channel: message.channel, Message: message.id, Content: content}))
+	return s
+}
+
+// Delete deletes a message that was said. With more messages of the same channel it is a bulk deletion. Any message
+// of the bot, in any channel, counts as an answer.
+func (c *Cluster) Delete(message *Sent, more ...*Sent) *Sent {
+	c.t.Helper()
+	var ids []sim.ID
+	var names []string
+	for _, m := range append([]*Sent{message}, more...) {
+		m.mustBeMessage("deleting")
+		ids, names = append(ids, m.id), append(names, m.what)
+	}
+	s := c.sending("the deletion of " + strings.Join(names, ", "))
+	if c.Discord().DeleteMessage(message.channel, ids...) != nil {
+		c.fail("%s: a message is deleted already, or is in another channel", s.what)
+	}
 	return s
 }
 

@@ -29,6 +29,8 @@ type Program struct {
 	// Configure, if set, receives the same settings as raw YAML nodes, so that the program's own
 	// types decide what a value means. Its error may wrap a YAML error, which carries the line.
 	Configure func(app []*ast.MappingValueNode) error
+	// Commands has the names of the commands that the program registers at Discord.
+	Commands []string
 	node.Program
 }
 

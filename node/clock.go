@@ -27,6 +27,14 @@ func (n *Node) Now() time.Time {
 // Wall returns the machine's time or, if a majority of the voters agrees on another one, that time.
 func (n *Node) Wall() time.Time { return n.clock.Now() }
 
+// Excused returns the time that Options.Excused grants since a moment.
+func (n *Node) Excused(since time.Time) time.Duration {
+	if n.o.Excused == nil {
+		return 0
+	}
+	return n.o.Excused(since)
+}
+
 // clockView connects package clock to the node.
 type clockView struct {
 	n     *Node

@@ -128,6 +128,9 @@ type Options struct {
 	// Clock is the wall clock by which timers fire, schedules run and keys expire. It is for tests, whose
 	// nodes share it; nil for the machine's, checked against the other voters'.
 	Clock func() time.Time
+	// Excused returns how much of the time since a moment doesn't count towards an interaction's three seconds. It is
+	// for tests on a busy machine; nil for none.
+	Excused func(since time.Time) time.Duration
 	// Weight is the node's share of the shards relative to the others'. A node of weight
 	// 0 gets only shards that no node with a weight can have.
 	Weight uint32

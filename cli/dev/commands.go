@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,11 +34,16 @@ func commands() []command {
 	return []command{
 		{"help", "", "list the commands", (*session).help},
 		{"channel", "[NAME]", "write in another channel; without a name, list them", (*session).channel},
+		{"dm", "", "write direct messages to the bot", (*session).dm},
+		{"as", "WHO", "be owner, moderator, member, app-owner, or one of :members", (*session).become},
+		{"locale", "LOCALE", "use Discord in another language, such as de", (*session).locale},
 		{"edit", "TEXT", "change your last message", (*session).edit},
 		{"delete", "", "delete your last message", (*session).delete},
 		{"members", "", "list the members, whom a command's options name", (*session).members},
 		{"slash", "NAME [KEY=VALUE ...]", "run a slash command: /NAME does so, too", (*session).slash},
-		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu", (*session).click},
+		{"complete", "NAME KEY=TEXT ...", "ask for the choices of the last option", (*session).complete},
+		{"menu", "NAME [MEMBER]", "run a context menu on a member, or on your last message", (*session).menu},
+		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu; its label will do", (*session).click},
 		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal", (*session).submit},
 		{"time", "+DURATION", "put the clock forward, as in +3d or +90m", (*session).time},
 		{"join", "", "a member joins the guild", mutate("join")},
@@ -61,45 +65,10 @@ func (s *session) command(ctx context.Context, name, rest string) error {
 }
 
 func (s *session) help(context.Context, string) error {
-	s.printf("Everything but the commands is a message of a user in #%s.\n", s.current.name)
+	s.printf("Everything but the commands is a message of a user in %s.\n", s.place())
 	for _, c := range commands() {
 		s.printf("  %-28s %s\n", strings.TrimSpace(":"+c.name+" "+c.args), c.help)
 	}
-	return nil
-}
-
-func (s *session) channel(_ context.Context, name string) error {
-	for _, c := range s.channels {
-		switch {
-		case name == "":
-			s.printf("#%s\n", c.name)
-		case strings.TrimPrefix(name, "#") == c.name:
-			s.out.Lock()
-			s.current = c
-			s.out.Unlock()
-			return nil
-		}
-	}
-	if name != "" {
-		return fmt.Errorf("there is no channel %s; \":channel\" lists those that there are", name)
-	}
-	return nil
-}
-
-// memberNames returns the user names of the guild's members, sorted.
-func (s *session) memberNames() (names []string) {
-	truth, _ := s.lab.Discord().Truth(s.guild)
-	for _, raw := range truth.Members {
-		var m struct{ User struct{ Username string } }
-		_ = json.Unmarshal(raw, &m) // the simulator's own JSON
-		names = append(names, m.User.Username)
-	}
-	slices.Sort(names)
-	return names
-}
-
-func (s *session) members(context.Context, string) error {
-	s.printf("%s\n", strings.Join(s.memberNames(), "\n"))
 	return nil
 }
 
@@ -122,10 +91,15 @@ func (s *session) event(_ context.Context, rest string) error {
 	return err
 }
 
+// ownKeys begins the keys that botnode keeps for itself. :kv shows them only if its prefix asks for them.
+const ownKeys = "botnode/"
+
 func (s *session) kv(_ context.Context, prefix string) error {
 	return s.lab.View(func(b *fsm.Bot) {
 		for key, item := range b.KVScan(prefix, "") {
-			s.printf("%s = %s\n", key, item.Value)
+			if !strings.HasPrefix(key, ownKeys) || strings.HasPrefix(prefix, ownKeys) {
+				s.printf("%s = %s\n", key, item.Value)
+			}
 		}
 	})
 }

@@ -48,8 +48,8 @@ func program() cli.Program {
 	}}
 }
 
-// transcript runs dev with an input, and returns both outputs.
-func transcript(t *testing.T, input string) (stdout, stderr string) {
+// runScript runs dev with an input, and returns both outputs.
+func runScript(t *testing.T, input string) (stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	err := Run(t.Context(), Options{
@@ -89,7 +89,7 @@ func TestTranscript(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got, _ := transcript(t, tt.input); got != tt.want {
+			if got, _ := runScript(t, tt.input); got != tt.want {
 				t.Errorf("got:\n%swant:\n%s", got, tt.want)
 			}
 		})
@@ -98,7 +98,7 @@ func TestTranscript(t *testing.T) {
 
 func TestHelpNamesEveryCommand(t *testing.T) {
 	t.Parallel()
-	got, _ := transcript(t, ":help\n")
+	got, _ := runScript(t, ":help\n")
 	for _, c := range commands() {
 		if !strings.Contains(got, "\n  :"+c.name) {
 			t.Errorf(":%s isn't in:\n%s", c.name, got)
@@ -109,7 +109,7 @@ func TestHelpNamesEveryCommand(t *testing.T) {
 // A handler that fails is told of, and doesn't keep the end waiting for ever.
 func TestFailuresAreShown(t *testing.T) {
 	t.Parallel()
-	_, errs := transcript(t, ":event GUILD_BAN_ADD {\"user\":{\"id\":\"1\"}}\n")
+	_, errs := runScript(t, ":event GUILD_BAN_ADD {\"user\":{\"id\":\"1\"}}\n")
 	if !strings.Contains(errs, "no bans here") {
 		t.Errorf("stderr: %s", errs)
 	}

@@ -11,38 +11,83 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/nearest"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/node/lab"
 )
 
-// registration is how long after its start a bot may take to register its commands.
+// registration is how long after its start a worker or a client of the proxy may take to register its commands.
 const registration = 2 * time.Second
 
 func (s *session) slash(ctx context.Context, rest string) error {
+	return s.typed(ctx, s.actor, rest, ":slash NAME [KEY=VALUE ...]")
+}
+
+func (s *session) complete(ctx context.Context, rest string) error {
+	const usage = ":complete NAME KEY=TEXT ..."
+	if !strings.Contains(rest, "=") {
+		return errors.New(usage)
+	}
+	in := s.actor
+	in.Type = lab.InteractionAutocomplete
+	return s.typed(ctx, in, rest, usage)
+}
+
+// typed sends a slash command with its options, as far as they are typed.
+func (s *session) typed(ctx context.Context, in sim.Interact, rest, usage string) error {
 	words, err := split(rest)
 	if err != nil {
 		return err
 	}
 	if len(words) == 0 {
-		return errors.New(":slash NAME [KEY=VALUE ...]")
+		return errors.New(usage)
 	}
 	if all := s.offered(ctx); len(all) > 0 && !slices.Contains(all, words[0]) {
 		return unknown(words[0], all)
 	}
-	err = heard(s.lab.Discord().Typed(s.current.id, words))
+	err = heard(s.lab.Discord().TypedBy(in, words))
 	if err != nil && strings.Contains(err.Error(), "a member") { // the simulator's refusals have no types
 		return fmt.Errorf("%w; \":members\" lists their names", err)
 	}
 	return err
 }
 
+func (s *session) menu(ctx context.Context, rest string) error {
+	words, err := split(rest)
+	if err != nil {
+		return err
+	}
+	in := s.actor
+	switch {
+	case len(words) == 2:
+		if in.Target, err = s.memberNamed(words[1]); err != nil {
+			return err
+		}
+	case len(words) != 1:
+		return errors.New(`:menu NAME [MEMBER], such as: :menu "Show rank" user3`)
+	case s.said == nil:
+		return errNothingSaid
+	default:
+		in.Channel, in.DM, in.Target = s.said.Channel, false, s.said.ID
+	}
+	in.Name = words[0]
+	if all := s.offered(ctx); len(all) > 0 && !slices.Contains(all, in.Name) {
+		return unknown(in.Name, all)
+	}
+	return heard(s.lab.Discord().Interact(in))
+}
+
 // offered lists the commands that Discord offers to users. If the bot has registered none, the
 // simulator delivers any command to it.
 func (s *session) offered(ctx context.Context) (all []string) {
-	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(registration))
+	wait := registration
+	if s.hasCommands {
+		wait = s.o.Patience
+	}
+	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(wait))
 	defer cancel()
 	_ = pause.Until(ctx, func() bool { // a timeout means that the bot has no commands
-		d := s.lab.Discord()
+		d, done := s.lab.Discord(), s.lab.Registered()
 		all = slices.Concat(d.Commands(s.guild), d.Commands(0))
-		return len(all) > 0
+		return len(all) > 0 || s.hasCommands && done
 	})
 	return all
 }
@@ -98,7 +143,16 @@ func (s *session) click(_ context.Context, rest string) error {
 	if len(words) == 0 {
 		return errors.New(":click CUSTOM_ID [VALUE ...]")
 	}
-	return heard(s.lab.Click(0, words[0], words[1:]...))
+	by := sim.Interact{User: s.actor.User, Channel: s.actor.Channel, Locale: s.actor.Locale}
+	in, err := s.lab.Find(lab.Click{By: by, Name: words[0], Values: words[1:]})
+	if err != nil { // the message may be in another channel
+		by.Channel = 0
+		in, err = s.lab.Find(lab.Click{By: by, Name: words[0], Values: words[1:]})
+	}
+	if err != nil {
+		return err
+	}
+	return heard(s.lab.Discord().Interact(in))
 }
 
 func (s *session) submit(_ context.Context, rest string) error {
@@ -117,7 +171,7 @@ func (s *session) submit(_ context.Context, rest string) error {
 		}
 		inputs[key] = text
 	}
-	return heard(s.lab.Submit(s.current.id, words[0], inputs))
+	return heard(s.lab.Discord().Interact(lab.Submission(s.actor, words[0], inputs)))
 }
 
 func heard(x *sim.Interacted, err error) error {

@@ -33,31 +33,25 @@ type session struct {
 	o     Options
 	lab   *lab.Lab
 	guild sim.ID
-	// channels are the guild's channels in order; current is the one that the user writes in.
-	channels []channel
-	current  channel
-	said     *sim.Said  // the user's last message, or nil
-	fatal    chan error // capacity 1
-	daemon   *daemon.Daemon
-	finishes bool        // the program has functions for its end
-	crashes  uint64      // of the worker, up to the node's last start
-	switches string      // privileged intents to switch on at the real Discord, or ""
-	begun    time.Time   // when the bot was connected
-	failed   atomic.Bool // a line was refused, or a handler has given up
+	// actor is who types, where, and in which language. Changes hold out, since the output reads it.
+	actor       sim.Interact
+	as          string     // the prompt's name for the user, "" before :as
+	hasCommands bool       // the program registers commands
+	said        *sim.Said  // the user's last message, or nil
+	fatal       chan error // capacity 1
+	daemon      *daemon.Daemon
+	finishes    bool        // the program has functions for its end
+	crashes     uint64      // of the worker, up to the node's last start
+	switches    string      // privileged intents to switch on at the real Discord, or ""
+	begun       time.Time   // when the bot was connected
+	failed      atomic.Bool // a line was refused, or a handler has given up
 
 	out  sync.Mutex // guards Stdout, and what follows
 	seen struct {
-		posted, requests int
-		messages         []shownMessage
+		shown, requests int
 	}
 
 	proxyPort, consolePort *port // nil for none
-}
-
-// channel is a text channel.
-type channel struct {
-	id   sim.ID
-	name string
 }
 
 // start starts the node and waits until the bot is connected.
@@ -69,14 +63,16 @@ func start(ctx context.Context, o Options) (*session, error) {
 	s.lab, err = lab.New(lab.Options{
 		Discord: sim.Options{
 			Guilds: 1, Members: 10, Channels: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, NewApplication: o.NewApplication,
-			BotPermissions: sim.Administrator,
+			BotPermissions: sim.Administrator, KeepShown: true,
 		},
-		Logger: func(string) *zap.Logger { return log },
+		ExcuseStalls: true,
+		Logger:       func(string) *zap.Logger { return log },
 		Program: func(string) node.Program {
 			p := o.Program()
 			if len(p.Interests) > 0 {
 				s.switches = p.Intents.Switches()
 			}
+			s.hasCommands = len(p.Commands) > 0
 			return s.configured(p)
 		},
 		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker = len(o.Command) > 0 },
@@ -98,8 +94,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 	}
 	s.begun = time.Now()
 	s.guild = s.lab.Discord().GuildIDs()[0]
-	s.channels = channelsOf(s.lab.Discord(), s.guild)
-	s.current = s.channels[0]
+	s.actor.User, s.actor.Channel = s.lab.Discord().Members(s.guild)[0], s.lab.Discord().TextChannels(s.guild)[0]
 	return s, nil
 }
 
@@ -236,7 +231,7 @@ func (s *session) line(ctx context.Context, line string) error {
 		}
 		return s.settle(ctx)
 	}
-	m, err := s.lab.Discord().Say(sim.Say{Channel: s.current.id, Content: line})
+	m, err := s.lab.Discord().Say(sim.Say{User: s.actor.User, Channel: s.actor.Channel, DM: s.actor.DM, Content: line})
 	if err != nil {
 		return err
 	}

@@ -46,11 +46,11 @@ func (c *call) readParts(m *multipart.Reader) error {
 				return errBody
 			}
 		case p.FileName() != "":
-			n, err := io.Copy(io.Discard, p)
+			data, err := io.ReadAll(p)
 			if err != nil {
 				return errBody
 			}
-			c.files = append(c.files, attached{p.FileName(), n, p.Header.Get("Content-Type")})
+			c.files = append(c.files, attached{p.FileName(), data, p.Header.Get("Content-Type")})
 		default:
 			b, err := io.ReadAll(p)
 			if err != nil {

@@ -74,7 +74,7 @@ func callback(c *call) reply {
 	case x == nil, x.token != c.p[1]:
 		c.srv.ledger.ack(0, 10062)
 		return unknown(10062, "interaction")
-	case !x.acked && time.Since(x.at) > c.srv.opts.AckWindow:
+	case !x.acked && c.srv.expired(x):
 		c.srv.ledger.ack(x.id, 10062)
 		return unknown(10062, "interaction")
 	case x.acked:
@@ -100,6 +100,15 @@ func callback(c *call) reply {
 		return noContent()
 	}
 	return ok(c.callbackResponse(x))
+}
+
+// expired reports whether the time for the first answer is over.
+func (s *Server) expired(x *interaction) bool {
+	age := time.Since(x.at)
+	if age > s.opts.AckWindow && s.opts.Excused != nil {
+		age -= s.opts.Excused(x.at)
+	}
+	return age > s.opts.AckWindow
 }
 
 func answerWithMessage(c *call, x *interaction, data raw) *reply {
@@ -135,11 +144,16 @@ func updateNow(c *call, x *interaction, data raw) *reply {
 		return no
 	}
 	x.original = x.message
+	c.show(Shown{Kind: ShownEdit, Channel: x.channel, Message: x.message, Interaction: x.id})
 	return nil
 }
 
-func offerChoices(_ *call, _ *interaction, data raw) *reply {
-	return refuseData(checkChoices(read[optionForm](data).Choices))
+func offerChoices(c *call, x *interaction, data raw) *reply {
+	if no := refuseData(checkChoices(read[optionForm](data).Choices)); no != nil {
+		return no
+	}
+	c.show(Shown{Kind: ShownChoices, Channel: x.channel, Interaction: x.id, Data: data})
+	return nil
 }
 
 func showModal(c *call, x *interaction, data raw) *reply {
@@ -148,6 +162,7 @@ func showModal(c *call, x *interaction, data raw) *reply {
 		return no
 	}
 	c.srv.acts.modals[f.CustomID] = x
+	c.show(Shown{Kind: ShownModal, Channel: x.channel, Interaction: x.id, Data: data})
 	return nil
 }
 

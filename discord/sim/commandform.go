@@ -45,6 +45,8 @@ type optionForm struct {
 	Choices     []choiceForm `json:"choices"`
 	Options     []optionForm `json:"options"`
 
+	Autocomplete bool `json:"autocomplete"`
+
 	// Bounds of a number, and of a text's length.
 	MinValue  *float64 `json:"min_value"`
 	MaxValue  *float64 `json:"max_value"`

@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // This file has the everyday changes of a guild, for tests that have to choose each one. Mutate makes random ones.
 
@@ -83,15 +86,21 @@ func (s *Server) Leave(guildID, user ID) error {
 	})
 }
 
-// DeleteMessage deletes a message in a guild's channel.
-func (s *Server) DeleteMessage(channel, message ID) error {
-	return s.administer(channel, func(*guild) error {
-		h := s.world.history(channel)
-		if h.rows[message] == nil {
-			return ErrUnknown
-		}
-		h.remove(message)
-		s.emitIn(channel, "MESSAGE_DELETE", obj{"id": message, "channel_id": channel})
-		return nil
-	})
+// DeleteMessage deletes messages of a channel. More than one make a bulk deletion.
+func (s *Server) DeleteMessage(channel ID, messages ...ID) error {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	h := s.world.history(channel)
+	if len(messages) == 0 || slices.ContainsFunc(messages, func(id ID) bool { return h.rows[id] == nil }) {
+		return ErrUnknown
+	}
+	for _, id := range messages {
+		h.remove(id)
+	}
+	if len(messages) == 1 {
+		s.emitIn(channel, "MESSAGE_DELETE", obj{"id": messages[0], "channel_id": channel})
+	} else {
+		s.emitIn(channel, "MESSAGE_DELETE_BULK", obj{"ids": messages, "channel_id": channel})
+	}
+	return nil
 }

@@ -12,6 +12,8 @@ type Component struct {
 	Label    string   // a button's label, or a menu's placeholder
 	Menu     bool     // a menu rather than a button
 	Values   []string // a menu's options; none for menus of members, roles and channels
+	Type     int      // Discord's component type
+	Disabled bool
 }
 
 // Components lists the buttons and menus of a message, in its order.
@@ -58,6 +60,8 @@ func componentsIn(v any) (out []Component) {
 
 func componentOf(id string, v map[string]any) Component {
 	c := Component{CustomID: id, Menu: string(encode(v["type"])) != buttonType}
+	c.Type = read[int](encode(v["type"]))
+	c.Disabled, _ = v["disabled"].(bool)
 	c.Label, _ = v["label"].(string)
 	if c.Menu {
 		c.Label, _ = v["placeholder"].(string)
@@ -87,4 +91,46 @@ func (s *Server) Component(customID string) (channel, message ID) {
 		}
 	}
 	return channel, message
+}
+
+// FindComponent returns the newest message that has a component with this custom_id, or else with this label. It
+// looks only in the channel in, and only at messages that viewer sees, unless these are 0. The message is 0 if
+// there is none.
+func (s *Server) FindComponent(viewer, in ID, name string) (c Component, channel, message ID) {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	c, channel, message = s.world.findComponent(viewer, in, func(c Component) bool { return c.CustomID == name })
+	if message != 0 {
+		return c, channel, message
+	}
+	return s.world.findComponent(viewer, in, func(c Component) bool { return c.Label == name })
+}
+
+func (w *world) findComponent(viewer, in ID, match func(Component) bool) (c Component, channel, message ID) {
+	for id, h := range w.msgs {
+		if in != 0 && in != id || !w.exists(id) {
+			continue
+		}
+		for key, m := range h.rows {
+			if key < message || !bytes.Contains(m, []byte(`"custom_id"`)) || w.hides(id, m, viewer) {
+				continue
+			}
+			list := componentsIn(decode(m)["components"])
+			if i := slices.IndexFunc(list, match); i >= 0 {
+				c, channel, message = list[i], id, key
+			}
+		}
+	}
+	return c, channel, message
+}
+
+// hides reports whether a message is ephemeral or direct, and for another user than viewer. Nothing is hidden from 0.
+func (w *world) hides(channel ID, message raw, viewer ID) bool {
+	only := w.dms[channel]
+	if flagsOf(message)&flagEphemeral != 0 {
+		only = read[struct {
+			Of struct{ User struct{ ID ID } } `json:"interaction_metadata"`
+		}](message).Of.User.ID
+	}
+	return viewer != 0 && only != 0 && only != viewer
 }

@@ -146,11 +146,17 @@ func (c *changes) roleDelete(g *guild, id ID) {
 func (c *changes) memberAdd(g *guild) ID {
 	w := c.world
 	id := w.people.id(w.users)
-	r := newMember(w.people.render(id, w.users), nil, 2025, false)
+	user := w.people.render(id, w.users)
 	w.users++
+	c.memberPut(g, id, user)
+	return id
+}
+
+// memberPut makes a user a member without roles.
+func (c *changes) memberPut(g *guild, id ID, user raw) {
+	r := newMember(user, nil, 2025, false)
 	g.members.set(id, r)
 	c.hub.emit(g.id, "GUILD_MEMBER_ADD", g.in(r))
-	return id
 }
 
 // memberRejoin sends GUILD_MEMBER_ADD for a member that is known, as Discord does
@@ -170,9 +176,21 @@ func (c *changes) memberUpdate(g *guild, id ID, fields obj) raw {
 	g.members.set(id, r)
 	c.hub.emit(g.id, "GUILD_MEMBER_UPDATE", g.in(r))
 	if id == BotID {
+		c.selfUpdate(g, r)
 		c.review(g, 0)
 	}
 	return r
+}
+
+// selfUpdate sends a change of the bot's own member to the sessions that lack the intent for members
+// (events/gateway.mdx, "Gateway Intents").
+func (c *changes) selfUpdate(g *guild, member raw) {
+	const kind = "GUILD_MEMBER_UPDATE"
+	for _, sess := range c.hub.live(-1) {
+		if sess.owns(g.id) && !sess.wants(g.id, kind, false) {
+			sess.push(g.id, kind, g.in(member))
+		}
+	}
 }
 
 func (c *changes) memberRemove(g *guild, id ID) {

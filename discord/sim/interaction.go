@@ -53,13 +53,17 @@ type Interact struct {
 	// Options are the options, as Discord writes them.
 	Options []map[string]any `json:"options,omitempty"`
 	// Type is the interaction's type; 0 means 2, a command. A component (3) or a modal (5) needs
-	// Data in Discord's format, and no Name.
+	// Data in Discord's format, and no Name. An autocompletion (4) has an option with "focused".
 	Type int            `json:"type,omitempty"`
 	Data map[string]any `json:"data,omitempty"`
 	// Message is the message whose component is used.
 	Message ID `json:"message,omitempty"`
 	// DM has it happen in the user's direct messages with the bot.
 	DM bool `json:"dm,omitempty"`
+	// Target makes it a command of a context menu. It is a user, or a message in the channel.
+	Target ID `json:"target,omitempty"`
+	// Locale is the user's language; "" means "en-US".
+	Locale string `json:"locale,omitempty"`
 }
 
 // Interacted is an interaction that was sent.
@@ -115,7 +119,11 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	if a.guild != nil {
 		in.Guild = a.guild.id
 	}
-	if err := cmp.Or(a.needs(ViewChannel, "act"), s.apps.invoked(&in, a)); err != nil {
+	if err := a.needs(ViewChannel, "act"); err != nil {
+		return nil, err
+	}
+	data, err := s.interactionData(&in, a)
+	if err != nil {
 		return nil, err
 	}
 	id := w.ids.next()
@@ -127,7 +135,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	s.acts.byID[id], s.acts.byTok[x.token] = x, x
 	s.acts.mu.Unlock()
 	sent := &Interacted{ID: id, Token: x.token, ledger: s.ledger, acts: s.acts}
-	event := s.interactionEvent(x, &in, a)
+	event := s.interactionEvent(x, a, data, cmp.Or(in.Locale, "en-US"))
 	sent.from = s.ledger.interact(InteractionRecord{
 		ID: id, At: x.at, Guild: x.guild, Channel: x.channel, User: x.user, Name: in.Name,
 	})
@@ -148,27 +156,44 @@ func (a *interactions) source(in *Interact) (updatable bool) {
 	if opener == nil || in.Message != 0 {
 		return true
 	}
-	if opener.message != 0 && in.Guild == 0 && !in.DM && cmp.Or(in.Channel, opener.channel) == opener.channel {
+	there := cmp.Or(in.Channel, opener.channel) == opener.channel && (!in.DM || opener.guild == 0)
+	if opener.message != 0 && in.Guild == 0 && there {
 		in.Channel, in.Message = opener.channel, opener.message
 	}
 	return opener.updatable
 }
 
-// interactionEvent renders INTERACTION_CREATE. It shows the channel even if the bot can't view it.
-func (s *Server) interactionEvent(x *interaction, in *Interact, a actor) raw {
-	w, data := s.world, obj(in.Data)
+// interactionData returns the field "data" of an interaction.
+func (s *Server) interactionData(in *Interact, a actor) (obj, error) {
+	if in.Target != 0 {
+		return s.contextMenu(in, a)
+	}
+	data, resolved := obj(in.Data), obj{}
 	if data == nil {
-		data = obj{"id": s.apps.find(in.Name), "name": in.Name, "type": 1}
+		if err := s.invoked(in, a, resolved); err != nil {
+			return nil, err
+		}
+		data = obj{"id": s.apps.find(in.Name), "name": in.Name, "type": commandSlash}
 	}
 	if in.Options != nil {
 		data["options"] = in.Options
 	}
-	if resolved := w.resolve(a, in.Options); len(resolved) > 0 {
+	s.world.resolveOptions(resolved, a, read[[]givenOption](encode(in.Options)))
+	if in.Type == interactionComponent {
+		s.world.resolveChosen(resolved, a, data)
+	}
+	if len(resolved) > 0 && data["resolved"] == nil {
 		data["resolved"] = resolved
 	}
+	return data, nil
+}
+
+// interactionEvent renders INTERACTION_CREATE. It shows the channel even if the bot can't view it.
+func (s *Server) interactionEvent(x *interaction, a actor, data obj, locale string) raw {
+	w := s.world
 	body := obj{
 		"id": x.id, "application_id": BotID, "type": x.kind, "data": data, "channel_id": x.channel, "token": x.token,
-		"version": 1, "app_permissions": w.may(BotID, x.channel), "locale": "en-US", "entitlements": []any{},
+		"version": 1, "app_permissions": w.may(BotID, x.channel), "locale": locale, "entitlements": []any{},
 		"authorizing_integration_owners": obj{"0": x.guild.String()}, "attachment_size_limit": 26214400,
 	}
 	if g := a.guild; g != nil {

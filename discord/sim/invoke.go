@@ -19,28 +19,27 @@ type givenOption struct {
 	Type    int           `json:"type,omitempty"`
 	Value   any           `json:"value,omitempty"`
 	Options []givenOption `json:"options,omitempty"`
+	Focused bool          `json:"focused,omitempty"`
 }
 
 // invoked checks the given options against the registered slash command, and fills in their types.
-// An unregistered command goes to the bot unchecked.
-func (a *apps) invoked(in *Interact, by actor) error {
-	if in.Type > 2 || in.Data != nil {
-		return nil
-	}
+// An unregistered command goes to the bot unchecked. Uploaded files are added to resolved.
+func (s *Server) invoked(in *Interact, by actor, resolved obj) error {
 	var given []givenOption
 	if err := json.Unmarshal(encode(in.Options), &given); err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
-	f, found := a.slash(in.Name, in.Guild)
+	f, found := s.apps.command(commandKey{in.Name, commandSlash}, in.Guild)
 	if !found {
 		return nil
 	}
-	if err := f.offeredTo(by); err != nil {
+	if err := f.offeredTo(by); err != nil && !s.opts.AllRights {
 		return err
 	}
 	if err := fits("/"+f.Name, f.Options, given); err != nil {
 		return err
 	}
+	s.world.upload(resolved, by.channel, given)
 	in.Options = nil
 	return json.Unmarshal(encode(given), &in.Options)
 }
@@ -64,8 +63,8 @@ func (f *commandForm) offeredTo(by actor) error {
 	return by.needs(needed, "use /"+f.Name)
 }
 
-// slash returns the slash command with this name, preferring the guild's over the global one.
-func (a *apps) slash(name string, guild ID) (f commandForm, found bool) {
+// command returns a command, preferring the guild's over the global one.
+func (a *apps) command(key commandKey, guild ID) (f commandForm, found bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, scope := range []string{guild.String(), ""} {
@@ -73,7 +72,7 @@ func (a *apps) slash(name string, guild ID) (f commandForm, found bool) {
 		if t == nil {
 			continue
 		}
-		if id, ok := t.commands()[commandKey{name, 1}]; ok {
+		if id, ok := t.commands()[key]; ok {
 			return f, json.Unmarshal(t.rows[id], &f) == nil
 		}
 	}
@@ -94,10 +93,15 @@ func fits(of string, known []optionForm, given []givenOption) error {
 		case o.sub():
 			g.Type = o.Type
 			return fits(of+" "+g.Name, o.Options, g.Options)
-		case !o.takes(g.Value):
+		case g.Focused && !o.Autocomplete:
+			return fmt.Errorf("%w: the option %q of %s has no autocomplete", ErrOptions, o.Name, of)
+		case !g.Focused && !o.takes(g.Value):
 			return fmt.Errorf("%w: the option %q of %s is %s, not %s", ErrOptions, o.Name, of, o.wants(), encode(g.Value))
 		}
 		g.Type = o.Type
+	}
+	if slices.ContainsFunc(given, func(g givenOption) bool { return g.Focused }) {
+		return nil // the user is still typing
 	}
 	for _, o := range known {
 		if o.Required && !slices.ContainsFunc(given, func(g givenOption) bool { return g.Name == o.Name }) {
@@ -141,6 +145,10 @@ func (o *optionForm) takes(value any) bool {
 	case optionBool:
 		_, ok := value.(bool)
 		return ok
+	case optionAttachment:
+		_, isName := value.(string)
+		_, isObject := value.(obj)
+		return isName || isObject
 	}
 	id, ok := value.(string)
 	return ok && ParseID(id) != 0
@@ -187,6 +195,8 @@ func (o *optionForm) wants() string {
 		return "a channel"
 	case optionRole:
 		return "a role"
+	case optionAttachment:
+		return "a file's name"
 	}
 	return "an id"
 }

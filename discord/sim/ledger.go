@@ -69,6 +69,8 @@ type Request struct {
 	Scope  string    `json:"scope,omitempty"`
 	// Code is Discord's JSON error code, if the answer has one.
 	Code int `json:"code,omitempty"`
+	// Message is the text of Discord's error, with the details of an invalid form.
+	Message string `json:"message,omitempty"`
 }
 
 // FaultRecord is one injected fault.
@@ -91,6 +93,7 @@ type Ledger struct {
 	identifies []Identify
 	resumes    []Resume
 	posted     []Posted
+	shown      []Shown
 	requests   []Request
 	statuses   map[int]int
 	faults     []FaultRecord

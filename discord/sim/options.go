@@ -130,6 +130,8 @@ type Options struct {
 	NonceWindow time.Duration
 	// AckWindow is the time to answer an interaction; default 3 s.
 	AckWindow time.Duration
+	// Excused, if set, returns how much of the time since a moment doesn't count towards AckWindow.
+	Excused func(since time.Time) time.Duration
 	// TokenWindow is the life of an interaction's token; default 15 min.
 	TokenWindow time.Duration
 
@@ -141,6 +143,8 @@ type Options struct {
 
 	// KeepHappened records every dispatched event for Server.Happened.
 	KeepHappened bool
+	// KeepShown records messages, edits, modals and choices in full, for Ledger.ShownFrom.
+	KeepShown bool
 
 	// Switches are the behaviours that Discord doesn't document.
 	Switches

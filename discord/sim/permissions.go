@@ -177,7 +177,7 @@ func (g *guild) rightsOf(user ID) *rights {
 		Until time.Time `json:"communication_disabled_until"`
 	}](row)
 	r.roles, r.granted = m.Roles, r.top.Permissions
-	r.owner, r.timedOut = user == g.owner && !g.lenient, time.Now().Before(m.Until)
+	r.owner, r.timedOut = user == g.owner && (!g.lenient || g.handedOver), time.Now().Before(m.Until)
 	for _, id := range m.Roles {
 		role := g.role(id)
 		r.granted |= role.Permissions

@@ -48,7 +48,7 @@ type call struct {
 // attached is one uploaded file.
 type attached struct {
 	name string
-	size int64
+	data []byte
 	kind string
 }
 
@@ -212,9 +212,16 @@ func (x *rest) arrived(c *call) (reply, bool) {
 func (c *call) logged(bucket string, rep reply) reply {
 	body, _ := rep.body.(obj)
 	code, _ := body["code"].(int)
+	message := ""
+	if rep.status >= http.StatusBadRequest {
+		message, _ = body["message"].(string)
+		if details := body["errors"]; details != nil {
+			message += " " + string(encode(details))
+		}
+	}
 	c.srv.ledger.request(Request{
 		Remote: c.r.RemoteAddr, Method: c.r.Method, Path: c.r.URL.Path, Bucket: bucket, Status: rep.status, Scope: rep.scope,
-		Code: code,
+		Code: code, Message: message,
 	})
 	return rep
 }

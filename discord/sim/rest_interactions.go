@@ -63,11 +63,12 @@ func (c *call) editFor(x *interaction, id ID) reply {
 	switch {
 	case no != nil:
 		return *no
-	case id != x.original:
-	case loading:
+	case id == x.original && loading:
 		c.recordFor(x, Posted{ID: id}, &e.body, e.mentions)
-	case !x.posted:
+	case id == x.original && !x.posted:
 		c.recordFor(x, Posted{ID: id, Edited: true}, &e.body, mentions{}) // an edit notifies nobody
+	default:
+		c.show(Shown{Kind: ShownEdit, Channel: x.channel, Message: id, Interaction: x.id})
 	}
 	return ok(e.message)
 }

@@ -82,6 +82,9 @@ func createMessage(c *call) reply {
 func (c *call) record(p Posted, b *messageBody) {
 	p.Remote, p.UserAgent = c.r.RemoteAddr, c.r.UserAgent()
 	p.Content, p.Nonce, p.Flags = b.Content, b.nonce(), b.Flags
+	if !p.Deduped {
+		c.showPosted(&p)
+	}
 	c.srv.ledger.post(p)
 }
 
@@ -156,7 +159,7 @@ func attachments(id, channel ID, files []attached) []obj {
 	for i, f := range files {
 		link := fmt.Sprintf("https://cdn.invalid/attachments/%d/%d/%s", channel, id, f.name)
 		out = append(out, obj{
-			"id": id + ID(i) + 1, "filename": f.name, "size": f.size, "url": link, "proxy_url": link, "content_type": f.kind,
+			"id": id + ID(i) + 1, "filename": f.name, "size": len(f.data), "url": link, "proxy_url": link, "content_type": f.kind,
 		})
 	}
 	return out
@@ -223,6 +226,7 @@ func editMessage(c *call) reply {
 	if no != nil {
 		return *no
 	}
+	c.show(Shown{Kind: ShownEdit, Channel: channel, Message: id})
 	return ok(e.message)
 }
 

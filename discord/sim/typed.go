@@ -11,17 +11,40 @@ import (
 // names, and options as KEY=VALUE. Values are parsed by the registered option's type; members,
 // channels and roles may be given by name.
 func (s *Server) Typed(channel ID, words []string) (*Interacted, error) {
-	guild, _ := s.ChannelGuild(channel)
-	in := Interact{Channel: channel, Name: words[0]}
-	f, _ := s.apps.slash(in.Name, guild) // an unregistered command goes to the bot unchecked
+	return s.TypedBy(Interact{Channel: channel}, words)
+}
+
+// TypedBy is Typed for the user, the channel and the locale of in. If in is an autocompletion, the last option is
+// the one to complete.
+func (s *Server) TypedBy(in Interact, words []string) (*Interacted, error) {
+	guild, _ := s.ChannelGuild(in.Channel)
+	in.Name = words[0]
+	f, _ := s.apps.command(commandKey{in.Name, commandSlash}, guild) // an unregistered one goes to the bot unchecked
 	given, err := s.world.typed(guild, f.Options, words[1:])
 	if err != nil {
 		return nil, fmt.Errorf("/%s: %w", in.Name, err)
+	}
+	if in.Type == interactionAutocomplete {
+		focus(given, words[len(words)-1])
 	}
 	if err := json.Unmarshal(encode(given), &in.Options); err != nil {
 		return nil, err
 	}
 	return s.Interact(in)
+}
+
+// focus marks the last option, which was typed as word, as the one to complete.
+func focus(options []givenOption, word string) {
+	if len(options) == 0 {
+		return
+	}
+	last := &options[len(options)-1]
+	if last.Value == nil { // a subcommand
+		focus(last.Options, word)
+		return
+	}
+	_, text, _ := strings.Cut(word, "=")
+	last.Value, last.Focused = text, true
 }
 
 // typed parses the options of a command or subcommand. Interact later rejects unknown ones, if the

@@ -32,6 +32,10 @@ var botUser = raw(`{"id":"` + BotID.String() + `","username":"simbot","global_na
 	`"discriminator":"0001","public_flags":0,"avatar_decoration_data":null,"primary_guild":null,"clan":null,` +
 	`"bot":true}`)
 
+// applicationOwner is the user object of OwnerID.
+var applicationOwner = raw(`{"id":"` + OwnerID.String() + `","username":"owner","global_name":"Owner","avatar":null,` +
+	`"discriminator":"0","public_flags":0}`)
+
 // variedUsers have ids from ten years, and names and hashes that don't repeat.
 type variedUsers struct{}
 

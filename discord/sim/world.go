@@ -53,6 +53,7 @@ type guild struct {
 	owner               ID
 	botRole, moderators ID
 	lenient             bool                  // see Options.AllRights
+	handedOver          bool                  // see Server.GuildOwner
 	bot                 *rights               // cached by rightsOf, dropped by review
 	states              map[ID]*channelState  // cached by state, dropped when the channel changes
 	hidden              map[ID]bool           // the channels that the bot can't view
@@ -186,6 +187,9 @@ func (g *guild) partialMember(user ID) raw {
 
 // user renders a user, and reports whether the world has or had that user.
 func (w *world) user(id ID) (raw, bool) {
+	if id == OwnerID {
+		return applicationOwner, true
+	}
 	number := w.people.number(id)
 	return w.people.render(id, number), id == BotID || number >= 1 && number < w.users && w.people.id(number) == id
 }

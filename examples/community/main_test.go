@@ -77,7 +77,9 @@ func TestOnlyModeratorsBanAndOnlyThoseBelowThem(t *testing.T) {
 	guild := tb.Guilds()[0]
 	users := tb.Members(guild)
 	owner, moderator, peer, member, spammer := users[0], users[1], users[2], users[3], users[4]
-	tb.Promote(guild, peer)
+	if err := tb.Discord().Promote(guild, peer); err != nil {
+		t.Fatal(err)
+	}
 	tb.CommandAs(moderator, 0, "ban", map[string]any{"user": peer}).Expect("You can ban only members below you.")
 	tb.CommandAs(moderator, 0, "ban", map[string]any{"user": owner}).Expect("You can ban only members below you.")
 	tb.CommandAs(owner, 0, "ban", map[string]any{"user": peer, "days": 1}).
@@ -94,14 +96,15 @@ func TestOnlyModeratorsBanAndOnlyThoseBelowThem(t *testing.T) {
 
 func TestCommandsInDirectMessages(t *testing.T) {
 	t.Parallel()
-	tb := botnodetest.Start(t, newBot)
+	tb := botnodetest.Start(t, newBot, botnodetest.Permissions(0))
+	tb.Wait("the commands are registered", func() bool { return len(tb.Discord().Commands(0)) > 0 })
 	for _, name := range []string{"top", "ban", "giveaway"} {
 		_, err := tb.Discord().Interact(sim.Interact{DM: true, Name: name})
 		if !strings.Contains(fmt.Sprint(err), "isn't offered in direct messages") {
 			t.Errorf("/%s: %v", name, err)
 		}
 	}
-	tb.CommandDM(0, "remind", map[string]any{"hours": 1.0, "what": "tea"}).Expect("I'll remind you.")
+	tb.User(users[0]).InDM().Command("remind", map[string]any{"hours": 1.0, "what": "tea"}).Expect("I'll remind you.")
 	tb.Settle()
 	if said := tb.Advance(time.Hour).Answer(); !strings.HasSuffix(said, ">: tea") {
 		t.Errorf("the reminder says %q", said)

@@ -9,37 +9,69 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-// Kinds of Discord's interactions and components.
+// Types of Discord's interactions.
 const (
-	interactionComponent, interactionModal                      = 3, 5
-	componentRow, componentButton, componentMenu, componentText = 1, 2, 3, 4
+	interactionComponent = 3
+	// InteractionAutocomplete is the sim.Interact.Type of an autocompletion.
+	InteractionAutocomplete = 4
+	interactionModal        = 5
 )
 
-// Click has a user click a button, or choose values in a menu, in the newest message with that custom
-// id. User 0 is one of the members.
-func (l *Lab) Click(user sim.ID, customID string, values ...string) (*sim.Interacted, error) {
-	channel, message := l.discord.Component(customID)
-	if message == 0 {
-		there := "no message has any"
-		if ids := l.discord.CustomIDs(); len(ids) > 0 {
-			there = "there are " + strings.Join(ids, ", ")
-		}
-		return nil, fmt.Errorf("no message has a button or a menu with the custom_id %q: %s", customID, there)
-	}
-	data := map[string]any{"component_type": componentButton, "custom_id": customID}
-	if len(values) > 0 {
-		data["component_type"], data["values"] = componentMenu, values
-	}
-	return l.discord.Interact(sim.Interact{User: user, Channel: channel, Message: message, Type: interactionComponent, Data: data})
+// Types of Discord's components.
+const componentRow, componentText = 1, 4
+
+// Click is the use of a button or a menu.
+type Click struct {
+	// By has the user and the locale. If it has a channel, the message must be there.
+	By sim.Interact
+	// Name is the component's custom_id or label.
+	Name string
+	// Values are what is chosen in a menu.
+	Values []string
+	// Unchecked allows a disabled component, and a message that the user doesn't see.
+	Unchecked bool
 }
 
-// Submit has a user fill in a modal, with a text for each of its inputs.
-func (l *Lab) Submit(channel sim.ID, customID string, inputs map[string]string) (*sim.Interacted, error) {
+// Find returns the interaction of a click on the newest message that has the component.
+func (l *Lab) Find(c Click) (sim.Interact, error) {
+	in, viewer := c.By, c.By.User
+	if c.Unchecked {
+		viewer = 0
+	}
+	found, channel, message := l.discord.FindComponent(viewer, in.Channel, c.Name)
+	switch {
+	case message == 0:
+		return in, l.notFound(c.Name)
+	case found.Disabled && !c.Unchecked:
+		return in, fmt.Errorf("the button or menu %q is disabled", c.Name)
+	}
+	in.Type, in.Channel, in.Message = interactionComponent, channel, message
+	in.Data = map[string]any{"component_type": found.Type, "custom_id": found.CustomID}
+	if found.Menu {
+		in.Data["values"] = append([]string{}, c.Values...)
+	}
+	return in, nil
+}
+
+func (l *Lab) notFound(name string) error {
+	if _, _, message := l.discord.FindComponent(0, 0, name); message != 0 {
+		return fmt.Errorf("the button or menu %q is in another channel, or in a message for another user", name)
+	}
+	there := "no message has any"
+	if ids := l.discord.CustomIDs(); len(ids) > 0 {
+		there = "there are " + strings.Join(ids, ", ")
+	}
+	return fmt.Errorf("no message has a button or a menu with the custom_id %q: %s", name, there)
+}
+
+// Submission returns the interaction of a user who fills in a modal, with a text for each of its inputs.
+func Submission(by sim.Interact, customID string, inputs map[string]string) sim.Interact {
 	rows := []any{}
 	for _, id := range slices.Sorted(maps.Keys(inputs)) {
 		rows = append(rows, map[string]any{"type": componentRow, "components": []any{
 			map[string]any{"type": componentText, "custom_id": id, "value": inputs[id]},
 		}})
 	}
-	return l.discord.Interact(sim.Interact{Channel: channel, Type: interactionModal, Data: map[string]any{"custom_id": customID, "components": rows}})
+	by.Type, by.Data = interactionModal, map[string]any{"custom_id": customID, "components": rows}
+	return by
 }

@@ -50,6 +50,9 @@ type Options struct {
 	// Fatal is called when a node must not go on, unless it was killed or stopped.
 	Fatal   func(id string, err error)
 	Version string
+	// ExcuseStalls stops an interaction's three seconds while the process gets no processor or the cluster doesn't
+	// serve. The time that a handler takes still counts.
+	ExcuseStalls bool
 }
 
 // Lab is a simulated Discord and the nodes that were started. All methods may be called from any
@@ -60,6 +63,9 @@ type Lab struct {
 	discord *sim.Server
 	label   string // pprof label of its goroutines
 	ahead   atomic.Int64
+
+	stopWatching context.CancelFunc
+	watching     sync.WaitGroup
 
 	mu    sync.Mutex // guards what follows
 	order []string   // ids in the order in which they first started
@@ -108,8 +114,13 @@ func New(o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Discord.Listener = ln
-	l.discord = sim.New(o.Discord)
+	ctx, cancel := context.WithCancel(context.Background())
+	l.stopWatching = cancel
+	if o.ExcuseStalls {
+		l.o.Discord.Excused = l.excuseStalls(ctx)
+	}
+	l.o.Discord.Listener = ln
+	l.discord = sim.New(l.o.Discord)
 	l.labelled(func() { err = l.discord.Start() })
 	return l, err
 }
@@ -210,7 +221,7 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
 	o := node.Options{
 		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host, Timeouts: patient,
-		ClusterTLS: l.o.TLS, Clock: l.Now,
+		ClusterTLS: l.o.TLS, Clock: l.Now, Excused: l.o.Discord.Excused,
 		Logger: untilOver(l.o.Logger(id), &proc.over), Fatal: func(err error) {
 			if !proc.over.Load() {
 				l.o.Fatal(id, err)
@@ -353,6 +364,8 @@ func (l *Lab) Living() []string {
 // Close kills the nodes that are up, ends the simulated Discord, and waits for
 // all that was started.
 func (l *Lab) Close() error {
+	l.stopWatching()
+	l.watching.Wait()
 	for _, id := range l.Living() {
 		l.Kill(id)
 	}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
@@ -18,6 +20,13 @@ func (l *Lab) Emit(event string, data any) (int, error) {
 		return 0, err
 	}
 	return l.discord.Dispatch(guildOf(event, raw), event, json.RawMessage(raw))
+}
+
+// Registered reports whether Discord has accepted or refused the definitions of the bot's commands.
+func (l *Lab) Registered() bool {
+	return slices.ContainsFunc(l.discord.Ledger().Requests(), func(r sim.Request) bool {
+		return strings.HasPrefix(r.Bucket, "commands.") && (r.Status/100 != 2 || r.Method == http.MethodPut)
+	})
 }
 
 // guildOf returns the guild that an event belongs to.
@@ -37,18 +46,25 @@ func guildOf(event string, raw []byte) sim.ID {
 // The types of a command's options
 // (interactions/application-commands.mdx, "Application Command Option Type").
 const (
-	optionSub     = 1
-	optionGroup   = 2
-	optionString  = 3
-	optionInteger = 4
-	optionBool    = 5
-	optionUser    = 6
-	optionNumber  = 10
+	optionSub        = 1
+	optionGroup      = 2
+	optionString     = 3
+	optionInteger    = 4
+	optionBool       = 5
+	optionUser       = 6
+	optionNumber     = 10
+	optionAttachment = 11
 )
+
+// Focused is the value of the option that a user is typing into.
+type Focused string
+
+// Attachment is the value of an option for a file: some fields of an attachment object, in JSON.
+type Attachment = json.RawMessage
 
 // CommandOptions writes the options of a command as Discord does, in the order of
 // their names: strings, bools, integers and floats, a discord.Snowflake for a
-// user, and a map of options for a subcommand.
+// user, a Focused, an Attachment, and a map of options for a subcommand.
 func CommandOptions(options map[string]any) ([]map[string]any, error) {
 	var out []map[string]any
 	for _, name := range slices.Sorted(maps.Keys(options)) {
@@ -64,6 +80,10 @@ func CommandOptions(options map[string]any) ([]map[string]any, error) {
 			o["type"], o["value"] = optionNumber, v
 		case discord.Snowflake:
 			o["type"], o["value"] = optionUser, v.String()
+		case Focused:
+			o["type"], o["value"], o["focused"] = optionString, v, true
+		case Attachment:
+			o["type"], o["value"] = optionAttachment, v
 		case map[string]any:
 			inner, err := CommandOptions(v)
 			if err != nil {

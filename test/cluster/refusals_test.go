@@ -227,7 +227,7 @@ func TestClosedDMsCostOneRequestEach(t *testing.T) {
 	guild := tb.Guilds()[0]
 	users := tb.Members(guild)
 	for _, user := range users {
-		tb.CloseDMs(user)
+		tb.User(user).CloseDMs()
 		tb.SayAs(user, tb.Channels(guild)[0], "remind me")
 	}
 	letters, requests := tb.DeadLetters(), answered(tb.Discord(), http.StatusForbidden)

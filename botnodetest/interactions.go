@@ -1,0 +1,168 @@
+package botnodetest
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/node/lab"
+)
+
+// Command has a user run a slash command. A subcommand follows the name, as in "ticket open". Messages sent with the
+// interaction's token count as answers.
+//
+// An option's value is a string, a bool, a number, a [*User], or the id of a user, a channel or a role. An attachment
+// is a file's name, or a disgo Attachment. A map of options stands for a subcommand, too.
+//
+//	tb.Command("ban", map[string]any{"user": id, "days": 7}).Expect("banned")
+func (c *Cluster) Command(name string, options map[string]any) *Sent {
+	c.t.Helper()
+	return c.CommandIn(0, name, options)
+}
+
+// CommandIn has a user run a slash command in a channel, as Command does; 0 is
+// the first channel of the first guild.
+func (c *Cluster) CommandIn(channel discord.Snowflake, name string, options map[string]any) *Sent {
+	c.t.Helper()
+	return c.CommandAs(0, channel, name, options)
+}
+
+// CommandAs is [Cluster.CommandIn] for the given user.
+func (c *Cluster) CommandAs(user, channel discord.Snowflake, name string, options map[string]any) *Sent {
+	c.t.Helper()
+	return c.command(sim.Interact{User: user, Channel: channel}, name, options)
+}
+
+func (c *Cluster) command(in sim.Interact, path string, options map[string]any) *Sent {
+	c.t.Helper()
+	options = plainOptions(options)
+	details := ""
+	if text, err := json.Marshal(options); err == nil && len(options) > 0 {
+		details = " " + string(text)
+	}
+	words := strings.Split(strings.ReplaceAll(path, "/", " "), " ")
+	for _, sub := range slices.Backward(words[1:]) {
+		options = map[string]any{sub: options}
+	}
+	var err error
+	if in.Options, err = lab.CommandOptions(options); err != nil {
+		c.fail("the command /%s: %v", path, err)
+	}
+	in.Name = words[0]
+	if in.Type == lab.InteractionAutocomplete {
+		return c.invoke("the autocompletion of /"+path, details, in)
+	}
+	return c.invoke("the command /"+path, details, in)
+}
+
+// plainOptions replaces users and disgo's types by values that the lab knows.
+func plainOptions(options map[string]any) map[string]any {
+	plain := make(map[string]any, len(options))
+	for name, value := range options {
+		switch v := value.(type) {
+		case *User:
+			value = discord.Snowflake(v.ID)
+		case snowflake.ID:
+			value = discord.Snowflake(v)
+		case dgo.Attachment:
+			object, _ := json.Marshal(v) // plain fields always encode
+			value = lab.Attachment(object)
+		case map[string]any:
+			value = plainOptions(v)
+		}
+		plain[name] = value
+	}
+	return plain
+}
+
+// invoke runs a command once Discord has its definition, which gives the options their types.
+func (c *Cluster) invoke(what, details string, in sim.Interact) *Sent {
+	c.t.Helper()
+	if c.unregistered.Load() {
+		c.within(c.lab.Registered) // after a timeout the command goes to the bot unchecked
+		c.unregistered.Store(false)
+	}
+	return c.interact(what, details, in)
+}
+
+// Click has a user click a button, or choose values in a menu, on the newest message that has a
+// component with this custom_id, or else with this label.
+func (c *Cluster) Click(customID string, values ...string) *Sent {
+	c.t.Helper()
+	return c.ClickAs(0, customID, values...)
+}
+
+// ClickAs is Click for the given user.
+func (c *Cluster) ClickAs(user discord.Snowflake, customID string, values ...string) *Sent {
+	c.t.Helper()
+	return c.click(lab.Click{By: sim.Interact{User: user}, Name: customID, Values: values, Unchecked: true})
+}
+
+func (c *Cluster) click(click lab.Click) *Sent {
+	c.t.Helper()
+	var in sim.Interact
+	var err error
+	what := "the click on " + click.Name
+	c.await(func() bool {
+		in, err = c.lab.Find(click)
+		return err == nil
+	})
+	if err != nil {
+		c.fail("%s: %v", what, err)
+	}
+	details := ""
+	if len(click.Values) > 0 {
+		details = fmt.Sprintf(" %q", click.Values)
+	}
+	return c.interact(what, details, in)
+}
+
+// Submit has a user fill in a modal, by its custom_id, with a text for each of its inputs.
+func (c *Cluster) Submit(customID string, inputs map[string]string) *Sent {
+	c.t.Helper()
+	return c.submit(sim.Interact{}, customID, inputs)
+}
+
+func (c *Cluster) submit(by sim.Interact, customID string, inputs map[string]string) *Sent {
+	c.t.Helper()
+	return c.interact("the modal "+customID, fmt.Sprintf(" %q", inputs), lab.Submission(by, customID, inputs))
+}
+
+// interact sends an interaction, and fails the test if no session receives it. details follow what in the report.
+func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
+	c.t.Helper()
+	s := c.sendingAs(in.User, what, details)
+	x, err := c.Discord().Interact(in)
+	switch {
+	case err != nil:
+		c.fail("running %s: %v", strings.TrimPrefix(what, "the command "), err)
+	case x.Delivered == 0:
+		c.fail("nobody received %s", what)
+	}
+	s.id, s.interaction = x.ID, x
+	s.own = func(a *sim.Shown) bool {
+		return a.Interaction == x.ID || a.Kind == sim.ShownEdit && a.Interaction == 0 && a.Message == in.Message
+	}
+	return s
+}
+
+// Callback waits for the first answer to a command, a click or a modal. Its type tells a deferral from a message.
+func (s *Sent) Callback() sim.Callback {
+	s.c.t.Helper()
+	if s.interaction == nil {
+		s.c.fail("%s is no interaction, so it has no callback", s.what)
+	}
+	ctx, cancel := s.c.deadline()
+	defer cancel()
+	callback, err := s.interaction.Callback(ctx)
+	if err != nil {
+		s.c.fail("%s wasn't answered within %v", s.what, s.c.o.timeout)
+	}
+	return callback
+}

@@ -1,0 +1,170 @@
+package botnodetest
+
+import (
+	"encoding/json"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/transcript"
+)
+
+// ID is an id of disgo's type snowflake.ID, or of botnode's discord.Snowflake.
+type ID interface {
+	String() string
+	Time() time.Time
+}
+
+func simID(id ID) sim.ID { return sim.ParseID(id.String()) }
+
+// User is a user of the simulated Discord, and the place where that user acts. It can be the value of a command's
+// option.
+type User struct {
+	ID   snowflake.ID
+	Name string
+	// Guild and Channel are where the user writes and runs commands. Both are 0 in direct messages.
+	Guild, Channel snowflake.ID
+
+	c      *Cluster
+	locale string
+	placed bool // by In, so that clicks and modals keep to Channel
+}
+
+// Member has a new user join the first guild, and waits like Settle. The member has the permissions of @everyone,
+// and a role with p unless that is 0. The role is below the bot's, and above those of earlier members.
+//
+//	mod, spammer := tb.Member(dgo.PermissionBanMembers), tb.Member(0)
+//	mod.Command("ban", map[string]any{"user": spammer}).Expect("Banned.")
+func (c *Cluster) Member(p dgo.Permissions) *User {
+	c.t.Helper()
+	guild := c.firstGuild()
+	id, err := c.Discord().Join(guild)
+	if err == nil && p != 0 {
+		err = c.Discord().Appoint(guild, id, sim.Permissions(p), 0)
+	}
+	c.changed("adding a member to", guild, err)
+	return c.User(id)
+}
+
+// GuildOwner returns the owner of the first guild, who has all permissions and outranks everybody.
+func (c *Cluster) GuildOwner() *User {
+	c.t.Helper()
+	id, err := c.Discord().GuildOwner(c.firstGuild())
+	c.changed("finding the owner of", c.firstGuild(), err)
+	return c.User(id)
+}
+
+// AppOwner returns the owner of the bot's application, as a member of the first guild without a role.
+func (c *Cluster) AppOwner() *User {
+	c.t.Helper()
+	return c.User(sim.OwnerID).In(c.firstGuild())
+}
+
+// Bot returns the bot's own user, to be an option's value or to be ranked.
+func (c *Cluster) Bot() *User {
+	c.t.Helper()
+	return c.User(sim.BotID)
+}
+
+// User returns the user with an id, such as one of Members, in the first channel of the first guild.
+func (c *Cluster) User(id ID) *User {
+	c.t.Helper()
+	u := &User{ID: snowflake.ID(simID(id)), Name: transcript.UserName(c.Discord(), simID(id)), c: c}
+	u.Guild, u.Channel = c.place(c.firstGuild())
+	return u
+}
+
+func (c *Cluster) firstGuild() sim.ID {
+	c.t.Helper()
+	guilds := c.Guilds()
+	if len(guilds) == 0 {
+		c.fail("the bot is in no guild")
+	}
+	return guilds[0]
+}
+
+// place returns a channel with its guild, or a guild with its first channel.
+func (c *Cluster) place(where sim.ID) (guild, channel snowflake.ID) {
+	c.t.Helper()
+	if guild, isChannel := c.Discord().ChannelGuild(where); isChannel {
+		return snowflake.ID(guild), snowflake.ID(where)
+	}
+	channels := c.Channels(where)
+	if len(channels) == 0 {
+		c.fail("%d is neither a channel nor a guild with a text channel", where)
+	}
+	return snowflake.ID(where), snowflake.ID(channels[0])
+}
+
+// In returns the user in a channel, or in the first channel of a guild. A user who isn't a member there joins,
+// without a role.
+func (u *User) In(where ID) *User {
+	u.c.t.Helper()
+	there := *u
+	there.Guild, there.Channel = u.c.place(simID(where))
+	there.placed = true
+	if there.Member() == nil {
+		guild := sim.ID(there.Guild)
+		u.c.changed(u.Name+" joining", guild, u.c.Discord().JoinAs(guild, sim.ID(u.ID)))
+	}
+	return &there
+}
+
+// InDM returns the user in direct messages with the bot.
+func (u *User) InDM() *User {
+	there := *u
+	there.Guild, there.Channel, there.placed = 0, 0, false
+	return &there
+}
+
+// WithLocale returns the user with another language, such as "de".
+func (u *User) WithLocale(locale dgo.Locale) *User {
+	other := *u
+	other.locale = string(locale)
+	return &other
+}
+
+// Above gives the user a role without permissions right above the other's highest, and waits like Settle.
+//
+//	admin := tb.Member(dgo.PermissionAdministrator).Above(tb.Bot())
+func (u *User) Above(other *User) *User {
+	u.c.t.Helper()
+	guild := sim.ID(u.Guild)
+	err := u.c.Discord().Appoint(guild, sim.ID(u.ID), 0, sim.ID(other.ID))
+	u.c.changed("ranking "+u.Name+" above "+other.Name+" in", guild, err)
+	return u
+}
+
+// CloseDMs has the user refuse direct messages: the bot's get 403 with code 50007.
+func (u *User) CloseDMs() { u.c.Discord().CloseDMs(sim.ID(u.ID)) }
+
+// Mention returns "<@ID>".
+func (u *User) Mention() string { return dgo.UserMention(u.ID) }
+
+// Member returns the user's roles, nickname and time-out in Guild as they are now, or nil if the user isn't a member.
+func (u *User) Member() *dgo.Member {
+	u.c.t.Helper()
+	truth, _ := u.c.Discord().Truth(sim.ID(u.Guild))
+	object, isMember := truth.Members[sim.ID(u.ID)]
+	if !isMember {
+		return nil
+	}
+	m := &dgo.Member{GuildID: u.Guild}
+	u.c.decode(object, m)
+	return m
+}
+
+// Can reports whether the user has these permissions in Channel now.
+func (u *User) Can(p dgo.Permissions) bool {
+	return dgo.Permissions(u.c.Discord().PermissionsOf(sim.ID(u.ID), sim.ID(u.Channel))).Has(p)
+}
+
+// decode reads an object of the simulator into one of disgo's.
+func (c *Cluster) decode(object []byte, into any) {
+	c.t.Helper()
+	if err := json.Unmarshal(object, into); err != nil {
+		c.fail("reading %s: %v", object, err)
+	}
+}

@@ -1,0 +1,112 @@
+package dev
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/transcript"
+)
+
+// This file has the commands that choose who types, and where.
+
+// change changes the actor.
+func (s *session) change(f func(*sim.Interact)) {
+	s.out.Lock()
+	defer s.out.Unlock()
+	f(&s.actor)
+}
+
+// place names where the user writes.
+func (s *session) place() string {
+	if s.actor.DM {
+		return "@bot"
+	}
+	return transcript.ChannelName(s.lab.Discord(), s.actor.Channel)
+}
+
+// channels lists the first text channels, and the channels and threads that the bot has created.
+func (s *session) channels() []sim.ID {
+	truth, _ := s.lab.Discord().Truth(s.guild)
+	maps.Copy(truth.Channels, truth.Threads)
+	created := slices.DeleteFunc(slices.Sorted(maps.Keys(truth.Channels)), func(id sim.ID) bool {
+		return id.Time().Before(s.begun.Add(-s.o.Patience))
+	})
+	return append(s.lab.Discord().TextChannels(s.guild), created...)
+}
+
+func (s *session) channel(_ context.Context, wanted string) error {
+	for _, id := range s.channels() {
+		switch name := transcript.ChannelName(s.lab.Discord(), id); {
+		case wanted == "":
+			s.printf("%s\n", name)
+		case "#"+strings.TrimPrefix(wanted, "#") == name:
+			s.change(func(a *sim.Interact) { a.Channel, a.DM = id, false })
+			return nil
+		}
+	}
+	if wanted != "" {
+		return fmt.Errorf("there is no channel %s; \":channel\" lists those that there are", wanted)
+	}
+	return nil
+}
+
+func (s *session) dm(context.Context, string) error {
+	s.change(func(a *sim.Interact) { a.Channel, a.DM = 0, true })
+	return nil
+}
+
+func (s *session) locale(_ context.Context, locale string) error {
+	if locale == "" {
+		return errors.New(":locale LOCALE, such as: :locale de")
+	}
+	s.change(func(a *sim.Interact) { a.Locale = locale })
+	return nil
+}
+
+// firstUsers are the names of a new guild's owner, its moderator, and a member without rights.
+var firstUsers = map[string]string{"owner": "user1", "moderator": "user2", "member": "user3"}
+
+func (s *session) become(_ context.Context, who string) (err error) {
+	user := sim.OwnerID
+	switch {
+	case who == "":
+		return errors.New(":as WHO, such as: :as moderator")
+	case who == "app-owner":
+		err = s.lab.Discord().JoinAs(s.guild, user)
+	default:
+		user, err = s.memberNamed(cmp.Or(firstUsers[who], who))
+	}
+	if err == nil {
+		s.as = who + " "
+		s.change(func(a *sim.Interact) { a.User = user })
+	}
+	return err
+}
+
+// memberNames returns the guild's members by their user names.
+func (s *session) memberNames() map[string]sim.ID {
+	d, names := s.lab.Discord(), map[string]sim.ID{}
+	for _, id := range append(d.Members(s.guild), sim.BotID) {
+		names[transcript.UserName(d, id)] = id
+	}
+	return names
+}
+
+func (s *session) memberNamed(name string) (sim.ID, error) {
+	id, found := s.memberNames()[strings.TrimPrefix(name, "@")]
+	if !found {
+		return 0, fmt.Errorf("there is no member %s; \":members\" lists their names", name)
+	}
+	return id, nil
+}
+
+func (s *session) members(context.Context, string) error {
+	s.printf("%s\n", strings.Join(slices.Sorted(maps.Keys(s.memberNames())), "\n"))
+	return nil
+}
