@@ -10,6 +10,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/messages"
 )
 
@@ -42,8 +43,66 @@ type announcement struct {
 	// Quiet: the function of OnRefused has announced it, and isn't told if it is refused.
 	Quiet bool `json:"quiet,omitempty"`
 
+	// The following are stored only if all nodes know them: see storesAllAnnouncements.
+
+	// User gets the message directly.
+	User  snowflake.ID   `json:"user,omitempty"`
+	Files messages.Files `json:"files,omitempty"`
+	// Update is an edit of Source, in place of Message. Channel is then that of Source, unless that is ephemeral.
+	// It stays JSON, since disgo reads an empty list of components as no change.
+	Update json.RawMessage `json:"update,omitempty"`
+	// Notice: it tells of an error, and leaves what the handler has shown as it is.
+	Notice bool `json:"notice,omitempty"`
+	// Public: a private deferral is botnode's own, and doesn't make the message private.
+	Public bool `json:"public,omitempty"`
+
 	// function and key name the timer that sends it.
 	function, key string
+	direct        bool // it is an answer that the handler sends itself
+	followedUp    bool // it was sent as a follow-up
+}
+
+// message returns the message with its files, for one request.
+func (a *announcement) message() dgo.MessageCreate {
+	m := a.Message.MessageCreate
+	m.Files = a.Files.Open()
+	return m
+}
+
+func (a *announcement) private() bool { return a.Message.Flags.Has(dgo.MessageFlagEphemeral) }
+
+// hide makes the message ephemeral, if private is set.
+func (a *announcement) hide(private bool) {
+	if private {
+		a.Message.Flags |= dgo.MessageFlagEphemeral
+	}
+}
+
+// maxAnnouncedFiles bounds the bytes of an announcement's files. In base64 they must fit into a value of the store.
+const maxAnnouncedFiles = 128 << 10
+
+var errLargeFiles = Final(fmt.Errorf("%w: announced files may have %d KiB in all; "+
+	"send larger ones with Respond, SendMessage or SendDM", ErrInvalidMessage, maxAnnouncedFiles>>10))
+
+// readFiles moves the message's files into Files, unless that is done. limit bounds their bytes.
+func (a *announcement) readFiles(limit int) error {
+	files, err := messages.Read(a.Message.Files, limit)
+	if errors.Is(err, messages.ErrTooLarge) {
+		return errLargeFiles
+	}
+	a.Files, a.Message.Files = append(a.Files, files...), nil
+	return err
+}
+
+// rulesAllAnnouncements are the first rules whose nodes know all fields of an announcement.
+const rulesAllAnnouncements = 7
+
+// storesAllAnnouncements reports whether each node can send any announcement.
+func (rt *runtime) storesAllAnnouncements() (yes bool) {
+	if n := rt.node.Load(); n != nil {
+		n.View(func(s *fsm.State) { yes = s.Rules >= rulesAllAnnouncements })
+	}
+	return yes
 }
 
 // storedMessage is a message that comes out of JSON as it went in.
@@ -68,9 +127,6 @@ func (m *storedMessage) UnmarshalJSON(data []byte) error {
 // as an empty one or one that is too long. A handler that returns it isn't retried.
 var ErrInvalidMessage = errors.New("botnode: Discord would refuse this message")
 
-// errFiles: a file is read when it is sent, and the handler is gone by then.
-var errFiles = errors.New("botnode: a message with files can't be announced: send it with REST")
-
 // Announce sends a message to the channel of the event once the handler's writes have
 // committed, and only if they do. So the message matches the store, whereas a Reply may report
 // a value that a later run of the handler replaces. The message is stored with the writes, retried
@@ -82,7 +138,7 @@ func (c *Context) Announce(content string) error {
 	return c.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
 
-// AnnounceMessage is Announce for a whole message, without files.
+// AnnounceMessage is Announce for a whole message. Its files are stored with it, and may have 128 KiB in all.
 func (c *Context) AnnounceMessage(m dgo.MessageCreate) error {
 	channel := c.channel()
 	if channel == 0 {
@@ -96,6 +152,17 @@ func (c *Context) AnnounceIn(channel snowflake.ID, m dgo.MessageCreate) error {
 	return c.announce(c.toChannel(channel, m))
 }
 
+// AnnounceDM is AnnounceMessage for a direct message. If the user takes none, that is a [Refusal].
+// Direct messages keep no order.
+func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
+	if user == 0 {
+		return Final(errors.New("botnode: a direct message needs a user"))
+	}
+	a := c.toChannel(0, m)
+	a.User, a.function = user, answerer
+	return c.announce(a)
+}
+
 // Announce answers the interaction once the handler's writes have committed: see
 // [Context.Announce]. It also gives the answer after Defer. If the interaction has another answer,
 // an earlier announcement or DeferUpdate included, the message is a follow-up. So is an ephemeral
@@ -105,8 +172,23 @@ func (i *Interaction) Announce(content string) error {
 	return i.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
 
-// AnnounceMessage is Announce for a whole message, without files.
+// AnnounceMessage is Announce for a whole message. The files of all announced answers may have 128 KiB together.
 func (i *Interaction) AnnounceMessage(m dgo.MessageCreate) error { return i.announce(i.toUser(m)) }
+
+// AnnounceUpdate is [Interaction.UpdateMessage] once the handler's writes have committed: see [Interaction.Announce].
+func (i *Interaction) AnnounceUpdate(m dgo.MessageUpdate) error {
+	if i.source() == 0 {
+		return errNoSource
+	}
+	if err := messages.CheckUpdate(m); err != nil {
+		return Final(fmt.Errorf("%w: %w", ErrInvalidMessage, err))
+	}
+	a, err := i.toSource(m, maxAnnouncedFiles)
+	if err != nil {
+		return err
+	}
+	return i.announce(a)
+}
 
 func (c *Context) toChannel(channel snowflake.ID, m dgo.MessageCreate) announcement {
 	c.timers++
@@ -116,23 +198,20 @@ func (c *Context) toChannel(channel snowflake.ID, m dgo.MessageCreate) announcem
 	}
 }
 
-func (i *Interaction) toUser(m dgo.MessageCreate) announcement {
-	a := announcement{
-		Message: storedMessage{m}, Interaction: i.ID(), Application: i.ApplicationID(), Token: i.Token(),
-		Source: i.Message().ID, function: answerer, key: i.Key() + ".answer",
+// toUser returns the announcement that answers the event's interaction.
+func (c *Context) toUser(m dgo.MessageCreate) announcement {
+	return announcement{
+		Message: storedMessage{m}, Interaction: c.interactionID(), Application: idIn(c.entry.Raw, "application_id"),
+		Token: c.token(), Source: c.source(), function: answerer, key: c.Key() + ".answer",
 	}
-	if x, ok := i.Interaction.(dgo.ModalSubmitInteraction); ok && x.Message != nil {
-		a.Source = x.Message.ID
-	}
-	return a
 }
 
 // check refuses a message that could never be sent, while the handler's writes can still be withheld.
 func (a *announcement) check() error {
-	if len(a.Message.Files) > 0 {
-		return errFiles
+	if err := a.readFiles(maxAnnouncedFiles); err != nil || a.Update != nil {
+		return err
 	}
-	if err := messages.Check(a.Message.MessageCreate); err != nil {
+	if err := messages.Check(a.message()); err != nil {
 		return Final(fmt.Errorf("%w: %w", ErrInvalidMessage, err))
 	}
 	return nil
@@ -145,15 +224,24 @@ func (c *Context) announce(a announcement) error {
 	c.kv.turn.KeepUpdates() // the message may tell their results
 	a.Quiet = c.handler == refusalListener
 	err := c.rt.bot.checkTimer(a.function)
+	plain := a.User == 0 && len(a.Files) == 0 && a.Update == nil && !a.Notice
 	switch {
-	case errors.Is(err, ErrNotYet): // a bot that is being upgraded goes on answering
-		a.follow(c.api.Answer())
-		_, err = c.deliver(&a)
-		return err
+	case errors.Is(err, ErrNotYet), !plain && !c.rt.storesAllAnnouncements(): // a bot goes on during its upgrade
+		return c.deliverNow(a)
+	case c.failed: // nothing will commit
+		a.Notice = true
+		return c.deliverNow(a)
 	case err != nil:
 		return err
 	case a.Token == "":
 		return c.After(a.function, 0, a, TimerKey(a.key), inChannel(a.Channel))
+	}
+	size := a.Files.Size()
+	for _, earlier := range c.answers { // they are stored together
+		size += earlier.Files.Size()
+	}
+	if size > maxAnnouncedFiles {
+		return errLargeFiles
 	}
 	// A copy, since the handler may change the message's lists before it returns.
 	raw, err := json.Marshal(a.Message)
@@ -168,16 +256,37 @@ func (c *Context) announce(a announcement) error {
 	return nil
 }
 
+// deliverNow sends an announcement that can't be stored.
+func (c *Context) deliverNow(a announcement) error {
+	if a.Token == "" {
+		_, err := c.deliver(&a)
+		return err
+	}
+	a.hide(c.reply.private.Load())
+	a.follow(c.api.Answer())
+	if _, err := c.deliver(&a); err != nil {
+		return err
+	}
+	c.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	return nil
+}
+
 // announceAnswers sets the timer for the answers that a handler has announced. It does so when the
 // handler has returned, since only then is it known how else the handler has answered.
 func (c *Context) announceAnswers() error {
 	if len(c.answers) == 0 {
 		return nil
 	}
+	for i := range c.answers {
+		if i > 0 || !c.loading() { // a deferral decides by itself who sees it
+			c.answers[i].hide(c.reply.private.Load())
+		}
+	}
 	first := c.answers[0]
 	first.Next = c.answers[1:]
 	first.follow(c.api.Answer())
 	if !first.Edit {
+		first.Public = c.cancelDeferral() && !first.private() && c.rt.storesAllAnnouncements()
 		c.urge(&first)
 	}
 	return c.After(answerer, 0, first, TimerKey(first.key))

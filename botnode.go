@@ -76,6 +76,9 @@ type Bot struct {
 	questions  map[string]func(*Context, []byte, Answer) error // the functions of OnAnswer, by name
 	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
 
+	onError func(*Interaction, error) error // nil for the usual message
+	silent  bool                            // OnError(nil) was called
+
 	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
 	middlewareUsed   int // middleware[:middlewareUsed] is around something
 }

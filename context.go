@@ -45,6 +45,10 @@ type Context struct {
 	sending *announcement // set if this is the turn that sends one
 	rand    *rand.Rand    // made by Rand
 
+	reply     replyState
+	autoDefer bool // the handler has the option AutoDefer
+	failed    bool // this is no run of the handler, but follows its last one
+
 	late   time.Duration // see Late
 	routed *Interaction  // the interaction that passes the middleware of its function
 }

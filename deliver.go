@@ -1,11 +1,13 @@
 package botnode
 
 import (
+	"errors"
+
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
-	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/messages"
 	"github.com/botnode/botnode/internal/questions"
 	"github.com/botnode/botnode/internal/refusal"
 )
@@ -17,8 +19,8 @@ func (c *Context) send(a announcement) error {
 	if refusal.Of(err) != refusal.Temporary {
 		return Final(err)
 	}
-	if err == nil && a.Question != "" && message != 0 {
-		err = c.kv.PutFor(askedBy(a.Question), []byte(message.String()), questions.MessageKept)
+	if err == nil && a.Question != "" && message != nil {
+		err = c.kv.PutFor(askedBy(a.Question), []byte(message.ID.String()), questions.MessageKept)
 	}
 	if err != nil || len(a.Next) == 0 {
 		return err
@@ -32,16 +34,21 @@ func (c *Context) send(a announcement) error {
 // timerKey returns the key of the timer that is being run.
 func (c *Context) timerKey() string { return jsonscan.String(jsonscan.Get(c.entry.Raw, "key")) }
 
-// deliver sends an announcement. It returns the message's id, or 0 for an answer whose id isn't needed.
-func (c *Context) deliver(a *announcement) (message snowflake.ID, err error) {
+// deliver sends an announcement. It returns the message, or nil for a first answer whose id isn't needed.
+func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 	client, err := c.REST()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	var m *dgo.Message
 	switch {
+	case a.User != 0:
+		m, err = sendDM(client, a.User, a.message())
 	case a.Token == "":
-		m, err = client.CreateMessage(a.Channel, a.Message.MessageCreate)
+		m, err = client.CreateMessage(a.Channel, a.message())
+	case a.Update != nil && a.Edit:
+		m, err = a.update(client)
+	case a.Update != nil:
+		m, err = c.respondByUpdate(client, a)
 	case a.FollowUp:
 		m, err = a.followUp(client)
 	case a.Edit:
@@ -49,21 +56,21 @@ func (c *Context) deliver(a *announcement) (message snowflake.ID, err error) {
 	default:
 		m, err = c.respond(client, a)
 	}
-	if err != nil || m == nil {
-		return 0, err
+	if a.Notice && !a.direct && refusal.Of(err) != refusal.Temporary {
+		return nil, nil // an error that can't be shown is worth no dead letter
 	}
-	return m.ID, nil
+	return m, err
 }
 
 // respond gives an interaction its first answer.
 func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message, error) {
-	err := client.CreateInteractionResponse(a.Interaction, a.Token, dgo.InteractionResponse{
-		Type: dgo.InteractionResponseTypeCreateMessage, Data: a.Message.MessageCreate,
-	})
+	response := dgo.InteractionResponse{Type: dgo.InteractionResponseTypeCreateMessage, Data: a.message()}
+	err := c.answeredAs(response.Type, client.CreateInteractionResponse(a.Interaction, a.Token, response))
 	switch {
 	case err != nil:
 		return nil, err
-	case c.api.AnsweredBefore(): // by an earlier attempt, or an earlier run of the handler has deferred it
+	case c.answeredBefore(): // by an earlier attempt, or it has been deferred
+		a.Public = a.Public || c.reply.preempted.Load() && !a.private()
 		return a.fillIn(client, true)
 	case a.Question != "":
 		return client.GetInteractionResponse(a.Application, a.Token)
@@ -71,50 +78,133 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 	return nil, nil
 }
 
-// fillIn puts the announcement in the place of the interaction's first answer. unknown means that
-// this answer may be of any type.
+// respondByUpdate is respond for a change of the component's message.
+func (c *Context) respondByUpdate(client disgorest.Rest, a *announcement) (*dgo.Message, error) {
+	const kind = dgo.InteractionResponseTypeUpdateMessage
+	callback := disgorest.CreateInteractionResponse.Compile(nil, a.Interaction, a.Token)
+	err := c.answeredAs(kind, a.request(client, callback, map[string]any{"type": kind, "data": a.Update}, nil))
+	if err != nil || !c.answeredBefore() || a.Source == 0 {
+		return nil, err
+	}
+	return a.update(client) // Discord doesn't tell whether the earlier answer was this update or a deferral
+}
+
+// fillIn puts the announcement in the place of the interaction's first answer, or else sends it as a follow-up.
+// unknown means that this answer may be of any type.
 func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message, error) {
-	ephemeral := a.Message.Flags.Has(dgo.MessageFlagEphemeral)
-	if !unknown && !ephemeral && a.Message.Poll == nil {
+	if !unknown && !a.private() && a.Message.Poll == nil {
 		return a.edit(client)
 	}
-	first, err := client.GetInteractionResponse(a.Application, a.Token)
+	first, err := a.replaceable(client)
 	switch {
-	case disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage):
-		// an earlier attempt may have deleted it
-		return a.followUp(client)
 	case err != nil:
 		return nil, err
-	case first.ID == a.Source: // after a deferred update
+	case first == nil:
 		return a.followUp(client)
-	case ephemeral && !first.Flags.Has(dgo.MessageFlagEphemeral): // no edit changes who sees a message
-		err := client.DeleteInteractionResponse(a.Application, a.Token)
-		if err != nil && !disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage) {
-			return nil, err
-		}
+	case first.Flags.Has(dgo.MessageFlagLoading):
+		return a.edit(client)
+	case a.Notice && (first.Content != a.Message.Content || first.Content == ""): // the handler's answer stays
 		return a.followUp(client)
-	case first.Poll != nil && a.Message.Poll != nil: // an earlier attempt has sent it, and a poll can't be edited
+	case a.Notice, a.direct && unknown: // an earlier attempt has sent it
+		return first, nil
+	case first.Poll != nil && a.Message.Poll != nil: // so it has here, and a poll can't be edited
 		return first, nil
 	}
 	return a.edit(client)
 }
 
-func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
-	return client.CreateFollowupMessage(a.Application, a.Token, a.Message.MessageCreate)
+// replaceable returns the interaction's first answer, or nil if the announcement can't take its place. No edit changes
+// who sees a message, so a deferral that the wrong people see is deleted.
+func (a *announcement) replaceable(client disgorest.Rest) (*dgo.Message, error) {
+	first, err := a.original(client)
+	if first == nil || first.ID == a.Source { // the latter after a deferred update
+		return nil, err
+	}
+	private, loading := first.Flags.Has(dgo.MessageFlagEphemeral), first.Flags.Has(dgo.MessageFlagLoading)
+	exposes, hides := a.private() && !private, a.Public && private && loading
+	switch {
+	case !exposes && !hides:
+		return first, nil
+	case loading, a.Edit && !a.Notice:
+		return nil, a.deleteOriginal(client)
+	}
+	return nil, nil
 }
 
-// edit makes the request itself, since disgo's edits have no poll.
+// original returns the interaction's first answer, or nil if that is deleted or no message.
+func (a *announcement) original(client disgorest.Rest) (*dgo.Message, error) {
+	first, err := client.GetInteractionResponse(a.Application, a.Token)
+	if err != nil {
+		return nil, unlessGone(err)
+	}
+	return first, nil
+}
+
+func (a *announcement) deleteOriginal(client disgorest.Rest) error {
+	return unlessGone(client.DeleteInteractionResponse(a.Application, a.Token))
+}
+
+// unlessGone drops the error for a message that doesn't exist. An earlier attempt may have deleted it.
+func unlessGone(err error) error {
+	if disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage) {
+		return nil
+	}
+	return err
+}
+
+// dropDeferral deletes the interaction's first answer if it shows that the bot is thinking, and else returns it.
+func (a *announcement) dropDeferral(client disgorest.Rest) (*dgo.Message, error) {
+	first, err := a.original(client)
+	if first != nil && first.ID != a.Source && first.Flags.Has(dgo.MessageFlagLoading) {
+		return nil, a.deleteOriginal(client)
+	}
+	return first, err
+}
+
+// errNoSource is the error of an update that has nothing to change.
+var errNoSource = Final(errors.New("botnode: there is no message to update: the interaction comes from no component"))
+
+// update changes the component's message after a first answer of any type.
+func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err error) {
+	if a.Source == 0 {
+		return nil, errNoSource
+	}
+	first, err := a.dropDeferral(client)
+	var endpoint *disgorest.CompiledEndpoint
+	switch {
+	case err != nil:
+		return nil, err
+	case first != nil && first.ID == a.Source:
+		endpoint = disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token)
+	case a.Channel != 0:
+		endpoint = disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source)
+	default: // an ephemeral message is in no channel
+		endpoint = disgorest.UpdateFollowupMessage.Compile(nil, a.Application, a.Token, a.Source)
+	}
+	err = a.request(client, endpoint, a.Update, &updated)
+	return updated, err
+}
+
+func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
+	a.followedUp = true
+	return client.CreateFollowupMessage(a.Application, a.Token, a.message())
+}
+
+// edit replaces the interaction's first answer. disgo's edits have no poll.
 func (a *announcement) edit(client disgorest.Rest) (edited *dgo.Message, err error) {
-	m := &a.Message
-	body := struct {
+	payload := struct {
 		dgo.MessageUpdate
 		Poll *dgo.PollCreate `json:"poll,omitempty"`
-	}{Poll: m.Poll}
-	body.Content, body.Embeds, body.Components = &m.Content, &m.Embeds, &m.Components
-	body.AllowedMentions = m.AllowedMentions
-	if flags := m.Flags & (dgo.MessageFlagSuppressEmbeds | dgo.MessageFlagIsComponentsV2); flags != 0 {
-		body.Flags = &flags // an edit takes no others
-	}
-	err = client.Do(disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token), body, &edited)
+	}{a.Files.ListIn(messages.AsUpdate(a.Message.MessageCreate)), a.Message.Poll}
+	err = a.request(client, disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token), payload, &edited)
 	return edited, err
+}
+
+// request sends a payload with the announcement's files.
+func (a *announcement) request(client disgorest.Rest, endpoint *disgorest.CompiledEndpoint, payload, into any) error {
+	body, err := a.Files.Attach(payload)
+	if err != nil {
+		return err
+	}
+	return client.Do(endpoint, body, into)
 }

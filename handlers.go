@@ -184,6 +184,8 @@ type handler struct {
 	policy   shard.HandlerPolicy
 	order    *Order // nil for the bot's
 
+	autoDefer, ephemeral bool // see AutoDefer
+
 	reads func(value []byte) error // whether a timer function can decode a value; nil for other handlers
 
 	due    func(after, until time.Time) (time.Time, bool) // a schedule's times; nil for other handlers

@@ -37,10 +37,12 @@ type Refusal struct {
 	Handler string `json:"handler,omitempty"`
 	// Command is the command or the pattern that an interaction was routed to.
 	Command string `json:"command,omitempty"`
-	// Message is the announcement that wasn't shown, or nil.
+	// Message is the announcement that wasn't shown, without its files; or nil.
 	Message *dgo.MessageCreate `json:"-"`
 	// Channel is the channel that the request was for; 0 if it was for none.
 	Channel snowflake.ID `json:"channel,omitempty"`
+	// User is the one who wasn't sent an announced direct message.
+	User snowflake.ID `json:"user,omitempty"`
 	// Code is Discord's code of the error.
 	Code disgorest.JSONErrorCode `json:"code"`
 	// Position is that of the refused event, by which `botnode dead-letter` retries it.
@@ -127,7 +129,7 @@ func (c *Context) giveUp(cause error) error {
 func (c *Context) refusal(cause error) storedRefusal {
 	r := storedRefusal{Refusal: Refusal{Handler: c.handler, Command: c.command, Position: c.Position()}}
 	if c.sending != nil {
-		r.Handler, r.Announced = "", &c.sending.Message
+		r.Handler, r.User, r.Announced = "", c.sending.User, &c.sending.Message
 	}
 	var answer *disgorest.Error
 	if !errors.As(cause, &answer) { // the transport knew the answer

@@ -46,6 +46,8 @@ type runtime struct {
 	warnings seldom.Log[string]
 	// mentions gives messages the bot's default of whom they ping.
 	mentions *restclient.Mentions
+	// deferrals defers interactions that would expire otherwise.
+	deferrals interactions.Deferrals
 	// httpClient is that of the bot's RESTOptions, or nil.
 	httpClient *http.Client
 }
@@ -76,6 +78,7 @@ func (rt *runtime) attach(n *node.Node) {
 func (rt *runtime) close() {
 	rt.silent.Close()
 	rt.warnings.Close()
+	rt.deferrals.Close()
 	rt.jobs.Close()
 }
 
@@ -218,6 +221,9 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	var attempt *rest.Attempt
 	failed := true
 	defer func() { // also if the handler panics
+		if c != nil {
+			c.endRun(h, failed && (d.Gate == nil || d.Gate() == nil))
+		}
 		if failed {
 			keepAnswers(attempt)
 		}
@@ -225,16 +231,10 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Turn) shard.Outcome {
 		attempt = rt.newAttempt(d, t)
 		t.Committed = attempt.Discard
-		c = &Context{
-			Context: t.In(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
-			attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
-		}
-		c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions}
-		c.api.Deferred = func() {
-			if d.Extend != nil {
-				d.Extend(interactions.TokenWindow - c.Age())
-			}
-		}
+		c = rt.newContext(ctx, d, t, attempt)
+		c.autoDefer = h.autoDefer
+		c.reply.private.Store(h.ephemeral)
+		c.planDeferral(h, d.Gate)
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})
 	if failed = !done; done && out.Settle == nil {
@@ -249,6 +249,24 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		}
 	}
 	return out
+}
+
+// newContext returns the Context of one run of a handler.
+func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.Turn, attempt *rest.Attempt) *Context {
+	c := &Context{
+		Context: t.In(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
+		attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
+	}
+	c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions}
+	c.api.Deferred = func() {
+		if d.Extend != nil {
+			d.Extend(interactions.TokenWindow - lastWords - c.Age())
+		}
+	}
+	if d.Handler == InteractionsHandler {
+		c.api.Answering = c.answering
+	}
+	return c
 }
 
 // newAttempt returns what names the requests of one run of a handler.
@@ -276,6 +294,9 @@ func keepAnswers(a *rest.Attempt) {
 func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	c.late = c.overdue()
 	err := h.run(c)
+	if e := asUserError(err); e != nil {
+		err = c.decline(e)
+	}
 	if err != nil && c.api.Late() {
 		// A retry would be late too, and would hold up the events behind it.
 		return shard.Outcome{Late: true}

@@ -7,72 +7,125 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/interactions"
 )
 
-// This file keeps an interaction from expiring while its announced answer waits for the commits of other handlers.
+// This file keeps an interaction from expiring while its handler is slow or waits for a retry, and while its
+// announced answer waits for the commits of other handlers.
 
-// deferAfter is the age at which such an interaction is deferred.
-const deferAfter = time.Second
+const (
+	// deferAfter is the age at which an interaction is deferred for AutoDefer, or for its announcement.
+	deferAfter = time.Second
+	// rescueAfter is that age for all others. It is as late as is safe, since no modal can follow a deferral.
+	rescueAfter = 2 * time.Second
+	// leastRun is how long a handler that starts late has for an answer of its own.
+	leastRun = 200 * time.Millisecond
+	// deferTimeout bounds the request of a deferral.
+	deferTimeout = 10 * time.Second
+	// lastWords is what a deferred handler leaves of its token's life, so that its user can hear of a timeout.
+	lastWords = 15 * time.Second
+)
+
+// AutoDefer defers a command, a component or a modal that has no answer after a second. The handler then has 15
+// minutes, as after [Interaction.Defer], and answers as it would have. With ephemeral, its answers are private,
+// whether they were deferred or not.
+func AutoDefer(ephemeral bool) Option {
+	return func(h *handler) { h.autoDefer, h.ephemeral = true, ephemeral }
+}
+
+// planDeferral has the event's interaction deferred unless it is answered in time. gate, if set, can forbid that.
+func (c *Context) planDeferral(h *handler, gate func() error) {
+	if c.handler != InteractionsHandler || c.completes() {
+		return
+	}
+	age := c.Age()
+	if !h.autoDefer && (c.rt.bot.silent || age > interactions.AnswerWindow) {
+		return
+	}
+	// The answer isn't known yet, and a public deferral would show the channel who has run which command.
+	after, private := rescueAfter, true
+	if h.autoDefer {
+		after, private = deferAfter, h.ephemeral
+	}
+	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), max(after-age, leastRun), func() bool {
+		if gate != nil && gate() != nil {
+			return false
+		}
+		err := c.sendDeferral(c.source() != 0, private) // after a deferred update, any answer can follow
+		if h.autoDefer && (err == nil || disgorest.IsJSONErrorCode(err, rest.CodeAcknowledged)) {
+			c.api.Deferred()
+		}
+		return err == nil
+	})
+	if sent && h.autoDefer {
+		c.api.Deferred()
+	}
+}
+
+// endRun keeps a deferral planned if the handler will run again on this node, and has given no answer.
+func (c *Context) endRun(h *handler, again bool) {
+	if again && !c.api.Answered() && !c.api.Late() {
+		c.planDeferral(h, nil) // the run's gate closes now
+		return
+	}
+	c.cancelDeferral()
+}
+
+// cancelDeferral drops the plan of planDeferral, and reports whether botnode has deferred the interaction.
+func (c *Context) cancelDeferral() (deferred bool) {
+	return c.handler == InteractionsHandler && c.rt.deferrals.Cancel(uint64(c.interactionID()))
+}
 
 // urge defers the interaction that a is the first answer to, unless the turn commits soon.
 func (c *Context) urge(a *announcement) {
-	c.kv.turn.Urge(deferAfter-c.Age(), func(ctx context.Context) {
-		client, err := c.rt.bot.REST() // the handler's client has ended with its run
-		if err != nil {
-			return
-		}
-		// The announcement finds out by itself whether this has succeeded.
-		_ = client.CreateInteractionResponse(a.Interaction, a.Token, dgo.InteractionResponse{
-			Type: dgo.InteractionResponseTypeDeferredCreateMessage,
-			Data: dgo.MessageCreate{Flags: a.Message.Flags & dgo.MessageFlagEphemeral},
-		}, disgorest.WithCtx(ctx))
+	// An error may come to nothing when the handler runs again, and then any answer must be able to follow.
+	update := a.Update != nil || a.Notice && a.Source != 0
+	c.kv.turn.Urge(deferAfter-c.Age(), func(context.Context) {
+		c.rt.deferrals.Plan(uint64(a.Interaction), 0, func() bool { return c.sendDeferral(update, a.private()) == nil })
 	})
 }
 
-// fillInDeferred shows a rerun's answer if the interaction was deferred after an earlier run, and is still loading.
-func (i *Interaction) fillInDeferred(m dgo.MessageCreate) error {
-	if !i.api.AnsweredBefore() {
-		return nil
-	}
-	if first, err := i.stillLoading(); first == nil {
-		return err
-	}
-	client, err := i.REST()
+// sendDeferral defers the event's interaction, from outside of the handler's runs.
+func (c *Context) sendDeferral(update, private bool) error {
+	client, err := c.rt.bot.REST()
 	if err != nil {
 		return err
 	}
-	a := i.toUser(m)
-	_, err = a.fillIn(client, false)
-	return err
+	response := dgo.InteractionResponse{Type: dgo.InteractionResponseTypeDeferredUpdateMessage}
+	if !update {
+		response.Type = dgo.InteractionResponseTypeDeferredCreateMessage
+		response.Data = dgo.MessageCreate{}.WithEphemeral(private)
+	}
+	ctx, cancel := context.WithTimeout(rest.Safe(context.Background()), deferTimeout)
+	defer cancel()
+	return client.CreateInteractionResponse(c.interactionID(), c.token(), response, disgorest.WithCtx(ctx))
 }
 
-// errPublic keeps what is meant for one user out of an answer that the whole channel sees.
-var errPublic = errors.New("botnode: an earlier run has deferred this interaction for all to see")
+// errDeferred is the error of a first answer that can't follow a deferral.
+var errDeferred = Final(errors.New("botnode: the interaction is deferred or answered already; " +
+	"a modal, or an answer through REST, has to be the first and to come within two seconds"))
 
-// checkPrivate returns an error if Discord had a public deferral already when the handler asked for a private one.
-func (i *Interaction) checkPrivate() error {
-	if !i.api.Rejected() {
+// answering is called before a run sends a first answer. It refuses that if botnode has deferred the interaction.
+func (c *Context) answering() error {
+	if !c.cancelDeferral() {
 		return nil
 	}
-	first, err := i.stillLoading()
-	if first != nil && !first.Flags.Has(dgo.MessageFlagEphemeral) {
-		return Final(errPublic)
-	}
-	return err
+	c.reply.preempted.Store(true)
+	return errDeferred
 }
 
-// stillLoading returns the interaction's first answer if that is a deferral, else nil.
-func (i *Interaction) stillLoading() (*dgo.Message, error) {
-	client, err := i.REST()
+// withdrawDeferral deletes a deferral of botnode's that no answer will follow.
+func (c *Context) withdrawDeferral() error {
+	if !c.cancelDeferral() {
+		return nil
+	}
+	client, err := c.REST()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	first, err := client.GetInteractionResponse(i.ApplicationID(), i.Token())
-	switch {
-	case Refused(err): // the answer was a modal, or is deleted
-		return nil, nil
-	case err != nil || !first.Flags.Has(dgo.MessageFlagLoading):
-		return nil, err
-	}
-	return first, nil
+	a := c.toUser(dgo.MessageCreate{})
+	_, err = a.dropDeferral(client)
+	return err
 }

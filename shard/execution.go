@@ -139,7 +139,7 @@ func (x *execution) excused(err error) bool {
 func (x *execution) fail(err error) {
 	p, failures := x.policy(), x.turn.Attempt-x.turn.Excused
 	f := fsm.HandlerError{Handler: x.turn.Handler, Err: clip(x.named(err.Error()), tellText), Limit: uint32(max(0, p.Attempts))}
-	if errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal) {
+	if errors.Is(err, ErrNoHandler) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrFinal) || x.expired() {
 		f.Limit = 1
 	}
 	limit := cmp.Or(f.Limit, x.d.m.maxAttempts(x.turn.Entry.Bot))
@@ -153,6 +153,10 @@ func (x *execution) fail(err error) {
 		f.Err = fsm.RefusedMark + f.Err
 	} else {
 		x.tellFailed(f.Err, spent, over)
+	}
+	if spent && x.inform(err, over) {
+		x.end(func(l *protocol.Lanes, _ protocol.Time) { l.Settled(x.turn, false) })
+		return
 	}
 	if over {
 		// A dead letter would be useless: the interaction would be too old by the time of a retry.

@@ -12,21 +12,36 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 )
 
-// Check returns the first reason for which Discord would refuse a message without files, or nil.
+var errEmpty = errors.New("it is empty")
+
+// CheckUpdate is Check for an edit. That may be empty, since the message keeps what the edit leaves out.
+func CheckUpdate(u dgo.MessageUpdate) error {
+	m := AsMessage(u)
+	if u.Flags == nil && m.Content == "" && len(m.Embeds) == 0 && len(m.Components) > 5 {
+		m.Flags = dgo.MessageFlagIsComponentsV2 // the message may have it
+	}
+	if err := Check(m); !errors.Is(err, errEmpty) {
+		return err
+	}
+	return nil
+}
+
+// Check returns the first reason for which Discord would refuse a message, or nil. It doesn't read files.
 func Check(m dgo.MessageCreate) error {
 	var c checker
 	plain := c.text("the content", m.Content, 2000)+len(m.Embeds)+len(m.StickerIDs) > 0 || m.Poll != nil
 	forward := m.MessageReference != nil && m.MessageReference.Type == dgo.MessageReferenceTypeForward
 	v2 := m.Flags.Has(dgo.MessageFlagIsComponentsV2)
 	switch {
-	case !plain && !forward && len(m.Components) == 0 && m.SharedClientTheme == nil:
-		return errors.New("it is empty")
+	case !plain && !forward && len(m.Components)+len(m.Files) == 0 && m.SharedClientTheme == nil:
+		return errEmpty
 	case plain && v2:
 		return errors.New("with components v2 it can have no content, embeds, stickers or poll")
 	case !v2:
 		c.count("it", len(m.Components), 5, "rows of components")
 	}
 	c.count("it", len(m.StickerIDs), 3, "stickers")
+	c.count("it", len(m.Files), 10, "files")
 	c.embeds(m.Embeds)
 	c.poll(m.Poll)
 	for _, top := range m.Components {

@@ -40,7 +40,6 @@ func (t *turnTransport) answer(req *http.Request, res *http.Response) (*http.Res
 			t.turn.late.Store(true)
 		case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:
 			t.turn.before.Store(true)
-			t.turn.second.Store(true)
 			res.StatusCode, res.Status = http.StatusOK, "200 OK"
 			res.Body = io.NopCloser(strings.NewReader("{}"))
 			res.ContentLength = int64(len("{}"))
@@ -73,13 +72,17 @@ func (t *Turn) noteAnswer(endpoint *disgorest.Endpoint, body any) {
 	if endpoint == disgorest.CreateFollowupMessage { // it takes the place of a deferred answer
 		t.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
 	}
-	answer, ok := body.(dgo.InteractionResponse)
-	if !ok {
-		return
+	if answer, ok := body.(dgo.InteractionResponse); ok {
+		t.Assume(answer.Type)
 	}
-	t.answer.Store(int32(answer.Type))
-	deferred := answer.Type == dgo.InteractionResponseTypeDeferredCreateMessage ||
-		answer.Type == dgo.InteractionResponseTypeDeferredUpdateMessage
+}
+
+// Assume records that the interaction has an answer of this type, however it got it.
+func (t *Turn) Assume(answer dgo.InteractionResponseType) {
+	t.answer.Store(int32(answer))
+	t.reply.Store(true)
+	deferred := answer == dgo.InteractionResponseTypeDeferredCreateMessage ||
+		answer == dgo.InteractionResponseTypeDeferredUpdateMessage
 	if deferred && t.Deferred != nil {
 		t.Deferred()
 	}

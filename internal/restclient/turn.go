@@ -25,6 +25,8 @@ type Turn struct {
 	Options Options
 	// Deferred, if set, is called when Discord has accepted that an interaction's answer comes later.
 	Deferred func()
+	// Answering, if set, is called before an interaction gets its first answer, and may refuse that.
+	Answering func() error
 
 	once   sync.Once
 	client disgorest.Rest
@@ -32,7 +34,6 @@ type Turn struct {
 	late   atomic.Bool  // Discord has said that an interaction is too old to be answered
 	reply  atomic.Bool  // an interaction has been answered
 	before atomic.Bool  // it was answered before this turn
-	second atomic.Bool  // see Rejected
 	wait   atomic.Int64 // see note
 	answer atomic.Int32 // see Answer
 }
@@ -45,9 +46,6 @@ func (t *Turn) Answered() bool { return t.reply.Load() }
 
 // AnsweredBefore reports whether Discord had an answer already when this turn gave one.
 func (t *Turn) AnsweredBefore() bool { return t.before.Load() }
-
-// Rejected is AnsweredBefore for an earlier answer that isn't remembered, and so may not be this handler's.
-func (t *Turn) Rejected() bool { return t.second.Load() }
 
 // Client returns disgo's client for the turn's requests.
 func (t *Turn) Client() (disgorest.Rest, error) {
@@ -74,6 +72,11 @@ func (t *turnClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any, op
 	var err error
 	if endpoint, err = fitting(endpoint); err != nil {
 		return err
+	}
+	if endpoint.Endpoint == disgorest.CreateInteractionResponse && t.turn.Answering != nil {
+		if err := t.turn.Answering(); err != nil {
+			return err
+		}
 	}
 	err = t.Client.Do(endpoint, body, into,
 		append([]disgorest.RequestOpt{disgorest.WithCtx(t.turn.Context)}, opts...)...)

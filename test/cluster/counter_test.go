@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -95,7 +94,6 @@ func TestCommandBehindASlowOneIsDeferred(t *testing.T) {
 // The deferral of an earlier run is public, and the next run has a secret to tell.
 func TestPrivateAnswerStaysOutOfAPublicDeferral(t *testing.T) {
 	t.Parallel()
-	result := make(chan error, 1)
 	tb := botnodetest.Start(t, func() *botnode.Bot {
 		b := botnode.New()
 		b.Command(dgo.SlashCommandCreate{Name: "do", Description: "Does"}, func(i *botnode.Interaction) error {
@@ -105,17 +103,19 @@ func TestPrivateAnswerStaysOutOfAPublicDeferral(t *testing.T) {
 				err = outside.CreateInteractionResponse(i.ID(), i.Token(), public)
 			}
 			if err == nil {
-				result <- i.Defer(true)
+				err = i.Defer(true)
+			}
+			if err == nil {
+				_, err = i.Edit(dgo.MessageUpdate{Content: new("secret")})
 			}
 			return err
 		})
 		b.LateInteractions(botnode.InteractionsHandler)
 		return b
 	}, patient, botnodetest.Timeout(time.Minute))
-	tb.Command("do", nil)
-	tb.Wait("the handler has deferred", func() bool { return len(result) > 0 })
-	if err := <-result; err == nil || !strings.Contains(err.Error(), "for all to see") {
-		t.Errorf("Defer(true) returns %v", err)
+	tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], "do", nil).Expect("secret")
+	if got, want := shown(t, tb), []string{"secret (ephemeral)"}; !slices.Equal(got, want) {
+		t.Errorf("shown: %q, want %q", got, want)
 	}
 }
 

@@ -1,0 +1,167 @@
+package botnode
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"runtime/debug"
+	"time"
+
+	"github.com/disgoorg/disgo/gateway"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/drafts"
+	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/shard"
+)
+
+// OnError changes what the user of a failed command, component or modal is told. f is called after the last attempt,
+// whether that ended with an error, a panic or a timeout, and not for a [UserError]. If it returns
+//
+//   - a UserError, the user sees that, privately;
+//   - nil, the user is told nothing, other than what f has answered itself;
+//   - another error, the user sees the usual message, which has [Interaction.ErrorID] and never the error's text.
+//
+// f has ten seconds. Its writes to the store are discarded, and its announcements are sent at once. If a node dies,
+// it may be called twice.
+//
+// OnError(nil) turns all of this off: a failed command shows nothing, and is deferred only if it asks for that.
+func (b *Bot) OnError(f func(i *Interaction, err error) error) {
+	b.onError, b.silent = f, f == nil
+}
+
+// ErrorID returns the id under which the log has the interaction's failure, as error_id. It is the same in each
+// attempt and on each node, and begins with [Context.Position].
+func (i *Interaction) ErrorID() string { return i.errorID() }
+
+// errorID adds a checksum to the position, since a search of the log for a small number alone finds too much.
+func (c *Context) errorID() string {
+	sum := crc32.ChecksumIEEE([]byte(c.interactionID().String()))
+	return fmt.Sprintf("%d-%04x", c.entry.Pos, sum&0xffff)
+}
+
+var _ shard.Informer = (*runtime)(nil)
+
+// Inform implements shard.Informer. The user's message is an announcement that commits with the end of the event, so
+// no later attempt can succeed after the user has heard of a failure.
+func (rt *runtime) Inform(ctx context.Context, f shard.Failure) (writes []fsm.KVChange) {
+	if f.Handler != InteractionsHandler {
+		return nil
+	}
+	rt.afterFailure(ctx, f, func(c *Context) {
+		if c.completes() {
+			return
+		}
+		c.logFailure(f.Err)
+		defer c.cancelDeferral()
+		if rt.bot.silent || c.Age() > interactions.TokenWindow {
+			return
+		}
+		var err error
+		if writes, err = c.tell(c.explain(f), f.Dropped); err != nil {
+			c.Logger().Warn("the user of a failed command can't be told", "code", "command_failed",
+				"error_id", c.errorID(), "error", rest.Redact(err))
+		}
+	})
+	return writes
+}
+
+// afterFailure calls run with a Context that commits nothing. Its requests aren't taken for repeats of the handler's.
+func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*Context)) {
+	apart := f.Delivery
+	apart.Handler += "/failed"
+	rt.drafts.Handle(ctx, f.Entry, apart.Handler, func(t *drafts.Turn) shard.Outcome {
+		attempt := rt.newAttempt(apart, t)
+		defer attempt.Discard()
+		c := rt.newContext(ctx, f.Delivery, t, attempt)
+		c.command, c.failed = rt.Command(f.Entry, f.Handler), true
+		run(c)
+		return shard.Outcome{Late: true}
+	})
+}
+
+// maxLogged bounds the characters of an error in the log.
+const maxLogged = 2000
+
+// logFailure writes a line for each failure. The dispatcher logs one a minute, and each user has an id to ask about.
+func (c *Context) logFailure(cause error) {
+	level := slog.LevelWarn
+	if shard.IsDenied(cause) {
+		level = slog.LevelInfo
+	}
+	c.Logger().Log(c, level, "a command has failed", "code", "command_failed", "error_id", c.errorID(),
+		"error", fmt.Sprintf("%.*s", maxLogged, cause))
+}
+
+// onErrorTimeout is how long the function of OnError may take.
+const onErrorTimeout = 10 * time.Second
+
+// explain returns what the user is told of a failure, or nil.
+func (c *Context) explain(f shard.Failure) *userError {
+	result := f.Err
+	if c.rt.bot.onError != nil {
+		result = c.askProgram(f)
+		if e := asUserError(result); e != nil || result == nil {
+			return e
+		}
+	}
+	text := "Something went wrong."
+	if shard.IsDenied(result) {
+		text = "Discord didn't let the bot do that. It may lack a permission."
+	}
+	return &userError{fmt.Sprintf("%s Error ID: `%s`", text, c.errorID())}
+}
+
+// askProgram returns the result of the function of OnError, or the failure's own error if that panics or hangs.
+func (c *Context) askProgram(f shard.Failure) error {
+	ctx, cancel := context.WithTimeout(c, onErrorTimeout)
+	defer cancel()
+	result := make(chan error, 1)
+	go c.rt.afterFailure(ctx, f, func(c *Context) { result <- c.callOnError(f.Err) }) // nothing can end one that hangs
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return f.Err
+	}
+}
+
+func (c *Context) callOnError(cause error) (result error) {
+	e, err := decodeAs[gateway.EventInteractionCreate](c)
+	if err != nil {
+		return cause
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			c.Logger().Error("the function of OnError panicked", "code", "handler_panicked",
+				"panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			result = cause
+		}
+	}()
+	route, _ := c.rt.bot.router.Find(e.Interaction)
+	return c.rt.bot.onError(&Interaction{Context: c, Interaction: e.Interaction, vars: route.Vars}, cause)
+}
+
+// tell announces e. If the event is dropped, it returns the write that does so.
+func (c *Context) tell(e *userError, dropped bool) ([]fsm.KVChange, error) {
+	if e == nil {
+		return nil, c.withdrawDeferral()
+	}
+	a := c.notice(e)
+	if !c.rt.storesAllAnnouncements() {
+		return nil, c.announce(a)
+	}
+	setting := timerSetting{key: a.key, origin: c.Origin(), urgent: true}
+	ch, err := c.rt.bot.timer(answerer, c.Now(), a, setting, nil)
+	switch {
+	case err != nil:
+		return nil, err
+	case dropped:
+		return []fsm.KVChange{ch}, nil
+	}
+	ctx, cancel := context.WithTimeout(c, onErrorTimeout) // a dead letter is recorded without writes
+	defer cancel()
+	return nil, c.rt.bot.Store(ctx).write(ch, nil)
+}

@@ -1,0 +1,104 @@
+package interactions
+
+import (
+	"sync"
+	"time"
+)
+
+// Deferrals defers interactions whose handlers haven't answered in time. A deferral outlasts the handler's run that
+// planned it, so that it also covers the wait for a retry. The zero value is ready, and safe for concurrent use.
+type Deferrals struct {
+	mu     sync.Mutex // guards what follows, and the fields of each deferral
+	all    map[uint64]*deferral
+	closed bool
+}
+
+// deferral is planned until its timer fires. If Discord accepts it, it is kept as long as the interaction's token lives.
+type deferral struct {
+	timer    *time.Timer
+	due      time.Time
+	send     func() (accepted bool)
+	done     chan struct{} // nil until send is called; closed when send has returned
+	accepted bool
+}
+
+// Plan has send called after a wait, unless Cancel comes first. If the interaction has a plan already, send replaces
+// its function, and the earlier time holds. Plan reports whether it is too late for that: a deferral has been sent.
+func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bool)) (sent bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	due, x := time.Now().Add(wait), d.all[id]
+	switch {
+	case d.closed:
+	case x == nil:
+		x = &deferral{due: due, send: send}
+		x.timer = time.AfterFunc(wait, func() { d.fire(id, x) })
+		if d.all == nil {
+			d.all = make(map[uint64]*deferral)
+		}
+		d.all[id] = x
+	case x.done != nil:
+		return true
+	case due.Before(x.due):
+		x.due, x.send = due, send
+		x.timer.Reset(wait)
+	default:
+		x.send = send
+	}
+	return false
+}
+
+func (d *Deferrals) fire(id uint64, x *deferral) {
+	d.mu.Lock()
+	if d.all[id] != x || x.done != nil {
+		d.mu.Unlock()
+		return
+	}
+	x.done = make(chan struct{})
+	defer close(x.done)
+	d.mu.Unlock()
+
+	accepted := x.send()
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	x.accepted = accepted
+	if !accepted || d.closed {
+		delete(d.all, id)
+		return
+	}
+	x.send = nil // it holds the handler's run
+	x.timer = time.AfterFunc(TokenWindow, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		delete(d.all, id)
+	})
+}
+
+// Cancel drops the plan for an interaction, and reports whether Discord has accepted a deferral of it. It waits for
+// one that is being sent.
+func (d *Deferrals) Cancel(id uint64) (deferred bool) {
+	d.mu.Lock()
+	x := d.all[id]
+	if x != nil && x.done == nil {
+		x.timer.Stop()
+		delete(d.all, id)
+		x = nil
+	}
+	d.mu.Unlock()
+	if x == nil {
+		return false
+	}
+	<-x.done
+	return x.accepted
+}
+
+// Close drops all plans, and takes no new ones.
+func (d *Deferrals) Close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, x := range d.all {
+		x.timer.Stop()
+	}
+	d.all, d.closed = nil, true
+}

@@ -1,0 +1,114 @@
+package botnode
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/internal/messages"
+)
+
+// All that a button needs is in its custom id: pagesPrefix, the name, the user, the page and the argument. Its 100
+// characters leave these limits.
+const (
+	pagesPrefix = "bn.page/"
+	maxPageName = 20
+	maxPageArg  = 48
+	maxPages    = 999_999
+	userBase    = 36 // of the user's id
+)
+
+// A slash in the argument would end its segment of the custom id.
+var (
+	escapeArg   = strings.NewReplacer("%", "%25", "/", "%2F")
+	unescapeArg = strings.NewReplacer("%25", "%", "%2F", "/")
+)
+
+// Pages registers a message that its user can page through with buttons. render returns a page, counted from 0, and
+// the number of pages. It is called for each click, and may be asked for a page past the end if there are fewer by
+// then. The buttons keep no state in the bot, so they work after any restart. Only the user who asked can use them.
+//
+// show answers an interaction with the first page. It passes arg to render, then and at each click: a search term or
+// an id, for instance. More than 48 characters are a [UserError]; "/" and "%" count as three.
+//
+// Pages ping nobody, unless they have AllowedMentions. opts apply to the clicks. The name has at most 20 characters.
+func Pages(
+	b *Bot, name string, render func(i *Interaction, page int, arg string) (m dgo.MessageCreate, pages int, err error),
+	opts ...Option,
+) (show func(i *Interaction, arg string) error) {
+	if name == "" || utf8.RuneCountInString(name) > maxPageName || strings.ContainsAny(name, "/{}") {
+		panic(fmt.Errorf("botnode: invalid name of pages %q: use 1 to %d characters, and no slash or braces",
+			name, maxPageName))
+	}
+	if render == nil {
+		panic(fmt.Errorf("botnode: pages %q have no function", name))
+	}
+	p := &pager{name: name, render: render}
+	b.Component(pagesPrefix+name+"/{user}/{page}/{arg}", p.turn)
+	return p.show
+}
+
+// pager is what Pages has registered.
+type pager struct {
+	name   string
+	render func(*Interaction, int, string) (dgo.MessageCreate, int, error)
+}
+
+func (p *pager) show(i *Interaction, arg string) error {
+	if len(arg) > utf8.UTFMax*maxPageArg || utf8.RuneCountInString(escapeArg.Replace(arg)) > maxPageArg {
+		return UserError("That is too long. Use at most %d characters.", maxPageArg)
+	}
+	m, err := p.page(i, 0, arg)
+	if err != nil {
+		return err
+	}
+	return i.Respond(m)
+}
+
+// turn handles a click.
+func (p *pager) turn(i *Interaction) error {
+	if i.Var("user") != userSegment(i) {
+		return UserError("Only the user who asked can turn these pages.")
+	}
+	number, _ := strconv.Atoi(i.Var("page")) // what isn't a number is the first page
+	m, err := p.page(i, max(number, 0), unescapeArg.Replace(strings.TrimPrefix(i.Var("arg"), "=")))
+	if err != nil {
+		return err
+	}
+	u := messages.AsUpdate(m)
+	u.Files, u.Attachments = m.Files, &[]dgo.AttachmentUpdate{} // those of the last page go
+	return i.UpdateMessage(u)
+}
+
+// page returns a page with its buttons, or the last one if there are fewer.
+func (p *pager) page(i *Interaction, number int, arg string) (dgo.MessageCreate, error) {
+	m, pages, err := p.render(i, number, arg)
+	for err == nil && number > 0 && number >= pages {
+		number = max(pages-1, 0)
+		m, pages, err = p.render(i, number, arg)
+	}
+	if m.AllowedMentions == nil {
+		m.AllowedMentions = nobody()
+	}
+	if err != nil || pages <= 1 {
+		return m, err
+	}
+	pages = min(pages, maxPages)
+	button := func(label string, to int) dgo.ButtonComponent {
+		// A segment can't be empty, and an argument can.
+		id := fmt.Sprintf("%s%s/%s/%d/=%s", pagesPrefix, p.name, userSegment(i), to, escapeArg.Replace(arg))
+		return dgo.NewSecondaryButton(label, id).WithDisabled(to == number || to < 0 || to >= pages)
+	}
+	m.Components = append(slices.Clip(m.Components), dgo.NewActionRow(
+		button("Previous", number-1),
+		button(fmt.Sprintf("%d / %d", number+1, pages), number),
+		button("Next", number+1),
+	))
+	return m, nil
+}
+
+func userSegment(i *Interaction) string { return strconv.FormatUint(uint64(i.User().ID), userBase) }

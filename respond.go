@@ -1,0 +1,316 @@
+package botnode
+
+import (
+	"encoding/json"
+	"errors"
+	"math"
+	"sync/atomic"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/messages"
+)
+
+// This file has the answers that a handler gives at once. Discord takes one first answer, and that may be an earlier
+// run's or a deferral of botnode's. Each method makes of it what this run asks for.
+
+// replyState is what a run knows of its interaction's answers, beside the type that restclient.Turn has.
+type replyState struct {
+	private   atomic.Bool   // the handler has asked for private answers
+	preempted atomic.Bool   // botnode had deferred the interaction when the handler gave its first answer
+	updates   atomic.Bool   // the first answer was DeferUpdate or UpdateMessage
+	edited    atomic.Bool   // Edit has filled the deferral in
+	displaced atomic.Bool   // the first answer can't show what Defer promised, so a follow-up stands in for it
+	standIn   atomic.Uint64 // that follow-up, once it is sent
+}
+
+// anySize is the limit of files that are sent at once. Discord has its own.
+const anySize = math.MaxInt32 - 1
+
+func (c *Context) interactionID() snowflake.ID { return idIn(c.entry.Raw, "id") }
+
+func (c *Context) token() string { return jsonscan.String(jsonscan.Get(c.entry.Raw, "token")) }
+
+// source returns the message whose component was used, or has opened the modal; 0 for none.
+func (c *Context) source() snowflake.ID { return idIn(jsonscan.Get(c.entry.Raw, "message"), "id") }
+
+// answer gives the event's interaction its first answer.
+func (c *Context) answer(t dgo.InteractionResponseType, data dgo.InteractionResponseData) error {
+	client, err := c.REST()
+	if err != nil {
+		return err
+	}
+	response := dgo.InteractionResponse{Type: t, Data: data}
+	return c.answeredAs(t, client.CreateInteractionResponse(c.interactionID(), c.token(), response))
+}
+
+// answeredAs returns the error of a first answer. One that botnode's deferral has preempted counts as given.
+func (c *Context) answeredAs(t dgo.InteractionResponseType, err error) error {
+	if err != nil && !errors.Is(err, errDeferred) {
+		return err
+	}
+	c.api.Assume(t)
+	return nil
+}
+
+// answeredBefore reports whether Discord had a first answer already when this run gave one.
+func (c *Context) answeredBefore() bool { return c.api.AnsweredBefore() || c.reply.preempted.Load() }
+
+// unlessRepeat drops a refusal in a repeated first answer. The earlier run may have deleted the channel, for instance.
+func (c *Context) unlessRepeat(err error) error {
+	if Refused(err) && c.api.AnsweredBefore() {
+		return nil
+	}
+	return err
+}
+
+// displace has a follow-up take the place of the first answer.
+func (c *Context) displace() {
+	c.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	c.reply.displaced.Store(true)
+	c.reply.standIn.Store(0)
+}
+
+// loading reports whether this run has deferred a message, and hasn't given it yet.
+func (c *Context) loading() bool {
+	return c.api.Answer() == dgo.InteractionResponseTypeDeferredCreateMessage && !c.reply.edited.Load()
+}
+
+// Respond answers with a message. After Defer it is the deferred answer, and after any other answer a follow-up.
+// An ephemeral message stays private even after Defer(false). After Defer(true) every message is private.
+func (i *Interaction) Respond(m dgo.MessageCreate) error {
+	_, err := i.say(m)
+	return err
+}
+
+// say is Respond. It returns nil for a first answer.
+func (i *Interaction) say(m dgo.MessageCreate) (*dgo.Message, error) {
+	a := i.toUser(m)
+	a.Notice, a.direct = i.failed, true
+	if err := a.readFiles(anySize); err != nil {
+		return nil, err
+	}
+	if i.loading() {
+		a.Edit = true
+	} else {
+		a.FollowUp = i.api.Answered()
+		a.hide(i.reply.private.Load())
+	}
+	sent, err := i.deliver(&a)
+	if err != nil {
+		return nil, i.unlessFirstRepeat(&a, err)
+	}
+	i.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	if a.followedUp && (!a.FollowUp || i.reply.displaced.Load()) {
+		i.reply.standIn.CompareAndSwap(0, uint64(sent.ID))
+	}
+	return sent, nil
+}
+
+// unlessFirstRepeat is unlessRepeat if a was sent as the first answer.
+func (c *Context) unlessFirstRepeat(a *announcement, err error) error {
+	if a.Edit || a.FollowUp {
+		return err
+	}
+	return c.unlessRepeat(err)
+}
+
+// Reply is Respond for a text. It shadows Context.Reply, which would send a message that answers nothing.
+func (i *Interaction) Reply(content string) error {
+	return i.Respond(dgo.MessageCreate{Content: content})
+}
+
+// RespondEphemeral is Respond for a text that only the user sees.
+func (i *Interaction) RespondEphemeral(content string) error {
+	return i.Respond(dgo.MessageCreate{Content: content, Flags: dgo.MessageFlagEphemeral})
+}
+
+// Defer says that the answer takes longer, and whether only the user is to see it. Any answer but a modal can follow
+// within 15 minutes. The handler has nearly that long, unless it has a Timeout.
+func (i *Interaction) Defer(ephemeral bool) error {
+	hides := ephemeral && !i.reply.private.Swap(true)
+	deferral := dgo.MessageCreate{}.WithEphemeral(i.reply.private.Load())
+	switch {
+	case !i.api.Answered():
+		err := i.answer(dgo.InteractionResponseTypeDeferredCreateMessage, deferral)
+		if err != nil || !i.answeredBefore() {
+			return err
+		}
+	case !i.loading():
+		i.api.Deferred()
+		i.displace()
+		return nil
+	case !hides:
+		return nil
+	}
+	client, err := i.REST()
+	if err != nil {
+		return err
+	}
+	a := i.toUser(deferral)
+	a.Public = i.reply.preempted.Load() && !a.private()
+	first, err := a.replaceable(client)
+	if first == nil && (err == nil || Refused(err)) {
+		i.displace()
+	}
+	return i.unlessRepeat(err)
+}
+
+// DeferUpdate accepts the use of a component without showing anything. UpdateMessage or Edit may change the
+// component's message later; the handler has 15 minutes, as after Defer.
+func (i *Interaction) DeferUpdate() error {
+	if i.api.Answered() {
+		i.api.Deferred()
+		return nil
+	}
+	if err := i.answer(dgo.InteractionResponseTypeDeferredUpdateMessage, nil); err != nil {
+		return err
+	}
+	i.reply.updates.Store(true)
+	if !i.answeredBefore() {
+		return nil
+	}
+	client, err := i.REST()
+	if err != nil {
+		return err
+	}
+	a := i.toUser(dgo.MessageCreate{})
+	_, err = a.dropDeferral(client)
+	return i.unlessRepeat(err)
+}
+
+// UpdateMessage changes the message whose component was used, as the first answer or after any other. After Defer
+// it ends the deferral.
+func (i *Interaction) UpdateMessage(m dgo.MessageUpdate) error {
+	if i.reply.updates.Load() && !i.answeredBefore() && !i.reply.displaced.Load() && len(m.Files) == 0 {
+		_, err := i.Edit(m)
+		return err
+	}
+	a, err := i.toSource(m, anySize)
+	if err != nil {
+		return err
+	}
+	a.Edit = i.api.Answered()
+	if _, err := i.deliver(&a); err != nil {
+		return i.unlessFirstRepeat(&a, err)
+	}
+	if !a.Edit {
+		i.reply.updates.Store(true)
+	}
+	if i.loading() {
+		i.displace()
+	}
+	return nil
+}
+
+// toSource returns the announcement that changes the component's message. limit bounds the bytes of its files.
+func (c *Context) toSource(m dgo.MessageUpdate, limit int) (a announcement, err error) {
+	a = c.toUser(dgo.MessageCreate{Files: m.Files})
+	if err := a.readFiles(limit); err != nil {
+		return a, err
+	}
+	source := jsonscan.Get(c.entry.Raw, "message")
+	if len(a.Files) > 0 && m.Attachments == nil {
+		m.Attachments = attachmentsOf(source)
+	}
+	flags, _ := jsonscan.Int(jsonscan.Get(source, "flags"))
+	if !dgo.MessageFlags(flags).Has(dgo.MessageFlagEphemeral) {
+		a.Channel = snowflake.ID(c.channel())
+	}
+	a.Update, err = json.Marshal(a.Files.ListIn(m))
+	return a, err
+}
+
+// attachmentsOf returns the list with which an edit keeps a message's files.
+func attachmentsOf(message []byte) *[]dgo.AttachmentUpdate {
+	var kept []dgo.AttachmentUpdate
+	_ = jsonscan.Elements(jsonscan.Get(message, "attachments"), func(one []byte) bool { // an error means no list
+		kept = append(kept, dgo.AttachmentKeep{ID: idIn(one, "id")})
+		return true
+	})
+	return &kept
+}
+
+// Modal answers by asking the user to fill in a form. It has to be the first answer: no deferral can precede it.
+func (i *Interaction) Modal(m dgo.ModalCreate) error {
+	if i.api.Answered() {
+		return errDeferred
+	}
+	if err := i.answer(dgo.InteractionResponseTypeModal, m); err != nil || !i.answeredBefore() {
+		return err
+	}
+	client, err := i.REST()
+	if err != nil {
+		return err
+	}
+	// If the earlier answer was this modal, there is no message to get.
+	first, err := client.GetInteractionResponse(i.ApplicationID(), i.Token())
+	if i.reply.preempted.Load() || err == nil && first.Flags.Has(dgo.MessageFlagLoading) {
+		return errDeferred
+	}
+	return nil
+}
+
+// Choices answers an autocompletion with at most 25 choices.
+func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
+	if choices == nil {
+		choices = []dgo.AutocompleteChoice{} // null isn't a list
+	}
+	return i.answer(dgo.InteractionResponseTypeAutocompleteResult, dgo.AutocompleteResult{Choices: choices})
+}
+
+// adoptDeferral calls Defer for a handler that leaves it to botnode.
+func (i *Interaction) adoptDeferral() error {
+	if i.api.Answered() || !i.cancelDeferral() && !i.autoDefer {
+		return nil
+	}
+	return i.Defer(false)
+}
+
+// Edit changes the answer, or gives it after Defer. Doing it again does no harm.
+func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
+	client, err := i.REST()
+	if err == nil {
+		err = i.adoptDeferral()
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch standIn := snowflake.ID(i.reply.standIn.Load()); {
+	case standIn != 0:
+		return client.UpdateFollowupMessage(i.ApplicationID(), i.Token(), standIn, m)
+	case i.reply.displaced.Load():
+		return i.say(messages.AsMessage(m))
+	case i.reply.updates.Load() && i.answeredBefore() && i.source() != 0:
+		a, err := i.toSource(m, anySize)
+		if err != nil {
+			return nil, err
+		}
+		return a.update(client)
+	}
+	edited, err := client.UpdateInteractionResponse(i.ApplicationID(), i.Token(), m)
+	if err == nil {
+		i.reply.edited.Store(true)
+	}
+	return edited, err
+}
+
+// FollowUp sends a further message, within 15 minutes. A later run of the handler doesn't send it again.
+// But Discord has no nonce for it: it appears twice if the node dies during the request.
+func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
+	client, err := i.REST()
+	if err == nil {
+		err = i.adoptDeferral()
+	}
+	if err != nil {
+		return nil, err
+	}
+	// Discord puts a follow-up in the place of a deferral, whoever can see that.
+	exposed := i.loading() && m.Flags.Has(dgo.MessageFlagEphemeral) && !i.reply.private.Load()
+	if exposed || i.reply.displaced.Load() && i.reply.standIn.Load() == 0 {
+		return i.say(m)
+	}
+	return client.CreateFollowupMessage(i.ApplicationID(), i.Token(), m)
+}

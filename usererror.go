@@ -1,0 +1,125 @@
+package botnode
+
+import (
+	"fmt"
+	"strings"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/shard"
+)
+
+// userError is an error whose text is meant for the user.
+type userError struct{ text string }
+
+func (e *userError) Error() string { return e.text }
+
+// UserError returns an error that is meant for the user, such as "You have only 7 coins." A handler that returns it,
+// wrapped or not, hasn't failed: it isn't retried, and leaves no dead letter. Its writes and announcements are
+// discarded. The text is sent like an announcement, once it is certain that what the handler has read is stored.
+// It pings nobody.
+//
+// The user of a command, a component or a modal sees it privately. In a handler of new messages it is a reply that
+// the channel sees. An autocompletion gets no choices. Other events have nobody to tell.
+func UserError(format string, args ...any) error {
+	return &userError{fmt.Sprintf(format, args...)}
+}
+
+// asUserError returns the UserError in err, or nil. One that is joined with a failure doesn't count: it would hide that.
+func asUserError(err error) (found *userError) {
+	switch e := err.(type) { //nolint:errorlint // this walks the tree of errors itself
+	case *userError:
+		return e
+	case interface{ Unwrap() error }:
+		return asUserError(e.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, part := range e.Unwrap() {
+			one := asUserError(part)
+			if one == nil && part != shard.ErrFinal { //nolint:errorlint // the mark itself, not what it marks
+				return nil
+			}
+			if found == nil {
+				found = one
+			}
+		}
+	}
+	return found
+}
+
+// maxContent is how many characters a message may have.
+const maxContent = 2000
+
+// message returns the error as a message that Discord accepts, whatever the text.
+func (e *userError) message() dgo.MessageCreate {
+	text := strings.TrimSpace(e.text)
+	if text == "" {
+		text = "That didn't work."
+	}
+	if all := []rune(text); len(all) > maxContent {
+		text = string(all[:maxContent-1]) + "…"
+	}
+	return dgo.MessageCreate{Content: text, AllowedMentions: nobody()}
+}
+
+// nobody is the AllowedMentions of a message that pings nobody.
+func nobody() *dgo.AllowedMentions {
+	return &dgo.AllowedMentions{Parse: []dgo.AllowedMentionType{}}
+}
+
+// notice returns the announcement that shows an error to the user of the event's interaction.
+func (c *Context) notice(e *userError) announcement {
+	a := c.toUser(e.message().WithEphemeral(true))
+	a.Notice = true
+	return a
+}
+
+// decline replaces what a run has written and announced with the announcement of its UserError.
+func (c *Context) decline(e *userError) error {
+	c.kv.turn.DiscardWrites()
+	c.answers = nil
+	switch {
+	case c.completes():
+		return c.offerNothing()
+	case c.entry.Type == discord.EventInteractionCreate:
+		return c.announce(c.notice(e))
+	case c.entry.Type == discord.EventMessageCreate:
+		return c.replyWith(e)
+	}
+	c.Logger().Debug("a handler returned a UserError for an event that has nobody to tell", "error", e.text)
+	return nil
+}
+
+// completes reports whether the event is an autocompletion.
+func (c *Context) completes() bool {
+	if c.entry.Type != discord.EventInteractionCreate {
+		return false
+	}
+	kind, _ := jsonscan.Int(jsonscan.Get(c.entry.Raw, "type"))
+	return dgo.InteractionType(kind) == dgo.InteractionTypeAutocomplete
+}
+
+func (c *Context) offerNothing() error {
+	if c.api.Answered() {
+		return nil
+	}
+	none := dgo.AutocompleteResult{Choices: []dgo.AutocompleteChoice{}}
+	return c.answer(dgo.InteractionResponseTypeAutocompleteResult, none)
+}
+
+// replyWith announces an error as a reply to the event's message. Bots get none, or two of them could go on forever.
+func (c *Context) replyWith(e *userError) error {
+	if bot, _ := jsonscan.Bool(jsonscan.Get(jsonscan.Get(c.entry.Raw, "author"), "bot")); bot {
+		return nil
+	}
+	a := c.toChannel(snowflake.ID(c.channel()), e.message().WithMessageReferenceByID(idIn(c.entry.Raw, "id")))
+	a.Notice = true
+	return c.announce(a)
+}
+
+// idIn returns an id from an object in JSON, 0 if it has none.
+func idIn(object []byte, field string) snowflake.ID {
+	return snowflake.ID(jsonscan.ID(jsonscan.Get(object, field)))
+}
