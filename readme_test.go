@@ -26,7 +26,7 @@ func TestNewApplication(t *testing.T) {
 }
 `
 
-// The program in README.md compiles as it stands there, its test in handlers.md passes, and an
+// The program in README.md compiles as it stands there, its test in test-bots.md passes, and an
 // application that was just made will do: all are laid over a folder of this module that
 // doesn't exist.
 func TestProgramInREADME(t *testing.T) {
@@ -35,12 +35,11 @@ func TestProgramInREADME(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile("docs/handlers.md")
+	manual, err := os.ReadFile("docs/test-bots.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, tests, _ := strings.Cut(string(manual), "\n## Tests\n")
-	tests, _, _ = strings.Cut(tests, "\n## ")
+	tests, _, _ := strings.Cut(string(manual), "\n## ")
 	blocks := goBlocks(string(text) + tests)
 	if len(blocks) != 2 {
 		t.Fatalf("%d blocks of Go, want a program and its test", len(blocks))
@@ -52,7 +51,7 @@ func TestProgramInREADME(t *testing.T) {
 	}
 	for _, missing := range []string{"`main_test.go`", "`package main`", "`testing`", "`github.com/botnode/botnode/botnodetest`"} {
 		if !strings.Contains(tests, missing) {
-			t.Errorf("handlers.md doesn't say that the test needs %s", missing)
+			t.Errorf("test-bots.md doesn't say that the test needs %s", missing)
 		}
 	}
 	const head = "package main\n\nimport (\n\"testing\"\n\n\"github.com/botnode/botnode/botnodetest\"\n)\n"
@@ -84,7 +83,7 @@ func TestProgramInREADME(t *testing.T) {
 	}
 	out, err := exec.CommandContext(t.Context(), program, "-test.v").CombinedOutput()
 	if err != nil || strings.Count(string(out), "--- PASS: ") != 2 {
-		t.Errorf("the test in handlers.md: %v\n%s", err, out)
+		t.Errorf("the test in test-bots.md: %v\n%s", err, out)
 	}
 }
 

@@ -1,0 +1,117 @@
+package botnode_test
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/discord/sim"
+)
+
+// showcase is a bot that answers in each way that dev has to show.
+func showcase() cli.Program {
+	b := botnode.New()
+	b.Command(dgo.SlashCommandCreate{Name: "me", Description: "Who am I"}, func(i *botnode.Interaction) error {
+		may := func(p dgo.Permissions) bool { return i.Member() != nil && i.Member().Permissions.Has(p) }
+		return i.Reply(fmt.Sprintf("%s admin=%v bans=%v app=%v", i.Locale().Code(), may(dgo.PermissionAdministrator),
+			may(dgo.PermissionBanMembers), sim.ID(i.User().ID) == sim.OwnerID))
+	})
+	b.Command(dgo.SlashCommandCreate{Name: "card", Description: "A card", Options: []dgo.ApplicationCommandOption{
+		dgo.ApplicationCommandOptionString{Name: "of", Description: "Of what", Autocomplete: true},
+	}}, func(i *botnode.Interaction) error {
+		if err := i.KV().Put("cards", []byte("1")); err != nil {
+			return err
+		}
+		return i.Respond(dgo.MessageCreate{
+			Flags: dgo.MessageFlagEphemeral, Embeds: []dgo.Embed{{Title: "Rank"}},
+			Files:      []*dgo.File{dgo.NewFile("rank.txt", "", strings.NewReader("seven"))},
+			Components: []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Rename", "rename"))},
+		})
+	})
+	b.Autocomplete("card", func(i *botnode.Interaction) error {
+		return i.Choices(dgo.AutocompleteChoiceString{Name: i.Completing().String("of") + "a", Value: "1"})
+	})
+	b.Component("rename", func(i *botnode.Interaction) error {
+		return i.Modal(dgo.ModalCreate{CustomID: "name", Title: "New name", Components: []dgo.LayoutComponent{
+			dgo.NewLabel("Name", dgo.NewShortTextInput("text")),
+		}})
+	})
+	b.Modal("name", func(i *botnode.Interaction) error {
+		text := i.Submitted().Text("text")
+		return i.UpdateMessage(dgo.MessageUpdate{Content: &text, Components: &[]dgo.LayoutComponent{}})
+	})
+	b.Command(dgo.UserCommandCreate{Name: "Open ticket"}, func(i *botnode.Interaction) error {
+		api, err := i.REST()
+		if err != nil {
+			return err
+		}
+		user := i.Interaction.(dgo.ApplicationCommandInteraction).UserCommandInteractionData().TargetUser()
+		if _, err = api.CreateGuildChannel(*i.GuildID(), dgo.GuildTextChannelCreate{Name: user.Username}); err != nil {
+			return err
+		}
+		return i.Reply("opened")
+	})
+	return botnode.Program(b)
+}
+
+// promptDialogue has the lines to type, after "> ", and what dev prints.
+const promptDialogue = `> /me
+bot: en-US admin=true bans=true app=false
+> :as moderator
+> :locale de
+> /me
+bot: de admin=false bans=true app=false
+> :as app-owner
+> /me
+bot: de admin=false bans=false app=true
+> :complete card of=te
+bot (choices): tea
+> /card
+bot (ephemeral): | Rank
+     file rank.txt (5 B)
+     [Rename] :click rename
+> :click Rename
+bot (modal): New name
+     :submit name text="Name"
+> :submit name text=Ada
+bot (edited, ephemeral): Ada
+     | Rank
+     file rank.txt (5 B)
+> :menu "Open ticket" user3
+bot: opened
+> :channel user3
+> :dm
+> /me
+bot to @owner: de admin=false bans=false app=true
+> :kv
+cards = 1
+`
+
+func TestDevShowsWhatDiscordShows(t *testing.T) {
+	t.Parallel()
+	var input, want, out, errs bytes.Buffer
+	for line := range strings.Lines(promptDialogue) {
+		if typed, is := strings.CutPrefix(line, "> "); is {
+			input.WriteString(typed)
+		} else {
+			want.WriteString(line)
+		}
+	}
+	input.WriteString(":kv botnode/commands/\n")
+	o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Patience: time.Minute}
+	if err := dev.Run(t.Context(), o); err != nil {
+		t.Error(err)
+	}
+	got := regexp.MustCompile(`(?m)^\(request .*\n`).ReplaceAllString(out.String(), "")
+	if got, _, _ = strings.Cut(got, "botnode/commands/global = "); got != want.String() {
+		t.Errorf("got:\n%swant:\n%s%s", &out, &want, &errs)
+	}
+}
