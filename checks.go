@@ -1,0 +1,154 @@
+package botnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/snowflake/v2"
+)
+
+// Check is an option of commands, components and modals: their function runs only if f returns nil. To refuse, f
+// returns a [UserError]. Any other error is a failure, as if the function had returned it.
+//
+// Checks run in their order, inside of all middleware, and again in each repeat. A command's checks also run before
+// its autocompletions, whose [Interaction.Options] are empty.
+func Check(f func(*Interaction) error) Option {
+	if f == nil {
+		panic(errors.New("botnode: Check needs a function"))
+	}
+	return func(h *handler) { h.checks = append(slices.Clip(h.checks), f) }
+}
+
+// GuildOnly is a [Check] that refuses direct messages. So GuildID and Member aren't nil in the function. Discord
+// doesn't offer such a command there, unless only some of its subcommands have the option.
+func GuildOnly() Option {
+	check := Check(inGuild)
+	return func(h *handler) {
+		h.guildOnly = true
+		check(h)
+	}
+}
+
+func inGuild(i *Interaction) error {
+	if i.GuildID() == nil || i.Member() == nil {
+		return UserError("This works only in a server.")
+	}
+	return nil
+}
+
+// Requires is a [Check] that the user has all of these permissions in the channel. It includes [GuildOnly].
+// Discord hides such a command from other members, unless only some of its subcommands have the option. A guild's
+// administrators can show it to them, but the check still refuses them.
+func Requires(p dgo.Permissions) Option {
+	check := Check(func(i *Interaction) error {
+		if err := inGuild(i); err != nil {
+			return err
+		}
+		return needs("You need", p, i.Member().Permissions)
+	})
+	return func(h *handler) {
+		h.guildOnly = true
+		h.permissions |= p
+		check(h)
+	}
+}
+
+// BotRequires is a [Check] that the bot has all of these permissions in the channel.
+func BotRequires(p dgo.Permissions) Option {
+	return Check(func(i *Interaction) error {
+		var has dgo.Permissions
+		if given := i.AppPermissions(); given != nil {
+			has = *given
+		}
+		return needs("I need", p, has)
+	})
+}
+
+// needs returns a user error that names the wanted permissions that are missing, or nil.
+func needs(who string, want, has dgo.Permissions) error {
+	missing := want &^ has
+	if missing == 0 || has.Has(dgo.PermissionAdministrator) {
+		return nil
+	}
+	var names []string
+	for bit := range 64 {
+		if missing&(1<<bit) != 0 {
+			names = append(names, permissionName(bit))
+		}
+	}
+	if len(names) == 1 {
+		return UserError("%s the %s permission for this.", who, names[0])
+	}
+	return UserError("%s these permissions for this: %s.", who, strings.Join(names, ", "))
+}
+
+func permissionName(bit int) (name string) {
+	defer func() {
+		if recover() != nil { // disgo panics on a permission that it has no name for
+			name = fmt.Sprintf("1<<%d", bit)
+		}
+	}()
+	return dgo.Permissions(1 << bit).String()
+}
+
+// OwnerOnly is a [Check] that the user owns the bot's application. If a team owns it, the team's owner, admins and
+// developers pass. Each node asks Discord who they are, and keeps the answer for a minute.
+func OwnerOnly() Option {
+	return Check(func(i *Interaction) error {
+		owners, err := i.owners()
+		if err != nil {
+			return fmt.Errorf("botnode: ask Discord for the bot's owners: %w", err)
+		}
+		if !slices.Contains(owners, i.User().ID) {
+			return UserError("Only the bot's owner can do this.")
+		}
+		return nil
+	})
+}
+
+// knownOwners are the owners of the application, as Discord named them at a time.
+type knownOwners struct {
+	users []snowflake.ID
+	at    time.Time
+}
+
+const ownersKept = time.Minute
+
+func (c *Context) owners() ([]snowflake.ID, error) {
+	now := c.rt.now()
+	if known := c.rt.owners.Load(); known != nil && now.Sub(known.at).Abs() < ownersKept {
+		return known.users, nil
+	}
+	client, err := c.rt.bot.REST() // a request of the handler's own client would fix its place in the store's order
+	if err != nil {
+		return nil, err
+	}
+	app, err := client.GetCurrentApplication(disgorest.WithCtx(c))
+	if err != nil {
+		return nil, err
+	}
+	users := ownersOf(app)
+	c.rt.owners.Store(&knownOwners{users: users, at: now})
+	return users, nil
+}
+
+func ownersOf(app *dgo.Application) (users []snowflake.ID) {
+	if app.Team == nil {
+		if app.Owner != nil {
+			users = append(users, app.Owner.ID)
+		}
+		return users
+	}
+	for _, m := range app.Team.Members {
+		trusted := m.Role == dgo.TeamRoleAdmin || m.Role == dgo.TeamRoleDeveloper
+		if trusted && m.MembershipState == dgo.MembershipStateAccepted {
+			users = append(users, m.User.ID)
+		}
+	}
+	return append(users, app.Team.OwnerID)
+}

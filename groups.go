@@ -1,0 +1,192 @@
+package botnode
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/internal/commands"
+)
+
+// Group gives its options to all that is registered in it. [Bot.With] returns one that does only that.
+// [Bot.Group] returns one that is a slash command too: [Slash] adds its subcommands.
+//
+// Checks add up, the outermost first. For other options, such as Timeout, the innermost counts.
+type Group struct {
+	bot    *Bot
+	parent *Group // nil for the outermost
+	opts   []Option
+
+	// The rest is zero for a group of With.
+	name, description string
+	options           []dgo.ApplicationCommandOption // the subcommands so far; or a command's options
+	runs              bool                           // it is a command of Slash, not a group of them
+	place             int                            // 1 + its index in the definition above; 0 before it is there
+}
+
+// Registrar is where commands are registered: a [Bot] or a [Group].
+type Registrar interface {
+	With(opts ...Option) *Group
+}
+
+// With returns a group that gives options to commands, components and modals:
+//
+//	bot.With(botnode.OwnerOnly()).Component("shutdown", f)
+func (b *Bot) With(opts ...Option) *Group { return &Group{bot: b, opts: slices.Clone(opts)} }
+
+// With returns the same group with further options, which apply only to what is registered in the result.
+func (g *Group) With(opts ...Option) *Group {
+	return &Group{bot: g.bot, parent: g, opts: slices.Clone(opts)}
+}
+
+// Group returns a slash command that has subcommands, such as /ticket for /ticket open.
+func (b *Bot) Group(name, description string, opts ...Option) *Group {
+	return b.With().Group(name, description, opts...)
+}
+
+// Group returns a group of subcommands, such as /config roles. Discord allows no deeper ones.
+func (g *Group) Group(name, description string, opts ...Option) *Group {
+	inner := g.child(name, description, opts)
+	if len(inner.path()) > 2 {
+		panic(fmt.Errorf("botnode: the group %s is nested too deeply: Discord allows a command, a group and "+
+			"a subcommand", inner.title()))
+	}
+	return inner
+}
+
+// Command is [Bot.Command] with the group's options. They also apply to the command's subcommands.
+func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
+	name := def.CommandName()
+	if g.named() != nil {
+		panic(fmt.Errorf("botnode: the command %q can't be a subcommand of %s: use Slash, or register it on the bot",
+			name, g.title()))
+	}
+	if len(g.settings().completions) > 0 {
+		panic(fmt.Errorf("botnode: the command %q: Complete is an option of Slash: use Bot.Autocomplete", name))
+	}
+	g.define(def, f != nil, 0)
+	if f != nil {
+		g.bot.routes().Command(def.Type(), name, g.route(f))
+	}
+}
+
+// Subcommand is [Bot.Subcommand] with the group's options, after those of the subcommand's command.
+func (g *Group) Subcommand(path string, f func(*Interaction) error) {
+	r := g.route(f)
+	r.inherit(g.bot.definedIn(path))
+	g.bot.routes().Subcommand(path, r)
+}
+
+// Component is [Bot.Component] with the group's options.
+func (g *Group) Component(pattern string, f func(*Interaction) error) {
+	g.bot.routes().Component(pattern, g.route(f))
+}
+
+// Modal is [Bot.Modal] with the group's options.
+func (g *Group) Modal(pattern string, f func(*Interaction) error) {
+	g.bot.routes().Modal(pattern, g.route(f))
+}
+
+// child returns a group or a command in g.
+func (g *Group) child(name, description string, opts []Option) *Group {
+	if name == "" {
+		panic(fmt.Errorf("botnode: the command described as %q needs a name", description))
+	}
+	inner := g.With(opts...)
+	inner.name, inner.description = name, description
+	return inner
+}
+
+// chain returns g and the groups around it, the outermost first. It is empty for nil.
+func (g *Group) chain() []*Group {
+	if g == nil {
+		return nil
+	}
+	return append(g.parent.chain(), g)
+}
+
+// named returns g or the nearest group around it that has a name, or nil.
+func (g *Group) named() *Group {
+	for g != nil && g.name == "" {
+		g = g.parent
+	}
+	return g
+}
+
+func (g *Group) path() (names []string) {
+	for _, outer := range g.chain() {
+		if outer.name != "" {
+			names = append(names, outer.name)
+		}
+	}
+	return names
+}
+
+// title returns the command as a user types it.
+func (g *Group) title() string { return "/" + strings.Join(g.path(), " ") }
+
+// settings returns what the options of g and of the groups around it say.
+func (g *Group) settings() *handler { return new(handler).with(g.chain()) }
+
+// publish puts a named group into the definition of its command, anew.
+func (g *Group) publish() {
+	above := g.parent.named()
+	if above == nil {
+		def := dgo.SlashCommandCreate{Name: g.name, Description: g.description, Options: slices.Clone(g.options)}
+		g.place = g.define(def, true, g.place)
+		return
+	}
+	h := g.settings()
+	if len(h.edits) > len(above.settings().edits) {
+		panic(fmt.Errorf("botnode: %s: Customize changes a whole command: give it to /%s", g.title(), g.path()[0]))
+	}
+	if g.place == 0 {
+		above.options = append(above.options, nil)
+		g.place = len(above.options)
+	}
+	above.options[g.place-1] = commands.Translate(g.asOption(), h.translations)
+	above.publish()
+}
+
+// asOption returns the definition of a subcommand, or of a group of them.
+func (g *Group) asOption() dgo.ApplicationCommandOption {
+	if g.runs {
+		return dgo.ApplicationCommandOptionSubCommand{Name: g.name, Description: g.description, Options: g.options}
+	}
+	group := dgo.ApplicationCommandOptionSubCommandGroup{Name: g.name, Description: g.description}
+	for _, o := range g.options {
+		group.Options = append(group.Options, o.(dgo.ApplicationCommandOptionSubCommand))
+	}
+	return group
+}
+
+// define adds a command to those that Discord is told, as the group's options change it. It returns 1 + the command's
+// index. If that is passed as place, the command is replaced.
+func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, place int) int {
+	table := g.bot.routes()
+	def = g.settings().amend(def)
+	others := table.Defined
+	if place > 0 {
+		others = nil
+	}
+	if err := commands.Check(def, hasFunction, others); err != nil {
+		panic(err)
+	}
+	if place > 0 {
+		table.Defined[place-1] = def
+		return place
+	}
+	table.Define(def)
+	if def.Type() == dgo.ApplicationCommandTypeSlash {
+		g.bot.slashGroups[def.CommandName()] = g
+	}
+	return len(table.Defined)
+}
+
+// definedIn returns the group that has defined the slash command of a path such as "config/set", or nil.
+func (b *Bot) definedIn(path string) *Group {
+	name, _, _ := strings.Cut(path, "/")
+	return b.slashGroups[name]
+}

@@ -1,0 +1,83 @@
+package commands
+
+import (
+	"maps"
+	"reflect"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/omit"
+)
+
+// This file changes copies of definitions. It uses reflection, since disgo has some twenty types for commands, options
+// and choices, whose fields have the same names.
+
+// Restrict returns a command that Discord offers only to members with the permissions, and only in guilds if guildOnly
+// is set. What the definition says about either stays.
+func Restrict(def dgo.ApplicationCommandCreate, p dgo.Permissions, guildOnly bool) dgo.ApplicationCommandCreate {
+	v := copyOf(reflect.ValueOf(def))
+	if f := v.FieldByName("DefaultMemberPermissions"); p != 0 && f.IsZero() {
+		f.Set(reflect.ValueOf(omit.New(&p)))
+	}
+	if f := v.FieldByName("Contexts"); guildOnly && f.Len() == 0 {
+		f.Set(reflect.ValueOf([]dgo.InteractionContextType{dgo.InteractionContextTypeGuild}))
+	}
+	return v.Interface().(dgo.ApplicationCommandCreate)
+}
+
+// Translation has names and descriptions in one language, by their original text.
+type Translation struct {
+	Locale dgo.Locale
+	Texts  map[string]string
+}
+
+// Translate returns a command or an option with translations, down to its choices. Those that it has already stay.
+// Of two translations of a text the later one is used.
+func Translate[T any](def T, all []Translation) T {
+	if len(all) == 0 {
+		return def
+	}
+	return translate(reflect.ValueOf(def), all).Interface().(T)
+}
+
+func translate(v reflect.Value, all []Translation) reflect.Value {
+	v = copyOf(v)
+	for _, name := range []string{"Name", "Description"} {
+		if text := v.FieldByName(name); text.IsValid() {
+			localized := v.FieldByName(name + "Localizations").Addr().Interface().(*map[dgo.Locale]string)
+			*localized = withTranslations(*localized, text.String(), all)
+		}
+	}
+	for _, name := range []string{"Options", "Choices"} {
+		list := v.FieldByName(name)
+		if !list.IsValid() || list.Len() == 0 {
+			continue
+		}
+		translated := reflect.MakeSlice(list.Type(), list.Len(), list.Len())
+		for i := range list.Len() {
+			translated.Index(i).Set(translate(list.Index(i), all))
+		}
+		list.Set(translated)
+	}
+	return v
+}
+
+func withTranslations(have map[dgo.Locale]string, text string, all []Translation) map[dgo.Locale]string {
+	out := make(map[dgo.Locale]string)
+	for _, t := range all {
+		if translated, ok := t.Texts[text]; ok {
+			out[t.Locale] = translated
+		}
+	}
+	maps.Copy(out, have)
+	return out
+}
+
+// copyOf returns a copy that can be changed of the struct in v, which may be behind an interface or a pointer.
+func copyOf(v reflect.Value) reflect.Value {
+	for v.Kind() != reflect.Struct {
+		v = v.Elem()
+	}
+	out := reflect.New(v.Type()).Elem()
+	out.Set(v)
+	return out
+}

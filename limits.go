@@ -1,0 +1,122 @@
+package botnode
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// Scope says whose uses of a command count together, for [Cooldown] and [MaxConcurrent].
+type Scope uint8
+
+// The scopes.
+const (
+	PerUser    Scope = iota // a user, in all guilds
+	PerMember               // a user in one guild, or in direct messages
+	PerChannel              // everybody in a channel
+	PerGuild                // everybody in a guild, or in one channel of direct messages
+	PerBot                  // everybody
+)
+
+// Cooldown is an option of commands, components and modals: at most n uses within any time of the length per. The
+// next user is told how long to wait. Only a use whose function returns nil counts, so a [UserError] or a failure
+// costs none. It holds across the cluster and over restarts, and takes one write to the store before the function runs.
+//
+// Each command of a group counts by itself. A command may have several cooldowns.
+func Cooldown(n int, per time.Duration, scope Scope) Option {
+	if per < time.Millisecond {
+		panic(fmt.Errorf("botnode: Cooldown needs a duration such as 5*time.Second, not %v", per))
+	}
+	return limit{n: n, per: per, scope: scope}.option("Cooldown")
+}
+
+// MaxConcurrent is an option of commands, components and modals: at most n uses are handled at a time, in the whole
+// cluster. The next user is told to try again later. A use keeps its place during its retries, and if its node dies
+// and another runs it again. Like [Cooldown] it takes one write, and each command of a group counts by itself.
+func MaxConcurrent(n int, scope Scope) Option { return limit{n: n, scope: scope}.option("MaxConcurrent") }
+
+// limit is a Cooldown or a MaxConcurrent.
+type limit struct {
+	n     int
+	per   time.Duration // 0 for MaxConcurrent
+	scope Scope
+}
+
+// option returns the option that adds the limit. It replaces one that differs only in n, since they have one key.
+func (l limit) option(name string) Option {
+	if l.n < 1 {
+		panic(fmt.Errorf("botnode: %s must allow at least 1 use, not %d", name, l.n))
+	}
+	if l.scope > PerBot {
+		panic(fmt.Errorf("botnode: %s has the unknown scope %d: use PerUser or another constant", name, l.scope))
+	}
+	return func(h *handler) {
+		same := func(other limit) bool { return other.per == l.per && other.scope == l.scope }
+		h.limits = append(slices.DeleteFunc(slices.Clone(h.limits), same), l)
+	}
+}
+
+// limitsPrefix begins the keys of limits.
+const limitsPrefix = "botnode/limits/"
+
+// key returns the key under which an interaction's uses are counted.
+func (l limit) key(i *Interaction) string {
+	kind := "running"
+	if l.per > 0 {
+		kind = "cooldown " + l.per.String()
+	}
+	return limitsPrefix + i.routeKey() + "/" + kind + "/" + l.scope.of(i)
+}
+
+// of names the user, channel or guild whose uses count together.
+func (s Scope) of(i *Interaction) string {
+	guild := i.entry.Guild
+	switch {
+	case s == PerUser:
+		return "user " + i.User().ID.String()
+	case s == PerMember:
+		return "member " + guild.String() + " " + i.User().ID.String()
+	case s == PerChannel:
+		return "channel " + i.channel().String()
+	case s == PerGuild && guild == 0:
+		return "dm " + i.channel().String()
+	case s == PerGuild:
+		return "guild " + guild.String()
+	}
+	return "bot"
+}
+
+// refusal returns what the user is told who has to wait.
+func (l limit) refusal(wait time.Duration) error {
+	if l.per == 0 {
+		return UserError("This is already running. Try again when it has finished.")
+	}
+	return UserError("This is on cooldown. Try again in %s.", roundedUp(wait))
+}
+
+// roundedUp writes a wait in one unit, and never as shorter than it is.
+func roundedUp(d time.Duration) string {
+	unit, name := time.Second, "second"
+	switch {
+	case d > 48*time.Hour:
+		unit, name = 24*time.Hour, "day"
+	case d > 2*time.Hour:
+		unit, name = time.Hour, "hour"
+	case d > 2*time.Minute:
+		unit, name = time.Minute, "minute"
+	}
+	return plural.Of(int((d-1)/unit)+1, name)
+}
+
+// routeKey tells the interaction's function from all others: a context menu may have the name of a slash command.
+func (i *Interaction) routeKey() string {
+	if x, ok := i.Interaction.(dgo.ApplicationCommandInteraction); ok {
+		return strconv.Itoa(int(x.Data.Type())) + " " + i.command
+	}
+	return i.command
+}

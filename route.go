@@ -1,0 +1,120 @@
+package botnode
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/commands"
+)
+
+// route is the function of a command, a component, a modal or an autocompletion, with its options.
+type route struct {
+	run       func(*Interaction) error // with its middleware, checks and limits
+	groups    []*Group                 // whose options apply, the outermost first
+	completes string                   // for an autocompletion, the path of its command
+	bounded   bool                     // run checks the bounds of the options itself
+}
+
+// commandOptions is what the options say that only commands, components and modals take.
+type commandOptions struct {
+	checks []func(*Interaction) error
+	limits []limit
+
+	// The rest goes into a command's definition.
+	permissions  dgo.Permissions
+	guildOnly    bool
+	completions  []completion
+	translations []commands.Translation
+	edits        []func(*dgo.SlashCommandCreate)
+}
+
+// route returns the route of a function that is registered in g.
+func (g *Group) route(f func(*Interaction) error) *route {
+	if f == nil {
+		panic(errors.New("botnode: a subcommand, component, modal or autocompletion needs a function"))
+	}
+	if h := g.settings(); h.filter != nil || h.upcoming || h.clicks || h.queued {
+		panic(errors.New("botnode: Filter, Upcoming, Clicks and QueueRuns aren't options of commands, components or " +
+			"modals: use Check to refuse an interaction"))
+	}
+	g.bot.routes() // before wrapRoute, which must know the middleware that is around the handler
+	return &route{groups: g.chain(), run: g.bot.wrapRoute(func(i *Interaction) error {
+		h := g.bot.handlerFor(i.entry, InteractionsHandler)
+		for _, check := range h.checks {
+			if err := check(i); err != nil {
+				return err
+			}
+		}
+		return i.within(h.limits, f)
+	})}
+}
+
+// inherit puts the options of g before the route's own. No group counts twice.
+func (r *route) inherit(g *Group) {
+	outer := g.chain()
+	own := slices.DeleteFunc(r.groups, func(g *Group) bool { return slices.Contains(outer, g) })
+	r.groups = append(outer, own...)
+}
+
+// handlerFor returns a handler as it runs for an entry, or nil. For an interaction that is a copy of
+// InteractionsHandler with the options of the interaction's command, component or modal.
+func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
+	h := b.handlers[name]
+	if name != InteractionsHandler || b.router == nil {
+		return h
+	}
+	r, found := b.router.Find(e.Raw)
+	if !found {
+		return h
+	}
+	if r.Do.completes == "" {
+		return h.with(r.Do.groups)
+	}
+	// Suggestions may show what the checks protect. But they are asked for at each key, and must not wait.
+	groups := b.definedIn(r.Do.completes).chain()
+	if command := b.router.Slash(r.Do.completes); command != nil {
+		groups = command.groups
+	}
+	completing := *h
+	completing.commandOptions = commandOptions{checks: h.with(groups).checks}
+	return &completing
+}
+
+// with returns a copy of h with the options of groups. Options append only to lists that they have clipped, so the
+// copy changes nothing of h.
+func (h *handler) with(groups []*Group) *handler {
+	out := *h
+	for _, g := range groups {
+		for _, o := range g.opts {
+			o(&out)
+		}
+	}
+	return &out
+}
+
+// amend returns a command's definition as the options change it.
+func (o *commandOptions) amend(def dgo.ApplicationCommandCreate) dgo.ApplicationCommandCreate {
+	if slash, ok := def.(dgo.SlashCommandCreate); ok {
+		for _, edit := range o.edits {
+			edit(&slash)
+		}
+		def = slash
+	}
+	return commands.Translate(commands.Restrict(def, o.permissions, o.guildOnly), o.translations)
+}
+
+// checkFor panics if a handler would ignore these options. Its author would believe that it is guarded.
+func (o *commandOptions) checkFor(name string) {
+	if len(o.completions)+len(o.translations)+len(o.edits) > 0 {
+		panic(fmt.Errorf("botnode: handler %q: Complete, Localize and Customize are options of commands: "+
+			"give them to Slash, Group or With", name))
+	}
+	if name != InteractionsHandler && len(o.checks)+len(o.limits) > 0 {
+		panic(fmt.Errorf("botnode: handler %q: checks, Cooldown and MaxConcurrent are options of commands, "+
+			"components and modals: use Filter or middleware", name))
+	}
+}
