@@ -29,9 +29,11 @@ func (r reservation) pending(b *fsm.Bot) bool {
 }
 
 const (
-	// admissionWait is the age up to which an interaction waits for a reservation to end. A user sees the answer to
-	// a command a moment before the journal has it as handled.
+	// admissionWait is how long an interaction waits for a reservation to end. A user sees the answer to a command
+	// a moment before the journal has it as handled.
 	admissionWait = 500 * time.Millisecond
+	// admissionAge is the age at which it waits no longer, so that the refusal arrives in time.
+	admissionAge = 2 * time.Second
 	// longestRun is how long a reservation of MaxConcurrent lasts at most. It lets the key expire.
 	longestRun = 24 * time.Hour
 )
@@ -97,7 +99,7 @@ func (i *Interaction) reserve(l limit) (until int64, err error) {
 
 // awaitRoom returns a limit's usage if that admits the interaction, and else a user error.
 func (i *Interaction) awaitRoom(l limit) (usage, error) {
-	patience := time.NewTimer(admissionWait - i.Age())
+	patience := time.NewTimer(min(admissionWait, admissionAge-i.Age()))
 	defer patience.Stop()
 	for last := false; ; {
 		u := i.usage(l.key(i))

@@ -68,16 +68,17 @@ type Bot struct {
 	process    processHooks
 	leaders    []leaderJob
 	schedules  []protocol.Schedule
-	settings   any                                     // a pointer to the program's settings, or nil
-	commands   []*cobra.Command                        // the program's additions to the command line
-	router     *routes.Table[func(*Interaction) error] // routes interactions; nil if the bot handles none
-	guilds     []snowflake.ID                          // where the commands are registered; nil for globally
+	settings   any                   // a pointer to the program's settings, or nil
+	commands   []*cobra.Command      // the program's additions to the command line
+	router     *routes.Table[*route] // routes interactions; nil if the bot handles none
+	guilds     []snowflake.ID        // where the commands are registered; nil for globally
 	unrouted   func(*Interaction) error
 	questions  map[string]func(*Context, []byte, Answer) error // the functions of OnAnswer, by name
 	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
 
-	onError func(*Interaction, error) error // nil for the usual message
-	silent  bool                            // OnError(nil) was called
+	onError     func(*Interaction, error) error // nil for the usual message
+	silent      bool                            // OnError(nil) was called
+	slashGroups map[string]*Group               // the group that has defined each slash command, by name
 
 	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
 	middlewareUsed   int // middleware[:middlewareUsed] is around something

@@ -8,7 +8,6 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/commands"
 	"github.com/botnode/botnode/internal/routes"
 )
 
@@ -19,25 +18,19 @@ const InteractionsHandler = "interactions"
 
 // Command registers an application command, and f to handle it. The definition
 // is sent to Discord by the cluster's leader, see CommandsIn. A command with
-// subcommands has its functions registered by Subcommand, and f is nil.
+// subcommands has its functions registered by Subcommand, and f is nil. [Slash] derives the definition
+// from a struct instead. [Bot.With] gives a command options.
 //
 // Like all registrations it panics on a mistake of the program, or on what Discord would refuse:
 // two commands of one name, a name with capitals, an option twice, 26 choices.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
-	r := b.routes()
-	if err := commands.Check(def, f != nil, r.Defined); err != nil {
-		panic(err)
-	}
-	r.Define(def)
-	if f != nil {
-		r.Command(def.Type(), def.CommandName(), b.wrapRoute(f))
-	}
+	b.With().Command(def, f)
 }
 
 // Subcommand registers the function of a subcommand by its path, such as
 // "config/set" or "config/roles/add". Its command has been registered before.
 func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
-	b.routes().Subcommand(path, b.wrapRoute(f))
+	b.With().Subcommand(path, f)
 }
 
 // Component registers a function for the message components whose custom_id
@@ -46,19 +39,21 @@ func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
 // If several patterns match, a literal segment wins over one in braces, from left
 // to right.
 func (b *Bot) Component(pattern string, f func(*Interaction) error) {
-	b.routes().Component(pattern, b.wrapRoute(f))
+	b.With().Component(pattern, f)
 }
 
 // Modal registers a function for the modals whose custom_id matches a pattern,
 // as for Component.
 func (b *Bot) Modal(pattern string, f func(*Interaction) error) {
-	b.routes().Modal(pattern, b.wrapRoute(f))
+	b.With().Modal(pattern, f)
 }
 
 // Autocomplete registers a function that completes the options of a slash
-// command, by the command's path.
+// command, by the command's path. It runs only for users who pass the command's checks.
 func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
-	b.routes().Autocomplete(path, b.wrapRoute(f))
+	r := b.With().route(f)
+	r.completes = path
+	b.routes().Autocomplete(path, r)
 }
 
 // Unrouted registers the function for interactions that no other function is
@@ -79,9 +74,10 @@ func (b *Bot) CommandsIn(guilds ...snowflake.ID) {
 }
 
 // routes returns the functions of interactions, and makes their handler the first time.
-func (b *Bot) routes() *routes.Table[func(*Interaction) error] {
+func (b *Bot) routes() *routes.Table[*route] {
 	if b.router == nil {
-		b.router = routes.New[func(*Interaction) error]()
+		b.router = routes.New[*route]()
+		b.slashGroups = make(map[string]*Group)
 		b.routerMiddleware = len(b.middleware)
 		OnRaw(b, InteractionsHandler, discord.EventInteractionCreate, b.route)
 	}
@@ -102,12 +98,12 @@ func (b *Bot) route(c *Context) error {
 	if mine, err := i.clicked(); mine {
 		return err
 	}
-	if r, found := b.router.Find(e.Interaction); found {
+	if r, found := b.router.Find(c.Raw()); found {
 		c.command, i.vars = r.Name, r.Vars
-		if err := b.router.CheckOptions(e.Interaction); err != nil && !b.SkipVersionChecks {
+		if err := b.router.CheckOptions(e.Interaction, !r.Do.bounded); err != nil && !b.SkipVersionChecks {
 			return b.outdated(i, err)
 		}
-		return r.Do(i)
+		return r.Do.run(i)
 	}
 	switch {
 	case b.unrouted != nil:

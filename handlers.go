@@ -78,7 +78,7 @@ func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Conte
 	b.handlers[name].readsOld = true
 }
 
-// Option is a setting of one handler.
+// Option is a setting of one handler, or of commands, components and modals: see [Slash] and [Bot.With].
 type Option func(*handler)
 
 // Timeout bounds one attempt of the handler. Unless it is set, that is 30 s, or 15
@@ -126,8 +126,8 @@ func (b *Bot) LateInteractions(handlers ...string) {
 	}
 }
 
-// SetOptions gives options to a handler that is registered already. That is how commands, components and
-// modals get [Retries] or a [Timeout]: together they are the handler named [InteractionsHandler].
+// SetOptions gives options to a handler that is registered already. All commands, components and modals
+// together are the handler named [InteractionsHandler]. Its options hold for each that has no other of its own.
 func (b *Bot) SetOptions(handler string, opts ...Option) {
 	h := b.handlers[handler]
 	if h == nil {
@@ -136,6 +136,7 @@ func (b *Bot) SetOptions(handler string, opts ...Option) {
 	for _, o := range opts {
 		o(h)
 	}
+	h.checkFor(handler)
 }
 
 // Order says which events a handler gets one after the other. Bot.Order sets it
@@ -185,6 +186,7 @@ type handler struct {
 	order    *Order // nil for the bot's
 
 	autoDefer, ephemeral bool // see AutoDefer
+	commandOptions
 
 	reads func(value []byte) error // whether a timer function can decode a value; nil for other handlers
 
@@ -221,6 +223,7 @@ func (b *Bot) register(name, event string, run HandlerFunc, opts []Option) {
 	for _, o := range opts {
 		o(h)
 	}
+	h.checkFor(name)
 	ours := event == fsm.EventTick || event == fsm.EventTimer
 	if !ours && !h.upcoming {
 		checkEvent(name, event)

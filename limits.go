@@ -38,7 +38,9 @@ func Cooldown(n int, per time.Duration, scope Scope) Option {
 // MaxConcurrent is an option of commands, components and modals: at most n uses are handled at a time, in the whole
 // cluster. The next user is told to try again later. A use keeps its place during its retries, and if its node dies
 // and another runs it again. Like [Cooldown] it takes one write, and each command of a group counts by itself.
-func MaxConcurrent(n int, scope Scope) Option { return limit{n: n, scope: scope}.option("MaxConcurrent") }
+func MaxConcurrent(n int, scope Scope) Option {
+	return limit{n: n, scope: scope}.option("MaxConcurrent")
+}
 
 // limit is a Cooldown or a MaxConcurrent.
 type limit struct {

@@ -61,6 +61,7 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 	for _, o := range opts {
 		o(&h)
 	}
+	h.checkFor(name)
 	b.listenForAnswers(h.clicks)
 	around := slices.Clone(b.middleware)
 	b.middlewareUsed = len(around)

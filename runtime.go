@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/disgoorg/disgo/gateway"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
@@ -50,6 +49,8 @@ type runtime struct {
 	deferrals interactions.Deferrals
 	// httpClient is that of the bot's RESTOptions, or nil.
 	httpClient *http.Client
+	// owners are those of the application, once OwnerOnly has asked.
+	owners atomic.Pointer[knownOwners]
 }
 
 var _ shard.Handlers = (*runtime)(nil)
@@ -151,10 +152,19 @@ func (rt *runtime) log() *zap.Logger {
 }
 
 // Policy implements shard.Handlers.
-func (rt *runtime) Policy(handler string) (p shard.HandlerPolicy) {
-	if h := rt.bot.handlers[handler]; h != nil {
+func (rt *runtime) Policy(handler string) shard.HandlerPolicy {
+	return rt.bot.policyOf(rt.bot.handlers[handler])
+}
+
+// PolicyFor is Policy with the options of the command that an entry is routed to.
+func (rt *runtime) PolicyFor(e *fsm.Entry, handler string) shard.HandlerPolicy {
+	return rt.bot.policyOf(rt.bot.handlerFor(e, handler))
+}
+
+func (b *Bot) policyOf(h *handler) (p shard.HandlerPolicy) {
+	if h != nil {
 		p = h.policy
-		p.Order = rt.bot.orderOf(h)
+		p.Order = b.orderOf(h)
 		if !h.anyAge {
 			p.Window = interactions.AnswerWindow
 		}
@@ -208,9 +218,9 @@ func (b *Bot) filtersByEvent() map[string][]string {
 
 // Handle implements shard.Handlers.
 func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
-	h, ok := rt.bot.handlers[d.Handler]
+	h := rt.bot.handlerFor(d.Entry, d.Handler)
 	switch {
-	case !ok:
+	case h == nil:
 		return shard.Outcome{Err: fmt.Errorf("%w: %q", shard.ErrNoHandler, d.Handler)}
 	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wallFor(d.Entry)):
 		return shard.Outcome{Late: true}
@@ -320,9 +330,7 @@ func (rt *runtime) Command(e *fsm.Entry, handler string) string {
 	if handler != InteractionsHandler || rt.bot.router == nil {
 		return ""
 	}
-	v, _ := payload.Decode(e.Type, e.Raw)
-	x, _ := v.(gateway.EventInteractionCreate) // without an interaction if it can't be read
-	r, _ := rt.bot.router.Find(x.Interaction)
+	r, _ := rt.bot.router.Find(e.Raw)
 	return r.Name
 }
 
@@ -343,7 +351,7 @@ func (rt *runtime) checkAnswered(c *Context) {
 // Discord, and drops the dead letters of expired interactions and old refusals.
 func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
 	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: func(name string, e *fsm.Entry, now time.Time) bool {
-		h := rt.bot.handlers[name]
+		h := rt.bot.handlerFor(e, name)
 		return h != nil && h.skips(e, false, now)
 	}}
 	rt.jobs.Go(func() { sweeper.Run(ctx) })

@@ -173,7 +173,7 @@ func newDispatcher(m *Manager) *dispatcher {
 	if m.o.Workers > 0 {
 		d.lanes.Places = m.o.Workers
 	}
-	d.lanes.Order = func(bot, handler string) protocol.Order { return m.policy(bot, handler).Order }
+	d.lanes.Order = func(e *fsm.Entry, handler string) protocol.Order { return m.policyFor(e, handler).Order }
 	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
 	d.lanes.Worthless, d.lanes.Urgent = d.worthless, m.urgent
 	return d
@@ -187,7 +187,7 @@ func (d *dispatcher) worthless(e *fsm.Entry, handler string) bool {
 	if e.Type != discord.EventInteractionCreate || e.Attempts > 0 { // it may have deferred its answer
 		return false
 	}
-	window := d.m.policy(e.Bot, handler).Window
+	window := d.m.policyFor(e, handler).Window
 	return window > 0 && d.m.age(e) > window
 }
 

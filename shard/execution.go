@@ -102,7 +102,7 @@ func (x *execution) end(tell func(*protocol.Lanes, protocol.Time)) {
 	x.d.queue.reported()
 }
 
-func (x *execution) policy() HandlerPolicy { return x.d.m.policy(x.turn.Entry.Bot, x.turn.Handler) }
+func (x *execution) policy() HandlerPolicy { return x.d.m.policyFor(x.turn.Entry, x.turn.Handler) }
 
 // policy returns how a handler of a bot is to be run.
 func (m *Manager) policy(bot, handler string) HandlerPolicy {
@@ -110,6 +110,16 @@ func (m *Manager) policy(bot, handler string) HandlerPolicy {
 		return b.Handlers.Policy(handler)
 	}
 	return HandlerPolicy{}
+}
+
+// policyFor returns how a handler is to be run for an entry.
+func (m *Manager) policyFor(e *fsm.Entry, handler string) HandlerPolicy {
+	if b := m.bots[e.Bot]; b != nil {
+		if c, ok := b.Handlers.(commander); ok {
+			return c.PolicyFor(e, handler)
+		}
+	}
+	return m.policy(e.Bot, handler)
 }
 
 func (x *execution) timeout() time.Duration {

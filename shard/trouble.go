@@ -20,6 +20,8 @@ type commander interface {
 	// Command names the function that a handler runs for an entry, or "" if the handler has only one. It returns only
 	// names that the program has registered, so there are few.
 	Command(e *fsm.Entry, handler string) string
+	// PolicyFor returns how that function is to be run. It is called in place of Policy.
+	PolicyFor(e *fsm.Entry, handler string) HandlerPolicy
 }
 
 // command is commander.Command for the entry's bot, or "" if its Handlers don't implement it.

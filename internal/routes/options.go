@@ -12,7 +12,8 @@ import (
 
 // CheckOptions returns an error if a slash command's options aren't those that the table defines for it. Discord has
 // checked them against the definition that it has, which may be that of another version of the program.
-func (t *Table[F]) CheckOptions(i dgo.Interaction) error {
+// Ranges and choices are compared only if values is set.
+func (t *Table[F]) CheckOptions(i dgo.Interaction, values bool) error {
 	command, ok := i.(dgo.ApplicationCommandInteraction)
 	if !ok {
 		return nil
@@ -31,7 +32,7 @@ func (t *Table[F]) CheckOptions(i dgo.Interaction) error {
 		}
 	}
 	for _, def := range defined {
-		if err := checkOption(def, given); err != nil {
+		if err := checkOption(def, given, values); err != nil {
 			return err
 		}
 	}
@@ -75,7 +76,7 @@ func subcommands(def dgo.SlashCommandCreate, group *string) (out []dgo.Applicati
 }
 
 // checkOption compares what was given for an option with its definition.
-func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData) error {
+func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData, values bool) error {
 	var limits struct { // disgo's interface of options has none of these
 		Required bool
 		Choices  []struct{ Value any }
@@ -96,7 +97,7 @@ func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInterac
 		return fmt.Errorf("the option %q has the type %d, not %d", o.Name, o.Type, def.Type())
 	}
 	var value any
-	if json.Unmarshal(o.Value, &value) != nil || value == nil {
+	if !values || json.Unmarshal(o.Value, &value) != nil || value == nil {
 		return nil
 	}
 	if len(limits.Choices) > 0 && !slices.Contains(limits.Choices, struct{ Value any }{value}) {

@@ -52,7 +52,7 @@ func TestOptionsOfAnotherVersion(t *testing.T) {
 			if err := json.Unmarshal([]byte(raw), &data); err != nil {
 				t.Fatal(err)
 			}
-			err := routes.CheckOptions(dgo.ApplicationCommandInteraction{Data: data})
+			err := routes.CheckOptions(dgo.ApplicationCommandInteraction{Data: data}, true)
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", raw, err, want)
 			}

@@ -5,9 +5,10 @@ package routes
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // Table has the functions of a program's commands, components and modals, which are of type F.
@@ -111,28 +112,50 @@ func (t *Table[F]) paths() []string {
 	return out
 }
 
-// Find returns what is registered for an interaction.
-func (t *Table[F]) Find(i dgo.Interaction) (r Route[F], found bool) {
-	switch x := i.(type) {
-	case dgo.ApplicationCommandInteraction:
-		r.Name = x.Data.CommandName()
-		if slash, ok := x.Data.(dgo.SlashCommandInteractionData); ok {
-			r.Name = strings.TrimPrefix(slash.CommandPath(), "/")
-		}
-		r.Do, found = t.commands[commandKey(x.Data.Type(), r.Name)]
-	case dgo.AutocompleteInteraction:
-		path := strings.TrimPrefix(x.Data.CommandPath(), "/")
+// Slash returns the function of a slash command or subcommand by its path, or the zero value.
+func (t *Table[F]) Slash(path string) F {
+	return t.commands[commandKey(dgo.ApplicationCommandTypeSlash, path)]
+}
+
+// Find returns what is registered for an interaction, given Discord's JSON. It decodes nothing else, since the
+// dispatcher asks several times for each interaction.
+func (t *Table[F]) Find(interaction []byte) (r Route[F], found bool) {
+	data := jsonscan.Get(interaction, "data")
+	switch typeOf[dgo.InteractionType](interaction) {
+	case dgo.InteractionTypeApplicationCommand:
+		r.Name = pathOf(data)
+		r.Do, found = t.commands[commandKey(typeOf[dgo.ApplicationCommandType](data), r.Name)]
+	case dgo.InteractionTypeAutocomplete:
+		path := pathOf(data)
 		r.Name = "autocomplete " + path
 		r.Do, found = t.autocomplete[path]
-	case dgo.ComponentInteraction:
-		return match(t.components, "component ", x.Data.CustomID())
-	case dgo.ModalSubmitInteraction:
-		return match(t.modals, "modal ", x.Data.CustomID)
+	case dgo.InteractionTypeComponent:
+		return match(t.components, "component ", jsonscan.String(jsonscan.Get(data, "custom_id")))
+	case dgo.InteractionTypeModalSubmit:
+		return match(t.modals, "modal ", jsonscan.String(jsonscan.Get(data, "custom_id")))
 	}
 	if !found {
 		r.Name = ""
 	}
 	return r, found
+}
+
+func typeOf[T ~int](object []byte) T {
+	n, _ := jsonscan.Int(jsonscan.Get(object, "type"))
+	return T(n)
+}
+
+// pathOf returns the name of a command or a subcommand, followed by those of the subcommands in its options.
+func pathOf(command []byte) string {
+	path := jsonscan.String(jsonscan.Get(command, "name"))
+	_ = jsonscan.Elements(jsonscan.Get(command, "options"), func(first []byte) bool { // there may be none
+		switch typeOf[dgo.ApplicationCommandOptionType](first) {
+		case dgo.ApplicationCommandOptionTypeSubCommand, dgo.ApplicationCommandOptionTypeSubCommandGroup:
+			path += "/" + pathOf(first)
+		}
+		return false
+	})
+	return path
 }
 
 // match returns the route of the pattern that a custom id matches.

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-
-	dgo "github.com/disgoorg/disgo/discord"
 )
 
 func TestPatternsOfCustomIDs(t *testing.T) {
@@ -26,7 +24,7 @@ func TestPatternsOfCustomIDs(t *testing.T) {
 		"vote/1/yes/more": "",
 		"":                "",
 	} {
-		r, found := routes.Find(dgo.ModalSubmitInteraction{Data: dgo.ModalSubmitInteractionData{CustomID: id}})
+		r, found := routes.Find([]byte(`{"type":5,"data":{"custom_id":"` + id + `"}}`))
 		took := r.Do
 		for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 			took += " " + name + "=" + r.Vars[name]

@@ -34,7 +34,7 @@ type lane struct {
 func (l *Lanes) laneOf(e *fsm.Entry, handler string) *lane {
 	order := OrderUsual
 	if l.Order != nil {
-		order = l.Order(e.Bot, handler)
+		order = l.Order(e, handler)
 	}
 	at := lineOf(e, order)
 	if at == (line{}) {

@@ -29,8 +29,8 @@ type Lanes struct {
 	Aside Time
 	// Places bounds the concurrent turns of one handler.
 	Places int
-	// Order returns the order in which a handler wants its events. Nil means OrderUsual.
-	Order func(bot, handler string) Order
+	// Order returns the order in which a handler wants an entry. Nil means OrderUsual.
+	Order func(e *fsm.Entry, handler string) Order
 	// Worthless reports whether an entry has become useless to a handler. Such a turn ends at once, so it may exceed
 	// Places. Nil means never.
 	Worthless func(e *fsm.Entry, handler string) bool

@@ -94,7 +94,7 @@ func TestLanesRunOthersBetweenSuspects(t *testing.T) {
 // A suspect waits for its lane like any other entry.
 func TestLanesKeepTheOrderOfSuspects(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Order = func(_, handler string) Order {
+	l.Order = func(_ *fsm.Entry, handler string) Order {
 		if handler == "free" {
 			return OrderNone
 		}

@@ -55,7 +55,7 @@ func TestLanesHavePlacesForInteractions(t *testing.T) {
 // other that has begun meanwhile.
 func TestLanesOfAnOrderRunOneHandlerAtATime(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Order = func(string, string) Order { return OrderChannel }
+	l.Order = func(*fsm.Entry, string) Order { return OrderChannel }
 	e := altered(entryAt(1, 7, laneSelf, "a", "b"), func(e *fsm.Entry) { e.Raw = []byte(`{"channel_id":"7"}`) })
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{e}})
 	l.Postponed(expectStart(t, l, 1, "1a")["1a"], 10)
@@ -68,7 +68,7 @@ func TestLanesOfAnOrderRunOneHandlerAtATime(t *testing.T) {
 // A dead letter that comes back to such a lane waits for what has begun meanwhile.
 func TestLanesOfAnOrderTakeBackALetterInTurn(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Order = func(string, string) Order { return OrderChannel }
+	l.Order = func(*fsm.Entry, string) Order { return OrderChannel }
 	in := func(pos uint64) *fsm.Entry {
 		return altered(entryAt(pos, 7, laneSelf), func(e *fsm.Entry) { e.Raw = []byte(`{"channel_id":"7"}`) })
 	}

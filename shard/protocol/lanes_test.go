@@ -151,7 +151,7 @@ func TestLanesKeepAnOrderThatIsWanted(t *testing.T) {
 		OrderGuild: {"1"}, OrderChannel: {"1", "2"}, OrderUser: {"1", "3"}, OrderNone: {"1", "2", "3"},
 	} {
 		l := NewLanes(laneSelf)
-		l.Order = func(string, string) Order { return order }
+		l.Order = func(*fsm.Entry, string) Order { return order }
 		l.Apply(fsm.Changes{Added: events})
 		on := expectStart(t, l, 1, first...)
 		expectStart(t, l, time.Minute)
@@ -343,7 +343,7 @@ func TestLanesDeadline(t *testing.T) {
 // channel waited for a place. Where nothing steps aside it goes first.
 func TestAnEntryComesBackBeforeTheNext(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Places, l.Order = 1, func(string, string) Order { return OrderChannel }
+	l.Places, l.Order = 1, func(*fsm.Entry, string) Order { return OrderChannel }
 	e := []*fsm.Entry{entryAt(1, 7, laneSelf), entryAt(2, 7, laneSelf), entryAt(3, 8, laneSelf)}
 	for i, channel := range []string{"7", "7", "8"} {
 		e[i].Raw = []byte(`{"channel_id":"` + channel + `"}`)

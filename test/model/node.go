@@ -89,7 +89,7 @@ func (n *node) boot() {
 	n.runs = make(map[*protocol.Turn]*run)
 	n.lanes = protocol.NewLanes(n.ref)
 	n.lanes.Aside, n.lanes.Places = n.s.knobs.Aside, n.s.knobs.Places
-	n.lanes.Order = func(string, string) protocol.Order { return n.s.knobs.Order }
+	n.lanes.Order = func(*fsm.Entry, string) protocol.Order { return n.s.knobs.Order }
 	n.owners = nil
 	for k := range n.s.keys() {
 		n.owners = append(n.owners, &ownerBox{k: k, moved: true, conns: make(map[uint64]*dconn), o: &protocol.Owner{
