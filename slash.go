@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	dgo "github.com/disgoorg/disgo/discord"
-	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/internal/commands"
 	"github.com/botnode/botnode/internal/options"
@@ -41,7 +40,7 @@ func Slash[T any](in Registrar, name, description string, f func(*Interaction, T
 	g.publish()
 	r := g.route(func(i *Interaction) error {
 		var values T
-		if problem := form.Fill(&values, i.resolvedOptions()); problem != "" {
+		if problem := form.Fill(&values, i.Options()); problem != "" {
 			return UserError("%s", problem)
 		}
 		return f(i, values)
@@ -70,20 +69,6 @@ func (g *Group) setOptions(t reflect.Type) (*options.Form, error) {
 	return form, err
 }
 
-// resolvedOptions is Options with the guild in its members and roles, which Discord leaves out there.
-func (i *Interaction) resolvedOptions() dgo.SlashCommandInteractionData {
-	given := i.Options()
-	for id, m := range given.Resolved.Members {
-		m.GuildID = snowflake.ID(i.entry.Guild)
-		given.Resolved.Members[id] = m
-	}
-	for id, r := range given.Resolved.Roles {
-		r.GuildID = snowflake.ID(i.entry.Guild)
-		given.Resolved.Roles[id] = r
-	}
-	return given
-}
-
 // UserCommand registers a command in the context menu of users. If f takes a member, it isn't run for a user who is
 // none.
 func UserCommand[T dgo.User | dgo.Member | dgo.ResolvedMember](
@@ -92,7 +77,7 @@ func UserCommand[T dgo.User | dgo.Member | dgo.ResolvedMember](
 	contextMenu(in.With(opts...), dgo.UserCommandCreate{Name: name}, f, func(i *Interaction, target *T) error {
 		data := i.Interaction.(dgo.ApplicationCommandInteraction).UserCommandInteractionData()
 		member, isMember := data.Resolved.Members[data.TargetID()]
-		member.User, member.GuildID = data.TargetUser(), snowflake.ID(i.entry.Guild)
+		member.User = data.TargetUser()
 		switch target := any(target).(type) {
 		case *dgo.User:
 			*target = member.User
