@@ -140,7 +140,7 @@ func (c *Context) callOnError(cause error) (result error) {
 			result = cause
 		}
 	}()
-	route, _ := c.rt.bot.router.Find(e.Interaction)
+	route, _ := c.rt.bot.router.Find(c.Raw())
 	return c.rt.bot.onError(&Interaction{Context: c, Interaction: e.Interaction, vars: route.Vars}, cause)
 }
 
