@@ -40,8 +40,8 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if c.handler != InteractionsHandler || c.completes() {
 		return
 	}
-	age := c.Age()
-	if !h.autoDefer && (c.rt.bot.silent || age > interactions.AnswerWindow) {
+	age := c.rt.wallFor(c.entry).Sub(time.UnixMilli(c.entry.At))
+	if !h.autoDefer && (c.rt.bot.silent || c.repeat && age > interactions.AnswerWindow) {
 		return
 	}
 	// The answer isn't known yet, and a public deferral would show the channel who has run which command.

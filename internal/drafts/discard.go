@@ -1,5 +1,10 @@
 package drafts
 
+import (
+	"maps"
+	"slices"
+)
+
 // DiscardWrites takes back the handler's writes so far. The turn keeps its place, and its commit still depends on all
 // that it has read, the reads of its updates included.
 func (t *Turn) DiscardWrites() {
@@ -9,9 +14,8 @@ func (t *Turn) DiscardWrites() {
 	if !t.running {
 		return
 	}
-	written := t.order
 	t.log, t.view = nil, view{}
 	if t.placed {
-		t.d.refresh(written...)
+		t.d.refresh(slices.Sorted(maps.Keys(t.lines))...)
 	}
 }

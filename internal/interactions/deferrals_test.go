@@ -1,0 +1,44 @@
+package interactions
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDeferralIsSentOnceAtItsEarliestTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var d Deferrals
+		var sent atomic.Int32
+		send := func() bool {
+			sent.Add(1)
+			<-time.After(time.Second)
+			return true
+		}
+		d.Plan(1, time.Minute, send)
+		d.Plan(1, time.Second, send)
+		d.Plan(1, time.Minute, send)
+		d.Plan(2, time.Second, send)
+		d.Plan(3, time.Second, func() bool { return false })
+		if d.Cancel(2) {
+			t.Error("a plan counts as a deferral")
+		}
+		<-time.After(1500 * time.Millisecond)
+		if !d.Plan(1, 0, send) || !d.Cancel(1) || !d.Cancel(1) || d.Cancel(3) {
+			t.Error("exactly the accepted deferral should count, also while it is being sent")
+		}
+		<-time.After(TokenWindow + time.Second)
+		if d.Cancel(1) || len(d.all) > 0 {
+			t.Errorf("%d deferrals are kept after their tokens have expired", len(d.all))
+		}
+		d.Plan(4, time.Second, send)
+		d.Close()
+		d.Plan(5, time.Second, send)
+		<-time.After(time.Minute)
+		if n := sent.Load(); n != 1 {
+			t.Errorf("%d deferrals were sent", n)
+		}
+	})
+}

@@ -1,0 +1,402 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/node"
+)
+
+// act is one thing that a handler does.
+type act = func(*botnode.Interaction) error
+
+// scene is a handler, and the messages that its interaction must end with.
+type scene struct {
+	click bool // it handles a button of the message "menu", which is then the first of want
+	acts  []act
+	want  []string
+}
+
+func inTurn(i *botnode.Interaction, acts []act) error {
+	for _, f := range acts {
+		if err := f(i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func deferring(private bool) act {
+	return func(i *botnode.Interaction) error { return i.Defer(private) }
+}
+func replying(s string) act { return func(i *botnode.Interaction) error { return i.Reply(s) } }
+func whispering(s string) act {
+	return func(i *botnode.Interaction) error { return i.RespondEphemeral(s) }
+}
+func announcing(s string) act { return func(i *botnode.Interaction) error { return i.Announce(s) } }
+func returning(err error) act { return func(*botnode.Interaction) error { return err } }
+
+func editing(s string) act {
+	return func(i *botnode.Interaction) error {
+		_, err := i.Edit(dgo.MessageUpdate{Content: &s})
+		return err
+	}
+}
+
+func updating(s string) act {
+	return func(i *botnode.Interaction) error { return i.UpdateMessage(dgo.MessageUpdate{Content: &s}) }
+}
+
+// sceneBot has a command and a button for each scene. run plays it.
+func sceneBot(scenes map[string]scene, run func(i *botnode.Interaction, name string) error) *botnode.Bot {
+	b := botnode.New()
+	for name, s := range scenes {
+		play := func(i *botnode.Interaction) error { return run(i, name) }
+		b.Component(name, play)
+		if s.click {
+			play = func(i *botnode.Interaction) error {
+				return i.Respond(botnode.Text("menu").AddActionRow(dgo.NewPrimaryButton("Do", name)))
+			}
+		}
+		b.Command(dgo.SlashCommandCreate{Name: name, Description: "Plays"}, play)
+	}
+	return b
+}
+
+// played are the interactions of a scene: its command, and then its click if it has one.
+type played []*botnodetest.Sent
+
+func playAll(tb *botnodetest.Cluster, scenes map[string]scene) map[string]played {
+	all := make(map[string]played)
+	for name, s := range scenes {
+		if s.click {
+			all[name] = played{tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], name, nil).Expect("menu")}
+		}
+	}
+	tb.Settle()
+	for name, s := range scenes {
+		if s.click {
+			all[name] = append(all[name], tb.Click(name))
+		} else {
+			all[name] = played{tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], name, nil)}
+		}
+	}
+	return all
+}
+
+// left describes the messages of these interactions, as they are now.
+func (p played) left(t *testing.T, tb *botnodetest.Cluster) (all []string) {
+	t.Helper()
+	for _, raw := range tb.Discord().History(tb.Channels(tb.Guilds()[0])[0]) {
+		var m dgo.Message
+		if err := json.Unmarshal(raw, &m); err != nil {
+			t.Fatal(err)
+		}
+		own := func(s *botnodetest.Sent) bool { return uint64(s.ID()) == uint64(m.InteractionMetadata.ID) }
+		if m.InteractionMetadata == nil || !slices.ContainsFunc(p, own) {
+			continue
+		}
+		text, _, _ := strings.Cut(m.Content, " Error ID")
+		for _, file := range m.Attachments {
+			text += " " + file.Filename
+		}
+		if m.Flags.Has(dgo.MessageFlagLoading) {
+			text += "thinking"
+		}
+		if m.Flags.Has(dgo.MessageFlagEphemeral) {
+			text += " (private)"
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
+func answerScenes() map[string]scene {
+	file := func() dgo.MessageCreate { return botnode.Text("a").AddFile("a.txt", "", strings.NewReader("tea")) }
+	var (
+		deferUpdate  act = (*botnode.Interaction).DeferUpdate
+		respondFile  act = func(i *botnode.Interaction) error { return i.Respond(file()) }
+		announceFile act = func(i *botnode.Interaction) error { return i.AnnounceMessage(file()) }
+		updateFile   act = func(i *botnode.Interaction) error {
+			return i.UpdateMessage(dgo.MessageUpdate{Files: file().Files})
+		}
+		announceUpdate act = func(i *botnode.Interaction) error {
+			return i.AnnounceUpdate(dgo.MessageUpdate{Content: new("u")})
+		}
+		followUpSecret act = func(i *botnode.Interaction) error {
+			_, err := i.FollowUp(botnode.Text("s").WithEphemeral(true))
+			return err
+		}
+	)
+	public, private := deferring(false), deferring(true)
+	a, b, secret, update := replying("a"), replying("b"), whispering("s"), updating("u")
+	command := func(want string, acts ...act) scene { return scene{false, acts, strings.Split(want, ", ")} }
+	click := func(want string, acts ...act) scene { return scene{true, acts, strings.Split(want, ", ")} }
+	return map[string]scene{
+		"reply":                   command("a", a),
+		"secret":                  command("s (private)", secret),
+		"three":                   command("a, s (private), b", a, secret, b),
+		"defer-reply":             command("a, b", public, a, b),
+		"defer-privately-reply":   command("a (private), b (private)", private, a, b),
+		"defer-secret":            command("s (private), a", public, secret, a),
+		"defer-secret-edit":       command("e (private)", public, secret, editing("e")),
+		"defer-secret-follow-up":  command("s (private)", public, followUpSecret),
+		"defer-twice":             command("e (private)", public, private, editing("d"), editing("e")),
+		"defer-edit-reply":        command("e, a", public, editing("e"), a),
+		"reply-defer-reply":       command("a, b", a, public, b),
+		"reply-edit":              command("e", a, editing("e")),
+		"file":                    command("a a.txt", respondFile),
+		"defer-file":              command("a a.txt", public, respondFile),
+		"announce":                command("a", announcing("a")),
+		"announce-files":          command("a a.txt, a a.txt", public, announceFile, announceFile),
+		"defer-reply-announce":    command("a, b", public, a, announcing("b")),
+		"click-reply":             click("menu, a", a),
+		"click-defer-edit":        click("menu, e (private)", private, editing("e")),
+		"click-defer-announce":    click("menu, a (private)", private, announcing("a")),
+		"update":                  click("u", update),
+		"update-file":             click("menu a.txt", updateFile),
+		"update-secret":           click("u, s (private)", update, secret),
+		"accept-update":           click("u", deferUpdate, update),
+		"accept-edit":             click("e", deferUpdate, editing("e")),
+		"accept-secret-update":    click("u, s (private)", deferUpdate, secret, update),
+		"defer-update":            click("u", public, update),
+		"defer-update-reply":      click("u, a (private)", private, update, a),
+		"reply-update":            click("u, a", a, update),
+		"announce-update":         click("u, a", announceUpdate, announcing("a")),
+		"announce-then-update":    click("u, a", announcing("a"), announceUpdate),
+		"defer-announce-update":   click("u, a (private)", private, announceUpdate, announcing("a")),
+		"user-error":              command("no (private)", announcing("a"), returning(botnode.UserError("no"))),
+		"defer-user-error":        command("no (private)", public, returning(botnode.UserError("no"))),
+		"reply-user-error":        command("a, no (private)", a, returning(botnode.UserError("no"))),
+		"edit-user-error":         command("e, no (private)", public, editing("e"), returning(botnode.UserError("no"))),
+		"click-accept-user-error": click("menu, no (private)", deferUpdate, returning(botnode.UserError("no"))),
+	}
+}
+
+func checkScenes(t *testing.T, tb *botnodetest.Cluster, scenes map[string]scene, all map[string]played) {
+	t.Helper()
+	tb.Settle()
+	for name, s := range scenes {
+		if got := all[name].left(t, tb); !slices.Equal(got, s.want) {
+			t.Errorf("%s: %q, want %q", name, got, s.want)
+		}
+	}
+}
+
+var unhurried = botnodetest.Timeout(2 * time.Minute)
+
+// TestAnAnswerIsAnAnswer: what the user is left with depends neither on the handler's speed nor on its repeats.
+func TestAnAnswerIsAnAnswer(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ slow, repeated, auto bool }{
+		"at once":            {},
+		"repeated":           {repeated: true},
+		"slow":               {slow: true},
+		"slow and repeated":  {slow: true, repeated: true},
+		"deferred by itself": {slow: true, repeated: true, auto: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			scenes, deferred := answerScenes(), make(chan struct{})
+			release := sync.OnceFunc(func() { close(deferred) })
+			tb := botnodetest.Start(t, func() *botnode.Bot {
+				b := sceneBot(scenes, func(i *botnode.Interaction, name string) error {
+					if c.slow {
+						<-deferred
+					}
+					err := inTurn(i, scenes[name].acts)
+					if c.repeated && i.Attempt() == 1 {
+						return errors.New("once more")
+					}
+					return err
+				})
+				if c.auto {
+					b.SetOptions(botnode.InteractionsHandler, botnode.AutoDefer(false))
+				}
+				return b
+			}, patient, unhurried)
+			defer release()
+			all := playAll(tb, scenes)
+			for _, p := range all {
+				p[len(p)-1].Callback()
+			}
+			release()
+			checkScenes(t, tb, scenes, all)
+		})
+	}
+}
+
+// TestAnAnswerIsAnAnswerAfterAKill kills the node when each handler has given all its answers.
+func TestAnAnswerIsAnAnswerAfterAKill(t *testing.T) {
+	t.Parallel()
+	scenes, killed := answerScenes(), make(chan struct{})
+	var through sync.Map
+	tb := botnodetest.Start(t, func() *botnode.Bot {
+		b := sceneBot(scenes, func(i *botnode.Interaction, name string) error {
+			err := inTurn(i, scenes[name].acts)
+			through.Store(name, true)
+			select {
+			case <-killed:
+				return err
+			case <-i.Done():
+				return i.Err()
+			}
+		})
+		b.OnError(nil) // a private deferral of a dead node stays private, and a slow machine would make some
+		return b
+	}, patient, unhurried, botnodetest.Nodes(3))
+	all := playAll(tb, scenes)
+	for name := range scenes {
+		tb.Wait(name+" has answered", func() bool {
+			_, ok := through.Load(name)
+			return ok
+		})
+	}
+	tb.Kill(tb.Owner(0))
+	close(killed)
+	tb.Settle()
+	once := func(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+	for name, s := range scenes {
+		got := all[name].left(t, tb)
+		if !slices.Equal(once(got), once(s.want)) { // a follow-up may repeat if a slow machine has lost its leader
+			t.Errorf("%s: %q, want %q", name, got, s.want)
+		}
+	}
+}
+
+func TestAutoDeferKeepsItsAnswersPrivateAndGivesTime(t *testing.T) {
+	t.Parallel()
+	deferred := make(chan struct{})
+	release := sync.OnceFunc(func() { close(deferred) })
+	var slow act = func(i *botnode.Interaction) error {
+		<-deferred
+		for {
+			if end, _ := i.Deadline(); time.Until(end) > 10*time.Minute {
+				return nil
+			}
+			select {
+			case <-i.Done():
+				return i.Err()
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	}
+	private := []string{"a (private)"}
+	scenes := map[string]scene{
+		"quick":         {false, []act{replying("a")}, private},
+		"quick-edit":    {false, []act{editing("a")}, private},
+		"announce":      {false, []act{announcing("a")}, private},
+		"slow":          {false, []act{slow, replying("a")}, private},
+		"slow-announce": {false, []act{slow, announcing("a")}, private},
+		"slow-click":    {true, []act{slow, replying("a")}, []string{"menu (private)", "a (private)"}},
+		"slow-update":   {true, []act{replying("a"), updating("u")}, []string{"u (private)", "a (private)"}},
+	}
+	tb := botnodetest.Start(t, func() *botnode.Bot {
+		b := sceneBot(scenes, func(i *botnode.Interaction, name string) error { return inTurn(i, scenes[name].acts) })
+		b.SetOptions(botnode.InteractionsHandler, botnode.AutoDefer(true))
+		return b
+	}, patient, unhurried)
+	defer release()
+	all := playAll(tb, scenes)
+	for _, p := range all {
+		p[len(p)-1].Callback()
+	}
+	release()
+	checkScenes(t, tb, scenes, all)
+}
+
+func TestMessagesOfAllKindsAreSentAndAnnounced(t *testing.T) {
+	t.Parallel()
+	card := func(title string) dgo.MessageCreate {
+		return botnode.Embed(dgo.Embed{Title: title}).AddFile("card.txt", "A card", strings.NewReader("ace"))
+	}
+	tb := botnodetest.Start(t, func() *botnode.Bot {
+		b := doBot(func(i *botnode.Interaction) error {
+			if i.Component() != nil {
+				return i.AnnounceUpdate(dgo.NewMessageUpdate().WithContent("done").ClearComponents())
+			}
+			user, channel := i.User().ID, i.Channel().ID()
+			if err := i.SendDM(user, card("sent")); botnode.Refused(err) {
+				return errors.Join(i.AnnounceDM(user, card("refused")), i.Announcef("%s takes none", i.User().Username))
+			}
+			return errors.Join(i.SendMessage(channel, card("sent")), i.AnnounceIn(channel, card("announced")),
+				i.AnnounceDM(user, card("announced")), i.Replyf("%d%%", 100))
+		})()
+		b.OnRefused(func(c *botnode.Context, r botnode.Refusal) error {
+			return c.Announcef("%s for %s", r.Message.Embeds[0].Title, r.User)
+		})
+		return b
+	}, patient, unhurried)
+	ada, bob := tb.Member(0), tb.Member(0)
+	sent := ada.Command("do", nil).Expect("100%")
+	for _, title := range []string{"sent", "announced"} {
+		sent.To(ada).ExpectContains(title).Embed(title).File("card.txt", "ace")
+		sent.In(ada.Channel).ExpectContains(title).Embed(title).File("card.txt", "ace")
+	}
+	ada.Command("menu", nil).Expect("menu")
+	ada.Click("do").Expect("done").Edited().Components()
+
+	bob.CloseDMs()
+	sent = bob.Command("do", nil)
+	if letters := tb.DeadLetters(); len(letters) != 1 || !strings.Contains(letters[0], "[refused]") {
+		t.Errorf("letters: %q", letters)
+	}
+	sent.Expect(bob.Name + " takes none").In(bob.Channel).Expect("refused for " + bob.ID.String())
+}
+
+// endless is a file that must not be read to its end.
+type endless struct{}
+
+func (endless) Read(p []byte) (int, error) { return len(p), nil }
+
+func TestAnnouncedFilesHaveALimit(t *testing.T) {
+	t.Parallel()
+	sized := func(n int) dgo.MessageCreate {
+		return dgo.MessageCreate{}.AddFile("big.txt", "", strings.NewReader(strings.Repeat("x", n)))
+	}
+	tb := botnodetest.Start(t, doBot(func(i *botnode.Interaction) error {
+		err := i.AnnounceMessage(sized(128 << 10))
+		for _, m := range []dgo.MessageCreate{sized(1), dgo.MessageCreate{}.AddFile("endless", "", endless{})} {
+			if refused := i.AnnounceMessage(m); !errors.Is(refused, botnode.ErrInvalidMessage) {
+				t.Errorf("a further file: %v", refused)
+			}
+		}
+		return err
+	}), patient, unhurried)
+	if files := tb.Command("do", nil).Message().Attachments; len(files) != 1 || files[0].Size != 128<<10 {
+		t.Errorf("files: %+v", files)
+	}
+}
+
+// TestNewAnnouncementsAreSentAtOnceDuringAnUpgrade: an older node couldn't read them from the store.
+func TestNewAnnouncementsAreSentAtOnceDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for want, result := range map[string]error{
+		"no":              botnode.UserError("no"),
+		"Something went ": botnode.Final(errors.New("broken")),
+	} {
+		s, _ := oneNode(t, doBot(func(i *botnode.Interaction) error {
+			if err := i.AnnounceMessage(botnode.Text("a").AddFile("a.txt", "", strings.NewReader("tea"))); err != nil {
+				return err
+			}
+			return result
+		})(), node.Options{HoldRules: 6})
+		if _, err := s.Interact(sim.Interact{Name: "do"}); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, "both are sent", func() bool { return len(s.Ledger().Posted()) == 2 })
+		if p := s.Ledger().Posted(); p[0].Content != "a" || !strings.HasPrefix(p[1].Content, want) || p[1].Flags != 64 {
+			t.Errorf("sent: %+v", p)
+		}
+	}
+}
