@@ -84,6 +84,16 @@ func keepsAll(c *cache.Cache, kind cache.Kind) bool {
 	return p.Mode == cache.On && p.Filter == nil
 }
 
+// IsRole reports whether an id is that of a role of a guild. It fails if the cache may lack the role.
+func IsRole(c *cache.Cache, guild, id snowflake.ID) (bool, error) {
+	_, err := roleOf(c, guild, id)
+	if err == nil || !keepsAll(c, cache.Roles) {
+		return err == nil, err
+	}
+	_, err = roleOf(c, guild, guild) // @everyone is missing only if the guild hasn't arrived
+	return false, err
+}
+
 // Outranks reports whether a is above b in the hierarchy of their guild.
 func Outranks(c *cache.Cache, a, b *dgo.Member) (bool, error) {
 	higher, err := rankOf(c, a)

@@ -1,0 +1,98 @@
+package botnode
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/shard"
+)
+
+// CheckHierarchy returns nil if both the interaction's user and the bot outrank a user or a role of the guild.
+// Otherwise it returns a [UserError] that says which of them doesn't. Call it before a ban, a kick, a timeout or a
+// change of roles: Discord checks only the bot's rank, so a moderator could have the bot ban a superior.
+//
+// A user who isn't in the guild passes. The target's roles come with the interaction if the user has chosen the
+// target; otherwise [Context.FetchMember] gets them. For messages of your own, use [Cache.Outranks].
+func (i *Interaction) CheckHierarchy(target snowflake.ID) error {
+	user := i.Member()
+	if user == nil {
+		return UserError("This only works in a server.")
+	}
+	outranks, what, err := i.comparison(user.GuildID, target)
+	if errors.Is(err, ErrNoMember) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	ok, err := outranks(user.Member)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		return UserError("You can't do that: you don't rank above %s.", what)
+	}
+	self, err := i.selfMember(user.GuildID)
+	if err != nil {
+		return err
+	}
+	if ok, err = outranks(self); err != nil || ok {
+		return err
+	}
+	return UserError("I can't do that: I don't rank above %s.", what)
+}
+
+// comparison returns the function that compares a member with a role or a user, and the words for that target.
+func (i *Interaction) comparison(guild, target snowflake.ID) (func(dgo.Member) (bool, error), string, error) {
+	v := i.Cache()
+	if i.resolved("users", target) == nil {
+		role, err := cacheview.Compute(v.look, func(c *cache.Cache) (bool, error) {
+			return cacheview.IsRole(c, guild, target)
+		})
+		if err != nil || role {
+			return func(m dgo.Member) (bool, error) { return v.OutranksRole(m, target) }, "that role", err
+		}
+	}
+	other, err := i.targetMember(guild, target)
+	return func(m dgo.Member) (bool, error) { return v.Outranks(m, other) }, "that member", err
+}
+
+// targetMember returns a member with its current roles, from the interaction if it is there.
+func (i *Interaction) targetMember(guild, user snowflake.ID) (m dgo.Member, err error) {
+	raw := i.resolved("members", user)
+	switch {
+	case raw == nil && i.resolved("users", user) != nil:
+		return m, ErrNoMember
+	case raw == nil:
+		return i.FetchMember(guild, user)
+	case json.Unmarshal(raw, &m) != nil: // the decoder's error quotes the payload
+		return m, fmt.Errorf("%w: member %d of the interaction doesn't decode", shard.ErrUnreadable, user)
+	}
+	m.GuildID, m.User.ID = guild, user
+	return m, nil
+}
+
+// resolved returns an object that Discord sent along with the interaction, or nil.
+func (i *Interaction) resolved(kind string, id snowflake.ID) []byte {
+	all := jsonscan.Get(jsonscan.Get(i.Raw(), "data"), "resolved")
+	return jsonscan.Get(jsonscan.Get(all, kind), id.String())
+}
+
+// selfMember returns the bot's member, also if the policy of the members' cache has dropped it.
+func (c *Context) selfMember(guild snowflake.ID) (dgo.Member, error) {
+	if m, err := c.Cache().SelfMember(guild); err == nil {
+		return m, nil
+	}
+	self, err := c.Cache().Self()
+	if err != nil {
+		return dgo.Member{}, err
+	}
+	return c.FetchMember(guild, self.ID)
+}
