@@ -69,6 +69,7 @@ func (rt *runtime) named(name string) { rt.name = name }
 
 // attach gives the runtime its node, before the node starts.
 func (rt *runtime) attach(n *node.Node) {
+	rt.deferrals.Excused = n.Excused
 	rt.node.Store(n)
 	rt.bot.rt.Store(rt)
 	rt.warnUnusedMiddleware()

@@ -9,6 +9,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/botnode/botnode/internal/transcript"
 )
 
 // keptLines bounds the lines of the log that are kept.
@@ -31,7 +33,7 @@ type logbook struct {
 // logger returns a node's logger, which writes to b.
 func (b *logbook) logger(string) *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
-	enc.TimeKey, enc.NameKey, enc.StacktraceKey, enc.ConsoleSeparator = "", "", "", " "
+	enc.TimeKey, enc.NameKey, enc.ConsoleSeparator = "", "", " "
 	return zap.New(&logCore{zapcore.InfoLevel, b, zapcore.NewConsoleEncoder(enc), nil})
 }
 
@@ -75,7 +77,7 @@ func (c *logCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		if !aboutBot(e, fields) {
 			return nil
 		}
-		fields = slices.DeleteFunc(fields, func(f zapcore.Field) bool { return slices.Contains(routineFields, f.Key) })
+		e, fields = transcript.Log(e, fields)
 	}
 	text, err := c.encoder.EncodeEntry(e, fields)
 	if err != nil {
@@ -88,9 +90,6 @@ func (c *logCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 
 // Sync has nothing to do.
 func (*logCore) Sync() error { return nil }
-
-// routineFields tell an author nothing in a test.
-var routineFields = []string{"node", "bot", "pos", "shard", "guild", "last_at"}
 
 // aboutBot reports whether an entry is about a handler, is a problem with a code, or comes from the bot's own code.
 func aboutBot(e zapcore.Entry, fields []zapcore.Field) bool {

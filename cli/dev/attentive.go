@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 
 	"go.uber.org/zap/zapcore"
+
+	"github.com/botnode/botnode/internal/transcript"
 )
 
 // attentive is a log core that records whether a handler has given up, which makes a script fail.
@@ -33,5 +35,5 @@ func (a attentive) Write(e zapcore.Entry, fields []zapcore.Field) error {
 			a.failed.Store(true)
 		}
 	}
-	return a.Core.Write(e, fields)
+	return a.Core.Write(transcript.Log(e, fields))
 }

@@ -91,13 +91,11 @@ func (s *session) event(_ context.Context, rest string) error {
 	return err
 }
 
-// ownKeys begins the keys that botnode keeps for itself. :kv shows them only if its prefix asks for them.
-const ownKeys = "botnode/"
-
+// kv lists the store. It shows botnode's own keys only if the prefix asks for them.
 func (s *session) kv(_ context.Context, prefix string) error {
 	return s.lab.View(func(b *fsm.Bot) {
 		for key, item := range b.KVScan(prefix, "") {
-			if !strings.HasPrefix(key, ownKeys) || strings.HasPrefix(prefix, ownKeys) {
+			if !strings.HasPrefix(key, fsm.ReservedPrefix) || strings.HasPrefix(prefix, fsm.ReservedPrefix) {
 				s.printf("%s = %s\n", key, item.Value)
 			}
 		}

@@ -295,7 +295,7 @@ func TestMembersAreRefusedToo(t *testing.T) {
 		want(t, "a moderator's /ban", runs(sim.Interact{Name: "ban", User: p.moderator}), true)
 		want(t, "a moderator's /setup", runs(sim.Interact{Name: "setup", User: p.moderator}), all)
 		want(t, "the owner's /setup", runs(sim.Interact{Name: "setup"}), true)
-		want(t, "/ban in DMs", runs(sim.Interact{Name: "ban", DM: true}), false)
+		want(t, "/ban in DMs", runs(sim.Interact{Name: "ban", DM: true}), all)
 		want(t, "/help in DMs", runs(sim.Interact{Name: "help", DM: true}), true)
 		until := time.Now().Add(time.Hour).Format(time.RFC3339)
 		p.expect(`PATCH /guilds/$guild/members/$member {"communication_disabled_until":"`+until+`"}`, "ok")

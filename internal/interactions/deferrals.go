@@ -8,6 +8,9 @@ import (
 // Deferrals defers interactions whose handlers haven't answered in time. A deferral outlasts the handler's run that
 // planned it, so that it also covers the wait for a retry. The zero value is ready, and safe for concurrent use.
 type Deferrals struct {
+	// Excused, if set, returns how much of the time since a moment doesn't count towards a wait.
+	Excused func(since time.Time) time.Duration
+
 	mu     sync.Mutex // guards what follows, and the fields of each deferral
 	all    map[uint64]*deferral
 	closed bool
@@ -15,11 +18,11 @@ type Deferrals struct {
 
 // deferral is planned until its timer fires. If Discord accepts it, it is kept as long as the interaction's token lives.
 type deferral struct {
-	timer    *time.Timer
-	due      time.Time
-	send     func() (accepted bool)
-	done     chan struct{} // nil until send is called; closed when send has returned
-	accepted bool
+	timer      *time.Timer
+	since, due time.Time // of the wait
+	send       func() (accepted bool)
+	done       chan struct{} // nil until send is called; closed when send has returned
+	accepted   bool
 }
 
 // Plan has send called after a wait, unless Cancel comes first. If the interaction has a plan already, send replaces
@@ -31,7 +34,7 @@ func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bo
 	switch {
 	case d.closed:
 	case x == nil:
-		x = &deferral{due: due, send: send}
+		x = &deferral{since: time.Now(), due: due, send: send}
 		x.timer = time.AfterFunc(wait, func() { d.fire(id, x) })
 		if d.all == nil {
 			d.all = make(map[uint64]*deferral)
@@ -40,7 +43,7 @@ func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bo
 	case x.done != nil:
 		return true
 	case due.Before(x.due):
-		x.due, x.send = due, send
+		x.since, x.due, x.send = time.Now(), due, send
 		x.timer.Reset(wait)
 	default:
 		x.send = send
@@ -50,7 +53,7 @@ func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bo
 
 func (d *Deferrals) fire(id uint64, x *deferral) {
 	d.mu.Lock()
-	if d.all[id] != x || x.done != nil {
+	if d.all[id] != x || x.done != nil || d.prolong(x) {
 		d.mu.Unlock()
 		return
 	}
@@ -73,6 +76,19 @@ func (d *Deferrals) fire(id uint64, x *deferral) {
 		defer d.mu.Unlock()
 		delete(d.all, id)
 	})
+}
+
+// prolong adds the excused time to a wait, and reports whether it goes on. The caller holds the lock.
+func (d *Deferrals) prolong(x *deferral) bool {
+	if d.Excused == nil {
+		return false
+	}
+	x.since, x.due = time.Now(), x.due.Add(d.Excused(x.since))
+	left := x.due.Sub(x.since)
+	if left > 0 {
+		x.timer.Reset(left)
+	}
+	return left > 0
 }
 
 // Cancel drops the plan for an interaction, and reports whether Discord has accepted a deferral of it. It waits for

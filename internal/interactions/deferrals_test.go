@@ -42,3 +42,22 @@ func TestDeferralIsSentOnceAtItsEarliestTime(t *testing.T) {
 		}
 	})
 }
+
+func TestExcusedTimeDelaysADeferral(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		start, sent := time.Now(), make(chan time.Duration, 1)
+		stallEnds := start.Add(5 * time.Second)
+		d := &Deferrals{Excused: func(since time.Time) time.Duration {
+			return max(0, min(time.Since(since), stallEnds.Sub(since)))
+		}}
+		defer d.Close()
+		d.Plan(1, 2*time.Second, func() bool {
+			sent <- time.Since(start)
+			return true
+		})
+		if after := <-sent; after != 7*time.Second {
+			t.Errorf("sent after %v, want 2 s after a stall of 5 s", after)
+		}
+	})
+}
