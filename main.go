@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/demo"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/cli/scaffold"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/settings"
@@ -43,7 +44,7 @@ func Run(ctx context.Context, b *Bot, args []string) int {
 		o.Extra = append(slices.Clone(b.commands), dev.Command(func() cli.Program { return Program(b) }, nil))
 	} else {
 		// demo and dev run the built-in bot; `dev --proxy` runs none, since a client is the bot.
-		o.Extra = []*cobra.Command{demo.Command(), dev.Command(
+		o.Extra = []*cobra.Command{scaffold.Command(Version), demo.Command(), dev.Command(
 			func() cli.Program { return Program(pingBot()) },
 			func() cli.Program { return cli.Program{Program: node.Program{Intents: discord.IntentsAll}} },
 		)}

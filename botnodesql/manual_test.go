@@ -41,7 +41,6 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
 )
-var _ discord.User
 func register(bot *botnode.Bot) {
 `
 	dir := t.TempDir()

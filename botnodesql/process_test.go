@@ -170,10 +170,11 @@ func TestProcessDiesAtEachPoint(t *testing.T) {
 
 func TestProcessEndsIfItCantOpen(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t, "nosuch", "bot.db")
-	const want = `OnOpen failed: botnodesql: opening the database: sql: unknown driver "nosuch"`
-	if code := m.exitCode(); code != 1 || !m.proc.Logged(want) {
-		t.Errorf("exit code %d, want 1 and %q", code, want)
+	const address = "postgres://bot:swordfish@db/bot"
+	m := newMachine(t, address, address) // in the driver's place, so that the error quotes it
+	const want = `OnOpen failed: botnodesql: opening the database: sql: unknown driver "postgres://bot:[hidden]@db/bot"`
+	if code := m.exitCode(); code != 1 || !m.proc.Logged(want) || m.proc.Logged("swordfish") {
+		t.Errorf("exit code %d, want 1 and %q, and never the password", code, want)
 	}
 	if sessions := m.discord.LiveSessions(); len(sessions) > 0 || m.proc.Logged("OnClose has run") {
 		t.Errorf("the bot has begun %d sessions, or has run OnClose", len(sessions))

@@ -6,9 +6,10 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/demo"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/cli/scaffold"
 )
 
 // TestReference: docs/reference.md has every flag, command, route, limit and metric.
 func TestReference(t *testing.T) {
-	cli.CheckReference(t, demo.Command(), dev.Command(nil, nil))
+	cli.CheckReference(t, scaffold.Command(""), demo.Command(), dev.Command(nil, nil))
 }

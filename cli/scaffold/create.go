@@ -1,0 +1,90 @@
+package scaffold
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"text/template"
+
+	"github.com/botnode/botnode/admin"
+)
+
+// templates has a file for each of the bot's. The suffix hides them from Go's tools.
+//
+//go:embed template/*.tmpl
+var templates embed.FS
+
+// create makes a bot's directory. After an error it leaves nothing behind.
+func create(ctx context.Context, dir string, from source) error {
+	if err := checkName(filepath.Base(dir)); err != nil {
+		return err
+	}
+	switch err := os.Mkdir(dir, 0o755); {
+	case errors.Is(err, os.ErrExist):
+		return usagef("%q already exists: choose another name, or remove it", dir)
+	case errors.Is(err, os.ErrNotExist):
+		return usagef("the directory %q doesn't exist: create it first", filepath.Dir(dir))
+	case err != nil:
+		return err
+	}
+	err := write(dir, from)
+	if err == nil {
+		err = require(ctx, dir, from)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	return nil
+}
+
+func write(dir string, from source) error {
+	all, err := template.ParseFS(templates, "template/*.tmpl")
+	if err != nil {
+		return err
+	}
+	for _, t := range all.Templates() {
+		var text strings.Builder
+		if err := t.Execute(&text, map[string]any{"Name": filepath.Base(dir), "From": from}); err != nil {
+			return err
+		}
+		file := filepath.Join(dir, strings.TrimSuffix(t.Name(), ".tmpl"))
+		if err := os.WriteFile(file, []byte(text.String()), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// require has Go complete go.mod and go.sum. With a clone's checksums that needs no network, whereas `go mod tidy`
+// would download what the dependencies' own tests import.
+func require(ctx context.Context, dir string, from source) error {
+	if from.Clone != "" {
+		sums, err := os.ReadFile(filepath.Join(from.Clone, "go.sum"))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, "go.sum"), sums, 0o644); err != nil {
+			return err
+		}
+	}
+	var said strings.Builder
+	cmd := exec.CommandContext(ctx, "go", "get", "-t", ".")
+	cmd.Dir, cmd.Stderr = dir, &said
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	switch err := cmd.Run(); {
+	case err == nil:
+		return nil
+	case errors.Is(err, exec.ErrNotFound):
+		return errors.New("the program go isn't in PATH: install Go from https://go.dev/dl")
+	case from.Clone == "":
+		err = fmt.Errorf("can't get %s %s: %w\n%s", module, from.Version, err, strings.TrimSpace(said.String()))
+		return admin.WithHint(err, "with a clone of botnode, add --clone DIRECTORY")
+	default:
+		return fmt.Errorf("can't get the bot's modules: %w\n%s", err, strings.TrimSpace(said.String()))
+	}
+}
