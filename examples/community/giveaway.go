@@ -15,9 +15,8 @@ const winnerKept = 30 * 24 * time.Hour
 
 type prize struct{ Giveaway, What string }
 
-func giveaway(i *botnode.Interaction) error {
-	p := prize{Giveaway: i.ID().String(), What: i.Options().String("what")}
-	if err := errors.Join(i.KV().Put("open/"+p.Giveaway, nil), i.After("draw", later(i), p)); err != nil {
+func offer(i *botnode.Interaction, p prize) error {
+	if err := i.KV().Put("open/"+p.Giveaway, nil); err != nil {
 		return err
 	}
 	m := pinging("Who wants " + p.What + "?")
@@ -27,7 +26,7 @@ func giveaway(i *botnode.Interaction) error {
 func enter(i *botnode.Interaction) error {
 	_, err := i.KV().Get("open/" + i.Var("giveaway"))
 	if errors.Is(err, botnode.ErrNotFound) {
-		return i.RespondEphemeral("This giveaway is over.")
+		return botnode.UserError("This giveaway is over.")
 	}
 	if err != nil {
 		return err
@@ -35,7 +34,7 @@ func enter(i *botnode.Interaction) error {
 	if err := i.KV().Put("entries/"+i.Var("giveaway")+"/"+i.User().ID.String(), nil); err != nil {
 		return err
 	}
-	return i.AnnounceMessage(discord.MessageCreate{Content: "Good luck!", Flags: discord.MessageFlagEphemeral})
+	return i.AnnounceMessage(botnode.Text("Good luck!").WithEphemeral(true))
 }
 
 // draw ends a giveaway, and removes its entries.

@@ -18,7 +18,7 @@ type payOptions struct {
 	Amount int64          `desc:"How many" min:"1" max:"1000000"`
 }
 
-func coins(i *botnode.Interaction) *botnode.Ranking { return i.KV().Ranking(key(i.Context, "coins")) }
+func coins(i *botnode.Interaction) botnode.Ranking { return i.KV().Ranking(key(i.Context, "coins")) }
 
 func economy(bot *botnode.Bot) {
 	guild := bot.With(botnode.GuildOnly())
@@ -40,15 +40,7 @@ func economy(bot *botnode.Bot) {
 		answer := botnode.Text("%s has %d coins, rank %d.", user.Mention(), has, rank).WithEphemeral(true)
 		return errors.Join(err, errRank, i.AnnounceMessage(answer))
 	})
-	top := botnode.Pages(bot, "top", func(i *botnode.Interaction, page int, _ string) (discord.MessageCreate, int, error) {
-		members, err := coins(i).Page(page*pageSize, pageSize)
-		n, errLen := coins(i).Len()
-		list := discord.Embed{Title: "Richest members"}
-		for _, m := range members {
-			list.Description += fmt.Sprintf("%d. <@%d>: %d\n", m.Rank, m.ID, m.Score)
-		}
-		return botnode.Embed(list), (n + pageSize - 1) / pageSize, errors.Join(err, errLen)
-	})
+	top := botnode.Pages(bot, "top", topPage)
 	botnode.Slash(guild, "top", "Show the richest members", func(i *botnode.Interaction, _ struct{}) error {
 		return top(i, "")
 	})
@@ -56,4 +48,14 @@ func economy(bot *botnode.Bot) {
 
 func give(i *botnode.Interaction, o payOptions) error {
 	return errors.Join(coins(i).Add(o.To.User.ID, o.Amount), i.Announcef("%s got %d coins.", o.To.Mention(), o.Amount))
+}
+
+func topPage(i *botnode.Interaction, page int, _ string) (discord.MessageCreate, int, error) {
+	members, err := coins(i).Page(page*pageSize, pageSize)
+	n, errLen := coins(i).Len()
+	list := discord.Embed{Title: "Richest members"}
+	for _, m := range members {
+		list.Description += fmt.Sprintf("%d. <@%d>: %d\n", m.Rank, m.ID, m.Score)
+	}
+	return botnode.Embed(list), (n + pageSize - 1) / pageSize, errors.Join(err, errLen)
 }

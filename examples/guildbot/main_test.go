@@ -27,10 +27,9 @@ func TestTicketSurvivesTheLeader(t *testing.T) {
 	ada.Command("ticket open", options{"topic": "again"}).ExpectContains("cooldown").Ephemeral()
 	closed := ada.In(channel).Click("Close").Expect("Closed.").Edited().Components()
 	closed.To(ada).Expect("Ticket 1 is closed.").File("ticket.txt", "@everyone help", ada.Name)
-	channels := len(tb.Channels(tb.Guilds()[0]))
 	tb.Advance(2 * time.Minute)
-	if left := len(tb.Channels(tb.Guilds()[0])); left != channels-1 {
-		t.Errorf("%d channels are left of %d", left, channels)
+	if left := tb.CreatedChannels(); len(left) > 0 {
+		t.Errorf("the ticket's channel is still there: %v", left)
 	}
 }
 
@@ -70,7 +69,7 @@ func TestBanEndsAfterTheLeaderDied(t *testing.T) {
 	admin := tb.Member(discord.PermissionManageGuild)
 	admin.Command("log", options{"channel": log}).Expect("The log is set.")
 	spammer.Command("ban", options{"user": mod, "reason": "no"}).ExpectContains("Ban Members").Ephemeral()
-	mod.Command("ban", options{"user": admin, "reason": "no"}).Ephemeral()
+	mod.Command("ban", options{"user": admin, "reason": "no"}).ExpectContains("you don't rank above").Ephemeral()
 	mod.Autocomplete("warn", "reason", "s", nil).ExpectChoices("spam", "scam")
 	warned := mod.Command("warn", options{"user": spammer, "reason": "spam"}).ExpectContains("has warning 1")
 	warned.To(spammer).Expect("You are warned: spam")
@@ -92,10 +91,12 @@ func TestGuildsDataGoesWithTheBot(t *testing.T) {
 	ada := tb.Member(0)
 	ada.Command("ticket open", options{"topic": "tea"}).ExpectContains("Your ticket")
 	count := fmt.Sprintf("guild/%d/tickets", ada.Guild)
-	if tb.Emit("GUILD_DELETE", options{"id": ada.Guild, "unavailable": true}); tb.KV(count) != "1" {
+	tb.Emit("GUILD_DELETE", options{"id": ada.Guild, "unavailable": true})
+	if tb.KV(count) != "1" {
 		t.Error("an outage has deleted the guild's data")
 	}
-	if tb.Emit("GUILD_DELETE", options{"id": ada.Guild}); tb.KV(count) != "" {
+	tb.Emit("GUILD_DELETE", options{"id": ada.Guild})
+	if tb.KV(count) != "" {
 		t.Error("the guild's data is still there")
 	}
 }

@@ -63,12 +63,14 @@ func moderation(bot *botnode.Bot) {
 		return errors.Join(botnode.Put(i.KV(), key(i.Context, "log"), o.Channel.ID), i.Announce("The log is set."))
 	}, botnode.Requires(discord.PermissionManageGuild))
 	bot.Caches = map[cache.Kind]int{cache.Messages: 10_000}
-	botnode.OnUpdate(bot, "deleted", func(c *botnode.Context, old *discord.Message, _ gateway.EventMessageDelete) error {
-		if old == nil || old.Author.Bot {
-			return nil
-		}
-		return log(c, "Message deleted", old.Author.Mention()+": "+old.Content)
-	})
+	botnode.OnUpdate(bot, "deleted", logDeleted)
+}
+
+func logDeleted(c *botnode.Context, old *discord.Message, _ gateway.EventMessageDelete) error {
+	if old == nil || old.Author.Bot {
+		return nil
+	}
+	return log(c, "Message deleted", old.Author.Mention()+": "+old.Content)
 }
 
 // log writes into the guild's log channel, if it has one.
