@@ -2,6 +2,7 @@ package botnode_test
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
 )
+
+var errorID = regexp.MustCompile(`\d+-[0-9a-f]{4}`)
 
 // reminder is a bot with a command that has options, and a button and a menu in its answer.
 func reminder() cli.Program {
@@ -55,7 +58,7 @@ func TestDevIsLikeDiscord(t *testing.T) {
 			"! invalid options: the option \"hours\" of /remind is a whole number, not \"abc\"\n", true},
 		"an open quote":   {`/remind what="tea`, "! a quote isn't closed\n", true},
 		"another command": {"/remnd what=tea", "! there is no command /remnd: did you mean /remind?\n", true},
-		"a panic":         {"/break", "", true},
+		"a panic":         {"/break", "bot (ephemeral): Something went wrong. Error ID: `ID`\n", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -64,7 +67,7 @@ func TestDevIsLikeDiscord(t *testing.T) {
 			var shown strings.Builder
 			for line := range strings.Lines(out.String()) {
 				if !strings.HasPrefix(line, "(request ") {
-					shown.WriteString(line)
+					shown.WriteString(errorID.ReplaceAllString(line, "ID"))
 				}
 			}
 			if shown.String() != tt.want || (err != nil) != tt.fails {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"log/slog"
 	"runtime/debug"
 	"time"
 
@@ -87,11 +86,11 @@ const maxLogged = 2000
 
 // logFailure writes a line for each failure. The dispatcher logs one a minute, and each user has an id to ask about.
 func (c *Context) logFailure(cause error) {
-	level := slog.LevelWarn
+	log := c.Logger().Warn
 	if shard.IsDenied(cause) {
-		level = slog.LevelInfo
+		log = c.Logger().Info
 	}
-	c.Logger().Log(c, level, "a command has failed", "code", "command_failed", "error_id", c.errorID(),
+	log("a command has failed", "code", "command_failed", "error_id", c.errorID(),
 		"error", fmt.Sprintf("%.*s", maxLogged, cause))
 }
 

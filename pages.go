@@ -48,7 +48,7 @@ func Pages(
 		panic(fmt.Errorf("botnode: pages %q have no function", name))
 	}
 	p := &pager{name: name, render: render}
-	b.Component(pagesPrefix+name+"/{user}/{page}/{arg}", p.turn)
+	b.With(opts...).Component(pagesPrefix+name+"/{user}/{page}/{arg}", p.turn)
 	return p.show
 }
 
