@@ -232,16 +232,12 @@ func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path
 	if err != nil {
 		return now, nil, err
 	}
-	section, ok := f.bots[now.Bot]
-	if !ok {
+	if _, ok := f.bots[now.Bot]; !ok {
 		return now, nil, usagef("%s has no section bots: %s:", path, now.Bot)
 	}
 	next, err := a.diff(now, func(c *fsm.Config) error {
-		if err := f.apply(botConfig{c, a.start.needed(now.Bot)}, now.Bot, section); err != nil {
+		if err := f.applyFor(a.start.programOf(now.Bot), c, now.Bot); err != nil {
 			return err
-		}
-		if _, replaced := section["caches"]; replaced {
-			c.Caches = withCaches(a.start.programOf(now.Bot).Caches, c.Caches)
 		}
 		if err := admin.CheckConfig(c); err != nil {
 			return usagef("%s: bots: %s: %w", path, now.Bot, err)

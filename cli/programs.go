@@ -30,12 +30,11 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 		if p.Intents != 0 {
 			b.Seed.Intents = uint64(p.Intents)
 		}
-		cfg := botConfig{&b.Seed, p.Needs()}
-		if err := f.apply(cfg, p.Name, f.bots[p.Name]); err != nil {
+		b.Seed.Caches = p.Caches
+		if err := f.applyFor(&p, &b.Seed, p.Name); err != nil {
 			return err
 		}
-		b.Seed.Caches = withCaches(p.Caches, b.Seed.Caches)
-		if err := seed(cfg, fs, seeded, len(programs)); err != nil {
+		if err := seed(botConfig{&b.Seed, p.Needs()}, fs, seeded, len(programs)); err != nil {
 			return err
 		}
 		if err := admin.CheckConfig(&b.Seed); err != nil {
@@ -48,6 +47,18 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 		if p.Attach != nil {
 			c.attach = append(c.attach, p.Attach)
 		}
+	}
+	return nil
+}
+
+// applyFor puts a bot's section into its configuration. The section's caches replace the earlier ones, but the program
+// still gets those that it asks for and the section doesn't name.
+func (f *file) applyFor(p *Program, c *fsm.Config, bot string) error {
+	if err := f.apply(botConfig{c, p.Needs()}, bot, f.bots[bot]); err != nil {
+		return err
+	}
+	if _, replaced := f.bots[bot]["caches"]; replaced {
+		c.Caches = withCaches(p.Caches, c.Caches)
 	}
 	return nil
 }
