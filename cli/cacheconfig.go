@@ -55,10 +55,10 @@ func setCache(c *fsm.Config, kind, value string) error {
 		return unknownWord("kind", kind, kindNames())
 	}
 	raw, err := yaml.YAMLToJSON([]byte(value))
-	if err != nil {
+	if raw = bytes.TrimSpace(raw); err != nil || string(raw) == "null" {
 		return fmt.Errorf("invalid policy %q: use on, off, or a limit as in {max: 10000}", value)
 	}
-	p, err := decodePolicy(bytes.TrimSpace(raw))
+	p, err := decodePolicy(raw)
 	if err != nil {
 		return err
 	}
