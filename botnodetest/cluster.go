@@ -1,7 +1,6 @@
 package botnodetest
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -104,10 +103,6 @@ func (c *Cluster) fatal(id string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failed = append(c.failed, fmt.Sprintf("botnodetest: %s can't go on: %v", id, err))
-}
-
-func (c *Cluster) deadline() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), c.o.timeout)
 }
 
 // fail ends the test with a report.

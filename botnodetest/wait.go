@@ -1,6 +1,33 @@
 package botnodetest
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// timeoutTick is the most that one stall of the process takes from a step's time.
+const timeoutTick = 50 * time.Millisecond
+
+// deadline returns the context of a step. Its time is counted in ticks, not read from the clock.
+func (c *Cluster) deadline() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	go func() {
+		defer cancel(context.DeadlineExceeded)
+		for left := c.o.timeout; left > 0; left -= timeoutTick {
+			if pause.For(ctx, min(left, timeoutTick)) != nil {
+				return
+			}
+		}
+	}()
+	return stepContext{ctx}, func() { cancel(nil) }
+}
+
+type stepContext struct{ context.Context }
+
+// Err tells a timeout from a cancellation.
+func (c stepContext) Err() error { return context.Cause(c.Context) }
 
 // Wait waits until cond returns true. what describes the condition in the failure message.
 func (c *Cluster) Wait(what string, cond func() bool) {
@@ -12,11 +39,12 @@ func (c *Cluster) Wait(what string, cond func() bool) {
 
 // within reports whether cond becomes true before the timeout.
 func (c *Cluster) within(cond func() bool) bool {
-	for end := time.Now().Add(c.o.timeout); !cond(); {
-		if time.Now().After(end) {
+	ctx, cancel := c.deadline()
+	defer cancel()
+	for !cond() {
+		if pause.For(ctx, time.Millisecond) != nil {
 			return false
 		}
-		<-time.After(time.Millisecond)
 	}
 	return true
 }
