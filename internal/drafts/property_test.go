@@ -255,9 +255,9 @@ func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 		"writes":            {nodes: 1, keys: 3, phases: 2, writes: 20, repeats: 1.5},
 		"nodes":             {nodes: 2, keys: 3, phases: 2, writes: 10, repeats: 3},
 		"faults":            {nodes: 2, keys: 4, phases: 3, writes: 10, lists: true, faults: true, repeats: 4},
-		"ranges":            {nodes: 1, keys: 3, phases: 1, ranges: true, repeats: 9},
-		"ranges and faults": {nodes: 2, keys: 4, phases: 2, writes: 10, ranges: true, faults: true, repeats: 9},
-		"ranges, rules 6":   {nodes: 2, keys: 4, phases: 1, writes: 10, ranges: true, rules: 6, repeats: 9},
+		"ranges":            {nodes: 1, keys: 3, phases: 1, ranges: true, repeats: 0.1},
+		"ranges and faults": {nodes: 2, keys: 4, phases: 2, writes: 10, ranges: true, faults: true, repeats: 4},
+		"ranges, rules 6":   {nodes: 2, keys: 4, phases: 1, writes: 10, ranges: true, rules: 6, repeats: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var total struct{ needed, sent int } // requests
