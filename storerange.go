@@ -18,7 +18,7 @@ type Range struct {
 	From string
 	// Reverse goes from higher keys to lower ones.
 	Reverse bool
-	// Limit is the largest number of keys to return, 0 for no limit.
+	// Limit is the largest number of keys to return. 0 or less means no limit.
 	Limit int
 }
 

@@ -107,7 +107,7 @@ func (kv *kv) unrank(key string, item KVItem) {
 		return
 	}
 	r := kv.Ranking(name)
-	if !kv.deleted(key, item.Version) {
+	if r.scores != nil && !kv.deleted(key, item.Version) {
 		r.scores.Delete(s)
 	}
 	if r.Len() == 0 {

@@ -1,7 +1,6 @@
 package drafts
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
@@ -33,9 +32,7 @@ func (t *Turn) clear(prefix string) {
 		}
 	}
 	t.d.listing(t)
-	if t.placed {
-		t.d.refresh(slices.Sorted(maps.Keys(t.lines))...)
-	}
+	t.d.refreshAll(t)
 }
 
 // dropCleared removes the turns that have deleted a prefix of a key, once this node has applied that. They would hide

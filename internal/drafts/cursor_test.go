@@ -174,6 +174,19 @@ func TestDeletedPrefixIsSeenBeforeItCommits(t *testing.T) {
 	}
 }
 
+func TestDiscardedDeletionHidesNoKeys(t *testing.T) {
+	l := newLedger(t)
+	l.fill(1)
+	clears := l.kv()
+	_ = clears.Request()
+	_, _ = clears.Get("p/000000")
+	_ = clears.Change(fsm.KVChange{Key: "p/", DeletePrefix: true})
+	clears.DiscardWrites()
+	if _, err := l.kv().Get("p/000000"); err != nil {
+		t.Error(err)
+	}
+}
+
 // Two nodes add to the leaders of a ranking while handlers of both tell its top ten.
 func TestRankingHasNoConflicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -213,6 +226,7 @@ func TestRankingHasNoConflicts(t *testing.T) {
 func BenchmarkOf100000(b *testing.B) {
 	l := ledgerUnder(b, fsm.KnownRules)
 	l.fill(100_000)
+	l.apply(&fsm.Tick{Bot: "default", Name: "h", Due: 1}) // a schedule's first tick makes no entry
 	for name, read := range map[string]func(*Turn){
 		"first ten": func(kv *Turn) { first(10, kv.List("p/")) },
 		"last ten":  func(kv *Turn) { first(10, kv.Range(fsm.KVRange{Prefix: "p/"}, true)) },

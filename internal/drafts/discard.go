@@ -1,10 +1,5 @@
 package drafts
 
-import (
-	"maps"
-	"slices"
-)
-
 // DiscardWrites takes back the handler's writes so far. The turn keeps its place, and its commit still depends on all
 // that it has read, the reads of its updates included.
 func (t *Turn) DiscardWrites() {
@@ -15,7 +10,5 @@ func (t *Turn) DiscardWrites() {
 		return
 	}
 	t.log, t.view = nil, view{}
-	if t.placed {
-		t.d.refresh(slices.Sorted(maps.Keys(t.lines))...)
-	}
+	t.d.refreshAll(t)
 }

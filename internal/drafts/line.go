@@ -3,6 +3,7 @@ package drafts
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
@@ -80,6 +81,13 @@ func (d *Drafts) refresh(keys ...string) {
 			}
 		}
 		keys = keys[1:]
+	}
+}
+
+// refreshAll refreshes all lines of a turn, if it has a place.
+func (d *Drafts) refreshAll(t *Turn) {
+	if t.placed {
+		d.refresh(slices.Sorted(maps.Keys(t.lines))...)
 	}
 }
 
