@@ -83,8 +83,12 @@ func (o *Owner) pump(sid string, epoch uint64) {
 	o.flight.overtakes = overtakes
 }
 
-// overtakeBytes bounds the events that the log may get twice for an interaction's sake.
-const overtakeBytes = 32 << 10
+const (
+	// overtakeBytes bounds the events that the log may get twice for an interaction's sake.
+	overtakeBytes = 32 << 10
+	// overtakeMS bounds how much older it may seem for that: a batch carries the time of its first interaction.
+	overtakeMS = 100
+)
 
 // mayOvertake reports whether an interaction waits for the batch in flight, and a longer batch should replace that. The
 // state skips the events that it has, so either may be applied, or both. A replacement isn't replaced, which bounds the
@@ -94,7 +98,8 @@ func (o *Owner) mayOvertake() bool {
 	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {
 		return false
 	}
-	return slices.ContainsFunc(o.buf, func(e bufEvent) bool {
+	i := slices.IndexFunc(o.buf, func(e bufEvent) bool {
 		return e.S > f.last && e.Type == discord.EventInteractionCreate
 	})
+	return i >= 0 && o.buf[i].at-o.readAt(o.buf) <= overtakeMS
 }

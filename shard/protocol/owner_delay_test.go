@@ -166,3 +166,14 @@ func TestInteractionOvertakesTheBatchInFlight(t *testing.T) {
 	b.want(b.hear(16, command, string(make([]byte, overtakeBytes))), "")
 	b.want(b.answer(fsm.Result{C: 15}), "Events(15..16)")
 }
+
+func TestInteractionDoesNotInheritTheAgeOfAStalledOne(t *testing.T) {
+	b := busyBench(t)
+	b.want(b.hear(12, discord.EventInteractionCreate, ""), "Events(11..12)")
+	b.now += 200 * ms
+	b.want(b.hear(13, discord.EventInteractionCreate, ""), "")
+	b.want(b.answer(fsm.Result{C: 12}), "Events(12..13)")
+	if at := b.last().Cmd.(*fsm.Events).At; at != b.now.Milliseconds() {
+		t.Errorf("it seems %d ms old", b.now.Milliseconds()-at)
+	}
+}
