@@ -13,8 +13,8 @@ import (
 	"github.com/botnode/botnode/botnodesql"
 )
 
-// At each point the leader is killed while it runs the handler.
-func TestLeaderDiesAtEachPoint(t *testing.T) {
+// At each point the node that runs the handler is killed. The first one is also the leader.
+func TestNodeDiesAtEachPoint(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, d *database) {
 		reached := make(chan chan struct{}, 1) // has what lets the first run at a point end
 		var points sync.Map
@@ -26,7 +26,7 @@ func TestLeaderDiesAtEachPoint(t *testing.T) {
 				killed := make(chan struct{})
 				reached <- killed
 				select {
-				case <-killed: // also ends a run on a node that has lost the leadership meanwhile
+				case <-killed: // also ends a run on a node that has got the shard meanwhile
 				case <-ctx.Done():
 				}
 				return errors.New("killed")
@@ -34,15 +34,13 @@ func TestLeaderDiesAtEachPoint(t *testing.T) {
 		})
 		for _, way := range [][]string{pointsOfOnce, pointsOfAfterCommit} {
 			for i, point := range way {
-				if leader := tb.Leader(); tb.Owner(0) != leader {
-					tb.MoveShard(0, leader)
-				}
+				runner := tb.Owner(0)
 				said := tb.Say(point)
 				tb.Wait("a handler is at "+point, func() bool { return len(reached) > 0 })
-				dead := tb.KillLeader()
+				tb.Kill(runner)
 				close(<-reached)
 				said.Expect(fmt.Sprintf("%d:%s", i+1, point))
-				tb.Restart(dead)
+				tb.Restart(runner)
 				tb.Settle()
 			}
 		}

@@ -383,13 +383,10 @@ func (l *Lab) Close() error {
 
 // PutKV writes a key of the bot's store, as an operator does.
 func (l *Lab) PutKV(ctx context.Context, key string, value []byte) error {
-	if _, err := l.WaitLeader(ctx); err != nil {
+	n, err := l.leading(ctx)
+	if err != nil {
 		return err
 	}
-	_, n, ok := l.Leader()
-	if !ok {
-		return errors.New("no node leads")
-	}
-	_, err := n.WriteKV(ctx, &fsm.KVWrite{Bot: l.o.Bot, Change: fsm.KVChange{Key: key, Value: value}})
+	_, err = n.WriteKV(ctx, &fsm.KVWrite{Bot: l.o.Bot, Change: fsm.KVChange{Key: key, Value: value}})
 	return err
 }

@@ -222,25 +222,34 @@ func (l *Lab) WaitSettled(ctx context.Context) error { return poll(ctx, l.Settle
 
 // WaitLeader waits for a leader and returns its id.
 func (l *Lab) WaitLeader(ctx context.Context) (id string, err error) {
+	n, err := l.leading(ctx)
+	if err != nil {
+		return "", err
+	}
+	return n.Self().ID, nil
+}
+
+// leading waits for a node that leads. On a busy machine there may be an election at any time.
+func (l *Lab) leading(ctx context.Context) (n *node.Node, err error) {
 	err = poll(ctx, func() error {
 		var ok bool
-		if id, _, ok = l.Leader(); !ok {
+		if _, n, ok = l.Leader(); !ok {
 			return errors.New("no node leads")
 		}
 		return nil
 	})
-	return id, err
+	return n, err
 }
 
 // Move moves a shard to a node, as planned, and waits until it is served there.
 func (l *Lab) Move(ctx context.Context, index int, to string) error {
 	for {
-		_, n, ok := l.Leader()
-		if !ok {
-			return errors.New("no node leads")
+		n, err := l.leading(ctx)
+		if err != nil {
+			return err
 		}
 		once, cancel := context.WithTimeout(ctx, moveAgain)
-		err := n.Admin().Placer.MoveShard(once, l.o.Bot, index, to)
+		err = n.Admin().Placer.MoveShard(once, l.o.Bot, index, to)
 		cancel()
 		if err == nil {
 			return l.WaitServing(ctx)
