@@ -161,8 +161,12 @@ func TestTimerHandle(t *testing.T) {
 func TestInvitationsAndRemovals(t *testing.T) {
 	t.Parallel()
 	n := startNoted(t, func(n *noted, b *Bot) {
-		On(b, "hello", func(c *Context, e gateway.EventGuildCreate) error { return n.note("invited", e.ID, c.Invited()) })
-		On(b, "bye", func(_ *Context, e gateway.EventGuildDelete) error { return n.note("removed", e.ID, !e.Unavailable) })
+		On(b, "hello", func(c *Context, e gateway.EventGuildCreate) error {
+			return n.note("invited", e.ID, c.Invited())
+		})
+		On(b, "bye", func(_ *Context, e gateway.EventGuildDelete) error {
+			return n.note("removed", e.ID, !e.Unavailable)
+		})
 	})
 	d := n.Discord()
 	first, second := d.GuildIDs()[0], d.AddGuild(2)

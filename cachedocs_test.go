@@ -38,7 +38,8 @@ func TestPagesOnCacheAndTimersCompile(t *testing.T) {
 	t.Parallel()
 	source := snippetImports
 	for page, parameter := range map[string]string{
-		"cache.md": "bot *botnode.Bot", "timers.md": "bot *botnode.Bot", "disgobot.md": "", // bot is disgo's package there
+		"cache.md": "bot *botnode.Bot", "timers.md": "bot *botnode.Bot",
+		"disgobot.md": "", // bot is disgo's package there
 	} {
 		text, err := os.ReadFile(filepath.Join("docs", page))
 		if err != nil {

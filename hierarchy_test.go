@@ -43,9 +43,8 @@ func TestCheckHierarchy(t *testing.T) {
 		kind := map[string]dgo.ApplicationCommandOptionType{
 			"user": dgo.ApplicationCommandOptionTypeUser, "id": dgo.ApplicationCommandOptionTypeString,
 		}[option]
-		sent, err := d.Interact(sim.Interact{
-			User: user, Name: "check", Options: []map[string]any{{"name": option, "type": kind, "value": target.String()}},
-		})
+		options := []map[string]any{{"name": option, "type": kind, "value": target.String()}}
+		sent, err := d.Interact(sim.Interact{User: user, Name: "check", Options: options})
 		n.must(err)
 		n.await(sent.ID, want)
 	}

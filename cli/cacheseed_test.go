@@ -58,11 +58,13 @@ func TestHintSwitchesACacheOn(t *testing.T) {
 		}
 	}
 	for setting, want := range map[string]string{
-		"caches.mesages=on": `did you mean "messages"`, "caches.messages=": "on, off", "caches.messages={": "invalid policy",
+		"caches.emoji=on": `did you mean "emojis"`, "caches.messages=": "on, off",
+		"caches.messages={":         "invalid policy",
 		"caches.messages={max: -1}": "above 0",
 	} {
 		c := fsm.DefaultConfig()
-		if err := setKeys(botConfig{Config: &c}, []string{setting}); err == nil || !strings.Contains(err.Error(), want) {
+		err := setKeys(botConfig{Config: &c}, []string{setting})
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", setting, err, want)
 		}
 	}

@@ -159,7 +159,8 @@ func TestNewShardsKnowTheirGuilds(t *testing.T) {
 	b.must(&Succession{Bot: testBot, Total: 4, On: true})
 	for _, index := range []uint32{1, 3} {
 		b.must(&Succeed{
-			Bot: testBot, Shard: shard1, To: ShardKey{Layout: 4, Index: index}, Epoch: 1, After: 1, C: 1, SID: "new", S: 1,
+			Bot: testBot, Shard: shard1, To: ShardKey{Layout: 4, Index: index},
+			Epoch: 1, After: 1, C: 1, SID: "new", S: 1,
 		})
 	}
 	sh := b.shard(ShardKey{Layout: 4, Index: 3})

@@ -38,12 +38,14 @@ func drawRights(t *rapid.T, s *Server, g *guild) {
 	roles := slices.DeleteFunc(slices.Clone(g.roles.keys), func(id ID) bool { return id == g.id })
 	s.changes.roleUpdate(g, g.id, obj{"permissions": drawPermissions(t)})
 	for _, id := range roles {
-		s.changes.roleUpdate(g, id, obj{"permissions": drawPermissions(t), "position": rapid.IntRange(1, 3).Draw(t, "at")})
+		position := rapid.IntRange(1, 3).Draw(t, "position")
+		s.changes.roleUpdate(g, id, obj{"permissions": drawPermissions(t), "position": position})
 	}
+	someRoles := rapid.SliceOfNDistinct(rapid.SampledFrom(roles), 0, 3, rapid.ID)
 	timeouts := []any{nil, nil, ts(time.Now().Add(-24 * time.Hour)), ts(time.Now().Add(24 * time.Hour))}
 	for _, id := range g.members.ids() {
 		s.changes.memberUpdate(g, id, obj{
-			"roles":                        rapid.SliceOfNDistinct(rapid.SampledFrom(roles), 0, 3, rapid.ID).Draw(t, "roles"),
+			"roles":                        someRoles.Draw(t, "roles"),
 			"communication_disabled_until": rapid.SampledFrom(timeouts).Draw(t, "timeout"),
 		})
 	}

@@ -25,20 +25,21 @@ func UnfitCaches(p *Program, config *fsm.Config) (out []admin.Problem) {
 		if have[kind].Mode != cache.Off || want.Mode == "off" || !named && len(readers) == 0 {
 			continue
 		}
-		message := fmt.Sprintf("this node's program or file asks for the cache of %s, which is off for bot %s", kind, p.Bot)
+		message := fmt.Sprintf("this node's program or file asks for the cache of %s, which is off for bot %s",
+			kind, p.Bot)
 		var declare string
 		if !named {
 			message = fmt.Sprintf("bot %s doesn't cache %s, so the old value is always nil in handler %s",
 				p.Bot, kind, strings.Join(readers, ", "))
-			declare = fmt.Sprintf("add %s to Bot.Caches in the program, and in a running cluster run ", kind)
+			declare = fmt.Sprintf("add the cache of %s to Bot.Caches, and in a running cluster run ", kind)
 		}
 		if !named && kind == cache.Messages {
 			want.MaxCount = suggestedMessages
 		}
 		out = append(out, admin.Problem{
 			Code: "caches_differ", Message: message,
-			Hint: fmt.Sprintf("%s`botnode config set %s`; to do without it, put `caches: {%s: off}` into the nodes' files",
-				declare, cacheSetting(kind, want), kind),
+			Hint: declare + "`botnode config set " + cacheSetting(kind, want) + "`; " +
+				"to do without it, put `caches: {" + kind.String() + ": off}` into the nodes' files",
 		})
 	}
 	return out
