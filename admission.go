@@ -79,8 +79,8 @@ func (i *Interaction) reserve(l limit) (until int64, err error) {
 		if l.per == 0 {
 			counts, kept = longestRun, longestRun
 		}
-		e := i.entry
-		own := reservation{Layout: e.Shard.Layout, Shard: e.Shard.Index, Pos: e.Pos, Until: u.now.Add(counts).UnixMilli()}
+		own := reservation{Layout: i.entry.Shard.Layout, Shard: i.entry.Shard.Index, Pos: i.entry.Pos}
+		own.Until = u.now.Add(counts).UnixMilli()
 		value, err := json.Marshal(append(u.reserved, own))
 		if err != nil {
 			return 0, err

@@ -108,9 +108,11 @@ func TestChecks(t *testing.T) {
 			botnode.Check(func(*botnode.Interaction) error { return botnode.UserError("Not today.") }))
 		bot.With(botnode.OwnerOnly()).Command(dgo.SlashCommandCreate{
 			Name: "admin", Description: "x", Options: []dgo.ApplicationCommandOption{
-				dgo.ApplicationCommandOptionSubCommand{Name: "get", Description: "x", Options: []dgo.ApplicationCommandOption{
-					dgo.ApplicationCommandOptionString{Name: "key", Description: "x", Autocomplete: true},
-				}},
+				dgo.ApplicationCommandOptionSubCommand{
+					Name: "get", Description: "x", Options: []dgo.ApplicationCommandOption{
+						dgo.ApplicationCommandOptionString{Name: "key", Description: "x", Autocomplete: true},
+					},
+				},
 			},
 		}, nil)
 		bot.Autocomplete("admin/get", suggest)

@@ -47,7 +47,7 @@ func ExampleBot_Group() {
 
 func ExampleComplete() {
 	showTag := func(i *botnode.Interaction, o struct{ Name string }) error { return i.Reply("No tags yet.") }
-	german := botnode.Localize(discord.LocaleGerman, map[string]string{"tag": "notiz", "Show a tag": "Zeigt eine Notiz"})
+	german := botnode.Localize(discord.LocaleGerman, map[string]string{"tag": "notiz", "Show a tag": "Notiz zeigen"})
 
 	bot := botnode.New()
 	botnode.Slash(bot.With(german), "tag", "Show a tag", showTag,

@@ -39,7 +39,8 @@ func TestOptionsGoIntoTheDefinition(t *testing.T) {
 
 	want := []string{
 		`{"type":1,"name":"shop","name_localizations":{"de":"laden"},"description":"S","options":[` +
-			`{"type":2,"name":"stock","description":"G","options":[{"type":1,"name":"add","description":"A","options":[` +
+			`{"type":2,"name":"stock","description":"G","options":[` +
+			`{"type":1,"name":"add","description":"A","options":[` +
 			`{"type":3,"name":"item","description":"What","description_localizations":{"de":"Ware"},"required":true,` +
 			`"choices":[{"name":"tea","name_localizations":{"de":"Tee"},"value":"tea"}]}]},` +
 			`{"type":1,"name":"drop","description":"D"}]},{"type":1,"name":"close","description":"C"}],` +
@@ -81,7 +82,7 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 		"give it to /a": func(b *Bot) {
 			Slash(b.Group("a", "x"), "b", "x", none, Customize(func(*dgo.SlashCommandCreate) {}))
 		},
-		"use Check to refuse":      func(b *Bot) { Slash(b, "a", "x", none, Filter(func([]byte) bool { return true })) },
+		"use Check to refuse":      func(b *Bot) { Slash(b, "a", "x", none, QueueRuns()) },
 		"use Filter or middleware": func(b *Bot) { OnRaw(b, "h", "MESSAGE_CREATE", raw, OwnerOnly()) },
 		`"tick": checks`:           func(b *Bot) { b.Every("tick", time.Hour, raw, MaxConcurrent(1, PerBot)) },
 		"at least 1 use":           func(*Bot) { MaxConcurrent(0, PerUser) },

@@ -80,11 +80,13 @@ func TestDefinitions(t *testing.T) {
 	}
 }
 
+var member = dgo.ResolvedMember{Member: dgo.Member{User: dgo.User{ID: 1}}, Permissions: 8}
+
 // given returns a command with options, whose values are JSON.
 func given(values map[string]string) dgo.SlashCommandInteractionData {
 	data := dgo.SlashCommandInteractionData{Options: map[string]dgo.SlashCommandOption{}, Resolved: dgo.ResolvedData{
 		Users:       map[snowflake.ID]dgo.User{1: {ID: 1}, 2: {ID: 2}},
-		Members:     map[snowflake.ID]dgo.ResolvedMember{1: {Member: dgo.Member{User: dgo.User{ID: 1}}, Permissions: 8}},
+		Members:     map[snowflake.ID]dgo.ResolvedMember{1: member},
 		Roles:       map[snowflake.ID]dgo.Role{3: {ID: 3}},
 		Channels:    map[snowflake.ID]dgo.ResolvedChannel{4: {ID: 4}, 5: {ID: 5, Type: dgo.ChannelTypeGuildVoice}},
 		Attachments: map[snowflake.ID]dgo.Attachment{6: {ID: 6}},
@@ -108,16 +110,15 @@ func TestFill(t *testing.T) {
 		},
 		{
 			map[string]string{
-				"max_users": "1", "reason": `"ääääü"`, "for": `"1W 2d 30m"`, "colour": `"db"`, "part": "0.5", "small": "0",
-				"quiet": "false", "role_id": `"18446744073709551615"`, "user": `"2"`, "member": `"1"`, "resolved": `"1"`,
-				"role": `"3"`, "channel": `"4"`, "file": `"6"`,
+				"max_users": "1", "reason": `"ääääü"`, "for": `"1W 2d 30m"`, "colour": `"db"`, "part": "0.5",
+				"small": "0", "quiet": "false", "role_id": `"18446744073709551615"`, "user": `"2"`, "member": `"1"`,
+				"resolved": `"1"`, "role": `"3"`, "channel": `"4"`, "file": `"6"`,
 			},
 			everything{
-				reason: reason{"ääääü"}, MaxUsers: 1, For: 9*24*time.Hour + 30*time.Minute, Colour: new(colour("db")),
-				Share: new(0.5), Small: new(uint8(0)), RoleID: new(snowflake.ID(1<<64 - 1)), User: &dgo.User{ID: 2},
-				Member:   &dgo.Member{User: dgo.User{ID: 1}},
-				Resolved: &dgo.ResolvedMember{Member: dgo.Member{User: dgo.User{ID: 1}}, Permissions: 8},
-				Role:     &dgo.Role{ID: 3}, Channel: &dgo.ResolvedChannel{ID: 4}, File: &dgo.Attachment{ID: 6},
+				reason: reason{"ääääü"}, MaxUsers: 1, For: 9*24*time.Hour + 30*time.Minute,
+				Colour: new(colour("db")), Share: new(0.5), Small: new(uint8(0)), RoleID: new(snowflake.ID(1<<64 - 1)),
+				User: &dgo.User{ID: 2}, Member: &member.Member, Resolved: &member, Role: &dgo.Role{ID: 3},
+				Channel: &dgo.ResolvedChannel{ID: 4}, File: &dgo.Attachment{ID: 6},
 			},
 		},
 	} {
