@@ -8,6 +8,7 @@ import (
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/fsm"
@@ -60,6 +61,8 @@ type announcement struct {
 	function, key string
 	direct        bool // it is an answer that the handler sends itself
 	followedUp    bool // it was sent as a follow-up
+
+	options []disgorest.RequestOpt // for that follow-up
 }
 
 // message returns the message with its files, for one request.

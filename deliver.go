@@ -170,16 +170,17 @@ func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err 
 		return nil, errNoSource
 	}
 	first, err := a.dropDeferral(client)
-	var endpoint *disgorest.CompiledEndpoint
+	endpoint := disgorest.UpdateFollowupMessage.Compile(nil, a.Application, a.Token, a.Source)
 	switch {
 	case err != nil:
 		return nil, err
 	case first != nil && first.ID == a.Source:
 		endpoint = disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token)
-	case a.Channel != 0:
-		endpoint = disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source)
-	default: // an ephemeral message is in no channel
-		endpoint = disgorest.UpdateFollowupMessage.Compile(nil, a.Application, a.Token, a.Source)
+	case a.Channel != 0: // the token is left for a message that is ephemeral, or in a channel without the bot
+		err = a.request(client, disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source), a.Update, &updated)
+		if !Refused(err) {
+			return updated, err
+		}
 	}
 	err = a.request(client, endpoint, a.Update, &updated)
 	return updated, err
@@ -187,7 +188,7 @@ func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err 
 
 func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
 	a.followedUp = true
-	return client.CreateFollowupMessage(a.Application, a.Token, a.message())
+	return client.CreateFollowupMessage(a.Application, a.Token, a.message(), a.options...)
 }
 
 // edit replaces the interaction's first answer. disgo's edits have no poll.

@@ -23,8 +23,8 @@ import (
 //   - nil, the user is told nothing, other than what f has answered itself;
 //   - another error, the user sees the usual message, which has [Interaction.ErrorID] and never the error's text.
 //
-// f has ten seconds. Its writes to the store are discarded, and its announcements are sent at once. If a node dies,
-// it may be called twice.
+// f has ten seconds. Its answers are private, its announcements are sent at once, and its writes to the store are
+// discarded. If a node dies, it may be called twice.
 //
 // OnError(nil) turns all of this off: a failed command shows nothing, and is deferred only if it asks for that.
 func (b *Bot) OnError(f func(i *Interaction, err error) error) {
@@ -44,7 +44,7 @@ func (c *Context) errorID() string {
 var _ shard.Informer = (*runtime)(nil)
 
 // Inform implements shard.Informer. The user's message is an announcement that commits with the end of the event, so
-// no later attempt can succeed after the user has heard of a failure.
+// no later attempt can succeed after the user has heard of a failure. A dead letter's is stored just before it.
 func (rt *runtime) Inform(ctx context.Context, f shard.Failure) (writes []fsm.KVChange) {
 	if f.Handler != InteractionsHandler {
 		return nil
@@ -76,6 +76,8 @@ func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*
 		defer attempt.Discard()
 		c := rt.newContext(ctx, f.Delivery, t, attempt)
 		c.command, c.failed = rt.Command(f.Entry, f.Handler), true
+		c.autoDefer = true // so that Edit and FollowUp look at what the handler has left
+		c.reply.private.Store(true)
 		run(c)
 		return shard.Outcome{Late: true}
 	})

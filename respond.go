@@ -3,10 +3,12 @@ package botnode
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"sync/atomic"
 
 	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/internal/jsonscan"
@@ -24,6 +26,7 @@ type replyState struct {
 	edited    atomic.Bool   // Edit has filled the deferral in
 	displaced atomic.Bool   // the first answer can't show what Defer promised, so a follow-up stands in for it
 	standIn   atomic.Uint64 // that follow-up, once it is sent
+	firsts    atomic.Int64  // counts the messages that were meant as a first answer, or for a deferral
 }
 
 // anySize is the limit of files that are sent at once. Discord has its own.
@@ -98,13 +101,20 @@ func (i *Interaction) say(m dgo.MessageCreate) (*dgo.Message, error) {
 		a.FollowUp = i.api.Answered()
 		a.hide(i.reply.private.Load())
 	}
+	first := !a.FollowUp || i.reply.displaced.Load() && i.reply.standIn.Load() == 0
+	if first { // it is a follow-up only in some runs, and mustn't shift the ordinals of the others
+		a.options = []disgorest.RequestOpt{i.RequestKey(fmt.Sprint("botnode.answer/", i.reply.firsts.Load()))}
+	}
 	sent, err := i.deliver(&a)
 	if err != nil {
 		return nil, i.unlessFirstRepeat(&a, err)
 	}
 	i.api.Assume(dgo.InteractionResponseTypeCreateMessage)
-	if a.followedUp && (!a.FollowUp || i.reply.displaced.Load()) {
-		i.reply.standIn.CompareAndSwap(0, uint64(sent.ID))
+	if first {
+		i.reply.firsts.Add(1)
+	}
+	if first && a.followedUp {
+		i.reply.standIn.Store(uint64(sent.ID))
 	}
 	return sent, nil
 }
@@ -311,6 +321,9 @@ func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
 	exposed := i.loading() && m.Flags.Has(dgo.MessageFlagEphemeral) && !i.reply.private.Load()
 	if exposed || i.reply.displaced.Load() && i.reply.standIn.Load() == 0 {
 		return i.say(m)
+	}
+	if i.loading() && i.reply.private.Load() {
+		m = m.WithEphemeral(true) // a repeat finds no deferral to make it so
 	}
 	return client.CreateFollowupMessage(i.ApplicationID(), i.Token(), m)
 }

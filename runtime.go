@@ -315,6 +315,9 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	if err == nil {
 		err = c.announceAnswers()
 	}
+	if err == nil && !c.autoDefer && !c.api.Answered() && len(c.answers) == 0 {
+		err = c.withdrawDeferral()
+	}
 	if err == nil { // don't acknowledge while requests are in flight
 		err = settled()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/shard"
 )
 
 // This file keeps an interaction from expiring while its handler is slow or waits for a retry, and while its
@@ -41,19 +42,22 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 		return
 	}
 	age := c.rt.wallFor(c.entry).Sub(time.UnixMilli(c.entry.At))
-	if !h.autoDefer && (c.rt.bot.silent || c.repeat && age > interactions.AnswerWindow) {
+	over := c.repeat && age > interactions.AnswerWindow
+	// A node of an older version would take the deferral for its handler's own.
+	if !h.autoDefer && (over || c.rt.bot.silent || !c.rt.storesAllAnnouncements()) {
 		return
 	}
-	// The answer isn't known yet, and a public deferral would show the channel who has run which command.
-	after, private := rescueAfter, true
+	// The answer isn't known yet, and a public deferral would show the channel who has run which command. After
+	// a deferred update, a handler that edits its private answer through REST would change the clicked message.
+	after, private, update := rescueAfter, true, false
 	if h.autoDefer {
-		after, private = deferAfter, h.ephemeral
+		after, private, update = deferAfter, h.ephemeral, c.source() != 0
 	}
 	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), max(after-age, leastRun), func() bool {
-		if gate != nil && gate() != nil {
+		if gate != nil && superseded(gate()) {
 			return false
 		}
-		err := c.sendDeferral(c.source() != 0, private) // after a deferred update, any answer can follow
+		err := c.sendDeferral(update, private)
 		if h.autoDefer && (err == nil || disgorest.IsJSONErrorCode(err, rest.CodeAcknowledged)) {
 			c.api.Deferred()
 		}
@@ -63,6 +67,10 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 		c.api.Deferred()
 	}
 }
+
+// superseded reports whether a gate's error says that the run is over. A node that has just lost touch with its leader
+// still defers: no second try would come in time.
+func superseded(err error) bool { return err != nil && !errors.Is(err, shard.ErrNotFresh) }
 
 // endRun keeps a deferral planned if the handler will run again on this node, and has given no answer.
 func (c *Context) endRun(h *handler, again bool) {
@@ -80,8 +88,7 @@ func (c *Context) cancelDeferral() (deferred bool) {
 
 // urge defers the interaction that a is the first answer to, unless the turn commits soon.
 func (c *Context) urge(a *announcement) {
-	// An error may come to nothing when the handler runs again, and then any answer must be able to follow.
-	update := a.Update != nil || a.Notice && a.Source != 0
+	update := a.Update != nil
 	c.kv.turn.Urge(deferAfter-c.Age(), func(context.Context) {
 		c.rt.deferrals.Plan(uint64(a.Interaction), 0, func() bool { return c.sendDeferral(update, a.private()) == nil })
 	})

@@ -103,9 +103,18 @@ func TestRetriesGoOnBehindADeferral(t *testing.T) {
 		}
 		return nil
 	}
+	editByREST := func(i *botnode.Interaction) error {
+		api, err := i.REST()
+		if err == nil {
+			_, err = api.UpdateInteractionResponse(i.ApplicationID(), i.Token(), dgo.MessageUpdate{Content: new("s")})
+		}
+		return err
+	}
 	scenes := map[string]scene{
 		"fails":    {false, []act{down, returning(botnode.Final(errDatabase))}, []string{wentWrong}},
 		"recovers": {false, []act{down, replying("a")}, []string{"a"}},
+		"silent":   {false, []act{down}, nil},
+		"by-rest":  {true, []act{down, deferring(true), editByREST}, []string{"menu", "s (private)"}},
 		"updates":  {true, []act{down, updating("u")}, []string{"u"}},
 	}
 	tb := startScenes(t, scenes, func(b *botnode.Bot) {
@@ -127,7 +136,8 @@ func TestOnErrorDecidesWhatIsShown(t *testing.T) {
 		"usual":    {false, []act{fail}, []string{wentWrong}},
 		"panic":    {false, []act{fail}, []string{wentWrong}},
 		"silence":  {false, []act{fail}, nil},
-		"answer":   {false, []act{replying("a"), fail}, []string{"a", "b", "c"}},
+		"answer":   {false, []act{replying("a"), fail}, []string{"a", "b (private)", "c (private)"}},
+		"follow":   {false, []act{deferring(false), fail}, []string{"f (private)"}},
 		"not-told": {false, []act{returning(botnode.UserError("no"))}, []string{"no (private)"}},
 	}
 	tb := startScenes(t, scenes, func(b *botnode.Bot) {
@@ -139,6 +149,8 @@ func TestOnErrorDecidesWhatIsShown(t *testing.T) {
 				panic("worse")
 			case "silence":
 				return nil
+			case "follow":
+				return followingUp("f")(i)
 			case "answer":
 				return errors.Join(i.Reply("b"), i.Announce("c"))
 			}

@@ -53,6 +53,13 @@ func editing(s string) act {
 	}
 }
 
+func followingUp(s string) act {
+	return func(i *botnode.Interaction) error {
+		_, err := i.FollowUp(dgo.MessageCreate{Content: s})
+		return err
+	}
+}
+
 func updating(s string) act {
 	return func(i *botnode.Interaction) error { return i.UpdateMessage(dgo.MessageUpdate{Content: &s}) }
 }
@@ -151,6 +158,8 @@ func answerScenes() map[string]scene {
 		"defer-secret":            command("s (private), a", public, secret, a),
 		"defer-secret-edit":       command("e (private)", public, secret, editing("e")),
 		"defer-secret-follow-up":  command("s (private)", public, followUpSecret),
+		"defer-follow-up":         command("f (private), g", private, followingUp("f"), followingUp("g")),
+		"secret-defer-reply":      command("s (private), a", public, secret, public, a),
 		"defer-twice":             command("e (private)", public, private, editing("d"), editing("e")),
 		"defer-edit-reply":        command("e, a", public, editing("e"), a),
 		"reply-defer-reply":       command("a, b", a, public, b),
@@ -272,6 +281,21 @@ func TestAnAnswerIsAnAnswerAfterAKill(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, s.want)
 		}
 	}
+}
+
+// The first answer is sent anew, as a follow-up, and that doesn't make the handler's own follow-up a new one.
+func TestRepeatAfterADeletedAnswerFollowsUpOnce(t *testing.T) {
+	t.Parallel()
+	deleteOnce := func(i *botnode.Interaction) error {
+		api, err := i.REST()
+		if err != nil || i.Attempt() > 1 {
+			return err
+		}
+		return errors.Join(api.DeleteInteractionResponse(i.ApplicationID(), i.Token()), errors.New("once more"))
+	}
+	scenes := map[string]scene{"do": {false, []act{replying("a"), followingUp("f"), deleteOnce}, []string{"f", "a"}}}
+	tb := startScenes(t, scenes, func(b *botnode.Bot) { b.OnError(nil) })
+	checkScenes(t, tb, scenes, playAll(tb, scenes))
 }
 
 func TestAutoDeferKeepsItsAnswersPrivateAndGivesTime(t *testing.T) {

@@ -34,8 +34,8 @@ func laterGuards() []guard {
 		{
 			name: "later/deferred", protects: "An announced answer is shown, though an earlier run of the handler has deferred it.",
 			file: "deliver.go",
-			cut:  "case c.api.AnsweredBefore():",
-			with: "case c.api.AnsweredBefore() && a.Edit:",
+			cut:  "case c.answeredBefore():",
+			with: "case c.answeredBefore() && a.Edit:",
 			pkg:  "test/cluster", test: "TestAnnouncedAfterAnEarlierRunDeferred",
 		},
 		{
