@@ -21,7 +21,7 @@ func ExampleRanking() {
 			}
 			return c.KV().Ranking(fmt.Sprintf("guild/%s/xp", e.GuildID)).Add(e.Author.ID, 15)
 		})
-		bot.Command(discord.SlashCommandCreate{Name: "top", Description: "The leaders"}, func(i *botnode.Interaction) error {
+		bot.Command(discord.SlashCommandCreate{Name: "top", Description: "Leaders"}, func(i *botnode.Interaction) error {
 			top, err := i.KV().Ranking(fmt.Sprintf("guild/%s/xp", i.GuildID())).Top(10)
 			if err != nil {
 				return err

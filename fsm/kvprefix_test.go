@@ -146,7 +146,8 @@ func TestRangesAndPrefixesThatAreRefused(t *testing.T) {
 	}
 	b.must(&Rules{N: RulesRanges}, from)
 	for _, prefix := range []string{"", TimerKey("x", "a"), RankingKey("xp", 1)} {
-		if r := b.do(&KVWrite{Bot: testBot, ID: 1, Change: KVChange{Key: prefix, DeletePrefix: true}})[0]; r.Code != Refused {
+		remove := &KVWrite{Bot: testBot, ID: 1, Change: KVChange{Key: prefix, DeletePrefix: true}}
+		if r := b.do(remove)[0]; r.Code != Refused {
 			t.Errorf("prefix %q: %+v", prefix, r)
 		}
 	}

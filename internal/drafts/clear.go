@@ -35,6 +35,28 @@ func (t *Turn) clear(prefix string) {
 	t.d.refreshAll(t)
 }
 
+// share reports whether a key that t lists has a line, and creates one if another turn has deleted the key's prefix.
+// Otherwise a list and a deletion wouldn't see each other, since neither names its keys.
+func (d *Drafts) share(t *Turn, key string) bool {
+	d.dropCleared(key)
+	if d.lines[key] == nil && slices.ContainsFunc(d.listers, func(o *Turn) bool { return o != t && o.clears(key) }) {
+		d.begin(key)
+	}
+	return d.lines[key] != nil
+}
+
+// shareListed is share for all keys that t has listed.
+func (d *Drafts) shareListed(t *Turn) {
+	if !slices.ContainsFunc(d.listers, func(o *Turn) bool { return len(o.cleared) > 0 }) {
+		return
+	}
+	for _, s := range t.ranges {
+		for key := range s.shown {
+			d.share(t, key)
+		}
+	}
+}
+
 // dropCleared removes the turns that have deleted a prefix of a key, once this node has applied that. They would hide
 // what has been written since.
 func (d *Drafts) dropCleared(key string) {

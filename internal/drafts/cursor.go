@@ -2,6 +2,7 @@ package drafts
 
 import (
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
@@ -110,7 +111,8 @@ func (c *cursor) show(key string, committed item) seen {
 	if was, again := t.saw(key); again {
 		return was
 	}
-	if t.running && t.d.lines[key] != nil {
+	if t.running && t.d.share(t, key) {
+		t.rev = math.MaxUint64 // a draft may be withdrawn without a new revision
 		return t.under(key)
 	}
 	return t.d.show(committed)

@@ -1,9 +1,11 @@
 package drafts
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -174,6 +176,53 @@ func TestDeletedPrefixIsSeenBeforeItCommits(t *testing.T) {
 	}
 }
 
+// Whichever sends its request first commits first, and the list tells what holds in its place.
+func TestListAndDeletedPrefixAreQueued(t *testing.T) {
+	for name, c := range map[string]struct {
+		lists, clears, think time.Duration // when each begins, and how long the lister takes until its request
+		want                 int
+	}{
+		"deletion first":            {lists: 10 * time.Millisecond, want: 0},
+		"list first":                {clears: 10 * time.Millisecond, want: 3},
+		"deletion before a request": {clears: 10 * time.Millisecond, think: 20 * time.Millisecond, want: 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s *stage
+			var told []int
+			s = newStage(t, map[string]handler{
+				"clear": func(c *call) error {
+					return errors.Join(c.KV().Change(fsm.KVChange{Key: "p/", DeletePrefix: true}), s.send(c))
+				},
+				"list": func(call *call) error {
+					n := len(first(9, call.KV().List("p/")))
+					time.Sleep(c.think)
+					if err := s.send(call); err != nil {
+						return err
+					}
+					told = append(told, n)
+					time.Sleep(time.Duration(n) * time.Second) // the deletion has to wait
+					return nil
+				},
+			})
+			s.fill(3)
+			var both sync.WaitGroup
+			for handler, at := range map[string]time.Duration{"list": c.lists, "clear": c.clears} {
+				both.Go(func() {
+					time.Sleep(at)
+					if err := s.handle(handler); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			both.Wait()
+			if !slices.Equal(told, []int{c.want}) {
+				t.Errorf("%s: told %v, want %d once", name, told, c.want)
+			}
+			s.empty(name)
+		})
+	}
+}
+
 func TestDiscardedDeletionHidesNoKeys(t *testing.T) {
 	l := newLedger(t)
 	l.fill(1)
@@ -194,7 +243,7 @@ func TestRankingHasNoConflicts(t *testing.T) {
 		l.m.Strict = false
 		var nodes []*stage
 		for i := range 2 {
-			nodes = append(nodes, stageOn(l, time.Duration(i)*4*time.Millisecond, map[string]handler{"h": func(c *call) error {
+			h := func(c *call) error {
 				if err := c.KV().Add(fsm.RankingKey("xp", c.Position()%5), 1); err != nil {
 					return err
 				}
@@ -202,7 +251,8 @@ func TestRankingHasNoConflicts(t *testing.T) {
 					return err
 				}
 				return nodes[i].send(c)
-			}}))
+			}
+			nodes = append(nodes, stageOn(l, time.Duration(i)*4*time.Millisecond, map[string]handler{"h": h}))
 		}
 		go nodes[0].crowd(200, "h")
 		nodes[1].crowd(200, "h")

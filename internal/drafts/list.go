@@ -41,6 +41,11 @@ func (d *Drafts) listing(t *Turn) {
 	for _, key := range keys {
 		d.enter(t, key)
 	}
+	if len(t.cleared) > 0 {
+		for _, other := range slices.Clone(d.listers) {
+			d.shareListed(other)
+		}
+	}
 }
 
 // sums returns the checksums by which the log verifies a turn's listings. Unless from is set, each begins at the start
@@ -91,6 +96,7 @@ func (d *Drafts) listed(t *Turn) bool {
 	if len(t.ranges) == 0 {
 		return true
 	}
+	d.shareListed(t)
 	for _, s := range t.ranges {
 		for key := range within(d.index, s.KVRange, false) {
 			if !d.same(s.shown[key], d.tail(key)) {

@@ -263,7 +263,8 @@ func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 			var total struct{ needed, sent int } // requests
 			for seed := range seeds(t) {
 				synctest.Test(t, func(t *testing.T) {
-					x := &chaos{t: t, keys: tt.keys, phases: tt.phases, lists: tt.lists, ranges: tt.ranges, faults: tt.faults}
+					x := &chaos{t: t, keys: tt.keys, phases: tt.phases}
+					x.lists, x.ranges, x.faults = tt.lists, tt.ranges, tt.faults
 					l := ledgerUnder(t, cmp.Or(tt.rules, fsm.KnownRules))
 					l.m.Strict = false
 					for i := range tt.nodes {

@@ -104,7 +104,8 @@ func TestTypedValuesAndRefusedPrefixes(t *testing.T) {
 		t.Errorf("the store: %v, %v", got, err)
 	}
 	for prefix, want := range map[string]string{
-		"": "whole store", "botnode/timer/": "reserved", "xp#score/1": "part of a ranking", strings.Repeat("k", 513): "512",
+		"": "whole store", "botnode/timer/": "reserved", "xp#score/1": "part of a ranking",
+		strings.Repeat("k", 513): "512",
 	} {
 		if err := store.DeletePrefix(prefix); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("prefix %q: %v", prefix, err)
