@@ -80,7 +80,7 @@ func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
 		groups = command.groups
 	}
 	completing := *h
-	completing.commandOptions = commandOptions{checks: h.with(groups).checks}
+	completing.checks = h.with(groups).checks
 	return &completing
 }
 
@@ -107,14 +107,12 @@ func (o *commandOptions) amend(def dgo.ApplicationCommandCreate) dgo.Application
 	return commands.Translate(commands.Restrict(def, o.permissions, o.guildOnly), o.translations)
 }
 
-// checkFor panics if a handler would ignore these options. Its author would believe that it is guarded.
+// checkFor panics if a handler has one of these options. Its author would believe that it is guarded. That goes for
+// InteractionsHandler too, which also runs the function of Unrouted and the answers to questions.
 func (o *commandOptions) checkFor(name string) {
-	if len(o.completions)+len(o.translations)+len(o.edits) > 0 {
-		panic(fmt.Errorf("botnode: handler %q: Complete, Localize and Customize are options of commands: "+
-			"give them to Slash, Group or With", name))
-	}
-	if name != InteractionsHandler && len(o.checks)+len(o.limits) > 0 {
-		panic(fmt.Errorf("botnode: handler %q: checks, Cooldown and MaxConcurrent are options of commands, "+
-			"components and modals: use Filter or middleware", name))
+	if len(o.checks)+len(o.limits)+len(o.completions)+len(o.translations)+len(o.edits) > 0 {
+		panic(fmt.Errorf("botnode: handler %q: checks, Cooldown, MaxConcurrent, Complete, Localize and Customize are "+
+			"options of commands: give them to Slash, Group or With. "+
+			"For a whole handler, use Filter or middleware", name))
 	}
 }

@@ -85,9 +85,13 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 		"use Check to refuse":      func(b *Bot) { Slash(b, "a", "x", none, QueueRuns()) },
 		"use Filter or middleware": func(b *Bot) { OnRaw(b, "h", "MESSAGE_CREATE", raw, OwnerOnly()) },
 		`"tick": checks`:           func(b *Bot) { b.Every("tick", time.Hour, raw, MaxConcurrent(1, PerBot)) },
-		"at least 1 use":           func(*Bot) { MaxConcurrent(0, PerUser) },
-		"needs a duration":         func(*Bot) { Cooldown(1, 5, PerUser) },
-		"unknown scope":            func(*Bot) { Cooldown(1, time.Hour, 9) },
+		`"interactions": checks`: func(b *Bot) {
+			Slash(b, "a", "x", none)
+			b.SetOptions(InteractionsHandler, OwnerOnly())
+		},
+		"at least 1 use":   func(*Bot) { MaxConcurrent(0, PerUser) },
+		"needs a duration": func(*Bot) { Cooldown(1, 5, PerUser) },
+		"unknown scope":    func(*Bot) { Cooldown(1, time.Hour, 9) },
 	} {
 		if said := panics(func() { f(New()) }); !strings.Contains(said, want) {
 			t.Errorf("%q, want a panic with %q", said, want)

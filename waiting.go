@@ -32,6 +32,8 @@ const (
 // AutoDefer defers a command, a component or a modal that has no answer after a second. The handler then has 15
 // minutes, as after [Interaction.Defer], and answers as it would have. With ephemeral, its answers are private,
 // whether they were deferred or not.
+//
+// It doesn't cover the wait for a turn under [InOrder], since the handler hasn't started then.
 func AutoDefer(ephemeral bool) Option {
 	return func(h *handler) { h.autoDefer, h.ephemeral = true, ephemeral }
 }
