@@ -74,10 +74,10 @@ var firstUsers = map[string]string{"owner": "user1", "moderator": "user2", "memb
 
 func (s *session) become(_ context.Context, who string) (err error) {
 	user := sim.OwnerID
-	switch {
-	case who == "":
+	switch who {
+	case "":
 		return errors.New(":as WHO, such as: :as moderator")
-	case who == "app-owner":
+	case "app-owner":
 		err = s.lab.Discord().JoinAs(s.guild, user)
 	default:
 		user, err = s.memberNamed(cmp.Or(firstUsers[who], who))

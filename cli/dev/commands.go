@@ -41,7 +41,7 @@ func commands() []command {
 		{"delete", "", "delete your last message", (*session).delete},
 		{"members", "", "list the members, whom a command's options name", (*session).members},
 		{"slash", "NAME [KEY=VALUE ...]", "run a slash command: /NAME does so, too", (*session).slash},
-		{"complete", "NAME KEY=TEXT ...", "ask for the choices of the last option", (*session).complete},
+		{"complete", "NAME KEY=TEXT", "ask for the choices of the last option", (*session).complete},
 		{"menu", "NAME [MEMBER]", "run a context menu on a member, or on your last message", (*session).menu},
 		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu; its label will do", (*session).click},
 		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal", (*session).submit},

@@ -22,7 +22,7 @@ func (s *session) slash(ctx context.Context, rest string) error {
 }
 
 func (s *session) complete(ctx context.Context, rest string) error {
-	const usage = ":complete NAME KEY=TEXT ..."
+	const usage = ":complete NAME [KEY=VALUE ...] KEY=TEXT"
 	if !strings.Contains(rest, "=") {
 		return errors.New(usage)
 	}

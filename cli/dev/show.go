@@ -20,8 +20,8 @@ func (s *session) prompt() {
 }
 
 func (s *session) greet() {
-	s.printf("The bot is connected to a simulated Discord. What you type, a user writes in %s; \":help\" shows what else there is.\n",
-		s.place())
+	s.printf("The bot is connected to a simulated Discord. What you type, a user writes in %s; "+
+		"\":help\" shows what else there is.\n", s.place())
 	s.printf("Its console: http://%s\n", s.daemon.AdminAddr())
 	if s.switches != "" {
 		s.printf("At the real Discord, switch on %s on its application's page Bot.\n", s.switches)

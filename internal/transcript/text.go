@@ -108,13 +108,13 @@ func (c *Component) line() string {
 
 // modal formats a modal with the command of the prompt that fills it in.
 func (c *Content) modal() string {
-	text := c.Title + "\n:submit " + c.CustomID
+	words := []string{c.Title + "\n:submit", c.CustomID}
 	for _, input := range c.Controls() {
 		if input.Type == typeInput {
-			text += fmt.Sprintf(" %s=%q", input.CustomID, input.Label)
+			words = append(words, fmt.Sprintf("%s=%q", input.CustomID, input.Label))
 		}
 	}
-	return text
+	return strings.Join(words, " ")
 }
 
 // shownBuckets has the routes whose effect the simulator records as sim.Shown, and the registration of commands.

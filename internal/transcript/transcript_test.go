@@ -13,7 +13,8 @@ import (
 func TestNestedComponentsAndPollsAreShown(t *testing.T) {
 	const message = `{"poll":{"question":{"text":"Tea?"},"answers":[{"poll_media":{"text":"Yes"}}]},
 		"components":[{"type":17,"components":[
-			{"type":9,"components":[{"type":10,"content":"Shop"}],"accessory":{"type":2,"label":"Web","url":"https://x"}},
+			{"type":9,"components":[{"type":10,"content":"Shop"}],
+				"accessory":{"type":2,"label":"Web","url":"https://x"}},
 			{"type":1,"components":[{"type":5,"custom_id":"who","placeholder":"Who?"}]}]}]}`
 	const want = "bot: poll: Tea?\n     poll: Yes\n     Shop\n     [Web] https://x\n     [Who? ...] :click who VALUE"
 	if got := Shown(sim.Shown{Kind: sim.ShownMessage, Data: json.RawMessage(message)}, ""); got != want {
