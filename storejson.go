@@ -1,12 +1,15 @@
 package botnode
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/drafts"
+	"github.com/botnode/botnode/internal/stored"
 )
 
 // Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.
@@ -33,8 +36,11 @@ func Get[T any](kv Updater, key string) (T, error) {
 // Put writes a value to a key, as JSON.
 func Put[T any](kv Updater, key string, value T) error {
 	encoded, err := json.Marshal(value)
+	if err == nil && bytes.Contains(encoded, []byte("{}")) { // other values are spared the reflection
+		err = stored.CheckType(reflect.TypeFor[T]())
+	}
 	if err != nil {
-		return fmt.Errorf("botnode: key %q: %w", key, err)
+		return Final(fmt.Errorf("botnode: key %q: %w", key, err))
 	}
 	return kv.change(fsm.KVChange{Key: key, Value: encoded})
 }

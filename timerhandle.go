@@ -1,6 +1,12 @@
 package botnode
 
-import "time"
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/botnode/botnode/internal/stored"
+)
 
 // TimerHandle sets and cancels the timers of one function, which takes a T. [NewTimer] returns it.
 type TimerHandle[T any] struct{ function string }
@@ -28,6 +34,9 @@ type TimerScope interface {
 //		return nag.After(c, time.Hour, text)
 //	})
 func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) TimerHandle[T] {
+	if err := stored.CheckType(reflect.TypeFor[T]()); err != nil {
+		panic(fmt.Errorf("botnode: timer function %q: %w", name, err))
+	}
 	OnTimer(b, name, f, opts...)
 	return TimerHandle[T]{name}
 }

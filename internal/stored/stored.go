@@ -4,6 +4,7 @@ package stored
 import (
 	"bytes"
 	"cmp"
+	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -128,3 +129,20 @@ func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 	}
 	return out
 }
+
+// CheckType returns an error for a struct of which JSON would keep nothing, and for pointers, slices and maps of one.
+func CheckType(t reflect.Type) error {
+	for t.Name() == "" && slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind()) {
+		t = t.Elem()
+	}
+	p := reflect.PointerTo(t)
+	if t.Kind() != reflect.Struct || t.NumField() == 0 || p.Implements(marshaler) || p.Implements(textMarshaler) {
+		return nil
+	}
+	if slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+		return nil
+	}
+	return fmt.Errorf("%v has no exported field, so nothing of it would be stored: begin its fields with capitals", t)
+}
+
+var textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
