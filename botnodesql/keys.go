@@ -10,7 +10,8 @@ import (
 // appear in ascending order.
 const (
 	probeTable  = `SELECT id, result, created_ms FROM botnode_once WHERE 1 = 0`
-	createTable = `CREATE TABLE IF NOT EXISTS botnode_once (id TEXT PRIMARY KEY, result TEXT, created_ms BIGINT NOT NULL)`
+	createTable = `CREATE TABLE IF NOT EXISTS botnode_once (
+		id TEXT PRIMARY KEY, result TEXT, created_ms BIGINT NOT NULL)`
 	createIndex = `CREATE INDEX IF NOT EXISTS botnode_once_created ON botnode_once (created_ms)`
 
 	insertKey    = `INSERT INTO botnode_once (id, created_ms) VALUES ($1, $2) ON CONFLICT (id) DO NOTHING`

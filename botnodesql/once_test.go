@@ -55,7 +55,8 @@ func TestTwoNodesRunOneEvent(t *testing.T) {
 			want := ticket{int64(i + 1), "x"}
 			for db, other := range map[*botnodesql.DB]*botnodesql.DB{a: b, b: a} {
 				wg.Go(func() {
-					got, err := botnodesql.Once(event{t.Context(), want.String()}, db, "open", func(tx *sql.Tx) (ticket, error) {
+					c := event{t.Context(), want.String()}
+					got, err := botnodesql.Once(c, db, "open", func(tx *sql.Tx) (ticket, error) {
 						if calls.Add(1) > 1 {
 							return insertNext(tx, "x")
 						}

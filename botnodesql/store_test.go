@@ -69,7 +69,8 @@ func TestKeyAloneStoresTheFirstRunsNumber(t *testing.T) {
 		var five fiveAtOnce
 		five.run(t, start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
 			five.register(bot, func(c *botnode.Context, t ticket) error {
-				_, err := db.ExecContext(c, `INSERT INTO keyed VALUES ($1, $2) ON CONFLICT DO NOTHING`, c.Key(), t.Number)
+				const once = `INSERT INTO keyed VALUES ($1, $2) ON CONFLICT DO NOTHING`
+				_, err := db.ExecContext(c, once, c.Key(), t.Number)
 				return err
 			})
 		}))
