@@ -28,7 +28,7 @@ func UserError(format string, args ...any) error {
 	return &userError{fmt.Sprintf(format, args...)}
 }
 
-// asUserError returns the UserError in err, or nil. One that is joined with a failure doesn't count: it would hide that.
+// asUserError returns the UserError in err, or nil. One that is joined with a failure doesn't count.
 func asUserError(err error) (found *userError) {
 	switch e := err.(type) { //nolint:errorlint // this walks the tree of errors itself
 	case *userError:

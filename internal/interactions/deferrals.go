@@ -16,7 +16,7 @@ type Deferrals struct {
 	closed bool
 }
 
-// deferral is planned until its timer fires. If Discord accepts it, it is kept as long as the interaction's token lives.
+// deferral is planned until its timer fires. If Discord accepts it, it is kept until the token expires.
 type deferral struct {
 	timer      *time.Timer
 	since, due time.Time // of the wait

@@ -211,7 +211,8 @@ func TestErrorOutlivesItsNode(t *testing.T) {
 			return errors.Join(i.Defer(true), botnode.Final(errDatabase))
 		})
 	}, patient, unhurried, botnodetest.Nodes(3))
-	if err := tb.Discord().Inject(sim.Fault{Kind: "rest_error", Bucket: "webhooks.edit", Count: 2, After: true}); err != nil {
+	lost := sim.Fault{Kind: "rest_error", Bucket: "webhooks.edit", Count: 2, After: true}
+	if err := tb.Discord().Inject(lost); err != nil {
 		t.Fatal(err)
 	}
 	all := playAll(tb, scenes)
