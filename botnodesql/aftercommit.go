@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // AfterCommit registers a transaction that follows a handler's commit, and returns the function by which a handler
@@ -20,7 +21,8 @@ func AfterCommit[T any](
 	if f == nil {
 		panic(fmt.Errorf("botnodesql: the function of AfterCommit %q is nil", name))
 	}
-	opts = append([]botnode.Option{botnode.Retries(20, time.Second), botnode.InOrder(botnode.ByGuild)}, opts...)
+	order := botnode.InOrder(botnode.Order(protocol.OrderGuildApart))
+	opts = append([]botnode.Option{botnode.Retries(20, time.Second), order}, opts...)
 	botnode.OnTimer(db.bot, name, func(c *botnode.Context, value T) error {
 		_, err := once(c, db, name, func(tx *sql.Tx) (struct{}, error) { return struct{}{}, f(tx, value) })
 		return err

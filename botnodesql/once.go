@@ -28,12 +28,12 @@ type Context interface {
 //
 // The transaction stays if the handler fails afterwards. So f must not write values that the handler has computed
 // in the store: another run may compute others. Once refuses to run after the handler has read and written a key,
-// as Increment and Update do. Call it before that, or use [AfterCommit].
+// as Increment and Update do, but it can't know of a write that follows it. Use [AfterCommit] for such values.
 func Once[T any](c Context, db *DB, name string, f func(tx *sql.Tx) (T, error)) (T, error) {
 	if key, found := drafts.Computed(c); found {
 		var none T
 		return none, botnode.Final(fmt.Errorf("botnodesql: Once is called after the handler has read and written "+
-			"the key %q, whose value may differ in the next run: call Once first, or use AfterCommit", key))
+			"the key %q, whose value may differ in the next run: use AfterCommit for values of the store", key))
 	}
 	return once(c, db, name, f)
 }

@@ -134,6 +134,7 @@ func TestAfterCommitKeepsTheOrder(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, d *database) {
 		var up atomic.Bool
 		tb := start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
+			bot.Order = botnode.ByGuild // the guild's messages must not wait for the database
 			save := botnodesql.AfterCommit(db, "save", func(tx *sql.Tx, title string) error {
 				_, err := insertNext(tx, title)
 				if title == "a0" && !up.Load() {

@@ -25,6 +25,9 @@ const (
 	OrderUser
 	// OrderNone waits for nothing.
 	OrderNone
+	// OrderGuildApart is OrderGuild in lines of its own. It is for writes to a database, whose outage mustn't hold up
+	// the handlers with OrderGuild.
+	OrderGuildApart
 )
 
 // line names the queue that a turn waits in. Within a line, an event's turns begin when those of the previous event
@@ -45,7 +48,7 @@ func lineOf(e *fsm.Entry, o Order) line {
 		return line{order: OrderUsual, id: e.Lane, strict: true}
 	case e.Type == fsm.EventTimer && o == OrderUsual:
 		return line{}
-	case o == OrderGuild:
+	case o == OrderGuild, o == OrderGuildApart:
 		return line{order: o, id: guildOf(e), strict: true}
 	case o == OrderChannel:
 		if c := ChannelOf(e); c != 0 {
