@@ -111,6 +111,7 @@ func (b *Bot) route(c *Context) error {
 	case len(b.types[discord.EventInteractionCreate]) > 1:
 		return nil
 	}
+	c.warnUnmatched()
 	return unknownTo(i)
 }
 

@@ -64,6 +64,3 @@ func (i *Interaction) Submitted() dgo.ModalSubmitInteractionData {
 	x, _ := i.Interaction.(dgo.ModalSubmitInteraction)
 	return x.Data
 }
-
-// Var returns the segment of the custom_id that matched {name} in the pattern.
-func (i *Interaction) Var(name string) string { return i.vars[name] }

@@ -41,7 +41,7 @@ type runtime struct {
 	silent seldom.Log[string]
 	// jobs is what the program does outside of handlers.
 	jobs *jobs.Jobs
-	// warnings throttles the warnings about the use of the store, by message.
+	// warnings throttles the warnings about the use of the store and of patterns, by message.
 	warnings seldom.Log[string]
 	// mentions gives messages the bot's default of whom they ping.
 	mentions *restclient.Mentions
@@ -73,6 +73,7 @@ func (rt *runtime) attach(n *node.Node) {
 	rt.node.Store(n)
 	rt.bot.rt.Store(rt)
 	rt.warnUnusedMiddleware()
+	rt.warnLiteralBraces()
 	rt.startJobs(n)
 }
 

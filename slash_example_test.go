@@ -2,6 +2,7 @@ package botnode_test
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 
@@ -75,5 +76,23 @@ func ExampleBot_With() {
 	bot := botnode.New()
 	ping := discord.SlashCommandCreate{Name: "ping", Description: "Is the bot there?"}
 	bot.With(botnode.OwnerOnly()).Command(ping, func(i *botnode.Interaction) error { return i.Reply("pong") })
+	// Output:
+}
+
+func ExampleBot_Modal() {
+	bot := botnode.New()
+	botnode.Slash(bot, "feedback", "Ask for feedback", func(i *botnode.Interaction, o struct{ Topic string }) error {
+		button := discord.NewPrimaryButton("Write", "feedback/"+url.PathEscape(o.Topic))
+		return i.Respond(discord.MessageCreate{Content: "What do you think?"}.AddActionRow(button))
+	})
+	bot.Component("feedback/{topic}", func(i *botnode.Interaction) error {
+		form := discord.ModalCreate{CustomID: "feedback/" + i.Var("topic"), Title: "Feedback"}
+		return i.Modal(form.AddLabel("Your opinion", discord.NewShortTextInput("text")))
+	})
+	bot.Modal("feedback/{topic}", func(i *botnode.Interaction) error {
+		topic, _ := url.PathUnescape(i.Var("topic"))
+		i.Logger().Info("feedback", "topic", topic, "text", i.Submitted().Text("text"))
+		return i.RespondEphemeral("Thank you.")
+	})
 	// Output:
 }

@@ -72,8 +72,8 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 		},
 		"/a b c is nested too deeply": func(b *Bot) { b.Group("a", "x").Group("b", "x").Group("c", "x") },
 		"can't be a subcommand of /a": func(b *Bot) { UserCommand(b.Group("a", "x"), "b", nothing[dgo.User]) },
-		`no option is named "nmae": the options are [name]`: func(b *Bot) {
-			Slash(b, "a", "x", nothing[name], Complete("nmae", noSuggestions[string]))
+		`no option is named "title": the options are [name]`: func(b *Bot) {
+			Slash(b, "a", "x", nothing[name], Complete("title", noSuggestions[string]))
 		},
 		"don't fit its type": func(b *Bot) { Slash(b, "a", "x", nothing[name], Complete("name", noSuggestions[int])) },
 		"one or the other": func(b *Bot) {
@@ -89,9 +89,13 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 			Slash(b, "a", "x", none)
 			b.SetOptions(InteractionsHandler, OwnerOnly())
 		},
-		"at least 1 use":   func(*Bot) { MaxConcurrent(0, PerUser) },
-		"needs a duration": func(*Bot) { Cooldown(1, 5, PerUser) },
-		"unknown scope":    func(*Bot) { Cooldown(1, time.Hour, 9) },
+		"at least 1 use":    func(*Bot) { MaxConcurrent(0, PerUser) },
+		"needs a duration":  func(*Bot) { Cooldown(1, 5, PerUser) },
+		`no locale "de-DE"`: func(*Bot) { Localize("de-DE", nil) },
+		`"B" (a translation of "a") has capitals`: func(b *Bot) {
+			Slash(b, "a", "x", none, Localize(dgo.LocaleGerman, map[string]string{"a": "B"}))
+		},
+		"unknown scope": func(*Bot) { Cooldown(1, time.Hour, 9) },
 	} {
 		if said := panics(func() { f(New()) }); !strings.Contains(said, want) {
 			t.Errorf("%q, want a panic with %q", said, want)

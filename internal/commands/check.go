@@ -123,11 +123,15 @@ func (d definition) checkSlash() error {
 // checkTexts checks the name and the description of a slash command or an option, in every language.
 func (d definition) checkTexts(what string) error {
 	for _, name := range texts(d.Name, d.Names) {
+		subject := fmt.Sprintf("%s %q", what, name)
+		if name != d.Name {
+			subject += fmt.Sprintf(" (a translation of %q)", d.Name)
+		}
 		if lower := strings.ToLower(name); name != lower {
-			return fmt.Errorf("botnode: %s %q has capitals, which Discord refuses: name it %q", what, name, lower)
+			return fmt.Errorf("botnode: %s has capitals, which Discord refuses: name it %q", subject, lower)
 		}
 		if !commandName.MatchString(name) {
-			return fmt.Errorf("botnode: %s %q: a name has 1 to 32 letters, digits, - and _, and no blanks", what, name)
+			return fmt.Errorf("botnode: %s: a name has 1 to 32 letters, digits, - and _, and no blanks", subject)
 		}
 	}
 	for _, description := range texts(d.Description, d.Descriptions) {

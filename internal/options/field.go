@@ -117,7 +117,8 @@ func (f *field) check(v reflect.Value) (want string) {
 	if len(f.choices) > 0 && !slices.ContainsFunc(f.choices, func(c choice) bool { return c.value.Equal(v) }) {
 		return "one of its choices"
 	}
-	if c, ok := v.Interface().(dgo.ResolvedChannel); ok && f.channels != nil && !slices.Contains(f.channels, c.Type) {
+	c, isChannel := reflect.TypeAssert[dgo.ResolvedChannel](v)
+	if isChannel && f.channels != nil && !slices.Contains(f.channels, c.Type) {
 		return "another kind of channel"
 	}
 	switch {

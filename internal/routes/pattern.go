@@ -78,3 +78,23 @@ func (p pattern[F]) match(id string) (vars map[string]string, ok bool) {
 	}
 	return vars, true
 }
+
+// Patterns lists the patterns of components and of modals.
+func (t *Table[F]) Patterns() (all []string) {
+	for _, p := range slices.Concat(t.components, t.modals) {
+		all = append(all, p.text)
+	}
+	return all
+}
+
+// LiteralBraces lists the patterns that have braces in a segment which is no variable.
+func (t *Table[F]) LiteralBraces() []string {
+	return slices.DeleteFunc(t.Patterns(), func(text string) bool {
+		return !slices.ContainsFunc(strings.Split(text, "/"), func(seg string) bool {
+			if name, ok := variable(seg); ok {
+				seg = name
+			}
+			return strings.ContainsAny(seg, "{}")
+		})
+	})
+}

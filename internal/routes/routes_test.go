@@ -34,3 +34,14 @@ func TestPatternsOfCustomIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestBracesThatAreNoVariable(t *testing.T) {
+	t.Parallel()
+	routes := New[string]()
+	for _, p := range []string{"vote:{x}", "vote/{x}", "a/{x}-{y}", "plain"} {
+		routes.Component(p, p)
+	}
+	if got, want := routes.LiteralBraces(), []string{"a/{x}-{y}", "vote:{x}"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
