@@ -122,7 +122,7 @@ func contextMenu[T any](
 // Localize translates the names and descriptions of commands, of their options and of their choices. texts has the
 // translations by the original text; a text that it lacks stays as it is. The program sees only the original names.
 func Localize(locale dgo.Locale, texts map[string]string) Option {
-	if _, known := dgo.Locales[locale]; !known && locale != "es-419" || locale == "" { // disgo may lack that one
+	if _, known := dgo.Locales[locale]; !known || locale == dgo.LocaleUnknown {
 		panic(fmt.Errorf("botnode: Localize: Discord has no locale %q: use a constant of disgo's, such as "+
 			"discord.LocaleGerman", string(locale)))
 	}

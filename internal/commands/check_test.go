@@ -66,7 +66,7 @@ func TestDefinitionsThatDiscordRefuses(t *testing.T) {
 		{"MaxLength of 1 to 6000", slash(text{Name: "a", Description: "x", MaxLength: new(0)})},
 		{"MinLength <= MaxLength", slash(text{Name: "a", Description: "x", MinLength: new(5), MaxLength: new(4)})},
 		{"have 10006 characters", slash(choosing("a", 25, 100, 100), choosing("b", 25, 100, 100))},
-		{`"Größe" has capitals`, slash(text{Name: "a", Description: "x", NameLocalizations: german("Größe")})},
+		{`of "a") has capitals`, slash(text{Name: "a", Description: "x", NameLocalizations: german("Größe")})},
 		{"longer than 100",
 			slash(text{Name: "a", Description: "x", DescriptionLocalizations: german(strings.Repeat("x", 101))})},
 		{"1 to 32 characters", dgo.MessageCommandCreate{Name: strings.Repeat("x", 33)}},
