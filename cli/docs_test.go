@@ -247,7 +247,7 @@ func TestCommands(t *testing.T) {
 }
 
 var (
-	logCode     = regexp.MustCompile(`(?:zap\.String\("code", |\bwhy\()"([^"]+)"`)
+	logCode     = regexp.MustCompile(`(?:"code", |\bwhy\()"([^"]+)"`)
 	problemCode = regexp.MustCompile(`(?:\badd\(|\bCode:\s+)"([a-z_]+)",\s`)
 	documented  = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 )
