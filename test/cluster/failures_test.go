@@ -120,10 +120,7 @@ func TestRetriesGoOnBehindADeferral(t *testing.T) {
 	tb := startScenes(t, scenes, func(b *botnode.Bot) {
 		b.SetOptions(botnode.InteractionsHandler, botnode.Retries(1000, 2*time.Millisecond))
 	})
-	all := playAll(tb, scenes)
-	for _, p := range all {
-		p[len(p)-1].Callback()
-	}
+	all := playUntilAnswered(tb, scenes)
 	deferred.Store(true)
 	checkScenes(t, tb, scenes, all)
 }

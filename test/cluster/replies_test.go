@@ -101,6 +101,15 @@ func playAll(tb *botnodetest.Cluster, scenes map[string]scene) map[string]played
 	return all
 }
 
+// playUntilAnswered returns when each scene has a first answer, which is a deferral if its handler waits.
+func playUntilAnswered(tb *botnodetest.Cluster, scenes map[string]scene) map[string]played {
+	all := playAll(tb, scenes)
+	for _, p := range all {
+		p[len(p)-1].Callback()
+	}
+	return all
+}
+
 // left describes the messages of these interactions, as they are now.
 func (p played) left(t *testing.T, tb *botnodetest.Cluster) (all []string) {
 	t.Helper()
@@ -235,10 +244,7 @@ func TestAnAnswerIsAnAnswer(t *testing.T) {
 				return b
 			}, patient, unhurried)
 			defer release()
-			all := playAll(tb, scenes)
-			for _, p := range all {
-				p[len(p)-1].Callback()
-			}
+			all := playUntilAnswered(tb, scenes)
 			release()
 			checkScenes(t, tb, scenes, all)
 		})
@@ -331,10 +337,7 @@ func TestAutoDeferKeepsItsAnswersPrivateAndGivesTime(t *testing.T) {
 		return b
 	}, patient, unhurried)
 	defer release()
-	all := playAll(tb, scenes)
-	for _, p := range all {
-		p[len(p)-1].Callback()
-	}
+	all := playUntilAnswered(tb, scenes)
 	release()
 	checkScenes(t, tb, scenes, all)
 }
