@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
@@ -24,6 +25,35 @@ func ExampleInteraction_AnnounceUpdate() {
 			i.AnnounceDM(i.User().ID, receipt),
 			i.AnnounceIn(log, botnode.Embed(discord.Embed{Title: "Ticket closed", Description: i.User().Mention()})),
 		)
+	})
+}
+
+// A message is posted after the commit, and edited a minute later.
+func Example_editLater() {
+	bot := botnode.New()
+	end := botnode.NewTimer(bot, "end", func(c *botnode.Context, message snowflake.ID) error {
+		api, err := c.REST()
+		if err == nil {
+			_, err = api.UpdateMessage(c.Origin().Channel, message, discord.NewMessageUpdate().WithContent("Over."))
+		}
+		if botnode.Refused(err) {
+			return nil // it is deleted; an error would discard the timer's writes
+		}
+		return err
+	})
+	post := botnode.NewTimer(bot, "post", func(c *botnode.Context, question string) error {
+		api, err := c.REST()
+		if err != nil {
+			return err
+		}
+		m, err := api.CreateMessage(c.Origin().Channel, botnode.Text("%s", question))
+		if err != nil {
+			return err
+		}
+		return end.After(c, time.Minute, m.ID)
+	})
+	botnode.Slash(bot, "quiz", "Ask a question", func(i *botnode.Interaction, _ struct{}) error {
+		return errors.Join(post.After(i, 0, "Tea or coffee?"), i.Announce("Here it comes."))
 	})
 }
 

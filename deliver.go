@@ -2,6 +2,7 @@ package botnode
 
 import (
 	"errors"
+	"fmt"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
@@ -16,6 +17,9 @@ import (
 func (c *Context) send(a announcement) error {
 	c.sending = &a
 	message, err := c.deliver(&a)
+	if err != nil && a.User != 0 {
+		err = fmt.Errorf("direct message to user %s: %w", a.User, err)
+	}
 	if refusal.Of(err) != refusal.Temporary {
 		return Final(err)
 	}

@@ -194,6 +194,9 @@ func (i *Interaction) DeferUpdate() error {
 // UpdateMessage changes the message whose component was used, as the first answer or after any other. After Defer
 // it ends the deferral.
 func (i *Interaction) UpdateMessage(m dgo.MessageUpdate) error {
+	if i.Type() == dgo.InteractionTypeApplicationCommand {
+		return errNoSource
+	}
 	if i.reply.updates.Load() && !i.answeredBefore() && !i.reply.displaced.Load() && len(m.Files) == 0 {
 		_, err := i.Edit(m)
 		return err
@@ -271,9 +274,18 @@ func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
 	return i.answer(dgo.InteractionResponseTypeAutocompleteResult, dgo.AutocompleteResult{Choices: choices})
 }
 
+var errOnlyAnnounced = Final(errors.New("botnode: there is no answer to edit or follow up yet: " +
+	"an announced one is sent after the handler has returned; use Reply, or announce this too"))
+
 // adoptDeferral calls Defer for a handler that leaves it to botnode.
 func (i *Interaction) adoptDeferral() error {
-	if i.api.Answered() || !i.cancelDeferral() && !i.autoDefer {
+	switch {
+	case i.api.Answered():
+		return nil
+	case i.autoDefer:
+	case len(i.answers) > 0:
+		return errOnlyAnnounced
+	case !i.cancelDeferral():
 		return nil
 	}
 	return i.Defer(false)

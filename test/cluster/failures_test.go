@@ -125,6 +125,25 @@ func TestRetriesGoOnBehindADeferral(t *testing.T) {
 	checkScenes(t, tb, scenes, all)
 }
 
+func TestMisplacedAnswersNameTheirCause(t *testing.T) {
+	t.Parallel()
+	scenes := map[string]scene{
+		"update": {false, []act{updating("u")}, []string{"there is no message to update (private)"}},
+		"edit": {
+			false, []act{announcing("a"), editing("e")},
+			[]string{"there is no answer to edit or follow up yet (private)"},
+		},
+	}
+	tb := startScenes(t, scenes, func(b *botnode.Bot) {
+		b.OnError(func(_ *botnode.Interaction, err error) error {
+			_, cause, _ := strings.Cut(err.Error(), "botnode: ")
+			cause, _, _ = strings.Cut(cause, ":")
+			return botnode.UserError("%s", cause)
+		})
+	})
+	checkScenes(t, tb, scenes, playAll(tb, scenes))
+}
+
 func TestOnErrorDecidesWhatIsShown(t *testing.T) {
 	t.Parallel()
 	fail := returning(botnode.Final(fmt.Errorf("saving: %w", errDatabase)))

@@ -140,16 +140,16 @@ func (p played) left(t *testing.T, tb *botnodetest.Cluster) (all []string) {
 func answerScenes() map[string]scene {
 	file := func() dgo.MessageCreate { return botnode.Text("a").AddFile("a.txt", "", strings.NewReader("tea")) }
 	var (
-		deferUpdate  act = (*botnode.Interaction).DeferUpdate
-		respondFile  act = func(i *botnode.Interaction) error { return i.Respond(file()) }
-		announceFile act = func(i *botnode.Interaction) error { return i.AnnounceMessage(file()) }
-		updateFile   act = func(i *botnode.Interaction) error {
+		deferUpdate  = (*botnode.Interaction).DeferUpdate
+		respondFile  = func(i *botnode.Interaction) error { return i.Respond(file()) }
+		announceFile = func(i *botnode.Interaction) error { return i.AnnounceMessage(file()) }
+		updateFile   = func(i *botnode.Interaction) error {
 			return i.UpdateMessage(dgo.MessageUpdate{Files: file().Files})
 		}
-		announceUpdate act = func(i *botnode.Interaction) error {
+		announceUpdate = func(i *botnode.Interaction) error {
 			return i.AnnounceUpdate(dgo.MessageUpdate{Content: new("u")})
 		}
-		followUpSecret act = func(i *botnode.Interaction) error {
+		followUpSecret = func(i *botnode.Interaction) error {
 			_, err := i.FollowUp(botnode.Text("s").WithEphemeral(true))
 			return err
 		}
@@ -308,7 +308,7 @@ func TestAutoDeferKeepsItsAnswersPrivateAndGivesTime(t *testing.T) {
 	t.Parallel()
 	deferred := make(chan struct{})
 	release := sync.OnceFunc(func() { close(deferred) })
-	var slow act = func(i *botnode.Interaction) error {
+	slow := func(i *botnode.Interaction) error {
 		<-deferred
 		for {
 			if end, _ := i.Deadline(); time.Until(end) > 10*time.Minute {
@@ -375,7 +375,8 @@ func TestMessagesOfAllKindsAreSentAndAnnounced(t *testing.T) {
 
 	bob.CloseDMs()
 	sent = bob.Command("do", nil)
-	if letters := tb.DeadLetters(); len(letters) != 1 || !strings.Contains(letters[0], "[refused]") {
+	if letters := tb.DeadLetters(); len(letters) != 1 || !strings.Contains(letters[0], "[refused]") ||
+		!strings.Contains(letters[0], "direct message to user "+bob.ID.String()) {
 		t.Errorf("letters: %q", letters)
 	}
 	sent.Expect(bob.Name + " takes none").In(bob.Channel).Expect("refused for " + bob.ID.String())
