@@ -24,9 +24,13 @@ func showcase() cli.Program {
 		return i.Reply(fmt.Sprintf("%s admin=%v bans=%v app=%v", i.Locale().Code(), may(dgo.PermissionAdministrator),
 			may(dgo.PermissionBanMembers), sim.ID(i.User().ID) == sim.OwnerID))
 	})
-	b.Command(dgo.SlashCommandCreate{Name: "card", Description: "A card", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionString{Name: "of", Description: "Of what", Autocomplete: true},
-	}}, func(i *botnode.Interaction) error {
+	german := func(name string) map[dgo.Locale]string { return map[dgo.Locale]string{dgo.LocaleGerman: name} }
+	b.Command(dgo.SlashCommandCreate{
+		Name: "card", NameLocalizations: german("karte"), Description: "A card",
+		Options: []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionString{
+			Name: "of", NameLocalizations: german("von"), Description: "Of what", Autocomplete: true,
+		}},
+	}, func(i *botnode.Interaction) error {
 		if err := i.KV().Put("cards", []byte("1")); err != nil {
 			return err
 		}
@@ -72,6 +76,8 @@ bot: de admin=false bans=true app=false
 > :as app-owner
 > /me
 bot: de admin=false bans=false app=true
+> :complete karte von=te
+bot (choices): tea
 > :complete card of=te
 bot (choices): tea
 > /card
@@ -81,10 +87,16 @@ bot (ephemeral): | Rank
 > :click Rename
 bot (modal): New name
      :submit name text="Name"
-> :submit name text=Ada
+> :submit name txt=Ada
+! the modal "New name" has no input "txt", only ["text"]
+> :submit "New name" text=Ada
 bot (edited, ephemeral): Ada
      | Rank
      file rank.txt (5 B)
+> :menu Open ticket
+! a name with spaces needs quotes: :menu "Open ticket"
+> :menu Open ticket user3
+! a name with spaces needs quotes: :menu "Open ticket" user3
 > :menu "Open ticket" user3
 bot: opened
 > :channel user3
@@ -107,8 +119,8 @@ func TestDevShowsWhatDiscordShows(t *testing.T) {
 	}
 	input.WriteString(":kv botnode/commands/\n")
 	o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Patience: time.Minute}
-	if err := dev.Run(t.Context(), o); err != nil {
-		t.Error(err)
+	if err := dev.Run(t.Context(), o); err == nil {
+		t.Error("refused lines don't fail the script")
 	}
 	got := regexp.MustCompile(`(?m)^\(request .*\n`).ReplaceAllString(out.String(), "")
 	if got, _, _ = strings.Cut(got, "botnode/commands/global = "); got != want.String() {

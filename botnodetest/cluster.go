@@ -37,6 +37,8 @@ type Cluster struct {
 	reported bool
 	failed   []string // fatal errors of nodes
 	dead     int      // number of dead letters that DeadLetters has returned
+
+	lastInteraction map[sim.ID]*sim.Interacted // by user
 }
 
 // Start starts a cluster and waits until the bot is connected and has handled Discord's initial

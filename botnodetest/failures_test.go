@@ -33,7 +33,7 @@ func TestEachExpectationCanFail(t *testing.T) {
 		card := func() *botnodetest.Sent { return ada.Command("card", nil) }
 		named := func() *botnodetest.Sent { return ada.Submit("name", map[string]string{"text": "Ada"}) }
 		card().Ephemeral()
-		for want, step := range map[string]func(){
+		failEach(t, ft, map[string]func(){
 			`an answer with ["Rank" "xp: 8"] to`: func() { card().ExpectContains("Rank", "xp: 8") },
 			`the modal "Old name" in answer to`:  func() { ada.Click("rename").ExpectModal("Old name") },
 			`the choices ["tea"] in answer to`:   func() { card().ExpectChoices("tea") },
@@ -54,18 +54,24 @@ func TestEachExpectationCanFail(t *testing.T) {
 			"in a message for another user":      func() { bob.Click("Next") },
 			"neither a channel nor a guild":      func() { bob.In(ada.ID) },
 			"deleting the command /card":         func() { tb.Delete(card()) },
-		} {
-			before, ended := len(ft.Noted()), make(chan bool)
-			go func() { // a failure ends its goroutine
-				defer close(ended)
-				step()
-			}()
-			<-ended
-			if first, _, _ := strings.Cut(ft.Noted()[before:], "\n"); !strings.Contains(first, want) {
-				t.Errorf("the failure is %q, want %q in it", first, want)
-			}
-		}
+		})
 	})
+}
+
+// failEach runs steps that have to fail, each with its key in the first line of the failure.
+func failEach(t *testing.T, ft *faket.T, steps map[string]func()) {
+	t.Helper()
+	for want, step := range steps {
+		before, ended := len(ft.Noted()), make(chan bool)
+		go func() { // a failure ends its goroutine
+			defer close(ended)
+			step()
+		}()
+		<-ended
+		if first, _, _ := strings.Cut(ft.Noted()[before:], "\n"); !strings.Contains(first, want) {
+			t.Errorf("the failure is %q, want %q in it", first, want)
+		}
+	}
 }
 
 // failAfterAKill fails a test on three nodes, after the bot has done something of each kind.

@@ -1,10 +1,13 @@
 package botnodetest
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
@@ -17,8 +20,9 @@ import (
 // Command has a user run a slash command. A subcommand follows the name, as in "ticket open". Messages sent with the
 // interaction's token count as answers.
 //
-// An option's value is a string, a bool, a number, a [*User], or the id of a user, a channel or a role. An attachment
-// is a file's name, or a disgo Attachment. A map of options stands for a subcommand, too.
+// An option's value is a string, a bool, a number, a time.Duration, a choice's label, a [*User], or the id of a user,
+// a channel or a role. An attachment is a file's name, or a disgo Attachment. A map of options stands for a
+// subcommand, too.
 //
 //	tb.Command("ban", map[string]any{"user": id, "days": 7}).Expect("banned")
 func (c *Cluster) Command(name string, options map[string]any) *Sent {
@@ -70,6 +74,8 @@ func plainOptions(options map[string]any) map[string]any {
 			value = discord.Snowflake(v.ID)
 		case snowflake.ID:
 			value = discord.Snowflake(v)
+		case time.Duration:
+			value = durationText(v)
 		case dgo.Attachment:
 			object, _ := json.Marshal(v) // plain fields always encode
 			value = lab.Attachment(object)
@@ -79,6 +85,12 @@ func plainOptions(options map[string]any) map[string]any {
 		plain[name] = value
 	}
 	return plain
+}
+
+// durationText writes a duration as a user would: "1h", not "1h0m0s".
+func durationText(d time.Duration) string {
+	text := strings.Replace(d.String(), "m0s", "m", 1)
+	return strings.Replace(text, "h0m", "h", 1)
 }
 
 // invoke runs a command once Discord has its definition, which gives the options their types.
@@ -123,15 +135,37 @@ func (c *Cluster) click(click lab.Click) *Sent {
 	return c.interact(what, details, in)
 }
 
-// Submit has a user fill in a modal, by its custom_id, with a text for each of its inputs.
-func (c *Cluster) Submit(customID string, inputs map[string]string) *Sent {
+// Submit has a user fill in a modal, by its custom_id or its title, with a text for each of its inputs. If the bot
+// has opened that modal, inputs that don't fit it fail the test.
+func (c *Cluster) Submit(name string, inputs map[string]string) *Sent {
 	c.t.Helper()
-	return c.submit(sim.Interact{}, customID, inputs)
+	return c.submit(sim.Interact{}, name, inputs)
 }
 
-func (c *Cluster) submit(by sim.Interact, customID string, inputs map[string]string) *Sent {
+func (c *Cluster) submit(by sim.Interact, name string, inputs map[string]string) *Sent {
 	c.t.Helper()
-	return c.interact("the modal "+customID, fmt.Sprintf(" %q", inputs), lab.Submission(by, customID, inputs))
+	c.awaitCallbacks()
+	customID, filled, err := c.Discord().FillModal(by.User, name, inputs)
+	if err != nil {
+		c.fail("%v", err)
+	}
+	return c.interact("the modal "+name, fmt.Sprintf(" %q", inputs), lab.Submission(by, customID, filled))
+}
+
+// awaitCallbacks waits for the first answer to each user's last interaction, which may be about to open a modal.
+func (c *Cluster) awaitCallbacks() {
+	c.mu.Lock()
+	open := slices.Collect(maps.Values(c.lastInteraction))
+	clear(c.lastInteraction)
+	c.mu.Unlock()
+	noWait, cancel := context.WithCancel(context.Background())
+	cancel()
+	c.await(func() bool {
+		return !slices.ContainsFunc(open, func(x *sim.Interacted) bool {
+			callback, _ := x.Callback(noWait) // its type is 0 until it comes
+			return callback.Type == 0
+		})
+	})
 }
 
 // interact sends an interaction, and fails the test if no session receives it. details follow what in the report.
@@ -145,6 +179,12 @@ func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 	case x.Delivered == 0:
 		c.fail("nobody received %s", what)
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lastInteraction == nil {
+		c.lastInteraction = map[sim.ID]*sim.Interacted{}
+	}
+	c.lastInteraction[in.User] = x
 	s.id, s.interaction = x.ID, x
 	s.own = func(a *sim.Shown) bool {
 		return a.Interaction == x.ID || a.Kind == sim.ShownEdit && a.Interaction == 0 && a.Message == in.Message

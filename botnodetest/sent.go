@@ -157,3 +157,24 @@ func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined 
 	}
 	return discord.Snowflake(id), joined
 }
+
+// RemoveBot removes the bot from a guild, as a kick does. Any message of the bot, in any channel, counts as an answer.
+func (c *Cluster) RemoveBot(guild ID) *Sent {
+	c.t.Helper()
+	s := c.sending("the bot's removal from guild " + guild.String())
+	if c.Discord().RemoveGuild(simID(guild)) != nil {
+		c.fail("removing the bot from guild %s: Guilds lists those that it is in", guild)
+	}
+	return s
+}
+
+// InviteBot invites the bot back to a guild after RemoveBot. Any message of the bot, in any channel, counts as an
+// answer.
+func (c *Cluster) InviteBot(guild ID) *Sent {
+	c.t.Helper()
+	s := c.sending("the bot's invitation to guild " + guild.String())
+	if c.Discord().Invite(simID(guild)) != nil {
+		c.fail("inviting the bot to guild %s: remove it with RemoveBot first", guild)
+	}
+	return s
+}

@@ -84,8 +84,8 @@ func (u *User) Click(name string, values ...string) *Sent {
 	return u.c.click(lab.Click{By: by, Name: name, Values: values})
 }
 
-// Submit fills in a modal, by its custom_id, with a text for each of its inputs.
-func (u *User) Submit(customID string, inputs map[string]string) *Sent {
+// Submit fills in a modal, as [Cluster.Submit] does.
+func (u *User) Submit(name string, inputs map[string]string) *Sent {
 	u.c.t.Helper()
-	return u.c.submit(u.follower(), customID, inputs)
+	return u.c.submit(u.follower(), name, inputs)
 }

@@ -44,10 +44,12 @@ func commands() []command {
 		{"complete", "NAME KEY=TEXT", "ask for the choices of the last option", (*session).complete},
 		{"menu", "NAME [MEMBER]", "run a context menu on a member, or on your last message", (*session).menu},
 		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu; its label will do", (*session).click},
-		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal", (*session).submit},
+		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal; its title will do", (*session).submit},
 		{"time", "+DURATION", "put the clock forward, as in +3d or +90m", (*session).time},
 		{"join", "", "a member joins the guild", mutate("join")},
 		{"leave", "", "a member leaves the guild", mutate("leave")},
+		{"remove", "", "remove the bot from the guild", (*session).remove},
+		{"invite", "", "invite the bot back", (*session).invite},
 		{"event", "TYPE JSON", "send the bot any event", (*session).event},
 		{"kv", "[PREFIX]", "show the bot's replicated store", (*session).kv},
 		{"restart", "", "kill the node as kill -9 does, and start it again", (*session).restart},
@@ -74,6 +76,20 @@ func (s *session) help(context.Context, string) error {
 
 func mutate(kind string) func(*session, context.Context, string) error {
 	return func(s *session, _ context.Context, _ string) error { return s.lab.Discord().Mutate(kind, 1) }
+}
+
+func (s *session) remove(context.Context, string) error {
+	if s.lab.Discord().RemoveGuild(s.guild) != nil {
+		return errors.New(`the bot isn't in the guild; ":invite" brings it back`)
+	}
+	return nil
+}
+
+func (s *session) invite(context.Context, string) error {
+	if s.lab.Discord().Invite(s.guild) != nil {
+		return errors.New(`the bot is in the guild already; ":remove" removes it`)
+	}
+	return nil
 }
 
 func (s *session) event(_ context.Context, rest string) error {

@@ -77,8 +77,13 @@ func TestTranscript(t *testing.T) {
 				"! the bot doesn't hear that: do its Intents include those of the event?\n" +
 				"seen/GUILD_MEMBER_ADD = {\n",
 		},
-		"clicks":  {":click vote/tea\n:click\n:submit form/1 name=ada\n:submit form/1 name\n:kv\n", "! no message has a button or a menu with the custom_id \"vote/tea\": no message has any\n! :click CUSTOM_ID [VALUE ...]\n! \"name\" is not INPUT=TEXT\nseen/INTERACTION_CREATE = {\n"},
-		"time":    {":time 3\n:time -3d\n", "! :time +DURATION, such as: :time +3d, :time +90m\n! :time +DURATION, such as: :time +3d, :time +90m\n"},
+		"clicks": {":click vote/tea\n:click\n:submit form/1 name=ada\n:submit form/1 name\n:kv\n", "! no message has a button or a menu with the custom_id \"vote/tea\": no message has any\n! :click CUSTOM_ID [VALUE ...]\n! \"name\" is not INPUT=TEXT\nseen/INTERACTION_CREATE = {\n"},
+		"time":   {":time 3\n:time -3d\n", "! :time +DURATION, such as: :time +3d, :time +90m\n! :time +DURATION, such as: :time +3d, :time +90m\n"},
+		"removal": {
+			":invite\n:remove\n:remove\n:invite\nhello\n:kv\n",
+			"! the bot is in the guild already; \":remove\" removes it\n" +
+				"! the bot isn't in the guild; \":invite\" brings it back\nseen/MESSAGE_CREATE = {\n",
+		},
 		"restart": {"hello\n:restart\n:kv\n", "seen/MESSAGE_CREATE = {\n"},
 		"escapes": {
 			":channel ä\x1b[2J\u202e\n",

@@ -40,8 +40,8 @@ func (s *session) typed(ctx context.Context, in sim.Interact, rest, usage string
 	if len(words) == 0 {
 		return errors.New(usage)
 	}
-	if all := s.offered(ctx); len(all) > 0 && !slices.Contains(all, words[0]) {
-		return unknown(words[0], all)
+	if err := s.checkOffered(ctx, words[0]); err != nil {
+		return err
 	}
 	err = heard(s.lab.Discord().TypedBy(in, words))
 	if err != nil && strings.Contains(err.Error(), "a member") { // the simulator's refusals have no types
@@ -54,6 +54,13 @@ func (s *session) menu(ctx context.Context, rest string) error {
 	words, err := split(rest)
 	if err != nil {
 		return err
+	}
+	for n := len(words); n > 1; n-- {
+		name := strings.Join(words[:n], " ")
+		if s.checkOffered(ctx, words[0]) != nil && s.checkOffered(ctx, name) == nil {
+			quoted := append([]string{`"` + name + `"`}, words[n:]...)
+			return fmt.Errorf("a name with spaces needs quotes: :menu %s", strings.Join(quoted, " "))
+		}
 	}
 	in := s.actor
 	switch {
@@ -69,8 +76,8 @@ func (s *session) menu(ctx context.Context, rest string) error {
 		in.Channel, in.DM, in.Target = s.said.Channel, false, s.said.ID
 	}
 	in.Name = words[0]
-	if all := s.offered(ctx); len(all) > 0 && !slices.Contains(all, in.Name) {
-		return unknown(in.Name, all)
+	if err := s.checkOffered(ctx, in.Name); err != nil {
+		return err
 	}
 	return heard(s.lab.Discord().Interact(in))
 }
@@ -90,6 +97,15 @@ func (s *session) offered(ctx context.Context) (all []string) {
 		return len(all) > 0 || s.hasCommands && done
 	})
 	return all
+}
+
+// checkOffered returns an error unless the bot has this command, in the user's language or in its own, or has none.
+func (s *session) checkOffered(ctx context.Context, name string) error {
+	all := s.offered(ctx)
+	if len(all) > 0 && !slices.Contains(all, s.lab.Discord().CommandName(s.guild, s.actor.Locale, name)) {
+		return unknown(name, all)
+	}
+	return nil
 }
 
 func unknown(name string, all []string) error {
@@ -171,7 +187,11 @@ func (s *session) submit(_ context.Context, rest string) error {
 		}
 		inputs[key] = text
 	}
-	return heard(s.lab.Discord().Interact(lab.Submission(s.actor, words[0], inputs)))
+	customID, inputs, err := s.lab.Discord().FillModal(s.actor.User, words[0], inputs)
+	if err != nil {
+		return err
+	}
+	return heard(s.lab.Discord().Interact(lab.Submission(s.actor, customID, inputs)))
 }
 
 func heard(x *sim.Interacted, err error) error {

@@ -45,7 +45,8 @@ type optionForm struct {
 	Choices     []choiceForm `json:"choices"`
 	Options     []optionForm `json:"options"`
 
-	Autocomplete bool `json:"autocomplete"`
+	Autocomplete bool         `json:"autocomplete"`
+	Names        translations `json:"name_localizations"`
 
 	// Bounds of a number, and of a text's length.
 	MinValue  *float64 `json:"min_value"`
@@ -55,8 +56,9 @@ type optionForm struct {
 }
 
 type choiceForm struct {
-	Name  string `json:"name"`
-	Value any    `json:"value"`
+	Name  string       `json:"name"`
+	Value any          `json:"value"`
+	Names translations `json:"name_localizations"`
 }
 
 // formProblem is a validation error of a form's field, with the field's path.

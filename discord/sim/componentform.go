@@ -48,6 +48,12 @@ type componentForm struct {
 	Components  []componentForm
 	Accessory   *componentForm
 	Component   *componentForm // of a label
+
+	// Of a text input, which is required unless it says otherwise.
+	Value     string   `json:"value"`
+	Required  *bool    `json:"required"`
+	MinLength *float64 `json:"min_length"`
+	MaxLength *float64 `json:"max_length"`
 }
 
 func readComponents(list []json.RawMessage) (out []componentForm) {

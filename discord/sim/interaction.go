@@ -62,7 +62,7 @@ type Interact struct {
 	DM bool `json:"dm,omitempty"`
 	// Target makes it a command of a context menu. It is a user, or a message in the channel.
 	Target ID `json:"target,omitempty"`
-	// Locale is the user's language; "" means "en-US".
+	// Locale is the user's language; "" means "en-US". Names may be given in it.
 	Locale string `json:"locale,omitempty"`
 }
 
@@ -122,6 +122,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	if err := a.needs(ViewChannel, "act"); err != nil {
 		return nil, err
 	}
+	in.Name = s.CommandName(in.Guild, in.Locale, in.Name)
 	data, err := s.interactionData(&in, a)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func (s *Server) invoked(in *Interact, by actor, resolved obj) error {
 	if err := f.offeredTo(by); err != nil && !s.opts.AllRights {
 		return err
 	}
-	if err := fits("/"+f.Name, f.Options, given); err != nil {
+	if err := fits("/"+f.Name, in.Locale, f.Options, given); err != nil {
 		return err
 	}
 	s.world.upload(resolved, by.channel, given)
@@ -79,20 +79,23 @@ func (a *apps) command(key commandKey, guild ID) (f commandForm, found bool) {
 	return f, false
 }
 
-// fits compares given options with the known ones of a command or subcommand.
-func fits(of string, known []optionForm, given []givenOption) error {
+// fits compares given options with the known ones of a command or subcommand. It replaces translated
+// names by the original ones, and the labels of choices by their values.
+func fits(of, locale string, known []optionForm, given []givenOption) error {
 	subs := slices.ContainsFunc(known, func(o optionForm) bool { return o.sub() })
 	if subs && len(given) != 1 {
 		return fmt.Errorf("%w: %s is run by one of its subcommands", ErrOptions, of)
 	}
 	for i := range given {
-		g, o := &given[i], optionNamed(known, given[i].Name)
-		switch {
-		case o == nil:
+		g, o := &given[i], optionNamed(known, locale, given[i].Name)
+		if o == nil {
 			return fmt.Errorf("%w: %s has no option %q", ErrOptions, of, g.Name)
+		}
+		g.Name, g.Value = o.Name, o.chosen(locale, g.Value)
+		switch {
 		case o.sub():
 			g.Type = o.Type
-			return fits(of+" "+g.Name, o.Options, g.Options)
+			return fits(of+" "+g.Name, locale, o.Options, g.Options)
 		case g.Focused && !o.Autocomplete:
 			return fmt.Errorf("%w: the option %q of %s has no autocomplete", ErrOptions, o.Name, of)
 		case !g.Focused && !o.takes(g.Value):
@@ -111,13 +114,13 @@ func fits(of string, known []optionForm, given []givenOption) error {
 	return nil
 }
 
-// optionNamed finds an option by its name, nil for none.
-func optionNamed(known []optionForm, name string) *optionForm {
-	i := slices.IndexFunc(known, func(o optionForm) bool { return o.Name == name })
-	if i < 0 {
-		return nil
+// chosen returns the value of the choice that has this label. A choice's own value, and anything else, stays.
+func (o *optionForm) chosen(locale string, value any) any {
+	label, _ := value.(string)
+	if c := o.choiceNamed(locale, label); c != nil && !o.takes(value) {
+		return c.Value
 	}
-	return &known[i]
+	return value
 }
 
 // sub reports whether an option stands for a subcommand or a group of them.

@@ -18,9 +18,9 @@ func (s *Server) Typed(channel ID, words []string) (*Interacted, error) {
 // the one to complete.
 func (s *Server) TypedBy(in Interact, words []string) (*Interacted, error) {
 	guild, _ := s.ChannelGuild(in.Channel)
-	in.Name = words[0]
+	in.Name = s.CommandName(guild, in.Locale, words[0])
 	f, _ := s.apps.command(commandKey{in.Name, commandSlash}, guild) // an unregistered one goes to the bot unchecked
-	given, err := s.world.typed(guild, f.Options, words[1:])
+	given, err := s.world.typed(guild, in.Locale, f.Options, words[1:])
 	if err != nil {
 		return nil, fmt.Errorf("/%s: %w", in.Name, err)
 	}
@@ -49,10 +49,10 @@ func focus(options []givenOption, word string) {
 
 // typed parses the options of a command or subcommand. Interact later rejects unknown ones, if the
 // command is registered.
-func (w *world) typed(guild ID, known []optionForm, words []string) ([]givenOption, error) {
+func (w *world) typed(guild ID, locale string, known []optionForm, words []string) ([]givenOption, error) {
 	if len(words) > 0 {
-		if o := optionNamed(known, words[0]); o != nil && o.sub() {
-			inner, err := w.typed(guild, o.Options, words[1:])
+		if o := optionNamed(known, locale, words[0]); o != nil && o.sub() {
+			inner, err := w.typed(guild, locale, o.Options, words[1:])
 			return []givenOption{{Name: o.Name, Type: o.Type, Options: inner}}, err
 		}
 	}
@@ -63,8 +63,8 @@ func (w *world) typed(guild ID, known []optionForm, words []string) ([]givenOpti
 			return nil, fmt.Errorf("%q is not KEY=VALUE", word)
 		}
 		g := givenOption{Name: key}
-		if o := optionNamed(known, key); o != nil {
-			g.Type, g.Value = o.Type, w.valueOf(guild, o, text)
+		if o := optionNamed(known, locale, key); o != nil {
+			g.Type, g.Value = o.Type, w.valueOf(guild, locale, o, text)
 		} else {
 			g.Type, g.Value = guess(text)
 		}
@@ -74,11 +74,9 @@ func (w *world) typed(guild ID, known []optionForm, words []string) ([]givenOpti
 }
 
 // valueOf parses an option's value. It returns an unparsable text unchanged, for Interact to reject.
-func (w *world) valueOf(guild ID, o *optionForm, text string) any {
-	for _, c := range o.Choices {
-		if strings.EqualFold(c.Name, text) {
-			return c.Value
-		}
+func (w *world) valueOf(guild ID, locale string, o *optionForm, text string) any {
+	if c := o.choiceNamed(locale, text); c != nil {
+		return c.Value
 	}
 	switch o.Type {
 	case optionInteger, optionNumber:

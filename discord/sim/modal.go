@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// FillModal does what Discord's client does with a modal that the bot has opened, named by its custom_id or its
+// title. It returns the custom_id and the texts to submit, with the initial value of each input that isn't given, or
+// an error for texts that don't fit. If no such modal was opened, it returns name and inputs unchanged.
+func (s *Server) FillModal(user ID, name string, inputs map[string]string) (string, map[string]string, error) {
+	f := s.acts.opened(user, name)
+	if f == nil {
+		return name, inputs, nil
+	}
+	known := slices.DeleteFunc(flatten(f.Components), func(c componentForm) bool { return c.CustomID == "" })
+	var ids []string
+	for _, c := range known {
+		ids = append(ids, c.CustomID)
+	}
+	for _, id := range slices.Sorted(maps.Keys(inputs)) {
+		if !slices.Contains(ids, id) {
+			return "", nil, fmt.Errorf("the modal %q has no input %q, only %q", f.Title, id, ids)
+		}
+	}
+	filled := map[string]string{}
+	maps.Copy(filled, inputs)
+	for _, c := range known {
+		if c.Type != componentInput {
+			continue
+		}
+		if _, given := filled[c.CustomID]; !given {
+			filled[c.CustomID] = c.Value
+		}
+		switch text := filled[c.CustomID]; {
+		case text == "" && (c.Required == nil || *c.Required):
+			return "", nil, fmt.Errorf("the modal %q needs the input %q", f.Title, c.CustomID)
+		case text != "" && !between(float64(textLen(text)), c.MinLength, c.MaxLength):
+			return "", nil, fmt.Errorf("the input %q of the modal %q is a text%s, not of %d", c.CustomID, f.Title,
+				bounds(" with a length", c.MinLength, c.MaxLength), textLen(text))
+		}
+	}
+	return f.CustomID, filled, nil
+}
+
+// opened returns the newest modal with this custom_id or title, nil for none. The user's own come first, since
+// modals of one title often differ by user.
+func (a *interactions) opened(user ID, name string) (found *modalForm) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, id := range slices.Backward(slices.Sorted(maps.Keys(a.byID))) {
+		x := a.byID[id]
+		if x.callback.Type != CallbackModal {
+			continue
+		}
+		switch f := read[modalForm](x.callback.Data); {
+		case f.CustomID != name && f.Title != name:
+		case x.user == user:
+			return &f
+		case found == nil:
+			found = &f
+		}
+	}
+	return found
+}
