@@ -97,7 +97,8 @@ func (r Ranking) Top(n int) ([]Ranked, error) { return r.Page(0, n) }
 // Page returns up to limit members after the first offset: Page(20, 10) has the ranks 21 to 30.
 func (r Ranking) Page(offset, limit int) (page []Ranked, err error) {
 	if offset < 0 || limit < 0 {
-		return nil, fmt.Errorf("botnode: ranking %q: offset %d and limit %d must not be negative", r.name, offset, limit)
+		return nil, fmt.Errorf("botnode: ranking %q: offset %d and limit %d must not be negative",
+			r.name, offset, limit)
 	}
 	err = r.store.standings(r.name, func(s drafts.Standings) {
 		for i, score := range s.Page(offset, limit) {

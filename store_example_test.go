@@ -3,7 +3,6 @@ package botnode_test
 import (
 	"fmt"
 
-	"github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
@@ -21,7 +20,7 @@ func ExampleRanking() {
 			}
 			return c.KV().Ranking(fmt.Sprintf("guild/%s/xp", e.GuildID)).Add(e.Author.ID, 15)
 		})
-		bot.Command(discord.SlashCommandCreate{Name: "top", Description: "Leaders"}, func(i *botnode.Interaction) error {
+		botnode.Slash(bot, "top", "Leaders", func(i *botnode.Interaction, _ struct{}) error {
 			top, err := i.KV().Ranking(fmt.Sprintf("guild/%s/xp", i.GuildID())).Top(10)
 			if err != nil {
 				return err

@@ -52,7 +52,8 @@ func (a configCommands) command() *cobra.Command {
 	set := a.remote(&cobra.Command{
 		Use: "set KEY=VALUE...", Short: "Change single keys of the bot's replicated configuration", Args: cobra.MinimumNArgs(1),
 		Long: "Change single keys of the bot's replicated configuration, as `config apply` does with a file.",
-		Example: "  botnode config set intents=default,guild_members\n  botnode config set max_attempts=10 failback=true\n" +
+		Example: "  botnode config set intents=default,guild_members\n" +
+			"  botnode config set max_attempts=10 failback=true\n" +
 			"  botnode config set 'caches.messages={max: 10000}'",
 	}, commandTimeout, func(ctx context.Context, c *admin.Client, args []string) error {
 		now, err := c.Config(ctx)

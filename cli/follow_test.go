@@ -51,7 +51,8 @@ func (f *following) await(text string) {
 // TestFollowingSurvivesARestart: each event and each value is printed once, those of the time between too.
 func TestFollowingSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	dir, flags := t.TempDir(), []string{"--http-addr", testproc.FreeAddr(t), "--cluster-addr", testproc.FreeAddr(t), "--intents",
+	http, peer := testproc.FreeAddr(t), testproc.FreeAddr(t)
+	dir, flags := t.TempDir(), []string{"--http-addr", http, "--cluster-addr", peer, "--intents",
 		"default,message_content"}
 	discord, joe := startReady(t, dir, flags...)
 	channel := discord.TextChannels(discord.GuildIDs()[0])[0]

@@ -31,7 +31,8 @@ func TestADirectoryKeepsItsNode(t *testing.T) {
 func TestExpectWithTLS(t *testing.T) {
 	var errs output
 	code := Run(t.Context(), Options{Stderr: &errs, LookupEnv: env(nil), Args: []string{
-		"start", "--data-dir", t.TempDir(), "--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0", "--cluster-tls", "--bootstrap-expect", "3", "--join", "127.0.0.1:1,127.0.0.1:2",
+		"start", "--data-dir", t.TempDir(), "--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0",
+		"--cluster-tls", "--bootstrap-expect", "3", "--join", "127.0.0.1:1,127.0.0.1:2",
 	}})
 	if code != admin.ExitUsage || !strings.Contains(errs.String(), "init` on one") {
 		t.Errorf("exit code %d: %s", code, errs.String())

@@ -32,7 +32,10 @@ func TestRestartWithoutSecrets(t *testing.T) {
 		}
 	}
 	joe.must("bot-token", "set", "--file", tokenFile)
-	line := []string{"--cluster-addr", testproc.FreeAddr(t), "--join", joe.cluster, "--join-token-file", joinFile, "--token-file", tokenFile}
+	line := []string{
+		"--cluster-addr", testproc.FreeAddr(t), "--join", joe.cluster,
+		"--join-token-file", joinFile, "--token-file", tokenFile,
+	}
 	mike := startNodeWith(t, nil, discordSim.APIURL(), "mike", dir, line...)
 	joe.must("wait", "--for", "nodes=2", "--timeout", "20s")
 	mike.must("wait", "--for", "ready", "--timeout", "20s")

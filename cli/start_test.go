@@ -197,7 +197,10 @@ func startNodeWith(t *testing.T, vars map[string]string, api, id, dir string, ar
 	p := &process{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
 	a := newApp(Options{
 		Version: "v1", Stderr: p.log, LookupEnv: env(vars),
-		Args: append([]string{"start", "--id", id, "--data-dir", dir, "--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", api}, args...),
+		Args: append([]string{
+			"start", "--id", id, "--data-dir", dir, "--cluster-addr", testproc.FreeAddr(t),
+			"--http-addr", "127.0.0.1:0", "--discord-api", api,
+		}, args...),
 	})
 	a.start.signals = func() (<-chan os.Signal, func()) { return p.signals, func() {} }
 	go func() {

@@ -159,7 +159,8 @@ func attachments(id, channel ID, files []attached) []obj {
 	for i, f := range files {
 		link := fmt.Sprintf("https://cdn.invalid/attachments/%d/%d/%s", channel, id, f.name)
 		out = append(out, obj{
-			"id": id + ID(i) + 1, "filename": f.name, "size": len(f.data), "url": link, "proxy_url": link, "content_type": f.kind,
+			"id": id + ID(i) + 1, "filename": f.name, "size": len(f.data),
+			"url": link, "proxy_url": link, "content_type": f.kind,
 		})
 	}
 	return out
