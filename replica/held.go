@@ -12,6 +12,13 @@ func (r *Replica) BotsHeld() (why string) {
 	return why
 }
 
+// Released reports whether the bots are known not to be held. Before the log's first entry, which may hold them, they
+// aren't.
+func (r *Replica) Released() (released bool) {
+	r.View(func(s *fsm.State) { released = s.ClusterID != "" && s.BotsHeld == "" })
+	return released
+}
+
 // WhileReleased calls f whenever the bots may run, with a context that ends when they are held. It
 // returns when ctx has ended.
 func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {

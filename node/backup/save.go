@@ -55,8 +55,10 @@ func (a *saver) run(ctx context.Context) {
 		if _, leads := a.of.o.Raft.Established(); !leads || !a.of.o.State.Member() || time.Now().Before(next) {
 			continue
 		}
-		if a.of.o.State.BotsHeld() != "" {
-			continue // a trial may have the folder and the bucket of production in its settings
+		if !a.of.o.State.Released() {
+			// A trial may have the folder and the bucket of production in its settings. A state without its first entry
+			// would be an empty backup, and put off the next one.
+			continue
 		}
 		files, err := a.files()
 		if err == nil {
