@@ -21,10 +21,10 @@ import (
 // A user who isn't in the guild passes. The target's roles come with the interaction if the user has chosen the
 // target; otherwise [Context.FetchMember] gets them. For messages of your own, use [Cache.Outranks].
 func (i *Interaction) CheckHierarchy(target snowflake.ID) error {
-	user := i.Member()
-	if user == nil {
-		return UserError("This only works in a server.")
+	if err := inGuild(i); err != nil {
+		return err
 	}
+	user := i.Member()
 	outranks, what, err := i.comparison(user.GuildID, target)
 	if errors.Is(err, ErrNoMember) {
 		return nil

@@ -3,6 +3,8 @@ package drafts
 import (
 	"context"
 	"strings"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 // turnKey is the key under which a handler's context has its *Turn.
@@ -23,7 +25,7 @@ func Computed(ctx context.Context) (key string, found bool) {
 	for _, key := range t.order {
 		_, read := t.reads[key]
 		_, updated := t.seen[key]
-		if (read || updated) && !strings.HasPrefix(key, "botnode/") {
+		if (read || updated) && !strings.HasPrefix(key, fsm.ReservedPrefix) {
 			return key, true
 		}
 	}
