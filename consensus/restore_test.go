@@ -401,13 +401,17 @@ func TestRestoreThatWasCommitted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := l.RestoreSnapshot(t.Context(), Restoration{Body: bytes.NewReader(saved.Bytes()), Size: int64(saved.Len())}); err != nil {
+			if !more {
+				// The restore's own entry may record the commit, if the followers are faster than this node's disk.
+				before := l.liveCommit()
+				l.store.Follow(func() uint64 { return before })
+			}
+			body := bytes.NewReader(saved.Bytes())
+			if err := l.RestoreSnapshot(t.Context(), Restoration{Body: body, Size: body.Size()}); err != nil {
 				t.Fatal(err)
 			}
 			if more {
 				c.propose(l, "b 2")
-			} else {
-				c.Partition(l) // on a busy machine an election would append an entry, too
 			}
 			if err := l.markRestore(mark); err != nil {
 				t.Fatal(err)
