@@ -1,0 +1,141 @@
+// Package story keeps what became of events: when each came, who wanted it, its runs and their requests. Each node
+// records what it did itself, on its own disk, and a search merges the records of all nodes. See docs/design/stories.md.
+package story
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/discord"
+)
+
+// Record is what one node saw of an event at one time: its arrival, runs, or both. The records of one event, in the
+// order of their times, are its story.
+type Record struct {
+	Event Event
+	// Node names the node that recorded it, and Version the version of its program.
+	Node, Version string
+	// Arrival is set by the node that read the event from Discord, or that owned the timer.
+	Arrival *Arrival
+	Runs    []Run
+}
+
+// Event identifies an event, and has all that a search looks for.
+type Event struct {
+	Bot string
+	// Generation and Pos name the journal's entry. Pos is 0 if the event didn't enter the journal.
+	Generation, Pos uint64
+	// Shard, Session and Seq name the event at Discord. Session is empty for a timer.
+	Shard   int
+	Session string
+	Seq     int64
+	Type    string
+	// At is when the event was read, or when the timer fired.
+	At time.Time
+	// Guild, Channel, User and Message are 0 where the event has none. Message is an interaction's id, too.
+	Guild, Channel, User, Message discord.Snowflake
+	// Name is the command's path, the component's custom id, or the timer's name.
+	Name string
+	// Text is the message's content. It is empty unless the operator has asked for it.
+	Text string
+}
+
+// Arrival says who wanted an event.
+type Arrival struct {
+	// Wanted names the handlers, or the worker, that were to get the event.
+	Wanted []string
+	// Skipped lists those that didn't get it. Its handler is empty for a reason that holds for all.
+	Skipped []Skip
+	// NoContent says that Discord left out the message's text, as it does without the intent MESSAGE_CONTENT.
+	NoContent bool
+}
+
+// Skip is a handler that didn't get an event, and why.
+type Skip struct {
+	Handler string
+	Reason  Reason
+}
+
+// Reason says why an event wasn't handled.
+type Reason string
+
+// The reasons.
+const (
+	NoHandler Reason = "no_handler" // nobody listens to the type
+	Filtered  Reason = "filtered"   // a handler's filter rejected it
+	NoCommand Reason = "no_command" // the program has no such command, component or modal
+	TooOld    Reason = "too_old"    // it was older than the handler accepts, or than Discord lets it be answered
+)
+
+// Run is one attempt of one handler, or one delivery to a worker.
+type Run struct {
+	Handler string
+	Attempt int
+	// Began minus the event's At is the run's wait.
+	Began time.Time
+	Took  time.Duration
+	End   End
+	// Err is the error's text, without secrets. ErrorID is the id that the user was shown.
+	Err, ErrorID string
+	Requests     []Request
+	// Writes counts the changes of the store that committed with the run.
+	Writes int
+	// Timers lists the timers and announcements that committed with the run.
+	Timers []Timer
+}
+
+// End says how a run ended.
+type End string
+
+// The ends of a run.
+const (
+	Running    End = "running"     // not ended when it was recorded; a later record of the run replaces it
+	Done       End = "done"        // it succeeded
+	Rejected   End = "rejected"    // a check, a cooldown or the handler told the user no
+	Failed     End = "failed"      // it returned an error
+	Panicked   End = "panicked"    // it panicked
+	TimedOut   End = "timed_out"   // it ran longer than its timeout
+	Conflict   End = "conflict"    // what it had read changed, so it ran again
+	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
+	DeadLetter End = "dead_letter" // it failed for the last time
+)
+
+// Request is a request to Discord's API.
+type Request struct {
+	// Method and Route are as in "POST /channels/{id}/messages": without ids and tokens.
+	Method, Route string
+	// Channel is the channel in the route, if any.
+	Channel discord.Snowflake
+	Began   time.Time
+	// Took includes Waited, the time spent waiting for rate limits.
+	Took, Waited time.Duration
+	// Status is 0 if no response came, and Code is Discord's error code.
+	Status, Code int
+	// Err says why no response came, or why the request wasn't sent.
+	Err string
+	// Answer says that the request shows the user something: a message, a reaction, or an interaction's response.
+	// Deferral says that it only tells Discord that a response will follow.
+	Answer, Deferral bool
+}
+
+// Timer is a timer or an announcement that a run set. Its own story has Name, and an At from Due on.
+type Timer struct {
+	Name string
+	Due  time.Time
+}
+
+// Query selects records. A record matches if it has all of the ids that are set.
+type Query struct {
+	Bot                           string
+	Guild, Channel, User, Message discord.Snowflake
+	Pos                           uint64
+	// Name is an Event's Name.
+	Name         string
+	Since, Until time.Time
+	// Limit bounds the number of events, of which the newest are returned.
+	Limit int
+}
+
+// Recorder takes records. Record never blocks, and the caller doesn't use the record afterwards.
+type Recorder interface {
+	Record(*Record)
+}
