@@ -23,6 +23,8 @@ type Backend struct {
 	Upgrades Upgrades
 	Bots     Bots
 	Origins  Origins
+	// Explainer tells what became of events; nil for a node that keeps no stories.
+	Explainer Explainer
 	// Flush, if set, returns when the events that the cluster has read from Discord are committed.
 	Flush func(context.Context)
 }
