@@ -81,6 +81,8 @@ type Run struct {
 	Writes int
 	// Timers lists the timers and announcements that committed with the run.
 	Timers []Timer
+	// Span is what Trace has begun for the run. It isn't stored.
+	Span any `json:"-"`
 }
 
 // End says how a run ended.
@@ -97,6 +99,7 @@ const (
 	Conflict   End = "conflict"    // what it had read changed, so it ran again
 	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
 	DeadLetter End = "dead_letter" // it failed for the last time
+	Late       End = "late"        // no run, but a request that a worker made for the event after its run had ended
 )
 
 // Request is a request to Discord's API.
