@@ -26,6 +26,13 @@ type DeadLetter struct {
 	AtMS     int64    `json:"at_ms"`
 	// Refused means that a guild or a user has caused it. It is dropped after a while.
 	Refused bool `json:"refused,omitempty"`
+	// Group is the ID of its DeadLetterGroup.
+	Group string `json:"group,omitempty"`
+	// Guild, Channel, User and Message are "" where the event has none. Message is an interaction's id, too.
+	Guild   string `json:"guild_id,omitempty"`
+	Channel string `json:"channel_id,omitempty"`
+	User    string `json:"user_id,omitempty"`
+	Message string `json:"message_id,omitempty"`
 }
 
 // listDeadLetters lists dead letters starting at the position ?from=; ?handler= filters by the

@@ -19,6 +19,8 @@ type Status struct {
 	Quorum       Quorum    `json:"quorum"`
 	Stale        bool      `json:"stale"`
 	Insecure     bool      `json:"insecure"`
+	// ClusterName is what --cluster-name says at this node, else at another; "" for none.
+	ClusterName string `json:"cluster_name,omitempty"`
 	// Rules is the version of the commands' effects that is in force on all nodes.
 	Rules uint64 `json:"rules"`
 	// RulesHeld is set while --hold-rules keeps newer rules from coming into force.
@@ -80,6 +82,8 @@ type Node struct {
 	Behind uint64 `json:"behind,omitempty"`
 	// Lagging is set if the node is so far behind that the cluster would have to wait for it after another's failure.
 	Lagging bool `json:"lagging,omitempty"`
+	// Backups is nil if the node has no --backup-dir, or doesn't answer.
+	Backups *NodeBackups `json:"backups,omitempty"`
 }
 
 // Bot is one bot.
@@ -103,6 +107,9 @@ type Bot struct {
 	RESTPerS      float64        `json:"rest_per_s"`
 	// RESTInvalid counts all nodes' invalid requests in the last ten minutes, as known to the answering node.
 	RESTInvalid int `json:"rest_invalid"`
+	// UserID and UserName are the bot's at Discord; "" before its first session.
+	UserID   string `json:"user_id,omitempty"`
+	UserName string `json:"user_name,omitempty"`
 	// Refused counts the listed dead letters that guilds and users have caused. They aren't in DeadLetters.
 	Refused int `json:"refused,omitempty"`
 	// OldIntents counts the sessions whose intents differ from the configuration and that are waiting to be replaced.
