@@ -9,6 +9,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Table has the functions of a program's commands, components and modals, which are of type F.
@@ -123,10 +124,10 @@ func (t *Table[F]) Find(interaction []byte) (r Route[F], found bool) {
 	data := jsonscan.Get(interaction, "data")
 	switch typeOf[dgo.InteractionType](interaction) {
 	case dgo.InteractionTypeApplicationCommand:
-		r.Name = pathOf(data)
+		r.Name = origin.CommandPath(data)
 		r.Do, found = t.commands[commandKey(typeOf[dgo.ApplicationCommandType](data), r.Name)]
 	case dgo.InteractionTypeAutocomplete:
-		path := pathOf(data)
+		path := origin.CommandPath(data)
 		r.Name = "autocomplete " + path
 		r.Do, found = t.autocomplete[path]
 	case dgo.InteractionTypeComponent:
@@ -143,19 +144,6 @@ func (t *Table[F]) Find(interaction []byte) (r Route[F], found bool) {
 func typeOf[T ~int](object []byte) T {
 	n, _ := jsonscan.Int(jsonscan.Get(object, "type"))
 	return T(n)
-}
-
-// pathOf returns the name of a command or a subcommand, followed by those of the subcommands in its options.
-func pathOf(command []byte) string {
-	path := jsonscan.String(jsonscan.Get(command, "name"))
-	_ = jsonscan.Elements(jsonscan.Get(command, "options"), func(first []byte) bool { // there may be none
-		switch typeOf[dgo.ApplicationCommandOptionType](first) {
-		case dgo.ApplicationCommandOptionTypeSubCommand, dgo.ApplicationCommandOptionTypeSubCommandGroup:
-			path += "/" + pathOf(first)
-		}
-		return false
-	})
-	return path
 }
 
 // match returns the route of the pattern that a custom id matches.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Record is what one node saw of an event at one time: its arrival, runs, or both. The records of one event, in the
@@ -33,8 +34,10 @@ type Event struct {
 	At time.Time
 	// Guild, Channel, User and Message are 0 where the event has none. Message is an interaction's id, too.
 	Guild, Channel, User, Message discord.Snowflake
-	// Name is the command's path, the component's custom id, or the timer's name.
+	// Name is the command's path, the component's custom id, the schedule's name, or the timer's "function/key".
 	Name string
+	// Kind says what an interaction is.
+	Kind origin.Kind
 	// Text is the message's content. It is empty unless the operator has asked for it.
 	Text string
 }
@@ -76,7 +79,15 @@ type Run struct {
 	End   End
 	// Err is the error's text, without secrets. ErrorID is the id that the user was shown.
 	Err, ErrorID string
-	Requests     []Request
+	// Final says that the run has failed, and that no attempt follows.
+	Final bool
+	// WaitsFor says what holds up a run that is Running, Queued or Postponed. Behind is the position of the event that
+	// a run waits for in its lane, if that is known.
+	WaitsFor Wait
+	Behind   uint64
+	// Requests has the first and the last requests. Omitted counts those in between.
+	Requests []Request
+	Omitted  int
 	// Writes counts the changes of the store that committed with the run.
 	Writes int
 	// Timers lists the timers and announcements that committed with the run.
@@ -100,6 +111,20 @@ const (
 	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
 	DeadLetter End = "dead_letter" // it failed for the last time
 	Late       End = "late"        // no run, but a request that a worker made for the event after its run had ended
+	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run of the handler replaces it
+	Postponed  End = "postponed"   // it has given up waiting for a rate limit, and runs again when that is over
+)
+
+// Wait is what a run waits for. It is empty while the handler's own code runs.
+type Wait string
+
+// The waits.
+const (
+	ForLimit    Wait = "limit"    // a rate limit
+	ForResponse Wait = "response" // Discord's response to a request
+	ForCommit   Wait = "commit"   // the commit of its writes, or of another run's writes to the same keys
+	ForLane     Wait = "lane"     // an earlier event of its channel, guild or user
+	ForPlace    Wait = "place"    // the end of another run, since the handler has as many as it may have
 )
 
 // Request is a request to Discord's API.
@@ -115,6 +140,8 @@ type Request struct {
 	Status, Code int
 	// Err says why no response came, or why the request wasn't sent.
 	Err string
+	// Remembered says that nothing was sent: the node has repeated an earlier refusal, or an earlier attempt's response.
+	Remembered bool
 	// Answer says that the request shows the user something: a message, a reaction, or an interaction's response.
 	// Deferral says that it only tells Discord that a response will follow.
 	Answer, Deferral bool
