@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/certfile"
 	"github.com/botnode/botnode/internal/collector"
 	"github.com/botnode/botnode/internal/crash"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
@@ -334,7 +335,7 @@ func (r *running) stop(ctx context.Context) error {
 // stateFiles are what a node keeps in its data directory.
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
-	trust.FileName, elsewhereFile,
+	trust.FileName, datakey.FileName, elsewhereFile,
 	history.AnsweredFile,
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/trust"
 )
@@ -15,18 +16,21 @@ type Memory struct {
 	identity *membership.Memory
 	raft     *store.Memory
 	trust    *trust.Memory
+	dataKey  *datakey.Key
 }
 
 // NewMemory returns the Memory of a node that has never run.
 func NewMemory() *Memory {
-	return &Memory{identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory)}
+	return &Memory{
+		identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory), dataKey: datakey.New(),
+	}
 }
 
 // Clone returns a copy of what is stored now: what the node would find after a
 // crash. A node that still runs goes on with the original.
 func (m *Memory) Clone() *Memory {
 	// Copy the identity first: an identity that is ahead of its log would look like a lost log.
-	return &Memory{identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone()}
+	return &Memory{identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey}
 }
 
 // log returns Raft's store, or nil for a nil Memory.

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/forward"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/admit"
 	"github.com/botnode/botnode/node/backup"
@@ -48,6 +49,7 @@ type Node struct {
 	self fsm.NodeRef
 
 	identity  *membership.Identity
+	dataKey   *datakey.Key
 	cluster   found.ClusterID
 	transport *transport.Transport
 	keys      *keys.Keys
@@ -193,6 +195,9 @@ func (n *Node) identify() error {
 		if n.past, err = backup.PastOf(n.o.DataDir); err != nil {
 			return err
 		}
+	}
+	if err := n.openDataKey(); err != nil {
+		return err
 	}
 	if n.self.Inc, err = id.NextIncarnation(); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/examine"
@@ -110,6 +111,8 @@ type Options struct {
 	ClusterAddr   string     // host:port that the node binds for other nodes
 	AdvertiseAddr string     // host:port that others reach it under; "" for the bound one
 	HTTPAddr      string     // host:port of the admin API
+	// OutsideKeys seal the key under which DataDir is encrypted. Without them that key lies in DataDir in clear.
+	OutsideKeys datakey.Outside
 	// Bootstrap makes a cluster of one out of a fresh directory.
 	Bootstrap bool
 	// Join lists cluster addresses of nodes to join, tried in turn. A member also uses them to find

@@ -1,0 +1,101 @@
+package datakey
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/botnode/botnode/internal/durable"
+)
+
+// FileName is the file of a data directory that holds its key.
+const FileName = "data-key.json"
+
+// purposeSeal is what an outside key is used for.
+const purposeSeal = "data key"
+
+// Errors of a directory's key. After each of them the directory is as it was.
+var (
+	// ErrNeeded says that the key is sealed, and no outside key was given.
+	ErrNeeded = errors.New("the data directory is encrypted under a key from outside it: " +
+		"name that key's file with --data-key-file")
+	// ErrWrong says that none of the outside keys opens the directory's key.
+	ErrWrong = errors.New("the data directory is encrypted under another key than that of --data-key-file: " +
+		"give the right file. To replace a key, put the new one on the file's first line and the old one below it")
+	// ErrLost says that the directory's own file is missing, damaged, or another directory's.
+	ErrLost = errors.New("the data directory can't be decrypted without its " + FileName + ": put that file back")
+)
+
+// stored is the content of FileName. It has one of its fields.
+type stored struct {
+	Key    []byte `json:"key,omitempty"`
+	Sealed []byte `json:"sealed,omitempty"`
+}
+
+// Open returns the key of a locked directory, and seals it under the first outside key if there is one. id is the ID
+// of the key that the directory is known to need. If it is "", a directory without a key gets a new one.
+func Open(dir, id string, outside Outside) (*Key, error) {
+	k, current, err := load(dir, id, outside)
+	if id == "" && errors.Is(err, os.ErrNotExist) {
+		k, err = New(), nil
+	}
+	if err != nil || current {
+		return k, err
+	}
+	s := stored{Key: k.secret}
+	if len(outside) > 0 {
+		s = stored{Sealed: outside[0].AEAD(purposeSeal).Seal(nil, nil, k.secret, nil)}
+	}
+	b, err := json.Marshal(s)
+	if err == nil {
+		err = durable.WriteChecked(dir, FileName, b)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("store the data key: %w", err)
+	}
+	return k, nil
+}
+
+// Load returns a directory's key, which must have the ID id, and changes nothing.
+func Load(dir, id string, outside Outside) (*Key, error) {
+	k, _, err := load(dir, id, outside)
+	return k, err
+}
+
+// load also reports whether the key is stored as outside asks for.
+func load(dir, id string, outside Outside) (k *Key, current bool, err error) {
+	var s stored
+	b, err := durable.ReadChecked(dir, FileName)
+	switch {
+	case errors.Is(err, os.ErrNotExist), errors.Is(err, durable.ErrDamaged):
+		return nil, false, fmt.Errorf("%w (%w)", ErrLost, err)
+	case err != nil:
+		return nil, false, fmt.Errorf("read the data key: %w", err)
+	case json.Unmarshal(b, &s) != nil || len(s.Key) != size && s.Sealed == nil:
+		return nil, false, fmt.Errorf("%w (%s holds no key)", ErrLost, filepath.Join(dir, FileName))
+	}
+	if k, current, err = s.open(outside); err != nil {
+		return nil, false, err
+	}
+	if id != "" && k.ID() != id {
+		return nil, false, fmt.Errorf("%w (%s is another directory's)", ErrLost, filepath.Join(dir, FileName))
+	}
+	return k, current, nil
+}
+
+func (s stored) open(outside Outside) (k *Key, current bool, err error) {
+	if s.Sealed == nil {
+		return &Key{s.Key}, len(outside) == 0, nil
+	}
+	if len(outside) == 0 {
+		return nil, false, ErrNeeded
+	}
+	for i, o := range outside {
+		if secret, err := o.AEAD(purposeSeal).Open(nil, nil, s.Sealed, nil); err == nil {
+			return &Key{secret}, i == 0, nil
+		}
+	}
+	return nil, false, ErrWrong
+}

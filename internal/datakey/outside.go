@@ -1,0 +1,42 @@
+package datakey
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/botnode/botnode/internal/textfile"
+)
+
+// Outside is the keys that an operator keeps outside the data directory: the one in force, then earlier ones.
+type Outside []*Key
+
+const (
+	// leastLength keeps passwords out: a key isn't stretched, so it must be too long to guess.
+	leastLength  = 32
+	maxFileBytes = 4 << 10
+	makeOne      = "`openssl rand -base64 32` prints one"
+)
+
+// ReadOutside reads a file with one key on each line. Its errors never quote the file.
+func ReadOutside(path string) (Outside, error) {
+	text, err := textfile.Read(path, maxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	var keys Outside
+	for i, line := range strings.Split(string(text), "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		if len(line) < leastLength || strings.ContainsFunc(line, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			return nil, fmt.Errorf("%s, line %d: a key has at least %d random ASCII characters, and no spaces: %s",
+				path, i+1, leastLength, makeOne)
+		}
+		keys = append(keys, &Key{[]byte(line)})
+	}
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("%s holds no key: %s", path, makeOne)
+	}
+	return keys, nil
+}
