@@ -20,6 +20,8 @@ type Changes struct {
 	Shards []ShardRef
 	// Events are the batches of events that took effect. They are valid only during Observer.Applied.
 	Events []*Events
+	// Intakes are the events that were offered to a journal. They are valid only during Observer.Applied.
+	Intakes []Intake
 	// Topology says that nodes, owners, sessions, permits or configuration
 	// changed: anything but events and their acknowledgements.
 	Topology bool
@@ -32,7 +34,28 @@ type Changes struct {
 	Sweep bool
 }
 
-func (c *Changes) reset() { *c = Changes{} }
+// Intake is an event from Discord at the moment in which it enters the journal, or doesn't.
+type Intake struct {
+	Event
+	Bot   *Bot
+	Shard *Shard
+	SID   string // as an entry's
+	At    int64
+	// Entry is nil if the journal didn't take the event.
+	Entry      *Entry
+	Generation uint64
+}
+
+// maxIntakes bounds the memory that is kept for the next log entry's Intakes.
+const maxIntakes = 1024
+
+func (c *Changes) reset() {
+	intakes := c.Intakes
+	if *c = (Changes{}); cap(intakes) <= maxIntakes {
+		clear(intakes)
+		c.Intakes = intakes[:0]
+	}
+}
 
 // readd records that a dead letter is pending again. If the same log entry buried it, observers
 // never saw it go, and it counts as altered.

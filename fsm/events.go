@@ -261,6 +261,9 @@ func (b *Bot) show(s *State, sh *Shard, e *Event) {
 // enter puts an event into the journal if anybody wants it there.
 func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string, before []byte) {
 	join := b.settleInvitation(s, e)
+	s.changes.Intakes = append(s.changes.Intakes,
+		Intake{Event: *e, Bot: b, Shard: sh, SID: in.sid, At: in.at, Generation: s.Generation})
+	taken := &s.changes.Intakes[len(s.changes.Intakes)-1]
 	if !b.wants(in.handlers, e.Type) || len(in.handlers[e.Type]) == 0 && b.unasked(e) {
 		return
 	}
@@ -268,9 +271,10 @@ func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string
 	if runner.None() {
 		runner = sh.Owner
 	}
-	b.append(s, sh, &Entry{
+	taken.Entry = &Entry{
 		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type,
 		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: before,
 		Handlers: handlers, Runner: runner, Why: sh.Why, Join: join,
-	})
+	}
+	b.append(s, sh, taken.Entry)
 }

@@ -145,6 +145,7 @@ const (
 	nonceKey
 	safeKey
 	waitKey
+	observerKey
 )
 
 // WithAttempt returns a context whose requests belong to the attempt.

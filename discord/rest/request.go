@@ -22,7 +22,7 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 		c.out.URL = resolve(t.base, c.out.URL)
 		c.out.Host = ""
 	}
-	path := strings.TrimPrefix(c.out.URL.EscapedPath(), strings.TrimSuffix(t.base.EscapedPath(), "/"))
+	path := t.apiPath(c.out.URL)
 	c.route = ParseRoute(c.out.Method, path)
 	if slices.ContainsFunc(segments(path), func(seg string) bool { return !PlainSegment(seg) }) {
 		return nil, fmt.Errorf("%w: %s", ErrPath, c.route.Key)
@@ -45,6 +45,11 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	}
 	c.denial = c.denialKey()
 	return c, nil
+}
+
+// apiPath returns a URL's escaped path without that of the API's address.
+func (t *RoundTripper) apiPath(u *url.URL) string {
+	return strings.TrimPrefix(u.EscapedPath(), strings.TrimSuffix(t.base.EscapedPath(), "/"))
 }
 
 // resolve makes a URL absolute, and prefixes its path with the base's unless it has that prefix already.

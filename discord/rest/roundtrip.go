@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/story"
 )
 
 // RoundTripper sends requests to Discord within its limits. It is safe for
@@ -111,6 +112,13 @@ func (t *RoundTripper) SetGlobalPerSecond(n int) {
 // ErrRateLimited, ErrInvalidLimit, ErrUnauthorized, ErrNoToken, ErrWebhookGone, ErrPath, ErrClosed, ErrMemory, and
 // those of the gates.
 func (t *RoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
+	observed := t.observe(req)
+	res, err := t.roundTrip(req, observed)
+	observed.end(res, err)
+	return res, err
+}
+
+func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*http.Response, error) {
 	if t.closed.Load() {
 		closeBody(req)
 		return nil, ErrClosed
@@ -131,6 +139,7 @@ func (t *RoundTripper) RoundTrip(req *http.Request) (*http.Response, error) {
 		closeBody(req)
 		return nil, err
 	}
+	c.observed = observed
 	return c.runOnce()
 }
 
@@ -179,6 +188,7 @@ type call struct {
 	limit    Request
 	token    string // the bot's token, if it is used
 	attempt  *Attempt
+	observed *observation
 	safe     bool // may be repeated after an unknown outcome
 	once
 }
@@ -274,6 +284,7 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	c.t.stats.inflight.Add(1)
 	defer c.t.stats.inflight.Add(-1)
 	defer c.sending()()
+	c.observed.await(story.ForResponse)
 	sent := time.Now()
 	res, err := c.t.transmit(c.out)
 	if err == nil {
@@ -307,6 +318,7 @@ func (c *call) acquire() (Permit, error) {
 	}
 	t.stats.waiting.Add(1)
 	defer t.stats.waiting.Add(-1)
+	c.observed.await(story.ForLimit)
 	permit, err := c.ask(ctx)
 	if err != nil && ctx.Err() != nil && c.original.Context().Err() == nil {
 		return nil, &RateLimitError{RetryAfter: max(wait, time.Second), Route: c.route.Template, Scope: ScopeUser}

@@ -1,0 +1,135 @@
+package rest
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/story"
+)
+
+// Observer is told what becomes of requests to the API, also of those that aren't sent.
+type Observer interface {
+	// Observe is called whenever a request begins to wait, for a limit or for its response, and last with no wait, when
+	// it has ended. Began is the same in all calls for one request, and differs from any other's. It must not block.
+	Observe(r story.Request, waits story.Wait)
+}
+
+// WithObserver returns a context whose requests are reported to o.
+func WithObserver(ctx context.Context, o Observer) context.Context {
+	return context.WithValue(ctx, observerKey, o)
+}
+
+// observation follows one request for its Observer. Its methods accept a nil receiver.
+type observation struct {
+	observer Observer
+
+	mu      sync.Mutex // guards what follows, since a request may outlast its caller
+	request story.Request
+	waits   story.Wait
+	ended   bool
+}
+
+// observe returns nil if nobody observes the request, or if it is for another host.
+func (t *RoundTripper) observe(req *http.Request) *observation {
+	observer, _ := req.Context().Value(observerKey).(Observer)
+	if observer == nil || req.URL.Host != "" && !t.isAPI(req.URL) {
+		return nil
+	}
+	route := ParseRoute(req.Method, t.apiPath(req.URL))
+	r := story.Request{Method: route.Method, Route: route.Template, Began: t.since()}
+	if id, ok := strings.CutPrefix(route.Major, "channels/"); ok {
+		r.Channel, _ = discord.ParseSnowflake(id) // 0 if it is too large for an id
+	}
+	r.Deferral = route.Callback() && defers(req)
+	r.Answer = route.shows() && !r.Deferral
+	return &observation{observer: observer, request: r}
+}
+
+// await reports that the request begins to wait.
+func (o *observation) await(waits story.Wait) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.report(waits)
+}
+
+// end reports the result of RoundTrip. The response can still be read.
+func (o *observation) end(res *http.Response, err error) {
+	if o == nil {
+		return
+	}
+	code := 0
+	if err == nil && res.StatusCode >= http.StatusBadRequest {
+		code, _ = errorCode(res)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err != nil {
+		o.request.Err = Redact(err).Error()
+	} else {
+		o.request.Status, o.request.Code = res.StatusCode, code
+		o.request.Remembered = o.waits != story.ForResponse || res.Header.Get(HeaderReplayed) != ""
+	}
+	o.report("")
+	o.ended = true
+}
+
+// report ends the present wait, and tells the observer of the next. The caller holds mu, which keeps the calls in order.
+func (o *observation) report(waits story.Wait) {
+	if o.ended {
+		return
+	}
+	r := &o.request
+	took := max(time.Since(r.Began), r.Took)
+	if o.waits == story.ForLimit {
+		r.Waited += took - r.Took
+	}
+	r.Took, o.waits = took, waits
+	o.observer.Observe(*r, waits)
+}
+
+// shows reports whether a request on the route shows a user something: a message, a reaction or a response.
+func (r Route) shows() bool {
+	switch r.Method {
+	case http.MethodPost:
+		return r.CreateMessage() || r.OwnToken()
+	case http.MethodPatch:
+		return strings.Contains(r.Template, "/messages/")
+	case http.MethodPut:
+		return strings.Contains(r.Template, "/reactions/")
+	}
+	return false
+}
+
+// The types of an interaction's response that only announce one (interactions/receiving-and-responding.mdx).
+const (
+	deferredMessage = 5
+	deferredUpdate  = 6
+)
+
+// maxDeferral is more than the body of a deferral has.
+const maxDeferral = 512
+
+// defers reports whether an interaction's response is a deferral.
+func defers(req *http.Request) bool {
+	if req.GetBody == nil || req.ContentLength > maxDeferral {
+		return false
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return false
+	}
+	defer func() { _ = body.Close() }()
+	raw, _ := io.ReadAll(io.LimitReader(body, maxDeferral)) // a body that breaks off fails the request, too
+	kind := gjson.GetBytes(raw, "type").Int()
+	return kind == deferredMessage || kind == deferredUpdate
+}
