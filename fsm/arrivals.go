@@ -156,7 +156,7 @@ func (h *held) event() *Event {
 
 // Sweeping reports whether there is anything for a Sweep to do.
 func (b *Bot) Sweeping() bool {
-	return len(b.arrivals.queue) > 0 || len(b.kv.deletions) > 0 || b.cache.Sweeping()
+	return len(b.arrivals.queue) > 0 || len(b.kv.deletions) > 0 || len(b.scans) > 0 || b.cache.Sweeping()
 }
 
 // ArrivingBytes estimates the memory used by events that wait for their guilds. It is not part of

@@ -77,7 +77,7 @@ func (c *Changes) note(cmd Command) {
 		c.Events = append(c.Events, cmd)
 		return
 	case *Done, *Fail, *Dead, *KVWrite, *KVBatch, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part,
-		*Remember, *Ack:
+		*Remember, *Ack, *Erased:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true
@@ -85,7 +85,7 @@ func (c *Changes) note(cmd Command) {
 	case *Lock, *Unlock:
 		c.Locks = true
 		return
-	case *Sweep:
+	case *Sweep, *Erase, *ExpireEvents:
 		c.Sweep = true
 		return
 	case *RemoveBot:

@@ -25,7 +25,7 @@ func consumerGap(from, to uint64, at int64) GapRecord {
 	return GapRecord{Shard: ShardKey{Layout: 1}, Kind: GapConsumer, From: int64(from), To: int64(to), At: at}
 }
 
-// checkpoint is the cache as it was after the event at pos.
+// checkpoint is the cache as it was after the event at pos, without its messages.
 type checkpoint struct {
 	pos    uint64
 	at     int64 // when the first event after it was read, Unix milliseconds
@@ -35,7 +35,7 @@ type checkpoint struct {
 
 // checkpoint returns one at the journal's end.
 func (b *Bot) checkpoint(at int64) checkpoint {
-	return checkpoint{pos: b.LastPos, at: at, frozen: b.cache.Freeze()}
+	return checkpoint{pos: b.LastPos, at: at, frozen: b.cache.FreezeWithoutMessages()}
 }
 
 // CatchUpBounds returns how many bytes of events may wait for a consumer, and for how many milliseconds.

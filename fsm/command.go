@@ -81,6 +81,11 @@ const (
 	KindRestartConsumer Kind = 95
 	KindDropConsumer    Kind = 96
 
+	// Erasing what is old, or a user's or a guild's.
+	KindErase        Kind = 100
+	KindErased       Kind = 101
+	KindExpireEvents Kind = 102
+
 	// Certificates and the cluster's secret.
 	KindCharter       Kind = 70
 	KindPutJoinToken  Kind = 71
@@ -172,6 +177,10 @@ var table = map[Kind]func() Command{
 	KindAck:             func() Command { return new(Ack) },
 	KindRestartConsumer: func() Command { return new(RestartConsumer) },
 	KindDropConsumer:    func() Command { return new(DropConsumer) },
+
+	KindErase:        func() Command { return new(Erase) },
+	KindErased:       func() Command { return new(Erased) },
+	KindExpireEvents: func() Command { return new(ExpireEvents) },
 
 	KindCharter:       func() Command { return new(Charter) },
 	KindPutJoinToken:  func() Command { return new(PutJoinToken) },

@@ -35,6 +35,9 @@ type Config struct {
 	Journal []string `json:"journal,omitempty"`
 	// RetainBytes bounds the journal's newest entries for readers that follow.
 	RetainBytes int64 `json:"retain_bytes"`
+	// RetainMS bounds the age of finished events, dead letters and cached messages; 0 stands for the default, and
+	// RetainOff for no bound.
+	RetainMS int64 `json:"retain_ms,omitempty"`
 	// CatchUpBytes and CatchUpMS bound the events that wait for a consumer; 0 stands for the default.
 	CatchUpBytes int64 `json:"catch_up_bytes,omitempty"`
 	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
@@ -164,6 +167,9 @@ func (c *Configure) apply(s *State) Result {
 	}
 	if !s.since(rulesConsumers) { // as an older node reads it
 		cfg.CatchUpBytes, cfg.CatchUpMS = 0, 0
+	}
+	if !s.since(rulesErasure) {
+		cfg.RetainMS = 0
 	}
 	if !s.since(RulesEventDelay) {
 		cfg.EventDelayMS = nil

@@ -150,7 +150,7 @@ func (s *State) decodeConsumers(r *reader) {
 		}
 		for range r.count(3) {
 			// An empty cache stands in until the snapshot's section is read.
-			cp := checkpoint{pos: r.uint(), at: r.int(), bytes: r.int(), frozen: b.cache.Freeze()}
+			cp := checkpoint{pos: r.uint(), at: r.int(), bytes: r.int(), frozen: b.cache.FreezeWithoutMessages()}
 			cs.checkpoints = append(cs.checkpoints, cp)
 		}
 		if begun != (len(cs.checkpoints) > 0) {
@@ -164,7 +164,7 @@ func (b *Bot) frozenCaches() []*cache.Cache {
 	if len(b.consumers.checkpoints) == 0 {
 		return nil
 	}
-	caches := []*cache.Cache{b.cache.Freeze()}
+	caches := []*cache.Cache{b.cache.FreezeWithoutMessages()}
 	for _, cp := range slices.Backward(b.consumers.checkpoints) {
 		caches = append(caches, cp.frozen)
 	}
@@ -194,7 +194,7 @@ func (l *loader) checkpoints() {
 		return
 	}
 	in := bufio.NewReaderSize(&chunkReader{r: &l.sectionReader}, 64<<10)
-	later := b.cache.Freeze()
+	later := b.cache.FreezeWithoutMessages()
 	for i := len(b.consumers.checkpoints) - 1; i >= 0; i-- {
 		var err error
 		if later, err = cache.ReadDiff(in, later); err != nil {

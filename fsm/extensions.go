@@ -18,6 +18,7 @@ const (
 	extensionConsumers   uint64 = 10
 	extensionDeletions   uint64 = 11
 	extensionInvitations uint64 = 12
+	extensionErasures    uint64 = 13
 )
 
 // extensions lists the state's extensions by number.
@@ -35,6 +36,7 @@ func (s *State) extensions() []extension {
 		{extensionConsumers, len(s.consumed()) > 0, s.encodeConsumers, s.decodeConsumers},
 		{extensionDeletions, len(s.deleting()) > 0, s.encodeDeletions, s.decodeDeletions},
 		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
+		{extensionErasures, s.anyErasure(), s.encodeErasures, s.decodeErasures},
 	}
 }
 

@@ -100,7 +100,14 @@ func (g *gen) command(s *State) Command {
 
 func (g *gen) rare(s *State) Command {
 	bot := g.botName(s)
-	switch g.n("rare", 0, 23) {
+	switch g.n("rare", 0, 26) {
+	case 26:
+		return &ExpireEvents{Bot: bot, Before: int64(g.n("before", 0, 3)) * 1000}
+	case 25:
+		return &Erased{Node: rapid.SampledFrom([]string{"joe", ""}).Draw(g.t, "by"), N: g.near(s.Scanned())}
+	case 24:
+		subject := rapid.SampledFrom([]Subject{{User: 7}, {Guild: 40}, {}}).Draw(g.t, "subject")
+		return &Erase{N: g.near(s.LastErasure() + 1), Subject: subject}
 	case 23:
 		if b := s.bots[bot]; b != nil {
 			return &RemoveBot{Bot: bot, Rev: g.near(b.ConfigRev)}

@@ -127,13 +127,16 @@ func samples() map[Kind]Command {
 		KindProgram: &Program{Node: joe, Bots: []BotProgram{
 			{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"ping"}}}},
 		}},
-		KindRewind:   &Rewind{Bot: testBot, Name: "daily", From: 1700000000000, To: 1600000000000},
-		KindTick:     &Tick{Bot: testBot, Name: "daily", Due: 1700000000000, At: 1700000000001, Quiet: true},
-		KindPresence: &Presence{Bot: testBot, Rev: 3, Shard: AllShards, Raw: []byte(`{}`)},
-		KindExpire:   &Expire{Bot: testBot, Now: 1700000000000},
-		KindLock:     &Lock{Bot: testBot, Name: "leader", Node: joe},
-		KindUnlock:   &Unlock{Bot: testBot, Name: "leader", Fence: 300},
-		KindFire:     &Fire{Bot: testBot, Function: "unban", Now: 1700000000000},
+		KindErase:        &Erase{N: 3, Subject: Subject{User: 300}},
+		KindErased:       &Erased{Node: "joe", N: 3},
+		KindExpireEvents: &ExpireEvents{Bot: testBot, Before: 1700000000000},
+		KindRewind:       &Rewind{Bot: testBot, Name: "daily", From: 1700000000000, To: 1600000000000},
+		KindTick:         &Tick{Bot: testBot, Name: "daily", Due: 1700000000000, At: 1700000000001, Quiet: true},
+		KindPresence:     &Presence{Bot: testBot, Rev: 3, Shard: AllShards, Raw: []byte(`{}`)},
+		KindExpire:       &Expire{Bot: testBot, Now: 1700000000000},
+		KindLock:         &Lock{Bot: testBot, Name: "leader", Node: joe},
+		KindUnlock:       &Unlock{Bot: testBot, Name: "leader", Fence: 300},
+		KindFire:         &Fire{Bot: testBot, Function: "unban", Now: 1700000000000},
 	}
 }
 

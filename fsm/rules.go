@@ -30,6 +30,10 @@ var rulesOf = map[Kind]uint64{
 	KindAck:             rulesConsumers,
 	KindRestartConsumer: rulesConsumers,
 	KindDropConsumer:    rulesConsumers,
+
+	KindErase:        rulesErasure,
+	KindErased:       rulesErasure,
+	KindExpireEvents: rulesErasure,
 }
 
 // RulesHoldBots are the first rules under which bots can be held.
@@ -70,6 +74,7 @@ const (
 	rulesConsumers   = 7 // consumers, RightCatchUp and the bounds of catching up
 	rulesInvitations = 7 // the entry of a GUILD_CREATE says whether the bot was invited
 	rulesBulkBefore  = 7 // the entry of a MESSAGE_DELETE_BULK has the cached messages
+	rulesErasure     = 7 // erasures, and the bound in time on events
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 )
 

@@ -153,6 +153,9 @@ type Bot struct {
 	ConfigRev uint64
 	// Sweeps counts the Sweep commands that took effect.
 	Sweeps uint64
+	// ScansEnded counts the erasures and expiries that are through. Whoever keeps entries drops them when it changes.
+	ScansEnded uint64
+	scans      []scan // those that aren't, the oldest first
 	// Layout is the shard count in force, 0 until it is known.
 	Layout uint32
 	// parts are the large commands that have arrived in part.
@@ -222,6 +225,7 @@ type State struct {
 	programs   map[NodeRef]handlersByBot // programs of current processes, and of those about to register
 	trust      Trust
 	agreed     HashPoint
+	erasures   erasures
 
 	// clientsRev counts the changes that may have ended a client's session or moved it to another
 	// connection. It is local to this node: neither replicated nor saved.
@@ -244,6 +248,7 @@ func NewState() *State {
 		removed:    make(map[string]*Bot),
 		programs:   make(map[NodeRef]handlersByBot),
 		trust:      newTrust(),
+		erasures:   erasures{through: make(map[string]uint64)},
 
 		adminTokens: AdminTokens{byName: make(map[string]AdminToken)},
 		botTokens:   botTokens{byBot: make(map[string]BotToken)},

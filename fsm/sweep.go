@@ -1,11 +1,11 @@
 package fsm
 
 // Sweep does the next step of stepwise work: caching or removing a very large guild, removing the
-// keys of a deleted prefix, or applying changed cache policies.
+// keys of a deleted prefix, erasing, or applying changed cache policies.
 //
 // Guard: Step is the number of sweeps that the bot has had, and work is left. Effect: up to Most
 // objects are processed, of the first queued guild if there is one, else of the first deleted
-// prefix. Otherwise those that the policies reject are dropped.
+// prefix, else of the first scan. Otherwise those that the policies reject are dropped.
 type Sweep struct {
 	Bot  string
 	Step uint64
@@ -36,6 +36,8 @@ func (c *Sweep) apply(s *State) Result {
 		b.arrive(s, most)
 	case len(b.kv.deletions) > 0:
 		b.kv.sweep(0, most)
+	case len(b.scans) > 0:
+		b.scanOn(s, most)
 	default:
 		b.cache.Sweep(most)
 	}

@@ -1,0 +1,56 @@
+package cache
+
+import (
+	"bytes"
+
+	"github.com/botnode/botnode/discord"
+)
+
+// EditMessages replaces up to most cached messages, from a place on, by what edit returns for each. It drops those
+// for which that is nil. It returns where to go on, and whether there is more.
+func (c *Cache) EditMessages(from Ref, most int, edit func(message []byte) []byte) (next Ref, more bool) {
+	type object struct {
+		k    key
+		json []byte
+	}
+	var objects []object
+	c.tables[Messages].recs.ascend(key{uint64(from.Group), uint64(from.ID)}, func(k key, r rec) bool {
+		if more = len(objects) >= most; more {
+			next = Ref{Group: discord.Snowflake(k.a), ID: discord.Snowflake(k.b)}
+			return false
+		}
+		objects = append(objects, object{k, bytes.Clone(r.json())})
+		return true
+	})
+	for _, o := range objects {
+		switch edited := edit(o.json); {
+		case edited == nil:
+			c.by.drop(Messages, o.k)
+		case !bytes.Equal(edited, o.json):
+			c.by.store(Messages, o.k, edited, replace, noFields)
+		}
+	}
+	return next, more
+}
+
+// OldestMessage returns the lowest id of a cached message, or 0. It looks at each channel that has messages.
+func (c *Cache) OldestMessage() (oldest discord.Snowflake) {
+	for from, more := (key{}), true; more; {
+		k, _, found := c.tables[Messages].recs.first(from)
+		if found && (oldest == 0 || discord.Snowflake(k.b) < oldest) {
+			oldest = discord.Snowflake(k.b)
+		}
+		from = key{k.a + 1, 0}
+		more = found && from.a != 0
+	}
+	return oldest
+}
+
+// FreezeWithoutMessages is Freeze for a copy that is kept for long: messages that must go can't be taken out of it
+// later. Its digest is still that of the whole cache.
+func (c *Cache) FreezeWithoutMessages() *Cache {
+	f := c.Freeze()
+	f.tables[Messages] = table{kind: Messages, policy: c.tables[Messages].policy}
+	f.index.talks = tree[uint64]{}
+	return f
+}

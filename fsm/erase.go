@@ -1,0 +1,200 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// DefaultRetainMS is how long the content of an event is kept at most, unless the configuration says otherwise.
+const DefaultRetainMS = 30 * 24 * 60 * 60 * 1000
+
+// RetainOff is the Config.RetainMS that sets no bound in time.
+const RetainOff = -1
+
+// RetainTime returns how many milliseconds events are kept at most, and whether there is such a bound.
+func (c *Config) RetainTime() (ms int64, bounded bool) {
+	return cmp.Or(c.RetainMS, DefaultRetainMS), c.RetainMS >= 0
+}
+
+const (
+	// maxErasures bounds the erasures that wait for a node.
+	maxErasures = 10_000
+	// keptErasures is how many settled erasures stay, for those who wait for their counts.
+	keptErasures = 32
+)
+
+// Erasure is an operator's order to forget a user or a guild.
+type Erasure struct {
+	N uint64 // its number
+	// Subject is zero once all nodes have erased their own data. A node that is down needs it until then.
+	Subject
+	// Events counts the events that were blanked or lost a quote, DeadLetters and Messages likewise.
+	Events, DeadLetters, Messages uint64
+}
+
+// erasures are the cluster's erasures, and how far each node has followed them.
+type erasures struct {
+	last    uint64 // the newest number
+	list    []Erasure
+	through map[string]uint64 // by node: it has carried out those up to this number
+}
+
+// Erase removes a subject's data from the finished events, dead letters, answers and cached messages of all bots.
+//
+// Guard: N is the next number, so a late repeat doesn't erase what came afterwards. Effect: each bot gets a scan,
+// which Sweep carries out in steps. Then each node erases its own data, and says so with Erased.
+type Erase struct {
+	N uint64
+	Subject
+}
+
+// Kind implements Command.
+func (*Erase) Kind() Kind { return KindErase }
+
+func (c *Erase) encode(w *writer) {
+	w.uint(c.N)
+	c.Subject.encode(w)
+}
+
+func (c *Erase) decode(r *reader) { c.N, c.Subject = r.uint(), decodeSubject(r) }
+
+func (c *Erase) apply(s *State) Result {
+	x := &s.erasures
+	switch {
+	case (c.User == 0) == (c.Guild == 0):
+		return refused("name either a user or a guild")
+	case c.N != x.last+1:
+		return Result{Code: Conflict, Version: x.last, Msg: "another erasure has that number"}
+	case len(x.list) >= maxErasures:
+		return refused("too many erasures wait for a node that is down: start that node, or remove it")
+	}
+	x.last = c.N
+	x.list = append(x.list, Erasure{N: c.N, Subject: c.Subject})
+	for _, b := range s.bots {
+		b.scans = append(b.scans, scan{n: c.N, Subject: c.Subject})
+	}
+	return Result{Version: c.N}
+}
+
+// Erased says that a node has carried out the erasures up to N on its own data. Without a node it says that all
+// members have, and the state forgets whom they were about.
+//
+// Guard: the scans of those erasures have ended. A node's number only rises.
+type Erased struct {
+	Node string
+	N    uint64
+}
+
+// Kind implements Command.
+func (*Erased) Kind() Kind { return KindErased }
+
+func (c *Erased) encode(w *writer) {
+	w.string(c.Node)
+	w.uint(c.N)
+}
+
+func (c *Erased) decode(r *reader) { c.Node, c.N = r.string(), r.uint() }
+
+func (c *Erased) apply(s *State) Result {
+	x := &s.erasures
+	switch {
+	case c.N > s.Scanned():
+		return refused("the erasure hasn't ended in the replicated state")
+	case c.N <= x.through[c.Node]:
+		return Result{Code: Old}
+	}
+	x.through[c.Node] = c.N
+	if c.Node != "" {
+		return Result{}
+	}
+	for i := range x.list {
+		if x.list[i].N <= c.N {
+			x.list[i].Subject = Subject{}
+		}
+	}
+	x.list = slices.DeleteFunc(x.list, func(e Erasure) bool { return e.N+keptErasures <= c.N })
+	return Result{}
+}
+
+// ExpireEvents removes a bot's events, dead letters, answers and cached messages that are older than Before.
+// Consumers lose the events that have waited as long. Handlers don't.
+//
+// Guard: no earlier one is under way. A late repeat removes only what is older still. Effect: the bot gets a scan.
+type ExpireEvents struct {
+	Bot    string
+	Before int64 // Unix milliseconds
+}
+
+// Kind implements Command.
+func (*ExpireEvents) Kind() Kind { return KindExpireEvents }
+
+func (c *ExpireEvents) encode(w *writer) {
+	w.string(c.Bot)
+	w.int(c.Before)
+}
+
+func (c *ExpireEvents) decode(r *reader) { c.Bot, c.Before = r.string(), r.int() }
+
+func (c *ExpireEvents) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	if _, bounded := b.Config.RetainTime(); !bounded || b.Expiring() {
+		return Result{Code: Old}
+	}
+	b.skipOlder(c.Before)
+	b.scans = append(b.scans, scan{before: c.Before})
+	return Result{}
+}
+
+// skipOlder gives up the events that have waited for a consumer since before a time. The bounds of catching up do so
+// only when a new event comes.
+func (b *Bot) skipOlder(before int64) {
+	for cs := &b.consumers; len(cs.checkpoints) > 0; {
+		first, ok := b.journal.retained.Get(cs.checkpoints[0].pos + 1)
+		if !ok || first.At >= before {
+			return
+		}
+		if len(cs.checkpoints) == 1 {
+			cs.checkpoints = append(cs.checkpoints, b.checkpoint(before))
+		}
+		b.skipTo(cs.checkpoints[1].pos, before)
+	}
+}
+
+// Expiring reports whether an ExpireEvents is under way.
+func (b *Bot) Expiring() bool {
+	return slices.ContainsFunc(b.scans, func(sc scan) bool { return sc.n == 0 })
+}
+
+// LastErasure returns the number of the newest erasure, 0 if there was none.
+func (s *State) LastErasure() uint64 { return s.erasures.last }
+
+// Scanned returns the number up to which the erasures have ended in the replicated state.
+func (s *State) Scanned() uint64 {
+	n := s.erasures.last
+	for _, b := range s.bots {
+		if i := slices.IndexFunc(b.scans, func(sc scan) bool { return sc.n != 0 }); i >= 0 {
+			n = min(n, b.scans[i].n-1)
+		}
+	}
+	return n
+}
+
+// ErasedBy returns the number up to which a node has carried out the erasures; for "", up to which all have.
+func (s *State) ErasedBy(node string) uint64 {
+	return max(s.erasures.through[node], s.erasures.through[""])
+}
+
+// Erasures returns a copy of the erasures that are on record, the oldest first.
+func (s *State) Erasures() []Erasure { return slices.Clone(s.erasures.list) }
+
+// erasure returns the record to count in. That of an expiry is a throwaway.
+func (s *State) erasure(n uint64) *Erasure {
+	list := s.erasures.list
+	if i := slices.IndexFunc(list, func(e Erasure) bool { return e.N == n }); i >= 0 {
+		return &list[i]
+	}
+	return new(Erasure)
+}

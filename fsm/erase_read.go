@@ -1,0 +1,56 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/cache"
+)
+
+// Holdings is what a bot's state has of events at one moment. Searching it needs no lock.
+type Holdings struct {
+	pending, retained []*Entry
+	letters           []*DeadLetter
+	cache             *cache.Cache
+	firstAnswer       due // of those that expire; zero if there is none
+}
+
+// Holdings returns what the bot holds now. It copies pointers only.
+func (b *Bot) Holdings() *Holdings {
+	h := &Holdings{
+		pending: slices.Collect(b.PendingEntries()), retained: b.journal.retained.Values(),
+		letters: b.DeadLetters(), cache: b.cache.Freeze(),
+	}
+	h.firstAnswer, _ = b.answers.expiry.Min()
+	return h
+}
+
+// EventsOf counts the events that are a subject's, or quote it. After an Erase those are unfinished or newer.
+func (h *Holdings) EventsOf(subject Subject) int {
+	m := matcher{Subject: subject, cache: h.cache}
+	found := make(map[uint64]bool)
+	entries := slices.Concat(h.pending, h.retained)
+	for _, d := range h.letters {
+		entries = append(entries, d.Entry)
+	}
+	for _, e := range entries {
+		if m.erase(e) != nil {
+			found[e.Pos] = true
+		}
+	}
+	return len(found)
+}
+
+// HasBefore reports whether an ExpireEvents with that time would remove anything.
+func (h *Holdings) HasBefore(before int64) bool {
+	m := matcher{before: before, cache: h.cache}
+	oldest := h.cache.OldestMessage()
+	return oldest != 0 && oldest.Time().UnixMilli() < before ||
+		h.firstAnswer != due{} && h.firstAnswer.at-AnswerLife < before ||
+		slices.ContainsFunc(h.letters, func(d *DeadLetter) bool { return m.owns(d.Entry) || m.erase(d.Entry) != nil }) ||
+		slices.ContainsFunc(h.retained, func(e *Entry) bool { return m.erase(e) != nil })
+}
+
+// LettersBefore returns the dead letters that an ExpireEvents with that time drops.
+func (h *Holdings) LettersBefore(before int64) []*DeadLetter {
+	return slices.DeleteFunc(slices.Clone(h.letters), func(d *DeadLetter) bool { return d.Entry.At >= before })
+}

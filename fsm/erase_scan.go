@@ -1,0 +1,199 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// scan is the progress of an Erase or an ExpireEvents through one bot's state.
+type scan struct {
+	n uint64 // the erasure's number; 0 for an expiry
+	Subject
+	before int64
+
+	stage   uint8     // an index of scanStages
+	message cache.Ref // the next cached message
+	pos     uint64    // the next entry or dead letter
+	end     uint64    // the last entry to look at, or a busy bot's scan would never end
+	key     string    // the next answer or key
+}
+
+// scanStages each do a part of their work, and report whether more is left. Cached messages come first, since a new
+// entry may copy one.
+var scanStages = [...]func(*scanStep) (more bool){
+	(*scanStep).messages, (*scanStep).events, (*scanStep).letters, (*scanStep).answers, (*scanStep).timeline,
+}
+
+// scanBytes is how many bytes one step looks at, or else one object.
+const scanBytes = 1 << 20
+
+// erasedError replaces the error of a dead letter that lost a quote: the error may have it, too.
+const erasedError = "(the error was erased)"
+
+// scanStep is one step of a scan.
+type scanStep struct {
+	*scan
+	match          matcher
+	b              *Bot
+	counts         *Erasure
+	objects, bytes int // what the step may still look at
+}
+
+// scanOn advances the bot's first scan by up to most objects.
+func (b *Bot) scanOn(s *State, most int) {
+	sc := &b.scans[0]
+	step := scanStep{
+		scan: sc, match: matcher{sc.Subject, sc.before, b.cache}, b: b, counts: s.erasure(sc.n),
+		objects: most, bytes: scanBytes,
+	}
+	for ; int(sc.stage) < len(scanStages); sc.stage++ {
+		if scanStages[sc.stage](&step) {
+			return
+		}
+		sc.pos, sc.key = 0, ""
+	}
+	b.scans = slices.Delete(b.scans, 0, 1)
+	b.ScansEnded++
+}
+
+// take counts an object of a size, and reports whether the step has room for it.
+func (x *scanStep) take(size int) bool {
+	if x.objects <= 0 || x.bytes <= 0 {
+		return false
+	}
+	x.objects--
+	x.bytes -= size
+	return true
+}
+
+// nextObjects returns the values of a tree from *at on that the step has room for, and moves *at behind them.
+func nextObjects[K uint64 | string, V any](x *scanStep, t tree[K, V], at *K, size func(V) int) (vs []V, more bool) {
+	t.Ascend(*at, func(k K, v V) bool {
+		*at = k
+		if more = !x.take(size(v)); !more {
+			vs = append(vs, v)
+		}
+		return !more
+	})
+	return vs, more
+}
+
+func (x *scanStep) messages() (more bool) {
+	x.message, more = x.b.cache.EditMessages(x.message, x.objects, func(message []byte) []byte {
+		x.take(len(message))
+		edited := message
+		if x.match.wrote(message) {
+			edited = nil
+		} else if x.User != 0 {
+			edited = x.match.unquote(message, 0)
+		}
+		if !bytes.Equal(edited, message) {
+			x.counts.Messages++
+		}
+		return edited
+	})
+	x.end = x.b.LastPos
+	return more
+}
+
+func (x *scanStep) events() bool {
+	j := &x.b.journal
+	entries, more := nextObjects(x, j.retained, &x.pos, func(e *Entry) int { return int(e.Weight()) })
+	for _, e := range entries {
+		if x.b.consumers.needs(e) {
+			continue
+		}
+		if e.At < x.before && e.Pos == j.RetainedFirst() && !x.b.consumers.replays(e.Pos) {
+			j.retained.PopMin()
+			j.bytes -= e.Weight()
+		} else if next := x.match.erase(e); next != nil {
+			j.retained.Set(e.Pos, next)
+			j.bytes += next.Weight() - e.Weight()
+			x.counts.Events++
+		}
+	}
+	return more && x.pos <= x.end
+}
+
+// replays reports whether the entry at a position may be applied to a checkpoint.
+func (cs *consumers) replays(pos uint64) bool {
+	return len(cs.checkpoints) > 0 && pos > cs.checkpoints[0].pos
+}
+
+// needs reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
+func (cs *consumers) needs(e *Entry) bool {
+	chatter := strings.HasPrefix(e.Type, "MESSAGE_") || e.Type == discord.EventInteractionCreate
+	return cs.replays(e.Pos) && (!chatter || cs.unfinished(e.Pos))
+}
+
+// letters drops the subject's dead letters, since a blanked one couldn't be retried.
+func (x *scanStep) letters() bool {
+	j := &x.b.journal
+	letters, more := nextObjects(x, j.dead, &x.pos, func(d *DeadLetter) int { return int(d.Memory()) })
+	for _, d := range letters {
+		if x.match.owns(d.Entry) {
+			j.exhume(d)
+			x.b.releaseAnswers(d.Entry.Pos)
+			x.counts.DeadLetters++
+		} else if next := x.match.erase(d.Entry); next != nil {
+			j.exhume(d)
+			j.keepDead(&DeadLetter{Entry: next, Err: d.erasedErr()})
+			x.counts.DeadLetters++
+		}
+	}
+	return more
+}
+
+// erasedErr returns an error without text for which Refused says the same.
+func (d *DeadLetter) erasedErr() string {
+	if !d.Refused() {
+		return erasedError
+	}
+	return strings.Join(slices.Repeat([]string{RefusedMark + erasedError}, len(d.Entry.Handlers)), "; ")
+}
+
+// answers keeps an answer that loses a quote, so that its request still isn't sent twice.
+func (x *scanStep) answers() bool {
+	all := &x.b.answers
+	list, more := nextObjects(x, all.byName, &x.key, func(a keptAnswer) int { return len(a.Body) })
+	for _, a := range list {
+		if x.n == 0 {
+			if a.pos == 0 && a.expires-AnswerLife < x.before {
+				all.drop(a.Name)
+			}
+		} else if body := x.match.unquote(a.Body, 0); !bytes.Equal(body, a.Body) {
+			a.Body = body
+			all.put(a)
+		}
+	}
+	return more
+}
+
+// timeline removes the errors and stacks from the cluster's timeline. Nothing tells whom they quote.
+func (x *scanStep) timeline() (more bool) {
+	if x.n == 0 {
+		return false // its keys expire
+	}
+	var keys []string
+	for key, item := range x.b.KVScan(TimelinePrefix, x.key) {
+		x.key = key
+		if more = !x.take(len(item.Value)); more {
+			break
+		}
+		keys = append(keys, key)
+	}
+	for _, key := range keys {
+		item, _ := x.b.KVGet(key)
+		item.Value = jsonscan.Merge(nil, nil, item.Value, func(field []byte) bool {
+			return string(field) == "error" || string(field) == "stack"
+		})
+		x.b.kv.drop(key)
+		x.b.kv.put(key, item)
+	}
+	return more
+}
