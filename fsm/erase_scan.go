@@ -26,13 +26,13 @@ type scan struct {
 // scanStages each do a part of their work, and report whether more is left. Cached messages come first, since a new
 // entry may copy one.
 var scanStages = [...]func(*scanStep) (more bool){
-	(*scanStep).messages, (*scanStep).events, (*scanStep).letters, (*scanStep).answers, (*scanStep).timeline,
+	(*scanStep).messages, (*scanStep).events, (*scanStep).letters, (*scanStep).answers, (*scanStep).errors,
 }
 
 // scanBytes is how many bytes one step looks at, or else one object.
 const scanBytes = 1 << 20
 
-// erasedError replaces the error of a dead letter that lost a quote: the error may have it, too.
+// erasedError replaces an error that may quote what is erased.
 const erasedError = "(the error was erased)"
 
 // scanStep is one step of a scan.
@@ -174,10 +174,16 @@ func (x *scanStep) answers() bool {
 	return more
 }
 
-// timeline removes the errors and stacks from the cluster's timeline. Nothing tells whom they quote.
-func (x *scanStep) timeline() (more bool) {
+// errors removes the workers' last errors, and the errors and stacks in the cluster's timeline. Nothing tells whom
+// they quote.
+func (x *scanStep) errors() (more bool) {
 	if x.n == 0 {
-		return false // its keys expire
+		return false // the timeline's keys expire
+	}
+	for _, c := range x.b.consumers.byName {
+		if c.Why != "" {
+			c.Why = erasedError
+		}
 	}
 	var keys []string
 	for key, item := range x.b.KVScan(TimelinePrefix, x.key) {

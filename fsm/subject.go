@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Subject is whose data is erased: a user's or a guild's. The other field is 0.
@@ -41,23 +42,7 @@ func (m *matcher) owns(e *Entry) bool {
 	case e.Type == discord.EventMessageUpdate && m.wrote(e.Before): // the update may lack the author
 		return true
 	}
-	return m.mayHave(e.Raw) && actor(e.Raw) == m.User
-}
-
-// actor returns the user who caused an event, or whom it describes; 0 if there is none.
-func actor(d []byte) (user discord.Snowflake) {
-	_ = jsonscan.Fields(d, func(key, val []byte) bool {
-		switch string(key) {
-		case "author", "user":
-			user = idIn(val, "id")
-		case "member":
-			user = idIn(jsonscan.Get(val, "user"), "id")
-		case "user_id", "by": // "by" is who set a timer
-			user = discord.Snowflake(jsonscan.ID(val))
-		}
-		return user == 0
-	})
-	return user
+	return m.mayHave(e.Raw) && origin.Of(e.Type, e.Raw).User == m.User
 }
 
 func idIn(obj []byte, key string) discord.Snowflake {
