@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/internal/typed"
 	"github.com/botnode/botnode/worker"
 )
@@ -69,6 +70,14 @@ var flagTable = []flagDef{
 	{scope: scopeStart, name: "max-backlog", value: "SIZE", def: mebibytes(256 << 20), usage: "how much memory " +
 		"unfinished events and dead letters may take before nothing more is read from Discord, " +
 		"in MiB or with a unit; the same on all nodes; 16 MiB at the least, 0 for no bound"},
+	{scope: scopeStart, name: "stories-keep", value: "DURATION", def: story.DefaultLimits().Keep, usage: "how long " +
+		"the node keeps the stories of events that acted or failed, for botnode why; 720h at the most, " +
+		"0 to keep no stories and delete those that it has"},
+	{scope: scopeStart, name: "stories-keep-seen", value: "DURATION", def: story.DefaultLimits().KeepSeen,
+		usage: "how long it keeps those of events that were only looked at, or that nobody wanted; 0 for not at all"},
+	{scope: scopeStart, name: "stories-size", value: "SIZE", def: mebibytes(story.DefaultLimits().Bytes),
+		usage: "how much of the disk stories may take, in MiB or with a unit; 1 MiB at the least, 0 to keep none"},
+	{scope: scopeStart, name: "stories-text", def: false, usage: "keep the text of messages in their stories"},
 	{scope: scopeStart, name: "renew-silent", def: false, usage: "begin a new session for a shard of this node that gets no events of a kind though others still do (events_missing)"},
 	{scope: scopeStart, name: "pause-routes", def: true, usage: "pause a route that Discord has refused five " +
 		"times in a row, and give up at a long slow mode; false sends each request and waits for any slow mode"},

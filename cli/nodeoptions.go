@@ -50,6 +50,9 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	if o.MaxBacklog, err = maxBacklog(size(fs, "max-backlog")); err != nil {
 		return o, err
 	}
+	if o.Stories, err = storyLimits(fs); err != nil {
+		return o, err
+	}
 	if o.HoldRules, err = heldRules(count(fs, "hold-rules")); err != nil {
 		return o, err
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/botnode/botnode/node/daemon"
 	"github.com/botnode/botnode/node/history"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/node/stories"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
@@ -336,7 +337,7 @@ func (r *running) stop(ctx context.Context) error {
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, elsewhereFile,
-	history.AnsweredFile,
+	history.AnsweredFile, stories.Folder,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

@@ -6,6 +6,7 @@ import (
 
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/trust"
 )
@@ -16,6 +17,7 @@ type Memory struct {
 	identity *membership.Memory
 	raft     *store.Memory
 	trust    *trust.Memory
+	stories  *story.Memory
 	dataKey  *datakey.Key
 }
 
@@ -23,6 +25,7 @@ type Memory struct {
 func NewMemory() *Memory {
 	return &Memory{
 		identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory), dataKey: datakey.New(),
+		stories: new(story.Memory),
 	}
 }
 
@@ -30,7 +33,10 @@ func NewMemory() *Memory {
 // crash. A node that still runs goes on with the original.
 func (m *Memory) Clone() *Memory {
 	// Copy the identity first: an identity that is ahead of its log would look like a lost log.
-	return &Memory{identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey}
+	return &Memory{
+		identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey,
+		stories: m.stories.Clone(),
+	}
 }
 
 // log returns Raft's store, or nil for a nil Memory.

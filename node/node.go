@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/consensus/forward"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/admit"
 	"github.com/botnode/botnode/node/backup"
@@ -34,6 +35,7 @@ import (
 	"github.com/botnode/botnode/node/register"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/statehash"
+	"github.com/botnode/botnode/node/stories"
 	"github.com/botnode/botnode/node/watch"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
@@ -67,6 +69,8 @@ type Node struct {
 	past      backup.Past // record of a recovery of the data directory
 	hashes    *statehash.Comparer
 	recorder  *watch.Recorder // data for the console
+	stories   *stories.Stories
+	record    story.Recorder // nil if nothing is recorded
 	backlog   backlogWatch
 	clock     *clock.Clock
 
@@ -137,6 +141,7 @@ func New(o Options) (_ *Node, err error) {
 	if err := n.listen(); err != nil {
 		return nil, err
 	}
+	n.openStories()
 	n.openBots()
 	n.makeManager()
 	if err := n.openRaft(); err != nil {
@@ -235,6 +240,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
 		n.bots.FollowConfigs, n.bots.FollowTokens,
 		n.backups.Run, n.warnIfNotHeld,
+		n.stories.Write, n.stories.FollowBots,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)

@@ -16,9 +16,11 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/examine"
 	"github.com/botnode/botnode/node/found"
+	"github.com/botnode/botnode/node/stories"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 	"github.com/botnode/botnode/transport"
@@ -175,6 +177,8 @@ type Options struct {
 	StopTimeout time.Duration
 	// Backup has the node save backups while it leads.
 	Backup backup.Schedule
+	// Stories says what the node keeps of what became of events; nil for the defaults.
+	Stories *stories.Limits
 	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the
 	// upgrade; 0 for no limit.
 	HoldRules uint64
@@ -232,6 +236,9 @@ func (o *Options) validate() error {
 	}
 	if o.Hide == nil {
 		o.Hide = redact.New(nil)
+	}
+	if o.Stories == nil {
+		o.Stories = new(story.DefaultLimits())
 	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = 15 * time.Second

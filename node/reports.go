@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/statehash"
+	"github.com/botnode/botnode/node/stories"
 )
 
 // openReports creates the parts that report on this node and its cluster.
@@ -46,7 +47,7 @@ func (n *Node) handlers() map[string]peers.Handler {
 		"join": n.gate.Admit, "promote": n.gate.Promote, "demote": n.gate.Demote, "remove": n.gate.Expel, "transfer": n.gate.Transfer,
 		"member": n.removal.Answer, "report": n.report.Answer, "watch": n.history.Answer,
 		"examine": n.examiner.Answer, "clock": n.examiner.AnswerClock, "debug": n.examiner.AnswerPart,
-		"finalize": upgrades{n}.answer,
+		"finalize": upgrades{n}.answer, stories.Kind: n.stories.Answer,
 		"hash": func(_ context.Context, req peers.Request) (peers.Answer, error) {
 			own := n.hashes.Own(req.Index)
 			return peers.Answer{Hash: own.Digest, Index: own.Newest}, nil

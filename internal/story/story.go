@@ -158,6 +158,8 @@ type Query struct {
 	Bot                           string
 	Guild, Channel, User, Message discord.Snowflake
 	Pos                           uint64
+	// Generation is that of Pos; 0 for any.
+	Generation uint64
 	// Name is an Event's Name.
 	Name         string
 	Since, Until time.Time

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/node/watch"
 	"github.com/botnode/botnode/transport"
@@ -30,6 +32,7 @@ type Request struct {
 	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
 
 	After *watch.Place `json:"after,omitempty"` // watch: return the news after this place
+	Query *story.Query `json:"query,omitempty"` // stories
 }
 
 // Answer answers a Request. A refusal is an answer, too.
@@ -45,6 +48,7 @@ type Answer struct {
 	Examined  *Examination   `json:"examined,omitempty"`
 	Watch     *watch.Report  `json:"watch,omitempty"`
 	Debug     []byte         `json:"debug,omitempty"`
+	Stories   *story.Result  `json:"stories,omitempty"`
 }
 
 // Examination is an admin.Examination with the node's clock.
@@ -135,4 +139,10 @@ func (p *Peers) answer(ctx context.Context, req Request) (Answer, error) {
 		return Answer{}, fmt.Errorf("a request of unknown kind %q: is a node of another version?", req.Kind)
 	}
 	return f(ctx, req)
+}
+
+// UnknownKind reports whether a request failed because the other node's version doesn't know its kind. Released
+// versions say so only in words.
+func UnknownKind(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "a request of unknown kind")
 }

@@ -53,3 +53,13 @@ func (p *Peers) Dead(id string) bool {
 	m, ok := p.members.Load().Lookup(id)
 	return ok && (m.Status == membership.Dead || m.Status == membership.Left)
 }
+
+// Others returns the ids of the other nodes.
+func (p *Peers) Others() (ids []string) {
+	for _, s := range p.servers() {
+		if s.ID != p.o.ID {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,155 @@
+package story
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+)
+
+// Subject names whose records are to be forgotten: those that have all of the fields that are set.
+type Subject struct {
+	Bot         string
+	User, Guild discord.Snowflake
+}
+
+// Forget removes a subject's records from the queue and the files, and returns their number. Records that come later
+// are kept. After an error some may be left.
+func (s *Store) Forget(ctx context.Context, of Subject) (removed int, err error) {
+	if of == (Subject{}) {
+		return 0, errors.New("forgetting stories needs a user, a guild or a bot")
+	}
+	s.flush()
+	want := headOf(&Event{Bot: of.Bot, User: of.User, Guild: of.Guild})
+	var errs []error
+	for _, seg := range s.list() {
+		if ctx.Err() != nil {
+			return removed, ctx.Err()
+		}
+		n, err := s.forgetIn(seg, want)
+		removed += n
+		errs = append(errs, err)
+	}
+	return removed, errors.Join(errs...)
+}
+
+// forgetIn holds the lock for one segment, so that records are written in between.
+func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return 0, errors.New("the node has stopped")
+	}
+	if !slices.Contains(s.segments, seg) {
+		return 0, nil
+	}
+	r := &reader{cipher: s.o.Cipher}
+	if blocks, err := s.lookUp(r, seg, want); err == nil {
+		r.close()
+		if len(blocks) == 0 {
+			return 0, nil
+		}
+	}
+	n, err := s.rewrite(seg, want)
+	_ = s.save() // tried again at the next flush
+	return n, err
+}
+
+// rewrite replaces a segment by a finished one without the records that have drop's fields, and without what can't
+// be read. drop may be nil. If that fails, the whole segment goes.
+func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
+	f, err := s.o.Folder.open(seg.name)
+	if err != nil {
+		s.lose(seg.span.gap(Damaged, seg.class))
+		return 0, s.remove(seg)
+	}
+	b := &builder{table: table{written: seg.written}}
+	var out, kept []byte
+	s.eachBlock(&reader{file: f, cipher: s.o.Cipher}, seg, func(block []byte) {
+		kept = kept[:0]
+		for r := range records(block) {
+			if h := parseHead(r[lengthSize:]); drop != nil && h.has(drop) {
+				removed++
+			} else {
+				kept = append(kept, r...)
+			}
+		}
+		if len(kept) > 0 {
+			frame := s.pack(kept)
+			b.add(kept, frame)
+			out = append(out, frame...)
+		}
+	})
+	f.close()
+	if len(out) == 0 {
+		return removed, s.remove(seg)
+	}
+	out = append(out, b.footer(s.o.Cipher)...)
+	if err := s.o.Folder.replace(seg.name, out); err != nil {
+		s.report(err)
+		s.lose(b.span().gap(WriteFailed, seg.class))
+		return removed, s.remove(seg)
+	}
+	seg.size, seg.span, seg.builder = int64(len(out)), b.span(), nil
+	if s.current[seg.class] == seg {
+		s.current[seg.class] = nil
+	}
+	return removed, nil
+}
+
+// eachBlock calls f with the blocks that can be read, and notes a gap for the others.
+func (s *Store) eachBlock(r *reader, seg *segment, f func(block []byte)) {
+	var blocks []blockRef
+	whole := true
+	if seg.builder != nil {
+		blocks = seg.builder.blocks
+	} else if t, err := r.table(); err == nil {
+		blocks = t.blocks
+	} else {
+		blocks, whole = r.walk()
+	}
+	unread := seg.span // the times of what follows the last block that was read
+	for _, at := range blocks {
+		block, err := r.block(at.frameRef)
+		switch {
+		case err == nil:
+			unread.from = min(spanOf(block).from, unread.until)
+			f(block)
+		case at.span == span{}:
+			s.lose(unread.gap(Damaged, seg.class))
+		default:
+			s.lose(at.gap(Damaged, seg.class))
+		}
+	}
+	if !whole {
+		s.lose(unread.gap(Damaged, seg.class))
+	}
+}
+
+// NoBot is SetBot's identity of a bot that was removed.
+const NoBot = math.MaxUint64
+
+// SetBot says which bot has a name now: identity differs from that of any earlier bot of the name, and is 0 for the
+// first. The records of an earlier one are removed.
+func (s *Store) SetBot(ctx context.Context, name string, identity uint64) error {
+	s.mu.Lock()
+	old := s.state.Bots[name]
+	s.mu.Unlock()
+	if old == identity {
+		return nil
+	}
+	if old != NoBot {
+		if _, err := s.Forget(ctx, Subject{Bot: name}); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state.Bots == nil {
+		s.state.Bots = make(map[string]uint64)
+	}
+	s.state.Bots[name], s.unsaved = identity, true
+	return s.save()
+}

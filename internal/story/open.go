@@ -1,0 +1,133 @@
+package story
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// stateFile holds the store's state as JSON. It has nothing about people.
+const stateFile = "state.json"
+
+// state is what a store knows beside its records.
+type state struct {
+	// Open says that the store was opened at At, and not closed. Otherwise it was closed at At.
+	Open bool      `json:"open"`
+	At   time.Time `json:"at"`
+	Gaps []Gap     `json:"gaps,omitempty"`
+	// Bots has what SetBot was told last.
+	Bots map[string]uint64 `json:"bots,omitempty"`
+}
+
+// Open opens a store, and repairs what a crash has left. The limits must not be Off.
+func Open(o Options) *Store {
+	s := &Store{o: o, queue: queue{filled: make(chan struct{}, 1), large: make(chan struct{}, 1)}}
+	now := time.Now()
+	stateErr := s.load()
+	before := s.state
+	s.state.Open, s.state.At, s.unsaved = true, now, true
+	err := s.openSegments(now)
+	switch {
+	case err != nil || stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist):
+		s.lose(Gap{Until: now, Cause: Damaged})
+	case before.Open:
+		s.lose(Gap{From: s.lastEvent(before.At, now), Until: now, Cause: Killed})
+	case o.Ran.After(before.At):
+		s.lose(Gap{From: before.At, Until: now, Cause: Off})
+	}
+	s.report(errors.Join(err, s.save()))
+	return s
+}
+
+func (s *Store) load() error {
+	f, err := s.o.Folder.open(stateFile)
+	if err != nil {
+		return err
+	}
+	defer f.close()
+	var st state
+	if err := json.NewDecoder(io.NewSectionReader(f, 0, f.size)).Decode(&st); err != nil {
+		return err
+	}
+	s.state = st
+	return nil
+}
+
+func (s *Store) save() error {
+	if !s.unsaved {
+		return nil
+	}
+	oldest := time.Now().Add(-s.o.Keep)
+	s.state.Gaps = slices.DeleteFunc(s.state.Gaps, func(g Gap) bool { return g.Until.Before(oldest) })
+	b, err := json.Marshal(s.state)
+	if err == nil {
+		err = s.o.Folder.replace(stateFile, b)
+	}
+	s.unsaved = err != nil
+	return err
+}
+
+// lose notes a gap.
+func (s *Store) lose(g Gap) { s.state.Gaps, s.unsaved = addGap(s.state.Gaps, g), true }
+
+// lastEvent returns a time from first to last up to which all records were written.
+func (s *Store) lastEvent(first, last time.Time) time.Time {
+	for _, seg := range s.segments {
+		if at := time.Unix(0, seg.span.until); at.Before(last) {
+			first = later(first, at.Add(-flushAfter)) // the other class's block of that second may be missing
+		}
+	}
+	return first
+}
+
+// parseName returns the segment of a file's name.
+func parseName(name string) (*segment, bool) {
+	number, _, _ := strings.Cut(name, ".")
+	begun, err := strconv.ParseInt(number, 10, 64)
+	for c := range classes {
+		if err == nil && name == fmt.Sprintf(segmentName, begun, c) {
+			return &segment{name: name, class: c, begun: time.Unix(0, begun)}, true
+		}
+	}
+	return nil, false
+}
+
+// openSegments lists the segments, and removes what an interrupted rewrite has left.
+func (s *Store) openSegments(now time.Time) error {
+	names, err := s.o.Folder.names()
+	errs := []error{err}
+	for _, name := range names {
+		if seg, ok := parseName(name); ok {
+			s.segments = append(s.segments, seg)
+			errs = append(errs, s.openSegment(seg, now))
+		} else if strings.HasSuffix(name, ".tmp") {
+			errs = append(errs, s.o.Folder.remove(name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (s *Store) openSegment(seg *segment, now time.Time) error {
+	// What is known of a segment without a table:
+	seg.written = seg.begun.Add(min(s.o.segmentTime(seg.class), now.Sub(seg.begun)))
+	seg.span = span{seg.begun.Add(-flushAfter).UnixNano(), seg.written.UnixNano()}
+	f, err := s.o.Folder.open(seg.name)
+	if err != nil {
+		return err
+	}
+	seg.size = f.size
+	t, err := (&reader{file: f, cipher: s.o.Cipher}).table()
+	f.close()
+	if err != nil {
+		_, err = s.rewrite(seg, nil)
+		return err
+	}
+	seg.written, seg.span = t.written, t.span()
+	return nil
+}

@@ -1,0 +1,189 @@
+package story
+
+import (
+	"crypto/cipher"
+	"encoding/binary"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/botnode/botnode/internal/varint"
+)
+
+// A segment is a file of frames: a kind, a length of 4 bytes, and that many encrypted bytes. Blocks come first. A
+// finished segment goes on with its index's buckets, its table, and 4 bytes with the table's offset.
+const (
+	blockFrame  = 'b' // records, compressed with S2
+	bucketFrame = 'i'
+	tableFrame  = 't'
+
+	frameHeader = 5
+	trailerSize = 4
+)
+
+// errDamaged means that a part of a segment isn't what was written, or was written under another key.
+var errDamaged = errors.New("damaged, or encrypted under another key")
+
+// frameRef locates a frame, header included.
+type frameRef struct{ offset, size int64 }
+
+// blockRef locates a block.
+type blockRef struct {
+	frameRef
+	span
+}
+
+// table lists the frames of a segment.
+type table struct {
+	written time.Time // of the newest block
+	blocks  []blockRef
+	buckets []frameRef // nil until the segment is finished
+}
+
+// span returns the times of all of the segment's events.
+func (t *table) span() span {
+	s := noSpan()
+	for _, b := range t.blocks {
+		s = s.join(b.span)
+	}
+	return s
+}
+
+func appendFrame(dst []byte, c cipher.AEAD, kind byte, plain []byte) []byte {
+	start := len(dst)
+	dst = c.Seal(append(dst, kind, 0, 0, 0, 0), nil, plain, []byte{kind})
+	binary.LittleEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-frameHeader))
+	return dst
+}
+
+// builder makes the bytes of a segment. Its caller writes them.
+type builder struct {
+	table
+	index index
+	size  int64 // of the blocks
+}
+
+// add notes a block whose frame has been written.
+func (b *builder) add(block, frame []byte) {
+	b.index.add(len(b.blocks), block)
+	b.blocks = append(b.blocks, blockRef{frameRef{b.size, int64(len(frame))}, spanOf(block)})
+	b.size += int64(len(frame))
+}
+
+// footer returns what follows the blocks in a finished segment.
+func (b *builder) footer(c cipher.AEAD) (out []byte) {
+	var e encoder
+	e.time(b.written)
+	e.int(len(b.blocks))
+	for _, block := range b.blocks {
+		e.uint(uint64(block.size))
+		e.fixed(uint64(block.from))
+		e.uint(uint64(block.until - block.from))
+	}
+	for _, bucket := range &b.index {
+		start := len(out)
+		out = appendFrame(out, c, bucketFrame, bucket)
+		e.int(len(out) - start)
+	}
+	offset := b.size + int64(len(out))
+	return binary.LittleEndian.AppendUint32(appendFrame(out, c, tableFrame, e.b), uint32(offset))
+}
+
+// reader reads a segment. What a method returns is valid until the next call.
+type reader struct {
+	file
+	cipher              cipher.AEAD
+	sealed, plain, wide []byte // buffers
+}
+
+func (r *reader) read(at frameRef) ([]byte, error) {
+	if at.offset < 0 || at.size < 0 || at.size > r.size-at.offset {
+		return nil, errDamaged
+	}
+	if int64(cap(r.sealed)) < at.size {
+		r.sealed = make([]byte, at.size)
+	}
+	_, err := r.ReadAt(r.sealed[:at.size], at.offset)
+	if errors.Is(err, io.EOF) {
+		err = errDamaged
+	}
+	return r.sealed[:at.size], err
+}
+
+func (r *reader) frame(kind byte, at frameRef) ([]byte, error) {
+	b, err := r.read(at)
+	if err != nil {
+		return nil, err
+	}
+	if len(b) < frameHeader {
+		return nil, errDamaged
+	}
+	if r.plain, err = r.cipher.Open(r.plain[:0], nil, b[frameHeader:], []byte{kind}); err != nil {
+		return nil, errDamaged
+	}
+	return r.plain, nil
+}
+
+// block returns a block's records.
+func (r *reader) block(at frameRef) ([]byte, error) {
+	b, err := r.frame(blockFrame, at)
+	if err != nil {
+		return nil, err
+	}
+	if r.wide, err = s2.Decode(r.wide[:cap(r.wide)], b); err != nil {
+		return nil, errDamaged
+	}
+	return r.wide, nil
+}
+
+// table reads the table of a finished segment.
+func (r *reader) table() (*table, error) {
+	b, err := r.read(frameRef{r.size - trailerSize, trailerSize})
+	if err != nil {
+		return nil, err
+	}
+	offset := int64(binary.LittleEndian.Uint32(b))
+	if b, err = r.frame(tableFrame, frameRef{offset, r.size - trailerSize - offset}); err != nil {
+		return nil, err
+	}
+	return decodeTable(b)
+}
+
+func decodeTable(b []byte) (*table, error) {
+	d := &decoder{Reader: varint.Reader{Rest: b}}
+	var last frameRef
+	next := func() frameRef {
+		last = frameRef{last.offset + last.size, int64(d.Uint(32))}
+		return last
+	}
+	t := &table{written: d.time()}
+	t.blocks = list(d, func() blockRef {
+		at, from := next(), int64(d.fixed())
+		return blockRef{at, span{from, from + int64(d.uint())}}
+	})
+	t.buckets = make([]frameRef, buckets)
+	for i := range t.buckets {
+		t.buckets[i] = next()
+	}
+	if d.Bad {
+		return nil, errDamaged
+	}
+	return t, nil
+}
+
+// walk finds the blocks of a segment without a table by their headers. whole is false if something else than the
+// index follows them.
+func (r *reader) walk() (blocks []blockRef, whole bool) {
+	for offset := int64(0); offset < r.size; {
+		b, err := r.read(frameRef{offset, frameHeader})
+		if err != nil || b[0] != blockFrame {
+			return blocks, err == nil && b[0] == bucketFrame
+		}
+		at := frameRef{offset, frameHeader + int64(binary.LittleEndian.Uint32(b[1:]))}
+		blocks = append(blocks, blockRef{frameRef: at})
+		offset += at.size
+	}
+	return blocks, true
+}

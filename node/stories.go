@@ -1,0 +1,38 @@
+package node
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/node/history"
+	"github.com/botnode/botnode/node/stories"
+)
+
+// openStories opens the node's store of stories. It is closed after all that records.
+func (n *Node) openStories() {
+	o := story.Options{
+		Limits: *n.o.Stories, Folder: story.Dir(filepath.Join(n.o.DataDir, stories.Folder)),
+		Cipher: n.dataKey.AEAD("stories"), Node: n.o.ID, Version: n.o.Version, Log: n.log,
+	}
+	if n.o.Memory != nil {
+		o.Folder = n.o.Memory.stories
+	}
+	if n.ClusterID() != "" {
+		if o.Ran = history.LastAnswered(n.o.stateDir()); o.Ran.IsZero() {
+			o.Ran = time.Unix(0, 0) // at some time
+		}
+	}
+	n.stories = stories.Open(o, n.Replica, n.peers)
+	n.record = n.stories.Recorder()
+	n.acquired("stories", func() error {
+		n.stories.Close(n.killed)
+		return nil
+	})
+}
+
+// Recorder returns what takes the records of this node's stories; nil if nothing does.
+func (n *Node) Recorder() story.Recorder { return n.record }
+
+// Stories returns the node's stories, and its search of the cluster's.
+func (n *Node) Stories() *stories.Stories { return n.stories }
