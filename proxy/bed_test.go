@@ -77,6 +77,7 @@ type bedNode struct {
 	asked   atomic.Int64          // how often it has asked one
 	server  *Server
 	trip    http.RoundTripper // the way to Discord; nil for none
+	stories recorded
 }
 
 // guildID is a guild of a virtual shard i of n, if n divides a million.
@@ -142,7 +143,9 @@ func newBed(t tb, o bedOptions) *bed {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n.server, err = New(Options{Listener: ln, LocalSecret: bedSecret, Backend: n, times: o.times}); err != nil {
+		options := Options{Listener: ln, LocalSecret: bedSecret, Backend: n, times: o.times}
+		options.Stories = &n.stories
+		if n.server, err = New(options); err != nil {
 			t.Fatal(err)
 		}
 	}

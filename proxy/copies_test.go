@@ -77,6 +77,9 @@ func (c *fakeCopy) request(e tagged, method, path, body string) string {
 	req, _ := http.NewRequestWithContext(c.t.Context(), method, url, strings.NewReader(body))
 	req.Header = http.Header{"Authorization": {"Bot " + c.key}, "Content-Type": {"application/json"}}
 	req.Header.Set(link.HeaderEvent, fmt.Sprint(e.Botnode.Pos))
+	if c.late {
+		req.Header.Set(link.HeaderEvent, fmt.Sprint(e.Botnode.Pos, link.Late))
+	}
 	req.Close = true
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {

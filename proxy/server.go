@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/internal/httppeers"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/proxy/api"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/proxy/consumer"
@@ -38,6 +39,8 @@ type Options struct {
 	TLS bool
 	// Metrics may be nil.
 	Metrics api.Metrics
+	// Stories records what workers do with their events. May be nil.
+	Stories story.Recorder
 	// Logger may be nil.
 	Logger *zap.Logger
 
@@ -110,7 +113,7 @@ func New(o Options) (*Server, error) {
 	s.keys = clients.New(s.ctx, o.Backend)
 	s.host = consumer.New(consumer.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
-		Logger: s.log,
+		Stories: o.Stories, Logger: s.log,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

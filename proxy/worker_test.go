@@ -132,6 +132,7 @@ type fakeCopy struct {
 	addon  *link.Conn
 	guilds []string    // the first GUILD_CREATEs
 	events chan tagged // the later events
+	late   bool        // its requests are for finished events
 }
 
 // tagged is an event as an add-on reads it.

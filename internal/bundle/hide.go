@@ -29,7 +29,7 @@ func Hide(text []byte, secrets []string) []byte {
 }
 
 // secretName matches the names of variables that hold a secret. Secrets skips those that name a file.
-var secretName = regexp.MustCompile(`(?i)(token|secret|passw|key|credential|auth|dsn|_url$)`)
+var secretName = regexp.MustCompile(`(?i)(token|secret|passw|key|credential|auth|dsn|_url$|_headers$)`)
 
 // Secrets returns the values of the variables in environ (as from os.Environ) whose names suggest a
 // secret.

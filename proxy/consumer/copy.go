@@ -25,6 +25,7 @@ type Copy struct {
 	standby    bool        // it was started as one
 	keyHash    [32]byte
 	started    time.Time
+	runs       *runs
 
 	wake          signal          // for the loop
 	dirty, urgent signal          // for the reports
@@ -59,7 +60,7 @@ func newCopy(h *Host, ref fsm.ConsumerRef, id uint64, settings link.Settings) *C
 	c := &Copy{
 		host: h, ref: ref, id: id, settings: settings, started: time.Now(), state: fsm.CopyStarting,
 		wake: newSignal(), dirty: newSignal(), urgent: newSignal(), exited: make(chan struct{}),
-		links: map[*link.Conn]bool{}, streams: map[int]*Stream{},
+		links: map[*link.Conn]bool{}, streams: map[int]*Stream{}, runs: h.newRuns(ref),
 	}
 	c.serving, c.stopServing = context.WithCancel(h.ctx)
 	return c
@@ -100,6 +101,7 @@ func (c *Copy) loop() {
 	defer tick.Stop()
 	for c.serving.Err() == nil {
 		changed := c.host.o.Backend.Changed() // first, so that no change is missed
+		c.runs.recordSlow()
 		v := c.look()
 		if c.step(&v) {
 			continue

@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/story"
 )
 
 const (
@@ -245,6 +246,9 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	mine := v.consumer.Owner(e.Pos) == c.id
 	switch {
 	case e.stream == nil:
+		if mine && c.supervisor != nil && !ForRequester(e.Type) && !v.consumer.Finished(e.Pos) {
+			c.runs.skip(entry, story.NoHandler) // the program doesn't ask for its intent
+		}
 	case v.consumer.Finished(e.Pos):
 		if !c.plain && e.Type != discord.EventInteractionCreate {
 			c.send(e, muted)
@@ -301,6 +305,7 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 		return false
 	}
 	c.counters.Stale++
+	c.runs.skip(e, story.TooOld)
 	c.dirty.raise()
 	return true
 }
@@ -315,6 +320,7 @@ func (c *Copy) begin(v *view, e *event) bool {
 	e.running, e.begun, e.suspect, e.ping = true, time.Now(), suspect, c.pings+1
 	e.answered, e.again = was.Answered, again
 	c.running++
+	c.runs.begin(e.Entry, was.Deaths)
 	if again || suspect {
 		c.young = append(c.young, e)
 	}
@@ -333,8 +339,8 @@ func (c *Copy) find(pos uint64) (i int, ok bool) {
 	return i, ok && c.open[i].running
 }
 
-// done finishes a running event.
-func (c *Copy) done(pos uint64) {
+// done finishes a running event. If timeout isn't 0, the add-on may have closed it after that time.
+func (c *Copy) done(pos uint64, timeout time.Duration) {
 	i, ok := c.find(pos)
 	if !ok || c.open[i].refused {
 		return
@@ -345,6 +351,7 @@ func (c *Copy) done(pos uint64) {
 	}
 	e.running = false
 	c.running--
+	c.runs.done(pos, timeout)
 	c.open = slices.Delete(c.open, i, i+1)
 }
 

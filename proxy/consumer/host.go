@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/proxy/clients"
 )
 
@@ -39,7 +40,9 @@ type Options struct {
 	Secret string
 	// Warmup is how long a library without an add-on gets to handle its guilds, before events follow.
 	Warmup time.Duration
-	Logger *zap.Logger
+	// Stories records what the copies do with their events. May be nil.
+	Stories story.Recorder
+	Logger  *zap.Logger
 }
 
 // Host has the copies of one node.

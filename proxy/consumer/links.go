@@ -150,10 +150,16 @@ func (c *Copy) hear(conn *link.Conn, m link.Message) {
 		c.counters.Thrown += m.Failed
 		c.counters.Late += m.Late
 		c.counters.TimedOut += m.TimedOut
+		var timeout time.Duration
+		if m.TimedOut > 0 {
+			timeout = time.Duration(c.settings.EventTimeoutMS) * time.Millisecond
+		}
 		for _, pos := range m.Events {
-			c.done(pos)
+			c.done(pos, timeout)
 		}
 		c.dirty.raise()
+	case link.OpError:
+		c.runs.fail(m.Event, m.Why)
 	case link.OpLeave:
 		c.links[conn], c.signaled = true, true
 		if c.released {

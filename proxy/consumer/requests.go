@@ -20,7 +20,11 @@ func (h *Host) Send(r api.WorkerRequest) (*http.Response, error) {
 	if c == nil {
 		return nil, api.ErrWorkerStopped
 	}
-	pos, _ := strconv.ParseUint(r.Event, 10, 64) // a request without a number belongs to no event
+	return c.sendRecorded(r)
+}
+
+func (c *Copy) sendRequest(r api.WorkerRequest) (*http.Response, error) {
+	pos, _ := strconv.ParseUint(r.Event, 10, 64) // a late request, or one without a number, belongs to no event
 	x := &request{WorkerRequest: r, copy: c}
 	if err := x.admit(pos); err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ func (c *Copy) ended(how string, own bool) {
 
 // finish takes a copy that has begun to stop out of the state.
 func (c *Copy) finish() {
-	h := c.host
+	h, stopped := c.host, time.Now()
 	c.mu.Lock()
 	c.halt(end{blameless: true}) // in case the host has ended
 	e, served := *c.end, !c.activeAt.IsZero()
@@ -101,6 +101,7 @@ func (c *Copy) finish() {
 	if exit := c.endProcesses(e); e.vague {
 		gone.Why = exit
 	}
+	c.runs.stop(stopped, cmp.Or(gone.Why, e.why, "it was stopped or replaced"), update.Suspects)
 	_, _ = h.commit(h.ctx, &gone)
 	if e.why != "" {
 		h.o.Logger.Warn("a worker has ended unplanned", zap.String("code", "worker_ended"),

@@ -106,7 +106,7 @@ func (s *Stream) Pong(ping uint64) {
 	if c.plain {
 		for _, e := range slices.Clone(c.open) {
 			if e.stream == s && e.ping <= ping {
-				c.done(e.Pos)
+				c.done(e.Pos, 0)
 			}
 		}
 		c.dirty.raise()

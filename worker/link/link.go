@@ -13,8 +13,12 @@ const (
 // Protocol is the value of the Upgrade header.
 const Protocol = "botnode"
 
-// HeaderEvent names the position of the event for which a request is made.
-const HeaderEvent = "Botnode-Event"
+// HeaderEvent names the position of the event for which a request is made. Late follows it if the add-on has
+// reported the event as finished.
+const (
+	HeaderEvent = "Botnode-Event"
+	Late        = ";late"
+)
 
 // The environment of a worker.
 const (
@@ -43,6 +47,7 @@ const (
 const (
 	OpReady = "ready" // the library has all guilds of Shards
 	OpDone  = "done"  // Events are finished
+	OpError = "error" // a listener of Event has failed, and Why is its error
 )
 
 // BeatMS is the interval of OpBeat, in milliseconds.
@@ -75,6 +80,7 @@ type Message struct {
 	// Busy, in ready, means that the program's own start is still running. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
+	Event  uint64   `json:"event,omitempty"`  // error
 	Events []uint64 `json:"events,omitempty"` // done
 	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
 	// an event that was done already, and events that were closed after TimeoutMS.

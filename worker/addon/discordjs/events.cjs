@@ -3,7 +3,11 @@
 
 const { AsyncLocalStorage } = require('node:async_hooks');
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
+const { inspect } = require('node:util');
 const link = require('./link.cjs');
+
+/** How much of an error's text the node is told. */
+const ERROR_LENGTH = 500;
 
 /** @type {AsyncLocalStorage<RunningEvent>} */
 const context = new AsyncLocalStorage();
@@ -73,11 +77,22 @@ class RunningEvent {
     try {
       context.run(this, dispatch);
     } catch (error) {
-      count('failed');
+      this.fail(error);
       Promise.reject(error); // unhandled, as it is without the add-on
     }
     if (!this.#settled && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
     this.#propose();
+  }
+
+  /**
+   * Tells the node of a listener's error at once, since the error may end the process before the next report.
+   * @param {unknown} error
+   */
+  fail(error) {
+    count('failed');
+    if (!this.position) return;
+    const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
+    link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH) });
   }
 
   /**

@@ -67,7 +67,7 @@ function callListener(event, listener, call, rejected) {
   result.then(
     () => event.release('listeners'),
     (/** @type {unknown} */ error) => {
-      count('failed');
+      event.fail(error);
       event.release('listeners');
       rejected(call, error);
     },

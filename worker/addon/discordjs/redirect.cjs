@@ -55,8 +55,8 @@ function forNode(headers) {
   headers.Authorization = `Bot ${key}`;
   const event = current();
   if (!event?.position) return headers;
-  if (event.open) headers['Botnode-Event'] = String(event.position);
-  else count('late');
+  headers['Botnode-Event'] = event.open ? String(event.position) : `${event.position};late`;
+  if (!event.open) count('late');
   return headers;
 }
 

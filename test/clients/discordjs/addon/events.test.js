@@ -42,13 +42,14 @@ test('an event is done when its listeners and requests are', async (t) => {
   send(3, 'late');
   await node.finished(3);
   node.program.stdin.write('\n');
-  assert.equal((await node.request(2)).event, undefined);
+  assert.equal((await node.request(2)).event, '3;late');
   await node.until(() => node.count('late') === 1);
 
   send(4, 'rejects');
   await node.finished(4);
   await node.printed('error rejected');
   assert.equal(node.count('failed'), 1);
+  assert.deepEqual(await node.received('error'), { op: 'error', event: 4, why: 'Error: rejected' });
 
   send(5, 'collect');
   send(6, 'collected');

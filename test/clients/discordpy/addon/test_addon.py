@@ -127,16 +127,20 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         await self.requests(SEND, "9")
         await self.finishes(8, 9)
         await self.say(2, "yes")
-        await self.requests(SEND, None)
+        await self.requests(SEND, "1;late")
         await self.say(3, "!throw")
         await self.node.event("run", 4, "MESSAGE_CREATE", {})  # the parser fails
         await self.say(5, "!fail")
-        events, late, failed = [], 0, 0
+        events, late, failed, errors = [], 0, 0, {}
         while len(events) < 4 or late < 1 or failed < 3:
             done = await soon(self.node.messages.get())
+            if done["op"] == "error":
+                errors[done["event"]] = done["why"].partition(":")[0]
+                continue
             events += done.get("events", [])
             late, failed = late + done.get("late", 0), failed + done.get("failed", 0)
         self.assertEqual((sorted(events), late, failed), ([2, 3, 4, 5], 1, 3))
+        self.assertEqual(errors, {3: "ValueError", 4: "KeyError", 5: "ValueError"})
 
     async def test_a_standby_keeps_calls_with_their_arguments(self):
         await self.start("background", standby=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import traceback
 from collections import Counter
 from contextvars import ContextVar
 from itertools import takewhile
@@ -15,6 +16,9 @@ RUN, HOLD, MUTE, DONE = "run", "hold", "mute", "done"
 
 # The least time between two reports, in seconds. Each costs a system call and often a wake-up.
 REPORT_INTERVAL = 0.025
+
+# How much of an error's text the node is told.
+ERROR_LENGTH = 500
 
 # The event for which the running code works. Tasks inherit it.
 current: ContextVar[Event | None] = ContextVar("botnode_event", default=None)
@@ -87,6 +91,13 @@ class Tracker:
         """Adds one to a counter of the next report: failed, late or timed_out."""
         self._counts[what] += 1
         self._report_soon()
+
+    def fail(self, event: Event, error: BaseException | None) -> None:
+        """Counts a listener's exception, and tells the node what it was."""
+        self.count("failed")
+        if event.mode == RUN and error is not None:
+            why = "".join(traceback.format_exception_only(type(error), error)).strip()
+            self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH])
 
     def stop(self) -> None:
         """Ends the reports when the client closes: a listener that is cancelled then hasn't done its work.

@@ -48,18 +48,18 @@ async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: A
         await listener(*args, **kwargs)
     except BaseException as error:
         if isinstance(error, Exception):
-            event.tracker.count("failed")
+            event.tracker.fail(event, error)
         if task := asyncio.current_task():
             task.add_done_callback(event.exit)  # on_error is still to come
         raise
     event.exit()
 
 
-def count_failure() -> None:
+def count_failure(error: BaseException | None) -> None:
     """Records that a listener of the current event has raised an exception."""
     event = own_event()
     if event is not None:
-        event.tracker.count("failed")
+        event.tracker.fail(event, error)
 
 
 class _TaskFactory:

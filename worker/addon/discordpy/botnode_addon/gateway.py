@@ -143,9 +143,9 @@ def _within(event: Event, calls: list[Callable[[], None]]) -> None:
     try:
         for call in calls:
             call()
-    except Exception:
+    except Exception as error:
         # Raised, it would end this copy, and then every copy that catches up.
         warn(f"the library failed on an event:\n{traceback.format_exc().rstrip()}")
-        count_failure()
+        count_failure(error)
     finally:
         current.reset(token)

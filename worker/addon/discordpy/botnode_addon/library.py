@@ -141,7 +141,7 @@ def _count_failures(package: Any) -> None:
 
 def _count_calls(module: Any, path: str) -> None:
     def count(original: Any, /, *args: Any, **kwargs: Any) -> Any:
-        count_failure()
+        count_failure(next((arg for arg in args[1:] if isinstance(arg, Exception)), None))
         return original(*args, **kwargs)
 
     if find(module, path):

@@ -67,4 +67,5 @@ def _name_event(headers: Any) -> None:
     if event is not None and event.mode == RUN:
         headers[HEADER_EVENT] = str(event.pos)
     elif event is not None:
+        headers[HEADER_EVENT] = f"{event.pos};late"
         event.tracker.count("late")
