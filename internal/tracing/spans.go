@@ -16,6 +16,9 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
+// failures are the ends that make a run's span an error.
+var failures = []story.End{story.Failed, story.Panicked, story.TimedOut, story.Stopped, story.DeadLetter}
+
 // emit makes the spans of a record.
 func (t *Tracer) emit(r *story.Record) {
 	arrived := r.Arrival != nil && concernsHandler(r.Arrival)
@@ -46,28 +49,25 @@ func (t *Tracer) startEvent(e *story.Event) (context.Context, trace.Span) {
 	return t.tracer.Start(ctx, e.Type, trace.WithTimestamp(e.At), trace.WithSpanKind(trace.SpanKindProducer))
 }
 
+// emitArrival ends the event's span. A second arrival only adds a handler that was skipped when its turn had come,
+// maybe at another node. It gets a span of its own.
 func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Record) {
 	a := r.Arrival
 	var skipped []string
 	for _, s := range a.Skipped {
-		if s.Reason == story.TooOld { // found out later, and maybe at another node
-			now := time.Now()
-			t.child(ctx, "skip "+s.Handler, trace.SpanKindInternal, now,
-				attribute.String("botnode.reason", string(s.Reason))).End(trace.WithTimestamp(now))
-			continue
-		}
 		skipped = append(skipped, cmp.Or(s.Handler, "all")+": "+string(s.Reason))
 	}
-	if len(a.Wanted) == 0 && len(skipped) == 0 {
-		return
+	at := r.Event.At
+	if len(a.Wanted) == 0 && (len(r.Runs) > 0 || a.Skipped[0].Reason == story.TooOld) {
+		at = time.Now()
+		span = t.child(ctx, "skip", trace.SpanKindInternal, at)
 	}
 	span.SetAttributes(eventAttributes(&r.Event)...)
-	span.SetAttributes(attribute.StringSlice("botnode.wanted", a.Wanted))
-	span.SetAttributes(attribute.StringSlice("botnode.skipped", skipped))
+	span.SetAttributes(attribute.StringSlice("botnode.wanted", a.Wanted), attribute.StringSlice("botnode.skipped", skipped))
 	if a.NoContent {
 		span.SetAttributes(attribute.Bool("botnode.no_content", true))
 	}
-	span.End(trace.WithTimestamp(r.Event.At))
+	span.End(trace.WithTimestamp(at))
 }
 
 // eventAttributes returns what a search looks for. The message's text is never among them.
@@ -114,7 +114,7 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 	span, begun := run.Span.(trace.Span)
 	run.Span = nil
 	switch {
-	case run.End == story.Running:
+	case run.End == story.Running, run.End == story.Queued:
 		return
 	case run.End == story.Late:
 		t.emitRequests(ctx, run.Requests)
@@ -134,7 +134,7 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 	if run.ErrorID != "" {
 		span.SetAttributes(attribute.String("botnode.error_id", run.ErrorID))
 	}
-	if run.End != story.Done && run.End != story.Rejected && run.End != story.Conflict {
+	if slices.Contains(failures, run.End) {
 		fail(span, string(run.End), run.Err)
 	}
 	span.End(trace.WithTimestamp(ended))
@@ -151,6 +151,9 @@ func (t *Tracer) emitRequests(ctx context.Context, requests []story.Request) {
 		}
 		if r.Code != 0 {
 			span.SetAttributes(attribute.Int("discord.code", r.Code))
+		}
+		if r.Remembered {
+			span.SetAttributes(attribute.Bool("botnode.remembered", true))
 		}
 		switch {
 		case r.Status >= http.StatusBadRequest:

@@ -10,7 +10,6 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/story"
 )
 
 const (
@@ -246,9 +245,6 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	mine := v.consumer.Owner(e.Pos) == c.id
 	switch {
 	case e.stream == nil:
-		if mine && c.supervisor != nil && !ForRequester(e.Type) && !v.consumer.Finished(e.Pos) {
-			c.runs.skip(entry, story.NoHandler) // the program doesn't ask for its intent
-		}
 	case v.consumer.Finished(e.Pos):
 		if !c.plain && e.Type != discord.EventInteractionCreate {
 			c.send(e, muted)
@@ -305,7 +301,7 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 		return false
 	}
 	c.counters.Stale++
-	c.runs.skip(e, story.TooOld)
+	c.runs.tooOld(e)
 	c.dirty.raise()
 	return true
 }

@@ -49,12 +49,12 @@ func (h *Host) newRuns(ref fsm.ConsumerRef) *runs {
 	return r
 }
 
-// skip records that the copy doesn't get an event.
-func (r *runs) skip(e *fsm.Entry, why story.Reason) {
+// tooOld records that the copy doesn't get an interaction, which can't be answered any more.
+func (r *runs) tooOld(e *fsm.Entry) {
 	if r == nil {
 		return
 	}
-	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: why}}}
+	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: story.TooOld}}}
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})
 }
 
