@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/routes"
+	"github.com/botnode/botnode/internal/story"
 )
 
 // InteractionsHandler is the name under which Command, Component, Modal and
@@ -105,6 +106,7 @@ func (b *Bot) route(c *Context) error {
 		}
 		return r.Do.run(i)
 	}
+	c.api.Notes.Skip(story.NoCommand)
 	switch {
 	case b.unrouted != nil:
 		return b.unrouted(i)

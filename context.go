@@ -145,12 +145,10 @@ func (c *Context) Rand() *rand.Rand {
 }
 
 // Logger returns the node's log, for what a handler has to say. Its lines name the handler, the
-// event and its position, the guild, and the command.
+// event and its position, the guild, the channel, the user, and the command.
 func (c *Context) Logger() *slog.Logger {
 	fields := []zap.Field{zap.String("handler", c.handler), zap.String("event", c.entry.Type), zap.Uint64("pos", c.entry.Pos)}
-	if c.entry.Guild != 0 {
-		fields = append(fields, zap.Stringer("guild", c.entry.Guild))
-	}
+	fields = append(fields, shard.OriginFields(c.entry)...)
 	if c.command != "" {
 		fields = append(fields, zap.String("command", c.command))
 	}

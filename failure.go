@@ -54,6 +54,7 @@ func (rt *runtime) Inform(ctx context.Context, f shard.Failure) (writes []fsm.KV
 			return
 		}
 		c.logFailure(f.Err)
+		f.Notes.SetErrorID(c.errorID())
 		defer c.cancelDeferral()
 		if rt.bot.silent || c.Age() > interactions.TokenWindow {
 			return
@@ -164,5 +165,16 @@ func (c *Context) tell(e *userError, dropped bool) ([]fsm.KVChange, error) {
 	}
 	ctx, cancel := context.WithTimeout(c, onErrorTimeout) // a dead letter is recorded without writes
 	defer cancel()
-	return nil, c.rt.bot.Store(ctx).write(ch, nil)
+	if err := c.rt.bot.Store(ctx).write(ch, nil); err != nil {
+		return nil, err
+	}
+	c.noteTimer(ch)
+	return nil, nil
+}
+
+// noteTimer adds a timer to the run's story that was stored apart from the run's commit.
+func (c *Context) noteTimer(ch fsm.KVChange) {
+	if t, ok := shard.StoryTimer(ch); ok {
+		c.api.Notes.AddTimer(t)
+	}
 }

@@ -3,9 +3,7 @@ package botnode
 import (
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/shard/protocol"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // Origin says where an event happened, and who caused it. The ids have the type that disgo, the
@@ -21,11 +19,6 @@ type Origin struct {
 // Origin returns the guild, channel and user of the event or interaction. A timer has the origin of
 // the handler that set it. A schedule has none, and neither has a timer that a [Store] has set.
 func (c *Context) Origin() Origin {
-	o := Origin{Guild: snowflake.ID(c.entry.Guild), Channel: snowflake.ID(protocol.ChannelOf(c.entry))}
-	if c.entry.Type == fsm.EventTimer {
-		o.User = snowflake.ID(jsonscan.ID(jsonscan.Get(c.entry.Raw, "by")))
-	} else {
-		o.User = snowflake.ID(protocol.UserOf(c.entry.Raw))
-	}
-	return o
+	o := origin.Of(c.entry.Type, c.entry.Raw)
+	return Origin{Guild: snowflake.ID(c.entry.Guild), Channel: snowflake.ID(o.Channel), User: snowflake.ID(o.User)}
 }

@@ -123,7 +123,11 @@ func (c *Context) giveUp(cause error) error {
 	if len(ch.Value) > fsm.MaxValue { // no write would ever succeed
 		return nil
 	}
-	return store.write(ch, nil)
+	if err := store.write(ch, nil); err != nil {
+		return err
+	}
+	c.noteTimer(ch)
+	return nil
 }
 
 func (c *Context) refusal(cause error) storedRefusal {

@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/internal/refusal"
 	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
@@ -227,6 +228,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wallFor(d.Entry)):
 		return shard.Outcome{Late: true}
 	case h.filter != nil && !h.filter(d.Entry.Raw):
+		d.Notes.Skip(story.Filtered)
 		return shard.Outcome{}
 	}
 	var c *Context
@@ -241,6 +243,9 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		}
 	}()
 	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Turn) shard.Outcome {
+		if c != nil {
+			d.Notes.Restart()
+		}
 		attempt = rt.newAttempt(d, t)
 		t.Committed = attempt.Discard
 		c = rt.newContext(ctx, d, t, attempt)
@@ -269,7 +274,7 @@ func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.T
 		Context: t.In(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
 		attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
 	}
-	c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions}
+	c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions, Notes: d.Notes}
 	c.api.Deferred = func() {
 		if d.Extend != nil {
 			d.Extend(interactions.TokenWindow - lastWords - c.Age())

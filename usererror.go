@@ -78,6 +78,7 @@ func (c *Context) notice(e *userError) announcement {
 
 // decline replaces what a run has written and announced with the announcement of its UserError.
 func (c *Context) decline(e *userError) error {
+	c.api.Notes.Reject(e.text)
 	c.kv.turn.DiscardWrites()
 	c.answers = nil
 	switch {

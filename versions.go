@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/internal/seldom"
 	"github.com/botnode/botnode/internal/stored"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 )
 
@@ -32,6 +33,7 @@ func (b *Bot) outdated(i *Interaction, why error) error {
 			zap.String("code", "command_outdated"), zap.String("command", command), zap.Error(why),
 			zap.Int("times", times), at)
 	})
+	i.api.Notes.Skip(story.NoCommand)
 	if b.unrouted != nil {
 		return b.unrouted(i)
 	}

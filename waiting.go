@@ -107,7 +107,7 @@ func (c *Context) sendDeferral(update, private bool) error {
 		response.Type = dgo.InteractionResponseTypeDeferredCreateMessage
 		response.Data = dgo.MessageCreate{}.WithEphemeral(private)
 	}
-	ctx, cancel := context.WithTimeout(rest.Safe(context.Background()), deferTimeout)
+	ctx, cancel := context.WithTimeout(rest.Safe(c.api.Observed(context.Background())), deferTimeout)
 	defer cancel()
 	return client.CreateInteractionResponse(c.interactionID(), c.token(), response, disgorest.WithCtx(ctx))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -36,6 +37,8 @@ type Delivery struct {
 	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
 	// and the handler has no Timeout of its own.
 	Extend func(time.Duration)
+	// Notes takes what the run's story is to tell. It is nil if no stories are recorded.
+	Notes *story.Notes
 }
 
 // Outcome is the result of a handler's turn.
@@ -155,6 +158,9 @@ type dispatcher struct {
 	idle    idleWorkers
 	riding  atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
+	added    []addedEntry  // oldest first; see review
+	reviewed protocol.Time // when review last looked
+
 	mu          sync.Mutex // guards what follows
 	left, inUse int
 }
@@ -231,6 +237,7 @@ func (d *dispatcher) run() {
 		if fresh {
 			d.begin()
 		}
+		d.review()
 		d.mu.Lock()
 		d.left, d.inUse = d.lanes.Len()
 		d.mu.Unlock()
@@ -241,6 +248,9 @@ func (d *dispatcher) wait() time.Duration {
 	wait, now := time.Second, d.m.now()
 	if at, ok := d.lanes.Deadline(); ok && d.m.Fresh() { // nothing begins while the node isn't fresh
 		wait = min(wait, at-now)
+	}
+	if len(d.running) > 0 && d.m.stories.on() {
+		wait = min(wait, d.reviewed+reviewEvery-now)
 	}
 	if len(d.repeats) > 0 {
 		wait = min(wait, d.repeats[0].at-now)
@@ -269,6 +279,7 @@ func (d *dispatcher) shutdown() {
 func (d *dispatcher) take(in dispatchInput) {
 	switch {
 	case in.changes != nil:
+		d.noteAdded(in.changes.Added)
 		// Skip changes that the last rebuild of the lanes already covers: an entry that is done by now must not be
 		// added again.
 		if in.index > d.upTo {

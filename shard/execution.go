@@ -31,6 +31,8 @@ type execution struct {
 
 	// current is the handler's run in progress. The goroutine that swaps it for nil ends the run.
 	current atomic.Pointer[attempt]
+	// unrecorded is the newest run, until the goroutine that swaps it for nil records its end.
+	unrecorded atomic.Pointer[attempt]
 	// extended is the deadline that Delivery.Extend has given a run, or nil.
 	extended atomic.Pointer[time.Time]
 
@@ -93,6 +95,7 @@ func (x *execution) run() {
 	default:
 		x.fail(err)
 	}
+	x.recordEnd(err)
 }
 
 // end reports the outcome to the loop.
@@ -158,6 +161,7 @@ func (x *execution) fail(err error) {
 		f.Limit = limit + x.turn.Excused
 	}
 	over := spent && x.turn.Entry.Type == discord.EventInteractionCreate && p.Window > 0
+	defer x.recordFailure(err, spent, over) // after inform, which adds to the run's story
 	if IsDenied(err) {
 		x.tellRefused(f.Err, spent)
 		f.Err = fsm.RefusedMark + f.Err
@@ -236,6 +240,7 @@ func (x *execution) handle() (plain bool, err error) {
 		}
 		switch res.Code {
 		case fsm.OK, fsm.Old:
+			x.committed(out.Writes)
 			return false, nil
 		case fsm.Conflict:
 			x.d.m.o.Metrics.HandlerConflict(x.turn.Entry.Bot, name)
@@ -322,13 +327,15 @@ func (x *execution) once() (out Outcome, err error) {
 	if x.current.Store(t); x.urgent || x.hurried.Load() {
 		t.waits.hurry()
 	}
-	out, panicked := x.protect(ctx, Delivery{
+	traced, notes := x.beginStory(ctx, t)
+	out, panicked := x.protect(traced, Delivery{
 		Entry: x.turn.Entry, Handler: name, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran,
-		Excused: x.turn.Excused, Urgent: x.urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx),
+		Excused: x.turn.Excused, Urgent: x.urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx), Notes: notes,
 	})
 	if !x.current.CompareAndSwap(t, nil) {
 		return out, errDeadline // abandoned
 	}
+	t.story.returned(&out, panicked)
 	result := ResultOK
 	switch {
 	case panicked:
@@ -367,6 +374,7 @@ type attempt struct {
 	handler string
 	since   time.Time
 	waits   waits
+	story   runStory
 }
 
 func (x *execution) measure(t *attempt, result string) {

@@ -41,12 +41,19 @@ func (x *execution) inform(cause error, dropped bool) (acknowledged bool) {
 		return nil
 	}
 	d := Delivery{Entry: t.Entry, Handler: t.Handler, Attempt: t.Attempt, Excused: t.Excused, Repeat: true, Gate: gate}
+	if run := x.unrecorded.Load(); run != nil {
+		d.Notes = &run.story.notes
+	}
 	writes := informer.Inform(m.ctx, Failure{Delivery: d, Err: cause, Dropped: dropped})
 	if !dropped || len(writes) == 0 {
 		return false
 	}
 	res, err := x.commit(x.done(&Outcome{Writes: writes}))
-	return err == nil && (res.Code == fsm.OK || res.Code == fsm.Old)
+	if err != nil || res.Code != fsm.OK && res.Code != fsm.Old {
+		return false
+	}
+	x.committed(writes)
+	return true
 }
 
 // expired reports whether the handler has used up the time that Delivery.Extend gave it. Its interaction would be

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -128,7 +129,11 @@ type Options struct {
 	Hide func(string) string
 	// Witness may be nil.
 	Witness Witness
-	Logger  *zap.Logger
+	// Stories, if set, gets the records of arrivals and runs, until Stop returns.
+	Stories story.Recorder
+	// StoryText adds the texts of messages to them.
+	StoryText bool
+	Logger    *zap.Logger
 }
 
 // Stats count what a node has done since it started. Figures for operators go to Metrics.
@@ -153,6 +158,7 @@ type Manager struct {
 	locks *lockTable
 	ears  *ears
 
+	stories  *stories
 	troubles seldom.Log[trouble] // rate-limits log lines about handlers
 	paused   chan struct{}       // capacity 1: a shard stopped reading because its bot's backlog is full
 
@@ -211,6 +217,7 @@ func NewManager(o Options) *Manager {
 	m.disp = newDispatcher(m)
 	m.locks = newLockTable(m)
 	m.ears = newEars()
+	m.stories = newStories(&m.o)
 	o.Machine.Observe(m)
 	return m
 }
@@ -223,6 +230,7 @@ func (m *Manager) Start() {
 	m.wg.Go(m.locks.run)
 	m.wg.Go(m.listen)
 	m.wg.Go(m.watchBacklog)
+	m.wg.Go(func() { m.stories.run(m.ctx) })
 	m.started.Store(true)
 	m.Restored(0)
 }
@@ -231,10 +239,14 @@ func (m *Manager) Start() {
 // and waits for every goroutine.
 func (m *Manager) Stop() {
 	m.mu.Lock()
+	first := !m.stopped
 	m.stopped = true
 	m.mu.Unlock()
 	m.stop()
 	m.wg.Wait()
+	if first {
+		m.stories.flush()
+	}
 	m.troubles.Close()
 }
 
@@ -257,6 +269,10 @@ func (m *Manager) Applied(index uint64, c fsm.Changes) {
 		m.ears.hear(m.o.Clock(), c.Events)
 		c.Events = nil // c is queued below; don't retain the events
 	}
+	if started && len(c.Intakes) > 0 && m.stories.on() && m.ctx.Err() == nil {
+		m.stories.arrived(c.Intakes)
+	}
+	c.Intakes = nil
 	for _, ref := range c.Shards {
 		if r := m.known(ref); r != nil {
 			r.touch()

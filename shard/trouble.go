@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/seldom"
 )
 
@@ -41,6 +42,7 @@ const tellText = 500
 // gives the newest and a count.
 func (m *Manager) tell(level zapcore.Level, what string, e *fsm.Entry, handler string, fields ...zap.Field) {
 	fields = append(fields, zap.String("bot", e.Bot), zap.String("handler", handler), zap.String("event", e.Type), zap.Uint64("pos", e.Pos))
+	fields = append(fields, OriginFields(e)...)
 	command := m.command(e, handler)
 	if command != "" {
 		fields = append(fields, zap.String("command", command))
@@ -49,6 +51,20 @@ func (m *Manager) tell(level zapcore.Level, what string, e *fsm.Entry, handler s
 	m.troubles.Add(trouble{e.Bot, handler, command, what}, func(times int) {
 		m.log.Log(level, what, append(fields, zap.Int("times", times))...)
 	})
+}
+
+// OriginFields returns the guild, the channel and the user of an entry for a log line, as far as it has them.
+func OriginFields(e *fsm.Entry) (fields []zap.Field) {
+	add := func(name string, id discord.Snowflake) {
+		if id != 0 {
+			fields = append(fields, zap.Stringer(name, id))
+		}
+	}
+	o := origin.Of(e.Type, e.Raw)
+	add("guild", e.Guild)
+	add("channel", o.Channel)
+	add("user", o.User)
+	return fields
 }
 
 // tellFailed logs a failed attempt. The last attempt has its own message: the event is now a dead letter, or is over
@@ -68,8 +84,7 @@ func (x *execution) tellFailed(err string, last, over bool) {
 // tellRefused logs an attempt that has failed because of a guild or a user.
 func (x *execution) tellRefused(err string, last bool) {
 	x.d.m.tell(zap.InfoLevel, "discord has refused a handler's request", x.turn.Entry, x.turn.Handler,
-		zap.String("code", "handler_refused"), zap.Stringer("guild", x.turn.Entry.Guild), zap.Bool("last", last),
-		zap.String("error", err))
+		zap.String("code", "handler_refused"), zap.Bool("last", last), zap.String("error", err))
 }
 
 // unanswerable reports whether a turn failed at an interaction that the program can't decode. The interaction would

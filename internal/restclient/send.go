@@ -24,7 +24,8 @@ func (t *Turn) Send(channel discord.Snowflake, content string) error {
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(t.Context, http.MethodPost, api+"/channels/"+channel.String()+"/messages", bytes.NewReader(body))
+	url := api + "/channels/" + channel.String() + "/messages"
+	req, err := http.NewRequestWithContext(t.Observed(t.Context), http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/story"
 )
 
 // Turn is a handler's use of Discord's API in one turn. Its client is created on first use. One
@@ -27,6 +28,8 @@ type Turn struct {
 	Deferred func()
 	// Answering, if set, is called before an interaction gets its first answer, and may refuse that.
 	Answering func() error
+	// Notes, if set, gets the turn's requests.
+	Notes *story.Notes
 
 	once   sync.Once
 	client disgorest.Rest
@@ -46,6 +49,14 @@ func (t *Turn) Answered() bool { return t.reply.Load() }
 
 // AnsweredBefore reports whether Discord had an answer already when this turn gave one.
 func (t *Turn) AnsweredBefore() bool { return t.before.Load() }
+
+// Observed returns a context whose requests are part of the turn's story.
+func (t *Turn) Observed(ctx context.Context) context.Context {
+	if t.Notes == nil {
+		return ctx
+	}
+	return rest.WithObserver(ctx, &t.Notes.Requests)
+}
 
 // Client returns disgo's client for the turn's requests.
 func (t *Turn) Client() (disgorest.Rest, error) {
@@ -104,7 +115,7 @@ func (t *turnTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	req = req.Clone(rest.WithAttempt(req.Context(), rest.AttemptFrom(t.turn.Context)))
+	req = req.Clone(rest.WithAttempt(t.turn.Observed(req.Context()), rest.AttemptFrom(t.turn.Context)))
 	callback := isCallback(req)
 	if callback {
 		// A callback is safe to retry when its outcome is unknown: Discord accepts only one answer.

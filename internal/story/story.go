@@ -167,7 +167,8 @@ type Query struct {
 	Limit int
 }
 
-// Recorder takes records. Record never blocks, and the caller doesn't use the record afterwards.
+// Recorder takes records. Record never blocks, and the caller doesn't use the record afterwards. Records may share
+// the lists of their arrivals, which nobody changes in place.
 type Recorder interface {
 	Record(*Record)
 }

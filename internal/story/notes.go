@@ -1,0 +1,65 @@
+package story
+
+import "sync"
+
+// Notes collects what only a handler's own side knows of a run. The zero value is empty. It is safe for concurrent
+// use, and its own methods accept a nil receiver.
+type Notes struct {
+	Requests Requests
+
+	mu    sync.Mutex // guards noted
+	noted *noted     // nil for most runs
+}
+
+type noted struct {
+	skipped  Reason
+	rejected bool
+	text     string // of the rejection
+	errorID  string
+	timers   []Timer
+}
+
+func (n *Notes) change(f func(*noted)) {
+	if n == nil {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.noted == nil {
+		n.noted = new(noted)
+	}
+	f(n.noted)
+}
+
+// Skip notes that the author's function wasn't called.
+func (n *Notes) Skip(why Reason) { n.change(func(d *noted) { d.skipped = why }) }
+
+// Reject notes that the user is told no, with a text.
+func (n *Notes) Reject(text string) { n.change(func(d *noted) { d.rejected, d.text = true, text }) }
+
+// Restart takes a rejection back, since the handler begins again.
+func (n *Notes) Restart() { n.change(func(d *noted) { d.rejected = false }) }
+
+// SetErrorID notes the id under which the user hears of the run's failure.
+func (n *Notes) SetErrorID(id string) { n.change(func(d *noted) { d.errorID = id }) }
+
+// AddTimer notes a timer that was stored for the run apart from its commit.
+func (n *Notes) AddTimer(t Timer) { n.change(func(d *noted) { d.timers = append(d.timers, t) }) }
+
+// CopyTo completes a run whose End is set. It returns why the author's function wasn't called, or "".
+func (n *Notes) CopyTo(run *Run) (skipped Reason) {
+	if waits := n.Requests.CopyTo(run); waits != "" && run.End == Running {
+		run.WaitsFor = waits
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	d := n.noted
+	if d == nil {
+		return ""
+	}
+	if d.rejected && run.End == Done {
+		run.End, run.Err = Rejected, d.text
+	}
+	run.ErrorID, run.Timers = d.errorID, append(run.Timers, d.timers...)
+	return d.skipped
+}

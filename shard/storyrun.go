@@ -1,0 +1,133 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+)
+
+// maxStoryTimers bounds the timers in the record of a run.
+const maxStoryTimers = 20
+
+// runStory is what is known of a run until it is recorded.
+type runStory struct {
+	notes story.Notes
+	span  any // see story.Run
+
+	// These are set by the goroutine that ends the run.
+	err        error // the handler's own
+	panicked   bool
+	late       bool
+	writes     []fsm.KVChange // that have committed
+	committing atomic.Bool    // the handler has succeeded
+
+	shown *shownRun // belongs to the dispatcher's loop
+}
+
+// beginStory returns the context and the notes for a handler's run. The notes are nil if nothing is recorded.
+func (x *execution) beginStory(ctx context.Context, t *attempt) (context.Context, *story.Notes) {
+	if !x.d.m.stories.on() {
+		return ctx, nil
+	}
+	x.record(story.Run{End: story.Conflict}) // only then has the turn had a run before
+	if tracer, ok := x.d.m.o.Stories.(story.Tracer); ok {
+		event := StoryEvent(x.turn.Entry, x.generation)
+		run := story.Run{Handler: t.handler, Attempt: int(x.turn.Attempt), Began: t.since}
+		ctx = story.Trace(ctx, tracer, &event, &run)
+		t.story.span = run.Span
+	}
+	x.unrecorded.Store(t)
+	return ctx, &t.story.notes
+}
+
+// returned takes what a handler has returned.
+func (s *runStory) returned(out *Outcome, panicked bool) {
+	s.err, s.panicked, s.late = out.Err, panicked, out.Late
+	s.committing.Store(out.Err == nil)
+}
+
+// committed notes the writes that have committed with the newest run.
+func (x *execution) committed(writes []fsm.KVChange) {
+	if t := x.unrecorded.Load(); t != nil {
+		t.story.writes = writes
+	}
+}
+
+// recordEnd records the newest run of a turn that hasn't failed. err is what handle has returned.
+func (x *execution) recordEnd(err error) {
+	switch {
+	case x.unrecorded.Load() == nil:
+	case err == nil:
+		x.record(story.Run{End: story.Done})
+	case errors.As(err, new(postponedError)):
+		x.record(story.Run{End: story.Postponed, WaitsFor: story.ForLimit, Err: err.Error()})
+	default:
+		x.record(story.Run{End: story.Stopped, Err: cmp.Or(context.Cause(x.ctx), err).Error()})
+	}
+}
+
+// recordFailure records the newest run of a turn that has failed. dropped says that it leaves no dead letter.
+func (x *execution) recordFailure(err error, last, dropped bool) {
+	t := x.unrecorded.Load()
+	if t == nil {
+		return
+	}
+	run := story.Run{End: story.Failed, Final: last, Err: failureText(cmp.Or(t.story.err, err))}
+	switch {
+	case last && !dropped:
+		run.End = story.DeadLetter
+	case t.story.panicked:
+		run.End = story.Panicked
+	case errors.Is(err, errDeadline):
+		run.End = story.TimedOut
+	}
+	if errors.Is(err, errDeadline) && t.story.err != nil {
+		run.Err = errDeadline.Error() + ": " + run.Err
+	}
+	x.record(run)
+}
+
+// failureText leaves out what the run's field Final says.
+func failureText(err error) string { return strings.TrimPrefix(err.Error(), ErrFinal.Error()+": ") }
+
+// record queues the newest run with an end, unless that has happened.
+func (x *execution) record(run story.Run) {
+	t := x.unrecorded.Swap(nil)
+	if t == nil {
+		return
+	}
+	for _, w := range t.story.writes {
+		if timer, ok := StoryTimer(w); !ok {
+			run.Writes++
+		} else if len(run.Timers) < maxStoryTimers {
+			run.Timers = append(run.Timers, timer)
+		}
+	}
+	q := x.snapshot(t, run)
+	if r := &q.run; r.End == story.Done { // the entry is acknowledged, which needn't mean success
+		switch {
+		case t.story.err != nil:
+			r.End, r.Final, r.Err = story.Failed, true, failureText(t.story.err)
+		case t.story.late && len(r.Requests) > 0:
+			r.End, r.Final, r.Err = story.Failed, true, "the interaction had expired before its answer came"
+		case t.story.late:
+			q.skipped = story.TooOld
+		}
+	}
+	x.d.m.stories.ran(&q, nil)
+}
+
+// snapshot completes a run with what it has done so far.
+func (x *execution) snapshot(t *attempt, run story.Run) queuedRun {
+	run.Handler, run.Attempt, run.Span = t.handler, int(x.turn.Attempt), t.story.span
+	run.Began, run.Took = t.since, time.Since(t.since)
+	q := queuedRun{entry: x.turn.Entry, generation: x.generation, run: run}
+	q.skipped = t.story.notes.CopyTo(&q.run)
+	return q
+}

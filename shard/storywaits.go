@@ -1,0 +1,102 @@
+package shard
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// This file records the turns that take long, or don't begin, while that lasts. It runs in the dispatcher's loop.
+
+const (
+	// reviewEvery is how often the turns are looked at. A run that has waited so long for a limit is recorded.
+	reviewEvery = 500 * time.Millisecond
+	// longAfter is the time after which any run is recorded, and a turn that hasn't begun.
+	longAfter = time.Second
+)
+
+// addedEntry is an entry that this node was given to run at some time.
+type addedEntry struct {
+	key protocol.EntryKey
+	at  protocol.Time
+}
+
+// shownRun is what was last recorded of a run in progress.
+type shownRun struct {
+	took     time.Duration
+	waits    story.Wait
+	requests int
+}
+
+// noteAdded keeps the new entries for review, and records the arrivals of timers and schedules.
+func (d *dispatcher) noteAdded(added []*fsm.Entry) {
+	if len(added) == 0 || !d.m.stories.on() {
+		return
+	}
+	now := d.m.now()
+	for _, e := range added {
+		if e.Runner != d.m.o.Self {
+			continue
+		}
+		d.added = append(d.added, addedEntry{protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}, now})
+		if timed(e) && e.Retries == 0 {
+			d.m.stories.fired(e, d.lanes.Generation())
+		}
+	}
+}
+
+// review records what has taken long.
+func (d *dispatcher) review() {
+	now := d.m.now()
+	if now < d.reviewed+reviewEvery || !d.m.stories.on() {
+		return
+	}
+	d.reviewed = now
+	for _, x := range d.running {
+		x.recordRunning()
+	}
+	for ; len(d.added) > 0 && d.added[0].at+longAfter <= now; d.added = d.added[1:] {
+		for _, u := range d.lanes.Unbegun(d.added[0].key) {
+			d.recordUnbegun(u)
+		}
+	}
+}
+
+func (d *dispatcher) recordUnbegun(u protocol.Unbegun) {
+	run := story.Run{Handler: u.Handler, End: story.Queued, Began: time.Now(), Behind: u.Behind}
+	switch {
+	case u.Crowded:
+		run.WaitsFor = story.ForPlace
+	case u.Behind != 0:
+		run.WaitsFor = story.ForLane
+	}
+	d.m.stories.ran(&queuedRun{entry: u.Entry, generation: d.lanes.Generation(), run: run}, nil)
+}
+
+// recordRunning records a long run, and again when it has got on. The intervals grow, which bounds the records.
+func (x *execution) recordRunning() {
+	t := x.unrecorded.Load()
+	if t == nil {
+		return
+	}
+	took, shown := time.Since(t.since), t.story.shown
+	if took < reviewEvery || shown != nil && took < shown.took+shown.took/4 {
+		return
+	}
+	run := story.Run{End: story.Running}
+	if t.story.committing.Load() {
+		run.WaitsFor = story.ForCommit
+	}
+	q := x.snapshot(t, run)
+	q.skipped = "" // the run's last record has it
+	now := shownRun{took, q.run.WaitsFor, len(q.run.Requests) + q.run.Omitted}
+	if took < longAfter && now.waits != story.ForLimit {
+		return
+	}
+	if shown == nil || shown.waits != now.waits || shown.requests != now.requests {
+		t.story.shown = new(now)
+		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == t }) // or it would replace the run's end
+	}
+}
