@@ -98,12 +98,19 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
+	if c.RetainMS != 0 {
+		if err := q.needsConsumers("other values of retain_time"); err != nil {
+			return 0, err
+		}
+	}
 	res, err := q.state.Command(ctx, &fsm.Configure{Bot: bot, Rev: rev, Config: config})
 	return res.Version, err
 }
 
 // minCatchUpBytes keeps a forgotten unit from dropping the events that a worker is about to get.
 const minCatchUpBytes = 64 << 10
+
+const dayMS = 24 * 60 * 60 * 1000
 
 // CheckConfig rejects values that a node can't use, and completes the presence. It checks seeds,
 // files and requests alike.
@@ -122,6 +129,8 @@ func CheckConfig(c *fsm.Config) error {
 		return fmt.Errorf("api: %q is not an http or https address", c.API)
 	case c.RetainBytes < 0 || c.IdentifyReserve < 0 || c.RESTPerSecond < 0:
 		return errors.New("retain_bytes, identify_reserve and rest_per_second are not below 0")
+	case c.RetainMS != 0 && c.RetainMS != fsm.RetainOff && (c.RetainMS < dayMS || c.RetainMS > 3650*dayMS):
+		return errors.New("retain_ms is from a day to ten years, 0 for the default, or -1 for no bound")
 	case c.CatchUpBytes != 0 && c.CatchUpBytes < minCatchUpBytes:
 		return errors.New("catch_up_bytes is at least 64KiB, or 0 for the default")
 	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():

@@ -113,6 +113,7 @@ func (s *Server) routes() []route {
 		{"POST /upgrade/finalize", fsm.AdminAll, upgradeRoutes{b.Upgrades}.finalize},
 		{"POST /restore", fsm.AdminAll, backups.restore},
 		{"POST /restore/origin", fsm.AdminAll, originRoutes{b.Origins}.find},
+		{"POST /forget", fsm.AdminAll, reports.forget},
 		{"POST /release", fsm.AdminAll, release},
 	}
 }

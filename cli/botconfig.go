@@ -53,6 +53,8 @@ var botKeyTable = []botKey{
 	{name: "retain_bytes",
 		usage: "how many bytes of the newest events are kept for readers that follow: a number, or a size like 64MiB",
 		set:   setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectAtOnce},
+	{name: "retain_time", set: setRetainTime, effect: "within ten minutes",
+		usage: "how long events, dead letters and cached messages are kept at most: 1d or more, off, or default (30d)"},
 	{name: "catch_up_bytes", usage: "how many bytes of events may wait for a worker, on each node; 0 for 128MiB",
 		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectAtOnce},
 	{name: "catch_up_time", usage: "how long events may wait for a worker; 0 for 24h",
@@ -178,6 +180,23 @@ func setFailbackAfter(c botConfig, v string) error {
 		return fmt.Errorf("%q is no duration like 10s, up to 24h", v)
 	}
 	c.FailbackAfterMS = d.Milliseconds()
+	return nil
+}
+
+func setRetainTime(c botConfig, v string) error {
+	switch v {
+	case "default":
+		c.RetainMS = 0
+		return nil
+	case "off", "false": // YAML 1.1 has made the second of the first
+		c.RetainMS = fsm.RetainOff
+		return nil
+	}
+	d, err := typed.Duration(v)
+	if err != nil || d < 24*time.Hour || d > 3650*24*time.Hour {
+		return fmt.Errorf("%q is invalid: write off, default, or a duration from 1d to 3650d", v)
+	}
+	c.RetainMS = d.Milliseconds()
 	return nil
 }
 

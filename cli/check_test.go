@@ -35,6 +35,7 @@ var badValues = map[string][]string{
 var badBotValues = map[string][]string{
 	"discord_api": {"discord.com", "'http://'", "'https://user:word@discord.com'"}, "intents": {"gilds"}, "shards": {"0", "lots", "5-2/8", "0-8/8"},
 	"placement": {"near", "'prefer:a b'"}, "failback": {"maybe"}, "failback_after": {"5", "-1s", "48h"}, "retain_bytes": {"-1", "much"},
+	"retain_time":    {"0", "30", "12h", "-1d", "4000d"},
 	"event_delay":    {"-1ms", "2s", "40", "1500us"},
 	"catch_up_bytes": {"-1", "much"}, "catch_up_time": {"5", "-1s", "1ms"},
 	"max_attempts": {"0", "-1"}, "identify_reserve": {"-1"}, "rest_per_second": {"1.5"}, "journal": {"[MESSAGE]"}, "app": {"5"},

@@ -175,6 +175,7 @@ func (a *app) command() *cobra.Command {
 		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(), workerCommands{a.asker}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
 		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
+		a.forget(),
 	)
 	a.versionFlag(root)
 	spellings(root)

@@ -85,6 +85,11 @@ func configLines(c fsm.Config) []configLine {
 		{"identify_reserve", strconv.Itoa(c.IdentifyReserve)},
 		{"rest_per_second", strconv.Itoa(c.RESTPerSecond)},
 	}
+	if c.RetainMS == fsm.RetainOff {
+		lines = append(lines, configLine{"retain_time", "off"})
+	} else if c.RetainMS != 0 {
+		lines = append(lines, configLine{"retain_time", (time.Duration(c.RetainMS) * time.Millisecond).String()})
+	}
 	if c.CatchUpBytes != 0 {
 		lines = append(lines, configLine{"catch_up_bytes", strconv.FormatInt(c.CatchUpBytes, 10)})
 	}

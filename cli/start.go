@@ -223,7 +223,7 @@ func (r *running) openNode(c *startConfig, httpAddr string, meter *admin.Meter) 
 	}
 	o.HTTPAddr, o.Logger, o.Fatal = httpAddr, r.log, r.die
 	r.copies, o.Metrics = openCopies(c, r, meter)
-	o.Inspect = c.self.files
+	o.Inspect, o.ForgetLog = c.self.files, c.self.log.Clear
 	if r.node, err = node.New(o); err != nil {
 		return err
 	}

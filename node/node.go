@@ -228,7 +228,7 @@ func (n *Node) Start() error {
 		return nil
 	})
 	r := n.raft.Load()
-	changes := r.Leadership()
+	changes, eraser := r.Leadership(), n.newEraser()
 	for _, follow := range []func(context.Context){
 		func(ctx context.Context) { n.followLeadership(ctx, changes) },
 		n.history.Record, n.history.Keep, n.history.Mark, n.history.FollowOutages,
@@ -239,6 +239,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
 		n.bots.FollowConfigs, n.bots.FollowTokens,
+		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld,
 		n.stories.Write, n.stories.FollowBots,
 		n.keys.Follow, n.keys.CloseRemoved,

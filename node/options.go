@@ -192,6 +192,8 @@ type Options struct {
 	Metrics Metrics
 	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.
 	Inspect examine.Inspector
+	// ForgetLog drops the lines of the log that the process keeps in memory, after `botnode forget`. May be nil.
+	ForgetLog func()
 	// Hide removes the programs' secrets from what their handlers say, before the node stores or shows it.
 	// May be nil.
 	Hide   func(string) string

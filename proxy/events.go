@@ -50,10 +50,14 @@ func (c *conn) sendEvents() <-chan struct{} {
 	return always
 }
 
+// eventForgotten is sent in place of a blanked event, so that the session's numbers have no gap. Libraries ignore a
+// type that they don't know, and would fail at a known one without its fields.
+const eventForgotten = "BOTNODE_FORGOTTEN"
+
 // sendEvent sends an event, if the session gets it.
 func (c *conn) sendEvent(it *item) {
 	s := c.sess
-	b := body{d: it.Raw, shared: &it.deflation}
+	event, b := it.Type, body{d: it.Raw, shared: &it.deflation}
 	switch {
 	case consumer.ForRequester(it.Type):
 		d, mine := c.asked.answer(it.Type, it.Raw)
@@ -64,10 +68,12 @@ func (c *conn) sendEvent(it *item) {
 		s.answered(it.Pos)
 	case !s.passes(it.Entry), !s.number(it.Pos):
 		return
+	case it.Blanked():
+		event, b = eventForgotten, body{d: []byte("{}")}
 	default:
 		if d, same := s.content(it.Entry); !same {
 			b = body{d: d}
 		}
 	}
-	c.dispatch(it.Type, s.lastS, &b)
+	c.dispatch(event, s.lastS, &b)
 }

@@ -45,6 +45,8 @@ type feed struct {
 
 	judged sessionsRev // owned by run: the version at which all followers were last checked
 
+	scans uint64 // owned by run: the bot's ScansEnded at the last read
+
 	retain atomic.Int64 // how much the journal holds, in bytes
 
 	mu         sync.Mutex // guards what follows
@@ -89,7 +91,7 @@ func (s *Server) follow(bot string) *feed {
 		s.o.Backend.View(func(st *fsm.State) {
 			f.judged, f.generation = sessionsRev{st.Generation, st.ClientsRev()}, st.Generation
 			if b := st.Bot(bot); b != nil {
-				f.next = b.LastPos + 1
+				f.next, f.scans = b.LastPos+1, b.ScansEnded
 				f.retain.Store(b.Config.RetainBytes)
 			}
 		})
@@ -147,14 +149,14 @@ func (f *feed) read() bool {
 	var entries []*fsm.Entry
 	last := next - 1
 	replaced := false // the state was replaced, so old positions are meaningless
-	now := f.judged
+	now, scans := f.judged, f.scans
 	f.s.o.Backend.View(func(st *fsm.State) {
 		now = sessionsRev{st.Generation, st.ClientsRev()}
 		b := st.Bot(f.bot)
 		if b == nil {
 			return
 		}
-		last = b.LastPos
+		last, scans = b.LastPos, b.ScansEnded
 		f.retain.Store(b.Config.RetainBytes)
 		replaced = now.generation != f.judged.generation || last+1 < next
 		if last >= next && !replaced {
@@ -163,7 +165,10 @@ func (f *feed) read() bool {
 	})
 	if replaced || last >= next && len(entries) == 0 {
 		f.restart(last+1, now.generation)
+	} else if scans != f.scans { // the buffer may have what the journal has erased
+		f.restart(next, now.generation)
 	}
+	f.scans = scans
 	if now != f.judged || replaced {
 		f.judge(replaced)
 		f.judged = now
@@ -171,7 +176,7 @@ func (f *feed) read() bool {
 	return f.take(entries)
 }
 
-// restart drops the buffer, whose positions belong to another state.
+// restart drops the buffer, whose positions or entries belong to another state.
 func (f *feed) restart(next, generation uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -6,6 +6,9 @@ import (
 	"bytes"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/seldom"
 )
 
 // Tail holds the most recent lines written to it, up to a limit in bytes. Each Write must pass
@@ -13,8 +16,9 @@ import (
 type Tail struct {
 	limit int
 
-	mu   sync.Mutex // guards text
-	text []byte     // at most twice the limit, so that it is seldom moved
+	mu      sync.Mutex // guards what follows
+	cleared time.Time
+	text    []byte // at most twice the limit, so that it is seldom moved
 }
 
 // New returns an empty Tail that keeps limit bytes.
@@ -24,11 +28,21 @@ func New(limit int) *Tail { return &Tail{limit: limit} }
 func (t *Tail) Write(lines []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if time.Since(t.cleared) < 2*seldom.Every && bytes.Contains(lines, []byte(seldom.LastKey)) {
+		return len(lines), nil
+	}
 	t.text = append(t.text, lines...)
 	if len(t.text) > 2*t.limit {
 		t.text = append(make([]byte, 0, 2*t.limit), newest(t.text, t.limit)...)
 	}
 	return len(lines), nil
+}
+
+// Clear drops what is held. Lines that package seldom still holds back are dropped when they come.
+func (t *Tail) Clear() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.text, t.cleared = nil, time.Now()
 }
 
 // Sync implements zapcore.WriteSyncer.

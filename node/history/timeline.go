@@ -44,11 +44,15 @@ func (h *History) keepNews(ctx context.Context) bool {
 	if bot == "" {
 		return true
 	}
+	erased := h.erased()
 	written := 0
 	for _, event := range h.book.Timeline(nil) {
 		was, known := kept[event.ID]
 		if known && (event.Times <= was.Times || event.AtMS-was.AtMS < keepAgain.Milliseconds()) {
 			continue
+		}
+		if h.erasingAfter(erased) {
+			return true // the list may have errors that the state has just dropped
 		}
 		value, err := json.Marshal(event)
 		if err != nil || len(timelineKeys)+len(event.ID) > fsm.MaxKey {

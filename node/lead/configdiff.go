@@ -46,6 +46,8 @@ func KeyOf(field string) string {
 		return "discord_api"
 	case "failback_after_ms":
 		return "failback_after"
+	case "retain_ms":
+		return "retain_time"
 	case "catch_up_ms":
 		return "catch_up_time"
 	case "event_delay_ms":

@@ -17,6 +17,8 @@ type Book struct {
 	mu     sync.Mutex // guards what follows
 	places map[string]Place
 	all    map[string]admin.Happening // by id
+
+	forgotten int64 // see ForgetErrors
 }
 
 // Place returns how far a node's news have been read.
@@ -40,7 +42,7 @@ func (b *Book) Take(node string, r Report) {
 		if was, known := b.all[h.ID]; known && was.AtMS < h.AtMS && h.Kind != admin.HappenedWarning {
 			h.AtMS = was.AtMS
 		}
-		b.all[h.ID] = h
+		b.all[h.ID] = withoutErrorUpTo(h, b.forgotten)
 	}
 }
 

@@ -33,6 +33,8 @@ type Recorder struct {
 	warnings ring
 	bots     map[string]*bot
 
+	forgotten int64 // see ForgetErrors
+
 	silent   map[fsm.NodeRef]span // for each process that had a link, the last time without one
 	answered time.Time            // when a leader last answered this node; zero for never
 	lapse    span                 // the last time without a leader's answer that has ended
@@ -73,7 +75,7 @@ func (r *Recorder) add(to *ring, h admin.Happening) {
 	if h.ID == "" {
 		h.ID = fmt.Sprintf("%s/%d/%d", r.self.ID, r.self.Inc, r.seq)
 	}
-	to.add(noted{r.seq, h})
+	to.add(noted{r.seq, withoutErrorUpTo(h, r.forgotten)})
 }
 
 // happened records a happening that several nodes may see, under an id that is the same on all of them.

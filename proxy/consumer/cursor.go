@@ -246,7 +246,7 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	switch {
 	case e.stream == nil:
 	case v.consumer.Finished(e.Pos):
-		if !c.plain && e.Type != discord.EventInteractionCreate {
+		if !c.plain && e.Type != discord.EventInteractionCreate && !e.Blanked() {
 			c.send(e, muted)
 		}
 	case mine && c.skipStale(v, entry):

@@ -48,7 +48,7 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 				if more = n == 16*pageSize; more || e.Pos > upTo {
 					return
 				}
-				if n, next = n+1, e.Pos+1; strings.HasPrefix(e.Type, "MESSAGE_") {
+				if n, next = n+1, e.Pos+1; strings.HasPrefix(e.Type, "MESSAGE_") && !e.Blanked() {
 					entries = append(entries, e)
 				}
 			}

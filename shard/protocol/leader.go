@@ -187,7 +187,11 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		}
 	}
 	live := l.planNodes(now, s)
-	if !l.begin(now, s, live) || s.BotsHeld != "" {
+	if !l.begin(now, s, live) {
+		return l.out
+	}
+	if s.BotsHeld != "" {
+		l.planErasures(now, s)
 		return l.out
 	}
 	l.count(s)

@@ -58,3 +58,13 @@ func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
 		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{Bot: b.Name, Step: b.Sweeps, Most: sweepObjects})
 	}
 }
+
+// planErasures sweeps held bots for as long as an erasure needs it: an operator forgets again after a restore.
+func (l *Leader) planErasures(now Time, s *fsm.State) {
+	if s.Scanned() == s.LastErasure() {
+		return
+	}
+	for _, name := range s.BotNames() {
+		l.planSweep(now, s, s.Bot(name))
+	}
+}

@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/plural"
+)
+
+// remains lists what an erasure has left of a subject.
+func (q *request) remains(subject fsm.Subject, down []string) (out []Remainder) {
+	for _, bot := range q.botNames() {
+		out = append(out, q.remainsIn(bot, subject)...)
+	}
+	if len(down) > 0 {
+		out = append(out, Remainder{Kind: "nodes", Count: len(down), Message: "the disks of nodes that are down (" +
+			strings.Join(down, ", ") + "): each erases its own when it is back"})
+	}
+	return append(out,
+		Remainder{Kind: "backups", Message: "backups from before now: delete them, or forget again after a restore"},
+		Remainder{Kind: "logs", Message: "log output and traces that have left the nodes, and what programs keep"},
+	)
+}
+
+// remainsIn lists what one bot still has of a subject.
+func (q *request) remainsIn(bot string, subject fsm.Subject) (out []Remainder) {
+	var held *fsm.Holdings
+	var guilds, keys int
+	var present bool
+	_, err := q.state.Bot(bot, func(b *fsm.Bot) {
+		held, keys = b.Holdings(), b.KeyCount()+b.TimerCount()
+		guilds = len(slices.Collect(b.Cache().UserGuilds(subject.User)))
+		_, present = b.Cache().Home(subject.Guild)
+	})
+	if err != nil {
+		return nil // it was removed meanwhile
+	}
+	add := func(kind string, count int, format string, args ...any) {
+		if count > 0 {
+			out = append(out, Remainder{Kind: kind, Bot: bot, Count: count, Message: fmt.Sprintf(format, args...)})
+		}
+	}
+	events := held.EventsOf(subject)
+	add("pending_events", events, "%s, unfinished or new: forget again once handlers and workers are done",
+		plural.Of(events, "event"))
+	add("members", guilds, "the cached member in %s, until the user leaves", plural.Of(guilds, "guild"))
+	if present {
+		add("guild", 1, "the cached guild with its channels and members, until the bot leaves it")
+	}
+	add("store", keys, "the bot's own store and timers (%s), which aren't searched", plural.Of(keys, "key"))
+	return out
+}

@@ -1,0 +1,27 @@
+package node
+
+import (
+	"context"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/node/forget"
+)
+
+// newEraser returns what erases this node's data about people.
+func (n *Node) newEraser() *forget.Eraser {
+	return &forget.Eraser{
+		ID: n.o.ID, Dir: n.o.stateDir(), State: n.Replica, Raft: n.raft.Load(), Log: n.log,
+		Reached: n.clock.Reached, // not a test's clock: events get their age by the real one
+		Stories: func(ctx context.Context, of fsm.Subject) error {
+			_, err := n.stories.Forget(ctx, story.Subject{User: of.User, Guild: of.Guild})
+			return err
+		},
+		Errors: func() {
+			n.history.ForgetErrors()
+			if n.o.ForgetLog != nil {
+				n.o.ForgetLog()
+			}
+		},
+	}
+}

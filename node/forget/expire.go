@@ -1,0 +1,91 @@
+package forget
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// A bot's bound is cut into periods, which are days by default. What is older than expireAfter periods expires as
+// soon as anything is older than dueAfter, so there is at most one expiry in a period. Each node purges its log once
+// in a period, which leaves one to spare.
+const (
+	periods     = 30
+	dueAfter    = 28
+	expireAfter = 27
+)
+
+// surveyEvery is the pause between two searches for what is due. It is below the shortest period, 48 minutes.
+const surveyEvery = 10 * time.Minute
+
+// period returns a thirtieth of a bot's bound, if it has one.
+func period(b *fsm.Bot) (p time.Duration, bounded bool) {
+	ms, bounded := b.Config.RetainTime()
+	return time.Duration(ms/periods) * time.Millisecond, bounded
+}
+
+// FollowAges has the bots' old events expire while this node leads, until ctx ends.
+func (e *Eraser) FollowAges(ctx context.Context) {
+	pause.Every(ctx, surveyEvery, func(time.Time) { e.Expire(ctx) })
+}
+
+// Expire proposes an expiry for each bot that has something due, if this node leads. It does nothing until the
+// clocks have agreed for minutes: an expiry can't be taken back.
+func (e *Eraser) Expire(ctx context.Context) {
+	now, sure := e.Reached()
+	if !sure || e.State.Freshness().Leader != e.ID {
+		return
+	}
+	var names []string
+	e.State.View(func(s *fsm.State) {
+		if s.Allows(fsm.KindExpireEvents) && s.BotsHeld == "" { // a held cluster is there to be looked at
+			names = s.BotNames()
+		}
+	})
+	for _, name := range names {
+		e.expireBot(ctx, name, now)
+	}
+}
+
+func (e *Eraser) expireBot(ctx context.Context, bot string, now time.Time) {
+	var held *fsm.Holdings
+	var p time.Duration
+	_, _ = e.State.Bot(bot, func(b *fsm.Bot) { // a bot that is gone holds nothing
+		var bounded bool
+		if p, bounded = period(b); bounded && !b.Expiring() {
+			held = b.Holdings()
+		}
+	})
+	if held == nil || !held.HasBefore(now.Add(-dueAfter*p).UnixMilli()) {
+		return
+	}
+	before := now.Add(-expireAfter * p).UnixMilli()
+	// The letters are logged first: the command may take effect although it returns an error.
+	e.logLetters(bot, held.LettersBefore(before))
+	if _, err := e.State.Command(ctx, &fsm.ExpireEvents{Bot: bot, Before: before}); err != nil {
+		e.Log.Debug("old events haven't expired; trying again", zap.String("bot", bot), zap.Error(err))
+	}
+}
+
+// logLetters logs the dead letters that expire, in one line for each handler. It leaves their errors out, which may
+// quote a message.
+func (e *Eraser) logLetters(bot string, letters []*fsm.DeadLetter) {
+	positions := make(map[string][]uint64)
+	for _, d := range letters {
+		for _, handler := range d.Entry.Handlers {
+			positions[handler] = append(positions[handler], d.Entry.Pos)
+		}
+	}
+	for _, handler := range slices.Sorted(maps.Keys(positions)) {
+		all := positions[handler]
+		e.Log.Warn("dead letters have reached retain_time and are dropped", zap.String("code", "dead_letters_expired"),
+			zap.String("bot", bot), zap.String("handler", handler), zap.Int("count", len(all)),
+			zap.Uint64("first", all[0]), zap.Uint64("last", all[len(all)-1]))
+	}
+}

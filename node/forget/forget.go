@@ -1,0 +1,118 @@
+// Package forget removes what a node keeps about people: on an operator's order, and when it has grown old. The
+// replicated state erases its own part (fsm.Erase, fsm.ExpireEvents). This package proposes the expiries, and does
+// what each node must do for itself. See docs/design/forget.md.
+package forget
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/replica"
+)
+
+// Log is the node's Raft log.
+type Log interface {
+	// Purge takes a snapshot, and deletes all entries and snapshots before it.
+	Purge(context.Context) error
+	Servers() []consensus.Server
+}
+
+// Eraser erases a node's data. All fields but Dir are required.
+type Eraser struct {
+	ID    string
+	Dir   string // data directory, "" for memory
+	State *replica.Replica
+	Raft  Log
+	// Stories drops this node's stories of a subject.
+	Stories func(context.Context, fsm.Subject) error
+	// Errors drops the texts of errors that this node has in memory.
+	Errors func()
+	// Reached is clock.Clock.Reached.
+	Reached func() (t time.Time, sure bool)
+	Log     *zap.Logger
+
+	purged time.Time // when the log was last purged; owned by Follow
+}
+
+const (
+	// lookEvery is the pause between two looks at the state's erasures.
+	lookEvery = time.Second
+	// retryAfter is the pause after a failure: a snapshot costs too much to be tried each second.
+	retryAfter = 10 * time.Second
+)
+
+// Follow carries out the erasures on this node's own data, and purges its log at intervals, until ctx ends.
+func (e *Eraser) Follow(ctx context.Context) {
+	e.purged = e.lastPurge()
+	pause.Every(ctx, lookEvery, func(now time.Time) {
+		if !e.due(now) {
+			e.settle(ctx)
+			return
+		}
+		// A state that is behind may lack this node's own word that it is done, or still have what has expired.
+		if e.State.Sync(ctx) != nil || !e.due(now) {
+			return
+		}
+		if err := e.erase(ctx); err != nil && ctx.Err() == nil {
+			e.Log.Warn("this node's copy of erased or expired events isn't deleted yet",
+				zap.String("code", "forget_failed"), zap.Error(err))
+			_ = pause.For(ctx, retryAfter) // Every ends with ctx
+		}
+	})
+}
+
+// due reports whether an erasure waits for this node, or the log is to be purged.
+func (e *Eraser) due(now time.Time) (due bool) {
+	e.State.View(func(s *fsm.State) {
+		due = s.Scanned() > s.ErasedBy(e.ID)
+		if every, bounded := purgeInterval(s); bounded {
+			due = due || now.Sub(e.purged).Abs() >= every // the clock may have been set back
+		}
+	})
+	return due
+}
+
+// erase drops the data of all subjects that wait for this node, with one purge.
+func (e *Eraser) erase(ctx context.Context) error {
+	var waiting []fsm.Erasure
+	e.State.View(func(s *fsm.State) {
+		done, scanned := s.ErasedBy(e.ID), s.Scanned()
+		waiting = slices.DeleteFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.N <= done || x.N > scanned })
+	})
+	for _, x := range waiting {
+		if err := e.Stories(ctx, x.Subject); err != nil {
+			return fmt.Errorf("stories: %w", err)
+		}
+	}
+	if err := e.purge(ctx); err != nil || len(waiting) == 0 {
+		return err
+	}
+	e.Errors()
+	_, err := e.State.Command(ctx, &fsm.Erased{Node: e.ID, N: waiting[len(waiting)-1].N})
+	return err
+}
+
+// settle has the state forget the subjects that all members have erased, if this node leads.
+func (e *Eraser) settle(ctx context.Context) {
+	var all, settled uint64
+	e.State.View(func(s *fsm.State) { all, settled = s.Scanned(), s.ErasedBy("") })
+	if all == settled || e.State.Freshness().Leader != e.ID {
+		return
+	}
+	members := e.Raft.Servers()
+	e.State.View(func(s *fsm.State) {
+		for _, member := range members {
+			all = min(all, s.ErasedBy(member.ID))
+		}
+	})
+	if all > settled {
+		_, _ = e.State.Command(ctx, &fsm.Erased{N: all}) // the next look tries again
+	}
+}

@@ -1,0 +1,58 @@
+package forget
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// PurgedFile is an empty file in the data directory. Its modification time is when the log was last purged: a node
+// that restarts more often than it purges must still come to it.
+const PurgedFile = "purged"
+
+// purgeInterval returns how often the log is to be purged, for the bot with the shortest bound.
+func purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
+	if !s.Allows(fsm.KindExpireEvents) {
+		return 0, false
+	}
+	for _, name := range s.BotNames() {
+		if p, ok := period(s.Bot(name)); ok && (!bounded || p < every) {
+			every, bounded = p, true
+		}
+	}
+	return every, bounded
+}
+
+// lastPurge returns the time of the last purge. In a directory that has had none the count begins now.
+func (e *Eraser) lastPurge() time.Time {
+	if e.Dir != "" {
+		if info, err := os.Stat(filepath.Join(e.Dir, PurgedFile)); err == nil {
+			return info.ModTime()
+		}
+	}
+	return e.mark()
+}
+
+func (e *Eraser) purge(ctx context.Context) error {
+	if err := e.Raft.Purge(ctx); err != nil {
+		return fmt.Errorf("purge the log: %w", err)
+	}
+	e.purged = e.mark()
+	return nil
+}
+
+// mark records the present as the time of the last purge, and returns it.
+func (e *Eraser) mark() time.Time {
+	if e.Dir != "" {
+		if err := os.WriteFile(filepath.Join(e.Dir, PurgedFile), nil, 0o600); err != nil {
+			e.Log.Debug("the time of the log's purge isn't kept", zap.Error(err))
+		}
+	}
+	return time.Now().Round(0) // a machine's sleep counts, too
+}

@@ -1,0 +1,26 @@
+package history
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// ForgetErrors drops the errors and stacks of all warnings so far: nothing tells which of them quote a user.
+func (h *History) ForgetErrors() {
+	now := time.Now().UnixMilli()
+	h.Own.ForgetErrors(now)
+	h.book.ForgetErrors(now)
+}
+
+// erased returns the number of the last erasure that this node has carried out.
+func (h *History) erased() (n uint64) {
+	h.State.View(func(s *fsm.State) { n = s.ErasedBy(h.ID) })
+	return n
+}
+
+// erasingAfter reports whether there is an erasure with a higher number.
+func (h *History) erasingAfter(n uint64) (yes bool) {
+	h.State.View(func(s *fsm.State) { yes = s.LastErasure() > n })
+	return yes
+}

@@ -1,0 +1,31 @@
+package watch
+
+import "github.com/botnode/botnode/admin"
+
+// withoutErrorUpTo returns a happening without the texts that may quote a user, unless it is later than a time.
+func withoutErrorUpTo(h admin.Happening, ms int64) admin.Happening {
+	if h.AtMS <= ms {
+		h.Error, h.Stack = "", ""
+	}
+	return h
+}
+
+// ForgetErrors drops the errors and stacks of the warnings up to a time, also of those that are logged late.
+func (r *Recorder) ForgetErrors(ms int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forgotten = ms
+	for i, n := range r.warnings.list {
+		r.warnings.list[i].Happening = withoutErrorUpTo(n.Happening, ms)
+	}
+}
+
+// ForgetErrors drops the errors and stacks of the happenings up to a time, also of those that a node reports later.
+func (b *Book) ForgetErrors(ms int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forgotten = ms
+	for id, h := range b.all {
+		b.all[id] = withoutErrorUpTo(h, ms)
+	}
+}
