@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/internal/seldom"
 )
 
 func TestTail(t *testing.T) {
@@ -24,5 +26,16 @@ func TestTail(t *testing.T) {
 	_, _ = tail.Write([]byte(strings.Repeat("x", 500) + "\n"))
 	if got := tail.Text(); len(got) != 0 {
 		t.Errorf("a line that is too long leaves %q", got)
+	}
+}
+
+func TestClear(t *testing.T) {
+	tail := New(100)
+	_, _ = fmt.Fprintln(tail, "before")
+	tail.Clear()
+	_, _ = fmt.Fprintln(tail, "held back", seldom.LastKey)
+	_, _ = fmt.Fprintln(tail, "after")
+	if got := string(tail.Text()); got != "after\n" {
+		t.Errorf("the tail is %q", got)
 	}
 }
