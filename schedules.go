@@ -28,7 +28,7 @@ func (b *Bot) Every(name string, d time.Duration, f func(*Context) error, opts .
 		at := time.UnixMilli(until.UnixMilli() - until.UnixMilli()%d.Milliseconds())
 		return at, at.After(after)
 	}
-	b.schedule(protocol.Schedule{Name: name, Times: d.String(), Due: due}, f, opts)
+	b.schedule(protocol.Schedule{Name: name, Times: d.String(), Spec: "every " + d.String(), Due: due}, f, opts)
 }
 
 // Cron is Every for times that a cron expression of five fields gives, in UTC,
@@ -42,7 +42,7 @@ func (b *Bot) Cron(name, spec string, f func(*Context) error, opts ...Option) {
 	if err != nil {
 		panic(fmt.Errorf("botnode: schedule %q: %w", name, err))
 	}
-	b.schedule(protocol.Schedule{Name: name, Times: times.String(), Due: times.Latest}, f, opts)
+	b.schedule(protocol.Schedule{Name: name, Times: times.String(), Spec: spec, Due: times.Latest}, f, opts)
 }
 
 func (b *Bot) schedule(s protocol.Schedule, f HandlerFunc, opts []Option) {

@@ -23,6 +23,7 @@ type Backend struct {
 	Upgrades Upgrades
 	Bots     Bots
 	Origins  Origins
+	History  History
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Flush, if set, returns when the events that the cluster has read from Discord are committed.

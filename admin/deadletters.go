@@ -2,13 +2,16 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/origin"
 )
 
 // MaxDeadLetterPage is how many dead letters are listed at a time.
@@ -35,9 +38,68 @@ type DeadLetter struct {
 	Message string `json:"message_id,omitempty"`
 }
 
-// listDeadLetters lists dead letters starting at the position ?from=; ?handler= filters by the
-// handler that gave up. The header Botnode-Cursor has the ?from= of the next page, which may be
-// given as ?cursor=, as with the other lists.
+// letterOf describes a dead letter.
+func letterOf(d *fsm.DeadLetter) DeadLetter {
+	e := d.Entry
+	about := origin.Of(e.Type, e.Raw)
+	return DeadLetter{
+		Pos: e.Pos, Bot: e.Bot, Shard: int(e.Shard.Index), Type: e.Type, Handlers: e.Handlers,
+		Attempts: int(e.Attempts), Error: d.Err, AtMS: e.At, Refused: d.Refused(), Group: groupOf(d),
+		Guild: idText(e.Guild), Channel: idText(about.Channel), User: idText(about.User), Message: idText(about.Message),
+	}
+}
+
+// letterFilter selects a bot's dead letters by ?handler=, ?group= and ?guild=. A zero field selects all.
+type letterFilter struct {
+	bot, handler, group string
+	guild               discord.Snowflake
+}
+
+func (q *request) letterFilter() (f letterFilter, err error) {
+	query := q.URL.Query()
+	f.handler, f.group = query.Get("handler"), query.Get("group")
+	if text := query.Get("guild"); text != "" {
+		if f.guild, err = discord.ParseSnowflake(text); err != nil || f.guild == 0 {
+			return f, fmt.Errorf("%w: guild=%s is not an id", ErrBadRequest, text)
+		}
+	}
+	f.bot, err = q.bot()
+	return f, err
+}
+
+func (f letterFilter) selects(d *fsm.DeadLetter) bool {
+	return (f.guild == 0 || d.Entry.Guild == f.guild) &&
+		(f.handler == "" || slices.Contains(d.Entry.Handlers, f.handler)) &&
+		(f.group == "" || groupOf(d) == f.group)
+}
+
+// eachDeadLetter passes the selected dead letters from a position on to show, until that returns false. Letters are
+// immutable, so the state is locked only while a page of them is collected.
+func (q *request) eachDeadLetter(f letterFilter, from uint64, show func(*fsm.DeadLetter) bool) error {
+	var page []*fsm.DeadLetter
+	for {
+		page = page[:0]
+		err := q.viewBot(f.bot, func(b *fsm.Bot) {
+			for d := range b.DeadLettersFrom(from) {
+				if page = append(page, d); len(page) == q.page {
+					return
+				}
+			}
+		})
+		for _, d := range page {
+			if f.selects(d) && !show(d) {
+				return nil
+			}
+		}
+		if len(page) < q.page {
+			return err
+		}
+		from = page[len(page)-1].Entry.Pos + 1
+	}
+}
+
+// listDeadLetters lists the dead letters that the filter selects, starting at the position ?from=. The header
+// Botnode-Cursor has the ?from= of the next page, which may be given as ?cursor=, as with the other lists.
 func listDeadLetters(q *request) error {
 	start := "from"
 	if q.URL.Query().Get("cursor") != "" {
@@ -51,44 +113,59 @@ func listDeadLetters(q *request) error {
 	if err != nil {
 		return err
 	}
-	handler := q.URL.Query().Get("handler")
+	f, err := q.letterFilter()
+	if err != nil {
+		return err
+	}
 	out := []DeadLetter{}
-	for more := true; more; {
-		if from, more, err = q.readDeadLetters(from, func(d DeadLetter) bool {
-			if handler == "" || slices.Contains(d.Handlers, handler) {
-				out = append(out, d)
-			}
-			return len(out) < limit
-		}); err != nil {
-			return err
+	err = q.eachDeadLetter(f, from, func(d *fsm.DeadLetter) bool {
+		if len(out) == limit {
+			q.w.Header().Set(cursorHeader, number(d.Entry.Pos))
+			return false
 		}
-		if more && len(out) == limit {
-			q.w.Header().Set(cursorHeader, number(from))
-			break
-		}
+		out = append(out, letterOf(d))
+		return true
+	})
+	if err != nil {
+		return err
 	}
 	return q.json(out)
 }
 
-// readDeadLetters passes dead letters to show until it returns false or a page has been read. more
-// reports that there is another dead letter at next.
-func (q *request) readDeadLetters(from uint64, show func(DeadLetter) bool) (next uint64, more bool, err error) {
-	read, enough := 0, false
+// position parses the path's position of a dead letter.
+func (q *request) position() (uint64, error) {
+	pos, err := strconv.ParseUint(q.PathValue("pos"), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: position %q is not a number", ErrBadRequest, q.PathValue("pos"))
+	}
+	return pos, nil
+}
+
+// getDeadLetter answers with one dead letter. Its payload may have a message's text and an interaction's token, so it
+// is left out for the right read.
+func getDeadLetter(q *request) error {
+	pos, err := q.position()
+	if err != nil {
+		return err
+	}
+	var next *fsm.DeadLetter
 	err = q.view(func(b *fsm.Bot) {
-		for d := range b.DeadLettersFrom(from) {
-			if enough || read == MaxDeadLetterPage {
-				next, more = d.Entry.Pos, true
-				return
-			}
-			read++
-			enough = !show(DeadLetter{
-				Pos: d.Entry.Pos, Bot: b.Name, Shard: int(d.Entry.Shard.Index), Type: d.Entry.Type,
-				Handlers: d.Entry.Handlers, Attempts: int(d.Entry.Attempts), Error: d.Err, AtMS: d.Entry.At,
-				Refused: d.Refused(),
-			})
+		for next = range b.DeadLettersFrom(pos) {
+			return
 		}
 	})
-	return next, more, err
+	if err != nil {
+		return err
+	}
+	if next == nil || next.Entry.Pos != pos {
+		return WithHint(fmt.Errorf("%w: dead letter %d", ErrNotFound, pos),
+			"it may have been retried or dropped: `botnode dead-letter list` shows those that are left")
+	}
+	out := DeadLetterDetail{DeadLetter: letterOf(next)}
+	if q.needs(fsm.AdminOperate) == nil && json.Valid(next.Entry.Raw) {
+		out.Payload = next.Entry.Raw
+	}
+	return q.json(out)
 }
 
 func retryDeadLetter(q *request) error { return q.deadLetter(true) }
@@ -100,9 +177,9 @@ func (q *request) deadLetter(retry bool) error {
 	if err != nil {
 		return err
 	}
-	pos, err := strconv.ParseUint(q.PathValue("pos"), 10, 64)
+	pos, err := q.position()
 	if err != nil {
-		return fmt.Errorf("%w: position %q is not a number", ErrBadRequest, q.PathValue("pos"))
+		return err
 	}
 	ctx, cancel := q.command()
 	defer cancel()
@@ -147,6 +224,11 @@ func (c *Client) DeadLetterPage(ctx context.Context, handler string, from uint64
 	}
 	next = page[len(page)-1].Pos + 1
 	return slices.DeleteFunc(page, func(d DeadLetter) bool { return handler != "" && !slices.Contains(d.Handlers, handler) }), next, nil
+}
+
+// DeadLetterAt returns the dead letter at a position.
+func (c *Client) DeadLetterAt(ctx context.Context, pos uint64) (out DeadLetterDetail, err error) {
+	return out, c.get(ctx, "/dead-letters/"+number(pos), nil, &out)
 }
 
 // DeadLetter retries or drops a dead letter.

@@ -38,9 +38,14 @@ func (s *Server) routes() []route {
 	reports, accounts, backups := reportRoutes{b.Reporter}, accountRoutes{b.Accounts}, backupRoutes{b.Backups}
 	member, nodes, places, sessions := memberRoutes{b.Member}, nodeRoutes{b.Nodes}, placeRoutes{b.Placer}, sessionRoutes{b.Sessions}
 	tokens, botTokens, secrets, debug := s.door.tokens, botTokenRoutes{b.Tokens}, secretRoutes{b.Secrets}, debugRoutes{s.o.Debugger}
+	history := historyRoutes{b.History}
 	return []route{
 		{"GET /status", fsm.AdminRead, reports.status},
 		{"GET /overview", fsm.AdminRead, s.overviews.serve},
+		{"GET /series", fsm.AdminRead, history.series},
+		{"GET /errors", fsm.AdminRead, history.errors},
+		{"GET /schedules", fsm.AdminRead, history.schedules},
+		{"GET /guilds/{id}", fsm.AdminRead, describeGuild},
 		{"GET /session", fsm.AdminRead, s.logins.get},
 		{"GET /nodes", fsm.AdminRead, reports.nodes},
 		{"GET /nodes/{id}", fsm.AdminRead, reports.node},
@@ -55,6 +60,7 @@ func (s *Server) routes() []route {
 		{"GET /debug/bundle", fsm.AdminAll, debug.bundle},
 		{"GET /debug/pprof/{profile}", fsm.AdminAll, getProfile},
 		{"GET /cache/stats", fsm.AdminRead, getCacheStats},
+		{"GET /cache/search", fsm.AdminRead, searchCache},
 		{"GET /cache/guilds/{id}", fsm.AdminRead, getGuild},
 		{"GET /cache/guilds/{id}/{kind}", fsm.AdminRead, getGuildList},
 		{"GET /cache/users/{id}", fsm.AdminRead, getUser},
@@ -68,6 +74,10 @@ func (s *Server) routes() []route {
 		{"GET /config", fsm.AdminRead, getConfig},
 		{"PUT /config", fsm.AdminOperate, putConfig},
 		{"GET /dead-letters", fsm.AdminRead, listDeadLetters},
+		{"GET /dead-letters/groups", fsm.AdminRead, listDeadLetterGroups},
+		{"GET /dead-letters/{pos}", fsm.AdminRead, getDeadLetter},
+		{"POST /dead-letters/retry", fsm.AdminOperate, retryDeadLetters},
+		{"POST /dead-letters/drop", fsm.AdminOperate, dropDeadLetters},
 		{"POST /dead-letters/{pos}/retry", fsm.AdminOperate, retryDeadLetter},
 		{"POST /dead-letters/{pos}/drop", fsm.AdminOperate, dropDeadLetter},
 		{"DELETE /dead-letters/{pos}", fsm.AdminOperate, dropDeadLetter},

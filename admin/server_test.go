@@ -121,6 +121,18 @@ func TestRoutes(t *testing.T) {
 		{"PUT /v1/config", `{"config":{"intents":1}}`, 400, `"code":"bad_request"`, ""},
 		{"PUT /v1/config", `nope`, 400, `"code":"bad_request"`, ""},
 		{"GET /v1/dead-letters", "", 200, `[{"pos":2,`, ""},
+		{"GET /v1/dead-letters/groups", "", 200, `"cause":"out of paper; out of ink","count":2`, ""},
+		{"GET /v1/dead-letters/groups?guild=x", "", 400, "is not an id", ""},
+		{"GET /v1/dead-letters/3", "", 200, `"payload":{"id":"1"}`, ""},
+		{"GET /v1/dead-letters/1", "", 404, `"code":"not_found"`, ""},
+		{"POST /v1/dead-letters/retry?group=none", "", 200, `{"done":0}`, "sync"},
+		{"POST /v1/dead-letters/drop?group=", "", 400, "group is empty", ""},
+		{"GET /v1/series?span=day&handler=ban", "", 200, `"step_ms":5`, "series default ban 24h0m0s"},
+		{"GET /v1/series?span=week", "", 400, "neither hour nor day", ""},
+		{"GET /v1/errors?handler=none", "", 200, "[]", ""},
+		{"GET /v1/schedules", "", 200, "[]", ""},
+		{"GET /v1/guilds/5", "", 404, "not in guild 5", ""},
+		{"GET /v1/cache/search?q=joe", "", 200, `"name":"joe"`, ""},
 		{"POST /v1/dead-letters/4/retry", "", 200, `"ok":true`, "dead default 4 true"},
 		{"POST /v1/dead-letters/3/drop", "", 200, `"ok":true`, "dead default 3 false"},
 		{"DELETE /v1/dead-letters/2", "", 200, `"ok":true`, "dead default 2 false"},
@@ -260,7 +272,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 74 {
+	if n := len(s.routes()); n != 84 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

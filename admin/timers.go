@@ -34,12 +34,7 @@ type Timer struct {
 
 func timerOf(bot string, t fsm.Timer) Timer {
 	out := Timer{Bot: bot, Function: t.Function, Key: t.ID, DueMS: t.Due, Value: t.Value()}
-	if guild := t.Guild(); guild != 0 {
-		out.Guild = guild.String()
-	}
-	if channel := t.Channel(); channel != 0 {
-		out.Channel = channel.String()
-	}
+	out.Guild, out.Channel = idText(t.Guild()), idText(t.Channel())
 	if out.Value == nil {
 		out.Value = t.Body // written by hand
 	}

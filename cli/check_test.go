@@ -22,6 +22,7 @@ var badValues = map[string][]string{
 	"hold_bots": {"maybe"}, "hold_rules": {"-1", "x"}, "renew_silent": {"maybe"},
 	"standby": {"maybe"}, "worker_exclusive": {"maybe"}, "worker_start_timeout": {"10", "0s"},
 	"worker_event_timeout": {"-1s"}, "worker_drain_timeout": {"2d"},
+	"cluster_name": {strings.Repeat("x", 65), `"a\tb"`},
 	"pause_routes": {"maybe"}, "require_intents": {"maybe"},
 	"join": {"joe", "[joe:1, 'mike:x']", "joe:0", "127.0.0.1:7101"}, "bootstrap_expect": {"3", "-1", "three"}, "sync_nodes": {`"a b"`},
 	"sync_timeout": {"10", "-1s"}, "backup_every": {"1", "1ms"}, "backup_keep": {"-1", "1.5"},

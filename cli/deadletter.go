@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ import (
 type deadLetterCommands struct{ *asker }
 
 func (a deadLetterCommands) command() *cobra.Command {
-	return group("dead-letter", "Events that were given up", []string{"dead-letters"}, a.list(),
+	return group("dead-letter", "Events that were given up", []string{"dead-letters"}, a.list(), a.show(),
 		a.retryOrDrop("retry", "Give events to their handlers again", "tried again", true),
 		a.retryOrDrop("drop", "Forget events", "dropped", false))
 }
@@ -42,14 +43,51 @@ func (a deadLetterCommands) list() *cobra.Command {
 }
 
 func (a deadLetterCommands) table() func([]admin.DeadLetter, bool) error {
-	t := newTable(a.style, ">pos", "type", ">shard", "handler", ">attempts", "read at", "error")
+	t := newTable(a.style, ">pos", "type", ">shard", "handler", ">attempts", "read at", "guild", "channel", "user",
+		"error")
 	return func(letters []admin.DeadLetter, _ bool) error {
 		for _, d := range letters {
-			t.add(d.Pos, d.Type, d.Shard, strings.Join(d.Handlers, ", "), d.Attempts, time.UnixMilli(d.AtMS).Local().Format(time.DateTime), d.Error)
+			t.add(d.Pos, d.Type, d.Shard, strings.Join(d.Handlers, ", "), d.Attempts, readAt(d),
+				cmp.Or(d.Guild, "-"), cmp.Or(d.Channel, "-"), cmp.Or(d.User, "-"), d.Error)
 		}
 		_, err := io.WriteString(a.out, t.page())
 		return err
 	}
+}
+
+func readAt(d admin.DeadLetter) string { return time.UnixMilli(d.AtMS).Local().Format(time.DateTime) }
+
+func (a deadLetterCommands) show() *cobra.Command {
+	c := &cobra.Command{Use: "show POS", Short: "Show an event that was given up, and why", Args: exactly("POS")}
+	get := func(ctx context.Context, client *admin.Client, args []string) (admin.DeadLetterDetail, error) {
+		pos, err := parsePosition(args[0])
+		if err != nil {
+			return admin.DeadLetterDetail{}, err
+		}
+		return client.DeadLetterAt(ctx, pos)
+	}
+	return query(a.asker, c, get, func(d admin.DeadLetterDetail) {
+		a.facts([][2]any{
+			{"pos", d.Pos}, {"type", d.Type}, {"shard", d.Shard}, {"read at", readAt(d.DeadLetter)},
+			{"guild", cmp.Or(d.Guild, "-")}, {"channel", cmp.Or(d.Channel, "-")}, {"user", cmp.Or(d.User, "-")},
+			{"handler", strings.Join(d.Handlers, ", ")}, {"attempts", d.Attempts},
+		})
+		a.printf("\n%s\n\n", visibleLines(d.Error))
+		if d.Payload == nil {
+			a.printf("the payload is shown only with the right operator\n")
+		} else {
+			_ = a.printJSON(d.Payload) // it was read as JSON
+		}
+		a.printf("\n`botnode why %d` shows its runs and requests\n", d.Pos)
+	})
+}
+
+func parsePosition(text string) (uint64, error) {
+	pos, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, usagef("%q is not a position: `dead-letter list` shows them", text)
+	}
+	return pos, nil
 }
 
 // eachDeadLetters shows the dead letters of a handler, "" for all, page by page.
@@ -82,8 +120,8 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 		positions := make([]uint64, len(args))
 		for i, text := range args {
 			var err error
-			if positions[i], err = strconv.ParseUint(text, 10, 64); err != nil {
-				return usagef("%q is not a position: `dead-letter list` shows them", text)
+			if positions[i], err = parsePosition(text); err != nil {
+				return err
 			}
 		}
 		for _, pos := range positions {
@@ -99,13 +137,31 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 	})
 }
 
-// all retries or drops each dead letter once, in order of position, and prints the count. It stops
-// at the first error, and undoes nothing.
+// all has the node retry or drop each dead letter once, and prints the count.
 //
 // All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
 // other handlers gave up too.
 func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handler, done string, retry bool) error {
-	count, kept, workers := 0, 0, 0
+	n, err := client.AllDeadLetters(ctx, handler, retry)
+	if errors.Is(err, admin.ErrNotFound) {
+		n, err = oneByOne(ctx, client, handler, retry)
+	} else if err != nil {
+		return err
+	}
+	a.printf("%s: %s\n", done, plural.Of(n.Done, "event"))
+	if n.Shared > 0 {
+		_, _ = fmt.Fprintf(a.errOut, "kept: %s that other handlers gave up, too; "+
+			"`dead-letter drop POS` drops one for all of them\n", plural.Of(n.Shared, "event"))
+	}
+	if n.OfWorker > 0 {
+		_, _ = fmt.Fprintf(a.errOut, "kept: %s of a worker, which can only be dropped\n", plural.Of(n.OfWorker, "event"))
+	}
+	return err
+}
+
+// oneByOne does the work of AllDeadLetters for an older node. It stops at the first error, and undoes nothing.
+func oneByOne(ctx context.Context, client *admin.Client, handler string, retry bool) (admin.DeadLetterCounts, error) {
+	var counts admin.DeadLetterCounts
 	act := func(ctx context.Context, d admin.DeadLetter) (bool, error) {
 		err := client.DeadLetter(ctx, d.Pos, retry)
 		if errors.Is(err, admin.ErrNotFound) {
@@ -118,23 +174,16 @@ func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handl
 		if handler != "" && !retry {
 			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })
 		}
-		kept += listed - len(letters)
+		counts.Shared += listed - len(letters)
 		if listed = len(letters); retry {
 			letters = slices.DeleteFunc(letters, ofWorker)
-			workers += listed - len(letters)
+			counts.OfWorker += listed - len(letters)
 		}
 		n, err := eachOf(ctx, atOnce, letters, act)
-		count += n
+		counts.Done += n
 		return err
 	})
-	a.printf("%s: %s\n", done, plural.Of(count, "event"))
-	if kept > 0 {
-		_, _ = fmt.Fprintf(a.errOut, "kept: %s that other handlers gave up, too; `dead-letter drop POS` drops one for all of them\n", plural.Of(kept, "event"))
-	}
-	if workers > 0 {
-		_, _ = fmt.Fprintf(a.errOut, "kept: %s of a worker, which can only be dropped\n", plural.Of(workers, "event"))
-	}
-	return err
+	return counts, err
 }
 
 // ofWorker reports whether a dead letter is a consumer's, which can't be retried.

@@ -100,6 +100,9 @@ func metricTables(b *strings.Builder) {
 func limitTable(b *strings.Builder) {
 	b.WriteString("\nLists of keys, timers and dead letters come in pages, and so does a guild's list with " +
 		"`?limit=`. Where one goes on is in the answer's header `Botnode-Cursor`: give it back as `?cursor=`. " +
+		"The lists of dead letters and of their groups, and `POST /dead-letters/retry` and `/drop`, select by `?group=`, `?handler=` and `?guild=`. " +
+		"A dead letter's payload takes operator. `GET /series` takes `?span=hour` or `day`, and `?handler=`. " +
+		"`GET /cache/search?q=` takes part of a name, or ids with commas. " +
 		"`POST /kv` writes a list of keys in the form of [`kv import`](import.md). " +
 		"Timers are in the order of their time; `Botnode-Total` says how many there are, `?function=` asks for those of one function. They are keys, too, which `GET /kv?timers=false` leaves out.\n" +
 		"\n## Limits\n\n| of | at most | whoever goes beyond it is told |\n|---|---|---|\n")
@@ -231,7 +234,7 @@ func TestCommands(t *testing.T) {
 		"start", "join", "leave", "status", "wait", "doctor", "version", "node list", "node show", "node drain", "node undrain",
 		"node remove", "node promote", "node demote", "members", "drain", "undrain", "leader transfer", "shard list", "shard show", "shard move",
 		"shard connect", "shard disconnect", "shard renew", "shards", "takeover", "cache guild", "cache stats", "kv get", "kv put", "kv delete", "kv list", "kv import",
-		"kv watch", "events", "dead-letter list", "dead-letter retry", "dead-letter drop", "timer list", "timer show", "timer run", "timer cancel", "timers", "config show", "config check", "config diff",
+		"kv watch", "events", "dead-letter list", "dead-letter show", "dead-letter retry", "dead-letter drop", "timer list", "timer show", "timer run", "timer cancel", "timers", "config show", "config check", "config diff",
 		"config apply", "client-key create", "client-key list", "client-key revoke", "snapshot save", "snapshot inspect", "snapshot restore", "recover",
 	} {
 		cmd, rest, err := root.Find(strings.Fields(path))

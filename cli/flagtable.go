@@ -43,6 +43,8 @@ var flagTable = []flagDef{
 	{scope: scopeGlobal, name: "bot", value: "NAME", def: "", usage: "the bot that is meant, where there are several"},
 
 	{scope: scopeStart, name: "id", value: "ID", def: "", usage: "the node's name in the cluster (default: the short host name)"},
+	{scope: scopeStart, name: "cluster-name", value: "NAME", def: "", usage: "a name such as production, which the " +
+		"console and the status show; a node without one shows another node's"},
 	{scope: scopeStart, name: "data-dir", value: "DIR", def: "", usage: "where the node keeps its state (default: $STATE_DIRECTORY or ./botnode-data)"},
 	{scope: scopeStart, name: "log-store", value: "wal|bolt", def: "wal", usage: "where the node keeps its Raft log: a write-ahead log, or a bbolt database, slower, that bbolt's tools can look into; a log that is in the other one moves at the start", words: []string{"wal", "bolt"}},
 	{scope: scopeStart, name: "cluster-addr", value: "HOST:PORT", def: "127.0.0.1:7101", usage: "address for the other nodes: TCP and UDP"},

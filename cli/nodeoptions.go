@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 )
+
+// maxClusterName is as many bytes as fit into the console's header.
+const maxClusterName = 64
 
 // maxCount bounds weights and limits of a node.
 const maxCount = 1_000_000
@@ -27,7 +31,10 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		Bootstrap: truth(fs, "bootstrap"), Join: list(fs, "join"), BootstrapExpect: count(fs, "bootstrap-expect"),
 		SyncNodes: list(fs, "sync-nodes"), Insecure: truth(fs, "insecure"), ClusterTLS: truth(fs, "cluster-tls"), Version: a.o.Version,
 		RenewSilent: truth(fs, "renew-silent"), RequireIntents: truth(fs, "require-intents"),
-		NoRoutePauses: !truth(fs, "pause-routes"),
+		NoRoutePauses: !truth(fs, "pause-routes"), ClusterName: text(fs, "cluster-name"),
+	}
+	if len(o.ClusterName) > maxClusterName || strings.ContainsFunc(o.ClusterName, unicode.IsControl) {
+		return o, usagef("--cluster-name: one line of at most %d bytes is wanted", maxClusterName)
 	}
 	var err error
 	if o.SyncTimeout, err = time.ParseDuration(text(fs, "sync-timeout")); err != nil || o.SyncTimeout < 0 {

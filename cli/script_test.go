@@ -101,7 +101,10 @@ func stub() http.Handler {
 			`"caches":{"members":{"mode":"bounded","max_count":7,"filter":"id > 1"},"roles":{"mode":"off"}}}`)},
 		"POST /v1/shards/0/move": nil, "POST /v1/takeover": nil, "POST /v1/nodes/mike/drain": nil, "DELETE /v1/nodes/mike/drain": nil,
 		"POST /v1/nodes/mike/promote": nil, "POST /v1/nodes/mike/demote": nil, "DELETE /v1/nodes/mike": nil, "POST /v1/dead-letters/9/retry": nil,
-		"POST /v1/dead-letters/9/drop": nil,
+		"POST /v1/dead-letters/9/drop": nil, "POST /v1/dead-letters/retry": admin.DeadLetterCounts{Done: 1, OfWorker: 2},
+		"GET /v1/dead-letters/9": admin.DeadLetterDetail{
+			DeadLetter: admin.DeadLetter{Pos: 9, User: "33", Error: "panicked\n\x1b[2J"}, Payload: json.RawMessage(`{"content":"hi"}`),
+		},
 	}
 	for pattern, v := range answers {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
@@ -111,8 +114,11 @@ func stub() http.Handler {
 		})
 	}
 	mux.HandleFunc("PUT /v1/config", putConfig)
+	mux.HandleFunc("POST /v1/dead-letters/drop", func(w http.ResponseWriter, _ *http.Request) { // as an older node does
+		http.Error(w, `{"error":{"code":"not_found"}}`, http.StatusNotFound)
+	})
 	mux.HandleFunc("GET /v1/dead-letters", func(w http.ResponseWriter, r *http.Request) {
-		letters := []admin.DeadLetter{{Pos: 9, Type: "MESSAGE_CREATE", Handlers: []string{"save", "post"}, Attempts: 5,
+		letters := []admin.DeadLetter{{Pos: 9, Type: "MESSAGE_CREATE", Handlers: []string{"save", "post"}, Attempts: 5, Guild: "11", User: "33",
 			Error: "handler panicked\nin a very long line that says what has happened, and where"}}
 		if r.URL.Query().Get("from") == "10" {
 			letters = nil

@@ -337,7 +337,7 @@ func (r *running) stop(ctx context.Context) error {
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, elsewhereFile,
-	history.AnsweredFile, stories.Folder,
+	history.AnsweredFile, history.SeriesFile, stories.Folder,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

@@ -102,6 +102,9 @@ func (a viewCommands) statusText(st *admin.Status) string {
 		leader = st.Leader.ID
 	}
 	fmt.Fprintf(&b, "%s %s", s.bold("cluster"), s.grade(st.Health))
+	if st.ClusterName != "" {
+		fmt.Fprintf(&b, "  %s", s.bold(string(visible(st.ClusterName))))
+	}
 	if st.ClusterID != "" {
 		fmt.Fprintf(&b, "  %s", s.dim(st.ClusterID))
 	}

@@ -232,6 +232,7 @@ func (n *Node) Start() error {
 	for _, follow := range []func(context.Context){
 		func(ctx context.Context) { n.followLeadership(ctx, changes) },
 		n.history.Record, n.history.Keep, n.history.Mark, n.history.FollowOutages,
+		n.history.CopyLedgers, n.history.SaveLedger,
 		n.peers.Follow, n.peers.Find, n.clock.Follow,
 		n.removal.Follow, n.claims.Follow, n.registrar.Follow,
 		n.report.TellUnfit, n.report.TellRefusals, n.report.Measure, n.report.WatchWorkers,

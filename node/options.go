@@ -115,6 +115,8 @@ type Options struct {
 	HTTPAddr      string     // host:port of the admin API
 	// OutsideKeys seal the key under which DataDir is encrypted. Without them that key lies in DataDir in clear.
 	OutsideKeys datakey.Outside
+	// ClusterName is shown in the status and the console, so that people tell clusters apart. Nothing depends on it.
+	ClusterName string
 	// Bootstrap makes a cluster of one out of a fresh directory.
 	Bootstrap bool
 	// Join lists cluster addresses of nodes to join, tried in turn. A member also uses them to find

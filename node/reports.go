@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/statehash"
 	"github.com/botnode/botnode/node/stories"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // openReports creates the parts that report on this node and its cluster.
@@ -25,7 +26,7 @@ func (n *Node) openReports() {
 		Own: &report.Own{
 			Self: n.self, Version: n.o.Version, Dir: n.o.stateDir(), Started: n.started, ClusterID: n.ClusterID, State: n.Replica,
 			Identity: n.identity, Raft: r, Manager: n.manager, Bots: n.bots, Backups: n.backups, Peers: n.peers,
-			CatchingUp: n.registrar.CatchingUp, Told: &n.told,
+			CatchingUp: n.registrar.CatchingUp, Told: &n.told, ClusterName: n.o.ClusterName,
 		},
 		HTTPAddr: n.o.HTTPAddr, Insecure: n.o.Insecure, Members: n.members, Transport: n.transport, Keys: n.keys, Hashes: n.hashes,
 		Claims: n.claims, Joiner: n.joiner, Removal: n.removal, Programs: n.o.programs(), Clock: n.Now, Log: n.log,
@@ -34,6 +35,10 @@ func (n *Node) openReports() {
 	n.history = &history.History{
 		ID: n.o.ID, Version: n.o.Version, Own: n.recorder, State: n.Replica, Raft: r, Manager: n.manager, Bots: n.bots,
 		Names: n.o.botNames(), Peers: n.peers, Status: n.report.Status, Dir: n.o.stateDir(), Log: n.log,
+		Scheduled: make(map[string][]protocol.Schedule), Clock: n.Now,
+	}
+	for _, b := range n.o.Bots {
+		n.history.Scheduled[b.Name] = b.Schedules
 	}
 	n.examiner = &examine.Examiner{
 		ID: n.o.ID, Dir: n.o.stateDir(), State: n.Replica, Raft: r, Members: n.members, Peers: n.peers, Keys: n.keys,
@@ -45,7 +50,7 @@ func (n *Node) openReports() {
 func (n *Node) handlers() map[string]peers.Handler {
 	return map[string]peers.Handler{
 		"join": n.gate.Admit, "promote": n.gate.Promote, "demote": n.gate.Demote, "remove": n.gate.Expel, "transfer": n.gate.Transfer,
-		"member": n.removal.Answer, "report": n.report.Answer, "watch": n.history.Answer,
+		"member": n.removal.Answer, "report": n.report.Answer, "watch": n.history.Answer, "ledger": n.history.AnswerLedger,
 		"examine": n.examiner.Answer, "clock": n.examiner.AnswerClock, "debug": n.examiner.AnswerPart,
 		"finalize": upgrades{n}.answer, stories.Kind: n.stories.Answer,
 		"hash": func(_ context.Context, req peers.Request) (peers.Answer, error) {
@@ -64,7 +69,7 @@ func (n *Node) Admin() admin.Backend {
 		Replica: n.Replica, Reporter: reporter{n.report, n.examiner}, Member: member{n.founder, n.joiner, n.leaver},
 		Nodes:  &nodeops.Ops{State: n.Replica, Raft: n.raft.Load(), Peers: n.peers, Leave: n.leaver.Leave},
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
-		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups, Flush: n.manager.Flush,
+		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
 	}
 }
 

@@ -1,5 +1,6 @@
 // Package history makes the console's timeline. Each node records what it sees (package watch); this
-// package collects the records from all nodes, and has the leader store them.
+// package collects the records from all nodes, and has the leader store them. It also keeps the counts for the
+// charts of an hour and a day, which take no entries of the log: the nodes copy them from each other.
 package history
 
 import (
@@ -21,6 +22,7 @@ import (
 	"github.com/botnode/botnode/node/watch"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // askTimeout bounds the wait for the other nodes' reports.
@@ -42,9 +44,13 @@ type History struct {
 	Peers       *peers.Peers
 	// Status returns the cluster's status.
 	Status func(context.Context) (admin.Status, error)
-	Log    *zap.Logger
+	// Scheduled has the schedules of this node's programs, by bot. They go by Clock.
+	Scheduled map[string][]protocol.Schedule
+	Clock     func() time.Time
+	Log       *zap.Logger
 
-	book watch.Book
+	book   watch.Book
+	copied sync.Map // by node, the watch.Place up to which its ledger is copied
 }
 
 // Overview returns what the console shows: the status, and the records of all nodes that answer in
@@ -58,10 +64,21 @@ func (h *History) Overview(ctx context.Context) (admin.Overview, error) {
 	if err != nil {
 		return admin.Overview{}, err
 	}
-	_, kept := h.kept()
 	return admin.Overview{
-		AtMS: time.Now().UnixMilli(), Status: st, Activity: watch.Activity(reports), Timeline: h.book.Timeline(append(h.gaps(), slices.Collect(maps.Values(kept))...)),
+		AtMS: time.Now().UnixMilli(), Status: st, Activity: watch.Activity(reports), Timeline: h.timeline(),
 	}, nil
+}
+
+// Timeline implements admin.History.
+func (h *History) Timeline(ctx context.Context) []admin.Happening {
+	h.recollect(ctx)
+	return h.timeline()
+}
+
+// timeline returns the newest happenings of the book and of the replicated state.
+func (h *History) timeline() []admin.Happening {
+	_, kept := h.kept()
+	return h.book.Timeline(slices.AppendSeq(h.gaps(), maps.Values(kept)))
 }
 
 // recollect asks all nodes for their reports, and adds the news to the book.
@@ -151,15 +168,25 @@ func (h *History) Record(ctx context.Context) {
 				h.Own.Leads(c.Leader.ID, c.Leader.Term)
 			}
 		case <-tick.C:
-			read := make(map[string]uint64)
-			for ref, s := range h.Manager.Status() {
-				read[ref.Bot] += s.Read
-			}
-			for bot, total := range read {
-				h.Own.Read(bot, total)
-			}
+			h.count()
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// count records the bots' totals.
+func (h *History) count() {
+	read, sent := make(map[string]uint64), h.Bots.Use().Requests
+	for ref, s := range h.Manager.Status() {
+		read[ref.Bot] += s.Read
+	}
+	for _, name := range h.Names {
+		totals := watch.Totals{Events: read[name], Requests: sent[name]}
+		_, limited := h.Bots.Bot(name).Limited()
+		for _, n := range limited {
+			totals.Limited += uint64(n)
+		}
+		h.Own.Count(name, totals)
 	}
 }

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"context"
-	"sort"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -55,20 +54,11 @@ func (l *Lab) next(end time.Time) (at time.Time, due bool) {
 		}
 		for _, s := range schedules {
 			if last, begun := b.LastTick(s.Name); begun {
-				sooner(first(s, time.UnixMilli(last), end))
+				sooner(s.First(time.UnixMilli(last), end))
 			}
 		}
 	})
 	return at, due
-}
-
-// first returns the first time between after and end at which a schedule is due, or end.
-func first(s protocol.Schedule, after, end time.Time) time.Time {
-	ms := sort.Search(int(end.Sub(after).Milliseconds()), func(ms int) bool {
-		_, is := s.Due(after, after.Add(time.Duration(ms)*time.Millisecond))
-		return is
-	})
-	return after.Add(time.Duration(ms) * time.Millisecond)
 }
 
 // schedules returns the schedules of any living node's program.

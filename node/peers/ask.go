@@ -31,7 +31,7 @@ type Request struct {
 	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows; 0 from early versions
 	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
 
-	After *watch.Place `json:"after,omitempty"` // watch: return the news after this place
+	After *watch.Place `json:"after,omitempty"` // watch, ledger: return the news after this place
 	Query *story.Query `json:"query,omitempty"` // stories
 }
 
@@ -47,6 +47,7 @@ type Answer struct {
 	Hash      *fsm.Digest    `json:"hash,omitempty"`
 	Examined  *Examination   `json:"examined,omitempty"`
 	Watch     *watch.Report  `json:"watch,omitempty"`
+	Periods   *watch.Periods `json:"periods,omitempty"`
 	Debug     []byte         `json:"debug,omitempty"`
 	Stories   *story.Result  `json:"stories,omitempty"`
 }

@@ -35,6 +35,8 @@ type Own struct {
 	// CatchingUp reports whether this process has yet to catch up or register.
 	CatchingUp func() bool
 	Told       *Told
+	// ClusterName is this node's name for its cluster; may be "".
+	ClusterName string
 
 	proxy atomic.Pointer[proxy] // nil without one
 	rates atomic.Pointer[rates] // nil in the first second
@@ -83,6 +85,7 @@ func (o *Own) Report() status.Report {
 		UptimeS: int64(time.Since(o.Started).Seconds()), Memory: mem.Sys - mem.HeapReleased,
 		Fresh: o.Manager.Fresh(), CatchingUp: o.CatchingUp(), Version: o.Version, Identifies: st.Identifies.Load(), HandlersRun: st.Started.Load(),
 		Backup: o.Backups.Report(), Disk: o.space(), Problems: o.Told.list(), Followers: o.followers(),
+		ClusterName: o.ClusterName,
 	}
 	if p := o.proxy.Load(); p != nil {
 		rep.ProxyAddr, rep.Clients = p.addr, p.clients()

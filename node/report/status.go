@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -84,6 +85,9 @@ func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 	st := c.top()
 	st.Nodes = c.nodes(reports)
+	for _, node := range st.Nodes {
+		st.ClusterName = cmp.Or(st.ClusterName, reports[node.ID].ClusterName)
+	}
 	st.Quorum = status.Quorum(st.Nodes)
 	st.AppliedIndex = c.Raft.AppliedIndex()
 	live := c.State.CaughtUp()
@@ -121,7 +125,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 func (c *Cluster) top() admin.Status {
 	st := admin.Status{
 		Schema: 1, Version: c.Version, ClusterID: c.ClusterID(), ID: c.Self.ID, State: c.role(),
-		CommitIndex: c.Raft.CommitIndex(), Stale: !c.Manager.Fresh(), Insecure: c.Insecure,
+		CommitIndex: c.Raft.CommitIndex(), Stale: !c.Manager.Fresh(), Insecure: c.Insecure, ClusterName: c.ClusterName,
 		Nodes: []admin.Node{}, Bots: []admin.Bot{}, Shards: []admin.Shard{},
 	}
 	if l := c.Raft.Leader(); l.Known {
@@ -191,6 +195,7 @@ func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
 			node.EventsPerS, node.MemoryBytes, node.Fresh, node.CatchingUp = rep.EventsPerS, rep.Memory, rep.Fresh, rep.CatchingUp
 			node.ProxyAddr, node.Clients = rep.ProxyAddr, rep.Clients
 			node.LastContactMS = 0
+			node.Backups = (*admin.NodeBackups)(rep.Backup)
 		}
 		status.Follow(&node, &leader)
 		if s.ID == c.Self.ID {

@@ -6,6 +6,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
 )
 
 // Bot describes a bot and its shards out of the applied state and the
@@ -19,6 +20,10 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 		Manual: b.Config.Shards == "manual", Placement: b.Config.Placement,
 		Gaps: b.GapCount, DeadLetters: b.DeadCount(), LastPos: b.LastPos,
 		Guilds: b.Cache().GuildsIn(),
+	}
+	if self := b.Cache().Self(); self != nil {
+		bot.UserID = jsonscan.String(jsonscan.Get(self, "id"))
+		bot.UserName = jsonscan.String(jsonscan.Get(self, "username"))
 	}
 	bot.Refused, _ = b.RefusedLetters()
 	bot.DeadLetters -= bot.Refused

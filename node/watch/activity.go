@@ -17,7 +17,7 @@ const (
 
 // bot holds a node's counters for one bot.
 type bot struct {
-	read                     uint64 // events, since the process began
+	totals                   Totals
 	events, answers, failure seconds
 	handlers                 map[string]*handler
 }
@@ -105,16 +105,34 @@ func (r *Recorder) bot(name string) *bot {
 	return b
 }
 
-// Read records how many events of a bot this process has read so far. It is called each second.
-func (r *Recorder) Read(name string, total uint64) {
+// Totals are what a process has counted for a bot so far.
+type Totals struct {
+	Events   uint64 // read from Discord
+	Requests uint64
+	Limited  uint64 // responses with the status 429
+}
+
+// Count records a bot's totals. It is called each second.
+func (r *Recorder) Count(name string, now Totals) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b := r.bot(name)
-	if total > b.read {
-		// The events arrived in the previous second.
-		b.events.add(time.Now().Unix()-1, uint32(total-b.read))
+	// A total falls when a shard leaves, or when the API's address changes.
+	rise := func(n, before uint64) uint64 { return n - min(before, n) }
+	more := Totals{
+		rise(now.Events, b.totals.Events), rise(now.Requests, b.totals.Requests), rise(now.Limited, b.totals.Limited),
 	}
-	b.read = total
+	b.totals = now
+	if more == (Totals{}) {
+		return
+	}
+	second := time.Now().Unix() - 1 // in which it happened
+	b.events.add(second, uint32(more.Events))
+	r.Ledger.count(name, second, func(p *Period) {
+		p.Events += more.Events
+		p.Requests += more.Requests
+		p.Limited += more.Limited
+	})
 }
 
 // TurnEnded implements shard.Witness: it counts a turn of a handler.
@@ -124,6 +142,7 @@ func (r *Recorder) TurnEnded(name, handled, result string, age time.Duration) {
 		return // the turn will be run again, or what stopped it is no fault of the bot's
 	}
 	now := time.Now().Unix()
+	r.Ledger.count(name, now, func(p *Period) { p.addTurn(handled, failed, age) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b := r.bot(name)

@@ -72,7 +72,7 @@ func Activity(reports []Report) []admin.Activity {
 			if a == nil {
 				a = &admin.Activity{
 					Bot: name, Events: make([]uint32, window), Answers: make([]uint32, window), Failures: make([]uint32, window),
-					Handlers: []admin.HandlerActivity{}, Limited: make(map[string]int64),
+					Limited: make(map[string]int64),
 				}
 				sums[name], handlers[name] = a, make(map[string]*turns)
 			}
@@ -84,26 +84,38 @@ func Activity(reports []Report) []admin.Activity {
 				a.Limited[scope] += n
 			}
 			for handled, t := range b.Handlers {
-				if handlers[name][handled] == nil {
-					handlers[name][handled] = new(turns)
-				}
-				handlers[name][handled].merge(&t)
+				mergeInto(handlers[name], handled, &t)
 			}
 		}
 	}
 	out := []admin.Activity{}
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		a := sums[name]
-		for handled, t := range handlers[name] {
-			a.Handlers = append(a.Handlers, admin.HandlerActivity{
-				Name: handled, Count: t.Count, Failed: t.Failed, P50MS: t.quantile(0.5), P95MS: t.quantile(0.95),
-			})
-		}
-		slices.SortFunc(a.Handlers, func(x, y admin.HandlerActivity) int {
-			return cmp.Or(cmp.Compare(y.Count, x.Count), cmp.Compare(x.Name, y.Name))
-		})
+		a.Handlers = handlerActivities(handlers[name])
 		out = append(out, *a)
 	}
+	return out
+}
+
+// mergeInto adds turns to a handler's sum.
+func mergeInto(sums map[string]*turns, handler string, t *turns) {
+	if sums[handler] == nil {
+		sums[handler] = new(turns)
+	}
+	sums[handler].merge(t)
+}
+
+// handlerActivities describes handlers by their turns, the busiest first.
+func handlerActivities(sums map[string]*turns) []admin.HandlerActivity {
+	out := []admin.HandlerActivity{}
+	for name, t := range sums {
+		out = append(out, admin.HandlerActivity{
+			Name: name, Count: t.Count, Failed: t.Failed, P50MS: t.quantile(0.5), P95MS: t.quantile(0.95),
+		})
+	}
+	slices.SortFunc(out, func(x, y admin.HandlerActivity) int {
+		return cmp.Or(cmp.Compare(y.Count, x.Count), cmp.Compare(x.Name, y.Name))
+	})
 	return out
 }
 

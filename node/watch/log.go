@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/cause"
 	"github.com/botnode/botnode/internal/seldom"
 )
 
@@ -82,17 +83,41 @@ func (w *warnings) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	return nil
 }
 
-// warn records a warning. Repeats are merged into one happening.
+// maxCauses is how many causes of one warning are told apart. An error that differs each time must not fill the ring.
+const maxCauses = 5
+
+// warn records a warning. Repeats with the same cause are merged into one happening. Beyond maxCauses, a repeat is
+// merged into the rarest.
 func (r *Recorder) warn(h admin.Happening) {
+	why := cause.Of(h.Error)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	list := r.warnings.list
-	i := slices.IndexFunc(list, func(n noted) bool {
-		return n.Code == h.Code && n.Message == h.Message && n.Bot == h.Bot && n.Handler == h.Handler && n.From == h.From && slices.Equal(n.Shards, h.Shards)
-	})
-	if i >= 0 {
+	if i := repeated(list, &h, why); i >= 0 {
 		h.ID, h.Times = list[i].ID, h.Times+list[i].Times
 		r.warnings.list = slices.Delete(list, i, i+1)
 	}
 	r.add(&r.warnings, h)
+}
+
+// repeated returns the index of the warning that h is merged into, or -1.
+func repeated(list []noted, h *admin.Happening, why string) int {
+	rarest, causes := -1, 0
+	for i := range list {
+		n := &list[i]
+		same := n.Code == h.Code && n.Message == h.Message && n.Bot == h.Bot && n.Handler == h.Handler
+		if !same || n.From != h.From || !slices.Equal(n.Shards, h.Shards) {
+			continue
+		}
+		if cause.Of(n.Error) == why {
+			return i
+		}
+		if causes++; rarest < 0 || n.Times < list[rarest].Times {
+			rarest = i
+		}
+	}
+	if causes < maxCauses {
+		return -1
+	}
+	return rarest
 }

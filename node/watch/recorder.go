@@ -25,6 +25,9 @@ const together = 5 * time.Second
 // Recorder remembers what one process of a node sees. Its methods may be called from any
 // goroutine, and don't block.
 type Recorder struct {
+	// Ledger has the counts of the last day.
+	Ledger *Ledger
+
 	self fsm.NodeRef
 
 	mu       sync.Mutex // guards what follows
@@ -45,7 +48,7 @@ type Recorder struct {
 // NewRecorder makes the recorder of a process.
 func NewRecorder(self fsm.NodeRef) *Recorder {
 	return &Recorder{
-		self: self, seen: ring{max: maxHappenings}, warnings: ring{max: maxWarnings},
+		Ledger: newLedger(self), self: self, seen: ring{max: maxHappenings}, warnings: ring{max: maxWarnings},
 		bots: make(map[string]*bot), silent: make(map[fsm.NodeRef]span), lapsed: make(chan struct{}, 1),
 	}
 }

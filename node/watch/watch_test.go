@@ -138,8 +138,8 @@ func TestActivity(t *testing.T) {
 		b.TurnEnded("b", "ping", shard.ResultFailed, 200*time.Millisecond)
 		b.TurnEnded("b", "ping", shard.ResultCancelled, time.Second) // it runs elsewhere
 		time.Sleep(time.Second)
-		a.Read("b", 30)
-		b.Read("b", 12)
+		a.Count("b", Totals{Events: 30})
+		b.Count("b", Totals{Events: 12})
 		time.Sleep(time.Second)
 		got := Activity([]Report{a.Report(Place{}), b.Report(Place{})})[0]
 		last := window - 1

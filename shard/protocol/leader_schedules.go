@@ -12,10 +12,29 @@ type Schedule struct {
 	Name string
 	// Times describes what Due computes, so that a change is noticed. It is "" if changes needn't be.
 	Times string
+	// Spec is the times as the author wrote them, for people.
+	Spec string
 	// Due returns the schedule's latest time in (after, until], if there is one. Earlier missed times are skipped.
 	Due func(after, until time.Time) (time.Time, bool)
 	// Queued gives a time its entry also while an earlier one is pending.
 	Queued bool
+}
+
+// First returns the schedule's first time between after and end, or end.
+func (s Schedule) First(after, end time.Time) time.Time {
+	low, high := after.UnixMilli(), end.UnixMilli()
+	for low < high {
+		middle := low + (high-low)/2
+		if _, due := s.Due(after, time.UnixMilli(middle)); due {
+			high = middle
+		} else {
+			low = middle + 1
+		}
+	}
+	if low >= end.UnixMilli() {
+		return end
+	}
+	return time.UnixMilli(low)
 }
 
 // aheadBy is how far in the future a schedule's last run must be to count as ahead. A clock that is set back by less

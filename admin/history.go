@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/internal/cause"
+)
+
+// History tells what the nodes have done, and what they will do by schedule.
+type History interface {
+	// Timeline returns the happenings of an Overview.
+	Timeline(ctx context.Context) []Happening
+	// Series returns the counts of a bot, or of one of its handlers unless that is "". span is an hour or a day.
+	Series(ctx context.Context, bot, handler string, span time.Duration) Series
+	// Schedules returns the schedules of a bot's program on this node.
+	Schedules(bot string) []Schedule
+}
+
+// historyRoutes serve a History.
+type historyRoutes struct{ History }
+
+// spans are the values of ?span=.
+var spans = map[string]time.Duration{"": time.Hour, "hour": time.Hour, "day": 24 * time.Hour}
+
+func (h historyRoutes) series(q *request) error {
+	bot, err := q.bot()
+	if err != nil {
+		return err
+	}
+	query := q.URL.Query()
+	span, ok := spans[query.Get("span")]
+	if !ok {
+		return fmt.Errorf("%w: span=%s is neither hour nor day", ErrBadRequest, query.Get("span"))
+	}
+	return q.json(h.Series(q.Context(), bot, query.Get("handler"), span))
+}
+
+func (h historyRoutes) schedules(q *request) error {
+	bot, err := q.bot()
+	if err != nil {
+		return err
+	}
+	return q.json(append([]Schedule{}, h.Schedules(bot)...))
+}
+
+// errors lists the timeline's warnings by cause, the newest first. ?bot= leaves out those of other bots, and ?handler=
+// all but a handler's.
+func (h historyRoutes) errors(q *request) error {
+	bot, handler := q.URL.Query().Get("bot"), q.URL.Query().Get("handler")
+	if bot != "" && !slices.Contains(q.botNames(), bot) {
+		return q.unknownBot(bot)
+	}
+	return q.json(errorGroups(slices.DeleteFunc(h.Timeline(q.Context()), func(w Happening) bool {
+		ofOtherBot := bot != "" && w.Bot != "" && w.Bot != bot
+		return w.Kind != HappenedWarning || ofOtherBot || handler != "" && w.Handler != handler
+	})))
+}
+
+// errorGroups groups warnings, of which the newest come first.
+func errorGroups(warnings []Happening) []ErrorGroup {
+	groups := []ErrorGroup{}
+	for _, w := range warnings {
+		why := cause.Of(w.Error)
+		id := groupID(w.Bot, w.Code, cause.Of(w.Message), w.Handler, why)
+		i := slices.IndexFunc(groups, func(g ErrorGroup) bool { return g.ID == id })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, ErrorGroup{ID: id, Cause: why, Latest: w})
+		}
+		g := &groups[i]
+		g.Count += w.Times
+		if at, has := slices.BinarySearch(g.Nodes, w.Node); !has {
+			g.Nodes = slices.Insert(g.Nodes, at, w.Node)
+		}
+	}
+	return groups
+}

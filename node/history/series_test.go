@@ -1,0 +1,26 @@
+package history
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/botnode/botnode/admin"
+)
+
+func TestMarks(t *testing.T) {
+	started := func(at int64, node, version string) admin.Happening {
+		return admin.Happening{AtMS: at, Kind: admin.HappenedStart, Node: node, Version: version}
+	}
+	var got []int64
+	for _, m := range marks([]admin.Happening{
+		started(13, "joe", "v2"), started(11, "joe", "v1"), started(1, "joe", "v1"), started(14, "joe", "v2"),
+		{AtMS: 2, Kind: admin.HappenedTakeover, Bot: "b"}, {AtMS: 12, Kind: admin.HappenedTakeover, Bot: "b"},
+		{AtMS: 15, Kind: admin.HappenedTakeover, Bot: "other"}, {AtMS: 16, Kind: admin.HappenedWarning},
+		{AtMS: 17, Kind: admin.HappenedDown},
+	}, "b", 10) {
+		got = append(got, m.AtMS)
+	}
+	if want := []int64{12, 13, 17}; !slices.Equal(got, want) {
+		t.Errorf("marks at %v, want %v", got, want)
+	}
+}
