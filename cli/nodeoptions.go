@@ -32,6 +32,10 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		SyncNodes: list(fs, "sync-nodes"), Insecure: truth(fs, "insecure"), ClusterTLS: truth(fs, "cluster-tls"), Version: a.o.Version,
 		RenewSilent: truth(fs, "renew-silent"), RequireIntents: truth(fs, "require-intents"),
 		NoRoutePauses: !truth(fs, "pause-routes"), ClusterName: text(fs, "cluster-name"),
+		TracingEnv: func(name string) string {
+			value, _ := a.env(name)
+			return value
+		},
 	}
 	if len(o.ClusterName) > maxClusterName || strings.ContainsFunc(o.ClusterName, unicode.IsControl) {
 		return o, usagef("--cluster-name: one line of at most %d bytes is wanted", maxClusterName)

@@ -142,6 +142,7 @@ func New(o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.openStories()
+	n.openTracing()
 	n.openBots()
 	n.makeManager()
 	if err := n.openRaft(); err != nil {

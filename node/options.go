@@ -181,6 +181,8 @@ type Options struct {
 	Backup backup.Schedule
 	// Stories says what the node keeps of what became of events; nil for the defaults.
 	Stories *stories.Limits
+	// TracingEnv reads the variables that say where OpenTelemetry spans go, as os.Getenv does; nil for no spans.
+	TracingEnv func(name string) string
 	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the
 	// upgrade; 0 for no limit.
 	HoldRules uint64

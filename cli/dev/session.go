@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -75,7 +76,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 			s.hasCommands = len(p.Commands) > 0
 			return s.configured(p)
 		},
-		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker = len(o.Command) > 0 },
+		Tune: func(_ string, n *node.Options) { n.Bots[0].HasWorker, n.TracingEnv = len(o.Command) > 0, os.Getenv },
 		Fatal: func(_ string, err error) {
 			select {
 			case s.fatal <- err:

@@ -61,7 +61,7 @@ type Daemon struct {
 // it fails.
 func New(n *node.Node, o Options) (*Daemon, error) {
 	d := &Daemon{node: n, proxying: o.Proxy}
-	d.proxying.Backend = n
+	d.proxying.Backend, d.proxying.Stories = n, n.Recorder()
 	d.hurrying, d.hurry = context.WithCancel(context.Background())
 	err := d.openAdmin(o)
 	if err == nil && o.Worker != nil {

@@ -1,0 +1,24 @@
+package node
+
+import (
+	"errors"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/tracing"
+)
+
+// openTracing has the node's records sent as spans too, if OpenTelemetry's variables ask for that. A value that isn't
+// supported doesn't stop the node: it may be meant for a worker, or for the program's own SDK.
+func (n *Node) openTracing() {
+	tracer, err := tracing.New(tracing.Options{
+		Getenv: n.o.TracingEnv, Node: n.o.ID, Version: n.o.Version, Next: n.record, Logger: n.log,
+	})
+	switch {
+	case err == nil:
+		n.record = tracer
+		n.acquired("tracing", tracer.Close)
+	case !errors.Is(err, tracing.ErrOff):
+		n.log.Warn("this node sends no spans", zap.String("code", "tracing_off"), zap.Error(err))
+	}
+}
