@@ -77,6 +77,11 @@ type Happening struct {
 	Error     string  `json:"error,omitempty"`
 	Stack     string  `json:"stack,omitempty"`
 	Times     int     `json:"times,omitempty"` // occurrences of a warning; AtMS is the latest
+	// Guild, Channel, User and Pos are those of the event at which a warning occurred last, as far as it has them.
+	Guild   string `json:"guild_id,omitempty"`
+	Channel string `json:"channel_id,omitempty"`
+	User    string `json:"user_id,omitempty"`
+	Pos     uint64 `json:"pos,omitempty"`
 }
 
 // overviewFor is how long an overview is cached, and overviewTimeout bounds building one.

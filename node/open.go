@@ -167,6 +167,7 @@ func (n *Node) makeManager() {
 		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.o.Hide,
 		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
 		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Workers: n.o.Workers, HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Witness: n.recorder, Logger: n.log,
+		Stories: n.record, StoryText: n.o.Stories.Text,
 	})
 }
 

@@ -18,7 +18,8 @@ const maxStoryTimers = 20
 // runStory is what is known of a run until it is recorded.
 type runStory struct {
 	notes story.Notes
-	span  any // see story.Run
+	span  any           // see story.Run
+	skew  time.Duration // from the machine's clock to that of the events' times
 
 	// These are set by the goroutine that ends the run.
 	err        error // the handler's own
@@ -36,9 +37,12 @@ func (x *execution) beginStory(ctx context.Context, t *attempt) (context.Context
 		return ctx, nil
 	}
 	x.record(story.Run{End: story.Conflict}) // only then has the turn had a run before
+	if skew := x.d.m.o.Wall().Sub(t.since); skew.Abs() > time.Second {
+		t.story.skew = skew
+	}
 	if tracer, ok := x.d.m.o.Stories.(story.Tracer); ok {
 		event := StoryEvent(x.turn.Entry, x.generation)
-		run := story.Run{Handler: t.handler, Attempt: int(x.turn.Attempt), Began: t.since}
+		run := story.Run{Handler: t.handler, Attempt: int(x.turn.Attempt), Began: t.since.Add(t.story.skew)}
 		ctx = story.Trace(ctx, tracer, &event, &run)
 		t.story.span = run.Span
 	}
@@ -126,8 +130,12 @@ func (x *execution) record(run story.Run) {
 // snapshot completes a run with what it has done so far.
 func (x *execution) snapshot(t *attempt, run story.Run) queuedRun {
 	run.Handler, run.Attempt, run.Span = t.handler, int(x.turn.Attempt), t.story.span
-	run.Began, run.Took = t.since, time.Since(t.since)
+	run.Began, run.Took = t.since.Add(t.story.skew), time.Since(t.since)
 	q := queuedRun{entry: x.turn.Entry, generation: x.generation, run: run}
 	q.skipped = t.story.notes.CopyTo(&q.run)
+	for i := range q.run.Requests {
+		r := &q.run.Requests[i]
+		r.Began = r.Began.Add(t.story.skew)
+	}
 	return q
 }

@@ -70,7 +70,9 @@ func (w *warnings) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		AtMS: e.Time.UnixMilli(), Kind: admin.HappenedWarning, Node: w.r.self.ID, Bot: text("bot"),
 		Code: text("code"), Message: w.hide(e.Message), Handler: cmp.Or(text("command"), text("handler")),
 		Error: cmp.Or(text("panic"), text("error")), Stack: text("stack"), From: text("peer"),
+		Guild: text("guild"), Channel: text("channel"), User: text("user"),
 	}
+	h.Pos, _ = enc.Fields["pos"].(uint64)
 	if at, ok := enc.Fields[seldom.LastKey].(time.Time); ok {
 		h.AtMS = at.UnixMilli()
 	}
