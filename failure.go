@@ -3,7 +3,6 @@ package botnode
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"runtime/debug"
 	"time"
 
@@ -35,11 +34,7 @@ func (b *Bot) OnError(f func(i *Interaction, err error) error) {
 // attempt and on each node, and begins with [Context.Position].
 func (i *Interaction) ErrorID() string { return i.errorID() }
 
-// errorID adds a checksum to the position, since a search of the log for a small number alone finds too much.
-func (c *Context) errorID() string {
-	sum := crc32.ChecksumIEEE([]byte(c.interactionID().String()))
-	return fmt.Sprintf("%d-%04x", c.entry.Pos, sum&0xffff)
-}
+func (c *Context) errorID() string { return interactions.ErrorID(c.entry.Pos, uint64(c.interactionID())) }
 
 var _ shard.Informer = (*runtime)(nil)
 

@@ -10,11 +10,8 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// maxStories is the most stories in an answer, and defaultStories their number without ?limit=.
-const (
-	maxStories     = 200
-	defaultStories = 20
-)
+// maxStories is the most stories in an answer.
+const maxStories = 200
 
 // WhyQuery selects events. An event matches if it has all that is set.
 type WhyQuery struct {
@@ -60,7 +57,7 @@ func (r whyRoutes) get(q *request) error {
 
 func (q *request) whyQuery() (out WhyQuery, err error) {
 	values := q.URL.Query()
-	out = WhyQuery{Command: values.Get("command"), Ref: values.Get("ref"), Limit: defaultStories}
+	out = WhyQuery{Command: values.Get("command"), Ref: values.Get("ref")}
 	for name, id := range out.ids() {
 		if text := values.Get(name); text != "" {
 			if *id, err = discord.ParseSnowflake(text); err != nil || *id == 0 {

@@ -169,7 +169,7 @@ func (a *app) command() *cobra.Command {
 	root.AddCommand(
 		a.start.command(), a.start.runCommand(), a.versionCommand(),
 		nodes.init(), nodes.join(), nodes.leave(), nodes.command(), nodes.leader(), nodes.drain("drain", true), nodes.drain("undrain", false),
-		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(),
+		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(), whyCommand(a.asker),
 		shards.command(), shards.takeover(), shards.reshard(),
 		kvCommands{a.asker}.command(), eventCommands{a.asker}.command(), deadLetterCommands{a.asker}.command(), timerCommands{a.asker}.command(),
 		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(), workerCommands{a.asker}.command(),

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/statehash"
 	"github.com/botnode/botnode/node/stories"
+	"github.com/botnode/botnode/node/why"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -70,6 +71,9 @@ func (n *Node) Admin() admin.Backend {
 		Nodes:  &nodeops.Ops{State: n.Replica, Raft: n.raft.Load(), Peers: n.peers, Leave: n.leaver.Leave},
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: upgrades{n}, Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
+		Explainer: &why.Explainer{
+			State: n.Replica, Search: n.stories.Search, Status: n.Status, Outages: n.history.Outages, Now: n.Wall,
+		},
 	}
 }
 

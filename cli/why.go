@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
+)
+
+// whyCommand asks what became of events.
+func whyCommand(a *asker) *cobra.Command {
+	c := &cobra.Command{
+		Use: "why [LINK | ERROR-ID | POS]", Short: "Tell what became of events, and why a user got no answer",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return usagef("%s takes one link, error id or position", cmd.CommandPath())
+			}
+			return nil
+		},
+	}
+	var q admin.WhyQuery
+	fs := c.Flags()
+	fs.Var(idFlag{&q.User}, "user", "only events of this user")
+	fs.Var(idFlag{&q.Guild}, "guild", "only events of this guild")
+	fs.Var(idFlag{&q.Channel}, "channel", "only events of this channel")
+	fs.StringVar(&q.Command, "command", "", "only the command or custom id `NAME`")
+	fs.DurationVar(&q.Since, "since", 0, "how far to look back (default a day)")
+	fs.BoolVar(&q.Failed, "failed", false, "only events at which something went wrong")
+	fs.IntVar(&q.Limit, "limit", 10, "the most events to show")
+	return query(a, c, func(ctx context.Context, client *admin.Client, args []string) (admin.Why, error) {
+		q.Ref = strings.Join(args, "")
+		return client.Why(ctx, q)
+	}, func(why admin.Why) {
+		_ = writeWhy(ownWriter{a.printer, a.out}, a.style, why) // as with printf, a closed output is no failure
+	})
+}
+
+// idFlag is a flag whose value is one of Discord's ids.
+type idFlag struct{ id *discord.Snowflake }
+
+func (f idFlag) Type() string { return "ID" }
+
+func (f idFlag) String() string {
+	if *f.id == 0 {
+		return ""
+	}
+	return f.id.String()
+}
+
+func (f idFlag) Set(text string) (err error) {
+	if *f.id, err = discord.ParseSnowflake(text); err != nil || *f.id == 0 {
+		return fmt.Errorf("%q is not an id; with Discord's developer mode on, a right click copies one", text)
+	}
+	return nil
+}
+
+// writeWhy writes the stories from the oldest to the newest, so that the verdict is the last thing on the screen.
+func writeWhy(w io.Writer, s style, why admin.Why) error {
+	out := whyText{style: s, names: why.Names}
+	if why.More {
+		out.line("", s.dim("there are older events: narrow the search, or raise --limit"), "\n")
+	}
+	for _, story := range slices.Backward(why.Stories) {
+		out.story("", &story)
+		out.line("")
+	}
+	for _, missing := range why.Missing {
+		out.line("", s.yellow("incomplete: "), visible(missing))
+	}
+	for _, finding := range why.Findings {
+		if !strings.Contains(why.Verdict.Message, finding.Message) {
+			out.line("", s.yellow("possibly: "), visible(finding.Message))
+			out.hint("", finding.Hint)
+		}
+	}
+	if len(why.Stories) != 1 || why.Stories[0].Verdict != why.Verdict {
+		out.verdict("", "verdict: ", why.Verdict)
+	}
+	_, err := io.WriteString(w, strings.TrimRight(out.String(), "\n")+"\n")
+	return err
+}
+
+// whyText collects the output. It takes only painted text, since users choose names and errors may quote them.
+type whyText struct {
+	strings.Builder
+	style style
+	names map[string]string
+}
+
+func (t *whyText) line(indent string, parts ...painted) {
+	t.WriteString(indent)
+	for _, part := range parts {
+		t.WriteString(string(part))
+	}
+	t.WriteByte('\n')
+}
+
+func (t *whyText) story(indent string, s *admin.Story) {
+	t.line(indent, t.style.bold(t.heading(s)))
+	indent += "  "
+	if s.Text != "" {
+		t.line(indent, visible(fmt.Sprintf("%q", s.Text)))
+	}
+	for _, step := range s.Steps {
+		message := visible(step.Message)
+		if step.Failed {
+			message = t.style.red(step.Message)
+		}
+		after := durationText(time.Duration(max(step.AtMS-s.AtMS, 0)) * time.Millisecond)
+		t.line(indent, t.style.dim(fmt.Sprintf("%9s  ", "+"+after)), message)
+	}
+	for i := range s.Followed {
+		t.story(indent, &s.Followed[i])
+	}
+	t.verdict(indent, "=> ", s.Verdict)
+}
+
+func (t *whyText) heading(s *admin.Story) string {
+	parts := []string{time.UnixMilli(s.AtMS).Local().Format(time.DateTime), s.Type}
+	add := func(format, text string) {
+		if text != "" {
+			parts = append(parts, fmt.Sprintf(format, text))
+		}
+	}
+	add("%s", s.Name)
+	add("by %s", cmp.Or(t.names[s.User], s.User))
+	add("in #%s", cmp.Or(t.names[s.Channel], s.Channel))
+	add("of %s", cmp.Or(t.names[s.Guild], s.Guild))
+	if s.Pos != 0 {
+		add("(event %s)", s.Ref)
+	}
+	return strings.Join(parts, " ")
+}
+
+func (t *whyText) verdict(indent string, label painted, v admin.Verdict) {
+	message := t.style.bold(v.Message)
+	switch v.Level {
+	case "ok":
+		message = t.style.green(v.Message)
+	case "error":
+		message = t.style.red(v.Message)
+	}
+	t.line(indent, label, message)
+	t.hint(indent, v.Hint)
+}
+
+func (t *whyText) hint(indent, hint string) {
+	if hint != "" {
+		t.line(indent, t.style.dim("   hint: "+hint))
+	}
+}

@@ -1,0 +1,72 @@
+package why
+
+import (
+	"fmt"
+
+	"github.com/botnode/botnode/admin"
+)
+
+// The levels of a verdict.
+const (
+	levelOK    = "ok"
+	levelInfo  = "info"
+	levelError = "error"
+)
+
+// cause is a verdict's code, with its level. docs/why.md lists all of them.
+type cause struct{ code, level string }
+
+// How stories end.
+var (
+	answered  = cause{"answered", levelOK}
+	handled   = cause{"handled", levelInfo}
+	rejected  = cause{"rejected", levelInfo}
+	filtered  = cause{"filtered", levelInfo}
+	noHandler = cause{"no_handler", levelInfo}
+	running   = cause{"running", levelInfo}
+	waiting   = cause{"waiting", levelInfo}
+	scheduled = cause{"scheduled", levelInfo}
+	unknown   = cause{"unknown", levelInfo}
+
+	noAnswer          = cause{"no_answer", levelError}
+	noCommand         = cause{"no_command", levelError}
+	tooOld            = cause{"too_old", levelError}
+	tooSlow           = cause{"too_slow", levelError}
+	panicked          = cause{"panicked", levelError}
+	failed            = cause{"failed", levelError}
+	missingPermission = cause{"missing_permission", levelError}
+	channelDeleted    = cause{"channel_deleted", levelError}
+	rateLimited       = cause{"rate_limited", levelError}
+	refused           = cause{"refused", levelError}
+	discordFailed     = cause{"discord_failed", levelError}
+)
+
+// What keeps events from coming, or from their handlers.
+var (
+	nothing       = cause{"nothing", levelInfo}
+	missingIntent = cause{"missing_intent", levelInfo}
+	channelHidden = cause{"channel_hidden", levelInfo}
+
+	gap              = cause{"gap", levelError}
+	outage           = cause{"outage", levelError}
+	workerDown       = cause{"worker_down", levelError}
+	held             = cause{"held", levelError}
+	parked           = cause{"parked", levelError}
+	disconnected     = cause{"disconnected", levelError}
+	backlogFull      = cause{"backlog_full", levelError}
+	eventsMissing    = cause{"events_missing", levelError}
+	notInGuild       = cause{"not_in_guild", levelError}
+	guildUnavailable = cause{"guild_unavailable", levelError}
+)
+
+// say returns a verdict of this cause. hint is the cure, or "".
+func (c cause) say(hint, format string, args ...any) admin.Verdict {
+	return admin.Verdict{Cause: c.code, Level: c.level, Hint: hint, Message: fmt.Sprintf(format, args...)}
+}
+
+// suspect is say for a cause that nothing proves.
+func (c cause) suspect(hint, format string, args ...any) admin.Verdict {
+	v := c.say(hint, format, args...)
+	v.Possible = true
+	return v
+}

@@ -1,0 +1,112 @@
+package why
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/story"
+)
+
+const (
+	// deepest is how many timers in a row a story follows. A timer that sets itself again has no end.
+	deepest = 3
+	// mostSearches bounds the searches for timers that one question causes.
+	mostSearches = 16
+	// firings is how many firings of one name are looked at, from the newest.
+	firings = 100
+)
+
+// follow attaches to the events' runs what became of their timers. It returns the events that are no part of another's
+// story. A timer that isn't found stays unexplained.
+func (e *Explainer) follow(ctx context.Context, bot string, events []*facts) []*facts {
+	p := pool{byName: make(map[string][]*facts), taken: make(map[story.Key]bool)}
+	p.add(events)
+	var roots []*facts
+	var open []*timer
+	for _, f := range slices.Backward(events) { // a timer fires after the event that set it
+		if !p.taken[f.Key()] {
+			roots = append(roots, f)
+			open = append(open, p.attach(f, 0)...)
+		}
+	}
+	slices.Reverse(roots)
+	slices.Reverse(open)
+	for budget := mostSearches; budget > 0 && len(open) > 0; {
+		open = slices.DeleteFunc(open, func(t *timer) bool { return t.Due.After(e.Now().Add(skew)) })
+		open = open[:min(len(open), budget)]
+		budget -= len(open)
+		p.add(e.searchTimers(ctx, bot, open))
+		var next []*timer
+		for _, t := range open {
+			next = append(next, p.fire(t)...)
+		}
+		open = next
+	}
+	return slices.DeleteFunc(roots, func(f *facts) bool { return p.taken[f.Key()] })
+}
+
+func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*timer) []*facts {
+	found := make([][]story.Record, len(timers))
+	var wg sync.WaitGroup
+	for i, t := range timers {
+		wg.Go(func() {
+			// The main search has reported the nodes that are missing, and an ended context.
+			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-skew), Limit: firings})
+			found[i] = result.Records
+		})
+	}
+	wg.Wait()
+	return merge(slices.Concat(found...))
+}
+
+// pool has the firings of timers. Each becomes a part of one story at most.
+type pool struct {
+	byName map[string][]*facts
+	taken  map[story.Key]bool
+}
+
+func (p *pool) add(events []*facts) {
+	for _, f := range events {
+		if f.Session == "" {
+			p.byName[f.Name] = append(p.byName[f.Name], f)
+		}
+	}
+}
+
+// attach follows the timers of an event's runs, and returns those whose firing isn't in the pool.
+func (p *pool) attach(f *facts, depth int) (open []*timer) {
+	for _, r := range f.runs {
+		r.followed = nil
+		for _, set := range r.Timers {
+			t := &timer{Timer: set, set: r.Began, after: f.Pos, depth: depth}
+			r.followed = append(r.followed, t)
+			if depth < deepest {
+				open = append(open, p.fire(t)...)
+			}
+			if t.fired == nil && depth < deepest {
+				open = append(open, t)
+			}
+		}
+	}
+	return open
+}
+
+// nodeSkew is what the clocks of two nodes may differ by.
+const nodeSkew = 2 * time.Second
+
+// fire gives a timer the first firing of its name since it was due, and attaches what followed from that.
+func (p *pool) fire(t *timer) (open []*timer) {
+	for _, f := range p.byName[t.Name] {
+		since := f.Pos > t.after && !f.At.Before(t.Due.Add(-nodeSkew))
+		if since && !p.taken[f.Key()] && (t.fired == nil || f.Pos < t.fired.Pos) {
+			t.fired = f
+		}
+	}
+	if t.fired == nil {
+		return nil
+	}
+	p.taken[t.fired.Key()] = true
+	return p.attach(t.fired, t.depth+1)
+}

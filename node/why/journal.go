@@ -1,0 +1,97 @@
+package why
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard"
+)
+
+// The journal is replicated, so it knows events whose records are on a dead node, and what is unfinished now.
+
+// candidates returns the journal's entries that may match a query, in three lists: pending entries, dead letters, and
+// the retained messages and interactions. It looks into no payload, since the state is locked.
+func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry) {
+	add := func(to *[]*fsm.Entry, e *fsm.Entry) {
+		if e.At >= q.Since.UnixMilli() && (q.Pos == 0 || q.Pos == e.Pos) && (q.Guild == 0 || q.Guild == e.Guild) {
+			*to = append(*to, e)
+		}
+	}
+	for e := range b.PendingEntries() {
+		add(&pending, e)
+	}
+	for d := range b.DeadLettersFrom(q.Pos) {
+		add(&dead, d.Entry)
+	}
+	for e := range b.RetainedFrom(q.Pos) {
+		if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
+			add(&retained, e)
+		}
+	}
+	return pending, dead, retained
+}
+
+// matching returns a record without facts for each of the newest entries that match a query.
+func matching(entries []*fsm.Entry, generation uint64, q story.Query) (records []story.Record) {
+	var needle []byte // spares most payloads the parsing
+	if id := cmp.Or(q.Message, q.User, q.Channel); id != 0 {
+		needle = []byte(id.String())
+	}
+	slices.SortFunc(entries, func(a, b *fsm.Entry) int { return cmp.Compare(b.Pos, a.Pos) })
+	for _, entry := range entries {
+		if len(records) == q.Limit {
+			break
+		}
+		if !bytes.Contains(entry.Raw, needle) {
+			continue
+		}
+		e := shard.StoryEvent(entry, generation)
+		named := fits(q.Name, e.Name) || slices.Contains(entry.Handlers, q.Name)
+		if named && fits(q.User, e.User) && fits(q.Channel, e.Channel) && fits(q.Message, e.Message) {
+			records = append(records, story.Record{Event: e})
+		}
+	}
+	return records
+}
+
+func fits[T comparable](want, have T) bool {
+	var all T
+	return want == all || want == have
+}
+
+// readProgress notes who hasn't finished an event, and whether it is a dead letter.
+func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
+	for d := range b.DeadLettersFrom(f.Pos) {
+		if d.Entry.Pos == f.Pos {
+			f.dead = d
+		}
+		break
+	}
+	if !b.Unfinished(f.Pos) {
+		return
+	}
+	for i := range shards {
+		if e, ok := b.Entry(shards[i].Key, f.Pos); ok {
+			f.pending = slices.Clone(e.Handlers)
+		}
+	}
+	for _, name := range b.ConsumerNames() {
+		c, _ := b.Consumer(name)
+		wanted := slices.Contains(f.Wanted, fsm.ConsumerHandler+name) || f.reader == "" && name == fsm.WorkerConsumer
+		if wanted && c.Begun && !c.Finished(f.Pos) {
+			f.pending = append(f.pending, fsm.ConsumerHandler+name)
+		}
+	}
+}
+
+// readTimer notes whether a timer has yet to fire.
+func (t *timer) readTimer(b *fsm.Bot) {
+	function, key, _ := strings.Cut(t.Name, "/")
+	_, t.waits = b.Timer(function, key)
+	t.waits = t.waits && t.fired == nil
+}

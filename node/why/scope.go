@@ -1,0 +1,153 @@
+package why
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/story"
+)
+
+// mostGuildsInspected bounds the guilds of a user whose channels are checked, since the state is locked meanwhile.
+const mostGuildsInspected = 5
+
+// guildsOf returns the guilds from which a query's events would have come, 0 for direct messages; nil for any.
+func guildsOf(c *cache.Cache, q story.Query, events []*facts) (guilds []discord.Snowflake) {
+	if q.Guild != 0 {
+		return []discord.Snowflake{q.Guild}
+	}
+	if guild, ok := c.ChannelGuild(q.Channel); ok {
+		return []discord.Snowflake{guild}
+	}
+	if q.User == 0 && q.Channel == 0 {
+		return nil
+	}
+	for _, f := range events {
+		guilds = union(guilds, []discord.Snowflake{f.Guild})
+	}
+	return union(guilds, slices.Collect(c.UserGuilds(q.User)))
+}
+
+// readScope fills in what concerns the places from which a query's events would have come. events are the newest first.
+func (w *world) readScope(b *fsm.Bot, q story.Query, events []*facts) {
+	c := b.Cache()
+	guilds := guildsOf(c, q, events)
+	if guilds != nil && b.Layout > 0 {
+		w.shards = slices.DeleteFunc(w.shards, func(sh admin.Shard) bool {
+			return !slices.ContainsFunc(guilds, func(g discord.Snowflake) bool { return overlap(sh, b.ShardOf(g)) })
+		})
+	}
+	for i, guild := range guilds {
+		switch unavailable, in := c.Home(guild); {
+		case guild == 0:
+		case unavailable:
+			w.unavailable = append(w.unavailable, guild)
+		case !in && i == 0 && w.knowsGuilds(b, guild): // the user has been elsewhere since the others
+			w.left = append(w.left, guild)
+		}
+	}
+	w.readHidden(c, q, guilds, events)
+	for _, id := range slices.Concat(guilds[:min(len(guilds), mostListed)], w.unavailable, w.hidden) {
+		w.names.read(c, id)
+	}
+}
+
+// knowsGuilds reports whether the shard of a guild is one of this cluster's, and has been told its guilds.
+func (w *world) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
+	sh, ok := b.Shard(b.ShardOf(guild))
+	return ok && sh.Sessions > 0
+}
+
+// readHidden finds the channels that the bot can't see: the one in question, or else those of the user.
+func (w *world) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowflake, events []*facts) {
+	if q.Channel != 0 {
+		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, w.now); known && !may {
+			w.hidden, w.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
+		}
+		return
+	}
+	if q.User == 0 || len(events) > 0 && events[0].isInteraction() { // interactions come from any channel
+		return
+	}
+	for _, guild := range guilds[:min(len(guilds), mostGuildsInspected)] {
+		user, isMember := member(c, guild, q.User)
+		self, isIn := member(c, guild, selfID(c))
+		if !isMember || !isIn {
+			continue
+		}
+		for channel := range c.GuildChannels(guild) {
+			own, err := cacheview.Permissions(c, &self, channel, w.now)
+			if err != nil || own.Has(dgo.PermissionViewChannel) {
+				continue
+			}
+			if p, err := cacheview.Permissions(c, &user, channel, w.now); err == nil && p.Has(dgo.PermissionSendMessages) {
+				w.hidden = append(w.hidden, channel)
+			}
+		}
+	}
+}
+
+func selfID(c *cache.Cache) discord.Snowflake {
+	return discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id")))
+}
+
+func member(c *cache.Cache, guild, user discord.Snowflake) (dgo.Member, bool) {
+	raw, ok := c.Member(guild, user)
+	if !ok {
+		return dgo.Member{}, false
+	}
+	m, err := cacheview.Member(snowflake.ID(guild), snowflake.ID(user), raw, nil)
+	return m, err == nil
+}
+
+// botMay reports whether the bot has a permission in a channel, if the caches tell.
+func botMay(c *cache.Cache, channel discord.Snowflake, p dgo.Permissions, now time.Time) (may, known bool) {
+	guild, _ := c.ChannelGuild(channel)
+	self, ok := member(c, guild, selfID(c))
+	if !ok {
+		return false, false
+	}
+	has, err := cacheview.Permissions(c, &self, channel, now)
+	return has.Has(p), err == nil
+}
+
+// readPlaces looks up what the story of an event says of its guild, its channels and its user.
+func (w *world) readPlaces(c *cache.Cache, f *facts) {
+	w.names.read(c, f.Guild, f.Channel, f.User)
+	for _, r := range f.runs {
+		for _, q := range r.Requests {
+			w.names.read(c, q.Channel)
+			if _, done := w.writable[q.Channel]; !done && q.Code == codeMissingPermissions {
+				w.writable[q.Channel], _ = botMay(c, q.Channel, dgo.PermissionSendMessages, w.now)
+			}
+		}
+	}
+}
+
+// read adds the names of guilds, channels or users.
+func (n names) read(c *cache.Cache, ids ...discord.Snowflake) {
+	for _, id := range ids {
+		if id == 0 || n[id.String()] != "" {
+			continue
+		}
+		guild, _ := c.Guild(id)
+		channel, _ := c.Channel(id)
+		user, _ := c.User(id)
+		for _, raw := range [][]byte{jsonscan.Get(guild, "name"), jsonscan.Get(channel, "name"), jsonscan.Get(user, "username")} {
+			var name string
+			if json.Unmarshal(raw, &name) == nil && name != "" {
+				n[id.String()] = name
+				break
+			}
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package why
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/story"
+)
+
+const (
+	general discord.Snowflake = 1<<50 + 1
+	ms                        = time.Millisecond
+)
+
+// t0 is when the events of these tests come.
+var t0 = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// quiet is a healthy cluster, a minute later.
+func quiet() *world {
+	return &world{
+		now: t0.Add(time.Minute), names: names{general.String(): "general"}, intents: discord.IntentsDefault,
+		bot: admin.Bot{Layout: 2}, shards: []admin.Shard{{ID: 1, Total: 2, State: "ready", SessionID: "s"}},
+	}
+}
+
+func message(runs ...story.Run) *facts {
+	f := &facts{reader: "joe", Event: story.Event{
+		Pos: 7, Session: "s", Type: discord.EventMessageCreate, At: t0, Channel: general, Message: discord.SnowflakeAt(t0),
+	}}
+	for _, r := range runs {
+		if r.Handler == "" {
+			r.Handler = "chat"
+		}
+		if r.Began.IsZero() {
+			r.Began = t0
+		}
+		f.runs, f.Wanted = append(f.runs, &run{Run: r, node: "joe"}), union(f.Wanted, []string{r.Handler})
+	}
+	return f
+}
+
+func command(runs ...story.Run) *facts {
+	f := message(runs...)
+	f.Type, f.Kind, f.Name = discord.EventInteractionCreate, origin.Command, "tag/create"
+	return f
+}
+
+func (f *facts) with(change func(*facts)) *facts {
+	change(f)
+	return f
+}
+
+func (f *facts) skipping(handler string, reason story.Reason) *facts {
+	f.Skipped = append(f.Skipped, story.Skip{Handler: handler, Reason: reason})
+	return f
+}
+
+func (f *facts) waitingFor(handler string) *facts {
+	f.pending, f.Wanted = []string{handler}, union(f.Wanted, []string{handler})
+	return f
+}
+
+func (f *facts) setting(name string, fired *facts) *facts {
+	f.runs[0].followed = []*timer{{Timer: story.Timer{Name: name, Due: t0.Add(time.Hour)}, fired: fired, waits: fired == nil}}
+	return f
+}
+
+func post(status, code int) story.Request {
+	return story.Request{
+		Method: "POST", Route: "/channels/{id}/messages", Channel: general, Began: t0, Took: 112 * ms,
+		Status: status, Code: code, Answer: true,
+	}
+}
+
+func ran(end story.End, err string, requests ...story.Request) story.Run {
+	return story.Run{End: end, Err: err, Requests: requests, Took: time.Second}
+}
+
+func TestVerdict(t *testing.T) {
+	down := func(w *world) {
+		w.outages = []admin.Happening{{SinceMS: t0.Add(-9 * time.Second).UnixMilli(), AtMS: t0.UnixMilli()}}
+	}
+	sentEarlier := func(f *facts) { f.Message = discord.SnowflakeAt(t0.Add(-8 * time.Second)) }
+	slow, limited, deferral, lookup := post(404, 10062), post(200, 0), post(204, 0), post(404, 10007)
+	slow.Began = t0.Add(4 * time.Second)
+	limited.Took, limited.Waited = 5*time.Second, 4*time.Second
+	deferral.Answer, deferral.Deferral, lookup.Answer = false, true, false
+	unsent := story.Request{Method: "PUT", Route: "/x", Err: "rest: rate limited"}
+	cut := story.Request{Method: "GET", Route: "/x", Took: 10 * ms, Err: "context deadline exceeded"}
+	letter := &fsm.DeadLetter{Entry: &fsm.Entry{Handlers: []string{"chat"}}, Err: "panic: boom\nstack"}
+
+	for _, tt := range []struct {
+		name  string
+		facts *facts
+		world func(*world)
+		want  string // the cause, "?" if it is only possible, and the sentence's beginning
+	}{
+		{"answer", message(ran(story.Done, "", post(200, 0))), nil, "answered: answered after 112 ms"},
+		{"answer after a limit", message(ran(story.Done, "", limited)), nil,
+			"answered: answered after 5.0 s, of which it waited 4.0 s for a rate limit"},
+		{"answer after an outage", message(ran(story.Done, "", post(200, 0))).with(sentEarlier), down,
+			"answered: answered after 8.1 s, since the cluster was down for 9.0 s"},
+		{"answer in a retry", message(ran(story.Failed, "502", post(502, 0)), ran(story.Done, "", post(200, 0))), nil,
+			"answered: "},
+		{"a worker's late answer", command(ran(story.Done, ""), ran(story.Late, "", post(200, 0))), nil, "answered: "},
+		{"announcement", message(ran(story.Done, "")).setting("botnode.announce/k", message(ran(story.Done, "", post(200, 0)))),
+			nil, "answered: "},
+		{"answer and failure", message(ran(story.Done, "", post(200, 0)), story.Run{Handler: "log", End: story.Failed, Err: "x"}),
+			nil, "failed: answered after 112 ms, but handler log failed: x"},
+		{"a notice is no answer",
+			command(ran(story.Failed, "x")).setting("botnode.answer/k", message(ran(story.Done, "", post(200, 0)))),
+			nil, "failed: the handler of /tag create failed: x"},
+
+		{"no right", message(ran(story.DeadLetter, "50013: Missing Permissions", post(403, 50013))), nil,
+			"missing_permission: Discord refused: the bot may not write in #general"},
+		{"another right", message(ran(story.Failed, "", post(403, 50013))),
+			func(w *world) { w.writable = map[discord.Snowflake]bool{general: true} },
+			"missing_permission: Discord refused: the bot lacked a permission for its message in #general"},
+		{"ignored refusal", message(ran(story.Done, "", post(403, 50001))), nil,
+			"missing_permission: Discord refused: the bot can't see #general"},
+		{"refused announcement",
+			message(ran(story.Done, "")).setting("botnode.announce/k", message(ran(story.Failed, "", post(404, 10003)))),
+			nil, "channel_deleted: Discord refused: #general was deleted"},
+		{"closed direct messages", message(ran(story.Failed, "", post(403, 50007))), nil,
+			"refused: Discord refused: the user takes no direct messages"},
+		{"Discord fails", message(ran(story.Failed, "", post(502, 0))).waitingFor("chat"), nil,
+			"discord_failed: Discord failed at POST /channels/{id}/messages, with status 502; it will be tried again"},
+		{"an expected 404 isn't blamed", message(ran(story.Failed, "no database", lookup)), nil,
+			"failed: handler chat failed: no database"},
+		{"limit", message(ran(story.Failed, "", unsent)), nil, "rate_limited: a rate limit held back PUT /x"},
+		{"postponed", message(ran(story.Postponed, "")).waitingFor("chat"), nil, "rate_limited: no answer after 1 min"},
+		{"panic", command(ran(story.Panicked, "panic: boom")), nil, "panicked: the handler of /tag create panicked: boom"},
+		{"dead letter alone", message().with(func(f *facts) { f.dead = letter }), nil, "panicked: handler chat panicked: boom"},
+		{"timeout", message(ran(story.TimedOut, "", cut)), nil, "too_slow: handler chat timed out after 1.0 s"},
+		{"slow", command(ran(story.Failed, "", slow)), nil, "too_slow: the handler of /tag create took 4.1 s"},
+		{"late", command(ran(story.Failed, "", post(404, 10062))).with(sentEarlier), nil,
+			"too_old: the interaction reached the bot 8.0 s after it was sent"},
+		{"late by an outage", command(ran(story.Failed, "", post(404, 10062))).with(sentEarlier), down,
+			"outage: the cluster was down for 9.0 s"},
+		{"too old", command(ran(story.Done, "")).skipping("chat", story.TooOld), nil, "too_old: "},
+
+		{"check", command(ran(story.Rejected, "Wait 5 s.", post(204, 0))), nil,
+			"rejected: the handler of /tag create turned the user down: Wait 5 s."},
+		{"no command", command(ran(story.Done, "")).skipping("chat", story.NoCommand), nil,
+			"no_command: the program has no handler for /tag create"},
+		{"filter", message().skipping("chat", story.Filtered), nil, "filtered: the filter of handler chat"},
+		{"filter in a run", message(ran(story.Done, "")).skipping("chat", story.Filtered), nil, "filtered: "},
+		{"no text", message(ran(story.Done, "")).with(func(f *facts) { f.NoContent = true }), nil, "missing_intent?: "},
+		{"no handler", message().skipping("", story.NoHandler), nil, "no_handler: no handler listens to MESSAGE_CREATE"},
+		{"silent", message(ran(story.Done, "")), nil, "handled: handler chat ran and sent no answer"},
+		{"deferred for ever", command(ran(story.Done, "", deferral)), nil, "no_answer: the handler of /tag create deferred"},
+		{"timer", message(ran(story.Done, "")).setting("remind/1", nil), nil,
+			"scheduled: no answer yet: timer remind/1 is due in 59 min"},
+
+		{"running", message(ran(story.Running, "")).waitingFor("chat"), nil, "running: "},
+		{"behind", message(story.Run{End: story.Queued, WaitsFor: story.ForLane, Behind: 5}).waitingFor("chat"), nil,
+			"waiting: no answer after 1 min: handler chat waits for the earlier event 5"},
+		{"dead worker", message().waitingFor(workerHandler),
+			func(w *world) { w.bot.Worker = &admin.Worker{State: admin.WorkerDown} },
+			"worker_down: the event has waited for 1 min: the bot has no active worker"},
+		{"dropped for a worker", message(),
+			func(w *world) { w.gaps = []fsm.GapRecord{{Kind: fsm.GapConsumer, From: 6, To: 7, At: t0.UnixMilli()}} },
+			"worker_down: the event was dropped"},
+		{"no leader", message().waitingFor("chat"), func(w *world) { w.leaderless = true }, "outage: "},
+
+		{"the run's end is lost", message(ran(story.Running, "")), nil, "unknown: "},
+		{"the run is lost", message().with(func(f *facts) { f.Wanted = []string{"chat"} }), nil, "unknown: "},
+		{"only in the journal", message().with(func(f *facts) { f.reader = "" }), nil, "unknown: "},
+		{"clients", command().with(func(f *facts) { f.Wanted = []string{fsm.ProxyClients} }), nil, "unknown: the event was left"},
+	} {
+		w := quiet()
+		if tt.world != nil {
+			tt.world(w)
+		}
+		if got := short(w.tell(tt.facts).Verdict); !strings.HasPrefix(got, tt.want) {
+			t.Errorf("%s:\n got %s\nwant %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+func short(v admin.Verdict) string {
+	if v.Possible {
+		v.Cause += "?"
+	}
+	return v.Cause + ": " + v.Message
+}
+
+func TestARunsEndReplacesItsEarlierRecords(t *testing.T) {
+	event := message().Event
+	record := func(node string, end story.End) story.Record {
+		return story.Record{Event: event, Node: node, Runs: []story.Run{{Handler: "chat", Attempt: 1, Began: t0, End: end}}}
+	}
+	all := merge([]story.Record{record("joe", story.Running), record("joe", story.Done), record("joe", story.Running),
+		record("mike", story.Running)})
+	if len(all) != 1 || len(all[0].runs) != 2 || all[0].runs[0].End != story.Done {
+		t.Errorf("%+v", all[0].runs)
+	}
+}
