@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
@@ -18,6 +19,7 @@ const (
 	hintDamaged = "move the directory aside, start the node with an empty one and the same --id, and `botnode join` it: the cluster has what it held. " +
 		"If it was the only node: `botnode start --bootstrap` with an empty directory, then `botnode snapshot restore`"
 	hintRestore = "if the other nodes have a leader, do that: move the directory aside, start with an empty one, and `botnode join`. If they haven't, `botnode recover`"
+	hintKey     = "nothing was changed. If the key is lost for good, so is the directory: " + hintDamaged
 	hintRecover = "it goes on where it was cut off"
 )
 
@@ -34,6 +36,7 @@ func explainDataDir(log *zap.Logger, err error) error {
 		return false
 	}
 	_ = why("data_damaged", hintDamaged, store.ErrDamaged, node.ErrLogMissing, membership.ErrCorruptIdentity) ||
+		why("data_key_refused", hintKey, datakey.ErrNeeded, datakey.ErrWrong, datakey.ErrLost) ||
 		why("restore_unfinished", hintRestore, consensus.ErrRestoreUnfinished) ||
 		why("recovery_unfinished", hintRecover, backup.ErrRecovering)
 	return err

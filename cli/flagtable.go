@@ -46,6 +46,9 @@ var flagTable = []flagDef{
 	{scope: scopeStart, name: "cluster-name", value: "NAME", def: "", usage: "a name such as production, which the " +
 		"console and the status show; a node without one shows another node's"},
 	{scope: scopeStart, name: "data-dir", value: "DIR", def: "", usage: "where the node keeps its state (default: $STATE_DIRECTORY or ./botnode-data)"},
+	{scope: scopeStart, name: "data-key-file", value: "FILE", def: "", usage: "file outside the data directory " +
+		"with the key that the directory is encrypted under; earlier keys may follow, one a line " +
+		"(default: a key that the node makes, and keeps in the directory)"},
 	{scope: scopeStart, name: "log-store", value: "wal|bolt", def: "wal", usage: "where the node keeps its Raft log: a write-ahead log, or a bbolt database, slower, that bbolt's tools can look into; a log that is in the other one moves at the start", words: []string{"wal", "bolt"}},
 	{scope: scopeStart, name: "cluster-addr", value: "HOST:PORT", def: "127.0.0.1:7101", usage: "address for the other nodes: TCP and UDP"},
 	{scope: scopeStart, name: "advertise-addr", value: "HOST:PORT", def: "", usage: "cluster address as the other nodes reach it (default: --cluster-addr)"},

@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 )
@@ -27,6 +28,7 @@ func (a snapshotCommands) recover() *cobra.Command {
 		Example: "  botnode recover --data-dir /var/lib/botnode --dry-run\n  botnode recover --data-dir /var/lib/botnode",
 	}
 	dir := c.Flags().String("data-dir", "", "the directory `DIR` of a node that doesn't run (default: as for start)")
+	c.Flags().String("data-key-file", "", "`FILE` with the key of the directory, if start is given one")
 	dry := c.Flags().Bool("dry-run", false, "show what there is, and change nothing")
 	keep := c.Flags().Bool("keep-sessions", false, "go on with the gateway sessions on record: Discord then replays what it still has")
 	yes := c.Flags().Bool("yes", false, "don't ask")
@@ -35,11 +37,17 @@ func (a snapshotCommands) recover() *cobra.Command {
 		if err != nil {
 			return &usageError{err}
 		}
-		r, err := backup.OpenRecovery(path, zap.NewNop())
-		if errors.Is(err, membership.ErrNoIdentity) || errors.Is(err, membership.ErrDirInUse) {
+		outside, err := a.outsideKeys(cmd)
+		if err != nil {
+			return err
+		}
+		r, err := backup.OpenRecovery(path, outside, zap.NewNop())
+		if errors.Is(err, membership.ErrNoIdentity) || errors.Is(err, membership.ErrDirInUse) ||
+			errors.Is(err, datakey.ErrNeeded) || errors.Is(err, datakey.ErrWrong) {
 			return &usageError{err}
 		}
-		if errors.Is(err, store.ErrDamaged) || errors.Is(err, membership.ErrCorruptIdentity) {
+		if errors.Is(err, store.ErrDamaged) || errors.Is(err, membership.ErrCorruptIdentity) ||
+			errors.Is(err, datakey.ErrLost) {
 			return admin.WithHint(&usageError{err}, "recover another node that is left, or restore a backup into a new cluster")
 		}
 		if err != nil {
@@ -63,6 +71,17 @@ func (a snapshotCommands) recover() *cobra.Command {
 		return nil
 	}
 	return c
+}
+
+// outsideKeys reads the key file that the flag or, as for start, the environment names.
+func (a snapshotCommands) outsideKeys(cmd *cobra.Command) (datakey.Outside, error) {
+	fs, d := cmd.Flags(), flagDef{name: "data-key-file"}
+	if path, _ := a.env(d.env()); !fs.Changed(d.name) {
+		if err := fs.Set(d.name, path); err != nil {
+			return nil, usagef("%s: %w", d.env(), err)
+		}
+	}
+	return readOutsideKeys(text(fs, d.name))
 }
 
 // survey shows what a directory holds.

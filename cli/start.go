@@ -51,6 +51,7 @@ var configErrors = []error{
 	trust.ErrCorruptKeychain, trust.ErrOtherNode, trust.ErrNoKey, keys.ErrGone, keys.ErrPlain, node.ErrExpectTLS,
 	consensus.ErrRestoreUnfinished, backup.ErrRecovering, store.ErrDamaged, node.ErrLogMissing,
 	proxy.ErrInsecureBind, certfile.Err, admin.ErrPlainBind, node.ErrNoToken,
+	datakey.ErrNeeded, datakey.ErrWrong, datakey.ErrLost,
 }
 
 // starter runs a node.

@@ -57,6 +57,9 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if c.adminToken, err = a.env.adminToken(); err != nil {
 		return nil, err
 	}
+	if c.node.OutsideKeys, err = readOutsideKeys(text(fs, "data-key-file")); err != nil {
+		return nil, err
+	}
 	if err := c.joinToken(text(fs, "join-token-file")); err != nil {
 		return nil, err
 	}
@@ -154,6 +157,7 @@ func (c *startConfig) say(log *zap.Logger) {
 	for _, note := range c.notes {
 		log.Info(note)
 	}
+	warnOfBackups(&c.node, log)
 	for _, u := range c.unknown {
 		log.Warn(u.String(), zap.String("code", "unknown_variable"))
 	}

@@ -34,7 +34,7 @@ type Survey struct {
 	Servers []Server
 }
 
-// OpenOffline opens a directory that no process uses. It uses ID, Dir, Memory and Logger of o.
+// OpenOffline opens a directory that no process uses. It uses ID, Dir, Key, Encrypt, Memory and Logger of o.
 func OpenOffline(o Options) (*Offline, error) {
 	o = o.withDefaults()
 	st, err := o.openStore(newHCLogger(o.Logger))

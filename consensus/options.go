@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -107,6 +108,10 @@ type Options struct {
 	Dir string
 	// LogStore selects the store for the log in Dir; "" keeps the current store.
 	LogStore store.Kind
+	// Key decrypts what is encrypted in Dir; nil if nothing is. With Encrypt, or from the call of Raft.Encrypt on,
+	// entries and snapshots are encrypted under it.
+	Key     *datakey.Key
+	Encrypt bool
 	// Layer carries Raft's streams. Close closes it.
 	Layer StreamLayer
 	// Peer returns the node that opened a connection accepted by Layer, or "" if unknown. Without Peer, a fast election
@@ -179,7 +184,10 @@ func (o *Options) openStore(libraries hclog.Logger) (*store.Store, error) {
 	if o.Memory != nil {
 		return o.Memory.Store(), nil
 	}
-	return store.Open(store.Options{Dir: o.Dir, Log: o.LogStore, SegmentBytes: o.segment, Logger: o.Logger, Libraries: libraries})
+	return store.Open(store.Options{
+		Dir: o.Dir, Log: o.LogStore, SegmentBytes: o.segment, Key: o.Key, Encrypt: o.Encrypt,
+		Logger: o.Logger, Libraries: libraries,
+	})
 }
 
 func (o Options) withDefaults() Options {

@@ -96,13 +96,13 @@ func (r *Raft) start() error {
 	r.store.Follow(r.liveCommit)
 	r.sizes = newLogSizes(guarded, r.opts.SnapshotBytes, r.store.Waste(), r.snapshots.trigger)
 	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
-	r.logs = newLogCache(r.parallel, r.opts.CacheBytes)
+	r.logs = newLogCache(tailLog{r.parallel, r.store.Snapshots.Newest}, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.worked,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
-	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
+	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.skipCovered)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})

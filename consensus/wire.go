@@ -60,6 +60,7 @@ const connsPerPeer = 3
 // newWire starts the transport's listener, as raft's own constructor does.
 func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	wanted func(term uint64, id raft.ServerID) bool, follows func(term uint64) bool, commit func() uint64,
+	adapt func(*raft.AppendEntriesRequest),
 ) *wire {
 	l := newLayer(o.Layer, o.Peer)
 	w := &wire{
@@ -76,17 +77,21 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		}),
 	}
 	w.push = newPusher(w, commit)
-	w.wg.Go(w.pump)
+	w.wg.Go(func() { w.pump(adapt) })
 	w.wg.Go(w.push.run)
 	return w
 }
 
-// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own.
-func (w *wire) pump() {
+// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own. adapt may change a
+// leader's request first.
+func (w *wire) pump(adapt func(*raft.AppendEntriesRequest)) {
 	for {
 		select {
 		case rpc := <-w.NetworkTransport.Consumer():
 			w.received(rpc)
+			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+				adapt(req)
+			}
 			select {
 			case w.rpcs <- rpc:
 			case <-w.done:

@@ -57,13 +57,15 @@ var (
 type record struct {
 	Format      int    `json:"format"`
 	NodeID      string `json:"node_id"`
-	ClusterID   string `json:"cluster_id,omitempty"`    // set once, by Adopt
-	Bootstrap   string `json:"bootstrapping,omitempty"` // a cluster id that Bootstrap chose and Adopt hasn't confirmed
-	Joining     string `json:"joining,omitempty"`       // the peer's address; ClusterID and Bootstrap are then empty
-	AwaitsVote  bool   `json:"awaits_vote,omitempty"`   // admitted, but not a voter yet
-	Incarnation uint64 `json:"incarnation"`             // the highest ever given out
-	Diverged    string `json:"diverged,omitempty"`      // why the node must not start any more
-	Sum         string `json:"sum,omitempty"`           // checksum of the other fields
+	ClusterID   string `json:"cluster_id,omitempty"`      // set once, by Adopt
+	Bootstrap   string `json:"bootstrapping,omitempty"`   // a cluster id that Bootstrap chose and Adopt hasn't confirmed
+	Joining     string `json:"joining,omitempty"`         // the peer's address; ClusterID and Bootstrap are then empty
+	AwaitsVote  bool   `json:"awaits_vote,omitempty"`     // admitted, but not a voter yet
+	Incarnation uint64 `json:"incarnation"`               // the highest ever given out
+	Diverged    string `json:"diverged,omitempty"`        // why the node must not start any more
+	DataKey     string `json:"encrypted_under,omitempty"` // id of the key that log and snapshots need
+	ClearLeft   bool   `json:"clear_left,omitempty"`      // some of them are from before DataKey was set
+	Sum         string `json:"sum,omitempty"`             // checksum of the other fields
 }
 
 // Identity records which node and which cluster a data directory belongs to. Every change is synced to disk before the
@@ -197,7 +199,7 @@ func (i *Identity) MarkDiverged(why string) error {
 func decodeRecord(b []byte) (record, error) {
 	var rec record
 	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields() // detects a damaged field name
+	d.DisallowUnknownFields() // detects a damaged field name, and a field that this version would ignore
 	if err := d.Decode(&rec); err != nil {
 		return record{}, fmt.Errorf("%w: %w", ErrCorruptIdentity, err)
 	}

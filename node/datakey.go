@@ -1,6 +1,22 @@
 package node
 
-import "github.com/botnode/botnode/internal/datakey"
+import (
+	"context"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// rulesEncrypted are the first rules under which log and snapshots are encrypted. Under older ones a node must be able
+// to go back to a version that can't read that.
+const rulesEncrypted = 7
+
+// purgeRetry is the wait after a failure to remove what is in clear.
+const purgeRetry = 10 * time.Second
 
 // openDataKey opens the key under which the node encrypts what it writes about people.
 func (n *Node) openDataKey() (err error) {
@@ -8,6 +24,53 @@ func (n *Node) openDataKey() (err error) {
 		n.dataKey = n.o.Memory.dataKey
 		return nil
 	}
-	n.dataKey, err = datakey.Open(n.o.DataDir, "", n.o.OutsideKeys)
+	n.dataKey, err = datakey.Open(n.o.DataDir, n.identity.DataKey(), n.o.OutsideKeys)
 	return err
+}
+
+// encryptUnder begins to encrypt log and snapshots if the cluster's rules allow it. A founder and a joiner call it
+// before their first entry, so that they write nothing in clear.
+func (n *Node) encryptUnder(rules uint64) error {
+	if rules < rulesEncrypted || n.o.Memory != nil {
+		return nil
+	}
+	r := n.raft.Load()
+	used, err := r.HasState()
+	if err == nil {
+		err = n.identity.MarkEncrypted(n.dataKey.ID(), used) // first, so that no older version reads what follows
+	}
+	if err == nil {
+		r.Encrypt()
+	}
+	return err
+}
+
+// encryptOlder encrypts a directory that was begun under older rules, once the cluster's allow it.
+func (n *Node) encryptOlder(ctx context.Context) {
+	if n.o.Memory != nil || n.Await(ctx, func(s *fsm.State) bool { return s.Rules >= rulesEncrypted }) != nil {
+		return
+	}
+	_ = pause.Try(ctx, purgeRetry, func() error { // it fails only when the node ends
+		err := n.replaceClear(ctx)
+		if err != nil && ctx.Err() == nil {
+			n.log.Warn("a part of the data directory is still unencrypted; trying again",
+				zap.String("code", "encryption_unfinished"), zap.Error(err))
+		}
+		return err
+	})
+}
+
+// replaceClear begins to encrypt, and removes what was written before.
+func (n *Node) replaceClear(ctx context.Context) error {
+	if err := n.encryptUnder(rulesEncrypted); err != nil || !n.identity.ClearLeft() {
+		return err
+	}
+	if err := n.raft.Load().Purge(ctx); err != nil {
+		return err
+	}
+	if err := n.identity.ClearRemoved(); err != nil {
+		return err
+	}
+	n.log.Info("the log and the snapshots are encrypted now")
+	return nil
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/botnode/botnode/admin"
@@ -33,11 +34,13 @@ func (n *Node) openEntry() {
 	n.founder = found.New(found.Options{
 		Cluster: &n.cluster, Founding: n.founding, Join: n.o.Join, Identity: n.identity, Keys: n.keys, Raft: r, Transport: n.transport,
 		Claims: n.claims, Advice: advice, Joins: &n.joins, Ready: func() bool { _, ok := n.established(); return ok }, Counted: n.registrar.Registered, Go: n.run, Log: n.log,
+		Prepare: func() error { return n.encryptUnder(cmp.Or(n.o.HoldRules, fsm.KnownRules)) },
 	})
 	n.joiner = join.New(join.Options{
 		Self: n.self, Bootstrap: n.o.Bootstrap, Join: n.o.Join, Expect: n.o.BootstrapExpect, Token: n.o.JoinToken, ReadToken: n.o.ReadJoinToken,
 		Cluster: &n.cluster, Founder: n.founder, Advice: advice, State: n.Replica, Identity: n.identity, Keys: n.keys, Raft: r,
 		Claims: n.claims, Transport: n.transport, Peers: n.peers, Joins: &n.joins, Life: n.ctx, Go: n.run, Log: n.log,
+		Prepare: n.encryptUnder,
 	})
 	n.gate = admit.New(admit.Options{
 		ID: n.o.ID, Addr: n.transport.Addr, Cluster: &n.cluster, Founder: n.founder, State: n.Replica, Identity: n.identity, Raft: r,

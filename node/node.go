@@ -242,7 +242,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
 		n.bots.FollowConfigs, n.bots.FollowTokens,
 		eraser.Follow, eraser.FollowAges,
-		n.backups.Run, n.warnIfNotHeld,
+		n.backups.Run, n.warnIfNotHeld, n.encryptOlder,
 		n.stories.Write, n.stories.FollowBots,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {

@@ -180,6 +180,7 @@ func (n *Node) openRaft() error {
 	r, err := consensus.Open(consensus.Options{
 		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore, Layer: n.transport.RaftLayer(), Peer: peerOf,
 		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain}, Caller: caller(methodElection), Resolve: n.peers.Reach,
+		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",
 		Effort:        n.machine.Effort,
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
 		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics, Logger: n.log.Named("raft"), Fatal: n.fatal().raft,

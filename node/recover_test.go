@@ -44,7 +44,7 @@ func cutOffAnywhere(t *testing.T, tls bool) {
 	must(t, l.PutKV(ctx, "a", []byte("1")))
 	agree(t, ctx, l)
 	must(t, l.Close())
-	read := func(at string) (*backup.Recovery, error) { return backup.OpenRecovery(at, zap.NewNop()) }
+	read := func(at string) (*backup.Recovery, error) { return backup.OpenRecovery(at, nil, zap.NewNop()) }
 	for cut, more := 0, true; more; cut++ {
 		at := filepath.Join(t.TempDir(), "joe")
 		must(t, os.CopyFS(at, os.DirFS(filepath.Join(dir, "joe"))))

@@ -86,6 +86,14 @@ func NewWriter(w io.Writer, k BackupKey, about []byte) (io.WriteCloser, error) {
 	return &streamWriter{w: w, box: newStreamBox(k, head, about), buf: make([]byte, 0, streamChunk)}, nil
 }
 
+// PlainSize returns how many bytes were written to a stream of size bytes.
+func PlainSize(size int64) int64 {
+	const overhead = 4 + 16 // a chunk's length and tag
+	size -= int64(streamHead)
+	chunks := (size + streamChunk + overhead - 1) / (streamChunk + overhead)
+	return size - chunks*overhead
+}
+
 // streamBox seals and opens the chunks of one stream.
 type streamBox struct {
 	gcm  cipher.AEAD

@@ -78,7 +78,7 @@ func TestVoteIsMissed(t *testing.T) {
 func TestSnapshotWithAnotherIndexIsLeftOut(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := openSnapshots(Options{Dir: dir, Logger: zap.NewNop(), Libraries: hclog.NewNullLogger()})
+	s, err := openSnapshots(Options{Dir: dir, Logger: zap.NewNop(), Libraries: hclog.NewNullLogger()}, new(encryption))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,26 +35,30 @@ type engine interface {
 	waste() int64
 }
 
-// checkedLog is a library's log with what the libraries lack: a checksum of each entry, and a record of how far the log
-// had been written.
+// checkedLog is a library's log with what the libraries lack: a checksum of each entry, encryption, and a record of how
+// far the log had been written.
 type checkedLog struct {
 	engine
-	kind   Kind
-	extent *extentRecord
+	o          Options
+	kind       Kind
+	encryption *encryption
+	extent     *extentRecord
 	// snapshot returns the highest index that a snapshot covers; commit returns a committed index.
 	snapshot, commit func() uint64
 
 	// mu serializes appends and deletions: raft compacts the log while it appends.
 	mu sync.Mutex
+	// moving is locked, after mu, while engine is replaced. Those who don't hold mu take its read lock.
+	moving sync.RWMutex
 }
 
 // openLog opens a directory's log in the store that the options select. used says that the directory isn't new.
-func openLog(o Options, snapshot func() uint64, used bool) (*checkedLog, error) {
+func openLog(o Options, enc *encryption, snapshot func() uint64, used bool) (*checkedLog, error) {
 	extent, err := openExtent(o.Dir, used)
 	if err != nil {
 		return nil, err
 	}
-	l := &checkedLog{extent: extent, snapshot: snapshot, commit: func() uint64 { return 0 }}
+	l := &checkedLog{o: o, encryption: enc, extent: extent, snapshot: snapshot, commit: func() uint64 { return 0 }}
 	if err := l.open(o); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -76,9 +80,10 @@ func (l *checkedLog) open(o Options) (err error) {
 	if err := l.verify(); err != nil || o.Log == "" || o.Log == l.kind {
 		return err
 	}
-	if err := l.moveTo(o.Log, o); err != nil {
+	if err := l.moveTo(o.Log); err != nil {
 		return fmt.Errorf("move the log from %s to %s: %w", l.kind, o.Log, err)
 	}
+	l.kind = o.Log
 	return nil
 }
 
@@ -129,11 +134,28 @@ func (l *checkedLog) verify() error {
 	return nil
 }
 
+// FirstIndex returns the first index, 0 for none.
+func (l *checkedLog) FirstIndex() (uint64, error) {
+	l.moving.RLock()
+	defer l.moving.RUnlock()
+	return l.engine.FirstIndex()
+}
+
+// LastIndex returns the last index, 0 for none.
+func (l *checkedLog) LastIndex() (uint64, error) {
+	l.moving.RLock()
+	defer l.moving.RUnlock()
+	return l.engine.LastIndex()
+}
+
 // GetLog reads one entry. A damaged entry that a snapshot covers is reported as not found, so raft sends the snapshot.
 func (l *checkedLog) GetLog(index uint64, out *raft.Log) error {
 	err := l.read(index, out)
 	if err == nil {
 		err = unsum(out)
+	}
+	if err == nil {
+		err = l.encryption.decrypt(out)
 	}
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) && index <= l.snapshot() {
 		return raft.ErrLogNotFound
@@ -143,6 +165,8 @@ func (l *checkedLog) GetLog(index uint64, out *raft.Log) error {
 
 // read reads an entry with its checksum still attached. The libraries' decoders may panic on damaged data.
 func (l *checkedLog) read(index uint64, out *raft.Log) (err error) {
+	l.moving.RLock()
+	defer l.moving.RUnlock()
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errEntrySum, p)
@@ -170,14 +194,19 @@ func (l *checkedLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.dropOutrun(logs[0].Index); err != nil {
 		return err
 	}
-	sealed := make([]*raft.Log, len(logs))
-	for i, e := range logs {
-		sealed[i] = summed(e)
-	}
-	if err := l.engine.StoreLogs(sealed); err != nil {
+	if err := l.engine.StoreLogs(l.encode(logs)); err != nil {
 		return err
 	}
 	return l.extent.stored(logs[len(logs)-1].Index, l.commit())
+}
+
+// encode returns entries as they are stored. The checksum covers the encrypted bytes, so it finds damage without a key.
+func (l *checkedLog) encode(logs []*raft.Log) []*raft.Log {
+	out := make([]*raft.Log, len(logs))
+	for i, e := range logs {
+		out[i] = summed(l.encryption.encrypt(e))
+	}
+	return out
 }
 
 // dropOutrun deletes a log that ends below the snapshot preceding the entry next. Raft deletes such a log when it

@@ -178,7 +178,7 @@ func (m *modelLog) open(t *rapid.T, dir string) {
 	var err error
 	o := Options{Dir: dir, Log: m.kind, SegmentBytes: 4 << 10, Libraries: hclog.NewNullLogger()}
 	if err = errors.Join(os.MkdirAll(dir, 0o700), finishMove(dir)); err == nil {
-		m.log, err = openLog(o, func() uint64 { return m.snapshot }, false)
+		m.log, err = openLog(o, new(encryption), func() uint64 { return m.snapshot }, false)
 	}
 	if err != nil {
 		t.Fatalf("open: %v", err)

@@ -38,7 +38,9 @@ func NewMemory() *Memory {
 
 // Store returns what raft keeps in m.
 func (m *Memory) Store() *Store {
-	return &Store{Log: m, Vote: m.vote, Snapshots: &Snapshots{SnapshotStore: &memorySnapshots{m}}}
+	snapshots := &Snapshots{SnapshotStore: &memorySnapshots{m}, encryption: new(encryption)}
+	_ = snapshots.noteExisting() // a list in memory never fails
+	return &Store{Log: m, Vote: m.vote, Snapshots: snapshots}
 }
 
 // Clone returns a copy of the current contents, as a node would find them after a crash. Later writes to the original

@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -17,24 +18,49 @@ const (
 	leftSuffix = ".old"
 )
 
-// moveTo migrates the log to another store. It first writes a complete, durable copy. It then renames the old log,
+// moveTo moves the log into new files of a store. It first writes a complete, durable copy. It then renames the old log,
 // which puts the copy in force. The next start undoes a move interrupted before the rename, and finishes one
 // interrupted after it (finishMove).
-func (l *checkedLog) moveTo(k Kind, o Options) error {
-	log := filepath.Join(o.Dir, fileOf(l.kind))
-	err := errors.Join(l.copyTo(k, o), l.engine.Close())
-	l.engine = nil
-	if err == nil {
-		err = durable.Rename(log, log+leftSuffix)
-	}
-	if err == nil {
-		err = finishMove(o.Dir)
-	}
+//
+// The log may be in use. Appends wait only while the uncommitted entries are copied and the files are exchanged.
+func (l *checkedLog) moveTo(k Kind) error {
+	to, err := openEngine(k, filepath.Join(l.o.Dir, fileOf(k)+copySuffix), l.o)
 	if err != nil {
 		return err
 	}
-	l.kind = k
-	l.engine, err = openEngine(k, filepath.Join(o.Dir, fileOf(k)), o)
+	c := &logCopy{from: l, to: to}
+	if err := c.extend(l.commit()); err != nil {
+		return errors.Join(err, to.Close())
+	}
+	if err := l.exchange(c, k); err != nil {
+		return err
+	}
+	return finishMove(l.o.Dir)
+}
+
+// exchange completes and closes a copy, and puts it in force. If that fails halfway, the log stays closed.
+func (l *checkedLog) exchange(c *logCopy, k Kind) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := errors.Join(c.extend(math.MaxUint64), c.to.Close()); err != nil {
+		return err
+	}
+	l.moving.Lock()
+	defer l.moving.Unlock()
+	old, next := filepath.Join(l.o.Dir, fileOf(l.kind)), filepath.Join(l.o.Dir, fileOf(k))
+	if err := l.engine.Close(); err != nil {
+		return err
+	}
+	if err := durable.Rename(old, old+leftSuffix); err != nil {
+		return err
+	}
+	if err := durable.Rename(next+copySuffix, next); err != nil {
+		return err
+	}
+	opened, err := openEngine(k, next, l.o)
+	if err == nil {
+		l.engine = opened
+	}
 	return err
 }
 
@@ -48,9 +74,11 @@ func finishMove(dir string) error {
 			}
 			continue
 		}
-		log := filepath.Join(dir, fileOf(k.other()))
-		if err := ignoreAbsent(durable.Rename(log+copySuffix, log)); err != nil {
-			return err
+		for _, to := range Kinds { // there is one copy at most
+			log := filepath.Join(dir, fileOf(to))
+			if err := ignoreAbsent(durable.Rename(log+copySuffix, log)); err != nil {
+				return err
+			}
 		}
 		if err := os.RemoveAll(left); err != nil {
 			return err
@@ -61,14 +89,6 @@ func finishMove(dir string) error {
 		errs = append(errs, os.RemoveAll(filepath.Join(dir, fileOf(k)+copySuffix)))
 	}
 	return errors.Join(append(errs, durable.Sync(dir))...)
-}
-
-// other returns the store that isn't k.
-func (k Kind) other() Kind {
-	if k == WAL {
-		return Bolt
-	}
-	return WAL
 }
 
 // fileOf names the file or the folder of a log.
@@ -92,42 +112,57 @@ func kindOf(dir string) (k Kind, known bool) {
 // copyBytes is about how much of a log is copied at a time.
 const copyBytes = 4 << 20
 
-// copyTo copies the entries with their checksums. Of the entries that a snapshot covers, it copies only those after the
-// last damaged one; earlier ones are useless.
-func (l *checkedLog) copyTo(k Kind, o Options) (err error) {
-	to, err := openEngine(k, filepath.Join(o.Dir, fileOf(k)+copySuffix), o)
+// logCopy is a copy of a log that is being written.
+type logCopy struct {
+	from *checkedLog
+	to   engine
+	// first is the log's first index when the copy began, and next the index to copy next. Both are 0 until then.
+	first, next uint64
+}
+
+// extend copies the entries up to an index, encrypted as new ones are.
+func (c *logCopy) extend(upTo uint64) error {
+	first, err := c.from.FirstIndex()
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, to.Close()) }()
-	first, err := l.FirstIndex()
+	last, err := c.from.LastIndex()
 	if err != nil {
 		return err
 	}
-	last, err := l.LastIndex()
-	if err != nil || last == 0 {
-		return err
+	if c.next > 0 && first != c.first {
+		return errOvertaken
 	}
-	for i := min(last, l.snapshot()); i >= first; i-- {
-		if l.GetLog(i, new(raft.Log)) != nil {
-			first = i + 1
-			break
-		}
+	if last = min(last, upTo); last == 0 || last < first {
+		return nil
+	}
+	if c.next == 0 {
+		c.first, c.next = first, c.from.firstUseful(first)
 	}
 	var batch []*raft.Log
-	bytes := 0
-	for i := first; i <= last; i++ {
+	for bytes := 0; c.next <= last; c.next++ {
 		e := new(raft.Log)
-		if err := l.read(i, e); err != nil {
+		if err := c.from.GetLog(c.next, e); err != nil {
 			return err
 		}
 		batch, bytes = append(batch, e), bytes+len(e.Data)
-		if i == last || bytes >= copyBytes {
-			if err := to.StoreLogs(batch); err != nil {
+		if c.next == last || bytes >= copyBytes {
+			if err := c.to.StoreLogs(c.from.encode(batch)); err != nil {
 				return err
 			}
 			batch, bytes = nil, 0
 		}
 	}
 	return nil
+}
+
+// firstUseful returns the index after the last damaged entry that a snapshot covers, or first if there is none.
+func (l *checkedLog) firstUseful(first uint64) uint64 {
+	last, _ := l.LastIndex() // the caller has just read it
+	for i := min(last, l.snapshot()); i >= first; i-- {
+		if l.GetLog(i, new(raft.Log)) != nil {
+			return i + 1
+		}
+	}
+	return first
 }

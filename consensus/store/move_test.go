@@ -3,6 +3,7 @@ package store
 import (
 	"bufio"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -10,12 +11,27 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/hashicorp/go-hclog"
 )
 
 // lastMoved is the end of the log that is moved in tests.
 const lastMoved = 3000
+
+// other returns the store that isn't k.
+func (k Kind) other() Kind {
+	if k == WAL {
+		return Bolt
+	}
+	return WAL
+}
+
+// copyTo writes the copy of a move.
+func (l *checkedLog) copyTo(k Kind) error {
+	to, err := openEngine(k, filepath.Join(l.o.Dir, fileOf(k)+copySuffix), l.o)
+	if err != nil {
+		return err
+	}
+	return errors.Join((&logCopy{from: l, to: to}).extend(math.MaxUint64), to.Close())
+}
 
 // movable makes a directory with a log in a store.
 func movable(t *testing.T, kind Kind) (dir string) {
@@ -57,8 +73,7 @@ func TestMoveIsCutOffAnywhere(t *testing.T) {
 			for _, next := range []Kind{from, from.other(), ""} {
 				dir := movable(t, from)
 				s := openTest(t, dir, "")
-				o := Options{Dir: dir, SegmentBytes: 16 << 10, Libraries: hclog.NewNullLogger()}
-				if err := errors.Join(s.log.copyTo(from.other(), o), s.Close()); err != nil {
+				if err := errors.Join(s.log.copyTo(from.other()), s.Close()); err != nil {
 					t.Fatal(err)
 				}
 				log, copied := filepath.Join(dir, fileOf(from)), filepath.Join(dir, fileOf(from.other()))

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -18,6 +19,9 @@ import (
 const (
 	// snapshotDir is where the library keeps snapshots, each in a folder.
 	snapshotDir = "snapshots"
+	// stateFile is the state in a snapshot's folder, and unfinishedSuffix ends the name of a folder that isn't in force.
+	stateFile        = "state.bin"
+	unfinishedSuffix = ".tmp"
 	// snapshotsRetained is how many snapshots stay on disk: the newest may turn out to be unreadable.
 	snapshotsRetained = 2
 	// sumFile holds the checksum of a snapshot's meta.json. The library checksums only the state, but a flipped bit in
@@ -31,11 +35,13 @@ type Snapshots struct {
 	dir    string // "" in memory
 	log    *zap.Logger
 	newest atomic.Uint64
-	reach  atomic.Uint64
+	// reach is the snapshot of the highest index, or nil.
+	reach      atomic.Pointer[raft.SnapshotMeta]
+	encryption *encryption
 }
 
 // openSnapshots opens a directory's snapshots, after deleting those that an earlier process left unfinished.
-func openSnapshots(o Options) (*Snapshots, error) {
+func openSnapshots(o Options, enc *encryption) (*Snapshots, error) {
 	if err := removeUnfinished(filepath.Join(o.Dir, snapshotDir)); err != nil {
 		return nil, err
 	}
@@ -43,21 +49,36 @@ func openSnapshots(o Options) (*Snapshots, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot store: %w", err)
 	}
-	s := &Snapshots{SnapshotStore: files, dir: o.Dir, log: o.Logger}
-	list, err := s.List()
-	if err != nil {
+	s := &Snapshots{SnapshotStore: files, dir: o.Dir, log: o.Logger, encryption: enc}
+	if err := s.noteExisting(); err != nil {
 		return nil, Damaged(PartSnapshot, err)
 	}
-	if len(list) > 0 {
-		s.reach.Store(list[0].Index)
-	}
 	return s, nil
+}
+
+// noteExisting notes how far the snapshots of earlier processes reach.
+func (s *Snapshots) noteExisting() error {
+	list, err := s.List()
+	if len(list) > 0 {
+		s.reached(list[0])
+	}
+	return err
+}
+
+// reached notes a finished snapshot.
+func (s *Snapshots) reached(m *raft.SnapshotMeta) {
+	for {
+		old := s.reach.Load()
+		if old != nil && m.Index <= old.Index || s.reach.CompareAndSwap(old, m) {
+			return
+		}
+	}
 }
 
 // removeUnfinished deletes unfinished snapshots. The library ignores them but never deletes them, and each can be as
 // large as the state.
 func removeUnfinished(snapshots string) error {
-	left, err := filepath.Glob(filepath.Join(snapshots, "*.tmp"))
+	left, err := filepath.Glob(filepath.Join(snapshots, "*"+unfinishedSuffix))
 	for _, path := range left {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
@@ -71,24 +92,54 @@ func removeUnfinished(snapshots string) error {
 func (s *Snapshots) Newest() uint64 { return s.newest.Load() }
 
 // Reach returns the higher of Newest and the index of the newest snapshot that existed at Open.
-func (s *Snapshots) Reach() uint64 { return s.reach.Load() }
+func (s *Snapshots) Reach() uint64 {
+	index, _ := s.LastEntry()
+	return index
+}
+
+// LastEntry returns Reach, and the term of that entry.
+func (s *Snapshots) LastEntry() (index, term uint64) {
+	if m := s.reach.Load(); m != nil {
+		return m.Index, m.Term
+	}
+	return 0, 0
+}
+
+// Open opens a snapshot. Content and size are those that it was given, whether or not it is encrypted.
+func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, file, err := s.SnapshotStore.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	var plain io.Reader
+	if plain, meta.Size, err = s.encryption.decryptSnapshot(file, meta.Size); err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return meta, struct {
+		io.Reader
+		io.Closer
+	}{plain, file}, nil
+}
 
 // Create starts a snapshot.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration,
 	confIndex uint64, trans raft.Transport,
 ) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, conf, confIndex, trans)
+	if err == nil {
+		sink, err = s.encryption.encryptSnapshot(sink)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return &snapshotSink{SnapshotSink: sink, store: s, index: index}, nil
+	return &snapshotSink{SnapshotSink: sink, store: s, index: index, term: term}, nil
 }
 
 // snapshotSink is a snapshot that is being written.
 type snapshotSink struct {
 	raft.SnapshotSink
-	store *Snapshots
-	index uint64
+	store       *Snapshots
+	index, term uint64
 }
 
 // Close finishes the snapshot.
@@ -100,7 +151,7 @@ func (s *snapshotSink) Close() error {
 		return err
 	}
 	raise(&s.store.newest, s.index)
-	raise(&s.store.reach, s.index)
+	s.store.reached(&raft.SnapshotMeta{Index: s.index, Term: s.term})
 	return nil
 }
 

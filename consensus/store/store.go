@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/datakey"
 )
 
 // Options say which directory is opened, and how.
@@ -19,6 +21,10 @@ type Options struct {
 	// SegmentBytes is the size of a WAL file (default 64 MiB). Files are preallocated, so that an append changes no file
 	// metadata.
 	SegmentBytes int
+	// Key decrypts what is encrypted; nil for a directory that is all in clear. With Encrypt, or from the call of
+	// Store.Encrypt on, entries and snapshots are encrypted under it.
+	Key     *datakey.Key
+	Encrypt bool
 	// Logger defaults to a silent one. Libraries receives the libraries' log messages.
 	Logger    *zap.Logger
 	Libraries hclog.Logger
@@ -57,7 +63,9 @@ func Open(o Options) (_ *Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	snaps, err := openSnapshots(o)
+	enc := &encryption{key: o.Key}
+	enc.on.Store(o.Encrypt)
+	snaps, err := openSnapshots(o, enc)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +73,7 @@ func Open(o Options) (_ *Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	log, err := openLog(o, snaps.Reach, used || len(vote.values) > 0)
+	log, err := openLog(o, enc, snaps.Reach, used || len(vote.values) > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +86,13 @@ func (s *Store) Kind() Kind {
 		return ""
 	}
 	return s.log.kind
+}
+
+// Encrypt has all that is written from now on encrypted under Options.Key. It does nothing in a Memory.
+func (s *Store) Encrypt() {
+	if s.log != nil {
+		s.log.encryption.on.Store(true)
+	}
 }
 
 // Close closes the files.
@@ -121,6 +136,8 @@ func (s *Store) Waste() int64 {
 	if s.log == nil {
 		return 0
 	}
+	s.log.moving.RLock()
+	defer s.log.moving.RUnlock()
 	return s.log.waste()
 }
 
@@ -129,6 +146,8 @@ func (s *Store) Pieces() ([]Piece, error) {
 	if s.log == nil {
 		return nil, nil
 	}
+	s.log.moving.RLock()
+	defer s.log.moving.RUnlock()
 	return s.log.pieces()
 }
 

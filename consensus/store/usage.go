@@ -26,8 +26,8 @@ func UsageOf(dir string) (u Usage, err error) {
 	}
 	snapshot := func(path string, info fs.FileInfo) error {
 		u.SnapshotBytes += info.Size()
-		done := filepath.Ext(filepath.Dir(path)) != ".tmp"
-		if done && filepath.Base(path) == "state.bin" && info.ModTime().After(u.NewestSnapshot) {
+		done := filepath.Ext(filepath.Dir(path)) != unfinishedSuffix
+		if done && filepath.Base(path) == stateFile && info.ModTime().After(u.NewestSnapshot) {
 			u.NewestSnapshot = info.ModTime()
 		}
 		return nil

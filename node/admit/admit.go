@@ -60,7 +60,7 @@ func (g *Gate) Admit(ctx context.Context, req peers.Request) (peers.Answer, erro
 		return refuseOlder(req, rules), nil
 	}
 	if req.Prepare {
-		return peers.Answer{ClusterID: g.o.Cluster.Get()}, nil
+		return peers.Answer{ClusterID: g.o.Cluster.Get(), Rules: rules}, nil
 	}
 	if owner, taken := taken(g.o.Raft.Servers(), req); taken {
 		return refuseTaken(req.ID, owner), nil

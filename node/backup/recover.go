@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/keys"
@@ -111,7 +112,7 @@ type Recovery struct {
 }
 
 // OpenRecovery reads a directory to the end of its log, and changes nothing.
-func OpenRecovery(dir string, log *zap.Logger) (_ *Recovery, err error) {
+func OpenRecovery(dir string, outside datakey.Outside, log *zap.Logger) (_ *Recovery, err error) {
 	r := &Recovery{dir: dir}
 	if r.identity, err = membership.OpenExisting(dir); err != nil {
 		return nil, err
@@ -135,7 +136,13 @@ func OpenRecovery(dir string, log *zap.Logger) (_ *Recovery, err error) {
 	if keys.Ready() {
 		r.keys = keys
 	}
-	if r.offline, err = consensus.OpenOffline(consensus.Options{ID: r.NodeID, Dir: dir, Logger: log}); err != nil {
+	o := consensus.Options{ID: r.NodeID, Dir: dir, Encrypt: r.identity.DataKey() != "", Logger: log}
+	if o.Encrypt {
+		if o.Key, err = datakey.Load(dir, r.identity.DataKey(), outside); err != nil {
+			return nil, err
+		}
+	}
+	if r.offline, err = consensus.OpenOffline(o); err != nil {
 		return nil, err
 	}
 	if err := r.replay(); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/keys"
 )
@@ -62,27 +61,25 @@ func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.Re
 	return res, err
 }
 
-// spool returns a file that is gone once it is closed or the process ends.
-func (k *Keeper) spool() (*disk.Scratch, error) { return disk.NewScratch(k.o.Dir, "restore-*.tmp") }
-
 // receive spools a backup to this node's disk and reads it.
 func (k *Keeper) receive(from io.Reader) (*Backup, error) {
-	f, err := k.spool()
+	f, err := newSpool(k.o.Dir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	dir := filepath.Dir(f.Name())
+	dir := filepath.Dir(f.file.Name())
 	switch _, err := io.Copy(&diskRoom{to: f, free: func() (uint64, bool) { return freeOf(dir) }}, from); {
 	case errors.Is(err, admin.ErrRefused):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("%w: the file did not come whole: %w", admin.ErrBadRequest, err)
 	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
+	file, err := f.reader()
+	if err != nil {
 		return nil, err
 	}
-	b, err := Read(bufio.NewReaderSize(f, 1<<20), k.unseal())
+	b, err := Read(bufio.NewReaderSize(file, 1<<20), k.unseal())
 	return b, backupErr(err)
 }
 
@@ -107,7 +104,8 @@ func (k *Keeper) restore(ctx context.Context, b *Backup, o admin.RestoreOptions,
 
 // prepared is a snapshot for raft to restore.
 type prepared struct {
-	file     *disk.Scratch
+	file     *spool
+	body     io.Reader // reads file
 	size     int64
 	index    uint64
 	renewal  fsm.Renewal
@@ -150,12 +148,12 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	}
 	defer c.Release()
 	p.index = c.Index()
-	f, err := k.spool()
+	f, err := newSpool(k.o.Dir)
 	if err != nil {
 		return nil, err
 	}
 	if p.size, err = keys.Sealed(c, k.o.Keys).WriteTo(f); err == nil {
-		_, err = f.Seek(0, io.SeekStart)
+		p.body, err = f.reader()
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -195,7 +193,7 @@ func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 		})
 		return err
 	}
-	switch err := r.RestoreSnapshot(ctx, consensus.Restoration{Body: p.file, Size: p.size, Index: p.index, Check: check}); {
+	switch err := r.RestoreSnapshot(ctx, consensus.Restoration{Body: p.body, Size: p.size, Index: p.index, Check: check}); {
 	case errors.Is(err, consensus.ErrNotRestored):
 		return fmt.Errorf("%w: nothing was changed: %w", admin.ErrNotReady, err)
 	case err != nil:

@@ -65,6 +65,8 @@ type Options struct {
 	// Ready reports whether this node leads a cluster that is set up. Counted reports whether this
 	// process is registered.
 	Ready, Counted func() bool
+	// Prepare is called before the first entry is written.
+	Prepare func() error
 	// Go runs a function whose context ends with the node.
 	Go  func(func(context.Context))
 	Log *zap.Logger
@@ -85,7 +87,7 @@ func (f *Founder) Found() error {
 	if done {
 		return ErrLogMissing
 	}
-	if err := errors.Join(f.o.Founding.begin(), f.o.Keys.Found(id)); err != nil {
+	if err := errors.Join(f.o.Founding.begin(), f.o.Keys.Found(id), f.o.Prepare()); err != nil {
 		return err
 	}
 	f.o.Cluster.Set(id) // a sole voter leads at once, and writes it into the log

@@ -48,6 +48,8 @@ type Options struct {
 	Transport *transport.Transport
 	Peers     *peers.Peers
 	Joins     *sync.Mutex // held while this node joins, or answers a join
+	// Prepare is called with the cluster's rules before its first entry arrives. An older leader tells none: 0.
+	Prepare func(rules uint64) error
 	// Life ends with the node. Go runs a function with Life as its context.
 	Life context.Context
 	Go   func(func(context.Context))
@@ -140,6 +142,9 @@ func (j *Joiner) request(ctx context.Context, peer string) (peers.Answer, error)
 	before := j.o.Cluster.Get()
 	a, err := j.insist(ctx, peer, req)
 	if err != nil {
+		return a, err
+	}
+	if err := j.o.Prepare(a.Rules); err != nil {
 		return a, err
 	}
 	j.o.Cluster.Set(a.ClusterID)

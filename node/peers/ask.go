@@ -39,6 +39,7 @@ type Request struct {
 type Answer struct {
 	ClusterID string         `json:"cluster_id,omitempty"`
 	Index     uint64         `json:"index,omitempty"` // log index that a joiner must apply
+	Rules     uint64         `json:"rules,omitempty"` // join: the rules in force
 	Refused   string         `json:"refused,omitempty"`
 	Hint      string         `json:"hint,omitempty"`
 	Retryable bool           `json:"retryable,omitempty"`

@@ -147,7 +147,9 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 	}
 	logs, err := os.ReadFile(c.nodes["robert"].log)
 	must(t, err)
-	if !strings.Contains(string(logs), "runs an older version than the cluster") {
+	// It stops at node.json if the directory is encrypted by now, and else at the log.
+	said := func(text string) bool { return strings.Contains(string(logs), text) }
+	if !said("of a newer version") && !said("runs an older version than the cluster") {
 		t.Error("its log doesn't say why")
 	}
 	c.Launch(c.nodes["robert"], present)

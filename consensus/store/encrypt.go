@@ -1,0 +1,137 @@
+package store
+
+import (
+	"bufio"
+	"crypto/cipher"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/trust"
+)
+
+// errOtherKey is damage, too: whoever opens a store has checked that the key is the directory's.
+var errOtherKey = errors.New("it is encrypted under another key than this directory's")
+
+const (
+	// encryptedType is set in the stored type of an entry whose data is encrypted.
+	encryptedType raft.LogType = 0x80
+	// entriesPerKey keeps the random nonces of one key far below the 2^32 that are safe.
+	entriesPerKey = 1 << 24
+	// snapshotEpoch marks a stream as the store's own. A cluster's secrets, which may have encrypted the snapshot that
+	// is inside, begin with epoch 1.
+	snapshotEpoch = 0
+)
+
+// encryption encrypts entries and snapshots once it is on. It reads both kinds, since a directory has both for a while.
+type encryption struct {
+	key *datakey.Key // nil if there is none
+	on  atomic.Bool
+	// last is the cipher of the entry that was used last, or nil.
+	last atomic.Pointer[entryCipher]
+}
+
+// entryCipher is the cipher of the entries whose index, divided by entriesPerKey, is n.
+type entryCipher struct {
+	cipher.AEAD
+	n uint64
+}
+
+func (c *encryption) cipherOf(index uint64) cipher.AEAD {
+	n := index / entriesPerKey
+	e := c.last.Load()
+	if e == nil || e.n != n {
+		e = &entryCipher{c.key.AEAD(fmt.Sprint("log ", n)), n}
+		c.last.Store(e)
+	}
+	return e.AEAD
+}
+
+// position binds encrypted data to its entry.
+func position(l *raft.Log) []byte {
+	return order.AppendUint64(order.AppendUint64(make([]byte, 0, 16), l.Index), l.Term)
+}
+
+// encrypt returns an entry as it is stored. It doesn't change l.
+func (c *encryption) encrypt(l *raft.Log) *raft.Log {
+	if !c.on.Load() || len(l.Data) == 0 {
+		return l
+	}
+	out := *l
+	out.Type |= encryptedType
+	out.Data = c.cipherOf(l.Index).Seal(nil, nil, l.Data, position(l))
+	return &out
+}
+
+// decrypt undoes encrypt.
+func (c *encryption) decrypt(l *raft.Log) error {
+	if l.Type&encryptedType == 0 {
+		return nil
+	}
+	if c.key == nil {
+		return errOtherKey
+	}
+	data, err := c.cipherOf(l.Index).Open(nil, nil, l.Data, position(l))
+	if err != nil {
+		return errOtherKey
+	}
+	l.Type, l.Data = l.Type&^encryptedType, data
+	return nil
+}
+
+func (c *encryption) snapshotKey(uint64) (trust.BackupKey, bool) {
+	if c.key == nil {
+		return trust.BackupKey{}, false
+	}
+	return trust.BackupKey{Epoch: snapshotEpoch, Key: c.key.Derive("snapshots")}, true
+}
+
+// encryptSnapshot returns a sink that writes to sink.
+func (c *encryption) encryptSnapshot(sink raft.SnapshotSink) (raft.SnapshotSink, error) {
+	if !c.on.Load() {
+		return sink, nil
+	}
+	key, _ := c.snapshotKey(snapshotEpoch) // it is on only with a key
+	stream, err := trust.NewWriter(sink, key, nil)
+	if err != nil {
+		return nil, errors.Join(err, sink.Cancel())
+	}
+	return &encryptedSink{sink, stream}, nil
+}
+
+// encryptedSink is a snapshot that is encrypted as it is written.
+type encryptedSink struct {
+	raft.SnapshotSink
+	stream io.WriteCloser
+}
+
+// Write implements io.Writer.
+func (s *encryptedSink) Write(b []byte) (int, error) { return s.stream.Write(b) }
+
+// Close finishes the snapshot.
+func (s *encryptedSink) Close() error {
+	if err := s.stream.Close(); err != nil {
+		return errors.Join(err, s.Cancel())
+	}
+	return s.SnapshotSink.Close()
+}
+
+// isEncrypted reports whether the store has encrypted a snapshot. It consumes nothing.
+func isEncrypted(snapshot *bufio.Reader) bool {
+	epoch, stream := trust.StreamEpoch(snapshot)
+	return stream && epoch == snapshotEpoch
+}
+
+// decryptSnapshot returns what was written to a snapshot of size bytes, and the size of that.
+func (c *encryption) decryptSnapshot(file io.Reader, size int64) (io.Reader, int64, error) {
+	in := bufio.NewReader(file)
+	if !isEncrypted(in) {
+		return in, size, nil
+	}
+	plain, err := trust.NewReader(in, c.snapshotKey, nil)
+	return plain, trust.PlainSize(size), err
+}

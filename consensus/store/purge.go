@@ -1,0 +1,89 @@
+package store
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/botnode/botnode/internal/durable"
+)
+
+// errOvertaken says that the leader's snapshot arrived during a purge.
+var errOvertaken = errors.New("another snapshot has arrived meanwhile: try again")
+
+// Purge removes from the disk all snapshots but the one that this process has finished last, and what is left of
+// deleted entries. What remains is encrypted if encryption is on. It may be interrupted at any point, and repeated.
+func (s *Store) Purge() error {
+	if s.log == nil {
+		return nil
+	}
+	if err := s.Snapshots.removeOlder(); err != nil {
+		return fmt.Errorf("remove older snapshots: %w", err)
+	}
+	if err := s.log.rewrite(); err != nil {
+		return fmt.Errorf("rewrite the log: %w", err)
+	}
+	return nil
+}
+
+// removeOlder removes all finished snapshots but the newest, also those that are damaged.
+func (s *Snapshots) removeOlder() error {
+	dir := filepath.Join(s.dir, snapshotDir)
+	all, err := os.ReadDir(dir) // before the newest is chosen, so that none that arrives later is among them
+	if err != nil {
+		return err
+	}
+	keep, err := s.own()
+	if err != nil {
+		return err
+	}
+	for _, e := range all {
+		if e.Name() != keep && filepath.Ext(e.Name()) != unfinishedSuffix {
+			err = errors.Join(err, removeSnapshot(filepath.Join(dir, e.Name())))
+		}
+	}
+	return errors.Join(err, durable.Sync(dir))
+}
+
+// own returns the id of the newest snapshot, if this process has written it as it would now. One from before the start
+// may be damaged, and one whose transfer began before encryption is in clear.
+func (s *Snapshots) own() (string, error) {
+	list, err := s.List()
+	if err != nil {
+		return "", err
+	}
+	if len(list) == 0 || list[0].Index != s.Newest() {
+		return "", errOvertaken
+	}
+	f, err := os.Open(filepath.Join(s.dir, snapshotDir, list[0].ID, stateFile))
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	if s.encryption.on.Load() && !isEncrypted(bufio.NewReader(f)) {
+		return "", errOvertaken
+	}
+	return list[0].ID, nil
+}
+
+// removeSnapshot renames a snapshot first, so that a crash leaves no part of it that looks damaged.
+func removeSnapshot(path string) error {
+	if err := os.Rename(path, path+unfinishedSuffix); err != nil {
+		return ignoreAbsent(err)
+	}
+	return os.RemoveAll(path + unfinishedSuffix)
+}
+
+// rewrite moves the log into new files of the same store. Both libraries keep the bytes of deleted entries: the WAL in
+// a file that also has later ones, and bbolt in its free pages.
+func (l *checkedLog) rewrite() error {
+	if err := finishMove(l.o.Dir); err != nil { // of an attempt that has failed
+		return err
+	}
+	if err := l.moveTo(l.kind); err != nil {
+		return errors.Join(err, finishMove(l.o.Dir)) // the disk may be full
+	}
+	return nil
+}
