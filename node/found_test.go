@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/node"
 )
 
@@ -65,7 +66,9 @@ func TestClusterIsBornWithTheNewestRules(t *testing.T) {
 		})
 	}
 	must(t, l.Close())
-	log, err := consensus.OpenOffline(consensus.Options{ID: "joe", Dir: filepath.Join(dir, "joe")})
+	key, err := datakey.Load(filepath.Join(dir, "joe"), "", nil)
+	must(t, err)
+	log, err := consensus.OpenOffline(consensus.Options{ID: "joe", Dir: filepath.Join(dir, "joe"), Key: key})
 	must(t, err)
 	b := &born{Machine: fsm.NewMachine()}
 	_, err = log.Replay(b)

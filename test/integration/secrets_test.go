@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/test/datadir"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -121,8 +123,6 @@ func TestNoSecretShows(t *testing.T) {
 	}
 
 	audit(t, c, secrets, canary)
-	c.Unharmed()
-	c.Emptied()
 }
 
 // keysOf adds what the nodes' own key files hold, and the authorities' keys.
@@ -203,7 +203,7 @@ func stateOf(t *testing.T, c *cluster) (s *fsm.State) {
 }
 
 // audit looks for secrets in files, logs, arguments and answers, and for something
-// in each that is there.
+// in each that is there. It ends the nodes.
 func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 	t.Helper()
 	look := func(where string, text []byte, seen string) {
@@ -230,7 +230,7 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 		if err != nil || files < 3 {
 			t.Fatalf("%s: %d files, %v", id, files, err)
 		}
-		look(id+"'s directory", all, canary)
+		look(id+"'s directory", all, "")
 		look(id+"'s log", []byte(n.proc.Log()), "the bot's sealed token is in use")
 		argv, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", n.proc.PID()))
 		if err != nil {
@@ -239,6 +239,13 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 		look(id+"'s arguments", argv, "--proxy-addr")
 		look(id+"'s metrics", c.answer(id, "/metrics"), "botnode_is_leader")
 		auditRoutes(t, c, id, look, canary)
+	}
+	c.Unharmed()
+	c.Emptied()
+	for id, n := range c.nodes { // the data key, which may lie beside the log, must not lead to a secret either
+		c.Kill9(id)
+		entries, snapshots := datadir.Decrypted(t, n.dir)
+		look(id+"'s decrypted directory", slices.Concat(slices.Concat(entries, snapshots)...), canary)
 	}
 }
 

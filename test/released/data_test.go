@@ -18,8 +18,10 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
+	"github.com/botnode/botnode/test/datadir"
 )
 
 // unpack unpacks a release's data directory, of node joe, into a folder.
@@ -115,6 +117,7 @@ func holds(t *testing.T, n *node.Node, all bool) {
 }
 
 // TestReleasedDirectoryOpens: a node starts on the directory of the released program, with its log in either store.
+// Soon nothing of it is in clear any more, and it still holds the same.
 func TestReleasedDirectoryOpens(t *testing.T) { eachRelease(t, directoryOpens) }
 
 func directoryOpens(t *testing.T, folder string) {
@@ -122,10 +125,24 @@ func directoryOpens(t *testing.T, folder string) {
 		t.Run(string(kind), func(t *testing.T) {
 			dir := t.TempDir()
 			unpack(t, folder, dir)
-			n, _ := start(t, dir, kind)
+			inClear := func() bool { return bytes.Contains(datadir.Raw(t, dir), []byte("!ping again")) }
+			if !inClear() {
+				t.Fatal("the search finds no message in the released directory")
+			}
+			n, ctx := start(t, dir, kind)
+			holds(t, n, true)
+			if err := pause.Asking(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) }); err != nil || inClear() {
+				t.Errorf("a message is still in clear: %v", err)
+			}
 			holds(t, n, true)
 		})
 	}
+}
+
+// encrypted reports whether joe's directory in dir says that it is all encrypted.
+func encrypted(dir string) bool {
+	b, _ := os.ReadFile(filepath.Join(dir, "joe", "node.json"))
+	return bytes.Contains(b, []byte("encrypted_under")) && !bytes.Contains(b, []byte("clear_left"))
 }
 
 // TestReleasedBackupOpens: a backup of the released program is restored into a new cluster.

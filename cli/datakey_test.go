@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/botnode/botnode/internal/datakey"
+)
+
+func TestDataKeyFile(t *testing.T) {
+	key := write(t, strings.Repeat("k", 32)+"\r\n")
+	for _, given := range []struct{ flag, variable, config string }{
+		{flag: key}, {variable: key}, {config: write(t, "data_key_file: "+key+"\n")},
+	} {
+		vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_KEY_FILE": given.variable, "BOTNODE_CONFIG": given.config}
+		var args []string
+		if given.flag != "" {
+			args = []string{"--data-key-file", given.flag}
+		}
+		if c, err := configOf(t, Options{}, vars, args...); err != nil || len(c.node.OutsideKeys) != 1 {
+			t.Errorf("%+v: %v", given, err)
+		}
+	}
+	for _, bad := range []string{write(t, "short"), filepath.Join(t.TempDir(), "none")} {
+		_, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t"}, "--data-key-file", bad)
+		if _, usage := errors.AsType[*usageError](err); !usage || !strings.Contains(err.Error(), "--data-key-file") {
+			t.Errorf("%s: %v", bad, err)
+		}
+	}
+}
+
+// TestKeyErrorsAreNoDamage: they have a code of their own, and an exit code that stops a supervisor's restarts.
+func TestKeyErrorsAreNoDamage(t *testing.T) {
+	for _, cause := range []error{datakey.ErrNeeded, datakey.ErrWrong, datakey.ErrLost} {
+		core, logs := observer.New(zap.WarnLevel)
+		_, usage := errors.AsType[*usageError](classify(explainDataDir(zap.New(core), cause)))
+		if !usage || logs.FilterField(zap.String("code", "data_key_refused")).Len() != 1 {
+			t.Errorf("%v: a usage error: %v, logged %v", cause, usage, logs.All())
+		}
+	}
+}
+
+func TestBackupsBesideTheData(t *testing.T) {
+	dir, key := t.TempDir(), write(t, strings.Repeat("k", 32))
+	inside := filepath.Join(dir, "backups")
+	for _, c := range []struct {
+		args []string
+		want int
+	}{
+		{nil, 0},
+		{[]string{"--backup-dir", dir + "-backups"}, 0},
+		{[]string{"--backup-dir", inside}, 1},
+		{[]string{"--backup-dir", inside, "--cluster-tls"}, 0},
+		{[]string{"--backup-dir", inside, "--cluster-tls", "--data-key-file", key}, 1},
+	} {
+		config, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": dir}, c.args...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		core, logs := observer.New(zap.WarnLevel)
+		config.say(zap.New(core))
+		if got := logs.FilterField(zap.String("code", "backups_beside_data")).Len(); got != c.want {
+			t.Errorf("%v: %d warnings", c.args, got)
+		}
+	}
+}

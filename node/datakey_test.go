@@ -1,0 +1,152 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/lab"
+	"github.com/botnode/botnode/test/datadir"
+)
+
+// written begins each message of these tests.
+const written = "what-a-user-wrote"
+
+// writeMessages has users write a short and a long message, and waits until all nodes have them.
+func writeMessages(ctx context.Context, t *testing.T, l *lab.Lab) {
+	t.Helper()
+	for _, text := range []string{written, written + strings.Repeat(" "+rand.Text(), 70)} {
+		_, err := l.Discord().Say(sim.Say{Content: text})
+		must(t, err)
+		must(t, l.WaitSettled(ctx))
+	}
+	must(t, l.PutKV(ctx, "text", []byte(written)))
+	for _, id := range l.Living() {
+		until(ctx, t, "the messages at "+id, func() (ok bool) {
+			l.Node(id).View(func(s *fsm.State) { _, ok = s.Bot("default").KVGet("text") })
+			return ok
+		})
+	}
+}
+
+// identityOf returns the text of a directory's node.json.
+func identityOf(t *testing.T, dir string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(dir, "node.json"))
+	must(t, err)
+	return string(b)
+}
+
+// hidden checks that the directory of a stopped node shows no text, no entry and no snapshot. It returns how many
+// snapshots there are.
+func hidden(t *testing.T, dir string) int {
+	t.Helper()
+	raw := datadir.Raw(t, dir)
+	entries, snapshots := datadir.Decrypted(t, dir)
+	found, of := datadir.InClear(raw, slices.Concat(entries, snapshots))
+	if text := bytes.Contains(raw, []byte(written)); text || found > 0 || of == 0 {
+		t.Errorf("%s shows the text: %v, and %d of %d entries and snapshots", dir, text, found, of)
+	}
+	return len(snapshots)
+}
+
+// TestNewClusterWritesNothingInClear: a founder and a joiner without TLS encrypt from their first entry on.
+func TestNewClusterWritesNothingInClear(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	stores := map[string]store.Kind{"joe": store.WAL, "mike": store.Bolt}
+	l, ctx := tuned(t, dir, func(id string, o *node.Options) { o.LogStore = stores[id] }, "joe")
+	writeMessages(ctx, t, l)
+	must(t, l.Add(ctx, "mike"))
+	writeMessages(ctx, t, l)
+	must(t, l.Close())
+	for id := range stores {
+		if hidden(t, filepath.Join(dir, id)) > 0 || strings.Contains(identityOf(t, filepath.Join(dir, id)), "clear_left") {
+			t.Errorf("%s had something to remove", id)
+		}
+	}
+}
+
+// TestEncryptionBeginsWithItsRules: while older rules are held the same search finds everything, and afterwards nothing.
+func TestEncryptionBeginsWithItsRules(t *testing.T) {
+	t.Parallel()
+	dir, hold := t.TempDir(), uint64(fsm.OldestHeldRules)
+	joe := filepath.Join(dir, "joe")
+	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.HoldRules = hold }, "joe")
+	writeMessages(ctx, t, l)
+	restoreOwn := func() { // which leaves a snapshot
+		n := l.Node("joe")
+		_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(save(t, ctx, n)), admin.RestoreOptions{KeepSessions: true})
+		must(t, err)
+	}
+	restoreOwn()
+	must(t, l.PutKV(ctx, "again", []byte(strings.Repeat(written, 5))))
+	must(t, l.Stop(ctx, "joe"))
+	raw := datadir.Raw(t, joe)
+	entries, snapshots := datadir.Decrypted(t, joe)
+	before := slices.Concat(entries, snapshots)
+	if found, of := datadir.InClear(raw, before); found < of || len(snapshots) == 0 || !bytes.Contains(raw, []byte(written)) {
+		t.Fatalf("the search finds %d of %d entries and snapshots, or no text", found, of)
+	}
+	if strings.Contains(identityOf(t, joe), "encrypted") {
+		t.Error("node.json has a field that the previous version refuses")
+	}
+	hold = 0
+	must(t, l.Restart(ctx, "joe"))
+	until(ctx, t, "the end of the encryption", func() bool {
+		text := identityOf(t, joe)
+		return strings.Contains(text, "encrypted") && !strings.Contains(text, "clear_left")
+	})
+	must(t, l.Close())
+	if found, _ := datadir.InClear(datadir.Raw(t, joe), before); found > 0 || hidden(t, joe) != 1 {
+		t.Errorf("%d older entries or snapshots are left", found)
+	}
+}
+
+// TestOutsideKey: a node that has been given a key needs it from then on, to start and to be recovered.
+func TestOutsideKey(t *testing.T) {
+	t.Parallel()
+	dir, right := t.TempDir(), datakey.Outside{datakey.New()}
+	joe := filepath.Join(dir, "joe")
+	var given datakey.Outside
+	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.OutsideKeys = given }, "joe")
+	must(t, l.PutKV(ctx, "a", []byte("1")))
+	must(t, l.Stop(ctx, "joe"))
+	given = right
+	must(t, l.Restart(ctx, "joe"))
+	if got := value(t, l, "a"); string(got) != "1" {
+		t.Errorf("the value is %q", got)
+	}
+	must(t, l.Close())
+	refused := func(keys datakey.Outside, want error) {
+		t.Helper()
+		before := datadir.Raw(t, joe)
+		_, start := node.New(node.Options{ID: "joe", DataDir: joe, ClusterAddr: "127.0.0.1:0", OutsideKeys: keys})
+		_, recovery := backup.OpenRecovery(joe, keys, zap.NewNop())
+		if !errors.Is(start, want) || !errors.Is(recovery, want) || !bytes.Equal(datadir.Raw(t, joe), before) {
+			t.Errorf("start: %v, recover: %v; want %v, and no change", start, recovery, want)
+		}
+	}
+	refused(nil, datakey.ErrNeeded)
+	refused(datakey.Outside{datakey.New()}, datakey.ErrWrong)
+	if r, err := backup.OpenRecovery(joe, right, zap.NewNop()); r == nil || r.Counts.Keys == 0 {
+		t.Errorf("recover doesn't read the state: %v", err) // it refuses a sole voter only after that
+	}
+	must(t, os.Remove(filepath.Join(joe, datakey.FileName)))
+	refused(right, datakey.ErrLost)
+}
