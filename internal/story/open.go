@@ -21,6 +21,8 @@ type state struct {
 	Open bool      `json:"open"`
 	At   time.Time `json:"at"`
 	Gaps []Gap     `json:"gaps,omitempty"`
+	// Keep is how long each class was kept.
+	Keep [classes]time.Duration `json:"keep"`
 	// Bots has what SetBot was told last.
 	Bots map[string]uint64 `json:"bots,omitempty"`
 }
@@ -29,18 +31,25 @@ type state struct {
 func Open(o Options) *Store {
 	s := &Store{o: o, queue: queue{filled: make(chan struct{}, 1), large: make(chan struct{}, 1)}}
 	now := time.Now()
+	if o.Ran.IsZero() {
+		s.report(o.Folder.Clear())
+	}
 	stateErr := s.load()
-	before := s.state
-	s.state.Open, s.state.At, s.unsaved = true, now, true
 	err := s.openSegments(now)
 	switch {
 	case err != nil || stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist):
 		s.lose(Gap{Until: now, Cause: Damaged})
-	case before.Open:
-		s.lose(Gap{From: s.lastEvent(before.At, now), Until: now, Cause: Killed})
-	case o.Ran.After(before.At):
-		s.lose(Gap{From: before.At, Until: now, Cause: Off})
+	case s.state.Open:
+		s.lose(Gap{From: s.lastEvent(s.state.At, now), Until: now, Cause: Killed})
+	case o.Ran.After(s.state.At):
+		s.lose(Gap{From: s.state.At, Until: now, Cause: Off})
 	}
+	for c, was := range s.state.Keep {
+		if s.state.Keep[c] = o.keep(class(c)); stateErr == nil && was < s.state.Keep[c] {
+			s.lose(Gap{Until: now.Add(-was), Cause: Expired, SeenOnly: class(c) == seen})
+		}
+	}
+	s.state.Open, s.state.At, s.unsaved = true, now, true
 	s.report(errors.Join(err, s.save()))
 	return s
 }
@@ -125,6 +134,9 @@ func (s *Store) openSegment(seg *segment, now time.Time) error {
 	t, err := (&reader{file: f, cipher: s.o.Cipher}).table()
 	f.close()
 	if err != nil {
+		if !s.state.Open { // Close has finished it, so it is cut short
+			s.lose(seg.span.gap(Damaged, seg.class))
+		}
 		_, err = s.rewrite(seg, nil)
 		return err
 	}

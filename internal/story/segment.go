@@ -132,6 +132,9 @@ func (r *reader) block(at frameRef) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if n, err := s2.DecodedLen(b); err != nil || n > blockBytes+lengthSize+maxRecord {
+		return nil, errDamaged
+	}
 	if r.wide, err = s2.Decode(r.wide[:cap(r.wide)], b); err != nil {
 		return nil, errDamaged
 	}

@@ -18,8 +18,8 @@ type Options struct {
 	Cipher cipher.AEAD
 	// Node and Version are set in the records that lack them.
 	Node, Version string
-	// Ran is the last time at which the node is known to have run before; zero for a new node. If the store wasn't
-	// open then, it has a gap.
+	// Ran is the last time at which the node is known to have run before. If the store wasn't open then, it has a
+	// gap. It is zero for a node without a cluster, whose stories would be another cluster's and are deleted.
 	Ran time.Time
 	Log *zap.Logger
 }

@@ -72,6 +72,9 @@ func (s *Store) append(c class, block []byte, now time.Time) error {
 	}
 	seg, frame := s.current[c], s.pack(block)
 	if err := s.o.Folder.write(seg.name, seg.size, frame); err != nil {
+		if seg.size == 0 {
+			err = errors.Join(err, s.remove(seg))
+		}
 		return err
 	}
 	seg.builder.add(block, frame)
@@ -83,7 +86,7 @@ func (s *Store) append(c class, block []byte, now time.Time) error {
 // complete reports whether a segment takes no more blocks.
 func (s *Store) complete(seg *segment, now time.Time) bool {
 	return seg.size >= s.o.segmentBytes() || len(seg.builder.blocks) == maxBlocks ||
-		seg.size > 0 && now.Sub(seg.begun) >= s.o.segmentTime(seg.class)
+		now.Sub(seg.begun) >= s.o.segmentTime(seg.class)
 }
 
 // segmentName is the format of a segment's file name: when it was begun, in Unix nanoseconds, and its class.
