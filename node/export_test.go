@@ -126,3 +126,6 @@ func (n *Node) SetUp(ctx context.Context) error {
 func (n *Node) AllowAllIntents(bot string) {
 	n.intents[bot].Denied = func(context.Context) (discord.Intents, error) { return 0, nil }
 }
+
+// KnowNoRequests makes the node answer other nodes as a version does that lacks their requests' kinds.
+func (n *Node) KnowNoRequests() { n.peers.Serve(nil) }

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/internal/story"
+)
+
+func TestStoryLimits(t *testing.T) {
+	for args, want := range map[string]*story.Limits{
+		"": new(story.DefaultLimits()),
+		"--stories-keep=720h --stories-keep-seen=0 --stories-size=5 --stories-text": {
+			Keep: 720 * time.Hour, Bytes: 5 << 20, Text: true,
+		},
+		"--stories-keep=0 --stories-size=0": {KeepSeen: time.Hour},
+		"--stories-keep=721h":               nil,
+		"--stories-keep=-1h":                nil,
+		"--stories-keep-seen=5s":            nil,
+		"--stories-size=2000000":            nil,
+	} {
+		fs := startFlags()
+		if err := fs.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		got, err := storyLimits(fs)
+		flag, _, _ := strings.Cut(args, "=")
+		if want == nil && (err == nil || !strings.HasPrefix(err.Error(), flag+":")) || want != nil && (err != nil || *got != *want) {
+			t.Errorf("%s: %+v, %v", args, got, err)
+		}
+	}
+}
