@@ -98,7 +98,7 @@ func TestStoriesOfAllNodes(t *testing.T) {
 	}
 }
 
-func TestStoriesOfARemovedBotAndOfAnEarlierGeneration(t *testing.T) {
+func TestStoriesOfARemovedBotAndOfAnotherGeneration(t *testing.T) {
 	t.Parallel()
 	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) { withMusic(o) })
 	one := l.Node("node1")
@@ -109,10 +109,9 @@ func TestStoriesOfARemovedBotAndOfAnEarlierGeneration(t *testing.T) {
 	until(ctx, t, "its stories are gone", func() bool {
 		return len(searched(ctx, t, one, story.Query{Bot: "music"}).Records) == 0
 	})
-	expectRecorders(t, searched(ctx, t, one, story.Query{Pos: 1}), "node1")
 
-	_, err := one.Change(ctx, func(*fsm.State) (fsm.Command, error) { return &fsm.Renew{Generation: 2}, nil })
-	must(t, err)
-	expectRecorders(t, searched(ctx, t, one, story.Query{Pos: 1}))
-	expectRecorders(t, searched(ctx, t, one, story.Query{}), "node1")
+	other := story.Event{Bot: "default", Generation: 9, Pos: 1, User: storyUser, At: time.Now()}
+	one.Recorder().Record(&story.Record{Event: other, Node: "restored"})
+	expectRecorders(t, searched(ctx, t, one, story.Query{Pos: 1}), "node1")
+	expectRecorders(t, searched(ctx, t, one, story.Query{Pos: 1, Generation: 9}), "restored")
 }

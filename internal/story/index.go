@@ -1,6 +1,7 @@
 package story
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -35,17 +36,22 @@ func hashField(i int, value []byte) (bucket int, tag uint16) {
 	return int(h % buckets), uint16(h >> 32)
 }
 
-// add notes the records of the segment's newest block.
-func (x *index) add(number int, block []byte) {
+// add notes the records of the segment's newest block, and returns their times.
+func (x *index) add(number int, block []byte) span {
+	times := noSpan()
+	var last head // spares the hash of what neighbours share
 	for r := range records(block) {
 		h := parseHead(r[lengthSize:])
+		times = times.join(span{h.at, h.at})
 		for i, f := range &h.fields {
-			if len(f) > 0 {
+			if len(f) > 0 && !bytes.Equal(f, last.fields[i]) {
+				last.fields[i] = f
 				bucket, tag := hashField(i, f)
 				x[bucket] = addEntry(x[bucket], uint32(number)<<16|uint32(tag))
 			}
 		}
 	}
+	return times
 }
 
 // addEntry appends an entry unless the bucket has it.

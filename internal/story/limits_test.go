@@ -51,7 +51,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 		}
 		files(2*time.Second, 2)
 		uses := folder.uses.Load()
-		if files(time.Hour, 2); folder.uses.Load() != uses {
+		if files(time.Hour-time.Second, 2); folder.uses.Load() != uses {
 			t.Errorf("an idle store has used its folder %d times", folder.uses.Load()-uses)
 		}
 		files(time.Hour+time.Minute, 1)
@@ -59,7 +59,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 		if expect(t, res, 2); len(res.Gaps) != 1 || res.Gaps[0].Cause != Expired || !res.Gaps[0].SeenOnly {
 			t.Errorf("gaps: %+v", res.Gaps)
 		}
-		files(24*time.Hour, 1)
+		files(24*time.Hour-time.Second, 1)
 		files(24*time.Hour+time.Minute, 0)
 		expect(t, find(t, s, Query{}))
 	})

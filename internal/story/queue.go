@@ -7,6 +7,8 @@ import (
 )
 
 const (
+	// flushAfter is how long a record waits for others to share its block.
+	flushAfter = time.Second
 	// maxQueue bounds the bytes of a class that wait to be written.
 	maxQueue = 8 << 20
 	// earlyFlush is the number of bytes that are written without waiting for more.
@@ -70,6 +72,3 @@ func signal(c chan struct{}) {
 	default:
 	}
 }
-
-// flushAfter is how long a record waits for others to share its block.
-const flushAfter = time.Second

@@ -67,8 +67,8 @@ type builder struct {
 
 // add notes a block whose frame has been written.
 func (b *builder) add(block, frame []byte) {
-	b.index.add(len(b.blocks), block)
-	b.blocks = append(b.blocks, blockRef{frameRef{b.size, int64(len(frame))}, spanOf(block)})
+	times := b.index.add(len(b.blocks), block)
+	b.blocks = append(b.blocks, blockRef{frameRef{b.size, int64(len(frame))}, times})
 	b.size += int64(len(frame))
 }
 
