@@ -324,10 +324,10 @@ func (x *execution) once() (out Outcome, err error) {
 	ctx := newDeadline(x.ctx, t.since.Add(x.timeout()), x.d.grace, func() { x.abandon(t) })
 	defer func() { x.spent += time.Since(t.since) - ctx.end() }()
 	t.waits.ctx, t.waits.suspect = ctx, x.suspect
+	traced, notes := x.beginStory(ctx, t)
 	if x.current.Store(t); x.urgent || x.hurried.Load() {
 		t.waits.hurry()
 	}
-	traced, notes := x.beginStory(ctx, t)
 	out, panicked := x.protect(traced, Delivery{
 		Entry: x.turn.Entry, Handler: name, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran,
 		Excused: x.turn.Excused, Urgent: x.urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx), Notes: notes,

@@ -42,7 +42,7 @@ func (d *dispatcher) noteAdded(added []*fsm.Entry) {
 		}
 		d.added = append(d.added, addedEntry{protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}, now})
 		if timed(e) && e.Retries == 0 {
-			d.m.stories.fired(e, d.lanes.Generation())
+			d.m.stories.fired(e, d.m.generation())
 		}
 	}
 }
