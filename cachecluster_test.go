@@ -37,6 +37,12 @@ type noted struct {
 
 func startNoted(t *testing.T, register func(*noted, *Bot)) *noted {
 	t.Helper()
+	return startTuned(t, nil, register)
+}
+
+// startTuned is startNoted with other options of the node.
+func startTuned(t *testing.T, tune func(string, *node.Options), register func(*noted, *Bot)) *noted {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	n := &noted{t: t, ctx: ctx, lines: make(map[string]bool)}
@@ -44,6 +50,7 @@ func startNoted(t *testing.T, register func(*noted, *Bot)) *noted {
 	n.Lab, err = lab.New(lab.Options{
 		Discord: sim.Options{Latency: -1, Guilds: 1, Members: 6, Shards: 1, IdentifyWindow: time.Millisecond},
 		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
+		Tune:    tune,
 		Program: func(string) node.Program {
 			n.bot = New()
 			register(n, n.bot)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -73,22 +72,6 @@ func ran(e story.Event, run story.Run) *story.Record {
 	return &story.Record{Event: e, Runs: []story.Run{run}}
 }
 
-// paths names each span after its ancestors.
-func paths(spans []tracingtest.Span) map[string]tracingtest.Span {
-	out := map[string]tracingtest.Span{}
-	for _, s := range spans {
-		path := s.Name
-		for at := s; at.Parent != ""; path = at.Name + " > " + path {
-			i := slices.IndexFunc(spans, func(p tracingtest.Span) bool { return p.ID == at.Parent && p.Trace == at.Trace })
-			if at = (tracingtest.Span{Name: "?"}); i >= 0 {
-				at = spans[i]
-			}
-		}
-		out[path] = s
-	}
-	return out
-}
-
 func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 	t.Setenv("OTEL_SERVICE_NAME", "greeter")
 	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "stage=test")
@@ -130,7 +113,7 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 		greet + " > set timer": {"botnode.name": "remind/3", "botnode.due": "2026-01-01T12:00:00Z"},
 	}
 	spans := collector.Spans()
-	got := paths(spans)
+	got := collector.Paths()
 	if len(spans) != len(want) || strings.Contains(fmt.Sprint(spans), e.Text) {
 		t.Errorf("spans: %+v", spans)
 	}

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	collectorpb "go.opentelemetry.io/proto/slim/otlp/collector/trace/v1"
 	commonpb "go.opentelemetry.io/proto/slim/otlp/common/v1"
 	tracepb "go.opentelemetry.io/proto/slim/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
@@ -41,12 +43,24 @@ type Collector struct {
 
 // New starts a collector that ends with the test.
 func New(t testing.TB) *Collector {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Serve(t, ln)
+}
+
+// Serve is New for a listener in another network namespace.
+func Serve(t testing.TB, ln net.Listener) *Collector {
 	c := &Collector{}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := c.take(r); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
-	}))
+	})
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: handler}}
+	server.Start()
 	t.Cleanup(server.Close)
 	c.URL = server.URL
 	return c
@@ -57,6 +71,23 @@ func (c *Collector) Spans() []Span {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.spans)
+}
+
+// Paths returns the spans so far by their names, which follow those of their ancestors: "parent > child". A parent
+// that hasn't come is "?". Of several spans with one path, it returns the last.
+func (c *Collector) Paths() map[string]Span {
+	spans, out := c.Spans(), map[string]Span{}
+	for _, s := range spans {
+		path := s.Name
+		for at := s; at.Parent != ""; path = at.Name + " > " + path {
+			i := slices.IndexFunc(spans, func(p Span) bool { return p.ID == at.Parent && p.Trace == at.Trace })
+			if at = (Span{Name: "?"}); i >= 0 {
+				at = spans[i]
+			}
+		}
+		out[path] = s
+	}
+	return out
 }
 
 func (c *Collector) take(r *http.Request) (err error) {
@@ -73,7 +104,7 @@ func (c *Collector) take(r *http.Request) (err error) {
 	if err != nil {
 		return err
 	}
-	var data tracepb.TracesData
+	var data collectorpb.ExportTraceServiceRequest
 	if err := proto.Unmarshal(raw, &data); err != nil {
 		return err
 	}

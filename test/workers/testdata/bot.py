@@ -94,6 +94,10 @@ class Bot(discord.Client):
         words = m.content.split()
         if words == ["!crash"]:
             os.kill(os.getpid(), signal.SIGKILL)
+        if words == ["!throw"]:
+            raise ValueError("on purpose")
+        if words == ["!later"]:
+            self.loop.call_later(0.1, lambda: self.loop.create_task(m.channel.send("later")))
         if words[:1] == ["!echo"] and not QUIET:
             await m.channel.send(f"echo {words[1]}")
 

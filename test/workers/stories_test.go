@@ -1,0 +1,59 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/tracing/tracingtest"
+)
+
+// TestStoriesAndSpans: `botnode why` and a collector learn what a listener has done with each event.
+func TestStoriesAndSpans(t *testing.T) {
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		s := newSite(t, 1)
+		ln, err := s.net.Host(0).Listen("tcp", "127.0.0.1:4318")
+		must(t, err)
+		collector := tracingtest.Serve(t, ln)
+		env := []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"}
+		c := newCluster(s, setup{command: command, oneHost: true, env: env})
+		c.serving()
+		const send = "POST /channels/{id}/messages"
+		for _, tc := range []struct{ content, span, why string }{
+			{"!echo 1", send, "answered"},
+			{"!later", send, "answered"},
+			{"!throw", "Error: on purpose", "on purpose"},
+			{"!crash", "the worker has ended", "dead letter"},
+		} {
+			said, err := c.say(sim.Say{Content: tc.content})
+			must(t, err)
+			c.until(tc.content+" has its spans", func() error { return traceHas(collector, said.ID, tc.span) })
+			c.until(tc.content+" has its story", func() error {
+				out, _ := c.run("why", fmt.Sprint(said.ID))
+				if !strings.Contains(out, tc.why) {
+					return fmt.Errorf("want %q in:\n%s", tc.why, out)
+				}
+				t.Log(out)
+				return nil
+			})
+		}
+	})
+}
+
+// traceHas returns nil if the trace of a message has a span with a text in its name or its error.
+func traceHas(collector *tracingtest.Collector, message sim.ID, text string) error {
+	spans := collector.Spans()
+	root := slices.IndexFunc(spans, func(s tracingtest.Span) bool {
+		return s.Parent == "" && s.Attributes["discord.message.id"] == fmt.Sprint(message)
+	})
+	if root < 0 || !slices.ContainsFunc(spans, func(s tracingtest.Span) bool {
+		return s.Trace == spans[root].Trace && strings.Contains(s.Name+s.Error, text)
+	}) {
+		return fmt.Errorf("no span with %q in the trace of %d", text, message)
+	}
+	return nil
+}
