@@ -22,6 +22,7 @@ func TestStoriesAndSpans(t *testing.T) {
 		env := []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"}
 		c := newCluster(s, setup{command: command, oneHost: true, env: env})
 		c.serving()
+		guild := s.sim.GuildIDs()[0]
 		const send = "POST /channels/{id}/messages"
 		for _, tc := range []struct{ content, span, why string }{
 			{"!echo 1", send, "answered"},
@@ -29,11 +30,11 @@ func TestStoriesAndSpans(t *testing.T) {
 			{"!throw", "Error: on purpose", "on purpose"},
 			{"!crash", "the worker has ended", "dead letter"},
 		} {
-			said, err := c.say(sim.Say{Content: tc.content})
+			said, err := c.say(sim.Say{Channel: s.channels[0], Content: tc.content})
 			must(t, err)
 			c.until(tc.content+" has its spans", func() error { return traceHas(collector, said.ID, tc.span) })
 			c.until(tc.content+" has its story", func() error {
-				out, _ := c.run("why", fmt.Sprint(said.ID))
+				out, _ := c.run("why", fmt.Sprintf("https://discord.com/channels/%d/%d/%d", guild, said.Channel, said.ID))
 				if !strings.Contains(out, tc.why) {
 					return fmt.Errorf("want %q in:\n%s", tc.why, out)
 				}
