@@ -105,6 +105,10 @@ func stub() http.Handler {
 		"GET /v1/dead-letters/9": admin.DeadLetterDetail{
 			DeadLetter: admin.DeadLetter{Pos: 9, User: "33", Error: "panicked\n\x1b[2J"}, Payload: json.RawMessage(`{"content":"hi"}`),
 		},
+		"POST /v1/forget": admin.Forgotten{
+			Events: 2, Nodes: []admin.ForgetNode{{ID: "joe", State: "done"}, {ID: "mike", State: "working"}},
+			Remains: []admin.Remainder{{Kind: "store", Bot: "default", Message: "its keys"}},
+		},
 	}
 	for pattern, v := range answers {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {

@@ -1,0 +1,355 @@
+package node_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/klauspost/compress/s2"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/bundle"
+	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/logtail"
+	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/forget"
+	"github.com/botnode/botnode/node/lab"
+	"github.com/botnode/botnode/shard"
+)
+
+// quoter fails at messages that say so, with an error that quotes them.
+type quoter struct{}
+
+func (quoter) Handle(_ context.Context, d shard.Delivery) shard.Outcome {
+	if text := string(origin.Of(d.Entry.Type, d.Entry.Raw).Content); strings.Contains(text, "fails") {
+		return shard.Outcome{Err: errors.New("can't parse " + text)}
+	}
+	return shard.Outcome{}
+}
+
+func (quoter) Policy(string) shard.HandlerPolicy { return shard.HandlerPolicy{Attempts: 1} }
+
+// archive is a lab on disk whose bot keeps all that it can of messages.
+type archive struct {
+	*lab.Lab
+	t   *testing.T
+	ctx context.Context
+	dir string
+}
+
+func newArchive(t *testing.T, nodes int) *archive {
+	t.Helper()
+	a, tails := &archive{t: t, dir: t.TempDir()}, make(map[string]*logtail.Tail)
+	for i := range nodes {
+		tails[name(i)] = logtail.New(1 << 20)
+	}
+	var err error
+	a.Lab, err = lab.New(lab.Options{
+		Dir:     a.dir,
+		Discord: sim.Options{Latency: -1, Guilds: 1, Members: 5, GlobalLimit: -1, NoRouteLimits: true},
+		Program: func(string) node.Program {
+			return node.Program{
+				Intents: discord.IntentsDefault | discord.IntentMessageContent, Handlers: quoter{},
+				Caches: map[string]fsm.CachePolicy{"messages": {Mode: "on"}},
+				Interests: []fsm.Interest{
+					{Type: discord.EventMessageCreate, Handlers: []string{"quote"}},
+					{Type: discord.EventMessageDelete, Handlers: []string{"quote"}},
+				},
+			}
+		},
+		Logger: func(id string) *zap.Logger {
+			return zap.New(zapcore.NewCore(zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig()), tails[id], zap.WarnLevel))
+		},
+		Tune: func(id string, o *node.Options) {
+			o.Stories = new(story.DefaultLimits())
+			o.Stories.Text = true
+			o.ForgetLog = tails[id].Clear
+			o.Inspect = func(context.Context, time.Duration) ([]bundle.File, []string) {
+				return []bundle.File{{Name: "log.txt", Data: tails[id].Text()}}, nil
+			}
+		},
+		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
+	})
+	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	a.ctx = ctx
+	t.Cleanup(func() {
+		cancel()
+		must(t, a.Close())
+	})
+	for i := range nodes {
+		must(t, a.Add(ctx, name(i)))
+	}
+	must(t, a.WaitSettled(ctx))
+	a.await("node1", "the newest rules", func(s *fsm.State) bool { return s.Rules == fsm.KnownRules })
+	return a
+}
+
+func (a *archive) await(id, what string, ok func(*fsm.State) bool) {
+	a.t.Helper()
+	if err := a.Node(id).Await(a.ctx, ok); err != nil {
+		a.t.Fatalf("never at %s: %s", id, what)
+	}
+}
+
+// say has a user write a message, and waits until it is handled.
+func (a *archive) say(m sim.Say) *sim.Said {
+	a.t.Helper()
+	said, err := a.Discord().Say(m)
+	must(a.t, err)
+	must(a.t, a.WaitSettled(a.ctx))
+	return said
+}
+
+// served returns what a node tells, by source.
+func (a *archive) served(id string) map[string][]byte {
+	a.t.Helper()
+	n, out := a.Node(id), make(map[string][]byte)
+	api := apiOf(a.t, n)
+	keep := func(source string, v any, err error) {
+		must(a.t, err)
+		text, err := json.Marshal(v)
+		must(a.t, err)
+		out[source] = append(out[source], text...)
+	}
+	_, err := api.StreamEvents(a.ctx, admin.EventsQuery{}, func(e admin.Event) error {
+		keep("events", e, nil)
+		return nil
+	}, func(admin.Gap) error { return nil })
+	must(a.t, err)
+	letters, err := api.DeadLetters(a.ctx)
+	keep("dead letters", letters, err)
+	overview, err := n.Overview(a.ctx)
+	keep("overview", overview, err)
+	found, err := n.Stories().Search(a.ctx, story.Query{Bot: "default", Limit: story.MaxLimit})
+	keep("stories", found.Records, err)
+	n.View(func(s *fsm.State) {
+		for _, message := range s.Bot("default").Cache().All(cache.Messages, cache.Ref{}) {
+			out["cache"] = append(out["cache"], message...)
+		}
+	})
+	var file bytes.Buffer
+	_, err = api.SaveSnapshot(a.ctx, &file)
+	must(a.t, err)
+	payload, err := backupfile.NewReader(&file, nil)
+	must(a.t, err)
+	out["backup"] = unpackSnapshot(a.t, payload)
+	file.Reset()
+	must(a.t, n.DebugBundle(a.ctx, &file, 0))
+	out["bundle"] = unzip(a.t, file.Bytes())
+	return out
+}
+
+func unzip(t *testing.T, file []byte) []byte {
+	t.Helper()
+	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
+	must(t, err)
+	var all bytes.Buffer
+	for _, f := range z.File {
+		r, err := f.Open()
+		must(t, err)
+		_, err = all.ReadFrom(r)
+		must(t, errors.Join(err, r.Close()))
+	}
+	return all.Bytes()
+}
+
+func unpackSnapshot(t *testing.T, r io.Reader) []byte {
+	t.Helper()
+	_, err := io.CopyN(io.Discard, r, int64(len("BNSNAP\x00\x01")))
+	must(t, err)
+	plain, err := io.ReadAll(s2.NewReader(r))
+	must(t, err)
+	return plain
+}
+
+// kept returns all entries and snapshots of a stopped node, decrypted and unpacked.
+func (a *archive) kept(id string) map[string][]byte {
+	a.t.Helper()
+	dir := filepath.Join(a.dir, id)
+	key, err := datakey.Load(dir, "", nil)
+	must(a.t, err)
+	st, err := store.Open(store.Options{Dir: dir, Key: key})
+	must(a.t, err)
+	defer func() { must(a.t, st.Close()) }()
+	first, err := st.Log.FirstIndex()
+	must(a.t, err)
+	last, err := st.Log.LastIndex()
+	must(a.t, err)
+	var all []byte
+	for i := max(first, 1); i <= last; i++ {
+		var e raft.Log
+		must(a.t, st.Log.GetLog(i, &e))
+		if cmds, err := fsm.SplitBatch(e.Data); e.Type == raft.LogCommand && err == nil {
+			all = append(all, bytes.Join(cmds, nil)...)
+		}
+	}
+	snapshots, err := st.Snapshots.List()
+	must(a.t, err)
+	for _, meta := range snapshots {
+		_, r, err := st.Snapshots.Open(meta.ID)
+		must(a.t, err)
+		all = append(all, unpackSnapshot(a.t, r)...)
+		must(a.t, r.Close())
+	}
+	return map[string][]byte{"disk": all}
+}
+
+// expect checks in which sources a text is: in those that are named, and if none is, in none.
+func (a *archive) expect(id string, sources map[string][]byte, text string, in ...string) {
+	a.t.Helper()
+	for source, data := range sources {
+		has := bytes.Contains(data, []byte(text))
+		if has && len(in) == 0 || !has && slices.Contains(in, source) {
+			a.t.Errorf("%s: %q is in its %s: %v", id, text, source, has)
+		}
+	}
+}
+
+// TestForgetAUser: nothing that the user wrote is served or kept afterwards, also by a node that was down.
+func TestForgetAUser(t *testing.T) {
+	t.Parallel()
+	a := newArchive(t, 3)
+	members := a.Discord().Members(a.Discord().GuildIDs()[0])
+	ann, bob := members[0], members[1]
+	first := a.say(sim.Say{User: ann, Content: "ann-wrote this"})
+	a.say(sim.Say{User: bob, Content: "bob-wrote a reply", ReplyTo: first.ID})
+	a.say(sim.Say{User: ann, Content: "ann-wrote what fails"})
+	a.say(sim.Say{User: ann, Content: "ann-wrote in private", DM: true})
+	deleted := a.say(sim.Say{User: ann, Content: "ann-wrote and deleted"})
+	must(t, a.Discord().DeleteMessage(deleted.Channel, deleted.ID))
+	must(t, a.WaitSettled(a.ctx))
+	three := a.Node("node3")
+	must(t, three.Sync(a.ctx))
+	must(t, three.TakeSnapshot(a.ctx))
+	for user, text := range map[sim.ID]string{ann: "ann-wrote", bob: "bob-wrote"} { // node3 may own no shard
+		three.Recorder().Record(&story.Record{Event: story.Event{
+			Bot: "default", Seq: int64(user), At: time.Now(), User: discord.Snowflake(user), Text: text,
+		}})
+	}
+	until(a.ctx, t, "all nodes answer", func() bool {
+		before := a.served("node3")
+		return !slices.ContainsFunc([]string{"events", "dead letters", "overview", "stories", "cache", "backup", "bundle"},
+			func(source string) bool { return !bytes.Contains(before[source], []byte("ann-wrote")) })
+	})
+	must(t, a.Stop(a.ctx, "node3"))
+	a.expect("node3", a.kept("node3"), "ann-wrote", "disk")
+	must(t, a.WaitSettled(a.ctx))
+
+	var res admin.Forgotten
+	api := apiOf(t, a.Node("node1"))
+	until(a.ctx, t, "a report", func() bool { // a starved cluster may lose its leader, or take a node for down
+		var err error
+		res, err = api.Forget(a.ctx, admin.ForgetRequest{User: discord.Snowflake(ann)})
+		return err == nil && res.Nodes[1].State == admin.ForgetDone && res.Nodes[2].State == admin.ForgetDown
+	})
+	var kinds []string
+	for _, r := range res.Remains {
+		kinds = append(kinds, r.Kind)
+	}
+	if want := []string{"members", "nodes", "backups", "logs"}; !slices.Equal(kinds, want) {
+		t.Errorf("what remains: %+v", res.Remains)
+	}
+	must(t, a.Restart(a.ctx, "node3"))
+	for _, id := range a.Nodes() {
+		a.await(id, "the id is forgotten", func(s *fsm.State) bool {
+			return s.LastErasure() > 0 && !slices.ContainsFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.User != 0 })
+		})
+	}
+	for _, id := range a.Nodes() {
+		after := a.served(id)
+		a.expect(id, after, "ann-wrote")
+		a.expect(id, after, "bob-wrote", "events", "cache", "backup")
+	}
+	a.expect("node3", a.served("node3"), "bob-wrote", "stories")
+	until(a.ctx, t, "equal digests at one index", a.sameState)
+	must(t, a.Close())
+	for _, id := range a.Nodes() {
+		kept := a.kept(id)
+		a.expect(id, kept, "ann-wrote")
+		a.expect(id, kept, "bob-wrote", "disk")
+	}
+}
+
+// sameState reports whether all nodes are at one index. They must have one digest then.
+func (a *archive) sameState() bool {
+	indexes, digests := make(map[uint64]bool), make(map[fsm.Digest]bool)
+	for _, id := range a.Nodes() {
+		indexes[a.Node(id).View(func(s *fsm.State) { digests[s.Digest()] = true })] = true
+	}
+	if len(indexes) == 1 && len(digests) > 1 {
+		a.t.Errorf("digests at one index: %v", digests)
+	}
+	return len(indexes) == 1
+}
+
+// TestOldEventsExpire: in a quiet cluster, first from the state and then from the disk.
+func TestOldEventsExpire(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	a := newArchive(t, 1)
+	a.say(sim.Say{Content: "old-text"})
+	a.say(sim.Say{Content: "it fails"})
+	logged, logs := observer.New(zap.WarnLevel)
+	n := a.Node("node1")
+	// expire runs a survey at a later time, and returns how many scans have begun in all.
+	expire := func(later time.Duration, sure bool) (scans uint64) {
+		e := forget.Eraser{ID: "node1", State: n.Replica, Log: zap.New(logged)}
+		e.Reached = func() (time.Time, bool) { return time.Now().Add(later), sure }
+		e.Expire(a.ctx)
+		must(t, n.Sync(a.ctx))
+		a.await("node1", "the scan's end", func(s *fsm.State) bool {
+			scans = s.Bot("default").ScansEnded
+			return !s.Bot("default").Expiring()
+		})
+		return scans
+	}
+	if expire(27*day, true) != 0 || expire(365*day, false) != 0 {
+		t.Fatal("an expiry before anything is due, or by a clock that has just jumped")
+	}
+	a.expect("node1", a.served("node1"), "old-text", "events", "cache", "backup")
+	until(a.ctx, t, "an expiry", func() bool { return expire(28*day+time.Minute, true) > 0 })
+	if scans := expire(0, true); expire(29*day, true) != scans {
+		t.Error("an expiry although nothing is left")
+	}
+	after := a.served("node1")
+	delete(after, "stories") // they have their own bound
+	a.expect("node1", after, "old-text")
+	lines := logs.FilterField(zap.String("code", "dead_letters_expired")).FilterField(zap.Int("count", 1))
+	if bytes.Contains(after["dead letters"], []byte("fails")) || lines.Len() == 0 {
+		t.Errorf("dead letters: %s; log: %v", after["dead letters"], logs.All())
+	}
+
+	must(t, a.Stop(a.ctx, "node1"))
+	a.expect("node1", a.kept("node1"), "old-text", "disk")
+	mark, yesterday := filepath.Join(a.dir, "node1", forget.PurgedFile), time.Now().Add(-day)
+	must(t, os.Chtimes(mark, yesterday, yesterday))
+	must(t, a.Restart(a.ctx, "node1"))
+	until(a.ctx, t, "a purge", func() bool {
+		info, err := os.Stat(mark)
+		return err == nil && time.Since(info.ModTime()) < day/2
+	})
+	must(t, a.Stop(a.ctx, "node1"))
+	a.expect("node1", a.kept("node1"), "old-text")
+}
