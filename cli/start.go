@@ -25,6 +25,7 @@ import (
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/daemon"
+	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/history"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/stories"
@@ -338,7 +339,7 @@ func (r *running) stop(ctx context.Context) error {
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, elsewhereFile,
-	history.AnsweredFile, history.SeriesFile, stories.Folder,
+	history.AnsweredFile, history.SeriesFile, stories.Folder, forget.PurgedFile,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

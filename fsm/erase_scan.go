@@ -174,8 +174,8 @@ func (x *scanStep) answers() bool {
 	return more
 }
 
-// errors removes the workers' last errors, and the errors and stacks in the cluster's timeline. Nothing tells whom
-// they quote.
+// errors removes the workers' last errors, and the errors, stacks and ids in the cluster's timeline. Nothing tells
+// whom an error quotes.
 func (x *scanStep) errors() (more bool) {
 	if x.n == 0 {
 		return false // the timeline's keys expire
@@ -196,7 +196,7 @@ func (x *scanStep) errors() (more bool) {
 	for _, key := range keys {
 		item, _ := x.b.KVGet(key)
 		item.Value = jsonscan.Merge(nil, nil, item.Value, func(field []byte) bool {
-			return string(field) == "error" || string(field) == "stack"
+			return slices.Contains([]string{"error", "stack", "guild_id", "channel_id", "user_id"}, string(field))
 		})
 		x.b.kv.drop(key)
 		x.b.kv.put(key, item)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -144,6 +145,8 @@ func (a *archive) served(id string) map[string][]byte {
 	keep("overview", overview, err)
 	found, err := n.Stories().Search(a.ctx, story.Query{Bot: "default", Limit: story.MaxLimit})
 	keep("stories", found.Records, err)
+	why, err := api.Why(a.ctx, admin.WhyQuery{Guild: discord.Snowflake(a.Discord().GuildIDs()[0])})
+	keep("why", why, err)
 	n.View(func(s *fsm.State) {
 		for _, message := range s.Bot("default").Cache().All(cache.Messages, cache.Ref{}) {
 			out["cache"] = append(out["cache"], message...)
@@ -248,10 +251,10 @@ func TestForgetAUser(t *testing.T) {
 			Bot: "default", Seq: int64(user), At: time.Now(), User: discord.Snowflake(user), Text: text,
 		}})
 	}
-	until(a.ctx, t, "all nodes answer", func() bool {
+	until(a.ctx, t, "all eight sources have the text", func() bool {
 		before := a.served("node3")
-		return !slices.ContainsFunc([]string{"events", "dead letters", "overview", "stories", "cache", "backup", "bundle"},
-			func(source string) bool { return !bytes.Contains(before[source], []byte("ann-wrote")) })
+		maps.DeleteFunc(before, func(_ string, data []byte) bool { return !bytes.Contains(data, []byte("ann-wrote")) })
+		return len(before) == 8
 	})
 	must(t, a.Stop(a.ctx, "node3"))
 	a.expect("node3", a.kept("node3"), "ann-wrote", "disk")
@@ -335,6 +338,7 @@ func TestOldEventsExpire(t *testing.T) {
 	}
 	after := a.served("node1")
 	delete(after, "stories") // they have their own bound
+	delete(after, "why")
 	a.expect("node1", after, "old-text")
 	lines := logs.FilterField(zap.String("code", "dead_letters_expired")).FilterField(zap.Int("count", 1))
 	if bytes.Contains(after["dead letters"], []byte("fails")) || lines.Len() == 0 {

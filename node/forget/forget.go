@@ -44,6 +44,8 @@ type Eraser struct {
 const (
 	// lookEvery is the pause between two looks at the state's erasures.
 	lookEvery = time.Second
+	// recordsArrive is longer than the record of a finished event takes to reach the stories.
+	recordsArrive = 500 * time.Millisecond
 	// retryAfter is the pause after a failure: a snapshot costs too much to be tried each second.
 	retryAfter = 10 * time.Second
 )
@@ -86,6 +88,11 @@ func (e *Eraser) erase(ctx context.Context) error {
 		done, scanned := s.ErasedBy(e.ID), s.Scanned()
 		waiting = slices.DeleteFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.N <= done || x.N > scanned })
 	})
+	if len(waiting) > 0 {
+		if err := pause.For(ctx, recordsArrive); err != nil {
+			return err
+		}
+	}
 	for _, x := range waiting {
 		if err := e.Stories(ctx, x.Subject); err != nil {
 			return fmt.Errorf("stories: %w", err)

@@ -2,10 +2,11 @@ package watch
 
 import "github.com/botnode/botnode/admin"
 
-// withoutErrorUpTo returns a happening without the texts that may quote a user, unless it is later than a time.
+// withoutErrorUpTo returns a happening without what may quote or name a user, unless it is later than a time.
 func withoutErrorUpTo(h admin.Happening, ms int64) admin.Happening {
 	if h.AtMS <= ms {
 		h.Error, h.Stack = "", ""
+		h.Guild, h.Channel, h.User = "", "", ""
 	}
 	return h
 }
