@@ -17,11 +17,6 @@ func (n *Node) newEraser() *forget.Eraser {
 			_, err := n.stories.Forget(ctx, story.Subject{User: of.User, Guild: of.Guild})
 			return err
 		},
-		Errors: func() {
-			n.history.ForgetErrors()
-			if n.o.ForgetLog != nil {
-				n.o.ForgetLog()
-			}
-		},
+		Errors: n.history.ForgetErrors, Tail: n.o.ForgetLog,
 	}
 }

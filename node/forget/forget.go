@@ -24,7 +24,7 @@ type Log interface {
 	Servers() []consensus.Server
 }
 
-// Eraser erases a node's data. All fields but Dir are required.
+// Eraser erases a node's data. All fields but Dir and Tail are required.
 type Eraser struct {
 	ID    string
 	Dir   string // data directory, "" for memory
@@ -32,8 +32,9 @@ type Eraser struct {
 	Raft  Log
 	// Stories drops this node's stories of a subject.
 	Stories func(context.Context, fsm.Subject) error
-	// Errors drops the texts of errors that this node has in memory.
-	Errors func()
+	// Errors drops the texts of the errors up to a time that this node has in memory, and Tail its log's last lines.
+	Errors func(upTo time.Time)
+	Tail   func()
 	// Reached is clock.Clock.Reached.
 	Reached func() (t time.Time, sure bool)
 	Log     *zap.Logger
@@ -81,27 +82,36 @@ func (e *Eraser) due(now time.Time) (due bool) {
 	return due
 }
 
-// erase drops the data of all subjects that wait for this node, with one purge.
+// erase drops the data of all subjects that wait for this node, with one purge. If there is none, it drops what is old.
 func (e *Eraser) erase(ctx context.Context) error {
 	var waiting []fsm.Erasure
+	var every time.Duration
 	e.State.View(func(s *fsm.State) {
+		every, _ = purgeInterval(s)
 		done, scanned := s.ErasedBy(e.ID), s.Scanned()
 		waiting = slices.DeleteFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.N <= done || x.N > scanned })
 	})
-	if len(waiting) > 0 {
-		if err := pause.For(ctx, recordsArrive); err != nil {
-			return err
+	if len(waiting) == 0 {
+		if now, sure := e.Reached(); sure {
+			e.Errors(now.Add(-dueAfter * every))
 		}
+		return e.purge(ctx)
+	}
+	if err := pause.For(ctx, recordsArrive); err != nil {
+		return err
 	}
 	for _, x := range waiting {
 		if err := e.Stories(ctx, x.Subject); err != nil {
 			return fmt.Errorf("stories: %w", err)
 		}
 	}
-	if err := e.purge(ctx); err != nil || len(waiting) == 0 {
+	if err := e.purge(ctx); err != nil {
 		return err
 	}
-	e.Errors()
+	e.Errors(time.Now())
+	if e.Tail != nil {
+		e.Tail()
+	}
 	_, err := e.State.Command(ctx, &fsm.Erased{Node: e.ID, N: waiting[len(waiting)-1].N})
 	return err
 }

@@ -6,11 +6,10 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// ForgetErrors drops the errors and stacks of all warnings so far: nothing tells which of them quote a user.
-func (h *History) ForgetErrors() {
-	now := time.Now().UnixMilli()
-	h.Own.ForgetErrors(now)
-	h.book.ForgetErrors(now)
+// ForgetErrors drops the errors and stacks of all warnings up to a time: nothing tells which of them quote a user.
+func (h *History) ForgetErrors(upTo time.Time) {
+	h.Own.ForgetErrors(upTo.UnixMilli())
+	h.book.ForgetErrors(upTo.UnixMilli())
 }
 
 // erased returns the number of the last erasure that this node has carried out.
