@@ -32,6 +32,7 @@ import (
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/forget"
@@ -123,22 +124,29 @@ func (a *archive) say(m sim.Say) *sim.Said {
 	return said
 }
 
-// served returns what a node tells, by source.
-func (a *archive) served(id string) map[string][]byte {
+// served returns what a node tells, by source. It asks again if a starved cluster doesn't answer.
+func (a *archive) served(id string) (out map[string][]byte) {
 	a.t.Helper()
-	n, out := a.Node(id), make(map[string][]byte)
-	api := apiOf(a.t, n)
+	api := apiOf(a.t, a.Node(id))
+	must(a.t, pause.Try(a.ctx, 100*time.Millisecond, func() (err error) {
+		out, err = a.ask(a.Node(id), api)
+		return err
+	}))
+	return out
+}
+
+func (a *archive) ask(n *node.Node, api *admin.Client) (map[string][]byte, error) {
+	out := make(map[string][]byte)
+	var errs error
 	keep := func(source string, v any, err error) {
-		must(a.t, err)
-		text, err := json.Marshal(v)
-		must(a.t, err)
-		out[source] = append(out[source], text...)
+		text, bad := json.Marshal(v)
+		out[source], errs = append(out[source], text...), errors.Join(errs, err, bad)
 	}
 	_, err := api.StreamEvents(a.ctx, admin.EventsQuery{}, func(e admin.Event) error {
 		keep("events", e, nil)
 		return nil
 	}, func(admin.Gap) error { return nil })
-	must(a.t, err)
+	keep("events", nil, err)
 	letters, err := api.DeadLetters(a.ctx)
 	keep("dead letters", letters, err)
 	overview, err := n.Overview(a.ctx)
@@ -152,16 +160,15 @@ func (a *archive) served(id string) map[string][]byte {
 			out["cache"] = append(out["cache"], message...)
 		}
 	})
-	var file bytes.Buffer
-	_, err = api.SaveSnapshot(a.ctx, &file)
+	var backup, debug bytes.Buffer
+	_, err = api.SaveSnapshot(a.ctx, &backup)
+	if err := errors.Join(errs, err, n.DebugBundle(a.ctx, &debug, 0)); err != nil {
+		return nil, err
+	}
+	payload, err := backupfile.NewReader(&backup, nil)
 	must(a.t, err)
-	payload, err := backupfile.NewReader(&file, nil)
-	must(a.t, err)
-	out["backup"] = unpackSnapshot(a.t, payload)
-	file.Reset()
-	must(a.t, n.DebugBundle(a.ctx, &file, 0))
-	out["bundle"] = unzip(a.t, file.Bytes())
-	return out
+	out["backup"], out["bundle"] = unpackSnapshot(a.t, payload), unzip(a.t, debug.Bytes())
+	return out, nil
 }
 
 func unzip(t *testing.T, file []byte) []byte {
@@ -316,7 +323,7 @@ func TestOldEventsExpire(t *testing.T) {
 	a.say(sim.Say{Content: "it fails"})
 	logged, logs := observer.New(zap.WarnLevel)
 	n := a.Node("node1")
-	// expire runs a survey at a later time, and returns how many scans have begun in all.
+	// expire runs a survey at a later time, and returns how many scans there have been in all.
 	expire := func(later time.Duration, sure bool) (scans uint64) {
 		e := forget.Eraser{ID: "node1", State: n.Replica, Log: zap.New(logged)}
 		e.Reached = func() (time.Time, bool) { return time.Now().Add(later), sure }
@@ -333,9 +340,10 @@ func TestOldEventsExpire(t *testing.T) {
 	}
 	a.expect("node1", a.served("node1"), "old-text", "events", "cache", "backup")
 	until(a.ctx, t, "an expiry", func() bool { return expire(28*day+time.Minute, true) > 0 })
-	if scans := expire(0, true); expire(29*day, true) != scans {
-		t.Error("an expiry although nothing is left")
-	}
+	until(a.ctx, t, "no expiry once nothing is left", func() bool { // a starved node may resume, which is an event
+		scans := expire(0, true)
+		return expire(29*day, true) == scans
+	})
 	after := a.served("node1")
 	delete(after, "stories") // they have their own bound
 	delete(after, "why")
@@ -356,4 +364,31 @@ func TestOldEventsExpire(t *testing.T) {
 	})
 	must(t, a.Stop(a.ctx, "node1"))
 	a.expect("node1", a.kept("node1"), "old-text")
+}
+
+// TestForgetWhileHeld: an operator forgets again after a restore, before the bots run.
+func TestForgetWhileHeld(t *testing.T) {
+	t.Parallel()
+	l, err := lab.New(lab.Options{
+		Program: func(string) node.Program { return node.Program{} },
+		Tune:    func(_ string, o *node.Options) { o.HoldBots = true },
+		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
+	})
+	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	t.Cleanup(func() {
+		cancel()
+		must(t, l.Close())
+	})
+	must(t, l.Add(ctx, "joe"))
+	n := l.Node("joe")
+	must(t, n.Await(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" && s.BotCount() > 0 }))
+	api := apiOf(t, n)
+	if _, err := api.Forget(ctx, admin.ForgetRequest{User: 1, Guild: 2}); !errors.Is(err, admin.ErrBadRequest) {
+		t.Errorf("both a user and a guild: %v", err)
+	}
+	until(ctx, t, "the node is done", func() bool {
+		res, err := api.Forget(ctx, admin.ForgetRequest{Guild: 2})
+		return err == nil && res.Nodes[0].State == admin.ForgetDone
+	})
 }
