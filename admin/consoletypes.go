@@ -50,7 +50,8 @@ type ChannelLacks struct {
 type Series struct {
 	StepMS int64   `json:"step_ms"`
 	Points []Point `json:"points"` // one for each step, the oldest first; the last is still counting
-	// Marks are the starts of another version, the take-overs and the outages in that time, the oldest first.
+	// Marks are the starts of another version, the worker's deploys, the take-overs and the outages in that time, the
+	// oldest first.
 	Marks []Happening `json:"marks"`
 	// Handlers sums up each handler and command over that time, the busiest first.
 	Handlers []HandlerActivity `json:"handlers"`

@@ -52,6 +52,7 @@ const (
 	HappenedPlaced   = "placed"   // shards without an owner got one
 	HappenedTakeover = "takeover" // shards of a dead node got another owner
 	HappenedMove     = "moved"    // shards moved as planned
+	HappenedDeploy   = "deployed" // a restart of a worker that was asked for has succeeded
 	HappenedDown     = "down"     // no node had a leader, from SinceMS to AtMS
 	HappenedGap      = "gap"      // events may be lost; Code says why
 	HappenedWarning  = "warning"  // a line of a node's log, with its code

@@ -135,11 +135,16 @@ func (k searchedKind) find(ctx context.Context, c *cache.Cache, text string) (ma
 
 // named reports whether one of an object's names has text in it, and whether it is that text.
 func (k searchedKind) named(raw []byte, text string) (has, is bool) {
-	for _, field := range k.fields {
-		name := strings.ToLower(textOf(raw, field))
-		has = has || strings.Contains(name, text)
-		is = is || name == text
-	}
+	left := len(k.fields)
+	_ = jsonscan.Fields(raw, func(key, value []byte) bool { // the cache holds valid objects
+		if slices.Contains(k.fields, string(key)) {
+			name := strings.ToLower(jsonscan.String(value))
+			has = has || strings.Contains(name, text)
+			is = is || name == text
+			left--
+		}
+		return left > 0
+	})
 	return has, is
 }
 

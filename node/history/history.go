@@ -169,6 +169,7 @@ func (h *History) Record(ctx context.Context) {
 			}
 		case <-tick.C:
 			h.count()
+			h.noteWorkers()
 		case <-ctx.Done():
 			return
 		}
@@ -189,4 +190,19 @@ func (h *History) count() {
 		}
 		h.Own.Count(name, totals)
 	}
+}
+
+// noteWorkers records the workers' active copies. A node that replays its log would record old deploys as new.
+func (h *History) noteWorkers() {
+	if !h.State.CaughtUp() {
+		return
+	}
+	h.State.View(func(s *fsm.State) {
+		for _, name := range s.BotNames() {
+			c, _ := s.Bot(name).Consumer(fsm.WorkerConsumer)
+			if active, ok := c.Active(); ok {
+				h.Own.WorkerRuns(name, active)
+			}
+		}
+	})
 }

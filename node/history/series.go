@@ -47,8 +47,8 @@ func (h *History) Series(ctx context.Context, bot, handler string, span time.Dur
 	return out
 }
 
-// marks returns a bot's deploys, take-overs and outages from a time on, the oldest first. A deploy is a start of
-// another version than the node had before.
+// marks returns a bot's deploys, take-overs and outages from a time on, the oldest first. A node's start is
+// a deploy if it had another version before.
 func marks(all []admin.Happening, bot string, fromMS int64) []admin.Happening {
 	slices.SortFunc(all, func(x, y admin.Happening) int {
 		return cmp.Or(cmp.Compare(x.AtMS, y.AtMS), cmp.Compare(x.ID, y.ID))
@@ -56,10 +56,15 @@ func marks(all []admin.Happening, bot string, fromMS int64) []admin.Happening {
 	out := []admin.Happening{}
 	versions := make(map[string]string)
 	for _, event := range all {
-		marked := event.Kind == admin.HappenedDown || event.Kind == admin.HappenedTakeover && event.Bot == bot
-		if event.Kind == admin.HappenedStart {
+		marked := false
+		switch event.Kind {
+		case admin.HappenedStart:
 			marked = versions[event.Node] != event.Version
 			versions[event.Node] = event.Version
+		case admin.HappenedDeploy, admin.HappenedTakeover:
+			marked = event.Bot == bot
+		case admin.HappenedDown:
+			marked = true
 		}
 		if marked && event.AtMS >= fromMS {
 			out = append(out, event)

@@ -16,11 +16,11 @@ func TestMarks(t *testing.T) {
 		started(13, "joe", "v2"), started(11, "joe", "v1"), started(1, "joe", "v1"), started(14, "joe", "v2"),
 		{AtMS: 2, Kind: admin.HappenedTakeover, Bot: "b"}, {AtMS: 12, Kind: admin.HappenedTakeover, Bot: "b"},
 		{AtMS: 15, Kind: admin.HappenedTakeover, Bot: "other"}, {AtMS: 16, Kind: admin.HappenedWarning},
-		{AtMS: 17, Kind: admin.HappenedDown},
+		{AtMS: 17, Kind: admin.HappenedDown}, {AtMS: 18, Kind: admin.HappenedDeploy, Bot: "b"},
 	}, "b", 10) {
 		got = append(got, m.AtMS)
 	}
-	if want := []int64{12, 13, 17}; !slices.Equal(got, want) {
+	if want := []int64{12, 13, 17, 18}; !slices.Equal(got, want) {
 		t.Errorf("marks at %v, want %v", got, want)
 	}
 }

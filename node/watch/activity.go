@@ -20,6 +20,9 @@ type bot struct {
 	totals                   Totals
 	events, answers, failure seconds
 	handlers                 map[string]*handler
+	// workerVersion is that of the last active copy, once hasWorker is set.
+	workerVersion uint64
+	hasWorker     bool
 }
 
 // seconds is a ring of counts, one for each recent second.

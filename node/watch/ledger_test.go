@@ -108,7 +108,7 @@ func TestLedgerIsBounded(t *testing.T) {
 func TestWarningsByCause(t *testing.T) {
 	r := NewRecorder(joe)
 	warn := func(err string) {
-		r.warn(admin.Happening{Kind: admin.HappenedWarning, Code: "x", Error: err, Times: 1})
+		r.warn(admin.Happening{AtMS: 1, Kind: admin.HappenedWarning, Code: "x", Error: err, Times: 1})
 	}
 	for i := range 30 {
 		warn(fmt.Sprint("no row ", i))

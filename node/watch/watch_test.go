@@ -156,3 +156,18 @@ func TestActivity(t *testing.T) {
 		}
 	})
 }
+
+// TestWorkerDeploys: only a newer version is a deploy, and all nodes tell it as one.
+func TestWorkerDeploys(t *testing.T) {
+	var book Book
+	for _, self := range []fsm.NodeRef{joe, mike} {
+		r := NewRecorder(self)
+		for _, active := range []fsm.Copy{{ID: 1, Version: 3}, {ID: 2, Version: 3}, {ID: 3, Version: 4, Node: robert}, {ID: 4, Version: 4}} {
+			r.WorkerRuns("b", active)
+		}
+		book.Take(self.ID, r.Report(Place{}))
+	}
+	if got := briefs(book.Timeline(nil)); !slices.Equal(got, []string{"deployed robert< [] 0 *0"}) {
+		t.Errorf("%q", got)
+	}
+}
