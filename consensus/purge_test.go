@@ -66,6 +66,7 @@ func TestPurgeAndADeposedLeader(t *testing.T) {
 			if who != "it" {
 				for _, n := range c.live() {
 					c.purge(n)
+					c.restart(n) // or a request from before the purge would still be on its way
 				}
 			}
 			c.restart(old)

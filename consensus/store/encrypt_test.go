@@ -76,7 +76,7 @@ func TestEncryptedLog(t *testing.T) {
 				holds(t, s.Log, from, to)
 				must(t, s.Close())
 				if shows(t, dir, "entry 1") == encrypt {
-					t.Errorf("%s, encrypted: %v, and so is the text's presence", next, encrypt)
+					t.Errorf("%s, encrypted: %v, shows the text: %[2]v", next, encrypt)
 				}
 			}
 			if !encrypt {

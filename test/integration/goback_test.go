@@ -147,8 +147,7 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 
 	c.Term("robert")
 	c.bin = old
-	if code, log := c.exits(c.nodes["robert"]); code == 0 ||
-		!strings.Contains(log, "runs an older version than the cluster") {
+	if code, log := c.exits(c.nodes["robert"]); code == 0 || !refusesAsOlder(log) {
 		t.Errorf("the last release on the directory: exit code %d: %s", code, log)
 	}
 	c.OK("joe", "snapshot", "inspect", before)

@@ -147,15 +147,20 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 	}
 	logs, err := os.ReadFile(c.nodes["robert"].log)
 	must(t, err)
-	// It stops at node.json if the directory is encrypted by now, and else at the log.
-	said := func(text string) bool { return strings.Contains(string(logs), text) }
-	if !said("of a newer version") && !said("runs an older version than the cluster") {
+	if !refusesAsOlder(string(logs)) {
 		t.Error("its log doesn't say why")
 	}
 	c.Launch(c.nodes["robert"], present)
 	c.WaitServing("robert")
 	c.WaitReady()
 	c.SameDigests()
+}
+
+// refusesAsOlder reports whether an older program's log says why it can't use a directory. It stops at node.json if the
+// directory is encrypted by now, and else at the rules in the log.
+func refusesAsOlder(log string) bool {
+	return strings.Contains(log, "of a newer version") && strings.Contains(log, "encrypted_under") ||
+		strings.Contains(log, "runs an older version than the cluster")
 }
 
 // TestAnnouncementsDuringAnUpgrade: a new program announces while a node is of the first version,
