@@ -22,7 +22,7 @@ func TestStoriesAndSpans(t *testing.T) {
 		env := []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"}
 		c := newCluster(s, setup{command: command, oneHost: true, env: env})
 		c.serving()
-		guild := s.sim.GuildIDs()[0]
+		channel := fmt.Sprintf("https://discord.com/channels/%d/%d/", s.sim.GuildIDs()[0], s.channels[0])
 		const send = "POST /channels/{id}/messages"
 		for _, tc := range []struct{ content, span, why string }{
 			{"!echo 1", send, "answered"},
@@ -32,9 +32,9 @@ func TestStoriesAndSpans(t *testing.T) {
 		} {
 			said, err := c.say(sim.Say{Channel: s.channels[0], Content: tc.content})
 			must(t, err)
-			c.until(tc.content+" has its spans", func() error { return traceHas(collector, said.ID, tc.span) })
+			c.until(tc.content+" has its spans", func() error { return traceHas(collector, said, tc.span) })
 			c.until(tc.content+" has its story", func() error {
-				out, _ := c.run("why", fmt.Sprintf("https://discord.com/channels/%d/%d/%d", guild, said.Channel, said.ID))
+				out, _ := c.run("why", fmt.Sprint(channel, said))
 				if !strings.Contains(out, tc.why) {
 					return fmt.Errorf("want %q in:\n%s", tc.why, out)
 				}
