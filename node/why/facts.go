@@ -114,12 +114,9 @@ func union[T comparable](have, more []T) []T {
 
 func (f *facts) isInteraction() bool { return f.Type == discord.EventInteractionCreate }
 
-// asks reports whether the event is of a kind to which a user expects an answer.
-func (f *facts) asks() bool { return f.isInteraction() || f.Type == discord.EventMessageCreate }
-
 // sent returns when the user acted, as far as Discord's id tells it. That is earlier than At after a replay.
 func (f *facts) sent() time.Time {
-	if f.asks() && f.Message != 0 && f.Message.Time().Before(f.At) {
+	if asks(f.Type) && f.Message != 0 && f.Message.Time().Before(f.At) {
 		return f.Message.Time()
 	}
 	return f.At

@@ -42,6 +42,9 @@ func (w *world) findings(since time.Time) []admin.Verdict {
 	hidden := channelHidden.suspect("give the bot View Channel there",
 		"the bot can't see %s, so Discord sends it no messages from there", list(w.hidden, w.names.channel))
 	add(intent, deaf && w.listens)
+	if w.hiddenIsAsked {
+		hidden.Level = levelError
+	}
 	add(hidden, w.hiddenIsAsked)
 	all = append(all, w.incidents(since)...)
 	add(intent, deaf && !w.listens)
@@ -136,47 +139,4 @@ func overlap(sh admin.Shard, other fsm.ShardKey) bool {
 		a, b = b, a%b
 	}
 	return a == 0 || sh.ID%a == int(other.Index)%a
-}
-
-// conclude picks the verdict of a whole answer. stories are the newest first.
-func conclude(stories []admin.Story, findings []admin.Verdict) admin.Verdict {
-	if len(stories) == 0 && len(findings) == 0 {
-		return nothing.say("check the ids and --since; events that no handler acted on are kept only briefly",
-			"no such event is on record, and nothing is known that would have kept one from coming")
-	}
-	if len(stories) == 0 {
-		v := findings[0]
-		v.Message = "no such event is on record; a possible cause: " + v.Message
-		return v
-	}
-	told := decisive(stories).Verdict
-	if told.Level == levelError {
-		return told
-	}
-	for _, v := range findings {
-		// A missing intent or one of the user's many channels was the same when the story took place.
-		if v.Level == levelError && (v.AtMS == 0 || v.AtMS > stories[0].AtMS) {
-			v.Message = fmt.Sprintf("a later event may be missing: %s (the last one: %s)", v.Message, told.Message)
-			return v
-		}
-	}
-	return told
-}
-
-// decisive returns the story that a question is most likely about: the newest message or interaction. A user who got
-// no answer often goes on writing, so a failure counts until an answer follows it.
-func decisive(stories []admin.Story) *admin.Story {
-	var asked *admin.Story
-	for i := range stories {
-		s := &stories[i]
-		switch {
-		case s.Verdict.Level == levelError:
-			return s
-		case s.Verdict.Level == levelOK:
-			return cmp.Or(asked, s)
-		case asked == nil && (s.Type == discord.EventMessageCreate || s.Type == discord.EventInteractionCreate):
-			asked = s
-		}
-	}
-	return cmp.Or(asked, &stories[0])
 }

@@ -52,6 +52,10 @@ func TestConclusion(t *testing.T) {
 		{"intent", deaf, nil, "missing_intent?: " + none + "the bot lacks the intent GUILD_MESSAGES"},
 		{"hidden", func(w *world) { w.hidden = []discord.Snowflake{general} }, nil, "channel_hidden?: "},
 
+		{"hidden, and the user has only joined", func(w *world) { w.hidden = []discord.Snowflake{general} },
+			[]*facts{message().with(func(f *facts) { f.Type = "GUILD_MEMBER_ADD" })}, "channel_hidden?: no message"},
+		{"hidden after an answer there", func(w *world) { w.hidden, w.hiddenIsAsked = []discord.Snowflake{general}, true },
+			[]*facts{answer}, "channel_hidden?: " + later},
 		{"gap after an answer", gapAt(2, 1, time.Second), []*facts{answer}, "gap?: " + later},
 		{"gap before an answer", gapAt(2, 1, -time.Second), []*facts{answer}, "answered: "},
 		{"parked after an answer", shard("manual", "s"), []*facts{answer}, "parked?: " + later},

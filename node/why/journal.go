@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard"
@@ -29,7 +28,7 @@ func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry
 		add(&dead, d.Entry)
 	}
 	for e := range b.RetainedFrom(q.Pos) {
-		if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
+		if asks(e.Type) {
 			add(&retained, e)
 		}
 	}

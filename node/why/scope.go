@@ -69,13 +69,13 @@ func (w *world) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
 
 // readHidden finds the channels that the bot can't see: the one in question, or else those of the user.
 func (w *world) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowflake, events []*facts) {
+	if len(events) > 0 && events[0].isInteraction() { // interactions come from any channel
+		return
+	}
 	if q.Channel != 0 {
 		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, w.now); known && !may {
 			w.hidden, w.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
 		}
-		return
-	}
-	if q.User == 0 || len(events) > 0 && events[0].isInteraction() { // interactions come from any channel
 		return
 	}
 	for _, guild := range guilds[:min(len(guilds), mostGuildsInspected)] {

@@ -1,0 +1,63 @@
+package why
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
+)
+
+// conclude picks the verdict of a whole answer. stories are the newest first.
+func conclude(stories []admin.Story, findings []admin.Verdict) admin.Verdict {
+	if s := decisive(stories); s != nil {
+		return withLaterFinding(s, findings)
+	}
+	absent := "no such event is on record"
+	if len(stories) > 0 {
+		absent = "no message or command is on record"
+	}
+	switch {
+	case len(findings) > 0:
+		v := findings[0]
+		v.Message = absent + "; a possible cause: " + v.Message
+		return v
+	case len(stories) > 0:
+		return stories[0].Verdict
+	}
+	return nothing.say("check the ids and --since; events that no handler acted on are kept only briefly",
+		"%s, and nothing is known that would have kept one from coming", absent)
+}
+
+// decisive returns the story that a question is most likely about: the newest message, interaction, answer or failure;
+// nil if there is none. A user who got no answer often goes on writing, so a failure counts until an answer follows it.
+func decisive(stories []admin.Story) (asked *admin.Story) {
+	for i := range stories {
+		s := &stories[i]
+		switch {
+		case s.Verdict.Level == levelError:
+			return s
+		case s.Verdict.Level == levelOK:
+			return cmp.Or(asked, s)
+		case asked == nil && asks(s.Type):
+			asked = s
+		}
+	}
+	return asked
+}
+
+// asks reports whether a user expects an answer to an event of a type.
+func asks(event string) bool {
+	return event == discord.EventMessageCreate || event == discord.EventInteractionCreate
+}
+
+// withLaterFinding returns a story's verdict, unless something has broken since. A proven failure outweighs that.
+func withLaterFinding(s *admin.Story, findings []admin.Verdict) admin.Verdict {
+	for _, v := range findings {
+		if s.Verdict.Level != levelError && v.Level == levelError && (v.AtMS == 0 || v.AtMS > s.AtMS) {
+			v.Message = fmt.Sprintf("a later event may be missing: %s (the last one: %s)", v.Message, s.Verdict.Message)
+			return v
+		}
+	}
+	return s.Verdict
+}
