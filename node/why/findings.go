@@ -40,7 +40,7 @@ func (w *world) findings(since time.Time) []admin.Verdict {
 	intent := missingIntent.suspect(w.hintIntent(discord.IntentGuildMessages),
 		"the bot lacks the intent GUILD_MESSAGES, so Discord sends it no messages of guilds")
 	hidden := channelHidden.suspect("give the bot View Channel there",
-		"the bot can't see %s, so Discord sends it no messages from there", list(w.hidden, w.names.channel))
+		"the bot can't see %s, and gets no message that is written there", list(w.hidden, w.names.channel))
 	add(intent, deaf && w.listens)
 	if w.hiddenIsAsked {
 		hidden.Level = levelError

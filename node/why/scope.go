@@ -84,12 +84,14 @@ func (w *world) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowf
 		if !isMember || !isIn {
 			continue
 		}
-		for channel := range c.GuildChannels(guild) {
+		for channel, raw := range c.GuildChannels(guild) {
+			kind, _ := jsonscan.Int(jsonscan.Get(raw, "type"))
 			own, err := cacheview.Permissions(c, &self, channel, w.now)
-			if err != nil || own.Has(dgo.PermissionViewChannel) {
+			if err != nil || own.Has(dgo.PermissionViewChannel) || kind == int64(dgo.ChannelTypeGuildCategory) {
 				continue
 			}
-			if p, err := cacheview.Permissions(c, &user, channel, w.now); err == nil && p.Has(dgo.PermissionSendMessages) {
+			// As a rule Discord doesn't tell a bot who may use a channel that it can't see.
+			if p, err := cacheview.Permissions(c, &user, channel, w.now); err != nil || p.Has(dgo.PermissionSendMessages) {
 				w.hidden = append(w.hidden, channel)
 			}
 		}
@@ -133,6 +135,9 @@ func (w *world) readPlaces(c *cache.Cache, f *facts) {
 	}
 }
 
+// hiddenName stands for the name of a channel that the bot can't see (resources/channel.mdx, "Obfuscated Channels").
+const hiddenName = "___hidden___"
+
 // read adds the names of guilds, channels or users.
 func (n names) read(c *cache.Cache, ids ...discord.Snowflake) {
 	for _, id := range ids {
@@ -144,7 +149,7 @@ func (n names) read(c *cache.Cache, ids ...discord.Snowflake) {
 		user, _ := c.User(id)
 		for _, raw := range [][]byte{jsonscan.Get(guild, "name"), jsonscan.Get(channel, "name"), jsonscan.Get(user, "username")} {
 			var name string
-			if json.Unmarshal(raw, &name) == nil && name != "" {
+			if json.Unmarshal(raw, &name) == nil && name != "" && name != hiddenName {
 				n[id.String()] = name
 				break
 			}

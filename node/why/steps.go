@@ -179,13 +179,13 @@ func (r *run) requestStep(q *story.Request) admin.Step {
 }
 
 func (w *world) commitSteps(r *run) (steps []admin.Step) {
-	add := func(kind, message string) {
+	note := func(kind, message string) {
 		steps = append(steps, admin.Step{
 			Kind: kind, AtMS: r.Began.Add(r.Took).UnixMilli(), Node: r.node, Handler: r.Handler, Message: message,
 		})
 	}
 	if r.Writes > 0 {
-		add("committed", "committed "+plural.Of(r.Writes, "write"))
+		note("committed", "committed "+plural.Of(r.Writes, "write"))
 	}
 	for _, t := range r.followed {
 		message := fmt.Sprintf("set timer %s for %s later", t.Name, lasting(t.Due.Sub(r.Began)))
@@ -195,7 +195,7 @@ func (w *world) commitSteps(r *run) (steps []admin.Step) {
 		if t.waits {
 			message += "; it is " + w.due(t.Due)
 		}
-		add("timer", message)
+		note("timer", message)
 	}
 	return steps
 }

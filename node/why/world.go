@@ -32,7 +32,7 @@ type world struct {
 	left        []discord.Snowflake // guilds that the bot isn't in
 	unavailable []discord.Snowflake
 	hidden      []discord.Snowflake // channels that the bot can't see
-	// hiddenIsAsked says that hidden is the channel of the query, not just one that the user may write in.
+	// hiddenIsAsked says that hidden is the channel of the query, not just one in a guild of the user.
 	hiddenIsAsked bool
 }
 
