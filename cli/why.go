@@ -72,6 +72,7 @@ func writeWhy(w io.Writer, s style, why admin.Why) error {
 		out.story("", &story)
 		out.line("")
 	}
+	told := out.Len()
 	for _, missing := range why.Missing {
 		out.line("", s.yellow("incomplete: "), visible(missing))
 	}
@@ -81,7 +82,7 @@ func writeWhy(w io.Writer, s style, why admin.Why) error {
 			out.hint("", finding.Hint)
 		}
 	}
-	if len(why.Stories) != 1 || why.Stories[0].Verdict != why.Verdict {
+	if out.Len() > told || len(why.Stories) == 0 || why.Stories[0].Verdict != why.Verdict {
 		out.verdict("", "verdict: ", why.Verdict)
 	}
 	_, err := io.WriteString(w, strings.TrimRight(out.String(), "\n")+"\n")
@@ -110,6 +111,9 @@ func (t *whyText) story(indent string, s *admin.Story) {
 		t.line(indent, visible(fmt.Sprintf("%q", s.Text)))
 	}
 	for _, step := range s.Steps {
+		if step.Outcome == "no_handler" { // the verdict says it
+			continue
+		}
 		message := visible(step.Message)
 		if step.Failed {
 			message = t.style.red(step.Message)
@@ -132,8 +136,12 @@ func (t *whyText) heading(s *admin.Story) string {
 	}
 	add("%s", s.Name)
 	add("by %s", cmp.Or(t.names[s.User], s.User))
-	add("in #%s", cmp.Or(t.names[s.Channel], s.Channel))
-	add("of %s", cmp.Or(t.names[s.Guild], s.Guild))
+	if name := t.names[s.Channel]; name != "" {
+		add("in #%s", name)
+	} else {
+		add("in channel %s", s.Channel)
+	}
+	add("of guild %s", cmp.Or(t.names[s.Guild], s.Guild))
 	if s.Pos != 0 {
 		add("(event %s)", s.Ref)
 	}

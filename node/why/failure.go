@@ -90,10 +90,15 @@ func (f *facts) withOutlook(v admin.Verdict, handler string) admin.Verdict {
 	switch {
 	case slices.Contains(f.pending, handler):
 		v.Message += "; it will be tried again"
-	case f.dead != nil && !f.isInteraction() && !strings.HasPrefix(f.dead.Entry.Handlers[0], fsm.ConsumerHandler):
+	case f.canBeRetried() && v.Cause != channelDeleted.code:
 		v.Hint = strings.TrimPrefix(fmt.Sprintf("%s; `botnode dead-letter retry %d` runs it again", v.Hint, f.Pos), "; ")
 	}
 	return v
+}
+
+// canBeRetried reports whether the event is a dead letter that a retry may answer.
+func (f *facts) canBeRetried() bool {
+	return f.dead != nil && !f.isInteraction() && !slices.ContainsFunc(f.dead.Entry.Handlers, isConsumer)
 }
 
 func (w *world) failedRun(f *facts, r *run) admin.Verdict {

@@ -28,7 +28,7 @@ func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry
 		add(&dead, d.Entry)
 	}
 	for e := range b.RetainedFrom(q.Pos) {
-		if asks(e.Type) {
+		if asks(e.Type) && !e.Blanked() {
 			add(&retained, e)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/node/stories"
 )
 
 // lossWords says why a node has lost records.
@@ -22,8 +21,9 @@ var lossWords = map[story.Cause]string{
 	story.TooLarge:    "its answer would have been too large",
 }
 
-// missing says whose records since a time may be missing. A node's losses of one cause share a sentence.
-func (w *world) missing(found *stories.Found, since time.Time) []string {
+// missing says whose records since a time may be missing. A node's losses of one cause share a sentence. That old records
+// have expired is left out if there is a newer message or command.
+func (w *world) missing(found *search, since time.Time) []string {
 	out := []string{}
 	for _, m := range found.Missing {
 		reason := brief(m.Err)
@@ -45,6 +45,7 @@ func (w *world) missing(found *stories.Found, since time.Time) []string {
 		case g.Until.Before(since):
 		case g.Cause != story.Expired:
 			order, gaps[l] = union(order, []loss{l}), append(gaps[l], g)
+		case slices.ContainsFunc(found.events, func(f *facts) bool { return asks(f.Type) && f.At.After(g.Until) }):
 		case g.Until.Sub(since) > skew: // a search of a day touches the end of a day's records
 			l.node = "the nodes"
 			if gaps[l] == nil || g.Until.After(gaps[l][0].Until) {

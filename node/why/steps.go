@@ -65,7 +65,7 @@ func (w *world) steps(f *facts) []admin.Step {
 	if d := f.dead; d != nil {
 		steps = append(steps, admin.Step{
 			Kind: "dead_letter", AtMS: last, Failed: true, Attempt: int(d.Entry.Attempts), Error: d.Err,
-			Message: fmt.Sprintf("is dead letter %d of %s: %s", f.Pos, list(d.Entry.Handlers, who), brief(d.Err)),
+			Message: fmt.Sprintf("is dead letter %d, of %s", f.Pos, list(d.Entry.Handlers, who)),
 		})
 	}
 	if len(f.pending) > 0 {

@@ -33,7 +33,8 @@ type reply struct {
 	waited time.Duration
 }
 
-// firstReply finds it in the event's runs and in their announcements. A notice of a failure is no reply.
+// firstReply finds it in the event's runs and in their announcements. The notice of a failure or of an unknown
+// command is no reply.
 func (f *facts) firstReply() (first reply, ok bool) {
 	consider := func(r reply) {
 		if !ok || r.at.Before(first.at) {
@@ -41,7 +42,7 @@ func (f *facts) firstReply() (first reply, ok bool) {
 		}
 	}
 	for _, r := range f.runs {
-		if r.hasFailed() && r.ErrorID != "" {
+		if r.hasFailed() && r.ErrorID != "" || slices.Contains(f.skippedFor(story.NoCommand), r.Handler) {
 			continue
 		}
 		for i := range r.Requests {
@@ -96,7 +97,7 @@ func (w *world) rejection(f *facts) (admin.Verdict, bool) {
 
 // runner names a handler in a sentence. For an interaction, the command says more than the handler of all of them.
 func (f *facts) runner(handler string) string {
-	if f.isInteraction() && f.Name != "" && !strings.HasPrefix(handler, fsm.ConsumerHandler) {
+	if f.isInteraction() && f.Name != "" && !isConsumer(handler) {
 		return "the handler of " + f.subject()
 	}
 	return who(handler)

@@ -146,7 +146,7 @@ func TestVerdict(t *testing.T) {
 
 		{"check", command(ran(story.Rejected, "Wait 5 s.", post(204, 0))), nil,
 			"rejected: the handler of /tag create turned the user down: Wait 5 s."},
-		{"no command", command(ran(story.Done, "")).skipping("chat", story.NoCommand), nil,
+		{"no command", command(ran(story.Done, "", post(204, 0))).skipping("chat", story.NoCommand), nil,
 			"no_command: the program has no handler for /tag create"},
 		{"filter", message().skipping("chat", story.Filtered), nil, "filtered: the filter of handler chat"},
 		{"filter in a run", message(ran(story.Done, "")).skipping("chat", story.Filtered), nil, "filtered: "},

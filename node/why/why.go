@@ -167,7 +167,7 @@ func (w *world) explain(s *search, q admin.WhyQuery) admin.Why {
 	case s.query.Pos == 0: // a position shows that an event has come
 		why.Findings = w.findings(since)
 	}
-	why.Verdict, why.Missing = conclude(why.Stories, why.Findings), w.missing(&s.Found, since)
+	why.Verdict, why.Missing = conclude(why.Stories, why.Findings), w.missing(s, since)
 	if q.Failed && len(why.Stories) == 0 && len(s.events) > 0 {
 		why.Verdict = nothing.say("", "nothing went wrong at the events that were searched")
 	}

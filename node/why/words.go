@@ -34,8 +34,10 @@ const workerHandler = fsm.ConsumerHandler + fsm.WorkerConsumer
 
 // isClient reports whether a reader of events is a client of the proxy.
 func isClient(handler string) bool {
-	return handler == fsm.ProxyClients || handler != workerHandler && strings.HasPrefix(handler, fsm.ConsumerHandler)
+	return handler == fsm.ProxyClients || handler != workerHandler && isConsumer(handler)
 }
+
+func isConsumer(handler string) bool { return strings.HasPrefix(handler, fsm.ConsumerHandler) }
 
 // who names a handler, a worker or a client in a sentence.
 func who(handler string) string {

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord/sim"
+)
+
+func TestWhyCommand(t *testing.T) {
+	t.Parallel()
+	b := newWorkerBed(t, 0)
+	guild := b.lab.Discord().GuildIDs()[0]
+	channel, err := b.lab.Discord().CreateChannel(guild, "help")
+	b.must(err)
+	said, err := b.lab.Discord().Say(sim.Say{Guild: guild, Channel: channel, Content: "hello"})
+	b.must(err)
+	b.must(b.lab.WaitSettled(b.ctx))
+
+	link := fmt.Sprintf("https://discord.com/channels/%s/%s/%s", guild, channel, said.ID)
+	b.run("why "+link, 0, `MESSAGE_CREATE by \S+ in #help of `, "came on shard 0", "=> ")
+	b.run("why --since 1h --json --channel "+channel.String(), 0, `"message_id": "`+said.ID.String(), `: "help"`)
+	b.run("why "+said.ID.String(), 0, "in #help")
+	b.run("why --guild 1586140739522265089", 0, "no such event is on record")
+	b.run("why alice", 2, `"alice" is no link`, "an error id like")
+	b.run("why --user alice", 2, "is not an id")
+	b.run("why --since -1h", 2, "not a positive duration")
+	b.run("why 1 2", 2, "takes one link")
+}
+
+func TestWhyWritesUsersTextAsText(t *testing.T) {
+	t.Parallel()
+	const text = "a\x1b[2J\nb\u202e"
+	verdict := admin.Verdict{Message: text, Hint: text}
+	one := admin.Story{
+		User: "1", Name: text, Text: text, Steps: []admin.Step{{Message: text}, {Message: text, Failed: true}}, Verdict: verdict,
+	}
+	one.Followed = []admin.Story{one}
+	var out strings.Builder
+	err := writeWhy(&out, style{}, admin.Why{
+		Stories: []admin.Story{one}, Findings: []admin.Verdict{verdict}, Missing: []string{text},
+		Names: map[string]string{"1": text},
+	})
+	got := out.String()
+	if err != nil || strings.ContainsAny(got, "\x1b\u202e") || strings.Contains(got, "\nb") || !strings.Contains(got, `a\x1b[2J\nb`) {
+		t.Errorf("%v:\n%s", err, got)
+	}
+}
