@@ -35,7 +35,8 @@ func TestWhyWritesUsersTextAsText(t *testing.T) {
 	const text = "a\x1b[2J\nb\u202e"
 	verdict := admin.Verdict{Message: text, Hint: text}
 	one := admin.Story{
-		User: "1", Name: text, Text: text, Steps: []admin.Step{{Message: text}, {Message: text, Failed: true}}, Verdict: verdict,
+		User: "1", Name: text, Text: text, Verdict: verdict,
+		Steps: []admin.Step{{Message: text}, {Message: text, Failed: true}},
 	}
 	one.Followed = []admin.Story{one}
 	var out strings.Builder
@@ -44,7 +45,8 @@ func TestWhyWritesUsersTextAsText(t *testing.T) {
 		Names: map[string]string{"1": text},
 	})
 	got := out.String()
-	if err != nil || strings.ContainsAny(got, "\x1b\u202e") || strings.Contains(got, "\nb") || !strings.Contains(got, `a\x1b[2J\nb`) {
+	raw := strings.ContainsAny(got, "\x1b\u202e") || strings.Contains(got, "\nb")
+	if err != nil || raw || !strings.Contains(got, `a\x1b[2J\nb`) {
 		t.Errorf("%v:\n%s", err, got)
 	}
 }

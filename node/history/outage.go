@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/interactions"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/peers"
 )
@@ -77,8 +78,8 @@ func (h *History) FollowOutages(ctx context.Context) {
 			}
 		})
 		cancel()
-		if leads {
-			h.Own.NoteOutage()
+		if leads && h.Own.NoteOutage() >= interactions.AnswerWindow {
+			h.keepOnce(ctx) // it has cost users their answers, and would be forgotten if this node died now
 		}
 	}
 }

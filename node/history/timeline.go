@@ -26,16 +26,19 @@ const (
 // Keep stores the timeline while this node leads, until ctx ends.
 func (h *History) Keep(ctx context.Context) {
 	pause.Every(ctx, keepEvery, func(time.Time) {
-		if h.State.Freshness().Leader != h.ID {
-			return
-		}
-		once, cancel := context.WithTimeout(ctx, keepEvery)
-		defer cancel()
-		h.recollect(once)
-		if !h.keepNews(once) {
-			h.Log.Debug("the timeline isn't kept: the cluster takes no writes")
+		if h.State.Freshness().Leader == h.ID {
+			h.keepOnce(ctx)
 		}
 	})
+}
+
+func (h *History) keepOnce(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, keepEvery)
+	defer cancel()
+	h.recollect(ctx)
+	if !h.keepNews(ctx) {
+		h.Log.Debug("the timeline isn't kept: the cluster takes no writes")
+	}
 }
 
 // keepNews stores the happenings whose record is missing or stale. It returns false if a write fails.

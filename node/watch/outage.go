@@ -93,14 +93,16 @@ func (r *Recorder) Compare(l *Lapse) {
 	}
 }
 
-// NoteOutage puts the outage into the timeline, if there was one.
-func (r *Recorder) NoteOutage() {
+// NoteOutage puts the outage into the timeline, if there was one, and returns its length.
+func (r *Recorder) NoteOutage() (length time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if o := r.outage; !o.from.IsZero() {
+		length = o.to.Sub(o.from)
 		r.add(&r.seen, admin.Happening{
 			Kind: admin.HappenedDown, SinceMS: o.from.UnixMilli(), AtMS: o.to.UnixMilli(),
-			SilenceMS: milliseconds(o.to.Sub(o.from)),
+			SilenceMS: milliseconds(length),
 		})
 	}
+	return length
 }

@@ -55,7 +55,8 @@ func asks(event string) bool {
 func withLaterFinding(s *admin.Story, findings []admin.Verdict) admin.Verdict {
 	for _, v := range findings {
 		if s.Verdict.Level != levelError && v.Level == levelError && (v.AtMS == 0 || v.AtMS > s.AtMS) {
-			v.Message = fmt.Sprintf("a later event may be missing: %s (the last on record: %s)", v.Message, s.Verdict.Message)
+			v.Message = fmt.Sprintf("a later event may be missing: %s (the last on record: %s)",
+				v.Message, s.Verdict.Message)
 			return v
 		}
 	}

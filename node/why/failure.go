@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +38,10 @@ var refusals = map[int]string{
 	200000: "the guild's AutoMod blocked the message",
 }
 
+// letterPreamble matches what a dead letter says before the handler's own error. $1 is the mark of a refusal.
+var letterPreamble = regexp.MustCompile(
+	`^(` + regexp.QuoteMeta(fsm.RefusedMark) + `)?handler \S+: (another attempt would fail, too: )?`)
+
 // failure explains what went wrong, in the event's runs or in what followed from them.
 func (w *world) failure(f *facts) (admin.Verdict, bool) {
 	v, ok := w.ownFailure(f)
@@ -57,6 +62,7 @@ func (w *world) ownFailure(f *facts) (admin.Verdict, bool) {
 	}
 	if d := f.dead; d != nil { // its run's record is gone, or the run ended its process
 		r := &run{Run: story.Run{Handler: strings.Join(d.Entry.Handlers, ", "), End: story.DeadLetter, Err: d.Err}}
+		r.Err = letterPreamble.ReplaceAllString(r.Err, "$1")
 		return f.withOutlook(w.failedRun(f, r), ""), true
 	}
 	if _, replied := f.firstReply(); replied {
@@ -91,7 +97,8 @@ func (f *facts) withOutlook(v admin.Verdict, handler string) admin.Verdict {
 	case slices.Contains(f.pending, handler):
 		v.Message += "; it will be tried again"
 	case f.canBeRetried() && v.Cause != channelDeleted.code:
-		v.Hint = strings.TrimPrefix(fmt.Sprintf("%s; `botnode dead-letter retry %d` runs it again", v.Hint, f.Pos), "; ")
+		v.Hint += fmt.Sprintf("; `botnode dead-letter retry %d` runs it again", f.Pos)
+		v.Hint = strings.TrimPrefix(v.Hint, "; ")
 	}
 	return v
 }
@@ -110,13 +117,18 @@ func (w *world) failedRun(f *facts, r *run) admin.Verdict {
 	if q := r.blamed(); q != nil {
 		return w.failedRequest(f, r, q)
 	}
-	if r.End == story.TimedOut {
-		return tooSlow.say("make it faster, or give it a longer timeout", "%s timed out after %s", name, lasting(r.Took))
+	if r.timedOut() {
+		return tooSlow.say("make it faster, or give it a longer timeout", "%s timed out", name)
 	}
 	if strings.HasPrefix(r.Err, fsm.RefusedMark) {
 		return refused.say("", "Discord refused: %s", brief(r.Err))
 	}
 	return failed.say("", "%s failed: %s", name, brief(r.Err))
+}
+
+// timedOut reports whether a run took too long. Of the last attempt only the error says so.
+func (r *run) timedOut() bool {
+	return r.End == story.TimedOut || r.End == story.DeadLetter && strings.Contains(r.Err, "did not return in time")
 }
 
 // failedAnswer returns the run's last attempt to answer, if that failed.
@@ -137,13 +149,13 @@ func (r *run) blamed() *story.Request {
 	for i := range slices.Backward(r.Requests) {
 		q := &r.Requests[i]
 		quoted := q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code))
-		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status >= http.StatusInternalServerError
-		cutShort := r.End == story.TimedOut && q.Took < r.Took/2 // the time was spent elsewhere
+		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status/100 == 5
+		cutShort := r.timedOut() && q.Took < r.Took/2 // the time was spent elsewhere
 		if quoted || unserved && !cutShort && !r.madeGood(i) {
 			return q
 		}
 	}
-	if r.End == story.TimedOut {
+	if r.timedOut() {
 		return nil
 	}
 	return r.failedAnswer()
@@ -156,7 +168,10 @@ func (r *run) madeGood(i int) bool {
 	})
 }
 
-const hintLimit = "send fewer requests of that kind"
+const (
+	hintLimit = "send fewer requests of that kind"
+	hintView  = "give the bot View Channel there"
+)
 
 func (w *world) failedRequest(f *facts, r *run, q *story.Request) admin.Verdict {
 	route, channel := q.Method+" "+q.Route, w.names.channel(cmp.Or(q.Channel, f.Channel))
@@ -169,13 +184,13 @@ func (w *world) failedRequest(f *facts, r *run, q *story.Request) admin.Verdict 
 	case q.Code == codeUnknownChannel:
 		return channelDeleted.say("", "Discord refused: %s was deleted", channel)
 	case q.Code == codeMissingAccess && q.Channel != 0:
-		return missingPermission.say("give the bot View Channel there", "Discord refused: the bot can't see %s", channel)
+		return missingPermission.say(hintView, "Discord refused: the bot can't see %s", channel)
 	case q.Code == codeMissingPermissions || q.Code == codeMissingAccess:
 		return w.lackedPermission(q, channel)
 	case q.Code == codeSlowMode:
 		return rateLimited.say("give the bot Bypass Slowmode there", "Discord refused: %s is in slow mode", channel)
 	case q.Status == http.StatusTooManyRequests || q.Status == 0 && heldByLimit(q):
-		return rateLimited.say(hintLimit, "a rate limit held back %s, which was given up after %s", route, lasting(q.Took))
+		return rateLimited.say(hintLimit, "a rate limit held back %s; it was given up after %s", route, lasting(q.Took))
 	case q.Status == 0:
 		return failed.say("", "%s got no response: %s", route, brief(cmp.Or(q.Err, r.Err)))
 	case q.Status >= http.StatusInternalServerError:
@@ -204,7 +219,8 @@ func (w *world) lackedPermission(q *story.Request, channel string) admin.Verdict
 		return missingPermission.say("it may write there now; embeds, files and replies need permissions of their own",
 			"Discord refused: the bot lacked a permission for its message in %s", channel)
 	}
-	return missingPermission.say("give the bot Send Messages there", "Discord refused: the bot may not write in %s", channel)
+	return missingPermission.say("give the bot Send Messages there",
+		"Discord refused: the bot may not write in %s", channel)
 }
 
 // expired says where the time went that Discord allows for the first answer to an interaction.
@@ -228,5 +244,5 @@ func (w *world) expired(f *facts, r *run, q *story.Request) admin.Verdict {
 // expiredInOutage explains an event that became too old while the cluster was down.
 func (w *world) expiredInOutage(f *facts) (admin.Verdict, bool) {
 	down, was := w.downBetween(f.sent(), f.sent().Add(interactions.AnswerWindow))
-	return outage.say(hintOutage, "the cluster was down for %s, and afterwards it was too late to answer", lasting(down)), was
+	return outage.say(hintOutage, "the cluster was down for %s, and then it was too late to answer", lasting(down)), was
 }

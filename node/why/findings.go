@@ -39,7 +39,7 @@ func (w *world) findings(since time.Time) []admin.Verdict {
 	deaf := !w.intents.Brings(discord.EventMessageCreate, true)
 	intent := missingIntent.suspect(w.hintIntent(discord.IntentGuildMessages),
 		"the bot lacks the intent GUILD_MESSAGES, so Discord sends it no messages of guilds")
-	hidden := channelHidden.suspect("give the bot View Channel there",
+	hidden := channelHidden.suspect(hintView,
 		"the bot can't see %s, and gets no message that is written there", list(w.hidden, w.names.channel))
 	add(intent, deaf && w.listens)
 	if w.hiddenIsAsked {
@@ -55,7 +55,7 @@ func (w *world) findings(since time.Time) []admin.Verdict {
 // shardFindings has one finding for all shards in the same trouble.
 func (w *world) shardFindings() (out []admin.Verdict) {
 	if w.bot.Layout == 0 && len(w.shards) == 0 {
-		return []admin.Verdict{disconnected.suspect("`botnode status` says what it waits for", "the bot has no shards yet")}
+		return []admin.Verdict{disconnected.suspect("`botnode status` says why", "the bot has no shards yet")}
 	}
 	ids := make(map[admin.Verdict][]int)
 	for i := range w.shards {
@@ -109,8 +109,8 @@ var gapReasons = map[string]string{
 	"succession": "a new session took over without agreeing with the old one",
 }
 
-// incidents lists what ended since a time, the newest first: gaps, which lose events, and then outages, which only delay
-// them. An outage counts if an interaction can expire in it.
+// incidents lists what ended since a time, the newest first: gaps, which lose events, and then outages, which only
+// delay them. An outage counts if an interaction can expire in it.
 func (w *world) incidents(since time.Time) (out []admin.Verdict) {
 	add := func(v admin.Verdict, ended int64) {
 		if v.AtMS = ended; ended >= since.UnixMilli() {
@@ -118,8 +118,10 @@ func (w *world) incidents(since time.Time) (out []admin.Verdict) {
 		}
 	}
 	for _, g := range slices.Backward(w.gaps) {
-		if g.Kind != fsm.GapConsumer && slices.ContainsFunc(w.shards, func(sh admin.Shard) bool { return overlap(sh, g.Shard) }) {
-			add(gap.suspect("ask the user to try again", "shard %d had a gap until %s ago, in which events may be lost: %s",
+		inScope := slices.ContainsFunc(w.shards, func(sh admin.Shard) bool { return overlap(sh, g.Shard) })
+		if inScope && g.Kind != fsm.GapConsumer {
+			add(gap.suspect("ask the user to try again",
+				"shard %d had a gap until %s ago, in which events may be lost: %s",
 				g.Shard.Index, w.age(time.UnixMilli(g.At)), cmp.Or(gapReasons[g.Kind], g.Kind)), g.At)
 		}
 	}

@@ -54,7 +54,8 @@ func TestConclusion(t *testing.T) {
 
 		{"hidden, and the user has only joined", func(w *world) { w.hidden = []discord.Snowflake{general} },
 			[]*facts{message().with(func(f *facts) { f.Type = "GUILD_MEMBER_ADD" })}, "channel_hidden?: no message"},
-		{"hidden after an answer there", func(w *world) { w.hidden, w.hiddenIsAsked = []discord.Snowflake{general}, true },
+		{"hidden after an answer there",
+			func(w *world) { w.hidden, w.hiddenIsAsked = []discord.Snowflake{general}, true },
 			[]*facts{answer}, "channel_hidden?: " + later},
 		{"gap after an answer", gapAt(2, 1, time.Second), []*facts{answer}, "gap?: " + later},
 		{"gap before an answer", gapAt(2, 1, -time.Second), []*facts{answer}, "answered: "},
@@ -69,7 +70,8 @@ func TestConclusion(t *testing.T) {
 		if tt.world != nil {
 			tt.world(w)
 		}
-		why := w.explain(&search{query: story.Query{Since: t0.Add(-time.Hour)}, events: tt.events}, admin.WhyQuery{Limit: 9})
+		s := &search{query: story.Query{Since: t0.Add(-time.Hour)}, events: tt.events}
+		why := w.explain(s, admin.WhyQuery{Limit: 9})
 		if got := short(why.Verdict); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s:\n got %s\nwant %s", tt.name, got, tt.want)
 		}

@@ -14,9 +14,10 @@ import (
 func TestFollowATimerThatRepeats(t *testing.T) {
 	record := func(pos uint64) story.Record {
 		at := t0.Add(time.Duration(pos) * time.Minute)
+		next := story.Timer{Name: "remind/1", Due: at.Add(time.Minute)}
 		return story.Record{
 			Event: story.Event{Pos: pos, At: at, Name: "remind/1"},
-			Runs:  []story.Run{{Began: at, End: story.Done, Timers: []story.Timer{{Name: "remind/1", Due: at.Add(time.Minute)}}}},
+			Runs:  []story.Run{{Began: at, End: story.Done, Timers: []story.Timer{next}}},
 		}
 	}
 	var firings []story.Record

@@ -50,8 +50,7 @@ func matching(entries []*fsm.Entry, generation uint64, q story.Query) (records [
 			continue
 		}
 		e := shard.StoryEvent(entry, generation)
-		named := fits(q.Name, e.Name) || slices.Contains(entry.Handlers, q.Name)
-		if named && fits(q.User, e.User) && fits(q.Channel, e.Channel) && fits(q.Message, e.Message) {
+		if fits(q.User, e.User) && fits(q.Channel, e.Channel) && fits(q.Message, e.Message) && fits(q.Name, e.Name) {
 			records = append(records, story.Record{Event: e})
 		}
 	}

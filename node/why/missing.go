@@ -21,8 +21,8 @@ var lossWords = map[story.Cause]string{
 	story.TooLarge:    "its answer would have been too large",
 }
 
-// missing says whose records since a time may be missing. A node's losses of one cause share a sentence. That old records
-// have expired is left out if there is a newer message or command.
+// missing says whose records since a time may be missing. A node's losses of one cause share a sentence. That old
+// records have expired is left out if there is a newer message or command.
 func (w *world) missing(found *search, since time.Time) []string {
 	out := []string{}
 	for _, m := range found.Missing {

@@ -91,7 +91,8 @@ func (w *world) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowf
 				continue
 			}
 			// As a rule Discord doesn't tell a bot who may use a channel that it can't see.
-			if p, err := cacheview.Permissions(c, &user, channel, w.now); err != nil || p.Has(dgo.PermissionSendMessages) {
+			p, err := cacheview.Permissions(c, &user, channel, w.now)
+			if err != nil || p.Has(dgo.PermissionSendMessages) {
 				w.hidden = append(w.hidden, channel)
 			}
 		}
@@ -147,7 +148,8 @@ func (n names) read(c *cache.Cache, ids ...discord.Snowflake) {
 		guild, _ := c.Guild(id)
 		channel, _ := c.Channel(id)
 		user, _ := c.User(id)
-		for _, raw := range [][]byte{jsonscan.Get(guild, "name"), jsonscan.Get(channel, "name"), jsonscan.Get(user, "username")} {
+		found := [][]byte{jsonscan.Get(guild, "name"), jsonscan.Get(channel, "name"), jsonscan.Get(user, "username")}
+		for _, raw := range found {
 			var name string
 			if json.Unmarshal(raw, &name) == nil && name != "" && name != hiddenName {
 				n[id.String()] = name

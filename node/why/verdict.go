@@ -181,9 +181,9 @@ func (w *world) skip(f *facts) (admin.Verdict, bool) {
 	if len(f.skippedFor(story.NoCommand)) > 0 {
 		return noCommand.say(hintCommand, "the program has no handler for %s", f.subject()), true
 	}
-	if i := slices.IndexFunc(w.gaps, func(g fsm.GapRecord) bool { return dropped(g, f) }); i >= 0 {
+	if slices.ContainsFunc(w.gaps, func(g fsm.GapRecord) bool { return dropped(g, f) }) {
 		return workerDown.say("keep a worker running, or raise catch_up_ms and catch_up_bytes",
-			"the event was dropped %s ago, having waited too long for a worker", w.age(time.UnixMilli(w.gaps[i].At))), true
+			"the event was dropped, having waited too long for a worker"), true
 	}
 	return admin.Verdict{}, false
 }
@@ -213,6 +213,8 @@ func (w *world) silence(f *facts) admin.Verdict {
 	case next >= 0:
 		t := f.timers()[next]
 		return scheduled.say("", "no answer yet: timer %s is %s", t.Name, w.due(t.Due))
+	case !f.recorded() && w.now.Sub(f.At) < nodeSkew:
+		return unknown.say("ask again in a moment", "the event is finished, and its records are still to come")
 	case !f.recorded():
 		return unknown.say("", "the event is finished, but no node that answered has the record of how")
 	case f.NoContent && (len(f.Wanted) > 0 || len(filters) > 0):
@@ -223,7 +225,7 @@ func (w *world) silence(f *facts) admin.Verdict {
 	case len(last) > 0 && f.isInteraction():
 		return f.unansweredInteraction(ran)
 	case len(last) > 0 && len(filters) > 0:
-		return handled.say("", "%s ran and sent no answer; the filter of %s rejected the event", ran, list(filters, who))
+		return handled.say("", "%s ran and sent no answer; the filter of %s rejected it", ran, list(filters, who))
 	case len(last) > 0:
 		return handled.say("", "%s ran and sent no answer", ran)
 	case len(filters) > 0:

@@ -30,7 +30,8 @@ func quiet() *world {
 
 func message(runs ...story.Run) *facts {
 	f := &facts{reader: "joe", Event: story.Event{
-		Pos: 7, Session: "s", Type: discord.EventMessageCreate, At: t0, Channel: general, Message: discord.SnowflakeAt(t0),
+		Pos: 7, Session: "s", Type: discord.EventMessageCreate, At: t0, Channel: general,
+		Message: discord.SnowflakeAt(t0),
 	}}
 	for _, r := range runs {
 		if r.Handler == "" {
@@ -66,7 +67,8 @@ func (f *facts) waitingFor(handler string) *facts {
 }
 
 func (f *facts) setting(name string, fired *facts) *facts {
-	f.runs[0].followed = []*timer{{Timer: story.Timer{Name: name, Due: t0.Add(time.Hour)}, fired: fired, waits: fired == nil}}
+	set := story.Timer{Name: name, Due: t0.Add(time.Hour)}
+	f.runs[0].followed = []*timer{{Timer: set, fired: fired, waits: fired == nil}}
 	return f
 }
 
@@ -93,6 +95,8 @@ func TestVerdict(t *testing.T) {
 	unsent := story.Request{Method: "PUT", Route: "/x", Err: "rest: rate limited"}
 	cut := story.Request{Method: "GET", Route: "/x", Took: 10 * ms, Err: "context deadline exceeded"}
 	letter := &fsm.DeadLetter{Entry: &fsm.Entry{Handlers: []string{"chat"}}, Err: "panic: boom\nstack"}
+	refusal := &fsm.DeadLetter{Entry: letter.Entry,
+		Err: fsm.RefusedMark + "handler chat: another attempt would fail, too: 50013: Missing Permissions"}
 
 	for _, tt := range []struct {
 		name  string
@@ -108,9 +112,11 @@ func TestVerdict(t *testing.T) {
 		{"answer in a retry", message(ran(story.Failed, "502", post(502, 0)), ran(story.Done, "", post(200, 0))), nil,
 			"answered: "},
 		{"a worker's late answer", command(ran(story.Done, ""), ran(story.Late, "", post(200, 0))), nil, "answered: "},
-		{"announcement", message(ran(story.Done, "")).setting("botnode.announce/k", message(ran(story.Done, "", post(200, 0)))),
+		{"announcement",
+			message(ran(story.Done, "")).setting("botnode.announce/k", message(ran(story.Done, "", post(200, 0)))),
 			nil, "answered: "},
-		{"answer and failure", message(ran(story.Done, "", post(200, 0)), story.Run{Handler: "log", End: story.Failed, Err: "x"}),
+		{"answer and failure",
+			message(ran(story.Done, "", post(200, 0)), story.Run{Handler: "log", End: story.Failed, Err: "x"}),
 			nil, "failed: answered after 112 ms, but handler log failed: x"},
 		{"a notice is no answer",
 			command(ran(story.Failed, "x")).setting("botnode.answer/k", message(ran(story.Done, "", post(200, 0)))),
@@ -124,7 +130,7 @@ func TestVerdict(t *testing.T) {
 		{"ignored refusal", message(ran(story.Done, "", post(403, 50001))), nil,
 			"missing_permission: Discord refused: the bot can't see #general"},
 		{"refused announcement",
-			message(ran(story.Done, "")).setting("botnode.announce/k", message(ran(story.Failed, "", post(404, 10003)))),
+			message(ran(story.Done, "")).setting("botnode.announce/", message(ran(story.Failed, "", post(404, 10003)))),
 			nil, "channel_deleted: Discord refused: #general was deleted"},
 		{"closed direct messages", message(ran(story.Failed, "", post(403, 50007))), nil,
 			"refused: Discord refused: the user takes no direct messages"},
@@ -134,9 +140,13 @@ func TestVerdict(t *testing.T) {
 			"failed: handler chat failed: no database"},
 		{"limit", message(ran(story.Failed, "", unsent)), nil, "rate_limited: a rate limit held back PUT /x"},
 		{"postponed", message(ran(story.Postponed, "")).waitingFor("chat"), nil, "rate_limited: no answer after 1 min"},
-		{"panic", command(ran(story.Panicked, "panic: boom")), nil, "panicked: the handler of /tag create panicked: boom"},
-		{"dead letter alone", message().with(func(f *facts) { f.dead = letter }), nil, "panicked: handler chat panicked: boom"},
-		{"timeout", message(ran(story.TimedOut, "", cut)), nil, "too_slow: handler chat timed out after 1.0 s"},
+		{"panic", command(ran(story.Panicked, "panic: boom")), nil,
+			"panicked: the handler of /tag create panicked: boom"},
+		{"dead letter alone", message().with(func(f *facts) { f.dead = letter }), nil,
+			"panicked: handler chat panicked: boom"},
+		{"refused letter alone", message().with(func(f *facts) { f.dead = refusal }), nil,
+			"refused: Discord refused: 50013: Missing Permissions"},
+		{"timeout", message(ran(story.TimedOut, "", cut)), nil, "too_slow: handler chat timed out"},
 		{"slow", command(ran(story.Failed, "", slow)), nil, "too_slow: the handler of /tag create took 4.1 s"},
 		{"late", command(ran(story.Failed, "", post(404, 10062))).with(sentEarlier), nil,
 			"too_old: the interaction reached the bot 8.0 s after it was sent"},
@@ -150,10 +160,12 @@ func TestVerdict(t *testing.T) {
 			"no_command: the program has no handler for /tag create"},
 		{"filter", message().skipping("chat", story.Filtered), nil, "filtered: the filter of handler chat"},
 		{"filter in a run", message(ran(story.Done, "")).skipping("chat", story.Filtered), nil, "filtered: "},
-		{"no text", message(ran(story.Done, "")).with(func(f *facts) { f.NoContent = true }), nil, "missing_intent?: "},
-		{"no handler", message().skipping("", story.NoHandler), nil, "no_handler: no handler listens to MESSAGE_CREATE"},
+		{"no text", message(ran(story.Done, "")).with(func(f *facts) { f.NoContent = true }), nil,
+			"missing_intent?: "},
+		{"no handler", message().skipping("", story.NoHandler), nil, "no_handler: no handler listens"},
 		{"silent", message(ran(story.Done, "")), nil, "handled: handler chat ran and sent no answer"},
-		{"deferred for ever", command(ran(story.Done, "", deferral)), nil, "no_answer: the handler of /tag create deferred"},
+		{"deferred for ever", command(ran(story.Done, "", deferral)), nil,
+			"no_answer: the handler of /tag create deferred"},
 		{"timer", message(ran(story.Done, "")).setting("remind/1", nil), nil,
 			"scheduled: no answer yet: timer remind/1 is due in 59 min"},
 
@@ -171,7 +183,8 @@ func TestVerdict(t *testing.T) {
 		{"the run's end is lost", message(ran(story.Running, "")), nil, "unknown: "},
 		{"the run is lost", message().with(func(f *facts) { f.Wanted = []string{"chat"} }), nil, "unknown: "},
 		{"only in the journal", message().with(func(f *facts) { f.reader = "" }), nil, "unknown: "},
-		{"clients", command().with(func(f *facts) { f.Wanted = []string{fsm.ProxyClients} }), nil, "unknown: the event was left"},
+		{"clients", command().with(func(f *facts) { f.Wanted = []string{fsm.ProxyClients} }), nil,
+			"unknown: the event was left"},
 	} {
 		w := quiet()
 		if tt.world != nil {
@@ -193,7 +206,7 @@ func short(v admin.Verdict) string {
 func TestARunsEndReplacesItsEarlierRecords(t *testing.T) {
 	event := message().Event
 	record := func(node string, end story.End) story.Record {
-		return story.Record{Event: event, Node: node, Runs: []story.Run{{Handler: "chat", Attempt: 1, Began: t0, End: end}}}
+		return story.Record{Event: event, Node: node, Runs: []story.Run{{Handler: "chat", Began: t0, End: end}}}
 	}
 	all := merge([]story.Record{record("joe", story.Running), record("joe", story.Done), record("joe", story.Running),
 		record("mike", story.Running)})

@@ -1,6 +1,6 @@
 // Package why tells what became of events, and why a user got no answer. It merges the nodes' records (package stories)
-// with what the replicated state knows, and ends each story in a sentence. It stores nothing, and states as a cause only
-// what a record proves: all else is marked as possible. See docs/why.md.
+// with what the replicated state knows, and ends each story in a sentence. It stores nothing, and states as a cause
+// only what a record proves: all else is marked as possible. See docs/why.md.
 package why
 
 import (
@@ -97,7 +97,7 @@ func (e *Explainer) find(ctx context.Context, asked *question) (first search, er
 	return first, nil
 }
 
-func (e *Explainer) fromJournal(q story.Query) []story.Record {
+func (e *Explainer) fromJournal(q story.Query) (records []story.Record) {
 	var generation uint64
 	var pending, dead, retained []*fsm.Entry
 	e.State.View(func(st *fsm.State) {
@@ -106,7 +106,10 @@ func (e *Explainer) fromJournal(q story.Query) []story.Record {
 			pending, dead, retained = candidates(b, q)
 		}
 	})
-	return slices.Concat(matching(pending, generation, q), matching(dead, generation, q), matching(retained, generation, q))
+	for _, entries := range [][]*fsm.Entry{pending, dead, retained} {
+		records = append(records, matching(entries, generation, q)...)
+	}
+	return records
 }
 
 func (e *Explainer) readStatus(ctx context.Context, bot string, w *world) error {

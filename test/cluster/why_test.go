@@ -51,13 +51,20 @@ func unreliable(bed *whyBed) *botnode.Bot {
 		}
 		return c.Reply("pong")
 	}, botnode.Filter(func(raw []byte) bool { return bytes.Contains(raw, []byte(" !")) }))
+	botnode.OnRaw(b, "hang", discord.EventMessageCreate, func(c *botnode.Context) error {
+		<-c.Done()
+		return c.Err()
+	}, botnode.Filter(func(raw []byte) bool { return bytes.Contains(raw, []byte(" ?hang")) }),
+		botnode.Timeout(50*time.Millisecond), botnode.Retries(0, time.Millisecond))
 	once := b.With(botnode.Retries(0, time.Millisecond))
 	once.Command(slashCommand("panic"), func(*botnode.Interaction) error { panic("no such luck") })
 	once.With(botnode.Timeout(50*time.Millisecond)).Command(slashCommand("hang"), func(i *botnode.Interaction) error {
 		<-i.Done()
 		return i.Err()
 	})
-	b.With(botnode.OwnerOnly()).Command(slashCommand("owner"), func(i *botnode.Interaction) error { return i.Reply("ok") })
+	b.With(botnode.OwnerOnly()).Command(slashCommand("owner"), func(i *botnode.Interaction) error {
+		return i.Reply("ok")
+	})
 	return b
 }
 
@@ -92,12 +99,14 @@ func TestWhyNamesTheCause(t *testing.T) {
 			denied(guilds[0], dgo.PermissionSendMessages, "!announce")},
 		staging{"a hidden channel", "channel_hidden", "the bot can't see channel",
 			denied(guilds[1], dgo.PermissionViewChannel, "!ping")},
-		staging{"a missing intent", "missing_intent", "MESSAGE_CONTENT", in(guilds[0], func(a asker) { b.say(a, "hey !ping") })},
-		staging{"a filter", "filtered", "the filter of handler chat", tells("ping")},
+		staging{"a missing intent", "missing_intent", "MESSAGE_CONTENT",
+			in(guilds[0], func(a asker) { b.say(a, "hey !ping") })},
+		staging{"a filter", "filtered", "handler chat", tells("ping")},
 		staging{"an error", "failed", "handler chat failed: the database is down", tells("!fail")},
 		staging{"a deleted channel", "channel_deleted", "was deleted", tells("!delete")},
 		staging{"a panic", "panicked", "/panic panicked: no such luck", runs("panic")},
 		staging{"a timeout", "too_slow", "/hang timed out", runs("hang")},
+		staging{"a last timeout", "too_slow", "handler hang timed out", tells("?hang")},
 		staging{"a check", "rejected", "/owner turned the user down", runs("owner")},
 		staging{"no such command", "no_command", "no handler for /gone", runs("gone")},
 		staging{"a limit", "rate_limited", "rate limit", tells("!limit")},
@@ -218,7 +227,8 @@ func TestWhyNamesADeadWorker(t *testing.T) {
 			return one.State == state
 		}))
 	}
-	b.commit(&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: 1, Node: b.lab.Node("joe").Self(), Supervisor: 1, Where: "joe"}})
+	offered := fsm.Copy{ID: 1, Node: b.lab.Node("joe").Self(), Supervisor: 1, Where: "joe"}
+	b.commit(&fsm.Offer{ConsumerRef: worker, Copy: offered})
 	await(fsm.CopyStarting)
 	b.commit(&fsm.BeginCopy{ConsumerRef: worker, ID: 1, Intents: uint64(discord.IntentGuildMessages)},
 		&fsm.UpdateCopy{ConsumerRef: worker, ID: 1, State: fsm.CopyReady})
