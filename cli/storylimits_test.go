@@ -26,7 +26,8 @@ func TestStoryLimits(t *testing.T) {
 		}
 		got, err := storyLimits(fs)
 		flag, _, _ := strings.Cut(args, "=")
-		if want == nil && (err == nil || !strings.HasPrefix(err.Error(), flag+":")) || want != nil && (err != nil || *got != *want) {
+		refused := err != nil && strings.HasPrefix(err.Error(), flag+":")
+		if refused != (want == nil) || want != nil && (err != nil || *got != *want) {
 			t.Errorf("%s: %+v, %v", args, got, err)
 		}
 	}

@@ -30,7 +30,8 @@ func searched(ctx context.Context, t *testing.T, n *node.Node, q story.Query, mi
 	until(ctx, t, "the nodes answer", func() bool {
 		var err error
 		f, err = n.Stories().Search(ctx, q)
-		return err == nil && slices.EqualFunc(f.Missing, missing, func(m stories.Missing, id string) bool { return m.Node == id })
+		is := func(m stories.Missing, id string) bool { return m.Node == id }
+		return err == nil && slices.EqualFunc(f.Missing, missing, is)
 	})
 	return f
 }

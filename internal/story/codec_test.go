@@ -3,6 +3,7 @@ package story
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -48,14 +49,16 @@ func filled(every int64) (r Record) {
 }
 
 func TestEveryFieldIsStoredAndSent(t *testing.T) {
-	for _, want := range []Record{filled(1), filled(2), filled(3), {}, {Runs: []Run{{Took: -1, Requests: []Request{{}}}}}} {
+	odd := Record{Runs: []Run{{Took: -1, Requests: []Request{{}}}}}
+	for _, want := range []Record{filled(1), filled(2), filled(3), {}, odd} {
 		got, ok := decodeRecord(appendRecord(nil, &want))
 		if !ok || !reflect.DeepEqual(got, want) {
 			t.Fatalf("a field is missing in codec.go:\n got %+v\nwant %+v", got, want)
 		}
 		text, err := json.Marshal(want)
 		var sent Record
-		if err != nil || json.Unmarshal(text, &sent) != nil || !bytes.Equal(appendRecord(nil, &sent), appendRecord(nil, &want)) {
+		err = errors.Join(err, json.Unmarshal(text, &sent))
+		if err != nil || !bytes.Equal(appendRecord(nil, &sent), appendRecord(nil, &want)) {
 			t.Fatalf("JSON changes a record (%v): %s", err, text)
 		}
 	}

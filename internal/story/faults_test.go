@@ -91,7 +91,7 @@ func TestLostFilesAndKeys(t *testing.T) {
 		gaps   []Cause
 	}{
 		"another key": {func(o *Options, m *Memory) { o.Cipher = optionsOf(m).Cipher }, nil, []Cause{Damaged}},
-		"bad state":   {func(_ *Options, m *Memory) { m.files[stateFile] = []byte("{") }, []uint64{1}, []Cause{Damaged}},
+		"bad state":   {func(_ *Options, m *Memory) { m.files[stateFile] = nil }, []uint64{1}, []Cause{Damaged}},
 		"no folder":   {func(_ *Options, m *Memory) { clear(m.files) }, nil, []Cause{Off}},
 		"no cluster":  {func(o *Options, _ *Memory) { o.Ran = time.Time{} }, nil, nil},
 		"a version without stories has run": {

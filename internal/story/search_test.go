@@ -81,7 +81,8 @@ func TestASearchReadsLittle(t *testing.T) {
 			}
 		}
 		stored := memorySize - folder.free()
-		for _, q := range []Query{{Message: firstMessage + 77}, {Pos: 77}, {User: 1}, {Name: "x"}, {Guild: firstGuild}, {}} {
+		queries := []Query{{Message: firstMessage + 77}, {Pos: 77}, {User: 1}, {Name: "x"}, {Guild: firstGuild}, {}}
+		for _, q := range queries {
 			folder.bytesRead.Store(0)
 			if find(t, s, q); folder.bytesRead.Load() > stored/20 {
 				t.Errorf("%+v reads %d of %d bytes", q, folder.bytesRead.Load(), stored)

@@ -1,5 +1,5 @@
 // Package story keeps what became of events: when each came, who wanted it, its runs and their requests. Each node
-// records what it did itself, on its own disk, and a search merges the records of all nodes. See docs/design/stories.md.
+// records what it did itself, on its own disk, and a search merges those of all nodes. See docs/design/stories.md.
 package story
 
 import (
@@ -111,7 +111,7 @@ const (
 	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
 	DeadLetter End = "dead_letter" // it failed for the last time
 	Late       End = "late"        // no run, but a request that a worker made for the event after its run had ended
-	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run of the handler replaces it
+	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run replaces it
 	Postponed  End = "postponed"   // it has given up waiting for a rate limit, and runs again when that is over
 )
 
@@ -140,7 +140,7 @@ type Request struct {
 	Status, Code int
 	// Err says why no response came, or why the request wasn't sent.
 	Err string
-	// Remembered says that nothing was sent: the node has repeated an earlier refusal, or an earlier attempt's response.
+	// Remembered says that nothing was sent: the node has repeated an earlier refusal, or an earlier response.
 	Remembered bool
 	// Answer says that the request shows the user something: a message, a reaction, or an interaction's response.
 	// Deferral says that it only tells Discord that a response will follow.
