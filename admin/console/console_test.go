@@ -54,7 +54,7 @@ func TestPolicy(t *testing.T) {
 var (
 	outside = regexp.MustCompile(`https?://[\w.]+`)
 	markup  = regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser|\beval\(|new Function|srcdoc`)
-	imports = regexp.MustCompile(`from '\./([\w.]+)'`)
+	imports = regexp.MustCompile(`(?m)^import .* from '\./([\w.]+)'`)
 	preload = regexp.MustCompile(`modulepreload" href="/console/([\w.]+)"`)
 )
 

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -132,4 +133,28 @@ func (b *tab) shoot(name string, width, height int64, scheme string) {
 		b.t.Fatal(err)
 	}
 	run(b, "the size before", chromedp.ResetViewport())
+}
+
+// says waits until an element of a selector contains a text.
+func (b *tab) says(selector, text string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf("[...document.querySelectorAll(%q)].some((e) => e.textContent.includes(%q))", selector, text))
+}
+
+// count waits until a selector has n elements.
+func (b *tab) count(selector string, n int) {
+	b.t.Helper()
+	b.until(fmt.Sprintf("document.querySelectorAll(%q).length === %d", selector, n))
+}
+
+// look checks that the page fits a phone's width, and shoots it for a desktop and a phone.
+func (b *tab) look(name string) {
+	b.t.Helper()
+	run(b, "a phone's size", chromedp.EmulateViewport(360, 780))
+	if width := eval[int](b, `document.documentElement.scrollWidth`); width > 360 {
+		b.t.Errorf("%s is %d pixels wide on a screen of 360", name, width)
+	}
+	run(b, "the size before", chromedp.ResetViewport())
+	b.shoot(name, 1200, 860, "light")
+	b.shoot(name+"-phone", 390, 1100, "dark")
 }

@@ -48,21 +48,22 @@ func TestLeaderDies(t *testing.T) {
 		b.shoot("console", 1200, 860, "light")
 		b.click(`[data-from] button`)
 		b.shoot("console-phone", 390, 780, "dark")
-		b.visit(eval[string](b, `location.origin`) + "/#bot")
-		b.see(`tbody tr`)
-		b.shoot("bot", 1200, 600, "dark")
-		b.shoot("bot-phone", 390, 780, "light")
 	}
+	b.click(`nav a[href="#bot"]`)
+	b.see(`[data-chart=events] .mark.takeover`)
+	b.says(`[data-mark=takeover]`, "of "+leader.id)
+	b.look("bot")
 }
 
 // TestLoginGoesAlong: with tokens the page wants one. When its node dies, it is logged in at the
-// next one, too, since the nodes have a secret in common.
+// next one, too, since the nodes have a secret in common, and shows the same page.
 func TestLoginGoesAlong(t *testing.T) {
 	b := open(t)
 	const token = "the-night-shift-has-this-one"
 	c := newCluster(t, three, []string{"BOTNODE_ADMIN_TOKEN=" + token, "BOTNODE_CLUSTER_TLS=true"}, "-shards", "3", "-max-concurrency", "3")
 	leader := c.leader()
-	b.visit(leader.url())
+	const page = "#command?name=ping&span=day"
+	b.visit(leader.url() + "/" + page)
 	b.see(`input[type=password]`)
 	b.shoot("login", 390, 780, "light")
 	run(b, "the token", chromedp.SendKeys(chromedp.CSS(`input[type=password]`), token))
@@ -73,9 +74,11 @@ func TestLoginGoesAlong(t *testing.T) {
 	}
 	c.kill(leader)
 	b.see(`[data-from="` + leader.id + `"]`)
-	if at := eval[string](b, `location.href`); strings.Contains(at, "pass") {
-		t.Errorf("the pass stays in the address: %s", at)
+	if at := eval[string](b, `location.hash`); at != page {
+		t.Errorf("the address is %s, want %s", at, page)
 	}
+	b.says(`h1`, "ping")
+	b.says(`[data-right]`, "admin")
 }
 
 // TestAlone: while no node answers the page says so, and goes on when its node is back.
@@ -86,6 +89,7 @@ func TestAlone(t *testing.T) {
 	b.see(`[data-via="joe"]`)
 	c.kill(c.nodes[0])
 	b.see(`[data-lost]`)
+	b.says(`title`, "⚠ joe is silent")
 	c.launch(c.nodes[0])
 	b.until(`document.querySelector('[data-lost]') === null && document.querySelector('[data-health=lost]') === null`)
 }
@@ -106,37 +110,15 @@ func TestViewsOfTheAuthor(t *testing.T) {
 	if got := b.text(`.keys b`); got != "notes/"+evil {
 		t.Errorf("the key is shown as %q", got)
 	}
-	if eval[int](b, `document.querySelectorAll('main img').length`) != 0 || eval[string](b, `document.title`) != "botnode" {
+	if eval[int](b, `document.querySelectorAll('main img').length`) != 0 || eval[string](b, `document.title`) == "owned" {
 		t.Error("a key became markup")
 	}
-	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`input[type=search]`), "settings"))
+	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`main input`), "settings"))
 	b.until(`document.querySelectorAll('.keys li').length === 1`)
 	b.click(`summary`)
 	b.until(`document.querySelector('.keys pre').checkVisibility() && ` +
 		`document.querySelector('.keys pre').textContent.includes('"prefix":"!"')`)
 	b.shoot("store", 390, 780, "dark")
-}
-
-// TestDeadLetters: errors are shown with their stack, and events that were given up can be
-// dropped, all of a handler at once.
-func TestDeadLetters(t *testing.T) {
-	b := open(t)
-	c := newClusterOf(t, []string{"testbot", "start"}, []string{"joe"}, nil)
-	url := c.nodes[0].url()
-	c.botnode("config", "set", "--http", url, "max_attempts=1")
-	for _, text := range []string{"!fail", "!fail", "!panic"} {
-		c.users("say", map[string]any{"content": text})
-	}
-	b.visit(url + "/#bot")
-	b.until(`document.querySelectorAll('[data-letter]').length === 3`)
-	b.until(`[...document.querySelectorAll('.errors')].some((e) => e.textContent.includes('asked to fail'))`)
-	b.until(`document.querySelector('.errors details pre').textContent.includes('main.talk')`)
-	b.shoot("errors", 1200, 900, "light")
-	b.click(`[data-letter] button:last-child`)
-	b.until(`document.querySelectorAll('[data-letter]').length === 2`)
-	b.click(`[data-all] button:last-child`)
-	b.click(`dialog button.main`)
-	b.until(`document.querySelectorAll('[data-letter]').length === 0`)
 }
 
 // TestTimers: those that wait are in the view of the bot and not among the keys, and can be

@@ -50,7 +50,7 @@ func TestStoredBytes(t *testing.T) {
 	b.shows(`.keys li:first-child p`, "28 B · version "+strings.Fields(c.botnode("kv", "list", "--prefix", "a/0",
 		"--http", url))[4])
 	b.shoot("bytes", 1000, 620, "light")
-	b.click(`a[href="#bot"]`)
+	b.click(`main a[href="#bot"]`)
 	b.shows(`[data-timer] pre`, id)
 	b.shows(`[data-timer] bdi`, `\u202ex`)
 	b.shoot("timer-bytes", 1000, 720, "light")
@@ -74,7 +74,7 @@ func TestStoreIsCurrent(t *testing.T) {
 	c.botnode("kv", "put", "--http", url, "b/149", "later")
 	b.shows(`.keys li:last-child pre`, "later")
 
-	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`input[type=search]`), "a"))
+	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`main input`), "a"))
 	b.shows(`.keys pre`, "1")
 	b.click(`nav a[href="#bot"]`)
 	b.shows(`[data-timer] pre`, "1")
@@ -82,7 +82,7 @@ func TestStoreIsCurrent(t *testing.T) {
 	b.shows(`[data-timer] pre`, "2")
 	b.click(`nav a[href="#store"]`)
 	b.shows(`.keys pre`, "2")
-	if search := eval[string](b, `document.querySelector('input[type=search]').value`); search != "a" {
+	if search := eval[string](b, `document.querySelector('main input').value`); search != "a" {
 		t.Errorf("the keys are filtered by a, and the search box has %q", search)
 	}
 }

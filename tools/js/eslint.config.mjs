@@ -12,4 +12,5 @@ export default [
       'prefer-const': 'error',
     },
   },
+  { files: ['admin/console/**'], languageOptions: { globals: globals.browser } },
 ];

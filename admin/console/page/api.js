@@ -1,3 +1,4 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Requests from the page to its node.
 
 // Refused is an error response of the API.
@@ -53,10 +54,14 @@ export async function items(path) {
   return { list, next: headers.get('Botnode-Cursor') ?? '' }
 }
 
-// polled keeps a list that is not in the overview as current as the overview. The returned function
-// takes the overview and the arguments of read. It calls read once for each overview, and returns
-// the last result for these arguments: { value, error }, both undefined before the first.
-export function polled(read) {
+let changes = 0
+// refresh has each polled list read again when it is next drawn.
+export const refresh = () => void changes++
+
+// polled keeps a list that is not in the overview current. The returned function takes the overview and
+// the arguments of read. It calls read once in every(overview) overviews, and returns the last result for these
+// arguments: { value, error, status }, all undefined before the first.
+export function polled(read, every = (overview) => 1) {
   let last = {}
   return (overview, draw, ...args) => {
     const id = JSON.stringify(args)
@@ -64,10 +69,11 @@ export function polled(read) {
     if (last.id !== id || overview.number - last.shown > 1) last = { id }
     const mine = last
     mine.shown = overview.number
-    if (!mine.busy && mine.asked !== overview.number) {
-      Object.assign(mine, { busy: true, asked: overview.number })
+    if (!mine.busy && (mine.changes !== changes || overview.number - mine.asked >= every(overview))) {
+      Object.assign(mine, { busy: true, changes })
       read(...args)
-        .then((value) => Object.assign(mine, { value, error: undefined }), (e) => (mine.error = e.message))
+        .then((value) => Object.assign(mine, { value, error: undefined, status: undefined }))
+        .catch((e) => Object.assign(mine, { error: e.message + (e.hint ? `: ${e.hint}` : ''), status: e.status }))
         .then(() => {
           mine.asked = mine.shown // or a slow answer would be followed by the next request at once
           mine.busy = false

@@ -1,7 +1,8 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // The page is rebuilt every second, and only the differences are applied to the document, which
 // preserves focus, selection and open details. Text is never parsed as markup.
 
-const drawn = new Set(['svg', 'path', 'line', 'text', 'title', 'g'])
+const drawn = new Set(['svg', 'path', 'line', 'rect', 'text', 'title', 'g'])
 
 // Control characters, bidirectional marks and invisible characters would reorder or hide the text
 // around them. Tabs and newlines stay, and so do the joiners that emoji and some scripts need.
@@ -56,11 +57,11 @@ function change(old, next) {
     return
   }
   for (const { name } of [...old.attributes]) {
-    // What the reader has opened stays open.
+    // What the reader has opened or closed stays so.
     if (!next.hasAttribute(name) && name !== 'open') old.removeAttribute(name)
   }
   for (const { name, value } of next.attributes) {
-    if (old.getAttribute(name) !== value) old.setAttribute(name, value)
+    if (old.getAttribute(name) !== value && name !== 'open') old.setAttribute(name, value)
   }
   for (const name of handlers) old[name] = next[name]
   if (old.nodeName !== 'INPUT') show(old, ...next.childNodes)

@@ -1,3 +1,4 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Finds the first of the given addresses at which a node responds. The responses themselves are
 // opaque to this worker.
 onmessage = async ({ data: doors }) => {

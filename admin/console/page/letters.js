@@ -1,62 +1,149 @@
-// Events that handlers gave up.
+// Events that handlers gave up, in groups by cause.
 import { ask, h, say } from './dom.js'
-import { get, may, path, polled, request } from './api.js'
-import { clock, full, number, plural } from './text.js'
+import { may, refresh, request } from './api.js'
+import { commandLink, empty, joined, link, loaded, pager, time } from './parts.js'
+import { reader } from './read.js'
+import { address, query } from './route.js'
+import { number, plural } from './text.js'
+/** @import { Loaded, Reader } from './read.js' */
+/** @import { Bot, Origin, Overview } from './types.js' */
 
-const first = polled((bot) => get(path`/dead-letters?limit=50&bot=${bot}`))
+/**
+ * @typedef {object} LetterFields
+ * @property {number} pos
+ * @property {string} bot
+ * @property {number} shard
+ * @property {string} type
+ * @property {string[]} handlers
+ * @property {number} attempts
+ * @property {string} error
+ * @property {number} at_ms
+ * @property {boolean} [refused]
+ * @property {string} group
+ * @typedef {LetterFields & Origin} Letter
+ *
+ * @typedef {{ id: string, cause: string, count: number, first_ms: number, latest: Letter }} LetterGroup
+ * @typedef {{ bot: string, group?: string, guild?: string, handler?: string }} Filter
+ */
 
-const verbs = { retry: 'Retried', drop: 'Dropped' }
+/**
+ * Grouping reads all letters, so it is repeated the less often the more there are.
+ * @type {Reader<LetterGroup[]>}
+ */
+const read = reader((overview) => 1 + Math.max(...overview.status.bots.map(letterCount)) / 10000)
 
-// A worker's dead letter can only be dropped.
-const retriable = (handler) => !handler.startsWith('botnode: ')
+const pageSize = 10
+const bulkPatience = 30 * 60 * 1000
 
-async function one(bot, pos, verb) {
+/** @param {Bot} bot */
+const letterCount = (bot) => bot.dead_letters + (bot.refused ?? 0)
+
+/** @param {string} handler */
+const ofWorker = (handler) => handler.startsWith('botnode: ')
+
+/**
+ * A worker's dead letter can only be dropped.
+ * @param {Letter} letter
+ */
+export const retriable = (letter) => !letter.handlers.some(ofWorker)
+
+/** @param {Letter} letter */
+export const handlersOf = (letter) => joined(letter.handlers.map((x) => (ofWorker(x) ? x : commandLink(x))))
+
+/**
+ * post sends a command about dead letters, and reports a failure.
+ * @param {string} url
+ * @returns {Promise<{ done: number, shared?: number, of_worker?: number } | undefined>} undefined if it failed
+ */
+export async function post(url) {
   try {
-    await request('POST', path`/dead-letters/${pos}/${verb}?bot=${bot}`)
-    say(verbs[verb])
+    return (await request('POST', url, null, bulkPatience)).value
   } catch (e) {
-    say(e.message, true)
+    const { message, hint } = /** @type {Error & { hint?: string }} */ (e)
+    say(hint ? `${message}: ${hint}` : message, true)
+  } finally {
+    refresh()
   }
 }
 
-// all retries or drops what a handler has given up so far, page by page.
-async function all(bot, handler, verb) {
-  const detail = verb === 'drop' ? 'The events are forgotten. This can\'t be taken back.' : 'Each event is given to the handler again. Those that fail again come back here.'
-  if (!await ask(`${verb === 'drop' ? 'Drop' : 'Retry'} all dead letters of ${handler}?`, detail, verb === 'drop' ? 'Drop all' : 'Retry all')) return
-  let done = 0
-  try {
-    const places = []
-    for (let from = '0'; from;) {
-      const { value, headers } = await request('GET', path`/dead-letters?limit=1000&from=${from}&handler=${handler}&bot=${bot}`)
-      places.push(...value.map((d) => d.pos))
-      from = headers.get('Botnode-Cursor')
-    }
-    for (const pos of places) {
-      await request('POST', path`/dead-letters/${pos}/${verb}?bot=${bot}`)
-      if (++done % 20 === 0) say(`${verbs[verb]} ${number(done)} of ${number(places.length)}`)
-    }
-    say(`${verbs[verb]} ${plural(done, 'event')}`)
-  } catch (e) {
-    say(`${verbs[verb]} ${plural(done, 'event')}, then: ${e.message}`, true)
-  }
+/**
+ * all has the cluster retry or drop the letters of a filter. It goes on if the tab is closed.
+ * @param {'retry' | 'drop'} verb
+ * @param {Filter} filter
+ * @param {string} what names the letters
+ */
+async function all(verb, filter, what) {
+  const [name, doing, did, detail] = verb === 'drop'
+    ? ['Drop', 'Dropping', 'Dropped', 'The events are deleted. This can\'t be undone.']
+    : ['Retry', 'Retrying', 'Retried', 'Each event is given to its handler again. Those that fail again come back.']
+  if (!await ask(`${name} ${what}?`, detail, `${name} all`)) return
+  say(`${doing} ${what} …`)
+  const counts = await post(`/dead-letters/${verb}${query(filter)}`)
+  if (!counts) return
+  say([
+    `${did} ${plural(counts.done, 'event')}.`,
+    counts.shared && `${number(counts.shared)} stay, since other handlers gave them up too.`,
+    counts.of_worker && `${number(counts.of_worker)} are a worker's, and can only be dropped.`,
+  ].filter(Boolean).join(' '))
 }
 
-export function letters(v, b, draw) {
-  const total = b.dead_letters + (b.refused ?? 0)
-  if (total === 0) return h('p', { class: 'empty' }, 'None. An event that a handler fails at again and again is kept here, to be retried once the handler is mended.')
-  const { value: list = [], error } = first(v, draw, b.name)
-  const handlers = [...new Set(list.flatMap((d) => d.handlers))]
-  return [
-    error && h('p', { key: 'error', class: 'bad' }, error),
-    may('operator') && handlers.map((x) => h('p', { key: x, class: 'buttons', 'data-all': x }, h('span', {}, x),
-      retriable(x) && h('button', { onclick: () => all(b.name, x, 'retry') }, 'Retry all'),
-      h('button', { onclick: () => all(b.name, x, 'drop') }, 'Drop all'))),
-    h('ul', { class: 'errors' }, list.map((d) => h('li', { key: d.pos, 'data-letter': d.pos },
-      h('p', {}, h('time', { title: full(d.at_ms) }, clock(d.at_ms)), h('b', {}, d.handlers.join(', ')), ` at ${d.type}, ${plural(d.attempts, 'attempt')}`),
-      h('pre', {}, d.error),
-      may('operator') && h('p', { class: 'buttons' },
-        d.handlers.every(retriable) && h('button', { onclick: () => one(b.name, d.pos, 'retry') }, 'Retry'),
-        h('button', { onclick: () => one(b.name, d.pos, 'drop') }, 'Drop'))))),
-    list.length > 0 && total > list.length && h('p', { class: 'empty' }, `The first ${number(list.length)} of ${number(total)}.`),
-  ]
+/**
+ * bulkButtons retry or drop the letters of a filter.
+ * @param {Filter} filter
+ * @param {string} what
+ * @param {boolean} retry whether any of them can be retried
+ */
+export const bulkButtons = (filter, what, retry) => may('operator') && [
+  retry && h('button', { 'data-retry': true, onclick: () => all('retry', filter, what) }, 'Retry all'),
+  h('button', { 'data-drop': true, onclick: () => all('drop', filter, what) }, 'Drop all'),
+]
+
+/**
+ * @param {LetterGroup} group
+ * @param {Filter} filter
+ */
+function letterGroup({ id, cause, count, first_ms: first, latest }, filter) {
+  const when = count > 1 ? [time(first), ' to ', time(latest.at_ms)] : time(first)
+  const text = plural(count, 'dead letter')
+  const { guild } = filter
+  return h('li', { key: id, 'data-group': id },
+    h('b', { class: 'count' }, number(count)),
+    h('div', {},
+      h('pre', {}, cause),
+      h('p', { class: 'facts' }, joined([handlersOf(latest), latest.refused && 'refused by a guild or user', when])),
+      h('p', { class: 'buttons' },
+        count > 1 ? link('letters', { group: id, guild }, 'Show them') : link('letter', { pos: latest.pos }, 'Show it'),
+        bulkButtons({ bot: filter.bot, guild, group: id }, text, retriable(latest)))))
+}
+
+/**
+ * readGroups reads a page of groups.
+ * @param {Overview} overview
+ * @param {() => void} draw
+ * @param {Filter & { cursor?: string, limit?: number }} params
+ * @returns {Loaded<LetterGroup[]>}
+ */
+export function readGroups(overview, draw, params) {
+  const bot = overview.status.bots.find((b) => b.name === params.bot)
+  return bot && letterCount(bot) > 0 ? read(overview, draw, '/dead-letters/groups', params) : { value: [] }
+}
+
+/**
+ * letterGroups lists the groups of a filter's letters, the largest first.
+ * @param {Overview} overview
+ * @param {() => void} draw
+ * @param {Filter} filter
+ */
+export function letterGroups(overview, draw, filter) {
+  const { cursor } = address().params
+  const answer = readGroups(overview, draw, { ...filter, cursor, limit: pageSize })
+  const none = 'None. An event at which a handler keeps failing is kept here, to be retried once the handler is fixed.'
+  return loaded(answer, (groups) => [
+    groups.length === 0 && empty(cursor ? 'No more.' : none),
+    h('ul', { class: 'groups' }, groups.map((group) => letterGroup(group, filter))),
+    pager('cursor', answer.next),
+    groups.length > 1 && may('operator') && h('p', { class: 'buttons total' },
+      h('span', {}, 'All groups'),
+      bulkButtons(filter, 'the dead letters of all groups', true)),
+  ])
 }

@@ -1,51 +1,70 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // The page polls its node every second and draws the result.
 import { h, say, show } from './dom.js'
 import { get, loadSession, request, session } from './api.js'
 import { bot } from './bot.js'
+import { commandPage } from './command.js'
+import { errorsPage } from './errors.js'
+import { guildPage } from './guild.js'
+import { showHeader } from './header.js'
+import { groupPage, letterPage } from './letter.js'
 import { command, now } from './now.js'
 import { came, doors, find, go } from './next.js'
+import { empty } from './parts.js'
+import { address } from './route.js'
+import { searchPage, storyPage } from './search.js'
 import { store } from './store.js'
-import { clock, plural } from './text.js'
+import { clock } from './text.js'
 
 const every = 1000
-const views = { now: ['Now', now], bot: ['Bot', bot], store: ['Store', store] }
-const top = document.getElementById('top')
+const everyHidden = 30000 // a hidden tab shows only the health in its title
+// pages has each page's function, and the header's tab that it belongs to.
+const pages = {
+  now: [now, 'now'],
+  bot: [bot, 'bot'], command: [commandPage, 'bot'],
+  search: [searchPage, 'search'], story: [storyPage, 'search'], guild: [guildPage, 'search'],
+  errors: [errorsPage, 'errors'], letters: [groupPage, 'errors'], letter: [letterPage, 'errors'],
+  store: [store, 'store'],
+}
 const main = document.getElementById('main')
 
 let seen = null // the newest overview
 let polls = 0 // numbers the overviews
 let lost = null // when the node stopped responding, and whether another was searched for
-let chosen = '' // the selected bot
 let from = '' // the node whose console redirected here
 let timer
 
-const view = () => (views[location.hash.slice(1)] ? location.hash.slice(1) : 'now')
-const botName = () => (seen.status.bots.some((b) => b.name === chosen) ? chosen : seen.status.bots[0]?.name)
+const view = () => (Object.hasOwn(pages, address().page) ? address().page : 'now')
+const selected = () => {
+  const name = address().params.bot
+  return seen?.status.bots.find((b) => !name || b.name === name)
+}
 
-const healths = { ok: () => 'All is well', degraded: (n) => plural(n, 'problem'), down: () => 'The cluster is down' }
+const header = () => showHeader({ status: seen?.status, bot: selected(), lost: !!lost, tab: pages[view()][1], logout })
 
-function bar() {
-  const st = seen?.status
-  return [
-    h('a', { class: 'logo', href: '#now' }, 'botnode'),
-    st && h('span', { class: `health ${lost ? 'lost' : st.health}`, 'data-health': lost ? 'lost' : st.health }, h('i', {}), lost ? `${st.id} is silent` : healths[st.health](st.problems.length)),
-    st && h('nav', {}, Object.entries(views).map(([id, [name]]) => h('a', { href: `#${id}`, 'aria-current': id === view() && 'page' }, name))),
-    st?.bots.length > 1 && h('select', { 'aria-label': 'Bot', onchange: (e) => ((chosen = e.target.value), draw()) }, st.bots.map((b) => h('option', { value: b.name }, b.name))),
-    st && h('span', { class: 'via' }, 'via ', h('b', { 'data-via': st.id }, st.id)),
-    session.token && h('button', { onclick: logout }, 'Log out'),
-  ]
+function content() {
+  const name = selected()?.name
+  if (name || view() === 'now') return pages[view()][0](seen, name, draw)
+  const asked = address().params.bot
+  return empty(asked ? `This cluster has no bot "${asked}".` : 'No bot runs here yet. The first view says what the cluster waits for.')
 }
 
 function draw() {
-  show(top, bar())
-  if (!seen) return
+  header()
+  if (!seen || document.hidden) return
   const back = seen.status.nodes.some((n) => n.id === from && n.alive)
   show(main,
     lost && silence(),
     from && !back && h('p', { key: 'from', class: 'note', 'data-from': from }, h('b', {}, from), ' doesn\'t answer any more. This is ', h('b', {}, seen.status.id), '. ',
       h('button', { onclick: () => ((from = ''), draw()) }, 'OK')),
-    h('div', { key: view(), class: `view ${lost ? 'old' : ''}` }, views[view()][1](seen, botName(), draw)))
+    h('div', { key: view(), class: `view ${lost ? 'old' : ''}` }, content()))
   performance.getEntriesByName('shown').length || requestAnimationFrame(() => performance.mark('shown'))
+}
+
+// navigated draws the new address. Another page begins at its top.
+function navigated(e) {
+  draw()
+  if (e.oldURL.split('?')[0] !== e.newURL.split('?')[0]) scrollTo(0, 0)
 }
 
 // silence says where to look while no node answers.
@@ -66,7 +85,7 @@ async function search() {
   const door = await find(doors(seen.status))
   if (!lost) return // it has answered meanwhile
   if (door) {
-    go(door, view(), seen.status.id)
+    go(door, seen.status.id)
     return
   }
   lost.searched = true
@@ -77,7 +96,6 @@ const overview = () => get('/overview', 4000)
 
 async function poll(answer) {
   clearTimeout(timer)
-  if (document.hidden) return // visibilitychange resumes polling
   try {
     seen = { ...await (answer ?? overview()), number: ++polls }
     lost = null
@@ -88,13 +106,14 @@ async function poll(answer) {
     else if (seen && !lost) await search()
     else if (!seen) show(main, h('p', { class: 'empty' }, 'The node doesn\'t answer. Trying again …'))
   }
-  timer = setTimeout(poll, every, null)
+  clearTimeout(timer) // of a poll that a change of visibility began meanwhile
+  timer = setTimeout(poll, document.hidden ? everyHidden : every, null)
 }
 
 function login(why) {
   seen = null
   session.token = false
-  show(top, bar())
+  header()
   const onsubmit = async (e) => {
     e.preventDefault()
     try {
@@ -134,10 +153,10 @@ async function begin() {
 
 const said = came()
 from = said.from ?? ''
-addEventListener('hashchange', draw)
-document.addEventListener('visibilitychange', () => poll())
+addEventListener('hashchange', navigated)
+document.addEventListener('visibilitychange', () => document.hidden || poll())
 // The pass to another node expires after two minutes.
-setInterval(() => session.token && !document.hidden && !lost && loadSession().catch(() => {}), 60000)
+setInterval(() => session.token && !lost && loadSession().catch(() => {}), 60000)
 if (said.pass) {
   // The document's preloads were rejected for lack of a login; consume them here.
   await Promise.allSettled([request('POST', '/session', { pass: said.pass }), get('/session'), overview()])

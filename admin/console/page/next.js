@@ -1,5 +1,7 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Switches to another node's console when the page's node has died.
 import { session } from './api.js'
+import { address, here } from './route.js'
 
 // The worker may probe other nodes, which the page's own policy forbids. It is loaded now, while the node is alive.
 const policy = window.trustedTypes?.createPolicy('doors', { createScriptURL: (url) => (url === '/console/doors.js' ? url : '') })
@@ -37,16 +39,14 @@ export function find(list) {
   })
 }
 
-// go opens the console of another node, at the same view and with the same login.
-export function go(door, view, from) {
-  const query = new URLSearchParams({ from, ...(session.pass && { pass: session.pass }) })
-  location.replace(`${door.url}/#${view}?${query}`)
+// go opens the console of another node, at the same page and with the same login.
+export function go(door, from) {
+  location.replace(`${door.url}/${here({ from, pass: session.pass })}`)
 }
 
 // came returns the parameters that another node's page put in the URL, and removes them.
 export function came() {
-  const [view, query] = location.hash.slice(1).split('?')
-  const said = Object.fromEntries(new URLSearchParams(query))
-  if (query) history.replaceState(null, '', `#${view}`)
-  return said
+  const { from, pass } = address().params
+  if (from || pass) history.replaceState(null, '', here({ from: null, pass: null }))
+  return { from, pass }
 }

@@ -1,6 +1,9 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // The view for the cluster's operator: what is wrong, who does what, what happened.
 import { ask, h, say } from './dom.js'
 import { may, path, request } from './api.js'
+import { backups } from './backups.js'
+import { href } from './route.js'
 import { bytes, number, plural, rate, since } from './text.js'
 import { cells, legend } from './shards.js'
 import { timeline } from './timeline.js'
@@ -43,8 +46,8 @@ export function hint(text) {
   return text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? (/^botnode (?!join$)/.test(part) ? command(part) : h('code', {}, part)) : part))
 }
 
-// look opens the view with a problem's details; it requires no right.
-const look = () => ['Show them', () => (location.hash = 'bot')]
+// details names the page with a problem's details; opening it requires no right.
+const details = { dead_letters: 'errors', timers_stuck: 'bot' }
 
 // cures are the problems that a button can fix without losing anything.
 const cures = {
@@ -52,8 +55,6 @@ const cures = {
     const node = st.nodes.find((n) => n.draining && p.message.startsWith(`node ${n.id} `))
     return node && ['Let it have shards again', () => act('DELETE', path`/nodes/${node.id}/drain`, null, `${node.id} may have shards again`)]
   },
-  dead_letters: look,
-  timers_stuck: look,
 }
 
 function problem(p, st) {
@@ -61,7 +62,8 @@ function problem(p, st) {
   return h('li', { key: p.code + p.message, 'data-code': p.code },
     h('p', {}, p.message),
     p.hint && h('p', { class: 'hint' }, hint(p.hint)),
-    cure && (cures[p.code] === look || may('operator')) && h('button', { onclick: cure[1] }, cure[0]))
+    details[p.code] && h('button', { onclick: () => (location.hash = href(details[p.code])) }, 'Show them'),
+    cure && may('operator') && h('button', { onclick: cure[1] }, cure[0]))
 }
 
 const roles = { leader: 'leads', follower: 'follows', candidate: 'looks for a leader', nonvoter: 'has no vote', unknown: 'silent' }
@@ -123,7 +125,8 @@ export function now(v, bot) {
           lone.length > 0 && h('li', { key: '', class: 'node lone' }, h('div', { class: 'head' }, h('b', {}, 'On no node')), cells(lone, st))),
         st.nodes.length === 0 && h('p', { class: 'empty' }, 'This node belongs to no cluster yet. ', command('botnode init'), ' makes one of it.'),
         st.shards.length > 0 && legend(),
-        b?.worker && worker(b.worker)),
+        b?.worker && worker(b.worker),
+        st.nodes.length > 0 && backups(st)),
       h('section', {}, h('h2', {}, 'What happened'), timeline(v.timeline))),
   ]
 }

@@ -1,7 +1,9 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Shards as cells: large and numbered if there are few, small if there are hundreds.
 import { ask, dialog, h } from './dom.js'
 import { may, path } from './api.js'
 import { act } from './now.js'
+import { row } from './parts.js'
 import { full, ms, number } from './text.js'
 
 // kinds maps a shard's state to its look.
@@ -28,7 +30,6 @@ export const legend = () =>
       .map(([k, text]) => h('span', {}, h('i', { class: `cell ${k}` }), text)))
 
 function detail(s, st) {
-  const row = (name, value) => [h('dt', {}, name), h('dd', {}, value)]
   const t = s.last_takeover
   const others = st.nodes.filter((n) => n.alive && !n.draining && n.id !== s.owner)
   const at = `?bot=${encodeURIComponent(s.bot)}`

@@ -1,7 +1,9 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // The keys of the bot's store.
 import { h } from './dom.js'
-import { items, path, polled } from './api.js'
+import { items, path, polled, refresh } from './api.js'
 import { command } from './now.js'
+import { href } from './route.js'
 import { bytes, full, plural } from './text.js'
 
 const page = 100
@@ -44,7 +46,6 @@ function entry(item) {
 }
 
 export function store(v, bot, draw) {
-  if (!bot) return h('p', { class: 'empty' }, 'No bot runs here yet. The first view says what the cluster waits for.')
   const keys = found(v, draw, bot, search.prefix)
   const waiting = v.status.bots.find((b) => b.name === bot)?.timers?.waiting
   const oninput = (e) => {
@@ -56,13 +57,13 @@ export function store(v, bot, draw) {
   }
   const more = () => {
     search.pages++
-    keys.asked = null // read now, not at the next poll
+    refresh()
     draw()
   }
   return h('section', { key: 'store' },
     h('h2', {}, 'Store'),
     h('input', {
-      type: 'search', value: search.prefix, oninput,
+      name: 'prefix', type: 'search', value: search.prefix, oninput,
       placeholder: 'Keys that begin with …', 'aria-label': 'Keys that begin with', autocomplete: 'off', spellcheck: 'false',
     }),
     keys.error && h('p', { key: 'error', class: 'bad' }, keys.error),
@@ -70,6 +71,6 @@ export function store(v, bot, draw) {
     keys.value?.list.length === 0 && (search.prefix
       ? h('p', { class: 'empty' }, 'No key begins so.')
       : h('p', { class: 'empty' }, 'No keys yet. Handlers write them, and so does ', command('botnode kv put greeting hello'))),
-    waiting > 0 && h('p', { class: 'empty' }, `${plural(waiting, 'timer')}: in the view `, h('a', { href: '#bot' }, 'Bot')),
+    waiting > 0 && h('p', { class: 'empty' }, `${plural(waiting, 'timer')}: in the view `, h('a', { href: href('bot') }, 'Bot')),
     keys.value?.next && h('button', { key: 'more', onclick: more }, 'More'))
 }

@@ -1,3 +1,4 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Numbers and times for people.
 
 export const number = (n) => Math.round(n).toLocaleString('en')

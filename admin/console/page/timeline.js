@@ -1,3 +1,4 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // What happened, the newest first.
 import { h } from './dom.js'
 import { clock, day, full, ms, shards } from './text.js'
@@ -29,6 +30,9 @@ const capital = (parts) => {
   return list
 }
 
+// sentence describes a happening.
+export const sentence = (x) => capital(sentences[x.kind]?.(x) ?? [x.kind])
+
 // Handlers' warnings are shown among the bot's errors instead.
 const ofHandler = (x) => x.kind === 'warning' && x.handler
 
@@ -42,7 +46,7 @@ export function timeline(list) {
     today = d
     return [heading, h('li', { key: x.id, class: x.kind, 'data-kind': x.kind },
       h('time', { title: full(x.at_ms) }, clock(x.at_ms)),
-      h('span', {}, capital(sentences[x.kind]?.(x) ?? [x.kind]), x.error && h('small', {}, x.error)),
+      h('span', {}, sentence(x), x.error && h('small', {}, x.error)),
       x.silence_ms > 0 && x.kind !== 'placed' && h('em', { class: x.silence_ms >= 1000 && 'bad', title: 'How long the shards were silent' }, ms(x.silence_ms)))]
   }))
 }

@@ -1,6 +1,8 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // Functions that are to run at a time.
 import { ask, h, say } from './dom.js'
-import { items, may, path, polled, request } from './api.js'
+import { items, may, path, polled, refresh, request } from './api.js'
+import { guildLink } from './parts.js'
 import { full, plural, since } from './text.js'
 
 const page = 50
@@ -9,6 +11,7 @@ const next = polled(async (bot) => (await items(path`/timers?limit=${page}&bot=$
 async function act(method, to, done) {
   try {
     await request(method, to)
+    refresh()
     say(done)
   } catch (e) {
     say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
@@ -23,13 +26,14 @@ async function cancel(t) {
   }
 }
 
-function timer(t) {
+// timer shows a timer with its buttons, and with its value if it has a source.
+export function timer(t) {
   const seconds = (t.due_ms - Date.now()) / 1000
   const value = t.source
   return h('li', { key: `${t.function}/${t.key}`, 'data-timer': t.key },
     h('p', {}, h('time', { title: full(t.due_ms) }, seconds < 0 ? `due for ${since(-seconds)}` : `in ${since(seconds)}`), h('b', {}, t.function), ' ', h('bdi', {}, t.key),
-      t.guild_id && `, guild ${t.guild_id}`),
-    value !== 'null' && h('pre', {}, value.length > 2000 ? value.slice(0, 2000) + '…' : value),
+      t.guild_id && [', ', guildLink(t.guild_id)]),
+    value && value !== 'null' && h('pre', {}, value.length > 2000 ? value.slice(0, 2000) + '…' : value),
     may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => run(t) }, 'Run now'), h('button', { onclick: () => cancel(t) }, 'Cancel')))
 }
 

@@ -1,6 +1,8 @@
+// @ts-nocheck: older than the checks of tools/lint-js
 // The program that the cluster runs for a bot.
 import { ask, h, say } from './dom.js'
 import { may, path, request } from './api.js'
+import { row } from './parts.js'
 import { ms, number } from './text.js'
 
 async function restart(w) {
@@ -14,7 +16,6 @@ async function restart(w) {
   }
 }
 
-const row = (name, value, bad) => [h('dt', {}, name), h('dd', { class: bad ? 'bad' : '' }, value)]
 const count = (name, n) => n > 0 && row(name, number(n), true)
 const copy = (c) => row(c.standby ? 'Standby' : 'Copy', `${c.crashed ? 'crashed' : c.state} at ${c.where}`, c.crashed)
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode"
 )
@@ -30,6 +31,9 @@ func main() {
 	botnode.OnRaw(b, "talk", "MESSAGE_CREATE", talk)
 	if version != "1" { // a handler that the first version doesn't have
 		botnode.OnRaw(b, "greet", "MESSAGE_CREATE", greet)
+	}
+	if os.Getenv("TESTBOT_SCHEDULE") != "" {
+		b.Every("tick", time.Second, func(*botnode.Context) error { return nil })
 	}
 	botnode.Main(b)
 }

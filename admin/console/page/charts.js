@@ -1,0 +1,126 @@
+// Charts of the last hour or day, with deploys, take-overs and outages marked.
+import { h } from './dom.js'
+import { time } from './parts.js'
+import { reader } from './read.js'
+import { choice, chosen } from './route.js'
+import { clock, ms, number, since } from './text.js'
+import { sentence } from './timeline.js'
+/** @import { Reader } from './read.js' */
+/** @import { Happening, Overview, PointField, Series } from './types.js' */
+
+/**
+ * A chart draws one field of a series as an area, and may draw a second in front of it.
+ * @typedef {object} Chart
+ * @property {string} title
+ * @property {PointField} field
+ * @property {{ field: PointField, title: string }} [second]
+ * @property {boolean} [duration] the values are milliseconds, not counts
+ */
+
+/** @satisfies {Record<string, Chart>} */
+const kinds = {
+  events: { title: 'events', field: 'events' },
+  runs: { title: 'runs', field: 'runs', second: { field: 'failures', title: 'failed' } },
+  times: { title: 'for 95 % of runs', field: 'p95_ms', second: { field: 'p50_ms', title: 'median' }, duration: true },
+  requests: { title: 'requests', field: 'requests', second: { field: 'limited', title: 'rate limited' } },
+}
+
+const spans = { hour: 'Hour', day: 'Day' }
+const height = 40
+const listedMarks = 6
+
+/** @type {Record<string, string>} */
+const markNames = { started: 'Deploy', takeover: 'Take-over', down: 'Outage' }
+
+/** @type {Reader<Series>} */
+const read = reader(10)
+
+export const span = () => chosen('span', spans)
+export const spanChoice = () => choice('Time span', 'span', spans)
+
+/**
+ * readSeries reads the series of the address's span, for the bot or one of its handlers.
+ * @param {Overview} overview
+ * @param {() => void} draw
+ * @param {{ bot: string, handler?: string }} params
+ */
+export const readSeries = (overview, draw, params) => read(overview, draw, '/series', { ...params, span: span() })
+
+/**
+ * area outlines values as steps, each one unit wide.
+ * @param {number[]} values
+ * @param {number} top
+ */
+const area = (values, top) => `M0 ${height}${values.map((n) => `V${level(n, top).toFixed(2)}h1`).join('')}V${height}Z`
+
+/**
+ * level keeps a small value visible beside large ones.
+ * @param {number} value
+ * @param {number} top
+ */
+const level = (value, top) => (value > 0 ? height - Math.max(1, (value / top) * (height - 2)) : height)
+
+/** @param {number} at */
+const minute = (at) => clock(at).slice(0, 5)
+
+/**
+ * @param {Series} series
+ * @param {Chart} chart
+ */
+function caption({ points }, { title, field, second, duration }) {
+  if (duration) {
+    const last = points.findLast((p) => p.runs > 0)
+    if (!last) return [h('b', {}, '–'), ` ${title}`]
+    const median = h('small', {}, `median ${ms(last.p50_ms)}, at ${minute(last.at_ms)}`)
+    return [h('b', {}, ms(last[field])), ` ${title}`, median]
+  }
+  const sum = (/** @type {PointField} */ name) => points.reduce((n, p) => n + p[name], 0)
+  return [
+    h('b', {}, number(sum(field))), ` ${title}`,
+    second && sum(second.field) > 0 && h('small', { class: 'bad' }, `${number(sum(second.field))} ${second.title}`),
+  ]
+}
+
+/**
+ * @param {Series} series
+ * @param {Chart} chart
+ */
+function figure(series, chart) {
+  const { points, marks, step_ms: step } = series
+  const { title, field, second, duration } = chart
+  const format = duration ? ms : number
+  const top = Math.max(...points.map((p) => p[field]))
+  const x = (/** @type {Happening} */ mark) => ((mark.at_ms - points[0].at_ms) / step).toFixed(2)
+  return h('figure', { key: field, 'data-chart': field },
+    h('figcaption', {}, caption(series, chart)),
+    h('svg', { viewBox: `0 0 ${points.length} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': true },
+      h('path', { class: 'area', d: area(points.map((p) => p[field]), top) }),
+      second && h('path', { class: duration ? 'area' : 'area bad', d: area(points.map((p) => p[second.field]), top) }),
+      marks.map((m) => h('line', { class: `mark ${m.kind}`, x1: x(m), x2: x(m), y1: -2, y2: height })),
+      points.map((p, i) => h('rect', { class: 'point', x: i, width: 1, height },
+        h('title', {}, `${minute(p.at_ms)}: ${format(p[field])} ${title}`,
+          second && `, ${format(p[second.field])} ${second.title}`)))),
+    h('p', { class: 'axis' },
+      h('span', {}, span() === 'day' ? '24 h ago' : minute(points[0].at_ms)),
+      h('span', {}, top > 0 && `peak ${format(top)}${duration ? '' : ` in ${since(step / 1000)}`}`),
+      h('span', {}, 'now')))
+}
+
+/** @param {Happening[]} marks */
+function legend(marks) {
+  const items = marks.toReversed().map((m) => h('li', { key: m.id, class: m.kind, 'data-mark': m.kind },
+    h('i', {}), time(m.at_ms), ` ${markNames[m.kind] ?? m.kind}: `, sentence(m)))
+  const earlier = items.slice(listedMarks)
+  return h('div', { key: 'marks', class: 'marks' },
+    h('ul', {}, items.slice(0, listedMarks)),
+    earlier.length > 0 && h('details', {}, h('summary', {}, `${earlier.length} earlier`), h('ul', {}, earlier)))
+}
+
+/**
+ * @param {Series} series
+ * @param {(keyof typeof kinds)[]} names
+ */
+export const charts = (series, names) => series.points.length > 0 && [
+  h('div', { key: 'charts', class: 'charts' }, names.map((name) => figure(series, kinds[name]))),
+  series.marks.length > 0 && legend(series.marks),
+]

@@ -1,0 +1,52 @@
+// Handlers' errors in groups by cause, and the page that shows them beside the dead letters.
+import { h } from './dom.js'
+import { letterGroups } from './letters.js'
+import { commandLink, empty, joined, loaded, pager, time } from './parts.js'
+import { reader } from './read.js'
+import { address } from './route.js'
+import { number } from './text.js'
+/** @import { Reader } from './read.js' */
+/** @import { Happening, Overview, Page } from './types.js' */
+
+/** @typedef {{ id: string, cause: string, count: number, nodes: string[], latest: Happening }} ErrorGroup */
+
+/** @type {Reader<ErrorGroup[]>} */
+const read = reader(2)
+
+const pageSize = 10
+
+/** @param {ErrorGroup} group */
+function errorGroup({ id, cause, count, nodes, latest }) {
+  const { handler } = latest
+  const error = latest.error || latest.message
+  return h('li', { key: id, 'data-error': id },
+    h('b', { class: 'count' }, number(count)),
+    h('div', {},
+      h('pre', {}, cause),
+      h('p', { class: 'facts' },
+        joined([handler && commandLink(handler), `on ${nodes.join(', ')}`, ['last ', time(latest.at_ms)]])),
+      (latest.stack || error !== cause) &&
+        h('details', {},
+          h('summary', {}, latest.stack ? 'Latest error and stack' : 'Latest error'),
+          h('pre', {}, error, latest.stack && `\n\n${latest.stack}`))))
+}
+
+/**
+ * @param {Overview} overview
+ * @param {() => void} draw
+ * @param {{ bot: string, handler?: string }} params
+ */
+export const errorGroups = (overview, draw, params) => loaded(read(overview, draw, '/errors', params), (groups) => {
+  if (groups.length === 0) return empty('None.')
+  const first = Math.max(Number(address().params.skip) || 0, 0)
+  const next = first + pageSize
+  return [
+    h('ul', { class: 'groups' }, groups.slice(first, next).map(errorGroup)),
+    pager('skip', next < groups.length && String(next)),
+  ]
+})
+
+/** @type {Page} */
+export const errorsPage = (overview, bot, draw) => h('div', { class: 'columns even' },
+  h('section', {}, h('h2', {}, 'Dead letters'), letterGroups(overview, draw, { bot })),
+  h('section', {}, h('h2', {}, 'Errors'), errorGroups(overview, draw, { bot })))

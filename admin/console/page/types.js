@@ -1,0 +1,53 @@
+// The fields of the admin API's answers that the pages use, named as in package admin. Only the type checker reads it.
+/** @import { Content } from './parts.js' */
+
+/**
+ * @typedef {object} Overview
+ * @property {number} number counts the polls of this tab
+ * @property {number} at_ms
+ * @property {Status} status
+ *
+ * @typedef {object} Status
+ * @property {string} id
+ * @property {string} cluster_id
+ * @property {string} [cluster_name]
+ * @property {'ok' | 'degraded' | 'down'} health
+ * @property {unknown[]} problems
+ * @property {{ id: string, backups?: { every_ms: number, last_ms?: number, failed?: string } }[]} nodes
+ * @property {Bot[]} bots
+ * @property {{ bot: string, id: number, total: number, owner: string, state: string }[]} shards
+ *
+ * @typedef {object} Bot
+ * @property {string} name
+ * @property {string} [user_name]
+ * @property {number} dead_letters
+ * @property {number} [refused]
+ *
+ * @typedef {object} Happening
+ * @property {string} id
+ * @property {number} at_ms
+ * @property {string} kind
+ * @property {string} [handler]
+ * @property {string} [message]
+ * @property {string} [error]
+ * @property {string} [stack]
+ *
+ * @typedef {{ name: string, count: number, failed: number, p50_ms: number, p95_ms: number }} HandlerActivity
+ * @typedef {'at_ms' | 'events' | 'runs' | 'failures' | 'p50_ms' | 'p95_ms' | 'requests' | 'limited'} PointField
+ * @typedef {Record<PointField, number>} Point
+ * @typedef {{ step_ms: number, points: Point[], marks: Happening[], handlers: HandlerActivity[] }} Series
+ *
+ * @typedef {'guild' | 'channel' | 'user'} Kind
+ * @typedef {{ kind: Kind, id: string, name: string, guild_id?: string, guild_name?: string }} Match
+ * @typedef {{ matches: Match[], partial?: boolean }} Found
+ *
+ * @typedef {Record<string, string>} Names of guilds, channels and users, by their ids
+ * @typedef {{ guild_id?: string, channel_id?: string, user_id?: string }} Origin
+ */
+
+/**
+ * A page of the console. It is called after each poll, and calls `draw` when an answer of its own has come.
+ * @typedef {(overview: Overview, bot: string, draw: () => void) => Content} Page
+ */
+
+export {}
