@@ -1,0 +1,56 @@
+package browser
+
+import "testing"
+
+// TestDeadLetters: errors and dead letters are in groups by cause, with counts and pages. A letter has a page with its
+// story. Dropping asks first, and one request retries or drops a whole group.
+func TestDeadLetters(t *testing.T) {
+	b := open(t)
+	c := newClusterOf(t, testbot, []string{"joe"}, []string{"TESTBOT_SCHEDULE=1"})
+	url := c.nodes[0].url()
+	c.botnode("config", "set", "--http", url, "max_attempts=1")
+	for range 23 {
+		c.users("say", map[string]any{"content": "!fail"})
+	}
+	c.users("say", map[string]any{"content": "!panic"})
+	b.visit(url + "/#errors")
+	b.shows(`[data-group] .count`, "23", "1")
+	b.says(`[data-error]`, "asked to fail")
+	b.says(`[data-error] details pre`, "main.talk")
+	b.look("errors")
+
+	b.click(`[data-group] a[href^="#letters"]`)
+	b.says(`h1`, "23 dead letters")
+	b.count(`[data-letter]`, 20)
+	b.says(`[data-letter]`, "Guild 0")
+	b.look("letters")
+	b.click(`a[rel=next]`)
+	b.count(`[data-letter]`, 3)
+
+	b.click(`[data-letter] a`)
+	b.says(`details pre`, `"content": "!fail"`)
+	b.see(`[data-story] .verdict.error`)
+	b.look("letter")
+	b.click(`.heading [data-drop]`)
+	b.click(`dialog button:not(.main)`)
+	b.click(`.heading [data-drop]`)
+	b.click(`dialog button.main`)
+	b.says(`#said`, "Dropped") // it would be missing if Cancel had dropped it
+	b.says(`main`, "There is no such dead letter")
+
+	b.click(`nav a[href="#errors"]`)
+	b.shows(`[data-group] .count`, "22", "1")
+	b.click(`[data-group]:last-child [data-drop]`)
+	b.click(`dialog button.main`)
+	b.shows(`[data-group] .count`, "22")
+	eval[bool](b, `performance.clearResourceTimings(), true`)
+	b.click(`[data-group] [data-retry]`)
+	b.click(`dialog button.main`)
+	b.says(`#said`, "Retried 22 events.")
+	b.until(`performance.getEntriesByType('resource').filter((e) => e.name.includes('/retry')).length === 1`)
+
+	b.click(`nav a[href="#bot"]`)
+	b.says(`[data-schedule=tick]`, "last run")
+	b.says(`[data-schedule=tick]`, "next")
+	b.look("schedules")
+}

@@ -1,0 +1,105 @@
+package browser
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+var testbot = []string{"testbot", "start"}
+
+// refreshUntil presses Refresh until the stories have an element.
+func (b *tab) refreshUntil(selector string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf("document.querySelector(%q) !== null || "+
+		"(document.querySelector('[data-refresh]')?.click(), false)", selector))
+}
+
+// search types into the header's field, which the key / selects.
+func (b *tab) search(text string) {
+	b.t.Helper()
+	b.see(`[role=search]`)
+	eval[bool](b, `document.activeElement.blur(), dispatchEvent(new KeyboardEvent('keydown', { key: '/' }))`)
+	b.until(`document.activeElement.name === 'q'`)
+	eval[string](b, `document.activeElement.value = ''`)
+	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`[role=search] input`), text+"\r"))
+}
+
+// linked returns a parameter of the first link that has a selector.
+func (b *tab) linked(selector, param string) string {
+	b.t.Helper()
+	b.see(selector)
+	_, query, _ := strings.Cut(eval[string](b, fmt.Sprintf("document.querySelector(%q).hash", selector)), "?")
+	params, err := url.ParseQuery(query)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return params.Get(param)
+}
+
+// TestFromANameToItsCause follows an operator from a guild's name to the permission that kept the bot from answering,
+// and on to the handler's page.
+func TestFromANameToItsCause(t *testing.T) {
+	b := open(t)
+	env := []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + t.TempDir(), "BOTNODE_BACKUP_EVERY=1m"}
+	c := newClusterOf(t, testbot, []string{"joe"}, env)
+	b.visit(c.nodes[0].url())
+	b.says(`title`, "staging")
+	b.says(`.cluster`, "staging")
+	b.see(`[data-backups=saved]`)
+	b.look("now")
+
+	c.users("say", map[string]any{"content": "!ping"})
+	b.click(`nav a[href="#search"]`)
+	b.refreshUntil(`[data-story] .verdict.ok`)
+	channel := b.linked(`[data-story] a[href*="channel="]`, "channel")
+	const sendMessages = 1 << 11
+	c.users("permissions", map[string]any{"where": channel, "deny": sendMessages})
+	c.users("say", map[string]any{"content": "!ping"})
+	b.refreshUntil(`[data-story] .verdict.error`)
+	b.look("events")
+
+	b.search("guild 0")
+	b.see(`[data-match=guild] a`)
+	b.look("search")
+	b.click(`[data-match=guild] a`)
+	b.says(`h1`, "Guild 0")
+	b.see(`[data-lacks] a[href$="` + channel + `"]`)
+	b.says(`[data-story] .failed[data-step=request]`, "403")
+	b.look("guild")
+
+	b.click(`[data-story] a[href*="user="]`)
+	b.says(`h1`, "@")
+	b.see(`[data-story] .verdict.error`)
+	eval[bool](b, `history.back(), true`)
+	b.says(`h1`, "Guild 0")
+	ref := b.linked(`[data-story]:has(.verdict.ok) a[href^="#story"]`, "ref")
+	b.visit("about:blank")
+	b.visit(c.nodes[0].url() + "/#story?ref=" + ref)
+	b.count(`[data-story]`, 1)
+	for _, step := range []string{"arrived", "run", "request", "committed"} {
+		b.see(`[data-step=` + step + `]`)
+	}
+	b.look("story")
+
+	b.click(`[data-step=run] a`)
+	b.says(`h1`, "talk")
+	b.see(`[data-chart=runs]`)
+	b.see(`[data-story] .verdict.ok`)
+	b.click(`.choice a[href$="span=day"]`)
+	b.says(`.axis`, "24 h ago")
+	b.click(`.choice a[href$="show=failed"]`)
+	b.until(`document.querySelector('[data-story] .verdict.error') !== null && !document.querySelector('.verdict.ok')`)
+	b.look("command")
+
+	guild := b.linked(`[data-story] a[href^="#guild"]`, "id")
+	b.search("https://discord.com/channels/" + guild + "/" + channel)
+	b.says(`h1`, "/channels/")
+	b.see(`[data-story] .verdict.error`)
+	b.search("<img src=x>")
+	b.says(`h1`, "<img src=x>")
+	b.says(`main`, "Nothing has this name")
+}
