@@ -103,9 +103,12 @@ func (b *tab) text(selector string) string {
 	return run(b, selector, chromedp.Text(chromedp.CSS(selector)))
 }
 
+// click clicks an element once it is visible. A click at its coordinates would miss when an answer moves the element.
 func (b *tab) click(selector string) {
 	b.t.Helper()
-	run(b, selector, chromedp.Click(chromedp.CSS(selector)))
+	element := fmt.Sprintf("document.querySelector(%q)", selector)
+	b.until(element + `?.checkVisibility() === true`)
+	eval[bool](b, element+`.click(), true`)
 }
 
 // eval returns what an expression gives.

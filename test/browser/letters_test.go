@@ -29,7 +29,7 @@ func TestDeadLetters(t *testing.T) {
 
 	b.click(`[data-letter] a`)
 	b.says(`details pre`, `"content": "!fail"`)
-	b.see(`[data-story] .verdict.error`)
+	b.refreshUntil(`[data-story] .verdict.error`)
 	b.look("letter")
 	b.click(`.heading [data-drop]`)
 	b.click(`dialog button:not(.main)`)

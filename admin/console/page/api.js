@@ -69,7 +69,9 @@ export function polled(read, every = (overview) => 1) {
     if (last.id !== id || overview.number - last.shown > 1) last = { id }
     const mine = last
     mine.shown = overview.number
-    if (!mine.busy && (mine.changes !== changes || overview.number - mine.asked >= every(overview))) {
+    const passing = mine.error && !(mine.status < 500) // the same request may succeed soon
+    const due = overview.number - mine.asked >= Math.min(every(overview), passing ? 2 : Infinity)
+    if (!mine.busy && (due || mine.changes !== changes)) {
       Object.assign(mine, { busy: true, changes })
       read(...args)
         .then((value) => Object.assign(mine, { value, error: undefined, status: undefined }))

@@ -15,7 +15,8 @@ function handlers(list, b) {
     return h('p', { class: 'empty' }, `No handler ran in the last ${span()}. Write to the bot in a channel that it can see, or run one of its commands.`)
   }
   return h('table', {},
-    h('thead', {}, h('tr', {}, ['Handler or command', 'Runs', 'Failed', 'Median', '95 %'].map((t) => h('th', {}, t)))),
+    h('caption', {}, 'Times are from the event to the handler\'s end.'),
+    h('thead', {}, h('tr', {}, ['Name', 'Runs', 'Failed', 'Median', '95 %'].map((t) => h('th', {}, t)))),
     h('tbody', {}, list.slice(0, 50).map((x) => h('tr', { key: x.name },
       h('td', {}, commandLink(x.name)), h('td', {}, number(x.count)), h('td', { class: x.failed ? 'bad' : '' }, number(x.failed)),
       h('td', {}, ms(x.p50_ms)), h('td', {}, ms(x.p95_ms))))))
@@ -38,7 +39,7 @@ export function bot(v, name, draw) {
     heading('Bot', b.user_name || name, spanChoice()),
     loaded(series, (s) => charts(s, ['events', 'runs', 'times', 'requests'])),
     h('div', { key: 'columns', class: 'columns' },
-      h('section', {}, h('h2', {}, 'From the event to the handler\'s end'), series.value && handlers(series.value.handlers, b)),
+      h('section', {}, h('h2', {}, 'Handlers and commands'), series.value && handlers(series.value.handlers, b)),
       h('section', {}, h('h2', {}, 'Limits'), limits(b, a),
         h('h2', {}, 'Schedules'), h('div', {}, schedules(v, name, draw)),
         b.timers && [h('h2', {}, 'Timers'), timers(v, b, draw)])),

@@ -29,9 +29,6 @@ const spans = { hour: 'Hour', day: 'Day' }
 const height = 40
 const listedMarks = 6
 
-/** @type {Record<string, string>} */
-const markNames = { started: 'Deploy', takeover: 'Take-over', down: 'Outage' }
-
 /** @type {Reader<Series>} */
 const read = reader(10)
 
@@ -109,7 +106,7 @@ function figure(series, chart) {
 /** @param {Happening[]} marks */
 function legend(marks) {
   const items = marks.toReversed().map((m) => h('li', { key: m.id, class: m.kind, 'data-mark': m.kind },
-    h('i', {}), time(m.at_ms), ` ${markNames[m.kind] ?? m.kind}: `, sentence(m)))
+    h('i', {}), time(m.at_ms), m.kind === 'started' ? ' Deploy: ' : ' ', sentence(m)))
   const earlier = items.slice(listedMarks)
   return h('div', { key: 'marks', class: 'marks' },
     h('ul', {}, items.slice(0, listedMarks)),

@@ -85,7 +85,7 @@ export function ask(question, detail, yes) {
       h('p', { class: 'buttons' },
         h('button', { class: 'main', onclick: () => (answer(true), box.close()) }, yes),
         h('button', { onclick: () => box.close() }, 'Cancel')))
-    box.onclose = () => answer(false)
+    box.onclose = () => box.open || answer(false) // the close of the question before may be reported late
   })
 }
 

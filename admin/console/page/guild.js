@@ -48,14 +48,13 @@ function facts(guild, status) {
 function permissions({ lacks, channels, unknown }) {
   if (unknown) return empty(`Unknown: ${unknown}`)
   if (lacks.length + channels.length === 0) return empty('None. The bot may answer in each channel.')
-  const items = channels.map((c) => h('li', { key: c.id }, channelLink(c.id, c.name), ` ${c.lacks.join(', ')}`))
+  const items = channels.map((c) => h('li', { key: c.id }, channelLink(c.id, c.name), `: ${c.lacks.join(', ')}`))
   const rest = items.slice(listedChannels)
-  return h('div', { 'data-lacks': true },
-    h('ul', { class: 'errors' },
-      lacks.length > 0 && h('li', {}, h('b', {}, 'Its roles'), ` ${lacks.join(', ')}`),
+  return h('div', { class: 'lacks', 'data-lacks': true },
+    h('ul', {},
+      lacks.length > 0 && h('li', {}, `From its roles: ${lacks.join(', ')}`),
       items.slice(0, listedChannels)),
-    rest.length > 0 &&
-      h('details', {}, h('summary', {}, `${rest.length} more`), h('ul', { class: 'errors' }, rest)))
+    rest.length > 0 && h('details', {}, h('summary', {}, `${rest.length} more`), h('ul', {}, rest)))
 }
 
 /** @param {Guild} guild */

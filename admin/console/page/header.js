@@ -29,10 +29,10 @@ function health(status, lost) {
 const clusterName = (status) => status.cluster_name || status.cluster_id.slice(0, 8) || 'no cluster'
 
 /**
- * hue gives each cluster a colour of its own.
+ * hue gives each cluster a colour of its own, from green over blue to pink: amber and red are for problems.
  * @param {Status} status
  */
-const hue = (status) => [...clusterName(status)].reduce((sum, c) => (sum * 31 + c.charCodeAt(0)) % 360, 0)
+const hue = (status) => 140 + [...clusterName(status)].reduce((sum, c) => (sum * 31 + c.charCodeAt(0)) % 211, 0)
 
 /**
  * @param {Status} status
@@ -71,7 +71,7 @@ function searchField() {
   const label = 'Search by name, id, message link or error id'
   return h('form', { key: 'search', role: 'search', onsubmit },
     h('input', {
-      name: 'q', type: 'search', value: searched(), placeholder: 'Name, id, message link, error id',
+      name: 'q', type: 'search', value: searched(), placeholder: 'Search name, id or message link',
       'aria-label': label, title: `${label} (press /)`, autocomplete: 'off', spellcheck: 'false', maxlength: 200,
     }))
 }

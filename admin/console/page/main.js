@@ -29,7 +29,7 @@ const pages = {
 const main = document.getElementById('main')
 
 let seen = null // the newest overview
-let polls = 0 // numbers the overviews
+let polls = 0 // numbers the overviews that are drawn
 let lost = null // when the node stopped responding, and whether another was searched for
 let from = '' // the node whose console redirected here
 let timer
@@ -97,7 +97,7 @@ const overview = () => get('/overview', 4000)
 async function poll(answer) {
   clearTimeout(timer)
   try {
-    seen = { ...await (answer ?? overview()), number: ++polls }
+    seen = { ...await (answer ?? overview()), number: document.hidden ? polls : ++polls }
     lost = null
     draw()
   } catch (e) {

@@ -76,7 +76,7 @@ const verdict = (v) => h('div', { class: `verdict ${v.level}`, 'data-cause': v.c
 const offset = (after) => `+${after >= 60000 ? since(after / 1000) : ms(Math.max(after, 0))}`
 
 /**
- * bar places a run or a request in the time of its story. The amber part of a request waited for a rate limit.
+ * bar places a run or a request in the time of its story. The grey part of a request waited for a rate limit.
  * @param {Step} step
  * @param {number} begin
  * @param {number} length
