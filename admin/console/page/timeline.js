@@ -1,6 +1,7 @@
 // @ts-nocheck: older than the checks of tools/lint-js
 // What happened, the newest first.
 import { h } from './dom.js'
+import { origin } from './parts.js'
 import { clock, day, full, ms, shards } from './text.js'
 
 const gaps = {
@@ -46,7 +47,7 @@ export function timeline(list) {
     today = d
     return [heading, h('li', { key: x.id, class: x.kind, 'data-kind': x.kind },
       h('time', { title: full(x.at_ms) }, clock(x.at_ms)),
-      h('span', {}, sentence(x), x.error && h('small', {}, x.error)),
+      h('span', {}, sentence(x), x.error && h('small', {}, x.error), origin(x, {}) && h('small', {}, origin(x, {}))),
       x.silence_ms > 0 && x.kind !== 'placed' && h('em', { class: x.silence_ms >= 1000 && 'bad', title: 'How long the shards were silent' }, ms(x.silence_ms)))]
   }))
 }

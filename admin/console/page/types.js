@@ -23,7 +23,8 @@
  * @property {number} dead_letters
  * @property {number} [refused]
  *
- * @typedef {object} Happening
+ * @typedef {HappeningFields & Origin} Happening
+ * @typedef {object} HappeningFields
  * @property {string} id
  * @property {number} at_ms
  * @property {string} kind
@@ -31,6 +32,7 @@
  * @property {string} [message]
  * @property {string} [error]
  * @property {string} [stack]
+ * @property {number} [pos] of its event
  *
  * @typedef {{ name: string, count: number, failed: number, p50_ms: number, p95_ms: number }} HandlerActivity
  * @typedef {'at_ms' | 'events' | 'runs' | 'failures' | 'p50_ms' | 'p95_ms' | 'requests' | 'limited'} PointField
