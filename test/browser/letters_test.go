@@ -53,4 +53,7 @@ func TestDeadLetters(t *testing.T) {
 	b.says(`[data-schedule=tick]`, "last run")
 	b.says(`[data-schedule=tick]`, "next")
 	b.look("schedules")
+	b.click(`[data-schedule=tick] a`)
+	b.refreshUntil(`[data-story]`)
+	b.look("schedule")
 }

@@ -41,7 +41,7 @@ func (b *tab) linked(selector, param string) string {
 }
 
 // TestFromANameToItsCause follows an operator from a guild's name to the permission that kept the bot from answering,
-// and on to the handler's page.
+// and on to the pages of a user, a story, a handler and a command.
 func TestFromANameToItsCause(t *testing.T) {
 	b := open(t)
 	env := []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + t.TempDir(), "BOTNODE_BACKUP_EVERY=1m"}
@@ -86,19 +86,25 @@ func TestFromANameToItsCause(t *testing.T) {
 	}
 	b.count(`[data-story]`, 1)
 	b.look("story")
+	guild := b.linked(`[data-story] a[href^="#guild"]`, "id")
 
 	b.click(`[data-step=run] a`)
 	b.says(`h1`, "talk")
-	b.see(`[data-chart=runs]`)
-	b.refreshUntil(`[data-story] .verdict.ok`)
+	b.see(`[data-group]`)
 	b.click(`.choice a[href$="span=day"]`)
-	b.says(`.axis`, "24 h ago")
+	b.says(`[data-chart=runs] .axis`, "24 h ago")
+
+	c.users("interact", map[string]any{"name": "hello"})
+	b.click(`nav a[href="#search"]`)
 	b.click(`.choice a[href$="show=failed"]`)
+	b.refreshUntil(`[data-story] a[href="#command?name=hello"]`)
 	b.count(`.verdict.ok`, 0)
-	b.refreshUntil(`[data-story] .verdict.error`)
+	b.click(`a[href="#command?name=hello"]`)
+	b.says(`h1`, "hello")
+	b.refreshUntil(`[data-story]`)
+	b.count(`[data-story]`, 1)
 	b.look("command")
 
-	guild := b.linked(`[data-story] a[href^="#guild"]`, "id")
 	b.search("https://discord.com/channels/" + guild + "/" + channel)
 	b.says(`h1`, "/channels/")
 	b.refreshUntil(`[data-story] .verdict.error`)

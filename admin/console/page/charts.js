@@ -11,7 +11,7 @@ import { sentence } from './timeline.js'
 /**
  * A chart draws one field of a series as an area, and may draw a second in front of it.
  * @typedef {object} Chart
- * @property {string} title
+ * @property {string} title a plural, if the values are counts
  * @property {PointField} field
  * @property {{ field: PointField, title: string }} [second]
  * @property {boolean} [duration] the values are milliseconds, not counts
@@ -73,7 +73,7 @@ function caption({ points }, { title, field, second, duration }) {
   }
   const sum = (/** @type {PointField} */ name) => points.reduce((n, p) => n + p[name], 0)
   return [
-    h('b', {}, number(sum(field))), ` ${title}`,
+    h('b', {}, number(sum(field))), ` ${sum(field) === 1 ? title.slice(0, -1) : title}`,
     second && sum(second.field) > 0 && h('small', { class: 'bad' }, `${number(sum(second.field))} ${second.title}`),
   ]
 }

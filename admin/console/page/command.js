@@ -8,6 +8,8 @@ import { address } from './route.js'
 import { stories } from './story.js'
 /** @import { Page } from './types.js' */
 
+const none = 'Only commands and schedules have their events here. Find those of other handlers by guild or user.'
+
 /** @type {Page} */
 export function commandPage(overview, bot, draw) {
   const { name } = address().params
@@ -16,7 +18,7 @@ export function commandPage(overview, bot, draw) {
     heading('Command or handler', name, spanChoice()),
     loaded(readSeries(overview, draw, { bot, handler: name }), (series) => charts(series, ['runs', 'times'])),
     h('div', { key: 'columns', class: 'columns side-first' },
-      stories(overview, draw, { bot, command: name }),
+      stories(overview, draw, { bot, command: name }, none),
       h('section', {},
         h('h2', {}, 'Errors'),
         errorGroups(overview, draw, { bot, handler: name }),

@@ -28,6 +28,7 @@ function errorGroup({ id, cause, count, nodes, latest }, names) {
     h('b', { class: 'count' }, number(count)),
     h('div', {},
       h('pre', {}, cause),
+      latest.error && h('p', { class: 'facts' }, latest.message),
       h('p', { class: 'facts' },
         joined([handler && commandLink(handler), `on ${nodes.join(', ')}`, ['last ', when], origin(latest, names)])),
       (latest.stack || error !== cause) &&
@@ -49,6 +50,7 @@ export const errorGroups = (overview, draw, params) => loaded(read(overview, dra
   const names = readNames(overview, params.bot, draw, shown.map((group) => group.latest))
   return [
     h('ul', { class: 'groups' }, shown.map((group) => errorGroup(group, names))),
+    h('p', { class: 'legend' }, 'The counts are approximate, and may lag by a minute.'),
     pager('skip', next < groups.length && String(next)),
   ]
 })

@@ -39,7 +39,7 @@ const bulkPatience = 30 * 60 * 1000
 const letterCount = (bot) => bot.dead_letters + (bot.refused ?? 0)
 
 /** @param {string} handler */
-const ofWorker = (handler) => handler.startsWith('botnode: ')
+export const ofWorker = (handler) => handler.startsWith('botnode: ')
 
 /**
  * A worker's dead letter can only be dropped.
@@ -103,7 +103,7 @@ export const bulkButtons = (filter, what, retry) => may('operator') && [
  * @param {Filter} filter
  */
 function letterGroup({ id, cause, count, first_ms: first, latest }, filter) {
-  const when = count > 1 ? [time(first), ' to ', time(latest.at_ms)] : time(first)
+  const when = latest.at_ms - first >= 1000 ? [time(first), ' to ', time(latest.at_ms)] : time(first)
   const text = plural(count, 'dead letter')
   const { guild } = filter
   return h('li', { key: id, 'data-group': id },

@@ -1,6 +1,7 @@
 // The stories of events: the verdict first, then each step with its time.
 import { h } from './dom.js'
 import { refresh } from './api.js'
+import { ofWorker } from './letters.js'
 import { hint } from './now.js'
 import { commandLink, empty, joined, link, loaded, origin, time } from './parts.js'
 import { reader } from './read.js'
@@ -89,19 +90,27 @@ function bar({ kind, at_ms: at, took_ms: took = 0, waited_ms: waited = 0 }, begi
     kind === 'request' && waited > 0 && h('rect', { class: 'waited', x, width: percent(waited), height: 1 }))
 }
 
+/**
+ * label names a step, and links to its dead letter or handler. A command's page is linked from the story's name.
+ * @param {Step} step
+ * @param {Story} s
+ */
+function label({ kind, handler }, s) {
+  const name = stepNames[kind] ?? kind
+  if (kind === 'dead_letter' && s.pos) return link('letter', { pos: s.pos }, name)
+  const hasPage = kind === 'run' && handler && !ofWorker(handler) && s.type !== 'INTERACTION_CREATE'
+  return hasPage ? link('command', { name: handler }, name) : name
+}
+
 /** @param {Story} s */
 function steps(s) {
   const length = Math.max(1, ...s.steps.map((step) => (step.took_ms ? step.at_ms + step.took_ms - s.at_ms : 0)))
-  return h('ol', { class: 'steps' }, s.steps.map((step) => {
-    const name = stepNames[step.kind] ?? step.kind
-    return h('li', { class: step.failed && 'failed', 'data-step': step.kind },
+  return h('ol', { class: 'steps' }, s.steps.map((step) =>
+    h('li', { class: step.failed && 'failed', 'data-step': step.kind },
       h('span', { class: 'offset' }, offset(step.at_ms - s.at_ms)),
-      h('b', {},
-        step.kind === 'dead_letter' && s.pos ? link('letter', { pos: s.pos }, name)
-          : step.kind === 'run' && step.handler ? link('command', { name: step.handler }, name) : name),
+      h('b', {}, label(step, s)),
       h('span', { class: 'what' }, step.message),
-      step.took_ms ? bar(step, s.at_ms, length) : null)
-  }))
+      step.took_ms ? bar(step, s.at_ms, length) : null)))
 }
 
 /**
@@ -112,10 +121,11 @@ function steps(s) {
  */
 function story(s, names, open) {
   const when = s.ref ? link('story', { ref: s.ref }, time(s.at_ms)) : time(s.at_ms)
+  const name = s.name && (s.type === 'INTERACTION_CREATE' ? commandLink(s.name) : h('bdi', {}, s.name))
   const followed = s.followed ?? []
   return h('li', { key: s.ref, 'data-story': s.ref ?? '' },
     verdict(s.verdict),
-    h('p', { class: 'facts' }, joined([when, s.type, s.name && commandLink(s.name), origin(s, names)])),
+    h('p', { class: 'facts' }, joined([when, s.type, name, origin(s, names)])),
     s.text && h('blockquote', {}, h('bdi', {}, s.text)),
     h('details', { open },
       h('summary', {}, 'Steps'),
@@ -134,9 +144,9 @@ function answer(why) {
   const findings = why.findings.filter((f) => f.message !== why.verdict.message)
   return [
     why.verdict.message !== why.stories[0]?.verdict.message && verdict(why.verdict),
-    why.missing.map((text) => h('p', { class: 'missing' }, capital(text))),
     h('ol', { key: 'stories', class: 'stories' }, why.stories.map((s, i) => story(s, why.names, i === 0))),
     findings.length > 0 && [h('h3', {}, 'Why other events may not have come'), findings.map(verdict)],
+    why.missing.map((text) => h('p', { class: 'missing' }, capital(text))),
   ]
 }
 
@@ -159,14 +169,15 @@ function refreshButton(draw) {
  * @param {Overview} overview
  * @param {() => void} draw
  * @param {Params} params
+ * @param {string} [none] is said if there is no story
  */
-export function stories(overview, draw, params) {
+export function stories(overview, draw, params, none) {
   const failed = chosen('show', filters) === 'failed'
   const limit = address().params.limit ? mostStories : fewStories
   return h('section', { key: 'stories' },
     h('div', { class: 'heading' }, h('h2', {}, 'Events'), choice('Events', 'show', filters), refreshButton(draw)),
     loaded(read(overview, draw, '/why', { ...params, limit, failed: failed && 'true' }),
-      (why) => [answer(why), why.more && older(limit)]))
+      (why) => [answer(why), why.more && older(limit), none && why.stories.length === 0 && empty(none)]))
 }
 
 /**

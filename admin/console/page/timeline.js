@@ -14,6 +14,7 @@ const name = (text) => h('b', {}, text)
 // sentences describe each kind of happening.
 const sentences = {
   started: (x) => [name(x.node), ' started', x.version && `, version ${x.version}`],
+  deployed: (x) => ['a new version of the worker runs on ', name(x.node)],
   died: (x) => [name(x.node), ' died'],
   stopped: (x) => [name(x.node), ' stopped in order'],
   leader: (x) => [name(x.node), ' leads'],
