@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
@@ -51,7 +52,10 @@ func benchmarkDeadLetters(b *testing.B, retry bool) {
 	l, err := lab.New(lab.Options{
 		Discord: sim.Options{Latency: -1}, Dir: b.TempDir(),
 		Program: func(string) node.Program {
-			return node.Program{Handlers: mendable{&mended}, Interests: []fsm.Interest{{Type: "TYPING_START", Handlers: []string{"save"}}}}
+			return node.Program{
+				Intents: discord.IntentsDefault, Handlers: mendable{&mended},
+				Interests: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}},
+			}
 		},
 		Tune:  func(_ string, o *node.Options) { o.Bots[0].Seed.MaxAttempts = 1 },
 		Fatal: func(id string, err error) { b.Errorf("%s: %v", id, err) },
@@ -64,16 +68,19 @@ func benchmarkDeadLetters(b *testing.B, retry bool) {
 	}
 	check(l.WaitSettled(ctx))
 	await := func(dead int) {
-		check(pause.Until(ctx, func() (ok bool) {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		check(pause.Try(ctx, 10*time.Millisecond, func() (err error) {
 			_ = l.View(func(bot *fsm.Bot) {
-				pending, _ := bot.Pending()
-				ok = bot.DeadCount() == dead && pending == 0
+				if pending, _ := bot.Pending(); bot.DeadCount() != dead || pending > 0 {
+					err = fmt.Errorf("%d dead letters and %d pending events, want %d and 0", bot.DeadCount(), pending, dead)
+				}
 			})
-			return ok
+			return err
 		}))
 	}
 	for i := 1; i <= letters; i++ {
-		_, err := l.Emit("TYPING_START", map[string]string{"channel_id": fmt.Sprint(1 + i%100), "user_id": fmt.Sprint(i)})
+		_, err := l.Emit("MESSAGE_CREATE", map[string]string{"id": fmt.Sprint(i), "channel_id": fmt.Sprint(1 + i%100)})
 		check(err)
 		if i%2000 == 0 {
 			await(i)
