@@ -29,7 +29,7 @@ func (q *request) deadLetters(retry bool) error {
 	}
 	for _, name := range []string{"group", "handler", "guild"} {
 		if query := q.URL.Query(); query.Has(name) && query.Get(name) == "" {
-			return WithHint(fmt.Errorf("%w: %s is empty", ErrBadRequest, name), "leave it out to select all dead letters")
+			return WithHint(fmt.Errorf("%w: %s is empty", ErrBadRequest, name), "leave it out to select all")
 		}
 	}
 	q.unbounded()

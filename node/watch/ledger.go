@@ -115,8 +115,8 @@ func (p *Period) addTurn(handler string, failed bool, age time.Duration) {
 func (l *Ledger) trim(now int64) {
 	maps.DeleteFunc(l.periods, func(k periodKey, _ *Period) bool { return !k.current(now) })
 	if excess := len(l.periods) - maxPeriods; excess > 0 {
-		keys := slices.SortedFunc(maps.Keys(l.periods), func(x, y periodKey) int { return cmp.Compare(x.Start, y.Start) })
-		for _, k := range keys[:excess] {
+		byStart := func(x, y periodKey) int { return cmp.Compare(x.Start, y.Start) }
+		for _, k := range slices.SortedFunc(maps.Keys(l.periods), byStart)[:excess] {
 			delete(l.periods, k)
 		}
 	}
@@ -133,7 +133,7 @@ type Periods struct {
 func (l *Ledger) After(place Place) Periods {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if place.Incarnation != l.self.Inc {
+	if place.Incarnation != l.self.Inc || place.Seq > l.seq {
 		place = Place{Incarnation: l.self.Inc} // the place refers to another process
 	}
 	var changed []*Period
