@@ -206,6 +206,8 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/join", `{}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/restore/origin", `{"cluster":"c2","addrs":["127.0.0.1:1"]}`, 200, `{"addr":"127.0.0.1:1"}`, ""},
 		{"POST /v1/restore?hold=maybe", "", 400, "neither true nor false", ""},
+		{"POST /v1/forget", `{}`, 400, `"code":"bad_request"`, ""},
+		{"POST /v1/forget", `{"user":"ann"}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/release", "", 200, `{"was":""}`, "sync"},
 		{"POST /v1/upgrade/finalize", "", 200, `"rules"`, "finalize"},
 		{"POST /v1/bots", `{"name":"music"}`, 200, `"ok":true`, "add bot music"},
@@ -275,7 +277,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 84 {
+	if n := len(s.routes()); n != 85 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

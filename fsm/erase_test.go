@@ -144,7 +144,8 @@ func TestEraseUser(t *testing.T) {
 	b.holds(false, gone...)
 	b.holds(true, "bob-reply", "bob-menu", "bob-bulk", "bob-dead", "bot-answer", "kept-code", "ann-pending")
 	for e := range b.bot().RetainedFrom(0) {
-		if e.Pos != first || !json.Valid(e.Raw) || e.Before != nil && !json.Valid(e.Before) || e.Pos == own && !e.Blanked() {
+		valid := json.Valid(e.Raw) && (e.Before == nil || json.Valid(e.Before))
+		if e.Pos != first || !valid || e.Pos == own && !e.Blanked() {
 			t.Errorf("entry %d at %d: %s, before %s", e.Pos, first, e.Raw, e.Before)
 		}
 		first++

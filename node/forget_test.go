@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/s2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -23,13 +22,11 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/cache"
-	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/bundle"
-	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/pause"
@@ -38,6 +35,7 @@ import (
 	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/test/datadir"
 )
 
 // quoter fails at messages that say so, with an error that quotes them.
@@ -81,7 +79,8 @@ func newArchive(t *testing.T, nodes int) *archive {
 			}
 		},
 		Logger: func(id string) *zap.Logger {
-			return zap.New(zapcore.NewCore(zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig()), tails[id], zap.WarnLevel))
+			lines := zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig())
+			return zap.New(zapcore.NewCore(lines, tails[id], zap.WarnLevel))
 		},
 		Tune: func(id string, o *node.Options) {
 			o.Stories = new(story.DefaultLimits())
@@ -197,31 +196,15 @@ func unpackSnapshot(t *testing.T, r io.Reader) []byte {
 // kept returns all entries and snapshots of a stopped node, decrypted and unpacked.
 func (a *archive) kept(id string) map[string][]byte {
 	a.t.Helper()
-	dir := filepath.Join(a.dir, id)
-	key, err := datakey.Load(dir, "", nil)
-	must(a.t, err)
-	st, err := store.Open(store.Options{Dir: dir, Key: key})
-	must(a.t, err)
-	defer func() { must(a.t, st.Close()) }()
-	first, err := st.Log.FirstIndex()
-	must(a.t, err)
-	last, err := st.Log.LastIndex()
-	must(a.t, err)
+	entries, snapshots := datadir.Decrypted(a.t, filepath.Join(a.dir, id))
 	var all []byte
-	for i := max(first, 1); i <= last; i++ {
-		var e raft.Log
-		must(a.t, st.Log.GetLog(i, &e))
-		if cmds, err := fsm.SplitBatch(e.Data); e.Type == raft.LogCommand && err == nil {
+	for _, entry := range entries {
+		if cmds, err := fsm.SplitBatch(entry); err == nil { // the others are raft's own
 			all = append(all, bytes.Join(cmds, nil)...)
 		}
 	}
-	snapshots, err := st.Snapshots.List()
-	must(a.t, err)
-	for _, meta := range snapshots {
-		_, r, err := st.Snapshots.Open(meta.ID)
-		must(a.t, err)
-		all = append(all, unpackSnapshot(a.t, r)...)
-		must(a.t, r.Close())
+	for _, snapshot := range snapshots {
+		all = append(all, unpackSnapshot(a.t, bytes.NewReader(snapshot))...)
 	}
 	return map[string][]byte{"disk": all}
 }
@@ -284,7 +267,8 @@ func TestForgetAUser(t *testing.T) {
 	must(t, a.Restart(a.ctx, "node3"))
 	for _, id := range a.Nodes() {
 		a.await(id, "the id is forgotten", func(s *fsm.State) bool {
-			return s.LastErasure() > 0 && !slices.ContainsFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.User != 0 })
+			named := slices.ContainsFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.User != 0 })
+			return s.LastErasure() > 0 && !named
 		})
 	}
 	for _, id := range a.Nodes() {

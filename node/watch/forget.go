@@ -3,8 +3,9 @@ package watch
 import "github.com/botnode/botnode/admin"
 
 // withoutErrorUpTo returns a happening without what may quote or name a user, unless it is later than a time.
+// 0 stands for no time.
 func withoutErrorUpTo(h admin.Happening, ms int64) admin.Happening {
-	if h.AtMS <= ms {
+	if ms != 0 && h.AtMS <= ms {
 		h.Error, h.Stack = "", ""
 		h.Guild, h.Channel, h.User = "", "", ""
 	}
