@@ -160,6 +160,7 @@ type dispatcher struct {
 
 	added    []addedEntry  // oldest first; see review
 	reviewed protocol.Time // when review last looked
+	skew     atomic.Int64  // see measureSkew
 
 	mu          sync.Mutex // guards what follows
 	left, inUse int

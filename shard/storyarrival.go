@@ -47,7 +47,9 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 		case in.Entry != nil:
 			a.event, a.raw = eventOf(in.Entry, in.Generation), in.Entry.Raw
 		default:
-			e := fsm.Entry{Bot: in.Bot.Name, Shard: in.Shard.Key, SID: in.SID, S: in.S, Type: in.Type, Guild: in.Guild, At: in.At}
+			e := fsm.Entry{
+				Bot: in.Bot.Name, Shard: in.Shard.Key, SID: in.SID, S: in.S, Type: in.Type, Guild: in.Guild, At: in.At,
+			}
 			a.event, a.raw = eventOf(&e, in.Generation), s.queued.keep(in.Raw)
 		}
 		s.queued.arrivals = append(s.queued.arrivals, a)

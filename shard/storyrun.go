@@ -37,9 +37,7 @@ func (x *execution) beginStory(ctx context.Context, t *attempt) (context.Context
 		return ctx, nil
 	}
 	x.record(story.Run{End: story.Conflict}) // only then has the turn had a run before
-	if skew := x.d.m.o.Wall().Sub(t.since); skew.Abs() > time.Second {
-		t.story.skew = skew
-	}
+	t.story.skew = time.Duration(x.d.skew.Load())
 	if tracer, ok := x.d.m.o.Stories.(story.Tracer); ok {
 		event := StoryEvent(x.turn.Entry, x.generation)
 		run := story.Run{Handler: t.handler, Attempt: int(x.turn.Attempt), Began: t.since.Add(t.story.skew)}

@@ -54,6 +54,7 @@ func (d *dispatcher) review() {
 		return
 	}
 	d.reviewed = now
+	d.measureSkew()
 	for _, x := range d.running {
 		x.recordRunning()
 	}
@@ -64,8 +65,19 @@ func (d *dispatcher) review() {
 	}
 }
 
+// measureSkew notes how far the clock of the events' times is ahead of the machine's, if that is wrong. Reading both
+// for each run would cost too much.
+func (d *dispatcher) measureSkew() {
+	before := time.Now()
+	skew := d.m.o.Wall().Sub(before)
+	if skew.Abs() <= time.Second+time.Since(before) { // the process may have stood still in between
+		skew = 0
+	}
+	d.skew.Store(int64(skew))
+}
+
 func (d *dispatcher) recordUnbegun(u protocol.Unbegun) {
-	run := story.Run{Handler: u.Handler, End: story.Queued, Began: time.Now(), Behind: u.Behind}
+	run := story.Run{Handler: u.Handler, End: story.Queued, Began: d.m.o.Wall(), Behind: u.Behind}
 	switch {
 	case u.Crowded:
 		run.WaitsFor = story.ForPlace
