@@ -34,7 +34,9 @@ func (b *Bot) OnError(f func(i *Interaction, err error) error) {
 // attempt and on each node, and begins with [Context.Position].
 func (i *Interaction) ErrorID() string { return i.errorID() }
 
-func (c *Context) errorID() string { return interactions.ErrorID(c.entry.Pos, uint64(c.interactionID())) }
+func (c *Context) errorID() string {
+	return interactions.ErrorID(c.entry.Pos, uint64(c.interactionID()))
+}
 
 var _ shard.Informer = (*runtime)(nil)
 

@@ -352,7 +352,8 @@ func (rt *runtime) checkAnswered(c *Context) {
 	}
 	at := seldom.Now()
 	rt.silent.Add(c.command, func(times int) {
-		rt.log().Warn("a command returned without an answer: Discord tells its user that the bot did not respond",
+		log := rt.log().With(append(shard.OriginFields(c.entry), zap.Uint64("pos", c.entry.Pos))...)
+		log.Warn("a command returned without an answer: Discord tells its user that the bot did not respond",
 			zap.String("code", "interaction_unanswered"), zap.String("command", c.command), zap.Int("times", times), at)
 	})
 }

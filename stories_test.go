@@ -44,7 +44,9 @@ func TestHandlersTellTheirStories(t *testing.T) {
 	find := func(name, what string, match func(story.Record) bool) {
 		t.Helper()
 		q := story.Query{User: discord.Snowflake(ann.ID), Name: name}
-		tb.Wait(what, func() bool { return slices.ContainsFunc(botnode.SearchStories(t.Context(), bot.Load(), q), match) })
+		tb.Wait(what, func() bool {
+			return slices.ContainsFunc(botnode.SearchStories(t.Context(), bot.Load(), q), match)
+		})
 	}
 	findRun := func(name, what string, match func(story.Run) bool) (found story.Run) {
 		t.Helper()

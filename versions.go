@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/internal/stored"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/shard"
 )
 
 // This file deals with what another version of the program has defined or stored.
@@ -29,7 +30,8 @@ import (
 func (b *Bot) outdated(i *Interaction, why error) error {
 	rt, command, at := i.rt, i.command, seldom.Now()
 	rt.silent.Add("outdated "+command, func(times int) {
-		rt.log().Warn("a command wasn't run: its options are those of another version of the program",
+		log := rt.log().With(append(shard.OriginFields(i.entry), zap.Uint64("pos", i.entry.Pos))...)
+		log.Warn("a command wasn't run: its options are those of another version of the program",
 			zap.String("code", "command_outdated"), zap.String("command", command), zap.Error(why),
 			zap.Int("times", times), at)
 	})

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// recordAfter is how long arrivals and runs are queued. Most runs end in that time, and share their arrival's record.
+	// recordAfter is how long arrivals and runs are queued. Most runs then share their arrival's record.
 	recordAfter = 200 * time.Millisecond
 	// maxQueued and maxQueuedBytes bound the buffers that are used again after a burst.
 	maxQueued      = 4096

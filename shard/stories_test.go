@@ -160,7 +160,8 @@ func TestArrivalsTellOfTheirText(t *testing.T) {
 		r := new(recorded)
 		s := newStories(&Options{Self: refJoe, Stories: r, StoryText: true})
 		for _, e := range []fsm.Event{said(2, ""), said(3, "hi")} {
-			s.arrived([]fsm.Intake{{Event: e, Bot: new(fsm.Bot), Shard: &fsm.Shard{Owner: refJoe, Intents: uint64(intents)}}})
+			sh := &fsm.Shard{Owner: refJoe, Intents: uint64(intents)}
+			s.arrived([]fsm.Intake{{Event: e, Bot: new(fsm.Bot), Shard: sh}})
 			clear(e.Raw) // as the next entry of the log overwrites it
 		}
 		s.flush()

@@ -83,7 +83,7 @@ func (o *observation) end(res *http.Response, err error) {
 	o.ended = true
 }
 
-// report ends the present wait, and tells the observer of the next. The caller holds mu, which keeps the calls in order.
+// report ends the present wait, and tells the observer of the next. The caller holds mu, which orders the calls.
 func (o *observation) report(waits story.Wait) {
 	if o.ended {
 		return

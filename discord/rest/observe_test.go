@@ -66,7 +66,8 @@ func TestObserverSeesAWaitForALimit(t *testing.T) {
 		}
 		<-done
 		list, waits := observed(&l)
-		if r := list[0]; len(list) != 1 || waits != "" || r.Status/100 != 2 || r.Waited.Round(time.Second) != 7*time.Second {
+		r := list[0]
+		if len(list) != 1 || waits != "" || r.Status/100 != 2 || r.Waited.Round(time.Second) != 7*time.Second {
 			t.Errorf("afterwards: %+v, waiting for %q", list, waits)
 		}
 	})

@@ -22,7 +22,8 @@ var samples = []struct {
 	{"MESSAGE_REACTION_ADD", `{"user_id":"3","message_id":"4","message_author_id":"9","channel_id":"2","guild_id":"1"}`,
 		origin.Origin{Guild: 1, Channel: 2, User: 3, Message: 4}},
 	{"INTERACTION_CREATE", `{"id":"4","type":2,"guild_id":"1","channel_id":"2","member":{"user":{"id":"3"}},"data":
-		{"name":"a","options":[{"name":"b","type":2,"options":[{"name":"c","type":1,"options":[{"name":"d","type":3}]}]}]}}`,
+		{"name":"a","options":[{"name":"b","type":2,"options":[
+		{"name":"c","type":1,"options":[{"name":"d","type":3}]}]}]}}`,
 		origin.Origin{Guild: 1, Channel: 2, User: 3, Message: 4, Kind: origin.Command, Name: "a/b/c"}},
 	{"INTERACTION_CREATE", `{"id":"4","type":4,"user":{"id":"3"},"data":{"name":"a","options":[{"name":"d","type":3}]}}`,
 		origin.Origin{User: 3, Message: 4, Kind: origin.Autocomplete, Name: "a"}},
@@ -54,8 +55,9 @@ func TestOfAgreesWithTheLanes(t *testing.T) {
 	t.Parallel()
 	for _, s := range samples {
 		e := &fsm.Entry{Type: s.event, Raw: []byte(s.raw)}
-		if s.want.Channel != protocol.ChannelOf(e) || s.event != fsm.EventTimer && s.want.User != protocol.UserOf(e.Raw) {
-			t.Errorf("%s %s: channel %d, user %d", s.event, s.raw, protocol.ChannelOf(e), protocol.UserOf(e.Raw))
+		channel, user := protocol.ChannelOf(e), protocol.UserOf(e.Raw)
+		if s.want.Channel != channel || s.event != fsm.EventTimer && s.want.User != user {
+			t.Errorf("%s %s: channel %d, user %d", s.event, s.raw, channel, user)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import "github.com/botnode/botnode/fsm"
 type Unbegun struct {
 	Entry   *fsm.Entry
 	Handler string
-	// Crowded says that it waits for a place. Otherwise Behind is the position of the entry that its lane waits for, or 0.
+	// Crowded says that it waits for a place. Else Behind is the position of the entry before it, or 0.
 	Crowded bool
 	Behind  uint64
 }
