@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
@@ -225,7 +226,7 @@ func (w *world) lackedPermission(q *story.Request, channel string) admin.Verdict
 
 // expired says where the time went that Discord allows for the first answer to an interaction.
 func (w *world) expired(f *facts, r *run, q *story.Request) admin.Verdict {
-	if v, ok := w.expiredInOutage(f); ok {
+	if v, ok := w.expiredInOutage(f, q.Began.Add(q.Took)); ok {
 		return v
 	}
 	const rule = "Discord takes the first answer for only 3 s"
@@ -241,8 +242,8 @@ func (w *world) expired(f *facts, r *run, q *story.Request) admin.Verdict {
 	return tooOld.say("", "the interaction reached the bot %s after it was sent, and %s", lasting(late), rule)
 }
 
-// expiredInOutage explains an event that became too old while the cluster was down.
-func (w *world) expiredInOutage(f *facts) (admin.Verdict, bool) {
-	down, was := w.downBetween(f.sent(), f.sent().Add(interactions.AnswerWindow))
+// expiredInOutage explains an event that became too old while the cluster was down. It was too old at noticed.
+func (w *world) expiredInOutage(f *facts, noticed time.Time) (admin.Verdict, bool) {
+	down, was := w.downBetween(f.sent(), f.sent().Add(min(interactions.AnswerWindow, noticed.Sub(f.sent()))))
 	return outage.say(hintOutage, "the cluster was down for %s, and then it was too late to answer", lasting(down)), was
 }

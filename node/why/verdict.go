@@ -172,7 +172,7 @@ const hintCommand = "register a handler for it, or remove it from Discord"
 // skip explains an event that was kept from the handler that should have answered it.
 func (w *world) skip(f *facts) (admin.Verdict, bool) {
 	if handlers := f.skippedFor(story.TooOld); len(handlers) > 0 {
-		if v, ok := w.expiredInOutage(f); ok {
+		if v, ok := w.expiredInOutage(f, w.now); ok {
 			return v, true
 		}
 		return tooOld.say("`botnode status` shows whether the handlers keep up",

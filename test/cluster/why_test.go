@@ -161,12 +161,13 @@ func (b *whyBed) checkRefs(guild sim.ID) {
 	}
 }
 
-// overdue is a little more than Discord waits for the answer to an interaction.
-const overdue = interactions.AnswerWindow + 200*time.Millisecond
+// overdue is more than the simulated Discord waits for the answer to an interaction. It is short, since a stall of the
+// machine within it is an outage.
+const overdue = 300 * time.Millisecond
 
 func TestWhyNamesWhatMadeAnAnswerLate(t *testing.T) {
 	t.Parallel()
-	b := newWhyBed(t, 3, lab.Options{}, func(*whyBed) *botnode.Bot {
+	b := newWhyBed(t, 3, lab.Options{Discord: sim.Options{AckWindow: overdue / 2}}, func(*whyBed) *botnode.Bot {
 		b := botnode.New()
 		b.OnError(nil) // so nothing is deferred
 		b.Command(slashCommand("ping"), func(i *botnode.Interaction) error { return i.Reply("pong") })
@@ -187,6 +188,7 @@ func TestWhyNamesWhatMadeAnAnswerLate(t *testing.T) {
 		staging{"a slow command", "too_slow", "/slow took", func() asker {
 			a := b.newAsker(guild)
 			b.run(a, "slow")
+			ended(a)
 			return a
 		}},
 		staging{"a late event", "too_old", "after it was sent", func() asker {
@@ -209,7 +211,7 @@ func (b *whyBed) stageOutage(guild sim.ID) asker {
 		return b.ask("joe", a.query()).Verdict.Cause == "outage" && b.lab.Node("joe").Freshness().Stale
 	})
 	b.run(a, "ping")
-	b.must(pause.For(b.ctx, overdue)) // the length of the outage
+	b.must(pause.For(b.ctx, interactions.AnswerWindow+overdue)) // the length of the outage
 	b.must(b.lab.Restart(b.ctx, "mike"))
 	b.must(b.lab.Restart(b.ctx, "robert"))
 	return a
