@@ -142,7 +142,7 @@ func TestGapsAreBoundedAndStayCovered(t *testing.T) {
 	for i := range 3 * maxGaps {
 		gaps = addGap(gaps, Gap{From: at(i), Until: at(i), Cause: Overflow})
 	}
-	if len(gaps) != maxGaps || gaps[0].From != at(0) || gaps[0].Until != at(2*maxGaps) {
+	if len(gaps) != maxGaps || !gaps[0].From.Equal(at(0)) || !gaps[0].Until.Equal(at(2*maxGaps)) {
 		t.Errorf("%d gaps, the first %+v", len(gaps), gaps[0])
 	}
 }

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// DefaultLimit stands for a Query's Limit of 0, and MaxLimit for any larger one.
+	// DefaultLimit stands for a Query's Limit of 0.
 	DefaultLimit = 20
-	MaxLimit     = 2000
+	// MaxLimit stands for any larger Limit.
+	MaxLimit = 2000
 	// maxAnswer bounds the encoded records of a node's answer. As JSON they must fit a message between nodes.
 	maxAnswer = 2 << 20
 )

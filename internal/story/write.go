@@ -145,8 +145,7 @@ func (s *Store) nextExpiry() (next time.Time) {
 // trim removes the segments that have expired, and the oldest ones while there are too many bytes.
 func (s *Store) trim(now time.Time) error {
 	var used [classes]int64
-	for i := len(s.segments) - 1; i >= 0; i-- {
-		seg := s.segments[i]
+	for _, seg := range slices.Backward(s.segments) { // remove moves only those that follow
 		if now.Before(s.expiry(seg)) {
 			used[seg.class] += seg.size
 		} else if err := s.remove(seg); err != nil {
