@@ -25,9 +25,6 @@ func TestLeaderDies(t *testing.T) {
 	if n := eval[int](b, `document.querySelectorAll('.node .cell.ready').length`); n != 24 {
 		t.Errorf("%d shards are shown as ready", n)
 	}
-	if os.Getenv("BOTNODE_PICTURES") != "" {
-		<-time.After(time.Minute) // for a whole minute in the charts
-	}
 	killed := time.Now()
 	c.kill(leader)
 	b.see(`[data-from="` + leader.id + `"]`)

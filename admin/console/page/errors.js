@@ -1,6 +1,6 @@
 // Handlers' errors in groups by cause, and the page that shows them beside the dead letters.
 import { h } from './dom.js'
-import { letterGroups } from './letters.js'
+import { firstLine, letterGroups } from './letters.js'
 import { commandLink, empty, joined, link, loaded, origin, pager, time } from './parts.js'
 import { namer, reader } from './read.js'
 import { address } from './route.js'
@@ -23,15 +23,15 @@ const pageSize = 10
 function errorGroup({ id, cause, count, nodes, latest }, names) {
   const { handler, pos } = latest
   const when = pos ? link('story', { ref: pos }, time(latest.at_ms)) : time(latest.at_ms)
-  const error = latest.error || latest.message
+  const error = latest.error || latest.message || ''
   return h('li', { key: id, 'data-error': id },
     h('b', { class: 'count' }, number(count)),
     h('div', {},
-      h('pre', {}, cause),
+      h('pre', { title: cause }, firstLine(error)),
       latest.error && h('p', { class: 'facts' }, latest.message),
       h('p', { class: 'facts' },
         joined([handler && commandLink(handler), `on ${nodes.join(', ')}`, ['last ', when], origin(latest, names)])),
-      (latest.stack || error !== cause) &&
+      (latest.stack || error !== firstLine(error)) &&
         h('details', {},
           h('summary', {}, latest.stack ? 'Latest error and stack' : 'Latest error'),
           h('pre', {}, error, latest.stack && `\n\n${latest.stack}`))))

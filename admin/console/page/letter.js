@@ -1,7 +1,7 @@
 // The pages of a dead letter, and of a group of them.
 import { ask, h, say } from './dom.js'
 import { may, path } from './api.js'
-import { bulkButtons, handlersOf, post, readGroups, retriable } from './letters.js'
+import { bulkButtons, firstLine, handlersOf, post, readGroups, retriable } from './letters.js'
 import { empty, heading, joined, link, loaded, origin, pager, row, time } from './parts.js'
 import { namer, reader } from './read.js'
 import { address } from './route.js'
@@ -58,7 +58,7 @@ export function groupPage(overview, bot, draw) {
       h('span', { class: 'buttons', 'data-all': true }, bulkButtons(filter, count, retriable(summary.latest)))),
     h('section', { key: 'letters' },
       summary && h('div', { key: 'cause', class: 'cause' },
-        h('pre', {}, summary.cause), h('p', { class: 'facts' }, 'given up by ', handlersOf(summary.latest))),
+        h('pre', { title: summary.cause }, firstLine(summary.latest.error)), h('p', { class: 'facts' }, 'given up by ', handlersOf(summary.latest))),
       loaded(answer, (list) => [
         list.length === 0 && empty('None are left here. ', link('errors', {}, 'Show all groups')),
         h('ul', { key: 'list', class: 'letters' }, list.map((letter) => item(letter, names))),

@@ -47,6 +47,12 @@ export const ofWorker = (handler) => handler.startsWith('botnode: ')
  */
 export const retriable = (letter) => !letter.handlers.some(ofWorker)
 
+/**
+ * A group is named by its latest error, since its cause has placeholders also for Discord's codes.
+ * @param {string} error
+ */
+export const firstLine = (error) => error.split('\n', 1)[0]
+
 /** @param {Letter} letter */
 export const handlersOf = (letter) => joined(letter.handlers.map((x) => (ofWorker(x) ? x : commandLink(x))))
 
@@ -109,7 +115,7 @@ function letterGroup({ id, cause, count, first_ms: first, latest }, filter) {
   return h('li', { key: id, 'data-group': id },
     h('b', { class: 'count' }, number(count)),
     h('div', {},
-      h('pre', {}, cause),
+      h('pre', { title: cause }, firstLine(latest.error)),
       h('p', { class: 'facts' }, joined([handlersOf(latest), latest.refused && 'refused by a guild or user', when])),
       h('p', { class: 'buttons' },
         count > 1 ? link('letters', { group: id, guild }, 'Show them') : link('letter', { pos: latest.pos }, 'Show it'),
@@ -137,7 +143,9 @@ export function readGroups(overview, draw, params) {
 export function letterGroups(overview, draw, filter) {
   const { cursor } = address().params
   const answer = readGroups(overview, draw, { ...filter, cursor, limit: pageSize })
-  const none = 'None. An event at which a handler keeps failing is kept here, to be retried once the handler is fixed.'
+  const none = filter.handler
+    ? ['None under this name. Those of commands are under ', link('errors', {}, 'Errors'), '.']
+    : 'None. An event at which a handler keeps failing is kept here, to be retried once the handler is fixed.'
   return loaded(answer, (groups) => [
     groups.length === 0 && empty(cursor ? 'No more.' : none),
     h('ul', { class: 'groups' }, groups.map((group) => letterGroup(group, filter))),
