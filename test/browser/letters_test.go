@@ -15,6 +15,9 @@ func TestDeadLetters(t *testing.T) {
 	c.users("say", map[string]any{"content": "!panic"})
 	b.visit(url + "/#errors")
 	b.shows(`[data-group] .count`, "23", "1")
+	// A message replaces the one before, so all are collected.
+	eval[bool](b, `window.told = '', new MutationObserver(() => (told += said.textContent))
+		.observe(said, { childList: true }), true`)
 	b.says(`[data-error]`, "asked to fail")
 	b.says(`[data-error] details pre`, "main.talk")
 	b.look("errors")
@@ -35,7 +38,7 @@ func TestDeadLetters(t *testing.T) {
 	b.click(`dialog button:not(.main)`)
 	b.click(`.heading [data-drop]`)
 	b.click(`dialog button.main`)
-	b.says(`#said`, "Dropped") // it would be missing if Cancel had dropped it
+	b.until(`told.includes('Dropped')`) // this would fail if Cancel had dropped it
 	b.says(`main`, "There is no such dead letter")
 
 	b.click(`nav a[href="#errors"]`)
@@ -46,7 +49,7 @@ func TestDeadLetters(t *testing.T) {
 	eval[bool](b, `performance.clearResourceTimings(), true`)
 	b.click(`[data-group] [data-retry]`)
 	b.click(`dialog button.main`)
-	b.says(`#said`, "Retried 22 events.")
+	b.until(`told.includes('Retried 22 events.')`)
 	b.until(`performance.getEntriesByType('resource').filter((e) => e.name.includes('/retry')).length === 1`)
 
 	b.click(`nav a[href="#bot"]`)

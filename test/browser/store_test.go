@@ -52,7 +52,7 @@ func TestStoredBytes(t *testing.T) {
 	b.shoot("bytes", 1000, 620, "light")
 	b.click(`main a[href="#bot"]`)
 	b.shows(`[data-timer] pre`, id)
-	b.shows(`[data-timer] bdi`, `\u202ex`)
+	b.shows(`[data-timer] p > bdi`, `\u202ex`)
 	b.shoot("timer-bytes", 1000, 720, "light")
 }
 

@@ -96,7 +96,7 @@ func TestFromANameToItsCause(t *testing.T) {
 
 	c.users("interact", map[string]any{"name": "hello"})
 	b.click(`nav a[href="#search"]`)
-	b.click(`.choice a[href$="show=failed"]`)
+	b.click(`.choice a[href="#search?show=failed"]`)
 	b.refreshUntil(`[data-story] a[href="#command?name=hello"]`)
 	b.count(`.verdict.ok`, 0)
 	b.click(`a[href="#command?name=hello"]`)

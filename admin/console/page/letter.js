@@ -58,7 +58,8 @@ export function groupPage(overview, bot, draw) {
       h('span', { class: 'buttons', 'data-all': true }, bulkButtons(filter, count, retriable(summary.latest)))),
     h('section', { key: 'letters' },
       summary && h('div', { key: 'cause', class: 'cause' },
-        h('pre', { title: summary.cause }, firstLine(summary.latest.error)), h('p', { class: 'facts' }, 'given up by ', handlersOf(summary.latest))),
+        h('pre', { title: summary.cause }, firstLine(summary.latest.error)),
+        h('p', { class: 'facts' }, 'given up by ', handlersOf(summary.latest))),
       loaded(answer, (list) => [
         list.length === 0 && empty('None are left here. ', link('errors', {}, 'Show all groups')),
         h('ul', { key: 'list', class: 'letters' }, list.map((letter) => item(letter, names))),

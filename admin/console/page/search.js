@@ -9,7 +9,7 @@ import { oneStory, stories } from './story.js'
 /** @import { Found, Match, Page, Series } from './types.js' */
 
 /** @type {Reader<Found>} */
-const find = reader(Infinity)
+const find = reader(15)
 /** @type {Reader<Series>} */
 const readDay = reader(Infinity)
 
