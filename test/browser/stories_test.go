@@ -44,7 +44,7 @@ func (b *tab) linked(selector, param string) string {
 // and on to the pages of a user, a story, a handler and a command.
 func TestFromANameToItsCause(t *testing.T) {
 	b := open(t)
-	env := []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + t.TempDir(), "BOTNODE_BACKUP_EVERY=1m"}
+	env := []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + t.TempDir(), "BOTNODE_BACKUP_EVERY=5s"}
 	c := newClusterOf(t, testbot, []string{"joe"}, env)
 	b.visit(c.nodes[0].url())
 	b.says(`title`, "staging")
