@@ -34,7 +34,8 @@ func (c *cluster) purge(n *testNode) {
 	first, err := n.store.Log.FirstIndex()
 	list, bad := n.store.Snapshots.List()
 	if err != nil || bad != nil || first != 0 && first <= applied || len(list) != 1 {
-		c.t.Fatalf("%s had applied %d, and has %d snapshots and a log from %d: %v, %v", n.id, applied, len(list), first, err, bad)
+		c.t.Fatalf("%s had applied %d, and has %d snapshots and a log from %d: %v, %v",
+			n.id, applied, len(list), first, err, bad)
 	}
 }
 
@@ -57,9 +58,13 @@ func TestPurgeAndADeposedLeader(t *testing.T) {
 			c.commit("a 1")
 			c.agree("a")
 			old := c.Leader()
+			term, leads := old.Established()
 			c.Partition(old)
 			c.Kill(old, false)
 			c.close(old)
+			if !leads || old.Term() != term {
+				t.Skip("the leader has changed by itself, and the entries would be of its successor's term")
+			}
 			appendUncommitted(t, old, who == "it")
 			c.commit("b 2")
 			c.agree("a", "b")
