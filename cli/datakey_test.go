@@ -17,7 +17,9 @@ func TestDataKeyFile(t *testing.T) {
 	for _, given := range []struct{ flag, variable, config string }{
 		{flag: key}, {variable: key}, {config: write(t, "data_key_file: "+key+"\n")},
 	} {
-		vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_KEY_FILE": given.variable, "BOTNODE_CONFIG": given.config}
+		vars := map[string]string{
+			"BOTNODE_TOKEN": "t", "BOTNODE_DATA_KEY_FILE": given.variable, "BOTNODE_CONFIG": given.config,
+		}
 		var args []string
 		if given.flag != "" {
 			args = []string{"--data-key-file", given.flag}
@@ -58,7 +60,8 @@ func TestBackupsBesideTheData(t *testing.T) {
 		{[]string{"--backup-dir", inside, "--cluster-tls"}, 0},
 		{[]string{"--backup-dir", inside, "--cluster-tls", "--data-key-file", key}, 1},
 	} {
-		config, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": dir}, c.args...)
+		vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": dir}
+		config, err := configOf(t, Options{}, vars, c.args...)
 		if err != nil {
 			t.Fatal(err)
 		}

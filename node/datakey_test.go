@@ -83,7 +83,7 @@ func TestNewClusterWritesNothingInClear(t *testing.T) {
 	}
 }
 
-// TestEncryptionBeginsWithItsRules: while older rules are held the same search finds everything, and afterwards nothing.
+// TestEncryptionBeginsWithItsRules: while older rules are held the search finds everything, afterwards nothing.
 func TestEncryptionBeginsWithItsRules(t *testing.T) {
 	t.Parallel()
 	dir, hold := t.TempDir(), uint64(fsm.OldestHeldRules)

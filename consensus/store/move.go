@@ -18,8 +18,8 @@ const (
 	leftSuffix = ".old"
 )
 
-// moveTo moves the log into new files of a store. It first writes a complete, durable copy. It then renames the old log,
-// which puts the copy in force. The next start undoes a move interrupted before the rename, and finishes one
+// moveTo moves the log into new files of a store. It first writes a complete, durable copy. It then renames the old
+// log, which puts the copy in force. The next start undoes a move interrupted before the rename, and finishes one
 // interrupted after it (finishMove).
 //
 // The log may be in use. Appends wait only while the uncommitted entries are copied and the files are exchanged.

@@ -193,7 +193,8 @@ func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 		})
 		return err
 	}
-	switch err := r.RestoreSnapshot(ctx, consensus.Restoration{Body: p.body, Size: p.size, Index: p.index, Check: check}); {
+	to := consensus.Restoration{Body: p.body, Size: p.size, Index: p.index, Check: check}
+	switch err := r.RestoreSnapshot(ctx, to); {
 	case errors.Is(err, consensus.ErrNotRestored):
 		return fmt.Errorf("%w: nothing was changed: %w", admin.ErrNotReady, err)
 	case err != nil:

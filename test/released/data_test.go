@@ -131,7 +131,8 @@ func directoryOpens(t *testing.T, folder string) {
 			}
 			n, ctx := start(t, dir, kind)
 			holds(t, n, true)
-			if err := pause.Asking(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) }); err != nil || inClear() {
+			err := pause.Asking(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) })
+			if err != nil || inClear() {
 				t.Errorf("a message is still in clear: %v", err)
 			}
 			holds(t, n, true)
