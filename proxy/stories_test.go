@@ -55,7 +55,8 @@ func (b *bed) wantStory(id discord.Snowflake, want ...string) {
 	b.t.Helper()
 	var got []string
 	await(b.t, fmt.Sprint("the story ", want), func() bool {
-		got = slices.DeleteFunc(b.nodes[0].stories.lines(id), func(s string) bool { return strings.Contains(s, " running") })
+		got = b.nodes[0].stories.lines(id)
+		got = slices.DeleteFunc(got, func(s string) bool { return strings.Contains(s, " running") })
 		return len(got) >= len(want)
 	})
 	if !slices.Equal(got, want) {

@@ -45,7 +45,6 @@ func concernsHandler(a *story.Arrival) bool {
 // sampler's decision. Only the one that has recorded the arrival ends it, and so sends it.
 func (t *Tracer) startEvent(e *story.Event) (context.Context, trace.Span) {
 	ctx := context.WithValue(context.Background(), eventKey{}, e)
-	//nolint:spancheck // see above
 	return t.tracer.Start(ctx, e.Type, trace.WithTimestamp(e.At), trace.WithSpanKind(trace.SpanKindProducer))
 }
 
@@ -63,7 +62,8 @@ func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Reco
 		span = t.child(ctx, "skip", trace.SpanKindInternal, at)
 	}
 	span.SetAttributes(eventAttributes(&r.Event)...)
-	span.SetAttributes(attribute.StringSlice("botnode.wanted", a.Wanted), attribute.StringSlice("botnode.skipped", skipped))
+	span.SetAttributes(attribute.StringSlice("botnode.wanted", a.Wanted))
+	span.SetAttributes(attribute.StringSlice("botnode.skipped", skipped))
 	if a.NoContent {
 		span.SetAttributes(attribute.Bool("botnode.no_content", true))
 	}

@@ -60,7 +60,8 @@ func New(o Options) (*Tracer, error) {
 		attribute.String("service.version", o.Version),
 	), resource.WithTelemetrySDK(), resource.WithFromEnv())
 	t := &Tracer{next: o.Next, exporter: newExporter(s, o.Logger)}
-	t.provider = sdk.NewTracerProvider(sdk.WithBatcher(t.exporter), sdk.WithResource(process), sdk.WithIDGenerator(ids{}))
+	t.provider = sdk.NewTracerProvider(
+		sdk.WithBatcher(t.exporter), sdk.WithResource(process), sdk.WithIDGenerator(ids{}))
 	t.tracer = t.provider.Tracer(scopeName)
 	return t, nil
 }

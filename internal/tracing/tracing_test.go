@@ -68,6 +68,10 @@ func arrival(e story.Event) *story.Record {
 	return &story.Record{Event: e, Arrival: &story.Arrival{Wanted: []string{"greet"}}}
 }
 
+func skip(e story.Event, handler string, why story.Reason) *story.Record {
+	return &story.Record{Event: e, Arrival: &story.Arrival{Skipped: []story.Skip{{Handler: handler, Reason: why}}}}
+}
+
 func ran(e story.Event, run story.Run) *story.Record {
 	return &story.Record{Event: e, Runs: []story.Run{run}}
 }
@@ -81,9 +85,9 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 
 	e := message(7)
 	ann.Record(arrival(e))
-	ann.Record(&story.Record{Event: message(8), Arrival: &story.Arrival{Skipped: []story.Skip{{Reason: story.NoHandler}}}})
+	ann.Record(skip(message(8), "", story.NoHandler))
 	ann.Record(ran(e, story.Run{Handler: "log", Began: noon, End: story.Failed, Err: "broken \xff"}))
-	bob.Record(&story.Record{Event: e, Arrival: &story.Arrival{Skipped: []story.Skip{{Handler: "x", Reason: story.TooOld}}}})
+	bob.Record(skip(e, "x", story.TooOld))
 
 	run := story.Run{Handler: "greet", Attempt: 2, Began: noon.Add(time.Second), End: story.Running}
 	ctx := story.Trace(t.Context(), bob, &e, &run)
@@ -93,7 +97,9 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 	query.End()
 	bob.Record(ran(e, run))
 	run.End, run.Took, run.Timers = story.Done, time.Minute, []story.Timer{{Name: "remind/3", Due: noon}}
-	run.Requests = []story.Request{{Method: "POST", Route: "/x", Began: noon, Waited: time.Second, Status: 403, Code: 50013}}
+	run.Requests = []story.Request{
+		{Method: "POST", Route: "/x", Began: noon, Waited: time.Second, Status: 403, Code: 50013},
+	}
 	bob.Record(ran(e, run))
 	bob.Record(ran(e, story.Run{End: story.Late, Requests: []story.Request{{Method: "PUT", Route: "/y", Began: noon}}}))
 	flush(t, ann, bob)
@@ -104,12 +110,14 @@ func TestRunsOnTwoNodesAreOneTrace(t *testing.T) {
 			"discord.user.id": "3", "botnode.wanted": "[greet]",
 			"service.instance.id": "ann", "service.name": "greeter", "stage": "test",
 		},
-		root + " > run log":    {"botnode.end": "failed", "error.type": "failed"},
-		root + " > skip":       {"botnode.skipped": "[x: too_old]"},
-		root + " > PUT /y":     {"error.type": "no_response"},
-		greet:                  {"botnode.attempt": "2", "botnode.wait_ms": "1000", "own": "[1 2]", "error.type": ""},
-		greet + " > SELECT":    {"service.instance.id": "bob"},
-		greet + " > POST /x":   {"http.response.status_code": "403", "discord.code": "50013", "botnode.limit_wait_ms": "1000"},
+		root + " > run log": {"botnode.end": "failed", "error.type": "failed"},
+		root + " > skip":    {"botnode.skipped": "[x: too_old]"},
+		root + " > PUT /y":  {"error.type": "no_response"},
+		greet:               {"botnode.attempt": "2", "botnode.wait_ms": "1000", "own": "[1 2]", "error.type": ""},
+		greet + " > SELECT": {"service.instance.id": "bob"},
+		greet + " > POST /x": {
+			"http.response.status_code": "403", "discord.code": "50013", "botnode.limit_wait_ms": "1000",
+		},
 		greet + " > set timer": {"botnode.name": "remind/3", "botnode.due": "2026-01-01T12:00:00Z"},
 	}
 	spans := collector.Spans()
@@ -223,7 +231,8 @@ func TestSettings(t *testing.T) {
 		"<nil>":                                                         {"PROTOCOL": "grpc", "TRACES_PROTOCOL": protocol},
 	} {
 		e["ENDPOINT"] = url
-		if _, err := readSettings(e.get); !strings.Contains(fmt.Sprint(err), want) || strings.Contains(fmt.Sprint(err), "secret") {
+		_, err := readSettings(e.get)
+		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "secret") {
 			t.Errorf("%v: %v, want %s", e, err, want)
 		}
 	}
