@@ -1,9 +1,12 @@
 package botnode
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/disgoorg/disgo/gateway"
 	"go.opentelemetry.io/otel/trace"
@@ -33,14 +36,22 @@ func TestHandlersContextCarriesItsSpan(t *testing.T) {
 		})
 	})
 	const text = "what the user wrote"
-	n.say(text)
 	const run = "MESSAGE_CREATE > run greet > "
-	for _, path := range []string{
+	want := []string{
 		run + "SELECT", run + "POST /channels/{id}/messages", run + "set timer", "BOTNODE_TIMER > run later",
-	} {
-		if pause.Until(n.ctx, func() bool { return collector.Paths()[path].Name != "" }) != nil {
-			t.Fatalf("no span %q among %+v", path, collector.Paths())
+	}
+	complete := func() bool {
+		got := collector.Paths()
+		return !slices.ContainsFunc(want, func(path string) bool { return got[path].Name == "" })
+	}
+	for !complete() { // a starved node may lose its shard, and with it an arrival
+		if n.ctx.Err() != nil {
+			t.Fatalf("want the spans %q, got %+v", want, collector.Paths())
 		}
+		n.say(text)
+		ctx, cancel := context.WithTimeout(n.ctx, 10*time.Second)
+		_ = pause.Until(ctx, complete)
+		cancel()
 	}
 	if spans := fmt.Sprint(collector.Spans()); strings.Contains(spans, text) {
 		t.Errorf("a span has the message's text: %s", spans)

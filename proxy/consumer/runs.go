@@ -117,7 +117,7 @@ func (r *runs) stop(at time.Time, why string, suspects []uint64) {
 		if x.Err != "" {
 			x.Err += "; "
 		}
-		x.Err += "the worker has ended: " + why
+		x.Err += "its process ended: " + why
 		end := story.Stopped
 		if x.Attempt > fsm.AloneAfter && slices.Contains(suspects, pos) {
 			end, x.Final = story.DeadLetter, true

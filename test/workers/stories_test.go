@@ -28,7 +28,7 @@ func TestStoriesAndSpans(t *testing.T) {
 			{"!echo 1", send, "answered"},
 			{"!later", send, "answered"},
 			{"!throw", "Error: on purpose", "on purpose"},
-			{"!crash", "the worker has ended", "dead letter"},
+			{"!crash", "its process ended", "dead letter"},
 		} {
 			said, err := c.say(sim.Say{Channel: s.channels[0], Content: tc.content})
 			must(t, err)
