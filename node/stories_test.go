@@ -64,9 +64,7 @@ func TestStoriesOfAllNodes(t *testing.T) {
 	recordRun(one, "default", 1)
 	recordRun(l.Node("node2"), "default", 2)
 	all := searched(ctx, t, one, story.Query{})
-	if expectRecorders(t, all, "node2", "node3", "node1"); slices.ContainsFunc(all.Gaps, func(g story.Gap) bool {
-		return g.Cause != story.Expired
-	}) {
+	if expectRecorders(t, all, "node2", "node3", "node1"); len(all.Gaps) > 0 {
 		t.Errorf("gaps of a new cluster: %+v", all.Gaps)
 	}
 	expectRecorders(t, searched(ctx, t, one, story.Query{Limit: 1}), "node2")

@@ -50,6 +50,7 @@ func TestRecordsExpireByThemselves(t *testing.T) {
 			}
 		}
 		files(2*time.Second, 2)
+		expectGaps(t, s, begun.Add(-48*time.Hour)) // a new store has lost nothing
 		uses := folder.uses.Load()
 		if files(time.Hour-time.Second, 2); folder.uses.Load() != uses {
 			t.Errorf("an idle store has used its folder %d times", folder.uses.Load()-uses)

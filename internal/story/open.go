@@ -21,6 +21,8 @@ type state struct {
 	Open bool      `json:"open"`
 	At   time.Time `json:"at"`
 	Gaps []Gap     `json:"gaps,omitempty"`
+	// Made is when the store was first opened.
+	Made time.Time `json:"made"`
 	// Keep is how long each class was kept.
 	Keep [classes]time.Duration `json:"keep"`
 	// Bots has what SetBot was told last.
@@ -35,6 +37,9 @@ func Open(o Options) *Store {
 		s.report(o.Folder.Clear())
 	}
 	stateErr := s.load()
+	if errors.Is(stateErr, fs.ErrNotExist) {
+		s.state.Made = now
+	}
 	err := s.openSegments(now)
 	switch {
 	case err != nil || stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist):

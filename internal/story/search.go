@@ -80,7 +80,7 @@ func (s *Store) gaps() []Gap {
 	if keep := s.o.keep(seen); keep < s.o.Keep {
 		gaps = append(gaps, Gap{Until: now.Add(-keep), Cause: Expired, SeenOnly: true})
 	}
-	return gaps
+	return slices.DeleteFunc(gaps, func(g Gap) bool { return g.Cause == Expired && g.Until.Before(s.state.Made) })
 }
 
 // blocksFor returns the blocks of a segment that may match. If ok, the search's reader has the file open.
