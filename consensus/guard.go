@@ -185,7 +185,7 @@ func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 	if err != nil {
 		return err
 	}
-	if l.applied != nil && lo > first && lo <= l.applied() {
+	if l.applied != nil && first > 0 && lo > first && lo <= l.applied() {
 		return l.guard.fail("delete", fmt.Errorf("%w: from %d on, of %d applied", ErrContradicted, lo, l.applied()))
 	}
 	return l.guard.write("delete", func() error { return l.inner.DeleteRange(lo, hi) })

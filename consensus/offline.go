@@ -125,6 +125,9 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 			}
 			return store.Damaged(store.PartLog, fmt.Errorf("entry %d: %w", i, err))
 		}
+		if e.Term < s.LastTerm {
+			break // a deposed leader's entries above an installed snapshot: see tailLog
+		}
 		switch {
 		case e.Type == raft.LogCommand && len(e.Data) > 0:
 			m.Apply(e.Index, e.Data)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -77,38 +75,4 @@ func (r *Raft) purgeTo(index uint64) error {
 		return err
 	}
 	return r.store.Purge()
-}
-
-// Raft expects much log behind a snapshot, and Purge leaves none. What follows makes up for that.
-
-// skipCovered removes from a leader's request the part that this node's snapshot covers, if the request agrees with
-// the snapshot's last entry. Raft would look for those entries in the log, and refuse the request for ever.
-func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) {
-	index, term := r.store.Snapshots.LastEntry()
-	if req.PrevLogEntry > index || index > r.fsm.applied.load() || index-req.PrevLogEntry > uint64(len(req.Entries)) {
-		return
-	}
-	covered, theirs := index-req.PrevLogEntry, req.PrevLogTerm
-	if covered > 0 {
-		theirs = req.Entries[covered-1].Term
-	}
-	if theirs == term {
-		req.PrevLogEntry, req.Entries = 0, req.Entries[covered:] // raft compares nothing with entry 0
-	}
-}
-
-// tailLog keeps the entries above a snapshot that raft has installed. Raft deletes the whole log then, but remembers
-// its end, and would refuse all later entries. Those that are kept are replaced like any others that conflict.
-type tailLog struct {
-	raft.LogStore
-	// snapshot returns the index of the newest snapshot.
-	snapshot func() uint64
-}
-
-// DeleteRange deletes entries, both ends included. No other deletion has entries on both sides of the snapshot.
-func (l tailLog) DeleteRange(lo, hi uint64) error {
-	if index := l.snapshot(); lo <= index {
-		hi = min(hi, index)
-	}
-	return l.LogStore.DeleteRange(lo, hi)
 }

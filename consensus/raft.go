@@ -69,7 +69,10 @@ func Open(o Options) (*Raft, error) {
 		return nil, errors.Join(err, o.Layer.Close())
 	}
 	r.store = st
-	if err := r.checkRestore(); err != nil {
+	if err = r.checkRestore(); err == nil {
+		err = r.dropContradicted()
+	}
+	if err != nil {
 		r.cancel()
 		return nil, errors.Join(err, o.Layer.Close(), st.Close())
 	}
@@ -102,7 +105,7 @@ func (r *Raft) start() error {
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.worked,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
-	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.skipCovered)
+	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.screen)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})

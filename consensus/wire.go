@@ -60,7 +60,7 @@ const connsPerPeer = 3
 // newWire starts the transport's listener, as raft's own constructor does.
 func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	wanted func(term uint64, id raft.ServerID) bool, follows func(term uint64) bool, commit func() uint64,
-	adapt func(*raft.AppendEntriesRequest),
+	screen func(*wire, raft.RPC) (answered bool),
 ) *wire {
 	l := newLayer(o.Layer, o.Peer)
 	w := &wire{
@@ -77,20 +77,20 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		}),
 	}
 	w.push = newPusher(w, commit)
-	w.wg.Go(func() { w.pump(adapt) })
+	w.wg.Go(func() { w.pump(screen) })
 	w.wg.Go(w.push.run)
 	return w
 }
 
-// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own. adapt may change a
-// leader's request first.
-func (w *wire) pump(adapt func(*raft.AppendEntriesRequest)) {
+// pump relays incoming requests to raft through rpcs, so that timeoutNow can inject its own. screen sees each
+// request first.
+func (w *wire) pump(screen func(*wire, raft.RPC) (answered bool)) {
 	for {
 		select {
 		case rpc := <-w.NetworkTransport.Consumer():
 			w.received(rpc)
-			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-				adapt(req)
+			if screen(w, rpc) {
+				continue
 			}
 			select {
 			case w.rpcs <- rpc:
@@ -100,6 +100,23 @@ func (w *wire) pump(adapt func(*raft.AppendEntriesRequest)) {
 		case <-w.done:
 			return
 		}
+	}
+}
+
+// ask hands a request to raft's main loop, and waits for the answer. It reports false if the wire is closed first.
+func (w *wire) ask(command any) (raft.RPCResponse, bool) {
+	answer := make(chan raft.RPCResponse, 1)
+	rpc := raft.RPC{Command: command, RespChan: answer}
+	w.received(rpc)
+	select {
+	case w.rpcs <- rpc:
+	case <-w.done:
+	}
+	select {
+	case a := <-answer:
+		return a, true
+	case <-w.done:
+		return raft.RPCResponse{}, false
 	}
 }
 
