@@ -67,7 +67,8 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 		}
 	}
 	for _, d := range flags(scopeStart) {
-		if d.noFile || d.key() == "backup_dir" || strings.HasSuffix(d.key(), "token_file") {
+		anyPath := d.key() == "backup_dir" || d.key() == "data_key_file" || strings.HasSuffix(d.key(), "token_file")
+		if d.noFile || anyPath {
 			continue // any path may be right, on another machine
 		}
 		if len(badValues[d.key()]) == 0 {
