@@ -154,10 +154,13 @@ const (
 	group      = 2
 )
 
+// maxPath is how many names a path has at most.
+const maxPath = 3
+
 // CommandPath returns the name in an interaction's data, followed by those of its group and its subcommand.
 func CommandPath(data []byte) string {
-	path := jsonscan.String(jsonscan.Get(data, "name"))
-	for range 2 {
+	names := append(make([]string, 0, maxPath), jsonscan.String(jsonscan.Get(data, "name")))
+	for len(names) < maxPath {
 		var first []byte
 		_ = jsonscan.Elements(jsonscan.Get(data, "options"), func(option []byte) bool { // there may be none
 			first = option
@@ -167,7 +170,7 @@ func CommandPath(data []byte) string {
 			break
 		}
 		data = first
-		path += "/" + jsonscan.String(jsonscan.Get(data, "name"))
+		names = append(names, jsonscan.String(jsonscan.Get(data, "name")))
 	}
-	return path
+	return strings.Join(names, "/")
 }
