@@ -151,15 +151,19 @@ func (c *ExpireEvents) apply(s *State) Result {
 // skipOlder gives up the events that have waited for a consumer since before a time. The bounds of catching up do so
 // only when a new event comes.
 func (b *Bot) skipOlder(before int64) {
-	for cs := &b.consumers; len(cs.checkpoints) > 0; {
-		first, ok := b.journal.retained.Get(cs.checkpoints[0].pos + 1)
-		if !ok || first.At >= before {
-			return
+	if len(b.consumers.checkpoints) == 0 {
+		return
+	}
+	first := b.consumers.checkpoints[0].pos
+	last := first
+	for e := range b.RetainedFrom(first + 1) {
+		if e.At >= before {
+			break
 		}
-		if len(cs.checkpoints) == 1 {
-			cs.checkpoints = append(cs.checkpoints, b.checkpoint(before))
-		}
-		b.skipTo(cs.checkpoints[1].pos, before)
+		last = e.Pos
+	}
+	if last > first {
+		b.skipTo(last, before)
 	}
 }
 
