@@ -50,7 +50,7 @@ type Story struct {
 	Message string `json:"message_id,omitempty"`
 	// Name is the command's path, the component's custom id, or the timer's name.
 	Name string `json:"name,omitempty"`
-	// Text is the message's content, if the nodes are set to record it.
+	// Text is the message's content, if the nodes are set to record it. The right read doesn't get it.
 	Text string `json:"text,omitempty"`
 	// Steps are in the order in which they happened.
 	Steps []Step `json:"steps"`

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
 )
 
 // maxStories is the most stories in an answer.
@@ -51,6 +52,11 @@ func (r whyRoutes) get(q *request) error {
 	why, err := r.Why(q.Context(), bot, query)
 	if err != nil {
 		return err
+	}
+	if q.needs(fsm.AdminOperate) != nil { // as for the events themselves
+		for i := range why.Stories {
+			why.Stories[i].Text = "" // those that followed are timers, which have none
+		}
 	}
 	return q.json(why)
 }
