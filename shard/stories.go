@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
@@ -182,10 +183,11 @@ func (s *stories) addRun(records []story.Record, q *queuedRun) []story.Record {
 	return records
 }
 
-// errorText removes the secrets from an error, and shortens it.
+// errorText removes the secrets from an error, and shortens it. The token in the URL of an interaction or a webhook is
+// known only by its shape.
 func (s *stories) errorText(err string) string {
 	if err == "" {
 		return ""
 	}
-	return clip(s.o.Hide(err), tellText)
+	return clip(string(bundle.Hide([]byte(s.o.Hide(err)), nil)), tellText)
 }

@@ -210,6 +210,8 @@ func TestRunsSayHowTheyEnded(t *testing.T) {
 	}{
 		"fails": {func(Delivery) Outcome { return Outcome{Err: errors.New("a secret")} },
 			[]string{"1 failed false a ***", "2 done false"}},
+		"quotes": {func(Delivery) Outcome { return Outcome{Err: errors.New(`Post "/api/webhooks/9/aW50ZXI": EOF`)} },
+			[]string{`1 failed false Post "/api/webhooks/9/[hidden]": EOF`, "2 done false"}},
 		"final": {func(Delivery) Outcome { return Outcome{Err: fmt.Errorf("%w: %sy", ErrFinal, long)} },
 			[]string{"1 dead_letter true " + long + "..."}},
 		"panics": {func(Delivery) Outcome { panic("no") }, []string{"1 panicked false panic: no", "2 done false"}},
