@@ -73,6 +73,7 @@ func (r reportRoutes) forget(q *request) error {
 	if err != nil {
 		return err
 	}
+	pending := q.pendingOf(subject)
 	q.unbounded()
 	ctx, cancel := context.WithTimeout(q.Context(), ForgetWait)
 	defer cancel()
@@ -90,7 +91,7 @@ func (r reportRoutes) forget(q *request) error {
 		return WithHint(fmt.Errorf("%w: the erasure has begun, but no node reports on it", ErrUnknownOutcome),
 			"`botnode status` says why; forgetting again does no harm")
 	}
-	out.Remains = q.remains(subject, out.nodesIn(ForgetDown))
+	out.Remains = q.remains(subject, pending, out.nodesIn(ForgetDown))
 	q.piece()
 	return q.json(out)
 }

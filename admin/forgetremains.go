@@ -9,10 +9,23 @@ import (
 	"github.com/botnode/botnode/internal/plural"
 )
 
-// remains lists what an erasure has left of a subject.
-func (q *request) remains(subject fsm.Subject, down []string) (out []Remainder) {
+// pendingOf counts a subject's pending events, by bot. One that is finished while the nodes erase is gone from the
+// state afterwards, but may be in their new snapshots, and in a new story.
+func (q *request) pendingOf(subject fsm.Subject) map[string]int {
+	pending := make(map[string]int)
 	for _, bot := range q.botNames() {
-		out = append(out, q.remainsIn(bot, subject)...)
+		var held *fsm.Holdings
+		if _, err := q.state.Bot(bot, func(b *fsm.Bot) { held = b.Holdings() }); err == nil {
+			pending[bot] = held.PendingOf(subject)
+		}
+	}
+	return pending
+}
+
+// remains lists what an erasure has left of a subject. pending is pendingOf at its beginning.
+func (q *request) remains(subject fsm.Subject, pending map[string]int, down []string) (out []Remainder) {
+	for _, bot := range q.botNames() {
+		out = append(out, q.remainsIn(bot, subject, pending[bot])...)
 	}
 	if len(down) > 0 {
 		out = append(out, Remainder{Kind: "nodes", Count: len(down), Message: "the disks of nodes that are down (" +
@@ -25,7 +38,7 @@ func (q *request) remains(subject fsm.Subject, down []string) (out []Remainder) 
 }
 
 // remainsIn lists what one bot still has of a subject.
-func (q *request) remainsIn(bot string, subject fsm.Subject) (out []Remainder) {
+func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out []Remainder) {
 	var held *fsm.Holdings
 	var guilds, keys int
 	var present bool
@@ -42,7 +55,7 @@ func (q *request) remainsIn(bot string, subject fsm.Subject) (out []Remainder) {
 			out = append(out, Remainder{Kind: kind, Bot: bot, Count: count, Message: fmt.Sprintf(format, args...)})
 		}
 	}
-	events := held.EventsOf(subject)
+	events := max(held.EventsOf(subject), pending)
 	add("pending_events", events, "%s, unfinished or new: forget again once handlers and workers are done",
 		plural.Of(events, "event"))
 	add("members", guilds, "the cached member in %s, until the user leaves", plural.Of(guilds, "guild"))

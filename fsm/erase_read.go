@@ -26,12 +26,19 @@ func (b *Bot) Holdings() *Holdings {
 
 // EventsOf counts the events that are a subject's, or quote it. After an Erase those are unfinished or newer.
 func (h *Holdings) EventsOf(subject Subject) int {
-	m := matcher{Subject: subject, cache: h.cache}
-	found := make(map[uint64]bool)
 	entries := slices.Concat(h.pending, h.retained)
 	for _, d := range h.letters {
 		entries = append(entries, d.Entry)
 	}
+	return h.count(entries, subject)
+}
+
+// PendingOf is EventsOf for the events that handlers haven't finished.
+func (h *Holdings) PendingOf(subject Subject) int { return h.count(h.pending, subject) }
+
+func (h *Holdings) count(entries []*Entry, subject Subject) int {
+	m := matcher{Subject: subject, cache: h.cache}
+	found := make(map[uint64]bool)
 	for _, e := range entries {
 		if m.erase(e) != nil {
 			found[e.Pos] = true
