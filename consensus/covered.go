@@ -43,15 +43,19 @@ func (r *Raft) skipCovered(req *raft.AppendEntriesRequest) {
 // skipApplied accepts a snapshot without installing it, if this node has applied as much. A leader sends one when it
 // has missed an answer. Raft would go back to its state, delete the entries above it, and refuse all that follow.
 func (r *Raft) skipApplied(w *wire, rpc raft.RPC, req *raft.InstallSnapshotRequest) bool {
+	if index, term := r.store.Snapshots.LastEntry(); req.LastLogIndex <= index && req.LastLogTerm > term {
+		return false // this node has a restored state that was never committed
+	}
 	// Raft checks the term of a heartbeat, and answers it only after the snapshot that it may be installing now.
 	answer, ok := w.ask(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term, Leader: req.Leader})
 	beat, _ := answer.Response.(*raft.AppendEntriesResponse)
 	rf := r.live.Load()
-	if !ok || beat == nil || rf == nil || req.LastLogIndex > rf.AppliedIndex() {
+	if !ok || beat == nil || rf != nil && req.LastLogIndex > rf.AppliedIndex() {
 		return false
 	}
 	_, err := io.Copy(io.Discard, rpc.Reader)
-	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: beat.RPCHeader, Term: beat.Term, Success: beat.Success}, err)
+	accepted := beat.Success && rf != nil // a node that is still starting can't tell, and the leader sends it again
+	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: beat.RPCHeader, Term: beat.Term, Success: accepted}, err)
 	return true
 }
 

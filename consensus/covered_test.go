@@ -179,3 +179,20 @@ func TestTwoDeletionsOfTheWholeLog(t *testing.T) {
 	s.install(1, "a", "b")
 	s.must(s.to.logs.DeleteRange(1, 1))
 }
+
+// TestARestoreThatWasNeverCommitted: a follower has installed it, and the next leader's snapshot is below it.
+func TestARestoreThatWasNeverCommitted(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t)
+	s.close(s.to)
+	s.tune = encrypted(t) // a Memory keeps only its highest snapshot
+	s.to = s.start("n1")
+	s.install(1, "w", "x", "y", "z")
+	s.install(2, "a", "b")
+	s.applies("a", "b")
+	s.send(2, 2, 2, 3, "c", "d")
+	s.applies("a", "b", "c")
+	t.Log(s.to.Purge(t.Context())) // it may fail, but must leave the entry that isn't applied
+	s.send(2, 4, 2, 4)
+	s.applies("a", "b", "c", "d")
+}

@@ -13,8 +13,11 @@ func (r *Raft) Encrypt() { r.store.Encrypt() }
 
 // Purge takes a snapshot of at least what is applied now, and removes from the disk every older snapshot and every
 // entry that the new one covers. A node that has applied nothing since its start waits for an entry first. After an
-// error or a crash it may be called again.
+// error or a crash it may be called again. It fails without deleting anything if the disk lacks room.
 func (r *Raft) Purge(ctx context.Context) error {
+	if err := r.store.CheckRoom(r.lastSnapshot()); err != nil {
+		return err
+	}
 	if err := r.insistOnSnapshot(ctx); err != nil {
 		return err
 	}
@@ -67,6 +70,13 @@ func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 }
 
 func (r *Raft) purgeTo(index uint64) error {
+	list, err := r.store.Snapshots.List()
+	if err = errors.Join(err, r.store.CheckRoom(r.sizes.above())); err != nil {
+		return err
+	}
+	if len(list) > 0 {
+		index = min(index, list[0].Index) // lower if it has replaced a restored state that was never committed
+	}
 	first, err := r.logs.FirstIndex()
 	if err == nil && first > 0 && first <= index {
 		err = r.logs.DeleteRange(first, index)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -135,4 +136,21 @@ func TestPurgeTwiceAndAfterARestart(t *testing.T) {
 	c.purge(n)
 	c.commit("b 2")
 	c.agree("a", "b")
+}
+
+// TestPurgeWithoutRoom: it fails before it deletes anything.
+func TestPurgeWithoutRoom(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, encrypted(t))
+	c.commit("a 1")
+	n := c.Leader()
+	n.sizes.setLimit(1 << 61) // or a snapshot would cover those bytes
+	n.sizes.notSnapshotted(1 << 60)
+	if err := n.purgeTo(n.AppliedIndex()); err == nil || !strings.Contains(err.Error(), "make room") {
+		t.Errorf("the purge ended with %v", err)
+	}
+	if first, err := n.store.Log.FirstIndex(); err != nil || first != 1 {
+		t.Errorf("the log begins at %d: %v", first, err)
+	}
+	c.commit("b 2")
 }

@@ -7,11 +7,30 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/durable"
 )
 
 // errOvertaken says that the leader's snapshot arrived during a purge.
 var errOvertaken = errors.New("another snapshot has arrived meanwhile: try again")
+
+// purgeFiles is how many new files of the log may exist during a purge: the copy's first, the one that replaces it when
+// it gets an entry, and the next one of the log in use.
+const purgeFiles = 3
+
+// CheckRoom fails unless the disk has room for a purge that writes some bytes. Even deleting entries makes a new file,
+// and a write to the log that fails ends the process.
+func (s *Store) CheckRoom(bytes int64) error {
+	if s.log == nil {
+		return nil
+	}
+	need := uint64(bytes + purgeFiles*int64(s.log.o.SegmentBytes)) //nolint:gosec // sizes aren't negative
+	if space, known := disk.SpaceOf(s.log.o.Dir); known && space.Free < need {
+		return fmt.Errorf("a purge needs %d MiB, and %d MiB are free: make room on the disk of %s",
+			need>>20, space.Free>>20, s.log.o.Dir)
+	}
+	return nil
+}
 
 // Purge removes from the disk all snapshots but the one that this process has finished last, and what is left of
 // deleted entries. What remains is encrypted if encryption is on. It may be interrupted at any point, and repeated.
