@@ -23,6 +23,9 @@ func dropDeadLetters(q *request) error { return q.deadLetters(false) }
 // deadLetters retries or drops the dead letters that the filter selects now, so one that fails again stays. It goes on
 // if the client disconnects, stops at the first error, and undoes nothing.
 func (q *request) deadLetters(retry bool) error {
+	if err := q.onlyParameters("group", "handler", "guild"); err != nil { // a misspelt filter would select all
+		return err
+	}
 	f, err := q.letterFilter()
 	if err != nil {
 		return err

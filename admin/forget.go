@@ -61,6 +61,9 @@ const (
 )
 
 func (r reportRoutes) forget(q *request) error {
+	if err := q.onlyParameters(); err != nil {
+		return err
+	}
 	var body ForgetRequest
 	if err := q.body(&body); err != nil {
 		return err
@@ -106,6 +109,10 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 	if err := q.needsConsumers("erasures"); err != nil {
 		return 0, err
 	}
+	if subject.User != 0 && q.isGuild(subject.User) {
+		return 0, WithHint(fmt.Errorf("%w: %s is a guild, not a user", ErrBadRequest, subject.User),
+			"check the id; `botnode forget --guild ID` erases a guild")
+	}
 	if q.commitEvents != nil {
 		q.commitEvents(ctx)
 	}
@@ -113,6 +120,14 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 		return &fsm.Erase{N: s.LastErasure() + 1, Subject: subject}, nil
 	})
 	return res.Version, err
+}
+
+// isGuild reports whether some bot is in a guild of this id.
+func (q *request) isGuild(id discord.Snowflake) bool {
+	return slices.ContainsFunc(q.botNames(), func(bot string) (in bool) {
+		_, _ = q.state.Bot(bot, func(b *fsm.Bot) { _, in = b.Cache().Home(id) }) // a removed bot is in none
+		return in
+	})
 }
 
 // progress returns how far an erasure has come.

@@ -56,7 +56,8 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 		}
 	}
 	events := max(held.EventsOf(subject), pending)
-	add("pending_events", events, "%s, unfinished or new: forget again once handlers and workers are done",
+	add("pending_events", events,
+		"%s that handlers hadn't finished, or that came later: forget again once handlers and workers are done",
 		plural.Of(events, "event"))
 	add("members", guilds, "the cached member in %s, until the user leaves", plural.Of(guilds, "guild"))
 	if present {

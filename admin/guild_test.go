@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
@@ -38,5 +39,9 @@ func TestGuild(t *testing.T) {
 	}
 	if g, _ = answerOf[Guild](t, "GET", base+"8"); !g.Unavailable || g.Unknown == "" {
 		t.Errorf("a guild that Discord hasn't sent: %+v", g)
+	}
+	got := ask(t, "POST", strings.TrimSuffix(base, "guilds/")+"forget", `{"user":"7"}`)
+	if got.status != 400 || !strings.Contains(got.body, "is a guild") {
+		t.Errorf("forgetting the guild as a user: %+v", got)
 	}
 }

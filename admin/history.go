@@ -26,6 +26,9 @@ type historyRoutes struct{ History }
 var spans = map[string]time.Duration{"": time.Hour, "hour": time.Hour, "day": 24 * time.Hour}
 
 func (h historyRoutes) series(q *request) error {
+	if err := q.onlyParameters("handler", "span"); err != nil {
+		return err
+	}
 	bot, err := q.bot()
 	if err != nil {
 		return err
@@ -39,6 +42,9 @@ func (h historyRoutes) series(q *request) error {
 }
 
 func (h historyRoutes) schedules(q *request) error {
+	if err := q.onlyParameters(); err != nil {
+		return err
+	}
 	bot, err := q.bot()
 	if err != nil {
 		return err
@@ -49,6 +55,9 @@ func (h historyRoutes) schedules(q *request) error {
 // errors lists the timeline's warnings by cause, the newest first. ?bot= leaves out those of other bots, and ?handler=
 // all but a handler's.
 func (h historyRoutes) errors(q *request) error {
+	if err := q.onlyParameters("handler"); err != nil {
+		return err
+	}
 	bot, handler := q.URL.Query().Get("bot"), q.URL.Query().Get("handler")
 	if bot != "" && !slices.Contains(q.botNames(), bot) {
 		return q.unknownBot(bot)

@@ -41,6 +41,9 @@ func (k searchedKind) inGuild() bool { return k.kind == cache.Channels || k.kind
 
 // searchCache finds guilds, channels and users. ?q= is part of a name, or ids with commas between them.
 func searchCache(q *request) error {
+	if err := q.onlyParameters("q"); err != nil {
+		return err
+	}
 	text := strings.TrimSpace(q.URL.Query().Get("q"))
 	ids := parseIDs(text)
 	switch {

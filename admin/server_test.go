@@ -96,6 +96,8 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/snapshot", "", 200, "SNAPSHOT", "snapshot"},
 		{"GET /v1/why?user=1&since=1h", "", 404, "keeps no stories", ""},
 		{"GET /v1/why?user=alice", "", 400, "invalid user id", ""},
+		{"GET /v1/why?user_id=1", "", 400, "its parameters are user, guild", ""},
+		{"GET /v1/cache/search?name=x", "", 400, "its parameters are q", ""},
 		{"GET /v1/why?failed=maybe", "", 400, "neither true nor false", ""},
 		{"GET /v1/debug/bundle", "", 404, `"code":"not_found"`, ""},
 		{"GET /v1/debug/pprof/goroutine?debug=2", "", 200, "goroutine ", ""},

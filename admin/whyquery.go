@@ -38,6 +38,9 @@ type Explainer interface {
 type whyRoutes struct{ Explainer }
 
 func (r whyRoutes) get(q *request) error {
+	if err := q.onlyParameters("user", "guild", "channel", "command", "ref", "failed", "since", "limit"); err != nil {
+		return err
+	}
 	query, err := q.whyQuery()
 	if err != nil {
 		return err

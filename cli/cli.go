@@ -221,6 +221,9 @@ func exactly(names ...string) cobra.PositionalArgs {
 		if len(names) == 0 {
 			return usagef("%s takes no arguments: %q is too much", cmd.CommandPath(), args[0])
 		}
+		if len(args) > len(names) {
+			return usagef("%s takes only %s, but got %d arguments", cmd.CommandPath(), strings.Join(names, " "), len(args))
+		}
 		return usagef("%s needs %s", cmd.CommandPath(), strings.Join(names, " "))
 	}
 }

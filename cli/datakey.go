@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 
 	"go.uber.org/zap"
@@ -14,11 +16,38 @@ func readOutsideKeys(path string) (datakey.Outside, error) {
 	if path == "" {
 		return nil, nil
 	}
+	if _, err := os.Stat(path); err != nil {
+		return nil, usagef("--data-key-file: %w: give the path of the key's file, not the key "+
+			"(the value isn't shown, since it may be a key)", errors.Unwrap(err))
+	}
 	keys, err := datakey.ReadOutside(path)
 	if err != nil {
 		return nil, usagef("--data-key-file: %w", err)
 	}
 	return keys, nil
+}
+
+// checkKeyIsOutside refuses a key file that each copy of the data directory would include.
+func checkKeyIsOutside(path, dataDir string) error {
+	if path == "" || !isInside(path, dataDir) {
+		return nil
+	}
+	return usagef("--data-key-file: %s is inside the data directory %s, so each copy of the directory would have "+
+		"its key: move the file elsewhere, best to another volume", path, dataDir)
+}
+
+// isInside reports whether a path is in a directory. It follows links if both exist.
+func isInside(path, dir string) bool {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return false
+	}
+	realPath, pathErr := filepath.EvalSymlinks(path)
+	if realDir, err := filepath.EvalSymlinks(dir); err == nil && pathErr == nil {
+		path, dir = realPath, realDir
+	}
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
 }
 
 // warnOfBackups says if backups inside the data directory undo its encryption: without TLS they are in clear, and with
@@ -27,11 +56,7 @@ func warnOfBackups(o *node.Options, log *zap.Logger) {
 	if o.Backup.Dir == "" || len(o.OutsideKeys) == 0 && mayHaveKeys(o) {
 		return
 	}
-	dir, err := filepath.Abs(o.Backup.Dir)
-	if err == nil {
-		dir, err = filepath.Rel(o.DataDir, dir)
-	}
-	if err == nil && filepath.IsLocal(dir) {
+	if isInside(o.Backup.Dir, o.DataDir) {
 		log.Warn("--backup-dir is inside the data directory, and its backups can be read without the data key: "+
 			"move it elsewhere", zap.String("code", "backups_beside_data"), zap.String("dir", o.Backup.Dir))
 	}

@@ -28,9 +28,14 @@ func TestDataKeyFile(t *testing.T) {
 			t.Errorf("%+v: %v", given, err)
 		}
 	}
-	for _, bad := range []string{write(t, "short"), filepath.Join(t.TempDir(), "none")} {
-		_, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t"}, "--data-key-file", bad)
-		if _, usage := errors.AsType[*usageError](err); !usage || !strings.Contains(err.Error(), "--data-key-file") {
+	secret := strings.Repeat("hunter2", 6)
+	vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": filepath.Dir(key)}
+	for bad, want := range map[string]string{
+		write(t, "short"): "at least 32", secret: "not the key", key: "inside the data directory",
+	} {
+		_, err := configOf(t, Options{}, vars, "--data-key-file", bad)
+		_, usage := errors.AsType[*usageError](err)
+		if !usage || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
 			t.Errorf("%s: %v", bad, err)
 		}
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -83,8 +84,7 @@ func (a *asker) tellForgotten(res *admin.Forgotten, asJSON bool) (err error) {
 }
 
 func (a *asker) printForgotten(res *admin.Forgotten) {
-	a.printf("erased from %s, %s and %s\n", plural.Of(int(res.Events), "event"),
-		plural.Of(int(res.DeadLetters), "dead letter"), plural.Of(int(res.Messages), "cached message"))
+	a.printf("%s\n", erasedText(res))
 	for _, n := range res.Nodes {
 		a.printf("node %s: %s\n", visible(n.ID), visible(n.State))
 	}
@@ -95,4 +95,17 @@ func (a *asker) printForgotten(res *admin.Forgotten) {
 		}
 		a.printf("  %s\n", visible(r.Message))
 	}
+}
+
+// erasedText says what was erased. The nodes don't report how many stories they have dropped.
+func erasedText(res *admin.Forgotten) string {
+	known := slices.ContainsFunc(res.Remains, func(r admin.Remainder) bool {
+		return r.Kind == "pending_events" || r.Kind == "members" || r.Kind == "guild"
+	})
+	if res.Events+res.DeadLetters+res.Messages == 0 && !known {
+		return "found no event, dead letter or cached object with this id: check the id, unless it was erased before " +
+			"(stories aren't counted; any with this id are dropped)"
+	}
+	return fmt.Sprintf("erased from %s, %s and %s", plural.Of(int(res.Events), "event"),
+		plural.Of(int(res.DeadLetters), "dead letter"), plural.Of(int(res.Messages), "cached message"))
 }

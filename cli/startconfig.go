@@ -60,6 +60,9 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if c.node.OutsideKeys, err = readOutsideKeys(text(fs, "data-key-file")); err != nil {
 		return nil, err
 	}
+	if err := checkKeyIsOutside(text(fs, "data-key-file"), c.node.DataDir); err != nil {
+		return nil, err
+	}
 	if err := c.joinToken(text(fs, "join-token-file")); err != nil {
 		return nil, err
 	}

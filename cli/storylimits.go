@@ -27,7 +27,7 @@ func storyLimits(fs *pflag.FlagSet) (l *story.Limits, err error) {
 func storyTime(fs *pflag.FlagSet, flag string) (time.Duration, error) {
 	d, err := time.ParseDuration(text(fs, flag))
 	if err != nil || d != 0 && (d < time.Minute || d > longestStories) {
-		return 0, usagef("--%s: %q is no duration from 1m to 720h, nor 0 to keep none", flag, text(fs, flag))
+		return 0, usagef("--%s: a duration from 1m to 30d is wanted, or 0 to keep none", flag)
 	}
 	return d, nil
 }

@@ -107,6 +107,13 @@ func TestStoryOfAWorkersRun(t *testing.T) {
 	b.at -= 3000
 	b.command(4)
 	b.wantStory(4, "[{botnode: worker too_old}]")
+
+	_ = c.addon.Close()
+	await(t, "the crash", func() bool { return c.s.n.worker().Crashes > 0 })
+	b.command(5)
+	c.kill()
+	c.s.launch()
+	b.wantStory(5, "[{botnode: worker worker_down}]")
 }
 
 // TestRequestsFindTheirEvents: one listener answers later events, and goes on after its own event has finished.

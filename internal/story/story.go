@@ -67,6 +67,9 @@ const (
 	Filtered  Reason = "filtered"   // a handler's filter rejected it
 	NoCommand Reason = "no_command" // the program has no such command, component or modal
 	TooOld    Reason = "too_old"    // it was older than the handler accepts, or than Discord lets it be answered
+
+	// WorkerDown is TooOld for an interaction that came before the worker's copy began to serve.
+	WorkerDown Reason = "worker_down"
 )
 
 // Run is one attempt of one handler, or one delivery to a worker.

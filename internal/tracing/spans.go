@@ -57,7 +57,8 @@ func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Reco
 		skipped = append(skipped, cmp.Or(s.Handler, "all")+": "+string(s.Reason))
 	}
 	at := r.Event.At
-	if len(a.Wanted) == 0 && (len(r.Runs) > 0 || a.Skipped[0].Reason == story.TooOld) {
+	late := len(a.Skipped) > 0 && (a.Skipped[0].Reason == story.TooOld || a.Skipped[0].Reason == story.WorkerDown)
+	if len(a.Wanted) == 0 && (len(r.Runs) > 0 || late) {
 		at = time.Now()
 		span = t.child(ctx, "skip", trace.SpanKindInternal, at)
 	}

@@ -60,7 +60,7 @@ func (f *finder) workerDown(w *admin.Worker) {
 		message += "; waiting for it: " + events(w.Unfinished) + ", the oldest for " + age(w.OldestMS)
 	}
 	if w.Why != "" && w.RecentCrashes < crashLoop { // else worker_crashing says it
-		message += "; the last crash was at " + w.Why
+		message += "; last crash: " + w.Why
 	}
 	f.add("worker_down", hint, "%s", message)
 }

@@ -145,6 +145,22 @@ func (r *run) failedAnswer() *story.Request {
 	return nil
 }
 
+// ignoredRefusal returns the last request that lacked a permission though its run succeeded; nil if there is none.
+func (f *facts) ignoredRefusal() (*run, *story.Request) {
+	for _, r := range slices.Backward(f.runs) {
+		if r.End != story.Late && !slices.Contains(f.lastRuns(), r) {
+			continue
+		}
+		for i := range slices.Backward(r.Requests) {
+			q := &r.Requests[i]
+			if (q.Code == codeMissingPermissions || q.Code == codeMissingAccess) && !r.madeGood(i) {
+				return r, q
+			}
+		}
+	}
+	return nil, nil
+}
+
 // blamed returns the request that made a run fail. A handler may expect an error, as in a look-up, and fail otherwise.
 func (r *run) blamed() *story.Request {
 	for i := range slices.Backward(r.Requests) {
@@ -209,7 +225,14 @@ func heldByLimit(q *story.Request) bool {
 }
 
 func (w *world) lackedPermission(q *story.Request, channel string) admin.Verdict {
+	needs := permissionFor[q.Method+" "+q.Route]
 	switch {
+	case needs != "" && q.Channel == 0:
+		return missingPermission.say("give the bot's role that permission, and a place above the roles that it acts on",
+			"Discord refused %s %s, which needs %s", q.Method, q.Route, needs)
+	case needs != "":
+		return missingPermission.say("give the bot that permission there",
+			"Discord refused %s %s in %s, which needs %s", q.Method, q.Route, channel, needs)
 	case q.Channel == 0:
 		return missingPermission.say("give the bot's role that permission, and a place above the roles that it acts on",
 			"Discord refused: the bot lacks the permission for %s %s", q.Method, q.Route)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/story"
@@ -83,6 +84,19 @@ func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
 		wanted := slices.Contains(f.Wanted, fsm.ConsumerHandler+name) || f.reader == "" && name == fsm.WorkerConsumer
 		if wanted && c.Begun && !c.Finished(f.Pos) {
 			f.pending = append(f.pending, fsm.ConsumerHandler+name)
+		}
+	}
+}
+
+// stateLag is how long the journal may take to learn that a run has finished its event.
+const stateLag = 5 * time.Second
+
+// trustRecentEnds takes the handlers that have just finished the event out of pending. If the journal still waits for
+// one after stateLag, its end may be lost, and it may run again.
+func (f *facts) trustRecentEnds(now time.Time) {
+	for _, r := range f.lastRuns() {
+		if (r.End == story.Done || r.End == story.Rejected) && now.Sub(r.Began.Add(r.Took)) < stateLag {
+			f.pending = slices.DeleteFunc(f.pending, func(handler string) bool { return handler == r.Handler })
 		}
 	}
 }

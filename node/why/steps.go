@@ -55,7 +55,7 @@ func (w *world) steps(f *facts) []admin.Step {
 			r.End == story.Queued && !slices.Contains(f.lastRuns(), r) {
 			continue
 		}
-		steps = append(steps, r.step(f.At))
+		steps = append(steps, f.runStep(r))
 		for i := range r.Requests {
 			steps = append(steps, r.requestStep(&r.Requests[i]))
 		}
@@ -77,10 +77,11 @@ func (w *world) steps(f *facts) []admin.Step {
 }
 
 var skipWords = map[story.Reason]string{
-	story.NoHandler: "no handler listens to this type",
-	story.Filtered:  "a filter rejected it",
-	story.NoCommand: "the program has no such command or component",
-	story.TooOld:    "it was too old",
+	story.NoHandler:  "no handler listens to this type",
+	story.Filtered:   "a filter rejected it",
+	story.NoCommand:  "the program has no such command or component",
+	story.TooOld:     "it was too old",
+	story.WorkerDown: "it was too old when the worker was back",
 }
 
 func (f *facts) arrivalStep() admin.Step {
@@ -113,19 +114,37 @@ var endWords = map[story.End]string{
 	story.DeadLetter: "failed for the last time",
 }
 
-func (r *run) step(event time.Time) admin.Step {
+// attempt numbers a run if its handler has had several attempts. A retry of a dead letter counts from 1 again.
+func (f *facts) attempt(r *run) string {
+	several, retried := false, false
+	for _, o := range f.runs {
+		if o.Handler == r.Handler {
+			several = several || o.Attempt > 1
+			retried = retried || o.End == story.DeadLetter && o.Began.Before(r.Began)
+		}
+	}
+	switch {
+	case r.Attempt == 0:
+		return ""
+	case retried:
+		return fmt.Sprintf(", attempt %d after `dead-letter retry`,", r.Attempt)
+	case several:
+		return fmt.Sprintf(", attempt %d,", r.Attempt)
+	}
+	return ""
+}
+
+func (f *facts) runStep(r *run) admin.Step {
 	s := admin.Step{
 		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
-		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(event)),
+		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(f.At)),
 		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID,
 	}
 	s.Message = fmt.Sprintf("%s on %s", who(r.Handler), r.node)
 	if r.version != "" {
-		s.Message += fmt.Sprintf(" (%s)", r.version)
+		s.Message += fmt.Sprintf(" (node version %s)", r.version)
 	}
-	if r.Attempt > 1 {
-		s.Message += fmt.Sprintf(", attempt %d,", r.Attempt)
-	}
+	s.Message += f.attempt(r)
 	switch r.End {
 	case story.Running, story.Queued:
 		s.Message += " " + waitWords[r.WaitsFor]

@@ -171,9 +171,14 @@ const hintCommand = "register a handler for it, or remove it from Discord"
 
 // skip explains an event that was kept from the handler that should have answered it.
 func (w *world) skip(f *facts) (admin.Verdict, bool) {
-	if handlers := f.skippedFor(story.TooOld); len(handlers) > 0 {
+	handlers, noWorker := f.skippedFor(story.TooOld), len(f.skippedFor(story.WorkerDown)) > 0
+	if len(handlers) > 0 || noWorker {
 		if v, ok := w.expiredInOutage(f, w.now); ok {
 			return v, true
+		}
+		if noWorker {
+			return workerDown.say("with --standby a second copy takes over at once",
+				"the worker was down or restarting, and when it was back it was too late to answer"), true
 		}
 		return tooOld.say("`botnode status` shows whether the handlers keep up",
 			"the event was too old when its turn came, so %s didn't run", list(handlers, f.runnerOrAny)), true
@@ -209,6 +214,7 @@ func (w *world) silence(f *facts) admin.Verdict {
 	next := slices.IndexFunc(f.timers(), func(t *timer) bool {
 		return t.waits || t.fired != nil && len(t.fired.pending) > 0
 	})
+	refusedRun, refusal := f.ignoredRefusal()
 	switch {
 	case next >= 0:
 		t := f.timers()[next]
@@ -217,6 +223,8 @@ func (w *world) silence(f *facts) admin.Verdict {
 		return unknown.say("ask again in a moment", "the event is finished, and its records are still to come")
 	case !f.recorded():
 		return unknown.say("", "the event is finished, but no node that answered has the record of how")
+	case refusal != nil:
+		return w.failedRequest(f, refusedRun, refusal)
 	case f.NoContent && (len(f.Wanted) > 0 || len(filters) > 0):
 		return missingIntent.suspect(w.hintIntent(discord.IntentMessageContent),
 			"the message came without its text, since the bot lacks the intent MESSAGE_CONTENT, and got no answer")

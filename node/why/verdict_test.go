@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/story"
@@ -92,6 +93,10 @@ func TestVerdict(t *testing.T) {
 	slow.Began = t0.Add(4 * time.Second)
 	limited.Took, limited.Waited = 5*time.Second, 4*time.Second
 	deferral.Answer, deferral.Deferral, lookup.Answer = false, true, false
+	forbidden := func(method, route string, channel discord.Snowflake) story.Request {
+		return story.Request{Method: method, Route: route, Channel: channel, Status: 403, Code: 50013}
+	}
+	create := forbidden("POST", "/guilds/{id}/channels", 0)
 	unsent := story.Request{Method: "PUT", Route: "/x", Err: "rest: rate limited"}
 	cut := story.Request{Method: "GET", Route: "/x", Took: 10 * ms, Err: "context deadline exceeded"}
 	letter := &fsm.DeadLetter{Entry: &fsm.Entry{Handlers: []string{"chat"}}, Err: "panic: boom\nstack"}
@@ -129,6 +134,12 @@ func TestVerdict(t *testing.T) {
 			"missing_permission: Discord refused: the bot lacked a permission for its message in #general"},
 		{"ignored refusal", message(ran(story.Done, "", post(403, 50001))), nil,
 			"missing_permission: Discord refused: the bot can't see #general"},
+		{"caught refusal", message(ran(story.Done, "", create)), nil,
+			"missing_permission: Discord refused POST /guilds/{id}/channels, which needs Manage Channels"},
+		{"caught refusal and an answer", message(ran(story.Done, "", create, post(200, 0))), nil, "answered: "},
+		{"late refusal",
+			message(ran(story.Done, ""), ran(story.Late, "", forbidden("DELETE", "/channels/{id}", general))), nil,
+			"missing_permission: Discord refused DELETE /channels/{id} in #general, which needs Manage Channels"},
 		{"refused announcement",
 			message(ran(story.Done, "")).setting("botnode.announce/", message(ran(story.Failed, "", post(404, 10003)))),
 			nil, "channel_deleted: Discord refused: #general was deleted"},
@@ -175,6 +186,14 @@ func TestVerdict(t *testing.T) {
 		{"dead worker", message().waitingFor(workerHandler),
 			func(w *world) { w.bot.Worker = &admin.Worker{State: admin.WorkerDown} },
 			"worker_down: the event has waited for 1 min: the bot has no active worker"},
+		{"too old for a new worker", command().skipping(workerHandler, story.WorkerDown), nil,
+			"worker_down: the worker was down"},
+		{"just finished",
+			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.trustRecentEnds(t0) }), nil,
+			"handled: "},
+		{"finished, but not in the journal",
+			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.trustRecentEnds(quiet().now) }),
+			nil, "waiting: "},
 		{"dropped for a worker", message(),
 			func(w *world) { w.gaps = []fsm.GapRecord{{Kind: fsm.GapConsumer, From: 6, To: 7, At: t0.UnixMilli()}} },
 			"worker_down: the event was dropped"},
@@ -212,5 +231,24 @@ func TestARunsEndReplacesItsEarlierRecords(t *testing.T) {
 		record("mike", story.Running)})
 	if len(all) != 1 || len(all[0].runs) != 2 || all[0].runs[0].End != story.Done {
 		t.Errorf("%+v", all[0].runs)
+	}
+}
+
+func TestAttemptsAreNumbered(t *testing.T) {
+	f := message(story.Run{Attempt: 1, End: story.Failed}, story.Run{Attempt: 2, End: story.DeadLetter},
+		story.Run{Attempt: 1, End: story.Done, Began: t0.Add(time.Second)})
+	for i, want := range []string{"attempt 1,", "attempt 2,", "attempt 1 after `dead-letter retry`,"} {
+		if got := f.runStep(f.runs[i]).Message; !strings.Contains(got, want) {
+			t.Errorf("run %d: %s", i, got)
+		}
+	}
+}
+
+func TestPermissionsAreListedByRecordedRoutes(t *testing.T) {
+	for key := range permissionFor {
+		method, path, _ := strings.Cut(strings.NewReplacer("{id}", "123", "{emoji}", "x").Replace(key), " ")
+		if got := rest.ParseRoute(method, path).Key; got != key {
+			t.Errorf("%s is recorded as %s", key, got)
+		}
 	}
 }

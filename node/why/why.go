@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/stories"
 	"github.com/botnode/botnode/replica"
@@ -36,6 +37,9 @@ const (
 	defaultLimit = 20
 	// eventsPerStory leaves room in a search for the timers that become parts of other stories.
 	eventsPerStory = 3
+	// A search that finds a message or command younger than youngFor without the end of a run is repeated once, after
+	// settleWait: a user sees the answer before its run has ended.
+	youngFor, settleWait = time.Second, 300 * time.Millisecond
 )
 
 // search is what was found for a query.
@@ -43,6 +47,7 @@ type search struct {
 	stories.Found
 	query  story.Query
 	events []*facts // the newest first
+	full   bool     // the query's limit was reached
 }
 
 // Why answers a query. It needs no quorum.
@@ -60,20 +65,40 @@ func (e *Explainer) Why(ctx context.Context, bot string, q admin.WhyQuery) (admi
 	var statusErr error
 	wg.Go(func() { w.outages = e.Outages(ctx) })
 	wg.Go(func() { statusErr = e.readStatus(ctx, bot, w) })
-	s, err := e.find(ctx, &asked)
+	s, err := e.findSettled(ctx, &asked)
 	wg.Wait()
 	if err = cmp.Or(err, statusErr); err != nil {
 		return admin.Why{}, err
 	}
-	full := len(s.events) >= asked.Limit
-	s.events = e.follow(ctx, bot, s.events)
 	if err := e.readState(w, &s); err != nil {
 		return admin.Why{}, err
 	}
 	why := w.explain(&s, q)
-	why.More = why.More || full
+	why.More = why.More || s.full
 	return why, nil
 }
+
+// findSettled finds a question's events and what followed from them.
+func (e *Explainer) findSettled(ctx context.Context, asked *question) (search, error) {
+	for again := false; ; again = true {
+		began := e.Now()
+		s, err := e.find(ctx, asked)
+		if err != nil {
+			return s, err
+		}
+		s.full = len(s.events) >= asked.Limit
+		s.events = e.follow(ctx, asked.Bot, s.events)
+		newest := slices.IndexFunc(s.events, func(f *facts) bool { return asks(f.Type) })
+		if again || newest < 0 || !s.events[newest].isUnderWay(began) {
+			return s, nil
+		}
+		if err := pause.For(ctx, settleWait); err != nil {
+			return s, err
+		}
+	}
+}
+
+func (f *facts) isUnderWay(now time.Time) bool { return now.Sub(f.At) < youngFor && !f.recorded() }
 
 // find tries the readings of a question until one has events.
 func (e *Explainer) find(ctx context.Context, asked *question) (first search, err error) {
@@ -137,6 +162,7 @@ func (e *Explainer) readState(w *world, s *search) (err error) {
 		for _, f := range withFollowed(s.events) {
 			if f.Pos != 0 && f.Generation == st.Generation {
 				f.readProgress(b, shards)
+				f.trustRecentEnds(w.now)
 			}
 			for _, t := range f.timers() {
 				t.readTimer(b)

@@ -80,11 +80,9 @@ func (w *world) noWorker() (admin.Verdict, bool) {
 	if worker == nil || worker.State != admin.WorkerDown && worker.State != admin.WorkerStarting {
 		return admin.Verdict{}, false
 	}
-	v := workerDown.suspect("`botnode worker status` shows its copies", "the bot has no active worker")
-	if worker.Why != "" {
-		v.Message += "; the last crash was at " + worker.Why
-	}
-	return v, true
+	// Worker.Why isn't quoted: it has output about other events.
+	return workerDown.suspect("`botnode worker status` shows its copies and its last crash",
+		"the bot has no active worker"), true
 }
 
 func (w *world) hintIntent(lacks discord.Intents) string {

@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/story"
 )
 
 const (
@@ -301,7 +302,11 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 		return false
 	}
 	c.counters.Stale++
-	c.runs.tooOld(e)
+	reason := story.TooOld
+	if c.supervisor != nil && e.Pos <= c.takeover {
+		reason = story.WorkerDown
+	}
+	c.runs.tooOld(e, reason)
 	c.dirty.raise()
 	return true
 }

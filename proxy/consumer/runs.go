@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -50,11 +51,11 @@ func (h *Host) newRuns(ref fsm.ConsumerRef) *runs {
 }
 
 // tooOld records that the copy doesn't get an interaction, which can't be answered any more.
-func (r *runs) tooOld(e *fsm.Entry) {
+func (r *runs) tooOld(e *fsm.Entry, reason story.Reason) {
 	if r == nil {
 		return
 	}
-	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: story.TooOld}}}
+	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: reason}}}
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})
 }
 
@@ -117,13 +118,21 @@ func (r *runs) stop(at time.Time, why string, suspects []uint64) {
 		if x.Err != "" {
 			x.Err += "; "
 		}
-		x.Err += "its process ended: " + why
+		x.Err += "its process ended: " + withoutOutput(why)
 		end := story.Stopped
 		if x.Attempt > fsm.AloneAfter && slices.Contains(suspects, pos) {
 			end, x.Final = story.DeadLetter, true
 		}
 		r.record(x, end, at)
 	}
+}
+
+// exitWithOutput matches how a process has ended, and the last lines of its stderr that the supervisor has added.
+var exitWithOutput = regexp.MustCompile(`(?s)^(exit status \w+|signal: [^:]+): .*`)
+
+// withoutOutput keeps a process's last lines out of an event's story: they may be about other events and other users.
+func withoutOutput(why string) string {
+	return exitWithOutput.ReplaceAllString(why, "$1 (`botnode worker status` and the log have its last output)")
 }
 
 // recordSlow records the runs that take long. It is cheap to call often.

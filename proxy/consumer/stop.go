@@ -66,7 +66,7 @@ func (c *Copy) ended(how string, own bool) {
 		return
 	}
 	if !c.contacted && own {
-		how += " (before it came to the node)"
+		how += " (before the program connected to the node)"
 	}
 	c.halt(end{why: how, blameless: !own})
 	c.exit = how

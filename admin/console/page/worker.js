@@ -33,7 +33,7 @@ export function worker(w) {
       count('Lost events', w.lost), count('Interactions too old to answer', w.stale),
       count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
-    w.why && h('p', { class: 'empty' }, `The last crash was at ${w.why}`),
+    w.why && h('p', { class: 'empty' }, `Last crash: ${w.why}`),
     may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')),
   ]
 }
