@@ -47,7 +47,7 @@ func (r *Raft) skipApplied(w *wire, rpc raft.RPC, req *raft.InstallSnapshotReque
 		return false // this node has a restored state that was never committed
 	}
 	// Raft checks the term of a heartbeat, and answers it only after the snapshot that it may be installing now.
-	answer, ok := w.ask(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term, Leader: req.Leader})
+	answer, ok := w.ask(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term})
 	beat, _ := answer.Response.(*raft.AppendEntriesResponse)
 	rf := r.live.Load()
 	if !ok || beat == nil || rf != nil && req.LastLogIndex > rf.AppliedIndex() {

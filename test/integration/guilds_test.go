@@ -166,6 +166,7 @@ func (r *refusalRun) answerQuestions() {
 			r.expect(q.guild, event, 0, "thanks")
 			delete(r.questions, event)
 		} else if q.guild.refuses && time.Since(q.asked) > 5*time.Second {
+			r.unshown[event] = q
 			delete(r.questions, event)
 		}
 	}

@@ -38,6 +38,7 @@ type refusalRun struct {
 	served, refusing []*guild
 	events           int
 	questions        map[string]question // by event
+	unshown          map[string]question // those that seem to have been refused
 	expected         []expectation
 }
 
@@ -67,7 +68,8 @@ func TestGuildsRefuse(t *testing.T) {
 	parallel(t)
 	seed := cmp.Or(*seedFlag, rand.Uint64())
 	t.Logf("-seed %d", seed)
-	r := &refusalRun{rng: rand.New(rand.NewPCG(seed, 0)), whole: *refusalsFlag > 0, questions: map[string]question{}}
+	r := &refusalRun{rng: rand.New(rand.NewPCG(seed, 0)), whole: *refusalsFlag > 0}
+	r.questions, r.unshown = map[string]question{}, map[string]question{}
 	r.cluster, r.log = publicBots(t, sim.Options{Guilds: 200, Members: 12, Channels: guildChannels})
 	for i, id := range r.sim.GuildIDs() {
 		if g := r.newGuild(id); i%10 == 0 {
@@ -138,6 +140,9 @@ func (r *refusalRun) use(length time.Duration, inRefusing []func(*guild)) {
 func (r *refusalRun) waitIdle() {
 	busy, events := time.Now(), 0
 	r.poll("the bot is idle", 5*time.Minute, func() error {
+		maps.Copy(r.questions, r.unshown) // one that was only late would wait for its answer
+		clear(r.unshown)
+		r.answerQuestions()
 		b, sent := r.bot(), len(r.sim.Ledger().PostedFrom(events))
 		if events += sent; b.Unacked+b.Timers.Waiting+sent > 0 {
 			busy = time.Now()
