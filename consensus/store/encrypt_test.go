@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -169,6 +170,23 @@ func TestPurgeWhileInUse(t *testing.T) {
 		holds(t, s.Log, 3, 40)
 		must(t, s.Close())
 	}
+}
+
+// TestOnlyOpenAddsAChecksum: List may meet a snapshot that is being removed, and a new file would keep its folder.
+func TestOnlyOpenAddsAChecksum(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := openKeyed(t, dir, WAL, false)
+	sum := filepath.Join(dir, snapshotDir, snapshot(t, s, 1, nil), sumFile)
+	must(t, os.Remove(sum))
+	list, err := s.Snapshots.List()
+	must(t, errors.Join(err, s.Close()))
+	if _, err := os.Stat(sum); len(list) != 1 || !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("%d snapshots are listed; the checksum: %v", len(list), err)
+	}
+	must(t, openKeyed(t, dir, WAL, false).Close())
+	_, err = os.Stat(sum)
+	must(t, err)
 }
 
 // encryptVar tells a child process which directory to encrypt.

@@ -49,8 +49,10 @@ func (s *Store) Purge() error {
 
 // removeOlder removes all finished snapshots but the newest, also those that are damaged.
 func (s *Snapshots) removeOlder() error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	dir := filepath.Join(s.dir, snapshotDir)
-	all, err := os.ReadDir(dir) // before the newest is chosen, so that none that arrives later is among them
+	all, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}

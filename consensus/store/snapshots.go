@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -38,6 +39,8 @@ type Snapshots struct {
 	// reach is the snapshot of the highest index, or nil.
 	reach      atomic.Pointer[raft.SnapshotMeta]
 	encryption *encryption
+	// changing is held to finish or remove snapshots. A folder can't be removed while its checksum is being written.
+	changing sync.Mutex
 }
 
 // openSnapshots opens a directory's snapshots, after deleting those that an earlier process left unfinished.
@@ -56,11 +59,20 @@ func openSnapshots(o Options, enc *encryption) (*Snapshots, error) {
 	return s, nil
 }
 
-// noteExisting notes how far the snapshots of earlier processes reach.
+// noteExisting notes how far the snapshots of earlier processes reach. It seals one whose process ended between the
+// snapshot and its checksum.
 func (s *Snapshots) noteExisting() error {
 	list, err := s.List()
+	if err != nil {
+		return err
+	}
 	if len(list) > 0 {
 		s.reached(list[0])
+	}
+	for _, m := range list {
+		if s.dir != "" && errors.Is(s.checkMeta(m.ID), os.ErrNotExist) {
+			err = errors.Join(err, s.seal(m.ID))
+		}
 	}
 	return err
 }
@@ -142,8 +154,10 @@ type snapshotSink struct {
 	index, term uint64
 }
 
-// Close finishes the snapshot.
+// Close finishes the snapshot, and removes those that aren't retained.
 func (s *snapshotSink) Close() error {
+	s.store.changing.Lock()
+	defer s.store.changing.Unlock()
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
@@ -165,7 +179,8 @@ func raise(to *atomic.Uint64, v uint64) {
 	}
 }
 
-// List lists the snapshots, the newest first, except those whose meta.json fails its checksum.
+// List lists the snapshots, the newest first, except those whose meta.json fails its checksum. It writes nothing: a
+// snapshot without a checksum is just being finished or removed.
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.SnapshotStore.List()
 	if err != nil || s.dir == "" {
@@ -173,18 +188,12 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	}
 	var good []*raft.SnapshotMeta
 	for _, m := range all {
-		switch err := s.checkMeta(m.ID); {
-		case errors.Is(err, os.ErrNotExist):
-			// The process ended between the snapshot and its checksum.
-			if err := s.seal(m.ID); err != nil {
-				return nil, err
-			}
-			good = append(good, m)
-		case err != nil:
-			s.log.Warn("a snapshot is damaged", zap.String("code", "snapshot_damaged"), zap.String("id", m.ID), zap.Error(err))
-		default:
-			good = append(good, m)
+		if err := ignoreAbsent(s.checkMeta(m.ID)); err != nil {
+			s.log.Warn("a snapshot is damaged",
+				zap.String("code", "snapshot_damaged"), zap.String("id", m.ID), zap.Error(err))
+			continue
 		}
+		good = append(good, m)
 	}
 	return good, nil
 }
