@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -132,6 +133,7 @@ func (x *execution) timeout() time.Duration {
 // abandon gives up on a handler that does not return. Its goroutine stays
 // behind; its writes are refused.
 func (x *execution) abandon(t *attempt) {
+	t.starting.Wait()
 	if !x.current.CompareAndSwap(t, nil) || x.over.Swap(true) {
 		return // the handler returned at the same moment
 	}
@@ -321,6 +323,7 @@ func (x *execution) once() (out Outcome, err error) {
 		x.urgent = x.d.m.urgent(x.turn.Entry) // time has passed
 	}
 	t := &attempt{handler: name, since: time.Now()}
+	t.starting.Add(1)
 	ctx := newDeadline(x.ctx, t.since.Add(x.timeout()), x.d.grace, func() { x.abandon(t) })
 	defer func() { x.spent += time.Since(t.since) - ctx.end() }()
 	t.waits.ctx, t.waits.suspect = ctx, x.suspect
@@ -328,6 +331,7 @@ func (x *execution) once() (out Outcome, err error) {
 	if x.current.Store(t); x.urgent || x.hurried.Load() {
 		t.waits.hurry()
 	}
+	t.starting.Done()
 	out, panicked := x.protect(traced, Delivery{
 		Entry: x.turn.Entry, Handler: name, Attempt: x.turn.Attempt, Repeat: x.turn.Repeat || x.ran,
 		Excused: x.turn.Excused, Urgent: x.urgent, Waits: &t.waits, Gate: x.gate, Extend: x.extender(ctx), Notes: notes,
@@ -375,6 +379,8 @@ type attempt struct {
 	since   time.Time
 	waits   waits
 	story   runStory
+	// starting holds the watchdog back until the run is current. It looks only once, and a stall may use up the time.
+	starting sync.WaitGroup
 }
 
 func (x *execution) measure(t *attempt, result string) {
