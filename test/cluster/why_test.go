@@ -112,7 +112,7 @@ func TestWhyNamesTheCause(t *testing.T) {
 		staging{"a limit", "rate_limited", "rate limit", tells("!limit")},
 		staging{"a kick", "not_in_guild", "the bot isn't in", in(guilds[2], func(a asker) {
 			b.answered(a)
-			b.must(b.sim.RemoveGuild(a.guild))
+			b.kick(a.guild)
 		})},
 		staging{"a gap", "gap", "shard 1 had a gap", in(b.guildsOf(1)[0], func(a asker) {
 			b.answered(a)

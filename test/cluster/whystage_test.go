@@ -99,6 +99,19 @@ func (b *whyBed) answered(a asker) {
 	})
 }
 
+// kick removes the bot from a guild, and waits until all nodes know it. One that lags could make the case seem spoilt,
+// and it can't be staged again.
+func (b *whyBed) kick(guild sim.ID) {
+	b.Helper()
+	b.must(b.sim.RemoveGuild(guild))
+	for _, id := range b.lab.Living() {
+		b.must(b.lab.Node(id).Await(b.ctx, func(s *fsm.State) bool {
+			_, in := s.Bot("default").Cache().Home(discord.Snowflake(guild))
+			return !in
+		}))
+	}
+}
+
 func (a asker) query() admin.WhyQuery { return admin.WhyQuery{User: discord.Snowflake(a.user)} }
 
 func (b *whyBed) ask(id string, q admin.WhyQuery) admin.Why {

@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -218,13 +219,16 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 		var all []byte
 		files := 0
 		err := filepath.WalkDir(n.dir, func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || d.Name() == trust.FileName {
-				return err
+			if err == nil && !d.IsDir() && d.Name() != trust.FileName {
+				var b []byte
+				b, err = os.ReadFile(path)
+				look(path, b, "")
+				all = append(all, b...)
+				files++
 			}
-			b, err := os.ReadFile(path)
-			look(path, b, "")
-			all = append(all, b...)
-			files++
+			if errors.Is(err, fs.ErrNotExist) { // the node has renamed it, as it does with the rotation's snapshot
+				return nil
+			}
 			return err
 		})
 		if err != nil || files < 3 {
@@ -245,7 +249,13 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 	for id, n := range c.nodes { // the data key, which may lie beside the log, must not lead to a secret either
 		c.Kill9(id)
 		entries, snapshots := datadir.Decrypted(t, n.dir)
-		look(id+"'s decrypted directory", slices.Concat(slices.Concat(entries, snapshots)...), canary)
+		plain := slices.Concat(entries, snapshots)
+		for _, entry := range entries { // commands that share an entry may be compressed
+			if cmds, err := fsm.SplitBatch(entry); err == nil { // the others are raft's own
+				plain = append(plain, cmds...)
+			}
+		}
+		look(id+"'s decrypted directory", slices.Concat(plain...), canary)
 	}
 }
 
