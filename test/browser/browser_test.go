@@ -107,8 +107,11 @@ func (b *tab) text(selector string) string {
 func (b *tab) click(selector string) {
 	b.t.Helper()
 	element := fmt.Sprintf("document.querySelector(%q)", selector)
-	b.until(element + `?.checkVisibility() === true`)
-	eval[bool](b, element+`.click(), true`)
+	visible := element + `?.checkVisibility() === true`
+	for clicked := false; !clicked; { // a redraw may take the element away between the two steps
+		b.until(visible)
+		clicked = eval[bool](b, visible+` && (`+element+`.click(), true)`)
+	}
 }
 
 // eval returns what an expression gives.
