@@ -22,12 +22,13 @@ test quick: export GOGC ?= 400
 # wake-ups that are within a millisecond.
 SLACK = { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null;
 
-# The tests that assert how soon an answer comes. They need a quiet machine.
+# The tests whose assertions depend on the cluster's speed. They need a quiet machine.
 TIMING := TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows|TestBotGoesOn|TestSilencesAreWhatUsersHad
 TIMING := $(TIMING)|ThatOwnsAShardIsKilled|TestLeaderIsKilledFarFromDiscord|TestOwnerIsKilledWhileItsShardResumes
 TIMING := $(TIMING)|TestLeaderIsTerminatedAndComesBack|TestLeaderIsStoppedAndGoesOn|TestShardIsMoved|TestTakeoverStays
 TIMING := $(TIMING)|TestPreferredNodeDiesAndGetsTheBotBack|TestRollingRestart|TestNewVersionIsRolledOut
 TIMING := $(TIMING)|TestClusterKeepsDiscordsLimits|TestPeopleGoBeforeACrowd
+TIMING := $(TIMING)|TestCountersAreExactUnderKills|TestWalkOfTheDocs
 
 # The slowest packages start first, so that none of them runs alone at the end.
 SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./test/model
@@ -61,7 +62,7 @@ lint:
 	tools/lint-js
 
 layout:
-	go test ./internal/layout
+	go test ./internal/testkit/layout
 
 bench:
 	go run ./test/bench

@@ -12,7 +12,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/messages"
+	"github.com/botnode/botnode/internal/author/messages"
 )
 
 // The timer functions that send announcements. Every program has them.
@@ -52,7 +52,7 @@ type announcement struct {
 	// Update is an edit of Source, in place of Message. Channel is then that of Source, unless that is ephemeral.
 	// It stays JSON, since disgo reads an empty list of components as no change.
 	Update json.RawMessage `json:"update,omitempty"`
-	// Notice: it tells of an error, and leaves what the handler has shown as it is.
+	// Notice: it reports an error, and leaves what the handler has shown as it is.
 	Notice bool `json:"notice,omitempty"`
 	// Public: a private deferral is botnode's own, and doesn't make the message private.
 	Public bool `json:"public,omitempty"`
@@ -84,7 +84,7 @@ func (a *announcement) hide(private bool) {
 // maxAnnouncedFiles bounds the bytes of an announcement's files. In base64 they must fit into a value of the store.
 const maxAnnouncedFiles = 128 << 10
 
-var errLargeFiles = Final(fmt.Errorf("%w: announced files may have %d KiB in all; "+
+var errLargeFiles = Final(fmt.Errorf("%w: files passed to Announce exceed %d KiB in total; "+
 	"send larger ones with Respond, SendMessage or SendDM", ErrInvalidMessage, maxAnnouncedFiles>>10))
 
 // readFiles moves the message's files into Files, unless that is done. limit bounds their bytes.
@@ -128,12 +128,12 @@ func (m *storedMessage) UnmarshalJSON(data []byte) error {
 
 // ErrInvalidMessage is returned by Announce and Ask for a message that Discord would refuse, such
 // as an empty one or one that is too long. A handler that returns it isn't retried.
-var ErrInvalidMessage = errors.New("botnode: Discord would refuse this message")
+var ErrInvalidMessage = errors.New("botnode: invalid message")
 
-// Announce sends a message to the channel of the event once the handler's writes have
-// committed, and only if they do. So the message matches the store, whereas a Reply may report
-// a value that a later run of the handler replaces. The message is stored with the writes, retried
-// until Discord has it or refuses it for good, and shown once, whichever nodes die.
+// Announce sends a message to the channel of the event once the handler's writes have committed, and only if they do.
+// So the message matches the store, whereas a Reply may report a value that a later run of the handler replaces. The
+// message is stored with the writes, retried until Discord accepts or permanently rejects it, and shown once even if
+// nodes die.
 //
 // As long as a node of the cluster runs a version of botnode without announcements, the message is
 // sent at once, as by Reply.
@@ -141,7 +141,7 @@ func (c *Context) Announce(content string) error {
 	return c.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
 
-// AnnounceMessage is Announce for a whole message. Its files are stored with it, and may have 128 KiB in all.
+// AnnounceMessage is Announce for a whole message. Its files are stored with it, and are limited to 128 KiB in total.
 func (c *Context) AnnounceMessage(m dgo.MessageCreate) error {
 	channel := c.channel()
 	if channel == 0 {
@@ -155,11 +155,11 @@ func (c *Context) AnnounceIn(channel snowflake.ID, m dgo.MessageCreate) error {
 	return c.announce(c.toChannel(channel, m))
 }
 
-// AnnounceDM is AnnounceMessage for a direct message. If the user takes none, that is a [Refusal].
-// Direct messages keep no order.
+// AnnounceDM is AnnounceMessage for a direct message. If the user doesn't accept DMs, that is a [Refusal]. Direct
+// messages are sent in no particular order.
 func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
 	if user == 0 {
-		return Final(errors.New("botnode: a direct message needs a user"))
+		return Final(errors.New("botnode: AnnounceDM: user ID is required"))
 	}
 	a := c.toChannel(0, m)
 	a.User, a.function = user, answerer
@@ -175,7 +175,7 @@ func (i *Interaction) Announce(content string) error {
 	return i.AnnounceMessage(dgo.MessageCreate{Content: content})
 }
 
-// AnnounceMessage is Announce for a whole message. The files of all announced answers may have 128 KiB together.
+// AnnounceMessage is Announce for a whole message. The files of all announced answers are limited to 128 KiB in total.
 func (i *Interaction) AnnounceMessage(m dgo.MessageCreate) error { return i.announce(i.toUser(m)) }
 
 // AnnounceUpdate is [Interaction.UpdateMessage] once the handler's writes have committed: see [Interaction.Announce].
@@ -224,7 +224,7 @@ func (c *Context) announce(a announcement) error {
 	if err := a.check(); err != nil {
 		return err
 	}
-	c.kv.turn.KeepUpdates() // the message may tell their results
+	c.kv.txn.DependOnUpdates() // the message may tell their results
 	a.Quiet = c.handler == refusalListener
 	err := c.rt.bot.checkTimer(a.function)
 	plain := a.User == 0 && len(a.Files) == 0 && a.Update == nil && !a.Notice
@@ -270,7 +270,7 @@ func (c *Context) deliverNow(a announcement) error {
 	if _, err := c.deliver(&a); err != nil {
 		return err
 	}
-	c.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	c.api.MarkAnswered(dgo.InteractionResponseTypeCreateMessage)
 	return nil
 }
 
@@ -290,7 +290,7 @@ func (c *Context) announceAnswers() error {
 	first.follow(c.api.Answer())
 	if !first.Edit {
 		first.Public = c.cancelDeferral() && !first.private() && c.rt.storesAllAnnouncements()
-		c.urge(&first)
+		c.deferIfCommitWaits(&first)
 	}
 	return c.After(answerer, 0, first, TimerKey(first.key))
 }

@@ -1,15 +1,14 @@
 // Package botnode runs a Discord bot on a cluster of nodes that share its
 // state through Raft.
 //
-// A program makes a [Bot], registers handlers and calls [Main]; the binary
-// that results is started on every node. Events reach handlers after they are
-// committed on a majority; whichever node dies, another resumes its shards'
-// sessions and runs the handlers that were not done.
+// A program creates a [Bot], registers handlers and calls [Bot.Main]. The same binary runs on every node. Events reach
+// handlers after they are committed on a majority; if a node dies, another resumes its shards' sessions and runs the
+// handlers that were not done.
 //
 // Handlers can rely on the following (docs/guarantees.md has the details):
 //
 //   - Messages of one channel arrive in order, but none waits longer than a second for another ([Order]).
-//   - A handler runs at least once for each event. It runs again only after a death, an error or a conflict.
+//   - A handler runs at least once for each event. It runs again only after a node failure, an error or a conflict.
 //   - Writes to the replicated store through [KV] take effect exactly once.
 //   - Messages, channels and whatever else a handler creates through [Context.Reply] or [Context.REST] appear once.
 package botnode
@@ -27,37 +26,41 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/routes"
+	"github.com/botnode/botnode/internal/author/routes"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// Bot is a program's handlers. It is the same on every node. Register
-// everything before Main; a Bot is not safe for concurrent use before that.
+// Bot holds a program's handlers and options. It must be the same on every node. Register everything before Main; a
+// Bot is not safe for concurrent use before that.
 type Bot struct {
 	// Intents are the gateway intents to ask for. Zero means DefaultIntents: all unprivileged
 	// ones, and the privileged ones that the handlers need.
 	Intents discord.Intents
-	// Caches are the caches that the program needs, each with the most objects to keep, or 0 for no limit. Messages
-	// and presences are cached only if they are here; then DefaultIntents has their privileged intents. A cluster that
-	// exists already keeps its configuration, and its status names the command that changes it (caches_differ).
+	// Caches are the caches that the program needs, each with the maximum number of objects to keep, or 0 for no
+	// limit. Messages and presences are cached only if they are here; then DefaultIntents has their privileged
+	// intents. An existing cluster keeps its configuration, and its status names the command that changes it
+	// (caches_differ).
 	Caches map[cache.Kind]int
 	// Order is the order of events for handlers without the option InOrder. Zero is UsualOrder.
 	Order Order
-	// AllowedMentions says whom messages and edits ping, unless they have AllowedMentions of their own. Nil means
-	// the users that the text names and the author of a message that is replied to, but no role, @everyone or @here.
+	// AllowedMentions controls who is pinged by messages and edits, unless they have AllowedMentions of their own. Nil
+	// means the users that the text names and the author of a message that is replied to, but no role, @everyone or
+	// @here.
 	AllowedMentions *dgo.AllowedMentions
 	// RESTOptions are options for the clients that [Context.REST] and [Bot.REST] return: a user agent, which must
-	// begin with "DiscordBot", a logger, an HTTP client. The API's address and the rate limiter stay the node's.
+	// begin with "DiscordBot", a logger, an HTTP client. The node always supplies the API address and the rate
+	// limiter.
 	RESTOptions []disgorest.ClientConfigOpt
-	// UnreservedPrefixes lets the program use keys with these prefixes although they begin with "botnode/". It is
-	// for a program that stored keys there before that was refused: see [ErrReservedKey].
+	// UnreservedPrefixes lets the program use keys with these prefixes although they begin with "botnode/". It is for
+	// a program that stored keys there before the prefix was reserved: see [ErrReservedKey].
 	UnreservedPrefixes []string
-	// ResendRequests has a handler that runs again send its requests again, instead of getting the answers of its
+	// ResendRequests makes a retried handler send its requests again, instead of receiving the stored responses of its
 	// earlier runs. It is for a program that checks by itself what an earlier run has created.
 	ResendRequests bool
 	// SkipVersionChecks runs a command whose options don't fit its definition, and a timer or an answer whose value
-	// seems to have a renamed field. What they lack reads as zero. It is for a program that deals with that itself.
+	// seems to have a renamed field. Missing options and fields are zero. It is for a program that deals with that
+	// itself.
 	SkipVersionChecks bool
 
 	handlers   map[string]*handler // by name
@@ -77,7 +80,7 @@ type Bot struct {
 	rt         atomic.Pointer[runtime]                         // nil until the bot is attached to a node
 
 	onError     func(*Interaction, error) error // nil for the usual message
-	silent      bool                            // OnError(nil) was called
+	hideErrors  bool                            // OnError(nil) was called
 	slashGroups map[string]*Group               // the group that has defined each slash command, by name
 
 	routerMiddleware int // middleware[:routerMiddleware] is around InteractionsHandler
@@ -103,20 +106,20 @@ func (b *Bot) running() (*runtime, *node.Node, error) {
 	return rt, rt.node.Load(), nil
 }
 
-// Cache returns the bot's caches as they are on this node. Before the node has
-// started every query ends in ErrNotRunning.
+// Cache returns the bot's caches as they are on this node. Before the node has started every query returns
+// ErrNotRunning.
 func (b *Bot) Cache() *Cache {
-	return &Cache{now: b.Now, look: func(f func(*cache.Cache)) error {
+	return &Cache{now: b.Now, read: func(f func(*cache.Cache)) error {
 		rt, _, err := b.running()
 		if err != nil {
 			return err
 		}
-		return rt.lookAtCache(f)
+		return rt.readCache(f)
 	}}
 }
 
-// Now returns the time that timers, schedules and expiring keys use. It is the machine's time,
-// unless a majority of the nodes contradicts that, or a test has advanced the clock.
+// Now returns the time that timers, schedules and expiring keys use. It is the machine's time, unless it disagrees
+// with a majority of the nodes' clocks, or a test has advanced the clock.
 func (b *Bot) Now() time.Time {
 	if rt := b.rt.Load(); rt != nil {
 		return rt.now()

@@ -9,30 +9,25 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 )
 
-// Cache reads what the bot's gateway sessions have let it see, in disgo's
-// types. It is the replicated state of this node: every node has the same, and
-// a node that takes a shard over has it already.
+// Cache reads the guilds, channels, members and other objects that the gateway has sent, in disgo's types. It is
+// replicated: every node has the same data, so a node that takes over a shard starts with a warm cache.
 //
-// Consistency: a handler sees at least the effect of its own event, and of all
-// that were committed before; it may see later ones. Two calls may see two
-// states. An iterator over more than a thousand objects reads them in pages,
-// each of which is of one moment: an object that is added, changed or removed
-// meanwhile shows as it was when its page was read, and none shows twice.
+// Consistency: a handler sees at least the effect of its own event, and of all that were committed before; it may see
+// later ones. Two calls may see two states. An iterator over more than a thousand objects reads them in pages, each a
+// consistent snapshot: an object that is added, changed or removed meanwhile shows as it was when its page was read,
+// and none shows twice.
 //
-// Absence: what isn't there is [ErrNotCached], or an empty iterator. If the
-// bot's configuration keeps nothing of the kind (presences and messages are off
-// unless [Bot.Caches] has them) it is [ErrCacheOff], also from iterators, so that nobody takes
-// "not kept" for "nobody". ErrCacheOff is an ErrNotCached. With a bounded kind
-// an object may be absent because later ones displaced it.
+// Misses: a missing object gives [ErrNotCached], or an empty iterator. A disabled cache gives [ErrCacheOff], also from
+// iterators, so that it can't be mistaken for an empty one. Presences and messages are disabled unless [Bot.Caches]
+// lists them. ErrCacheOff wraps ErrNotCached. A cache with a size limit evicts older objects.
 //
-// Truth: members, users and who has a role are certain only if the bot has the
-// intent GUILD_MEMBERS. Without it, which is the default, no event tells that
-// somebody has other roles or has left: a member is cached as it was last seen, in a
-// message for instance. To check a permission, give [Cache.Permissions] the member of
-// the event, or one from [Context.FetchMember].
+// Staleness: members, users and their roles are up to date only if the bot has the GUILD_MEMBERS intent. Without it,
+// which is the default, Discord doesn't report role changes or members who leave: a member is cached as it was last
+// seen, in a message for instance. To check a permission, give [Cache.Permissions] the member of the event, or one
+// from [Context.FetchMember].
 //
 // Cost: a single object takes one search in a tree (below a microsecond) and
 // one decoding of its JSON (some microseconds); an iterator the same for each
@@ -42,27 +37,27 @@ import (
 //
 // A Cache is safe for concurrent use.
 type Cache struct {
-	look cacheview.Look
+	read cacheview.Reader
 	now  func() time.Time // tells whether a timeout is over
 }
 
 // Cache returns the bot's caches as they are on this node.
-func (c *Context) Cache() *Cache { return &Cache{look: c.rt.lookAtCache, now: c.rt.now} }
+func (c *Context) Cache() *Cache { return &Cache{read: c.rt.readCache, now: c.rt.now} }
 
 // CacheOf returns a view of caches without a node, for tests of code that reads
 // a Cache. Nothing may change them while the view is read.
 func CacheOf(c *cache.Cache) *Cache {
-	return &Cache{now: time.Now, look: func(f func(*cache.Cache)) error {
+	return &Cache{now: time.Now, read: func(f func(*cache.Cache)) error {
 		f(c)
 		return nil
 	}}
 }
 
-// lookAtCache runs f on the bot's caches, under the state machine's lock.
-func (rt *runtime) lookAtCache(f func(*cache.Cache)) error {
+// readCache runs f on the bot's caches, under the state machine's lock.
+func (rt *runtime) readCache(f func(*cache.Cache)) error {
 	n := rt.node.Load()
 	if n == nil {
-		return errDetached
+		return errStarting
 	}
 	_, err := n.Bot(rt.name, func(b *fsm.Bot) { f(b.Cache()) })
 	return err
@@ -71,32 +66,30 @@ func (rt *runtime) lookAtCache(f func(*cache.Cache)) error {
 var (
 	// ErrNotCached is returned for an object that the cache doesn't have.
 	ErrNotCached = cacheview.ErrNotCached
-	// ErrCacheOff is returned for objects of a kind that the bot's
-	// configuration keeps nothing of.
+	// ErrCacheOff is returned for objects whose cache is disabled in the bot's configuration.
 	ErrCacheOff = cacheview.ErrCacheOff
 )
 
 // Self returns the bot's own user: ErrNotCached before the first READY.
 func (v *Cache) Self() (dgo.OAuth2User, error) {
 	var out dgo.OAuth2User
-	raw, err := v.look.Find(cache.Guilds, func(c *cache.Cache) ([]byte, bool) { return c.Self(), c.Self() != nil })
+	raw, err := v.read.Find(cache.Guilds, func(c *cache.Cache) ([]byte, bool) { return c.Self(), c.Self() != nil })
 	if err == nil {
 		err = cacheview.Decode(cache.Users, raw, &out)
 	}
 	return out, err
 }
 
-// Guild returns a guild, with its member count. Roles, channels and the rest
-// have methods of their own. A guild that Discord can't serve now is there as
-// it was last seen, see UnavailableGuilds.
+// Guild returns a guild, with its member count. Roles, channels and the rest have methods of their own. An unavailable
+// guild is returned as it was last seen: see [Cache.UnavailableGuilds].
 func (v *Cache) Guild(guild snowflake.ID) (dgo.Guild, error) {
-	return cacheview.Object[dgo.Guild](v.look, cache.Guilds, guild, 0)
+	return cacheview.Object[dgo.Guild](v.read, cache.Guilds, guild, 0)
 }
 
 // Channel returns a channel or active thread of a guild.
 func (v *Cache) Channel(channel snowflake.ID) (dgo.GuildChannel, error) {
 	var guild discord.Snowflake
-	raw, err := v.look.Find(cache.Channels, func(c *cache.Cache) ([]byte, bool) {
+	raw, err := v.read.Find(cache.Channels, func(c *cache.Cache) ([]byte, bool) {
 		guild, _ = c.ChannelGuild(discord.Snowflake(channel))
 		return c.Channel(discord.Snowflake(channel))
 	})
@@ -121,32 +114,31 @@ func (v *Cache) Thread(thread snowflake.ID) (dgo.GuildThread, error) {
 
 // Role returns a role of a guild.
 func (v *Cache) Role(guild, role snowflake.ID) (dgo.Role, error) {
-	r, err := cacheview.Object[dgo.Role](v.look, cache.Roles, guild, role)
+	r, err := cacheview.Object[dgo.Role](v.read, cache.Roles, guild, role)
 	r.GuildID = guild
 	return r, err
 }
 
 // Emoji returns a custom emoji of a guild.
 func (v *Cache) Emoji(guild, emoji snowflake.ID) (dgo.Emoji, error) {
-	e, err := cacheview.Object[dgo.Emoji](v.look, cache.Emojis, guild, emoji)
+	e, err := cacheview.Object[dgo.Emoji](v.read, cache.Emojis, guild, emoji)
 	e.GuildID = guild
 	return e, err
 }
 
 // Sticker returns a sticker of a guild.
 func (v *Cache) Sticker(guild, sticker snowflake.ID) (dgo.Sticker, error) {
-	s, err := cacheview.Object[dgo.Sticker](v.look, cache.Stickers, guild, sticker)
+	s, err := cacheview.Object[dgo.Sticker](v.read, cache.Stickers, guild, sticker)
 	s.GuildID = &guild
 	return s, err
 }
 
-// Member returns a member of a guild with its user. If the user was evicted from
-// a bounded cache, only the id is set. Without the intent GUILD_MEMBERS it is the member
-// as it was last seen, who may have other roles now, or have left:
-// [Context.FetchMember] returns what is certain.
+// Member returns a member of a guild with its user. If the user was evicted from a bounded cache, only the id is set.
+// Without the intent GUILD_MEMBERS it is the member as it was last seen, who may have other roles now, or have left:
+// [Context.FetchMember] returns the current member.
 func (v *Cache) Member(guild, user snowflake.ID) (dgo.Member, error) {
 	var about []byte
-	raw, err := v.look.Find(cache.Members, func(c *cache.Cache) ([]byte, bool) {
+	raw, err := v.read.Find(cache.Members, func(c *cache.Cache) ([]byte, bool) {
 		about, _ = c.User(discord.Snowflake(user))
 		return c.Member(discord.Snowflake(guild), discord.Snowflake(user))
 	})
@@ -158,50 +150,49 @@ func (v *Cache) Member(guild, user snowflake.ID) (dgo.Member, error) {
 
 // User returns a user who is a cached member of some guild.
 func (v *Cache) User(user snowflake.ID) (dgo.User, error) {
-	return cacheview.Object[dgo.User](v.look, cache.Users, user, 0)
+	return cacheview.Object[dgo.User](v.read, cache.Users, user, 0)
 }
 
-// Presence returns a member's presence: ErrNotCached for one who is offline.
+// Presence returns a member's presence: ErrNotCached if the member is offline.
 func (v *Cache) Presence(guild, user snowflake.ID) (dgo.Presence, error) {
-	p, err := cacheview.Object[dgo.Presence](v.look, cache.Presences, guild, user)
+	p, err := cacheview.Object[dgo.Presence](v.read, cache.Presences, guild, user)
 	p.GuildID = guild
 	return p, err
 }
 
-// VoiceState returns a member's voice state: ErrNotCached for one who is in no
-// voice channel.
+// VoiceState returns a member's voice state: ErrNotCached if the member isn't in a voice channel.
 func (v *Cache) VoiceState(guild, user snowflake.ID) (dgo.VoiceState, error) {
-	s, err := cacheview.Object[dgo.VoiceState](v.look, cache.VoiceStates, guild, user)
+	s, err := cacheview.Object[dgo.VoiceState](v.read, cache.VoiceStates, guild, user)
 	s.GuildID = guild
 	return s, err
 }
 
 // StageInstance returns a stage instance of a guild.
 func (v *Cache) StageInstance(guild, stage snowflake.ID) (dgo.StageInstance, error) {
-	return cacheview.Object[dgo.StageInstance](v.look, cache.StageInstances, guild, stage)
+	return cacheview.Object[dgo.StageInstance](v.read, cache.StageInstances, guild, stage)
 }
 
 // ScheduledEvent returns a scheduled event of a guild.
 func (v *Cache) ScheduledEvent(guild, event snowflake.ID) (dgo.GuildScheduledEvent, error) {
-	return cacheview.Object[dgo.GuildScheduledEvent](v.look, cache.ScheduledEvents, guild, event)
+	return cacheview.Object[dgo.GuildScheduledEvent](v.read, cache.ScheduledEvents, guild, event)
 }
 
 // SoundboardSound returns a soundboard sound of a guild.
 func (v *Cache) SoundboardSound(guild, sound snowflake.ID) (dgo.SoundboardSound, error) {
-	s, err := cacheview.Object[dgo.SoundboardSound](v.look, cache.SoundboardSounds, guild, sound)
+	s, err := cacheview.Object[dgo.SoundboardSound](v.read, cache.SoundboardSounds, guild, sound)
 	s.GuildID = &guild
 	return s, err
 }
 
 // Message returns a message of a channel, a thread or a direct conversation.
 func (v *Cache) Message(channel, message snowflake.ID) (dgo.Message, error) {
-	return cacheview.Object[dgo.Message](v.look, cache.Messages, channel, message)
+	return cacheview.Object[dgo.Message](v.read, cache.Messages, channel, message)
 }
 
 // ChannelGuild returns the guild of a channel or active thread, without reading
 // the channel itself.
 func (v *Cache) ChannelGuild(channel snowflake.ID) (guild snowflake.ID, err error) {
-	_, err = v.look.Find(cache.Channels, func(c *cache.Cache) ([]byte, bool) {
+	_, err = v.read.Find(cache.Channels, func(c *cache.Cache) ([]byte, bool) {
 		id, ok := c.ChannelGuild(discord.Snowflake(channel))
 		guild = snowflake.ID(id)
 		return nil, ok
@@ -209,10 +200,9 @@ func (v *Cache) ChannelGuild(channel snowflake.ID) (guild snowflake.ID, err erro
 	return guild, err
 }
 
-// GuildShard returns the shard that sees a guild, and of how many:
-// ErrNotCached for a guild that the bot isn't in.
+// GuildShard returns a guild's shard and the number of shards, or ErrNotCached for a guild that the bot isn't in.
 func (v *Cache) GuildShard(guild snowflake.ID) (shard, total int, err error) {
-	err = v.look(func(c *cache.Cache) {
+	err = v.read(func(c *cache.Cache) {
 		var ok bool
 		if shard, total, ok = c.GuildShard(discord.Snowflake(guild)); !ok {
 			shard, total = -1, 0
@@ -224,10 +214,10 @@ func (v *Cache) GuildShard(guild snowflake.ID) (shard, total int, err error) {
 	return shard, total, err
 }
 
-// UnavailableGuilds returns the guilds that Discord can't serve now, sorted. It
-// looks at every guild of the bot.
+// UnavailableGuilds returns the guilds that are unavailable in a Discord outage, sorted. It scans every guild of the
+// bot.
 func (v *Cache) UnavailableGuilds() (guilds []snowflake.ID, err error) {
-	err = v.look(func(c *cache.Cache) {
+	err = v.read(func(c *cache.Cache) {
 		for _, id := range c.UnavailableGuilds() {
 			guilds = append(guilds, snowflake.ID(id))
 		}
@@ -235,13 +225,12 @@ func (v *Cache) UnavailableGuilds() (guilds []snowflake.ID, err error) {
 	return guilds, err
 }
 
-// Count returns how many objects of a kind are cached. It takes no longer for
-// many than for few.
+// Count returns how many objects of a kind are cached. It takes constant time.
 func (v *Cache) Count(kind cache.Kind) (n int, err error) {
 	var off error
-	err = v.look(func(c *cache.Cache) {
+	err = v.read(func(c *cache.Cache) {
 		n, _ = c.Count(kind)
-		off = cacheview.Kept(c, kind)
+		off = cacheview.CheckEnabled(c, kind)
 	})
 	if err == nil {
 		err = off

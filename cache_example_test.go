@@ -36,7 +36,7 @@ func ExampleCache() {
 	// Output:
 	// home <nil>
 	// ann is an admin
-	// botnode: not in the cache: the bot's configuration turns this cache off (presences)
+	// botnode: not in the cache: this cache is disabled in the bot's configuration (presences)
 }
 
 // A handler that looks at what somebody has written in the last hour.

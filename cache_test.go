@@ -169,7 +169,7 @@ func TestCacheSaysWhenItIsOff(t *testing.T) {
 	if _, err := v.Count(cache.Presences); !errors.Is(err, ErrCacheOff) {
 		t.Errorf("count of what is off: %v", err)
 	}
-	if got := collect(v.Presences(100), func(dgo.Presence) any { return 1 }); !strings.Contains(got, "off (presences)") {
+	if got := collect(v.Presences(100), func(dgo.Presence) any { return 1 }); !strings.Contains(got, "disabled in the bot's configuration (presences)") {
 		t.Errorf("presences with presences off: %q", got)
 	}
 	none := cache.DefaultPolicies()
@@ -178,7 +178,7 @@ func TestCacheSaysWhenItIsOff(t *testing.T) {
 	if _, err := v.User(1); !errors.Is(err, ErrCacheOff) {
 		t.Errorf("a user with members off: %v", err)
 	}
-	if got := collect(v.Memberships(1), func(dgo.Member) any { return 1 }); !strings.Contains(got, "off (members)") {
+	if got := collect(v.Memberships(1), func(dgo.Member) any { return 1 }); !strings.Contains(got, "disabled in the bot's configuration (members)") {
 		t.Errorf("memberships with members off: %q", got)
 	}
 }
@@ -190,7 +190,7 @@ func TestCacheGoesOnAfterWhatItCannotRead(t *testing.T) {
 	v, c := filledView(allKinds())
 	c.Apply(0, 1, "CHANNEL_CREATE", []byte(`{"id":"200","guild_id":"100","type":9999,"name":"secret"}`))
 	got := collect(v.Channels(100), func(c dgo.GuildChannel) any { return c.Name() })
-	if !strings.HasSuffix(got, "general voice") || strings.Contains(got, "secret") || !strings.Contains(got, "doesn't decode") {
+	if !strings.HasSuffix(got, "general voice") || strings.Contains(got, "secret") || !strings.Contains(got, "can't decode") {
 		t.Errorf("channels, one of them unknown: %q", got)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/disgoorg/disgo/gateway"
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
@@ -101,15 +101,15 @@ func (n *noted) say(content string) *sim.Said {
 	return said
 }
 
-func (n *noted) cacheProblems() []admin.Problem {
+func (n *noted) cacheProblems() []api.Problem {
 	n.t.Helper()
-	var st admin.Status
+	var st api.Status
 	n.must(pause.Until(n.ctx, func() bool {
 		got, err := n.Node("joe").Status(n.ctx)
 		st = got
 		return err == nil && len(st.Bots) > 0
 	}))
-	return slices.DeleteFunc(st.Problems, func(p admin.Problem) bool { return p.Code != "caches_differ" })
+	return slices.DeleteFunc(st.Problems, func(p api.Problem) bool { return p.Code != "caches_differ" })
 }
 
 // TestTimerHandle: a timer has the origin of its event, sets itself again, and is canceled by a handler or a Store.
@@ -252,5 +252,5 @@ func TestMessagesAreNotCachedUnasked(t *testing.T) {
 	n.Kill("joe")
 	caches = map[cache.Kind]int{cache.Messages: 500}
 	n.must(n.Restart(n.ctx, "joe"))
-	warns("asks for the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
+	warns("needs the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
 }

@@ -10,21 +10,20 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// Guilds walks the bot's guilds, in the order of their ids.
+// Guilds iterates over the bot's guilds, in the order of their ids.
 func (v *Cache) Guilds() iter.Seq2[dgo.Guild, error] {
-	return cacheview.Decoded(v.look.All(cache.Guilds), func(x cacheview.Item) (out dgo.Guild, err error) {
+	return cacheview.Decoded(v.read.All(cache.Guilds), func(x cacheview.Item) (out dgo.Guild, err error) {
 		return out, cacheview.Decode(cache.Guilds, x.Raw, &out)
 	})
 }
 
-// ShardGuilds returns the ids of the guilds that a shard sees. It looks at
-// every guild of the bot.
+// ShardGuilds returns the ids of a shard's guilds. It scans every guild of the bot.
 func (v *Cache) ShardGuilds(shard, total int) (guilds []snowflake.ID, err error) {
-	err = v.look(func(c *cache.Cache) {
+	err = v.read(func(c *cache.Cache) {
 		for id := range c.ShardGuilds(shard, total) {
 			guilds = append(guilds, snowflake.ID(id))
 		}
@@ -32,55 +31,55 @@ func (v *Cache) ShardGuilds(shard, total int) (guilds []snowflake.ID, err error)
 	return guilds, err
 }
 
-// Channels walks a guild's channels, without its threads. A channel of a type
-// that disgo doesn't know is yielded as an error; the loop may go on after it.
+// Channels iterates over a guild's channels, without its threads. A channel of a type that disgo doesn't know is
+// yielded as an error; the loop may go on after it.
 func (v *Cache) Channels(guild snowflake.ID) iter.Seq2[dgo.GuildChannel, error] {
-	return cacheview.Decoded(v.look.Of(cache.Channels, guild), func(x cacheview.Item) (dgo.GuildChannel, error) {
+	return cacheview.Decoded(v.read.Of(cache.Channels, guild), func(x cacheview.Item) (dgo.GuildChannel, error) {
 		return cacheview.Channel(guild, x.Raw)
 	})
 }
 
-// Threads walks a guild's active threads.
+// Threads iterates over a guild's active threads.
 func (v *Cache) Threads(guild snowflake.ID) iter.Seq2[dgo.GuildThread, error] {
-	return cacheview.List(v.look, cache.Threads, guild, func(t *dgo.GuildThread) { *t = dgo.ApplyGuildIDToThread(*t, guild) })
+	return cacheview.List(v.read, cache.Threads, guild, func(t *dgo.GuildThread) {
+		*t = dgo.ApplyGuildIDToThread(*t, guild)
+	})
 }
 
-// ChannelThreads walks the active threads of a channel. It looks at every
-// thread of the guild.
+// ChannelThreads iterates over the active threads of a channel. It scans every thread of the guild.
 func (v *Cache) ChannelThreads(guild, channel snowflake.ID) iter.Seq2[dgo.GuildThread, error] {
 	of := func(x cacheview.Item) bool { return jsonscan.ID(jsonscan.Get(x.Raw, "parent_id")) == uint64(channel) }
-	return cacheview.Decoded(cacheview.Filter(v.look.Of(cache.Threads, guild), of), func(x cacheview.Item) (out dgo.GuildThread, err error) {
+	threads := cacheview.Filter(v.read.Of(cache.Threads, guild), of)
+	return cacheview.Decoded(threads, func(x cacheview.Item) (out dgo.GuildThread, err error) {
 		err = cacheview.Decode(cache.Threads, x.Raw, &out)
 		return dgo.ApplyGuildIDToThread(out, guild), err
 	})
 }
 
-// Roles walks a guild's roles.
+// Roles iterates over a guild's roles.
 func (v *Cache) Roles(guild snowflake.ID) iter.Seq2[dgo.Role, error] {
-	return cacheview.List(v.look, cache.Roles, guild, func(r *dgo.Role) { r.GuildID = guild })
+	return cacheview.List(v.read, cache.Roles, guild, func(r *dgo.Role) { r.GuildID = guild })
 }
 
-// Emojis walks a guild's custom emojis.
+// Emojis iterates over a guild's custom emojis.
 func (v *Cache) Emojis(guild snowflake.ID) iter.Seq2[dgo.Emoji, error] {
-	return cacheview.List(v.look, cache.Emojis, guild, func(e *dgo.Emoji) { e.GuildID = guild })
+	return cacheview.List(v.read, cache.Emojis, guild, func(e *dgo.Emoji) { e.GuildID = guild })
 }
 
-// Stickers walks a guild's stickers.
+// Stickers iterates over a guild's stickers.
 func (v *Cache) Stickers(guild snowflake.ID) iter.Seq2[dgo.Sticker, error] {
-	return cacheview.List(v.look, cache.Stickers, guild, func(s *dgo.Sticker) { s.GuildID = &guild })
+	return cacheview.List(v.read, cache.Stickers, guild, func(s *dgo.Sticker) { s.GuildID = &guild })
 }
 
-// Members walks the cached members of a guild with their users, in the order of
-// the users' ids. Without the intent GUILD_MEMBERS these are those who were seen, as
-// they were then.
+// Members iterates over the cached members of a guild with their users, in the order of the users' ids. Without the
+// intent GUILD_MEMBERS it yields only members seen in events, as they were then.
 func (v *Cache) Members(guild snowflake.ID) iter.Seq2[dgo.Member, error] {
-	return cacheview.Decoded(v.look.Of(cache.Members, guild), cacheview.MemberOf)
+	return cacheview.Decoded(v.read.Of(cache.Members, guild), cacheview.MemberOf)
 }
 
-// MembersWithRole walks the cached members of a guild that have a role. It
-// looks at the roles of every cached member, and decodes only those it yields.
-// Without the intent GUILD_MEMBERS it misses those who were never seen, and has
-// some who have lost the role since.
+// MembersWithRole iterates over the cached members of a guild that have a role. It looks at the roles of every cached
+// member, and decodes only those it yields. Without the intent GUILD_MEMBERS it misses those who were never seen, and
+// has some who have lost the role since.
 func (v *Cache) MembersWithRole(guild, role snowflake.ID) iter.Seq2[dgo.Member, error] {
 	has := func(x cacheview.Item) (found bool) {
 		_ = jsonscan.Elements(jsonscan.Get(x.Raw, "roles"), func(id []byte) bool {
@@ -89,61 +88,60 @@ func (v *Cache) MembersWithRole(guild, role snowflake.ID) iter.Seq2[dgo.Member, 
 		})
 		return found
 	}
-	return cacheview.Decoded(cacheview.Filter(v.look.Of(cache.Members, guild), has), cacheview.MemberOf)
+	return cacheview.Decoded(cacheview.Filter(v.read.Of(cache.Members, guild), has), cacheview.MemberOf)
 }
 
-// Memberships walks the guilds in which a user is a cached member, with the
-// member there. It uses an index, so it costs only what it yields. Without the
-// intent GUILD_MEMBERS the user may have left some of these guilds.
+// Memberships iterates over the guilds in which a user is a cached member, with the member there. It uses an index, so
+// it costs only what it yields. Without the intent GUILD_MEMBERS the user may have left some of these guilds.
 func (v *Cache) Memberships(user snowflake.ID) iter.Seq2[dgo.Member, error] {
-	return cacheview.Decoded(v.look.Memberships(user), cacheview.MemberOf)
+	return cacheview.Decoded(v.read.Memberships(user), cacheview.MemberOf)
 }
 
-// Users walks the users who are cached members of some guild.
+// Users iterates over the users who are cached members of some guild.
 func (v *Cache) Users() iter.Seq2[dgo.User, error] {
-	return cacheview.Decoded(v.look.All(cache.Users), func(x cacheview.Item) (out dgo.User, err error) {
+	return cacheview.Decoded(v.read.All(cache.Users), func(x cacheview.Item) (out dgo.User, err error) {
 		return out, cacheview.Decode(cache.Users, x.Raw, &out)
 	})
 }
 
-// Presences walks the presences in a guild, of those who aren't offline.
+// Presences iterates over the presences of a guild's members who aren't offline.
 func (v *Cache) Presences(guild snowflake.ID) iter.Seq2[dgo.Presence, error] {
-	return cacheview.List(v.look, cache.Presences, guild, func(p *dgo.Presence) { p.GuildID = guild })
+	return cacheview.List(v.read, cache.Presences, guild, func(p *dgo.Presence) { p.GuildID = guild })
 }
 
-// VoiceStates walks the voice states in a guild.
+// VoiceStates iterates over the voice states in a guild.
 func (v *Cache) VoiceStates(guild snowflake.ID) iter.Seq2[dgo.VoiceState, error] {
-	return cacheview.List(v.look, cache.VoiceStates, guild, func(s *dgo.VoiceState) { s.GuildID = guild })
+	return cacheview.List(v.read, cache.VoiceStates, guild, func(s *dgo.VoiceState) { s.GuildID = guild })
 }
 
-// ChannelVoiceStates walks the voice states in a voice channel. It looks at
-// every voice state of the guild.
+// ChannelVoiceStates iterates over the voice states in a voice channel. It scans every voice state of the guild.
 func (v *Cache) ChannelVoiceStates(guild, channel snowflake.ID) iter.Seq2[dgo.VoiceState, error] {
 	in := func(x cacheview.Item) bool { return jsonscan.ID(jsonscan.Get(x.Raw, "channel_id")) == uint64(channel) }
-	return cacheview.Decoded(cacheview.Filter(v.look.Of(cache.VoiceStates, guild), in), func(x cacheview.Item) (out dgo.VoiceState, err error) {
+	states := cacheview.Filter(v.read.Of(cache.VoiceStates, guild), in)
+	return cacheview.Decoded(states, func(x cacheview.Item) (out dgo.VoiceState, err error) {
 		err = cacheview.Decode(cache.VoiceStates, x.Raw, &out)
 		out.GuildID = guild
 		return out, err
 	})
 }
 
-// StageInstances walks a guild's stage instances.
+// StageInstances iterates over a guild's stage instances.
 func (v *Cache) StageInstances(guild snowflake.ID) iter.Seq2[dgo.StageInstance, error] {
-	return cacheview.List[dgo.StageInstance](v.look, cache.StageInstances, guild, nil)
+	return cacheview.List[dgo.StageInstance](v.read, cache.StageInstances, guild, nil)
 }
 
-// ScheduledEvents walks a guild's scheduled events.
+// ScheduledEvents iterates over a guild's scheduled events.
 func (v *Cache) ScheduledEvents(guild snowflake.ID) iter.Seq2[dgo.GuildScheduledEvent, error] {
-	return cacheview.List[dgo.GuildScheduledEvent](v.look, cache.ScheduledEvents, guild, nil)
+	return cacheview.List[dgo.GuildScheduledEvent](v.read, cache.ScheduledEvents, guild, nil)
 }
 
-// SoundboardSounds walks a guild's soundboard sounds.
+// SoundboardSounds iterates over a guild's soundboard sounds.
 func (v *Cache) SoundboardSounds(guild snowflake.ID) iter.Seq2[dgo.SoundboardSound, error] {
-	return cacheview.List(v.look, cache.SoundboardSounds, guild, func(s *dgo.SoundboardSound) { s.GuildID = &guild })
+	return cacheview.List(v.read, cache.SoundboardSounds, guild, func(s *dgo.SoundboardSound) { s.GuildID = &guild })
 }
 
-// Span is a range of time, by the moments in which messages were written. A
-// zero From or To leaves that side open. From is inclusive, To is exclusive.
+// Span selects messages by their creation time. A zero From or To leaves that side open. From is inclusive, To is
+// exclusive.
 type Span struct{ From, To time.Time }
 
 // ids returns the range of ids of the span: from first on, before end.
@@ -158,8 +156,8 @@ func (s Span) ids() (first, end discord.Snowflake) {
 	return first, end
 }
 
-// Messages walks the cached messages of a channel that were written in a span
-// of time, oldest first. Messages outside the span cost nothing.
+// Messages iterates over the cached messages of a channel that were written in a span of time, oldest first. Messages
+// outside the span cost nothing.
 func (v *Cache) Messages(channel snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
 	return cacheview.Decoded(v.messages(channel, in), messageOf)
 }
@@ -171,23 +169,23 @@ func messageOf(x cacheview.Item) (out dgo.Message, err error) {
 func (v *Cache) messages(channel snowflake.ID, in Span) iter.Seq2[cacheview.Item, error] {
 	first, end := in.ids()
 	ch := discord.Snowflake(channel)
-	return v.look.Walk(cache.Messages, cache.Ref{Group: ch, ID: first}, func(r cache.Ref) bool {
+	return v.read.Walk(cache.Messages, cache.Ref{Group: ch, ID: first}, func(r cache.Ref) bool {
 		return r.Group == ch && r.ID < end
 	})
 }
 
-// ChannelMessagesBy walks the cached messages that a user wrote in a channel,
-// oldest first. It looks at every message of the span.
+// ChannelMessagesBy iterates over the cached messages that a user wrote in a channel, oldest first. It scans every
+// message of the span.
 func (v *Cache) ChannelMessagesBy(channel, author snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
 	return cacheview.Decoded(cacheview.Filter(v.messages(channel, in), writtenBy(author)), messageOf)
 }
 
-// MessagesBy walks the cached messages that a user wrote anywhere, by channel
-// and age. It looks at every cached message.
+// MessagesBy iterates over the cached messages that a user wrote anywhere, by channel and age. It scans every cached
+// message.
 func (v *Cache) MessagesBy(author snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
 	first, end := in.ids()
 	by := writtenBy(author)
-	return cacheview.Decoded(cacheview.Filter(v.look.All(cache.Messages), func(x cacheview.Item) bool {
+	return cacheview.Decoded(cacheview.Filter(v.read.All(cache.Messages), func(x cacheview.Item) bool {
 		return x.Ref.ID >= first && x.Ref.ID < end && by(x)
 	}), messageOf)
 }
@@ -198,31 +196,30 @@ func writtenBy(author snowflake.ID) func(cacheview.Item) bool {
 	}
 }
 
-// RawCache is a Cache that gives Discord's JSON as it is cached, without
-// decoding it. The JSON must not be changed; it stays good for ever.
+// RawCache is a Cache that gives Discord's JSON as it is cached, without decoding it. The JSON must not be changed; it
+// stays valid indefinitely.
 type RawCache struct{ v *Cache }
 
-// Raw returns the view of the JSON.
+// Raw returns a view of the cache that yields undecoded JSON.
 func (v *Cache) Raw() RawCache { return RawCache{v} }
 
-// Get returns an object by kind, group and id: the group is the guild, for
-// messages the channel; guilds and users have their own id as group, and 0 as
-// id. Members are without their user, channels without the last message that
-// Channel shows.
+// Get returns an object by kind, group and id: the group is the guild, for messages the channel; guilds and users have
+// their own id as group, and 0 as id. Members lack their user object, and channels lack the last message that
+// [Cache.Channel] adds.
 func (r RawCache) Get(kind cache.Kind, group, id snowflake.ID) (json.RawMessage, error) {
-	return r.v.look.Find(kind, func(c *cache.Cache) ([]byte, bool) {
+	return r.v.read.Find(kind, func(c *cache.Cache) ([]byte, bool) {
 		return c.Object(kind, cache.Ref{Group: discord.Snowflake(group), ID: discord.Snowflake(id)})
 	})
 }
 
-// List walks the objects of a kind in a guild, or the messages of a channel.
+// List iterates over the objects of a kind in a guild, or the messages of a channel.
 func (r RawCache) List(kind cache.Kind, group snowflake.ID) iter.Seq2[RawObject, error] {
-	return rawObjects(r.v.look.Of(kind, group))
+	return rawObjects(r.v.read.Of(kind, group))
 }
 
-// All walks all objects of a kind.
+// All iterates over all objects of a kind.
 func (r RawCache) All(kind cache.Kind) iter.Seq2[RawObject, error] {
-	return rawObjects(r.v.look.All(kind))
+	return rawObjects(r.v.read.All(kind))
 }
 
 // RawObject is an object's JSON with its group and id, as Get takes them.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 )
 
 // Permissions returns what a member may do in a channel or an active thread, or in the guild if channel is 0. It
@@ -19,7 +19,7 @@ import (
 // the channel aren't cached.
 func (v *Cache) Permissions(m dgo.Member, channel snowflake.ID) (dgo.Permissions, error) {
 	now := v.now()
-	return cacheview.Compute(v.look, func(c *cache.Cache) (dgo.Permissions, error) {
+	return cacheview.Compute(v.read, func(c *cache.Cache) (dgo.Permissions, error) {
 		return cacheview.Permissions(c, &m, discord.Snowflake(channel), now)
 	})
 }
@@ -28,13 +28,13 @@ func (v *Cache) Permissions(m dgo.Member, channel snowflake.ID) (dgo.Permissions
 // b. The owner outranks everybody else; being an administrator doesn't count. Nobody outranks themselves. Members are
 // taken as in [Cache.Permissions].
 func (v *Cache) Outranks(a, b dgo.Member) (bool, error) {
-	return cacheview.Compute(v.look, func(c *cache.Cache) (bool, error) { return cacheview.Outranks(c, &a, &b) })
+	return cacheview.Compute(v.read, func(c *cache.Cache) (bool, error) { return cacheview.Outranks(c, &a, &b) })
 }
 
 // OutranksRole reports whether a member is the owner or has a higher role, which Discord requires to give, take or
 // edit the role.
 func (v *Cache) OutranksRole(m dgo.Member, role snowflake.ID) (bool, error) {
-	return cacheview.Compute(v.look, func(c *cache.Cache) (bool, error) { return cacheview.OutranksRole(c, &m, role) })
+	return cacheview.Compute(v.read, func(c *cache.Cache) (bool, error) { return cacheview.OutranksRole(c, &m, role) })
 }
 
 // SelfMember returns the bot's own member in a guild. Discord keeps it current without the Server Members Intent.

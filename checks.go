@@ -15,11 +15,11 @@ import (
 // Check is an option of commands, components and modals: their function runs only if f returns nil. To refuse, f
 // returns a [UserError]. Any other error is a failure, as if the function had returned it.
 //
-// Checks run in their order, inside of all middleware, and again in each repeat. A command's checks also run before
+// Checks run in the order given, inside all middleware, and again on each retry. A command's checks also run before
 // its autocompletions, whose [Interaction.Options] are empty.
 func Check(f func(*Interaction) error) Option {
 	if f == nil {
-		panic(errors.New("botnode: Check needs a function"))
+		panic(errors.New("botnode: Check: function is nil"))
 	}
 	return func(h *handler) { h.checks = append(slices.Clip(h.checks), f) }
 }
@@ -49,7 +49,7 @@ func Requires(p dgo.Permissions) Option {
 		if err := inGuild(i); err != nil {
 			return err
 		}
-		return needs("You need", p, i.Member().Permissions)
+		return checkPermissions("You need", p, i.Member().Permissions)
 	})
 	return func(h *handler) {
 		h.guildOnly = true
@@ -65,12 +65,12 @@ func BotRequires(p dgo.Permissions) Option {
 		if given := i.AppPermissions(); given != nil {
 			has = *given
 		}
-		return needs("I need", p, has)
+		return checkPermissions("I need", p, has)
 	})
 }
 
-// needs returns a user error that names the wanted permissions that are missing, or nil.
-func needs(who string, want, has dgo.Permissions) error {
+// checkPermissions returns a user error that names the wanted permissions that are missing, or nil.
+func checkPermissions(who string, want, has dgo.Permissions) error {
 	missing := want &^ has
 	if missing == 0 || has.Has(dgo.PermissionAdministrator) {
 		return nil
@@ -102,7 +102,7 @@ func OwnerOnly() Option {
 	return Check(func(i *Interaction) error {
 		owners, err := i.owners()
 		if err != nil {
-			return fmt.Errorf("botnode: ask Discord for the bot's owners: %w", err)
+			return fmt.Errorf("botnode: can't fetch the bot's owners from Discord: %w", err)
 		}
 		if !slices.Contains(owners, i.User().ID) {
 			return UserError("Only the bot's owner can do this.")
@@ -117,14 +117,14 @@ type knownOwners struct {
 	at    time.Time
 }
 
-const ownersKept = time.Minute
+const ownersTTL = time.Minute
 
 func (c *Context) owners() ([]snowflake.ID, error) {
 	now := c.rt.now()
-	if known := c.rt.owners.Load(); known != nil && now.Sub(known.at).Abs() < ownersKept {
+	if known := c.rt.owners.Load(); known != nil && now.Sub(known.at).Abs() < ownersTTL {
 		return known.users, nil
 	}
-	client, err := c.rt.bot.REST() // a request of the handler's own client would fix its place in the store's order
+	client, err := c.rt.bot.REST() // a request of the handler's own client would fix its position in the commit order
 	if err != nil {
 		return nil, err
 	}

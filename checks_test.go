@@ -73,7 +73,7 @@ func TestValuesHoldWhateverDiscordLetsThrough(t *testing.T) {
 		return bot
 	})
 	tb.Command("pay", map[string]any{"amount": 1}).Expect("paid 1")
-	for option, want := range map[string]string{"amount": "`amount` must be at least 1.", "coins": "isn't known"} {
+	for option, want := range map[string]string{"amount": "`amount` must be at least 1.", "coins": "isn't available"} {
 		_, err := tb.Discord().Interact(sim.Interact{ // with Data, it isn't held to the registered definition
 			Name: "pay", Data: map[string]any{"id": "1", "name": "pay", "type": 1},
 			Options: []map[string]any{{"name": option, "type": 4, "value": -5}},

@@ -8,7 +8,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/routes"
+	"github.com/botnode/botnode/internal/author/routes"
 	"github.com/botnode/botnode/internal/story"
 )
 
@@ -22,14 +22,14 @@ const InteractionsHandler = "interactions"
 // subcommands has its functions registered by Subcommand, and f is nil. [Slash] derives the definition
 // from a struct instead. [Bot.With] gives a command options.
 //
-// Like all registrations it panics on a mistake of the program, or on what Discord would refuse:
-// two commands of one name, a name with capitals, an option twice, 26 choices.
+// Like all registrations it panics on a programming error, or on what Discord would refuse: two commands of one name,
+// a name with capitals, an option twice, 26 choices.
 func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	b.With().Command(def, f)
 }
 
-// Subcommand registers the function of a subcommand by its path, such as
-// "config/set" or "config/roles/add". Its command has been registered before.
+// Subcommand registers the function of a subcommand by its path, such as "config/set" or "config/roles/add". Register
+// its command first.
 func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
 	b.With().Subcommand(path, f)
 }
@@ -57,18 +57,17 @@ func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
 	b.routes().Autocomplete(path, r)
 }
 
-// Unrouted registers the function for interactions that no other function is
-// registered for: commands of an older or newer version of the program, also if only their options differ,
-// components of old messages. Without it the user gets an ephemeral message that
-// the bot doesn't know this, unless the bot has other handlers of
-// INTERACTION_CREATE, which may answer.
+// Unrouted registers the function for interactions that no other function is registered for: commands of an older or
+// newer version of the program, also if only their options differ, components of old messages. Without it the user
+// gets an ephemeral message that this isn't available, unless the bot has other handlers of INTERACTION_CREATE, which
+// may answer.
 func (b *Bot) Unrouted(f func(*Interaction) error) {
 	b.routes()
 	b.unrouted = b.wrapRoute(f)
 }
 
-// CommandsIn says in which guilds the commands are registered, in place of
-// globally: for trying them out, since a guild's commands change at once.
+// CommandsIn registers the commands in these guilds instead of globally. Use it for testing, since a guild's commands
+// change at once.
 func (b *Bot) CommandsIn(guilds ...snowflake.ID) {
 	b.routes()
 	b.guilds = guilds
@@ -93,7 +92,7 @@ func (b *Bot) route(c *Context) error {
 	}
 	e, ok := v.(gateway.EventInteractionCreate)
 	if !ok {
-		return fmt.Errorf("the interaction at position %d decodes into %T", c.Position(), v)
+		return fmt.Errorf("internal error: the interaction in event %d has unexpected Go type %T", c.Position(), v)
 	}
 	i := &Interaction{Context: c, Interaction: e.Interaction}
 	if mine, err := i.clicked(); mine {
@@ -114,19 +113,19 @@ func (b *Bot) route(c *Context) error {
 		return nil
 	}
 	c.warnUnmatched()
-	return unknownTo(i)
+	return replyUnknown(i)
 }
 
-// unknownTo tells a user that the bot doesn't know the interaction. A component's
+// replyUnknown tells a user that the bot doesn't know the interaction. A component's
 // message is left unchanged, since a running handler may still wait for it.
-func unknownTo(i *Interaction) error {
+func replyUnknown(i *Interaction) error {
 	switch i.Interaction.(type) {
 	case dgo.AutocompleteInteraction:
 		return i.Choices()
 	case dgo.ApplicationCommandInteraction:
-		return i.RespondEphemeral("This command isn't known to the bot as it runs now. It may have been changed: try again in a minute.")
+		return i.RespondEphemeral("This command isn't available. It may have just changed: try again in a minute.")
 	case dgo.ComponentInteraction, dgo.ModalSubmitInteraction:
-		return i.RespondEphemeral("The bot doesn't know this any more. Use the command again.")
+		return i.RespondEphemeral("This is no longer available. Run the command again.")
 	}
 	return nil
 }

@@ -33,5 +33,5 @@ func ExampleBot_Command() {
 		}
 		return i.RespondEphemeral(fmt.Sprintf("You are number %d to say %s.", n, i.Var("choice")))
 	})
-	// botnode.Main(bot) starts it; the cluster registers the command.
+	// bot.Main() starts it; the cluster registers the command.
 }

@@ -38,41 +38,41 @@ func TestRegistrationsThatCannotBeMeantPanic(t *testing.T) {
 	who := dgo.ApplicationCommandOptionUser{Name: "who", Description: "x", Required: true}
 	days := dgo.ApplicationCommandOptionInt{Name: "days", Description: "x"}
 	for what, f := range map[string]func(*Bot){
-		"two commands are named": func(b *Bot) { b.Command(config, nil); b.Command(config, nil) },
+		"duplicate command name": func(b *Bot) { b.Command(config, nil); b.Command(config, nil) },
 		"needs a name":           func(b *Bot) { b.Command(dgo.SlashCommandCreate{}, nop) },
 		"no registered command":  func(b *Bot) { b.Subcommand("config/set", nop) },
 		`"config/get"`:           func(b *Bot) { b.Command(config, nil); b.Subcommand("config/get", nop) },
-		"two functions handle":   func(b *Bot) { b.Command(config, nil); b.Subcommand("config/set", nop); b.Subcommand("config/set", nop) },
+		"already has a handler":  func(b *Bot) { b.Command(config, nil); b.Subcommand("config/set", nop); b.Subcommand("config/set", nop) },
 		"match the same":         func(b *Bot) { b.Modal("a/{x}", nop); b.Modal("a/{y}", nop) },
-		"is empty":               func(b *Bot) { b.Modal("", nop) },
-		"has the path":           func(b *Bot) { b.Autocomplete("config", nop) },
-		"two functions complete": func(b *Bot) {
+		"must not be empty":      func(b *Bot) { b.Modal("", nop) },
+		"or subcommand is named": func(b *Bot) { b.Autocomplete("config", nop) },
+		"already has an autocomplete": func(b *Bot) {
 			b.Command(config, nil)
 			b.Autocomplete("config/set", nop)
 			b.Autocomplete("config/set", nop)
 		},
-		"two handlers are named ": func(b *Bot) { OnRaw(b, InteractionsHandler, "READY", raw); b.Component("a", nop) },
-		`of /ban "Who" has capitals, which Discord refuses: name it "who"`: with(dgo.ApplicationCommandOptionUser{Name: "Who", Description: "x"}),
-		`the option of /ban "who" needs a description`:                     with(dgo.ApplicationCommandOptionUser{Name: "who"}),
-		`"who", which comes after "days"`:                                  with(days, who),
-		"/ban has 26 options":                                              with(slices.Repeat([]dgo.ApplicationCommandOption{days}, 26)...),
-		`of /ban now "days" needs a description`: with(dgo.ApplicationCommandOptionSubCommand{
+		"duplicate handler name ":                               func(b *Bot) { OnRaw(b, InteractionsHandler, "READY", raw); b.Component("a", nop) },
+		`/ban option "Who": name must be lower case: use "who"`: with(dgo.ApplicationCommandOptionUser{Name: "Who", Description: "x"}),
+		`/ban option "who" needs a description`:                 with(dgo.ApplicationCommandOptionUser{Name: "who"}),
+		`"who" must come before optional "days"`:                with(days, who),
+		"/ban has 26 options":                                   with(slices.Repeat([]dgo.ApplicationCommandOption{days}, 26)...),
+		`/ban now option "days" needs a description`: with(dgo.ApplicationCommandOptionSubCommand{
 			Name: "now", Description: "x", Options: []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionInt{Name: "days"}},
 		}),
 		`did you mean MESSAGE_CREATE?`: func(b *Bot) { OnRaw(b, "a", "MESSAGE_CREATED", raw) },
-		`drop the *`:                   func(b *Bot) { On(b, "a", func(*Context, *gateway.EventMessageCreate) error { return nil }) },
-		`it is MESSAGE_CREATE`:         func(b *Bot) { OnRaw(b, "a", "message_create", raw) },
-		`no event "NEW"`:               func(b *Bot) { OnRaw(b, "a", "NEW", raw) },
+		`not a pointer`:                func(b *Bot) { On(b, "a", func(*Context, *gateway.EventMessageCreate) error { return nil }) },
+		`use MESSAGE_CREATE`:           func(b *Bot) { OnRaw(b, "a", "message_create", raw) },
+		`unknown event "NEW"`:          func(b *Bot) { OnRaw(b, "a", "NEW", raw) },
 		`handler "a" has no func`:      func(b *Bot) { OnRaw(b, "a", "READY", nil) },
 		`handler "b" has no func`:      func(b *Bot) { On[gateway.EventMessageCreate](b, "b", nil) },
-		`name it "hello"`:              func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "Hello", Description: "x"}, nop) },
-		"no blanks":                    func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hel lo", Description: "x"}, nop) },
+		`use "hello"`:                  func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "Hello", Description: "x"}, nop) },
+		"without spaces":               func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hel lo", Description: "x"}, nop) },
 		"needs a description":          func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hello"}, nop) },
 		"longer than 100": func(b *Bot) {
 			b.Command(dgo.SlashCommandCreate{Name: "hello", Description: strings.Repeat("ä", 101)}, nop)
 		},
-		`"hello" has no function`: func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hello", Description: "x"}, nil) },
-		`"who is" has no funct`:   func(b *Bot) { b.Command(dgo.UserCommandCreate{Name: "who is"}, nil) },
+		`"hello" has no handler`:  func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hello", Description: "x"}, nil) },
+		`"who is" has no handler`: func(b *Bot) { b.Command(dgo.UserCommandCreate{Name: "who is"}, nil) },
 	} {
 		if got := panics(func() { f(New()) }); !strings.Contains(got, what) {
 			t.Errorf("%q: %q", what, got)

@@ -18,14 +18,14 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/author/payload"
+	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/payload"
-	"github.com/botnode/botnode/internal/restclient"
 	"github.com/botnode/botnode/shard"
 )
 
-// Context is one handler's turn at one event. It ends when another node takes
-// the event over, when the handler's time is up, or when the node stops.
+// Context is the context of one run of a handler for one event. It is canceled when another node takes the event over,
+// when the handler times out, or when the node stops.
 type Context struct {
 	context.Context
 
@@ -37,12 +37,12 @@ type Context struct {
 	urgent  bool   // a person waits for the event to be handled
 	repeat  bool   // an earlier attempt may have had an effect
 	kv      KV     // for botnode's own code: no key is reserved in it
-	api     restclient.Turn
+	api     restclient.RunClient
 	command string // the registered name that an interaction was routed to
 	timers  int    // counts the timers of this run, for their default keys
 	// answers are what the interaction gets once this run has committed.
 	answers []announcement
-	sending *announcement // set if this is the turn that sends one
+	sending *announcement // set if this is the run that sends one
 	rand    *rand.Rand    // made by Rand
 
 	reply     replyState
@@ -80,7 +80,8 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 	e := payload.Event{Pos: c.entry.Pos, Type: c.entry.Type, Raw: c.entry.Raw, Shared: len(c.entry.Handlers) > 1}
 	event, err := payload.DecodeAs[E](&c.rt.decoded, e)
 	if err != nil {
-		err = fmt.Errorf("%w: %w; a newer version of disgo may, and OnRaw gets it as it is", shard.ErrUnreadable, err)
+		err = fmt.Errorf("%w: %w; upgrade the disgo library, or use OnRaw to get the raw JSON",
+			shard.ErrUnreadable, err)
 	}
 	return event, err
 }
@@ -108,9 +109,8 @@ func (c *Context) Age() time.Duration {
 // node counts, too, but uses up none of the handler's [Retries].
 func (c *Context) Attempt() int { return int(c.attempt) }
 
-// Replayed reports whether an earlier turn of the handler at the event may have had
-// an effect outside of the store: it failed, its process died, or it waited for a
-// limit of Discord's.
+// Replayed reports whether an earlier run of the handler at the event may have had an effect outside of the store: it
+// failed, its process died, or it waited for a Discord rate limit.
 func (c *Context) Replayed() bool { return c.repeat }
 
 // Key identifies this handler and this event, and is the same in every attempt. It has
@@ -125,8 +125,7 @@ func (c *Context) Key() string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))[:24]
 }
 
-// Scheduled returns the time that a handler of [Bot.Every], [Bot.Cron] or [NewTimer] is run
-// for; zero for others.
+// Scheduled returns the time that a handler of [Bot.Every], [Bot.Cron] or [NewTimer] was due; zero for other handlers.
 func (c *Context) Scheduled() time.Time {
 	if c.entry.Type != fsm.EventTick && c.entry.Type != fsm.EventTimer {
 		return time.Time{}
@@ -144,10 +143,12 @@ func (c *Context) Rand() *rand.Rand {
 	return c.rand
 }
 
-// Logger returns the node's log, for what a handler has to say. Its lines name the handler, the
-// event and its position, the guild, the channel, the user, and the command.
+// Logger returns the node's logger, with fields for the handler, the event and its position, the guild, the channel,
+// the user, and the command.
 func (c *Context) Logger() *slog.Logger {
-	fields := []zap.Field{zap.String("handler", c.handler), zap.String("event", c.entry.Type), zap.Uint64("pos", c.entry.Pos)}
+	fields := []zap.Field{
+		zap.String("handler", c.handler), zap.String("event", c.entry.Type), zap.Uint64("pos", c.entry.Pos),
+	}
 	fields = append(fields, shard.OriginFields(c.entry)...)
 	if c.command != "" {
 		fields = append(fields, zap.String("command", c.command))
@@ -158,9 +159,9 @@ func (c *Context) Logger() *slog.Logger {
 // Position returns the event's position in the bot's journal.
 func (c *Context) Position() uint64 { return c.entry.Pos }
 
-// KV returns the bot's replicated store. What the handler writes takes effect
-// when the handler returns nil, at once and exactly once.
-func (c *Context) KV() *KV { return &KV{turn: c.kv.turn, bot: c.rt.bot} }
+// KV returns the bot's replicated store. What the handler writes takes effect when the handler returns nil, atomically
+// and exactly once.
+func (c *Context) KV() *KV { return &KV{txn: c.kv.txn, bot: c.rt.bot} }
 
 // ErrNoChannel is returned by Reply for an event that has no channel.
 var ErrNoChannel = errors.New("botnode: the event has no channel to reply to")
@@ -175,7 +176,7 @@ func (c *Context) Reply(content string) error {
 	return c.Send(discord.Snowflake(channel), content)
 }
 
-// SendIn sends a message to a channel, by the id that disgo's events have.
+// SendIn sends a message to a channel, given its ID in disgo's type.
 func (c *Context) SendIn(channel snowflake.ID, content string) error {
 	return c.Send(discord.Snowflake(channel), content)
 }

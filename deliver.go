@@ -7,10 +7,10 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 
+	"github.com/botnode/botnode/internal/author/messages"
+	"github.com/botnode/botnode/internal/author/questions"
+	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/messages"
-	"github.com/botnode/botnode/internal/questions"
-	"github.com/botnode/botnode/internal/refusal"
 )
 
 // send is the timer function of an announcement.
@@ -24,7 +24,7 @@ func (c *Context) send(a announcement) error {
 		return Final(err)
 	}
 	if err == nil && a.Question != "" && message != nil {
-		err = c.kv.PutFor(askedBy(a.Question), []byte(message.ID.String()), questions.MessageKept)
+		err = c.kv.PutFor(questionMessageKey(a.Question), []byte(message.ID.String()), questions.MessageKept)
 	}
 	if err != nil || len(a.Next) == 0 {
 		return err
@@ -166,7 +166,8 @@ func (a *announcement) dropDeferral(client disgorest.Rest) (*dgo.Message, error)
 }
 
 // errNoSource is the error of an update that has nothing to change.
-var errNoSource = Final(errors.New("botnode: there is no message to update: the interaction comes from no component"))
+var errNoSource = Final(errors.New(
+	"botnode: no message to update: the interaction didn't come from a message's button or menu"))
 
 // update changes the component's message after a first answer of any type.
 func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err error) {

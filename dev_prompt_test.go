@@ -88,7 +88,7 @@ bot (ephemeral): | Rank
 bot (modal): New name
      :submit name text="Name"
 > :submit name txt=Ada
-! the modal "New name" has no input "txt", only ["text"]
+! modal "New name" has no input "txt"; its inputs are ["text"]
 > :submit "New name" text=Ada
 bot (edited, ephemeral): Ada
      | Rank
@@ -118,7 +118,7 @@ func TestDevShowsWhatDiscordShows(t *testing.T) {
 		}
 	}
 	input.WriteString(":kv botnode/commands/\n")
-	o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Patience: time.Minute}
+	o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Timeout: time.Minute}
 	if err := dev.Run(t.Context(), o); err == nil {
 		t.Error("refused lines don't fail the script")
 	}

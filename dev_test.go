@@ -52,18 +52,18 @@ func TestDevIsLikeDiscord(t *testing.T) {
 		"as in Discord":    {`/remind what="green tea" hours=5`, asked, false},
 		"a member":         {`/remind what=5 whom=@user3`, strings.Replace(asked, "green tea", "user3: 5", 1), false},
 		"a click":          {"/remind what=\"green tea\"\n:click later/1", asked + "bot: later than 1\n", false},
-		"nothing to click": {"/remind what=\"green tea\"\n:click later", asked + "! no message has a button or a menu with the custom_id \"later\": there are later/1, when\n", true},
-		"a lack":           {"/remind hours=5", "! invalid options: /remind needs the option \"what\"\n", true},
+		"nothing to click": {"/remind what=\"green tea\"\n:click later", asked + "! unknown custom_id \"later\"; available ids: later/1, when\n", true},
+		"a lack":           {"/remind hours=5", "! invalid options: /remind requires option \"what\"\n", true},
 		"no number": {"/remind what=tea hours=abc",
-			"! invalid options: the option \"hours\" of /remind is a whole number, not \"abc\"\n", true},
-		"an open quote":   {`/remind what="tea`, "! a quote isn't closed\n", true},
-		"another command": {"/remnd what=tea", "! there is no command /remnd: did you mean /remind?\n", true},
+			"! invalid options: option \"hours\" of /remind must be a whole number, got \"abc\"\n", true},
+		"an open quote":   {`/remind what="tea`, "! unterminated quote\n", true},
+		"another command": {"/remnd what=tea", "! unknown command /remnd: did you mean /remind?\n", true},
 		"a panic":         {"/break", "bot (ephemeral): Something went wrong. Error ID: `ID`\n", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var out, errs bytes.Buffer
-			err := dev.Run(t.Context(), dev.Options{Program: reminder, Stdin: strings.NewReader(tt.input + "\n"), Stdout: &out, Stderr: &errs, Patience: 20 * time.Second})
+			err := dev.Run(t.Context(), dev.Options{Program: reminder, Stdin: strings.NewReader(tt.input + "\n"), Stdout: &out, Stderr: &errs, Timeout: 20 * time.Second})
 			var shown strings.Builder
 			for line := range strings.Lines(out.String()) {
 				if !strings.HasPrefix(line, "(request ") {

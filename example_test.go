@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // A bot that counts greetings in its replicated store. The count is exact
@@ -30,7 +30,7 @@ func Example() {
 		return c.Reply(fmt.Sprintf("hello, %s: greeting number %d", e.Author.Username, n))
 	})
 	if len(os.Args) > 1 && os.Args[1] == "start" {
-		botnode.Main(bot) // a program calls only this
+		bot.Main() // a program calls only this
 	}
 }
 

@@ -10,13 +10,13 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/drafts"
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/shard"
 )
 
-// OnError changes what the user of a failed command, component or modal is told. f is called after the last attempt,
-// whether that ended with an error, a panic or a timeout, and not for a [UserError]. If it returns
+// OnError customizes the message that a user sees when a command, component or modal fails. f is called after the last
+// attempt, whether that ended with an error, a panic or a timeout, and not for a [UserError]. If it returns
 //
 //   - a UserError, the user sees that, privately;
 //   - nil, the user is told nothing, other than what f has answered itself;
@@ -27,38 +27,39 @@ import (
 //
 // OnError(nil) turns all of this off: a failed command shows nothing, and is deferred only if it asks for that.
 func (b *Bot) OnError(f func(i *Interaction, err error) error) {
-	b.onError, b.silent = f, f == nil
+	b.onError, b.hideErrors = f, f == nil
 }
 
-// ErrorID returns the id under which the log has the interaction's failure, as error_id. It is the same in each
-// attempt and on each node, and begins with [Context.Position].
+// ErrorID returns the error_id under which the interaction's failure is logged. It is the same in each attempt and on
+// each node, and begins with [Context.Position].
 func (i *Interaction) ErrorID() string { return i.errorID() }
 
 func (c *Context) errorID() string {
 	return interactions.ErrorID(c.entry.Pos, uint64(c.interactionID()))
 }
 
-var _ shard.Informer = (*runtime)(nil)
+var _ shard.FailureNotifier = (*runtime)(nil)
 
-// Inform implements shard.Informer. The user's message is an announcement that commits with the end of the event, so
-// no later attempt can succeed after the user has heard of a failure. A dead letter's is stored just before it.
-func (rt *runtime) Inform(ctx context.Context, f shard.Failure) (writes []fsm.KVChange) {
+// NotifyFailure implements shard.FailureNotifier. The user's message is an announcement that commits with the end of
+// the event, so no later attempt can succeed after the user has heard of a failure. A dead letter's is stored just
+// before it.
+func (rt *runtime) NotifyFailure(ctx context.Context, f shard.Failure) (writes []fsm.KVChange) {
 	if f.Handler != InteractionsHandler {
 		return nil
 	}
 	rt.afterFailure(ctx, f, func(c *Context) {
-		if c.completes() {
+		if c.isAutocomplete() {
 			return
 		}
 		c.logFailure(f.Err)
 		f.Notes.SetErrorID(c.errorID())
 		defer c.cancelDeferral()
-		if rt.bot.silent || c.Age() > interactions.TokenWindow {
+		if rt.bot.hideErrors || c.Age() > interactions.TokenWindow {
 			return
 		}
 		var err error
-		if writes, err = c.tell(c.explain(f), f.Dropped); err != nil {
-			c.Logger().Warn("the user of a failed command can't be told", "code", "command_failed",
+		if writes, err = c.announceFailure(c.failureMessage(f), f.Dropped); err != nil {
+			c.Logger().Warn("can't notify the user of a failed command", "code", "command_failed",
 				"error_id", c.errorID(), "error", rest.Redact(err))
 		}
 	})
@@ -69,7 +70,7 @@ func (rt *runtime) Inform(ctx context.Context, f shard.Failure) (writes []fsm.KV
 func (rt *runtime) afterFailure(ctx context.Context, f shard.Failure, run func(*Context)) {
 	apart := f.Delivery
 	apart.Handler += "/failed"
-	rt.drafts.Handle(ctx, f.Entry, apart.Handler, func(t *drafts.Turn) shard.Outcome {
+	rt.drafts.Handle(ctx, f.Entry, apart.Handler, func(t *drafts.Txn) shard.Outcome {
 		attempt := rt.newAttempt(apart, t)
 		defer attempt.Discard()
 		c := rt.newContext(ctx, f.Delivery, t, attempt)
@@ -90,18 +91,18 @@ func (c *Context) logFailure(cause error) {
 	if shard.IsDenied(cause) {
 		log = c.Logger().Info
 	}
-	log("a command has failed", "code", "command_failed", "error_id", c.errorID(),
+	log("command failed", "code", "command_failed", "error_id", c.errorID(),
 		"error", fmt.Sprintf("%.*s", maxLogged, cause))
 }
 
 // onErrorTimeout is how long the function of OnError may take.
 const onErrorTimeout = 10 * time.Second
 
-// explain returns what the user is told of a failure, or nil.
-func (c *Context) explain(f shard.Failure) *userError {
+// failureMessage returns what the user is told of a failure, or nil.
+func (c *Context) failureMessage(f shard.Failure) *userError {
 	result := f.Err
 	if c.rt.bot.onError != nil {
-		result = c.askProgram(f)
+		result = c.runOnError(f)
 		if e := asUserError(result); e != nil || result == nil {
 			return e
 		}
@@ -113,8 +114,8 @@ func (c *Context) explain(f shard.Failure) *userError {
 	return &userError{fmt.Sprintf("%s Error ID: `%s`", text, c.errorID())}
 }
 
-// askProgram returns the result of the function of OnError, or the failure's own error if that panics or hangs.
-func (c *Context) askProgram(f shard.Failure) error {
+// runOnError returns the result of the function of OnError, or the failure's own error if that panics or hangs.
+func (c *Context) runOnError(f shard.Failure) error {
 	ctx, cancel := context.WithTimeout(c, onErrorTimeout)
 	defer cancel()
 	result := make(chan error, 1)
@@ -134,7 +135,7 @@ func (c *Context) callOnError(cause error) (result error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			c.Logger().Error("the function of OnError panicked", "code", "handler_panicked",
+			c.Logger().Error("OnError callback panicked", "code", "handler_panicked",
 				"panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			result = cause
 		}
@@ -143,8 +144,8 @@ func (c *Context) callOnError(cause error) (result error) {
 	return c.rt.bot.onError(&Interaction{Context: c, Interaction: e.Interaction, vars: route.Vars}, cause)
 }
 
-// tell announces e. If the event is dropped, it returns the write that does so.
-func (c *Context) tell(e *userError, dropped bool) ([]fsm.KVChange, error) {
+// announceFailure announces e. If the event is dropped, it returns the write that does so.
+func (c *Context) announceFailure(e *userError, dropped bool) ([]fsm.KVChange, error) {
 	if e == nil {
 		return nil, c.withdrawDeferral()
 	}

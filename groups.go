@@ -7,13 +7,13 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 
-	"github.com/botnode/botnode/internal/commands"
+	"github.com/botnode/botnode/internal/author/commands"
 )
 
-// Group gives its options to all that is registered in it. [Bot.With] returns one that does only that.
-// [Bot.Group] returns one that is a slash command too: [Slash] adds its subcommands.
+// Group applies its options to everything registered in it. [Bot.With] returns one that does only that. [Bot.Group]
+// returns one that is a slash command too: [Slash] adds its subcommands.
 //
-// Checks add up, the outermost first. For other options, such as Timeout, the innermost counts.
+// Checks accumulate, the outermost first. For other options, such as Timeout, the innermost wins.
 type Group struct {
 	bot    *Bot
 	parent *Group // nil for the outermost
@@ -22,8 +22,8 @@ type Group struct {
 	// The rest is zero for a group of With.
 	name, description string
 	options           []dgo.ApplicationCommandOption // the subcommands so far; or a command's options
-	runs              bool                           // it is a command of Slash, not a group of them
-	place             int                            // 1 + its index in the definition above; 0 before it is there
+	isCommand         bool                           // it is a command of Slash, not a group of them
+	position          int                            // 1 + its index in the definition above; 0 before it is there
 }
 
 // Registrar is where commands are registered: a [Bot] or a [Group].
@@ -46,12 +46,12 @@ func (b *Bot) Group(name, description string, opts ...Option) *Group {
 	return b.With().Group(name, description, opts...)
 }
 
-// Group returns a group of subcommands, such as /config roles. Discord allows no deeper ones.
+// Group returns a group of subcommands, such as /config roles. Discord allows no deeper nesting.
 func (g *Group) Group(name, description string, opts ...Option) *Group {
 	inner := g.child(name, description, opts)
 	if len(inner.path()) > 2 {
-		panic(fmt.Errorf("botnode: the group %s is nested too deeply: Discord allows a command, a group and "+
-			"a subcommand", inner.title()))
+		panic(fmt.Errorf("botnode: group %s is nested too deeply: "+
+			"Discord allows only /command group subcommand", inner.title()))
 	}
 	return inner
 }
@@ -60,11 +60,13 @@ func (g *Group) Group(name, description string, opts ...Option) *Group {
 func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
 	name := def.CommandName()
 	if g.named() != nil {
-		panic(fmt.Errorf("botnode: the command %q can't be a subcommand of %s: use Slash, or register it on the bot",
+		panic(fmt.Errorf("botnode: command %q can't be a subcommand of %s: "+
+			"use botnode.Slash for a subcommand, or Bot.Command for a top-level command",
 			name, g.title()))
 	}
 	if len(g.settings().completions) > 0 {
-		panic(fmt.Errorf("botnode: the command %q: Complete is an option of Slash: use Bot.Autocomplete", name))
+		panic(fmt.Errorf("botnode: command %q: the Complete option works only for commands added with botnode.Slash: "+
+			"use Bot.Autocomplete instead", name))
 	}
 	g.define(def, f != nil, 0)
 	if f != nil {
@@ -92,7 +94,7 @@ func (g *Group) Modal(pattern string, f func(*Interaction) error) {
 // child returns a group or a command in g.
 func (g *Group) child(name, description string, opts []Option) *Group {
 	if name == "" {
-		panic(fmt.Errorf("botnode: the command described as %q needs a name", description))
+		panic(fmt.Errorf("botnode: command with description %q needs a name", description))
 	}
 	inner := g.With(opts...)
 	inner.name, inner.description = name, description
@@ -135,24 +137,25 @@ func (g *Group) publish() {
 	above := g.parent.named()
 	if above == nil {
 		def := dgo.SlashCommandCreate{Name: g.name, Description: g.description, Options: slices.Clone(g.options)}
-		g.place = g.define(def, true, g.place)
+		g.position = g.define(def, true, g.position)
 		return
 	}
 	h := g.settings()
 	if len(h.edits) > len(above.settings().edits) {
-		panic(fmt.Errorf("botnode: %s: Customize changes a whole command: give it to /%s", g.title(), g.path()[0]))
+		panic(fmt.Errorf("botnode: %s: the Customize option applies to a whole command: "+
+			"pass it to the top-level group /%s", g.title(), g.path()[0]))
 	}
-	if g.place == 0 {
+	if g.position == 0 {
 		above.options = append(above.options, nil)
-		g.place = len(above.options)
+		g.position = len(above.options)
 	}
-	above.options[g.place-1] = commands.Translate(g.asOption(), h.translations)
+	above.options[g.position-1] = commands.Translate(g.asOption(), h.translations)
 	above.publish()
 }
 
 // asOption returns the definition of a subcommand, or of a group of them.
 func (g *Group) asOption() dgo.ApplicationCommandOption {
-	if g.runs {
+	if g.isCommand {
 		return dgo.ApplicationCommandOptionSubCommand{Name: g.name, Description: g.description, Options: g.options}
 	}
 	group := dgo.ApplicationCommandOptionSubCommandGroup{Name: g.name, Description: g.description}
@@ -163,20 +166,20 @@ func (g *Group) asOption() dgo.ApplicationCommandOption {
 }
 
 // define adds a command to those that Discord is told, as the group's options change it. It returns 1 + the command's
-// index. If that is passed as place, the command is replaced.
-func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, place int) int {
+// index. If that is passed as position, the command is replaced.
+func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, position int) int {
 	table := g.bot.routes()
 	def = g.settings().amend(def)
 	others := table.Defined
-	if place > 0 {
+	if position > 0 {
 		others = nil
 	}
 	if err := commands.Check(def, hasFunction, others); err != nil {
 		panic(err)
 	}
-	if place > 0 {
-		table.Defined[place-1] = def
-		return place
+	if position > 0 {
+		table.Defined[position-1] = def
+		return position
 	}
 	table.Define(def)
 	if def.Type() == dgo.ApplicationCommandTypeSlash {

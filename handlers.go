@@ -13,9 +13,9 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/interactions"
-	"github.com/botnode/botnode/internal/nearest"
-	"github.com/botnode/botnode/internal/payload"
+	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/author/payload"
+	"github.com/botnode/botnode/internal/suggest"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -27,8 +27,7 @@ import (
 //
 // Parts of an event that disgo can't decode are left out where that is safe: see [Context.Decode].
 //
-// On panics if the name is taken or E is not an event; both are mistakes of
-// the program that show at once.
+// On panics if the name is taken or E is not an event.
 func On[E gateway.EventData](b *Bot, name string, f func(*Context, E) error, opts ...Option) {
 	event, err := eventName[E]()
 	if err != nil {
@@ -49,7 +48,7 @@ func On[E gateway.EventData](b *Bot, name string, f func(*Context, E) error, opt
 // OnRaw registers a handler for events of a type by its gateway name, such as
 // "MESSAGE_CREATE", without decoding them: Context.Raw has Discord's JSON.
 //
-// It panics on a name that Discord doesn't have, unless the handler is Upcoming.
+// It panics on an unknown event name, unless the handler has the option [Upcoming].
 func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 	b.register(name, event, f, opts)
 }
@@ -62,14 +61,18 @@ func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 //
 // Old messages and presences need an entry in [Bot.Caches]. For a gateway.EventMessageDeleteBulk,
 // Old is []discord.Message: those that were cached, oldest first.
-func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option) {
+func OnUpdate[E gateway.EventData, Old any](
+	b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option,
+) {
 	On(b, name, func(c *Context, e E) error {
 		var old *Old
 		if len(c.entry.Before) > 0 {
 			old = new(Old)
 			if err := json.Unmarshal(c.entry.Before, old); err != nil {
 				// The decoder's error is left out, since it quotes the payload.
-				return fmt.Errorf("%w: what was before %s at position %d does not decode into %T", shard.ErrUnreadable, c.Event(), c.Position(), *old)
+				return fmt.Errorf(
+					"%w: event %s (position %d): can't decode the object's cached state from before the event as %T",
+					shard.ErrUnreadable, c.Event(), c.Position(), *old)
 			}
 			payload.SetGuild(old, c.Origin().Guild)
 		}
@@ -81,19 +84,15 @@ func OnUpdate[E gateway.EventData, Old any](b *Bot, name string, f func(c *Conte
 // Option is a setting of one handler, or of commands, components and modals: see [Slash] and [Bot.With].
 type Option func(*handler)
 
-// Timeout bounds one attempt of the handler. Unless it is set, that is 30 s, or 15
-// minutes for a handler that has deferred its interaction. The time in which a
-// request waits for Discord's limits doesn't count. When it is over
-// the handler's context ends. One that doesn't return within 5 s more is
-// abandoned: its requests and writes are refused.
+// Timeout bounds one attempt of the handler. The default is 30 s, or 15 minutes for a handler that has deferred its
+// interaction. Time spent waiting for rate limits doesn't count. On timeout the handler's context is canceled. A
+// handler that doesn't return within 5 s more is abandoned: its requests and writes are refused.
 func Timeout(d time.Duration) Option { return func(h *handler) { h.policy.Timeout = d } }
 
-// Retries sets how often a failed handler is retried, and the wait before the
-// first retry. The wait doubles each time, up to 100 times backoff. After the
-// last retry the event is a dead letter for this handler, which an
-// operator can list, retry and drop (`botnode dead-letter`). Without this
-// option the bot's max_attempts holds, with a wait of 100 ms, and a refusal of
-// Discord's that will stay isn't retried.
+// Retries sets how often a failed handler is retried, and the wait before the first retry. The wait doubles each time,
+// up to 100 times backoff. After the last retry the event is a dead letter for this handler, which an operator can
+// list, retry and drop (`botnode dead-letter`). Without this option the bot's max_attempts applies, with a wait of 100
+// ms, and a permanent error from Discord isn't retried.
 func Retries(n int, backoff time.Duration) Option {
 	return func(h *handler) { h.policy.Attempts, h.policy.Backoff = max(1, n+1), backoff }
 }
@@ -111,10 +110,9 @@ func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 // see LateInteractions.
 func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 
-// LateInteractions sets the option AnyAge on handlers that are already registered.
-// An interaction is late when its three seconds are over, as after an outage of the
-// bot. Other handlers skip it, since no answer would arrive. The event then counts as
-// handled, and is counted in the metric botnode_interactions_skipped_total.
+// LateInteractions sets the option AnyAge on handlers that are already registered. An interaction is late when its
+// three-second deadline has passed, as after an outage of the bot. Other handlers skip it, since no answer would
+// arrive. The event then counts as handled, and is counted in the metric botnode_interactions_skipped_total.
 //
 // A handler that started in time needs no option. If it defers and its node dies, the
 // next node runs it again: the repeated Defer succeeds, and follow-ups arrive as long
@@ -126,12 +124,12 @@ func (b *Bot) LateInteractions(handlers ...string) {
 	}
 }
 
-// SetOptions gives options to a handler that is registered already. All commands, components and modals
-// together are the handler named [InteractionsHandler]. Its options hold for each that has no other of its own.
+// SetOptions gives options to a handler that is registered already. All commands, components and modals together are
+// the handler named [InteractionsHandler]. Its options are their defaults.
 func (b *Bot) SetOptions(handler string, opts ...Option) {
 	h := b.handlers[handler]
 	if h == nil {
-		panic(fmt.Errorf("botnode: no handler is named %q yet", handler))
+		panic(fmt.Errorf("botnode: unknown handler %q: register it before setting its options", handler))
 	}
 	for _, o := range opts {
 		o(h)
@@ -139,25 +137,25 @@ func (b *Bot) SetOptions(handler string, opts ...Option) {
 	h.checkFor(handler)
 }
 
-// Order says which events a handler gets one after the other. Bot.Order sets it
-// for all handlers, and the option InOrder for one.
+// Order selects which events a handler processes sequentially. Bot.Order sets it for all handlers, and the option
+// InOrder for one.
 type Order uint8
 
 // The orders. In UsualOrder no event waits longer than a second: one that takes longer,
 // or fails, is overtaken. ByGuild, ByChannel and ByUser are strict: the next event waits
 // until the one before it is done or a dead letter.
 const (
-	// UsualOrder: an interaction waits for nobody; messages, reactions and typing
-	// are ordered by channel; other events are ordered by guild.
+	// UsualOrder: interactions start immediately; messages, reactions and typing are ordered by channel; other events
+	// are ordered by guild.
 	UsualOrder = Order(protocol.OrderUsual)
-	// ByGuild takes all events of a guild in turn, interactions too, and the
-	// handlers of an event one after the other.
+	// ByGuild takes all events of a guild one at a time, interactions too, and the handlers of an event one after the
+	// other.
 	ByGuild = Order(protocol.OrderGuild)
 	// ByChannel is like ByGuild for the events of a channel.
 	ByChannel = Order(protocol.OrderChannel)
 	// ByUser is like ByGuild for the events of one user, in all guilds of a shard.
 	ByUser = Order(protocol.OrderUser)
-	// Unordered events wait for nobody.
+	// Unordered events don't wait for other events.
 	Unordered = Order(protocol.OrderNone)
 )
 
@@ -210,10 +208,10 @@ func (b *Bot) orderOf(h *handler) protocol.Order {
 
 func (b *Bot) register(name, event string, run HandlerFunc, opts []Option) {
 	if name == "" {
-		panic(errors.New("botnode: a handler needs a name"))
+		panic(errors.New("botnode: handler name is required"))
 	}
 	if _, taken := b.handlers[name]; taken {
-		panic(fmt.Errorf("botnode: two handlers are named %q", name))
+		panic(fmt.Errorf("botnode: duplicate handler name %q", name))
 	}
 	if run == nil {
 		panic(fmt.Errorf("botnode: handler %q has no function", name))
@@ -240,13 +238,13 @@ func checkEvent(name, event string) {
 	if slices.Contains(discord.AllEvents(), event) {
 		return
 	}
-	hint := "botnode.Upcoming() registers it all the same, if Discord has it by now"
+	hint := "if Discord added this event recently, pass the option botnode.Upcoming() to skip this check"
 	if upper := strings.ToUpper(event); slices.Contains(discord.AllEvents(), upper) {
-		hint = "it is " + upper
-	} else if near := nearest.Of(event, discord.AllEvents()); near != "" {
+		hint = "event names are upper case: use " + upper
+	} else if near := suggest.Closest(event, discord.AllEvents()); near != "" {
 		hint = "did you mean " + near + "? " + hint
 	}
-	panic(fmt.Errorf("botnode: handler %q: Discord has no event %q: %s", name, event, hint))
+	panic(fmt.Errorf("botnode: handler %q: unknown event %q: %s", name, event, hint))
 }
 
 // eventName finds the gateway's name of a disgo event type.
@@ -261,7 +259,7 @@ func eventName[E gateway.EventData]() (string, error) {
 		}
 	}
 	if want.Kind() == reflect.Pointer {
-		return "", fmt.Errorf("botnode: %s is not a gateway event: drop the *", want)
+		return "", fmt.Errorf("botnode: %s is not a gateway event: use the struct type, not a pointer to it", want)
 	}
 	return "", fmt.Errorf("botnode: %s is not a gateway event", want)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // A raw handler gets Discord's JSON as it came.

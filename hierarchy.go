@@ -9,7 +9,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/cache"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/shard"
 )
@@ -53,7 +53,7 @@ func (i *Interaction) CheckHierarchy(target snowflake.ID) error {
 func (i *Interaction) comparison(guild, target snowflake.ID) (func(dgo.Member) (bool, error), string, error) {
 	v := i.Cache()
 	if i.resolved("users", target) == nil {
-		role, err := cacheview.Compute(v.look, func(c *cache.Cache) (bool, error) {
+		role, err := cacheview.Compute(v.read, func(c *cache.Cache) (bool, error) {
 			return cacheview.IsRole(c, guild, target)
 		})
 		if err != nil || role {
@@ -73,7 +73,7 @@ func (i *Interaction) targetMember(guild, user snowflake.ID) (m dgo.Member, err 
 	case raw == nil:
 		return i.FetchMember(guild, user)
 	case json.Unmarshal(raw, &m) != nil: // the decoder's error quotes the payload
-		return m, fmt.Errorf("%w: member %d of the interaction doesn't decode", shard.ErrUnreadable, user)
+		return m, fmt.Errorf("%w: can't decode member %d in the interaction", shard.ErrUnreadable, user)
 	}
 	m.GuildID, m.User.ID = guild, user
 	return m, nil

@@ -7,32 +7,32 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/botnode/botnode/internal/jobs"
+	"github.com/botnode/botnode/internal/author/jobs"
 	"github.com/botnode/botnode/node"
 )
 
-// OnOpen runs f once in each process, before any handler: to open a database, or to start a web server. The
-// settings have been read, and the store is up to date and writable, so f waits for a cluster with a majority.
+// OnOpen runs f once in each process, before any handler: to open a database, or to start a web server. The settings
+// have been read, and the store is up to date and writable, so f waits for a cluster with a quorum.
 //
-// The node gets no shard until f has returned, so start lasting work in a goroutine. The Task's context ends when
-// the node stops. An error or a panic ends the process with exit code 1. Several functions run in the order of
-// their registration. They can't use [Bot.WithLock].
+// The node gets no shard until f has returned, so start long-running work in a goroutine. The Task's context ends when
+// the node stops. An error or a panic ends the process with exit code 1. Several functions run in the order of their
+// registration. They can't use [Bot.WithLock].
 func (b *Bot) OnOpen(f func(*Task) error) {
 	if f == nil {
-		panic(errors.New("botnode: the function of OnOpen is nil"))
+		panic(errors.New("botnode: OnOpen: function is nil"))
 	}
 	b.process.opens = append(b.process.opens, f)
 }
 
 // OnClose runs f when the node stops, after its last handler, if all functions of [Bot.OnOpen] have succeeded. The
-// store is still writable if the cluster has a majority. Several functions run in the reverse order of their
-// registration, and have 5 s together. An error is logged.
+// store is still writable if the cluster has a quorum. Several functions run in the reverse order of their
+// registration, and share a timeout of 5 s. An error is logged.
 //
 // A process that is killed runs nothing. A node that a test kills or leaves running does call f, to free what it
 // holds, with a context that has ended.
 func (b *Bot) OnClose(f func(*Task) error) {
 	if f == nil {
-		panic(errors.New("botnode: the function of OnClose is nil"))
+		panic(errors.New("botnode: OnClose: function is nil"))
 	}
 	b.process.closes = append(b.process.closes, f)
 }
@@ -44,7 +44,8 @@ type processHooks struct {
 }
 
 // errOpening: the cluster gives locks only to processes that have opened, so the wait would never end.
-var errOpening = errors.New("botnode: WithLock can't be used until OnOpen has returned: use LeaderOnly instead")
+var errOpening = errors.New(
+	"botnode: WithLock can't be used until OnOpen has returned: to run startup work on one node only, use LeaderOnly")
 
 // addHooks has a node's program run the functions of OnOpen and OnClose.
 func (rt *runtime) addHooks(p *node.Program) {
@@ -72,7 +73,7 @@ func (rt *runtime) open(ctx context.Context) error {
 	h.opening.Store(true)
 	defer h.opening.Store(false)
 	for _, f := range h.opens {
-		if err := jobs.Guard("its function", func() error { return f(&Task{Context: ctx, bot: rt.bot}) }); err != nil {
+		if err := jobs.Guard("callback", func() error { return f(&Task{Context: ctx, bot: rt.bot}) }); err != nil {
 			return fmt.Errorf("OnOpen failed: %w", err)
 		}
 	}

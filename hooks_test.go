@@ -121,7 +121,7 @@ func devWith(t *testing.T, bot *botnode.Bot, input string) (string, error) {
 	var out, log strings.Builder
 	err := dev.Run(t.Context(), dev.Options{
 		Program: func() cli.Program { return botnode.Program(bot) },
-		Stdin:   strings.NewReader(input), Stdout: &out, Stderr: &log, Patience: hookPatience,
+		Stdin:   strings.NewReader(input), Stdout: &out, Stderr: &log, Timeout: hookPatience,
 	})
 	t.Log(log.String())
 	return out.String(), err
@@ -165,8 +165,8 @@ func TestHooksUnderDev(t *testing.T) {
 func TestFailedOnOpenEndsDev(t *testing.T) {
 	t.Parallel()
 	for want, open := range map[string]func(*botnode.Bot, *botnode.Task) error{
-		"OnOpen failed: no database":   func(*botnode.Bot, *botnode.Task) error { return errors.New("no database") },
-		"its function panicked: index": func(*botnode.Bot, *botnode.Task) error { panic("index") },
+		"OnOpen failed: no database": func(*botnode.Bot, *botnode.Task) error { return errors.New("no database") },
+		"callback panicked: index":   func(*botnode.Bot, *botnode.Task) error { panic("index") },
 		"WithLock can't be used": func(b *botnode.Bot, task *botnode.Task) error {
 			return b.WithLock(task, "migrate", func(*botnode.Task) error { return nil })
 		},

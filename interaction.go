@@ -4,14 +4,12 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 )
 
-// Interaction is one handler's turn at a command, a component, a modal or an
-// autocompletion. It has the methods of Context and those of disgo's
-// Interaction: User, Member, GuildID, Channel, Locale and so on.
+// Interaction is the context of one run of a handler for a command, a component, a modal or an autocompletion. It has
+// the methods of Context and those of disgo's Interaction: User, Member, GuildID, Channel, Locale and so on.
 //
-// An interaction wants a first answer within three seconds: Respond, Reply,
-// RespondEphemeral, Announce, UpdateMessage, Modal, Choices, Defer or DeferUpdate.
-// All but Modal and Choices can also come later: they then fill a deferral in,
-// or follow up. Another node may repeat them after a death without showing them twice.
+// An interaction needs a first answer within three seconds: Respond, Reply, RespondEphemeral, Announce, UpdateMessage,
+// Modal, Choices, Defer or DeferUpdate. All but Modal and Choices can also come later: they then complete a deferred
+// response, or send a follow-up. Another node may repeat them after a failover without showing them twice.
 type Interaction struct {
 	*Context
 	dgo.Interaction
@@ -51,7 +49,7 @@ func (i *Interaction) Message() dgo.Message {
 	return x.Message
 }
 
-// Values returns what was chosen in a select menu of texts.
+// Values returns what was chosen in a string select menu.
 func (i *Interaction) Values() []string {
 	if data, ok := i.Component().(dgo.StringSelectMenuInteractionData); ok {
 		return data.Values

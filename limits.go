@@ -23,11 +23,11 @@ const (
 	PerBot                  // everybody
 )
 
-// Cooldown is an option of commands, components and modals: at most n uses within any time of the length per. The
+// Cooldown is an option of commands, components and modals: at most n uses in any sliding window of length per. The
 // next user is told how long to wait. Only a use whose function returns nil counts, so a [UserError] or a failure
-// costs none. It holds across the cluster and over restarts, and takes one write to the store before the function runs.
+// doesn't. It applies across the cluster and over restarts, and takes one write to the store before the function runs.
 //
-// Each command of a group counts by itself. A command may have several cooldowns.
+// Each command of a group is counted separately. A command may have several cooldowns.
 func Cooldown(n int, per time.Duration, scope Scope) Option {
 	if per < time.Millisecond {
 		panic(fmt.Errorf("botnode: Cooldown needs a duration such as 5*time.Second, not %v", per))
@@ -36,8 +36,8 @@ func Cooldown(n int, per time.Duration, scope Scope) Option {
 }
 
 // MaxConcurrent is an option of commands, components and modals: at most n uses are handled at a time, in the whole
-// cluster. The next user is told to try again later. A use keeps its place during its retries, and if its node dies
-// and another runs it again. Like [Cooldown] it takes one write, and each command of a group counts by itself.
+// cluster. The next user is told to try again later. A use keeps its slot during its retries, and if its node dies and
+// another runs it again. Like [Cooldown] it takes one write, and each command of a group is counted separately.
 func MaxConcurrent(n int, scope Scope) Option {
 	return limit{n: n, scope: scope}.option("MaxConcurrent")
 }
@@ -55,7 +55,7 @@ func (l limit) option(name string) Option {
 		panic(fmt.Errorf("botnode: %s must allow at least 1 use, not %d", name, l.n))
 	}
 	if l.scope > PerBot {
-		panic(fmt.Errorf("botnode: %s has the unknown scope %d: use PerUser or another constant", name, l.scope))
+		panic(fmt.Errorf("botnode: %s: unknown scope %d: use a constant such as PerUser", name, l.scope))
 	}
 	return func(h *handler) {
 		same := func(other limit) bool { return other.per == l.per && other.scope == l.scope }

@@ -9,9 +9,8 @@ import (
 // HandlerFunc is a handler as middleware sees it: the event is in the Context.
 type HandlerFunc func(*Context) error
 
-// Middleware wraps every turn of every handler that is registered after it, the
-// first one outermost. It may look at the Context, refuse the turn with an
-// error, or skip it by returning nil, which acknowledges the event.
+// Middleware wraps every run of every handler that is registered after it, the first one outermost. It may look at the
+// Context, refuse the run with an error, or skip it by returning nil, which acknowledges the event.
 type Middleware func(next HandlerFunc) HandlerFunc
 
 // Use adds middleware for all that is registered from here on: handlers, commands, components,
@@ -44,10 +43,10 @@ func (b *Bot) wrapRoute(f func(*Interaction) error) func(*Interaction) error {
 	}
 }
 
-// warnUnusedMiddleware tells of a Use after the last registration. Its author believes that something is guarded.
+// warnUnusedMiddleware warns of a Use after the last registration. Its author may assume that something is guarded.
 func (rt *runtime) warnUnusedMiddleware() {
 	if unused := len(rt.bot.middleware) - rt.bot.middlewareUsed; unused > 0 {
-		rt.log().Warn("middleware never runs, since nothing is registered after its Use",
+		rt.log().Warn("middleware is unused: call Use before registering the handlers it should wrap",
 			zap.String("code", "middleware_unused"), zap.Int("count", unused))
 	}
 }

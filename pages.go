@@ -9,7 +9,7 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 
-	"github.com/botnode/botnode/internal/messages"
+	"github.com/botnode/botnode/internal/author/messages"
 )
 
 // All that a button needs is in its custom id: pagesPrefix, the name, the user, the page and the argument. Its 100
@@ -41,14 +41,14 @@ func Pages(
 	opts ...Option,
 ) (show func(i *Interaction, arg string) error) {
 	if name == "" || utf8.RuneCountInString(name) > maxPageName || strings.ContainsAny(name, "/{}") {
-		panic(fmt.Errorf("botnode: invalid name of pages %q: use 1 to %d characters, and no slash or braces",
+		panic(fmt.Errorf("botnode: Pages: invalid name %q: use 1 to %d characters, without slashes or braces",
 			name, maxPageName))
 	}
 	if render == nil {
-		panic(fmt.Errorf("botnode: pages %q have no function", name))
+		panic(fmt.Errorf("botnode: Pages %q: render function is nil", name))
 	}
 	p := &pager{name: name, render: render}
-	b.With(opts...).Component(pagesPrefix+name+"/{user}/{page}/{arg}", p.turn)
+	b.With(opts...).Component(pagesPrefix+name+"/{user}/{page}/{arg}", p.click)
 	return p.show
 }
 
@@ -69,8 +69,8 @@ func (p *pager) show(i *Interaction, arg string) error {
 	return i.Respond(m)
 }
 
-// turn handles a click.
-func (p *pager) turn(i *Interaction) error {
+// click handles a click.
+func (p *pager) click(i *Interaction) error {
 	if i.Var("user") != userSegment(i) {
 		return UserError("Only the user who asked can turn these pages.")
 	}
@@ -92,7 +92,7 @@ func (p *pager) page(i *Interaction, number int, arg string) (dgo.MessageCreate,
 		m, pages, err = p.render(i, number, arg)
 	}
 	if m.AllowedMentions == nil {
-		m.AllowedMentions = nobody()
+		m.AllowedMentions = noMentions()
 	}
 	if err != nil || pages <= 1 {
 		return m, err

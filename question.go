@@ -12,8 +12,8 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/author/questions"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/questions"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -23,13 +23,13 @@ type Question struct {
 	// Message is sent when the handler's writes commit. If it has buttons or menus the answer is
 	// the use of one of them, else it is the next message.
 	Message dgo.MessageCreate
-	// User is the one who is to answer; 0 for the one who caused the event.
+	// User is who may answer; 0 means the user who caused the event.
 	User snowflake.ID
 	// Anyone accepts the first answer of any user.
 	Anyone bool
 	// Channel is where to ask; 0 for the event's channel.
 	Channel snowflake.ID
-	// Within is how long there is to answer; 0 for ten minutes.
+	// Within is the timeout for an answer; 0 means ten minutes.
 	Within time.Duration
 }
 
@@ -37,16 +37,16 @@ type Question struct {
 // Discord refused to show it.
 type Answer struct {
 	Message *dgo.Message
-	// Click is the use of a button or a menu. It wants an answer within three seconds.
+	// Click is the use of a button or a menu. It must be answered within three seconds.
 	Click *Interaction
 }
 
 // TimedOut reports whether nobody has answered in time.
 func (a Answer) TimedOut() bool { return a.Message == nil && a.Click == nil }
 
-// OnAnswer registers the function that runs when a question of [Context.Ask] is answered or
-// times out. T is the type of the value given to Ask, which is stored as JSON. Nothing waits
-// meanwhile: the question is in the store, and outlives nodes and restarts.
+// OnAnswer registers the function that runs when a question of [Context.Ask] is answered or times out. T is the type
+// of the value given to Ask, which is stored as JSON. No goroutine waits for it: the question is in the store, and
+// survives failovers and restarts.
 //
 // To read answers that are messages the bot needs the Message Content Intent. A function whose
 // questions all have buttons can take the option [Clicks], and then needs no such intent.
@@ -55,7 +55,7 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 		panic(errors.New("botnode: OnAnswer needs a name and a function"))
 	}
 	if b.questions[name] != nil {
-		panic(fmt.Errorf("botnode: two functions take the answers to %q", name))
+		panic(fmt.Errorf("botnode: OnAnswer: duplicate name %q", name))
 	}
 	var h handler
 	for _, o := range opts {
@@ -68,7 +68,7 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 	b.questions[name] = func(c *Context, value []byte, a Answer) error {
 		v, err := valueOf[T](b, value)
 		if err != nil {
-			return fmt.Errorf("the answer to %q: %w", name, err)
+			return fmt.Errorf("OnAnswer %q: %w", name, err)
 		}
 		run := func(c *Context) error { return f(c, v, a) }
 		if a.Click != nil { // a click has passed the middleware of InteractionsHandler
@@ -81,8 +81,8 @@ func OnAnswer[T any](b *Bot, name string, f func(*Context, T, Answer) error, opt
 // Clicks is an option of [OnAnswer]: all of its questions have buttons or menus.
 func Clicks() Option { return func(h *handler) { h.clicks = true } }
 
-// asked is a question that is open. It is kept as the timer that ends it.
-type asked struct {
+// openQuestion is a question that is open. It is kept as the timer that ends it.
+type openQuestion struct {
 	Function string       `json:"function"`
 	Value    any          `json:"value"`
 	Clicks   []string     `json:"clicks,omitempty"` // the custom ids of its components
@@ -96,7 +96,7 @@ type asked struct {
 }
 
 const (
-	openQuestions  = "botnode.question" // the timer function that ends questions
+	questionTimer  = "botnode.question" // the timer function that ends questions
 	answerListener = "botnode.answers"  // the handler that hears answers
 )
 
@@ -119,16 +119,20 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	if c.rt.bot.questions[name] == nil {
 		return fmt.Errorf("botnode: no function %q is registered with OnAnswer", name)
 	}
-	if q.Channel = cmp.Or(q.Channel, snowflake.ID(c.channel())); q.Channel == 0 {
+	q.Channel = cmp.Or(q.Channel, snowflake.ID(c.channel()))
+	if q.Channel == 0 {
 		return ErrNoChannel
 	}
-	if q.User = cmp.Or(q.User, c.Origin().User); q.User == 0 && !q.Anyone {
-		return errors.New("botnode: the event has no user who could answer: set the question's User")
+	q.User = cmp.Or(q.User, c.Origin().User)
+	if q.User == 0 && !q.Anyone {
+		return errors.New("botnode: Ask: the event has no user to ask: set Question.User or Question.Anyone")
 	}
 	if q.Anyone {
 		q.User = 0
 	}
-	open := asked{Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos}
+	open := openQuestion{
+		Function: name, Value: value, Clicks: customIDs(q.Message.Components), Channel: q.Channel, After: c.entry.Pos,
+	}
 	key, within := questionKey(q.Channel, q.User), cmp.Or(q.Within, questions.DefaultWithin)
 	if len(open.Clicks) > 0 {
 		open.ID = key + "/" + c.Key()
@@ -139,14 +143,14 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	}
 	a.Asks, a.Question, open.Sent = key, open.ID, fsm.TimerKey(a.function, a.key)
 	opts := []TimerOption{TimerKey(key), inChannel(q.Channel), forUser(q.User)}
-	if err := c.After(openQuestions, max(within, time.Millisecond), open, opts...); err != nil {
+	if err := c.After(questionTimer, max(within, time.Millisecond), open, opts...); err != nil {
 		return err
 	}
 	return c.announce(a)
 }
 
-// askedBy returns the store key that holds the id of a question's message, once that is sent.
-func askedBy(question string) string { return "botnode/asked/" + question }
+// questionMessageKey returns the store key that holds the id of a question's message, once that is sent.
+func questionMessageKey(question string) string { return "botnode/asked/" + question }
 
 // questionKey returns the timer key of the open question to a user in a channel. User 0 is anyone.
 func questionKey(channel, user snowflake.ID) string { return channel.String() + "/" + user.String() }
@@ -178,25 +182,25 @@ func (b *Bot) listenForAnswers(clicks bool) {
 	defer func() { b.middleware = around }()
 	if b.questions == nil {
 		b.questions = make(map[string]func(*Context, []byte, Answer) error)
-		OnTimer(b, openQuestions, func(c *Context, _ struct{}) error {
-			return c.goOn(jsonscan.Get(c.entry.Raw, "value"), Answer{})
+		OnTimer(b, questionTimer, func(c *Context, _ struct{}) error {
+			return c.runAnswer(jsonscan.Get(c.entry.Raw, "value"), Answer{})
 		})
 	}
 	if !clicks && b.handlers[answerListener] == nil {
 		On(b, answerListener, func(c *Context, e gateway.EventMessageCreate) error {
-			if !spoken(&e.Message) {
+			if !fromUser(&e.Message) {
 				return nil
 			}
-			c.awaitShown(fsm.TimerKey(openQuestions, questionKey(e.ChannelID, e.Author.ID)))
-			c.awaitShown(fsm.TimerKey(openQuestions, questionKey(e.ChannelID, 0)))
+			c.awaitShown(fsm.TimerKey(questionTimer, questionKey(e.ChannelID, e.Author.ID)))
+			c.awaitShown(fsm.TimerKey(questionTimer, questionKey(e.ChannelID, 0)))
 			return c.answered(e.ChannelID, e.Author.ID, "", Answer{Message: &e.Message})
 		}, Filter(b.isAsked))
 	}
 }
 
-// spoken reports whether a user has written a message: a bot's own question is no answer to it,
+// fromUser reports whether a user has written a message: a bot's own question is no answer to it,
 // and neither is the notice that somebody has pinned a message.
-func spoken(m *dgo.Message) bool {
+func fromUser(m *dgo.Message) bool {
 	return !m.Author.Bot && (m.Type == dgo.MessageTypeDefault || m.Type == dgo.MessageTypeReply)
 }
 
@@ -210,7 +214,7 @@ func (b *Bot) isAsked(raw []byte) (open bool) {
 	channel, user := snowflake.ID(jsonscan.ID(jsonscan.Get(raw, "channel_id"))), snowflake.ID(protocol.UserOf(raw))
 	rt.readBot(func(st *fsm.Bot) {
 		for _, who := range []snowflake.ID{user, 0} {
-			_, there := st.Timer(openQuestions, questionKey(channel, who))
+			_, there := st.Timer(questionTimer, questionKey(channel, who))
 			open = open || there
 		}
 	})
@@ -230,12 +234,12 @@ func (i *Interaction) clicked() (bool, error) {
 	return true, err
 }
 
-var errNotAsked = errors.New("botnode: there is no such question")
+var errNotAsked = errors.New("botnode: question not found")
 
 // answered runs the function of the question that a answers. click is the component's custom id, or "".
 func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) error {
 	for _, who := range []snowflake.ID{user, 0} {
-		key := fsm.TimerKey(openQuestions, questionKey(channel, who))
+		key := fsm.TimerKey(questionTimer, questionKey(channel, who))
 		body, err := c.kv.Get(key)
 		if errors.Is(err, ErrNotFound) {
 			continue
@@ -247,16 +251,16 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 			continue // it has timed out, and its timer runs the function
 		}
 		open := jsonscan.Get(body, "value")
-		q, err := valueOf[asked](c.rt.bot, open)
+		q, err := valueOf[openQuestion](c.rt.bot, open)
 		if err != nil {
 			return err
 		}
 		if c.entry.Pos <= q.After {
 			continue
 		}
-		if click == "" && len(q.Clicks) == 0 || slices.Contains(q.Clicks, click) && c.asks(a.Click, q.ID) {
+		if click == "" && len(q.Clicks) == 0 || slices.Contains(q.Clicks, click) && c.isQuestionMessage(a.Click, q.ID) {
 			c.kv.Delete(key)
-			return c.goOn(open, a)
+			return c.runAnswer(open, a)
 		}
 	}
 	if click != "" {
@@ -265,15 +269,15 @@ func (c *Context) answered(channel, user snowflake.ID, click string, a Answer) e
 	return nil
 }
 
-// asks reports whether the clicked message is this question's. A question to another user may have
+// isQuestionMessage reports whether the clicked message is this question's. A question to another user may have
 // the same buttons.
-func (c *Context) asks(click *Interaction, question string) bool {
-	asked, err := c.kv.Get(askedBy(question))
+func (c *Context) isQuestionMessage(click *Interaction, question string) bool {
+	asked, err := c.kv.Get(questionMessageKey(question))
 	return err != nil || string(asked) == click.Message().ID.String()
 }
 
-// goOn runs the function of a question.
-func (c *Context) goOn(open []byte, a Answer) error {
+// runAnswer runs the function of a question.
+func (c *Context) runAnswer(open []byte, a Answer) error {
 	function := jsonscan.String(jsonscan.Get(open, "function"))
 	f := c.rt.bot.questions[function]
 	if f == nil {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/refusal"
+	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/shard"
 )
 
-// Final marks an error that no retry cures. A handler that returns it isn't run again, even if it
-// has [Retries]: its event is a dead letter at once. Final(nil) is nil.
+// Final marks an error as permanent. A handler that returns it isn't run again, even if it has [Retries]: its event is
+// a dead letter at once. Final(nil) is nil.
 func Final(err error) error {
 	if err == nil || errors.Is(err, shard.ErrFinal) {
 		return err
@@ -26,12 +26,13 @@ func Final(err error) error {
 	return fmt.Errorf("%w: %w", shard.ErrFinal, err)
 }
 
-// Refused reports whether Discord has refused a request because of a guild or a user, and would
-// do so again: a permission is missing, a channel is deleted, DMs are closed. For a certain
-// cause, use IsJSONErrorCode of disgo's package rest.
+// Refused reports whether Discord has refused a request because of a guild or a user, and would do so again: a
+// permission is missing, a channel is deleted, DMs are closed. To test for a specific cause, use IsJSONErrorCode of
+// disgo's package rest.
 func Refused(err error) bool { return refusal.Of(err) == refusal.Denied }
 
-// Refusal tells of an announcement or a handler that was given up with an error of which [Refused] is true.
+// Refusal describes an announcement or a handler that failed permanently because Discord denied a request: see
+// [Refused].
 type Refusal struct {
 	// Handler is the name of the handler or timer function; "" for an announcement.
 	Handler string `json:"handler,omitempty"`
@@ -39,17 +40,17 @@ type Refusal struct {
 	Command string `json:"command,omitempty"`
 	// Message is the announcement that wasn't shown, without its files; or nil.
 	Message *dgo.MessageCreate `json:"-"`
-	// Channel is the channel that the request was for; 0 if it was for none.
+	// Channel is the channel that the request was for; 0 if it had no channel.
 	Channel snowflake.ID `json:"channel,omitempty"`
-	// User is the one who wasn't sent an announced direct message.
+	// User is the recipient, if the announcement was a direct message.
 	User snowflake.ID `json:"user,omitempty"`
-	// Code is Discord's code of the error.
+	// Code is Discord's JSON error code.
 	Code disgorest.JSONErrorCode `json:"code"`
-	// Position is that of the refused event, by which `botnode dead-letter` retries it.
+	// Position is the event's journal position, by which `botnode dead-letter` retries it.
 	Position uint64 `json:"position"`
 }
 
-// storedRefusal is the value of the timer that tells of a refusal.
+// storedRefusal is the value of the timer that reports a refusal.
 type storedRefusal struct {
 	Refusal
 	Announced *storedMessage `json:"message,omitempty"`
@@ -58,13 +59,12 @@ type storedRefusal struct {
 // refusalListener is the timer function that OnRefused registers.
 const refusalListener = "botnode.refused"
 
-// OnRefused registers the function that is told of each [Refusal], for instance to forget a log
-// channel that its guild has deleted. It runs like a function of [OnTimer], with the guild and the
-// channel of the refused event. If a node dies it may be told twice. It isn't told of its own
-// refusals, nor of those of its announcements.
+// OnRefused registers a function that is called for each [Refusal], for instance to forget a log channel that its
+// guild has deleted. It runs like a function of [OnTimer], with the guild and the channel of the refused event. If a
+// node dies it may be called twice. It isn't called when its own requests or announcements are refused.
 func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
 	if f == nil {
-		panic(errors.New("botnode: OnRefused needs a function"))
+		panic(errors.New("botnode: OnRefused: function is nil"))
 	}
 	OnTimer(b, refusalListener, func(c *Context, r storedRefusal) error {
 		if r.Announced != nil {
@@ -100,8 +100,8 @@ func (c *Context) givesUp(h *handler, out *shard.Outcome) bool {
 // giveUpTimeout is below the time for which the dispatcher waits for a handler whose context has ended.
 const giveUpTimeout = 3 * time.Second
 
-// giveUp writes what follows from a failure. A failed turn commits nothing, so these are writes of
-// their own. They come before the failure is recorded: a death in between repeats them, and loses none.
+// giveUp writes what follows from a failure. A failed run commits nothing, so these are writes of their own. They come
+// before the failure is recorded: a death in between repeats them, and loses none.
 func (c *Context) giveUp(cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), giveUpTimeout)
 	defer cancel()

@@ -11,29 +11,27 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/chunks"
-	"github.com/botnode/botnode/internal/restclient"
+	"github.com/botnode/botnode/internal/author/chunks"
+	"github.com/botnode/botnode/internal/author/restclient"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 )
 
-// REST returns disgo's client of Discord's REST API over this node's limiter.
-// Its requests belong to this handler's turn: writes are refused once another node runs the
-// event, and requests without a context of their own end with the turn's.
+// REST returns a disgo REST client that uses this node's rate limiter. Its requests belong to this handler's run:
+// writes are refused once another node runs the event, and requests without a context of their own use the handler's.
 //
-// A request that creates something happens once. A later run of the handler gets Discord's first
-// answer to it, and sends nothing. Requests are matched by their path and their order, unless
-// they have a [Context.RequestKey]. One that isn't a message may act twice if the node dies during it.
+// A request that creates something happens once. A later run of the handler gets Discord's first answer to it, and
+// sends nothing. Requests are matched by their path and their order, unless they have a [Context.RequestKey]. A
+// request that creates something other than a message may take effect twice if the node dies while it is in flight.
 //
-// The first answer to an interaction in a turn succeeds also if Discord says
-// that the interaction is already answered, since an earlier turn may have answered
-// it before its node died. The message that such an answer returns is empty.
+// The first answer to an interaction in a run succeeds also if Discord says that the interaction is already answered,
+// since an earlier run may have answered it before its node died. The message that such an answer returns is empty.
 //
 // The client must not be used after the handler has returned.
-func (c *Context) REST() (disgorest.Rest, error) { return c.api.Client() }
+func (c *Context) REST() (disgorest.Rest, error) { return c.api.REST() }
 
 // RequestKey returns an option for a call of [Context.REST]. The request is then matched with those of earlier runs by
 // its path and this key, not by its order. Use it where the order may vary: in a loop over a map, in goroutines, or if
@@ -42,9 +40,8 @@ func (c *Context) RequestKey(key string) disgorest.RequestOpt {
 	return disgorest.WithCtx(rest.WithNonceKey(c, key))
 }
 
-// REST returns disgo's client of Discord's REST API over this node's limiter,
-// for use outside of handlers. Its messages have no nonces, and its requests are
-// neither fenced nor repeated when the node dies.
+// REST returns a disgo REST client that uses this node's rate limiter, for use outside of handlers. Its messages have
+// no nonces, and its requests are neither fenced nor repeated when the node dies.
 func (b *Bot) REST() (disgorest.Rest, error) {
 	rt, _, err := b.running()
 	if err != nil {
@@ -58,11 +55,11 @@ func (b *Bot) REST() (disgorest.Rest, error) {
 }
 
 // ErrNoMember is returned by FetchMember for a user who isn't in the guild.
-var ErrNoMember = errors.New("botnode: the user is no member of the guild")
+var ErrNoMember = errors.New("botnode: user is not a member of the guild")
 
-// FetchMember returns a member with its current roles; use it to check permissions. With
-// the intent GUILD_MEMBERS the cache is current and answers. Otherwise FetchMember asks
-// Discord. It isn't needed for the member who caused an event, who comes with the event.
+// FetchMember returns a member with its current roles; use it to check permissions. With the intent GUILD_MEMBERS it
+// reads the cache, which is up to date. Otherwise FetchMember asks Discord. It isn't needed for the member who caused
+// an event, who comes with the event.
 func (c *Context) FetchMember(guild, user snowflake.ID) (dgo.Member, error) {
 	return c.rt.fetchMember(c.Cache(), guild, user, c.REST)
 }
@@ -76,7 +73,9 @@ func (b *Bot) FetchMember(ctx context.Context, guild, user snowflake.ID) (dgo.Me
 	return rt.fetchMember(b.Cache(), guild, user, b.REST, disgorest.WithCtx(ctx))
 }
 
-func (rt *runtime) fetchMember(v *Cache, guild, user snowflake.ID, api func() (disgorest.Rest, error), opts ...disgorest.RequestOpt) (dgo.Member, error) {
+func (rt *runtime) fetchMember(
+	v *Cache, guild, user snowflake.ID, api func() (disgorest.Rest, error), opts ...disgorest.RequestOpt,
+) (dgo.Member, error) {
 	if rt.knowsMember(discord.Snowflake(guild), discord.Snowflake(user)) {
 		if m, err := v.Member(guild, user); err == nil {
 			return m, nil
@@ -146,9 +145,8 @@ type MemberQuery struct {
 	Presences bool
 }
 
-// RequestMembers asks Discord for members of a guild through the gateway, from
-// any node, and returns those of all chunks of the answer. The chunks have
-// updated the member cache by then. Discord answers a request for all members of
+// RequestMembers asks Discord for members of a guild through the gateway, from any node, and returns the members from
+// all response chunks. The chunks have updated the member cache by then. Discord answers a request for all members of
 // a guild once in 30 s; a rate-limited request is retried after the wait that Discord names.
 func (b *Bot) RequestMembers(ctx context.Context, guild snowflake.ID, q MemberQuery) ([]dgo.Member, error) {
 	rt, n, err := b.running()
@@ -192,7 +190,7 @@ func (b *Bot) SendGateway(ctx context.Context, shard int, op discord.Opcode, d a
 		return rt.keepPresence(ctx, n, which, raw)
 	}
 	if shard < 0 {
-		return fmt.Errorf("botnode: %v is sent to one shard", op)
+		return fmt.Errorf("botnode: SendGateway: opcode %v needs a shard number of 0 or more", op)
 	}
 	return n.Speak(ctx, rt.name, shard, op, raw)
 }
@@ -204,7 +202,8 @@ func (rt *runtime) keepPresence(ctx context.Context, n *node.Node, shard uint32,
 		raw, err = discord.CompletePresence(raw)
 	}
 	if err != nil {
-		return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrBadRequest, err), "a presence has a status and activities: see Discord's Update Presence")
+		return errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
+			"a presence needs a status and activities: see Update Presence in Discord's documentation")
 	}
 	_, err = n.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
 		cmd := &fsm.Presence{Bot: rt.name, Shard: shard, Raw: raw}

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // reservedPrefix begins the keys that botnode keeps in a bot's store.
@@ -23,7 +23,7 @@ var ownPrefixes = []string{"botnode/asked/", "botnode/commands/", limitsPrefix, 
 // Lists leave such keys out. See [Bot.UnreservedPrefixes].
 var ErrReservedKey = errors.New(`botnode: keys that begin with "botnode/" are reserved`)
 
-const reservedCure = "use another key, or add the prefix of the program's own keys to Bot.UnreservedPrefixes"
+const reservedHint = "use another key, or add your keys' prefix to Bot.UnreservedPrefixes"
 
 func hasAnyPrefix(key string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
@@ -37,7 +37,7 @@ func (b *Bot) reserved(key string) bool {
 // checkKey refuses a reserved key.
 func (b *Bot) checkKey(key string) error {
 	if b.reserved(key) {
-		return fmt.Errorf("%w: %q: %s", ErrReservedKey, key, reservedCure)
+		return fmt.Errorf("%w: %q: %s", ErrReservedKey, key, reservedHint)
 	}
 	return nil
 }
@@ -48,19 +48,20 @@ func (b *Bot) hides(key string) bool {
 		return false
 	}
 	if !hasAnyPrefix(key, ownPrefixes) {
-		b.warnReserved("a list leaves out a reserved key that botnode didn't store", key)
+		b.warnReserved("one of the bot's keys was left out of a store listing, "+
+			"because it begins with the reserved prefix botnode/", key)
 	}
 	return true
 }
 
 // warnReserved logs the use of a reserved key by a method that can't return an error.
 func (b *Bot) warnReserved(message, key string) {
-	rt, at := b.rt.Load(), seldom.Now()
+	rt, at := b.rt.Load(), logthrottle.Now()
 	if rt == nil {
 		return
 	}
 	rt.warnings.Add(message, func(times int) {
 		rt.log().Warn(message, zap.String("code", "reserved_key"), zap.String("key", key),
-			zap.String("hint", reservedCure), zap.Int("times", times), at)
+			zap.String("hint", reservedHint), zap.Int("times", times), at)
 	})
 }

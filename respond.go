@@ -11,22 +11,22 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
+	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/messages"
 )
 
 // This file has the answers that a handler gives at once. Discord takes one first answer, and that may be an earlier
 // run's or a deferral of botnode's. Each method makes of it what this run asks for.
 
-// replyState is what a run knows of its interaction's answers, beside the type that restclient.Turn has.
+// replyState is what a run knows of its interaction's answers, beside the type that restclient.RunClient has.
 type replyState struct {
-	private   atomic.Bool   // the handler has asked for private answers
-	preempted atomic.Bool   // botnode had deferred the interaction when the handler gave its first answer
-	updates   atomic.Bool   // the first answer was DeferUpdate or UpdateMessage
-	edited    atomic.Bool   // Edit has filled the deferral in
-	displaced atomic.Bool   // the first answer can't show what Defer promised, so a follow-up stands in for it
-	standIn   atomic.Uint64 // that follow-up, once it is sent
-	firsts    atomic.Int64  // counts the messages that were meant as a first answer, or for a deferral
+	private    atomic.Bool   // the handler has asked for private answers
+	preempted  atomic.Bool   // botnode had deferred the interaction when the handler gave its first answer
+	updates    atomic.Bool   // the first answer was DeferUpdate or UpdateMessage
+	edited     atomic.Bool   // Edit has filled the deferral in
+	displaced  atomic.Bool   // the first answer can't show what Defer promised, so a follow-up stands in for it
+	substitute atomic.Uint64 // that follow-up, once it is sent
+	firsts     atomic.Int64  // counts the messages that were meant as a first answer, or for a deferral
 }
 
 // anySize is the limit of files that are sent at once. Discord has its own.
@@ -54,7 +54,7 @@ func (c *Context) answeredAs(t dgo.InteractionResponseType, err error) error {
 	if err != nil && !errors.Is(err, errDeferred) {
 		return err
 	}
-	c.api.Assume(t)
+	c.api.MarkAnswered(t)
 	return nil
 }
 
@@ -71,9 +71,9 @@ func (c *Context) unlessRepeat(err error) error {
 
 // displace has a follow-up take the place of the first answer.
 func (c *Context) displace() {
-	c.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	c.api.MarkAnswered(dgo.InteractionResponseTypeCreateMessage)
 	c.reply.displaced.Store(true)
-	c.reply.standIn.Store(0)
+	c.reply.substitute.Store(0)
 }
 
 // loading reports whether this run has deferred a message, and hasn't given it yet.
@@ -84,12 +84,12 @@ func (c *Context) loading() bool {
 // Respond answers with a message. After Defer it is the deferred answer, and after any other answer a follow-up.
 // An ephemeral message stays private even after Defer(false). After Defer(true) every message is private.
 func (i *Interaction) Respond(m dgo.MessageCreate) error {
-	_, err := i.say(m)
+	_, err := i.sendResponse(m)
 	return err
 }
 
-// say is Respond. It returns nil for a first answer.
-func (i *Interaction) say(m dgo.MessageCreate) (*dgo.Message, error) {
+// sendResponse is Respond. It returns nil for a first answer.
+func (i *Interaction) sendResponse(m dgo.MessageCreate) (*dgo.Message, error) {
 	a := i.toUser(m)
 	a.Notice, a.direct = i.failed, true
 	if err := a.readFiles(anySize); err != nil {
@@ -101,7 +101,7 @@ func (i *Interaction) say(m dgo.MessageCreate) (*dgo.Message, error) {
 		a.FollowUp = i.api.Answered()
 		a.hide(i.reply.private.Load())
 	}
-	first := !a.FollowUp || i.reply.displaced.Load() && i.reply.standIn.Load() == 0
+	first := !a.FollowUp || i.reply.displaced.Load() && i.reply.substitute.Load() == 0
 	if first { // it is a follow-up only in some runs, and mustn't shift the ordinals of the others
 		a.options = []disgorest.RequestOpt{i.RequestKey(fmt.Sprint("botnode.answer/", i.reply.firsts.Load()))}
 	}
@@ -109,12 +109,12 @@ func (i *Interaction) say(m dgo.MessageCreate) (*dgo.Message, error) {
 	if err != nil {
 		return nil, i.unlessFirstRepeat(&a, err)
 	}
-	i.api.Assume(dgo.InteractionResponseTypeCreateMessage)
+	i.api.MarkAnswered(dgo.InteractionResponseTypeCreateMessage)
 	if first {
 		i.reply.firsts.Add(1)
 	}
 	if first && a.followedUp {
-		i.reply.standIn.Store(uint64(sent.ID))
+		i.reply.substitute.Store(uint64(sent.ID))
 	}
 	return sent, nil
 }
@@ -127,7 +127,7 @@ func (c *Context) unlessFirstRepeat(a *announcement, err error) error {
 	return c.unlessRepeat(err)
 }
 
-// Reply is Respond for a text. It shadows Context.Reply, which would send a message that answers nothing.
+// Reply is Respond for a text. It shadows Context.Reply, which would send a plain channel message, not a response.
 func (i *Interaction) Reply(content string) error {
 	return i.Respond(dgo.MessageCreate{Content: content})
 }
@@ -137,8 +137,8 @@ func (i *Interaction) RespondEphemeral(content string) error {
 	return i.Respond(dgo.MessageCreate{Content: content, Flags: dgo.MessageFlagEphemeral})
 }
 
-// Defer says that the answer takes longer, and whether only the user is to see it. Any answer but a modal can follow
-// within 15 minutes. The handler has nearly that long, unless it has a Timeout.
+// Defer acknowledges the interaction, so that it can be answered later. With ephemeral, only the user sees the answer.
+// Any answer but a modal can follow within 15 minutes. The handler has nearly that long, unless it has a Timeout.
 func (i *Interaction) Defer(ephemeral bool) error {
 	hides := ephemeral && !i.reply.private.Swap(true)
 	deferral := dgo.MessageCreate{}.WithEphemeral(i.reply.private.Load())
@@ -149,7 +149,7 @@ func (i *Interaction) Defer(ephemeral bool) error {
 			return err
 		}
 	case !i.loading():
-		i.api.Deferred()
+		i.api.OnDeferred()
 		i.displace()
 		return nil
 	case !hides:
@@ -168,11 +168,11 @@ func (i *Interaction) Defer(ephemeral bool) error {
 	return i.unlessRepeat(err)
 }
 
-// DeferUpdate accepts the use of a component without showing anything. UpdateMessage or Edit may change the
+// DeferUpdate acknowledges a component interaction without showing anything. UpdateMessage or Edit may change the
 // component's message later; the handler has 15 minutes, as after Defer.
 func (i *Interaction) DeferUpdate() error {
 	if i.api.Answered() {
-		i.api.Deferred()
+		i.api.OnDeferred()
 		return nil
 	}
 	if err := i.answer(dgo.InteractionResponseTypeDeferredUpdateMessage, nil); err != nil {
@@ -274,8 +274,8 @@ func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
 	return i.answer(dgo.InteractionResponseTypeAutocompleteResult, dgo.AutocompleteResult{Choices: choices})
 }
 
-var errOnlyAnnounced = Final(errors.New("botnode: there is no answer to edit or follow up yet: " +
-	"an announced one is sent after the handler has returned; use Reply, or announce this too"))
+var errOnlyAnnounced = Final(errors.New("botnode: there is no response to edit or follow up yet: " +
+	"Announce sends it only after the handler returns. Use Reply for the first message, or Announce for both"))
 
 // adoptDeferral calls Defer for a handler that leaves it to botnode.
 func (i *Interaction) adoptDeferral() error {
@@ -291,7 +291,7 @@ func (i *Interaction) adoptDeferral() error {
 	return i.Defer(false)
 }
 
-// Edit changes the answer, or gives it after Defer. Doing it again does no harm.
+// Edit changes the answer, or gives it after Defer. It is idempotent.
 func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	client, err := i.REST()
 	if err == nil {
@@ -300,11 +300,11 @@ func (i *Interaction) Edit(m dgo.MessageUpdate) (*dgo.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch standIn := snowflake.ID(i.reply.standIn.Load()); {
-	case standIn != 0:
-		return client.UpdateFollowupMessage(i.ApplicationID(), i.Token(), standIn, m)
+	switch substitute := snowflake.ID(i.reply.substitute.Load()); {
+	case substitute != 0:
+		return client.UpdateFollowupMessage(i.ApplicationID(), i.Token(), substitute, m)
 	case i.reply.displaced.Load():
-		return i.say(messages.AsMessage(m))
+		return i.sendResponse(messages.AsMessage(m))
 	case i.reply.updates.Load() && i.answeredBefore() && i.source() != 0:
 		a, err := i.toSource(m, anySize)
 		if err != nil {
@@ -331,8 +331,8 @@ func (i *Interaction) FollowUp(m dgo.MessageCreate) (*dgo.Message, error) {
 	}
 	// Discord puts a follow-up in the place of a deferral, whoever can see that.
 	exposed := i.loading() && m.Flags.Has(dgo.MessageFlagEphemeral) && !i.reply.private.Load()
-	if exposed || i.reply.displaced.Load() && i.reply.standIn.Load() == 0 {
-		return i.say(m)
+	if exposed || i.reply.displaced.Load() && i.reply.substitute.Load() == 0 {
+		return i.sendResponse(m)
 	}
 	if i.loading() && i.reply.private.Load() {
 		m = m.WithEphemeral(true) // a repeat finds no deferral to make it so

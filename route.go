@@ -8,7 +8,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/commands"
+	"github.com/botnode/botnode/internal/author/commands"
 )
 
 // route is the function of a command, a component, a modal or an autocompletion, with its options.
@@ -35,11 +35,11 @@ type commandOptions struct {
 // route returns the route of a function that is registered in g.
 func (g *Group) route(f func(*Interaction) error) *route {
 	if f == nil {
-		panic(errors.New("botnode: a subcommand, component, modal or autocompletion needs a function"))
+		panic(errors.New("botnode: a subcommand, component, modal or autocompletion needs a handler function"))
 	}
 	if h := g.settings(); h.filter != nil || h.upcoming || h.clicks || h.queued {
-		panic(errors.New("botnode: Filter, Upcoming, Clicks and QueueRuns aren't options of commands, components or " +
-			"modals: use Check to refuse an interaction"))
+		panic(errors.New("botnode: the options Filter, Upcoming, Clicks and QueueRuns " +
+			"don't apply to commands, components or modals: remove them. To reject an interaction, use Check"))
 	}
 	g.bot.routes() // before wrapRoute, which must know the middleware that is around the handler
 	return &route{groups: g.chain(), run: g.bot.wrapRoute(func(i *Interaction) error {
@@ -49,7 +49,7 @@ func (g *Group) route(f func(*Interaction) error) *route {
 				return err
 			}
 		}
-		return i.within(h.limits, f)
+		return i.runWithLimits(h.limits, f)
 	})}
 }
 
@@ -111,8 +111,8 @@ func (o *commandOptions) amend(def dgo.ApplicationCommandCreate) dgo.Application
 // InteractionsHandler too, which also runs the function of Unrouted and the answers to questions.
 func (o *commandOptions) checkFor(name string) {
 	if len(o.checks)+len(o.limits)+len(o.completions)+len(o.translations)+len(o.edits) > 0 {
-		panic(fmt.Errorf("botnode: handler %q: checks, Cooldown, MaxConcurrent, Complete, Localize and Customize are "+
-			"options of commands: give them to Slash, Group or With. "+
-			"For a whole handler, use Filter or middleware", name))
+		panic(fmt.Errorf("botnode: event handler %q has an option that applies only to commands (a check, Cooldown, "+
+			"MaxConcurrent, Complete, Localize or Customize). Pass that option to Slash, Group or With instead. "+
+			"To restrict an event handler, use Filter or middleware", name))
 	}
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/commands"
-	"github.com/botnode/botnode/internal/drafts"
-	"github.com/botnode/botnode/internal/interactions"
-	"github.com/botnode/botnode/internal/jobs"
-	"github.com/botnode/botnode/internal/payload"
-	"github.com/botnode/botnode/internal/refusal"
-	"github.com/botnode/botnode/internal/restclient"
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/author/commands"
+	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/author/jobs"
+	"github.com/botnode/botnode/internal/author/payload"
+	"github.com/botnode/botnode/internal/author/refusal"
+	"github.com/botnode/botnode/internal/author/restclient"
+	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
@@ -38,12 +38,12 @@ type runtime struct {
 	filters map[string][]string
 	// decoded has the events that several handlers want.
 	decoded payload.Recent
-	// silent throttles the warnings about commands that return without an answer, or are outdated.
-	silent seldom.Log[string]
+	// commandWarnings throttles the warnings about commands that return without an answer, or are outdated.
+	commandWarnings logthrottle.Log[string]
 	// jobs is what the program does outside of handlers.
 	jobs *jobs.Jobs
 	// warnings throttles the warnings about the use of the store and of patterns, by message.
-	warnings seldom.Log[string]
+	warnings logthrottle.Log[string]
 	// mentions gives messages the bot's default of whom they ping.
 	mentions *restclient.Mentions
 	// deferrals defers interactions that would expire otherwise.
@@ -60,7 +60,7 @@ func newRuntime(b *Bot, name string) *runtime {
 	rt := &runtime{bot: b, name: name, filters: b.filtersByEvent()}
 	rt.drafts = drafts.New(rt.readBot, rt.changed, rt.rules, rt.now)
 	rt.jobs = jobs.New(rt.log)
-	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnHeldBack)
+	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnMentionSuppressed)
 	rt.httpClient = restclient.Options(b.RESTOptions).HTTPClient()
 	return rt
 }
@@ -80,19 +80,19 @@ func (rt *runtime) attach(n *node.Node) {
 
 // close ends what the runtime started.
 func (rt *runtime) close() {
-	rt.silent.Close()
+	rt.commandWarnings.Close()
 	rt.warnings.Close()
 	rt.deferrals.Close()
 	rt.jobs.Close()
 }
 
-var errDetached = errors.New("botnode: the node is starting")
+var errStarting = errors.New("botnode: the node is still starting")
 
 // rest returns the transport that every request of the program passes, and the API's address.
 func (rt *runtime) rest() (http.RoundTripper, string, error) {
 	n := rt.node.Load()
 	if n == nil {
-		return nil, "", errDetached
+		return nil, "", errStarting
 	}
 	trip, api, err := n.REST(rt.name)
 	if err != nil {
@@ -101,10 +101,10 @@ func (rt *runtime) rest() (http.RoundTripper, string, error) {
 	return rt.mentions.Wrap(restclient.Through(rt.httpClient, trip)), api, nil
 }
 
-func (rt *runtime) warnHeldBack() {
-	rt.log().Warn("a message names a role, @everyone or @here, and doesn't ping them; this is logged once",
+func (rt *runtime) warnMentionSuppressed() {
+	rt.log().Warn("suppressed a ping of a role, @everyone or @here in a message (logged only once)",
 		zap.String("code", "mention_held_back"),
-		zap.String("hint", "if the ping is meant, set AllowedMentions of the message, or of the Bot for all messages"))
+		zap.String("hint", "to allow the ping, set AllowedMentions on the message, or on the Bot for all messages"))
 }
 
 // readBot shows the bot's state on this node, if there is one.
@@ -194,8 +194,8 @@ func (rt *runtime) Skips(event string, raw []byte) (names []string) {
 	return f
 }
 
-// wanted runs a handler's filter. A panic counts as true: the filter then panics again in the
-// handler's turn, where that is reported.
+// wanted runs a handler's filter. A panic counts as true: the filter then panics again in the handler's run, where
+// that is reported.
 func (rt *runtime) wanted(name string, raw []byte) (yes bool) {
 	defer func() {
 		if recover() != nil {
@@ -242,19 +242,20 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 			keepAnswers(attempt)
 		}
 	}()
-	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Turn) shard.Outcome {
+	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Txn) shard.Outcome {
 		if c != nil {
 			d.Notes.Restart()
 		}
 		attempt = rt.newAttempt(d, t)
-		t.Committed = attempt.Discard
+		t.OnCommit = attempt.Discard
 		c = rt.newContext(ctx, d, t, attempt)
 		c.autoDefer = h.autoDefer
 		c.reply.private.Store(h.ephemeral)
 		c.planDeferral(h, d.Gate)
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})
-	if failed = !done; done && out.Settle == nil {
+	failed = !done
+	if done && out.Settle == nil {
 		attempt.Discard() // nothing can refuse this outcome
 	}
 	if done {
@@ -269,25 +270,27 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 }
 
 // newContext returns the Context of one run of a handler.
-func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.Turn, attempt *rest.Attempt) *Context {
+func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.Txn, attempt *rest.Attempt) *Context {
 	c := &Context{
-		Context: t.In(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
-		attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{turn: t},
+		Context: t.WithContext(rest.WithAttempt(ctx, attempt)), rt: rt, entry: d.Entry, handler: d.Handler,
+		attempt: d.Attempt, excused: d.Excused, repeat: d.Repeat, urgent: d.Urgent, kv: KV{txn: t},
 	}
-	c.api = restclient.Turn{Context: c, Node: rt.rest, Request: t.Request, Options: rt.bot.RESTOptions, Notes: d.Notes}
-	c.api.Deferred = func() {
+	c.api = restclient.RunClient{
+		Context: c, Transport: rt.rest, BeforeRequest: t.BeforeRequest, Options: rt.bot.RESTOptions, Notes: d.Notes,
+	}
+	c.api.OnDeferred = func() {
 		if d.Extend != nil {
-			d.Extend(interactions.TokenWindow - lastWords - c.Age())
+			d.Extend(interactions.TokenWindow - failureNoticeTime - c.Age())
 		}
 	}
 	if d.Handler == InteractionsHandler {
-		c.api.Answering = c.answering
+		c.api.BeforeAnswer = c.beforeAnswer
 	}
 	return c
 }
 
 // newAttempt returns what names the requests of one run of a handler.
-func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Turn) *rest.Attempt {
+func (rt *runtime) newAttempt(d shard.Delivery, t *drafts.Txn) *rest.Attempt {
 	o := rest.AttemptOptions{
 		Bot: d.Entry.Bot, SID: d.Entry.Stream(), Seq: uint64(d.Entry.S), Handler: d.Handler, Gate: t.Gate(d.Gate),
 		Waits: d.Waits,
@@ -312,7 +315,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	c.late = c.overdue()
 	err := h.run(c)
 	if e := asUserError(err); e != nil {
-		err = c.decline(e)
+		err = c.handleUserError(e)
 	}
 	if err != nil && c.api.Late() {
 		// A retry would be late too, and would hold up the events behind it.
@@ -330,7 +333,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	if err != nil {
 		return shard.Outcome{Err: h.failure(err), Postpone: c.api.Postponed()}
 	}
-	c.makeUp(h)
+	c.coverMissedTicks(h)
 	return shard.Outcome{}
 }
 
@@ -344,16 +347,16 @@ func (rt *runtime) Command(e *fsm.Entry, handler string) string {
 	return r.Name
 }
 
-// checkAnswered warns of a command that returned without an answer. Repeated turns are exempt,
-// since an earlier turn may have answered.
+// checkAnswered warns of a command that returned without an answer. Repeated runs are exempt, since an earlier run may
+// have answered.
 func (rt *runtime) checkAnswered(c *Context) {
 	if c.command == "" || c.repeat || len(c.answers) > 0 || c.api.Answered() {
 		return
 	}
-	at := seldom.Now()
-	rt.silent.Add(c.command, func(times int) {
+	at := logthrottle.Now()
+	rt.commandWarnings.Add(c.command, func(times int) {
 		log := rt.log().With(append(shard.OriginFields(c.entry), zap.Uint64("pos", c.entry.Pos))...)
-		log.Warn("a command returned without an answer: Discord tells its user that the bot did not respond",
+		log.Warn("command returned without responding: Discord shows the user that the application did not respond",
 			zap.String("code", "interaction_unanswered"), zap.String("command", c.command), zap.Int("times", times), at)
 	})
 }
@@ -361,15 +364,16 @@ func (rt *runtime) checkAnswered(c *Context) {
 // lead runs while this node leads the cluster. It registers the program's commands with
 // Discord, and drops the dead letters of expired interactions and old refusals.
 func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
-	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: func(name string, e *fsm.Entry, now time.Time) bool {
+	skips := func(name string, e *fsm.Entry, now time.Time) bool {
 		h := rt.bot.handlerFor(e, name)
 		return h != nil && h.skips(e, false, now)
-	}}
+	}
+	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: skips}
 	rt.jobs.Go(func() { sweeper.Run(ctx) })
 	rt.jobs.Go(func() { refusal.Sweep(ctx, n, rt.name) })
-	keeper := commands.Keeper{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds}
+	syncer := commands.Syncer{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds}
 	if r := rt.bot.router; r != nil {
-		keeper.Defined = r.Defined
+		syncer.Defined = r.Defined
 	}
-	keeper.Run(ctx)
+	syncer.Run(ctx)
 }

@@ -48,7 +48,7 @@ func (c *Context) SendMessage(channel snowflake.ID, m dgo.MessageCreate) error {
 	return err
 }
 
-// SendDM sends a direct message. If the user takes none, [Refused] is true of the error.
+// SendDM sends a direct message. If the user doesn't accept DMs, [Refused] reports true for the error.
 func (c *Context) SendDM(user snowflake.ID, m dgo.MessageCreate) error {
 	client, err := c.REST()
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 
-	"github.com/botnode/botnode/internal/commands"
-	"github.com/botnode/botnode/internal/options"
+	"github.com/botnode/botnode/internal/author/commands"
+	"github.com/botnode/botnode/internal/author/options"
 )
 
 // Slash registers a slash command, or a subcommand if in is a group with a name. The fields of the struct T are its
@@ -26,16 +26,16 @@ import (
 //	channels:"text,thread"      also voice, category, announcement, stage, forum, media
 //	default:"10"                the value if the option is left out; "" for the zero value
 //
-// f gets only values that fit the tags. For others the user is told what is wrong, as by [UserError].
-// Like all registrations, Slash panics on a mistake of the program, such as an unknown tag.
+// f gets only values that fit the tags. For others the user is told what is wrong, as by [UserError]. Like all
+// registrations, Slash panics on a programming error, such as an unknown tag.
 func Slash[T any](in Registrar, name, description string, f func(*Interaction, T) error, opts ...Option) {
 	g := in.With().child(name, description, opts)
 	if f == nil {
-		panic(fmt.Errorf("botnode: the command %s has no function", g.title()))
+		panic(fmt.Errorf("botnode: command %s has no handler function", g.title()))
 	}
 	form, err := g.setOptions(reflect.TypeFor[T]())
 	if err != nil {
-		panic(fmt.Errorf("botnode: the command %s: %w", g.title(), err))
+		panic(fmt.Errorf("botnode: command %s: %w", g.title(), err))
 	}
 	g.publish()
 	r := g.route(func(i *Interaction) error {
@@ -61,16 +61,16 @@ func (g *Group) setOptions(t reflect.Type) (*options.Form, error) {
 	}
 	for _, c := range g.settings().completions {
 		if err := form.Complete(c.option, c.kind); err != nil {
-			return nil, fmt.Errorf("can't complete: %w", err)
+			return nil, fmt.Errorf("invalid Complete option: %w", err)
 		}
 	}
-	g.runs = true
+	g.isCommand = true
 	g.options, err = form.Definitions()
 	return form, err
 }
 
-// UserCommand registers a command in the context menu of users. If f takes a member, it isn't run for a user who is
-// none.
+// UserCommand registers a command in the context menu of users. If f takes a member, it isn't run for a user who isn't
+// in the guild.
 func UserCommand[T dgo.User | dgo.Member | dgo.ResolvedMember](
 	in Registrar, name string, f func(*Interaction, T) error, opts ...Option,
 ) {
@@ -108,7 +108,7 @@ func contextMenu[T any](
 	g *Group, def dgo.ApplicationCommandCreate, f func(*Interaction, T) error, read func(*Interaction, *T) error,
 ) {
 	if f == nil {
-		panic(fmt.Errorf("botnode: the command %q has no function", def.CommandName()))
+		panic(fmt.Errorf("botnode: command %q has no handler function", def.CommandName()))
 	}
 	g.Command(def, func(i *Interaction) error {
 		var target T
@@ -119,21 +119,21 @@ func contextMenu[T any](
 	})
 }
 
-// Localize translates the names and descriptions of commands, of their options and of their choices. texts has the
-// translations by the original text; a text that it lacks stays as it is. The program sees only the original names.
+// Localize translates the names and descriptions of commands, of their options and of their choices. texts maps each
+// original text to its translation; other texts are unchanged. The program sees only the original names.
 func Localize(locale dgo.Locale, texts map[string]string) Option {
 	if _, known := dgo.Locales[locale]; !known || locale == dgo.LocaleUnknown {
-		panic(fmt.Errorf("botnode: Localize: Discord has no locale %q: use a constant of disgo's, such as "+
-			"discord.LocaleGerman", string(locale)))
+		panic(fmt.Errorf("botnode: Localize: unknown locale %q: use a disgo constant such as discord.LocaleGerman",
+			string(locale)))
 	}
 	return func(h *handler) {
 		h.translations = append(slices.Clip(h.translations), commands.Translation{Locale: locale, Texts: texts})
 	}
 }
 
-// Customize changes the definition of a slash command before Discord gets it, for what has no option of its own:
-// NSFW, IntegrationTypes, or DefaultMemberPermissions that a guild may override. edit may be called several times,
-// each time with a new definition.
+// Customize changes the definition of a slash command before Discord gets it, for fields that have no dedicated
+// option: NSFW, IntegrationTypes, or DefaultMemberPermissions that a guild may override. edit may be called several
+// times, each time with a new definition.
 func Customize(edit func(*dgo.SlashCommandCreate)) Option {
 	return func(h *handler) { h.edits = append(slices.Clip(h.edits), edit) }
 }

@@ -60,11 +60,11 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 	raw := func(*Context) error { return nil }
 	type name struct{ Name string }
 	for want, f := range map[string]func(*Bot){
-		"/a has no function":     func(b *Bot) { Slash[name](b, "a", "x", nil) },
-		"needs a name":           func(b *Bot) { Slash(b.Group("a", "x"), "", "x", none) },
-		"has capitals":           func(b *Bot) { Slash(b.Group("a", "x"), "B", "x", none) },
-		"/a b: field n":          func(b *Bot) { Slash(b.Group("a", "x"), "b", "x", nothing[struct{ n int }]) },
-		"two commands are named": func(b *Bot) { Slash(b, "a", "x", none); Slash(b.Group("a", "x"), "b", "x", none) },
+		"/a has no handler function": func(b *Bot) { Slash[name](b, "a", "x", nil) },
+		"needs a name":               func(b *Bot) { Slash(b.Group("a", "x"), "", "x", none) },
+		"must be lower case":         func(b *Bot) { Slash(b.Group("a", "x"), "B", "x", none) },
+		"/a b: field n":              func(b *Bot) { Slash(b.Group("a", "x"), "b", "x", nothing[struct{ n int }]) },
+		"duplicate command name":     func(b *Bot) { Slash(b, "a", "x", none); Slash(b.Group("a", "x"), "b", "x", none) },
 		`two options named "b"`: func(b *Bot) {
 			g := b.Group("a", "x")
 			Slash(g, "b", "x", none)
@@ -72,27 +72,27 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 		},
 		"/a b c is nested too deeply": func(b *Bot) { b.Group("a", "x").Group("b", "x").Group("c", "x") },
 		"can't be a subcommand of /a": func(b *Bot) { UserCommand(b.Group("a", "x"), "b", nothing[dgo.User]) },
-		`no option is named "title": the options are [name]`: func(b *Bot) {
+		`unknown option "title": the options are [name]`: func(b *Bot) {
 			Slash(b, "a", "x", nothing[name], Complete("title", noSuggestions[string]))
 		},
-		"don't fit its type": func(b *Bot) { Slash(b, "a", "x", nothing[name], Complete("name", noSuggestions[int])) },
-		"one or the other": func(b *Bot) {
+		"don't match its type": func(b *Bot) { Slash(b, "a", "x", nothing[name], Complete("name", noSuggestions[int])) },
+		"only one of the two": func(b *Bot) {
 			Slash(b, "a", "x", nothing[itemOption], Complete("item", noSuggestions[string]))
 		},
-		"give it to /a": func(b *Bot) {
+		"pass it to the top-level group /a": func(b *Bot) {
 			Slash(b.Group("a", "x"), "b", "x", none, Customize(func(*dgo.SlashCommandCreate) {}))
 		},
-		"use Check to refuse":      func(b *Bot) { Slash(b, "a", "x", none, QueueRuns()) },
+		"interaction, use Check":   func(b *Bot) { Slash(b, "a", "x", none, QueueRuns()) },
 		"use Filter or middleware": func(b *Bot) { OnRaw(b, "h", "MESSAGE_CREATE", raw, OwnerOnly()) },
-		`"tick": checks`:           func(b *Bot) { b.Every("tick", time.Hour, raw, MaxConcurrent(1, PerBot)) },
-		`"interactions": checks`: func(b *Bot) {
+		`"tick" has an option`:     func(b *Bot) { b.Every("tick", time.Hour, raw, MaxConcurrent(1, PerBot)) },
+		`"interactions" has an option`: func(b *Bot) {
 			Slash(b, "a", "x", none)
 			b.SetOptions(InteractionsHandler, OwnerOnly())
 		},
-		"at least 1 use":    func(*Bot) { MaxConcurrent(0, PerUser) },
-		"needs a duration":  func(*Bot) { Cooldown(1, 5, PerUser) },
-		`no locale "de-DE"`: func(*Bot) { Localize("de-DE", nil) },
-		`"B" (a translation of "a") has capitals`: func(b *Bot) {
+		"at least 1 use":         func(*Bot) { MaxConcurrent(0, PerUser) },
+		"needs a duration":       func(*Bot) { Cooldown(1, 5, PerUser) },
+		`unknown locale "de-DE"`: func(*Bot) { Localize("de-DE", nil) },
+		`"B" (a translation of "a"): name must be lower case`: func(b *Bot) {
 			Slash(b, "a", "x", none, Localize(dgo.LocaleGerman, map[string]string{"a": "B"}))
 		},
 		"unknown scope": func(*Bot) { Cooldown(1, time.Hour, 9) },
@@ -156,7 +156,7 @@ func TestOwnersOfATeam(t *testing.T) {
 
 func TestEveryPermissionHasAName(t *testing.T) {
 	t.Parallel()
-	err := needs("I need", dgo.PermissionBanMembers|dgo.PermissionKickMembers|1<<62, 0)
+	err := checkPermissions("I need", dgo.PermissionBanMembers|dgo.PermissionKickMembers|1<<62, 0)
 	if want := "Kick Members, Ban Members, 1<<62."; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v, want %q", err, want)
 	}

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/drafts"
+	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/replica"
 )
@@ -20,11 +20,10 @@ import (
 // current; else the handler runs again. One handler's KV is not safe for
 // concurrent use.
 //
-// Handlers that use one key at the same time need not wait for each other's
-// requests to Discord. Once a handler sends its first request, other handlers see
-// its writes, although they aren't committed yet, and must commit after it. If
-// another handler was faster, the request fails with [ErrStale], unsent, and the
-// handler runs again at once. So read and write first, and then tell Discord.
+// Handlers that use one key at the same time need not wait for each other's requests to Discord. Once a handler sends
+// its first request, other handlers see its writes, although they aren't committed yet, and must commit after it. If
+// another handler was faster, the request fails with [ErrStale], unsent, and the handler runs again at once. So read
+// and write first, and then call Discord.
 //
 // There are three ways to count. Add reads nothing and never conflicts. [Update]
 // reads, and on a conflict reruns only its function. A conflict on a key read by
@@ -32,8 +31,8 @@ import (
 //
 // Keys that begin with "botnode/" are hidden and refused: see [ErrReservedKey].
 type KV struct {
-	turn *drafts.Turn
-	bot  *Bot // says which keys are reserved; nil for botnode's own code
+	txn *drafts.Txn
+	bot *Bot // says which keys are reserved; nil for botnode's own code
 }
 
 var (
@@ -52,7 +51,7 @@ func (kv *KV) Get(key string) ([]byte, error) {
 	if err := kv.bot.checkKey(key); err != nil {
 		return nil, err
 	}
-	return kv.turn.Get(key)
+	return kv.txn.Get(key)
 }
 
 // Put writes a key.
@@ -60,7 +59,7 @@ func (kv *KV) Put(key string, value []byte) error {
 	if err := kv.bot.checkKey(key); err != nil {
 		return err
 	}
-	return kv.turn.Put(key, value)
+	return kv.txn.Put(key, value)
 }
 
 // PutFor writes a key that expires after ttl, by this node's clock. The key is
@@ -69,26 +68,25 @@ func (kv *KV) PutFor(key string, value []byte, ttl time.Duration) error {
 	if err := kv.bot.checkKey(key); err != nil {
 		return err
 	}
-	return kv.turn.PutFor(key, value, ttl)
+	return kv.txn.PutFor(key, value, ttl)
 }
 
-// Delete removes a key. A missing key is no error. A reserved key stays, and the log says so.
+// Delete removes a key. A missing key is not an error. A reserved key isn't deleted, and a warning is logged.
 func (kv *KV) Delete(key string) {
 	if kv.bot.reserved(key) {
-		kv.bot.warnReserved("a handler may not delete a reserved key", key)
+		kv.bot.warnReserved("ignored a handler's attempt to delete a reserved key", key)
 		return
 	}
-	kv.turn.Delete(key)
+	kv.txn.Delete(key)
 }
 
-// Add adds to the decimal number that a key holds, absent meaning 0. It depends
-// on nothing that anybody else does, so that any number of handlers may add to
-// one key at a time. Where the key holds no number the handler fails.
+// Add adds delta to the decimal integer stored at key. A missing key counts as 0. It reads nothing, so any number of
+// handlers can add to one key concurrently. If the value isn't an integer, the handler fails.
 func (kv *KV) Add(key string, delta int64) error {
 	if err := kv.bot.checkKey(key); err != nil {
 		return err
 	}
-	return kv.turn.Add(key, delta)
+	return kv.txn.Add(key, delta)
 }
 
 // Increment is Add that returns the sum. It reads the key, so the handler
@@ -97,7 +95,7 @@ func (kv *KV) Increment(key string, delta int64) (int64, error) {
 	if err := kv.bot.checkKey(key); err != nil {
 		return 0, err
 	}
-	return kv.turn.Increment(key, delta)
+	return kv.txn.Increment(key, delta)
 }
 
 // PutIfAbsent writes a key unless it exists, and reports whether it wrote it.
@@ -105,7 +103,7 @@ func (kv *KV) PutIfAbsent(key string, value []byte) (bool, error) {
 	if err := kv.bot.checkKey(key); err != nil {
 		return false, err
 	}
-	return kv.turn.PutIfAbsent(key, value)
+	return kv.txn.PutIfAbsent(key, value)
 }
 
 // CompareAndSwap writes a key if it has the value old; a nil old means that it
@@ -114,28 +112,26 @@ func (kv *KV) CompareAndSwap(key string, old, value []byte) (bool, error) {
 	if err := kv.bot.checkKey(key); err != nil {
 		return false, err
 	}
-	return kv.turn.CompareAndSwap(key, old, value)
+	return kv.txn.CompareAndSwap(key, old, value)
 }
 
 func (kv *KV) change(ch fsm.KVChange) error {
 	if err := kv.bot.checkKey(ch.Key); err != nil {
 		return err
 	}
-	return kv.turn.Change(ch)
+	return kv.txn.Change(ch)
 }
 
 func (kv *KV) update(key string, f func([]byte) ([]byte, error)) error {
 	if err := kv.bot.checkKey(key); err != nil {
 		return err
 	}
-	return kv.turn.Update(key, f)
+	return kv.txn.Update(key, f)
 }
 
-// Store is the bot's replicated key-value store for code outside of handlers:
-// each write commits by itself, when its method returns nil. An error means
-// that the write may have been made or not. Reads see the state of this node,
-// which includes every completed write of this Store. A Store is safe
-// for concurrent use.
+// Store is the bot's replicated key-value store for code outside of handlers: each write commits by itself, when its
+// method returns nil. After an error, the write may or may not have been committed. Reads see the state of this node,
+// which includes every completed write of this Store. A Store is safe for concurrent use.
 type Store struct {
 	bot *Bot
 	ctx context.Context
@@ -148,7 +144,7 @@ type Store struct {
 func (b *Bot) Store(ctx context.Context) *Store { return &Store{bot: b, ctx: ctx} }
 
 // ErrLockLost is returned for a write under a lock that this process has lost.
-var ErrLockLost = errors.New("botnode: the lock is lost")
+var ErrLockLost = errors.New("botnode: lock is no longer held")
 
 func (s *Store) read(f func(*fsm.Bot)) error {
 	rt, n, err := s.bot.running()
@@ -237,10 +233,10 @@ func (s *Store) PutFor(key string, value []byte, ttl time.Duration) error {
 	return s.change(fsm.KVChange{Key: key, Value: value, Expires: s.bot.Now().Add(ttl).UnixMilli()})
 }
 
-// Delete removes a key. A missing key is no error.
+// Delete removes a key. A missing key is not an error.
 func (s *Store) Delete(key string) error { return s.change(fsm.KVChange{Key: key, Delete: true}) }
 
-// Add adds to the decimal number that a key holds, absent meaning 0.
+// Add adds delta to the decimal integer stored at key. A missing key counts as 0.
 func (s *Store) Add(key string, delta int64) error {
 	if delta == 0 {
 		return nil
@@ -261,7 +257,7 @@ func (s *Store) CompareAndSwap(key string, old, value []byte) (bool, error) {
 		return false, err
 	}
 	err = s.write(fsm.KVChange{Key: key, Value: value}, &item.Version)
-	if errors.Is(err, admin.ErrConflict) {
+	if errors.Is(err, errs.ErrConflict) {
 		return false, nil
 	}
 	return err == nil, err
@@ -282,7 +278,7 @@ func (s *Store) update(key string, f func([]byte) ([]byte, error)) error {
 			return err
 		}
 		err = s.write(fsm.KVChange{Key: key, Value: value}, &item.Version)
-		if !errors.Is(err, admin.ErrConflict) {
+		if !errors.Is(err, errs.ErrConflict) {
 			return err
 		}
 		select {

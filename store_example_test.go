@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // Each message earns points. When the bot leaves a guild, the guild's data goes.

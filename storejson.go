@@ -8,8 +8,8 @@ import (
 	"reflect"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/drafts"
-	"github.com/botnode/botnode/internal/stored"
+	"github.com/botnode/botnode/internal/author/drafts"
+	"github.com/botnode/botnode/internal/author/stored"
 )
 
 // Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.
@@ -22,8 +22,8 @@ type Updater interface {
 func (kv *KV) get(key string) ([]byte, error)   { return kv.Get(key) }
 func (s *Store) get(key string) ([]byte, error) { return s.Get(key) }
 
-// Get returns the JSON value of a key. An absent key is no error, and gives the zero value. To tell the two apart, ask
-// for a pointer: Get[*Ticket] returns nil.
+// Get returns the JSON value of a key. An absent key is not an error, and gives the zero value. To tell the two apart,
+// ask for a pointer: Get[*Ticket] returns nil.
 func Get[T any](kv Updater, key string) (T, error) {
 	value, err := kv.get(key)
 	if err != nil && !errors.Is(err, ErrNotFound) {
@@ -45,13 +45,11 @@ func Put[T any](kv Updater, key string, value T) error {
 	return kv.change(fsm.KVChange{Key: key, Value: encoded})
 }
 
-// Update changes the JSON value of a key by a function, which gets the zero
-// value where the key is absent, and returns the new value. On a conflict with
-// another writer only f runs again, not the handler. So f may run several times,
-// and must depend on nothing but its argument. The committed
-// value may then differ from the one that Update returned. So a handler that
-// tells somebody the value should use [Context.Announce]: after that, a conflict
-// reruns the whole handler.
+// Update changes the JSON value of a key by a function, which gets the zero value where the key is absent, and returns
+// the new value. On a conflict with another writer only f runs again, not the handler. So f may run several times, and
+// must depend on nothing but its argument. The committed value may then differ from the one that Update returned. So a
+// handler that shows the value to a user should use [Context.Announce]: after that, a conflict reruns the whole
+// handler.
 func Update[T any](kv Updater, key string, f func(*T) error) (T, error) {
 	var last T
 	err := kv.update(key, drafts.JSON(key, f, &last))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/stored"
+	"github.com/botnode/botnode/internal/author/stored"
 )
 
 func TestValuesThatJSONWouldEmptyAreRefused(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // Item is a key of the store with its value, which must not be changed.
@@ -19,16 +19,16 @@ type Item struct {
 	Value []byte
 }
 
-// Items returns the keys with a prefix and their values, in order of keys, as they are at one
-// index of the state. It fails if the node hasn't started, or doesn't have the bot yet.
+// Items returns the keys with a prefix and their values, in order of keys, from one consistent snapshot. It fails if
+// the node hasn't started, or doesn't have the bot yet.
 func (s *Store) Items(prefix string) ([]Item, error) { return s.Range(Range{Prefix: prefix}) }
 
-// List is [Store.Items] without the error: a store that can't be read looks empty, and the log says so.
+// List is [Store.Items] without the error: a store that can't be read looks empty, and a warning is logged.
 func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		items, err := s.Items(prefix)
 		if err != nil {
-			s.warnUnread("Store.List returns nothing; Store.Items returns the error", err)
+			s.warnUnread("Store.List can't read the store; use Store.Items to handle the error", err)
 		}
 		for _, item := range items {
 			if !yield(item.Key, item.Value) {
@@ -45,13 +45,13 @@ type KeyChange struct {
 	Deleted bool
 }
 
-// Changes reports the keys with a prefix as they are, and then every key that has changed. It
-// reports states, not writes: of several writes in quick succession it may show only the last. It
-// costs a walk through the prefix after each entry of the log that changed the store.
+// Changes reports the current keys with a prefix, and then each key that changes. It reports states, not writes: of
+// several writes in quick succession it may show only the last. It scans the prefix after each log entry that changed
+// the store.
 //
-// Unless the loop is left, the last thing reported is an error: [ErrNotRunning], or the cause of
-// the end of ctx. Any other error says that the node doesn't have the bot, as before it has joined
-// its cluster. It is reported once, and a loop that goes on gets the keys when they are there.
+// Unless the loop breaks, the last item is an error: [ErrNotRunning], or context.Cause(ctx). Any other error says that
+// the node doesn't have the bot, as before it has joined its cluster. It is reported once, and a loop that continues
+// gets the keys once they are available.
 func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange, error] {
 	return func(yield func(KeyChange, error) bool) {
 		_, n, err := s.bot.running()
@@ -75,7 +75,8 @@ func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange,
 	}
 }
 
-// Watch is [Store.Changes] with the errors in the log. It ends with ctx, or at once if the node hasn't started.
+// Watch is [Store.Changes] but logs errors instead of yielding them. It ends with ctx, or at once if the node hasn't
+// started.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 	return func(yield func(KeyChange) bool) {
 		for change, err := range s.Changes(ctx, prefix) {
@@ -83,7 +84,7 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 				return
 			}
 			if err != nil && ctx.Err() == nil {
-				s.warnUnread("Store.Watch reports nothing; Store.Changes reports the error", err)
+				s.warnUnread("Store.Watch can't read the store; use Store.Changes to handle the error", err)
 			}
 		}
 	}
@@ -91,7 +92,7 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
 
 // warnUnread logs the error of a method that can't return it.
 func (s *Store) warnUnread(message string, err error) {
-	rt, at := s.bot.rt.Load(), seldom.Now()
+	rt, at := s.bot.rt.Load(), logthrottle.Now()
 	if rt == nil { // there is no node, so no log of its own
 		log.Printf("%v: %s", err, message)
 		return

@@ -35,11 +35,12 @@ func (r Range) keys() fsm.KVRange {
 func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		n := 0
-		for key, value := range kv.turn.Range(r.keys(), r.Reverse) {
+		for key, value := range kv.txn.Range(r.keys(), r.Reverse) {
 			if kv.bot.hides(key) {
 				continue
 			}
-			if n++; !yield(key, value) || n == r.Limit {
+			n++
+			if !yield(key, value) || n == r.Limit {
 				return
 			}
 		}
@@ -49,15 +50,16 @@ func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 // List is [KV.Range] over the keys with a prefix, in order of keys.
 func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.Range(Range{Prefix: prefix}) }
 
-// Range returns keys and their values, as they are at one index of the state. It fails if the node hasn't started, or
-// doesn't have the bot yet. The node applies nothing meanwhile, so read a large range in parts, with Limit and From.
+// Range returns keys and their values, from one consistent snapshot. It fails if the node hasn't started, or doesn't
+// have the bot yet. It blocks the node from applying log entries, so read a large range in parts, with Limit and From.
 func (s *Store) Range(r Range) (items []Item, err error) {
 	err = s.read(func(b *fsm.Bot) {
 		for key, item := range b.KVWalk(r.keys(), r.Reverse) {
 			if s.bot.hides(key) || !s.live(item) {
 				continue
 			}
-			if items = append(items, Item{key, item.Value}); len(items) == r.Limit {
+			items = append(items, Item{key, item.Value})
+			if len(items) == r.Limit {
 				return
 			}
 		}
@@ -67,7 +69,7 @@ func (s *Store) Range(r Range) (items []Item, err error) {
 
 // DeletePrefix removes all keys and rankings that begin with a prefix, however many. It reads nothing, so it never
 // conflicts. The empty prefix is refused, and keys that begin with "botnode/" stay. End the prefix with a separator:
-// "guild/1" also begins "guild/12/xp".
+// "guild/1" also matches "guild/12/xp".
 func (kv *KV) DeletePrefix(prefix string) error {
 	if err := checkPrefix(prefix); err != nil {
 		return err
@@ -103,13 +105,14 @@ func (s *Store) DeletePrefix(prefix string) error {
 func checkPrefix(prefix string) error {
 	switch {
 	case prefix == "":
-		return errors.New("botnode: the empty prefix would delete the whole store: name a prefix")
+		return errors.New("botnode: prefix is required: an empty prefix would delete the whole store")
 	case len(prefix) > fsm.MaxKey:
 		return ErrTooLarge
 	case strings.HasPrefix(prefix, reservedPrefix):
 		return fmt.Errorf("%w: prefix %q can't be deleted", ErrReservedKey, prefix)
 	case !fsm.DeletablePrefix(prefix):
-		return fmt.Errorf("botnode: prefix %q is part of a ranking: use Ranking.Remove or Ranking.Clear", prefix)
+		return fmt.Errorf("botnode: prefix %q is part of a ranking (leaderboard): use Ranking.Remove or Ranking.Clear",
+			prefix)
 	}
 	return nil
 }

@@ -11,13 +11,13 @@ import (
 	"go.uber.org/zap/exp/zapslog"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jobs"
+	"github.com/botnode/botnode/internal/author/jobs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
 
-// Task is work that belongs to no event. Its context ends when this process loses
-// the task's shard or lock, or stops.
+// Task is the context of work outside of handlers, such as a hook or a [Bot.LeaderOnly] job. Its context ends when
+// this process loses the task's shard or lock, or stops.
 type Task struct {
 	context.Context
 
@@ -38,7 +38,7 @@ func (t *Task) REST() (disgorest.Rest, error) { return t.bot.REST() }
 // Cache returns the bot's caches: see [Bot.Cache].
 func (t *Task) Cache() *Cache { return t.bot.Cache() }
 
-// Logger returns the node's log. Its lines name the bot.
+// Logger returns the node's logger, with a field for the bot.
 func (t *Task) Logger() *slog.Logger {
 	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core()))
 }
@@ -52,10 +52,10 @@ type StartReason string
 
 // The reasons for which a shard comes to a node.
 const (
-	Normal   StartReason = "normal"   // it was nobody's
-	Failover StartReason = "failover" // the node that had it died or fell silent
+	Normal   StartReason = "normal"   // it had no owner
+	Failover StartReason = "failover" // its owner died or became unreachable
 	Takeover StartReason = "takeover" // an operator, or fail-back, moved the bot here
-	Handoff  StartReason = "handoff"  // it was moved by plan, as before a stop
+	Handoff  StartReason = "handoff"  // a planned move, such as before a node stops
 )
 
 // Start describes a shard that has come to this node.
@@ -74,14 +74,12 @@ type Start struct {
 // Stop describes a shard that has left this node.
 type Stop struct{ Shard, Shards int }
 
-// OnStart runs f whenever a shard has come to this node and is live, and gives it
-// the reason. What bots set up on READY belongs here: a session that was
-// resumed gets no READY. f may go on as long as it likes; its context ends when
-// the shard goes.
+// OnStart runs f whenever a shard has come to this node and is live, and gives it the reason. What bots set up on
+// READY belongs here: a session that was resumed gets no READY. f may run indefinitely; its context is canceled when
+// the shard leaves this node.
 func (b *Bot) OnStart(f func(*Task, Start) error) { b.starts = append(b.starts, f) }
 
-// OnStop has f run, for at most 5 s, when a shard goes from this node while the
-// process lives.
+// OnStop runs f, with a timeout of 5 s, when a shard leaves this node. It doesn't run if the process is killed.
 func (b *Bot) OnStop(f func(*Task, Stop) error) { b.stops = append(b.stops, f) }
 
 // leaderJob is a function of LeaderOnly.
@@ -97,15 +95,14 @@ type leaderJob struct {
 // passes to another process.
 func (b *Bot) LeaderOnly(name string, f func(*Task) error) {
 	if name == "" {
-		panic(errors.New("botnode: work for one node needs a name"))
+		panic(errors.New("botnode: LeaderOnly: name is required"))
 	}
 	b.leaders = append(b.leaders, leaderJob{name, f})
 }
 
-// WithLock runs f while this process holds a named lock of the bot. It waits for
-// the lock as long as ctx lives. f's context ends when the lock is lost, which
-// happens with the process, and with its contact to the cluster; writes through
-// f's Store are refused from that moment on, whether f has noticed or not.
+// WithLock runs f while this process holds a named lock of the bot. It waits for the lock until ctx is done. f's
+// context ends when the lock is lost, which happens when the process stops or loses contact with the cluster; writes
+// through f's Store are refused from that moment on, whether f has noticed or not.
 func (b *Bot) WithLock(ctx context.Context, name string, f func(*Task) error) error {
 	rt, n, err := b.running()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // Once an hour, in the whole cluster, the bot counts the hours: a time is like an

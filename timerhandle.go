@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/botnode/botnode/internal/stored"
+	"github.com/botnode/botnode/internal/author/stored"
 )
 
 // TimerHandle sets and cancels the timers of one function, which takes a T. [NewTimer] returns it.
@@ -24,8 +24,8 @@ type TimerScope interface {
 // [Origin] of the handler that set the timer, so Reply answers there.
 //
 // The name is stored with each timer, and T as JSON. A later version of the program may add fields to T, or remove
-// some. A value whose field seems renamed, or has another type, isn't run with zeros: it becomes a dead letter, and the
-// status says so from the start of that version (timers_unreadable).
+// some. A value whose field seems renamed, or has another type, isn't passed on with zero fields: the timer becomes a
+// dead letter, and the status warns of it as soon as that version starts (timers_unreadable).
 //
 // For a function that sets its own timer again, declare the handle first:
 //
@@ -41,7 +41,7 @@ func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opt
 	return TimerHandle[T]{name}
 }
 
-// After has the function run with value after a while. With d = 0 it runs right after the commit.
+// After schedules the function to run with value after d. With d = 0 it runs right after the commit.
 func (h TimerHandle[T]) After(s TimerScope, d time.Duration, value T, opts ...TimerOption) error {
 	return s.After(h.function, d, value, opts...)
 }
@@ -51,8 +51,8 @@ func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOpti
 	return s.At(h.function, t, value, opts...)
 }
 
-// Cancel cancels the timer with a [TimerKey]. After true its function won't run, or, if it is running, its
-// writes to the store are discarded. False means that the timer has run or never existed.
+// Cancel cancels the timer with a [TimerKey]. If it returns true, the timer's function won't run, or, if it is
+// running, its writes to the store are discarded. False means that the timer has run or never existed.
 func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
 	return s.cancelTimer(h.function, key)
 }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
@@ -26,7 +26,7 @@ import (
 // [Store.After]. Prefer NewTimer, with which a wrong name or value doesn't compile.
 func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
 	if strings.Contains(name, "/") {
-		panic(fmt.Errorf("botnode: the name of the timer function %q has a slash", name))
+		panic(fmt.Errorf("botnode: timer function name %q must not contain a slash", name))
 	}
 	if f == nil {
 		panic(fmt.Errorf("botnode: timer function %q is nil", name))
@@ -49,7 +49,7 @@ func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opti
 // valueOf decodes the stored argument of a function.
 func valueOf[T any](b *Bot, raw []byte) (v T, err error) {
 	if v, err = decodeStored[T](b, raw); err != nil {
-		return v, fmt.Errorf("%w: what was stored for %w", shard.ErrUnreadable, err)
+		return v, fmt.Errorf("%w: %w", shard.ErrUnreadable, err)
 	}
 	return v, nil
 }
@@ -76,12 +76,12 @@ func forUser(id snowflake.ID) TimerOption {
 	return func(s *timerSetting) { s.origin.User = cmp.Or(id, s.origin.User) }
 }
 
-// ErrNotYet is returned for what needs a newer version of botnode on a node of the cluster.
-var ErrNotYet = errors.New("botnode: a node of the cluster runs an older version that doesn't know this: upgrade it")
+// ErrNotYet is returned for a feature that is unavailable until all nodes run a newer version of botnode.
+var ErrNotYet = errors.New("botnode: this feature needs a newer botnode version on all nodes: finish the upgrade")
 
-// After has a function of [OnTimer] run after a while, with a value. The timer is set when the
-// handler's writes commit, or not at all. It fires once, and its function is retried like any
-// handler. With d = 0 it fires right after the commit. [TimerHandle.After] is the typed form.
+// After schedules a function registered with [OnTimer] to run with value after d. The timer is set when the handler's
+// writes commit, or not at all. It fires once, and its function is retried like any handler. With d = 0 it fires right
+// after the commit. [TimerHandle.After] is the typed form.
 func (c *Context) After(function string, d time.Duration, value any, opts ...TimerOption) error {
 	return c.At(function, c.Now().Add(d), value, opts...)
 }
@@ -95,10 +95,10 @@ func (c *Context) At(function string, t time.Time, value any, opts ...TimerOptio
 	if err != nil {
 		return err
 	}
-	return c.kv.turn.Change(ch)
+	return c.kv.txn.Change(ch)
 }
 
-// maxUrgentTimers is how many timers of one run may be urgent. More are a crowd of their own.
+// maxUrgentTimers is how many timers of one run may be urgent. More would crowd out other urgent work.
 const maxUrgentTimers = 16
 
 // passesUrgency reports whether a person waits for a timer that the handler sets to fire at once. A timer passes
@@ -107,8 +107,8 @@ func (c *Context) passesUrgency(function string) bool {
 	return c.urgent && c.timers <= maxUrgentTimers && (c.entry.Type != fsm.EventTimer || function == announcer)
 }
 
-// CancelTimer cancels a timer. After true its function won't run, or, if it is running, its
-// writes to the store are discarded. False means that the timer has run or never existed.
+// CancelTimer cancels a timer. If it returns true, the timer's function won't run, or, if it is running, its writes to
+// the store are discarded. False means that the timer has run or never existed.
 func (c *Context) CancelTimer(function, key string) (bool, error) {
 	if err := c.rt.bot.checkTimer(function); err != nil {
 		return false, err
@@ -186,7 +186,7 @@ func (s *Store) cancelTimer(function, key string) (bool, error) {
 		if err := s.read(func(b *fsm.Bot) { version = b.KVRead(ch.Key).Version }); err != nil {
 			return false, err
 		}
-		if err := s.write(ch, &version); !errors.Is(err, admin.ErrConflict) {
+		if err := s.write(ch, &version); !errors.Is(err, errs.ErrConflict) {
 			return err == nil && version != 0, err
 		}
 		if err := pause.For(s.ctx, time.Millisecond); err != nil { // the conflicting write isn't applied here yet
@@ -217,7 +217,9 @@ func (s *Store) Timers(function, prefix string) (out []Timer, err error) {
 }
 
 // timer returns the write that sets a timer.
-func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opts []TimerOption) (ch fsm.KVChange, err error) {
+func (b *Bot) timer(
+	function string, t time.Time, value any, s timerSetting, opts []TimerOption,
+) (ch fsm.KVChange, err error) {
 	if err := b.checkTimer(function); err != nil {
 		return ch, err
 	}
@@ -225,10 +227,10 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 		o(&s)
 	}
 	if !utf8.ValidString(s.key) {
-		return ch, fmt.Errorf("botnode: timer %q: the key %q is no text", function, s.key)
+		return ch, fmt.Errorf("botnode: timer %q: key %q is not valid UTF-8", function, s.key)
 	}
 	if t.UnixMilli() <= 0 {
-		return ch, fmt.Errorf("botnode: timer %q: %v is no time to run at", function, t)
+		return ch, fmt.Errorf("botnode: timer %q: invalid time %v: must be after the Unix epoch", function, t)
 	}
 	body := struct {
 		Guild   snowflake.ID `json:"guild_id,omitempty"`
@@ -242,11 +244,12 @@ func (b *Bot) timer(function string, t time.Time, value any, s timerSetting, opt
 		ch.Expires = -ch.Expires // it needn't wait for a leader to look at its clock
 	}
 	if ch.Value, err = json.Marshal(body); err != nil {
-		return ch, fmt.Errorf("botnode: timer %q: its value doesn't go into JSON: %w", function, err)
+		return ch, fmt.Errorf("botnode: timer %q: can't encode the value as JSON: %w", function, err)
 	}
 	if reads := b.handlers[function].reads; reads != nil {
 		if err := reads(jsonscan.Get(ch.Value, "value")); err != nil {
-			return ch, fmt.Errorf("botnode: timer %q: its function couldn't read the value: %w", function, err)
+			return ch, fmt.Errorf("botnode: timer %q: the value's type doesn't match the timer function: %w",
+				function, err)
 		}
 	}
 	return ch, nil

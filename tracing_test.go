@@ -12,7 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/tracing/tracingtest"
+	"github.com/botnode/botnode/internal/testkit/tracingtest"
 	"github.com/botnode/botnode/node"
 )
 

@@ -19,11 +19,11 @@ func (e *userError) Error() string { return e.text }
 
 // UserError returns an error that is meant for the user, such as "You have only 7 coins." A handler that returns it,
 // wrapped or not, hasn't failed: it isn't retried, and leaves no dead letter. Its writes and announcements are
-// discarded. The text is sent like an announcement, once it is certain that what the handler has read is stored.
-// It pings nobody.
+// discarded. The text is sent like an announcement, once the values that the handler has read are committed. It pings
+// nobody.
 //
-// The user of a command, a component or a modal sees it privately. In a handler of new messages it is a reply that
-// the channel sees. An autocompletion gets no choices. Other events have nobody to tell.
+// The user of a command, a component or a modal sees it privately. In a handler of new messages it is a reply that the
+// channel sees. An autocompletion gets no choices. For other events nothing is sent.
 func UserError(format string, args ...any) error {
 	return &userError{fmt.Sprintf(format, args...)}
 }
@@ -61,11 +61,11 @@ func (e *userError) message() dgo.MessageCreate {
 	if all := []rune(text); len(all) > maxContent {
 		text = string(all[:maxContent-1]) + "…"
 	}
-	return dgo.MessageCreate{Content: text, AllowedMentions: nobody()}
+	return dgo.MessageCreate{Content: text, AllowedMentions: noMentions()}
 }
 
-// nobody is the AllowedMentions of a message that pings nobody.
-func nobody() *dgo.AllowedMentions {
+// noMentions is the AllowedMentions of a message that pings nobody.
+func noMentions() *dgo.AllowedMentions {
 	return &dgo.AllowedMentions{Parse: []dgo.AllowedMentionType{}}
 }
 
@@ -76,25 +76,25 @@ func (c *Context) notice(e *userError) announcement {
 	return a
 }
 
-// decline replaces what a run has written and announced with the announcement of its UserError.
-func (c *Context) decline(e *userError) error {
+// handleUserError replaces what a run has written and announced with the announcement of its UserError.
+func (c *Context) handleUserError(e *userError) error {
 	c.api.Notes.Reject(e.text)
-	c.kv.turn.DiscardWrites()
+	c.kv.txn.DiscardWrites()
 	c.answers = nil
 	switch {
-	case c.completes():
-		return c.offerNothing()
+	case c.isAutocomplete():
+		return c.sendNoChoices()
 	case c.entry.Type == discord.EventInteractionCreate:
 		return c.announce(c.notice(e))
 	case c.entry.Type == discord.EventMessageCreate:
 		return c.replyWith(e)
 	}
-	c.Logger().Debug("a handler returned a UserError for an event that has nobody to tell", "error", e.text)
+	c.Logger().Debug("handler returned a UserError, but this event has no user to show it to", "error", e.text)
 	return nil
 }
 
-// completes reports whether the event is an autocompletion.
-func (c *Context) completes() bool {
+// isAutocomplete reports whether the event is an autocompletion.
+func (c *Context) isAutocomplete() bool {
 	if c.entry.Type != discord.EventInteractionCreate {
 		return false
 	}
@@ -102,7 +102,7 @@ func (c *Context) completes() bool {
 	return dgo.InteractionType(kind) == dgo.InteractionTypeAutocomplete
 }
 
-func (c *Context) offerNothing() error {
+func (c *Context) sendNoChoices() error {
 	if c.api.Answered() {
 		return nil
 	}

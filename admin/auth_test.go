@@ -14,7 +14,9 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -166,10 +168,10 @@ func TestWrongTokens(t *testing.T) {
 	core, logs := observer.New(zapcore.WarnLevel)
 	base := serve(t, ServerOptions{Backend: withTokens(t).backend(), Token: "own", Logger: zap.New(core)})
 	for i := range 12 {
-		_, err := (&Client{BaseURL: base, Token: fmt.Sprint("guess", i)}).Status(t.Context(), false)
-		want := ErrUnauthorized
+		_, err := (&api.Client{BaseURL: base, Token: fmt.Sprint("guess", i)}).Status(t.Context(), false)
+		want := errs.ErrUnauthorized
 		if i >= 10 {
-			want = ErrTooManyTries
+			want = errs.ErrTooManyTries
 		}
 		if !errors.Is(err, want) {
 			t.Errorf("guess %d: %v, want %v", i, err, want)

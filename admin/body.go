@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/textfile"
 )
 
@@ -17,14 +18,14 @@ import (
 func (q *request) body(v any) error {
 	b, err := io.ReadAll(textfile.Reader(q.Body))
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrBadRequest, err)
+		return fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 	}
 	if len(b) == 0 {
 		return nil
 	}
 	var given map[string]json.RawMessage
 	if err := json.Unmarshal(b, &given); err != nil {
-		return fmt.Errorf("%w: the body is not the JSON object that is expected: %w", ErrBadRequest, err)
+		return fmt.Errorf("%w: the body must be a JSON object: %w", errs.ErrBadRequest, err)
 	}
 	known := fieldsOf(v)
 	for name := range given {
@@ -35,7 +36,7 @@ func (q *request) body(v any) error {
 	in := json.NewDecoder(bytes.NewReader(b))
 	in.DisallowUnknownFields() // of nested objects
 	if err := in.Decode(v); err != nil {
-		return fmt.Errorf("%w: the body is not the JSON that is expected: %w", ErrBadRequest, err)
+		return fmt.Errorf("%w: invalid JSON body: %w", errs.ErrBadRequest, err)
 	}
 	return nil
 }
@@ -46,8 +47,8 @@ func (q *request) onlyParameters(names ...string) error {
 	names = append(names, "bot", "consistency")
 	for name := range q.URL.Query() {
 		if !slices.Contains(names, name) {
-			return WithHint(fmt.Errorf("%w: the route has no parameter %q", ErrBadRequest, name),
-				"its parameters are "+strings.Join(names, ", "))
+			return errs.WithHint(fmt.Errorf("%w: unknown query parameter %q", errs.ErrBadRequest, name),
+				"valid parameters: "+strings.Join(names, ", "))
 		}
 	}
 	return nil
@@ -75,9 +76,9 @@ func unknownField(name string, known []string) error {
 			best, most = k, n
 		}
 	}
-	problem := fmt.Errorf("%w: the body has no field %q", ErrBadRequest, name)
+	problem := fmt.Errorf("%w: unknown field %q", errs.ErrBadRequest, name)
 	if best != "" {
 		problem = fmt.Errorf("%w: did you mean %q?", problem, best)
 	}
-	return WithHint(problem, "its fields are "+strings.Join(known, ", "))
+	return errs.WithHint(problem, "valid fields: "+strings.Join(known, ", "))
 }

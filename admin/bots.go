@@ -3,7 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/http"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // Bots changes which bots the cluster has.
@@ -15,20 +19,16 @@ type Bots interface {
 	RemoveBot(ctx context.Context, bot string) error
 }
 
-type addBotRequest struct {
-	Name string `json:"name"`
-}
-
 // botRoutes add and remove bots.
 type botRoutes struct{ Bots }
 
 func (r botRoutes) add(q *request) error {
-	var b addBotRequest
+	var b wire.AddBotRequest
 	if err := q.body(&b); err != nil {
 		return err
 	}
 	if b.Name == "" {
-		return fmt.Errorf(`%w: the body must name a bot: {"name":"NAME"}`, ErrBadRequest)
+		return fmt.Errorf(`%w: the body must name a bot: {"name":"NAME"}`, errs.ErrBadRequest)
 	}
 	ctx, cancel := q.command()
 	defer cancel()
@@ -41,12 +41,29 @@ func (r botRoutes) remove(q *request) error {
 	return q.done(r.RemoveBot(ctx, q.PathValue("name")))
 }
 
-// AddBot starts a removed bot anew, as the node's settings describe it.
-func (c *Client) AddBot(ctx context.Context, name string) error {
-	return c.command(ctx, http.MethodPost, "/bots", addBotRequest{name})
+// release lets the bots of a held cluster run.
+func release(q *request) error {
+	ctx, cancel := q.command()
+	defer cancel()
+	if err := q.state.Sync(ctx); err != nil {
+		return err
+	}
+	out := api.Released{Was: q.state.BotsHeld()}
+	if out.Was != "" {
+		if _, err := q.state.Command(ctx, &fsm.HoldBots{}); err != nil {
+			return err
+		}
+	}
+	return q.json(out)
 }
 
-// RemoveBot removes a bot with all its data. Only a backup brings that back.
-func (c *Client) RemoveBot(ctx context.Context, name string) error {
-	return c.command(ctx, http.MethodDelete, "/bots/"+segment(name), nil)
+// unlessHeld refuses a request that would wait in vain while the bots are held.
+func unlessHeld(serve func(*request) error) func(*request) error {
+	return func(q *request) error {
+		if why := q.state.BotsHeld(); why != "" {
+			return errs.WithHint(fmt.Errorf("%w: the bots are held offline: %s", errs.ErrRefused, why),
+				"run `botnode release` to start the bots")
+		}
+		return serve(q)
+	}
 }

@@ -2,36 +2,19 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
 )
-
-// BotToken says whether the cluster has a bot's Discord token. Nothing shows the
-// token itself.
-type BotToken struct {
-	Bot    string `json:"bot"`
-	Sealed bool   `json:"sealed"` // the replicated state has it, encrypted
-	// Revision counts the tokens that have been set so far.
-	Revision uint64 `json:"revision"`
-	Epoch    uint64 `json:"epoch"` // epoch of the cluster secret that encrypts the token
-	// Uses says which token the answering node uses: sealed, own or none; damaged if it can't decrypt the sealed one.
-	Uses string `json:"uses"`
-	// Differs is set if the node has its own token, and that differs from the sealed one.
-	Differs bool `json:"differs,omitempty"`
-}
 
 // BotTokens are the bots' Discord tokens in the replicated state, encrypted.
 type BotTokens interface {
 	// BotToken says whether the cluster has a bot's token.
-	BotToken(bot string) BotToken
+	BotToken(bot string) api.BotToken
 	SetBotToken(ctx context.Context, bot, token string) error
 	DropBotToken(ctx context.Context, bot string) error
-}
-
-type botTokenRequest struct {
-	Token string `json:"token"`
 }
 
 // botTokenRoutes deal with the bots' Discord tokens.
@@ -60,7 +43,7 @@ func (r botTokenRoutes) set(q *request) error {
 	if err != nil {
 		return err
 	}
-	var b botTokenRequest
+	var b wire.BotTokenRequest
 	if err := q.body(&b); err != nil {
 		return err
 	}
@@ -77,19 +60,4 @@ func (r botTokenRoutes) drop(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
 	return q.done(r.DropBotToken(ctx, bot))
-}
-
-// BotToken says whether the cluster has the bot's token.
-func (c *Client) BotToken(ctx context.Context) (out BotToken, err error) {
-	return out, c.get(ctx, "/bot-token", nil, &out)
-}
-
-// SetBotToken gives the cluster the bot's Discord token, encrypted.
-func (c *Client) SetBotToken(ctx context.Context, token string) error {
-	return c.command(ctx, http.MethodPost, "/bot-token", botTokenRequest{token})
-}
-
-// DropBotToken takes the bot's token out of the cluster.
-func (c *Client) DropBotToken(ctx context.Context) error {
-	return c.command(ctx, http.MethodDelete, "/bot-token", nil)
 }

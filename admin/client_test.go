@@ -11,14 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 func TestKVRoundTrip(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	for _, key := range []string{"plain", "a/b", "a//b", "..", "../x", ".", "ü ?#%", "a b+c", "/lead", "trail/"} {
 		for _, value := range []string{`{"n":1}`, "\x00\xff binary", "text", ""} {
 			v, err := c.PutKV(t.Context(), key, []byte(value), nil)
@@ -26,7 +28,7 @@ func TestKVRoundTrip(t *testing.T) {
 				t.Errorf("put %q: %v", key, err)
 				continue
 			}
-			it, err := c.KV(t.Context(), key, Linearizable)
+			it, err := c.KV(t.Context(), key, api.Linearizable)
 			if err != nil {
 				t.Errorf("get %q: %v", key, err)
 				continue
@@ -50,13 +52,13 @@ func TestKVRoundTrip(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := it.Version - 1
-	if _, err := c.PutKV(t.Context(), "plain", []byte("x"), &old); !errors.Is(err, ErrConflict) {
+	if _, err := c.PutKV(t.Context(), "plain", []byte("x"), &old); !errors.Is(err, errs.ErrConflict) {
 		t.Errorf("put with an old version: %v", err)
 	}
 	if err := c.DeleteKV(t.Context(), "plain", &it.Version); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.KV(t.Context(), "plain", ""); !errors.Is(err, ErrNotFound) {
+	if _, err := c.KV(t.Context(), "plain", ""); !errors.Is(err, errs.ErrNotFound) {
 		t.Errorf("a deleted key: %v", err)
 	}
 }
@@ -65,9 +67,9 @@ func TestKVRoundTrip(t *testing.T) {
 func TestClientCalls(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	bury(t, f, 2)
+	addDeadLetters(t, f, 2)
 	f.apply(&fsm.PutClientKey{Bot: "default", Key: fsm.ClientKey{Name: "a.b", Hash: [32]byte{1}, Rights: fsm.RightREST, At: 1}})
-	c := &Client{BaseURL: strings.TrimPrefix(serve(t, ServerOptions{Backend: f.backend()}), "http://")}
+	c := &api.Client{BaseURL: strings.TrimPrefix(serve(t, ServerOptions{Backend: f.backend()}), "http://")}
 	ctx := t.Context()
 	for want, err := range map[string]error{
 		"drain a/b true":        c.Drain(ctx, "a/b", true),
@@ -97,7 +99,7 @@ func TestClientCalls(t *testing.T) {
 			t.Errorf("the backend was not asked: %s", want)
 		}
 	}
-	res, err := c.RestoreSnapshot(ctx, strings.NewReader("BACKUP"), 6, RestoreOptions{ClusterID: "c1", KeepSessions: true})
+	res, err := c.RestoreSnapshot(ctx, strings.NewReader("BACKUP"), 6, api.RestoreOptions{ClusterID: "c1", KeepSessions: true})
 	if err != nil || res.Generation != 7 || !res.SessionsKept || !slices.Contains(f.calls, "restore BACKUP into c1, keep true") {
 		t.Errorf("restore: %+v, %v, %q", res, err, f.calls)
 	}
@@ -131,18 +133,18 @@ func TestClientCalls(t *testing.T) {
 func TestJoinShowsStages(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	var stages []string
 	add := func(s string) { stages = append(stages, s) }
 	res, err := c.Join(t.Context(), "a:1", "", add)
 	if err != nil || res.ClusterID != "c1" || !reflect.DeepEqual(stages, []string{"contacted", "voter"}) {
 		t.Errorf("%+v, %v, stages %v", res, err, stages)
 	}
-	f.fail(WithHint(ErrNotReady, "later"))
-	if _, err := c.Join(t.Context(), "a:1", "", nil); !errors.Is(err, ErrNotReady) || Hint(err) != "later" {
+	f.fail(errs.WithHint(errs.ErrNotReady, "later"))
+	if _, err := c.Join(t.Context(), "a:1", "", nil); !errors.Is(err, errs.ErrNotReady) || errs.Hint(err) != "later" {
 		t.Errorf("a join that fails after it began: %v", err)
 	}
-	if _, err := c.Join(t.Context(), "early:1", "", nil); !errors.Is(err, ErrRefused) || Hint(err) != "not you" {
+	if _, err := c.Join(t.Context(), "early:1", "", nil); !errors.Is(err, errs.ErrRefused) || errs.Hint(err) != "not you" {
 		t.Errorf("a join that is refused: %v", err)
 	}
 }
@@ -150,29 +152,29 @@ func TestJoinShowsStages(t *testing.T) {
 // TestWhatTheClientKnows tells apart what is certain after a failure.
 func TestWhatTheClientKnows(t *testing.T) {
 	t.Parallel()
-	dead := &Client{BaseURL: "http://" + testproc.FreeAddr(t)}
-	if _, err := dead.Status(t.Context(), false); !errors.Is(err, ErrUnreachable) || ExitCode(err) != ExitUnknown || Hint(err) == "" {
+	dead := &api.Client{BaseURL: "http://" + testproc.FreeAddr(t)}
+	if _, err := dead.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) || errs.ExitCode(err) != errs.ExitUnknown || errs.Hint(err) == "" {
 		t.Errorf("nobody listens, read: %v", err)
 	}
-	if err := dead.Leave(t.Context()); !errors.Is(err, ErrUnreachable) {
+	if err := dead.Leave(t.Context()); !errors.Is(err, errs.ErrUnreachable) {
 		t.Errorf("nobody listens, command: %v", err)
 	}
 	cut := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer cut.Close()
-	broken := &Client{BaseURL: cut.URL, HTTP: cut.Client()}
-	if err := broken.Leave(t.Context()); !errors.Is(err, ErrUnknownOutcome) || ExitCode(err) != ExitUnknown {
+	broken := &api.Client{BaseURL: cut.URL, HTTP: cut.Client()}
+	if err := broken.Leave(t.Context()); !errors.Is(err, errs.ErrUnknownOutcome) || errs.ExitCode(err) != errs.ExitUnknown {
 		t.Errorf("cut off, command: %v", err)
 	}
-	if _, err := broken.Status(t.Context(), false); !errors.Is(err, ErrUnreachable) {
+	if _, err := broken.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) {
 		t.Errorf("cut off, read: %v", err)
 	}
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	if err := (&Client{BaseURL: other.URL, HTTP: other.Client()}).Leave(t.Context()); err == nil || ExitCode(err) != ExitFailed || !strings.Contains(Hint(err), "--http") {
+	if err := (&api.Client{BaseURL: other.URL, HTTP: other.Client()}).Leave(t.Context()); err == nil || errs.ExitCode(err) != errs.ExitFailed || !strings.Contains(errs.Hint(err), "--http") {
 		t.Errorf("another server: %v", err)
 	}
 	for _, base := range []string{"", "ftp://x", "http://", "http://a b"} {
-		if err := (&Client{BaseURL: base}).Leave(t.Context()); !errors.Is(err, ErrBadRequest) {
+		if err := (&api.Client{BaseURL: base}).Leave(t.Context()); !errors.Is(err, errs.ErrBadRequest) {
 			t.Errorf("%q: %v", base, err)
 		}
 	}
@@ -186,7 +188,7 @@ func TestCommandOutcomeIsUnknownAfterATimeout(t *testing.T) {
 	defer close(release)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := (&Client{BaseURL: slow.URL, HTTP: slow.Client()}).Leave(ctx); !errors.Is(err, ErrUnknownOutcome) {
+	if err := (&api.Client{BaseURL: slow.URL, HTTP: slow.Client()}).Leave(ctx); !errors.Is(err, errs.ErrUnknownOutcome) {
 		t.Errorf("a timeout: %v", err)
 	}
 }

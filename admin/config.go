@@ -11,12 +11,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 func getConfig(q *request) error {
-	var out BotConfig
+	var out api.BotConfig
 	var err error
 	verr := q.view(func(b *fsm.Bot) {
 		out.Bot, out.Revision = b.Name, b.ConfigRev
@@ -36,7 +38,7 @@ func putConfig(q *request) error {
 	if err != nil {
 		return err
 	}
-	var b BotConfig
+	var b api.BotConfig
 	if err := q.body(&b); err != nil {
 		return err
 	}
@@ -48,7 +50,8 @@ func putConfig(q *request) error {
 		b.Revision = *match
 	}
 	if b.Revision == 0 || len(b.Config) == 0 {
-		return WithHint(fmt.Errorf("%w: a revision and a configuration are needed", ErrBadRequest), "GET /v1/config shows both")
+		return errs.WithHint(fmt.Errorf(`%w: the body must have "revision" and "config"`, errs.ErrBadRequest),
+			"GET /v1/config returns the current revision and config")
 	}
 	if err := q.mayConfigure(bot, b.Config); err != nil {
 		return err
@@ -91,7 +94,8 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 		config, err = json.Marshal(c) // with the presence completed
 	}
 	if err != nil {
-		return 0, WithHint(fmt.Errorf("%w: %w", ErrBadRequest, err), "`botnode config show` prints a configuration that is right")
+		return 0, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
+			"`botnode config show` prints a valid configuration")
 	}
 	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil { // older rules would ignore them
 		if err := q.needsConsumers("catch_up_bytes, catch_up_time and event_delay"); err != nil {
@@ -99,7 +103,7 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 		}
 	}
 	if c.RetainMS != 0 {
-		if err := q.needsConsumers("other values of retain_time"); err != nil {
+		if err := q.needsConsumers("non-default values of retain_time"); err != nil {
 			return 0, err
 		}
 	}
@@ -124,27 +128,28 @@ func CheckConfig(c *fsm.Config) error {
 	u, err := url.Parse(c.API)
 	switch {
 	case err == nil && u.User != nil:
-		return errors.New("api: the address has no user and no password")
+		return errors.New("api: the URL must not contain a user name or password")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return fmt.Errorf("api: %q is not an http or https address", c.API)
 	case c.RetainBytes < 0 || c.IdentifyReserve < 0 || c.RESTPerSecond < 0:
-		return errors.New("retain_bytes, identify_reserve and rest_per_second are not below 0")
+		return errors.New("retain_bytes, identify_reserve and rest_per_second must not be negative")
 	case c.RetainMS != 0 && c.RetainMS != fsm.RetainOff && (c.RetainMS < dayMS || c.RetainMS > 3650*dayMS):
-		return errors.New("retain_ms is from a day to ten years, 0 for the default, or -1 for no bound")
+		return errors.New("retain_ms must be between 86400000 (1 day) and 315360000000 (10 years); " +
+			"use 0 for the default, or -1 for no limit")
 	case c.CatchUpBytes != 0 && c.CatchUpBytes < minCatchUpBytes:
-		return errors.New("catch_up_bytes is at least 64KiB, or 0 for the default")
+		return errors.New("catch_up_bytes must be at least 64KiB, or 0 for the default")
 	case c.CatchUpMS != 0 && c.CatchUpMS < time.Second.Milliseconds():
-		return errors.New("catch_up_ms is at least a second, or 0 for the default")
+		return errors.New("catch_up_ms must be at least 1000 (1 second), or 0 for the default")
 	case c.EventDelayMS != nil && (*c.EventDelayMS < 0 || *c.EventDelayMS > fsm.MaxEventDelayMS):
-		return errors.New("event_delay_ms is not below 0, and not above 1000")
+		return errors.New("event_delay_ms must be between 0 and 1000")
 	case c.MaxAttempts < 1:
-		return errors.New("max_attempts: an event is tried at least once")
+		return errors.New("max_attempts must be at least 1")
 	case c.FailbackAfterMS < 0 || c.FailbackAfterMS > (24*time.Hour).Milliseconds():
-		return errors.New("failback_after_ms is not below 0, and not above a day")
+		return errors.New("failback_after_ms must be between 0 and 86400000 (1 day)")
 	}
 	for _, t := range c.Journal {
 		if !slices.Contains(discord.AllEvents(), t) {
-			return fmt.Errorf("journal: %q is not an event type", t)
+			return fmt.Errorf("journal: %q is not a Discord event type", t)
 		}
 	}
 	if _, err := fsm.ParsePlacement(c.Placement); err != nil {
@@ -162,7 +167,7 @@ func checkPresenceFields(presence []byte) error {
 	in := json.NewDecoder(bytes.NewReader(presence))
 	in.DisallowUnknownFields()
 	if err := in.Decode(&known); err != nil {
-		return fmt.Errorf("the presence has status, activities, since and afk: %w", err)
+		return fmt.Errorf("invalid presence (its fields are status, activities, since and afk): %w", err)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ func TestCheckConfig(t *testing.T) {
 	for _, tt := range []struct{ change, refused string }{
 		{`{}`, ""},
 		{`{"journal":["MESSAGE_CREATE"],"failback_after_ms":86400000}`, ""},
-		{`{"journal":["MESSAGE_CREATED"]}`, `"MESSAGE_CREATED" is not an event type`},
+		{`{"journal":["MESSAGE_CREATED"]}`, `"MESSAGE_CREATED" is not a Discord event type`},
 		{`{"failback_after_ms":-1}`, "failback_after_ms"},
 		{`{"failback_after_ms":86400001}`, "failback_after_ms"},
 		{`{"max_attempts":-1}`, "max_attempts"},

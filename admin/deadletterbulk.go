@@ -1,20 +1,19 @@
 package admin
 
 import (
-	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
-// lettersAtOnce is how many dead letters are retried or dropped together. Their commands share entries of the log,
+// deadLetterBatch is how many dead letters are retried or dropped together. Their commands share entries of the log,
 // and the events of the moment wait behind no more than these.
-const lettersAtOnce = 500
+const deadLetterBatch = 500
 
 func retryDeadLetters(q *request) error { return q.deadLetters(true) }
 
@@ -32,10 +31,11 @@ func (q *request) deadLetters(retry bool) error {
 	}
 	for _, name := range []string{"group", "handler", "guild"} {
 		if query := q.URL.Query(); query.Has(name) && query.Get(name) == "" {
-			return WithHint(fmt.Errorf("%w: %s is empty", ErrBadRequest, name), "leave it out to select all")
+			return errs.WithHint(fmt.Errorf("%w: parameter %s is empty", errs.ErrBadRequest, name),
+				"omit the parameter to select all dead letters")
 		}
 	}
-	q.unbounded()
+	q.clearDeadlines()
 	ctx, cancel := q.command()
 	defer cancel()
 	if err := q.state.Sync(ctx); err != nil {
@@ -45,19 +45,19 @@ func (q *request) deadLetters(retry bool) error {
 	if err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(positions, lettersAtOnce) {
-		done, err := q.commitLetters(fsm.Dead{Bot: f.bot, Retry: retry}, batch)
+	for batch := range slices.Chunk(positions, deadLetterBatch) {
+		done, err := q.commitLetters(fsm.ResolveDeadLetter{Bot: f.bot, Retry: retry}, batch)
 		counts.Done += done
 		if err != nil {
 			return fmt.Errorf("stopped after %d of %d dead letters: %w", counts.Done, len(positions), err)
 		}
 	}
-	q.piece()
+	q.extendDeadline()
 	return q.json(counts)
 }
 
 // selectLetters returns the positions to retry or drop, and counts the letters that have to stay.
-func (q *request) selectLetters(f letterFilter, retry bool) (positions []uint64, kept DeadLetterCounts, err error) {
+func (q *request) selectLetters(f letterFilter, retry bool) (positions []uint64, kept api.DeadLetterCounts, err error) {
 	ofWorker := func(handler string) bool { return strings.HasPrefix(handler, fsm.ConsumerHandler) }
 	err = q.eachDeadLetter(f, 0, func(d *fsm.DeadLetter) bool {
 		switch {
@@ -74,14 +74,14 @@ func (q *request) selectLetters(f letterFilter, retry bool) (positions []uint64,
 }
 
 // commitLetters proposes cmd for all positions at once, and returns how many had a dead letter.
-func (q *request) commitLetters(cmd fsm.Dead, positions []uint64) (done int, err error) {
+func (q *request) commitLetters(cmd fsm.ResolveDeadLetter, positions []uint64) (done int, err error) {
 	var mu sync.Mutex // guards the results
 	var wg sync.WaitGroup
 	for _, pos := range positions {
 		own := cmd
 		own.Pos = pos
 		wg.Go(func() {
-			res, failed := q.state.Command(q.ends, &own)
+			res, failed := q.state.Command(q.shutdown, &own)
 			mu.Lock()
 			defer mu.Unlock()
 			if failed != nil {
@@ -93,17 +93,4 @@ func (q *request) commitLetters(cmd fsm.Dead, positions []uint64) (done int, err
 	}
 	wg.Wait()
 	return done, err
-}
-
-// AllDeadLetters has the node retry or drop the bot's dead letters, or those of a handler unless that is "". The
-// error of an older node is ErrNotFound.
-func (c *Client) AllDeadLetters(ctx context.Context, handler string, retry bool) (out DeadLetterCounts, err error) {
-	r := call{method: http.MethodPost, path: "/v1/dead-letters/drop"}
-	if retry {
-		r.path = "/v1/dead-letters/retry"
-	}
-	if handler != "" {
-		r.query = url.Values{"handler": {handler}}
-	}
-	return out, c.do(ctx, r, &out)
 }

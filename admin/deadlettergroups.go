@@ -10,8 +10,10 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/cause"
+	"github.com/botnode/botnode/internal/errpattern"
 )
 
 // maxGroupPage is how many groups of dead letters are listed at a time.
@@ -24,7 +26,7 @@ func groupID(properties ...string) string {
 
 // groupOf returns the id of a dead letter's group.
 func groupOf(d *fsm.DeadLetter) string {
-	return groupID(strings.Join(d.Entry.Handlers, "\x00"), strconv.FormatBool(d.Refused()), cause.Of(d.Err))
+	return groupID(strings.Join(d.Entry.Handlers, "\x00"), strconv.FormatBool(d.Refused()), errpattern.Of(d.Err))
 }
 
 // letterGroup counts the dead letters of a group.
@@ -54,15 +56,17 @@ func listDeadLetterGroups(q *request) error {
 	if err != nil {
 		return err
 	}
-	q.w.Header().Set(totalHeader, strconv.Itoa(len(groups)))
-	if groups = groups[min(skip, uint64(len(groups))):]; len(groups) > limit {
-		q.w.Header().Set(cursorHeader, fmt.Sprint(skip+uint64(limit)))
+	q.w.Header().Set(wire.TotalHeader, strconv.Itoa(len(groups)))
+	groups = groups[min(skip, uint64(len(groups))):]
+	if len(groups) > limit {
+		q.w.Header().Set(wire.CursorHeader, fmt.Sprint(skip+uint64(limit)))
 		groups = groups[:limit]
 	}
-	out := make([]DeadLetterGroup, len(groups))
+	out := make([]api.DeadLetterGroup, len(groups))
 	for i, g := range groups {
-		out[i] = DeadLetterGroup{
-			ID: g.id, Cause: cause.Of(g.latest.Err), Count: g.count, FirstMS: g.first, Latest: letterOf(g.latest),
+		out[i] = api.DeadLetterGroup{
+			ID: g.id, Cause: errpattern.Of(g.latest.Reason()), Count: g.count, FirstMS: g.first,
+			Latest: letterOf(g.latest),
 		}
 	}
 	return q.json(out)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/replica"
@@ -44,8 +46,8 @@ func TestDeadLettersInGroups(t *testing.T) {
 	giveUp(f, "no row 17", "disk full", "no row 4711", fsm.RefusedMark+"50013: Missing Permissions", "no row 3")
 	base := serve(t, ServerOptions{Backend: f.backend()}) + "/v1/dead-letters"
 	brief := func(query string) string {
-		groups, h := answerOf[[]DeadLetterGroup](t, "GET", base+"/groups"+query)
-		text := fmt.Sprintf("of %s, next %q", h.Get(totalHeader), h.Get(cursorHeader))
+		groups, h := answerOf[[]api.DeadLetterGroup](t, "GET", base+"/groups"+query)
+		text := fmt.Sprintf("of %s, next %q", h.Get(wire.TotalHeader), h.Get(wire.CursorHeader))
 		for _, g := range groups {
 			text += fmt.Sprintf("; %d %s %d-%d", g.Count, g.Cause, g.FirstMS, g.Latest.AtMS)
 		}
@@ -62,13 +64,13 @@ func TestDeadLettersInGroups(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", query, got, want)
 		}
 	}
-	groups, _ := answerOf[[]DeadLetterGroup](t, "GET", base+"/groups")
-	first, h := answerOf[[]DeadLetter](t, "GET", base+"?limit=2&group="+groups[0].ID)
-	rest, h := answerOf[[]DeadLetter](t, "GET", base+"?limit=2&group="+groups[0].ID+"&cursor="+h.Get(cursorHeader))
-	if len(first) != 2 || first[1].Error != "no row 4711" || len(rest) != 1 || h.Get(cursorHeader) != "" {
+	groups, _ := answerOf[[]api.DeadLetterGroup](t, "GET", base+"/groups")
+	first, h := answerOf[[]api.DeadLetter](t, "GET", base+"?limit=2&group="+groups[0].ID)
+	rest, h := answerOf[[]api.DeadLetter](t, "GET", base+"?limit=2&group="+groups[0].ID+"&cursor="+h.Get(wire.CursorHeader))
+	if len(first) != 2 || first[1].Error != "no row 4711" || len(rest) != 1 || h.Get(wire.CursorHeader) != "" {
 		t.Errorf("the pages of a group: %+v, then %+v", first, rest)
 	}
-	if n, _ := answerOf[DeadLetterCounts](t, "POST", base+"/drop?group="+groups[0].ID); n.Done != 3 {
+	if n, _ := answerOf[api.DeadLetterCounts](t, "POST", base+"/drop?group="+groups[0].ID); n.Done != 3 {
 		t.Errorf("dropped %+v", n)
 	}
 	if got := brief(""); !strings.HasPrefix(got, "of 2,") || strings.Contains(got, "no row") {
@@ -82,7 +84,7 @@ func TestDeadLetterShowsItsPayloadToOperators(t *testing.T) {
 	giveUp(f, "disk full")
 	base := serve(t, ServerOptions{Backend: f.backend()})
 	for token, sees := range map[string]bool{"r": false, "o": true} {
-		d, err := (&Client{BaseURL: base, Token: ofCluster(token)}).DeadLetterAt(t.Context(), 2)
+		d, err := (&api.Client{BaseURL: base, Token: ofCluster(token)}).DeadLetterAt(t.Context(), 2)
 		must(t, err)
 		if got := []string{d.Guild, d.Channel, d.User, d.Message, d.Error}; !slices.Equal(got, []string{"7", "4", "5", "3", "disk full"}) {
 			t.Errorf("%q", got)
@@ -97,7 +99,7 @@ func TestDeadLetterShowsItsPayloadToOperators(t *testing.T) {
 type watchedLog struct {
 	*fake
 	before func()
-	after  func(*fsm.Dead)
+	after  func(*fsm.ResolveDeadLetter)
 }
 
 func (l watchedLog) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
@@ -107,21 +109,21 @@ func (l watchedLog) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
 	}
 	res, err := l.fake.Propose(ctx, cmd)
 	_, c, _ := fsm.Decode(cmd)
-	l.after(c.(*fsm.Dead))
+	l.after(c.(*fsm.ResolveDeadLetter))
 	return res, err
 }
 
 // TestRetryAllOutlastsItsClient: the client leaves before the first letter is retried, and each letter fails again at once.
 func TestRetryAllOutlastsItsClient(t *testing.T) {
 	t.Parallel()
-	const n = lettersAtOnce + 20
+	const n = deadLetterBatch + 20
 	f := newFake(t)
 	giveUp(f, slices.Repeat([]string{"disk full"}, n)...)
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
 	left, all := make(chan struct{}), make(chan struct{})
 	var retried atomic.Int32
-	log := watchedLog{f, func() { leave(); <-left }, func(c *fsm.Dead) {
+	log := watchedLog{f, func() { leave(); <-left }, func(c *fsm.ResolveDeadLetter) {
 		f.do(&fsm.Fail{Bot: c.Bot, Shard: testShard, Pos: c.Pos, Runner: testNode, Retries: 1, Failed: []fsm.HandlerError{{Handler: "save", Err: "again", Limit: 1}}})
 		if retried.Add(1) == n {
 			close(all)
@@ -129,7 +131,7 @@ func TestRetryAllOutlastsItsClient(t *testing.T) {
 	}}
 	b := f.backend()
 	b.Replica = replica.New(replica.Options{Machine: f.m, Log: log, ClusterID: func() string { return "c1" }, Fresh: func() bool { return true }})
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: b})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: b})}
 	if _, err := c.AllDeadLetters(ctx, "", true); ctx.Err() == nil {
 		t.Fatalf("it has ended before any retry: %v", err)
 	}
@@ -139,7 +141,7 @@ func TestRetryAllOutlastsItsClient(t *testing.T) {
 	case <-time.After(2 * time.Minute):
 		t.Fatalf("%d of %d letters were retried", retried.Load(), n)
 	}
-	groups, _ := answerOf[[]DeadLetterGroup](t, "GET", c.BaseURL+"/v1/dead-letters/groups")
+	groups, _ := answerOf[[]api.DeadLetterGroup](t, "GET", c.BaseURL+"/v1/dead-letters/groups")
 	if len(groups) != 1 || groups[0].Count != n || groups[0].Cause != "again" || retried.Load() != n {
 		t.Errorf("after %d retries: %+v", retried.Load(), groups)
 	}
@@ -148,12 +150,12 @@ func TestRetryAllOutlastsItsClient(t *testing.T) {
 func TestDropAllOfAHandlerKeepsSharedLetters(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	bury(t, f, 6)
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
-	if n, err := c.AllDeadLetters(t.Context(), "odd", false); err != nil || n != (DeadLetterCounts{Done: 3, Shared: 3}) {
+	addDeadLetters(t, f, 6)
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	if n, err := c.AllDeadLetters(t.Context(), "odd", false); err != nil || n != (api.DeadLetterCounts{Done: 3, Shared: 3}) {
 		t.Errorf("%+v, %v", n, err)
 	}
-	if n, err := c.AllDeadLetters(t.Context(), "", false); err != nil || n != (DeadLetterCounts{Done: 3}) {
+	if n, err := c.AllDeadLetters(t.Context(), "", false); err != nil || n != (api.DeadLetterCounts{Done: 3}) {
 		t.Errorf("%+v, %v", n, err)
 	}
 }

@@ -8,12 +8,14 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
 )
 
-// bury makes dead letters of events of a type: odd of the handler odd, the others of
+// addDeadLetters makes dead letters of events of a type: odd of the handler odd, the others of
 // both.
-func bury(t *testing.T, f *fake, n int) {
+func addDeadLetters(t *testing.T, f *fake, n int) {
 	t.Helper()
 	f.apply(&fsm.Interests{Bot: "default", Rev: 1, List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"odd", "even"}}}})
 	seq, first := int64(2), uint64(0)
@@ -40,10 +42,10 @@ func bury(t *testing.T, f *fake, n int) {
 func TestDeadLettersComeInPages(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	const n = MaxDeadLetterPage + 500
-	bury(t, f, n)
+	const n = api.MaxDeadLetterPage + 500
+	addDeadLetters(t, f, n)
 	base := serve(t, ServerOptions{Backend: f.backend()})
-	c := &Client{BaseURL: base}
+	c := &api.Client{BaseURL: base}
 	all, err := c.DeadLetters(t.Context())
 	if err != nil || len(all) != n {
 		t.Fatalf("%d dead letters, %v", len(all), err)
@@ -54,7 +56,7 @@ func TestDeadLettersComeInPages(t *testing.T) {
 		}
 	}
 	got := ask(t, "GET", base+"/v1/dead-letters", "")
-	if count := strings.Count(got.body, `"pos":`); count != MaxDeadLetterPage || got.header.Get("Botnode-Cursor") != fmt.Sprint(all[MaxDeadLetterPage].Pos) {
+	if count := strings.Count(got.body, `"pos":`); count != api.MaxDeadLetterPage || got.header.Get("Botnode-Cursor") != fmt.Sprint(all[api.MaxDeadLetterPage].Pos) {
 		t.Errorf("without a page: %d, cursor %q", count, got.header.Get("Botnode-Cursor"))
 	}
 	for handler, want := range map[string]int{"odd": n, "even": n / 2, "none": 0} {
@@ -91,7 +93,7 @@ func TestDeadLettersOfAnOlderNode(t *testing.T) {
 		_, _ = fmt.Fprint(w, `[{"pos":3},{"pos":7}]`)
 	}))
 	defer old.Close()
-	all, err := (&Client{BaseURL: old.URL}).DeadLetters(t.Context())
+	all, err := (&api.Client{BaseURL: old.URL}).DeadLetters(t.Context())
 	if err != nil || len(all) != 2 || all[0].Pos != 3 || all[1].Pos != 7 {
 		t.Errorf("%+v, %v", all, err)
 	}
@@ -101,11 +103,11 @@ func TestDeadLettersOfAnOlderNode(t *testing.T) {
 func TestDeadLettersTakeTheirCursor(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	bury(t, f, 2)
+	addDeadLetters(t, f, 2)
 	list := serve(t, ServerOptions{Backend: f.backend()}) + "/v1/dead-letters?limit=1"
-	cursor := ask(t, "GET", list, "").header.Get(cursorHeader)
+	cursor := ask(t, "GET", list, "").header.Get(wire.CursorHeader)
 	got := ask(t, "GET", list+"&cursor="+cursor, "")
-	if !strings.HasPrefix(got.body, `[{"pos":`+cursor+",") || got.header.Get(cursorHeader) != "" {
+	if !strings.HasPrefix(got.body, `[{"pos":`+cursor+",") || got.header.Get(wire.CursorHeader) != "" {
 		t.Errorf("the page at %s: %+v", cursor, got)
 	}
 }

@@ -5,13 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"net/http/pprof"
-	"net/url"
+	runtimepprof "runtime/pprof"
 	"strconv"
 	"time"
 
-	runtimepprof "runtime/pprof"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // Debugger collects diagnostics of a cluster, as far as one node can.
@@ -34,7 +33,8 @@ func (q *request) seconds(otherwise time.Duration) (time.Duration, error) {
 	if d := time.Duration(n) * time.Second; err == nil && n >= 0 && d <= maxProfile {
 		return d, nil
 	}
-	return 0, fmt.Errorf("%w: seconds=%s is no number from 0 to %.0f", ErrBadRequest, text, maxProfile.Seconds())
+	return 0, fmt.Errorf("%w: invalid seconds %q: must be a number from 0 to %.0f",
+		errs.ErrBadRequest, text, maxProfile.Seconds())
 }
 
 // debugRoutes serve bundles if there is a Debugger.
@@ -42,7 +42,7 @@ type debugRoutes struct{ Debugger }
 
 func (r debugRoutes) bundle(q *request) error {
 	if r.Debugger == nil {
-		return fmt.Errorf("%w: this node has no bundle", ErrNotFound)
+		return fmt.Errorf("%w: this node doesn't serve debug bundles", errs.ErrNotFound)
 	}
 	profile, err := q.seconds(5 * time.Second)
 	if err != nil {
@@ -53,7 +53,7 @@ func (r debugRoutes) bundle(q *request) error {
 		return err
 	}
 	q.w.Header().Set("Content-Type", "application/zip")
-	q.begun = true
+	q.headerSent = true
 	_, err = q.w.Write(whole.Bytes())
 	return err
 }
@@ -72,7 +72,8 @@ func getProfile(q *request) error {
 	case name == "trace":
 		pprof.Trace(q.w, q.Request)
 	case runtimepprof.Lookup(name) == nil:
-		return WithHint(fmt.Errorf("%w: there is no profile %q", ErrNotFound, name), "there are profile, trace"+profiles())
+		return errs.WithHint(fmt.Errorf("%w: unknown profile %q", errs.ErrNotFound, name),
+			"valid profiles: profile, trace"+profiles())
 	default:
 		pprof.Handler(name).ServeHTTP(q.w, q.Request)
 	}
@@ -85,13 +86,4 @@ func profiles() (list string) {
 		list += ", " + p.Name()
 	}
 	return list
-}
-
-// DebugBundle writes the diagnostics of all nodes to w as a zip archive. profile is the duration of
-// the CPU profile, at most 30 s.
-func (c *Client) DebugBundle(ctx context.Context, w io.Writer, profile time.Duration) (int64, error) {
-	return c.save(ctx, call{
-		method: http.MethodGet, path: "/v1/debug/bundle",
-		query: url.Values{"seconds": {strconv.Itoa(int(profile.Seconds()))}},
-	}, w)
 }

@@ -7,8 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // eventPage and eventPageBytes bound the entries that are read under one lock of the state.
@@ -18,13 +20,6 @@ const (
 	eventPageBytes = 1 << 20
 	keepAlive      = 15 * time.Second
 )
-
-// Gap says that events between two positions are not in the stream any more.
-type Gap struct {
-	From   uint64 `json:"from"` // the first position that is missing
-	To     uint64 `json:"to"`   // the last
-	Reason string `json:"reason"`
-}
 
 // eventStream is a reader of a bot's journal.
 type eventStream struct {
@@ -49,7 +44,7 @@ func getEvents(q *request) error {
 	h := q.w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
-	q.unbounded()
+	q.clearDeadlines()
 	return st.run()
 }
 
@@ -62,13 +57,14 @@ func (q *request) eventStream() (*eventStream, error) {
 	e := &eventStream{q: q, bot: bot, kind: query.Get("type"), follow: query.Get("follow") != "0"}
 	if g := query.Get("guild"); g != "" {
 		if e.guild, err = discord.ParseSnowflake(g); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
+			return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 		}
 	}
 	if last := q.Header.Get("Last-Event-ID"); last != "" {
 		n, err := strconv.ParseUint(last, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%w: Last-Event-ID %q is not a position", ErrBadRequest, last)
+			return nil, fmt.Errorf("%w: invalid Last-Event-ID %q: must be the numeric id of an event",
+				errs.ErrBadRequest, last)
 		}
 		e.next = n + 1
 	} else if query.Has("from") {
@@ -107,7 +103,7 @@ func (e *eventStream) begin(b *fsm.Bot) {
 }
 
 func (e *eventStream) run() error {
-	e.q.begun = true
+	e.q.headerSent = true
 	beat := time.NewTicker(keepAlive)
 	defer beat.Stop()
 	// The first id gives the stream's position, so that a client that disconnects before the first
@@ -136,7 +132,7 @@ func (e *eventStream) run() error {
 			}
 		case <-e.q.Context().Done():
 			return nil
-		case <-e.q.ends.Done():
+		case <-e.q.shutdown.Done():
 			return nil
 		}
 	}
@@ -145,7 +141,7 @@ func (e *eventStream) run() error {
 // step sends at most a page of the available events and reports whether there are more.
 func (e *eventStream) step() (bool, error) {
 	var entries []*fsm.Entry
-	var gap *Gap
+	var gap *api.Gap
 	more := false
 	e.changed = e.q.state.Changed() // before reading, so that no change is missed
 	if err := e.q.viewBot(e.bot, func(b *fsm.Bot) { entries, gap, more = e.read(b) }); err != nil {
@@ -170,18 +166,21 @@ func (e *eventStream) step() (bool, error) {
 }
 
 // read returns a page of the entries from e.next on, the gap before them, and whether there are more.
-func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *Gap, more bool) {
+func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *api.Gap, more bool) {
 	first := b.RetainedFirst()
 	if first == 0 {
 		first = b.LastPos + 1
 	}
 	switch {
 	case e.next < first:
-		gap = &Gap{From: e.next, To: first - 1, Reason: "behind the retention"}
+		gap = &api.Gap{From: e.next, To: first - 1, Reason: "behind the retention"}
 		e.next = first
 	case e.next > b.LastPos+1:
 		// Positions only rise within a generation, so the state was restored.
-		gap = &Gap{From: b.LastPos + 1, To: e.next - 1, Reason: "the state was restored, or the position is none yet"}
+		gap = &api.Gap{
+			From: b.LastPos + 1, To: e.next - 1, Reason: "a backup was restored, " +
+				"or the requested position is past the newest event",
+		}
 		e.next = b.LastPos + 1
 	}
 	size := 0
@@ -196,7 +195,9 @@ func (e *eventStream) read(b *fsm.Bot) (entries []*fsm.Entry, gap *Gap, more boo
 
 // eventJSON encodes an entry on one line. Data that isn't JSON becomes a string.
 func eventJSON(bot string, en *fsm.Entry) []byte {
-	ev := Event{Pos: en.Pos, Bot: bot, Shard: int(en.Shard.Index), Seq: en.S, Type: en.Type, AtMS: en.At, Data: en.Raw}
+	ev := api.Event{
+		Pos: en.Pos, Bot: bot, Shard: int(en.Shard.Index), Seq: en.S, Type: en.Type, AtMS: en.At, Data: en.Raw,
+	}
 	if en.Guild != 0 {
 		ev.Guild = en.Guild.String()
 	}
@@ -212,7 +213,7 @@ func eventJSON(bot string, en *fsm.Entry) []byte {
 }
 
 func (e *eventStream) write(b []byte) error {
-	e.q.piece()
+	e.q.extendDeadline()
 	if _, err := e.q.w.Write(b); err != nil {
 		return err
 	}

@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -32,7 +34,7 @@ type fake struct {
 	index  uint64
 	calls  []string
 	err    error
-	status Status
+	status api.Status
 	ready  []Check
 	live   error
 	onSync func()        // if set, what a Sync brings
@@ -77,13 +79,13 @@ func (f *fake) fill() {
 	f.apply(&fsm.Init{ClusterID: "c1"}, &fsm.Rules{N: fsm.KnownRules}, &fsm.Up{Node: testNode})
 	f.addBot("default")
 	f.event(2, "GUILD_CREATE", guildJSON)
-	f.status = Status{
-		Schema: 1, Version: "v1", ClusterID: "c1", ID: "mike", Health: "ok", State: "leader", Leader: &LeaderID{"mike"}, AppliedIndex: 5,
-		Problems: []Problem{{Code: "few_voters"}},
-		Nodes:    []Node{{ID: "mike", Voter: true, Alive: true, Shards: 1, MemoryBytes: 1 << 20}},
-		Bots:     []Bot{{Name: "default", ShardsByState: map[string]int{"ready": 1}}},
-		Shards: []Shard{{Bot: "default", ID: 0, Total: 1, Owner: "mike", State: "ready", LatencyMS: 12,
-			LastTakeover: &Takeover{Kind: "failover", GapMS: 20}}},
+	f.status = api.Status{
+		Schema: 1, Version: "v1", ClusterID: "c1", ID: "mike", Health: "ok", State: "leader", Leader: &api.LeaderID{ID: "mike"}, AppliedIndex: 5,
+		Problems: []api.Problem{{Code: "few_voters"}},
+		Nodes:    []api.Node{{ID: "mike", Voter: true, Alive: true, Shards: 1, MemoryBytes: 1 << 20}},
+		Bots:     []api.Bot{{Name: "default", ShardsByState: map[string]int{"ready": 1}}},
+		Shards: []api.Shard{{Bot: "default", ID: 0, Total: 1, Owner: "mike", State: "ready", LatencyMS: 12,
+			LastTakeover: &api.Takeover{Kind: "failover", GapMS: 20}}},
 	}
 }
 
@@ -156,7 +158,7 @@ func (f *fake) last() string {
 	return last
 }
 
-func (f *fake) Status(context.Context) (Status, error) {
+func (f *fake) Status(context.Context) (api.Status, error) {
 	st := f.status
 	st.Nodes, st.Bots, st.Shards = slices.Clone(st.Nodes), slices.Clone(st.Bots), slices.Clone(st.Shards)
 	return st, f.called("status")
@@ -164,27 +166,27 @@ func (f *fake) Status(context.Context) (Status, error) {
 func (f *fake) Live() error    { return f.live }
 func (f *fake) Ready() []Check { return append([]Check{{Name: "member"}}, f.ready...) }
 
-func (f *fake) Init(context.Context) (InitResult, error) {
-	return InitResult{ClusterID: "c1", Made: true}, f.called("init")
+func (f *fake) Init(context.Context) (api.InitResult, error) {
+	return api.InitResult{ClusterID: "c1", Made: true}, f.called("init")
 }
 
-func (f *fake) Join(ctx context.Context, peer, token string, stage func(string)) (JoinResult, error) {
+func (f *fake) Join(ctx context.Context, peer, token string, stage func(string)) (api.JoinResult, error) {
 	if f.hold != nil {
 		close(f.hold)
 		<-ctx.Done()
-		return JoinResult{}, ctx.Err()
+		return api.JoinResult{}, ctx.Err()
 	}
 	if peer == "early:1" {
-		return JoinResult{}, WithHint(ErrRefused, "not you")
+		return api.JoinResult{}, errs.WithHint(errs.ErrRefused, "not you")
 	}
 	if stage != nil {
 		stage("contacted")
 		stage("voter")
 	}
-	return JoinResult{ClusterID: "c1", TookMS: 5}, f.called("join %s", strings.TrimSuffix(peer+" with "+token, " with "))
+	return api.JoinResult{ClusterID: "c1", TookMS: 5}, f.called("join %s", strings.TrimSuffix(peer+" with "+token, " with "))
 }
-func (f *fake) CreateJoinToken(_ context.Context, life time.Duration) (JoinToken, error) {
-	return JoinToken{ID: "t1", ExpiresMS: 5, Token: "the-token"}, f.called("create join token %s", life)
+func (f *fake) CreateJoinToken(_ context.Context, life time.Duration) (api.JoinToken, error) {
+	return api.JoinToken{ID: "t1", ExpiresMS: 5, Token: "the-token"}, f.called("create join token %s", life)
 }
 func (f *fake) AccountID(context.Context, string) (discord.Snowflake, error) { return 123, nil }
 
@@ -193,7 +195,7 @@ func told(c fsm.Command) string {
 	switch c := c.(type) {
 	case *fsm.KVWrite:
 		return "kv " + c.Change.Key
-	case *fsm.Dead:
+	case *fsm.ResolveDeadLetter:
 		return fmt.Sprintf("dead %s %d %t", c.Bot, c.Pos, c.Retry)
 	case *fsm.Configure:
 		return fmt.Sprintf("configure %s %d", c.Bot, c.Rev)
@@ -235,15 +237,17 @@ func (f *fake) WaitApplied(context.Context, uint64) error { return nil }
 func (f *fake) Leader() consensus.Leader                  { return consensus.Leader{ID: "mike", Known: true} }
 func (f *fake) Member() bool                              { return true }
 
-func (f *fake) BotToken(bot string) BotToken {
-	return BotToken{Bot: bot, Sealed: true, Revision: 2, Epoch: 1, Uses: "sealed"}
+func (f *fake) BotToken(bot string) api.BotToken {
+	return api.BotToken{Bot: bot, Sealed: true, Revision: 2, Epoch: 1, Uses: "sealed"}
 }
 func (f *fake) SetBotToken(_ context.Context, bot, token string) error {
 	return f.called("bot token of %s: %s", bot, token)
 }
-func (f *fake) Finalize(context.Context) (Finalized, error) { return Finalized{}, f.called("finalize") }
+func (f *fake) Finalize(context.Context) (api.Finalized, error) {
+	return api.Finalized{}, f.called("finalize")
+}
 
-func (f *fake) FindOrigin(_ context.Context, o Origin) string { return strings.Join(o.Addrs, ",") }
+func (f *fake) FindOrigin(_ context.Context, o api.Origin) string { return strings.Join(o.Addrs, ",") }
 
 func (f *fake) AddBot(_ context.Context, bot string) error { return f.called("add bot %s", bot) }
 
@@ -253,11 +257,11 @@ func (f *fake) DropBotToken(_ context.Context, bot string) error {
 	return f.called("drop token of %s", bot)
 }
 
-func (f *fake) TLS() TLS {
-	return TLS{Enabled: true, Epoch: 1, Members: []TLSMember{{ID: "joe", Holds: 1}}, Authorities: []TLSAuthority{}}
+func (f *fake) TLS() api.TLS {
+	return api.TLS{Enabled: true, Epoch: 1, Members: []api.TLSMember{{ID: "joe", Holds: 1}}, Authorities: []api.TLSAuthority{}}
 }
-func (f *fake) Examine(context.Context) []Examination {
-	return []Examination{{ID: "joe", SyncMS: 2, Linked: []string{}, Gossips: []string{}}}
+func (f *fake) Examine(context.Context) []api.Examination {
+	return []api.Examination{{ID: "joe", SyncMS: 2, Linked: []string{}, Gossips: []string{}}}
 }
 func (f *fake) RotateTLS(context.Context) error { return f.called("rotate") }
 func (f *fake) BackupKey() (string, error)      { return "the-key", f.called("backup key") }
@@ -277,22 +281,22 @@ func (f *fake) TransferLeadership(_ context.Context, to string) error {
 func (f *fake) MoveShard(_ context.Context, bot string, index int, to string) error {
 	return f.called("move %s/%d to %s", bot, index, to)
 }
-func (f *fake) DisconnectShard(_ context.Context, bot string, index int, drain time.Duration) (Resume, error) {
-	r := Resume{Schema: 1, Bot: bot, Shard: index, Total: 4, SessionID: "s", ResumeURL: "wss://r", Seq: 7, Guilds: 1, Undone: 1}
+func (f *fake) DisconnectShard(_ context.Context, bot string, index int, drain time.Duration) (api.Resume, error) {
+	r := api.Resume{Schema: 1, Bot: bot, Shard: index, Total: 4, SessionID: "s", ResumeURL: "wss://r", Seq: 7, Guilds: 1, Undone: 1}
 	return r, f.called("disconnect %s/%d within %v", bot, index, drain)
 }
-func (f *fake) RenewShard(_ context.Context, bot string, index int) (Shard, error) {
-	return Shard{Bot: bot, ID: index, State: "ready"}, f.called("renew %s/%d", bot, index)
+func (f *fake) RenewShard(_ context.Context, bot string, index int) (api.Shard, error) {
+	return api.Shard{Bot: bot, ID: index, State: "ready"}, f.called("renew %s/%d", bot, index)
 }
-func (f *fake) Reshard(_ context.Context, bot string, req ReshardRequest) (Reshard, error) {
-	return Reshard{Bot: bot, From: 2, To: req.To}, f.called("reshard %s to %d, dry %t, abort %t", bot, req.To, req.DryRun, req.Abort)
+func (f *fake) Reshard(_ context.Context, bot string, req api.ReshardRequest) (api.Reshard, error) {
+	return api.Reshard{Bot: bot, From: 2, To: req.To}, f.called("reshard %s to %d, dry %t, abort %t", bot, req.To, req.DryRun, req.Abort)
 }
-func (f *fake) ConnectShard(_ context.Context, bot string, index int, req ConnectRequest) (Shard, error) {
+func (f *fake) ConnectShard(_ context.Context, bot string, index int, req api.ConnectRequest) (api.Shard, error) {
 	call := fmt.Sprintf("connect %s/%d of %d to %q", bot, index, req.Of, req.To)
 	if req.Resume != nil {
 		call += fmt.Sprintf(" from %d", req.Resume.Seq)
 	}
-	return Shard{Bot: bot, ID: index, Total: req.Of, State: "ready"}, f.called("%s", call)
+	return api.Shard{Bot: bot, ID: index, Total: req.Of, State: "ready"}, f.called("%s", call)
 }
 func (f *fake) ImportShard(_ context.Context, bot string, index, of int, evs []fsm.Imported) error {
 	return f.called("import %d events into %s/%d of %d", len(evs), bot, index, of)
@@ -300,12 +304,12 @@ func (f *fake) ImportShard(_ context.Context, bot string, index, of int, evs []f
 func (f *fake) Takeover(_ context.Context, bot, to string) error {
 	return f.called("takeover %s to %s", bot, to)
 }
-func (f *fake) RestoreSnapshot(_ context.Context, from io.Reader, o RestoreOptions) (RestoreResult, error) {
+func (f *fake) RestoreSnapshot(_ context.Context, from io.Reader, o api.RestoreOptions) (api.RestoreResult, error) {
 	b, err := io.ReadAll(from)
 	if err != nil {
-		return RestoreResult{}, err
+		return api.RestoreResult{}, err
 	}
-	return RestoreResult{Generation: 7, SessionsKept: o.KeepSessions}, f.called("restore %s into %s, keep %t", b, o.ClusterID, o.KeepSessions)
+	return api.RestoreResult{Generation: 7, SessionsKept: o.KeepSessions}, f.called("restore %s into %s, keep %t", b, o.ClusterID, o.KeepSessions)
 }
 
 func (f *fake) SaveSnapshot(_ context.Context, w io.Writer) error {

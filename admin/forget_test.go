@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -15,9 +16,9 @@ type erasingNode struct {
 	erase func()
 }
 
-func (n erasingNode) Status(context.Context) (Status, error) {
+func (n erasingNode) Status(context.Context) (api.Status, error) {
 	n.erase()
-	return Status{Nodes: []Node{{ID: testNode.ID, Alive: true}}}, nil
+	return api.Status{Nodes: []api.Node{{ID: testNode.ID, Alive: true}}}, nil
 }
 
 func TestForgetNamesAnEventThatWasPendingAtTheSnapshot(t *testing.T) {
@@ -25,17 +26,17 @@ func TestForgetNamesAnEventThatWasPendingAtTheSnapshot(t *testing.T) {
 	f := newFake(t)
 	f.apply(&fsm.Rules{N: fsm.KnownRules})
 	giveUp(f, "disk full")
-	f.apply(&fsm.Dead{Bot: "default", Pos: 2, Retry: true})
+	f.apply(&fsm.ResolveDeadLetter{Bot: "default", Pos: 2, Retry: true})
 	backend := f.backend()
 	backend.Reporter = erasingNode{f, sync.OnceFunc(func() {
 		f.apply(&fsm.Sweep{Bot: "default", Most: 100})
 		f.apply(&fsm.Erased{Node: testNode.ID, N: 1})
 		f.apply(&fsm.Done{Bot: "default", Shard: testShard, Pos: 2, Handler: "save", Runner: testNode})
 	})}
-	client := &Client{BaseURL: serve(t, ServerOptions{Backend: backend})}
-	got, err := client.Forget(t.Context(), ForgetRequest{User: 5})
+	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: backend})}
+	got, err := client.Forget(t.Context(), api.ForgetRequest{User: 5})
 	must(t, err)
-	if !slices.ContainsFunc(got.Remains, func(r Remainder) bool { return r.Kind == "pending_events" && r.Count == 1 }) {
+	if !slices.ContainsFunc(got.Remains, func(r api.Remainder) bool { return r.Kind == "pending_events" && r.Count == 1 }) {
 		t.Errorf("what remains: %+v", got.Remains)
 	}
 }

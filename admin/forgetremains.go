@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 )
@@ -23,22 +24,24 @@ func (q *request) pendingOf(subject fsm.Subject) map[string]int {
 }
 
 // remains lists what an erasure has left of a subject. pending is pendingOf at its beginning.
-func (q *request) remains(subject fsm.Subject, pending map[string]int, down []string) (out []Remainder) {
+func (q *request) remains(subject fsm.Subject, pending map[string]int, down []string) (out []api.Remainder) {
 	for _, bot := range q.botNames() {
 		out = append(out, q.remainsIn(bot, subject, pending[bot])...)
 	}
 	if len(down) > 0 {
-		out = append(out, Remainder{Kind: "nodes", Count: len(down), Message: "the disks of nodes that are down (" +
-			strings.Join(down, ", ") + "): each erases its own when it is back"})
+		out = append(out, api.Remainder{Kind: "nodes", Count: len(down), Message: "data on the nodes that are down " +
+			"(" + strings.Join(down, ", ") + "): each node erases it when it is back"})
 	}
 	return append(out,
-		Remainder{Kind: "backups", Message: "backups from before now: delete them, or forget again after a restore"},
-		Remainder{Kind: "logs", Message: "log output and traces that have left the nodes, and what programs keep"},
+		api.Remainder{Kind: "quotes", Message: "text that the bot or other users have copied into their own messages"},
+		api.Remainder{Kind: "backups", Message: "existing backups: " +
+			"delete them, or run `botnode forget` again after a restore"},
+		api.Remainder{Kind: "logs", Message: "exported logs and traces, and data that your own code keeps"},
 	)
 }
 
 // remainsIn lists what one bot still has of a subject.
-func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out []Remainder) {
+func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out []api.Remainder) {
 	var held *fsm.Holdings
 	var guilds, keys int
 	var present bool
@@ -52,17 +55,20 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 	}
 	add := func(kind string, count int, format string, args ...any) {
 		if count > 0 {
-			out = append(out, Remainder{Kind: kind, Bot: bot, Count: count, Message: fmt.Sprintf(format, args...)})
+			out = append(out, api.Remainder{Kind: kind, Bot: bot, Count: count, Message: fmt.Sprintf(format, args...)})
 		}
 	}
 	events := max(held.EventsOf(subject), pending)
 	add("pending_events", events,
-		"%s that handlers hadn't finished, or that came later: forget again once handlers and workers are done",
+		"%s that handlers hadn't finished, or that arrived during the erasure: "+
+			"run `botnode forget` again once handlers and workers are done",
 		plural.Of(events, "event"))
-	add("members", guilds, "the cached member in %s, until the user leaves", plural.Of(guilds, "guild"))
+	add("members", guilds, "the user's cached member data in %s, "+
+		"kept until the user leaves", plural.Of(guilds, "guild"))
 	if present {
 		add("guild", 1, "the cached guild with its channels and members, until the bot leaves it")
 	}
-	add("store", keys, "the bot's own store and timers (%s), which aren't searched", plural.Of(keys, "key"))
+	add("store", keys, "the bot's own store and timers (%s), "+
+		"which `botnode forget` doesn't search", plural.Of(keys, "key"))
 	return out
 }

@@ -9,10 +9,12 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -22,8 +24,8 @@ const (
 	maxGuildTimers = 20
 )
 
-// answering are the permissions that a bot needs to answer in a channel in the usual ways.
-var answering = []struct {
+// replyPermissions are the permissions that a bot needs to answer in a channel in the usual ways.
+var replyPermissions = []struct {
 	bit  dgo.Permissions
 	name string
 }{
@@ -42,7 +44,7 @@ func describeGuild(q *request) error {
 	if err != nil {
 		return err
 	}
-	out := Guild{ID: id.String(), Lacks: []string{}, Channels: []ChannelLacks{}, Timers: []Timer{}}
+	out := api.Guild{ID: id.String(), Lacks: []string{}, Channels: []api.ChannelLacks{}, Timers: []api.Timer{}}
 	var c *cache.Cache
 	err = q.view(func(b *fsm.Bot) {
 		out.Bot, c = b.Name, b.Cache().Freeze()
@@ -52,30 +54,31 @@ func describeGuild(q *request) error {
 		return err
 	}
 	var in bool
-	if out.Unavailable, in = c.Home(id); !in {
-		return fmt.Errorf("%w: the bot is not in guild %s, or this cluster doesn't run its shard", ErrNotFound, id)
+	out.Unavailable, in = c.Home(id)
+	if !in {
+		return fmt.Errorf("%w: the bot is not in guild %s, or this cluster doesn't run its shard", errs.ErrNotFound, id)
 	}
 	raw, _ := c.Guild(id)
 	out.Name = textOf(raw, "name")
 	out.Members, _ = jsonscan.Int(jsonscan.Get(raw, "member_count"))
-	if err := out.findLacks(c, id); err != nil {
+	if err := findMissingPermissions(&out, c, id); err != nil {
 		out.Unknown = err.Error()
 	}
-	if err := out.findTimers(q, id); err != nil {
+	if err := findTimers(&out, q, id); err != nil {
 		return err
 	}
 	return q.json(out)
 }
 
-// findLacks fills in the permissions that the bot lacks in the guild and in its text channels.
-func (g *Guild) findLacks(c *cache.Cache, guild discord.Snowflake) error {
+// findMissingPermissions fills in the permissions that the bot lacks in the guild and in its text channels.
+func findMissingPermissions(g *api.Guild, c *cache.Cache, guild discord.Snowflake) error {
 	raw, ok := c.MemberWithUser(guild, discord.Snowflake(jsonscan.ID(jsonscan.Get(c.Self(), "id"))))
 	if !ok {
-		return errors.New("the bot's own member is not cached")
+		return errors.New("the bot's member object for this guild is not cached")
 	}
 	var self dgo.Member
 	if err := json.Unmarshal(raw, &self); err != nil {
-		return fmt.Errorf("the bot's own member can't be read: %w", err)
+		return fmt.Errorf("can't decode the bot's member object for this guild: %w", err)
 	}
 	self.GuildID = snowflake.ID(guild)
 	now := time.Now()
@@ -83,7 +86,7 @@ func (g *Guild) findLacks(c *cache.Cache, guild discord.Snowflake) error {
 	if err != nil {
 		return err
 	}
-	g.Lacks = lacking(has)
+	g.Lacks = missingPermissions(has)
 	if _, kept := c.Count(cache.Channels); !kept {
 		return errors.New("channels are not cached")
 	}
@@ -95,20 +98,21 @@ func (g *Guild) findLacks(c *cache.Cache, guild discord.Snowflake) error {
 		if has, err = cacheview.Permissions(c, &self, id, now); err != nil {
 			return err
 		}
-		lacks := lacking(has)
+		lacks := missingPermissions(has)
 		if has == 0 {
 			lacks = lacks[:1] // without View Channel nothing else counts
 		}
 		if len(lacks) > 0 {
-			g.Channels = append(g.Channels, ChannelLacks{ID: id.String(), Name: textOf(channel, "name"), Lacks: lacks})
+			g.Channels = append(g.Channels,
+				api.ChannelLacks{ID: id.String(), Name: textOf(channel, "name"), Lacks: lacks})
 		}
 	}
 	return nil
 }
 
-func lacking(has dgo.Permissions) []string {
+func missingPermissions(has dgo.Permissions) []string {
 	names := []string{}
-	for _, p := range answering {
+	for _, p := range replyPermissions {
 		if !has.Has(p.bit) {
 			names = append(names, p.name)
 		}
@@ -117,10 +121,10 @@ func lacking(has dgo.Permissions) []string {
 }
 
 // findTimers fills in the guild's timers.
-func (g *Guild) findTimers(q *request, guild discord.Snowflake) error {
+func findTimers(g *api.Guild, q *request, guild discord.Snowflake) error {
 	var from fsm.Timer
 	for read := 0; read < maxTimersRead; {
-		p, err := q.readTimers("", from, MaxTimerPage)
+		p, err := q.readTimers("", from, api.MaxTimerPage)
 		if err != nil {
 			return err
 		}
@@ -129,7 +133,8 @@ func (g *Guild) findTimers(q *request, guild discord.Snowflake) error {
 			if t.Guild() != guild {
 				continue
 			}
-			if g.TimerCount++; len(g.Timers) < maxGuildTimers {
+			g.TimerCount++
+			if len(g.Timers) < maxGuildTimers {
 				g.Timers = append(g.Timers, timerOf(p.bot, t))
 			}
 		}

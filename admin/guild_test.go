@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -12,7 +13,7 @@ func TestGuild(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	withFunctions(f)
-	for i := range MaxTimerPage + 10 {
+	for i := range api.MaxTimerPage + 10 {
 		setTimer(f, uint64(i+1), "remind", fmt.Sprint(i), int64(i+1), fmt.Sprintf(`{"guild_id":"%d","value":1}`, 7+i%2))
 	}
 	f.apply(&fsm.Ready{Bot: "default", Shard: testShard, Epoch: 1, After: 1, SID: "s2", URL: "u", S: 1, At: 1,
@@ -29,15 +30,15 @@ func TestGuild(t *testing.T) {
 		Evs: []fsm.Event{{S: 2, Type: "GUILD_CREATE", Guild: 7, Raw: []byte(guild)}}})
 	base := serve(t, ServerOptions{Backend: f.backend()}) + "/v1/guilds/"
 
-	g, _ := answerOf[Guild](t, "GET", base+"7")
+	g, _ := answerOf[api.Guild](t, "GET", base+"7")
 	const want = "Seven 12 [Attach Files] [{12 hidden [View Channel]} {13 news [Send Messages Embed Links Attach Files]}] "
 	if got := fmt.Sprintln(g.Name, g.Members, g.Lacks, g.Channels, g.Unknown); got != want+"\n" {
 		t.Errorf("got  %swant %s", got, want)
 	}
-	if g.TimerCount != MaxTimerPage/2+5 || len(g.Timers) != maxGuildTimers || g.Timers[1].Key != "2" || g.TimersPartial {
+	if g.TimerCount != api.MaxTimerPage/2+5 || len(g.Timers) != maxGuildTimers || g.Timers[1].Key != "2" || g.TimersPartial {
 		t.Errorf("%d timers: %+v", g.TimerCount, g.Timers)
 	}
-	if g, _ = answerOf[Guild](t, "GET", base+"8"); !g.Unavailable || g.Unknown == "" {
+	if g, _ = answerOf[api.Guild](t, "GET", base+"8"); !g.Unavailable || g.Unknown == "" {
 		t.Errorf("a guild that Discord hasn't sent: %+v", g)
 	}
 	got := ask(t, "POST", strings.TrimSuffix(base, "guilds/")+"forget", `{"user":"7"}`)

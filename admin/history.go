@@ -6,17 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/cause"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // History tells what the nodes have done, and what they will do by schedule.
 type History interface {
 	// Timeline returns the happenings of an Overview.
-	Timeline(ctx context.Context) []Happening
+	Timeline(ctx context.Context) []api.Happening
 	// Series returns the counts of a bot, or of one of its handlers unless that is "". span is an hour or a day.
-	Series(ctx context.Context, bot, handler string, span time.Duration) Series
+	Series(ctx context.Context, bot, handler string, span time.Duration) api.Series
 	// Schedules returns the schedules of a bot's program on this node.
-	Schedules(bot string) []Schedule
+	Schedules(bot string) []api.Schedule
 }
 
 // historyRoutes serve a History.
@@ -36,7 +38,7 @@ func (h historyRoutes) series(q *request) error {
 	query := q.URL.Query()
 	span, ok := spans[query.Get("span")]
 	if !ok {
-		return fmt.Errorf("%w: span=%s is neither hour nor day", ErrBadRequest, query.Get("span"))
+		return fmt.Errorf("%w: invalid span %q: must be hour or day", errs.ErrBadRequest, query.Get("span"))
 	}
 	return q.json(h.Series(q.Context(), bot, query.Get("handler"), span))
 }
@@ -49,7 +51,7 @@ func (h historyRoutes) schedules(q *request) error {
 	if err != nil {
 		return err
 	}
-	return q.json(append([]Schedule{}, h.Schedules(bot)...))
+	return q.json(append([]api.Schedule{}, h.Schedules(bot)...))
 }
 
 // errors lists the timeline's warnings by cause, the newest first. ?bot= leaves out those of other bots, and ?handler=
@@ -62,22 +64,22 @@ func (h historyRoutes) errors(q *request) error {
 	if bot != "" && !slices.Contains(q.botNames(), bot) {
 		return q.unknownBot(bot)
 	}
-	return q.json(errorGroups(slices.DeleteFunc(h.Timeline(q.Context()), func(w Happening) bool {
+	return q.json(errorGroups(slices.DeleteFunc(h.Timeline(q.Context()), func(w api.Happening) bool {
 		ofOtherBot := bot != "" && w.Bot != "" && w.Bot != bot
-		return w.Kind != HappenedWarning || ofOtherBot || handler != "" && w.Handler != handler
+		return w.Kind != api.HappenedWarning || ofOtherBot || handler != "" && w.Handler != handler
 	})))
 }
 
 // errorGroups groups warnings, of which the newest come first.
-func errorGroups(warnings []Happening) []ErrorGroup {
-	groups := []ErrorGroup{}
+func errorGroups(warnings []api.Happening) []api.ErrorGroup {
+	groups := []api.ErrorGroup{}
 	for _, w := range warnings {
-		why := cause.Of(w.Error)
-		id := groupID(w.Bot, w.Code, cause.Of(w.Message), w.Handler, why)
-		i := slices.IndexFunc(groups, func(g ErrorGroup) bool { return g.ID == id })
+		why := errpattern.Of(w.Error)
+		id := groupID(w.Bot, w.Code, errpattern.Of(w.Message), w.Handler, why)
+		i := slices.IndexFunc(groups, func(g api.ErrorGroup) bool { return g.ID == id })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, ErrorGroup{ID: id, Cause: why, Latest: w})
+			groups = append(groups, api.ErrorGroup{ID: id, Cause: why, Latest: w})
 		}
 		g := &groups[i]
 		g.Count += w.Times

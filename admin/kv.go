@@ -1,19 +1,22 @@
 package admin
 
 import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
+	"unicode/utf8"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-)
-
-// Keys are listed in pages of at most MaxKVPage keys. A page also ends once its keys and values reach MaxKVPageBytes.
-const (
-	MaxKVPage      = 10_000
-	MaxKVPageBytes = 4 << 20
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/kvjson"
 )
 
 // kvPath is where keys begin in a path.
@@ -25,7 +28,7 @@ func anyKey(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if key, ok := strings.CutPrefix(r.URL.Path, kvPath); ok {
 			r = r.Clone(r.Context())
-			r.URL.RawPath = kvPath + segment(key)
+			r.URL.RawPath = kvPath + wire.Segment(key)
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -47,12 +50,12 @@ func (q *request) readKV(prefix, from string, limit int) (p kvPage, err error) {
 	case "false":
 		scan = (*fsm.Bot).KVWithoutTimers
 	default:
-		return p, fmt.Errorf("%w: timers=%s is neither true nor false", ErrBadRequest, timers)
+		return p, fmt.Errorf("%w: invalid value %q for timers: must be true or false", errs.ErrBadRequest, timers)
 	}
 	size := 0
 	err = q.view(func(b *fsm.Bot) {
 		for key, it := range scan(b, prefix, from) {
-			if len(p.keys) == limit || size >= MaxKVPageBytes {
+			if len(p.keys) == limit || size >= api.MaxKVPageBytes {
 				p.next = key
 				return
 			}
@@ -65,7 +68,7 @@ func (q *request) readKV(prefix, from string, limit int) (p kvPage, err error) {
 
 // listKV responds with a page of keys. The header Botnode-Cursor has the ?cursor= of the next page.
 func listKV(q *request) error {
-	limit, err := q.limit(MaxKVPage)
+	limit, err := q.limit(api.MaxKVPage)
 	if err != nil {
 		return err
 	}
@@ -75,13 +78,13 @@ func listKV(q *request) error {
 		return err
 	}
 	if p.next != "" {
-		q.w.Header().Set(cursorHeader, toCursor(p.next))
+		q.w.Header().Set(wire.CursorHeader, toCursor(p.next))
 	}
 	q.w.Header().Set("Content-Type", "application/json")
-	q.begun = true
+	q.headerSent = true
 	out := &arrayWriter{q: q}
 	for i, key := range p.keys {
-		if err := out.object(encodeJSON(kvItem(key, p.items[i]))); err != nil {
+		if err := out.object(wire.EncodeJSON(kvItem(key, p.items[i]))); err != nil {
 			return err
 		}
 	}
@@ -96,7 +99,7 @@ func getKV(q *request) error {
 		return err
 	}
 	if !ok {
-		return WithHint(fmt.Errorf("%w: key %q", ErrNotFound, key), "`botnode kv list` shows the keys")
+		return errs.WithHint(fmt.Errorf("%w: key %q", errs.ErrNotFound, key), "`botnode kv list` shows the keys")
 	}
 	q.w.Header().Set("ETag", `"`+strconv.FormatUint(it.Version, 10)+`"`)
 	return q.json(kvItem(key, it))
@@ -113,7 +116,7 @@ func putKV(q *request) error {
 	}
 	value, err := io.ReadAll(q.Body)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrBadRequest, err)
+		return fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 	}
 	return q.writeKV(fsm.KVChange{Value: value, Expires: int64(min(expires, 1<<62))})
 }
@@ -145,4 +148,47 @@ func (q *request) writeKV(change fsm.KVChange) error {
 		return err
 	}
 	return q.json(map[string]any{"key": cmd.Change.Key, "version": now})
+}
+
+// kvItem is what the API shows of a key.
+func kvItem(key string, it fsm.KVItem) api.KVItem {
+	out := api.KVItem{Key: key, Value: it.Value, Version: it.Version, ExpiresMS: it.Expires}
+	if !utf8.ValidString(key) {
+		out.KeyBase64 = []byte(key)
+	}
+	short, err := wire.Compact(it.Value)
+	switch {
+	case err != nil || !utf8.Valid(it.Value):
+		out.Value, _ = json.Marshal(base64.StdEncoding.EncodeToString(it.Value)) // a string always marshals
+		out.Base64 = true
+	case !bytes.Equal(short, it.Value):
+		out.ValueBase64 = it.Value
+	}
+	return out
+}
+
+// importKV writes a list of keys in the form of listKV, all or none.
+func importKV(q *request) error {
+	if err := q.onlyParameters(); err != nil {
+		return err
+	}
+	bot, err := q.bot()
+	if err != nil {
+		return err
+	}
+	list, err := kvjson.Read(q.Body, kvjson.Options{MaxKey: fsm.MaxKey, MaxValue: fsm.MaxValue, Now: time.Now()})
+	if err != nil {
+		return fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+	}
+	if len(list.Keys) > api.MaxKVImport {
+		return fmt.Errorf("%w: too many keys: at most %d per request", errs.ErrBadRequest, api.MaxKVImport)
+	}
+	changes := make([]fsm.KVChange, len(list.Keys))
+	for i, it := range list.Keys {
+		changes[i] = fsm.KVChange{Key: it.Key, Value: it.Value, Expires: it.Expires}
+	}
+	if err := q.state.WriteKeys(q.Context(), bot, changes); err != nil {
+		return err
+	}
+	return q.json(map[string]int{"written": len(list.Keys)})
 }

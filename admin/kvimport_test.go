@@ -7,19 +7,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 func TestManyKeysInOneRequest(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
-	items := make([]KVItem, MaxKVImport+1)
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	items := make([]api.KVItem, api.MaxKVImport+1)
 	for i := range items {
-		items[i] = KVItem{Key: fmt.Sprintf("\xff%05d", i), ValueBase64: fmt.Appendf(nil, "[ %d ]", i),
+		items[i] = api.KVItem{Key: fmt.Sprintf("\xff%05d", i), ValueBase64: fmt.Appendf(nil, "[ %d ]", i),
 			ExpiresMS: int64(i)}
 	}
-	if err := c.CopyKVs(t.Context(), items); !errors.Is(err, ErrBadRequest) || f.last() != "" {
+	if err := c.CopyKVs(t.Context(), items); !errors.Is(err, errs.ErrBadRequest) || f.last() != "" {
 		t.Errorf("too many: %v", err)
 	}
 	items = items[:100]
@@ -37,7 +39,7 @@ func TestManyKeysInOneRequest(t *testing.T) {
 
 	// no_quorum promises that nothing has changed.
 	f.fail(consensus.ErrNoLeader)
-	if err := c.CopyKVs(t.Context(), items); !errors.Is(err, ErrNoQuorum) {
+	if err := c.CopyKVs(t.Context(), items); !errors.Is(err, errs.ErrNoQuorum) {
 		t.Errorf("no key is written: %v", err)
 	}
 }

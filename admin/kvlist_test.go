@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -34,7 +35,7 @@ func anyBytes(r *rand.Rand) string {
 func TestEveryKeyIsListedOnce(t *testing.T) {
 	t.Parallel()
 	from, to := newFake(t), newFake(t)
-	c, other := &Client{BaseURL: serve(t, ServerOptions{Backend: from.backend()})}, &Client{BaseURL: serve(t, ServerOptions{Backend: to.backend()})}
+	c, other := &api.Client{BaseURL: serve(t, ServerOptions{Backend: from.backend()})}, &api.Client{BaseURL: serve(t, ServerOptions{Backend: to.backend()})}
 	r := rand.New(rand.NewPCG(1, 2))
 	want := map[string]fsm.KVItem{}
 	for i := range 300 {
@@ -57,7 +58,7 @@ func TestEveryKeyIsListedOnce(t *testing.T) {
 			for _, it := range items {
 				got = append(got, it.Key)
 				text, err := json.Marshal(it)
-				var copied KVItem
+				var copied api.KVItem
 				if err == nil {
 					err = json.Unmarshal(text, &copied)
 				}
@@ -109,10 +110,10 @@ func TestListsOfKeysAreBounded(t *testing.T) {
 		f.apply(&fsm.KVWrite{Bot: "default", ID: uint64(i + 1), Change: fsm.KVChange{Key: fmt.Sprintf("%02d", i), Value: bytes.Repeat([]byte{0xff}, fsm.MaxValue)}})
 	}
 	got := ask(t, "GET", base+"/v1/kv", "")
-	if most := (MaxKVPageBytes + fsm.MaxValue) * 3 / 2; len(got.body) > most || got.header.Get("Botnode-Cursor") == "" {
+	if most := (api.MaxKVPageBytes + fsm.MaxValue) * 3 / 2; len(got.body) > most || got.header.Get("Botnode-Cursor") == "" {
 		t.Errorf("an answer of %d bytes, cursor %q", len(got.body), got.header.Get("Botnode-Cursor"))
 	}
-	all, err := (&Client{BaseURL: base}).KVList(t.Context(), "")
+	all, err := (&api.Client{BaseURL: base}).KVList(t.Context(), "")
 	if err != nil || len(all) != n {
 		t.Errorf("%d keys, %v", len(all), err)
 	}
@@ -141,7 +142,7 @@ func TestKeysAreTakenAsTheyAre(t *testing.T) {
 		if called := f.last(); res.StatusCode != 200 || called != "kv "+key {
 			t.Errorf("%s: %d, %q, want the key %q", path, res.StatusCode, called, key)
 		}
-		var it KVItem
+		var it api.KVItem
 		got := ask(t, "GET", base+"/v1/kv?limit=1&prefix="+url.QueryEscape(key), "")
 		if err := json.Unmarshal([]byte(strings.Trim(got.body, "[]\n")), &it); err != nil || it.Key != key {
 			t.Errorf("%s is listed as %s: %v", path, got.body, err)

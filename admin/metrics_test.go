@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // series gathers a registry into lines "name{label=value,...} value". The value
@@ -58,7 +60,7 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s = %v (there: %t), want %v", name, v, ok, want)
 		}
 	}
-	f.fail(ErrNoQuorum)
+	f.fail(errs.ErrNoQuorum)
 	if _, err := reg.Gather(); err == nil {
 		t.Error("a status that can't be read gives no error")
 	}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestOverviewIsMadeOnce: however many look at the same time, the node works out one answer.
@@ -16,9 +18,9 @@ func TestOverviewIsMadeOnce(t *testing.T) {
 	t.Parallel()
 	var made atomic.Int32
 	release := make(chan struct{})
-	base := serve(t, ServerOptions{Backend: newFake(t).backend(), Overview: func(context.Context) (Overview, error) {
+	base := serve(t, ServerOptions{Backend: newFake(t).backend(), Overview: func(context.Context) (api.Overview, error) {
 		<-release
-		return Overview{AtMS: int64(made.Add(1))}, nil
+		return api.Overview{AtMS: int64(made.Add(1))}, nil
 	}})
 	var wg sync.WaitGroup
 	for range 20 {
@@ -44,7 +46,7 @@ func TestOverviewCompressed(t *testing.T) {
 	if err != nil || a.header.Get("Content-Encoding") != "gzip" {
 		t.Fatalf("%v %v", a.header, err)
 	}
-	var v Overview
+	var v api.Overview
 	if err := json.NewDecoder(r).Decode(&v); err != nil || v.Status.ID != "mike" || len(v.Status.Shards) != 1 {
 		t.Errorf("%+v %v", v, err)
 	}

@@ -9,6 +9,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 func TestFreshnessHeaders(t *testing.T) {
@@ -41,7 +44,7 @@ func TestManyBotsNeedAName(t *testing.T) {
 	if got.status != 404 || !strings.Contains(got.body, "default, second") {
 		t.Errorf("a wrong name: %+v", got)
 	}
-	c, err := (&Client{BaseURL: base, Bot: "second"}).Config(t.Context())
+	c, err := (&api.Client{BaseURL: base, Bot: "second"}).Config(t.Context())
 	if err != nil || c.Bot != "second" {
 		t.Errorf("client: %+v, %v", c, err)
 	}
@@ -52,7 +55,7 @@ func TestStatusShowsTheWorstShards(t *testing.T) {
 	f := newFake(t)
 	f.status.Shards = nil
 	for i := range 100 {
-		sh := Shard{Bot: "default", ID: i, Total: 100, State: "ready"}
+		sh := api.Shard{Bot: "default", ID: i, Total: 100, State: "ready"}
 		switch i {
 		case 40:
 			sh.State = "unassigned"
@@ -63,7 +66,7 @@ func TestStatusShowsTheWorstShards(t *testing.T) {
 		}
 		f.status.Shards = append(f.status.Shards, sh)
 	}
-	client := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	st, err := client.Status(t.Context(), false)
 	if err != nil || len(st.Shards) != worstShards {
 		t.Fatalf("%d shards, %v", len(st.Shards), err)
@@ -108,7 +111,7 @@ func TestLongListsAreReadInSteps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.page = 10
+	s.pageSize = 10
 	s.Start()
 	defer func() {
 		http.DefaultClient.CloseIdleConnections()
@@ -146,10 +149,10 @@ func manyChannels(n int) string {
 func TestSnapshotThatFails(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	client := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
-	f.fail(ErrNotReady)
+	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f.fail(errs.ErrNotReady)
 	var b strings.Builder
-	if _, err := client.SaveSnapshot(t.Context(), &b); !errors.Is(err, ErrNotReady) || b.Len() > 0 {
+	if _, err := client.SaveSnapshot(t.Context(), &b); !errors.Is(err, errs.ErrNotReady) || b.Len() > 0 {
 		t.Errorf("failed: %v, %q", err, b.String())
 	}
 	if n, err := client.SaveSnapshot(t.Context(), &b); err != nil || n != 8 || b.String() != "SNAPSHOT" {
@@ -160,8 +163,8 @@ func TestSnapshotThatFails(t *testing.T) {
 // unready refuses a restore before it reads a byte of it.
 type unready struct{ *fake }
 
-func (unready) RestoreSnapshot(context.Context, io.Reader, RestoreOptions) (RestoreResult, error) {
-	return RestoreResult{}, ErrNotReady
+func (unready) RestoreSnapshot(context.Context, io.Reader, api.RestoreOptions) (api.RestoreResult, error) {
+	return api.RestoreResult{}, errs.ErrNotReady
 }
 
 // TestRefusedRestoreIsHeard: the answer comes before a large file was sent, and isn't lost.
@@ -169,11 +172,11 @@ func TestRefusedRestoreIsHeard(t *testing.T) {
 	t.Parallel()
 	b := newFake(t).backend()
 	b.Backups = unready{newFake(t)}
-	client := &Client{BaseURL: serve(t, ServerOptions{Backend: b})}
+	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: b})}
 	const size = 64 << 20
 	for range 5 {
 		from := io.LimitReader(endless{}, size)
-		if _, err := client.RestoreSnapshot(t.Context(), from, size, RestoreOptions{}); !errors.Is(err, ErrNotReady) {
+		if _, err := client.RestoreSnapshot(t.Context(), from, size, api.RestoreOptions{}); !errors.Is(err, errs.ErrNotReady) {
 			t.Errorf("%v", err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -22,11 +23,11 @@ type request struct {
 	*http.Request
 	state        *replica.Replica
 	commitEvents func(context.Context) // Backend.Flush
-	page         int                   // see cachePage
-	ends         context.Context       // done when streams are to end
+	pageSize     int                   // see cachePage
+	shutdown     context.Context       // done when streams are to end
 	w            http.ResponseWriter
-	begun        bool          // the response's header has been sent
-	whole        io.ReadCloser // the body without the maxBody limit
+	headerSent   bool          // the response's header has been sent
+	rawBody      io.ReadCloser // the body without the maxBody limit
 }
 
 // serve turns a route's function into a handler: it bounds the body, makes
@@ -34,18 +35,23 @@ type request struct {
 func (s *Server) serve(f func(*request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := &request{
-			Request: r, state: s.o.Backend.Replica, commitEvents: s.o.Backend.Flush, page: s.page, ends: s.streams, w: w,
-			whole: r.Body,
+			Request:      r,
+			state:        s.o.Backend.Replica,
+			commitEvents: s.o.Backend.Flush,
+			pageSize:     s.pageSize,
+			shutdown:     s.streams,
+			w:            w,
+			rawBody:      r.Body,
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 		err := q.sync()
-		q.freshness(Read(q.state.Freshness()))
+		q.setFreshness(Read(q.state.Freshness()))
 		if err == nil {
 			err = f(q)
 		}
 		switch {
 		case err == nil:
-		case q.begun:
+		case q.headerSent:
 			panic(http.ErrAbortHandler) // the only way to tell the client that its answer is cut off
 		default:
 			writeError(w, err)
@@ -64,7 +70,7 @@ func (q *request) sync() error {
 		}
 		return q.state.Sync(q.Context())
 	default:
-		return fmt.Errorf("%w: consistency=%s is neither local nor linearizable", ErrBadRequest, c)
+		return fmt.Errorf("%w: invalid consistency %q: must be local or linearizable", errs.ErrBadRequest, c)
 	}
 }
 
@@ -82,9 +88,11 @@ func (q *request) bot() (string, error) {
 	case len(names) == 0 && !q.state.CaughtUp():
 		return "", errBehind()
 	case len(names) == 0:
-		return "", WithHint(fmt.Errorf("%w: there is none yet", ErrUnknownBot), "`botnode status` says what the cluster waits for")
+		return "", errs.WithHint(fmt.Errorf("%w: the cluster has no bots yet", errs.ErrUnknownBot),
+			"`botnode status` shows what the cluster is waiting for")
 	}
-	return "", WithHint(fmt.Errorf("%w of %s", ErrBotRequired, strings.Join(names, ", ")), "--bot NAME, or ?bot=NAME")
+	return "", errs.WithHint(fmt.Errorf("%w of %s", errs.ErrBotRequired, strings.Join(names, ", ")),
+		"use --bot NAME, or ?bot=NAME")
 }
 
 func (q *request) botNames() (names []string) {
@@ -97,13 +105,14 @@ func (q *request) unknownBot(name string) error {
 	if !q.state.CaughtUp() {
 		return errBehind()
 	}
-	return WithHint(fmt.Errorf("%w: %s", ErrUnknownBot, name), "the bots are: "+strings.Join(q.botNames(), ", "))
+	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownBot, name),
+		"the bots are: "+strings.Join(q.botNames(), ", "))
 }
 
 // errBehind is the error for something that may exist in entries that this node hasn't applied yet.
 func errBehind() error {
-	return WithHint(fmt.Errorf("%w: this node has started and hasn't caught up with its cluster yet", ErrNotReady),
-		"ask again, or another node; without a quorum it can't catch up, which `botnode status` shows")
+	return errs.WithHint(fmt.Errorf("%w: this node hasn't caught up with its cluster yet", errs.ErrNotReady),
+		"retry, or use another node. The node can catch up only while the cluster has a quorum: check `botnode status`")
 }
 
 // view reads the request's bot and sets the headers that say how fresh it is.
@@ -121,8 +130,8 @@ func (q *request) viewBot(bot string, f func(*fsm.Bot)) error {
 	if read.Index, err = q.state.Bot(bot, f); err != nil {
 		return q.unknownBot(bot)
 	}
-	if !q.begun {
-		q.freshness(read)
+	if !q.headerSent {
+		q.setFreshness(read)
 	}
 	return nil
 }
@@ -134,7 +143,7 @@ type Read struct {
 	Leader string // id of the leader that the node knows, or ""
 }
 
-func (q *request) freshness(read Read) {
+func (q *request) setFreshness(read Read) {
 	h := q.w.Header()
 	h.Set("Botnode-Index", strconv.FormatUint(read.Index, 10))
 	h.Set("Botnode-Stale", strconv.FormatBool(read.Stale))
@@ -145,7 +154,7 @@ func (q *request) freshness(read Read) {
 func (q *request) snowflake(name string) (discord.Snowflake, error) {
 	id, err := discord.ParseSnowflake(q.PathValue(name))
 	if err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrBadRequest, err)
+		return 0, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 	}
 	return id, nil
 }
@@ -158,7 +167,7 @@ func (q *request) number(name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %s=%s is not a number", ErrBadRequest, name, text)
+		return 0, fmt.Errorf("%w: %s must be a non-negative integer, not %q", errs.ErrBadRequest, name, text)
 	}
 	return n, nil
 }
@@ -171,7 +180,7 @@ func (q *request) ifMatch() (*uint64, error) {
 	}
 	v, err := strconv.ParseUint(strings.Trim(text, `"`), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%w: If-Match %q is not a version", ErrBadRequest, text)
+		return nil, fmt.Errorf("%w: invalid If-Match %q: must be a version number", errs.ErrBadRequest, text)
 	}
 	return &v, nil
 }
@@ -190,14 +199,14 @@ func (q *request) done(err error) error {
 	return q.json(map[string]bool{"ok": true})
 }
 
-// piece bounds the time that the next piece of a stream may take.
-func (q *request) piece() {
+// extendDeadline bounds the time that the next piece of a stream may take.
+func (q *request) extendDeadline() {
 	// Only a test's writer lacks deadlines, so ignore the error.
 	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Now().Add(streamTimeout))
 }
 
-// unbounded lifts the deadline of the answer, until the next piece.
-func (q *request) unbounded() {
+// clearDeadlines lifts the deadline of the answer, until extendDeadline sets one.
+func (q *request) clearDeadlines() {
 	_ = http.NewResponseController(q.w).SetWriteDeadline(time.Time{})
 	_ = http.NewResponseController(q.w).SetReadDeadline(time.Time{})
 }
@@ -217,11 +226,37 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 
 func writeError(w http.ResponseWriter, err error) {
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		err = WithHint(err, fmt.Sprintf("a body has at most %d bytes", tooLarge.Limit))
+		err = errs.WithHint(err, fmt.Sprintf("the request body must not exceed %d bytes", tooLarge.Limit))
 	}
-	e := toAPI(err)
+	e := errs.ToAPI(err)
 	if e.Retryable {
 		w.Header().Set("Retry-After", "1")
 	}
-	writeJSON(w, e.Status, map[string]*APIError{"error": e})
+	writeJSON(w, e.Status, map[string]*errs.APIError{"error": e})
+}
+
+// boolean reads a parameter that is true or false; nil if it isn't given.
+func (q *request) boolean(name string) (*bool, error) {
+	text := q.URL.Query().Get(name)
+	if text == "" {
+		return nil, nil
+	}
+	yes, err := strconv.ParseBool(text)
+	if err != nil {
+		return nil, fmt.Errorf("%w: invalid value %q for %s: must be true or false", errs.ErrBadRequest, text, name)
+	}
+	return &yes, nil
+}
+
+// commandTimeout bounds a command; joinTimeout a join, which may have to copy
+// the state first.
+const (
+	commandTimeout = 45 * time.Second
+	joinTimeout    = 10 * time.Minute
+)
+
+// command returns a command's context. It has a timeout, but outlives the client's connection,
+// because the command may be half done.
+func (q *request) command() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(q.Context()), commandTimeout)
 }

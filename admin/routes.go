@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // route is one row of the table of routes.
@@ -35,9 +36,17 @@ func Routes() []Route {
 // remove a bot.
 func (s *Server) routes() []route {
 	b := &s.o.Backend
-	reports, accounts, backups := reportRoutes{b.Reporter}, accountRoutes{b.Accounts}, backupRoutes{b.Backups}
-	member, nodes, places, sessions := memberRoutes{b.Member}, nodeRoutes{b.Nodes}, placeRoutes{b.Placer}, sessionRoutes{b.Sessions}
-	tokens, botTokens, secrets, debug := s.door.tokens, botTokenRoutes{b.Tokens}, secretRoutes{b.Secrets}, debugRoutes{s.o.Debugger}
+	reports := reportRoutes{b.Reporter}
+	accounts := accountRoutes{b.Accounts}
+	backups := backupRoutes{b.Backups}
+	member := memberRoutes{b.Member}
+	nodes := nodeRoutes{b.Nodes}
+	placement := placementRoutes{b.Placer}
+	sessions := sessionRoutes{b.Sessions}
+	tokens := s.auth.tokens
+	botTokens := botTokenRoutes{b.Tokens}
+	secrets := secretRoutes{b.Secrets}
+	debug := debugRoutes{s.o.Debugger}
 	history := historyRoutes{b.History}
 	return []route{
 		{"GET /status", fsm.AdminRead, reports.status},
@@ -112,8 +121,8 @@ func (s *Server) routes() []route {
 		{"POST /nodes/{id}/demote", fsm.AdminOperate, nodes.setVoter(false)},
 		{"DELETE /nodes/{id}", fsm.AdminAll, nodes.remove},
 		{"POST /leader/transfer", fsm.AdminOperate, nodes.transferLeader},
-		{"POST /shards/{id}/move", fsm.AdminOperate, unlessHeld(places.move)},
-		{"POST /takeover", fsm.AdminOperate, unlessHeld(places.takeover)},
+		{"POST /shards/{id}/move", fsm.AdminOperate, unlessHeld(placement.move)},
+		{"POST /takeover", fsm.AdminOperate, unlessHeld(placement.takeover)},
 		{"POST /reshard", fsm.AdminOperate, unlessHeld(sessions.reshard)},
 		{"POST /shards/{id}/connect", fsm.AdminOperate, unlessHeld(sessions.connect)},
 		{"POST /shards/{id}/disconnect", fsm.AdminOperate, sessions.disconnect},
@@ -138,16 +147,16 @@ func (s *Server) handler() http.Handler {
 	}
 	for _, r := range s.routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")
-		mux.Handle(method+" /v1"+path, s.door.guard(r.right, s.serve(r.serve)))
+		mux.Handle(method+" /v1"+path, s.auth.require(r.right, s.serve(r.serve)))
 	}
-	mux.Handle("POST /v1/session", sameSite(s.serve(s.logins.begin)))
-	mux.Handle("DELETE /v1/session", sameSite(s.serve(s.logins.end)))
+	mux.Handle("POST /v1/session", sameSite(s.serve(s.logins.login)))
+	mux.Handle("DELETE /v1/session", sameSite(s.serve(s.logins.logout)))
 	s.health(mux)
 	if s.o.Metrics != nil {
-		mux.Handle("GET /metrics", s.door.guard(fsm.AdminRead, s.o.Metrics))
+		mux.Handle("GET /metrics", s.auth.require(fsm.AdminRead, s.o.Metrics))
 	}
-	mux.Handle("/v1/", s.door.guard(fsm.AdminRead, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		writeError(w, WithHint(ErrNotFound, "no route of the API is "+r.Method+" "+r.URL.Path))
+	mux.Handle("/v1/", s.auth.require(fsm.AdminRead, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		writeError(w, errs.WithHint(errs.ErrNotFound, "the API has no route "+r.Method+" "+r.URL.Path))
 	})))
 	if s.o.Root != nil {
 		mux.Handle("/", s.o.Root)

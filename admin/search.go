@@ -7,9 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -48,16 +50,16 @@ func searchCache(q *request) error {
 	ids := parseIDs(text)
 	switch {
 	case strings.Trim(text, "#@") == "":
-		return fmt.Errorf("%w: q needs part of a name, or ids", ErrBadRequest)
+		return fmt.Errorf("%w: parameter q is required: part of a name, or a list of ids", errs.ErrBadRequest)
 	case len(ids) > maxSearchIDs, ids == nil && len(text) > maxSearchName:
-		return fmt.Errorf("%w: a search has at most %d ids, or a name of %d bytes",
-			ErrBadRequest, maxSearchIDs, maxSearchName)
+		return fmt.Errorf("%w: parameter q is too long: pass at most %d ids, or a name of at most %d bytes",
+			errs.ErrBadRequest, maxSearchIDs, maxSearchName)
 	}
 	var c *cache.Cache // a frozen copy, so that the search doesn't delay the log
 	if err := q.view(func(b *fsm.Bot) { c = b.Cache().Freeze() }); err != nil {
 		return err
 	}
-	out := Found{Matches: findIDs(c, ids)}
+	out := api.Found{Matches: findIDs(c, ids)}
 	// A short number may be a name. An id that isn't cached is not worth a walk through millions of users.
 	if ids == nil || len(ids) == 1 && len(out.Matches) == 0 && len(text) < minIDDigits {
 		out = findName(q.Context(), c, strings.ToLower(text))
@@ -80,8 +82,8 @@ func parseIDs(text string) (ids []discord.Snowflake) {
 	return ids
 }
 
-func findIDs(c *cache.Cache, ids []discord.Snowflake) []Match {
-	out := []Match{}
+func findIDs(c *cache.Cache, ids []discord.Snowflake) []api.Match {
+	out := []api.Match{}
 	for _, k := range searched {
 		for _, id := range ids {
 			ref := cache.Ref{Group: id}
@@ -97,12 +99,12 @@ func findIDs(c *cache.Cache, ids []discord.Snowflake) []Match {
 	return out
 }
 
-func findName(ctx context.Context, c *cache.Cache, text string) Found {
+func findName(ctx context.Context, c *cache.Cache, text string) api.Found {
 	mark := ""
 	if text[0] == '#' || text[0] == '@' {
 		mark, text = text[:1], text[1:]
 	}
-	out := Found{Matches: []Match{}}
+	out := api.Found{Matches: []api.Match{}}
 	for _, k := range searched {
 		if mark == "" || mark == k.mark {
 			matches, partial := k.find(ctx, c, text)
@@ -114,10 +116,10 @@ func findName(ctx context.Context, c *cache.Cache, text string) Found {
 }
 
 // find returns the objects that have text in a name, those with exactly that name first.
-func (k searchedKind) find(ctx context.Context, c *cache.Cache, text string) (matches []Match, partial bool) {
+func (k searchedKind) find(ctx context.Context, c *cache.Cache, text string) (matches []api.Match, partial bool) {
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	var exact, others []Match
+	var exact, others []api.Match
 	seen := 0
 	for ref, raw := range c.All(k.kind, cache.Ref{}) {
 		seen++
@@ -151,13 +153,13 @@ func (k searchedKind) named(raw []byte, text string) (has, is bool) {
 	return has, is
 }
 
-func (k searchedKind) match(c *cache.Cache, ref cache.Ref, raw []byte) Match {
+func (k searchedKind) match(c *cache.Cache, ref cache.Ref, raw []byte) api.Match {
 	name := textOf(raw, k.fields[0])
 	if !k.inGuild() {
-		return Match{Kind: k.name, ID: ref.Group.String(), Name: name}
+		return api.Match{Kind: k.name, ID: ref.Group.String(), Name: name}
 	}
 	guild, _ := c.Guild(ref.Group)
-	return Match{
+	return api.Match{
 		Kind: k.name, ID: ref.ID.String(), Name: name, Guild: idText(ref.Group), GuildName: textOf(guild, "name"),
 	}
 }

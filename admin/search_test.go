@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/admin/api"
 )
 
 func TestSearch(t *testing.T) {
@@ -25,11 +27,11 @@ func TestSearch(t *testing.T) {
 		"100000000000000077": "",
 		"9, 10,77,100000000000000003," + testGuild: "guild G <&> in ; channel b in G <&>; channel Bug in G <&>; user gene1 in ; ",
 	} {
-		found, _ := answerOf[Found](t, "GET", base+url.QueryEscape(q))
+		found, _ := answerOf[api.Found](t, "GET", base+url.QueryEscape(q))
 		got := ""
 		for _, m := range found.Matches {
 			got += fmt.Sprintf("%s %s in %s; ", m.Kind, m.Name, m.GuildName)
-			if again, _ := answerOf[Found](t, "GET", base+m.ID); len(again.Matches) != 1 || again.Matches[0] != m {
+			if again, _ := answerOf[api.Found](t, "GET", base+m.ID); len(again.Matches) != 1 || again.Matches[0] != m {
 				t.Errorf("the id of %+v finds %+v", m, again)
 			}
 		}
@@ -54,7 +56,7 @@ func TestSearchPutsTheExactNameFirst(t *testing.T) {
 		}
 		f.event(int64(3+i), "CHANNEL_CREATE", fmt.Sprintf(`{"guild_id":%q,"id":"%d","type":0,"name":%q}`, testGuild, 1+i, name))
 	}
-	found, _ := answerOf[Found](t, "GET", serve(t, ServerOptions{Backend: f.backend()})+"/v1/cache/search?q=help")
+	found, _ := answerOf[api.Found](t, "GET", serve(t, ServerOptions{Backend: f.backend()})+"/v1/cache/search?q=help")
 	if len(found.Matches) != maxMatches || found.Matches[0].Name != "help" || !found.Partial {
 		t.Errorf("%+v", found)
 	}

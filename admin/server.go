@@ -13,7 +13,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/httppeers"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/connlimit"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -52,7 +54,7 @@ type ServerOptions struct {
 	// Root serves the paths outside the API, that is, the console; nil for 404.
 	Root http.Handler
 	// Overview makes what the console shows; nil for the status alone.
-	Overview func(context.Context) (Overview, error)
+	Overview func(context.Context) (api.Overview, error)
 	// Sealer encrypts logins with a key that all nodes share. If it is nil or has no key, a login
 	// is valid only at this node, and only until its process ends.
 	Sealer Sealer
@@ -61,14 +63,14 @@ type ServerOptions struct {
 
 // Server is a node's HTTP API.
 type Server struct {
-	o     ServerOptions
-	log   *zap.Logger
-	ln    net.Listener
-	http  *http.Server
-	peers *httppeers.Peers
-	page  int // cachePage, or a test's
+	o        ServerOptions
+	log      *zap.Logger
+	ln       net.Listener
+	http     *http.Server
+	peers    *connlimit.Limiter
+	pageSize int // cachePage, or a test's
 
-	door      door
+	auth      authenticator
 	logins    *logins
 	overviews *overviews
 
@@ -99,17 +101,29 @@ func NewServer(o ServerOptions) (*Server, error) {
 			return nil, err
 		}
 	}
+	tokens := &clusterTokens{state: o.Backend.Replica, log: o.Logger}
 	s := &Server{
-		o: o, log: o.Logger, ln: ln, page: cachePage, peers: httppeers.New(maxConns, maxSilent), done: make(chan struct{}),
-		door:      door{own: o.Token, insecure: o.Insecure, tokens: &clusterTokens{state: o.Backend.Replica, log: o.Logger}},
+		o:         o,
+		log:       o.Logger,
+		ln:        ln,
+		pageSize:  cachePage,
+		peers:     connlimit.New(maxConns, maxSilent),
+		done:      make(chan struct{}),
+		auth:      authenticator{nodeToken: o.Token, insecure: o.Insecure, tokens: tokens},
 		overviews: newOverviews(o.Overview, o.Backend.Reporter),
 	}
-	s.logins = &logins{door: &s.door, sealer: o.Sealer, secret: trust.NewSecret(0)}
+	s.logins = &logins{auth: &s.auth, sealer: o.Sealer, secret: trust.NewSecret(0)}
 	s.streams, s.endStreams = context.WithCancel(context.Background())
 	s.http = &http.Server{
-		Handler: s.counted(anyKey(s.logins.byCookie(s.handler()))), ConnState: s.peers.State, ConnContext: httppeers.Conn, MaxHeaderBytes: maxHeader, ReadHeaderTimeout: headerTimeout,
-		ReadTimeout: bodyTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: zap.NewStdLog(o.Logger.Named("http").WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
+		Handler:           s.counted(anyKey(s.logins.byCookie(s.handler()))),
+		ConnState:         s.peers.State,
+		ConnContext:       connlimit.Conn,
+		MaxHeaderBytes:    maxHeader,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       bodyTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          zap.NewStdLog(o.Logger.Named("http").WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 	}
 	return s, nil
 }
@@ -118,7 +132,7 @@ func NewServer(o ServerOptions) (*Server, error) {
 // make room for new ones.
 func (s *Server) counted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.peers.Spoke(r.Context())
+		s.peers.MarkActive(r.Context())
 		next.ServeHTTP(w, r)
 	})
 }
@@ -128,18 +142,19 @@ func (s *Server) counted(next http.Handler) http.Handler {
 func Listen(flag, addr string, open bool) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %q is not host:port", ErrBadRequest, flag, addr)
+		return nil, fmt.Errorf("%w: %s %q is not host:port", errs.ErrBadRequest, flag, addr)
 	}
 	if host == "" {
 		host = "127.0.0.1"
 	}
 	if !open && !Loopback(host) {
-		return nil, WithHint(fmt.Errorf("%w: %s %s", ErrInsecureBind, flag, addr),
+		return nil, errs.WithHint(fmt.Errorf("%w: %s %s", errs.ErrInsecureBind, flag, addr),
 			"set BOTNODE_ADMIN_TOKEN, listen on 127.0.0.1, or accept the risk with --insecure")
 	}
 	ln, err := net.Listen("tcp", net.JoinHostPort(host, port)) //nolint:noctx // binding doesn't block
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, WithHint(fmt.Errorf("port %s is already in use: %w", port, err), "stop what listens there, or choose another "+flag)
+		return nil, errs.WithHint(fmt.Errorf("port %s is already in use: %w", port, err),
+			"stop the process that uses the port, or choose another "+flag)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
@@ -165,7 +180,7 @@ func (s *Server) Start() {
 	go func() {
 		defer close(s.done)
 		if err := s.http.Serve(s.ln); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			s.log.Error("admin api ended", zap.String("code", "admin_api"), zap.Error(err))
+			s.log.Error("admin API server failed", zap.String("code", "admin_api"), zap.Error(err))
 		}
 	}()
 }

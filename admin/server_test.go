@@ -12,7 +12,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -70,8 +72,8 @@ func ask(t *testing.T, method, url, body string, header ...string) answer {
 func TestRoutes(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	bury(t, f, 3)
-	f.apply(&fsm.Charter{Node: "mike", Authority: fsm.Authority{Epoch: 1, Cert: []byte("c")}}, &fsm.PutJoinToken{Rev: 1, Token: fsm.JoinToken{ID: "t1-1", Expires: 5}, Now: 1})
+	addDeadLetters(t, f, 3)
+	f.apply(&fsm.InitCA{Node: "mike", Authority: fsm.Authority{Epoch: 1, Cert: []byte("c")}}, &fsm.PutJoinToken{Rev: 1, Token: fsm.JoinToken{ID: "t1-1", Expires: 5}, Now: 1})
 	withFunctions(f)
 	base := serve(t, ServerOptions{Backend: f.backend()})
 	for _, tt := range []struct {
@@ -94,11 +96,11 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/digest", "", 200, `{"applied_index":`, ""},
 		{"GET /v1/examine", "", 200, `[{"id":"joe","clock_ahead_ms":0,"clock_within_ms":0,"sync_ms":2`, ""},
 		{"GET /v1/snapshot", "", 200, "SNAPSHOT", "snapshot"},
-		{"GET /v1/why?user=1&since=1h", "", 404, "keeps no stories", ""},
+		{"GET /v1/why?user=1&since=1h", "", 404, "keep the event records", ""},
 		{"GET /v1/why?user=alice", "", 400, "invalid user id", ""},
-		{"GET /v1/why?user_id=1", "", 400, "its parameters are user, guild", ""},
-		{"GET /v1/cache/search?name=x", "", 400, "its parameters are q", ""},
-		{"GET /v1/why?failed=maybe", "", 400, "neither true nor false", ""},
+		{"GET /v1/why?user_id=1", "", 400, "valid parameters: user, guild", ""},
+		{"GET /v1/cache/search?name=x", "", 400, "valid parameters: q", ""},
+		{"GET /v1/why?failed=maybe", "", 400, "must be true or false", ""},
 		{"GET /v1/debug/bundle", "", 404, `"code":"not_found"`, ""},
 		{"GET /v1/debug/pprof/goroutine?debug=2", "", 200, "goroutine ", ""},
 		{"GET /v1/cache/guilds/" + testGuild, "", 200, `"future":{"x":1}`, ""},
@@ -127,13 +129,13 @@ func TestRoutes(t *testing.T) {
 		{"PUT /v1/config", `nope`, 400, `"code":"bad_request"`, ""},
 		{"GET /v1/dead-letters", "", 200, `[{"pos":2,`, ""},
 		{"GET /v1/dead-letters/groups", "", 200, `"cause":"out of paper; out of ink","count":2`, ""},
-		{"GET /v1/dead-letters/groups?guild=x", "", 400, "is not an id", ""},
+		{"GET /v1/dead-letters/groups?guild=x", "", 400, "invalid guild id", ""},
 		{"GET /v1/dead-letters/3", "", 200, `"payload":{"id":"1"}`, ""},
 		{"GET /v1/dead-letters/1", "", 404, `"code":"not_found"`, ""},
 		{"POST /v1/dead-letters/retry?group=none", "", 200, `{"done":0}`, "sync"},
 		{"POST /v1/dead-letters/drop?group=", "", 400, "group is empty", ""},
 		{"GET /v1/series?span=day&handler=ban", "", 200, `"step_ms":5`, "series default ban 24h0m0s"},
-		{"GET /v1/series?span=week", "", 400, "neither hour nor day", ""},
+		{"GET /v1/series?span=week", "", 400, "must be hour or day", ""},
 		{"GET /v1/errors?handler=none", "", 200, "[]", ""},
 		{"GET /v1/schedules", "", 200, "[]", ""},
 		{"GET /v1/guilds/5", "", 404, "not in guild 5", ""},
@@ -152,12 +154,12 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/timers?function=unbann", "", 404, `did you mean \"unban\"?`, ""},
 		{"GET /v1/timers?cursor=x", "", 400, `"code":"bad_request"`, ""},
 		{"GET /v1/timers/unban/a%2Fb", "", 200, `{"bot":"default","function":"unban","key":"a/b"`, ""},
-		{"GET /v1/timers/unban/c", "", 404, `no timer \"c\" of function unban waits`, ""},
+		{"GET /v1/timers/unban/c", "", 404, `no pending timer \"c\" for function unban`, ""},
 		{"POST /v1/timers/unban/a%2Fb/run", "", 200, `"ok":true`, "kv botnode/timer/unban/a/b"},
-		{"POST /v1/timers/unban/a%2Fb/run", "", 404, "it has fired", "sync"},
-		{"DELETE /v1/timers/unban/a%2Fb", "", 404, "it has fired", "sync"},
+		{"POST /v1/timers/unban/a%2Fb/run", "", 404, "it may have fired or been cancelled", "sync"},
+		{"DELETE /v1/timers/unban/a%2Fb", "", 404, "it may have fired or been cancelled", "sync"},
 		{"PUT /v1/kv/botnode/timer/lottery/1?expires_ms=5", `7`, 200, `"version":`, "kv botnode/timer/lottery/1"},
-		{"POST /v1/timers/lottery/1/run", "", 409, "no node that has shards runs a program with the function lottery", "sync"},
+		{"POST /v1/timers/lottery/1/run", "", 409, "function lottery is not registered", "sync"},
 		{"DELETE /v1/timers/lottery/1", "", 200, `"ok":true`, "kv botnode/timer/lottery/1"},
 		{"GET /v1/worker", "", 404, "bot default has no worker", "status"},
 		{"POST /v1/worker/restart", "", 404, "bot default has no worker", "sync"},
@@ -166,16 +168,16 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/client-keys", `{"name":"web"}`, 200, `"rights":["events","rest"],"created_ms":0,"sessions":0,"key":"MTIz.client.`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"r","rights":["events"," read"]}`, 200, `"rights":["events","read"]`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"w","rights":["write"]}`, 400,
-			`the rights are events, rest, read and catchup`, ""},
-		{"POST /v1/client-keys", `{"name":"a b"}`, 400, `can't be the name`, ""},
-		{"POST /v1/client-keys", `{"name":".."}`, 400, `can't be the name`, ""},
-		{"POST /v1/client-keys", `{}`, 400, `can't be the name`, ""},
-		{"POST /v1/client-keys", `{"name":"r","right":["read"]}`, 400, `no field \"right\": did you mean \"rights\"?","hint":"its fields are name, rights"`, ""},
+			`valid rights: events, rest, read, catchup`, ""},
+		{"POST /v1/client-keys", `{"name":"a b"}`, 400, `invalid name`, ""},
+		{"POST /v1/client-keys", `{"name":".."}`, 400, `invalid name`, ""},
+		{"POST /v1/client-keys", `{}`, 400, `invalid name`, ""},
+		{"POST /v1/client-keys", `{"name":"r","right":["read"]}`, 400, `unknown field \"right\": did you mean \"rights\"?","hint":"valid fields: name, rights"`, ""},
 		{"POST /v1/admin-tokens", `{"name":"ci","right":"read","ttl":60}`, 400, `did you mean \"ttl_s\"`, ""},
 		{"POST /v1/join-tokens", `{"TTL":60}`, 400, `did you mean \"ttl_s\"`, ""},
 		{"POST /v1/join-tokens", `{"TTL_S":60}`, 200, `"id":"t1"`, "create join token 1m0s"},
-		{"POST /v1/join-tokens", `[60]`, 400, `not the JSON`, ""},
-		{"POST /v1/shards/0/move", `{"to":"x","pin":true}`, 400, `its fields are to, release`, ""},
+		{"POST /v1/join-tokens", `[60]`, 400, `must be a JSON object`, ""},
+		{"POST /v1/shards/0/move", `{"to":"x","pin":true}`, 400, `valid fields: to, release`, ""},
 		{"PUT /v1/config", `{"revision":1,"config":{"intents":1},"bots":1}`, 400, `did you mean \"bot\"`, ""},
 		{"POST /v1/bot-token", `{"tokens":"x"}`, 400, `did you mean \"token\"`, ""},
 		{"POST /v1/join", `{"peer":"a:1","tocken":"t"}`, 400, `did you mean \"token\"`, ""},
@@ -190,13 +192,13 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/join-tokens", `{}`, 200, `"token":"the-token"`, "create join token 1h0m0s"},
 		{"POST /v1/join-tokens", `{"ttl_s":60}`, 200, `"id":"t1"`, "create join token 1m0s"},
 		{"POST /v1/join-tokens", `{"ttl_s":-1}`, 400, `"code":"bad_request"`, ""},
-		{"POST /v1/join-tokens", `{"ttl_s":99999999}`, 400, `a second to 30 days`, ""},
+		{"POST /v1/join-tokens", `{"ttl_s":99999999}`, 400, `1 second to 30 days`, ""},
 		{"DELETE /v1/join-tokens/t1-1", "", 200, `"ok":true`, "DropJoinToken"},
 		{"DELETE /v1/join-tokens/t1-1", "", 404, "`botnode join-token list` shows the tokens", "sync"},
 		{"GET /v1/admin-tokens", "", 200, "[]", ""},
-		{"POST /v1/admin-tokens", `{"name":"ci","right":"operator","ttl_s":60}`, 409, "the first admin token has the right admin", "PutAdminToken"},
-		{"POST /v1/admin-tokens", `{"name":"ci","right":"all"}`, 400, `the rights are read, operator and admin`, ""},
-		{"POST /v1/admin-tokens", `{"name":"c i","right":"read"}`, 400, `can't be the name`, ""},
+		{"POST /v1/admin-tokens", `{"name":"ci","right":"operator","ttl_s":60}`, 409, "the first admin token must have the admin right", "PutAdminToken"},
+		{"POST /v1/admin-tokens", `{"name":"ci","right":"all"}`, 400, `valid rights: read, operator, admin`, ""},
+		{"POST /v1/admin-tokens", `{"name":"c i","right":"read"}`, 400, `invalid name`, ""},
 		{"POST /v1/admin-tokens", `{"name":"ci","right":"read","ttl_s":-1}`, 400, `"code":"bad_request"`, ""},
 		{"DELETE /v1/admin-tokens/ci", "", 404, "`botnode admin-token list` shows the tokens", "sync"},
 		{"GET /v1/bot-token", "", 200, `{"bot":"default","sealed":true,"revision":2,"epoch":1,"uses":"sealed"}`, ""},
@@ -207,7 +209,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/tls/backup-key", "", 200, `{"key":"the-key"}`, "backup key"},
 		{"POST /v1/join", `{}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/restore/origin", `{"cluster":"c2","addrs":["127.0.0.1:1"]}`, 200, `{"addr":"127.0.0.1:1"}`, ""},
-		{"POST /v1/restore?hold=maybe", "", 400, "neither true nor false", ""},
+		{"POST /v1/restore?hold=maybe", "", 400, "must be true or false", ""},
 		{"POST /v1/forget", `{}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/forget", `{"user":"ann"}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/release", "", 200, `{"was":""}`, "sync"},
@@ -238,25 +240,25 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/shards/3/connect", "", 200, `"id":3,"total":0`, `connect default/3 of 0 to ""`},
 		{"POST /v1/shards/3/connect", `{"of":4,"to":"joe"}`, 200, `"state":"ready"`, `connect default/3 of 4 to "joe"`},
 		{"POST /v1/shards/3/connect", `{"resume":` + testResume + `}`, 200, `"total":4`, `connect default/3 of 4 to "" from 7`},
-		{"POST /v1/shards/2/connect", `{"resume":` + testResume + `}`, 409, `is of shard 3, not of 2`, ""},
-		{"POST /v1/shards/3/connect", `{"of":5,"resume":` + testResume + `}`, 409, `4 shards in all, not 5`, ""},
-		{"POST /v1/shards/3/connect", `{"resume":{"schema":1,"bot":"default","shard":3,"total":4}}`, 400, `has no session`, ""},
-		{"POST /v1/shards/3/connect", `{"resume":{"schema":2}}`, 400, `schema 2`, ""},
-		{"POST /v1/shards/3/connect", strings.Replace(`{"resume":`+testResume+`}`, "default", "other", 1), 409, `is of bot`, ""},
+		{"POST /v1/shards/2/connect", `{"resume":` + testResume + `}`, 409, `is for shard 3, not 2`, ""},
+		{"POST /v1/shards/3/connect", `{"of":5,"resume":` + testResume + `}`, 409, `shard count of 4, not 5`, ""},
+		{"POST /v1/shards/3/connect", `{"resume":{"schema":1,"bot":"default","shard":3,"total":4}}`, 400, `had no session`, ""},
+		{"POST /v1/shards/3/connect", `{"resume":{"schema":2}}`, 400, `schema version 2`, ""},
+		{"POST /v1/shards/3/connect", strings.Replace(`{"resume":`+testResume+`}`, "default", "other", 1), 409, `is for bot`, ""},
 		{"POST /v1/shards/3/connect", `{"of":-1}`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/shards/3/connect", `{"of":`, 400, `"code":"bad_request"`, ""},
 		{"POST /v1/shards/x/connect", "", 400, `"code":"bad_request"`, ""},
 		{"POST /v1/shards/3/disconnect", "", 200, `"session_id":"s","resume_url":"wss://r","seq":7`, "disconnect default/3 within 20s"},
 		{"POST /v1/shards/3/disconnect", `{"drain_ms":0}`, 200, `"undone":1`, "disconnect default/3 within 0s"},
 		{"POST /v1/shards/3/disconnect", `{"drain_ms":99999999}`, 400, `drain_ms`, ""},
-		{"GET /v1/shards/0/state", "", 409, `is connected, and its guilds change`, ""},
+		{"GET /v1/shards/0/state", "", 409, `while it is connected`, ""},
 		{"GET /v1/shards/7/state", "", 404, `"code":"unknown_shard"`, ""},
 		{"POST /v1/shards/0/state?of=1", `{"t":"GUILD_CREATE","d":{"id":"5"}}` + "\n" + `{"t":"GUILD_MEMBERS_CHUNK","d":{"guild_id":"5"}}`, 200, `"ok":true`, "import 2 events into default/0 of 1"},
-		{"POST /v1/shards/0/state?of=1", `{"t":"MESSAGE_CREATE","d":{"id":"5"}}`, 400, `no event that is imported`, ""},
-		{"POST /v1/shards/1/state?of=2", `{"t":"GUILD_CREATE","d":{"id":"5"}}`, 400, `guild 5 is not of shard 1 of 2`, ""},
+		{"POST /v1/shards/0/state?of=1", `{"t":"MESSAGE_CREATE","d":{"id":"5"}}`, 400, `can't import events`, ""},
+		{"POST /v1/shards/1/state?of=2", `{"t":"GUILD_CREATE","d":{"id":"5"}}`, 400, `guild 5 doesn't belong to shard 1 of 2`, ""},
 		{"POST /v1/shards/0/state?of=1", `{"t":"GUILD_CREATE","d":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `}`, 400, `object 1`, ""},
 		{"POST /v1/shards/0/state?of=1", `{"t":"GUILD_CREATE","d"`, 400, `object 1`, ""},
-		{"POST /v1/shards/0/state", "", 400, `?of=`, ""},
+		{"POST /v1/shards/0/state", "", 400, `parameter \"of\"`, ""},
 		{"POST /v1/restore?cluster=c1&keep_sessions=true", "BACKUP", 200, `"generation":7`, "restore BACKUP into c1, keep true"},
 		{"POST /v1/restore?keep_sessions=maybe", "BACKUP", 400, `"code":"bad_request"`, ""},
 		{"GET /v1/nope", "", 404, `"code":"not_found"`, ""},
@@ -288,31 +290,31 @@ func TestEveryRouteIsAsked(t *testing.T) {
 func TestErrors(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	client := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	codes := map[string]bool{}
-	for _, k := range kinds {
-		if k.code == "unreachable" || errors.Is(k.err, context.Canceled) || errors.Is(k.err, context.DeadlineExceeded) {
+	for _, k := range errs.Kinds() {
+		if k.Code == "unreachable" || errors.Is(k.Err, context.Canceled) || errors.Is(k.Err, context.DeadlineExceeded) {
 			continue
 		}
-		f.fail(WithHint(fmt.Errorf("%w: because", k.err), "do this"))
+		f.fail(errs.WithHint(fmt.Errorf("%w: because", k.Err), "do this"))
 		err := client.Drain(t.Context(), "joe", true)
-		var e *APIError
+		var e *errs.APIError
 		if !errors.As(err, &e) {
-			t.Fatalf("%v: %v", k.err, err)
+			t.Fatalf("%v: %v", k.Err, err)
 		}
-		if e.Status != k.status || e.Code != k.code || e.Retryable != k.retryable || e.Hint != "do this" || !strings.HasSuffix(e.Message, "because") {
-			t.Errorf("%v: %+v, want %+v", k.err, e, k)
+		if e.Status != k.Status || e.Code != k.Code || e.Retryable != k.Retryable || e.Hint != "do this" || !strings.HasSuffix(e.Message, "because") {
+			t.Errorf("%v: %+v, want %+v", k.Err, e, k)
 		}
-		if !errors.Is(err, k.err) || ExitCode(err) != k.exit || Hint(err) != "do this" {
-			t.Errorf("%v: read as %v with exit code %d", k.err, err, ExitCode(err))
+		if !errors.Is(err, k.Err) || errs.ExitCode(err) != k.Exit || errs.Hint(err) != "do this" {
+			t.Errorf("%v: read as %v with exit code %d", k.Err, err, errs.ExitCode(err))
 		}
-		codes[k.code] = true
+		codes[k.Code] = true
 	}
 	f.fail(errors.New("boom"))
-	if err := client.Leave(t.Context()); ExitCode(err) != ExitFailed || !strings.Contains(err.Error(), "boom") {
+	if err := client.Leave(t.Context()); errs.ExitCode(err) != errs.ExitFailed || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("an unknown error: %v", err)
 	}
-	if ExitCode(nil) != ExitDone || ExitCode(fmt.Errorf("x: %w", ErrNoQuorum)) != ExitUnknown {
+	if errs.ExitCode(nil) != errs.ExitDone || errs.ExitCode(fmt.Errorf("x: %w", errs.ErrNoQuorum)) != errs.ExitUnknown {
 		t.Error("exit codes")
 	}
 }
@@ -335,8 +337,8 @@ func TestToken(t *testing.T) {
 			t.Errorf("%s with %q: %d %s, want %d", tt.path, tt.auth, got.status, got.body, tt.want)
 		}
 	}
-	_, err := (&Client{BaseURL: base, Token: "wrong"}).Status(t.Context(), false)
-	if !errors.Is(err, ErrUnauthorized) {
+	_, err := (&api.Client{BaseURL: base, Token: "wrong"}).Status(t.Context(), false)
+	if !errors.Is(err, errs.ErrUnauthorized) {
 		t.Errorf("a wrong token: %v", err)
 	}
 }
@@ -358,10 +360,10 @@ func TestBindRules(t *testing.T) {
 		o    ServerOptions
 		want error
 	}{
-		{ServerOptions{Addr: "0.0.0.0:0"}, ErrInsecureBind},
-		{ServerOptions{Addr: "[::]:0"}, ErrInsecureBind},
-		{ServerOptions{Addr: "example.com:0"}, ErrInsecureBind},
-		{ServerOptions{Addr: "nonsense"}, ErrBadRequest},
+		{ServerOptions{Addr: "0.0.0.0:0"}, errs.ErrInsecureBind},
+		{ServerOptions{Addr: "[::]:0"}, errs.ErrInsecureBind},
+		{ServerOptions{Addr: "example.com:0"}, errs.ErrInsecureBind},
+		{ServerOptions{Addr: "nonsense"}, errs.ErrBadRequest},
 		{ServerOptions{Addr: "0.0.0.0:0", Token: "t"}, nil},
 		{ServerOptions{Addr: "0.0.0.0:0", Insecure: true}, nil},
 		{ServerOptions{Addr: "0.0.0.0:0", MetricsOnly: true, Metrics: http.NotFoundHandler()}, nil},
@@ -389,8 +391,8 @@ func TestBindRules(t *testing.T) {
 	}
 	defer func() { _ = s.Stop(t.Context()) }()
 	_, err = NewServer(ServerOptions{Addr: s.Addr(), Backend: f.backend()})
-	if err == nil || !strings.Contains(err.Error(), "already in use") || !strings.Contains(Hint(err), "--http-addr") {
-		t.Errorf("a port in use: %v (%s)", err, Hint(err))
+	if err == nil || !strings.Contains(err.Error(), "already in use") || !strings.Contains(errs.Hint(err), "--http-addr") {
+		t.Errorf("a port in use: %v (%s)", err, errs.Hint(err))
 	}
 }
 
@@ -448,7 +450,7 @@ func TestHealthEndpoints(t *testing.T) {
 	if got := ask(t, "GET", base+"/livez", ""); got.status != 503 {
 		t.Errorf("livez: %+v", got)
 	}
-	missing, err := (&Client{BaseURL: base}).Ready(t.Context())
+	missing, err := (&api.Client{BaseURL: base}).Ready(t.Context())
 	if err != nil || len(missing) != 1 || missing[0] != "leader: no leader is known" {
 		t.Errorf("client: %v, %v", missing, err)
 	}
@@ -512,7 +514,7 @@ func TestStopEndsJoins(t *testing.T) {
 	s.Start()
 	ended := make(chan error, 1)
 	go func() {
-		_, err := (&Client{BaseURL: "http://" + s.Addr()}).Join(context.Background(), "a:1", "", nil)
+		_, err := (&api.Client{BaseURL: "http://" + s.Addr()}).Join(context.Background(), "a:1", "", nil)
 		ended <- err
 	}()
 	<-f.hold

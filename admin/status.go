@@ -1,201 +1,200 @@
 package admin
 
-import "time"
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
 
-// Status is the answer to GET /v1/status. Its form is stable: Schema rises
-// only when a field changes its meaning. node/report/status.go fills it in.
-type Status struct {
-	Schema       int       `json:"schema"`
-	Version      string    `json:"version"`
-	ClusterID    string    `json:"cluster_id"`
-	ID           string    `json:"id"`
-	Health       string    `json:"health"` // ok, degraded, down
-	Problems     []Problem `json:"problems"`
-	State        string    `json:"state"` // leader, follower, candidate, nonvoter, idle, joining
-	Leader       *LeaderID `json:"leader"`
-	Term         uint64    `json:"term"`
-	CommitIndex  uint64    `json:"commit_index"`
-	AppliedIndex uint64    `json:"applied_index"`
-	Quorum       Quorum    `json:"quorum"`
-	Stale        bool      `json:"stale"`
-	Insecure     bool      `json:"insecure"`
-	// ClusterName is what --cluster-name says at this node, else at another; "" for none.
-	ClusterName string `json:"cluster_name,omitempty"`
-	// Rules is the version of the commands' effects that is in force on all nodes.
-	Rules uint64 `json:"rules"`
-	// RulesHeld is set while --hold-rules keeps newer rules from coming into force.
-	RulesHeld bool `json:"rules_held,omitempty"`
-	// BotsHeld says why no bot runs until POST /v1/release; "" if they may run.
-	BotsHeld string `json:"bots_held,omitempty"`
-	// StateHash is the state's digest that a majority of the voters agreed on, at the latest entry
-	// where they compared.
-	StateHash Digest  `json:"state_hash"`
-	Nodes     []Node  `json:"nodes"`
-	Bots      []Bot   `json:"bots"`
-	Shards    []Shard `json:"shards"`
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+// Above manyShards the status shows the worst shards only.
+const (
+	manyShards  = 64
+	worstShards = 10
+)
+
+// Reporter reports the condition of the node and its cluster.
+type Reporter interface {
+	// Status collects the status of this node and of the others that respond.
+	Status(ctx context.Context) (api.Status, error)
+	// Live returns an error if the node's loops make no progress.
+	Live() error
+	// Ready returns the node's readiness checks with their results.
+	Ready() []Check
+	// Examine has every node examine itself: its disk, its clock, whom it reaches.
+	Examine(ctx context.Context) []api.Examination
 }
 
-// Problem is something that an operator should know, with the command to run.
-type Problem struct {
-	Code    string `json:"code"`
-	Message string `json:"message"`
-	Hint    string `json:"hint"`
+// Check is one readiness check of a node.
+type Check struct {
+	Name    string
+	Problem string // what is wrong, "" if nothing is
 }
 
-// LeaderID names the leader.
-type LeaderID struct {
-	ID string `json:"id"`
+// reportRoutes report the cluster's condition.
+type reportRoutes struct{ Reporter }
+
+// read reads the status and sets the headers that go with it.
+func (r reportRoutes) read(q *request) (api.Status, error) {
+	st, err := r.Status(q.Context())
+	if err != nil {
+		return st, err
+	}
+	read := Read{Index: st.AppliedIndex, Stale: st.Stale}
+	if st.Leader != nil {
+		read.Leader = st.Leader.ID
+	}
+	q.setFreshness(read)
+	if bot := q.URL.Query().Get("bot"); bot != "" && len(st.Bots) > 0 { // without bots the status says what is missing
+		st.Bots = slices.DeleteFunc(st.Bots, func(b api.Bot) bool { return b.Name != bot })
+		st.Shards = slices.DeleteFunc(st.Shards, func(s api.Shard) bool { return s.Bot != bot })
+		if len(st.Bots) == 0 {
+			return st, q.unknownBot(bot)
+		}
+	}
+	return st, nil
 }
 
-// Quorum says how many voters are needed, and how many are alive.
-type Quorum struct {
-	Have int `json:"have"`
-	Need int `json:"need"`
+func (r reportRoutes) status(q *request) error {
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	if q.URL.Query().Get("shards") != "all" && len(st.Shards) > manyShards {
+		st.Shards = worst(st.Shards, worstShards)
+	}
+	return q.json(st)
 }
 
-// Node is one node as the answering node knows it. Its State is "unknown" if it didn't answer for this status. If the
-// leader didn't, or hasn't heard from the node in its term, LastContactMS is 0 for a node that answered and else -1.
-type Node struct {
-	ID            string  `json:"id"`
-	ClusterAddr   string  `json:"cluster_addr"`
-	HTTPAddr      string  `json:"http_addr"`
-	State         string  `json:"state"` // leader, follower, candidate, nonvoter, unknown
-	Voter         bool    `json:"voter"`
-	Alive         bool    `json:"alive"`
-	Status        string  `json:"status"` // alive, suspect, dead, left
-	AppliedIndex  uint64  `json:"applied_index"`
-	LastContactMS int64   `json:"last_contact_ms"` // since the leader last heard from it; see Node
-	Draining      bool    `json:"draining"`
-	Version       string  `json:"version"`
-	UptimeS       int64   `json:"uptime_s"`
-	Shards        int     `json:"shards"`
-	EventsPerS    float64 `json:"events_per_s"`
-	MemoryBytes   uint64  `json:"memory_bytes"`
-	Fresh         bool    `json:"fresh"`
-	// CatchingUp is set if the node's process is up but the cluster doesn't count on it yet.
-	CatchingUp bool   `json:"catching_up,omitempty"`
-	Weight     int    `json:"weight"`     // share of the shards
-	MaxShards  int    `json:"max_shards"` // 0 for no bound
-	ProxyAddr  string `json:"proxy_addr"` // "" where the node has no proxy, or doesn't answer
-	Clients    int    `json:"clients"`    // gateway connections of the proxy's clients
-	// Behind counts the committed entries that the node's log lacks, as the leader knows it.
-	Behind uint64 `json:"behind,omitempty"`
-	// Lagging is set if the node is so far behind that the cluster would have to wait for it after another's failure.
-	Lagging bool `json:"lagging,omitempty"`
-	// Backups is nil if the node has no --backup-dir, or doesn't answer.
-	Backups *NodeBackups `json:"backups,omitempty"`
+// severity orders the states of shards, the worst highest.
+func severity(state string) int {
+	switch state {
+	case "ready":
+		return 0
+	case "manual":
+		return 1
+	case "moving":
+		return 2
+	case "resuming":
+		return 3
+	case "connecting":
+		return 4
+	}
+	return 5
 }
 
-// Bot is one bot.
-type Bot struct {
-	Name          string         `json:"name"`
-	Guilds        int            `json:"guilds"`
-	Layout        int            `json:"layout"`               // the shard count in force
-	GrowingTo     int            `json:"growing_to,omitempty"` // the target shard count while resharding
-	Grown         int            `json:"grown,omitempty"`      // how many of those shards have their guilds
-	Manual        bool           `json:"manual"`               // shards are connected by hand
-	Placement     string         `json:"placement"`
-	Identify      Identify       `json:"identify"`
-	Fatal         string         `json:"fatal"` // why Discord refuses the bot, or ""
-	ShardsByState map[string]int `json:"shards_by_state"`
-	Unacked       int            `json:"unacked"`
-	UnackedBytes  int64          `json:"unacked_bytes"`
-	OldestMS      int64          `json:"oldest_ms"` // age of the oldest unacknowledged event
-	DeadLetters   int            `json:"dead_letters"`
-	Gaps          uint64         `json:"gaps"`
-	LastPos       uint64         `json:"last_pos"`
-	RESTPerS      float64        `json:"rest_per_s"`
-	// RESTInvalid counts all nodes' invalid requests in the last ten minutes, as known to the answering node.
-	RESTInvalid int `json:"rest_invalid"`
-	// UserID and UserName are the bot's at Discord; "" before its first session.
-	UserID   string `json:"user_id,omitempty"`
-	UserName string `json:"user_name,omitempty"`
-	// Refused counts the listed dead letters that guilds and users have caused. They aren't in DeadLetters.
-	Refused int `json:"refused,omitempty"`
-	// OldIntents counts the sessions whose intents differ from the configuration and that are waiting to be replaced.
-	OldIntents int `json:"old_intents,omitempty"`
-	// Fullest is how many guilds the fullest shard has.
-	Fullest int `json:"fullest,omitempty"`
-	// RefusedSession is why Discord rejected a session that was to succeed a shard's current one;
-	// "" if none was rejected.
-	RefusedSession string `json:"refused_session,omitempty"`
-	// Backlog is what waits for the bot's handlers.
-	Backlog Backlog `json:"backlog"`
-	// Timers sums up the bot's pending timers.
-	Timers BotTimers `json:"timers"`
-	// Worker is the program that the cluster runs for the bot; nil if there is none.
-	Worker *Worker `json:"worker,omitempty"`
+// worst returns the n shards that need attention most, the worst first.
+func worst(shards []api.Shard, n int) []api.Shard {
+	sorted := slices.Clone(shards)
+	slices.SortStableFunc(sorted, func(a, b api.Shard) int {
+		return cmp.Or(
+			cmp.Compare(severity(b.State), severity(a.State)),
+			cmp.Compare(b.Unacked, a.Unacked),
+			cmp.Compare(b.LatencyMS, a.LatencyMS),
+		)
+	})
+	return sorted[:min(n, len(sorted))]
 }
 
-// BotTimers sums up a bot's timers that haven't fired.
-type BotTimers struct {
-	Waiting int   `json:"waiting"`
-	NextMS  int64 `json:"next_ms,omitempty"` // when the next one is due, Unix milliseconds
-	// Stuck lists the functions whose timers are more than a minute overdue and that no node with
-	// shards has in its program.
-	Stuck []string `json:"stuck,omitempty"`
+func (r reportRoutes) nodes(q *request) error {
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	return q.json(st.Nodes)
 }
 
-// Backlog is the memory that a bot's unfinished events and dead letters use on each node.
-type Backlog struct {
-	Bytes     int64 `json:"bytes"`
-	DeadBytes int64 `json:"dead_bytes"` // the dead letters' part of Bytes
-	Bound     int64 `json:"bound"`      // limit on Bytes, from --max-backlog; 0 for none
-	// Paused is set once Bound is reached. Nothing is read from Discord until Bytes falls to three quarters of Bound.
-	Paused bool `json:"paused"`
-	// Handler is the handler with the most events, or "". Pending counts its unfinished events, and
-	// DeadLetters those that it gave up.
-	Handler     string `json:"handler"`
-	Pending     int    `json:"pending"`
-	DeadLetters int    `json:"dead_letters"`
+func (r reportRoutes) node(q *request) error {
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	for _, n := range st.Nodes {
+		if n.ID == q.PathValue("id") {
+			return q.json(n)
+		}
+	}
+	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownNode, q.PathValue("id")),
+		"`botnode node list` shows the nodes")
 }
 
-// Identify is a bot's session start budget.
-type Identify struct {
-	Remaining int `json:"remaining"`
-	Limit     int `json:"limit"`
-	// MaxConcurrency is how many sessions Discord lets begin at once.
-	MaxConcurrency int `json:"max_concurrency,omitempty"`
+func (r reportRoutes) shards(q *request) error {
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	return q.json(st.Shards)
 }
 
-// Shard is one shard.
-type Shard struct {
-	Bot   string `json:"bot"`
-	ID    int    `json:"id"`
-	Total int    `json:"total"`
-	Owner string `json:"owner"` // node id, "" for none
-	Epoch uint64 `json:"epoch"`
-	// State is unassigned, connecting, resuming, ready, moving, manual, refused (by Discord, for good) or stalled
-	// (its owner has no leader).
-	State        string    `json:"state"`
-	Seq          int64     `json:"seq"`
-	SessionID    string    `json:"session_id,omitempty"`
-	Guilds       int       `json:"guilds"`
-	LatencyMS    float64   `json:"latency_ms"`
-	Unacked      int       `json:"unacked"`
-	Pin          string    `json:"pin"` // node that an operator wants it on, "" for none
-	LastTakeover *Takeover `json:"last_takeover"`
-	// Paused is set while the shard isn't read because the bot's backlog is full.
-	Paused bool `json:"paused,omitempty"`
-	// NextTryMS is the time in milliseconds until the next connection attempt, if the shard is waiting to reconnect.
-	NextTryMS int64 `json:"next_try_ms,omitempty"`
-	// Succeeding is set while a new session prepares to take over; the current one runs until then.
-	Succeeding bool `json:"succeeding,omitempty"`
-	// Lacks are the kinds of events that the shard doesn't get any more though others do.
-	Lacks []string `json:"lacks,omitempty"`
+func (r reportRoutes) shard(q *request) error {
+	bot, err := q.bot()
+	if err != nil {
+		return err
+	}
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	for _, sh := range st.Shards {
+		if sh.Bot == bot && strconv.Itoa(sh.ID) == q.PathValue("id") {
+			return q.json(sh)
+		}
+	}
+	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownShard, q.PathValue("id")),
+		"`botnode shard list` shows the shards")
 }
 
-// Takeover describes how a shard last came to its owner.
-type Takeover struct {
-	Kind     string    `json:"kind"` // normal, failover, takeover, handoff
-	From     string    `json:"from"`
-	GapMS    float64   `json:"gap_ms"` // how long the shard was silent; after a failover, since its owner failed
-	Replayed int       `json:"replayed"`
-	At       time.Time `json:"at"`
+func (r reportRoutes) bots(q *request) error {
+	st, err := r.read(q)
+	if err != nil {
+		return err
+	}
+	return q.json(st.Bots)
 }
 
-// Digest is the answer to GET /v1/digest. All nodes have the same digest at the same index.
-type Digest struct {
-	AppliedIndex uint64 `json:"applied_index"`
-	Digest       string `json:"digest"`
+func getDigest(q *request) error {
+	var d api.Digest
+	d.AppliedIndex = q.state.View(func(st *fsm.State) { d.Digest = st.Digest().String() })
+	q.w.Header().Set("Botnode-Index", strconv.FormatUint(d.AppliedIndex, 10))
+	return q.json(d)
+}
+
+func (r reportRoutes) livez(w http.ResponseWriter, _ *http.Request) {
+	if err := r.Live(); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	_, _ = w.Write([]byte("ok\n"))
+}
+
+func (r reportRoutes) readyz(w http.ResponseWriter, req *http.Request) {
+	checks := r.Ready()
+	answer := "ok"
+	if slices.ContainsFunc(checks, func(c Check) bool { return c.Problem != "" }) {
+		answer = "not ready"
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	if answer != "ok" {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	if req.URL.Query().Has("verbose") {
+		for _, c := range checks {
+			if c.Problem == "" {
+				_, _ = fmt.Fprintln(w, "[+]", c.Name)
+			} else {
+				_, _ = fmt.Fprintf(w, "[-] %s: %s\n", c.Name, c.Problem)
+			}
+		}
+	}
+	_, _ = fmt.Fprintln(w, answer)
+}
+
+func (r reportRoutes) examinations(q *request) error {
+	return q.json(r.Examine(q.Context()))
 }

@@ -9,31 +9,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/nearest"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/suggest"
 )
 
-// MaxTimerPage is the most timers on a page. With a million timers, listing each one blocks the
-// state for microseconds. A page also ends once its values reach MaxKVPageBytes.
-const MaxTimerPage = 1000
-
-// totalHeader has the number of items on all pages of a list.
-const totalHeader = "Botnode-Total"
-
-// Timer is a function that is to run at a time, and has not begun.
-type Timer struct {
-	Bot      string `json:"bot"`
-	Function string `json:"function"`
-	Key      string `json:"key"` // unique among the function's timers
-	DueMS    int64  `json:"due_ms"`
-	Guild    string `json:"guild_id,omitempty"`
-	Channel  string `json:"channel_id,omitempty"`
-	// Value is the function's argument, as a JSON string if it isn't valid JSON.
-	Value json.RawMessage `json:"value"`
-}
-
-func timerOf(bot string, t fsm.Timer) Timer {
-	out := Timer{Bot: bot, Function: t.Function, Key: t.ID, DueMS: t.Due, Value: t.Value()}
+func timerOf(bot string, t fsm.Timer) api.Timer {
+	out := api.Timer{Bot: bot, Function: t.Function, Key: t.ID, DueMS: t.Due, Value: t.Value()}
 	out.Guild, out.Channel = idText(t.Guild()), idText(t.Channel())
 	if out.Value == nil {
 		out.Value = t.Body // written by hand
@@ -56,7 +40,7 @@ func fromTimerCursor(text string) (t fsm.Timer, err error) {
 	due, name, _ := strings.Cut(fromCursor(text), "/")
 	t.Function, t.ID, _ = strings.Cut(name, "/")
 	if t.Due, err = strconv.ParseInt(due, 10, 64); err != nil {
-		return t, fmt.Errorf("%w: cursor=%s is none that a list of timers had", ErrBadRequest, text)
+		return t, fmt.Errorf("%w: invalid cursor %q", errs.ErrBadRequest, text)
 	}
 	return t, nil
 }
@@ -64,7 +48,7 @@ func fromTimerCursor(text string) (t fsm.Timer, err error) {
 // listTimers lists timers by due time; ?function= filters by function. The header Botnode-Cursor
 // has the ?cursor= of the next page, and Botnode-Total the number of timers on all pages.
 func listTimers(q *request) error {
-	limit, err := q.limit(MaxTimerPage)
+	limit, err := q.limit(api.MaxTimerPage)
 	if err != nil {
 		return err
 	}
@@ -82,10 +66,10 @@ func listTimers(q *request) error {
 		return err
 	}
 	if p.next != "" {
-		q.w.Header().Set(cursorHeader, p.next)
+		q.w.Header().Set(wire.CursorHeader, p.next)
 	}
-	q.w.Header().Set(totalHeader, strconv.Itoa(p.total))
-	out := make([]Timer, len(p.timers))
+	q.w.Header().Set(wire.TotalHeader, strconv.Itoa(p.total))
+	out := make([]api.Timer, len(p.timers))
 	for i, t := range p.timers {
 		out[i] = timerOf(p.bot, t)
 	}
@@ -104,11 +88,12 @@ type timerPage struct {
 func (q *request) readTimers(function string, from fsm.Timer, limit int) (p timerPage, err error) {
 	size := 0
 	err = q.view(func(b *fsm.Bot) {
-		if p.bot, p.total = b.Name, b.TimerCount(); function != "" {
+		p.bot, p.total = b.Name, b.TimerCount()
+		if function != "" {
 			p.total = b.TimersOf(function)
 		}
 		for t := range b.Timers(function, from) {
-			if len(p.timers) == limit || size >= MaxKVPageBytes {
+			if len(p.timers) == limit || size >= api.MaxKVPageBytes {
 				p.next = timerCursor(t)
 				return
 			}
@@ -122,17 +107,17 @@ func (q *request) readTimers(function string, from fsm.Timer, limit int) (p time
 func checkFunction(st *fsm.State, bot, function string) error {
 	b := st.Bot(bot)
 	if b == nil {
-		return fmt.Errorf("%w: %s", ErrUnknownBot, bot)
+		return fmt.Errorf("%w: %s", errs.ErrUnknownBot, bot)
 	}
 	known := st.Functions(b)
 	if slices.Contains(known, function) {
 		return nil
 	}
-	err := fmt.Errorf("%w: no program has a function %q for timers", ErrNotFound, function)
-	if near := nearest.Of(function, known); near != "" {
+	err := fmt.Errorf("%w: unknown timer function %q", errs.ErrNotFound, function)
+	if near := suggest.Closest(function, known); near != "" {
 		err = fmt.Errorf("%w: did you mean %q?", err, near)
 	}
-	return WithHint(err, "`botnode timer list` shows the timers with their functions")
+	return errs.WithHint(err, "`botnode timer list` shows the timers with their functions")
 }
 
 // timer returns the timer that the request names.
@@ -143,8 +128,8 @@ func (q *request) timer(st *fsm.State, bot string) (fsm.Timer, error) {
 	}
 	t, waits := st.Bot(bot).Timer(function, key)
 	if !waits {
-		return t, WithHint(fmt.Errorf("%w: no timer %q of function %s waits", ErrNotFound, key, function),
-			"it has fired, was cancelled or never was: `botnode timer list --function "+function+"` shows those that wait")
+		return t, errs.WithHint(fmt.Errorf("%w: no pending timer %q for function %s", errs.ErrNotFound, key, function),
+			"it may have fired or been cancelled: `botnode timer list --function "+function+"` shows pending timers")
 	}
 	return t, nil
 }
@@ -167,15 +152,20 @@ func getTimer(q *request) error {
 func runTimer(q *request) error {
 	return q.changeTimer(func(st *fsm.State, bot string, t fsm.Timer) (ch fsm.KVChange, err error) {
 		if !st.HasFunction(st.Bot(bot), t.Function) {
-			return ch, WithHint(fmt.Errorf("%w: no node that has shards runs a program with the function %s", ErrRefused, t.Function),
-				"start the version that has it: its timers that are due run then; or `botnode timer cancel`")
+			return ch, errs.WithHint(
+				fmt.Errorf("%w: timer function %s is not registered on any node that owns shards",
+					errs.ErrRefused, t.Function),
+				"to run the due timers, deploy a version that registers the function. To delete them, "+
+					"use `botnode timer cancel`")
 		}
 		return fsm.KVChange{Value: t.Body, Expires: -time.Now().UnixMilli()}, nil
 	})
 }
 
 func cancelTimer(q *request) error {
-	return q.changeTimer(func(*fsm.State, string, fsm.Timer) (fsm.KVChange, error) { return fsm.KVChange{Delete: true}, nil })
+	return q.changeTimer(func(*fsm.State, string, fsm.Timer) (fsm.KVChange, error) {
+		return fsm.KVChange{Delete: true}, nil
+	})
 }
 
 // changeTimer changes the store's item of the requested timer, based on the item's latest version.

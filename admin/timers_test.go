@@ -7,13 +7,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // withFunctions has the fake's program know the functions unban and remind.
 func withFunctions(f *fake) {
 	f.t.Helper()
-	f.apply(&fsm.Program{Node: testNode, Bots: []fsm.BotProgram{{Bot: "default", Handlers: []fsm.Interest{
+	f.apply(&fsm.RegisterHandlers{Node: testNode, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
 		{Type: "MESSAGE_CREATE", Handlers: []string{"odd", "even"}}, {Type: fsm.EventTimer, Handlers: []string{"remind", "unban"}},
 	}}}})
 }
@@ -24,14 +26,14 @@ func setTimer(f *fake, number uint64, function, key string, at int64, body strin
 }
 
 // eachTimer returns all timers of a function, page by page.
-func eachTimer(t *testing.T, c *Client, function string, limit, total int) (all []Timer) {
+func eachTimer(t *testing.T, c *api.Client, function string, limit, total int) (all []api.Timer) {
 	t.Helper()
 	for cursor := ""; ; {
 		p, err := c.Timers(t.Context(), function, cursor, limit)
 		if err != nil || p.Total != total {
 			t.Fatalf("%d timers in all, want %d; %v", p.Total, total, err)
 		}
-		if len(p.Timers) == 0 || len(p.Timers) > MaxTimerPage || limit > 0 && len(p.Timers) > limit {
+		if len(p.Timers) == 0 || len(p.Timers) > api.MaxTimerPage || limit > 0 && len(p.Timers) > limit {
 			t.Fatalf("a page of %d timers", len(p.Timers))
 		}
 		if all = append(all, p.Timers...); p.Next == "" {
@@ -45,18 +47,18 @@ func eachTimer(t *testing.T, c *Client, function string, limit, total int) (all 
 func TestTimersComeInPages(t *testing.T) {
 	f := newFake(t)
 	withFunctions(f)
-	const n = MaxTimerPage + 10
+	const n = api.MaxTimerPage + 10
 	for i := range n {
 		setTimer(f, uint64(i+1), []string{"unban", "remind"}[i%2], fmt.Sprintf("%d /%%\n", i), int64(1+(i*7919)%n/3), `{"value":1}`)
 	}
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	for function, tt := range map[string]struct{ limit, count int }{"": {0, n}, "unban": {99, n / 2}} {
 		all := eachTimer(t, c, function, tt.limit, tt.count)
 		keys := make(map[string]bool)
 		for _, tm := range all {
 			keys[tm.Key] = true
 		}
-		if len(all) != tt.count || len(keys) != tt.count || !slices.IsSortedFunc(all, func(x, y Timer) int { return int(x.DueMS - y.DueMS) }) {
+		if len(all) != tt.count || len(keys) != tt.count || !slices.IsSortedFunc(all, func(x, y api.Timer) int { return int(x.DueMS - y.DueMS) }) {
 			t.Errorf("of %q: %d timers, %d keys, want %d in order", function, len(all), len(keys), tt.count)
 		}
 	}
@@ -70,9 +72,9 @@ func TestListsOfTimersAreBounded(t *testing.T) {
 	for i := range n {
 		setTimer(f, uint64(i+1), "unban", fmt.Sprint(i), 5, value)
 	}
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	p, err := c.Timers(t.Context(), "", "", 0)
-	if most := MaxKVPageBytes/fsm.MaxValue + 1; err != nil || len(p.Timers) > most {
+	if most := api.MaxKVPageBytes/fsm.MaxValue + 1; err != nil || len(p.Timers) > most {
 		t.Errorf("a page of %d, want at most %d; %v", len(p.Timers), most, err)
 	}
 	if all := eachTimer(t, c, "", 0, n); len(all) != n {
@@ -85,7 +87,7 @@ func TestListsOfTimersAreBounded(t *testing.T) {
 func TestTimersByTheirKey(t *testing.T) {
 	f := newFake(t)
 	withFunctions(f)
-	c := &Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	ctx := t.Context()
 	for i, tt := range []struct{ key, body, value string }{
 		{"7", `{"guild_id":"5","channel_id":"6","value":{"a":[1]}}`, `{"a":[1]}`}, {"a/b", `{"value":null}`, `null`}, {"..", `{"x":1}`, `{"x":1}`}, {"é %2F?", "no\xffJSON", `"no\ufffdJSON"`}, {"run", ``, `""`},
@@ -99,7 +101,7 @@ func TestTimersByTheirKey(t *testing.T) {
 			if err := act(); err != nil {
 				t.Errorf("%q: %v", tt.key, err)
 			}
-			if _, err := c.Timer(ctx, "unban", tt.key); !errors.Is(err, ErrNotFound) {
+			if _, err := c.Timer(ctx, "unban", tt.key); !errors.Is(err, errs.ErrNotFound) {
 				t.Errorf("%q still waits: %v", tt.key, err)
 			}
 		}

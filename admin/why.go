@@ -1,86 +1,77 @@
 package admin
 
-// Why is the answer to GET /v1/why: what became of the events that match a query, and what may have kept others from
-// coming. Its texts hold names that users chose.
-type Why struct {
-	Bot string `json:"bot"`
-	// SinceMS is the beginning of the time that was searched; 0 for all that the nodes keep.
-	SinceMS int64 `json:"since_ms"`
-	// Verdict is that of the newest story, or a finding that is newer, or says that nothing came.
-	Verdict Verdict `json:"verdict"`
-	// Stories are the matching events, the newest first. More says that the limit has cut off older ones.
-	Stories []Story `json:"stories"`
-	More    bool    `json:"more,omitempty"`
-	// Findings are reasons for which an event may not have come at all, the weightiest first.
-	Findings []Verdict `json:"findings"`
-	// Missing has a sentence for each node whose records may be incomplete.
-	Missing []string `json:"missing"`
-	// Names maps the ids of guilds, channels and users to their names, as far as the caches have them.
-	Names map[string]string `json:"names"`
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/userinput"
+)
+
+// maxStories is the most stories in an answer.
+const maxStories = 200
+
+// Explainer answers GET /v1/why.
+type Explainer interface {
+	Why(ctx context.Context, bot string, q api.WhyQuery) (api.Why, error)
 }
 
-// Verdict says in one sentence how a story ended, or why nothing came.
-type Verdict struct {
-	// Cause is a code for programs, such as "answered" or "missing_permission". docs/why.md lists them.
-	Cause   string `json:"cause"`
-	Message string `json:"message"`
-	// Level is "ok" for an answer, "error" if something went wrong, and else "info".
-	Level string `json:"level"`
-	// Hint is the cure, if there is one.
-	Hint string `json:"hint,omitempty"`
-	// Possible says that the cause would explain a missing answer, but that nothing proves it.
-	Possible bool `json:"possible,omitempty"`
-	// AtMS is when the event came, or when a finding ended; 0 for a finding that still holds.
-	AtMS int64 `json:"at_ms,omitempty"`
+type whyRoutes struct{ Explainer }
+
+func (r whyRoutes) get(q *request) error {
+	if err := q.onlyParameters("user", "guild", "channel", "command", "ref", "failed", "since", "limit"); err != nil {
+		return err
+	}
+	query, err := q.whyQuery()
+	if err != nil {
+		return err
+	}
+	bot, err := q.bot()
+	if err != nil {
+		return err
+	}
+	if r.Explainer == nil {
+		return fmt.Errorf("%w: this node doesn't keep the event records that `botnode why` shows", errs.ErrNotFound)
+	}
+	why, err := r.Why(q.Context(), bot, query)
+	if err != nil {
+		return err
+	}
+	if q.needs(fsm.AdminOperate) != nil { // as for the events themselves
+		for i := range why.Stories {
+			why.Stories[i].Text = "" // those that followed are timers, which have none
+		}
+	}
+	return q.json(why)
 }
 
-// Story is what became of one event.
-type Story struct {
-	// Ref finds the story again, as WhyQuery.Ref. It is empty for an event with neither a position nor an id.
-	Ref string `json:"ref,omitempty"`
-	// Pos is the event's position in the journal, and that of its dead letter; 0 if it didn't enter the journal.
-	Pos     uint64 `json:"pos,omitempty"`
-	Type    string `json:"type"`
-	AtMS    int64  `json:"at_ms"`
-	Shard   int    `json:"shard"`
-	Guild   string `json:"guild_id,omitempty"`
-	Channel string `json:"channel_id,omitempty"`
-	User    string `json:"user_id,omitempty"`
-	// Message is the id of the message, or of the interaction.
-	Message string `json:"message_id,omitempty"`
-	// Name is the command's path, the component's custom id, or the timer's name.
-	Name string `json:"name,omitempty"`
-	// Text is the message's content, if the nodes are set to record it. The right read doesn't get it.
-	Text string `json:"text,omitempty"`
-	// Steps are in the order in which they happened.
-	Steps []Step `json:"steps"`
-	// Followed are the stories of the timers and announcements that the event's handlers set.
-	Followed []Story `json:"followed,omitempty"`
-	Verdict  Verdict `json:"verdict"`
-}
-
-// Step is one thing that happened to an event. Fields that don't apply to its kind are omitted.
-type Step struct {
-	// Kind is arrived, skipped, run, request, committed, timer, pending or dead_letter.
-	Kind string `json:"kind"`
-	AtMS int64  `json:"at_ms"`
-	// Message says all of the step in one line.
-	Message string `json:"message"`
-	// Failed marks a step that went wrong.
-	Failed  bool   `json:"failed,omitempty"`
-	Node    string `json:"node,omitempty"`
-	Version string `json:"version,omitempty"`
-	Handler string `json:"handler,omitempty"`
-	Attempt int    `json:"attempt,omitempty"`
-	// Outcome is how a run ended, or why a handler was skipped.
-	Outcome string `json:"outcome,omitempty"`
-	// WaitedMS is the time from the event to a run, or the part of a request's TookMS that a rate limit took.
-	WaitedMS float64 `json:"waited_ms,omitempty"`
-	TookMS   float64 `json:"took_ms,omitempty"`
-	Error    string  `json:"error,omitempty"`
-	ErrorID  string  `json:"error_id,omitempty"`
-	// Route is a request's method and path, without ids. Status is HTTP's, and Code is Discord's.
-	Route  string `json:"route,omitempty"`
-	Status int    `json:"status,omitempty"`
-	Code   int    `json:"code,omitempty"`
+func (q *request) whyQuery() (out api.WhyQuery, err error) {
+	values := q.URL.Query()
+	out = api.WhyQuery{Command: values.Get("command"), Ref: values.Get("ref")}
+	ids := map[string]*discord.Snowflake{"user": &out.User, "guild": &out.Guild, "channel": &out.Channel}
+	for name, id := range ids {
+		if text := values.Get(name); text != "" {
+			if *id, err = discord.ParseSnowflake(text); err != nil || *id == 0 {
+				return out, fmt.Errorf("%w: invalid %s id %q", errs.ErrBadRequest, name, text)
+			}
+		}
+	}
+	if text := values.Get("since"); text != "" {
+		if out.Since, err = userinput.Duration(text); err != nil || out.Since <= 0 {
+			return out, fmt.Errorf("%w: since=%s is not a positive duration, such as 90m", errs.ErrBadRequest, text)
+		}
+	}
+	if text := values.Get("failed"); text != "" {
+		if out.Failed, err = strconv.ParseBool(text); err != nil {
+			return out, fmt.Errorf("%w: invalid value %q for failed: must be true or false", errs.ErrBadRequest, text)
+		}
+	}
+	if values.Get("limit") != "" {
+		out.Limit, err = q.limit(maxStories)
+	}
+	return out, err
 }

@@ -4,76 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
-
-// The states of a worker.
-const (
-	WorkerActive    = "active"    // a copy runs the events
-	WorkerReplacing = "replacing" // one copy has stopped as planned, and the next isn't active yet
-	WorkerStarting  = "starting"  // a copy starts, and none has served just before
-	WorkerDown      = "down"      // no copy runs
-)
-
-// Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
-type Worker struct {
-	Bot   string `json:"bot"`
-	State string `json:"state"` // active, replacing, starting, down
-	// Node and Where are those of the active copy, or "".
-	Node  string `json:"node"`
-	Where string `json:"where"`
-	// Copies are the runs of the program, and the supervisors' offers of one.
-	Copies []WorkerCopy `json:"copies"`
-	// Intents is the bit set that the program asks for.
-	Intents uint64 `json:"intents"`
-
-	// Version counts the restarts that were asked for. One has succeeded when Started reaches its version, and else
-	// has failed when Failed does.
-	Version uint64 `json:"version"`
-	Started uint64 `json:"started"`
-	Failed  uint64 `json:"failed"`
-	// Crashes counts the copies that have ended unplanned, and RecentCrashes those that the answering node has seen
-	// in the last five minutes, and since the last restart. Why says where and how the last one ended.
-	Crashes       uint64 `json:"crashes"`
-	RecentCrashes int    `json:"recent_crashes"`
-	Why           string `json:"why"`
-
-	// Unfinished counts the events that run or wait, and OldestMS is the age of the oldest. WaitingMS is the age of
-	// the oldest that no copy has been given.
-	Unfinished uint64 `json:"unfinished"`
-	OldestMS   int64  `json:"oldest_ms"`
-	WaitingMS  int64  `json:"waiting_ms"`
-
-	Lost     uint64 `json:"lost"`      // events that were dropped, having waited too long
-	Stale    uint64 `json:"stale"`     // interactions that were left out, being too old to answer
-	Thrown   uint64 `json:"thrown"`    // listeners that ended with an error
-	Late     uint64 `json:"late"`      // requests for an event that was finished already
-	TimedOut uint64 `json:"timed_out"` // events that were closed after their timeout
-}
-
-// WorkerCopy is one run of a worker's program.
-type WorkerCopy struct {
-	ID    string `json:"id"`
-	Node  string `json:"node"`  // the node that serves it
-	Where string `json:"where"` // names its supervisor
-	State string `json:"state"` // offered, starting, ready, active, draining, stopping
-	// Standby is set while the copy waits to take over from one that fails.
-	Standby bool `json:"standby,omitempty"`
-	// Crashed is set while a copy is stopping that wasn't meant to.
-	Crashed bool `json:"crashed,omitempty"`
-}
-
-// WorkerRestart is the answer to POST /v1/worker/restart.
-type WorkerRestart struct {
-	Version uint64 `json:"version"` // see Worker.Version
-}
 
 // hintNoWorker says how a bot gets a worker.
-const hintNoWorker = "`botnode start ... -- COMMAND` or `botnode run ... -- COMMAND` runs a program as its worker"
+const hintNoWorker = "to run a bot as a worker, use `botnode start ... -- COMMAND` or `botnode run ... -- COMMAND`"
 
 // noWorker returns why a bot has no worker.
 func (q *request) noWorker(bot string) error {
@@ -83,15 +23,17 @@ func (q *request) noWorker(bot string) error {
 	if err := q.needsConsumers("workers"); err != nil {
 		return err
 	}
-	return WithHint(fmt.Errorf("%w: bot %s has no worker", ErrNotFound, bot), hintNoWorker)
+	return errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, bot), hintNoWorker)
 }
 
 // needsConsumers refuses what needs consumers while the rules in force have none. what is a plural.
 func (q *request) needsConsumers(what string) (err error) {
 	q.state.View(func(s *fsm.State) {
 		if !s.Allows(fsm.KindOffer) {
-			err = WithHint(fmt.Errorf("%w: %s need newer rules than those in force, %d", ErrRefused, what, s.Rules),
-				"upgrade all nodes; after --hold-rules, run `botnode upgrade finalize`")
+			err = errs.WithHint(
+				fmt.Errorf("%w: %s can't be used yet: the cluster still uses an older data format (rules version %d)",
+					errs.ErrRefused, what, s.Rules),
+				"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
 		}
 	})
 	return err
@@ -148,8 +90,8 @@ func (r workerRoutes) restart(q *request) error {
 	case res.Code == fsm.Old:
 		return q.noWorker(ref.Bot)
 	}
-	r.log.Info("a worker is restarted by an operator's order", zap.String("bot", ref.Bot))
-	return q.json(WorkerRestart{Version: res.Version})
+	r.log.Info("worker restart requested by an operator", zap.String("bot", ref.Bot))
+	return q.json(api.WorkerRestart{Version: res.Version})
 }
 
 func (r workerRoutes) remove(q *request) error {
@@ -160,33 +102,12 @@ func (r workerRoutes) remove(q *request) error {
 		return err
 	}
 	res, err := q.state.Command(ctx, &fsm.DropConsumer{ConsumerRef: ref})
-	if errors.Is(err, ErrConflict) {
-		return WithHint(fmt.Errorf("%w: the worker of bot %s is in use: %s", ErrRefused, ref.Bot, res.Msg),
-			"start the nodes without the command, and stop each `botnode run`")
+	if errors.Is(err, errs.ErrConflict) {
+		return errs.WithHint(fmt.Errorf("%w: the worker of bot %s is in use: %s", errs.ErrRefused, ref.Bot, res.Msg),
+			"first stop the worker: restart the nodes without `-- COMMAND`, and stop each `botnode run` process")
 	}
 	if err == nil {
-		r.log.Info("a worker is removed by an operator's order", zap.String("bot", ref.Bot))
+		r.log.Info("worker removed by an operator", zap.String("bot", ref.Bot))
 	}
 	return q.done(err)
-}
-
-// WorkerClient calls the routes of a bot's worker.
-type WorkerClient struct{ c *Client }
-
-// Worker returns the client of the bot's worker.
-func (c *Client) Worker() WorkerClient { return WorkerClient{c} }
-
-// Status describes the worker. The error is ErrNotFound if the bot has none.
-func (w WorkerClient) Status(ctx context.Context) (out Worker, err error) {
-	return out, w.c.get(ctx, "/worker", nil, &out)
-}
-
-// Restart asks for a new copy of the worker. It returns at once; Status shows the outcome.
-func (w WorkerClient) Restart(ctx context.Context) (out WorkerRestart, err error) {
-	return out, w.c.post(ctx, "/worker/restart", struct{}{}, &out)
-}
-
-// Remove forgets a worker that nothing runs any more, and the events that wait for it.
-func (w WorkerClient) Remove(ctx context.Context) error {
-	return w.c.command(ctx, http.MethodDelete, "/worker", nil)
 }

@@ -9,17 +9,18 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// AfterCommit registers a transaction that follows a handler's commit, and returns the function by which a handler
-// asks for it. The value is stored with the handler's writes, as JSON. If they commit, f runs with it and commits
-// once, whichever nodes die. If they don't, f doesn't run.
+// AfterCommit registers a transaction that follows a handler's commit, and returns the function that a handler calls
+// to schedule it. The value is stored with the handler's writes, as JSON. If they commit, f runs with it and commits
+// once, even if nodes die. If they don't, f doesn't run.
 //
-// f is a function of [botnode.OnTimer] with this name. It is retried for about twenty minutes, and then becomes a
-// dead letter. The transactions of one guild run in the order of their handlers' commits. opts change both.
+// f is a function of [botnode.OnTimer] with this name. It is retried for about twenty minutes, and then becomes a dead
+// letter. The transactions of one guild run in the order of their handlers' commits. opts can override the retries and
+// the order.
 func AfterCommit[T any](
 	db *DB, name string, f func(tx *sql.Tx, value T) error, opts ...botnode.Option,
 ) func(c Context, value T) error {
 	if f == nil {
-		panic(fmt.Errorf("botnodesql: the function of AfterCommit %q is nil", name))
+		panic(fmt.Errorf("botnodesql: AfterCommit %q: function is nil", name))
 	}
 	order := botnode.InOrder(botnode.Order(protocol.OrderGuildApart))
 	opts = append([]botnode.Option{botnode.Retries(20, time.Second), order}, opts...)

@@ -15,8 +15,8 @@ import (
 type DB struct {
 	*sql.DB // nil until the node has opened it
 
-	// Keep is how long the key of a transaction stays in the database; Open sets 30 days. An event that runs again
-	// after that, as a dead letter that is retried, repeats its transactions.
+	// Keep is how long a transaction's idempotency key stays in the database; Open sets 30 days. An event that runs
+	// again after that, such as a retried dead letter, repeats its transactions.
 	Keep time.Duration
 
 	bot      *botnode.Bot
@@ -29,19 +29,19 @@ type DB struct {
 // its last: see [botnode.Bot.OnOpen]. All nodes must open the same database.
 func Open(bot *botnode.Bot, open func(*botnode.Task) (*sql.DB, error)) *DB {
 	if open == nil {
-		panic(errors.New("botnodesql: the function of Open is nil"))
+		panic(errors.New("botnodesql: the function passed to Open is nil"))
 	}
 	db := &DB{Keep: 30 * 24 * time.Hour, bot: bot}
 	bot.OnOpen(func(t *botnode.Task) error {
 		if db.Keep <= 0 {
-			return fmt.Errorf("botnodesql: Keep is %v, and must be positive", db.Keep)
+			return fmt.Errorf("botnodesql: Keep must be positive, got %v", db.Keep)
 		}
 		pool, err := open(t)
 		if err != nil {
 			return fmt.Errorf("botnodesql: opening the database: %w", err)
 		}
 		if pool == nil {
-			return errors.New("botnodesql: the function of Open returned neither a database nor an error")
+			return errors.New("botnodesql: the function passed to Open returned neither a database nor an error")
 		}
 		db.DB, db.warn = pool, t.Logger().Warn
 		db.hasTable.Store(false) // `dev` opens again at a restart, perhaps a database in memory

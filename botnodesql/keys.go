@@ -94,6 +94,6 @@ func (db *DB) prune(ctx context.Context) {
 	}
 	_, err := db.ExecContext(ctx, deleteOld, db.bot.Now().Add(-db.Keep).UnixMilli(), pruneLimit)
 	if err != nil && ctx.Err() == nil {
-		db.warn("old rows of botnode_once weren't deleted", "code", "sql_prune_failed", "error", err)
+		db.warn("can't delete expired rows from botnode_once", "code", "sql_prune_failed", "error", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/internal/drafts"
+	"github.com/botnode/botnode/internal/author/drafts"
 )
 
 // Context is what a handler is given: a *botnode.Context or a *botnode.Interaction.
@@ -23,17 +23,19 @@ type Context interface {
 // A later run of the handler gets that result, and f isn't called. If two nodes run the handler at the same time,
 // the second waits for the first. If f fails, nothing is stored, and Once returns its error.
 //
-// name tells a handler's transactions apart: a second call with the same name gets the first one's result. f must
-// use nothing but tx, since a later run skips it, and must not commit or roll back.
+// name identifies the transaction within the handler: a second call with the same name gets the first one's result. f
+// must use nothing but tx, since a later run skips it, and must not commit or roll back.
 //
-// The transaction stays if the handler fails afterwards. So f must not write values that the handler has computed
-// in the store: another run may compute others. Once refuses to run after the handler has read and written a key,
-// as Increment and Update do, but it can't know of a write that follows it. Use [AfterCommit] for such values.
+// The transaction stays committed if the handler fails afterwards. So f must not write values that the handler has
+// computed in the store: another run may compute others. Once refuses to run after the handler has read and written a
+// key, as Increment and Update do, but it can't know of a write that follows it. Use [AfterCommit] for such values.
 func Once[T any](c Context, db *DB, name string, f func(tx *sql.Tx) (T, error)) (T, error) {
 	if key, found := drafts.Computed(c); found {
 		var none T
-		return none, botnode.Final(fmt.Errorf("botnodesql: Once is called after the handler has read and written "+
-			"the key %q, whose value may differ in the next run: use AfterCommit for values of the store", key))
+		return none, botnode.Final(fmt.Errorf("botnodesql: "+
+			"can't call Once after the handler has read and written key %q, "+
+			"because the key's value may differ on a retry: use AfterCommit to copy values from botnode's store to SQL",
+			key))
 	}
 	return once(c, db, name, f)
 }
@@ -46,7 +48,7 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 	id, first := c.Key()+"/"+name, false
 	err := db.transact(c, func(tx *sql.Tx) (err error) {
 		if first, err = db.claim(c, tx, id); err != nil {
-			return fmt.Errorf("botnodesql: %q: storing its key: %w", name, err)
+			return fmt.Errorf("botnodesql: %q: storing the idempotency key: %w", name, err)
 		}
 		var stored string
 		if first {
@@ -59,7 +61,7 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 		}
 		// The first run decodes, too, so that all runs get the same.
 		if err := json.Unmarshal([]byte(stored), &result); err != nil {
-			return botnode.Final(fmt.Errorf("botnodesql: %q: its stored result doesn't fit %T: %w", name, none, err))
+			return botnode.Final(fmt.Errorf("botnodesql: %q: can't decode stored result as %T: %w", name, none, err))
 		}
 		return nil
 	})
@@ -73,7 +75,7 @@ func once[T any](c Context, db *DB, name string, f func(*sql.Tx) (T, error)) (T,
 }
 
 // errEnded: the key is committed without a result, and perhaps with a part of the writes.
-var errEnded = errors.New("botnodesql: the function must not commit or roll back its transaction")
+var errEnded = errors.New("botnodesql: your function must not commit or roll back its transaction")
 
 // run calls f and stores its result.
 func run[T any](ctx context.Context, tx *sql.Tx, id string, f func(*sql.Tx) (T, error)) (string, error) {

@@ -97,7 +97,7 @@ func TestOnceByEventAndName(t *testing.T) {
 			}
 		}
 		_, err := botnodesql.Once(event{t.Context(), "a"}, db, "open", func(*sql.Tx) (string, error) { return "", nil })
-		if err == nil || !strings.Contains(err.Error(), "doesn't fit string") {
+		if err == nil || !strings.Contains(err.Error(), "stored result as string") {
 			t.Errorf("with another type: %v", err)
 		}
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // asBot is the environment variable that makes the test's program processBot.

@@ -113,7 +113,7 @@ func TestOnceRefusesValuesFromTheStore(t *testing.T) {
 		for _, use := range []string{"increment", "update", "harmless"} {
 			tb.Say(use)
 		}
-		wantDeadLetters(t, tb, `read and written the key "increment"`, `read and written the key "update"`)
+		wantDeadLetters(t, tb, `read and written key "increment"`, `read and written key "update"`)
 		d.wantTickets("1:harmless")
 	})
 }

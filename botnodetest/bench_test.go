@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // BenchmarkStart is a cluster from nothing to a connected bot, and its end.

@@ -8,7 +8,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // This file has the methods that check the current answer: the one taken last, or else the step's next one.
@@ -73,11 +73,11 @@ func (s *Sent) File(name string, parts ...string) *Sent {
 	s.c.t.Helper()
 	content, attached := s.current().Files[name]
 	s.check(fmt.Sprintf("has no file %q", name), func(*answer) bool { return attached })
-	fault := fmt.Sprintf("has a file %q without %q, which begins %.200q", name, parts, content)
+	fault := fmt.Sprintf("has a file %q that doesn't contain %q; it starts with %.200q", name, parts, content)
 	return s.check(fault, func(*answer) bool { return containsAll([]string{string(content)}, parts) })
 }
 
-// Pings checks that the current answer has notified exactly these, in any order: "@everyone", "@here", a role as
+// Pings checks that the current answer pinged exactly these mentions, in any order: "@everyone", "@here", a role as
 // "<@&ID>", a user as [User.Mention]. Without arguments it checks that nobody was notified.
 func (s *Sent) Pings(mentions ...string) *Sent {
 	s.c.t.Helper()
@@ -90,7 +90,7 @@ func (s *Sent) Pings(mentions ...string) *Sent {
 // Message returns the current answer as it was shown, for checks of your own.
 func (s *Sent) Message() (m dgo.Message) {
 	s.c.t.Helper()
-	s.check("is no message", (*answer).isMessage)
+	s.check("is not a message", (*answer).isMessage)
 	s.c.decode(s.last.Data, &m)
 	return m
 }

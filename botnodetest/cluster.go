@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -23,7 +23,7 @@ type Cluster struct {
 	t    testing.TB
 	o    options
 	lab  *lab.Lab
-	logs *logbook
+	logs *logBuffer
 
 	begun    time.Time
 	channels []sim.ID // made by Channel
@@ -47,7 +47,7 @@ type Cluster struct {
 func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, o: collect(opts), begun: time.Now(), taken: make(map[int]bool)}
-	c.logs = &logbook{all: os.Getenv(wholeLog) != ""}
+	c.logs = &logBuffer{all: os.Getenv(wholeLog) != ""}
 	o := lab.Options{
 		Discord: c.o.world(), Version: botnode.Version, Logger: c.logs.logger, Fatal: c.fatal,
 		Program: func(string) node.Program {
@@ -65,7 +65,7 @@ func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	}
 	var err error
 	if c.lab, err = lab.New(o); err != nil {
-		t.Fatalf("botnodetest: the simulated Discord doesn't start: %v", err)
+		t.Fatalf("botnodetest: can't start the simulated Discord: %v", err)
 	}
 	t.Cleanup(c.end)
 	ctx, cancel := c.deadline()
@@ -73,7 +73,7 @@ func Start(t testing.TB, bot func() *botnode.Bot, opts ...Option) *Cluster {
 	for i := range c.o.nodes {
 		id := fmt.Sprintf("node%d", i+1)
 		if err := c.lab.Add(ctx, id); err != nil {
-			c.fail("%s doesn't start: %v", id, err)
+			c.fail("%s failed to start: %v", id, err)
 		}
 	}
 	c.Settle()
@@ -90,7 +90,7 @@ func (c *Cluster) end() {
 		c.t.Log(c.report())
 	}
 	if letters := c.deadLetters(); !c.t.Failed() && len(letters) > c.dead {
-		c.t.Errorf("botnodetest: handlers gave up on events: %s", strings.Join(letters[c.dead:], "; "))
+		c.t.Errorf("botnodetest: handlers failed and left dead letters: %s", strings.Join(letters[c.dead:], "; "))
 	}
 	if err := c.lab.Close(); err != nil {
 		c.t.Errorf("botnodetest: stopping: %v", err)
@@ -104,7 +104,7 @@ func (c *Cluster) end() {
 func (c *Cluster) fatal(id string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.failed = append(c.failed, fmt.Sprintf("botnodetest: %s can't go on: %v", id, err))
+	c.failed = append(c.failed, fmt.Sprintf("botnodetest: fatal error on %s: %v", id, err))
 }
 
 // fail ends the test with a report.
@@ -123,7 +123,7 @@ func (c *Cluster) Discord() *sim.Server { return c.lab.Discord() }
 // Nodes returns the names of all nodes, dead or alive.
 func (c *Cluster) Nodes() []string { return c.lab.Nodes() }
 
-// Leader returns the name of the node that leads, once there is one.
+// Leader returns the name of the leader, once there is one.
 func (c *Cluster) Leader() string {
 	c.t.Helper()
 	ctx, cancel := c.deadline()
@@ -158,11 +158,11 @@ func (c *Cluster) Kill(id string) {
 	c.t.Helper()
 	c.note("kill of " + id)
 	if !c.lab.Kill(id) {
-		c.fail("Kill: no node %q is up", id)
+		c.fail("Kill: node %q is not running", id)
 	}
 }
 
-// KillLeader kills the node that leads and returns its name.
+// KillLeader kills the leader and returns its name.
 func (c *Cluster) KillLeader() string {
 	c.t.Helper()
 	id := c.Leader()
@@ -190,7 +190,7 @@ func (c *Cluster) Restart(id string) {
 	defer cancel()
 	c.note("restart of " + id)
 	if err := c.lab.Restart(ctx, id); err != nil {
-		c.fail("starting %s again: %v", id, err)
+		c.fail("restarting %s: %v", id, err)
 	}
 }
 
@@ -214,7 +214,7 @@ func (c *Cluster) Settle() {
 	c.t.Helper()
 	c.settle()
 	if letters := c.deadLetters(); len(letters) > c.dead {
-		c.fail("handlers gave up on events: %s", strings.Join(letters[c.dead:], "; "))
+		c.fail("handlers failed and left dead letters: %s", strings.Join(letters[c.dead:], "; "))
 	}
 }
 
@@ -223,12 +223,12 @@ func (c *Cluster) settle() {
 	ctx, cancel := c.deadline()
 	defer cancel()
 	if err := c.lab.WaitSettled(ctx); err != nil {
-		c.fail("waiting for the bot to have handled everything: %v", err)
+		c.fail("waiting for the bot to handle all events: %v", err)
 	}
 }
 
-// DeadLetters waits like Settle and returns the events that handlers have given
-// up on, with their errors. It is for tests that want a handler to fail.
+// DeadLetters waits like Settle and returns the events whose handlers failed their last attempt, with their errors. It
+// is for tests that expect a handler to fail.
 func (c *Cluster) DeadLetters() []string {
 	c.t.Helper()
 	c.settle()
@@ -240,7 +240,7 @@ func (c *Cluster) DeadLetters() []string {
 func (c *Cluster) deadLetters() (letters []string) {
 	_ = c.lab.View(func(b *fsm.Bot) { // fails only if no node is up
 		for _, d := range b.DeadLetters() {
-			letters = append(letters, d.Entry.Type+": "+d.Err)
+			letters = append(letters, d.Entry.Type+": "+d.Reason())
 		}
 	})
 	return letters

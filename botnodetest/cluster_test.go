@@ -17,7 +17,7 @@ import (
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -374,33 +374,33 @@ func TestFailuresAreExplained(t *testing.T) {
 	}{
 		"another answer": {
 			func(tb *botnodetest.Cluster) { tb.Say("!ping 1").Expect("pong 2") },
-			[]string{`the answer "pong 2" to the message "!ping 1" didn't come`, `the bot has written "pong 1"`},
+			[]string{`the answer "pong 2" to the message "!ping 1" didn't arrive`, `the bot sent "pong 1"`},
 		},
 		"none": {
 			func(tb *botnodetest.Cluster) { tb.Say("hello").Answer() },
-			[]string{`an answer to the message "hello" didn't come`, "the bot has written nothing"},
+			[]string{`an answer to the message "hello" didn't arrive`, "the bot sent nothing"},
 		},
 		"one too many": {
 			func(tb *botnodetest.Cluster) { tb.Say("!ping").ExpectNone() },
-			[]string{`the message "!ping" has the answer "pong"`},
+			[]string{`expected no answer to the message "!ping", got "pong"`},
 		},
 		"a handler that fails": {
 			func(tb *botnodetest.Cluster) {
 				tb.Emit(discord.EventGuildMemberAdd, map[string]any{"guild_id": tb.Guilds()[0], "user": map[string]any{"id": "5"}}).ExpectNone()
 			},
-			[]string{"handlers gave up on events: GUILD_MEMBER_ADD: handler broken: out of paper", "dead letter: "},
+			[]string{"handlers failed and left dead letters: GUILD_MEMBER_ADD: handler broken: out of paper", "dead letter: "},
 		},
 		"a handler that hangs": {
 			func(tb *botnodetest.Cluster) {
 				tb.Emit(discord.EventGuildBanAdd, map[string]any{"guild_id": tb.Guilds()[0], "user": map[string]any{"id": "5"}}).Expect("x")
 			},
-			[]string{`the answer "x" to the event GUILD_BAN_ADD didn't come within 2s`, "[slow] wait"},
+			[]string{`the answer "x" to the event GUILD_BAN_ADD didn't arrive within 2s`, "waiting for handlers [slow]"},
 		},
 		"no quorum": {
 			func(tb *botnodetest.Cluster) { tb.Kill("node1"); tb.Leader() },
 			[]string{"waiting for a leader", "node1 is down"},
 		},
-		"unknown node":  {func(tb *botnodetest.Cluster) { tb.Kill("node9") }, []string{`no node "node9" is up`}},
+		"unknown node":  {func(tb *botnodetest.Cluster) { tb.Kill("node9") }, []string{`node "node9" is not running`}},
 		"unknown guild": {func(tb *botnodetest.Cluster) { tb.Emit("GUILD_BAN_ADD", map[string]any{"guild_id": "1"}) }, []string{"the bot isn't in"}},
 		"bad option":    {func(tb *botnodetest.Cluster) { tb.Command("x", map[string]any{"n": nil}) }, []string{"option n"}},
 		"no option": {
@@ -410,10 +410,10 @@ func TestFailuresAreExplained(t *testing.T) {
 			},
 			[]string{`running /greet`, `/greet has no option "whom"`},
 		},
-		"no button":   {func(tb *botnodetest.Cluster) { tb.Click("tea") }, []string{`the custom_id "tea": no message has any`}},
-		"no schedule": {func(tb *botnodetest.Cluster) { tb.Tick("x") }, []string{`running the schedule "x"`, `no schedule "x" has begun`}},
+		"no button":   {func(tb *botnodetest.Cluster) { tb.Click("tea") }, []string{`unknown custom_id "tea"; the bot's messages have no buttons or menus`}},
+		"no schedule": {func(tb *botnodetest.Cluster) { tb.Tick("x") }, []string{`running the schedule "x"`, `schedule "x" is not active`}},
 		"no message": {
-			func(tb *botnodetest.Cluster) { tb.React(tb.Command("x", nil), 1, "👍") }, []string{"reacting to the command /x, which is no message"},
+			func(tb *botnodetest.Cluster) { tb.React(tb.Command("x", nil), 1, "👍") }, []string{"reacting to the command /x failed: this works only on a user's message"},
 		},
 		"its own check": {func(tb *botnodetest.Cluster) { tb.Wait("pigs fly", func() bool { return false }) }, []string{"waiting until pigs fly"}},
 	} {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // newGreeter is the bot under test, as the program's main has it.

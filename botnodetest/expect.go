@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // This file has the methods that wait for an answer, and take it.
@@ -48,7 +48,7 @@ func containsAll(texts, parts []string) bool {
 // ExpectModal waits for a modal with this title or custom_id.
 func (s *Sent) ExpectModal(name string) *Sent {
 	s.c.t.Helper()
-	return s.take(fmt.Sprintf("the modal %q in answer", name), func(a *answer) bool {
+	return s.take(fmt.Sprintf("the modal %q in response", name), func(a *answer) bool {
 		return a.Kind == sim.ShownModal && (a.Title == name || a.CustomID == name)
 	})
 }
@@ -56,7 +56,7 @@ func (s *Sent) ExpectModal(name string) *Sent {
 // ExpectChoices waits for the choices of an autocompletion, and compares their names.
 func (s *Sent) ExpectChoices(names ...string) *Sent {
 	s.c.t.Helper()
-	return s.take(fmt.Sprintf("the choices %q in answer", names), func(a *answer) bool {
+	return s.take(fmt.Sprintf("the choices %q in response", names), func(a *answer) bool {
 		return a.Kind == sim.ShownChoices && slices.Equal(a.ChoiceNames(), names)
 	})
 }
@@ -73,11 +73,11 @@ func (s *Sent) ExpectNone() {
 	s.c.t.Helper()
 	s.c.Settle()
 	if a := s.find((*answer).isPosted); a != nil {
-		s.c.fail("%s has the answer %q: none was expected", s.what, a.Content.Content)
+		s.c.fail("expected no answer to %s, got %q", s.what, a.Content.Content)
 	}
 }
 
-// In returns the same step, whose answers are the bot's messages in this channel.
+// In returns a copy of s that looks for answers among the bot's messages in this channel.
 //
 //	mod.Command("ban", options).Expect("Banned.").In(log).Embed("Ban")
 func (s *Sent) In(channel ID) *Sent {
@@ -87,7 +87,7 @@ func (s *Sent) In(channel ID) *Sent {
 	})
 }
 
-// To returns the same step, whose answers are the bot's direct messages to this user.
+// To returns a copy of s that looks for answers among the bot's direct messages to this user.
 func (s *Sent) To(u *User) *Sent {
 	return s.elsewhere("in direct messages with "+u.Name, func(a *sim.Shown) bool {
 		return a.Recipient == sim.ID(u.ID)
@@ -108,14 +108,14 @@ func (s *Sent) take(wanted string, match func(*answer) bool) *Sent {
 		found = s.find(match)
 		return found != nil
 	})
-	missing := fmt.Sprintf("%s to %s didn't come%s", wanted, s.what, s.where)
+	missing := fmt.Sprintf("%s to %s didn't arrive%s", wanted, s.what, s.where)
 	switch {
 	case found != nil:
 		s.c.mu.Lock()
 		defer s.c.mu.Unlock()
 		s.c.taken[found.index], s.last = true, found
 	case idle:
-		s.c.fail("%s, and all events have been handled%s", missing, s.instead())
+		s.c.fail("%s, although all events have been handled%s", missing, s.instead())
 	default:
 		s.c.fail("%s within %v%s", missing, s.c.o.timeout, s.instead())
 	}
@@ -160,7 +160,7 @@ func (s *Sent) instead() string {
 		}
 	}
 	if len(got) == 0 {
-		return "; the bot has written nothing"
+		return "; the bot sent nothing"
 	}
-	return "; the bot has written " + strings.Join(got, ", ")
+	return "; the bot sent " + strings.Join(got, ", ")
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/faket"
+	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
 // failure runs a test that has to fail, and returns what it has printed.
@@ -34,26 +34,26 @@ func TestEachExpectationCanFail(t *testing.T) {
 		named := func() *botnodetest.Sent { return ada.Submit("name", map[string]string{"text": "Ada"}) }
 		card().Ephemeral()
 		failEach(t, ft, map[string]func(){
-			`an answer with ["Rank" "xp: 8"] to`: func() { card().ExpectContains("Rank", "xp: 8") },
-			`the modal "Old name" in answer to`:  func() { ada.Click("rename").ExpectModal("Old name") },
-			`the choices ["tea"] in answer to`:   func() { card().ExpectChoices("tea") },
-			"didn't come in #text-1":             func() { card().In(tb.Channels(tb.Guilds()[0])[1]).ExpectContains() },
-			"didn't come in direct messages":     func() { card().To(ada).ExpectContains() },
-			"isn't ephemeral":                    func() { named().Ephemeral() },
-			"isn't public":                       func() { card().Public() },
-			"isn't an edit":                      func() { card().Edited() },
-			`has no embed with ["Rank" "Next"]`:  func() { card().Embed("Rank", "Next") },
-			`have the components ["Next"]`:       func() { card().Components("Next") },
-			`have the components ["Back"`:        func() { card().Components("Back", "Next", "Rename") },
-			`has no file "rank.png"`:             func() { card().File("rank.png") },
-			`without ["eight"]`:                  func() { card().File("rank.txt", "eight") },
-			`>"], not []`:                        func() { card().Pings() },
-			`pings [], not ["@here"]`:            func() { named().Pings("@here") },
-			"is no message":                      func() { ada.Click("rename").Message() },
-			`"Back" is disabled`:                 func() { ada.Click("Back") },
-			"in a message for another user":      func() { bob.Click("Next") },
-			"neither a channel nor a guild":      func() { bob.In(ada.ID) },
-			"deleting the command /card":         func() { tb.Delete(card()) },
+			`an answer with ["Rank" "xp: 8"] to`:  func() { card().ExpectContains("Rank", "xp: 8") },
+			`the modal "Old name" in response to`: func() { ada.Click("rename").ExpectModal("Old name") },
+			`the choices ["tea"] in response to`:  func() { card().ExpectChoices("tea") },
+			"didn't arrive in #text-1":            func() { card().In(tb.Channels(tb.Guilds()[0])[1]).ExpectContains() },
+			"didn't arrive in direct messages":    func() { card().To(ada).ExpectContains() },
+			"isn't ephemeral":                     func() { named().Ephemeral() },
+			"isn't public":                        func() { card().Public() },
+			"isn't an edit":                       func() { card().Edited() },
+			`has no embed with ["Rank" "Next"]`:   func() { card().Embed("Rank", "Next") },
+			`have the components ["Next"]`:        func() { card().Components("Next") },
+			`have the components ["Back"`:         func() { card().Components("Back", "Next", "Rename") },
+			`has no file "rank.png"`:              func() { card().File("rank.png") },
+			`doesn't contain ["eight"]`:           func() { card().File("rank.txt", "eight") },
+			`>"], not []`:                         func() { card().Pings() },
+			`pings [], not ["@here"]`:             func() { named().Pings("@here") },
+			"is not a message":                    func() { ada.Click("rename").Message() },
+			`"Back" is disabled`:                  func() { ada.Click("Back") },
+			"in a message for another user":       func() { bob.Click("Next") },
+			"neither a channel nor a guild":       func() { bob.In(ada.ID) },
+			"deleting the command /card":          func() { tb.Delete(card()) },
 		})
 	})
 }
@@ -113,7 +113,7 @@ func TestAFailedTestPrintsWhatTheBotDid(t *testing.T) {
 	}
 	t.Setenv("BOTNODETEST_LOG", "1")
 	report = failure(t, func(ft *faket.T) { botnodetest.Start(ft, desk, patient).Say("hi").Answer() })
-	for _, want := range []string{routine, "1 IDENTIFYs", "node1 leads", `test: message "hi"`} {
+	for _, want := range []string{routine, "1 IDENTIFYs", "node1 is the leader", `test: message "hi"`} {
 		if !strings.Contains(report, want) {
 			t.Errorf("%q isn't in:\n%s", want, report)
 		}

@@ -17,12 +17,12 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-// Command has a user run a slash command. A subcommand follows the name, as in "ticket open". Messages sent with the
-// interaction's token count as answers.
+// Command simulates a user running a slash command. A subcommand follows the name, as in "ticket open". Messages sent
+// with the interaction's token count as answers.
 //
 // An option's value is a string, a bool, a number, a time.Duration, a choice's label, a [*User], or the id of a user,
-// a channel or a role. An attachment is a file's name, or a disgo Attachment. A map of options stands for a
-// subcommand, too.
+// a channel or a role. An attachment is a file's name, or a disgo Attachment. A nested map of options also selects a
+// subcommand.
 //
 //	tb.Command("ban", map[string]any{"user": id, "days": 7}).Expect("banned")
 func (c *Cluster) Command(name string, options map[string]any) *Sent {
@@ -30,8 +30,8 @@ func (c *Cluster) Command(name string, options map[string]any) *Sent {
 	return c.CommandIn(0, name, options)
 }
 
-// CommandIn has a user run a slash command in a channel, as Command does; 0 is
-// the first channel of the first guild.
+// CommandIn simulates a user running a slash command in a channel, as Command does; 0 is the first channel of the
+// first guild.
 func (c *Cluster) CommandIn(channel discord.Snowflake, name string, options map[string]any) *Sent {
 	c.t.Helper()
 	return c.CommandAs(0, channel, name, options)
@@ -103,8 +103,8 @@ func (c *Cluster) invoke(what, details string, in sim.Interact) *Sent {
 	return c.interact(what, details, in)
 }
 
-// Click has a user click a button, or choose values in a menu, on the newest message that has a
-// component with this custom_id, or else with this label.
+// Click simulates a user clicking a button, or choosing values in a menu, on the newest message that has a component
+// with this custom_id, or else with this label.
 func (c *Cluster) Click(customID string, values ...string) *Sent {
 	c.t.Helper()
 	return c.ClickAs(0, customID, values...)
@@ -135,8 +135,8 @@ func (c *Cluster) click(click lab.Click) *Sent {
 	return c.interact(what, details, in)
 }
 
-// Submit has a user fill in a modal, by its custom_id or its title, with a text for each of its inputs. If the bot
-// has opened that modal, inputs that don't fit it fail the test.
+// Submit simulates a user submitting a modal, by its custom_id or its title, with a text for each of its inputs. If
+// the bot has opened that modal, inputs that don't fit it fail the test.
 func (c *Cluster) Submit(name string, inputs map[string]string) *Sent {
 	c.t.Helper()
 	return c.submit(sim.Interact{}, name, inputs)
@@ -177,7 +177,7 @@ func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 	case err != nil:
 		c.fail("running %s: %v", strings.TrimPrefix(what, "the command "), err)
 	case x.Delivered == 0:
-		c.fail("nobody received %s", what)
+		c.fail("the bot didn't receive %s", what)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,11 +192,12 @@ func (c *Cluster) interact(what, details string, in sim.Interact) *Sent {
 	return s
 }
 
-// Callback waits for the first answer to a command, a click or a modal. Its type tells a deferral from a message.
+// Callback waits for the first answer to a command, a click or a modal. Its type distinguishes a deferral from a
+// message.
 func (s *Sent) Callback() sim.Callback {
 	s.c.t.Helper()
 	if s.interaction == nil {
-		s.c.fail("%s is no interaction, so it has no callback", s.what)
+		s.c.fail("%s is not an interaction, so it has no interaction response", s.what)
 	}
 	ctx, cancel := s.c.deadline()
 	defer cancel()

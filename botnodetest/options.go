@@ -27,8 +27,8 @@ func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
 // n guilds each shard has one.
 func Shards(n int) Option { return func(o *options) { o.shards = n } }
 
-// OnDisk keeps the nodes' state in temporary directories, as in production,
-// rather than in memory. It is slower by the time of the disk's fsync.
+// OnDisk keeps the nodes' state in temporary directories, as in production, rather than in memory. It is slower, since
+// writes wait for fsync.
 func OnDisk() Option { return func(o *options) { o.disk = true } }
 
 // Timeout sets how long a step may take before it fails the test; the default is 30 s.
@@ -44,12 +44,11 @@ func Latency(d time.Duration) Option {
 	return Discord(func(o *sim.Options) { o.Latency = d })
 }
 
-// Permissions invites the bot with these permissions in addition to those of @everyone, and turns on the rules
-// that Discord has for users. In each guild the first of Members, who acts by default, is the owner, and the
-// second is a moderator; both are above the bot. A user who lacks a command's default member permissions can't
-// run it.
+// Permissions invites the bot with these permissions in addition to those of @everyone, and enables Discord's
+// permission checks for users. In each guild the first of Members, who acts by default, is the owner, and the second
+// is a moderator; both are above the bot. A user who lacks a command's default member permissions can't run it.
 //
-// Without this option the bot has all rights, users are refused nothing, and each has the permissions of @everyone.
+// Without this option the bot has all permissions, users aren't checked, and each has the permissions of @everyone.
 func Permissions(p dgo.Permissions) Option {
 	return Discord(func(o *sim.Options) {
 		o.AllRights = false

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // wholeLog names the environment variable that puts everything into a report.
@@ -38,7 +38,7 @@ func (c *Cluster) report() string {
 	}
 	c.mu.Unlock()
 	if err := c.lab.Settled(); err != nil {
-		fmt.Fprintf(&b, "not settled: %v\n", err)
+		fmt.Fprintf(&b, "the cluster is not idle yet: %v\n", err)
 		c.reportNodes(&b)
 	} else if c.logs.all {
 		c.reportNodes(&b)
@@ -46,7 +46,7 @@ func (c *Cluster) report() string {
 	if c.logs.all {
 		c.reportSessions(&b)
 	} else {
-		fmt.Fprintf(&b, "%s=1 shows the nodes' whole log.", wholeLog)
+		fmt.Fprintf(&b, "Set %s=1 to see the nodes' full logs.", wholeLog)
 	}
 	return b.String()
 }
@@ -83,9 +83,9 @@ func (c *Cluster) reportNodes(b *strings.Builder) {
 		case n == nil:
 			fmt.Fprintf(b, "  %s is down", id)
 		case id == leader:
-			fmt.Fprintf(b, "  %s leads (log up to %d)", id, n.Committed())
+			fmt.Fprintf(b, "  %s is the leader (commit index %d)", id, n.Committed())
 		default:
-			fmt.Fprintf(b, "  %s is up (log up to %d)", id, n.Committed())
+			fmt.Fprintf(b, "  %s is up (commit index %d)", id, n.Committed())
 		}
 	}
 	b.WriteString("\n")
@@ -94,12 +94,12 @@ func (c *Cluster) reportNodes(b *strings.Builder) {
 func (c *Cluster) reportSessions(b *strings.Builder) {
 	_ = c.lab.View(func(bot *fsm.Bot) { // fails only if no node is up, which the report has said
 		for _, sh := range bot.Shards() {
-			fmt.Fprintf(b, "shard %d: of %s, events up to %d committed, %d not handled\n",
+			fmt.Fprintf(b, "shard %d: owner %s, committed sequence %d, %d events pending\n",
 				sh.Key.Index, sh.Owner.ID, sh.C, sh.PendingCount())
 		}
 	})
 	sum := c.Discord().Ledger().Summary()
-	fmt.Fprintf(b, "discord: %d IDENTIFYs, %d RESUMEs (%d done), %d messages of the bot, REST answers %v\n",
+	fmt.Fprintf(b, "discord: %d IDENTIFYs, %d RESUMEs (%d succeeded), %d bot messages, REST statuses %v\n",
 		sum.Identifies, sum.Resumes, sum.ResumesOK, sum.Posted, sum.Statuses)
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // Sent is a message, command or event that was sent to the bot.
@@ -27,18 +27,16 @@ type Sent struct {
 	interaction *sim.Interacted   // nil for a message or an event
 }
 
-// ID returns the id of the message that was said, or of the command's
-// interaction; 0 for an event.
+// ID returns the id of the message from Say, or of the command's interaction; 0 for an event.
 func (s *Sent) ID() discord.Snowflake { return s.id }
 
-// Say has a user write a message in the first channel of the first guild.
+// Say simulates a user writing a message in the first channel of the first guild.
 func (c *Cluster) Say(content string) *Sent {
 	c.t.Helper()
 	return c.SayIn(0, content)
 }
 
-// SayIn has a user write a message in a channel; 0 is the first channel of the
-// first guild.
+// SayIn simulates a user writing a message in a channel; 0 is the first channel of the first guild.
 func (c *Cluster) SayIn(channel discord.Snowflake, content string) *Sent {
 	c.t.Helper()
 	return c.say(sim.Say{Channel: sim.ID(channel), Content: content})
@@ -50,12 +48,12 @@ func (c *Cluster) say(what sim.Say) *Sent {
 	m, err := c.Discord().Say(what)
 	switch {
 	case err != nil:
-		c.fail("saying %q in channel %d: %v", what.Content, what.Channel, err)
+		c.fail("sending %q in channel %d: %v", what.Content, what.Channel, err)
 	case m.Delivered == 0 && what.DM:
-		c.fail("nobody received the message %q: do the bot's Intents include those of direct messages?", what.Content)
+		c.fail("the bot didn't receive the message %q: check that its Intents include direct messages", what.Content)
 	case m.Delivered == 0:
-		c.fail("nobody received the message %q: do the bot's Intents include those of guild messages? "+
-			"Can it view the channel?", what.Content)
+		c.fail("the bot didn't receive the message %q: "+
+			"check that its Intents include guild messages, and that it can view the channel", what.Content)
 	}
 	s.id, s.channel = discord.Snowflake(m.ID), discord.Snowflake(m.Channel)
 	s.own = func(a *sim.Shown) bool { return a.Channel == m.Channel }
@@ -74,11 +72,11 @@ func (c *Cluster) Emit(event string, data any) *Sent {
 	n, err := c.lab.Emit(event, data)
 	switch {
 	case errors.Is(err, sim.ErrUnknown):
-		c.fail("the event %s names a guild that the bot isn't in: Guilds lists them", event)
+		c.fail("the event %s names a guild that the bot isn't in: use an ID from Cluster.Guilds", event)
 	case err != nil:
 		c.fail("sending the event %s: %v", event, err)
 	case n == 0:
-		c.fail("nobody received the event %s: do the bot's Intents include those of it?", event)
+		c.fail("the bot didn't receive the event %s: check that its Intents include this event", event)
 	}
 	return s
 }
@@ -109,7 +107,7 @@ func (c *Cluster) note(step string) {
 func (s *Sent) mustBeMessage(doing string) {
 	s.c.t.Helper()
 	if s.channel == 0 {
-		s.c.fail("%s %s, which is no message", doing, s.what)
+		s.c.fail("%s %s failed: this works only on a user's message", doing, s.what)
 	}
 }
 
@@ -132,28 +130,28 @@ func (c *Cluster) Tick(schedule string) *Sent {
 // of the bot, in any channel, counts as an answer.
 func (c *Cluster) Advance(d time.Duration) *Sent {
 	c.t.Helper()
-	s := c.sending(fmt.Sprintf("the clock that went %v forward", d))
+	s := c.sending(fmt.Sprintf("advancing the clock by %v", d))
 	ctx, cancel := c.deadline()
 	defer cancel()
 	if err := c.lab.Advance(ctx, d); err != nil {
-		c.fail("before the clock can go on: %v", err)
+		c.fail("can't advance the clock: %v", err)
 	}
 	return s
 }
 
-// SayAs has a user write a message in a channel; 0 is as in [Cluster.SayIn].
+// SayAs simulates a user writing a message in a channel; 0 is as in [Cluster.SayIn].
 func (c *Cluster) SayAs(user, channel discord.Snowflake, content string) *Sent {
 	c.t.Helper()
 	return c.say(sim.Say{User: sim.ID(user), Channel: sim.ID(channel), Content: content})
 }
 
-// Join has a new user join a guild. Any message of the bot, in any channel, counts as an answer.
+// Join adds a new user to a guild. Any message of the bot, in any channel, counts as an answer.
 func (c *Cluster) Join(guild discord.Snowflake) (user discord.Snowflake, joined *Sent) {
 	c.t.Helper()
-	joined = c.sending("a member who joined")
+	joined = c.sending("the member join")
 	id, err := c.Discord().Join(sim.ID(guild))
 	if err != nil {
-		c.fail("joining guild %d: Guilds lists those that the bot is in", guild)
+		c.fail("can't join guild %d: use an ID from Cluster.Guilds", guild)
 	}
 	return discord.Snowflake(id), joined
 }
@@ -163,7 +161,7 @@ func (c *Cluster) RemoveBot(guild ID) *Sent {
 	c.t.Helper()
 	s := c.sending("the bot's removal from guild " + guild.String())
 	if c.Discord().RemoveGuild(simID(guild)) != nil {
-		c.fail("removing the bot from guild %s: Guilds lists those that it is in", guild)
+		c.fail("can't remove the bot from guild %s: use an ID from Cluster.Guilds", guild)
 	}
 	return s
 }
@@ -174,7 +172,7 @@ func (c *Cluster) InviteBot(guild ID) *Sent {
 	c.t.Helper()
 	s := c.sending("the bot's invitation to guild " + guild.String())
 	if c.Discord().Invite(simID(guild)) != nil {
-		c.fail("inviting the bot to guild %s: remove it with RemoveBot first", guild)
+		c.fail("can't invite the bot to guild %s: remove it with RemoveBot first", guild)
 	}
 	return s
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // ID is an id of disgo's type snowflake.ID, or of botnode's discord.Snowflake.
@@ -19,7 +19,7 @@ type ID interface {
 
 func simID(id ID) sim.ID { return sim.ParseID(id.String()) }
 
-// User is a user of the simulated Discord, and the place where that user acts. It can be the value of a command's
+// User is a user of the simulated Discord, and the channel in which that user acts. It can be the value of a command's
 // option.
 type User struct {
 	ID   snowflake.ID
@@ -27,13 +27,13 @@ type User struct {
 	// Guild and Channel are where the user writes and runs commands. Both are 0 in direct messages.
 	Guild, Channel snowflake.ID
 
-	c      *Cluster
-	locale string
-	placed bool // by In, so that clicks and modals keep to Channel
+	c          *Cluster
+	locale     string
+	channelSet bool // by In, so that clicks and modals keep to Channel
 }
 
-// Member has a new user join the first guild, and waits like Settle. The member has the permissions of @everyone,
-// and a role with p unless that is 0. The role is below the bot's, and above those of earlier members.
+// Member adds a new user to the first guild, and waits like Settle. The member has the permissions of @everyone, and a
+// role with p unless that is 0. The role is below the bot's, and above those of earlier members.
 //
 //	mod, spammer := tb.Member(dgo.PermissionBanMembers), tb.Member(0)
 //	mod.Command("ban", map[string]any{"user": spammer}).Expect("Banned.")
@@ -62,7 +62,7 @@ func (c *Cluster) AppOwner() *User {
 	return c.User(sim.OwnerID).In(c.firstGuild())
 }
 
-// Bot returns the bot's own user, to be an option's value or to be ranked.
+// Bot returns the bot's own user, for use as an option's value or with [User.Above].
 func (c *Cluster) Bot() *User {
 	c.t.Helper()
 	return c.User(sim.BotID)
@@ -72,7 +72,7 @@ func (c *Cluster) Bot() *User {
 func (c *Cluster) User(id ID) *User {
 	c.t.Helper()
 	u := &User{ID: snowflake.ID(simID(id)), Name: transcript.UserName(c.Discord(), simID(id)), c: c}
-	u.Guild, u.Channel = c.place(c.firstGuild())
+	u.Guild, u.Channel = c.locate(c.firstGuild())
 	return u
 }
 
@@ -80,31 +80,31 @@ func (c *Cluster) firstGuild() sim.ID {
 	c.t.Helper()
 	guilds := c.Guilds()
 	if len(guilds) == 0 {
-		c.fail("the bot is in no guild")
+		c.fail("the bot is not in any guild")
 	}
 	return guilds[0]
 }
 
-// place returns a channel with its guild, or a guild with its first channel.
-func (c *Cluster) place(where sim.ID) (guild, channel snowflake.ID) {
+// locate returns a channel with its guild, or a guild with its first channel.
+func (c *Cluster) locate(where sim.ID) (guild, channel snowflake.ID) {
 	c.t.Helper()
 	if guild, isChannel := c.Discord().ChannelGuild(where); isChannel {
 		return snowflake.ID(guild), snowflake.ID(where)
 	}
 	channels := c.Channels(where)
 	if len(channels) == 0 {
-		c.fail("%d is neither a channel nor a guild with a text channel", where)
+		c.fail("ID %d is neither a channel nor a guild with a text channel", where)
 	}
 	return snowflake.ID(where), snowflake.ID(channels[0])
 }
 
-// In returns the user in a channel, or in the first channel of a guild. A user who isn't a member there joins,
-// without a role.
+// In returns a copy of the user that acts in a channel, or in the first channel of a guild. A user who isn't a member
+// there joins, without a role.
 func (u *User) In(where ID) *User {
 	u.c.t.Helper()
 	there := *u
-	there.Guild, there.Channel = u.c.place(simID(where))
-	there.placed = true
+	there.Guild, there.Channel = u.c.locate(simID(where))
+	there.channelSet = true
 	if there.Member() == nil {
 		guild := sim.ID(there.Guild)
 		u.c.changed(u.Name+" joining", guild, u.c.Discord().JoinAs(guild, sim.ID(u.ID)))
@@ -112,14 +112,14 @@ func (u *User) In(where ID) *User {
 	return &there
 }
 
-// InDM returns the user in direct messages with the bot.
+// InDM returns a copy of the user that acts in direct messages with the bot.
 func (u *User) InDM() *User {
 	there := *u
-	there.Guild, there.Channel, there.placed = 0, 0, false
+	there.Guild, there.Channel, there.channelSet = 0, 0, false
 	return &there
 }
 
-// WithLocale returns the user with another language, such as "de".
+// WithLocale returns a copy of the user with another language, such as "de".
 func (u *User) WithLocale(locale dgo.Locale) *User {
 	other := *u
 	other.locale = string(locale)
@@ -137,7 +137,7 @@ func (u *User) Above(other *User) *User {
 	return u
 }
 
-// CloseDMs has the user refuse direct messages: the bot's get 403 with code 50007.
+// CloseDMs disables the user's direct messages: sending one fails with 403 with code 50007.
 func (u *User) CloseDMs() { u.c.Discord().CloseDMs(sim.ID(u.ID)) }
 
 // Mention returns "<@ID>".

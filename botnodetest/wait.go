@@ -33,7 +33,7 @@ func (c stepContext) Err() error { return context.Cause(c.Context) }
 func (c *Cluster) Wait(what string, cond func() bool) {
 	c.t.Helper()
 	if !c.within(cond) {
-		c.fail("waiting until %s: not within %v", what, c.o.timeout)
+		c.fail("waiting until %s: timed out after %v", what, c.o.timeout)
 	}
 }
 
@@ -57,7 +57,8 @@ const grace = 250
 func (c *Cluster) await(cond func() bool) (idle bool) {
 	settled := 0
 	c.within(func() bool {
-		if settled++; c.lab.Settled() != nil {
+		settled++
+		if c.lab.Settled() != nil {
 			settled = 0
 		}
 		met := cond()

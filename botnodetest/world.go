@@ -58,13 +58,13 @@ func (c *Cluster) Shown(channel discord.Snowflake) (contents []string) {
 	return contents
 }
 
-// React has a user react to a message that was said, with an emoji such as "⭐".
+// React simulates a user reacting to a message from Say, with an emoji such as "⭐".
 func (c *Cluster) React(message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
 	return c.reaction(discord.EventMessageReactionAdd, message, user, emoji)
 }
 
-// Unreact has a user take a reaction back.
+// Unreact simulates a user removing a reaction.
 func (c *Cluster) Unreact(message *Sent, user discord.Snowflake, emoji string) *Sent {
 	c.t.Helper()
 	return c.reaction(discord.EventMessageReactionRemove, message, user, emoji)
@@ -89,8 +89,8 @@ func (c *Cluster) reaction(event string, message *Sent, user discord.Snowflake, 
 	return s
 }
 
-// Edit has the author of a message that was said change its text. Any message of the bot, in any channel, counts
-// as an answer.
+// Edit changes the text of a message from Say, as its author. Any message of the bot, in any channel, counts as an
+// answer.
 func (c *Cluster) Edit(message *Sent, content string) *Sent {
 	c.t.Helper()
 	message.mustBeMessage("editing")
@@ -100,8 +100,8 @@ func (c *Cluster) Edit(message *Sent, content string) *Sent {
 	return s
 }
 
-// Delete deletes a message that was said. With more messages of the same channel it is a bulk deletion. Any message
-// of the bot, in any channel, counts as an answer.
+// Delete deletes a message from Say. With more messages of the same channel it is a bulk deletion. Any message of the
+// bot, in any channel, counts as an answer.
 func (c *Cluster) Delete(message *Sent, more ...*Sent) *Sent {
 	c.t.Helper()
 	var ids []sim.ID
@@ -112,7 +112,7 @@ func (c *Cluster) Delete(message *Sent, more ...*Sent) *Sent {
 	}
 	s := c.sending("the deletion of " + strings.Join(names, ", "))
 	if c.Discord().DeleteMessage(message.channel, ids...) != nil {
-		c.fail("%s: a message is deleted already, or is in another channel", s.what)
+		c.fail("%s: a message was already deleted, or is in another channel", s.what)
 	}
 	return s
 }
@@ -124,7 +124,7 @@ func (s *Sent) delivered(sessions int, err error) {
 	case err != nil:
 		s.c.fail("%s: %v", s.what, err)
 	case sessions == 0:
-		s.c.fail("nobody received %s: do the bot's Intents include those of it, and can it view the channel?", s.what)
+		s.c.fail("the bot didn't receive %s: check Bot.Intents, and that the bot can view the channel", s.what)
 	}
 }
 

@@ -51,19 +51,29 @@ var effects = map[string]effect{
 	"PRESENCE_UPDATE":     {true, (*applier).presenceUpdate},
 	"VOICE_STATE_UPDATE":  {true, (*applier).voiceUpdate},
 
-	"GUILD_SCHEDULED_EVENT_CREATE":      {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, replace) }},
-	"GUILD_SCHEDULED_EVENT_UPDATE":      {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, overlay) }},
-	"GUILD_SCHEDULED_EVENT_DELETE":      {true, func(c *applier, e *event) { c.drop(ScheduledEvents, key{e.guild, e.id}) }},
+	"GUILD_SCHEDULED_EVENT_CREATE": {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, replace) }},
+	"GUILD_SCHEDULED_EVENT_UPDATE": {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, overlay) }},
+	"GUILD_SCHEDULED_EVENT_DELETE": {true, func(c *applier, e *event) {
+		c.drop(ScheduledEvents, key{e.guild, e.id})
+	}},
 	"GUILD_SCHEDULED_EVENT_USER_ADD":    {true, func(c *applier, e *event) { c.subscribers(e, 1) }},
 	"GUILD_SCHEDULED_EVENT_USER_REMOVE": {true, func(c *applier, e *event) { c.subscribers(e, -1) }},
 	"STAGE_INSTANCE_CREATE":             {true, func(c *applier, e *event) { c.ownID(StageInstances, e, replace) }},
 	"STAGE_INSTANCE_UPDATE":             {true, func(c *applier, e *event) { c.ownID(StageInstances, e, overlay) }},
-	"STAGE_INSTANCE_DELETE":             {true, func(c *applier, e *event) { c.drop(StageInstances, key{e.guild, e.id}) }},
-	"GUILD_SOUNDBOARD_SOUND_CREATE":     {true, func(c *applier, e *event) { c.soundWrite(e, replace) }},
-	"GUILD_SOUNDBOARD_SOUND_UPDATE":     {true, func(c *applier, e *event) { c.soundWrite(e, overlay) }},
-	"GUILD_SOUNDBOARD_SOUND_DELETE":     {true, func(c *applier, e *event) { c.drop(SoundboardSounds, key{e.guild, jsonscan.ID(e.soundID)}) }},
-	"GUILD_SOUNDBOARD_SOUNDS_UPDATE":    {true, func(c *applier, e *event) { c.replaceAll(SoundboardSounds, e.guild, e.sounds) }},
-	"SOUNDBOARD_SOUNDS":                 {true, func(c *applier, e *event) { c.replaceAll(SoundboardSounds, e.guild, e.sounds) }},
+	"STAGE_INSTANCE_DELETE": {true, func(c *applier, e *event) {
+		c.drop(StageInstances, key{e.guild, e.id})
+	}},
+	"GUILD_SOUNDBOARD_SOUND_CREATE": {true, func(c *applier, e *event) { c.soundWrite(e, replace) }},
+	"GUILD_SOUNDBOARD_SOUND_UPDATE": {true, func(c *applier, e *event) { c.soundWrite(e, overlay) }},
+	"GUILD_SOUNDBOARD_SOUND_DELETE": {true, func(c *applier, e *event) {
+		c.drop(SoundboardSounds, key{e.guild, jsonscan.ID(e.soundID)})
+	}},
+	"GUILD_SOUNDBOARD_SOUNDS_UPDATE": {true, func(c *applier, e *event) {
+		c.replaceAll(SoundboardSounds, e.guild, e.sounds)
+	}},
+	"SOUNDBOARD_SOUNDS": {true, func(c *applier, e *event) {
+		c.replaceAll(SoundboardSounds, e.guild, e.sounds)
+	}},
 
 	"MESSAGE_CREATE":                {apply: (*applier).messageCreate},
 	"MESSAGE_UPDATE":                {apply: (*applier).messageUpdate},
@@ -97,7 +107,7 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 	}
 	e := &c.by.ev
 	e.shard, e.total = shard, total
-	if (len(slices) > 0 && e.take(d, slices) || e.scan(d)) && (!eff.guild || c.known(e.guild)) {
+	if (len(slices) > 0 && e.take(d, slices) || e.scan(d)) && (!eff.guild || c.inGuild(e.guild)) {
 		eff.apply(c.by, e)
 	}
 	c.by.reset()
@@ -108,17 +118,19 @@ func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
 func (c *applier) reset() {
 	c.ev.clear()
 	for _, b := range [...]*[]byte{&c.old, &c.buf, &c.hashed, &c.packed} {
-		if cap(*b) > roomy {
+		if cap(*b) > maxKeptBuffer {
 			*b = nil
 		}
 	}
 }
 
-// known reports whether the bot is in a guild.
-func (c *Cache) known(guild uint64) bool { return guild != 0 && c.stores.homes.has(key{guild, 0}) }
+// inGuild reports whether the bot is in a guild.
+func (c *Cache) inGuild(guild uint64) bool {
+	return guild != 0 && c.stores.guildShards.has(key{guild, 0})
+}
 
 // ownID writes an event that is an object with an id of its own.
-func (c *applier) ownID(kind Kind, e *event, m manner) {
+func (c *applier) ownID(kind Kind, e *event, m writeMode) {
 	if e.id != 0 {
 		c.store(kind, key{e.guild, e.id}, e.d, m, skipGuildID)
 	}

@@ -35,7 +35,7 @@ func (c *applier) dropThread(k key) {
 // dropChannel removes a channel or thread with its messages.
 func (c *applier) dropChannel(kind Kind, guild, id uint64) {
 	c.drop(kind, key{guild, id})
-	if c.index.talks.has(key{guild, id}) {
+	if c.index.messageCounts.has(key{guild, id}) {
 		c.dropMessages(id)
 	}
 }
@@ -90,13 +90,13 @@ func (c *applier) threadWrite(e *event) {
 	}
 	if e.id != 0 {
 		c.store(Threads, key{e.guild, e.id}, e.d, overlay, skipThread)
-		c.post(e)
+		c.forumPost(e)
 	}
 }
 
-// post makes a new thread its parent's last message if the parent is a forum or media channel,
+// forumPost makes a new thread its parent's last message if the parent is a forum or media channel,
 // where threads take the place of messages.
-func (c *applier) post(e *event) {
+func (c *applier) forumPost(e *event) {
 	const forum, media = 15, 16
 	parent := jsonscan.ID(jsonscan.Get(e.d, "parent_id"))
 	if fresh, _ := jsonscan.Bool(jsonscan.Get(e.d, "newly_created")); !fresh {
@@ -107,7 +107,7 @@ func (c *applier) post(e *event) {
 		return
 	}
 	if typ, _ := jsonscan.Int(jsonscan.Get(r.json(), "type")); typ == forum || typ == media {
-		c.last(parent, e.id)
+		c.setLastMessage(parent, e.id)
 	}
 }
 

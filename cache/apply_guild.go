@@ -15,7 +15,7 @@ func (c *applier) ready(e *event) {
 	_ = jsonscan.Elements(e.guilds, func(guild []byte) bool {
 		if id := idOf(guild); id != 0 {
 			outage, _ := jsonscan.Bool(jsonscan.Get(guild, "unavailable"))
-			c.setHome(id, home{uint32(e.shard), uint32(e.total), outage})
+			c.setGuildShard(id, guildShard{uint32(e.shard), uint32(e.total), outage})
 		}
 		return true
 	})
@@ -30,7 +30,7 @@ func (c *applier) userUpdate(e *event) {
 }
 
 // setSelf stores the bot's own user.
-func (c *applier) setSelf(user []byte, m manner) {
+func (c *applier) setSelf(user []byte, m writeMode) {
 	if idOf(user) == 0 {
 		return
 	}
@@ -46,24 +46,24 @@ func (c *applier) setSelf(user []byte, m manner) {
 	c.hash(tagSelf, key{}, next)
 }
 
-// setHome stores which shard sees a guild.
-func (c *writer) setHome(guild uint64, h home) {
+// setGuildShard stores which shard sees a guild.
+func (c *writer) setGuildShard(guild uint64, h guildShard) {
 	k := key{guild, 0}
-	old, had := c.stores.homes.get(k)
+	old, had := c.stores.guildShards.get(k)
 	if had && old == h {
 		return
 	}
 	if had {
-		c.unhash(tagHome, k, old.encode())
-		c.index.leaves(old)
+		c.unhash(tagGuildShard, k, old.encode())
+		c.index.removeGuild(old)
 	}
-	c.stores.homes.set(k, h)
-	c.index.joins(h)
-	c.hash(tagHome, k, h.encode())
+	c.stores.guildShards.set(k, h)
+	c.index.addGuild(h)
+	c.hash(tagGuildShard, k, h.encode())
 }
 
 // encode returns the bytes of a home in digests and snapshots.
-func (h home) encode() string {
+func (h guildShard) encode() string {
 	var b [9]byte
 	binary.LittleEndian.PutUint32(b[:], h.shard)
 	binary.LittleEndian.PutUint32(b[4:], h.total)
@@ -73,9 +73,9 @@ func (h home) encode() string {
 	return string(b[:])
 }
 
-// decodeHome is the inverse of encode.
-func decodeHome(b []byte) home {
-	return home{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), b[8] == 1}
+// decodeGuildShard is the inverse of encode.
+func decodeGuildShard(b []byte) guildShard {
+	return guildShard{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), b[8] == 1}
 }
 
 // guildCreate stores a whole guild. Each list replaces the cached one, except for the members. That
@@ -86,7 +86,7 @@ func (c *applier) guildCreate(e *event) {
 		return
 	}
 	if outage, _ := jsonscan.Bool(e.unavailable); outage {
-		c.setHome(e.id, home{uint32(e.shard), uint32(e.total), true})
+		c.setGuildShard(e.id, guildShard{uint32(e.shard), uint32(e.total), true})
 		return
 	}
 	c.guildItself(e)
@@ -98,7 +98,7 @@ func (c *applier) guildCreate(e *event) {
 
 // guildItself stores a GUILD_CREATE except for its members, presences and voice states.
 func (c *applier) guildItself(e *event) {
-	c.setHome(e.id, home{uint32(e.shard), uint32(e.total), false})
+	c.setGuildShard(e.id, guildShard{uint32(e.shard), uint32(e.total), false})
 	c.store(Guilds, key{e.id, 0}, e.d, replace, skipGuild)
 	c.replaceLists(e.id, e)
 	c.replaceAll(Channels, e.id, e.channels)
@@ -117,7 +117,7 @@ func (c *applier) replaceLists(guild uint64, e *event) {
 
 // guildUpdate changes a guild that is cached.
 func (c *applier) guildUpdate(e *event) {
-	if c.known(e.id) {
+	if c.inGuild(e.id) {
 		c.store(Guilds, key{e.id, 0}, e.d, amend, skipGuild)
 		c.replaceLists(e.id, e)
 	}
@@ -131,7 +131,7 @@ func (c *applier) guildDelete(e *event) {
 	case e.removed():
 		c.removeGuild(e.id)
 	default:
-		c.setHome(e.id, home{uint32(e.shard), uint32(e.total), true})
+		c.setGuildShard(e.id, guildShard{uint32(e.shard), uint32(e.total), true})
 	}
 }
 
@@ -143,7 +143,7 @@ func (e *event) removed() bool {
 
 // removeGuild forgets a guild and everything in it.
 func (c *applier) removeGuild(guild uint64) {
-	for _, channel := range c.index.talks.ids(guild) {
+	for _, channel := range c.index.messageCounts.ids(guild) {
 		c.dropMessages(channel)
 	}
 	for kind := range kindCount {
@@ -154,11 +154,11 @@ func (c *applier) removeGuild(guild uint64) {
 			c.drop(kind, key{guild, id})
 		}
 	}
-	c.forgetMarks(guild)
+	c.clearUnverified(guild)
 	k := key{guild, 0}
-	if h, had := c.stores.homes.remove(k); had {
-		c.unhash(tagHome, k, h.encode())
-		c.index.leaves(h)
+	if h, had := c.stores.guildShards.remove(k); had {
+		c.unhash(tagGuildShard, k, h.encode())
+		c.index.removeGuild(h)
 	}
 }
 
@@ -206,14 +206,14 @@ func (c *applier) replaceAll(kind Kind, guild uint64, list []byte) {
 }
 
 // roleWrite writes the role of an event.
-func (c *applier) roleWrite(e *event, m manner) {
+func (c *applier) roleWrite(e *event, m writeMode) {
 	if id := idOf(e.role); id != 0 {
 		c.store(Roles, key{e.guild, id}, e.role, m, skipGuildID)
 	}
 }
 
 // soundWrite writes the soundboard sound of an event.
-func (c *applier) soundWrite(e *event, m manner) {
+func (c *applier) soundWrite(e *event, m writeMode) {
 	if id := jsonscan.ID(e.soundID); id != 0 {
 		c.store(SoundboardSounds, key{e.guild, id}, e.d, m, skipGuildID)
 	}

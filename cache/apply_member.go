@@ -16,12 +16,12 @@ const VerifyNonce = "botnode-verify"
 
 // member writes a member and its user. All events that carry a member share it; to change the
 // effect of just one, such as GUILD_MEMBER_UPDATE, use the table in apply.go.
-func (c *applier) member(guild uint64, user, member []byte, m manner) {
+func (c *applier) member(guild uint64, user, member []byte, m writeMode) {
 	c.memberOf(guild, idOf(user), user, member, m)
 }
 
 // memberOf is member for callers that have the user's id. It does nothing for 0.
-func (c *applier) memberOf(guild, id uint64, user, member []byte, m manner) {
+func (c *applier) memberOf(guild, id uint64, user, member []byte, m writeMode) {
 	if id == 0 {
 		return
 	}
@@ -32,16 +32,16 @@ func (c *applier) memberOf(guild, id uint64, user, member []byte, m manner) {
 	c.seen = nil
 	// Update a cached user; add a new one only if a cached member refers to it.
 	uk := key{id, 0}
-	if !c.store(Users, uk, user, amend, skipUser) && c.placed(id) {
+	if !c.store(Users, uk, user, amend, skipUser) && c.isMemberAnywhere(id) {
 		c.store(Users, uk, user, overlay, skipUser)
 	}
 }
 
 // user changes a user that is cached.
-func (c *applier) user(user []byte, m manner) { c.userOf(idOf(user), user, m) }
+func (c *applier) user(user []byte, m writeMode) { c.userOf(idOf(user), user, m) }
 
 // userOf is user for callers that have the id. It does nothing for 0.
-func (c *applier) userOf(id uint64, user []byte, m manner) {
+func (c *applier) userOf(id uint64, user []byte, m writeMode) {
 	if id != 0 {
 		c.store(Users, key{id, 0}, user, m, skipUser)
 	}
@@ -69,11 +69,11 @@ func (c *applier) memberRemove(e *event) {
 	k := key{e.guild, id}
 	c.count(Guilds, key{e.guild, 0}, "member_count", -1)
 	c.user(e.user, amend)
-	c.forget(k)
+	c.dropMember(k)
 }
 
-// forget drops what is cached of a user in a guild.
-func (c *applier) forget(k key) {
+// dropMember drops what is cached of a user in a guild.
+func (c *applier) dropMember(k key) {
 	c.drop(Members, k)
 	c.drop(Presences, k)
 	c.drop(VoiceStates, k)
@@ -91,13 +91,13 @@ func (c *applier) memberList(guild uint64, list []byte) {
 		return // and so no user
 	}
 	_ = jsonscan.Elements(list, func(val []byte) bool {
-		c.listed(guild, val)
+		c.listedMember(guild, val)
 		return true
 	})
 }
 
-// listed writes a member of a list.
-func (c *applier) listed(guild uint64, val []byte) {
+// listedMember writes a member of a list.
+func (c *applier) listedMember(guild uint64, val []byte) {
 	c.member(guild, jsonscan.Get(val, "user"), val, replace)
 }
 
@@ -106,7 +106,7 @@ func (c *applier) listed(guild uint64, val []byte) {
 func (c *applier) membersChunk(e *event) {
 	c.memberList(e.guild, e.members)
 	_ = jsonscan.Elements(e.presences, func(val []byte) bool {
-		c.present(e.guild, val)
+		c.listedPresence(e.guild, val)
 		return true
 	})
 	nonce := jsonscan.String(e.nonce)
@@ -133,11 +133,11 @@ func (c *applier) membersChunk(e *event) {
 	for _, id := range c.stores.unverified.ids(e.guild) {
 		c.drop(Members, key{e.guild, id})
 	}
-	c.forgetMarks(e.guild)
+	c.clearUnverified(e.guild)
 }
 
-// present writes a presence of a list.
-func (c *applier) present(guild uint64, val []byte) {
+// listedPresence writes a presence of a list.
+func (c *applier) listedPresence(guild uint64, val []byte) {
 	if id, skip := element(Presences, val); id != 0 {
 		c.store(Presences, key{guild, id}, val, replace, skip)
 	}
@@ -175,8 +175,8 @@ func (c *writer) unverify(guild uint64) {
 	}
 }
 
-// forgetMarks forgets which members of a guild are unverified.
-func (c *writer) forgetMarks(guild uint64) {
+// clearUnverified forgets which members of a guild are unverified.
+func (c *writer) clearUnverified(guild uint64) {
 	for _, id := range c.stores.unverified.ids(guild) {
 		c.verified(key{guild, id})
 	}

@@ -5,11 +5,11 @@ import "github.com/botnode/botnode/internal/jsonscan"
 // messageCreate stores a message, its author and the members that it mentions. Messages outside
 // guilds are cached, too.
 func (c *applier) messageCreate(e *event) {
-	if e.guild != 0 && !c.known(e.guild) || e.guild == 0 && ephemeral(e.d) {
+	if e.guild != 0 && !c.inGuild(e.guild) || e.guild == 0 && ephemeral(e.d) {
 		return
 	}
-	c.people(e)
-	c.last(e.channel, e.id)
+	c.messageUsers(e)
+	c.setLastMessage(e.channel, e.id)
 	if e.id != 0 && e.channel != 0 {
 		c.store(Messages, key{e.channel, e.id}, e.d, replace, noFields)
 	}
@@ -26,31 +26,31 @@ func ephemeral(message []byte) bool {
 
 // messageUpdate changes a cached message. The event may be partial, so it never inserts one.
 func (c *applier) messageUpdate(e *event) {
-	if e.guild != 0 && !c.known(e.guild) {
+	if e.guild != 0 && !c.inGuild(e.guild) {
 		return
 	}
-	c.people(e)
+	c.messageUsers(e)
 	c.store(Messages, key{e.channel, e.id}, e.d, amend, noFields)
 }
 
-// people stores the author and the mentioned members of a message.
-func (c *applier) people(e *event) {
+// messageUsers stores the author and the mentioned members of a message.
+func (c *applier) messageUsers(e *event) {
 	id := e.authorID
 	if id == 0 {
 		id = idOf(e.author)
 	}
-	c.shown(e.guild, id, e.author, e.member)
+	c.userSeen(e.guild, id, e.author, e.member)
 	if len(e.mentions) <= len("[]") {
 		return
 	}
 	_ = jsonscan.Elements(e.mentions, func(user []byte) bool {
-		c.shown(e.guild, idOf(user), user, jsonscan.Get(user, "member"))
+		c.userSeen(e.guild, idOf(user), user, jsonscan.Get(user, "member"))
 		return true
 	})
 }
 
-// shown stores a user, and its member if the event has one (webhooks have none).
-func (c *applier) shown(guild, id uint64, user, member []byte) {
+// userSeen stores a user, and its member if the event has one (webhooks have none).
+func (c *applier) userSeen(guild, id uint64, user, member []byte) {
 	if guild == 0 || member == nil {
 		c.userOf(id, user, amend)
 		return
@@ -66,26 +66,26 @@ func (c *applier) messageDeleteBulk(e *event) {
 	})
 }
 
-// last records the last message of a cached channel or thread. Discord announces it in no other way
+// setLastMessage records the last message of a cached channel or thread. Discord announces it in no other way
 // (developers/events/gateway-events.mdx, "Channel Update"). It is kept apart, or every message
 // would rewrite the channel's object; readers splice it in.
-func (c *writer) last(channel, message uint64) {
+func (c *writer) setLastMessage(channel, message uint64) {
 	k := key{channel, 0}
-	old, had := c.stores.lasts.get(k)
+	old, had := c.stores.lastMessages.get(k)
 	if message == 0 || had && old >= message || !had && !c.index.channels.has(k) {
 		return
 	}
 	if had {
 		c.unhash(tagLasts, k, encodeCount(old))
 	}
-	c.stores.lasts.set(k, message)
+	c.stores.lastMessages.set(k, message)
 	c.hash(tagLasts, k, encodeCount(message))
 }
 
-// forgetLast forgets the last message of a channel that is dropped.
-func (c *writer) forgetLast(channel uint64) {
+// dropLastMessage forgets the last message of a channel that is dropped.
+func (c *writer) dropLastMessage(channel uint64) {
 	k := key{channel, 0}
-	if old, had := c.stores.lasts.remove(k); had {
+	if old, had := c.stores.lastMessages.remove(k); had {
 		c.unhash(tagLasts, k, encodeCount(old))
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // reactionAdd counts a reaction of a cached message.
 func (c *applier) reactionAdd(e *event) {
-	if c.known(e.guild) {
+	if c.inGuild(e.guild) {
 		c.memberSeen(e)
 	}
 	c.react(e, 1)
@@ -34,7 +34,8 @@ func (c *applier) react(e *event, by int64) {
 	burst, _ := jsonscan.Bool(e.burst)
 	self := idOf(c.Self())
 	me := e.userID != 0 && e.userID == self
-	blank := jsonscan.Merge(nil, []byte(`{"count":0,"count_details":{"burst":0,"normal":0},"me":false,"me_burst":false}`),
+	blank := jsonscan.Merge(nil,
+		[]byte(`{"count":0,"count_details":{"burst":0,"normal":0},"me":false,"me_burst":false}`),
 		object("emoji", e.emoji), nil)
 	change := func(reaction []byte) []byte { return counted(reaction, by, burst, me) }
 	if by < 0 {
@@ -46,7 +47,8 @@ func (c *applier) react(e *event, by int64) {
 // counted returns a reaction with one user more or less, or nil if none is left.
 func counted(reaction []byte, by int64, burst, me bool) []byte {
 	count, _ := jsonscan.Int(jsonscan.Get(reaction, "count"))
-	if count += by; count <= 0 {
+	count += by
+	if count <= 0 {
 		return nil
 	}
 	which, mine := "normal", "me"

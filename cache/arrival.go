@@ -30,7 +30,7 @@ const (
 // steps. That much takes about 15 ms.
 const longArrival = 1 << 20
 
-// Begin reports whether an event is a GUILD_CREATE so large that Go has to apply it in steps. Until
+// Begin reports whether an event is a GUILD_CREATE so large that Step has to apply it in steps. Until
 // the last step the guild is known but unavailable.
 func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []byte) bool {
 	if name != "GUILD_CREATE" || len(d) < longArrival || len(slices) == 0 {
@@ -52,14 +52,14 @@ func (a *Arrival) Begin(of *Cache, shard, total int, name string, d, slices []by
 	if outage, _ := jsonscan.Bool(e.unavailable); outage || size < longArrival {
 		return false
 	}
-	c.setHome(e.id, home{uint32(shard), uint32(total), true})
+	c.setGuildShard(e.id, guildShard{uint32(shard), uint32(total), true})
 	a.Stage = arrivalMarks
 	return true
 }
 
-// Go does the next step of the event given to Begin, on up to most members or presences. It returns
+// Step does the next step of the event given to Begin, on up to most members or presences. It returns
 // true once the whole event is applied.
-func (a *Arrival) Go(of *Cache, d, slices []byte, most int) (done bool) {
+func (a *Arrival) Step(of *Cache, d, slices []byte, most int) (done bool) {
 	c := of.by
 	defer c.reset()
 	e := &c.ev
@@ -71,11 +71,11 @@ func (a *Arrival) Go(of *Cache, d, slices []byte, most int) (done bool) {
 	case arrivalClears:
 		more = e.presences != nil && c.dropSome(Presences, e.id, most)
 	case arrivalMembers:
-		more = a.list(e.members, most, func(val []byte) { c.listed(e.id, val) })
+		more = a.list(e.members, most, func(val []byte) { c.listedMember(e.id, val) })
 	case arrivalPresences:
-		more = a.list(e.presences, most, func(val []byte) { c.present(e.id, val) })
+		more = a.list(e.presences, most, func(val []byte) { c.listedPresence(e.id, val) })
 	default:
-		h, _ := c.stores.homes.get(key{e.id, 0}) // the shard count may have changed since
+		h, _ := c.stores.guildShards.get(key{e.id, 0}) // the shard count may have changed since
 		e.shard, e.total, e.d = int(h.shard), int(h.total), e.withoutPeople()
 		c.guildItself(e)
 		c.replaceAll(VoiceStates, e.id, e.voiceStates)
@@ -94,7 +94,7 @@ func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) boo
 	c := of.by
 	defer c.reset()
 	e := &c.ev
-	h, in := c.stores.homes.get(key{uint64(guild), 0})
+	h, in := c.stores.guildShards.get(key{uint64(guild), 0})
 	if !in || !e.scan(d) || e.id != uint64(guild) || !e.removed() {
 		return false
 	}
@@ -109,7 +109,7 @@ func (a *Arrival) BeginRemoval(of *Cache, guild discord.Snowflake, d []byte) boo
 		return false
 	}
 	h.unavailable = true
-	c.setHome(e.id, h)
+	c.setGuildShard(e.id, h)
 	a.Stage = arrivalRemoval
 	return true
 }

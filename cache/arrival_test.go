@@ -36,7 +36,7 @@ func TestAGuildInSteps(t *testing.T) {
 				t.Fatalf("half of the guild is shown as the whole: %+v", a)
 			}
 			before := steps.seq
-			whole = a.Go(steps, d, s, most)
+			whole = a.Step(steps, d, s, most)
 			if n := steps.seq - before; n > 2*most { // a member and its user
 				t.Fatalf("a step writes %d objects", n)
 			}

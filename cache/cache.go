@@ -2,7 +2,7 @@ package cache
 
 // Tags of the stores in snapshots and digests. Lower numbers are Kinds.
 const (
-	tagHome       = 0x40 + iota // guild -> shard, and whether it is unavailable
+	tagGuildShard = 0x40 + iota // guild -> shard, and whether it is unavailable
 	tagSelf                     // the bot's own user
 	tagUnverified               // members that may have left unseen
 	tagChunks                   // guild -> request for a full member list, and chunks seen of it
@@ -23,23 +23,23 @@ type Cache struct {
 
 // stores holds what isn't an object of Discord's.
 type stores struct {
-	homes      tree[home]     // {guild, 0}: the guilds that the bot is in
-	unverified tree[struct{}] // {guild, user}
-	chunks     tree[uint64]   // {guild, 0} -> request in flight and chunks seen
-	lasts      tree[uint64]   // {channel or thread, 0} -> last message; only of cached ones
-	self       string
+	guildShards  tree[guildShard] // {guild, 0}: the guilds that the bot is in
+	unverified   tree[struct{}]   // {guild, user}
+	chunks       tree[uint64]     // {guild, 0} -> request in flight and chunks seen
+	lastMessages tree[uint64]     // {channel or thread, 0} -> last message; only of cached ones
+	self         string
 }
 
 // index is derived from the tables, and is neither saved nor hashed.
 type index struct {
-	channels tree[uint64]   // {channel or thread, 0} -> guild
-	places   tree[struct{}] // {user, guild}: where the user is a cached member
-	talks    tree[uint64]   // {guild, channel} -> messages cached
-	shards   tree[uint64]   // {shard count, shard} -> guilds
+	channels      tree[uint64]   // {channel or thread, 0} -> guild
+	userGuilds    tree[struct{}] // {user, guild}: where the user is a cached member
+	messageCounts tree[uint64]   // {guild, channel} -> messages cached
+	shards        tree[uint64]   // {shard count, shard} -> guilds
 }
 
-// home says which shard sees a guild, and whether Discord can't serve it now.
-type home struct {
+// guildShard says which shard sees a guild, and whether Discord can't serve it now.
+type guildShard struct {
 	shard, total uint32
 	unavailable  bool
 }
@@ -82,7 +82,10 @@ func (c *Cache) Stats() []KindStats {
 	stats := make([]KindStats, kindCount)
 	for i := range c.tables {
 		t := &c.tables[i]
-		stats[i] = KindStats{Kind: t.kind, Count: t.recs.len(), Bytes: t.bytes, Policy: t.policy, Evicted: t.evicted, Sweeping: t.sweep.active}
+		stats[i] = KindStats{
+			Kind: t.kind, Count: t.recs.len(), Bytes: t.bytes, Policy: t.policy,
+			Evicted: t.evicted, Sweeping: t.sweep.active,
+		}
 	}
 	return stats
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/botnode/botnode/internal/packed"
-	"github.com/botnode/botnode/internal/pages"
+	"github.com/botnode/botnode/cache/internal/packed"
+	"github.com/botnode/botnode/cache/internal/pages"
 )
 
 // A difference is a list of entries as in a snapshot, and tagEnd. An entry's tag is a Kind, or tagPlain plus an index
@@ -23,8 +23,9 @@ type plainTree struct {
 func (c *Cache) plainTrees() []plainTree {
 	s, x := &c.stores, &c.index
 	return []plainTree{
-		{&s.homes.pages, len(home{}.encode())}, {&s.unverified.pages, 0}, {&s.chunks.pages, 8}, {&s.lasts.pages, 8},
-		{&x.channels.pages, 8}, {&x.places.pages, 0}, {&x.talks.pages, 8}, {&x.shards.pages, 8},
+		{&s.guildShards.pages, len(guildShard{}.encode())}, {&s.unverified.pages, 0},
+		{&s.chunks.pages, 8}, {&s.lastMessages.pages, 8},
+		{&x.channels.pages, 8}, {&x.userGuilds.pages, 0}, {&x.messageCounts.pages, 8}, {&x.shards.pages, 8},
 	}
 }
 
@@ -87,7 +88,7 @@ func ReadDiff(in *bufio.Reader, later *Cache) (*Cache, error) {
 			return nil, err
 		}
 		if size > maxEntry {
-			return nil, fmt.Errorf("%w: an entry is too large", ErrCorrupt)
+			return nil, fmt.Errorf("%w: a cached object is too large", ErrCorrupt)
 		}
 		if r.buf, err = r.value(r.buf[:0], int(size)); err != nil {
 			return nil, err

@@ -1,4 +1,4 @@
-// Package cache holds the caches and stores of one bot: everything that its
+// Package cache (not public API) holds the caches and stores of one bot: everything that its
 // gateway sessions let it see, as Discord's own raw JSON, kept current by the
 // dispatch events. docs/design/cache.md has the table from event to effect and
 // the reasons for the shape.

@@ -6,7 +6,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// EditMessages replaces up to most cached messages, from a place on, by what edit returns for each. It drops those
+// EditMessages replaces up to most cached messages, from a cursor on, by what edit returns for each. It drops those
 // for which that is nil. It returns where to go on, and whether there is more.
 func (c *Cache) EditMessages(from Ref, most int, edit func(message []byte) []byte) (next Ref, more bool) {
 	type object struct {
@@ -15,7 +15,8 @@ func (c *Cache) EditMessages(from Ref, most int, edit func(message []byte) []byt
 	}
 	var objects []object
 	c.tables[Messages].recs.ascend(key{uint64(from.Group), uint64(from.ID)}, func(k key, r rec) bool {
-		if more = len(objects) >= most; more {
+		more = len(objects) >= most
+		if more {
 			next = Ref{Group: discord.Snowflake(k.a), ID: discord.Snowflake(k.b)}
 			return false
 		}
@@ -51,6 +52,6 @@ func (c *Cache) OldestMessage() (oldest discord.Snowflake) {
 func (c *Cache) FreezeWithoutMessages() *Cache {
 	f := c.Freeze()
 	f.tables[Messages] = table{kind: Messages, policy: c.tables[Messages].policy}
-	f.index.talks = tree[uint64]{}
+	f.index.messageCounts = tree[uint64]{}
 	return f
 }

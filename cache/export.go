@@ -82,7 +82,7 @@ func (x *Export) Next(c *Cache) (name string, d []byte, more bool) {
 		return "GUILD_MEMBERS_CHUNK", d, true
 	case exportOutage:
 		x.next(exportDone)
-		if h, ok := c.stores.homes.get(key{x.guild, 0}); ok && h.unavailable {
+		if h, ok := c.stores.guildShards.get(key{x.guild, 0}); ok && h.unavailable {
 			return "GUILD_CREATE", []byte(`{"id":"` + strconv.FormatUint(x.guild, 10) + `","unavailable":true}`), true
 		}
 	}
@@ -104,7 +104,8 @@ func (x *Export) begin(c *Cache) {
 func (x *Export) page(c *Cache, kind Kind) (d []byte, last bool) {
 	d = append(d, `{"guild_id":"`+strconv.FormatUint(x.guild, 10)+`"`...)
 	if x.nonce != "" {
-		d = append(d, `,"chunk_index":`+strconv.Itoa(x.chunk)+`,"chunk_count":`+strconv.Itoa(x.chunks)+`,"nonce":"`+x.nonce+`"`...)
+		d = append(d, `,"chunk_index":`+strconv.Itoa(x.chunk)+`,"chunk_count":`+strconv.Itoa(x.chunks)...)
+		d = append(d, `,"nonce":"`+x.nonce+`"`...)
 		x.chunk++
 	}
 	if kind == Presences {

@@ -18,7 +18,7 @@ const (
 )
 
 // ErrFilter is returned for a text that is no filter.
-var ErrFilter = errors.New("cache: not a filter")
+var ErrFilter = errors.New("cache: invalid filter")
 
 // Filter says by its fields whether an object is kept. It is a text, such as
 //
@@ -69,7 +69,7 @@ func ParseFilter(text string) (*Filter, error) {
 		return nil, nil //nolint:nilnil // no filter keeps everything
 	}
 	if len(text) > maxFilter {
-		return nil, fmt.Errorf("%w: it has more than %d bytes", ErrFilter, maxFilter)
+		return nil, fmt.Errorf("%w: longer than %d bytes", ErrFilter, maxFilter)
 	}
 	words, err := filterWords(text)
 	if err != nil {
@@ -79,7 +79,7 @@ func ParseFilter(text string) (*Filter, error) {
 	f := &Filter{text: text, any: [][]term{nil}}
 	for n := 0; ; n++ {
 		if n == maxTerms {
-			return nil, fmt.Errorf("%w: it has more than %d comparisons", ErrFilter, maxTerms)
+			return nil, fmt.Errorf("%w: more than %d comparisons", ErrFilter, maxTerms)
 		}
 		t, err := p.term()
 		if err != nil {
@@ -94,7 +94,7 @@ func ParseFilter(text string) (*Filter, error) {
 		case "or":
 			f.any = append(f.any, nil)
 		default:
-			return nil, fmt.Errorf("%w: %q stands where and, or, or its end is wanted", ErrFilter, w)
+			return nil, fmt.Errorf("%w: unexpected %q, expected \"and\", \"or\" or the end of the filter", ErrFilter, w)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func filterWords(text string) ([]string, error) {
 		case c == '"':
 			q, err := strconv.QuotedPrefix(text[i:])
 			if err != nil {
-				return nil, fmt.Errorf("%w: a string has no end", ErrFilter)
+				return nil, fmt.Errorf("%w: unterminated string", ErrFilter)
 			}
 			n = len(q)
 		case wordByte(c):
@@ -124,7 +124,7 @@ func filterWords(text string) ([]string, error) {
 				n++
 			}
 		default:
-			return nil, fmt.Errorf("%w: %q can't be in one", ErrFilter, c)
+			return nil, fmt.Errorf("%w: unexpected character %q", ErrFilter, c)
 		}
 		words = append(words, text[i:i+n])
 		i += n
@@ -152,8 +152,9 @@ func (p *filterParser) take() string {
 func (p *filterParser) term() (t term, err error) {
 	name := p.take()
 	t.path = strings.Split(name, ".")
-	if name == "" || !wordByte(name[0]) || slices.Contains(t.path, "") || slices.Contains([]string{"and", "or", "not", "in"}, name) {
-		return t, fmt.Errorf("%w: %q stands where a field's name is wanted", ErrFilter, name)
+	if name == "" || !wordByte(name[0]) || slices.Contains(t.path, "") ||
+		slices.Contains([]string{"and", "or", "not", "in"}, name) {
+		return t, fmt.Errorf("%w: unexpected %q, expected a field name", ErrFilter, name)
 	}
 	switch t.op = p.take(); t.op {
 	case "==", "!=", "<", "<=", ">", ">=", "contains":
@@ -162,12 +163,13 @@ func (p *filterParser) term() (t term, err error) {
 		return t, err
 	case "not":
 		if next := p.take(); next != "in" {
-			return t, fmt.Errorf("%w: %q stands where in is wanted", ErrFilter, next)
+			return t, fmt.Errorf("%w: unexpected %q, expected \"in\" after \"not\"", ErrFilter, next)
 		}
 		t.op = "not in"
 	case "in":
 	default:
-		return t, fmt.Errorf("%w: %q is none of ==, !=, <, <=, >, >=, in, not in, contains", ErrFilter, t.op)
+		return t, fmt.Errorf("%w: unknown operator %q: use ==, !=, <, <=, >, >=, in, not in or contains",
+			ErrFilter, t.op)
 	}
 	t.values, err = p.list()
 	return t, err
@@ -175,7 +177,7 @@ func (p *filterParser) term() (t term, err error) {
 
 func (p *filterParser) list() (values []value, err error) {
 	if w := p.take(); w != "[" {
-		return nil, fmt.Errorf("%w: %q stands where a list in brackets is wanted", ErrFilter, w)
+		return nil, fmt.Errorf("%w: unexpected %q, expected a list in brackets", ErrFilter, w)
 	}
 	for {
 		v, err := p.value()
@@ -188,7 +190,7 @@ func (p *filterParser) list() (values []value, err error) {
 			return values, nil
 		case ",":
 		default:
-			return nil, fmt.Errorf("%w: %q stands where , or ] is wanted", ErrFilter, w)
+			return nil, fmt.Errorf("%w: unexpected %q, expected \",\" or \"]\"", ErrFilter, w)
 		}
 	}
 }
@@ -203,13 +205,14 @@ func (p *filterParser) value() (value, error) {
 	case len(w) > 1 && w[0] == '"':
 		text, err := strconv.Unquote(w)
 		if err != nil {
-			return value{}, fmt.Errorf("%w: the string %s can't be read", ErrFilter, w)
+			return value{}, fmt.Errorf("%w: invalid string literal %s", ErrFilter, w)
 		}
 		return value{kind: stringValue, text: text}, nil
 	}
 	n, err := strconv.ParseInt(w, 10, 64)
 	if err != nil {
-		return value{}, fmt.Errorf("%w: %q is none of true, false, null, a whole number and a \"string\"", ErrFilter, w)
+		return value{}, fmt.Errorf("%w: invalid value %q: use true, false, null, an integer or a quoted string",
+			ErrFilter, w)
 	}
 	return value{kind: numberValue, number: n}, nil
 }
@@ -239,7 +242,7 @@ func (t *term) holds(field []byte) bool {
 		})
 		return found
 	}
-	n, ok := whole(field)
+	n, ok := parseInteger(field)
 	if !ok || t.values[0].kind != numberValue {
 		return false
 	}
@@ -265,14 +268,14 @@ func (v value) equals(field []byte) bool {
 		yes, ok := jsonscan.Bool(field)
 		return yes == v.yes && (ok || absent)
 	case numberValue:
-		n, ok := whole(field)
+		n, ok := parseInteger(field)
 		return ok && n == v.number
 	}
 	return len(field) > 1 && field[0] == '"' && jsonscan.String(field) == v.text
 }
 
-// whole returns the integer in a field, which may be a snowflake in a string.
-func whole(field []byte) (int64, bool) {
+// parseInteger returns the integer in a field, which may be a snowflake in a string.
+func parseInteger(field []byte) (int64, bool) {
 	if n, ok := jsonscan.Int(field); ok {
 		return n, true
 	}
@@ -293,17 +296,17 @@ func (c *writer) lookup(kind Kind, k key, obj []byte, path []string) []byte {
 	case path[0] == "guild_id" && len(path) == 1 && kind != Users && kind != Messages:
 		return strconv.AppendUint(nil, k.a, 10)
 	case path[0] == "user" && kind == Members && len(path) > 1:
-		if val := dig(c.seen, path[1:]); val != nil {
+		if val := getPath(c.seen, path[1:]); val != nil {
 			return val
 		}
 		r, _ := c.tables[Users].recs.get(key{k.b, 0})
-		return dig(r.json(), path[1:])
+		return getPath(r.json(), path[1:])
 	}
-	return dig(obj, path)
+	return getPath(obj, path)
 }
 
-// dig follows a path into an object.
-func dig(obj []byte, path []string) []byte {
+// getPath follows a path into an object.
+func getPath(obj []byte, path []string) []byte {
 	for _, name := range path {
 		obj = jsonscan.Get(obj, name)
 	}

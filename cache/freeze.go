@@ -8,19 +8,25 @@ func (c *Cache) Freeze() *Cache {
 	f := &Cache{seq: c.seq, sum: c.sum, stores: c.stores.freeze(), index: c.index.freeze()}
 	for i := range c.tables {
 		t := &c.tables[i]
-		f.tables[i] = table{kind: t.kind, policy: t.policy, bytes: t.bytes, evicted: t.evicted, sweep: t.sweep, recs: t.recs.capture()}
+		f.tables[i] = table{
+			kind: t.kind, policy: t.policy, bytes: t.bytes, evicted: t.evicted, sweep: t.sweep, recs: t.recs.capture(),
+		}
 	}
 	return f
 }
 
 func (s *stores) freeze() stores {
 	return stores{
-		homes: s.homes.capture(), unverified: s.unverified.capture(), chunks: s.chunks.capture(), lasts: s.lasts.capture(), self: s.self,
+		guildShards: s.guildShards.capture(), unverified: s.unverified.capture(), chunks: s.chunks.capture(),
+		lastMessages: s.lastMessages.capture(), self: s.self,
 	}
 }
 
 func (x *index) freeze() index {
-	return index{channels: x.channels.capture(), places: x.places.capture(), talks: x.talks.capture(), shards: x.shards.capture()}
+	return index{
+		channels: x.channels.capture(), userGuilds: x.userGuilds.capture(),
+		messageCounts: x.messageCounts.capture(), shards: x.shards.capture(),
+	}
 }
 
 // Thaw returns a copy of a frozen cache that takes events. It shares what it doesn't write, and evicts nothing: a

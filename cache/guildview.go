@@ -116,13 +116,15 @@ func (c *Cache) openGuild(dst []byte, guild uint64, shows func(Kind) show) []byt
 // HomeGuilds walks the guilds that the bot is in, of all its shards, and says
 // which of them Discord can't serve now.
 func (c *Cache) HomeGuilds(yield func(guild discord.Snowflake, unavailable bool) bool) {
-	c.stores.homes.ascend(key{}, func(k key, h home) bool { return yield(discord.Snowflake(k.a), h.unavailable) })
+	c.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool {
+		return yield(discord.Snowflake(k.a), h.unavailable)
+	})
 }
 
 // Home reports whether the bot is in a guild, and whether Discord can't serve
 // it now.
 func (c *Cache) Home(guild discord.Snowflake) (unavailable, in bool) {
-	h, in := c.stores.homes.get(key{uint64(guild), 0})
+	h, in := c.stores.guildShards.get(key{uint64(guild), 0})
 	return h.unavailable, in
 }
 

@@ -36,8 +36,8 @@ func check(t fataler, c *Cache) {
 	}
 	want := indexOf(c)
 	sameTree(t, "channels", &c.index.channels, &want.channels)
-	sameTree(t, "places", &c.index.places, &want.places)
-	sameTree(t, "talks", &c.index.talks, &want.talks)
+	sameTree(t, "userGuilds", &c.index.userGuilds, &want.userGuilds)
+	sameTree(t, "talks", &c.index.messageCounts, &want.messageCounts)
 	sameTree(t, "shards", &c.index.shards, &want.shards)
 	for i := range c.tables {
 		tb := &c.tables[i]
@@ -46,7 +46,7 @@ func check(t fataler, c *Cache) {
 		tb.recs.ascend(key{}, func(k key, r rec) bool {
 			n++
 			bytes += int64(len(r.text.String())) + overhead
-			if Kind(i) == Users && !c.placed(k.a) {
+			if Kind(i) == Users && !c.isMemberAnywhere(k.a) {
 				t.Fatalf("user %d is held by nobody", k.a)
 			}
 			walked := !tb.sweep.active || tb.sweep.walked || k.less(tb.sweep.at)
@@ -88,16 +88,16 @@ func indexOf(c *Cache) index {
 		})
 	}
 	c.tables[Members].recs.ascend(key{}, func(k key, _ rec) bool {
-		x.places.set(key{k.b, k.a}, struct{}{})
+		x.userGuilds.set(key{k.b, k.a}, struct{}{})
 		return true
 	})
 	c.tables[Messages].recs.ascend(key{}, func(k key, r rec) bool {
 		talk := key{jsonscan.ID(jsonscan.Get(raw(r.text.String()), "guild_id")), k.a}
-		n, _ := x.talks.get(talk)
-		x.talks.set(talk, n+1)
+		n, _ := x.messageCounts.get(talk)
+		x.messageCounts.set(talk, n+1)
 		return true
 	})
-	c.stores.homes.ascend(key{}, func(_ key, h home) bool {
+	c.stores.guildShards.ascend(key{}, func(_ key, h guildShard) bool {
 		at := key{uint64(h.total), uint64(h.shard)}
 		n, _ := x.shards.get(at)
 		x.shards.set(at, n+1)
@@ -151,7 +151,7 @@ func contents(c *Cache) map[string]string {
 			return true
 		})
 	}
-	c.stores.homes.ascend(key{}, func(k key, h home) bool {
+	c.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool {
 		all[fmt.Sprintf("home/%d", k.a)] = fmt.Sprintf("%d/%d/%v", h.shard, h.total, h.unavailable)
 		return true
 	})

@@ -61,5 +61,6 @@ func (p Policy) exceeded(count int, bytes int64) bool {
 
 // equal reports whether two policies keep the same.
 func (p Policy) equal(o Policy) bool {
-	return p.Mode == o.Mode && p.MaxCount == o.MaxCount && p.MaxBytes == o.MaxBytes && p.Filter.String() == o.Filter.String()
+	return p.Mode == o.Mode && p.MaxCount == o.MaxCount && p.MaxBytes == o.MaxBytes &&
+		p.Filter.String() == o.Filter.String()
 }

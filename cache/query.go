@@ -99,11 +99,12 @@ func (c *Cache) Channel(channel discord.Snowflake) ([]byte, bool) {
 // withLast splices a channel's last message in, if it is later than the one that
 // the object itself names.
 func (c *Cache) withLast(channel []byte, id uint64) []byte {
-	last, ok := c.stores.lasts.get(key{id, 0})
+	last, ok := c.stores.lastMessages.get(key{id, 0})
 	if !ok || jsonscan.ID(jsonscan.Get(channel, "last_message_id")) >= last {
 		return channel
 	}
-	return jsonscan.Merge(nil, channel, object("last_message_id", strconv.AppendQuote(nil, strconv.FormatUint(last, 10))), nil)
+	quoted := strconv.AppendQuote(nil, strconv.FormatUint(last, 10))
+	return jsonscan.Merge(nil, channel, object("last_message_id", quoted), nil)
 }
 
 // ChannelGuild returns the guild of a cached channel or thread.
@@ -122,14 +123,14 @@ func (c *Cache) Self() []byte {
 
 // GuildShard returns the shard that sees a guild, and that shard's layout.
 func (c *Cache) GuildShard(guild discord.Snowflake) (shard, total int, ok bool) {
-	h, ok := c.stores.homes.get(key{uint64(guild), 0})
+	h, ok := c.stores.guildShards.get(key{uint64(guild), 0})
 	return int(h.shard), int(h.total), ok
 }
 
 // GuildCount returns the number of guilds that a shard sees. It is fast, except for a while after
 // the shard count has changed.
 func (c *Cache) GuildCount(shard, total int) int {
-	if c.index.only(uint64(total)) {
+	if c.index.singleLayout(uint64(total)) {
 		return c.GuildsSeenBy(shard, total)
 	}
 	n := 0
@@ -143,7 +144,7 @@ func (c *Cache) GuildCount(shard, total int) int {
 // another shard count go where Discord's formula puts them.
 func (c *Cache) ShardGuilds(shard, total int) iter.Seq[discord.Snowflake] {
 	return func(yield func(discord.Snowflake) bool) {
-		c.stores.homes.ascend(key{}, func(k key, h home) bool {
+		c.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool {
 			guild := discord.Snowflake(k.a)
 			in := int(h.shard) == shard
 			if int(h.total) != total {
@@ -157,16 +158,16 @@ func (c *Cache) ShardGuilds(shard, total int) iter.Seq[discord.Snowflake] {
 // Rehome assigns to a shard the guilds that Discord's formula gives it.
 func (c *Cache) Rehome(shard, total int) {
 	for _, g := range slices.Collect(c.ShardGuilds(shard, total)) {
-		h, _ := c.stores.homes.get(key{uint64(g), 0})
+		h, _ := c.stores.guildShards.get(key{uint64(g), 0})
 		h.shard, h.total = uint32(shard), uint32(total)
-		c.by.setHome(uint64(g), h)
+		c.by.setGuildShard(uint64(g), h)
 	}
 }
 
 // UnavailableGuilds returns the guilds that Discord can't serve now, sorted.
 func (c *Cache) UnavailableGuilds() []discord.Snowflake {
 	var ids []discord.Snowflake
-	c.stores.homes.ascend(key{}, func(k key, h home) bool {
+	c.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool {
 		if h.unavailable {
 			ids = append(ids, discord.Snowflake(k.a))
 		}
@@ -191,7 +192,7 @@ func (c *Cache) UnverifiedGuilds() []discord.Snowflake {
 // GuildUnverified reports whether a guild has members that may have left unseen
 // and is available, so that asking for its list may help.
 func (c *Cache) GuildUnverified(guild discord.Snowflake) bool {
-	h, in := c.stores.homes.get(key{uint64(guild), 0})
+	h, in := c.stores.guildShards.get(key{uint64(guild), 0})
 	return in && !h.unavailable && c.stores.unverified.hasGroup(uint64(guild))
 }
 

@@ -115,7 +115,7 @@ func (c *Cache) Messages(channel, from discord.Snowflake) Objects {
 // UserGuilds walks the guilds in which a user is a cached member.
 func (c *Cache) UserGuilds(user discord.Snowflake) iter.Seq[discord.Snowflake] {
 	return func(yield func(discord.Snowflake) bool) {
-		c.index.places.group(uint64(user), func(guild uint64, _ struct{}) bool {
+		c.index.userGuilds.group(uint64(user), func(guild uint64, _ struct{}) bool {
 			return yield(discord.Snowflake(guild))
 		})
 	}

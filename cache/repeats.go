@@ -4,8 +4,8 @@ import "bytes"
 
 // Bounds of repeats. A member with its user takes about 500 bytes in an event.
 const (
-	repeatSlots = 1 << 12
-	repeatMost  = 2 << 10 // a longer object isn't remembered
+	repeatSlots    = 1 << 12
+	maxRepeatBytes = 2 << 10 // a longer object isn't remembered
 )
 
 // repeats remembers, for members and users, the event bytes that the cached object was last found
@@ -48,7 +48,7 @@ func (r *repeats) covered(kind Kind, k key, obj []byte) bool {
 // remember records that a cached object covers obj. It does so only for members and users, where
 // every event skips the same fields.
 func (r *repeats) remember(kind Kind, k key, obj []byte) {
-	if kind != Members && kind != Users || len(obj) > repeatMost {
+	if kind != Members && kind != Users || len(obj) > maxRepeatBytes {
 		return
 	}
 	if r.slots == nil {

@@ -16,7 +16,7 @@ const maxEntry = 64 << 20
 var ErrCorrupt = errors.New("cache: corrupt snapshot")
 
 // errEntry is returned for an entry that contradicts itself or an earlier one.
-var errEntry = fmt.Errorf("%w: an entry that can't be", ErrCorrupt)
+var errEntry = fmt.Errorf("%w: invalid cached object", ErrCorrupt)
 
 // Read reads a snapshot and then puts the policies in force. They should be those under which it
 // was written; if not, Sweep drops the excess. Read stops at the snapshot's end if r is an
@@ -31,7 +31,7 @@ func Read(r io.Reader, p Policies) (*Cache, error) {
 	for i := range all {
 		all[i].Mode = On
 	}
-	rd := &reader{in: in, objects: objects{c: New(all)}}
+	rd := &reader{in: in, objectLoader: objectLoader{c: New(all)}}
 	if err := rd.read(); err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ type reader struct {
 	any    bool   // an entry with this tag came before
 	newest uint64 // the highest write number
 	buf    []byte
-	objects
+	objectLoader
 }
 
 func (r *reader) read() error {
@@ -68,8 +68,9 @@ func (r *reader) read() error {
 	if _, err := io.ReadFull(r.in, head[:]); err != nil {
 		return corrupt(err)
 	}
-	if r.packed = string(head[:]) == magicPacked; !r.packed && string(head[:]) != magic {
-		return fmt.Errorf("%w: it doesn't begin like one", ErrCorrupt)
+	r.packed = string(head[:]) == magicPacked
+	if !r.packed && string(head[:]) != magic {
+		return fmt.Errorf("%w: invalid header", ErrCorrupt)
 	}
 	for {
 		tag, err := r.in.ReadByte()
@@ -139,11 +140,11 @@ func (r *reader) entry(tag uint8) error {
 		r.any = false
 	}
 	if tag < r.tag || r.any && !r.last.less(k) || size > maxEntry {
-		return fmt.Errorf("%w: entries out of order or too large", ErrCorrupt)
+		return fmt.Errorf("%w: cached objects are out of order or too large", ErrCorrupt)
 	}
 	r.tag, r.last, r.any, r.newest = tag, k, true, max(r.newest, seq)
 	if tag < uint8(kindCount) {
-		l, err := r.room(Kind(tag))
+		l, err := r.batchFor(Kind(tag))
 		if err != nil {
 			return err
 		}
@@ -186,10 +187,10 @@ func (r *reader) value(buf []byte, size int) ([]byte, error) {
 // restore stores an entry that isn't a Discord object. It returns false for an invalid one.
 func (c *writer) restore(tag uint8, k key, val string) bool {
 	switch {
-	case tag == tagHome && len(val) == 9 && val[8] <= 1:
-		h := decodeHome(raw(val))
-		c.stores.homes.set(k, h)
-		c.index.joins(h)
+	case tag == tagGuildShard && len(val) == 9 && val[8] <= 1:
+		h := decodeGuildShard(raw(val))
+		c.stores.guildShards.set(k, h)
+		c.index.addGuild(h)
 	case tag == tagSelf && k == key{} && val != "":
 		c.stores.self = val
 	case tag == tagUnverified && val == "":
@@ -197,7 +198,7 @@ func (c *writer) restore(tag uint8, k key, val string) bool {
 	case tag == tagChunks && len(val) == 8:
 		c.stores.chunks.set(k, binary.LittleEndian.Uint64([]byte(val)))
 	case tag == tagLasts && len(val) == 8 && c.index.channels.has(k):
-		c.stores.lasts.set(k, binary.LittleEndian.Uint64([]byte(val)))
+		c.stores.lastMessages.set(k, binary.LittleEndian.Uint64([]byte(val)))
 	case tag == tagSweep && k.a < uint64(kindCount) && k.b == 0:
 		s, ok := decodeSweep(val)
 		if !ok {
@@ -230,7 +231,7 @@ func (r *reader) finish() error {
 	}
 	want := Digest{Hi: binary.LittleEndian.Uint64(b[:]), Lo: binary.LittleEndian.Uint64(b[8:])}
 	if r.newest > r.c.seq || r.c.seq == math.MaxUint64 || want != r.c.sum {
-		return fmt.Errorf("%w: the digest is wrong", ErrCorrupt)
+		return fmt.Errorf("%w: checksum mismatch", ErrCorrupt)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func TestRemovedGuildLeavesNothing(t *testing.T) {
 	if c.Digest() != empty {
 		t.Errorf("left: %v", contents(c))
 	}
-	if n := c.index.channels.len() + c.index.places.len() + c.index.talks.len() + c.index.shards.len() + c.stores.lasts.len() + c.stores.chunks.len(); n != 0 {
+	if n := c.index.channels.len() + c.index.userGuilds.len() + c.index.messageCounts.len() + c.index.shards.len() + c.stores.lastMessages.len() + c.stores.chunks.len(); n != 0 {
 		t.Errorf("%d entries of stores and index are left", n)
 	}
 	for _, row := range rows { // events that come late

@@ -30,7 +30,7 @@ func (c *applier) ofThread(e *event) bool {
 }
 
 // channelWrite creates or changes a channel, or the thread that the event is about.
-func (c *applier) channelWrite(e *event, m manner) {
+func (c *applier) channelWrite(e *event, m writeMode) {
 	if c.ofThread(e) {
 		c.threadWrite(e)
 		return
@@ -57,6 +57,6 @@ func obfuscated(channel []byte) bool {
 func (c *applier) banAdd(e *event) {
 	c.user(e.user, amend)
 	if id := idOf(e.user); id != 0 && c.effects.Bans {
-		c.forget(key{e.guild, id})
+		c.dropMember(key{e.guild, id})
 	}
 }

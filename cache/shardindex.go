@@ -8,17 +8,17 @@ func (c *Cache) GuildsSeenBy(shard, total int) int {
 }
 
 // GuildsIn returns how many guilds the bot is in.
-func (c *Cache) GuildsIn() int { return c.stores.homes.len() }
+func (c *Cache) GuildsIn() int { return c.stores.guildShards.len() }
 
-// joins counts a guild for the shard that sees it.
-func (x *index) joins(h home) {
+// addGuild counts a guild for the shard that sees it.
+func (x *index) addGuild(h guildShard) {
 	k := key{uint64(h.total), uint64(h.shard)}
 	n, _ := x.shards.get(k)
 	x.shards.set(k, n+1)
 }
 
-// leaves undoes joins.
-func (x *index) leaves(h home) {
+// removeGuild undoes addGuild.
+func (x *index) removeGuild(h guildShard) {
 	k := key{uint64(h.total), uint64(h.shard)}
 	if n, _ := x.shards.get(k); n > 1 {
 		x.shards.set(k, n-1)
@@ -27,8 +27,8 @@ func (x *index) leaves(h home) {
 	}
 }
 
-// only reports whether all guilds were last seen under one shard count.
-func (x *index) only(total uint64) bool {
+// singleLayout reports whether all guilds were last seen under one shard count.
+func (x *index) singleLayout(total uint64) bool {
 	if k, _, ok := x.shards.first(key{}); ok && k.a < total {
 		return false
 	}

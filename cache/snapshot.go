@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/botnode/botnode/internal/packed"
+	"github.com/botnode/botnode/cache/internal/packed"
 )
 
 // A snapshot begins with one of these; the last byte is the format's version. In the first format objects are JSON. In
@@ -33,10 +33,11 @@ type view struct {
 func (c *Cache) view() view {
 	s := &c.stores
 	v := view{seq: c.seq, sum: c.sum, stores: stores{
-		homes: s.homes.still(), unverified: s.unverified.still(), chunks: s.chunks.still(), lasts: s.lasts.still(), self: s.self,
+		guildShards: s.guildShards.view(), unverified: s.unverified.view(), chunks: s.chunks.view(),
+		lastMessages: s.lastMessages.view(), self: s.self,
 	}}
 	for i := range c.tables {
-		v.recs[i], v.evicted[i], v.sweeps[i] = c.tables[i].recs.still(), c.tables[i].evicted, c.tables[i].sweep
+		v.recs[i], v.evicted[i], v.sweeps[i] = c.tables[i].recs.view(), c.tables[i].evicted, c.tables[i].sweep
 	}
 	return v
 }
@@ -55,13 +56,13 @@ func (v *view) entries(stream *packed.Encoder, yield func(tag uint8, k key, val 
 			return yield(uint8(kind), k, borrow(buf), r.seq)
 		})
 	}
-	v.stores.homes.ascend(key{}, func(k key, h home) bool { return yield(tagHome, k, h.encode(), 0) })
+	v.stores.guildShards.ascend(key{}, func(k key, h guildShard) bool { return yield(tagGuildShard, k, h.encode(), 0) })
 	if v.stores.self != "" {
 		yield(tagSelf, key{}, v.stores.self, 0)
 	}
 	v.stores.unverified.ascend(key{}, func(k key, _ struct{}) bool { return yield(tagUnverified, k, "", 0) })
 	v.stores.chunks.ascend(key{}, func(k key, n uint64) bool { return yield(tagChunks, k, encodeCount(n), 0) })
-	v.stores.lasts.ascend(key{}, func(k key, n uint64) bool { return yield(tagLasts, k, encodeCount(n), 0) })
+	v.stores.lastMessages.ascend(key{}, func(k key, n uint64) bool { return yield(tagLasts, k, encodeCount(n), 0) })
 	for kind, s := range v.sweeps {
 		if s.active {
 			yield(tagSweep, key{uint64(kind), 0}, s.encode(), 0)
@@ -84,10 +85,10 @@ func (c *Cache) Capture() *Capture {
 	for i := range c.tables {
 		c.tables[i].recs.capture()
 	}
-	c.stores.homes.capture()
+	c.stores.guildShards.capture()
 	c.stores.unverified.capture()
 	c.stores.chunks.capture()
-	c.stores.lasts.capture()
+	c.stores.lastMessages.capture()
 	return &Capture{v: &v}
 }
 

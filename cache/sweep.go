@@ -43,7 +43,8 @@ func (c *writer) setPolicy(t *table, p Policy) {
 	switch {
 	case t.recs.len() == 0:
 		s = sweep{}
-	case p.Mode == Off, p.Mode == Bounded && old.Mode != Bounded, p.Filter != nil && p.Filter.String() != old.Filter.String(),
+	case p.Mode == Off, p.Mode == Bounded && old.Mode != Bounded,
+		p.Filter != nil && p.Filter.String() != old.Filter.String(),
 		s.active && !s.walked && (p.Mode == Bounded || p.Filter != nil):
 		// Last condition: a walk that builds the order or applies a filter is unfinished, and is
 		// still needed.
@@ -169,5 +170,6 @@ func decodeSweep(val string) (sweep, bool) {
 		return sweep{}, false
 	}
 	b := []byte(val[1:])
-	return sweep{active: true, walked: val[0] == 1, at: key{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}}, true
+	next := key{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}
+	return sweep{active: true, walked: val[0] == 1, at: next}, true
 }

@@ -1,6 +1,6 @@
 package cache
 
-import "github.com/botnode/botnode/internal/packed"
+import "github.com/botnode/botnode/cache/internal/packed"
 
 // overhead is what an entry counts beside its bytes. It stands for the tree and
 // the allocator; it is a constant, since real memory differs between nodes and
@@ -18,7 +18,9 @@ type rec struct {
 func (r rec) json() []byte { return raw(r.text.String()) }
 
 // dense are the kinds of which a bot has many, in few shapes. They are kept packed.
-var dense = [kindCount]bool{Guilds: true, Members: true, Users: true, Channels: true, Threads: true, Roles: true, Emojis: true}
+var dense = [kindCount]bool{
+	Guilds: true, Members: true, Users: true, Channels: true, Threads: true, Roles: true, Emojis: true,
+}
 
 // pack appends the text of an object as it is stored.
 func pack(dst []byte, kind Kind, text string) []byte {
@@ -55,7 +57,8 @@ func (t *table) write(k key, r rec) (old rec, had bool) {
 
 // erase removes a record from the table's trees and byte count.
 func (t *table) erase(k key) (old rec, had bool) {
-	if old, had = t.recs.remove(k); had {
+	old, had = t.recs.remove(k)
+	if had {
 		t.forget(k, old)
 	}
 	return old, had

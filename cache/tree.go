@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/botnode/botnode/internal/packed"
-	"github.com/botnode/botnode/internal/pages"
+	"github.com/botnode/botnode/cache/internal/packed"
+	"github.com/botnode/botnode/cache/internal/pages"
 )
 
 // key orders everything: by group (a guild, a channel, a user), then by id.
@@ -20,7 +20,9 @@ func (k key) compare(o key) int { return k.paged().Compare(o.paged()) }
 func (k key) less(o key) bool { return k.compare(o) < 0 }
 
 // stored is what trees hold.
-type stored interface{ rec | uint64 | home | struct{} }
+type stored interface {
+	rec | uint64 | guildShard | struct{}
+}
 
 // tree is an ordered map that keeps its values as bytes, and is copied in one step.
 type tree[V stored] struct {
@@ -28,8 +30,8 @@ type tree[V stored] struct {
 	buf   []byte // for the value that is being written
 }
 
-// roomy is the size above which a buffer isn't kept for the next object.
-const roomy = 64 << 10
+// maxKeptBuffer is the size above which a buffer isn't kept for the next object.
+const maxKeptBuffer = 64 << 10
 
 // encode returns the bytes of a value, good until the next call.
 func (t *tree[V]) encode(val V) string {
@@ -39,10 +41,10 @@ func (t *tree[V]) encode(val V) string {
 		b = append(binary.AppendUvarint(b, v.seq), v.text...)
 	case *uint64:
 		b = binary.LittleEndian.AppendUint64(b, *v)
-	case *home:
+	case *guildShard:
 		b = append(b, v.encode()...)
 	}
-	if cap(b) <= roomy {
+	if cap(b) <= maxKeptBuffer {
 		t.buf = b
 	}
 	return borrow(b)
@@ -59,8 +61,8 @@ func decode[V stored](b string, found bool) (val V, _ bool) {
 		*v = rec{text: packed.Text(b[n:]), seq: seq}
 	case *uint64:
 		*v = binary.LittleEndian.Uint64(raw(b))
-	case *home:
-		*v = decodeHome(raw(b))
+	case *guildShard:
+		*v = decodeGuildShard(raw(b))
 	}
 	return val, true
 }
@@ -141,5 +143,5 @@ func (t *tree[V]) first(from key) (k key, val V, ok bool) {
 // capture returns a copy that no later write to t changes. Several may be taken at once.
 func (t *tree[V]) capture() tree[V] { return tree[V]{pages: t.pages.Capture()} }
 
-// still returns a copy that is good until the next write to t.
-func (t *tree[V]) still() tree[V] { return tree[V]{pages: t.pages.View()} }
+// view returns a copy that is good until the next write to t.
+func (t *tree[V]) view() tree[V] { return tree[V]{pages: t.pages.View()} }

@@ -3,20 +3,20 @@ package cache
 import (
 	"bytes"
 
+	"github.com/botnode/botnode/cache/internal/packed"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/packed"
 )
 
 // noFields leaves no field of a patch out.
 func noFields([]byte) bool { return false }
 
-// manner says how an event's object is combined with the cached one.
-type manner uint8
+// writeMode says how an event's object is combined with the cached one.
+type writeMode uint8
 
 const (
-	replace manner = iota // the event has the whole object
-	overlay               // it has some fields; the others stay; inserted if absent
-	amend                 // it has some fields; nothing happens if absent
+	replace writeMode = iota // the event has the whole object
+	overlay                  // it has some fields; the others stay; inserted if absent
+	amend                    // it has some fields; nothing happens if absent
 )
 
 // writer changes objects one at a time, and keeps the index, the digest, the write order and the
@@ -36,7 +36,7 @@ type writer struct {
 // write that would change nothing is skipped: it costs no copy and doesn't
 // count in the order of writes. What the policy doesn't keep is dropped, since
 // it would go stale. It returns whether the object was cached before.
-func (c *writer) store(kind Kind, k key, obj []byte, m manner, skip func([]byte) bool) (had bool) {
+func (c *writer) store(kind Kind, k key, obj []byte, m writeMode, skip func([]byte) bool) (had bool) {
 	t := &c.tables[kind]
 	if obj == nil {
 		return false
@@ -134,7 +134,7 @@ func (c *writer) link(kind Kind, k key) {
 		}
 		c.index.channels.set(id, k.a)
 	case Members:
-		c.index.places.set(key{k.b, k.a}, struct{}{})
+		c.index.userGuilds.set(key{k.b, k.a}, struct{}{})
 	}
 }
 
@@ -143,11 +143,11 @@ func (c *writer) unlink(kind Kind, k key, val string) {
 	switch kind {
 	case Channels, Threads:
 		c.index.channels.remove(key{k.b, 0})
-		c.forgetLast(k.b)
+		c.dropLastMessage(k.b)
 	case Members:
-		c.index.places.remove(key{k.b, k.a})
+		c.index.userGuilds.remove(key{k.b, k.a})
 		c.verified(k)
-		if !c.placed(k.b) {
+		if !c.isMemberAnywhere(k.b) {
 			c.drop(Users, key{k.b, 0})
 		}
 	case Messages:
@@ -159,8 +159,8 @@ func (c *writer) unlink(kind Kind, k key, val string) {
 func (c *writer) linkMessage(kind Kind, k key, val string) {
 	if kind == Messages {
 		talk := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
-		n, _ := c.index.talks.get(talk)
-		c.index.talks.set(talk, n+1)
+		n, _ := c.index.messageCounts.get(talk)
+		c.index.messageCounts.set(talk, n+1)
 	}
 }
 
@@ -170,15 +170,15 @@ func (c *writer) unlinkMessage(kind Kind, k key, val string) {
 		return
 	}
 	talk := key{jsonscan.ID(jsonscan.Get(raw(val), "guild_id")), k.a}
-	if n, _ := c.index.talks.get(talk); n > 1 {
-		c.index.talks.set(talk, n-1)
+	if n, _ := c.index.messageCounts.get(talk); n > 1 {
+		c.index.messageCounts.set(talk, n-1)
 	} else {
-		c.index.talks.remove(talk)
+		c.index.messageCounts.remove(talk)
 	}
 }
 
-// placed reports whether a user is a cached member anywhere.
-func (c *Cache) placed(user uint64) bool { return c.index.places.hasGroup(user) }
+// isMemberAnywhere reports whether a user is a cached member anywhere.
+func (c *Cache) isMemberAnywhere(user uint64) bool { return c.index.userGuilds.hasGroup(user) }
 
 // verified clears a member's unverified mark: the member was seen, or has left.
 func (c *writer) verified(k key) {

@@ -7,16 +7,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
 func (a secretCommands) adminTokens() *cobra.Command {
-	list := query(a.asker, &cobra.Command{Use: "list", Short: "List the admin tokens", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) ([]admin.Token, error) {
+	list := query(a.caller, &cobra.Command{Use: "list", Short: "List the admin tokens", Args: exactly()},
+		func(ctx context.Context, c *api.Client, _ []string) ([]api.Token, error) {
 			return c.AdminTokens(ctx)
 		},
-		func(tokens []admin.Token) {
+		func(tokens []api.Token) {
 			t := newTable(a.style, "name", "right", "created", "expires")
 			for _, k := range tokens {
 				expires := "never"
@@ -31,36 +31,43 @@ func (a secretCommands) adminTokens() *cobra.Command {
 			a.printf("%s", t)
 		})
 	revoke := a.act(&cobra.Command{
-		Use: "revoke NAME", Short: "Make an admin token worthless", Args: exactly("NAME"),
-		Long: "Make an admin token worthless. While others stay, one that has the right admin and doesn't expire has to stay, too. " +
-			"Once the last one is revoked, a node that listens on loopback needs no token any more.",
-	}, "%s is revoked", func(ctx context.Context, c *admin.Client, args []string) error {
+		Use: "revoke NAME", Short: "Revoke an admin token", Args: exactly("NAME"),
+		Long: "Revoke an admin token. " +
+			"The only token with the admin right and no expiry can't be revoked until all other tokens are. " +
+			"Once no tokens are left, a node that listens on loopback no longer requires one.",
+	}, "admin token %s is revoked", func(ctx context.Context, c *api.Client, args []string) error {
 		return c.RevokeAdminToken(ctx, args[0])
 	})
-	return group("admin-token", "Tokens for the admin API: who may do what", []string{"admin-tokens"}, a.createAdminToken(), list, revoke)
+	return group("admin-token", "Manage tokens for the admin API", []string{"admin-tokens"},
+		a.createAdminToken(), list, revoke)
 }
 
 // createAdminToken prints only the token on standard output, for scripts. Notes go to standard error.
 func (a secretCommands) createAdminToken() *cobra.Command {
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Make an admin token and print it, this once", Args: exactly("NAME"),
-		Long: "Make a token for the admin API of all nodes, and print it: the cluster keeps its hash alone, so it can't be shown again. " +
-			"Clients show it as BOTNODE_ADMIN_TOKEN.\n\n" +
-			"Rights: read looks at what is no secret; operator runs the cluster, too (move, drain, configure, keys and values); " +
-			"admin does everything: it hands out keys and tokens, rotates secrets, and removes nodes.\n\n" +
-			"From the first one on, every request to any node needs a token, on loopback, too. So the first one has the right admin and doesn't expire.",
-		Example: "  botnode admin-token create ops --right admin --out ops-token\n  BOTNODE_ADMIN_TOKEN_FILE=ops-token botnode admin-token create grafana --right read",
+		Use: "create NAME", Short: "Create an admin token and print it once", Args: exactly("NAME"),
+		Long: "Create and print a token for the admin API of all nodes. The cluster stores only its hash, " +
+			"so it can't be shown again. Clients pass it in BOTNODE_ADMIN_TOKEN.\n\n" +
+			"Rights:\n" +
+			"  read      view everything that isn't secret\n" +
+			"  operator  also move shards, drain nodes, change the configuration and use the key-value store\n" +
+			"  admin     also create keys and tokens, rotate secrets and remove nodes\n\n" +
+			"Once a token exists, every request to any node requires one, even on loopback. " +
+			"The first token must therefore have the admin right and no expiry.",
+		Example: "  botnode admin-token create ops --right admin --out ops-token\n" +
+			"  BOTNODE_ADMIN_TOKEN_FILE=ops-token botnode admin-token create grafana --right read",
 	}
 	name := c.Flags().String("right", "", "the token's `RIGHT`: read, operator or admin")
-	life := c.Flags().Duration("ttl", 0, "how long the token holds (default: until it is revoked)")
-	_ = c.RegisterFlagCompletionFunc("right", cobra.FixedCompletions([]string{"read", "operator", "admin"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
-	a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
+	flagAlias(c, "rights", "right")
+	life := c.Flags().Duration("ttl", 0, "how long the token is valid (default: until it is revoked)")
+	completeFlag(c, "right", []string{"read", "operator", "admin"})
+	a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		right, ok := fsm.ParseAdminRight(*name)
 		if !ok {
-			return usagef("--right: read, operator or admin is wanted")
+			return usagef("--right must be one of: read, operator, admin")
 		}
 		if *life != 0 && *life < time.Second {
-			return usagef("--ttl: at least a second is wanted")
+			return usagef("--ttl must be at least 1s")
 		}
 		t, err := client.CreateAdminToken(ctx, args[0], right, *life)
 		if err != nil {

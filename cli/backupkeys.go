@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-const keyFileUsage = "`FILE` with the backup key of the cluster that made the file (see botnode tls backup-key), one a line where keys were rotated"
+const keyFileUsage = "`FILE` with the keys that decrypt the backup, one per line, as printed by botnode tls backup-key"
 
 // maxKeyFile bounds a file of keys or certificates, in bytes.
 const maxKeyFile = 1 << 20
@@ -33,7 +33,7 @@ func readBackupKeys(path string) (backupfile.Unseal, error) {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
-		line, err := unwrap(line)
+		line, err := trimSecret(line)
 		if err != nil {
 			return nil, usagef("--key-file %s: %w", path, err)
 		}

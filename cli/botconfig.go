@@ -16,8 +16,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/nearest"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // botKey is one key of a bot's section in a file.
@@ -41,42 +41,62 @@ type botConfig struct {
 
 // botKeyTable is the one list of the keys of a bot.
 var botKeyTable = []botKey{
-	{name: "token_file", usage: "file with the bot's Discord token; this node's own, not replicated"},
-	{name: "discord_api", usage: "Discord's REST API", set: setAPI, effect: "REST requests at once, gateway sessions when they begin anew"},
-	{name: "intents", usage: "gateway intents: names, or default (those that need no approval, and what the program's handlers need), all, privileged, none", set: setIntents,
-		effect: "each shard begins a new session, one after the other, for a session start each; " +
-			"the old session goes on until the new one has taken over"},
-	{name: "shards", usage: "auto, N, LO-HI/N (a part of N), or manual (each by `shard connect`)", set: setShards, effect: "refused if it means other shards than those in force"},
-	{name: "placement", usage: "spread, or prefer:joe,mike+robert: on joe, else on mike and robert, else on the others", set: setPlacement, effect: effectAtOnce},
-	{name: "failback", usage: "give shards back to a preferred node once it is stable", set: setFailback, effect: effectAtOnce},
-	{name: "failback_after", usage: "how long that node must have been up before, without a break: 10s", set: setFailbackAfter, effect: effectAtOnce},
+	{name: "token_file", usage: "file with the bot's Discord token; local to this node, not replicated"},
+	{name: "discord_api", usage: "base URL of Discord's REST API", set: setAPI,
+		effect: "immediately for REST requests; for the gateway, when a shard next starts a new session"},
+	{name: "intents", usage: "gateway intents: a list of names, all, privileged, none, " +
+		"or default (the unprivileged intents plus those that the handlers need)", set: setIntents,
+		effect: "one shard at a time: " +
+			"each shard logs in to Discord again, and keeps its old session until the new one is ready"},
+	{name: "shards", usage: "shards to run: auto (Discord's recommended count), N (N shards), LO-HI/N " +
+		"(shards LO to HI out of N), or manual (only those started with `shard connect`)", set: setShards,
+		effect: "immediately. Once shards are connected, " +
+			"only manual or a value that selects those same shards is allowed; any other is rejected"},
+	{name: "placement", usage: "how shards are assigned to nodes: " +
+		"spread (over all nodes), or node IDs in order of preference, such as prefer:joe,mike+robert " +
+		"(joe first, then mike and robert, then any other)", set: setPlacement, effect: effectImmediate},
+	{name: "failback", usage: "after a failover, " +
+		"move shards back to their preferred node once it has stayed up for failback_after",
+		set: setFailback, effect: effectImmediate},
+	{name: "failback_after", set: setFailbackAfter, effect: effectImmediate,
+		usage: "how long a preferred node must stay up before shards move back to it (default 10s)"},
 	{name: "retain_bytes",
-		usage: "how many bytes of the newest events are kept for readers that follow: a number, or a size like 64MiB",
-		set:   setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectAtOnce},
+		usage: "total size of the recent events kept for clients of the event stream, in bytes or with a unit, " +
+			"such as 64MiB",
+		set: setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectImmediate},
 	{name: "retain_time", set: setRetainTime, effect: "within ten minutes",
-		usage: "how long events, dead letters and cached messages are kept at most: 1d or more, off, or default (30d)"},
-	{name: "catch_up_bytes", usage: "how many bytes of events may wait for a worker, on each node; 0 for 128MiB",
-		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectAtOnce},
-	{name: "catch_up_time", usage: "how long events may wait for a worker; 0 for 24h",
-		set: setCatchUpTime, effect: effectAtOnce},
-	{name: "event_delay", set: setEventDelay, effect: effectAtOnce,
-		usage: "how long an event may wait to share a write with others: up to 1s, off, or default (30ms)"},
-	{name: "max_attempts", usage: "how often an event is tried before it is a dead letter",
-		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectAtOnce},
-	{name: "identify_reserve", usage: "session starts of the daily limit that stay unused",
-		set: setNumber(func(c *fsm.Config, n int64) { c.IdentifyReserve = int(n) }), effect: effectAtOnce},
+		usage: "how long events, dead letters and cached messages are kept at most: " +
+			"1d or more, off (no limit), or default (30d)"},
+	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
+		"0 means the default, 128MiB",
+		set: setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n }), effect: effectImmediate},
+	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
+		set: setCatchUpTime, effect: effectImmediate},
+	{name: "event_delay", set: setEventDelay, effect: effectImmediate,
+		usage: "how long an event may wait to be batched with others: up to 1s, off, or default (30ms)"},
+	{name: "max_attempts", usage: "number of attempts to handle an event before it is set aside as a dead letter",
+		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectImmediate},
+	{name: "identify_reserve",
+		usage: "number of Discord's daily session starts (logins) to keep in reserve: " +
+			"when only this many are left, shards no longer log in automatically",
+		set: setNumber(func(c *fsm.Config, n int64) { c.IdentifyReserve = int(n) }), effect: effectImmediate},
 	{name: "rest_per_second",
-		usage: "global limit of REST requests a second of the whole cluster; 0 for Discord's own, " +
-			"of which a range of shards has its share",
-		set: setNumber(func(c *fsm.Config, n int64) { c.RESTPerSecond = int(n) }), effect: effectAtOnce},
-	{name: "journal", usage: "event types that the journal takes although neither a handler nor a client of the proxy wants them (default: all but TYPING_START and PRESENCE_UPDATE)", set: setJournal, effect: "at once, for events from then on"},
-	{name: "presence", usage: "the presence object of IDENTIFY", decode: decodePresence, effect: "at once, in the sessions that there are"},
-	{name: "caches", usage: "policy of each kind: on, off, or {max: N, max_bytes: N, filter: \"...\"}, as in {members: {max: 100000, filter: \"user.bot == false\"}}",
-		decode: decodeCaches, effect: "at once for what comes; what is cached follows in steps (`botnode cache stats`)"},
+		usage: "maximum REST requests per second for the whole cluster. " +
+			"0 means Discord's limit, or a proportional share of it if this cluster runs only some of the bot's shards",
+		set: setNumber(func(c *fsm.Config, n int64) { c.RESTPerSecond = int(n) }), effect: effectImmediate},
+	{name: "journal", usage: "event types that the cluster stores even if no handler or proxy client subscribes " +
+		"to them (default: all except TYPING_START and PRESENCE_UPDATE)", set: setJournal,
+		effect: "immediately, for new events"},
+	{name: "presence", usage: "the bot's status and activities, as a Discord presence object", decode: decodePresence,
+		effect: "immediately, in existing sessions"},
+	{name: "caches", usage: "policy for each cache: on, off, or {max: N, max_bytes: N, filter: \"...\"}; " +
+		"for example {members: {max: 100000, filter: \"user.bot == false\"}}",
+		decode: decodeCaches,
+		effect: "immediately for new objects, and gradually for cached ones (see `botnode cache stats`)"},
 }
 
-// effectAtOnce is the effect of a key that is read on every use.
-const effectAtOnce = "at once"
+// effectImmediate is the effect of a key that is read on every use.
+const effectImmediate = "immediately"
 
 // appKey is the section with the author's own settings, for all bots or for one. Only the author's
 // program interprets it.
@@ -141,16 +161,16 @@ func setShards(c botConfig, v string) error {
 	if v != "auto" && v != "manual" {
 		m := shardRange.FindStringSubmatch(v)
 		if m == nil {
-			return fmt.Errorf("%q is none of auto, N, LO-HI/N and manual", v)
+			return fmt.Errorf("invalid value %q: must be auto, N, LO-HI/N or manual", v)
 		}
 		total, err := strconv.Atoi(m[3])
 		if err != nil || total < 1 || total > fsm.MaxShards {
-			return fmt.Errorf("%q: a bot has 1 to %d shards", v, fsm.MaxShards)
+			return fmt.Errorf("invalid value %q: a bot must have 1 to %d shards", v, fsm.MaxShards)
 		}
 		lo, _ := strconv.Atoi(m[1]) // "" gives 0; a number that overflows fails below
 		hi, _ := strconv.Atoi(m[2])
 		if m[1] != "" && (lo > hi || hi >= total) {
-			return fmt.Errorf("%q: a range lies in 0 to N-1", v)
+			return fmt.Errorf("invalid range %q: LO-HI/N requires LO <= HI < N", v)
 		}
 	}
 	c.Shards = v
@@ -166,18 +186,18 @@ func setPlacement(c botConfig, v string) error {
 }
 
 func setFailback(c botConfig, v string) error {
-	b, err := typed.Truth(v)
+	b, err := userinput.Bool(v)
 	if err != nil {
-		return fmt.Errorf("%q is neither true nor false", v)
+		return fmt.Errorf("invalid value %q: must be true or false", v)
 	}
 	c.Failback = b
 	return nil
 }
 
 func setFailbackAfter(c botConfig, v string) error {
-	d, err := typed.Duration(v)
+	d, err := userinput.Duration(v)
 	if err != nil || d < 0 || d > 24*time.Hour {
-		return fmt.Errorf("%q is no duration like 10s, up to 24h", v)
+		return fmt.Errorf("invalid duration %q: must be between 0s and 24h", v)
 	}
 	c.FailbackAfterMS = d.Milliseconds()
 	return nil
@@ -192,18 +212,18 @@ func setRetainTime(c botConfig, v string) error {
 		c.RetainMS = fsm.RetainOff
 		return nil
 	}
-	d, err := typed.Duration(v)
+	d, err := userinput.Duration(v)
 	if err != nil || d < 24*time.Hour || d > 3650*24*time.Hour {
-		return fmt.Errorf("%q is invalid: write off, default, or a duration from 1d to 3650d", v)
+		return fmt.Errorf("invalid value %q: must be off, default, or a duration from 1d to 3650d", v)
 	}
 	c.RetainMS = d.Milliseconds()
 	return nil
 }
 
 func setCatchUpTime(c botConfig, v string) error {
-	d, err := typed.Duration(v)
+	d, err := userinput.Duration(v)
 	if err != nil || d != 0 && d < time.Second {
-		return fmt.Errorf("%q is no duration like 12h, of a second or more", v)
+		return fmt.Errorf("invalid duration %q: must be at least 1s, or 0 for the default", v)
 	}
 	c.CatchUpMS = d.Milliseconds()
 	return nil
@@ -217,9 +237,9 @@ func setEventDelay(c botConfig, v string) error {
 	case "off", "false": // YAML 1.1 has made the second of the first
 		v = "0"
 	}
-	d, err := typed.Duration(v)
+	d, err := userinput.Duration(v)
 	if err != nil || d < 0 || d.Milliseconds() > fsm.MaxEventDelayMS || d%time.Millisecond != 0 {
-		return fmt.Errorf("%q is no delay: write off, default, or whole milliseconds from 1ms to 1s", v)
+		return fmt.Errorf("invalid delay %q: must be off, default, or whole milliseconds from 1ms to 1s", v)
 	}
 	c.EventDelayMS = new(d.Milliseconds())
 	return nil
@@ -227,7 +247,7 @@ func setEventDelay(c botConfig, v string) error {
 
 func setSize(set func(*fsm.Config, int64)) func(botConfig, string) error {
 	return func(c botConfig, v string) error {
-		n, err := typed.Size(v, 1)
+		n, err := userinput.Size(v, 1)
 		if err != nil {
 			return fmt.Errorf("%q: %w", v, err)
 		}
@@ -238,9 +258,9 @@ func setSize(set func(*fsm.Config, int64)) func(botConfig, string) error {
 
 func setNumber(set func(*fsm.Config, int64)) func(botConfig, string) error {
 	return func(c botConfig, v string) error {
-		n, err := typed.Int(v)
+		n, err := userinput.Int(v)
 		if err != nil || n < 0 {
-			return fmt.Errorf("%q is not a number", v)
+			return fmt.Errorf("invalid number %q: must be an integer, 0 or greater", v)
 		}
 		set(c.Config, int64(n))
 		return nil
@@ -255,8 +275,8 @@ func setJournal(c botConfig, v string) error {
 			continue
 		}
 		if !slices.Contains(discord.AllEvents(), t) {
-			msg := fmt.Sprintf("%q is not an event type", word)
-			if near := nearest.Of(t, discord.AllEvents()); near != "" {
+			msg := fmt.Sprintf("unknown event type %q", word)
+			if near := suggest.Closest(t, discord.AllEvents()); near != "" {
 				msg += fmt.Sprintf(": did you mean %q?", near)
 			}
 			return fmt.Errorf("%s", msg)
@@ -284,11 +304,11 @@ type activity struct {
 
 func decodePresence(c *fsm.Config, n ast.Node) error {
 	object := make(map[string]any)
-	if err := typed.DecodeAs(n, reflect.TypeFor[presence](), &object); err != nil {
-		_, why := typed.Where(err)
+	if err := userinput.DecodeAs(n, reflect.TypeFor[presence](), &object); err != nil {
+		_, why := userinput.Where(err)
 		return errors.New(why)
 	}
-	known := slices.Sorted(maps.Keys(typed.Fields(reflect.TypeFor[presence]())))
+	known := slices.Sorted(maps.Keys(userinput.Fields(reflect.TypeFor[presence]())))
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		if !slices.Contains(known, key) {
 			return unknownWord("key", key, known)

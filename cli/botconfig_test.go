@@ -15,15 +15,15 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/userinput"
 	"github.com/botnode/botnode/node"
-	"github.com/botnode/botnode/node/lead"
+	"github.com/botnode/botnode/node/cluster"
 )
 
 // parsed is a value of a file.
 func parsed(t *testing.T, yml string) ast.Node {
 	t.Helper()
-	n, err := typed.Parse([]byte(yml))
+	n, err := userinput.Parse([]byte(yml))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,12 +63,12 @@ messages: {mode: bounded, max_count: 5, max_bytes: 1000}
 		t.Errorf("%s: %+v, %v", shown.String(), again.Caches, err)
 	}
 	for yml, want := range map[string]string{
-		`on`: "kinds with their policies", `member: on`: `did you mean "members"`, `members: {max: x}`: "a number of objects",
-		`members: {max: 1, max_count: 2}`: "one of them is enough", `members: {max_bytes: 5 Mbit}`: "64MiB",
-		`members: 5`:               "on, off, or keys",
-		`members: {mode: bounded}`: "needs max_count", `members: {mode: some}`: "none of off, on, bounded", `members: {filter: 5}`: "a text",
-		`members: {mode: off, max: 5}`: "has no bounds", `members: {mode: [a]}`: "a word", `members: {fitler: x}`: `did you mean "filter"`,
-		`members: {max: -1}`: "above 0", `zzzzzzzz: on`: "there are guilds, channels", `members: {max_bytes: 17179869185GiB}`: "too large",
+		`on`: "cache kinds to policies", `member: on`: `did you mean "members"`, `members: {max: x}`: "a number of objects",
+		`members: {max: 1, max_count: 2}`: "set only one", `members: {max_bytes: 5 Mbit}`: "64MiB",
+		`members: 5`:               "on, off, or a map",
+		`members: {mode: bounded}`: "requires max_count", `members: {mode: some}`: `must be "off", "on" or "bounded"`, `members: {filter: 5}`: "a string",
+		`members: {mode: off, max: 5}`: `require mode "bounded"`, `members: {mode: [a]}`: `expected "on", "off" or "bounded"`, `members: {fitler: x}`: `did you mean "filter"`,
+		`members: {max: -1}`: "must not be negative", `zzzzzzzz: on`: "one of guilds, channels", `members: {max_bytes: 17179869185GiB}`: "too large",
 	} {
 		if err := decodeCaches(&c, parsed(t, yml)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", yml, err)
@@ -165,7 +165,7 @@ func TestTokensOfSeveralBots(t *testing.T) {
 	if !maps.Equal(tokens, map[string]string{"music-bot.2": "music", "mod": "from-file"}) {
 		t.Errorf("%v", tokens)
 	}
-	if _, err := configOf(t, Options{}, vars, "--token-file", token); err == nil || !strings.Contains(err.Error(), "there are 2 bots") {
+	if _, err := configOf(t, Options{}, vars, "--token-file", token); err == nil || !strings.Contains(err.Error(), "with 2 bots") {
 		t.Errorf("one file for two bots: %v", err)
 	}
 	delete(vars, "BOTNODE_TOKEN_MUSIC_BOT_2")
@@ -178,7 +178,7 @@ func TestTokensOfSeveralBots(t *testing.T) {
 func TestDifferencesAreNamedAsKeys(t *testing.T) {
 	for f := range reflect.TypeFor[fsm.Config]().Fields() {
 		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if key := lead.KeyOf(field); !slices.ContainsFunc(botKeyTable, func(k botKey) bool { return k.name == key }) {
+		if key := cluster.ConfigKey(field); !slices.ContainsFunc(botKeyTable, func(k botKey) bool { return k.name == key }) {
 			t.Errorf("there is no key %s, for %s", key, field)
 		}
 	}

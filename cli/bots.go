@@ -7,32 +7,34 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // botCommands change which bots the cluster has.
-type botCommands struct{ *asker }
+type botCommands struct{ *caller }
 
 func (a botCommands) command() *cobra.Command {
 	add := a.act(&cobra.Command{
-		Use: "add NAME", Short: "Start a removed bot anew", Args: exactly("NAME"),
-		Long: "Start a removed bot anew and without data, as the settings of the node that --http names describe it. " +
-			"A bot that the cluster has never had needs no command: it starts once the nodes have it in their settings.",
-	}, "the cluster has bot %s", func(ctx context.Context, c *admin.Client, args []string) error {
+		Use: "add NAME", Short: "Add a removed bot again", Args: exactly("NAME"),
+		Long: "Add a bot again after `botnode bot remove`. " +
+			"The bot starts with no data, and with the settings of the node at --http. " +
+			"A new bot doesn't need this command: it starts as soon as it is in the nodes' settings.",
+	}, "bot %s is added", func(ctx context.Context, c *api.Client, args []string) error {
 		return c.AddBot(ctx, args[0])
 	})
-	return group("bot", "The cluster's bots", nil, a.remove(), add)
+	return group("bot", "Remove a bot from the cluster, or add it again", nil, a.remove(), add)
 }
 
 func (a botCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a bot with all its data", Args: exactly("NAME"),
-		Long: "Take a bot off Discord, and delete its sessions, caches, store, timers, dead letters, token and " +
-			"client keys. Only a backup brings them back. A node that still has the bot in its settings doesn't run it.",
+		Long: "Disconnect a bot from Discord and delete its sessions, caches, store, timers, dead letters, " +
+			"token and client keys. Only a backup can restore them. " +
+			"Nodes that still have the bot in their settings won't run it.",
 	}
-	yes := c.Flags().Bool("yes", false, "don't ask for a confirmation")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		name := args[0]
 		if !*yes {
 			if err := a.confirmRemoval(ctx, client, name); err != nil {
@@ -44,13 +46,13 @@ func (a botCommands) remove() *cobra.Command {
 		if err := client.RemoveBot(ctx, name); err != nil {
 			return err
 		}
-		a.printf("bot %s is removed; take it out of the nodes' settings\n", visible(name))
+		a.printf("bot %s is removed; now delete it from the nodes' settings\n", visible(name))
 		return nil
 	})
 }
 
 // confirmRemoval says what a removal deletes, and asks for the bot's name.
-func (a botCommands) confirmRemoval(ctx context.Context, client *admin.Client, name string) error {
+func (a botCommands) confirmRemoval(ctx context.Context, client *api.Client, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	client.Bot = name // the node refuses a name that it doesn't know
@@ -59,7 +61,7 @@ func (a botCommands) confirmRemoval(ctx context.Context, client *admin.Client, n
 		return err
 	}
 	has := ""
-	if i := slices.IndexFunc(st.Bots, func(b admin.Bot) bool { return b.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == name }); i >= 0 {
 		b := st.Bots[i]
 		has = fmt.Sprintf(" It has %s, %s and %s.", plural.Of(b.ShardsByState["ready"], "connected shard"),
 			plural.Of(b.Guilds, "guild"), plural.Of(b.Timers.Waiting, "timer"))

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // TestRemoveTheOnlyBot removes it from a running node, and adds it again.
@@ -19,12 +19,12 @@ func TestRemoveTheOnlyBot(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"bot", "remove", "default"}, admin.ExitUsage, "--yes"},
-		{[]string{"bot", "remove", "music"}, admin.ExitFailed, "the bots are: default"},
+		{[]string{"bot", "remove", "default"}, errs.ExitUsage, "--yes"},
+		{[]string{"bot", "remove", "music"}, errs.ExitFailed, "the bots are: default"},
 		{[]string{"kv", "get", "greeting"}, 0, "hello"},
 		{[]string{"bot", "remove", "default", "--yes"}, 0, "is removed"},
-		{[]string{"status", "--check"}, admin.ExitFailed, "botnode bot add default"},
-		{[]string{"wait", "--for", "ready", "--timeout", "1s"}, admin.ExitFailed, "was removed"},
+		{[]string{"status", "--check"}, errs.ExitFailed, "botnode bot add default"},
+		{[]string{"wait", "--for", "ready", "--timeout", "1s"}, errs.ExitFailed, "was removed"},
 	} {
 		if c.args[0] == "kv" && !measured() {
 			t.Error("the bot has no metrics")
@@ -38,7 +38,7 @@ func TestRemoveTheOnlyBot(t *testing.T) {
 	}
 	joe.must("bot", "add", "default")
 	joe.must("wait", "--for", "ready", "--timeout", "20s")
-	if code, out := joe.run("kv", "get", "greeting"); code != admin.ExitFailed {
+	if code, out := joe.run("kv", "get", "greeting"); code != errs.ExitFailed {
 		t.Errorf("the new bot has the old key: %s", out)
 	}
 }

@@ -6,19 +6,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 func (a secretCommands) botToken() *cobra.Command {
 	set := &cobra.Command{
-		Use: "set", Short: "Give the cluster the bot's Discord token, encrypted", Args: exactly(),
-		Long: "Read the bot's Discord token from --file, else from standard input, and put it into the replicated state, encrypted with the cluster's secret. " +
-			"Every node uses it from then on, in place of its own: nodes need no token of theirs any more, and a new one is in use everywhere at once, without a restart. " +
-			"The cluster has to have TLS between its nodes.",
+		Use: "set", Short: "Store the bot's Discord token in the cluster, encrypted", Args: exactly(),
+		Long: "Read the bot's Discord token from --file or standard input, and store it in the replicated state, " +
+			"encrypted with the cluster's secret. All nodes switch to it immediately, without a restart, " +
+			"and no longer need a local token. Requires TLS between the nodes.",
 		Example: "  botnode bot-token set --file token\n  pass show discord/bot | botnode bot-token set",
 	}
 	path := set.Flags().String("file", "", "`FILE` with the token (default: standard input)")
-	a.remote(set, commandTimeout, func(ctx context.Context, client *admin.Client, _ []string) error {
+	a.remote(set, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
 		token, err := a.readToken(*path)
 		if err != nil {
 			return err
@@ -26,27 +26,33 @@ func (a secretCommands) botToken() *cobra.Command {
 		if err := client.SetBotToken(ctx, token); err != nil {
 			return err
 		}
-		a.printf("the cluster has the token\n")
+		a.printf("the token is stored in the cluster\n")
 		return nil
 	})
-	status := query(a.asker, &cobra.Command{Use: "status", Short: "Show whether the cluster has the bot's token", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) (admin.BotToken, error) { return c.BotToken(ctx) },
-		func(t admin.BotToken) {
+	status := query(a.caller, &cobra.Command{
+		Use: "status", Short: "Show whether the cluster has the bot's token", Args: exactly(),
+	},
+		func(ctx context.Context, c *api.Client, _ []string) (api.BotToken, error) { return c.BotToken(ctx) },
+		func(t api.BotToken) {
 			facts := [][2]any{{"bot", t.Bot}, {"in the cluster", yesNo(t.Sealed)}}
 			if t.Sealed {
-				facts = append(facts, [2]any{"revision", fmt.Sprint(t.Revision)}, [2]any{"sealed under epoch", fmt.Sprint(t.Epoch)})
+				facts = append(facts, [2]any{"revision", fmt.Sprint(t.Revision)},
+					[2]any{"encryption key version", fmt.Sprint(t.Epoch)})
 			}
 			facts = append(facts, [2]any{"this node uses", t.Uses})
 			if t.Differs {
-				facts = append(facts, [2]any{"", a.style.yellow("this node's own token is another one: take it away")})
+				facts = append(facts, [2]any{"",
+					a.style.yellow("this node's local Discord token differs from the one stored in the cluster: " +
+						"remove the local one")})
 			}
-			a.facts(facts)
+			a.printFields(facts)
 		})
 	drop := a.act(&cobra.Command{
-		Use: "drop", Short: "Take the bot's token out of the cluster", Args: exactly(),
-		Long: "Take the bot's token out of the replicated state. Nodes that have one of their own use that again; the others keep their connections to Discord while these last, and have no token for new ones.",
-	}, "the cluster has no token of the bot any more", func(ctx context.Context, c *admin.Client, _ []string) error {
+		Use: "drop", Short: "Delete the bot's token from the cluster", Args: exactly(),
+		Long: "Delete the bot's token from the replicated state. Nodes with a local token fall back to it. " +
+			"The others keep their current connections to Discord, but can't open new ones.",
+	}, "the token is deleted from the cluster", func(ctx context.Context, c *api.Client, _ []string) error {
 		return c.DropBotToken(ctx)
 	})
-	return group("bot-token", "The bot's Discord token, in the cluster", nil, set, status, drop)
+	return group("bot-token", "Manage the Discord token stored in the cluster", nil, set, status, drop)
 }

@@ -7,21 +7,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 func (a viewCommands) cache() *cobra.Command {
 	guild := &cobra.Command{
 		Use: "guild ID [LIST]", Short: "Print a cached guild, or one of its lists, as Discord's JSON",
-		Long: "Print a cached guild as Discord's JSON, or one of its lists: channels, roles, members, emojis, voice_states, threads.",
+		Long: "Print a cached guild as Discord's JSON, or one of its lists: channels, roles, members, emojis, " +
+			"voice_states, threads.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 1 || len(args) > 2 {
-				return usagef("%s needs ID, and may have LIST", cmd.CommandPath())
+				return usagef("%s needs a guild ID, optionally followed by a LIST such as roles", cmd.CommandPath())
 			}
 			return nil
 		},
 	}
-	a.remote(guild, 0, linearizable(guild, func(ctx context.Context, c *admin.Client, args []string) error {
+	a.remote(guild, 0, linearizable(guild, func(ctx context.Context, c *api.Client, args []string) error {
 		if len(args) == 2 {
 			return a.guildList(ctx, c, args[0], args[1])
 		}
@@ -34,18 +35,18 @@ func (a viewCommands) cache() *cobra.Command {
 		return a.printJSON(raw)
 	}))
 	user := &cobra.Command{Use: "user ID", Short: "Print a cached user as Discord's JSON", Args: exactly("ID")}
-	a.remote(user, readTimeout, linearizable(user, func(ctx context.Context, c *admin.Client, args []string) error {
+	a.remote(user, readTimeout, linearizable(user, func(ctx context.Context, c *api.Client, args []string) error {
 		raw, err := c.User(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		return a.printJSON(raw)
 	}))
-	stats := query(a.asker, &cobra.Command{Use: "stats", Short: "Show how much is cached", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) ([]admin.CacheStats, error) {
+	stats := query(a.caller, &cobra.Command{Use: "stats", Short: "Show how much is cached", Args: exactly()},
+		func(ctx context.Context, c *api.Client, _ []string) ([]api.CacheStats, error) {
 			return c.CacheStats(ctx)
 		},
-		func(stats []admin.CacheStats) {
+		func(stats []api.CacheStats) {
 			t := newTable(a.style, "kind", "policy", ">count", ">size", ">evicted")
 			for _, k := range stats {
 				policy := k.Policy
@@ -56,16 +57,17 @@ func (a viewCommands) cache() *cobra.Command {
 			}
 			a.printf("%s", t)
 		})
-	return group("cache", "What the cluster has cached", nil, guild, user, stats)
+	return group("cache", "Inspect the cached Discord objects", nil, guild, user, stats)
 }
 
 // cacheRead is what a command does that reads a cache.
-type cacheRead = func(ctx context.Context, c *admin.Client, args []string) error
+type cacheRead = func(ctx context.Context, c *api.Client, args []string) error
 
 // linearizable gives a command the flag of that name, and returns read with the wait that the flag asks for.
 func linearizable(cmd *cobra.Command, read cacheRead) cacheRead {
-	asked := cmd.Flags().Bool("linearizable", false, "see every event that the cluster has read from Discord")
-	return func(ctx context.Context, c *admin.Client, args []string) error {
+	asked := cmd.Flags().Bool("linearizable", false,
+		"first wait for the cache to include every event received from Discord so far")
+	return func(ctx context.Context, c *api.Client, args []string) error {
 		if *asked {
 			bounded, cancel := context.WithTimeout(ctx, readTimeout)
 			defer cancel()
@@ -78,7 +80,7 @@ func linearizable(cmd *cobra.Command, read cacheRead) cacheRead {
 }
 
 // guildList prints a list of a guild page by page: some guilds have a million members.
-func (a viewCommands) guildList(ctx context.Context, c *admin.Client, id, kind string) error {
+func (a viewCommands) guildList(ctx context.Context, c *api.Client, id, kind string) error {
 	return eachPage(ctx, func(ctx context.Context, cursor string) ([]json.RawMessage, string, error) {
 		return c.GuildListPage(ctx, id, kind, cursor)
 	}, jsonArray[json.RawMessage](a.printer))

@@ -14,8 +14,8 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/nearest"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // cacheKeys are the keys of a kind's policy. max is short for max_count.
@@ -34,7 +34,7 @@ func decodeCaches(c *fsm.Config, n ast.Node) error {
 	}
 	var kinds map[string]json.RawMessage
 	if err := json.Unmarshal(b, &kinds); err != nil {
-		return errors.New("kinds with their policies are wanted, as in members: {max: 100000}")
+		return errors.New("expected a map of cache kinds to policies, such as members: {max: 100000}")
 	}
 	c.Caches = make(map[string]fsm.CachePolicy, len(kinds))
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
@@ -55,7 +55,8 @@ func setCache(c *fsm.Config, kind, value string) error {
 		return unknownWord("kind", kind, kindNames())
 	}
 	raw, err := yaml.YAMLToJSON([]byte(value))
-	if raw = bytes.TrimSpace(raw); err != nil || string(raw) == "null" {
+	raw = bytes.TrimSpace(raw)
+	if err != nil || string(raw) == "null" {
 		return fmt.Errorf("invalid policy %q: use on, off, or a limit as in {max: 10000}", value)
 	}
 	p, err := decodePolicy(raw)
@@ -86,10 +87,10 @@ func kindNames() (names []string) {
 
 // unknownWord returns the error for an unknown word, with a suggestion or the list of known words.
 func unknownWord(what, word string, known []string) error {
-	if near := nearest.Of(word, known); near != "" {
+	if near := suggest.Closest(word, known); near != "" {
 		return fmt.Errorf("unknown %s %q: did you mean %q?", what, word, near)
 	}
-	return fmt.Errorf("unknown %s %q: there are %s", what, word, strings.Join(known, ", "))
+	return fmt.Errorf("unknown %s %q: must be one of %s", what, word, strings.Join(known, ", "))
 }
 
 // decodePolicy reads one kind's policy.
@@ -102,7 +103,7 @@ func decodePolicy(raw json.RawMessage) (p fsm.CachePolicy, err error) {
 	}
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(raw, &fields) != nil {
-		return p, errors.New("on, off, or keys with values are wanted")
+		return p, errors.New("expected on, off, or a map such as {max: 10000}")
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		val := fields[name]
@@ -110,19 +111,19 @@ func decodePolicy(raw json.RawMessage) (p fsm.CachePolicy, err error) {
 		case "mode":
 			p.Mode = map[string]string{"true": "on", "false": "off"}[string(val)]
 			if p.Mode == "" && json.Unmarshal(val, &p.Mode) != nil {
-				err = errors.New("a word is wanted")
+				err = errors.New(`expected "on", "off" or "bounded"`)
 			}
 		case "max", "max_count":
 			if p.MaxCount != 0 {
-				err = errors.New("max is short for max_count: one of them is enough")
+				err = errors.New("max is short for max_count: set only one of them")
 			} else if json.Unmarshal(val, &p.MaxCount) != nil {
-				err = errors.New("a number of objects is wanted")
+				err = errors.New("expected a number of objects")
 			}
 		case "max_bytes":
 			p.MaxBytes, err = parseBytes(val)
 		case "filter":
 			if json.Unmarshal(val, &p.Filter) != nil {
-				err = errors.New(`a text is wanted, as in "user.bot == false"`)
+				err = errors.New(`expected a string, such as "user.bot == false"`)
 			}
 		default:
 			return p, unknownWord("key", name, cacheKeys)
@@ -147,7 +148,7 @@ func parseBytes(raw json.RawMessage) (n int64, err error) {
 	}
 	var text string
 	_ = json.Unmarshal(raw, &text) // a non-string fails below
-	return typed.Size(text, 1)
+	return userinput.Size(text, 1)
 }
 
 // policyLine writes a policy as decodePolicy reads it: JSON is YAML.

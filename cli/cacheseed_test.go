@@ -31,7 +31,7 @@ func TestProgramSeedsCaches(t *testing.T) {
 		if !maps.Equal(seed.Caches, want) {
 			t.Errorf("%s: %v, want %v", section, seed.Caches, want)
 		}
-		if problems := status.UnfitCaches(&status.Program{Caches: seed.Caches}, &seed); len(problems) > 0 {
+		if problems := status.CacheProblems(&status.Requirements{Caches: seed.Caches}, &seed); len(problems) > 0 {
 			t.Errorf("%s: %v", section, problems)
 		}
 	}
@@ -47,8 +47,8 @@ func TestHintSwitchesACacheOn(t *testing.T) {
 	} {
 		c := fsm.DefaultConfig()
 		c.Caches = policies{"emojis": {Mode: "off"}}
-		program := &status.Program{Caches: policies{"messages": want}}
-		hint := status.UnfitCaches(program, &c)[0].Hint
+		program := &status.Requirements{Caches: policies{"messages": want}}
+		hint := status.CacheProblems(program, &c)[0].Hint
 		setting := strings.Trim(strings.TrimPrefix(strings.Split(hint, "`")[1], "botnode config set "), "'")
 		if err := setKeys(botConfig{Config: &c}, []string{setting}); err != nil {
 			t.Fatalf("%s: %v", hint, err)
@@ -60,7 +60,7 @@ func TestHintSwitchesACacheOn(t *testing.T) {
 	for setting, want := range map[string]string{
 		"caches.emoji=on": `did you mean "emojis"`, "caches.messages=": "on, off",
 		"caches.messages={":         "invalid policy",
-		"caches.messages={max: -1}": "above 0",
+		"caches.messages={max: -1}": "must not be negative",
 	} {
 		c := fsm.DefaultConfig()
 		err := setKeys(botConfig{Config: &c}, []string{setting})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // badValues has, for each key of the file, values that no node can run with.
@@ -54,10 +54,10 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 	try := func(yml string) {
 		path := write(t, yml)
 		run := func(args ...string) string {
-			var errs output
-			code := Run(ctx, Options{Args: args, Stderr: &errs, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret}), Builtins: map[string]func() Program{"ping": nil}})
-			said, _, _ := strings.Cut(errs.String(), "\n")
-			if code != admin.ExitUsage {
+			var stderr output
+			code := Run(ctx, Options{Args: args, Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret}), Builtins: map[string]func() Program{"ping": nil}})
+			said, _, _ := strings.Cut(stderr.String(), "\n")
+			if code != errs.ExitUsage {
 				t.Errorf("%s: %.200q: exit code %d: %s", args[0], yml, code, said)
 			}
 			return strings.ReplaceAll(said, path+": ", "")

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 )
 
@@ -77,13 +78,13 @@ func (e exitError) Error() string { return fmt.Sprintf("exit code %d", e.code) }
 
 // app is one run of the command line.
 type app struct {
-	*asker
+	*caller
 	o     Options
 	start *starter
 	root  *cobra.Command
 }
 
-// Run runs the command line and returns the exit code: admin.ExitDone and so on.
+// Run runs the command line and returns the exit code: errs.ExitDone and so on.
 func Run(ctx context.Context, o Options) int {
 	a := newApp(o)
 	cmd, err := a.root.ExecuteContextC(ctx)
@@ -117,71 +118,78 @@ func newApp(o Options) *app {
 	}
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
-	a.asker = &asker{
+	p.backupTaken = slices.ContainsFunc(o.Extra, func(c *cobra.Command) bool {
+		return c.Name() == "backup" || c.HasAlias("backup")
+	})
+	a.caller = &caller{
 		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
 	}
 	a.start = &starter{printer: p, o: o, env: o.LookupEnv, signals: notify}
 	a.root = a.command()
-	if a.named = nameIn(a.root); o.Name != stockName {
-		a.ownHelp(a.root)
-	}
+	a.named = nameIn(a.root)
+	a.renameInHelp(a.root)
 	return a
 }
 
 // exit reports an error and returns the exit code.
 func (a *app) exit(cmd *cobra.Command, err error) int {
 	if err == nil {
-		return admin.ExitDone
+		return errs.ExitDone
 	}
 	if own, ok := errors.AsType[exitError](err); ok {
 		return own.code
 	}
-	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, visibleLines(a.own(err.Error())))
-	if hint := admin.Hint(err); hint != "" {
-		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", visibleLines(a.own(hint)))
+	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, visibleLines(a.withProgramName(err.Error())))
+	if hint := errs.Hint(err); hint != "" {
+		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", visibleLines(a.withProgramName(hint)))
 	}
 	if _, usage := errors.AsType[*usageError](err); !usage {
-		return admin.ExitCode(err)
+		return errs.ExitCode(err)
 	}
-	if admin.Hint(err) == "" && cmd != nil {
+	if errs.Hint(err) == "" && cmd != nil {
 		_, _ = fmt.Fprintf(a.errOut, "  see `%s --help`\n", cmd.CommandPath())
 	}
-	return admin.ExitUsage
+	return errs.ExitUsage
 }
 
 // command puts all commands together.
 func (a *app) command() *cobra.Command {
-	root := group(a.o.Name, "A Discord bot that survives its machines", nil)
-	root.Long = a.o.Name + " runs a Discord bot on a cluster of nodes: caches, sessions and shards are replicated, so that any node can go on where another stopped."
+	root := group(a.o.Name, "Run a fault-tolerant Discord bot", nil)
+	root.Long = a.o.Name + " runs a Discord bot on a cluster of nodes. Caches, sessions and shards are replicated, " +
+		"so any node can take over when another fails."
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetArgs(a.o.Args)
 	root.SetIn(a.o.Stdin)
 	root.SetOut(a.out)
 	root.SetErr(a.errOut)
-	root.SetFlagErrorFunc(wrongFlag)
+	root.SetFlagErrorFunc(flagError)
 	addFlags(root.PersistentFlags(), scopeGlobal)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		return a.env.fill(cmd.Root().PersistentFlags(), scopeGlobal)
 	}
-	view, nodes, shards := viewCommands{a.asker}, nodeCommands{a.asker}, shardCommands{a.asker}
-	secrets, snapshots := secretCommands{a.asker}, snapshotCommands{a.asker}
+	view, nodes, shards := viewCommands{a.caller}, nodeCommands{a.caller}, shardCommands{a.caller}
+	secrets, snapshots := secretCommands{a.caller}, backupCommands{a.caller}
 	root.AddCommand(
 		a.start.command(), a.start.runCommand(), a.versionCommand(),
-		nodes.init(), nodes.join(), nodes.leave(), nodes.command(), nodes.leader(), nodes.drain("drain", true), nodes.drain("undrain", false),
-		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(), whyCommand(a.asker),
+		nodes.init(), nodes.join(), nodes.leave(), nodes.command(), nodes.leader(),
+		nodes.drain("drain", true), nodes.drain("undrain", false),
+		view.statusCommand(), view.wait(), view.doctor(), view.debug(), view.cache(), whyCommand(a.caller),
 		shards.command(), shards.takeover(), shards.reshard(),
-		kvCommands{a.asker}.command(), eventCommands{a.asker}.command(), deadLetterCommands{a.asker}.command(), timerCommands{a.asker}.command(),
-		configCommands{a.asker, a.start}.command(), botCommands{a.asker}.command(), workerCommands{a.asker}.command(),
+		kvCommands{a.caller}.command(), eventCommands{a.caller}.command(),
+		deadLetterCommands{a.caller}.command(), timerCommands{a.caller}.command(),
+		configCommands{a.caller, a.start}.command(), botCommands{a.caller}.command(),
+		workerCommands{a.caller}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
 		snapshots.command(), snapshots.recover(), snapshots.release(), nodes.upgrade(),
 		a.forget(),
 	)
 	a.versionFlag(root)
-	spellings(root)
+	normalizeFlagValues(root)
 	root.AddCommand(a.o.Extra...)
 	root.InitDefaultCompletionCmd()
-	mistakes(root)
+	markUsageErrors(root)
+	setHelp(root)
 	return root
 }
 
@@ -192,17 +200,17 @@ func group(use, short string, aliases []string, subs ...*cobra.Command) *cobra.C
 		SuggestionsMinimumDistance: 2,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return bare(cmd)
+				return runGroup(cmd)
 			}
-			return wrongCommand(cmd, args[0])
+			return unknownCommandError(cmd, args[0])
 		},
 	}
 	c.AddCommand(subs...)
 	return c
 }
 
-// bare runs a group without a subcommand: `nodes` lists, `node` explains itself.
-func bare(cmd *cobra.Command) error {
+// runGroup runs a group without a subcommand: `nodes` lists, `node` explains itself.
+func runGroup(cmd *cobra.Command) error {
 	for _, sub := range cmd.Commands() {
 		if sub.Name() == "list" && cmd.CalledAs() != cmd.Name() {
 			sub.SetContext(cmd.Context())
@@ -219,10 +227,11 @@ func exactly(names ...string) cobra.PositionalArgs {
 			return nil
 		}
 		if len(names) == 0 {
-			return usagef("%s takes no arguments: %q is too much", cmd.CommandPath(), args[0])
+			return usagef("%s takes no arguments, but got %q", cmd.CommandPath(), args[0])
 		}
 		if len(args) > len(names) {
-			return usagef("%s takes only %s, but got %d arguments", cmd.CommandPath(), strings.Join(names, " "), len(args))
+			return usagef("%s takes only %s, but got %d arguments",
+				cmd.CommandPath(), strings.Join(names, " "), len(args))
 		}
 		return usagef("%s needs %s", cmd.CommandPath(), strings.Join(names, " "))
 	}
@@ -230,7 +239,7 @@ func exactly(names ...string) cobra.PositionalArgs {
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the version, as --version does", Args: exactly(),
+		Use: "version", Short: "Print the version", Args: exactly(),
 		Run: func(*cobra.Command, []string) { a.printVersion() },
 	}
 }

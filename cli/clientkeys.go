@@ -9,45 +9,51 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 func (a secretCommands) clientKeys() *cobra.Command {
-	list := query(a.asker, &cobra.Command{Use: "list", Short: "List the keys of the proxy's clients", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) ([]admin.ClientKey, error) {
+	list := query(a.caller, &cobra.Command{Use: "list", Short: "List the client keys", Args: exactly()},
+		func(ctx context.Context, c *api.Client, _ []string) ([]api.ClientKey, error) {
 			return c.ClientKeys(ctx)
 		},
-		func(keys []admin.ClientKey) {
+		func(keys []api.ClientKey) {
 			t := newTable(a.style, "name", "rights", ">sessions", "created")
 			for _, k := range keys {
-				t.add(k.Name, strings.Join(k.Rights, ","), fmt.Sprint(k.Sessions), time.UnixMilli(k.CreatedMS).Local().Format(time.DateTime))
+				t.add(k.Name, strings.Join(k.Rights, ","), fmt.Sprint(k.Sessions),
+					time.UnixMilli(k.CreatedMS).Local().Format(time.DateTime))
 			}
 			a.printf("%s", t)
 		})
 	revoke := a.act(&cobra.Command{
-		Use: "revoke NAME", Short: "Make a client key worthless, and end its sessions", Args: exactly("NAME"),
-	}, "%s is revoked", func(ctx context.Context, c *admin.Client, args []string) error {
+		Use: "revoke NAME", Short: "Revoke a client key and close its sessions", Args: exactly("NAME"),
+	}, "client key %s is revoked", func(ctx context.Context, c *api.Client, args []string) error {
 		return c.RevokeClientKey(ctx, args[0])
 	})
-	return group("client-key", "Keys for the proxy's clients: bots in any language", []string{"client-keys"}, a.createClientKey(), list, revoke)
+	return group("client-key", "Manage keys for clients of the proxy", []string{"client-keys"},
+		a.createClientKey(), list, revoke)
 }
 
 // createClientKey prints only the key on standard output, for scripts. Notes go to standard error.
 func (a secretCommands) createClientKey() *cobra.Command {
 	c := &cobra.Command{
-		Use: "create NAME", Short: "Make a client key and print it, this once", Args: exactly("NAME"),
-		Long: "Make a key that a client of the proxy shows in place of the bot's token, and print it: the cluster keeps its hash alone, so it can't be shown again. " +
-			"Rights: events lets a client open gateway sessions, rest lets it send any request, " +
-			"read only GET and HEAD. " +
-			"With catchup a new session gets the events that the last one missed; " +
-			"`botnode run` needs events,rest,catchup.",
+		Use: "create NAME", Short: "Create a client key and print it once", Args: exactly("NAME"),
+		Long: "Create and print a key that a proxy client uses instead of the bot's token. " +
+			"The cluster stores only its hash, so it can't be shown again.\n\n" +
+			"Rights:\n" +
+			"  events   open gateway sessions\n" +
+			"  rest     send any REST request\n" +
+			"  read     send only GET and HEAD requests\n" +
+			"  catchup  in a new session, receive the events that the previous session missed\n\n" +
+			"`botnode run` requires events,rest,catchup.",
 		Example: "  botnode client-key create web --out web.key\n  botnode client-key create dashboard --rights read",
 	}
 	rights := c.Flags().String("rights", admin.DefaultClientRights.String(),
-		"what the key allows: events, rest, read, catchup, with commas between")
+		"comma-separated `RIGHTS` of the key: events, rest, read, catchup")
+	flagAlias(c, "right", "rights")
 	usual := []string{"events,rest", "events,rest,catchup", "events,read", "rest", "read", "events"}
-	_ = c.RegisterFlagCompletionFunc("rights",
-		cobra.FixedCompletions(usual, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
-	a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
+	completeFlag(c, "rights", usual)
+	a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		words := strings.Split(*rights, ",")
 		for i := range words {
 			words[i] = strings.TrimSpace(words[i])
@@ -56,7 +62,8 @@ func (a secretCommands) createClientKey() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, _ = fmt.Fprintf(a.errOut, "client key %s of bot %s (%s); %s\n", k.Name, k.Bot, strings.Join(k.Rights, ","), a.shownOnce())
+		_, _ = fmt.Fprintf(a.errOut, "client key %s of bot %s (%s); %s\n",
+			k.Name, k.Bot, strings.Join(k.Rights, ","), a.shownOnce())
 		a.printf("%s\n", k.Key)
 		return nil
 	})

@@ -16,54 +16,64 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // configCommands manage a bot's configuration and check start's configuration file.
 type configCommands struct {
-	*asker
+	*caller
 	start *starter // checks a file exactly as start does
 }
 
 func (a configCommands) command() *cobra.Command {
-	show := query(a.asker, &cobra.Command{
+	show := query(a.caller, &cobra.Command{
 		Use: "show", Short: "Print the bot's replicated configuration", Args: exactly(),
-		Long: "Print the bot's replicated configuration in the form of a configuration file's bots: section, to edit and `config apply`.",
-	}, func(ctx context.Context, c *admin.Client, _ []string) (admin.BotConfig, error) { return c.Config(ctx) }, a.show)
+		Long: "Print the bot's replicated configuration as the `bots:` section of a configuration file. " +
+			"You can edit it and pass it to `config apply`.",
+	}, func(ctx context.Context, c *api.Client, _ []string) (api.BotConfig, error) { return c.Config(ctx) }, a.show)
 	check := &cobra.Command{
 		Use: "check FILE", Short: "Check a configuration file", Args: exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error { return a.checkFile(args[0]) },
 	}
-	diff := a.remote(&cobra.Command{Use: "diff FILE", Short: "Show what `config apply` would change", Args: exactly("FILE")}, readTimeout,
-		func(ctx context.Context, c *admin.Client, args []string) error {
-			_, _, err := a.fileDiff(ctx, c, args[0])
-			return err
-		})
+	diff := a.remote(&cobra.Command{
+		Use: "diff FILE", Short: "Show what `config apply` would change", Args: exactly("FILE"),
+	}, readTimeout, func(ctx context.Context, c *api.Client, args []string) error {
+		_, _, err := a.fileDiff(ctx, c, args[0])
+		return err
+	})
 	apply := a.remote(&cobra.Command{
-		Use: "apply FILE", Short: "Change the bot's replicated configuration", Args: exactly("FILE"),
-		Long: "Change the bot's replicated configuration to what its section under bots: says; keys that the section leaves out keep their values. It prints what changes and how that takes effect. It changes nothing if another change came between, or if anything in it can't change while the bot runs.",
-	}, commandTimeout, func(ctx context.Context, c *admin.Client, args []string) error {
+		Use: "apply FILE", Short: "Update the bot's replicated configuration from a file", Args: exactly("FILE"),
+		Long: "Update the bot's replicated configuration from its section under `bots:` in FILE. " +
+			"Omitted keys keep their values. The command prints each change and when it takes effect. " +
+			"Nothing is changed if the configuration was modified concurrently, or if one of the changes isn't " +
+			"possible while the bot runs.",
+	}, commandTimeout, func(ctx context.Context, c *api.Client, args []string) error {
 		now, next, err := a.fileDiff(ctx, c, args[0])
 		return a.configure(ctx, c, now, next, err)
 	})
 	set := a.remote(&cobra.Command{
-		Use: "set KEY=VALUE...", Short: "Change single keys of the bot's replicated configuration", Args: cobra.MinimumNArgs(1),
-		Long: "Change single keys of the bot's replicated configuration, as `config apply` does with a file.",
+		Use: "set KEY=VALUE...", Short: "Set individual keys of the bot's replicated configuration",
+		Args: cobra.MinimumNArgs(1),
+		Long: "Set individual keys of the bot's replicated configuration, like `config apply` without a file.",
 		Example: "  botnode config set intents=default,guild_members\n" +
 			"  botnode config set max_attempts=10 failback=true\n" +
 			"  botnode config set 'caches.messages={max: 10000}'",
-	}, commandTimeout, func(ctx context.Context, c *admin.Client, args []string) error {
+	}, commandTimeout, func(ctx context.Context, c *api.Client, args []string) error {
 		now, err := c.Config(ctx)
 		if err != nil {
 			return err
 		}
-		next, err := a.diff(now, func(c *fsm.Config) error { return setKeys(botConfig{c, a.start.needed(now.Bot)}, args) })
+		next, err := a.diff(now, func(c *fsm.Config) error {
+			return setKeys(botConfig{c, a.start.needed(now.Bot)}, args)
+		})
 		return a.configure(ctx, c, now, next, err)
 	})
-	return group("config", "The bot's replicated configuration", nil, a.withOut(show), check, diff, apply, set)
+	return group("config", "Show or change the bot's replicated configuration", nil,
+		a.withOut(show), check, diff, apply, set)
 }
 
 // configLine is a key of a bot's section with its value. Each kind of cache has its own key.
@@ -127,12 +137,12 @@ func yamlText(s string) string {
 func decodeConfig(raw json.RawMessage) (fsm.Config, error) {
 	c := fsm.DefaultConfig()
 	if err := json.Unmarshal(raw, &c); err != nil {
-		return c, fmt.Errorf("the configuration can't be read: %w", err)
+		return c, fmt.Errorf("can't decode the configuration: %w", err)
 	}
 	return c, nil
 }
 
-func (a configCommands) show(b admin.BotConfig) {
+func (a configCommands) show(b api.BotConfig) {
 	c, err := decodeConfig(b.Config)
 	if err != nil {
 		a.printf("%s\n", b.Config)
@@ -161,14 +171,14 @@ func (a configCommands) checkFile(path string) error {
 		return err
 	}
 	fs := startFlags()
-	if _, err := a.start.settle(fs, f, nil); err != nil {
+	if _, err := a.start.merge(fs, f, nil); err != nil {
 		if strings.HasPrefix(err.Error(), path) {
 			return err
 		}
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	a.missingFiles(f, fs)
-	a.printf("%s is right: %s, %s\n", path, plural.Of(len(f.keys), "key"), plural.Of(len(f.bots), "bot"))
+	a.printf("%s is valid: %s, %s\n", path, plural.Of(len(f.keys), "key"), plural.Of(len(f.bots), "bot"))
 	return nil
 }
 
@@ -188,7 +198,7 @@ func (a configCommands) missingFiles(f *file, fs *pflag.FlagSet) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(named)) {
 		if path := named[key]; path != "" {
-			path, err := typed.Home(path)
+			path, err := userinput.Home(path)
 			if err == nil {
 				_, err = os.Stat(path)
 			}
@@ -212,11 +222,11 @@ func setKeys(c botConfig, pairs []string) error {
 		i := slices.IndexFunc(botKeyTable, func(k botKey) bool { return k.name == name })
 		switch {
 		case !ok:
-			return usagef("%q: KEY=VALUE is wanted, as in intents=default", pair)
+			return usagef("invalid argument %q: expected KEY=VALUE, such as intents=default", pair)
 		case i < 0:
-			return usagef("there is no key %q: %s", name, keyHint(name, botKeys()))
+			return usagef("unknown key %q: %s", name, keyHint(name, botKeys()))
 		case botKeyTable[i].set == nil:
-			return usagef("%s can't be said in a word: `botnode config apply` takes it from a file", name)
+			return usagef("%s can only be set in a file: see `botnode config apply`", name)
 		}
 		if err := botKeyTable[i].set(c, value); err != nil {
 			return usagef("%s: %w", name, err)
@@ -226,10 +236,12 @@ func setKeys(c botConfig, pairs []string) error {
 }
 
 // fileDiff is diff for the section of a file.
-func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path string) (admin.BotConfig, json.RawMessage, error) {
+func (a configCommands) fileDiff(
+	ctx context.Context, client *api.Client, path string,
+) (api.BotConfig, json.RawMessage, error) {
 	f, err := readFile(path)
 	if err != nil {
-		return admin.BotConfig{}, nil, err
+		return api.BotConfig{}, nil, err
 	}
 	if client.Bot == "" && len(f.bots) == 1 {
 		client.Bot = f.botNames()[0]
@@ -239,7 +251,7 @@ func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path
 		return now, nil, err
 	}
 	if _, ok := f.bots[now.Bot]; !ok {
-		return now, nil, usagef("%s has no section bots: %s:", path, now.Bot)
+		return now, nil, usagef("%s has no section for bot %s under `bots:`", path, now.Bot)
 	}
 	next, err := a.diff(now, func(c *fsm.Config) error {
 		if err := f.applyFor(a.start.programOf(now.Bot), c, now.Bot); err != nil {
@@ -254,7 +266,7 @@ func (a configCommands) fileDiff(ctx context.Context, client *admin.Client, path
 }
 
 // diff prints the effect of a change and returns the new configuration, or nil if nothing changes.
-func (a configCommands) diff(now admin.BotConfig, change func(*fsm.Config) error) (json.RawMessage, error) {
+func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) (json.RawMessage, error) {
 	c, err := decodeConfig(now.Config)
 	if err != nil {
 		return nil, err
@@ -298,10 +310,11 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 		}
 	}
 	if len(changed) == 0 {
-		a.printf("nothing changes\n")
+		a.printf("no changes\n")
 	}
 	for _, k := range botKeyTable {
-		if slices.ContainsFunc(changed, func(key string) bool { return key == k.name || strings.HasPrefix(key, k.name+".") }) {
+		matches := func(key string) bool { return key == k.name || strings.HasPrefix(key, k.name+".") }
+		if slices.ContainsFunc(changed, matches) {
 			a.printf("%s\n", a.style.dim("  "+k.name+" takes effect: "+k.effect))
 		}
 	}
@@ -309,7 +322,9 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 }
 
 // configure replaces the configuration now by next, unless its revision has changed.
-func (a configCommands) configure(ctx context.Context, client *admin.Client, now admin.BotConfig, next json.RawMessage, err error) error {
+func (a configCommands) configure(
+	ctx context.Context, client *api.Client, now api.BotConfig, next json.RawMessage, err error,
+) error {
 	if err != nil || next == nil {
 		return err
 	}
@@ -317,6 +332,6 @@ func (a configCommands) configure(ctx context.Context, client *admin.Client, now
 	if err != nil {
 		return err
 	}
-	a.printf("bot %s has revision %d\n", now.Bot, rev)
+	a.printf("bot %s is at configuration revision %d\n", now.Bot, rev)
 	return nil
 }

@@ -17,8 +17,9 @@ func readOutsideKeys(path string) (datakey.Outside, error) {
 		return nil, nil
 	}
 	if _, err := os.Stat(path); err != nil {
-		return nil, usagef("--data-key-file: %w: give the path of the key's file, not the key "+
-			"(the value isn't shown, since it may be a key)", errors.Unwrap(err))
+		return nil, usagef("--data-key-file: %w: check the path of the key file. "+
+			"The value isn't shown, in case you passed the key itself",
+			errors.Unwrap(err))
 	}
 	keys, err := datakey.ReadOutside(path)
 	if err != nil {
@@ -32,8 +33,8 @@ func checkKeyIsOutside(path, dataDir string) error {
 	if path == "" || !isInside(path, dataDir) {
 		return nil
 	}
-	return usagef("--data-key-file: %s is inside the data directory %s, so each copy of the directory would have "+
-		"its key: move the file elsewhere, best to another volume", path, dataDir)
+	return usagef("--data-key-file: %s is inside the data directory %s, so every copy of the directory would include "+
+		"the key: move the file elsewhere, ideally to another volume", path, dataDir)
 }
 
 // isInside reports whether a path is in a directory. It follows links if both exist.
@@ -57,7 +58,8 @@ func warnOfBackups(o *node.Options, log *zap.Logger) {
 		return
 	}
 	if isInside(o.Backup.Dir, o.DataDir) {
-		log.Warn("--backup-dir is inside the data directory, and its backups can be read without the data key: "+
-			"move it elsewhere", zap.String("code", "backups_beside_data"), zap.String("dir", o.Backup.Dir))
+		log.Warn("--backup-dir is inside the data directory, but backups aren't encrypted with that directory's key: "+
+			"choose a --backup-dir outside the data directory",
+			zap.String("code", "backups_beside_data"), zap.String("dir", o.Backup.Dir))
 	}
 }

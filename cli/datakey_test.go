@@ -31,7 +31,7 @@ func TestDataKeyFile(t *testing.T) {
 	secret := strings.Repeat("hunter2", 6)
 	vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": filepath.Dir(key)}
 	for bad, want := range map[string]string{
-		write(t, "short"): "at least 32", secret: "not the key", key: "inside the data directory",
+		write(t, "short"): "at least 32", secret: "you passed the key itself", key: "inside the data directory",
 	} {
 		_, err := configOf(t, Options{}, vars, "--data-key-file", bad)
 		_, usage := errors.AsType[*usageError](err)
@@ -71,7 +71,7 @@ func TestBackupsBesideTheData(t *testing.T) {
 			t.Fatal(err)
 		}
 		core, logs := observer.New(zap.WarnLevel)
-		config.say(zap.New(core))
+		config.logNotes(zap.New(core))
 		if got := logs.FilterField(zap.String("code", "backups_beside_data")).Len(); got != c.want {
 			t.Errorf("%v: %d warnings", c.args, got)
 		}

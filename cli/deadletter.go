@@ -13,39 +13,41 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // deadLetterCommands manage events that handlers gave up.
-type deadLetterCommands struct{ *asker }
+type deadLetterCommands struct{ *caller }
 
 func (a deadLetterCommands) command() *cobra.Command {
-	return group("dead-letter", "Events that were given up", []string{"dead-letters"}, a.list(), a.show(),
-		a.retryOrDrop("retry", "Give events to their handlers again", "tried again", true),
-		a.retryOrDrop("drop", "Forget events", "dropped", false))
+	return group("dead-letter", "Manage events that handlers failed to process",
+		[]string{"dead-letters"}, a.list(), a.show(),
+		a.retryOrDrop("retry", "Retry dead letters (failed events)", "retried", true),
+		a.retryOrDrop("drop", "Delete dead letters (failed events)", "dropped", false))
 }
 
 // list prints dead letters page by page: a full backlog has hundreds of
 // thousands.
 func (a deadLetterCommands) list() *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the events that were given up", Args: exactly()}
-	handler := c.Flags().String("handler", "", "only what the handler `NAME` gave up")
+	c := &cobra.Command{Use: "list", Short: "List the dead letters (failed events)", Args: exactly()}
+	handler := c.Flags().String("handler", "", "only dead letters of the handler `NAME`")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		show := a.table()
 		if *asJSON {
-			show = jsonArray[admin.DeadLetter](a.printer)
+			show = jsonArray[api.DeadLetter](a.printer)
 		}
 		return eachDeadLetters(ctx, client, *handler, show)
 	})
 }
 
-func (a deadLetterCommands) table() func([]admin.DeadLetter, bool) error {
+func (a deadLetterCommands) table() func([]api.DeadLetter, bool) error {
 	t := newTable(a.style, ">pos", "type", ">shard", "handler", ">attempts", "read at", "guild", "channel", "user",
 		"error")
-	return func(letters []admin.DeadLetter, _ bool) error {
+	return func(letters []api.DeadLetter, _ bool) error {
 		for _, d := range letters {
 			t.add(d.Pos, d.Type, d.Shard, strings.Join(d.Handlers, ", "), d.Attempts, readAt(d),
 				cmp.Or(d.Guild, "-"), cmp.Or(d.Channel, "-"), cmp.Or(d.User, "-"), d.Error)
@@ -55,44 +57,46 @@ func (a deadLetterCommands) table() func([]admin.DeadLetter, bool) error {
 	}
 }
 
-func readAt(d admin.DeadLetter) string { return time.UnixMilli(d.AtMS).Local().Format(time.DateTime) }
+func readAt(d api.DeadLetter) string { return time.UnixMilli(d.AtMS).Local().Format(time.DateTime) }
 
 func (a deadLetterCommands) show() *cobra.Command {
-	c := &cobra.Command{Use: "show POS", Short: "Show an event that was given up, and why", Args: exactly("POS")}
-	get := func(ctx context.Context, client *admin.Client, args []string) (admin.DeadLetterDetail, error) {
+	c := &cobra.Command{Use: "show POS", Short: "Show a dead letter and its error", Args: exactly("POS")}
+	get := func(ctx context.Context, client *api.Client, args []string) (api.DeadLetterDetail, error) {
 		pos, err := parsePosition(args[0])
 		if err != nil {
-			return admin.DeadLetterDetail{}, err
+			return api.DeadLetterDetail{}, err
 		}
 		return client.DeadLetterAt(ctx, pos)
 	}
-	return query(a.asker, c, get, func(d admin.DeadLetterDetail) {
-		a.facts([][2]any{
+	return query(a.caller, c, get, func(d api.DeadLetterDetail) {
+		a.printFields([][2]any{
 			{"pos", d.Pos}, {"type", d.Type}, {"shard", d.Shard}, {"read at", readAt(d.DeadLetter)},
 			{"guild", cmp.Or(d.Guild, "-")}, {"channel", cmp.Or(d.Channel, "-")}, {"user", cmp.Or(d.User, "-")},
 			{"handler", strings.Join(d.Handlers, ", ")}, {"attempts", d.Attempts},
 		})
 		a.printf("\n%s\n\n", visibleLines(d.Error))
 		if d.Payload == nil {
-			a.printf("the payload is shown only with the right operator\n")
+			a.printf("the event's payload is hidden: viewing it requires a token with the operator right\n")
 		} else {
 			_ = a.printJSON(d.Payload) // it was read as JSON
 		}
-		a.printf("\n`botnode why %d` shows its runs and requests\n", d.Pos)
+		a.printf("\n`botnode why %d` shows the event's handler runs and requests\n", d.Pos)
 	})
 }
 
 func parsePosition(text string) (uint64, error) {
 	pos, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, usagef("%q is not a position: `dead-letter list` shows them", text)
+		return 0, usagef("invalid position %q: use a number from the POS column of `botnode dead-letter list`", text)
 	}
 	return pos, nil
 }
 
 // eachDeadLetters shows the dead letters of a handler, "" for all, page by page.
-func eachDeadLetters(ctx context.Context, client *admin.Client, handler string, show func(page []admin.DeadLetter, last bool) error) error {
-	return eachPage(ctx, func(ctx context.Context, from uint64) ([]admin.DeadLetter, uint64, error) {
+func eachDeadLetters(
+	ctx context.Context, client *api.Client, handler string, show func(page []api.DeadLetter, last bool) error,
+) error {
+	return eachPage(ctx, func(ctx context.Context, from uint64) ([]api.DeadLetter, uint64, error) {
 		return client.DeadLetterPage(ctx, handler, from)
 	}, show)
 }
@@ -100,20 +104,21 @@ func eachDeadLetters(ctx context.Context, client *admin.Client, handler string, 
 // retryOrDrop is a command for some dead letters, or for all.
 func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *cobra.Command {
 	all, handler := false, ""
-	c := &cobra.Command{Use: verb + " POS... | --all", Short: short, Args: func(cmd *cobra.Command, args []string) error {
+	c := &cobra.Command{Use: verb + " POS... | --all", Short: short}
+	c.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case all:
 			return exactly()(cmd, args)
 		case handler != "":
-			return usagef("%s --handler wants --all", cmd.CommandPath())
+			return usagef("%s --handler needs --all", cmd.CommandPath())
 		case len(args) == 0:
-			return usagef("%s needs POS, or --all", cmd.CommandPath())
+			return usagef("%s needs the position (POS) of a dead letter, or --all", cmd.CommandPath())
 		}
 		return nil
-	}}
-	c.Flags().BoolVar(&all, "all", false, "every dead letter of the bot")
-	c.Flags().StringVar(&handler, "handler", "", "with --all: only what the handler `NAME` gave up")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	}
+	c.Flags().BoolVar(&all, "all", false, "select all of the bot's dead letters")
+	c.Flags().StringVar(&handler, "handler", "", "with --all: only dead letters of the handler `NAME`")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		if all {
 			return a.all(ctx, client, handler, done, retry)
 		}
@@ -131,7 +136,7 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 			if err != nil {
 				return err
 			}
-			a.printf("%d is %s\n", pos, done)
+			a.printf("dead letter %d is %s\n", pos, done)
 		}
 		return nil
 	})
@@ -141,45 +146,50 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 //
 // All handlers that gave up an event share one dead letter, so dropping by handler keeps those that
 // other handlers gave up too.
-func (a deadLetterCommands) all(ctx context.Context, client *admin.Client, handler, done string, retry bool) error {
+func (a deadLetterCommands) all(ctx context.Context, client *api.Client, handler, done string, retry bool) error {
 	n, err := client.AllDeadLetters(ctx, handler, retry)
-	if errors.Is(err, admin.ErrNotFound) {
+	if errors.Is(err, errs.ErrNotFound) {
 		n, err = oneByOne(ctx, client, handler, retry)
 	} else if err != nil {
 		return err
 	}
 	a.printf("%s: %s\n", done, plural.Of(n.Done, "event"))
 	if n.Shared > 0 {
-		_, _ = fmt.Fprintf(a.errOut, "kept: %s that other handlers gave up, too; "+
-			"`dead-letter drop POS` drops one for all of them\n", plural.Of(n.Shared, "event"))
+		_, _ = fmt.Fprintf(a.errOut,
+			"kept: %s that also failed in other handlers. "+
+				"To drop such a dead letter for all its handlers, run `botnode dead-letter drop POS`\n",
+			plural.Of(n.Shared, "event"))
 	}
 	if n.OfWorker > 0 {
-		_, _ = fmt.Fprintf(a.errOut, "kept: %s of a worker, which can only be dropped\n", plural.Of(n.OfWorker, "event"))
+		_, _ = fmt.Fprintf(a.errOut,
+			"kept: %s that failed in a worker; a worker's dead letters can be dropped but not retried\n",
+			plural.Of(n.OfWorker, "event"))
 	}
 	return err
 }
 
 // oneByOne does the work of AllDeadLetters for an older node. It stops at the first error, and undoes nothing.
-func oneByOne(ctx context.Context, client *admin.Client, handler string, retry bool) (admin.DeadLetterCounts, error) {
-	var counts admin.DeadLetterCounts
-	act := func(ctx context.Context, d admin.DeadLetter) (bool, error) {
+func oneByOne(ctx context.Context, client *api.Client, handler string, retry bool) (api.DeadLetterCounts, error) {
+	var counts api.DeadLetterCounts
+	act := func(ctx context.Context, d api.DeadLetter) (bool, error) {
 		err := client.DeadLetter(ctx, d.Pos, retry)
-		if errors.Is(err, admin.ErrNotFound) {
+		if errors.Is(err, errs.ErrNotFound) {
 			return false, nil // already retried or dropped by another client
 		}
 		return err == nil, err
 	}
-	err := eachDeadLetters(ctx, client, handler, func(letters []admin.DeadLetter, _ bool) error {
+	err := eachDeadLetters(ctx, client, handler, func(letters []api.DeadLetter, _ bool) error {
 		listed := len(letters)
 		if handler != "" && !retry {
-			letters = slices.DeleteFunc(letters, func(d admin.DeadLetter) bool { return len(d.Handlers) > 1 })
+			letters = slices.DeleteFunc(letters, func(d api.DeadLetter) bool { return len(d.Handlers) > 1 })
 		}
 		counts.Shared += listed - len(letters)
-		if listed = len(letters); retry {
+		listed = len(letters)
+		if retry {
 			letters = slices.DeleteFunc(letters, ofWorker)
 			counts.OfWorker += listed - len(letters)
 		}
-		n, err := eachOf(ctx, atOnce, letters, act)
+		n, err := sendAll(ctx, bulkConcurrency, letters, act)
 		counts.Done += n
 		return err
 	})
@@ -187,7 +197,7 @@ func oneByOne(ctx context.Context, client *admin.Client, handler string, retry b
 }
 
 // ofWorker reports whether a dead letter is a consumer's, which can't be retried.
-func ofWorker(d admin.DeadLetter) bool {
+func ofWorker(d api.DeadLetter) bool {
 	return slices.ContainsFunc(d.Handlers, func(name string) bool {
 		return strings.HasPrefix(name, fsm.ConsumerHandler)
 	})

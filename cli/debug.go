@@ -7,24 +7,27 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 func (a viewCommands) debug() *cobra.Command {
 	c := &cobra.Command{
-		Use: "bundle [FILE]", Short: "Write what all nodes tell of themselves to one file, to be sent to whoever helps",
-		Long: "Write to one file (zip), with a folder for each node: its status, the end of its log, its goroutines, profiles of processor and memory, its settings, the bots' configurations and the metrics. Without FILE its name is botnode-debug-TIME.zip.\n\n" +
-			"Tokens, keys and passwords are left out, and what the bot stores or sees, too; names of nodes, addresses and ids of guilds are in it. It takes the right admin.",
+		Use: "bundle [FILE]", Short: "Collect diagnostics from all nodes into a zip file",
+		Long: "Write a zip file with a directory for each node: its status, recent log, goroutines, " +
+			"CPU and heap profiles, settings, bot configurations and metrics. " +
+			"FILE defaults to botnode-debug-TIME.zip.\n\n" +
+			"The bundle omits tokens, keys, passwords, and the data that the bot stores or receives. " +
+			"It includes node names, addresses and guild IDs. Requires the admin right.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("%s takes one FILE", cmd.CommandPath())
+				return usagef("%s takes at most one FILE", cmd.CommandPath())
 			}
 			return nil
 		},
 	}
-	seconds := c.Flags().Int("seconds", 5, "how long to watch the nodes' processors, at most 30; 0 for not at all")
+	seconds := c.Flags().Int("seconds", 5, "length of the CPU profile in seconds, at most 30; 0 skips it")
 	force := forceFlag(c)
-	a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		path := "botnode-debug-" + time.Now().UTC().Format("20060102-150405") + ".zip"
 		if len(args) == 1 {
 			path = args[0]
@@ -42,5 +45,5 @@ func (a viewCommands) debug() *cobra.Command {
 		a.printf("%s: %s\n", path, bytesText(uint64(n))) //nolint:gosec // a size
 		return nil
 	})
-	return group("debug", "Look into running nodes", nil, c)
+	return group("debug", "Collect diagnostics from running nodes", nil, c)
 }

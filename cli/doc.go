@@ -1,4 +1,4 @@
-// Package cli is the command line: `botnode start`, which runs a node, and the commands that speak
+// Package cli (not public API) is the command line: `botnode start`, which runs a node, and the commands that speak
 // to a running node's admin API.
 //
 // One table of flags (flagtable.go) makes the flags, the BOTNODE_ environment, the keys of the

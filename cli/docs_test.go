@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/node/examine"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
 )
@@ -23,9 +25,9 @@ import (
 // reference writes docs/reference.md.
 func reference(extra []*cobra.Command) string {
 	var b strings.Builder
-	b.WriteString("# Reference\n\nMade from the tables of flags, of a bot's keys and of metrics, and from the commands; `go test ./cli -run Reference -update` writes it anew.\n")
+	b.WriteString("# Reference\n\nThis page is generated from the code by `go test ./cli -run Reference -update`.\n")
 	section := func(title, intro string, scopes ...scope) {
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| flag | environment | key of the file | default | |\n|---|---|---|---|---|\n", title, intro)
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| flag | environment | file key | default | |\n|---|---|---|---|---|\n", title, intro)
 		for _, d := range flags(scopes...) {
 			key := "`" + d.key() + "`"
 			switch {
@@ -37,31 +39,25 @@ func reference(extra []*cobra.Command) string {
 			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s | %s |\n", strings.TrimSpace(d.name+" "+pipes(d.value)), d.env(), key, defaultText(d.def), pipes(d.usage))
 		}
 	}
-	section("start", "Precedence: flag, environment, file. A Discord token is never a flag's value.\n\n"+
-		"In flags, variables and the file alike, a duration is like `90s`, `1h30m`, `1d` or `2w`. "+
-		"A size is like `256MiB`: `Mi` and `M` are the same, "+
-		"and `MB` is a million bytes. A path may begin with `~`. A variable `BOTNODE_*` that is no setting "+
-		"gets a warning.", scopeStart)
-	section("start: seeds of the bot's configuration", "They hold for a bot that doesn't exist yet. Later its replicated configuration holds: `botnode config`.", scopeSeed)
-	section("run", "`BOTNODE_CLIENT_KEY` or `--client-key-file` has the client key.", scopeRun)
-	section("Every command that speaks to a node", "`BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE` has the admin API's token.", scopeGlobal)
-	b.WriteString("\n## A bot's section in the file\n\nUnder `bots: NAME:`, for `start` (a seed) and `config apply`.\n\n| key | |\n|---|---|\n")
+	section("start", "Precedence: flag, environment, file. No flag takes a token as its value.\n\n"+
+		"In all three, write a duration as `90s`, `1h30m`, `1d` or `2w`. "+
+		"Write a size as `256MiB`: `Mi` and `M` are the same, "+
+		"and `MB` is a million bytes. A path may begin with `~`. An unknown `BOTNODE_*` variable "+
+		"causes a warning.", scopeStart)
+	section("start: seeds of the bot's configuration", "These set the initial configuration of a new bot. Once the bot exists, change it with `botnode config`.", scopeSeed)
+	section("run", "Pass the client key in `BOTNODE_CLIENT_KEY` or `--client-key-file`.", scopeRun)
+	section("Every command that speaks to a node", "Pass the admin token in `BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE`.", scopeGlobal)
+	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one.\n\n| key | |\n|---|---|\n")
 	for _, k := range botKeyTable {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", k.name, pipes(k.usage))
 	}
-	fmt.Fprintf(&b, "| `%s` | the author's own settings for this bot, over those of the file's own `%s:`; this node's, not replicated |\n", appKey, appKey)
-	b.WriteString("\n## Commands\n\n| command | |\n|---|---|\n")
-	walk(newApp(Options{Extra: extra}).root, func(c *cobra.Command) {
-		if c.HasSubCommands() || c.Name() == "help" {
-			return
-		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", pipes(strings.TrimSuffix(c.UseLine(), " [flags]")), pipes(c.Short))
-	})
-	b.WriteString("\n## The admin API\n\nBelow `/v1`, with the right that a route takes of an admin token: operator has what read has, admin everything. " +
-		"A configuration that names another API, and a session that is brought along to `connect`, take admin, too: the bot's token is sent there. " +
-		"A read shows the node's own state; with `?consistency=linearizable` " +
-		"it first waits for all that is committed. " +
-		"`/livez` and `/readyz` take none, `/metrics` takes read. The console logs in by `POST /session` and out by `DELETE /session`.\n\n| route | right |\n|---|---|\n")
+	fmt.Fprintf(&b, "| `%s` | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated |\n", appKey, appKey)
+	commandTables(&b, newApp(Options{Extra: extra}).root)
+	b.WriteString("\n## The admin API\n\nRoutes are under `/v1`. Each requires a right of the admin token: operator includes read, and admin includes both. " +
+		"Changing the Discord API address, or passing a session to `connect`, also requires admin, because the bot's token is sent to that address. " +
+		"A read returns the node's local state; with `?consistency=linearizable` " +
+		"it first waits for all committed writes. " +
+		"`/livez` and `/readyz` need no token, and `/metrics` requires read. The console logs in with `POST /session` and out with `DELETE /session`.\n\n| route | right |\n|---|---|\n")
 	for _, r := range admin.Routes() {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", r.Pattern, r.Right)
 	}
@@ -70,21 +66,65 @@ func reference(extra []*cobra.Command) string {
 	return b.String()
 }
 
+// commandTables writes the section about commands.
+func commandTables(b *strings.Builder, root *cobra.Command) {
+	b.WriteString("\n## Commands\n\n`botnode COMMAND --help` explains the flags. Those of `start` and `run` are above.\n\n" +
+		"| command | | flags |\n|---|---|---|\n")
+	walk(root, func(c *cobra.Command) {
+		if c.HasSubCommands() || c.Name() == "help" {
+			return
+		}
+		var names []string
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !fromTable(f) && !f.Hidden {
+				names = append(names, "`--"+f.Name+"`")
+			}
+		})
+		use := strings.TrimSuffix(c.UseLine(), " [flags]")
+		fmt.Fprintf(b, "| `%s` | %s | %s |\n", pipes(use), pipes(c.Short), strings.Join(names, " "))
+	})
+	b.WriteString("\n### Aliases\n\n| alias | same as |\n|---|---|\n")
+	for _, c := range root.Commands() {
+		for _, alias := range c.Aliases {
+			if alias != "snapshot" {
+				fmt.Fprintf(b, "| `botnode %s` | `%s` |\n", alias, c.CommandPath())
+				continue
+			}
+			for _, sub := range c.Commands() { // released under these names
+				fmt.Fprintf(b, "| `botnode %s %s` | `%s` |\n", alias, sub.Name(), sub.CommandPath())
+			}
+		}
+	}
+	b.WriteString("\n`admin-token create` and `client-key create` both accept `--right` and `--rights`. " +
+		"If your bot has its own `backup` command, use `snapshot` for the built-in one.\n" +
+		"\n### JSON output\n\n`--json` doesn't change the exit code.\n\n" +
+		"`doctor --json` prints `ok` and a list of `checks`, each with `name`, `ok`, `message` and, if it failed, " +
+		"a `hint`. The name is a [problem's code](errors.md), or one of `reachable`, `version`, `ready`, `worker`, " +
+		"`state`, `clock`, `fsync`, `log_store`, `tcp`, `udp`, `disk`, `lag` and `certificate`; it may repeat. " +
+		"Problems and the last five checks are listed only when they fail. " +
+		"If the checks couldn't finish, `error` says why.\n\n" +
+		"`backup inspect --json` prints the header (`cluster`, `node`, `version`, `created`, `index`, `term`, " +
+		"`generation`, `digest`, `counts`, `encryption`, `addrs`, `tls`), `format`, `size_bytes`, `state_verified` " +
+		"and a list of `bots` with their counts. For an encrypted backup without its key, `state_verified` is false " +
+		"and the list is empty. For a corrupt file it prints only the error, on standard error.\n\n" +
+		"`backup save --json` prints the header, `format` and `size_bytes`.\n")
+}
+
 // metricTables writes the section about metrics.
 func metricTables(b *strings.Builder) {
-	own, libraries := admin.Metrics()
-	labels := func(m admin.MetricDoc) string {
+	own, libraries := metrics.List()
+	labels := func(m metrics.MetricDoc) string {
 		if len(m.Labels) == 0 {
 			return ""
 		}
 		return "`" + strings.Join(m.Labels, "`, `") + "`"
 	}
-	b.WriteString("\n## Metrics\n\nAt `/metrics`, beside those of the Go runtime and the process (`go_`, `process_`). " +
-		"[operations.md](operations.md#watch-it) says which to watch.\n\n| metric | type | labels | |\n|---|---|---|---|\n")
+	b.WriteString("\n## Metrics\n\nServed at `/metrics`, along with those of the Go runtime and the process (`go_`, `process_`). " +
+		"[monitoring.md](monitoring.md) says which to watch.\n\n| metric | type | labels | |\n|---|---|---|---|\n")
 	for _, m := range own {
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, labels(m), pipes(m.Help))
 	}
-	b.WriteString("\n### Of raft and memberlist\n\nThose with a deprecated name are there under both, with the old one's times in milliseconds. " +
+	b.WriteString("\n### Raft and memberlist metrics\n\nA metric with a deprecated name is exported under both names; the old one reports times in milliseconds. " +
 		"`/metrics?deprecated=false` leaves the old ones out. Summaries have the median, 0.9 and 0.99 of the last ten seconds.\n\n" +
 		"| metric | type | labels | | deprecated name |\n|---|---|---|---|---|\n")
 	for _, m := range libraries {
@@ -98,14 +138,14 @@ func metricTables(b *strings.Builder) {
 
 // limitTable writes the section about limits.
 func limitTable(b *strings.Builder) {
-	b.WriteString("\nLists of keys, timers and dead letters come in pages, and so does a guild's list with " +
-		"`?limit=`. Where one goes on is in the answer's header `Botnode-Cursor`: give it back as `?cursor=`. " +
-		"The lists of dead letters and of their groups, and `POST /dead-letters/retry` and `/drop`, select by `?group=`, `?handler=` and `?guild=`. " +
-		"A dead letter's payload takes operator. `GET /series` takes `?span=hour` or `day`, and `?handler=`. " +
-		"`GET /cache/search?q=` takes part of a name, or ids with commas. " +
+	b.WriteString("\nLists of keys, timers and dead letters are paginated, and so is a guild's list with " +
+		"`?limit=`. For the next page, pass the response's `Botnode-Cursor` header as `?cursor=`. " +
+		"The lists of dead letters and of their groups, and `POST /dead-letters/retry` and `/drop`, filter by `?group=`, `?handler=` and `?guild=`. " +
+		"A dead letter's payload requires operator. `GET /series` takes `?span=hour` or `day`, and `?handler=`. " +
+		"`GET /cache/search?q=` takes part of a name, or comma-separated IDs. " +
 		"`POST /kv` writes a list of keys in the form of [`kv import`](import.md). " +
-		"Timers are in the order of their time; `Botnode-Total` says how many there are, `?function=` asks for those of one function. They are keys, too, which `GET /kv?timers=false` leaves out.\n" +
-		"\n## Limits\n\n| of | at most | whoever goes beyond it is told |\n|---|---|---|\n")
+		"Timers are sorted by due time; `Botnode-Total` says how many there are, `?function=` filters by function. Timers are stored as keys, which `GET /kv?timers=false` leaves out.\n" +
+		"\n## Limits\n\n| what | maximum | error message |\n|---|---|---|\n")
 	for _, l := range limits() {
 		says := "-"
 		if l[2] != "" {
@@ -118,14 +158,14 @@ func limitTable(b *strings.Builder) {
 func limits() [][3]string {
 	files := [][3]string{
 		{"a configuration file", fmt.Sprintf("%d MiB", maxFile>>20), ""},
-		{"a file with a token", fmt.Sprintf("%d bytes", maxTokenFile), ""},
+		{"a token file", fmt.Sprintf("%d bytes", maxTokenFile), ""},
 		{"what the handlers of an event write to the store", fmt.Sprintf("%d MiB, compressed", transport.MaxMessage>>20), ""},
 	}
 	bundle := [][3]string{
 		{"a node's log in a bundle", fmt.Sprintf("the last %d MiB", maxLogTail>>20), ""},
-		{"another node's part of a bundle; beyond it the bundle has the error", fmt.Sprintf(
-			"some %d MiB, compressed, within %.0f s after the profile", transport.MaxMessage*3/4>>20,
-			examine.PartTimeout.Seconds()), ""},
+		{"another node's part of a bundle (replaced by an error if it exceeds this)", fmt.Sprintf(
+			"about %d MiB, compressed, within %.0f s after the profile", transport.MaxMessage*3/4>>20,
+			report.BundleTimeout.Seconds()), ""},
 	}
 	return slices.Concat(files, admin.Limits(), bundle, proxy.Limits())
 }
@@ -133,7 +173,7 @@ func limits() [][3]string {
 // TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
 func TestLimitsSayWhatIsSaid(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson"} {
+	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson", "internal/errs"} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)
@@ -207,7 +247,7 @@ func CheckReference(t *testing.T, extra ...*cobra.Command) {
 // no two share a variable.
 func TestFlagTable(t *testing.T) {
 	seen := map[string]bool{"BOTNODE_TOKEN": true, "BOTNODE_ADMIN_TOKEN": true, "BOTNODE_ADMIN_TOKEN_FILE": true}
-	for _, d := range flagTable {
+	for _, d := range flags(scopeGlobal, scopeStart, scopeSeed, scopeRun) {
 		if seen[d.env()] {
 			t.Errorf("%s is taken twice", d.env())
 		}
@@ -235,7 +275,7 @@ func TestCommands(t *testing.T) {
 		"node remove", "node promote", "node demote", "members", "drain", "undrain", "leader transfer", "shard list", "shard show", "shard move",
 		"shard connect", "shard disconnect", "shard renew", "shards", "takeover", "cache guild", "cache stats", "kv get", "kv put", "kv delete", "kv list", "kv import",
 		"kv watch", "events", "dead-letter list", "dead-letter show", "dead-letter retry", "dead-letter drop", "timer list", "timer show", "timer run", "timer cancel", "timers", "config show", "config check", "config diff",
-		"config apply", "client-key create", "client-key list", "client-key revoke", "snapshot save", "snapshot inspect", "snapshot restore", "recover",
+		"config apply", "client-key create", "client-key list", "client-key revoke", "backup save", "backup inspect", "backup restore", "snapshot save", "snapshot inspect", "snapshot restore", "recover",
 	} {
 		cmd, rest, err := root.Find(strings.Fields(path))
 		if err != nil || len(rest) > 0 || cmd == root {
@@ -259,7 +299,7 @@ var (
 // a status or an answer of the API can carry, and none for others.
 func TestEveryCodeIsDocumented(t *testing.T) {
 	want := map[string]string{}
-	for _, code := range admin.Codes() {
+	for _, code := range errs.Codes() {
 		want[code] = "the API"
 	}
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

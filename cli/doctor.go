@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,98 +11,143 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 func (a viewCommands) doctor() *cobra.Command {
 	c := &cobra.Command{
-		Use: "doctor", Short: "Check a node and its cluster, and say what to do", Args: exactly(),
-		Long: "Check a node and its cluster: whether it is reached, ready, of this version; whether nodes at the same index have the same state; and on every node the clock, the disk and how fast it syncs, the connections to the others over TCP and UDP, the lag, and the certificate. Exits with 1 if something is wrong.",
+		Use: "doctor", Short: "Check a node and its cluster, and suggest fixes", Args: exactly(),
+		Long: "Check that the node is reachable, is ready, and has the same version as this program. " +
+			"Compare the nodes' states. On every node, check the clock, disk space, " +
+			"fsync latency, TCP and UDP connectivity, replication lag and certificate. Exits with 1 if a check fails.",
 	}
-	return a.remote(c, readTimeout, func(ctx context.Context, client *admin.Client, _ []string) error {
-		d := &doctor{a: a.asker}
-		if err := d.examine(ctx, client); err != nil {
-			return err
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	return a.remote(c, readTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
+		d := &doctor{a: a.caller, quiet: *asJSON, checks: []doctorCheck{}}
+		err := d.examine(ctx, client)
+		if *asJSON {
+			err = cmp.Or(err, a.printJSON(d.report(err)))
 		}
-		if d.bad > 0 {
-			return fmt.Errorf("%w: %s", admin.ErrNotHealthy, plural.Of(d.bad, "finding"))
+		if err == nil && d.failed > 0 {
+			return fmt.Errorf("%w: %s", errs.ErrNotHealthy, plural.Of(d.failed, "failed check"))
 		}
-		return nil
+		return err
 	})
 }
 
-// doctor counts what is wrong.
+// doctorReport is the output of `doctor --json`.
+type doctorReport struct {
+	OK     bool          `json:"ok"`
+	Checks []doctorCheck `json:"checks"`
+	Error  string        `json:"error,omitempty"` // why the remaining checks couldn't run
+}
+
+// doctorCheck is the result of one check.
+type doctorCheck struct {
+	Name    string `json:"name"`
+	OK      bool   `json:"ok"`
+	Message string `json:"message"`
+	Hint    string `json:"hint,omitempty"`
+}
+
+// doctor runs the checks and collects their results.
 type doctor struct {
-	a   *asker
-	bad int
+	a      *caller
+	quiet  bool // don't print results as they arrive
+	checks []doctorCheck
+	failed int
 }
 
-func (d *doctor) ok(format string, args ...any) {
-	d.a.printf("%s %s\n", d.a.style.green("ok  "), fmt.Sprintf(format, args...))
+func (d *doctor) ok(name, format string, args ...any) {
+	d.record(d.a.style.green("ok  "), doctorCheck{Name: name, OK: true, Message: fmt.Sprintf(format, args...)})
 }
 
-func (d *doctor) fail(hint, format string, args ...any) {
-	d.bad++
-	d.a.printf("%s %s\n", d.a.style.red("FAIL"), fmt.Sprintf(format, args...))
-	if hint != "" {
-		d.a.printf("     %s\n", d.a.style.dim(hint))
+func (d *doctor) fail(name, hint, format string, args ...any) {
+	d.failed++
+	d.record(d.a.style.red("FAIL"),
+		doctorCheck{Name: name, Message: fmt.Sprintf(format, args...), Hint: d.a.withProgramName(hint)})
+}
+
+func (d *doctor) record(label painted, c doctorCheck) {
+	d.checks = append(d.checks, c)
+	if d.quiet {
+		return
+	}
+	d.a.printf("%s %s\n", label, c.Message)
+	if c.Hint != "" {
+		d.a.printf("     %s\n", d.a.style.dim(c.Hint))
 	}
 }
 
-func (d *doctor) examine(ctx context.Context, client *admin.Client) error {
+// report returns the results, given the error that ended the checks early, if any.
+func (d *doctor) report(err error) doctorReport {
+	if err != nil {
+		r := doctorReport{Checks: d.checks, Error: d.a.withProgramName(err.Error())}
+		if errors.Is(err, errs.ErrUnreachable) { // for scripts that alert on failed checks
+			r.Checks = append(r.Checks,
+				doctorCheck{Name: "reachable", Message: r.Error, Hint: "check that the node at --http is running"})
+		}
+		return r
+	}
+	return doctorReport{OK: d.failed == 0, Checks: d.checks}
+}
+
+func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	st, err := d.a.status(ctx, client, true)
 	if err != nil {
 		return err
 	}
-	d.ok("node %s answers at %s", st.ID, client.BaseURL)
+	d.ok("reachable", "node %s answers at %s", st.ID, client.BaseURL)
 	if st.Version == d.a.version {
-		d.ok("it is of this program's version, %s", orDash(st.Version))
+		d.ok("version", "the node runs the same version as this command, %s", orDash(st.Version))
 	} else {
-		d.fail("use the same binary, unless you are in the middle of an upgrade", "it is of version %s, this program of %s", orDash(st.Version), orDash(d.a.version))
+		d.fail("version", "use the same botnode version as the node; during an upgrade, a difference is expected",
+			"the node runs version %s, but this command is version %s", orDash(st.Version), orDash(d.a.version))
 	}
 	for _, p := range st.Problems { // before the readiness, which follows from them
-		d.fail(p.Hint, "%s", p.Message)
+		d.fail(p.Code, p.Hint, "%s", p.Message)
 	}
 	missing, err := client.Ready(ctx)
 	switch {
 	case err != nil:
 		return err
 	case len(missing) == 0:
-		d.ok("it is ready")
+		d.ok("ready", "the node is ready")
 	default:
-		d.fail("`botnode status` shows more", "it is not ready: %s", strings.Join(missing, ", "))
+		d.fail("ready", "see `botnode status` for details", "the node is not ready: %s", strings.Join(missing, ", "))
 	}
 	for _, b := range st.Bots {
-		if w := b.Worker; w != nil && w.State == admin.WorkerActive {
-			d.ok("the worker of bot %s is active at %s", b.Name, visible(w.Where))
+		if w := b.Worker; w != nil && w.State == api.WorkerActive {
+			d.ok("worker", "the worker of bot %s is active on %s", b.Name, visible(w.Where))
 		}
 	}
 	d.versions(&st)
 	d.digests(ctx, client, &st)
 	if st.StateHash.AppliedIndex > 0 {
-		d.ok("a majority agreed on the state at index %d", st.StateHash.AppliedIndex)
+		d.ok("state", "a majority of the nodes agreed on the state at Raft log index %d", st.StateHash.AppliedIndex)
 	}
 	nodes, err := client.Examine(ctx)
 	if err != nil {
 		return err
 	}
-	nodes = slices.DeleteFunc(nodes, func(e admin.Examination) bool { // the problems have named those that are down
-		return e.Error != "" && slices.ContainsFunc(st.Nodes, func(n admin.Node) bool {
+	nodes = slices.DeleteFunc(nodes, func(e api.Examination) bool { // the problems have named those that are down
+		return e.Error != "" && slices.ContainsFunc(st.Nodes, func(n api.Node) bool {
 			return n.ID == e.ID && !n.Alive
 		})
 	})
-	for _, f := range judge(nodes, time.Now()) {
-		if f.bad {
-			d.fail(f.hint, "%s", f.text)
+	for _, f := range checkNodes(nodes, time.Now()) {
+		if !f.OK {
+			d.fail(f.Name, f.Hint, "%s", f.Message)
 		} else {
-			d.ok("%s", f.text)
+			d.ok(f.Name, "%s", f.Message)
 		}
 	}
 	return nil
 }
 
-func (d *doctor) versions(st *admin.Status) {
+func (d *doctor) versions(st *api.Status) {
 	seen := make(map[string][]string)
 	for _, n := range st.Nodes {
 		if n.Version != "" {
@@ -108,13 +155,13 @@ func (d *doctor) versions(st *admin.Status) {
 		}
 	}
 	if len(seen) > 1 {
-		d.fail("finish the upgrade", "nodes are of %d versions", len(seen))
+		d.fail("version", "upgrade all nodes to the same version", "the nodes run %d different versions", len(seen))
 	}
 }
 
-// likeOwn returns the URL of another node's API, with TLS if own has it. There is no fallback to
+// withSameScheme returns the URL of another node's API, with TLS if own has it. There is no fallback to
 // plain HTTP, which would expose the token.
-func likeOwn(own, addr string) string {
+func withSameScheme(own, addr string) string {
 	if strings.HasPrefix(own, "https://") {
 		return "https://" + addr
 	}
@@ -123,7 +170,7 @@ func likeOwn(own, addr string) string {
 
 // digests asks every node for its digest. Only those at the same index can be
 // compared, so a busy cluster may give nothing to compare.
-func (d *doctor) digests(ctx context.Context, client *admin.Client, st *admin.Status) {
+func (d *doctor) digests(ctx context.Context, client *api.Client, st *api.Status) {
 	byIndex := make(map[uint64]map[string]string)
 	for _, n := range st.Nodes {
 		if !n.Alive || n.HTTPAddr == "" {
@@ -131,11 +178,12 @@ func (d *doctor) digests(ctx context.Context, client *admin.Client, st *admin.St
 		}
 		other := *client
 		if n.ID != st.ID {
-			other.BaseURL = likeOwn(client.BaseURL, n.HTTPAddr)
+			other.BaseURL = withSameScheme(client.BaseURL, n.HTTPAddr)
 		}
 		got, err := other.Digest(ctx)
 		if err != nil {
-			d.fail("is its --http-addr reachable from here?", "node %s does not answer at %s: %s", n.ID, n.HTTPAddr, err)
+			d.fail("reachable", "check that the node's --http-addr is reachable from this machine",
+				"node %s does not answer at %s: %s", n.ID, n.HTTPAddr, err)
 			continue
 		}
 		if byIndex[got.AppliedIndex] == nil {
@@ -150,9 +198,10 @@ func (d *doctor) digests(ctx context.Context, client *admin.Client, st *admin.St
 		}
 		switch {
 		case len(digests) > 1:
-			d.fail("stop the node that differs from the others, and start it with an empty --data-dir", "nodes differ at index %d: %v", index, nodes)
+			d.fail("state", "stop the node that differs from the others, and start it with an empty --data-dir",
+				"the nodes' states differ at Raft log index %d; checksums by node: %v", index, nodes)
 		case len(nodes) > 1:
-			d.ok("%s have the same state at index %d", plural.Of(len(nodes), "node"), index)
+			d.ok("state", "%s have the same state at Raft log index %d", plural.Of(len(nodes), "node"), index)
 		}
 	}
 }

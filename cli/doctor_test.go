@@ -1,19 +1,25 @@
 package cli
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 func TestDoctorJudges(t *testing.T) {
 	now := time.Now()
-	well := func() []admin.Examination {
-		var out []admin.Examination
+	well := func() []api.Examination {
+		var out []api.Examination
 		for _, id := range []string{"a", "b", "c"} {
-			e := admin.Examination{ID: id, SyncMS: 1.5, FreeBytes: 50 << 30, FreePercent: 40, CertificateEnds: now.Add(80 * 24 * time.Hour), ClockWithinMS: 1}
+			e := api.Examination{ID: id, SyncMS: 1.5, FreeBytes: 50 << 30, FreePercent: 40, CertificateEnds: now.Add(80 * 24 * time.Hour), ClockWithinMS: 1}
 			for _, other := range []string{"a", "b", "c"} {
 				if other != id {
 					e.Linked, e.Gossips = append(e.Linked, other), append(e.Gossips, other)
@@ -24,31 +30,31 @@ func TestDoctorJudges(t *testing.T) {
 		return out
 	}
 	for what, c := range map[string]struct {
-		change func([]admin.Examination)
+		change func([]api.Examination)
 		want   string // "" for no finding
 	}{
-		"all is well":                  {func([]admin.Examination) {}, ""},
-		"a clock":                      {func(n []admin.Examination) { n[1].ClockAheadMS = -4000 }, "clocks are 4.0 s apart"},
-		"a clock within reason":        {func(n []admin.Examination) { n[1].ClockAheadMS, n[1].ClockWithinMS = 4000, 3000 }, ""},
-		"a slow disk":                  {func(n []admin.Examination) { n[2].SyncMS = 80 }, "disk of c takes 80ms"},
-		"a full disk":                  {func(n []admin.Examination) { n[0].FreeBytes = 1 << 20 }, "disk of a has"},
-		"a disk that can't be written": {func(n []admin.Examination) { n[0].SyncMS = -1 }, "a can't write"},
-		"no directory":                 {func(n []admin.Examination) { n[0].SyncMS, n[0].FreeBytes = -1, -1 }, ""},
-		"TCP":                          {func(n []admin.Examination) { n[0].Linked = []string{"c"} }, "a has no TCP connection to b"},
-		"UDP":                          {func(n []admin.Examination) { n[2].Gossips = nil }, "c hears no gossip of a, b"},
-		"lag":                          {func(n []admin.Examination) { n[2].Lag = 5000 }, "c is 5000 entries behind"},
-		"a certificate":                {func(n []admin.Examination) { n[1].CertificateEnds = now.Add(48 * time.Hour) }, "certificate of b ends in 48h"},
-		"no TLS":                       {func(n []admin.Examination) { n[1].CertificateEnds = time.Time{} }, ""},
-		"one that doesn't answer":      {func(n []admin.Examination) { n[1] = admin.Examination{ID: "b", Error: "gone"} }, "b can't be examined: gone"},
+		"all is well":                  {func([]api.Examination) {}, ""},
+		"a clock":                      {func(n []api.Examination) { n[1].ClockAheadMS = -4000 }, "clocks are 4.0 s apart"},
+		"a clock within reason":        {func(n []api.Examination) { n[1].ClockAheadMS, n[1].ClockWithinMS = 4000, 3000 }, ""},
+		"a slow disk":                  {func(n []api.Examination) { n[2].SyncMS = 80 }, "disk of c takes 80ms"},
+		"a full disk":                  {func(n []api.Examination) { n[0].FreeBytes = 1 << 20 }, "disk of a has"},
+		"a disk that can't be written": {func(n []api.Examination) { n[0].SyncMS = -1 }, "a can't write"},
+		"no directory":                 {func(n []api.Examination) { n[0].SyncMS, n[0].FreeBytes = -1, -1 }, ""},
+		"TCP":                          {func(n []api.Examination) { n[0].Linked = []string{"c"} }, "a has no TCP connection to b"},
+		"UDP":                          {func(n []api.Examination) { n[2].Gossips = nil }, "c receives no gossip (UDP heartbeats) from a, b"},
+		"lag":                          {func(n []api.Examination) { n[2].Lag = 5000 }, "c is 5000 Raft log entries behind"},
+		"a certificate":                {func(n []api.Examination) { n[1].CertificateEnds = now.Add(48 * time.Hour) }, "certificate of b expires in 48h"},
+		"no TLS":                       {func(n []api.Examination) { n[1].CertificateEnds = time.Time{} }, ""},
+		"one that doesn't answer":      {func(n []api.Examination) { n[1] = api.Examination{ID: "b", Error: "gone"} }, "b can't be checked: gone"},
 	} {
 		nodes := well()
 		c.change(nodes)
 		var found []string
-		for _, f := range judge(nodes, now) {
-			if f.bad {
-				found = append(found, f.text)
-				if f.hint == "" {
-					t.Errorf("%s: %q says nothing to do", what, f.text)
+		for _, f := range checkNodes(nodes, now) {
+			if !f.OK {
+				found = append(found, f.Message)
+				if f.Hint == "" {
+					t.Errorf("%s: %q says nothing to do", what, f.Message)
 				}
 			}
 		}
@@ -62,13 +68,47 @@ func TestDoctorJudges(t *testing.T) {
 // TestDoctorTellsOfLogs: what a store costs is no finding.
 func TestDoctorTellsOfLogs(t *testing.T) {
 	var said []string
-	for _, f := range judge([]admin.Examination{{ID: "a", LogStore: "wal"}, {ID: "b", LogStore: "bolt"}, {ID: "c", LogStore: "wal"}}, time.Now()) {
-		if !f.bad {
-			said = append(said, f.text)
+	for _, f := range checkNodes([]api.Examination{{ID: "a", LogStore: "wal"}, {ID: "b", LogStore: "bolt"}, {ID: "c", LogStore: "wal"}}, time.Now()) {
+		if f.OK {
+			said = append(said, f.Message)
 		}
 	}
 	all := strings.Join(said, "\n")
-	if !strings.Contains(all, "a, c: the log is in a WAL") || !strings.Contains(all, "b: the log is in bbolt") {
+	if !strings.Contains(all, "a, c: the Raft log is in a WAL") || !strings.Contains(all, "b: the Raft log is in bbolt") {
 		t.Errorf("it says\n%s", all)
+	}
+}
+
+func TestDoctorAsJSON(t *testing.T) {
+	serve := func(problems ...api.Problem) string {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var answer any
+			if r.URL.Path == "/v1/status" {
+				answer = api.Status{Schema: 1, ID: "joe", Problems: problems}
+			}
+			_ = json.NewEncoder(w).Encode(answer)
+		}))
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	for want, addr := range map[int]string{
+		errs.ExitDone:    serve(),
+		errs.ExitFailed:  serve(api.Problem{Code: "node_down", Message: "mike is down", Hint: "start it"}),
+		errs.ExitUnknown: testproc.FreeAddr(t),
+	} {
+		plain, _, _ := run(t, "", "doctor", "--http", addr)
+		code, out, _ := run(t, "", "doctor", "--json", "--http", addr)
+		var r doctorReport
+		if err := json.Unmarshal([]byte(out), &r); err != nil || code != want || plain != want {
+			t.Fatalf("exit codes %d and %d, want %d; %v: %s", plain, code, want, err, out)
+		}
+		if len(r.Checks) == 0 || r.Checks[0].Name != "reachable" || r.Checks[0].OK == (want == errs.ExitUnknown) {
+			t.Errorf("the first check doesn't say whether the node is reachable: %s", out)
+		}
+		failed := slices.Contains(r.Checks, doctorCheck{Name: "node_down", Message: "mike is down", Hint: "start it"})
+		if r.OK != (want == errs.ExitDone) || failed != (want == errs.ExitFailed) ||
+			(r.Error != "") != (want == errs.ExitUnknown) {
+			t.Errorf("exit code %d: %s", code, out)
+		}
 	}
 }

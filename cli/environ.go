@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // environ reads a variable of the environment.
@@ -43,7 +43,7 @@ func (e environ) dataDir(named string) string {
 // adminToken finds the admin API's token, "" for none.
 func (e environ) adminToken() (string, error) {
 	if v, ok := e("BOTNODE_ADMIN_TOKEN"); ok && v != "" {
-		token, err := unwrap(v)
+		token, err := trimSecret(v)
 		if err != nil {
 			return "", usagef("BOTNODE_ADMIN_TOKEN: %w", err)
 		}
@@ -56,7 +56,9 @@ func (e environ) adminToken() (string, error) {
 	token, err := readSecret(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", admin.WithHint(usagef("BOTNODE_ADMIN_TOKEN_FILE: %w", err), "copy the file here, or unset the variable where the cluster has no admin token yet")
+		return "", errs.WithHint(usagef("BOTNODE_ADMIN_TOKEN_FILE: %w", err),
+			"copy the token file to this machine, "+
+				"or unset BOTNODE_ADMIN_TOKEN_FILE if the cluster has no admin token yet")
 	case err != nil:
 		return "", usagef("BOTNODE_ADMIN_TOKEN_FILE: %w", err)
 	}

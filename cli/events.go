@@ -11,32 +11,32 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/nearest"
+	"github.com/botnode/botnode/internal/suggest"
 )
 
 // errStopping is why a node ends a followed stream.
 var errStopping = errors.New("the node is stopping")
 
 // eventCommands show the journal.
-type eventCommands struct{ *asker }
+type eventCommands struct{ *caller }
 
 func (a eventCommands) command() *cobra.Command {
 	c := &cobra.Command{
-		Use: "events", Short: "Print the bot's events that are retained, or follow them", Args: exactly(),
-		Long: "Print the events that the journal retains, or with -f those that come, until interrupted. " +
-			"If the node restarts, -f waits for it and goes on with the next event. What is missing is said, " +
-			"never skipped in silence.",
+		Use: "events", Short: "Print the bot's recent events, or follow new ones", Args: exactly(),
+		Long: "Print the recent events that the cluster has stored. With -f, print new events until interrupted; " +
+			"if the node restarts, the command reconnects and resumes at the next event. " +
+			"If events are no longer stored, the command prints a line that says which are missing.",
 	}
-	var q admin.EventsQuery
+	var q api.EventsQuery
 	fs := c.Flags()
 	fs.BoolVarP(&q.Follow, "follow", "f", false, "follow new events")
-	fs.Uint64Var(&q.From, "from", 0, "begin with this position")
-	fs.StringVar(&q.Type, "type", "", "only events of this type, MESSAGE_CREATE say")
+	fs.Uint64Var(&q.From, "from", 0, "start at the event with this position (sequence number)")
+	fs.StringVar(&q.Type, "type", "", "only events of this type, such as MESSAGE_CREATE")
 	fs.StringVar(&q.Guild, "guild", "", "only events of this guild")
-	asJSON := fs.Bool("json", false, "print a JSON object a line")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	asJSON := fs.Bool("json", false, "print one JSON object per line")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		if q.Type != "" && !slices.Contains(discord.AllEvents(), q.Type) {
 			a.warnType(q.Type)
 		}
@@ -49,15 +49,15 @@ func (a eventCommands) command() *cobra.Command {
 }
 
 // stream prints events. When the stream breaks, it goes on at the position after the last one that it got.
-func (a eventCommands) stream(ctx context.Context, client *admin.Client, q admin.EventsQuery, asJSON bool) error {
+func (a eventCommands) stream(ctx context.Context, client *api.Client, q api.EventsQuery, asJSON bool) error {
 	f := follower{printer: a.printer}
 	var printErr error
-	event := func(e admin.Event) error {
+	event := func(e api.Event) error {
 		f.answered()
 		printErr = a.printEvent(e, asJSON)
 		return printErr
 	}
-	gap := func(g admin.Gap) error {
+	gap := func(g api.Gap) error {
 		f.answered()
 		printErr = a.printGap(g, asJSON)
 		return printErr
@@ -67,7 +67,7 @@ func (a eventCommands) stream(ctx context.Context, client *admin.Client, q admin
 		if printErr != nil || !q.Follow && (err == nil || next == q.From) {
 			return err // without -f, a script is waiting: only a stream that has advanced is tried again
 		}
-		if err == nil || errors.Is(err, admin.ErrStreamBroke) {
+		if err == nil || errors.Is(err, api.ErrStreamBroke) {
 			f.answered()
 		}
 		q.From = next
@@ -80,13 +80,13 @@ func (a eventCommands) stream(ctx context.Context, client *admin.Client, q admin
 // warnType says that a type of events isn't documented: it may be new, or mistyped.
 func (a eventCommands) warnType(name string) {
 	hint := ""
-	if near := nearest.Of(strings.ToUpper(name), discord.AllEvents()); near != "" {
+	if near := suggest.Closest(strings.ToUpper(name), discord.AllEvents()); near != "" {
 		hint = fmt.Sprintf("; did you mean %s?", near)
 	}
-	_, _ = fmt.Fprintf(a.errOut, "%s: Discord documents no event of type %s%s\n", a.name, name, hint)
+	_, _ = fmt.Fprintf(a.errOut, "%s: %s is not a documented Discord event type%s\n", a.name, name, hint)
 }
 
-func (a eventCommands) printEvent(e admin.Event, asJSON bool) error {
+func (a eventCommands) printEvent(e api.Event, asJSON bool) error {
 	if asJSON {
 		return a.jsonLine(e)
 	}
@@ -94,15 +94,17 @@ func (a eventCommands) printEvent(e admin.Event, asJSON bool) error {
 	if e.Guild != "" {
 		guild = " guild " + e.Guild
 	}
-	_, err := fmt.Fprintf(a.out, "%s %s %s%s %s\n", a.style.dim(fmt.Sprintf("%d %s shard %d", e.Pos, time.UnixMilli(e.AtMS).Local().Format("15:04:05.000"), e.Shard)),
+	origin := fmt.Sprintf("%d %s shard %d", e.Pos, time.UnixMilli(e.AtMS).Local().Format("15:04:05.000"), e.Shard)
+	_, err := fmt.Fprintf(a.out, "%s %s %s%s %s\n", a.style.dim(origin),
 		a.style.bold(e.Type), a.style.dim(fmt.Sprintf("seq %d", e.Seq)), guild, visible(shorten(string(e.Data), 120)))
 	return err
 }
 
-func (a eventCommands) printGap(g admin.Gap, asJSON bool) error {
+func (a eventCommands) printGap(g api.Gap, asJSON bool) error {
 	if asJSON {
-		return a.jsonLine(map[string]admin.Gap{"gap": g})
+		return a.jsonLine(map[string]api.Gap{"gap": g})
 	}
-	_, err := fmt.Fprintf(a.out, "%s\n", a.style.yellow(fmt.Sprintf("gap: %d to %d are missing (%s)", g.From, g.To, g.Reason)))
+	_, err := fmt.Fprintf(a.out, "%s\n",
+		a.style.yellow(fmt.Sprintf("gap: events %d to %d are missing (%s)", g.From, g.To, g.Reason)))
 	return err
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -23,7 +23,7 @@ type follower struct {
 // answered records that the node has answered.
 func (f *follower) answered() {
 	if f.lost {
-		f.warnf("the node answers again\n")
+		f.warnf("reconnected to the node\n")
 	}
 	f.reached, f.lost = true, false
 }
@@ -33,7 +33,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if !f.reached || final(err) {
+	if !f.reached || isPermanent(err) {
 		return err
 	}
 	if !f.lost {
@@ -59,11 +59,11 @@ func (f *follower) ask(ctx context.Context, request func(context.Context) error)
 	}
 }
 
-// final is true for errors that waiting won't cure.
-func final(err error) bool {
+// isPermanent is true for errors that waiting won't cure.
+func isPermanent(err error) bool {
 	for _, lasting := range []error{
-		admin.ErrUnauthorized, admin.ErrForbidden, admin.ErrBadRequest, admin.ErrBotRequired, admin.ErrUnknownBot,
-		admin.ErrRefused,
+		errs.ErrUnauthorized, errs.ErrForbidden, errs.ErrBadRequest, errs.ErrBotRequired, errs.ErrUnknownBot,
+		errs.ErrRefused,
 	} {
 		if errors.Is(err, lasting) {
 			return true

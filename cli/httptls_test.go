@@ -8,18 +8,18 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/certfile/certtest"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/trust"
 )
 
 // ask runs a command against a URL, with an environment.
 func ask(t *testing.T, vars map[string]string, url string, args ...string) (int, string) {
 	t.Helper()
-	var out, errs output
-	code := Run(t.Context(), Options{Args: append(args, "--http", url), Stdout: &out, Stderr: &errs, LookupEnv: env(vars)})
-	return code, out.String() + errs.String()
+	var out, stderr output
+	code := Run(t.Context(), Options{Args: append(args, "--http", url), Stdout: &out, Stderr: &stderr, LookupEnv: env(vars)})
+	return code, out.String() + stderr.String()
 }
 
 // TestHTTPTLSByTheNodesOwnCertificate: beyond loopback the admin API of a cluster
@@ -37,10 +37,10 @@ func TestHTTPTLSByTheNodesOwnCertificate(t *testing.T) {
 	plain, secure := "http://127.0.0.1:"+port, "https://127.0.0.1:"+port
 	client := map[string]string{"BOTNODE_ADMIN_TOKEN": "own-token"}
 
-	if code, out := ask(t, client, plain, "status"); code == 0 || !strings.Contains(out, "speaks TLS") || !strings.Contains(out, "--http https://") {
+	if code, out := ask(t, client, plain, "status"); code == 0 || !strings.Contains(out, "requires TLS") || !strings.Contains(out, "--http https://") {
 		t.Errorf("plain HTTP: %d %s", code, out)
 	}
-	if code, out := ask(t, client, secure, "status"); code != admin.ExitUnknown || !strings.Contains(out, "--http-ca") {
+	if code, out := ask(t, client, secure, "status"); code != errs.ExitUnknown || !strings.Contains(out, "--http-ca") {
 		t.Errorf("the system's authorities: %d %s", code, out)
 	}
 	// An operator reads it from `tls ca`, over loopback or another way that he trusts.
@@ -57,10 +57,10 @@ func TestHTTPTLSByTheNodesOwnCertificate(t *testing.T) {
 		t.Errorf("tls ca: %d %s", code, printed)
 	}
 	other, _ := certtest.Write(t, t.TempDir(), "other", 1)
-	if code, _ := ask(t, map[string]string{"BOTNODE_ADMIN_TOKEN": "own-token", "BOTNODE_HTTP_CA": other}, secure, "status"); code != admin.ExitUnknown {
+	if code, _ := ask(t, map[string]string{"BOTNODE_ADMIN_TOKEN": "own-token", "BOTNODE_HTTP_CA": other}, secure, "status"); code != errs.ExitUnknown {
 		t.Errorf("another authority: %d", code)
 	}
-	if code, out := ask(t, map[string]string{"BOTNODE_HTTP_CA": ca}, secure, "status"); code != admin.ExitFailed || !strings.Contains(out, "token") {
+	if code, out := ask(t, map[string]string{"BOTNODE_HTTP_CA": ca}, secure, "status"); code != errs.ExitFailed || !strings.Contains(out, "token") {
 		t.Errorf("without a token: %d %s", code, out)
 	}
 	if code, out := ask(t, client, secure, "doctor"); strings.Contains(out, "does not answer") {
@@ -85,7 +85,7 @@ func TestHTTPTLSByFiles(t *testing.T) {
 	if code, out := ask(t, map[string]string{"BOTNODE_HTTP_CA": cert}, secure, "status"); code != 0 {
 		t.Errorf("with the certificate: %d %s", code, out)
 	}
-	if code, out := ask(t, map[string]string{"BOTNODE_HTTP_CA": cert}, secure, "tls", "ca"); code != admin.ExitFailed || !strings.Contains(out, "without TLS") {
+	if code, out := ask(t, map[string]string{"BOTNODE_HTTP_CA": cert}, secure, "tls", "ca"); code != errs.ExitFailed || !strings.Contains(out, "doesn't use TLS") {
 		t.Errorf("tls ca without keys: %d %s", code, out)
 	}
 	joe.signals <- syscall.SIGTERM
@@ -96,15 +96,15 @@ func TestHTTPTLSByFiles(t *testing.T) {
 
 // TestHTTPBeyondLoopbackWithoutTLS: a token isn't enough.
 func TestHTTPBeyondLoopbackWithoutTLS(t *testing.T) {
-	var errs output
+	var stderr output
 	args := []string{"start", "--data-dir", t.TempDir(), "--cluster-addr", "127.0.0.1:0", "--http-addr", "0.0.0.0:0"}
 	vars := map[string]string{"DISCORD_TOKEN": secret, "BOTNODE_ADMIN_TOKEN": "own-token"}
-	code := Run(t.Context(), Options{Args: args, Stderr: &errs, LookupEnv: env(vars)})
-	if code != admin.ExitUsage || !strings.Contains(errs.String(), "beyond loopback without TLS") || !strings.Contains(errs.String(), "--http-tls-cert") {
-		t.Errorf("exit code %d: %s", code, errs.String())
+	code := Run(t.Context(), Options{Args: args, Stderr: &stderr, LookupEnv: env(vars)})
+	if code != errs.ExitUsage || !strings.Contains(stderr.String(), "non-loopback address without TLS") || !strings.Contains(stderr.String(), "--http-tls-cert") {
+		t.Errorf("exit code %d: %s", code, stderr.String())
 	}
-	if code := Run(t.Context(), Options{Args: append(args, "--http-tls-cert", "x"), Stderr: &errs, LookupEnv: env(vars)}); code != admin.ExitUsage {
-		t.Errorf("a certificate without its key: exit code %d: %s", code, errs.String())
+	if code := Run(t.Context(), Options{Args: append(args, "--http-tls-cert", "x"), Stderr: &stderr, LookupEnv: env(vars)}); code != errs.ExitUsage {
+		t.Errorf("a certificate without its key: exit code %d: %s", code, stderr.String())
 	}
 }
 

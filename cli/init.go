@@ -8,24 +8,28 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// startTime is how long `init` and `join` wait for a node that is still starting.
-const startTime = 10 * time.Second
+// startupWait is how long `init` and `join` wait for a node that is still starting.
+const startupWait = 10 * time.Second
 
 func (a nodeCommands) init() *cobra.Command {
 	c := &cobra.Command{
-		Use: "init", Short: "Make a cluster of a node, once", Args: exactly(),
-		Long: "Make a cluster of the node that --http names. The nodes that name it in their --join then join it by themselves.\n\n" +
-			"It is run once for a cluster, and does no harm later: a node that belongs to a cluster stays in it, and one that has lost its disk joins the others again. A node that is being started has ten seconds to answer.",
+		Use: "init", Short: "Create a new cluster on a running node", Args: exactly(),
+		Long: "Create a new cluster on the node at --http. " +
+			"Nodes whose --join lists that node will join automatically.\n\n" +
+			"You need this only once per cluster, but it is safe to repeat: a member stays in its cluster, " +
+			"and a node that has lost its disk rejoins the others. " +
+			"The command waits up to ten seconds for the node to start.",
 	}
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
-		var res admin.InitResult
-		err := whileStarting(ctx, startTime, func() (err error) {
+		var res api.InitResult
+		err := whileStarting(ctx, startupWait, func() (err error) {
 			res, err = client.Init(ctx)
 			return err
 		})
@@ -33,9 +37,9 @@ func (a nodeCommands) init() *cobra.Command {
 			return err
 		}
 		if res.Made {
-			a.printf("made cluster %s\n", res.ClusterID)
+			a.printf("created cluster %s\n", res.ClusterID)
 		} else {
-			a.printf("the node belongs to cluster %s already\n", res.ClusterID)
+			a.printf("the node already belongs to cluster %s\n", res.ClusterID)
 		}
 		return nil
 	})
@@ -46,7 +50,7 @@ func (a nodeCommands) init() *cobra.Command {
 func whileStarting(ctx context.Context, wait time.Duration, request func() error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_ = pause.Asking(ctx, waitEvery, func() bool { // on timeout, err is the last failure
+	_ = pause.Poll(ctx, waitEvery, func() bool { // on timeout, err is the last failure
 		err = request()
 		return !mayBeStarting(err)
 	})
@@ -55,8 +59,8 @@ func whileStarting(ctx context.Context, wait time.Duration, request func() error
 
 // mayBeStarting reports whether the node doesn't listen yet, or says that it or its peer isn't ready.
 func mayBeStarting(err error) bool {
-	if _, answered := errors.AsType[*admin.APIError](err); answered {
-		return errors.Is(err, admin.ErrUnreachable) || errors.Is(err, admin.ErrNotReady)
+	if _, answered := errors.AsType[*errs.APIError](err); answered {
+		return errors.Is(err, errs.ErrUnreachable) || errors.Is(err, errs.ErrNotReady)
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
 }

@@ -10,7 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // starting is a node that listens after a while.
@@ -26,20 +27,20 @@ func (s starting) RoundTrip(*http.Request) (*http.Response, error) {
 // TestInitAfterTheStart: a service manager has started the node, which doesn't listen yet.
 func TestInitAfterTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ask := func(takes time.Duration) (res admin.InitResult, err error) {
-			client := &admin.Client{BaseURL: "http://node",
+		ask := func(takes time.Duration) (res api.InitResult, err error) {
+			client := &api.Client{BaseURL: "http://node",
 				HTTP: &http.Client{Transport: starting{time.Now().Add(takes)}}}
-			err = whileStarting(t.Context(), startTime, func() (err error) {
+			err = whileStarting(t.Context(), startupWait, func() (err error) {
 				res, err = client.Init(t.Context())
 				return err
 			})
 			return res, err
 		}
-		if res, err := ask(startTime / 2); err != nil || res.ClusterID != "c1" {
+		if res, err := ask(startupWait / 2); err != nil || res.ClusterID != "c1" {
 			t.Errorf("%+v, %v", res, err)
 		}
 		begun := time.Now()
-		if _, err := ask(time.Hour); !errors.Is(err, admin.ErrUnreachable) || time.Since(begun) != startTime {
+		if _, err := ask(time.Hour); !errors.Is(err, errs.ErrUnreachable) || time.Since(begun) != startupWait {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
 	})

@@ -6,21 +6,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 func (a nodeCommands) join() *cobra.Command {
 	c := &cobra.Command{
-		Use: "join PEER", Short: "Make a node join the cluster of another", Args: exactly("PEER (the cluster address of the other node, HOST:PORT)"),
-		Long: "Make the node that --http names join the cluster of the node at PEER, its cluster address. " +
-			"It copies the state first and votes once it has caught up. If it is a member of that cluster already, " +
-			"nothing changes.",
+		Use: "join PEER", Short: "Add a running node to an existing cluster",
+		Args: exactly("PEER (the cluster address of the other node, HOST:PORT)"),
+		Long: "Add the node at --http to a cluster. PEER is the cluster address of any member. " +
+			"The node copies the state first, and becomes a voter once it has caught up. " +
+			"If it is already a member, nothing changes.",
 		Example: "  botnode join 127.0.0.1:7101\n  botnode join --http http://127.0.0.1:7202 127.0.0.1:7101",
 	}
-	tokenFile := c.Flags().String("join-token-file", "", "`FILE` with a join token of that cluster, where its nodes have TLS between them")
-	wait := c.Flags().Duration("wait", startTime,
-		"how long to wait for either node if it is still starting; 0 not to wait")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	tokenFile := c.Flags().String("join-token-file", "", "`FILE` with a join token; required if the cluster uses TLS")
+	wait := c.Flags().Duration("wait", startupWait,
+		"how long to wait for either node to start; 0 doesn't wait")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		token, err := readJoinToken(*tokenFile)
 		if err != nil {
 			return err
@@ -28,10 +29,11 @@ func (a nodeCommands) join() *cobra.Command {
 		begun := time.Now()
 		a.printf("joining %s\n", args[0])
 		say := func(text string) { a.printf("  %-8s %s\n", durationText(time.Since(begun)), text) }
-		var res admin.JoinResult
+		var res api.JoinResult
 		tries := 0
 		err = whileStarting(ctx, *wait, func() (err error) {
-			if tries++; tries == 2 {
+			tries++
+			if tries == 2 {
 				say("waiting for both nodes to answer")
 			}
 			res, err = client.Join(ctx, args[0], token, func(stage string) { say(stageText(stage)) })
@@ -41,7 +43,7 @@ func (a nodeCommands) join() *cobra.Command {
 			return err
 		}
 		if res.Already {
-			a.printf("the node belongs to cluster %s already\n", res.ClusterID)
+			a.printf("the node already belongs to cluster %s\n", res.ClusterID)
 			return nil
 		}
 		a.printf("joined in %s\n", durationText(time.Since(begun)))
@@ -65,8 +67,10 @@ func stageText(stage string) string {
 
 func (a nodeCommands) leave() *cobra.Command {
 	c := &cobra.Command{
-		Use: "leave", Short: "Make a node hand everything over, leave its cluster and stop", Args: exactly(),
-		Long: "Make the node that --http names hand its shards and its leadership over, leave its cluster, clear its data directory and stop.",
+		Use: "leave", Short: "Gracefully remove a node from its cluster and stop it", Args: exactly(),
+		Long: "Tell the node at --http to hand over its shards and leadership, leave the cluster, " +
+			"clear its data directory and stop.",
 	}
-	return a.act(c, "left the cluster", func(ctx context.Context, client *admin.Client, _ []string) error { return client.Leave(ctx) })
+	return a.act(c, "left the cluster",
+		func(ctx context.Context, client *api.Client, _ []string) error { return client.Leave(ctx) })
 }

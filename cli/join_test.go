@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // simulated starts a Discord that lives as long as the test, and returns the address of its API.
@@ -22,7 +22,7 @@ func simulated(t *testing.T) string {
 	return s.APIURL()
 }
 
-func (p *process) stop() {
+func (p *startedNode) stop() {
 	p.signals <- syscall.SIGTERM
 	p.exitCode()
 }
@@ -38,14 +38,14 @@ func TestJoinWaitsForBothNodes(t *testing.T) {
 	}()
 	testproc.Poll(t, "the command waits", 20*time.Second, 5*time.Millisecond, func() error {
 		if !strings.Contains(said.String(), "waiting") {
-			return admin.ErrNotReady
+			return errs.ErrNotReady
 		}
 		return nil
 	})
 	mike := startNode(t, api, "mike", t.TempDir(), "--http-addr", http)
 	defer mike.stop()
 	begun := time.Now()
-	if code, out := mike.run("join", "--wait", "500ms", peer); code != admin.ExitUnknown ||
+	if code, out := mike.run("join", "--wait", "500ms", peer); code != errs.ExitUnknown ||
 		time.Since(begun) < 500*time.Millisecond {
 		t.Errorf("without the peer: exit code %d after %v: %s", code, time.Since(begun), out)
 	}
@@ -54,7 +54,7 @@ func TestJoinWaitsForBothNodes(t *testing.T) {
 	if c := <-code; c != 0 || !strings.Contains(said.String(), "joined in") {
 		t.Fatalf("exit code %d: %s", c, &said)
 	}
-	for _, p := range []*process{mike, joe} {
+	for _, p := range []*startedNode{mike, joe} {
 		if out := p.must("join", peer); !strings.Contains(out, "already") {
 			t.Errorf("a second time: %s", out)
 		}

@@ -11,26 +11,29 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // kvCommands are those of the store.
-type kvCommands struct{ *asker }
+type kvCommands struct{ *caller }
 
 func (a kvCommands) command() *cobra.Command {
-	return group("kv", "The bot's replicated key-value store", nil, a.get(), a.put(), a.remove(), a.list(), a.load(), a.watch())
+	return group("kv", "Read and write the bot's key-value store", nil, a.get(), a.put(),
+		a.remove(), a.list(), a.load(), a.watch())
 }
 
 func (a kvCommands) get() *cobra.Command {
 	c := &cobra.Command{Use: "get KEY", Short: "Print a value", Args: exactly("KEY")}
-	linearizable := c.Flags().Bool("linearizable", false, "see every write that was committed before")
+	linearizable := c.Flags().Bool("linearizable", false,
+		"make a linearizable read, which sees every write committed so far")
 	raw := c.Flags().Bool("raw", false, "print the value's bytes and nothing else")
-	return query(a.asker, c, func(ctx context.Context, c *admin.Client, args []string) (admin.KVItem, error) {
+	return query(a.caller, c, func(ctx context.Context, c *api.Client, args []string) (api.KVItem, error) {
 		if *linearizable {
-			return c.KV(ctx, args[0], admin.Linearizable)
+			return c.KV(ctx, args[0], api.Linearizable)
 		}
-		return c.KV(ctx, args[0], admin.Local)
-	}, func(it admin.KVItem) {
+		return c.KV(ctx, args[0], api.Local)
+	}, func(it api.KVItem) {
 		if b, err := it.Bytes(); err == nil && *raw {
 			_, _ = a.out.Write(b)
 			return
@@ -39,9 +42,10 @@ func (a kvCommands) get() *cobra.Command {
 	})
 }
 
-// version adds --if-version to a command.
-func version(c *cobra.Command) func() *uint64 {
-	v := c.Flags().Uint64("if-version", 0, "only if the key has this version; 0: only if there is no such key")
+// ifVersionFlag adds --if-version to a command.
+func ifVersionFlag(c *cobra.Command) func() *uint64 {
+	v := c.Flags().Uint64("if-version", 0,
+		"change the key only if it has this version; 0 means that the key must not exist")
 	return func() *uint64 {
 		if c.Flags().Changed("if-version") {
 			return v
@@ -51,9 +55,12 @@ func version(c *cobra.Command) func() *uint64 {
 }
 
 func (a kvCommands) put() *cobra.Command {
-	c := &cobra.Command{Use: "put KEY VALUE|-", Short: "Write a value; - reads it from standard input", Args: exactly("KEY", "VALUE")}
-	condition := version(c)
-	return a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
+	c := &cobra.Command{
+		Use: "put KEY VALUE|-", Short: "Write a value; if VALUE is -, read it from standard input",
+		Args: exactly("KEY", "VALUE"),
+	}
+	condition := ifVersionFlag(c)
+	return a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		value := []byte(args[1])
 		if args[1] == "-" {
 			var err error
@@ -72,25 +79,27 @@ func (a kvCommands) put() *cobra.Command {
 
 func (a kvCommands) remove() *cobra.Command {
 	c := &cobra.Command{Use: "delete KEY", Short: "Delete a key", Args: exactly("KEY")}
-	condition := version(c)
-	return a.act(c, "%s is deleted", func(ctx context.Context, client *admin.Client, args []string) error {
+	condition := ifVersionFlag(c)
+	return a.act(c, "%s is deleted", func(ctx context.Context, client *api.Client, args []string) error {
 		return client.DeleteKV(ctx, args[0], condition())
 	})
 }
 
 // watch prints a key each time that its version changes.
 func (a kvCommands) watch() *cobra.Command {
-	c := &cobra.Command{Use: "watch KEY", Short: "Print a value each time that it changes, until interrupted", Args: exactly("KEY")}
-	every := c.Flags().Duration("every", time.Second, "how often to look")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	c := &cobra.Command{
+		Use: "watch KEY", Short: "Print a value whenever it changes, until interrupted", Args: exactly("KEY"),
+	}
+	every := c.Flags().Duration("every", time.Second, "polling interval")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		tick := time.NewTicker(max(*every, 10*time.Millisecond))
 		defer tick.Stop()
 		f := follower{printer: a.printer}
 		var seen *uint64
 		for {
-			var it admin.KVItem
+			var it api.KVItem
 			err := f.ask(ctx, func(ctx context.Context) (err error) {
-				it, err = watched(ctx, client, args[0], seen)
+				it, err = readWatched(ctx, client, args[0], seen)
 				return err
 			})
 			switch {
@@ -111,25 +120,25 @@ func (a kvCommands) watch() *cobra.Command {
 	})
 }
 
-// watched reads a key, which has version 0 if it is absent. A change from the version seen is confirmed with a
+// readWatched reads a key, which has version 0 if it is absent. A change from the version seen is confirmed with a
 // linearizable read: a node that has restarted shows older values until it has caught up.
-func watched(ctx context.Context, client *admin.Client, key string, seen *uint64) (admin.KVItem, error) {
-	read := func(consistency string) (admin.KVItem, error) {
+func readWatched(ctx context.Context, client *api.Client, key string, seen *uint64) (api.KVItem, error) {
+	read := func(consistency string) (api.KVItem, error) {
 		it, err := client.KV(ctx, key, consistency)
-		if errors.Is(err, admin.ErrNotFound) {
-			return admin.KVItem{}, nil
+		if errors.Is(err, errs.ErrNotFound) {
+			return api.KVItem{}, nil
 		}
 		return it, err
 	}
-	it, err := read(admin.Local)
+	it, err := read(api.Local)
 	if err != nil || seen == nil || it.Version == *seen {
 		return it, err
 	}
-	return read(admin.Linearizable)
+	return read(api.Linearizable)
 }
 
 // valueText is a value as it is, or quoted where it isn't text.
-func valueText(it admin.KVItem) string {
+func valueText(it api.KVItem) string {
 	b, err := it.Bytes()
 	if err != nil || !utf8.Valid(b) {
 		return strconv.Quote(string(b))

@@ -11,13 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 )
 
 // startReady starts a simulated Discord and a cluster of one node, whose bot is ready.
-func startReady(t *testing.T, dir string, args ...string) (*sim.Server, *process) {
+func startReady(t *testing.T, dir string, args ...string) (*sim.Server, *startedNode) {
 	t.Helper()
 	discord := sim.New(sim.Options{Latency: -1, Token: secret})
 	if err := discord.Start(); err != nil {
@@ -29,7 +29,7 @@ func startReady(t *testing.T, dir string, args ...string) (*sim.Server, *process
 	return discord, joe
 }
 
-func (p *process) terminate() {
+func (p *startedNode) terminate() {
 	p.t.Helper()
 	p.signals <- syscall.SIGTERM
 	if code := p.exitCode(); code != 0 {
@@ -54,7 +54,7 @@ func TestImportIsAllOrNothing(t *testing.T) {
 		!strings.Contains(errOut, want) {
 		t.Errorf("%d %s%s", code, out, errOut)
 	}
-	client := &admin.Client{BaseURL: joe.http}
+	client := &api.Client{BaseURL: joe.http}
 	if items, err := client.KVList(t.Context(), "k/"); err != nil || len(items) != 1 || valueText(items[0]) != "!" {
 		t.Fatalf("after a bad file: %d keys, %v", len(items), err)
 	}
@@ -117,8 +117,8 @@ func TestExportIsImported(t *testing.T) {
 		code       int
 		says, name string
 	}{
-		{strings.ReplaceAll(export, "ë", "\xeb"), "", 2, `key "name": the value is not in UTF-8`, `"Zoë"`},
-		{`[{"key":"botnode/timeline/other","value":{}}]`, "", 0, "1 key of a cluster's timeline left out", `"Zoë"`},
+		{strings.ReplaceAll(export, "ë", "\xeb"), "", 2, `key "name": the value is not valid UTF-8`, `"Zoë"`},
+		{`[{"key":"botnode/timeline/other","value":{}}]`, "", 0, "skipped 1 key of the source cluster's timeline", `"Zoë"`},
 		{strings.ReplaceAll(export, "ë", "\xeb"), "--keep-bytes", 0, "", "\"Zo\xeb\""},
 	} {
 		code, _, errOut := run(t, c.file, strings.Fields("kv import - --http "+joe.http+" "+c.flag)...)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -16,20 +16,21 @@ import (
 func (a kvCommands) list() *cobra.Command {
 	c := &cobra.Command{
 		Use: "list", Short: "List keys with their versions and values", Args: exactly(),
-		Long: "List keys with their versions and values. With --json it prints all of each, for programs and for `kv import`. " +
-			"Timers are keys, too; without --json they are left to `timer list`.",
+		Long: "List keys with their versions and values. " +
+			"With --json, values are printed in full, in the format that `kv import` reads. " +
+			"The --json output also includes timers, which are stored as keys; to view timers, use `timer list`.",
 	}
-	prefix := c.Flags().String("prefix", "", "only keys that start with it")
+	prefix := c.Flags().String("prefix", "", "only keys with this prefix")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		show, read := a.table(), client.KVPageWithoutTimers
 		if *asJSON {
-			show, read = jsonArray[admin.KVItem](a.printer), client.KVPage
+			show, read = jsonArray[api.KVItem](a.printer), client.KVPage
 		}
-		return eachPage(ctx, func(ctx context.Context, cursor string) ([]admin.KVItem, string, error) {
+		return eachPage(ctx, func(ctx context.Context, cursor string) ([]api.KVItem, string, error) {
 			items, next, err := read(ctx, *prefix, cursor, 0)
 			if !strings.HasPrefix(*prefix, "botnode/time") {
-				items = slices.DeleteFunc(items, func(it admin.KVItem) bool { return inTimeline(it.Key) })
+				items = slices.DeleteFunc(items, func(it api.KVItem) bool { return inTimeline(it.Key) })
 			}
 			return items, next, err
 		}, show)
@@ -39,9 +40,9 @@ func (a kvCommands) list() *cobra.Command {
 // inTimeline reports whether a key belongs to the cluster's timeline, which is kept in a bot's store.
 func inTimeline(key string) bool { return strings.HasPrefix(key, fsm.TimelinePrefix) }
 
-func (a kvCommands) table() func([]admin.KVItem, bool) error {
+func (a kvCommands) table() func([]api.KVItem, bool) error {
 	t := newTable(a.style, "key", ">version", "value")
-	return func(items []admin.KVItem, _ bool) error {
+	return func(items []api.KVItem, _ bool) error {
 		for _, it := range items {
 			t.add(keyText(it.Key), it.Version, shorten(valueText(it), 60))
 		}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // stored is a store behind the routes of a node, which gives a key a page. Like the released nodes it
@@ -36,7 +36,7 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPut {
 		b, _ := io.ReadAll(r.Body)
 		s.items[strings.TrimPrefix(r.URL.Path, "/v1/kv/")] = string(b) + r.URL.Query().Get("expires_ms")
-		_ = json.NewEncoder(w).Encode(admin.KVItem{Version: 1})
+		_ = json.NewEncoder(w).Encode(api.KVItem{Version: 1})
 		return
 	}
 	keys := slices.Sorted(maps.Keys(s.items))
@@ -44,11 +44,11 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if at+1 < len(keys) {
 		w.Header().Set("Botnode-Cursor", strconv.Itoa(at+1))
 	}
-	it := admin.KVItem{Key: keys[at], Value: json.RawMessage(s.items[keys[at]]), Version: 1, ExpiresMS: int64(at)}
+	it := api.KVItem{Key: keys[at], Value: json.RawMessage(s.items[keys[at]]), Version: 1, ExpiresMS: int64(at)}
 	if !utf8.ValidString(it.Key) {
 		it.KeyBase64 = []byte(it.Key)
 	}
-	_ = json.NewEncoder(w).Encode([]admin.KVItem{it})
+	_ = json.NewEncoder(w).Encode([]api.KVItem{it})
 }
 
 func run(t *testing.T, stdin string, args ...string) (code int, out, errOut string) {

@@ -21,8 +21,9 @@ func logOptions(fs *pflag.FlagSet) (c logConfig, err error) {
 	if c.logLevel, err = logLevel(text(fs, "log-level")); err != nil {
 		return c, err
 	}
-	if c.logFormat = text(fs, "log-format"); c.logFormat != "json" && c.logFormat != "console" {
-		return c, usagef("--log-format: %q is neither json nor console", c.logFormat)
+	c.logFormat = text(fs, "log-format")
+	if c.logFormat != "json" && c.logFormat != "console" {
+		return c, usagef("--log-format: invalid value %q: must be json or console", c.logFormat)
 	}
 	return c, nil
 }
@@ -32,7 +33,7 @@ func logLevel(text string) (zapcore.Level, error) {
 	levels := []string{"debug", "info", "warn", "error"}
 	level, err := zapcore.ParseLevel(text)
 	if err != nil || !slices.Contains(levels, strings.ToLower(text)) {
-		return level, usagef("--log-level: %q is none of debug, info, warn and error", text)
+		return level, usagef("--log-level: invalid value %q: must be debug, info, warn or error", text)
 	}
 	return level, nil
 }
@@ -53,7 +54,7 @@ func (c logConfig) newLogger(p *printer, tail io.Writer, hide func(string) strin
 	if isTerminal(shown) {
 		shown = visibleJSON{shown} // handlers log what users have written
 	}
-	out := hidingWriter{io.MultiWriter(tail, ownWriter{p, shown}), hide}
+	out := hidingWriter{io.MultiWriter(tail, renamingWriter{p, shown}), hide}
 	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(out)), c.logLevel))
 }
 

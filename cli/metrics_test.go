@@ -11,10 +11,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/certfile/certtest"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/testkit/certtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // scrape reads the metrics at an address.
@@ -67,7 +67,7 @@ func TestMetricsOfANode(t *testing.T) {
 		}
 	}
 	var described []string
-	own, libraries := admin.Metrics()
+	own, libraries := metrics.List()
 	for _, m := range slices.Concat(own, libraries) {
 		described = append(described, m.Name, m.Old)
 	}

@@ -28,33 +28,34 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	o := node.Options{
 		ID: text(fs, "id"), DataDir: text(fs, "data-dir"), LogStore: store.Kind(text(fs, "log-store")),
 		ClusterAddr: text(fs, "cluster-addr"), AdvertiseAddr: text(fs, "advertise-addr"),
-		Bootstrap: truth(fs, "bootstrap"), Join: list(fs, "join"), BootstrapExpect: count(fs, "bootstrap-expect"),
-		SyncNodes: list(fs, "sync-nodes"), Insecure: truth(fs, "insecure"), ClusterTLS: truth(fs, "cluster-tls"), Version: a.o.Version,
-		RenewSilent: truth(fs, "renew-silent"), RequireIntents: truth(fs, "require-intents"),
-		NoRoutePauses: !truth(fs, "pause-routes"), ClusterName: text(fs, "cluster-name"),
+		Bootstrap: boolFlag(fs, "bootstrap"), Join: list(fs, "join"), BootstrapExpect: count(fs, "bootstrap-expect"),
+		SyncNodes: list(fs, "sync-nodes"), Insecure: boolFlag(fs, "insecure"),
+		ClusterTLS: boolFlag(fs, "cluster-tls"), Version: a.o.Version,
+		RenewSilent: boolFlag(fs, "renew-silent"), RequireIntents: boolFlag(fs, "require-intents"),
+		NoRoutePauses: !boolFlag(fs, "pause-routes"), ClusterName: text(fs, "cluster-name"),
 		TracingEnv: func(name string) string {
 			value, _ := a.env(name)
 			return value
 		},
 	}
 	if len(o.ClusterName) > maxClusterName || strings.ContainsFunc(o.ClusterName, unicode.IsControl) {
-		return o, usagef("--cluster-name: one line of at most %d bytes is wanted", maxClusterName)
+		return o, usagef("--cluster-name must be a single line of at most %d bytes", maxClusterName)
 	}
 	var err error
 	if o.SyncTimeout, err = time.ParseDuration(text(fs, "sync-timeout")); err != nil || o.SyncTimeout < 0 {
-		return o, usagef("--sync-timeout: %q is no duration like 30s", text(fs, "sync-timeout"))
+		return o, usagef("--sync-timeout: invalid duration %q: must be 0s or more", text(fs, "sync-timeout"))
 	}
 	o.Backup = backup.Schedule{Dir: text(fs, "backup-dir"), Keep: count(fs, "backup-keep")}
 	if o.Backup.Every, err = time.ParseDuration(text(fs, "backup-every")); err != nil || o.Backup.Every < time.Second {
-		return o, usagef("--backup-every: %q is no duration of a second or more, like 1h", text(fs, "backup-every"))
+		return o, usagef("--backup-every: invalid duration %q: must be at least 1s", text(fs, "backup-every"))
 	}
 	if o.Backup.Keep < 0 {
-		return o, usagef("--backup-keep: a number of files is wanted, 0 for all")
+		return o, usagef("--backup-keep must not be negative; 0 keeps all backups")
 	}
 	for name, to := range map[string]*uint32{"weight": &o.Weight, "max-shards": &o.MaxShards} {
 		n := count(fs, name)
 		if n < 0 || n > maxCount {
-			return o, usagef("--%s: a number from 0 to %d is wanted", name, maxCount)
+			return o, usagef("--%s must be between 0 and %d", name, maxCount)
 		}
 		*to = uint32(n)
 	}
@@ -67,17 +68,18 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	if o.HoldRules, err = heldRules(count(fs, "hold-rules")); err != nil {
 		return o, err
 	}
-	if o.HoldBots = truth(fs, "hold-bots"); o.HoldBots {
+	o.HoldBots = boolFlag(fs, "hold-bots")
+	if o.HoldBots {
 		if err := checkHoldBots(&o); err != nil {
 			return o, err
 		}
 	}
 	if !slices.Contains(store.Kinds, o.LogStore) {
-		return o, usagef("--log-store: %q is neither wal nor bolt", o.LogStore)
+		return o, usagef("--log-store: invalid value %q: must be wal or bolt", o.LogStore)
 	}
 	for _, id := range o.SyncNodes {
 		if !membership.ValidID(id) {
-			return o, usagef("--sync-nodes: %q can't be a node's id", id)
+			return o, usagef("--sync-nodes: invalid node ID %q", id)
 		}
 	}
 	o.DataDir = a.env.dataDir(o.DataDir)
@@ -108,23 +110,23 @@ func nodeID(given, dir string) (string, error) {
 	}
 	host, err := os.Hostname()
 	if err != nil {
-		return "", usagef("the host has no name: give the node one with --id (%w)", err)
+		return "", usagef("can't determine the host name: set --id (%w)", err)
 	}
 	short, _, _ := strings.Cut(host, ".")
 	if !membership.ValidID(short) {
-		return "", usagef("the host's name %q can't be a node's: give it another one with --id (%w)", short, membership.ErrBadID)
+		return "", usagef("can't use host name %q as the node ID: set --id (%w)", short, membership.ErrBadID)
 	}
 	return short, nil
 }
 
-// leastBacklog is the smallest allowed backlog limit, in MiB: events come in batches, and one event
+// minBacklog is the smallest allowed backlog limit, in MiB: events come in batches, and one event
 // may have several MiB.
-const leastBacklog = 16
+const minBacklog = 16
 
 // maxBacklog checks the bound of the backlog.
 func maxBacklog(bytes int64) (int64, error) {
-	if bytes != 0 && (bytes < leastBacklog<<20 || bytes > maxCount<<20) {
-		return 0, usagef("--max-backlog: a number of MiB from %d to %d is wanted, or 0 for no bound", leastBacklog, maxCount)
+	if bytes != 0 && (bytes < minBacklog<<20 || bytes > maxCount<<20) {
+		return 0, usagef("--max-backlog must be between %d and %d MiB, or 0 for no limit", minBacklog, maxCount)
 	}
 	return bytes, nil
 }
@@ -136,7 +138,7 @@ func checkAddr(flag, addr string, dialled bool) error {
 		return usagef("%s: %q is not HOST:PORT", flag, addr)
 	}
 	if n, err := net.LookupPort("tcp", port); err != nil || dialled && n == 0 {
-		return usagef("%s: %q: the port is a number from 1 to 65535", flag, addr)
+		return usagef("%s: %q: the port must be a number from 1 to 65535", flag, addr)
 	}
 	if dialled && host == "" {
 		return usagef("%s: %q: the host is missing", flag, addr)
@@ -156,25 +158,28 @@ func checkAddrs(fs *pflag.FlagSet, o node.Options) error {
 		host, _, err := net.SplitHostPort(o.AdvertiseAddr)
 		named := err != nil && !strings.Contains(o.AdvertiseAddr, ":") // the port is that of --cluster-addr
 		if err := checkAddr("--advertise-addr", o.AdvertiseAddr, false); !named && (err != nil || host == "") {
-			return usagef("--advertise-addr: %q is neither HOST:PORT nor HOST", o.AdvertiseAddr)
+			return usagef("--advertise-addr: invalid address %q: must be HOST:PORT or HOST", o.AdvertiseAddr)
 		}
 	} else if host, _, _ := net.SplitHostPort(o.ClusterAddr); host == "" || net.ParseIP(host).IsUnspecified() {
-		return usagef("--cluster-addr %s listens on all interfaces: name the address that the other nodes dial with --advertise-addr", o.ClusterAddr)
+		return usagef("--cluster-addr %s listens on all interfaces: set --advertise-addr to the address that "+
+			"other nodes should dial", o.ClusterAddr)
 	}
 	for _, peer := range o.Join {
 		if err := checkAddr("--join", peer, true); err != nil {
 			return err
 		}
 	}
+	isOther := func(peer string) bool { return peer != o.ClusterAddr && peer != o.AdvertiseAddr }
 	switch {
 	case o.Bootstrap && len(o.Join) > 0:
-		return usagef("--bootstrap and --join exclude each other: one node is bootstrapped, the others join it")
-	case o.BootstrapExpect == 0 && len(o.Join) > 0 && !slices.ContainsFunc(o.Join, func(peer string) bool { return peer != o.ClusterAddr && peer != o.AdvertiseAddr }):
-		return usagef("--join names only this node's own address: name another node of the cluster, or make one with --bootstrap")
+		return usagef("--bootstrap and --join are mutually exclusive: bootstrap one node, and join the others to it")
+	case o.BootstrapExpect == 0 && len(o.Join) > 0 && !slices.ContainsFunc(o.Join, isOther):
+		return usagef("--join lists only this node's own address: add another node of the cluster, " +
+			"or create a cluster with --bootstrap")
 	case o.BootstrapExpect < 0:
-		return usagef("--bootstrap-expect: a number of nodes is wanted")
+		return usagef("--bootstrap-expect must not be negative")
 	case o.BootstrapExpect > 0 && len(o.Join) == 0:
-		return usagef("--bootstrap-expect needs --join with the addresses of the nodes to wait for")
+		return usagef("--bootstrap-expect requires --join with the addresses of the nodes to wait for")
 	}
 	return nil
 }

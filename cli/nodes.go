@@ -8,49 +8,55 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // nodeCommands manage the cluster's membership and the nodes' roles.
-type nodeCommands struct{ *asker }
+type nodeCommands struct{ *caller }
 
 func (a nodeCommands) command() *cobra.Command {
-	list := query(a.asker, &cobra.Command{Use: "list", Short: "List the nodes", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) ([]admin.Node, error) { return c.Nodes(ctx) },
-		func(nodes []admin.Node) { a.printf("%s", a.table(nodes)) })
-	show := query(a.asker, &cobra.Command{Use: "show ID", Short: "Show a node", Args: exactly("ID")},
-		func(ctx context.Context, c *admin.Client, args []string) (admin.Node, error) {
+	list := query(a.caller, &cobra.Command{Use: "list", Short: "List the nodes", Args: exactly()},
+		func(ctx context.Context, c *api.Client, _ []string) ([]api.Node, error) { return c.Nodes(ctx) },
+		func(nodes []api.Node) { a.printf("%s", a.table(nodes)) })
+	show := query(a.caller, &cobra.Command{Use: "show ID", Short: "Show a node", Args: exactly("ID")},
+		func(ctx context.Context, c *api.Client, args []string) (api.Node, error) {
 			return c.Node(ctx, args[0])
 		},
 		a.show)
-	removal := &cobra.Command{Use: "remove ID", Short: "Remove a node that is gone from the cluster", Args: exactly("ID")}
-	force := removal.Flags().Bool("force", false, "remove it even if it is up")
+	removal := &cobra.Command{Use: "remove ID", Short: "Remove a failed node from the cluster", Args: exactly("ID")}
+	force := removal.Flags().Bool("force", false, "remove the node even if it is up")
 	remove := a.act(removal, "%s is removed",
-		func(ctx context.Context, c *admin.Client, args []string) error {
+		func(ctx context.Context, c *api.Client, args []string) error {
 			return c.RemoveNode(ctx, args[0], *force)
 		})
-	promote := a.act(&cobra.Command{Use: "promote ID", Short: "Make a node a voter", Args: exactly("ID")}, "%s is a voter",
-		func(ctx context.Context, c *admin.Client, args []string) error { return c.SetVoter(ctx, args[0], true) })
-	demote := a.act(&cobra.Command{Use: "demote ID", Short: "Make a voter a non-voter", Args: exactly("ID")}, "%s is a non-voter",
-		func(ctx context.Context, c *admin.Client, args []string) error {
+	promote := a.act(&cobra.Command{Use: "promote ID", Short: "Promote a node to voter", Args: exactly("ID")},
+		"%s is a voter",
+		func(ctx context.Context, c *api.Client, args []string) error { return c.SetVoter(ctx, args[0], true) })
+	demote := a.act(&cobra.Command{Use: "demote ID", Short: "Demote a node to non-voter", Args: exactly("ID")},
+		"%s is a non-voter",
+		func(ctx context.Context, c *api.Client, args []string) error {
 			return c.SetVoter(ctx, args[0], false)
 		})
-	return group("node", "The cluster's nodes", []string{"nodes", "member", "members"},
+	return group("node", "List and manage the cluster's nodes", []string{"nodes", "member", "members"},
 		list, show, a.drain("drain", true), a.drain("undrain", false), remove, promote, demote)
 }
 
 func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 	if !on {
-		return a.act(&cobra.Command{Use: verb + " ID", Short: "Let a node have shards again", Args: exactly("ID")}, "%s may have shards again",
-			func(ctx context.Context, c *admin.Client, args []string) error { return c.Drain(ctx, args[0], on) })
+		return a.act(&cobra.Command{
+			Use: verb + " ID", Short: "Allow a drained node to run shards again", Args: exactly("ID"),
+		}, "%s can run shards again",
+			func(ctx context.Context, c *api.Client, args []string) error { return c.Drain(ctx, args[0], on) })
 	}
 	c := &cobra.Command{
 		Use: verb + " ID", Short: "Move all shards off a node, and keep them off", Args: exactly("ID"),
-		Long: "Move all shards off a node, and wait until it has none. It gets none until `botnode undrain ID`. It exits with 1 if shards are still there when the wait is over, since no other node may have them, say.",
+		Long: "Move all shards off a node and wait until it has none. It gets no new shards until `botnode undrain " +
+			"ID`. Exits with 1 if shards remain after the timeout, for example because no other node can take them.",
 	}
-	wait := c.Flags().Duration("timeout", 30*time.Second, "how long to wait until the node has no shards; 0 not to wait")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	wait := c.Flags().Duration("timeout", 30*time.Second, "how long to wait for the shards to move; 0 doesn't wait")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		begin, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
 		if err := client.Drain(begin, args[0], on); err != nil {
@@ -60,57 +66,62 @@ func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 			a.printf("%s is draining: its shards move to the other nodes\n", args[0])
 			return nil
 		}
-		if err := a.emptied(ctx, client, args[0], *wait); err != nil {
+		if err := a.waitDrained(ctx, client, args[0], *wait); err != nil {
 			return err
 		}
-		a.printf("%s has no shards, and gets none\n", args[0])
+		a.printf("%s is drained and has no shards\n", args[0])
 		return nil
 	})
 }
 
-// emptied waits until a node has no shards.
-func (a nodeCommands) emptied(ctx context.Context, client *admin.Client, id string, wait time.Duration) error {
+// waitDrained waits until a node has no shards.
+func (a nodeCommands) waitDrained(ctx context.Context, client *api.Client, id string, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	err := waitFor(ctx, client, func(st *admin.Status) string {
+	err := waitFor(ctx, client, func(st *api.Status) string {
 		for _, n := range st.Nodes {
 			if n.ID == id && n.Shards > 0 {
-				return fmt.Sprintf("%s is marked, but still has %s", id, plural.Of(n.Shards, "shard"))
+				return fmt.Sprintf("%s is draining but still has %s", id, plural.Of(n.Shards, "shard"))
 			}
 		}
 		return ""
 	})
-	if errors.Is(err, admin.ErrNotHealthy) {
-		err = admin.WithHint(err, "no other node may have them: `botnode node list` shows which are up, and `botnode shard list` where shards are")
+	if errors.Is(err, errs.ErrNotHealthy) {
+		err = errs.WithHint(err,
+			"no other node can take the shards: check `botnode node list` and `botnode shard list`")
 	}
 	return err
 }
 
-func (a nodeCommands) table(nodes []admin.Node) *table {
+func (a nodeCommands) table(nodes []api.Node) *table {
 	t := newTable(a.style, "id", "state", "status", "voter", "cluster", "http", ">shards", "version")
 	for _, n := range nodes {
 		status := a.style.grade(n.Status)
 		if n.Draining {
 			status += a.style.yellow(" draining")
 		}
-		t.add(n.ID, a.style.grade(n.State), status, yesNo(n.Voter), orDash(n.ClusterAddr), orDash(n.HTTPAddr), fmt.Sprint(n.Shards), orDash(n.Version))
+		t.add(n.ID, a.style.grade(n.State), status, yesNo(n.Voter), orDash(n.ClusterAddr),
+			orDash(n.HTTPAddr), fmt.Sprint(n.Shards), orDash(n.Version))
 	}
 	return t
 }
 
-func (a nodeCommands) show(n admin.Node) {
-	a.facts([][2]any{
+func (a nodeCommands) show(n api.Node) {
+	a.printFields([][2]any{
 		{"id", n.ID}, {"state", a.style.grade(n.State)}, {"status", a.style.grade(n.Status)}, {"voter", yesNo(n.Voter)},
-		{"fresh", yesNo(n.Fresh)}, {"draining", yesNo(n.Draining)}, {"cluster", orDash(n.ClusterAddr)}, {"http", orDash(n.HTTPAddr)},
+		{"fresh", yesNo(n.Fresh)}, {"draining", yesNo(n.Draining)}, {"cluster", orDash(n.ClusterAddr)},
+		{"http", orDash(n.HTTPAddr)},
 		{"proxy", proxyText(n)},
 		{"applied", fmt.Sprint(n.AppliedIndex)}, {"shards", fmt.Sprint(n.Shards)},
-		{"weight", fmt.Sprint(n.Weight)}, {"max shards", limitText(n.MaxShards)}, {"events/s", fmt.Sprintf("%.1f", n.EventsPerS)},
-		{"memory", bytesText(n.MemoryBytes)}, {"up", durationText(time.Duration(n.UptimeS) * time.Second)}, {"version", orDash(n.Version)},
+		{"weight", fmt.Sprint(n.Weight)}, {"max shards", limitText(n.MaxShards)},
+		{"events/s", fmt.Sprintf("%.1f", n.EventsPerS)},
+		{"memory", bytesText(n.MemoryBytes)}, {"up", durationText(time.Duration(n.UptimeS) * time.Second)},
+		{"version", orDash(n.Version)},
 	})
 }
 
 // proxyText shows where a node's proxy is, and how many clients it has.
-func proxyText(n admin.Node) string {
+func proxyText(n api.Node) string {
 	if n.ProxyAddr == "" {
 		return "-"
 	}
@@ -134,9 +145,9 @@ func yesNo(b bool) string {
 
 func (a nodeCommands) leader() *cobra.Command {
 	transfer := &cobra.Command{Use: "transfer", Short: "Move leadership to another node", Args: exactly()}
-	to := transfer.Flags().String("to", "", "the `NODE` to move it to (default: the best of the others)")
-	a.act(transfer, "leadership moved", func(ctx context.Context, client *admin.Client, _ []string) error {
+	to := transfer.Flags().String("to", "", "the `NODE` to make leader (default: chosen automatically)")
+	a.act(transfer, "leadership moved", func(ctx context.Context, client *api.Client, _ []string) error {
 		return client.TransferLeadership(ctx, *to)
 	})
-	return group("leader", "Leadership", nil, transfer)
+	return group("leader", "Transfer Raft leadership", nil, transfer)
 }

@@ -10,14 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // outFlag adds --out to a command whose output is confidential. A shell's > keeps the file's mode
 // and truncates it first, so a failing command would destroy the old secret.
 func outFlag(c *cobra.Command) *string {
-	return c.Flags().String("out", "", "write to a `FILE` that only you may read, in place of standard output; it stays as it is if the command fails")
+	return c.Flags().String("out", "",
+		"write to `FILE` (readable only by you) instead of standard output; the file is unchanged if the command fails")
 }
 
 // output calls write with standard output, or with the file of --out. The file is replaced only once it is complete,
@@ -36,7 +37,7 @@ func (p *printer) output(path string, write func(w io.Writer) error) error {
 		return errors.Join(err, w.Flush())
 	})
 	if err == nil && existed && !p.appends {
-		p.warnf("%s existed, and is replaced\n", visible(path))
+		p.warnf("replaced the existing file %s\n", visible(path))
 	}
 	return err
 }
@@ -52,8 +53,8 @@ func writeFile(path string, force bool, write func(f *os.File) error) error {
 	free := func() error {
 		exists, err := fileExists(path)
 		if exists && !force {
-			return admin.WithHint(fmt.Errorf("%w: %s exists", admin.ErrRefused, path),
-				"another name, or --force to replace it")
+			return errs.WithHint(fmt.Errorf("%w: %s already exists", errs.ErrRefused, path),
+				"choose another name, or pass --force to replace the file")
 		}
 		return err
 	}
@@ -73,7 +74,7 @@ func writeFile(path string, force bool, write func(f *os.File) error) error {
 func fileExists(path string) (bool, error) {
 	info, err := os.Lstat(path)
 	if err == nil && !info.Mode().IsRegular() {
-		return false, usagef("%s: it is there, and no regular file", path)
+		return false, usagef("%s exists and is not a regular file", path)
 	}
 	return err == nil, nil
 }
@@ -95,7 +96,7 @@ func (p *printer) withOut(c *cobra.Command) *cobra.Command {
 // shownOnce tells the user where a secret went that can't be shown again.
 func (p *printer) shownOnce() string {
 	if p.file != "" {
-		return "it is in " + p.file + ", and nowhere else"
+		return "the only copy is in " + p.file
 	}
-	return "it is not shown again:"
+	return "it won't be shown again:"
 }

@@ -112,7 +112,7 @@ func TestNoFileIsReplacedInSilence(t *testing.T) {
 		}
 	}
 	if code, said, replaced := replaces("config show --out"); code != 0 || !replaced ||
-		!strings.Contains(said, "is replaced") {
+		!strings.Contains(said, "replaced the existing") {
 		t.Errorf("--out: %d, replaced %t: %s", code, replaced, said)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -24,7 +24,7 @@ func TestPresenceOfConfig(t *testing.T) {
 	if out := joe.must("config", "show"); !strings.Contains(out, `"activities":[{"name":"2048","type":0}],"status":"idle","afk":false`) {
 		t.Errorf("a name that looks like a number: %s", out)
 	}
-	client := &admin.Client{BaseURL: joe.http}
+	client := &api.Client{BaseURL: joe.http}
 	for presence, right := range map[string]bool{
 		`{"status":"dnd","activities":null}`: true, `{"foo":"bar"}`: false, `{"status":"idle","activities":[{"name":"` + strings.Repeat("x", 36_000) + `"}]}`: false,
 	} {

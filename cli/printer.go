@@ -20,14 +20,16 @@ type printer struct {
 	style  style  // style for out
 	// appends says that the command has copied the old content of that file into the new one.
 	appends bool
+	// backupTaken says that the author has a command called backup. Ours is then only called snapshot.
+	backupTaken bool
 }
 
 func (p *printer) printf(format string, args ...any) {
-	_, _ = fmt.Fprintf(p.out, p.own(format), args...)
+	_, _ = fmt.Fprintf(p.out, p.withProgramName(format), args...)
 }
 
 func (p *printer) warnf(format string, args ...any) {
-	_, _ = fmt.Fprintf(p.errOut, p.own("note: "+format), args...)
+	_, _ = fmt.Fprintf(p.errOut, p.withProgramName("note: "+format), args...)
 }
 
 // screen escapes a multiline text if the output is a terminal, and otherwise returns it unchanged.
@@ -64,7 +66,7 @@ type visibleJSON struct{ w io.Writer }
 func (v visibleJSON) Write(text []byte) (int, error) {
 	out := make([]byte, 0, len(text))
 	for _, r := range string(text) {
-		if r <= '~' || !unseen(r) {
+		if r <= '~' || !needsEscape(r) {
 			out = utf8.AppendRune(out, r)
 			continue
 		}
@@ -76,8 +78,8 @@ func (v visibleJSON) Write(text []byte) (int, error) {
 	return len(text), err
 }
 
-// facts prints names and values in two columns.
-func (p *printer) facts(rows [][2]any) {
+// printFields prints names and values in two columns.
+func (p *printer) printFields(rows [][2]any) {
 	t := &table{widths: make([]int, 2)}
 	for _, r := range rows {
 		t.add(p.style.dim(fmt.Sprint(r[0])), r[1])

@@ -20,7 +20,7 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 	}
 	for _, p := range programs {
 		if p.Name == "" {
-			return usagef("%s: bots: a bot needs a name", f.path)
+			return usagef("%s: each bot under `bots:` needs a name", f.path)
 		}
 		if p.Named != nil {
 			p.Named(p.Name)
@@ -44,9 +44,6 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 			return err
 		}
 		c.node.Bots = append(c.node.Bots, b)
-		if p.Attach != nil {
-			c.attach = append(c.attach, p.Attach)
-		}
 	}
 	return nil
 }
@@ -98,7 +95,7 @@ func (a *starter) programs(builtin string, f *file) ([]Program, error) {
 	}
 	create, ok := a.o.Builtins[builtin]
 	if !ok && builtin != "none" {
-		return nil, usagef("--builtin: there is no %q", builtin)
+		return nil, usagef("--builtin: unknown built-in bot %q", builtin)
 	}
 	for _, name := range names {
 		p := Program{}
@@ -129,7 +126,8 @@ func checkSections(programs []Program, f *file) error {
 // configuration.
 func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) error {
 	set := map[string]func(botConfig, string) error{
-		"discord-api": setAPI, "shards": setShards, "intents": setIntents, "placement": setPlacement, "failback": setFailback,
+		"discord-api": setAPI, "shards": setShards, "intents": setIntents,
+		"placement": setPlacement, "failback": setFailback,
 		"failback-after": setFailbackAfter,
 	}
 	for _, d := range flags(scopeSeed) {
@@ -137,7 +135,8 @@ func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) erro
 			continue
 		}
 		if bots > 1 && d.name != "discord-api" {
-			return usagef("--%s: there are %d bots: say it in the file, under bots:", d.name, bots)
+			return usagef("--%s can't be used with %d bots: set it for each bot in the configuration file",
+				d.name, bots)
 		}
 		if err := set[d.name](c, text(fs, d.name)); err != nil {
 			return usagef("--%s: %w", d.name, err)

@@ -14,8 +14,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 var proxyAt = regexp.MustCompile(`"msg":"serving".*"proxy":"([^"]+)"`)
@@ -71,7 +72,7 @@ func TestProxyThroughTheCommandLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, ws, "READY")
-	var st admin.Status
+	var st api.Status
 	if err := json.Unmarshal([]byte(joe.must("status", "--json")), &st); err != nil || st.Nodes[0].ProxyAddr != m[1] || st.Nodes[0].Clients != 1 {
 		t.Errorf("status: %+v, %v", st.Nodes, err)
 	}
@@ -84,10 +85,10 @@ func TestProxyThroughTheCommandLine(t *testing.T) {
 	if text := joe.must("client-key", "list"); !strings.Contains(text, "web   events,rest         1") {
 		t.Errorf("list: %s", text)
 	}
-	if code, text := joe.run("client-key", "create", "web"); code != admin.ExitFailed || !strings.Contains(text, "revoke web") {
+	if code, text := joe.run("client-key", "create", "web"); code != errs.ExitFailed || !strings.Contains(text, "revoke web") {
 		t.Errorf("a name that is taken: %d %s", code, text)
 	}
-	if code, text := joe.run("client-key", "revoke", "nobody"); code != admin.ExitFailed || !strings.Contains(text, "not found") {
+	if code, text := joe.run("client-key", "revoke", "nobody"); code != errs.ExitFailed || !strings.Contains(text, "not found") {
 		t.Errorf("a name that nobody has: %d %s", code, text)
 	}
 	joe.signals <- syscall.SIGTERM
@@ -131,15 +132,15 @@ func TestProxyAddrInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = ln.Close() }()
-	var errs output
+	var stderr output
 	args := []string{"start", "--data-dir", t.TempDir(), "--cluster-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", "--proxy-addr", ln.Addr().String()}
-	code := Run(t.Context(), Options{Args: args, Stderr: &errs, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})})
-	if code != admin.ExitFailed || !strings.Contains(errs.String(), "choose another --proxy-addr") {
-		t.Errorf("exit code %d: %s", code, errs.String())
+	code := Run(t.Context(), Options{Args: args, Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})})
+	if code != errs.ExitFailed || !strings.Contains(stderr.String(), "choose another --proxy-addr") {
+		t.Errorf("exit code %d: %s", code, stderr.String())
 	}
 	dir := t.TempDir()
 	if code := Run(t.Context(), Options{Args: []string{"start", "--data-dir", filepath.Join(dir, "d"), "--cluster-addr", ln.Addr().String(), "--http-addr", "127.0.0.1:0", "--proxy-addr", "127.0.0.1:0"},
-		Stderr: &errs, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})}); code != admin.ExitFailed {
+		Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})}); code != errs.ExitFailed {
 		t.Errorf("a cluster address that is in use: exit code %d", code)
 	}
 }

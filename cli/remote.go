@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // Timeouts of requests to a node.
@@ -17,8 +17,8 @@ const (
 	commandTimeout = 60 * time.Second
 )
 
-// asker is the shared base of the commands that call a node.
-type asker struct {
+// caller is the shared base of the commands that call a node.
+type caller struct {
 	*printer
 	version string // the program's version
 	stdin   io.Reader
@@ -28,16 +28,16 @@ type asker struct {
 }
 
 // client speaks to the node that --http names.
-func (a *asker) client() (*admin.Client, error) {
+func (a *caller) client() (*api.Client, error) {
 	a.noteMistyped()
 	fs := a.flags()
 	token, err := a.env.adminToken()
 	if err != nil {
 		return nil, err
 	}
-	c := &admin.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token}
+	c := &api.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token}
 	if ca := text(fs, "http-ca"); ca != "" {
-		if c.HTTP, err = clientTrusting(ca); err != nil {
+		if c.HTTP, err = clientWithCA(ca); err != nil {
 			return nil, err
 		}
 	}
@@ -46,7 +46,9 @@ func (a *asker) client() (*admin.Client, error) {
 }
 
 // remote makes c call run with a client, and with a timeout unless that is 0.
-func (a *asker) remote(c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *admin.Client, args []string) error) *cobra.Command {
+func (a *caller) remote(
+	c *cobra.Command, timeout time.Duration, run func(ctx context.Context, c *api.Client, args []string) error,
+) *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		client, err := a.client()
 		if err != nil {
@@ -64,9 +66,11 @@ func (a *asker) remote(c *cobra.Command, timeout time.Duration, run func(ctx con
 }
 
 // query is a command that reads and shows something, as JSON if asked.
-func query[T any](a *asker, c *cobra.Command, get func(context.Context, *admin.Client, []string) (T, error), show func(T)) *cobra.Command {
+func query[T any](
+	a *caller, c *cobra.Command, get func(context.Context, *api.Client, []string) (T, error), show func(T),
+) *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return a.remote(c, readTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
+	return a.remote(c, readTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		v, err := get(ctx, client, args)
 		if err != nil {
 			return err
@@ -80,8 +84,10 @@ func query[T any](a *asker, c *cobra.Command, get func(context.Context, *admin.C
 }
 
 // act is a command that changes something and says that it did.
-func (a *asker) act(c *cobra.Command, done string, run func(context.Context, *admin.Client, []string) error) *cobra.Command {
-	return a.remote(c, commandTimeout, func(ctx context.Context, client *admin.Client, args []string) error {
+func (a *caller) act(
+	c *cobra.Command, done string, run func(context.Context, *api.Client, []string) error,
+) *cobra.Command {
+	return a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, args []string) error {
 		if err := run(ctx, client, args); err != nil {
 			return err
 		}

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestRestartWithoutSecrets starts a node again by the same line, after the files that
@@ -39,7 +39,7 @@ func TestRestartWithoutSecrets(t *testing.T) {
 	mike := startNodeWith(t, nil, discordSim.APIURL(), "mike", dir, line...)
 	joe.must("wait", "--for", "nodes=2", "--timeout", "20s")
 	mike.must("wait", "--for", "ready", "--timeout", "20s")
-	stop := func(p *process) {
+	stop := func(p *startedNode) {
 		t.Helper()
 		p.signals <- syscall.SIGTERM
 		if code := p.exitCode(); code != 0 {
@@ -73,11 +73,11 @@ func TestRestartWithoutSecrets(t *testing.T) {
 	for name, args := range map[string][]string{
 		joinFile: {"--join-token-file", joinFile}, tokenFile: {"--token-file", tokenFile},
 	} {
-		var errs output
+		var stderr output
 		args = append([]string{"start", "--data-dir", t.TempDir(), "--http-addr", "127.0.0.1:0", "--cluster-tls"}, args...)
-		code := Run(t.Context(), Options{Args: args, Stderr: &errs, LookupEnv: env(nil)})
-		if code != admin.ExitUsage || !strings.Contains(errs.String(), name) {
-			t.Errorf("a fresh directory and no file: exit code %d: %s", code, errs.String())
+		code := Run(t.Context(), Options{Args: args, Stderr: &stderr, LookupEnv: env(nil)})
+		if code != errs.ExitUsage || !strings.Contains(stderr.String(), name) {
+			t.Errorf("a fresh directory and no file: exit code %d: %s", code, stderr.String())
 		}
 	}
 }

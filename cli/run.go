@@ -17,6 +17,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/crash"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/worker"
 )
@@ -25,16 +26,17 @@ import (
 const clientKeyVariable = "BOTNODE_CLIENT_KEY"
 
 // clientKeyHint says how to get a key for `botnode run`.
-const clientKeyHint = "`botnode client-key create NAME --rights events,rest,catchup` makes one"
+const clientKeyHint = "create a key with `botnode client-key create NAME --rights events,rest,catchup`"
 
 func (a *starter) runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "run --proxy HOST:PORT,... [flags] -- COMMAND [ARG...]", Args: WorkerArgs,
-		Short: "Run a bot's program for a cluster that is elsewhere",
-		Long: "Run a program in discord.js or discord.py as the worker of a cluster whose nodes are elsewhere, " +
-			"until SIGTERM or SIGINT: then it is handed over. Of all places that run it, one has the active copy. " +
-			"If a node falls silent, the program starts again through another.\n\n" +
-			"Every flag is also an environment variable, BOTNODE_ and its name in capitals.",
+		Short: "Run a discord.js or discord.py bot against a remote cluster",
+		Long: "Run a discord.js or discord.py program as the worker of a remote cluster. If several hosts run it, " +
+			"only one host's process is active. If a node stops responding, " +
+			"the program restarts and connects to another node. On SIGTERM or SIGINT, " +
+			"another host takes over if one is available.\n\n" +
+			"Each flag can also be set in the environment (--proxy-ca is BOTNODE_PROXY_CA).",
 		Example: "  botnode run --proxy joe:7301,mike:7301,robert:7301 --client-key-file key -- node bot.js",
 		RunE: func(cmd *cobra.Command, command []string) error {
 			_ = crash.Abort() // before the key is read; if it fails, a core dump has no more than the environment
@@ -61,9 +63,10 @@ func (a *starter) runOptions(fs *pflag.FlagSet, command []string) (o worker.Opti
 	if o.Settings, err = workerSettings(fs); err != nil {
 		return o, err
 	}
-	if o.Settings.Name = text(fs, "worker-name"); o.Settings.Name == "" {
+	o.Settings.Name = text(fs, "worker-name")
+	if o.Settings.Name == "" {
 		if o.Settings.Name, err = os.Hostname(); err != nil {
-			return o, usagef("the host has no name: give one with --worker-name (%w)", err)
+			return o, usagef("can't determine the host name: set --worker-name (%w)", err)
 		}
 	}
 	if o.Nodes, err = proxies(fs); err != nil {
@@ -91,12 +94,12 @@ func (e environ) clientKey(file string) (key string, err error) {
 		from = "--client-key-file"
 		key, err = readSecret(file)
 	case value != "":
-		key, err = unwrap(value)
+		key, err = trimSecret(value)
 	default:
-		err = errors.New("it isn't set, and no --client-key-file is given")
+		err = errors.New("not set; set it, or pass --client-key-file")
 	}
 	if err != nil {
-		return "", admin.WithHint(usagef("no client key: %s: %w", from, err), clientKeyHint)
+		return "", errs.WithHint(usagef("no client key: %s: %w", from, err), clientKeyHint)
 	}
 	return key, nil
 }
@@ -119,7 +122,7 @@ func proxies(fs *pflag.FlagSet) (nodes []worker.Node, err error) {
 		}
 	}
 	if len(nodes) == 0 {
-		return nil, usagef("--proxy is missing: give the --proxy-addr of each node")
+		return nil, usagef("--proxy is required: list the --proxy-addr of each node")
 	}
 	return nodes, nil
 }
@@ -143,7 +146,7 @@ func proxyNode(word string, config *tls.Config) (worker.Node, error) {
 	case scheme == "https", scheme == "":
 		dialer = &tls.Dialer{Config: config}
 	default:
-		return worker.Node{}, usagef("--proxy: %q begins with neither https:// nor http://", word)
+		return worker.Node{}, usagef("--proxy: invalid scheme in %q: must be https:// or http://", word)
 	}
 	dial := func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
 	return worker.Node{Addr: addr, Dial: dial}, nil
@@ -162,9 +165,10 @@ func (a *starter) supervise(ctx context.Context, o worker.Options) error {
 	o.Logger.Info("serving", zap.String("name", o.Settings.Name), zap.String("version", a.o.Version))
 	select {
 	case err := <-s.Refused():
-		return &usageError{admin.WithHint(fmt.Errorf("every node refuses the client key: %w", err), clientKeyHint)}
+		return &usageError{errs.WithHint(fmt.Errorf("all nodes rejected the client key: %w", err), clientKeyHint)}
 	case signal := <-signals:
-		o.Logger.Info("stopping: the worker is handed over; "+hurryText, zap.Stringer("signal", signal))
+		o.Logger.Info("stopping: handing the worker over to another host, if there is one; "+hurryText,
+			zap.Stringer("signal", signal))
 	case <-ctx.Done():
 		o.Logger.Info("stopping")
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
-	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // secret is a token that no output may have.
@@ -90,24 +91,24 @@ func stub() http.Handler {
 	answers := map[string]any{
 		"GET /v1/status": testStatus(), "GET /v1/nodes": testStatus().Nodes, "GET /v1/nodes/joe": testStatus().Nodes[0],
 		"GET /v1/shards": testStatus().Shards, "GET /v1/shards/0": testStatus().Shards[0],
-		"GET /v1/digest":               admin.Digest{AppliedIndex: 42, Digest: "abc"},
-		"GET /v1/kv/greeting":          admin.KVItem{Key: "greeting", Value: json.RawMessage(`"hello"`), Version: 7},
-		"PUT /v1/kv/{key}":             admin.KVItem{Key: "greeting", Version: 8},
-		"DELETE /v1/kv/{key}":          admin.KVItem{Key: "greeting"},
-		"GET /v1/cache/stats":          []admin.CacheStats{{Kind: "guilds", Policy: "on", Count: 3, Bytes: 4096}, {Kind: "members", Policy: "bounded 5 objects", Count: 9, Sweeping: true}},
+		"GET /v1/digest":               api.Digest{AppliedIndex: 42, Digest: "abc"},
+		"GET /v1/kv/greeting":          api.KVItem{Key: "greeting", Value: json.RawMessage(`"hello"`), Version: 7},
+		"PUT /v1/kv/{key}":             api.KVItem{Key: "greeting", Version: 8},
+		"DELETE /v1/kv/{key}":          api.KVItem{Key: "greeting"},
+		"GET /v1/cache/stats":          []api.CacheStats{{Kind: "guilds", Policy: "on", Count: 3, Bytes: 4096}, {Kind: "members", Policy: "bounded 5 objects", Count: 9, Sweeping: true}},
 		"GET /v1/cache/guilds/1":       map[string]string{"id": "1", "name": "A & B"},
 		"GET /v1/cache/guilds/1/roles": []map[string]string{{"id": "1"}},
-		"GET /v1/config": admin.BotConfig{Bot: "default", Revision: 3, Config: json.RawMessage(`{"api":"https://discord.com/api/v10","intents":1,"shards":"2",` +
+		"GET /v1/config": api.BotConfig{Bot: "default", Revision: 3, Config: json.RawMessage(`{"api":"https://discord.com/api/v10","intents":1,"shards":"2",` +
 			`"caches":{"members":{"mode":"bounded","max_count":7,"filter":"id > 1"},"roles":{"mode":"off"}}}`)},
 		"POST /v1/shards/0/move": nil, "POST /v1/takeover": nil, "POST /v1/nodes/mike/drain": nil, "DELETE /v1/nodes/mike/drain": nil,
 		"POST /v1/nodes/mike/promote": nil, "POST /v1/nodes/mike/demote": nil, "DELETE /v1/nodes/mike": nil, "POST /v1/dead-letters/9/retry": nil,
-		"POST /v1/dead-letters/9/drop": nil, "POST /v1/dead-letters/retry": admin.DeadLetterCounts{Done: 1, OfWorker: 2},
-		"GET /v1/dead-letters/9": admin.DeadLetterDetail{
-			DeadLetter: admin.DeadLetter{Pos: 9, User: "33", Error: "panicked\n\x1b[2J"}, Payload: json.RawMessage(`{"content":"hi"}`),
+		"POST /v1/dead-letters/9/drop": nil, "POST /v1/dead-letters/retry": api.DeadLetterCounts{Done: 1, OfWorker: 2},
+		"GET /v1/dead-letters/9": api.DeadLetterDetail{
+			DeadLetter: api.DeadLetter{Pos: 9, User: "33", Error: "panicked\n\x1b[2J"}, Payload: json.RawMessage(`{"content":"hi"}`),
 		},
-		"POST /v1/forget": admin.Forgotten{
-			Events: 2, Nodes: []admin.ForgetNode{{ID: "joe", State: "done"}, {ID: "mike", State: "working"}},
-			Remains: []admin.Remainder{{Kind: "store", Bot: "default", Message: "its keys"}},
+		"POST /v1/forget": api.Forgotten{
+			Events: 2, Nodes: []api.ForgetNode{{ID: "joe", State: "done"}, {ID: "mike", State: "working"}},
+			Remains: []api.Remainder{{Kind: "store", Bot: "default", Message: "its keys"}},
 		},
 	}
 	for pattern, v := range answers {
@@ -122,7 +123,7 @@ func stub() http.Handler {
 		http.Error(w, `{"error":{"code":"not_found"}}`, http.StatusNotFound)
 	})
 	mux.HandleFunc("GET /v1/dead-letters", func(w http.ResponseWriter, r *http.Request) {
-		letters := []admin.DeadLetter{{Pos: 9, Type: "MESSAGE_CREATE", Handlers: []string{"save", "post"}, Attempts: 5, Guild: "11", User: "33",
+		letters := []api.DeadLetter{{Pos: 9, Type: "MESSAGE_CREATE", Handlers: []string{"save", "post"}, Attempts: 5, Guild: "11", User: "33",
 			Error: "handler panicked\nin a very long line that says what has happened, and where"}}
 		if r.URL.Query().Get("from") == "10" {
 			letters = nil
@@ -133,7 +134,7 @@ func stub() http.Handler {
 	stubClientKeys(mux)
 	stubAdminTokens(mux)
 	stubBotToken(mux)
-	refusals := map[string]*admin.APIError{
+	refusals := map[string]*errs.APIError{
 		"POST /v1/leave":           {Status: 503, Code: "no_quorum", Message: "no quorum", Hint: "start the others", Retryable: true},
 		"POST /v1/leader/transfer": {Status: 504, Code: "unknown_outcome", Message: "outcome unknown"},
 		"DELETE /v1/nodes/ghost":   {Status: 404, Code: "unknown_node", Message: "no such node: ghost", Hint: "`botnode node list` shows the nodes"},
@@ -167,31 +168,31 @@ func putConfig(w http.ResponseWriter, r *http.Request) {
 		} `json:"config"`
 	}
 	_ = json.NewDecoder(r.Body).Decode(&b)
-	e := &admin.APIError{Status: 409, Code: "refused", Message: "refused: shards: 0-1/2 are in force and can't become \"4\""}
+	e := &errs.APIError{Status: 409, Code: "refused", Message: "refused: shards: 0-1/2 are in force and can't become \"4\""}
 	switch {
 	case b.Config.MaxAttempts == 99:
-		e = &admin.APIError{Status: 412, Code: "conflict", Message: "conflict: the configuration has another revision"}
+		e = &errs.APIError{Status: 412, Code: "conflict", Message: "conflict: the configuration has another revision"}
 	case b.Config.Shards != "4":
-		_ = json.NewEncoder(w).Encode(admin.BotConfig{Bot: "default", Revision: 4})
+		_ = json.NewEncoder(w).Encode(api.BotConfig{Bot: "default", Revision: 4})
 		return
 	}
 	w.WriteHeader(e.Status)
 	_ = json.NewEncoder(w).Encode(map[string]any{"error": e})
 }
 
-func testStatus() admin.Status {
-	return admin.Status{
-		Schema: 1, Version: "v1.2.3", ClusterID: "c0ffee", ID: "joe", Health: "degraded", State: "leader", Leader: &admin.LeaderID{ID: "joe"},
-		Term: 3, CommitIndex: 42, AppliedIndex: 42, Quorum: admin.Quorum{Have: 2, Need: 2},
-		Problems: []admin.Problem{{Code: "node_down", Message: "node robert is dead", Hint: "start it again, or `botnode node remove robert`"}},
-		Nodes: []admin.Node{
+func testStatus() api.Status {
+	return api.Status{
+		Schema: 1, Version: "v1.2.3", ClusterID: "c0ffee", ID: "joe", Health: "degraded", State: "leader", Leader: &api.LeaderID{ID: "joe"},
+		Term: 3, CommitIndex: 42, AppliedIndex: 42, Quorum: api.Quorum{Have: 2, Need: 2},
+		Problems: []api.Problem{{Code: "node_down", Message: "node robert is dead", Hint: "start it again, or `botnode node remove robert`"}},
+		Nodes: []api.Node{
 			{ID: "joe", ClusterAddr: "10.0.0.1:7101", State: "leader", Voter: true, Alive: true, Status: "alive", AppliedIndex: 42, Version: "v1.2.3", UptimeS: 7265, Shards: 1, EventsPerS: 1200, MemoryBytes: 210 << 20},
 			{ID: "mike", ClusterAddr: "10.0.0.2:7101", State: "follower", Voter: true, Alive: true, Status: "alive", AppliedIndex: 40, Version: "v1.2.3", UptimeS: 65, Draining: true},
 			{ID: "robert", ClusterAddr: "10.0.0.3:7101", State: "unknown", Voter: true, Status: "dead", LastContactMS: -1},
 		},
-		Bots: []admin.Bot{{Name: "default", Guilds: 3, Layout: 2, Identify: admin.Identify{Remaining: 990, Limit: 1000}, ShardsByState: map[string]int{"ready": 1, "resuming": 1}, Unacked: 4, OldestMS: 1500}},
-		Shards: []admin.Shard{
-			{Bot: "default", ID: 0, Total: 2, Owner: "joe", Epoch: 4, State: "ready", Seq: 1234, Guilds: 2, LatencyMS: 41.6, LastTakeover: &admin.Takeover{Kind: "failover", From: "robert", GapMS: 38, At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.Local)}},
+		Bots: []api.Bot{{Name: "default", Guilds: 3, Layout: 2, Identify: api.Identify{Remaining: 990, Limit: 1000}, ShardsByState: map[string]int{"ready": 1, "resuming": 1}, Unacked: 4, OldestMS: 1500}},
+		Shards: []api.Shard{
+			{Bot: "default", ID: 0, Total: 2, Owner: "joe", Epoch: 4, State: "ready", Seq: 1234, Guilds: 2, LatencyMS: 41.6, LastTakeover: &api.Takeover{Kind: "failover", From: "robert", GapMS: 38, At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.Local)}},
 			{Bot: "default", ID: 1, Total: 2, Owner: "joe", Epoch: 2, State: "resuming", Seq: 99, Guilds: 1},
 		},
 	}

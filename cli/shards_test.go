@@ -7,25 +7,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestRefusedRenewFails: a session that Discord refuses is a failure, and what helps is said.
 func TestRefusedRenewFails(t *testing.T) {
 	for _, tt := range []struct {
-		shard admin.Shard
+		shard api.Shard
 		code  string
 		exit  int
 	}{
-		{admin.Shard{Bot: "default", State: "refused"}, "bot_refused", 1},
-		{admin.Shard{Bot: "default", State: "ready", Succeeding: true}, "successor_refused", 1},
-		{admin.Shard{Bot: "default", State: "ready", Succeeding: true}, "few_voters", 0},
-		{admin.Shard{Bot: "default", State: "ready"}, "bot_refused", 0},
+		{api.Shard{Bot: "default", State: "refused"}, "bot_refused", 1},
+		{api.Shard{Bot: "default", State: "ready", Succeeding: true}, "successor_refused", 1},
+		{api.Shard{Bot: "default", State: "ready", Succeeding: true}, "few_voters", 0},
+		{api.Shard{Bot: "default", State: "ready"}, "bot_refused", 0},
 	} {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /v1/shards/0/renew", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(tt.shard) })
 		mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
-			_ = json.NewEncoder(w).Encode(admin.Status{Problems: []admin.Problem{{Code: tt.code, Message: "discord refuses bot default", Hint: "switch it on"}}})
+			_ = json.NewEncoder(w).Encode(api.Status{Problems: []api.Problem{{Code: tt.code, Message: "discord refuses bot default", Hint: "switch it on"}}})
 		})
 		srv := httptest.NewServer(mux)
 		code, out, errOut := run(t, "", "shard", "renew", "0", "--http", srv.URL)

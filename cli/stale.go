@@ -37,7 +37,7 @@ func (s staleNote) RoundTrip(req *http.Request) (*http.Response, error) {
 func (p *printer) notingStale(c *http.Client) *http.Client {
 	noting := *cmp.Or(c, http.DefaultClient)
 	noting.Transport = staleNote{cmp.Or(noting.Transport, http.DefaultTransport), sync.OnceFunc(func() {
-		p.warnf("no leader answers this node, so what it shows may be out of date: see `botnode status`\n")
+		p.warnf("this node can't reach a leader, so this output may be out of date: see `botnode status`\n")
 	})}
 	return &noting
 }

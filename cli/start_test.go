@@ -20,10 +20,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/node"
 )
 
@@ -116,12 +116,12 @@ func TestTokenSources(t *testing.T) {
 	}
 }
 
-func TestPrograms(t *testing.T) {
+func TestRegisterHandlers(t *testing.T) {
 	token := map[string]string{"DISCORD_TOKEN": "t"}
 	attached := 0
 	o := Options{Programs: []Program{{Program: node.Program{Intents: discord.IntentGuildMessages, Attach: func(*node.Node) { attached++ }}}}}
 	c, err := configOf(t, o, token)
-	if err != nil || len(c.attach) != 1 || c.node.Bots[0].Seed.Intents != uint64(discord.IntentGuildMessages) {
+	if err != nil || c.node.Bots[0].Attach == nil || c.node.Bots[0].Seed.Intents != uint64(discord.IntentGuildMessages) {
 		t.Fatalf("a program's own intents: %+v, %v", c, err)
 	}
 	c, err = configOf(t, o, token, "--intents", "guilds")
@@ -174,8 +174,8 @@ func (o *output) String() string {
 	return o.buf.String()
 }
 
-// process is a node that runs through the command line.
-type process struct {
+// startedNode is a node that runs through the command line.
+type startedNode struct {
 	t       *testing.T
 	log     *output
 	http    string
@@ -186,15 +186,15 @@ type process struct {
 
 var serving = regexp.MustCompile(`"msg":"serving".*"http":"([^"]+)","cluster":"([^"]+)"`)
 
-func startNode(t *testing.T, api, id, dir string, args ...string) *process {
+func startNode(t *testing.T, api, id, dir string, args ...string) *startedNode {
 	t.Helper()
 	return startNodeWith(t, map[string]string{"DISCORD_TOKEN": secret}, api, id, dir, args...)
 }
 
 // startNodeWith starts a node with an environment of its own.
-func startNodeWith(t *testing.T, vars map[string]string, api, id, dir string, args ...string) *process {
+func startNodeWith(t *testing.T, vars map[string]string, api, id, dir string, args ...string) *startedNode {
 	t.Helper()
-	p := &process{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
+	p := &startedNode{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
 	a := newApp(Options{
 		Version: "v1", Stderr: p.log, LookupEnv: env(vars),
 		Args: append([]string{
@@ -224,13 +224,13 @@ func startNodeWith(t *testing.T, vars map[string]string, api, id, dir string, ar
 }
 
 // run runs a command against the node.
-func (p *process) run(args ...string) (int, string) {
-	var out, errs output
-	code := Run(p.t.Context(), Options{Version: "v1", Args: append(args, "--http", p.http), Stdout: &out, Stderr: &errs, LookupEnv: env(nil)})
-	return code, out.String() + errs.String()
+func (p *startedNode) run(args ...string) (int, string) {
+	var out, stderr output
+	code := Run(p.t.Context(), Options{Version: "v1", Args: append(args, "--http", p.http), Stdout: &out, Stderr: &stderr, LookupEnv: env(nil)})
+	return code, out.String() + stderr.String()
 }
 
-func (p *process) must(args ...string) string {
+func (p *startedNode) must(args ...string) string {
 	p.t.Helper()
 	code, out := p.run(args...)
 	if code != 0 {
@@ -239,7 +239,7 @@ func (p *process) must(args ...string) string {
 	return out
 }
 
-func (p *process) exitCode() int {
+func (p *startedNode) exitCode() int {
 	select {
 	case code := <-p.code:
 		return code
@@ -260,7 +260,7 @@ func TestNodesThroughTheCommandLine(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	joe := startNode(t, discordSim.APIURL(), "joe", dirs[0], "--bootstrap", "--metrics-addr", "127.0.0.1:0")
 	mike := startNode(t, discordSim.APIURL(), "mike", dirs[1])
-	if code, out := mike.run("status", "--check"); code != admin.ExitUnknown || !strings.Contains(out, "idle") {
+	if code, out := mike.run("status", "--check"); code != errs.ExitUnknown || !strings.Contains(out, "idle") {
 		t.Errorf("an idle node: %d %s", code, out)
 	}
 	if out := mike.must("join", joe.cluster); !strings.Contains(out, "caught up") || !strings.Contains(out, "joined in") {
@@ -314,9 +314,9 @@ func TestSecondSignal(t *testing.T) {
 				signals <- syscall.SIGTERM
 			}()
 			r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-			err := r.endOrBreak(signals, func(context.Context) error { time.Sleep(4 * time.Second); return nil })
+			err := r.shutdown(signals, func(context.Context) error { time.Sleep(4 * time.Second); return nil })
 			var own exitError
-			if got := errors.As(err, &own) && own.code == admin.ExitFailed; got != hard || !hard && err != nil {
+			if got := errors.As(err, &own) && own.code == errs.ExitFailed; got != hard || !hard && err != nil {
 				t.Errorf("after %v: %v", after, err)
 			}
 			time.Sleep(time.Minute) // what stops goes on
@@ -329,7 +329,7 @@ func TestStopThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
 		begun := time.Now()
-		err := r.endOrBreak(nil, func(context.Context) error {
+		err := r.shutdown(nil, func(context.Context) error {
 			<-t.Context().Done()
 			return nil
 		})
@@ -344,7 +344,7 @@ func TestFatalWhileStopping(t *testing.T) {
 	defer close(block)
 	r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
 	r.fatal <- errors.New("disk")
-	if err := r.endOrBreak(nil, func(context.Context) error { <-block; return nil }); err == nil || err.Error() != "disk" {
+	if err := r.shutdown(nil, func(context.Context) error { <-block; return nil }); err == nil || err.Error() != "disk" {
 		t.Errorf("fatal while stopping: %v", err)
 	}
 }
@@ -361,7 +361,7 @@ func TestFatalWhileLeaving(t *testing.T) {
 	broken := errors.New("the disk hangs")
 	ended := make(chan error, 1)
 	go func() {
-		ended <- r.gone(func(context.Context) error {
+		ended <- r.stopAndWipe(func(context.Context) error {
 			r.fatal <- broken
 			<-t.Context().Done()
 			return nil
@@ -378,7 +378,7 @@ func TestFatalWhileLeaving(t *testing.T) {
 	if _, err := os.Stat(file); err != nil {
 		t.Error(err)
 	}
-	if err := r.gone(func(context.Context) error { return nil }, dir); err != nil {
+	if err := r.stopAndWipe(func(context.Context) error { return nil }, dir); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
@@ -412,11 +412,11 @@ func TestPortInUse(t *testing.T) {
 	defer func() { _ = ln.Close() }()
 	busy := ln.Addr().String()
 	for _, flag := range []string{"--http-addr", "--cluster-addr"} {
-		var errs output
+		var stderr output
 		args := []string{"start", "--data-dir", t.TempDir(), "--cluster-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", flag, busy}
-		code := Run(t.Context(), Options{Args: args, Stderr: &errs, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})})
-		if code != admin.ExitFailed || !strings.Contains(errs.String(), flag) {
-			t.Errorf("%s in use: exit code %d: %s", flag, code, errs.String())
+		code := Run(t.Context(), Options{Args: args, Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret})})
+		if code != errs.ExitFailed || !strings.Contains(stderr.String(), flag) {
+			t.Errorf("%s in use: exit code %d: %s", flag, code, stderr.String())
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/author/settings"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/offsite"
 	"github.com/botnode/botnode/internal/redact"
-	"github.com/botnode/botnode/internal/settings"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
@@ -30,7 +30,6 @@ type startConfig struct {
 	worker      *worker.Options // nil without a command
 	adminToken  string
 	rejoin      bool
-	attach      []func(*node.Node)
 	notes       []string // notes on the configuration, logged at startup
 	unknown     []unknownVariable
 	offsite     *offsite.Target // nil for none
@@ -50,7 +49,7 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 			return nil, err
 		}
 	}
-	c, err := a.settle(fs, f, seeded)
+	c, err := a.merge(fs, f, seeded)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +65,7 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if err := c.joinToken(text(fs, "join-token-file")); err != nil {
 		return nil, err
 	}
-	if err := a.giveTokens(c, fs, f); err != nil {
+	if err := a.loadTokens(c, fs, f); err != nil {
 		return nil, err
 	}
 	c.noteEnvironment(fs, a.o.Environ())
@@ -93,8 +92,8 @@ func (c *startConfig) noteEnvironment(fs *pflag.FlagSet, environ []string) {
 	for _, d := range flags(scopeStart) {
 		if path := text(fs, d.name); d.value == "DIR" && strings.HasPrefix(path, "~/") {
 			c.notes = append(c.notes,
-				"--"+d.name+" "+path+" is taken as it is written, since a folder called ~ has it: "+
-					"move it into the home directory while the node is stopped")
+				"--"+d.name+" "+path+" uses an existing directory that is literally named ~, "+
+					"not your home directory. To use your home directory, stop the node and move the data there")
 		}
 	}
 }
@@ -125,17 +124,18 @@ func (a *starter) resolve(fs *pflag.FlagSet) (map[string]bool, error) {
 	return seeded, nil
 }
 
-// settle merges the flags and a file, and runs every check that doesn't need the node's machine, so
+// merge merges the flags and a file, and runs every check that doesn't need the node's machine, so
 // that `config check` rejects what start rejects.
-func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*startConfig, error) {
+func (a *starter) merge(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*startConfig, error) {
 	if err := f.fill(fs); err != nil {
 		return nil, err
 	}
 	c := &startConfig{httpAddr: text(fs, "http-addr"), metricsAddr: text(fs, "metrics-addr")}
-	if c.httpCert = [2]string{text(fs, "http-tls-cert"), text(fs, "http-tls-key")}; (c.httpCert[0] == "") != (c.httpCert[1] == "") {
-		return nil, usagef("--http-tls-cert and --http-tls-key go together")
+	c.httpCert = [2]string{text(fs, "http-tls-cert"), text(fs, "http-tls-key")}
+	if (c.httpCert[0] == "") != (c.httpCert[1] == "") {
+		return nil, usagef("--http-tls-cert and --http-tls-key must be set together")
 	}
-	c.rejoin = truth(fs, "rejoin")
+	c.rejoin = boolFlag(fs, "rejoin")
 	var err error
 	if c.logConfig, err = logOptions(fs); err != nil {
 		return nil, err
@@ -155,8 +155,8 @@ func (a *starter) settle(fs *pflag.FlagSet, f *file, seeded map[string]bool) (*s
 	return c, a.addBots(c, fs, f, seeded)
 }
 
-// say logs the notes on the configuration.
-func (c *startConfig) say(log *zap.Logger) {
+// logNotes logs the notes on the configuration.
+func (c *startConfig) logNotes(log *zap.Logger) {
 	for _, note := range c.notes {
 		log.Info(note)
 	}

@@ -18,8 +18,8 @@ import (
 )
 
 // errNoToken means that no token is configured for the bot.
-var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file; " +
-	"botnode reads no .env file")
+var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file; " +
+	"botnode doesn't read .env files")
 
 // noTokenError matches errNoToken but has its own message.
 type noTokenError struct{ words string }
@@ -29,9 +29,9 @@ func (e noTokenError) Error() string { return e.words }
 // Is supports errors.Is.
 func (noTokenError) Is(target error) bool { return target == errNoToken }
 
-// member reports whether a data directory already belongs to a cluster. It also returns true if the
+// isMember reports whether a data directory already belongs to a cluster. It also returns true if the
 // directory can't be opened, and leaves that error to the node.
-func member(dir string) bool {
+func isMember(dir string) bool {
 	id, err := membership.OpenExisting(dir)
 	if err != nil {
 		return !errors.Is(err, membership.ErrNoIdentity)
@@ -52,26 +52,28 @@ func (c *startConfig) joinToken(path string) error {
 	_, err := readJoinToken(path)
 	switch {
 	case err == nil:
-	case member(c.node.DataDir):
-		c.notes = append(c.notes, "the node belongs to a cluster already, and starts without its join token: "+err.Error())
+	case isMember(c.node.DataDir):
+		c.notes = append(c.notes,
+			"ignoring an unusable join token, because the node is already a cluster member: "+err.Error())
 	case len(c.node.Join) > 0 && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, errEmptyToken)):
-		c.notes = append(c.notes, "the node joins once it has a join token; if there is no cluster yet, `botnode init` makes one: "+err.Error())
+		c.notes = append(c.notes,
+			"waiting for a join token (if there is no cluster yet, run `botnode init`): "+err.Error())
 	default:
 		return err
 	}
 	return nil
 }
 
-// giveTokens finds the bots' tokens.
-func (a *starter) giveTokens(c *startConfig, flags *pflag.FlagSet, f *file) error {
+// loadTokens finds the bots' tokens.
+func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) error {
 	for _, b := range c.node.Bots {
 		token, err := a.tokenOf(b.Name, flags, f, len(c.node.Bots))
 		switch {
 		case err == nil:
 			b.Token = token
 		case errors.Is(err, errNoToken) && (mayHaveKeys(&c.node) || c.node.HoldBots):
-		case errors.Is(err, fs.ErrNotExist) && mayHaveKeys(&c.node) && member(c.node.DataDir):
-			c.notes = append(c.notes, "the node starts without a token of its own, and takes that which the cluster has: "+err.Error())
+		case errors.Is(err, fs.ErrNotExist) && mayHaveKeys(&c.node) && isMember(c.node.DataDir):
+			c.notes = append(c.notes, "no local bot token; using the one stored in the cluster: "+err.Error())
 		default:
 			return &usageError{err}
 		}
@@ -104,7 +106,8 @@ func (a *starter) tokenOf(bot string, flags *pflag.FlagSet, f *file, bots int) (
 	vars := []string{tokenVar(bot)}
 	switch {
 	case bots > 1 && own != "":
-		return "", fmt.Errorf("--token-file: there are %d bots: give each its token_file under bots: in the file", bots)
+		return "", fmt.Errorf("--token-file can't be used with %d bots: "+
+			"set token_file for each bot in the configuration file", bots)
 	case bots == 1:
 		vars = append(vars, "BOTNODE_TOKEN", "DISCORD_TOKEN")
 		if own != "" {
@@ -114,7 +117,8 @@ func (a *starter) tokenOf(bot string, flags *pflag.FlagSet, f *file, bots int) (
 	token, err := a.env.botToken(path, vars...)
 	switch {
 	case errors.Is(err, errNoToken) && bots > 1:
-		return "", noTokenError{fmt.Sprintf("bot %s: no token: set %s, or its token_file under bots: in the file", bot, vars[0])}
+		return "", noTokenError{fmt.Sprintf("bot %s: no token: "+
+			"set %s, or the bot's token_file in the configuration file", bot, vars[0])}
 	case err != nil && bots > 1:
 		return "", fmt.Errorf("bot %s: %w", bot, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
@@ -30,7 +30,7 @@ var storageVariables = []string{
 func WorkerArgs(cmd *cobra.Command, args []string) error {
 	switch dash := cmd.ArgsLenAtDash(); {
 	case len(args) > 0 && dash != 0:
-		return usagef("%s takes no arguments: %q is too much; a bot's command goes after --, as in -- node bot.js",
+		return usagef("%s takes no arguments, but got %q; a bot's command goes after --, as in -- node bot.js",
 			cmd.CommandPath(), args[0])
 	case len(args) > 0:
 		return worker.Check(args)
@@ -42,9 +42,10 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 
 // workerSettings reads the flags that say how a worker is run. It returns only usage errors.
 func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
-	s := link.Settings{Standby: truth(fs, "standby"), Exclusive: truth(fs, "worker-exclusive")}
+	s := link.Settings{Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive")}
 	if s.Standby && s.Exclusive {
-		return s, usagef("--standby and --worker-exclusive exclude each other: a standby is a second copy")
+		return s, usagef("--standby and --worker-exclusive are mutually exclusive: " +
+			"a standby is a second worker process")
 	}
 	for name, to := range map[string]*int64{
 		"worker-start-timeout": &s.StartTimeoutMS,
@@ -53,7 +54,7 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 	} {
 		d, err := time.ParseDuration(text(fs, name))
 		if err != nil || d < time.Millisecond || d > 24*time.Hour {
-			return s, usagef("--%s: %q is no duration above 0 and up to a day, like 30s", name, text(fs, name))
+			return s, usagef("--%s: invalid duration %q: must be between 1ms and 24h", name, text(fs, name))
 		}
 		*to = d.Milliseconds()
 	}
@@ -92,15 +93,15 @@ func workerBot(bots []*node.Bot, name string) (*node.Bot, error) {
 	case i >= 0:
 		return bots[i], nil
 	case name != "":
-		return nil, usagef("--bot: this node has no bot %q to run the command for", name)
+		return nil, usagef("--bot: bot %q is not configured on this node", name)
 	case len(bots) > 1:
-		return nil, usagef("there are %d bots: say with --bot whose worker the command is", len(bots))
+		return nil, usagef("there are %d bots: use --bot to choose the one that the worker belongs to", len(bots))
 	}
 	return bots[0], nil
 }
 
 // hurryText says what awaitLeave does at further signals.
-const hurryText = "a second signal doesn't wait for the worker's successor, and a third ends it at once"
+const hurryText = "a second signal stops without waiting for a replacement worker, and a third exits immediately"
 
 // awaitLeave runs leave after a signal, unless a fatal error arrives. The next signal calls hurry, if that isn't nil.
 // The one after that ends the process.
@@ -125,13 +126,13 @@ func awaitLeave(leave, hurry func(), signals <-chan os.Signal, fatal <-chan erro
 			}
 			hurry()
 			last, hurry = time.Now(), nil
-			log.Info("the worker finishes its events, and waits for no successor")
+			log.Info("stopping the worker after its current events, without waiting for a replacement")
 		}
 	}
 }
 
 // stoppedHard ends a process that was signalled again while it stopped.
 func stoppedHard(log *zap.Logger) error {
-	log.Warn("ended at once by a second signal", zap.String("code", "stopped_hard"))
-	return exitError{admin.ExitFailed}
+	log.Warn("received another signal; exiting immediately", zap.String("code", "stopped_hard"))
+	return exitError{errs.ExitFailed}
 }

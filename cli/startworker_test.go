@@ -16,16 +16,16 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/certfile/certtest"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/certtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/worker/link"
 )
 
 // launch runs a command line that ends by a signal, with an environment that a worker can inherit.
-func launch(t *testing.T, vars map[string]string, args ...string) *process {
-	p := &process{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
+func launch(t *testing.T, vars map[string]string, args ...string) *startedNode {
+	p := &startedNode{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
 	environ := []string{"PATH=" + os.Getenv("PATH")}
 	for name, value := range vars {
 		environ = append(environ, name+"="+value)
@@ -44,7 +44,7 @@ func launch(t *testing.T, vars map[string]string, args ...string) *process {
 }
 
 // logs waits until the log has a text.
-func (p *process) logs(text string) {
+func (p *startedNode) logs(text string) {
 	p.t.Helper()
 	testproc.Poll(p.t, text, time.Minute, 10*time.Millisecond, func() error {
 		if log := p.log.String(); !strings.Contains(log, text) {
@@ -55,7 +55,7 @@ func (p *process) logs(text string) {
 }
 
 // startWith starts a simulated Discord and a cluster of one node, with a command.
-func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Server, *process) {
+func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Server, *startedNode) {
 	discord := sim.New(sim.Options{Latency: -1, Token: secret})
 	if err := discord.Start(); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Se
 }
 
 // finishes stops the process that runs testdata/bot.py while a listener runs. The answer has to come.
-func finishes(t *testing.T, discord *sim.Server, p *process, stop func()) {
+func finishes(t *testing.T, discord *sim.Server, p *startedNode, stop func()) {
 	t.Helper()
 	channel := discord.TextChannels(discord.GuildIDs()[0])[0]
 	if _, err := discord.Say(sim.Say{Channel: channel, Content: "!slow"}); err != nil {
@@ -145,7 +145,7 @@ func TestRun(t *testing.T) {
 		"--proxy-tls-cert", cert, "--proxy-tls-key", key, "--proxy-public-url", "wss://127.0.0.1:1")
 	defer joe.terminate()
 	addr := proxyAt.FindStringSubmatch(joe.log.String())[1]
-	run := func(key string) *process {
+	run := func(key string) *startedNode {
 		vars := map[string]string{"BOTNODE_CLIENT_KEY": key, "BOTNODE_PROXY": addr, "BOTNODE_PROXY_CA": cert}
 		return launch(t, vars, "run", "--worker-name", "box", "--", python, "testdata/bot.py")
 	}
@@ -153,7 +153,7 @@ func TestRun(t *testing.T) {
 		return strings.Fields(joe.must("client-key", "create", name, "--rights", rights))[0]
 	}
 	weak := run(create("weak", "events,rest"))
-	if code := weak.exitCode(); code != admin.ExitUsage || !strings.Contains(weak.log.String(), "catchup") {
+	if code := weak.exitCode(); code != errs.ExitUsage || !strings.Contains(weak.log.String(), "catchup") {
 		t.Errorf("without the right: exit code %d: %s", code, weak.log)
 	}
 	box := run(create("bot", "events,rest,catchup"))
@@ -172,19 +172,19 @@ func TestMistakesAboutWorkers(t *testing.T) {
 	for line, want := range map[string]string{
 		"start -- no-such-program": "install it",
 		"start sh":                 "goes after --",
-		"start --standby --worker-exclusive -- sh":    "exclude each other",
+		"start --standby --worker-exclusive -- sh":    "mutually exclusive",
 		"start --worker-start-timeout 0s -- sh":       "--worker-start-timeout",
-		"start --bot other -- sh":                     `no bot "other"`,
-		"start --config " + two + " -- sh":            "say with --bot",
+		"start --bot other -- sh":                     `bot "other" is not configured`,
+		"start --config " + two + " -- sh":            "use --bot",
 		"run --proxy 127.0.0.1:1":                     "no command",
-		"run -- sh":                                   "--proxy is missing",
+		"run -- sh":                                   "--proxy is required",
 		"run --proxy joe -- sh":                       "not HOST:PORT",
-		"run --proxy ftp://127.0.0.1:1 -- sh":         "neither https:// nor http://",
+		"run --proxy ftp://127.0.0.1:1 -- sh":         "must be https:// or http://",
 		"run --proxy 127.0.0.1:1 -- sh":               "client-key create",
 		"run --proxy 127.0.0.1:1 --proxy-ca no -- sh": "--proxy-ca",
 	} {
 		p := launch(t, vars, strings.Fields(line)...)
-		if code := p.exitCode(); code != admin.ExitUsage || !strings.Contains(p.log.String(), want) {
+		if code := p.exitCode(); code != errs.ExitUsage || !strings.Contains(p.log.String(), want) {
 			t.Errorf("%s: exit code %d: %s", line, code, p.log)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
@@ -18,20 +19,21 @@ import (
 const watchEvery = time.Second
 
 // viewCommands show the cluster's condition and change nothing.
-type viewCommands struct{ *asker }
+type viewCommands struct{ *caller }
 
 func (a viewCommands) statusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "status", Short: "Show the cluster's health, nodes, bots, shards and problems", Args: exactly(),
-		Long: "Show the cluster as the node that --http names sees it. With --check the exit code tells the health: 0 ok, 1 degraded, 3 down or unreachable.",
+		Long: "Show the cluster as seen by the node at --http. With --check, the exit code reports its health: " +
+			"0 ok, 1 degraded, 3 down or unreachable.",
 	}
-	watch := c.Flags().BoolP("watch", "w", false, "show it again every second")
+	watch := c.Flags().BoolP("watch", "w", false, "refresh every second")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	check := c.Flags().Bool("check", false, "exit with 1 if the cluster is degraded, with 3 if it is down")
-	all := c.Flags().Bool("all", false, "all shards, however many there are")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	all := c.Flags().Bool("all", false, "list all shards, even if there are many")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		if *watch && (*asJSON || *check) {
-			return usagef("status --watch shows it again and again, for people: --json and --check want one answer")
+			return usagef("--watch can't be combined with --json or --check")
 		}
 		if *watch {
 			return a.watch(ctx, client, *all)
@@ -48,24 +50,24 @@ func (a viewCommands) statusCommand() *cobra.Command {
 			a.printf("%s", a.statusText(&st))
 		}
 		if err == nil && *check {
-			return checked(&st)
+			return healthExit(&st)
 		}
 		return err
 	})
 }
 
-// checked turns a health into an exit code.
-func checked(st *admin.Status) error {
+// healthExit turns a health into an exit code.
+func healthExit(st *api.Status) error {
 	switch st.Health {
 	case "ok":
 		return nil
 	case "down":
-		return exitError{admin.ExitUnknown}
+		return exitError{errs.ExitUnknown}
 	}
-	return exitError{admin.ExitFailed}
+	return exitError{errs.ExitFailed}
 }
 
-func (a viewCommands) watch(ctx context.Context, client *admin.Client, all bool) error {
+func (a viewCommands) watch(ctx context.Context, client *api.Client, all bool) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
@@ -94,7 +96,7 @@ func (a viewCommands) watch(ctx context.Context, client *admin.Client, all bool)
 }
 
 // statusText lays the status out: health, nodes, bots, shards, problems.
-func (a viewCommands) statusText(st *admin.Status) string {
+func (a viewCommands) statusText(st *api.Status) string {
 	var b strings.Builder
 	s := a.style
 	leader := "none"
@@ -108,11 +110,12 @@ func (a viewCommands) statusText(st *admin.Status) string {
 	if st.ClusterID != "" {
 		fmt.Fprintf(&b, "  %s", s.dim(st.ClusterID))
 	}
-	fmt.Fprintf(&b, "\n  leader %s, term %d, %d of %s alive (%d needed), applied %d of %d\n",
-		leader, st.Term, st.Quorum.Have, plural.Of(voters(st), "voter"), st.Quorum.Need, st.AppliedIndex, st.CommitIndex)
+	fmt.Fprintf(&b, "\n  leader %s, term %d, %d of %s alive (%d needed), applied %d of %d log entries\n",
+		leader, st.Term, st.Quorum.Have, plural.Of(voters(st), "voter"), st.Quorum.Need,
+		st.AppliedIndex, st.CommitIndex)
 	fmt.Fprintf(&b, "  seen by %s (%s), version %s%s\n", st.ID, s.grade(st.State), orDash(st.Version), staleText(s, st))
 	if st.StateHash.AppliedIndex > 0 {
-		fmt.Fprintf(&b, "  state agreed on by a majority at index %d\n", st.StateHash.AppliedIndex)
+		fmt.Fprintf(&b, "  state agreed on by a majority at Raft log index %d\n", st.StateHash.AppliedIndex)
 	}
 	if len(st.Nodes) > 0 {
 		fmt.Fprintf(&b, "\n%s\n%s", s.bold("nodes"), nodeTable(s, st).indent("  "))
@@ -127,7 +130,8 @@ func (a viewCommands) statusText(st *admin.Status) string {
 	}
 	b.WriteString(workersText(s, st))
 	if len(st.Shards) > 0 {
-		fmt.Fprintf(&b, "\n%s%s\n%s", s.bold("shards"), hidden(s, st), shardTable(s, st.Shards, len(st.Bots) > 1).indent("  "))
+		fmt.Fprintf(&b, "\n%s%s\n%s", s.bold("shards"), hidden(s, st),
+			shardTable(s, st.Shards, len(st.Bots) > 1).indent("  "))
 	}
 	if len(st.Problems) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", s.bold("problems"))
@@ -138,7 +142,7 @@ func (a viewCommands) statusText(st *admin.Status) string {
 	return b.String()
 }
 
-func voters(st *admin.Status) (n int) {
+func voters(st *api.Status) (n int) {
 	for _, node := range st.Nodes {
 		if node.Voter {
 			n++
@@ -147,15 +151,15 @@ func voters(st *admin.Status) (n int) {
 	return n
 }
 
-func staleText(s style, st *admin.Status) painted {
+func staleText(s style, st *api.Status) painted {
 	if st.Stale {
-		return ", " + s.yellow("stale: no leader answers it")
+		return ", " + s.yellow("stale: this node can't reach a leader")
 	}
 	return ""
 }
 
 // hidden returns a note if not all shards are listed.
-func hidden(s style, st *admin.Status) painted {
+func hidden(s style, st *api.Status) painted {
 	total := 0
 	for _, b := range st.Bots {
 		for _, n := range b.ShardsByState {
@@ -165,12 +169,13 @@ func hidden(s style, st *admin.Status) painted {
 	if total <= len(st.Shards) {
 		return ""
 	}
-	return s.dim(fmt.Sprintf("  the worst %d of %d; --all shows every one", len(st.Shards), total))
+	return s.dim(fmt.Sprintf("  showing the %d least healthy of %d shards; --all shows all", len(st.Shards), total))
 }
 
-func nodeTable(s style, st *admin.Status) *table {
-	headings := []string{"id", "state", "status", "cluster", ">applied", ">lag", ">contact", ">shards", ">ev/s", ">memory", ">up"}
-	proxies := slices.ContainsFunc(st.Nodes, func(n admin.Node) bool { return n.ProxyAddr != "" })
+func nodeTable(s style, st *api.Status) *table {
+	headings := []string{"id", "state", "status", "cluster", ">applied", ">lag",
+		">contact", ">shards", ">ev/s", ">memory", ">up"}
+	proxies := slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.ProxyAddr != "" })
 	if proxies {
 		headings = append(headings, "proxy", ">clients")
 	}
@@ -213,7 +218,8 @@ func nodeTable(s style, st *admin.Status) *table {
 			continue
 		}
 		row = append(row, fmt.Sprint(n.AppliedIndex), lagText(st, &n), contactText(&n), fmt.Sprint(n.Shards),
-			fmt.Sprintf("%.0f", n.EventsPerS), bytesText(n.MemoryBytes), durationText(time.Duration(n.UptimeS)*time.Second))
+			fmt.Sprintf("%.0f", n.EventsPerS), bytesText(n.MemoryBytes),
+			durationText(time.Duration(n.UptimeS)*time.Second))
 		if proxies {
 			row = append(row, orDash(n.ProxyAddr), fmt.Sprint(n.Clients))
 		}
@@ -226,7 +232,7 @@ func nodeTable(s style, st *admin.Status) *table {
 }
 
 // lagText is how many committed entries a node lacks or hasn't applied.
-func lagText(st *admin.Status, n *admin.Node) string {
+func lagText(st *api.Status, n *api.Node) string {
 	switch {
 	case n.State != "unknown":
 		return fmt.Sprint(max(n.Behind, st.CommitIndex-min(n.AppliedIndex, st.CommitIndex)))
@@ -236,16 +242,16 @@ func lagText(st *admin.Status, n *admin.Node) string {
 	return "-"
 }
 
-func contactText(n *admin.Node) string {
+func contactText(n *api.Node) string {
 	if n.LastContactMS < 0 {
 		return "-"
 	}
 	return durationText(time.Duration(n.LastContactMS) * time.Millisecond)
 }
 
-func botTable(s style, st *admin.Status) *table {
+func botTable(s style, st *api.Status) *table {
 	headings := []string{"name", "shards", ">guilds", ">unacked", ">oldest", ">REST/s", ">identifies", "last takeover"}
-	timers := slices.ContainsFunc(st.Bots, func(b admin.Bot) bool { return b.Timers.Waiting > 0 })
+	timers := slices.ContainsFunc(st.Bots, func(b api.Bot) bool { return b.Timers.Waiting > 0 })
 	if timers {
 		headings = append(headings, ">timers", "next timer")
 	}
@@ -259,7 +265,8 @@ func botTable(s style, st *admin.Status) *table {
 		if b.Identify.Limit > 0 {
 			budget = fmt.Sprintf("%d of %d", b.Identify.Remaining, b.Identify.Limit)
 		}
-		row := []any{b.Name, shardsByState(s, b), b.Guilds, b.Unacked, oldest, fmt.Sprintf("%.0f", b.RESTPerS), budget, lastTakeover(st.Shards, b.Name)}
+		row := []any{b.Name, shardsByState(s, b), b.Guilds, b.Unacked, oldest,
+			fmt.Sprintf("%.0f", b.RESTPerS), budget, lastTakeover(st.Shards, b.Name)}
 		switch {
 		case b.Timers.Waiting > 0:
 			row = append(row, b.Timers.Waiting, fromNow(time.UnixMilli(b.Timers.NextMS)))
@@ -271,7 +278,7 @@ func botTable(s style, st *admin.Status) *table {
 	return t
 }
 
-func shardsByState(s style, b admin.Bot) painted {
+func shardsByState(s style, b api.Bot) painted {
 	if len(b.ShardsByState) == 0 {
 		return s.yellow("none yet")
 	}
@@ -285,10 +292,11 @@ func shardsByState(s style, b admin.Bot) painted {
 	return painted(strings.Join(parts, ", "))
 }
 
-func lastTakeover(shards []admin.Shard, bot string) string {
-	var last *admin.Takeover
+func lastTakeover(shards []api.Shard, bot string) string {
+	var last *api.Takeover
 	for _, sh := range shards {
-		if t := sh.LastTakeover; sh.Bot == bot && t != nil && t.Kind != "normal" && (last == nil || t.At.After(last.At)) {
+		t := sh.LastTakeover
+		if sh.Bot == bot && t != nil && t.Kind != "normal" && (last == nil || t.At.After(last.At)) {
 			last = t
 		}
 	}
@@ -298,7 +306,7 @@ func lastTakeover(shards []admin.Shard, bot string) string {
 	return fmt.Sprintf("%s %s, %s", last.At.Local().Format(time.TimeOnly), last.Kind, gapText(last))
 }
 
-func takeoverText(t *admin.Takeover) string {
+func takeoverText(t *api.Takeover) string {
 	if t == nil {
 		return "-"
 	}
@@ -309,12 +317,12 @@ func takeoverText(t *admin.Takeover) string {
 	return text + ", " + gapText(t)
 }
 
-func gapText(t *admin.Takeover) string {
+func gapText(t *api.Takeover) string {
 	return durationText(time.Duration(math.Round(t.GapMS)) * time.Millisecond)
 }
 
 // ownerText shows a shard's owner, and whether an operator has pinned it.
-func ownerText(sh admin.Shard) string {
+func ownerText(sh api.Shard) string {
 	switch sh.Pin {
 	case "":
 		return orDash(sh.Owner)
@@ -324,7 +332,7 @@ func ownerText(sh admin.Shard) string {
 	return orDash(sh.Owner) + " (pinned to " + sh.Pin + ")"
 }
 
-func shardTable(s style, shards []admin.Shard, bots bool) *table {
+func shardTable(s style, shards []api.Shard, bots bool) *table {
 	headings := []string{">id", "owner", "state", ">epoch", ">seq", ">guilds", ">latency", ">unacked", "last takeover"}
 	if bots {
 		headings = slices.Insert(headings, 0, "bot")
@@ -336,7 +344,8 @@ func shardTable(s style, shards []admin.Shard, bots bool) *table {
 			latency = fmt.Sprintf("%.0f ms", sh.LatencyMS)
 		}
 		row := []any{
-			fmt.Sprintf("%d/%d", sh.ID, sh.Total), ownerText(sh), s.grade(sh.State), fmt.Sprint(sh.Epoch), fmt.Sprint(sh.Seq),
+			fmt.Sprintf("%d/%d", sh.ID, sh.Total), ownerText(sh), s.grade(sh.State),
+			fmt.Sprint(sh.Epoch), fmt.Sprint(sh.Seq),
 			fmt.Sprint(sh.Guilds), latency, fmt.Sprint(sh.Unacked), takeoverText(sh.LastTakeover),
 		}
 		if bots {
@@ -348,10 +357,10 @@ func shardTable(s style, shards []admin.Shard, bots bool) *table {
 }
 
 // status asks a node for its status, and puts this program's name into the problems.
-func (a *asker) status(ctx context.Context, c *admin.Client, all bool) (admin.Status, error) {
+func (a *caller) status(ctx context.Context, c *api.Client, all bool) (api.Status, error) {
 	st, err := c.Status(ctx, all)
 	for i, p := range st.Problems {
-		st.Problems[i].Message, st.Problems[i].Hint = a.own(p.Message), a.own(p.Hint)
+		st.Problems[i].Message, st.Problems[i].Hint = a.withProgramName(p.Message), a.withProgramName(p.Hint)
 	}
 	return st, err
 }

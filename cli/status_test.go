@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestStatusShowsMixedVersions of the program, while it is replaced node by node.
 func TestStatusShowsMixedVersions(t *testing.T) {
-	st := admin.Status{Nodes: []admin.Node{{ID: "joe", Version: "v1.2.3"}, {ID: "mike", Version: "v1.2.3"}, {ID: "robert", LastContactMS: -1}}}
+	st := api.Status{Nodes: []api.Node{{ID: "joe", Version: "v1.2.3"}, {ID: "mike", Version: "v1.2.3"}, {ID: "robert", LastContactMS: -1}}}
 	if text := nodeTable(style{}, &st).String(); strings.Contains(text, "version") {
 		t.Errorf("a node whose version isn't known:\n%s", text)
 	}

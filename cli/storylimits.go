@@ -8,14 +8,15 @@ import (
 	"github.com/botnode/botnode/internal/story"
 )
 
-// longestStories is the 30 days for which Discord lets a bot keep message content.
-const longestStories = 30 * 24 * time.Hour
+// maxStoryAge is the 30 days for which Discord lets a bot keep message content.
+const maxStoryAge = 30 * 24 * time.Hour
 
 // storyLimits reads the flags that bound the node's stories.
 func storyLimits(fs *pflag.FlagSet) (l *story.Limits, err error) {
-	l = &story.Limits{Bytes: size(fs, "stories-size"), Text: truth(fs, "stories-text")}
+	l = &story.Limits{Bytes: size(fs, "stories-size"), Text: boolFlag(fs, "stories-text")}
 	if l.Bytes != 0 && (l.Bytes < 1<<20 || l.Bytes > maxCount<<20) {
-		return nil, usagef("--stories-size: a number of MiB from 1 to %d is wanted, or 0 to keep none", maxCount)
+		return nil, usagef("--stories-size must be between 1 and %d MiB, "+
+			"or 0 to keep no `botnode why` records", maxCount)
 	}
 	if l.Keep, err = storyTime(fs, "stories-keep"); err != nil {
 		return nil, err
@@ -26,8 +27,8 @@ func storyLimits(fs *pflag.FlagSet) (l *story.Limits, err error) {
 
 func storyTime(fs *pflag.FlagSet, flag string) (time.Duration, error) {
 	d, err := time.ParseDuration(text(fs, flag))
-	if err != nil || d != 0 && (d < time.Minute || d > longestStories) {
-		return 0, usagef("--%s: a duration from 1m to 30d is wanted, or 0 to keep none", flag)
+	if err != nil || d != 0 && (d < time.Minute || d > maxStoryAge) {
+		return 0, usagef("--%s must be between 1m and 30d, or 0 to keep none", flag)
 	}
 	return d, nil
 }

@@ -26,7 +26,7 @@ func TestStoryLimits(t *testing.T) {
 		}
 		got, err := storyLimits(fs)
 		flag, _, _ := strings.Cut(args, "=")
-		refused := err != nil && strings.HasPrefix(err.Error(), flag+":")
+		refused := err != nil && strings.HasPrefix(err.Error(), flag+" must")
 		if refused != (want == nil) || want != nil && (err != nil || *got != *want) {
 			t.Errorf("%s: %+v, %v", args, got, err)
 		}

@@ -8,23 +8,26 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // timerCommands manage a bot's timers.
-type timerCommands struct{ *asker }
+type timerCommands struct{ *caller }
 
 func (a timerCommands) command() *cobra.Command {
-	show := query(a.asker, &cobra.Command{Use: "show FUNCTION KEY", Short: "Show a timer with all that its function is given", Args: exactly("FUNCTION", "KEY")},
-		func(ctx context.Context, c *admin.Client, args []string) (admin.Timer, error) {
-			return c.Timer(ctx, args[0], args[1])
-		}, a.show)
-	run := a.act(&cobra.Command{Use: "run FUNCTION KEY", Short: "Have a timer fire now", Args: exactly("FUNCTION", "KEY")}, "%s %s runs now",
-		func(ctx context.Context, c *admin.Client, args []string) error {
+	show := query(a.caller, &cobra.Command{
+		Use: "show FUNCTION KEY", Short: "Show a timer and its value", Args: exactly("FUNCTION", "KEY"),
+	}, func(ctx context.Context, c *api.Client, args []string) (api.Timer, error) {
+		return c.Timer(ctx, args[0], args[1])
+	}, a.show)
+	run := a.act(&cobra.Command{Use: "run FUNCTION KEY", Short: "Fire a timer now", Args: exactly("FUNCTION", "KEY")},
+		"timer %s %s runs now",
+		func(ctx context.Context, c *api.Client, args []string) error {
 			return c.RunTimer(ctx, args[0], args[1])
 		})
-	return group("timer", "Functions of the bot that are to run at a time", []string{"timers"}, a.list(), show, run, a.cancel())
+	return group("timer", "List, fire and cancel the bot's timers", []string{"timers"}, a.list(), show, run, a.cancel())
 }
 
 // timersShown is how many timers are listed unless more are asked for.
@@ -32,22 +35,22 @@ const timersShown = 100
 
 func (a timerCommands) list() *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Short: "List the timers that wait, the next one first", Args: exactly(),
-		Long: "List the timers that wait, the next one first: the function that runs, what tells the timer from its others, when it is due, the guild that it is for, and what the function is given.",
+		Use: "list", Short: "List pending timers, earliest first", Args: exactly(),
+		Long: "List pending timers, earliest first, each with its function, key, due time, guild and value.",
 	}
-	function := c.Flags().String("function", "", "only timers of the function `NAME`")
+	function := c.Flags().String("function", "", "only timers that call the function `NAME`")
 	limit := c.Flags().Int("limit", timersShown, "at most `N` timers; 0 for all")
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		if *limit < 0 {
-			return usagef("--limit is how many timers are listed, or 0 for all")
+			return usagef("--limit must not be negative; 0 lists all timers")
 		}
 		show := a.table()
 		if *asJSON {
-			show = jsonArray[admin.Timer](a.printer)
+			show = jsonArray[api.Timer](a.printer)
 		}
 		listed := 0
-		end, err := eachTimers(ctx, client, *function, *limit, func(timers []admin.Timer, last bool) error {
+		end, err := eachTimers(ctx, client, *function, *limit, func(timers []api.Timer, last bool) error {
 			listed += len(timers)
 			return show(timers, last)
 		})
@@ -55,7 +58,7 @@ func (a timerCommands) list() *cobra.Command {
 		case err != nil:
 			return err
 		case end.Next != "":
-			a.warnf("the next %d of %s; `--limit 0` lists all\n", listed, plural.Of(end.Total, "timer"))
+			a.warnf("showing the next %d of %s; `--limit 0` lists all\n", listed, plural.Of(end.Total, "timer"))
 		case !*asJSON:
 			a.printf("%s\n", plural.Of(listed, "timer"))
 		}
@@ -65,7 +68,10 @@ func (a timerCommands) list() *cobra.Command {
 
 // eachTimers passes a function's timers (all timers for "") to show, page by page, up to limit
 // unless that is 0. It returns the last page.
-func eachTimers(ctx context.Context, client *admin.Client, function string, limit int, show func(timers []admin.Timer, last bool) error) (admin.TimerPage, error) {
+func eachTimers(
+	ctx context.Context, client *api.Client, function string, limit int,
+	show func(timers []api.Timer, last bool) error,
+) (api.TimerPage, error) {
 	for cursor, shown := "", 0; ; {
 		once, cancel := context.WithTimeout(ctx, readTimeout)
 		p, err := client.Timers(once, function, cursor, max(0, limit-shown))
@@ -81,12 +87,13 @@ func eachTimers(ctx context.Context, client *admin.Client, function string, limi
 	}
 }
 
-func (a timerCommands) table() func([]admin.Timer, bool) error {
+func (a timerCommands) table() func([]api.Timer, bool) error {
 	t := newTable(a.style, "function", "key", "due", "from now", "guild", "value")
-	return func(timers []admin.Timer, _ bool) error {
+	return func(timers []api.Timer, _ bool) error {
 		for _, tm := range timers {
 			due := time.UnixMilli(tm.DueMS)
-			t.add(tm.Function, tm.Key, due.Local().Format(time.DateTime), fromNow(due), orDash(tm.Guild), shorten(string(tm.Value), 60))
+			t.add(tm.Function, tm.Key, due.Local().Format(time.DateTime), fromNow(due),
+				orDash(tm.Guild), shorten(string(tm.Value), 60))
 		}
 		_, err := io.WriteString(a.out, t.page())
 		return err
@@ -101,10 +108,11 @@ func fromNow(at time.Time) string {
 	return durationText(time.Since(at)) + " ago"
 }
 
-func (a timerCommands) show(t admin.Timer) {
+func (a timerCommands) show(t api.Timer) {
 	due := time.UnixMilli(t.DueMS)
-	a.facts([][2]any{
-		{"function", t.Function}, {"key", t.Key}, {"due", due.Local().Format(time.DateTime) + ", " + fromNow(due)}, {"guild", orDash(t.Guild)}, {"channel", orDash(t.Channel)},
+	a.printFields([][2]any{
+		{"function", t.Function}, {"key", t.Key}, {"due", due.Local().Format(time.DateTime) + ", " + fromNow(due)},
+		{"guild", orDash(t.Guild)}, {"channel", orDash(t.Channel)},
 	})
 	a.printf("%s\n", a.screen(string(t.Value)))
 }
@@ -112,7 +120,8 @@ func (a timerCommands) show(t admin.Timer) {
 // cancel is a command for some timers of a function, or for all of them.
 func (a timerCommands) cancel() *cobra.Command {
 	all := false
-	c := &cobra.Command{Use: "cancel FUNCTION KEY... | --all", Short: "Take timers back", Args: func(cmd *cobra.Command, args []string) error {
+	c := &cobra.Command{Use: "cancel FUNCTION KEY... | --all", Short: "Cancel timers"}
+	c.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case all:
 			return exactly("FUNCTION")(cmd, args)
@@ -120,9 +129,9 @@ func (a timerCommands) cancel() *cobra.Command {
 			return usagef("%s needs FUNCTION and KEY, or FUNCTION and --all", cmd.CommandPath())
 		}
 		return nil
-	}}
-	c.Flags().BoolVar(&all, "all", false, "every timer of the function")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, args []string) error {
+	}
+	c.Flags().BoolVar(&all, "all", false, "cancel all timers of the function")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		if all {
 			return a.cancelAll(ctx, client, args[0])
 		}
@@ -133,19 +142,19 @@ func (a timerCommands) cancel() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a.printf("%s %s is cancelled\n", visible(args[0]), visible(key))
+			a.printf("timer %s %s is cancelled\n", visible(args[0]), visible(key))
 		}
 		return nil
 	})
 }
 
 // cancelAll cancels all timers of a function and prints the count. An error undoes nothing.
-func (a timerCommands) cancelAll(ctx context.Context, client *admin.Client, function string) error {
+func (a timerCommands) cancelAll(ctx context.Context, client *api.Client, function string) error {
 	count := 0
-	_, err := eachTimers(ctx, client, function, 0, func(timers []admin.Timer, _ bool) error {
-		n, err := eachOf(ctx, atOnce, timers, func(ctx context.Context, t admin.Timer) (bool, error) {
+	_, err := eachTimers(ctx, client, function, 0, func(timers []api.Timer, _ bool) error {
+		n, err := sendAll(ctx, bulkConcurrency, timers, func(ctx context.Context, t api.Timer) (bool, error) {
 			err := client.CancelTimer(ctx, t.Function, t.Key)
-			if errors.Is(err, admin.ErrNotFound) {
+			if errors.Is(err, errs.ErrNotFound) {
 				return false, nil // already fired, or canceled by another client
 			}
 			return err == nil, err

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // stubTimers answers as a node does that has two timers.
 func stubTimers(mux *http.ServeMux) {
-	timers := []admin.Timer{
+	timers := []api.Timer{
 		{Function: "unban", Key: "a b", DueMS: time.Now().Add(2 * time.Hour).UnixMilli(), Guild: "5", Value: json.RawMessage(`{"reason":"spam"}`)},
 		{Function: "remind", Key: "7", DueMS: time.Now().Add(72 * time.Hour).UnixMilli(), Value: json.RawMessage(`null`)},
 	}
@@ -22,7 +22,7 @@ func stubTimers(mux *http.ServeMux) {
 		q := r.URL.Query()
 		some := slices.Clone(timers)
 		if f := q.Get("function"); f != "" {
-			some = slices.DeleteFunc(some, func(t admin.Timer) bool { return t.Function != f })
+			some = slices.DeleteFunc(some, func(t api.Timer) bool { return t.Function != f })
 		}
 		if len(some) == 0 {
 			w.WriteHeader(http.StatusNotFound)
@@ -38,7 +38,7 @@ func stubTimers(mux *http.ServeMux) {
 	})
 	mux.HandleFunc("GET /v1/timers/unban/a b", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(timers[0]) })
 	mux.HandleFunc("GET /v1/kv", func(w http.ResponseWriter, r *http.Request) {
-		items := []admin.KVItem{{Key: "botnode/timer/remind/7", Value: json.RawMessage(`{}`)}, {Key: "greeting", Value: json.RawMessage(`"hello"`), Version: 7}}
+		items := []api.KVItem{{Key: "botnode/timer/remind/7", Value: json.RawMessage(`{}`)}, {Key: "greeting", Value: json.RawMessage(`"hello"`), Version: 7}}
 		if r.URL.Query().Get("timers") == "false" {
 			items = items[1:]
 		}
@@ -55,7 +55,7 @@ func TestStatusShowsTimers(t *testing.T) {
 	if text := botTable(style{}, &st).String(); strings.Contains(text, "timer") {
 		t.Errorf("without timers:\n%s", text)
 	}
-	st.Bots = append(st.Bots, admin.Bot{Name: "other", Timers: admin.BotTimers{Waiting: 12, NextMS: time.Now().Add(-time.Hour).UnixMilli()}})
+	st.Bots = append(st.Bots, api.Bot{Name: "other", Timers: api.BotTimers{Waiting: 12, NextMS: time.Now().Add(-time.Hour).UnixMilli()}})
 	lines := strings.Split(botTable(style{}, &st).String(), "\n")
 	for i, end := range []string{"  timers  next timer", "       0  -", "      12  1h00m ago"} {
 		if !strings.HasSuffix(lines[i], end) {

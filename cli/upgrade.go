@@ -5,39 +5,41 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
 func (a nodeCommands) upgrade() *cobra.Command {
 	finalize := &cobra.Command{
-		Use: "finalize", Short: "Bring the rules that --hold-rules holds back into force", Args: exactly(),
-		Long: "Bring the rules of this version into force, although nodes were started with --hold-rules. " +
-			"All nodes must be up, and run this version.\n\n" +
-			"It can't be undone: the previous version then refuses the data directories, " +
-			"and backups that are saved afterwards.",
+		Use: "finalize", Short: "Finish an upgrade that was started with --hold-rules", Args: exactly(),
+		Long: "Switch the cluster to this release's data format (rules version), " +
+			"even though nodes were started with --hold-rules. All nodes must be up and running this release.\n\n" +
+			"This can't be undone: the previous release can then no longer open the data directories, " +
+			"or backups saved afterwards.",
 	}
-	a.remote(finalize, commandTimeout, func(ctx context.Context, c *admin.Client, _ []string) error {
+	a.remote(finalize, commandTimeout, func(ctx context.Context, c *api.Client, _ []string) error {
 		res, err := c.FinalizeUpgrade(ctx)
 		switch {
 		case err != nil:
 			return err
 		case res.Rules == res.Before:
-			a.printf("rules %d are in force already\n", res.Rules)
+			a.printf("nothing to finalize: data format (rules version) %d is already active\n", res.Rules)
 		default:
-			a.printf("rules %d are in force instead of %d; take --hold-rules out of the nodes' settings\n",
+			a.printf("data format (rules version) %d is now active (was %d); "+
+				"remove --hold-rules from the nodes' settings\n",
 				res.Rules, res.Before)
 		}
 		return nil
 	})
-	return group("upgrade", "Upgrades that can be taken back", nil, finalize)
+	return group("upgrade", "Finalize a rolling upgrade", nil, finalize)
 }
 
 // heldRules checks the value of --hold-rules.
 func heldRules(n int) (uint64, error) {
 	if n != 0 && (n < fsm.OldestHeldRules || n > fsm.KnownRules) {
-		return 0, usagef("--hold-rules: this version can hold rules %d to %d, not %d: "+
-			"give those of the version to go back to, or 0 to hold none", fsm.OldestHeldRules, fsm.KnownRules, n)
+		return 0, usagef("--hold-rules must be between %d and %d, not %d: set it to the data format "+
+			"(rules version) of the release that you may roll back to, or to 0 to turn it off",
+			fsm.OldestHeldRules, fsm.KnownRules, n)
 	}
 	return uint64(n), nil
 }

@@ -9,7 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 )
 
@@ -18,14 +19,18 @@ const waitEvery = 100 * time.Millisecond
 
 func (a viewCommands) wait() *cobra.Command {
 	c := &cobra.Command{
-		Use: "wait --for CONDITION", Short: "Wait until the cluster is ready, has a leader, or has so many nodes", Args: exactly(),
-		Long: "Wait until a condition holds:\n  ready    every shard of every bot is ready, but for those that are disconnected by hand, and the cluster is not down\n  leader   a leader is known\n  nodes=N  at least N voters are alive and have caught up\n" +
-			"  worker   a bot has a worker, and each worker has an active copy\n" +
-			"Exits with 1 if it doesn't hold in time, with 3 if the node can't be reached in time.",
+		Use: "wait --for CONDITION", Short: "Wait until the cluster is ready, has a leader, or has enough nodes",
+		Args: exactly(),
+		Long: "Wait until a condition is met:\n" +
+			"  ready    the cluster is up, and all shards are ready (except manually disconnected ones)\n" +
+			"  leader   a leader is known\n" +
+			"  nodes=N  at least N voters are alive and have caught up\n" +
+			"  worker   at least one bot has a worker, and each worker has an active process\n\n" +
+			"Exits with 1 on timeout, or with 3 if the node is still unreachable by then.",
 	}
-	condition := c.Flags().String("for", "", "ready, leader, worker or nodes=N")
+	condition := c.Flags().String("for", "", "the `CONDITION` to wait for: ready, leader, worker or nodes=N")
 	timeout := c.Flags().Duration("timeout", time.Minute, "how long to wait")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		holds, err := parseCondition(*condition)
 		if err != nil {
 			return err
@@ -34,7 +39,7 @@ func (a viewCommands) wait() *cobra.Command {
 		defer cancel()
 		begun := time.Now()
 		if err := waitFor(ctx, client, holds); err != nil {
-			return fmt.Errorf("not %s after %s: %w", *condition, durationText(time.Since(begun)), err)
+			return fmt.Errorf("condition %s not met after %s: %w", *condition, durationText(time.Since(begun)), err)
 		}
 		a.printf("%s after %s\n", *condition, durationText(time.Since(begun)))
 		return nil
@@ -42,15 +47,15 @@ func (a viewCommands) wait() *cobra.Command {
 }
 
 // condition returns what is missing, "" for nothing.
-type condition func(*admin.Status) string
+type condition func(*api.Status) string
 
 func parseCondition(text string) (condition, error) {
 	if n, ok := strings.CutPrefix(text, "nodes="); ok {
 		want, err := strconv.Atoi(n)
 		if err != nil || want < 1 {
-			return nil, usagef("--for %s: a number of nodes is wanted", text)
+			return nil, usagef("--for %s: the number of nodes must be at least 1", text)
 		}
-		return func(st *admin.Status) string { return fewer(st, want) }, nil
+		return func(st *api.Status) string { return missingVoters(st, want) }, nil
 	}
 	switch text {
 	case "ready":
@@ -58,17 +63,17 @@ func parseCondition(text string) (condition, error) {
 	case "worker":
 		return noActiveWorker, nil
 	case "leader":
-		return func(st *admin.Status) string {
+		return func(st *api.Status) string {
 			if st.Leader == nil {
 				return "no leader is known"
 			}
 			return ""
 		}, nil
 	}
-	return nil, usagef("--for %q is none of ready, leader, worker and nodes=N", text)
+	return nil, usagef("--for: invalid condition %q: must be ready, leader, worker or nodes=N", text)
 }
 
-func fewer(st *admin.Status, want int) string {
+func missingVoters(st *api.Status, want int) string {
 	have := 0
 	for _, n := range st.Nodes {
 		if n.Alive && n.Voter && !n.CatchingUp && !n.Lagging && n.State != "unknown" { // gossip alone may be stale
@@ -81,7 +86,7 @@ func fewer(st *admin.Status, want int) string {
 	return ""
 }
 
-func notReady(st *admin.Status) string {
+func notReady(st *api.Status) string {
 	for _, p := range st.Problems {
 		if p.Code == "bot_not_run" || p.Code == "bot_removed" && len(st.Bots) == 0 {
 			return p.Message
@@ -98,7 +103,7 @@ func notReady(st *admin.Status) string {
 	case st.Health == "down":
 		return "the cluster is down"
 	case st.BotsHeld != "":
-		return "the bots are held until `botnode release`: " + st.BotsHeld
+		return "the bots are on hold until you run `botnode release`: " + st.BotsHeld
 	case len(st.Bots) == 0:
 		return "there is no bot yet"
 	}
@@ -116,7 +121,7 @@ func notReady(st *admin.Status) string {
 }
 
 // waitFor polls the status until the condition holds. On timeout it returns the last unmet condition or error.
-func waitFor(ctx context.Context, client *admin.Client, holds condition) error {
+func waitFor(ctx context.Context, client *api.Client, holds condition) error {
 	tick := time.NewTicker(waitEvery)
 	defer tick.Stop()
 	var last error
@@ -126,12 +131,13 @@ func waitFor(ctx context.Context, client *admin.Client, holds condition) error {
 		cancel()
 		missing := ""
 		if err == nil {
-			if missing = holds(&st); missing == "" {
+			missing = holds(&st)
+			if missing == "" {
 				return nil
 			}
-			err = fmt.Errorf("%w: %s", admin.ErrNotHealthy, missing)
+			err = fmt.Errorf("%w: %s", errs.ErrNotHealthy, missing)
 		}
-		if final(err) {
+		if isPermanent(err) {
 			return err
 		}
 		if ctx.Err() == nil || last == nil {

@@ -11,35 +11,35 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 )
 
 // whyCommand asks what became of events.
-func whyCommand(a *asker) *cobra.Command {
+func whyCommand(a *caller) *cobra.Command {
 	c := &cobra.Command{
-		Use: "why [LINK | ERROR-ID | POS]", Short: "Tell what became of events, and why a user got no answer",
+		Use: "why [LINK | ERROR-ID | POS]", Short: "Explain what happened to an event, or why a user got no reply",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("%s takes one link, error id or position", cmd.CommandPath())
+				return usagef("%s takes at most one message link, error id or event position", cmd.CommandPath())
 			}
 			return nil
 		},
 	}
-	var q admin.WhyQuery
+	var q api.WhyQuery
 	fs := c.Flags()
 	fs.Var(idFlag{&q.User}, "user", "only events of this user")
 	fs.Var(idFlag{&q.Guild}, "guild", "only events of this guild")
 	fs.Var(idFlag{&q.Channel}, "channel", "only events of this channel")
-	fs.StringVar(&q.Command, "command", "", "only the command or custom id `NAME`")
-	fs.DurationVar(&q.Since, "since", 0, "how far to look back (default a day)")
-	fs.BoolVar(&q.Failed, "failed", false, "only events at which something went wrong")
-	fs.IntVar(&q.Limit, "limit", 10, "the most events to show")
-	return query(a, c, func(ctx context.Context, client *admin.Client, args []string) (admin.Why, error) {
+	fs.StringVar(&q.Command, "command", "", "only interactions whose command name or custom id is `NAME`")
+	fs.DurationVar(&q.Since, "since", 0, "how far to look back (default: 1d)")
+	fs.BoolVar(&q.Failed, "failed", false, "only events with a failure")
+	fs.IntVar(&q.Limit, "limit", 10, "maximum number of events to show")
+	return query(a, c, func(ctx context.Context, client *api.Client, args []string) (api.Why, error) {
 		q.Ref = strings.Join(args, "")
 		return client.Why(ctx, q)
-	}, func(why admin.Why) {
-		_ = writeWhy(ownWriter{a.printer, a.out}, a.style, why) // as with printf, a closed output is no failure
+	}, func(why api.Why) {
+		_ = writeWhy(renamingWriter{a.printer, a.out}, a.style, why) // as with printf, a closed output is no failure
 	})
 }
 
@@ -57,16 +57,17 @@ func (f idFlag) String() string {
 
 func (f idFlag) Set(text string) (err error) {
 	if *f.id, err = discord.ParseSnowflake(text); err != nil || *f.id == 0 {
-		return fmt.Errorf("%q is not an id; with Discord's developer mode on, a right click copies one", text)
+		return fmt.Errorf("invalid ID %q: "+
+			"to copy an ID, turn on Discord's developer mode and right-click the user, guild or channel", text)
 	}
 	return nil
 }
 
 // writeWhy writes the stories from the oldest to the newest, so that the verdict is the last thing on the screen.
-func writeWhy(w io.Writer, s style, why admin.Why) error {
+func writeWhy(w io.Writer, s style, why api.Why) error {
 	out := whyText{style: s, names: why.Names}
 	if why.More {
-		out.line("", s.dim("there are older events: narrow the search, or raise --limit"), "\n")
+		out.line("", s.dim("there are older events that match: narrow the search, or raise --limit"), "\n")
 	}
 	for _, story := range slices.Backward(why.Stories) {
 		out.story("", &story)
@@ -104,7 +105,7 @@ func (t *whyText) line(indent string, parts ...painted) {
 	t.WriteByte('\n')
 }
 
-func (t *whyText) story(indent string, s *admin.Story) {
+func (t *whyText) story(indent string, s *api.Story) {
 	t.line(indent, t.style.bold(t.heading(s)))
 	indent += "  "
 	if s.Text != "" {
@@ -127,7 +128,7 @@ func (t *whyText) story(indent string, s *admin.Story) {
 	t.verdict(indent, "=> ", s.Verdict)
 }
 
-func (t *whyText) heading(s *admin.Story) string {
+func (t *whyText) heading(s *api.Story) string {
 	parts := []string{time.UnixMilli(s.AtMS).Local().Format(time.DateTime), s.Type}
 	add := func(format, text string) {
 		if text != "" {
@@ -148,7 +149,7 @@ func (t *whyText) heading(s *admin.Story) string {
 	return strings.Join(parts, " ")
 }
 
-func (t *whyText) verdict(indent string, label painted, v admin.Verdict) {
+func (t *whyText) verdict(indent string, label painted, v api.Verdict) {
 	message := t.style.bold(v.Message)
 	switch v.Level {
 	case "ok":

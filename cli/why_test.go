@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -20,28 +20,28 @@ func TestWhyCommand(t *testing.T) {
 	b.must(b.lab.WaitSettled(b.ctx))
 
 	link := fmt.Sprintf("https://discord.com/channels/%s/%s/%s", guild, channel, said.ID)
-	b.run("why "+link, 0, `MESSAGE_CREATE by \S+ in #help of `, "came on shard 0", "=> ")
+	b.run("why "+link, 0, `MESSAGE_CREATE by \S+ in #help of `, "arrived on shard 0", "=> ")
 	b.run("why --since 1h --json --channel "+channel.String(), 0, `"message_id": "`+said.ID.String(), `: "help"`)
 	b.run("why "+said.ID.String(), 0, "in #help")
 	b.run("why --guild 1586140739522265089", 0, "no such event is on record")
-	b.run("why alice", 2, `"alice" is no link`, "an error id like")
-	b.run("why --user alice", 2, "is not an id")
+	b.run("why alice", 2, `invalid ref "alice"`, "an error id like")
+	b.run("why --user alice", 2, "invalid ID")
 	b.run("why --since -1h", 2, "not a positive duration")
-	b.run("why 1 2", 2, "takes one link")
+	b.run("why 1 2", 2, "takes at most one message link")
 }
 
 func TestWhyWritesUsersTextAsText(t *testing.T) {
 	t.Parallel()
 	const text = "a\x1b[2J\nb\u202e"
-	verdict := admin.Verdict{Message: text, Hint: text}
-	one := admin.Story{
+	verdict := api.Verdict{Message: text, Hint: text}
+	one := api.Story{
 		User: "1", Name: text, Text: text, Verdict: verdict,
-		Steps: []admin.Step{{Message: text}, {Message: text, Failed: true}},
+		Steps: []api.Step{{Message: text}, {Message: text, Failed: true}},
 	}
-	one.Followed = []admin.Story{one}
+	one.Followed = []api.Story{one}
 	var out strings.Builder
-	err := writeWhy(&out, style{}, admin.Why{
-		Stories: []admin.Story{one}, Findings: []admin.Verdict{verdict}, Missing: []string{text},
+	err := writeWhy(&out, style{}, api.Why{
+		Stories: []api.Story{one}, Findings: []api.Verdict{verdict}, Missing: []string{text},
 		Names: map[string]string{"1": text},
 	})
 	got := out.String()

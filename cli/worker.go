@@ -10,7 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -22,35 +23,37 @@ const (
 )
 
 // workerCommands manage the program that the cluster runs for a bot.
-type workerCommands struct{ *asker }
+type workerCommands struct{ *caller }
 
 func (a workerCommands) command() *cobra.Command {
-	status := query(a.asker,
-		&cobra.Command{Use: "status", Short: "Show the worker's copies, crashes and lag", Args: exactly()},
-		func(ctx context.Context, c *admin.Client, _ []string) (admin.Worker, error) {
+	status := query(a.caller,
+		&cobra.Command{Use: "status", Short: "Show the worker's processes, crashes and lag", Args: exactly()},
+		func(ctx context.Context, c *api.Client, _ []string) (api.Worker, error) {
 			return c.Worker().Status(ctx)
 		}, a.show)
 	remove := a.act(&cobra.Command{
-		Use: "remove", Short: "Forget a worker that nothing runs any more", Args: exactly(),
-		Long: "Forget the worker, and the events that wait for it. It is refused while a node or `botnode run` has " +
-			"the worker's command. A worker that comes later begins with the events from then on.",
-	}, "the worker is removed", func(ctx context.Context, c *admin.Client, _ []string) error {
+		Use: "remove", Short: "Remove a worker that is no longer in use", Args: exactly(),
+		Long: "Remove the worker and discard its queued events. " +
+			"First stop every node or `botnode run` process that was started with `-- COMMAND`. " +
+			"A worker that is added later receives only new events.",
+	}, "the worker is removed", func(ctx context.Context, c *api.Client, _ []string) error {
 		return c.Worker().Remove(ctx)
 	})
-	return group("worker", "The program that the cluster runs for a bot", []string{"workers"},
+	return group("worker", "Manage the bot's worker (its discord.js or discord.py process)", []string{"workers"},
 		status, a.restart(), remove)
 }
 
 func (a workerCommands) restart() *cobra.Command {
 	c := &cobra.Command{
-		Use: "restart", Short: "Replace the worker by a new copy, without losing an event", Args: exactly(),
-		Long: "Start the worker's command again, with the files that are on its machine now. The old copy serves " +
-			"until the new one is ready, unless the two can't run at once.\n\n" +
-			"Returns when the new copy is active. Exits with 1 if it ends before that, and with 3 if neither has " +
-			"happened in time. The restart goes on if the command is interrupted.",
+		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
+		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
+			"The old process keeps serving until the new one is ready. " +
+			"If the two can't run at the same time, the old one stops first.\n\n" +
+			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
+			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
 	timeout := c.Flags().Duration("timeout", 10*time.Minute, "how long to wait")
-	return a.remote(c, 0, func(ctx context.Context, client *admin.Client, _ []string) error {
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		defer cancel()
 		begun := time.Now()
@@ -61,26 +64,27 @@ func (a workerCommands) restart() *cobra.Command {
 		w, err := a.awaitRestart(ctx, client, asked.Version)
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return admin.WithHint(fmt.Errorf("no new copy is active yet, and the restart goes on: %w", ctx.Err()),
-				"`botnode worker status` shows how far it is")
+			err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
+			return errs.WithHint(err, "`botnode worker status` shows the progress")
 		case err != nil:
 			return err
 		case w.Started < asked.Version:
 			return restartFailed(&w)
 		}
-		a.printf("the new copy is active at %s after %s\n", visible(orDash(w.Where)), durationText(time.Since(begun)))
+		a.printf("the new worker process is active on %s after "+
+			"%s\n", visible(orDash(w.Where)), durationText(time.Since(begun)))
 		return nil
 	})
 }
 
 // awaitRestart returns the worker once the restart of a version has succeeded or failed.
-func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, version uint64) (w admin.Worker, err error) {
+func (a workerCommands) awaitRestart(ctx context.Context, c *api.Client, version uint64) (w api.Worker, err error) {
 	f := follower{printer: a.printer, reached: true}
 	seen := time.Now() // when there was a copy or an offer last
 	for {
 		var gone error
 		err := f.ask(ctx, func(ctx context.Context) (err error) {
-			if w, err = c.Worker().Status(ctx); errors.Is(err, admin.ErrNotFound) {
+			if w, err = c.Worker().Status(ctx); errors.Is(err, errs.ErrNotFound) {
 				gone, err = err, nil
 			}
 			return err
@@ -89,15 +93,15 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, versi
 			return w, err
 		}
 		// How a copy has ended is known once its processes are gone.
-		ending := slices.ContainsFunc(w.Copies, func(c admin.WorkerCopy) bool { return c.Crashed })
+		ending := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Crashed })
 		if w.Started >= version || w.Failed >= version && !ending {
 			return w, nil
 		}
 		if len(w.Copies) > 0 {
 			seen = time.Now()
 		} else if time.Since(seen) > offerWait {
-			return w, admin.WithHint(fmt.Errorf("%w: nothing runs the worker, or offers to", admin.ErrRefused),
-				"start a node with the program: `botnode start ... -- COMMAND`")
+			err := fmt.Errorf("%w: no node or `botnode run` process is available to run the worker", errs.ErrRefused)
+			return w, errs.WithHint(err, "start a node with the bot's command: `botnode start ... -- COMMAND`")
 		}
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return w, err
@@ -106,19 +110,19 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *admin.Client, versi
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
-func restartFailed(w *admin.Worker) error {
-	now := "the old copy keeps running at " + w.Where
-	if w.State != admin.WorkerActive {
-		now = "no copy is active, and the command is tried again"
+func restartFailed(w *api.Worker) error {
+	now := "the old process keeps running on " + w.Where
+	if w.State != api.WorkerActive {
+		now = "no worker process is active, and botnode will try to start one again"
 	}
-	return admin.WithHint(fmt.Errorf("the new copy has ended before it was ready, at %s; %s", w.Why, now),
-		"the program's output is in the log of what runs it")
+	return errs.WithHint(fmt.Errorf("the new worker process exited before it was ready (on %s); %s", w.Why, now),
+		"the worker's output is in the log of the node or `botnode run` process that started it")
 }
 
-func (a workerCommands) show(w admin.Worker) {
-	a.printf("%s", workerTable(a.style, []admin.Worker{w}))
+func (a workerCommands) show(w api.Worker) {
+	a.printf("%s", workerTable(a.style, []api.Worker{w}))
 	var offers []string
-	copies := newTable(a.style, "copy", "state", "where", "node")
+	copies := newTable(a.style, "process", "state", "where", "node")
 	for _, c := range w.Copies {
 		if c.State == "offered" {
 			offers = append(offers, c.Where)
@@ -130,15 +134,15 @@ func (a workerCommands) show(w admin.Worker) {
 		a.printf("\n%s", copies)
 	}
 	slices.Sort(offers)
-	a.printf("\na new copy can start at: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
-	a.printf("\nlisteners that ended with an error: %d\nevents closed after their timeout:  %d\n", w.Thrown, w.TimedOut)
-	a.printf("requests after their event's end:   %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
+	a.printf("\na new worker process can start on: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
+	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
+	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	if w.Why != "" {
 		a.printf("last crash: %s\n", visible(w.Why))
 	}
 }
 
-func copyState(s style, c admin.WorkerCopy) painted {
+func copyState(s style, c api.WorkerCopy) painted {
 	switch {
 	case c.Crashed:
 		return s.red("crashed")
@@ -149,8 +153,8 @@ func copyState(s style, c admin.WorkerCopy) painted {
 }
 
 // workersText is the status's section about workers, "" if no bot has one.
-func workersText(s style, st *admin.Status) string {
-	var workers []admin.Worker
+func workersText(s style, st *api.Status) string {
+	var workers []api.Worker
 	for _, b := range st.Bots {
 		if b.Worker != nil {
 			workers = append(workers, *b.Worker)
@@ -162,7 +166,7 @@ func workersText(s style, st *admin.Status) string {
 	return fmt.Sprintf("\n%s\n%s", s.bold("workers"), workerTable(s, workers).indent("  "))
 }
 
-func workerTable(s style, workers []admin.Worker) *table {
+func workerTable(s style, workers []api.Worker) *table {
 	t := newTable(s, "bot", "state", "where", "standby", ">restarts", ">crashes", ">unfinished", ">oldest", ">lost")
 	for _, w := range workers {
 		var standbys []string
@@ -182,12 +186,12 @@ func workerTable(s style, workers []admin.Worker) *table {
 }
 
 // noActiveWorker is the condition of `wait --for worker`.
-func noActiveWorker(st *admin.Status) string {
+func noActiveWorker(st *api.Status) string {
 	missing := "no bot has a worker"
 	for _, b := range st.Bots {
 		switch {
 		case b.Worker == nil:
-		case b.Worker.State != admin.WorkerActive:
+		case b.Worker.State != api.WorkerActive:
 			return "the worker of bot " + b.Name + " is " + b.Worker.State
 		default:
 			missing = ""

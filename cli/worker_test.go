@@ -132,22 +132,22 @@ func TestWorkerCommands(t *testing.T) {
 		b.run("worker "+verb, 1, "bot default has no worker", "-- COMMAND")
 	}
 	b.offer(1)
-	b.run("status --check", 1, "no active worker: a copy is starting at joe")
+	b.run("status --check", 1, "no active worker: a worker process is starting on joe")
 	b.ready(1)
 	b.run("wait --for worker", 0)
 	b.run("status --check", 0, `workers\n.*\n  default +active +joe +- +0 +0 +0 `)
-	b.run("worker remove", 1, "in use: joe still runs it")
+	b.run("worker remove", 1, "in use: joe is still running the worker")
 
 	b.offer(2)
-	b.run("worker status", 0, `\n1 +active +joe +joe\n\na new copy can start at: joe\n`)
+	b.run("worker status", 0, `\n1 +active +joe +joe\n\na new worker process can start on: joe\n`)
 	b.during(func() {
 		b.awaitStart(2)
 		b.end(2, fsm.CopyStopping, "its link has closed")
 		b.end(2, fsm.CopyGone, "exit status 1")
-	}, "worker restart", 1, "at joe: exit status 1; the old copy keeps running at joe")
+	}, "worker restart", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
 
 	b.offer(3)
-	b.during(func() { b.ready(3) }, "worker restart", 0, "the new copy is active at joe")
+	b.during(func() { b.ready(3) }, "worker restart", 0, "the new worker process is active on joe")
 	b.run("worker status", 0, `\n1 +draining +joe`, `\n3 +active +joe`, "last crash: joe: exit status 1")
 	b.end(1, fsm.CopyGone, "")
 	b.run("worker restart --timeout 1s", 3)
@@ -155,9 +155,9 @@ func TestWorkerCommands(t *testing.T) {
 	b.end(3, fsm.CopyGone, "signal: killed")
 	b.lab.Discord().Ping()
 	b.must(b.lab.WaitSettled(b.ctx))
-	b.run("status --check", 1, "no active worker; waiting for it: 1 event, .*joe: signal: killed")
+	b.run("status --check", 1, "no active worker; 1 event waiting, .*joe: signal: killed")
 	b.run("worker status --json", 0, `"state": "down"`, `"unfinished": 1,`, `"crashes": 2,`)
-	b.run("worker restart", 1, "nothing runs the worker")
+	b.run("worker restart", 1, "no node .* available to run the worker")
 	b.run("worker remove", 0, "the worker is removed")
 	b.run("status --check", 0)
 }
@@ -192,6 +192,6 @@ func TestWorkersNeedNewRules(t *testing.T) {
 		"worker status", "worker restart", "worker remove", "config set catch_up_time=1h",
 		"client-key create k --rights events,catchup",
 	} {
-		b.run(line, 1, "need newer rules than those in force, 6", "botnode upgrade finalize")
+		b.run(line, 1, `can't be used yet: .* older data format \(rules version 6\b`, "botnode upgrade finalize")
 	}
 }

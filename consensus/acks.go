@@ -34,8 +34,8 @@ func (a *acks) note(id raft.ServerID, term uint64, sent time.Time) {
 	}
 }
 
-// ask returns the present time, as the beginning of a check that needs a new request to every follower.
-func (a *acks) ask() time.Time {
+// beginCheck returns the present time, as the beginning of a check that needs a new request to every follower.
+func (a *acks) beginCheck() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asked = time.Now()

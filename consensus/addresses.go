@@ -15,7 +15,7 @@ type addresses struct {
 	servers func() []Server
 }
 
-var errNoAddress = errors.New("no address is known")
+var errNoAddress = errors.New("the node's address is unknown")
 
 // ServerAddr returns the address of a node.
 func (a *addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {

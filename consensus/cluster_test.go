@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/cutnet"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/cutnet"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // patience bounds every wait of a test. It is only used up by a failure.

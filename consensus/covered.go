@@ -10,8 +10,8 @@ import (
 
 // Raft expects much log behind a snapshot, and Purge leaves none. This file makes up for that.
 
-// screen sees each request before raft does. It may change the request, or answer it and report true.
-func (r *Raft) screen(w *wire, rpc raft.RPC) (answered bool) {
+// intercept sees each request before raft does. It may change the request, or answer it and report true.
+func (r *Raft) intercept(w *wire, rpc raft.RPC) (answered bool) {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		// Raft would commit up to the end of this node's log, which may go on with a deposed leader's entries.
@@ -47,7 +47,7 @@ func (r *Raft) skipApplied(w *wire, rpc raft.RPC, req *raft.InstallSnapshotReque
 		return false // this node has a restored state that was never committed
 	}
 	// Raft checks the term of a heartbeat, and answers it only after the snapshot that it may be installing now.
-	answer, ok := w.ask(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term})
+	answer, ok := w.dispatch(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term})
 	beat, _ := answer.Response.(*raft.AppendEntriesResponse)
 	rf := r.live.Load()
 	if !ok || beat == nil || rf != nil && req.LastLogIndex > rf.AppliedIndex() {
@@ -74,7 +74,7 @@ func (r *Raft) dropContradicted() error {
 		err = r.store.Log.DeleteRange(first, last)
 	}
 	if err != nil {
-		return fmt.Errorf("delete the log that a snapshot has replaced: %w", err)
+		return fmt.Errorf("can't delete the Raft log entries that a snapshot replaces: %w", err)
 	}
 	return nil
 }

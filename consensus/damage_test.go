@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/cutnet"
+	"github.com/botnode/botnode/internal/testkit/cutnet"
 )
 
 // usedDir makes the directory of a cluster's only node, with a snapshot, a log that reaches below it and entries above it,
@@ -176,7 +176,7 @@ func TestLastAppendIsMissed(t *testing.T) {
 	}
 	_, err = tryDir(t, dir)
 	d, ok := errors.AsType[*store.DamageError](err)
-	if !ok || d.Part != store.PartLog || !strings.Contains(err.Error(), "had been written up to") {
+	if !ok || d.Part != store.PartLog || !strings.Contains(err.Error(), "missing at the end") {
 		t.Errorf("%v", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestPowerGoesAfterDamage(t *testing.T) {
 	if err := errors.Join(os.WriteFile(path, b, 0o600), os.WriteFile(filepath.Join(dir, "extent"), old, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := tryDir(t, dir); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "an append that came later is whole") {
+	if _, err := tryDir(t, dir); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "damaged in the middle") {
 		t.Errorf("%v", err)
 	}
 }

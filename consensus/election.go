@@ -19,7 +19,7 @@ const (
 	// reportTimeout bounds one report to one voter.
 	reportTimeout = 300 * time.Millisecond
 	// drainMost bounds the wait until a dead leader's last messages have been read. The wait lasts that long if the
-	// leader is in fact alive, or if an append hangs in an fsync.
+	// leader is in fact alive, or only silent.
 	drainMost = 100 * time.Millisecond
 	// fireTimeout bounds the hand-over of TimeoutNow to raft's loop.
 	fireTimeout = 50 * time.Millisecond
@@ -48,7 +48,7 @@ func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 		return nil, errReport
 	}
 	r.elector.send(electorEvent{report: rep})
-	if own, ok := r.elector.own(rep.Leader, rep.Term); ok {
+	if own, ok := r.elector.ownReport(rep.Leader, rep.Term); ok {
 		return own.encode(), nil
 	}
 	return nil, nil
@@ -126,24 +126,24 @@ func (e *elector) poke() {
 	}
 }
 
-// own returns this node's report on the loss of leader in term, if it has one that is still current.
-func (e *elector) own(leader string, term uint64) (report, bool) {
+// ownReport returns this node's report on the loss of leader in term, if it has one that is still current.
+func (e *elector) ownReport(leader string, term uint64) (report, bool) {
 	e.mu.Lock()
 	mine := e.mine
 	e.mu.Unlock()
 	if mine.Leader != leader || mine.Term != term {
 		return report{}, false
 	}
-	if e.moved(mine) {
+	if e.logChanged(mine) {
 		e.poke() // run sends a new report
 		return report{}, false
 	}
 	return mine, true
 }
 
-// moved reports whether the log has changed since r was made: the leader is in fact alive, or its last append outlasted
-// the wait for the drain.
-func (e *elector) moved(r report) bool {
+// logChanged reports whether the log has changed since r was made: the leader is in fact alive, or its last request
+// was read after the wait for the drain.
+func (e *elector) logChanged(r report) bool {
 	term, index := e.r.lastEntry()
 	return term != r.LastTerm || index != r.LastIndex
 }
@@ -160,13 +160,13 @@ func (e *elector) run() {
 			e.inbox = nil
 			e.mu.Unlock()
 			for _, ev := range events {
-				e.take(ev)
+				e.handle(ev)
 			}
 		case <-e.grace:
 			graceOver = true
 		case <-look.C:
 			if e.r.opts.Timeouts.Silence > 0 {
-				look.Reset(e.nextLook())
+				look.Reset(e.nextCheck())
 			}
 		case <-e.r.ctx.Done():
 			return
@@ -175,7 +175,7 @@ func (e *elector) run() {
 	}
 }
 
-func (e *elector) take(ev electorEvent) {
+func (e *elector) handle(ev electorEvent) {
 	switch {
 	case ev.dead != "":
 		e.down[ev.dead] = true
@@ -187,22 +187,24 @@ func (e *elector) take(ev electorEvent) {
 		delete(e.down, ev.alive)
 	case ev.report.Voter != "":
 		e.reports[ev.report.Voter] = ev.report
-	case ev.drained.number > 0 && ev.drained == e.lost && e.gone(e.r.Leader()):
-		e.tellAll()
+	case ev.drained.number > 0 && ev.drained == e.lost && e.leaderGone(e.r.Leader()):
+		e.broadcastReport()
 	}
 }
 
-// gone reports whether the leader is known to have died in its term, or has been silent for too long. A silent leader's
-// connections stay open, so the wait for their drain runs out. If the silence was a pause of this process, the
-// heartbeats that were waiting end it meanwhile.
-func (e *elector) gone(l Leader) bool {
+// leaderGone reports whether the leader is known to have died in its term, or has been silent for too long. A silent
+// leader's connections stay open, so the wait for their drain runs out. If the silence was a pause of this process,
+// the heartbeats that were waiting end it meanwhile.
+func (e *elector) leaderGone(l Leader) bool {
 	limit := e.r.opts.Timeouts.Silence
-	return e.down[l.ID] || l.Term <= e.died[l.ID] || limit > 0 && time.Since(e.r.raft.LastContact()) >= limit
+	return e.leaderDied(l) || limit > 0 && time.Since(e.r.raft.LastContact()) >= limit
 }
 
-// nextLook returns the wait until the leader's silence is checked again: to the next beat, or to the moment at which
+func (e *elector) leaderDied(l Leader) bool { return e.down[l.ID] || l.Term <= e.died[l.ID] }
+
+// nextCheck returns the wait until the leader's silence is checked again: to the next beat, or to the moment at which
 // it will have lasted too long.
-func (e *elector) nextLook() time.Duration {
+func (e *elector) nextCheck() time.Duration {
 	wait := pause.Next(pause.Beat)
 	if left := e.r.opts.Timeouts.Silence - time.Since(e.r.raft.LastContact()); left > 0 {
 		return min(wait, left)
@@ -213,24 +215,24 @@ func (e *elector) nextLook() time.Duration {
 // step records a new loss of the leader, if any, and acts on the verdict of decide.
 func (e *elector) step(graceOver bool) {
 	leader := e.r.Leader()
-	if !leader.Known || leader.ID == e.r.opts.ID || !e.gone(leader) {
-		// While this node has a leader, drop the reports of others: by the time of a real loss they may be stale, and two
-		// nodes would expect to win. The others answer this node's own report with fresh ones.
+	if !leader.Known || leader.ID == e.r.opts.ID || !e.leaderGone(leader) {
+		// While this node has a leader, drop the reports of others: by the time of a real loss they may be stale, and
+		// two nodes would expect to win. The others answer this node's own report with fresh ones.
 		e.grace, e.lost = nil, loss{}
 		clear(e.reports)
 		e.setOwn(report{})
 		return
 	}
-	if own, told := e.reports[e.r.opts.ID]; told && e.moved(own) {
+	if own, told := e.reports[e.r.opts.ID]; told && e.logChanged(own) {
 		e.lost = loss{}
 	}
-	e.lose(leader)
+	e.noteLeaderLost(leader)
 	switch decide(e.view(leader)) {
 	case fire:
-		e.fire(leader)
+		e.campaign(leader)
 	case hold:
 		if graceOver {
-			e.fire(leader)
+			e.campaign(leader)
 		} else if e.grace == nil {
 			e.grace = time.After(e.r.opts.drain + noticeSkew)
 		}
@@ -239,9 +241,9 @@ func (e *elector) step(graceOver bool) {
 	}
 }
 
-// lose records that this node lost its leader. Unread messages from the leader could still extend the log and make the
-// report stale, so the report waits until the leader's connections are drained.
-func (e *elector) lose(leader Leader) {
+// noteLeaderLost records that this node lost its leader. Unread messages from the leader could still extend the log
+// and make the report stale, so the report waits until the leader's connections are drained.
+func (e *elector) noteLeaderLost(leader Leader) {
 	if e.lost.leader == leader.ID && e.lost.term == leader.Term {
 		return
 	}
@@ -251,10 +253,16 @@ func (e *elector) lose(leader Leader) {
 	delete(e.reports, e.r.opts.ID)
 	e.setOwn(report{})
 	drained := e.r.wire.layer.drained(leader.ID)
+	died := e.leaderDied(leader)
 	e.r.wg.Go(func() {
 		select {
 		case <-drained:
 		case <-time.After(e.r.opts.drain):
+			// An append may be waiting for the disk. Until it ends, this node can neither vote nor stand. Don't wait
+			// if the leader is only silent: raft counts the append's end as contact, which would restart the silence.
+			if died && !e.r.wire.flush() {
+				return
+			}
 		case <-e.r.ctx.Done():
 			return
 		}
@@ -262,9 +270,9 @@ func (e *elector) lose(leader Leader) {
 	})
 }
 
-// tellAll builds this node's report and sends it to the other voters. From then on the node compares the position that
-// it reported, not its current log.
-func (e *elector) tellAll() {
+// broadcastReport builds this node's report and sends it to the other voters. From then on the node compares the
+// position that it reported, not its current log.
+func (e *elector) broadcastReport() {
 	own := report{Leader: e.lost.leader, Term: e.lost.term, Voter: e.r.opts.ID}
 	own.LastTerm, own.LastIndex = e.r.lastEntry()
 	e.reports[own.Voter] = own
@@ -273,7 +281,7 @@ func (e *elector) tellAll() {
 		zap.Uint64("last_index", own.LastIndex))
 	for _, s := range e.r.Servers() {
 		if s.Voter && s.ID != own.Voter && s.ID != own.Leader {
-			e.r.wg.Go(func() { e.tell(s, own) })
+			e.r.wg.Go(func() { e.sendReport(s, own) })
 		}
 	}
 }
@@ -284,13 +292,14 @@ func (e *elector) setOwn(own report) {
 	e.mine = own
 }
 
-// tell sends the report to one voter, whose answer is a report, too.
-func (e *elector) tell(s Server, own report) {
+// sendReport sends the report to one voter, whose answer is a report, too.
+func (e *elector) sendReport(s Server, own report) {
 	ctx, cancel := context.WithTimeout(e.r.ctx, reportTimeout)
 	defer cancel()
 	answer, err := e.r.opts.Caller.Call(ctx, e.r.addrOf(s.ID, s.Addr), own.encode())
 	if err != nil {
-		e.r.log.Debug("election report not delivered", zap.String("peer", s.ID), zap.Error(err))
+		e.r.log.Debug("failed to notify a voter that the leader is unreachable",
+			zap.String("peer", s.ID), zap.Error(err))
 		return
 	}
 	if len(answer) == 0 {
@@ -315,13 +324,14 @@ func (e *elector) view(leader Leader) view {
 	}
 }
 
-// fire starts an election, once per term of a dead leader. If the election fails, raft's timeouts take over.
-func (e *elector) fire(leader Leader) {
+// campaign starts an election, once per term of a dead leader. If the election fails, raft's timeouts take over.
+func (e *elector) campaign(leader Leader) {
 	e.fired, e.grace = leader.Term, nil
 	ctx, cancel := context.WithTimeout(e.r.ctx, fireTimeout)
 	defer cancel()
 	if err := e.r.wire.timeoutNow(ctx); err != nil {
-		e.r.log.Warn("fast election not started", zap.Error(err), zap.String("code", "fast_election"))
+		e.r.log.Warn("failed to start an immediate leader election; waiting for Raft's election timeout instead",
+			zap.Error(err), zap.String("code", "fast_election"))
 		return
 	}
 	e.r.log.Info("fast election", zap.String("dead", leader.ID), zap.Uint64("term", leader.Term))

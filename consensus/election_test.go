@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/consensus/store"
 )
 
 // TestFastElection kills the leader without a farewell and measures how long it takes until a new leader's barrier
@@ -214,6 +216,43 @@ func TestLoadSplitsNoVote(t *testing.T) {
 	}
 }
 
+// TestSlowAppendSplitsNoVote: the dead leader's last entry reached one voter only, whose disk takes longer than the
+// drain. If that voter reported its log without the entry, the other would stand and be refused.
+func TestSlowAppendSplitsNoVote(t *testing.T) {
+	t.Parallel()
+	disks := map[string]*faultyLog{}
+	c := newCluster(t, 3, func(o *Options) {
+		o.Timeouts, o.StoreTimeout = slow(), time.Hour
+		o.Timeouts.Lease = o.Timeouts.Heartbeat
+		o.wrapLog = func(inner raft.LogStore) raft.LogStore {
+			disks[o.ID] = &faultyLog{Memory: inner.(*store.Memory)}
+			return disks[o.ID]
+		}
+	})
+	old := c.Leader()
+	c.WaitApplied(c.propose(old, "a 1"))
+	term := old.Term()
+	voters := slices.DeleteFunc(c.live(), func(n *testNode) bool { return n == old })
+	slices.SortFunc(voters, func(a, b *testNode) int { return strings.Compare(a.id, b.id) })
+	ahead, winsTies := voters[0], voters[1]
+
+	c.Partition(winsTies)
+	disk := disks[ahead.id]
+	release, writes := disk.hangs(), disk.calls.Load()
+	old.Propose([]byte("a 2"))
+	c.eventually("the voter writes", func() bool { return disk.calls.Load() > writes })
+	c.Kill(old, false)
+	c.Heal(winsTies)
+	for _, n := range voters {
+		n.LeaderLinkDead(old.id)
+	}
+	time.AfterFunc(4*drainMost, release)
+
+	if l := c.Leader(); l != ahead || l.Term() != term+1 {
+		t.Errorf("%s leads in term %d, want %s in %d", l.id, l.Term(), ahead.id, term+1)
+	}
+}
+
 // TestMistakeLeavesNoStalePosition: a voter that believed its leader dead told
 // where its log was then. Should the leader die later in that term, nobody may
 // judge the voter by what it told: it tells where its log is now, or nothing.
@@ -223,16 +262,16 @@ func TestMistakeLeavesNoStalePosition(t *testing.T) {
 	mistaken.LeaderLinkDead(old.id)
 	mistaken.NodeAlive(old.id)
 	c.eventually("the mistaken voter has told where its log is", func() bool {
-		_, told := mistaken.elector.own(old.id, old.Term())
+		_, told := mistaken.elector.ownReport(old.id, old.Term())
 		return told
 	})
 	c.WaitApplied(c.propose(old, "a 1"))
-	if rep, told := mistaken.elector.own(old.id, old.Term()); told && mistaken.elector.moved(rep) {
+	if rep, told := mistaken.elector.ownReport(old.id, old.Term()); told && mistaken.elector.logChanged(rep) {
 		t.Errorf("it still tells %+v", rep)
 	}
 	c.eventually("it has told where its log is now", func() bool {
-		rep, told := mistaken.elector.own(old.id, old.Term())
-		return told && !mistaken.elector.moved(rep)
+		rep, told := mistaken.elector.ownReport(old.id, old.Term())
+		return told && !mistaken.elector.logChanged(rep)
 	})
 	if !old.IsLeader() || old.Term() != c.Leader().Term() {
 		t.Error("the mistake has deposed a healthy leader")

@@ -14,7 +14,7 @@ const reportVersion = 1
 // maxIDBytes bounds a node's id on the wire.
 const maxIDBytes = 255
 
-var errReport = errors.New("malformed election report")
+var errReport = errors.New("malformed leader election message from another node")
 
 // encode appends: version, term, last term, last index (each a uvarint), then leader and voter (length, bytes).
 func (a report) encode() []byte {

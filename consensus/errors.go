@@ -15,26 +15,26 @@ var (
 	// ErrUnknownOutcome says that the entry may be committed, now or later, or never. Propose the same bytes again.
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	// ErrShutdown says that the node was closed before the call: the entry was not appended.
-	ErrShutdown = errors.New("consensus is shut down")
+	ErrShutdown = errors.New("this node's Raft service is shut down")
 	// ErrClosed says that the proposer was closed before the command was sent: it was not appended.
-	ErrClosed = errors.New("proposer is closed")
+	ErrClosed = errors.New("can't accept the write: the queue for Raft writes has been shut down")
 	// ErrBusy says that the proposer's queue is full: the command was not appended.
-	ErrBusy = errors.New("proposer queue is full")
+	ErrBusy = errors.New("the queue for Raft writes is full")
 	// ErrTooLarge says that an entry is empty or exceeds the size limit.
 	ErrTooLarge = errors.New("entry is too large")
 	// ErrHasState says that a node that already belongs to a cluster was asked to bootstrap.
-	ErrHasState = errors.New("the directory already belongs to a cluster")
+	ErrHasState = errors.New("the data directory already belongs to a cluster")
 	// ErrLogGap says that entries are missing between the snapshot that was restored and the log.
-	ErrLogGap = errors.New("log does not continue the snapshot")
+	ErrLogGap = errors.New("entries are missing between the snapshot and the Raft log")
 	// ErrStore wraps every error of the guard: an access to the log or the vote failed, and no write may follow.
-	ErrStore = errors.New("log store failed")
+	ErrStore = errors.New("the Raft log store failed")
 	// ErrRestore says that the state machine couldn't be restored from a snapshot.
-	ErrRestore = errors.New("state machine restore failed")
-	// ErrContradicted says that a leader wants to replace entries that this node has applied. Raft rules that out, so one
-	// of its assumptions is broken, for example by a disk that lost a vote. The entries are kept.
-	ErrContradicted = errors.New("the leader's log contradicts entries that were committed and applied here")
+	ErrRestore = errors.New("can't restore the state from a snapshot")
+	// ErrContradicted says that a leader wants to replace entries that this node has applied. Raft rules that out, so
+	// one of its assumptions is broken, for example by a disk that lost a vote. The entries are kept.
+	ErrContradicted = errors.New("the leader's Raft log conflicts with entries that this node has already applied")
 	// ErrNothingToSnapshot says that there is nothing new since the last snapshot.
-	ErrNothingToSnapshot = errors.New("nothing new to snapshot")
+	ErrNothingToSnapshot = errors.New("no snapshot taken: nothing has changed since the last one")
 )
 
 // NotAppended reports whether err proves that the entry was not appended and never will be.

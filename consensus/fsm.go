@@ -49,7 +49,7 @@ func (m *machineFSM) ApplyBatch(logs []*raft.Log) []any {
 func (m *machineFSM) Snapshot() (raft.FSMSnapshot, error) {
 	snap, err := m.machine.Capture()
 	if err != nil {
-		return nil, fmt.Errorf("capture state: %w", err)
+		return nil, fmt.Errorf("can't capture the state for a snapshot: %w", err)
 	}
 	return fsmSnapshot{snap}, nil
 }

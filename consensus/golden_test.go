@@ -3,7 +3,7 @@ package consensus
 import (
 	"testing"
 
-	"github.com/botnode/botnode/internal/golden"
+	"github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // TestGoldenReport: voters of different versions tell each other of a dead leader.

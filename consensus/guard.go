@@ -36,7 +36,7 @@ func (g *guard) fail(op string, cause error) error {
 	return err
 }
 
-var errStuck = errors.New("write takes too long")
+var errStuck = errors.New("disk write timed out")
 
 // write runs one write under the guard.
 func (g *guard) write(op string, f func() error) error {
@@ -44,7 +44,7 @@ func (g *guard) write(op string, f func() error) error {
 		return *err
 	}
 	w := newWatch(g.limit, func() {
-		_ = g.fail(op, fmt.Errorf("%w: in flight for more than %v", errStuck, g.limit))
+		_ = g.fail(op, fmt.Errorf("%w: not finished after %v", errStuck, g.limit))
 	})
 	defer w.stop()
 	if err := f(); err != nil {
@@ -173,7 +173,7 @@ func (l *guardedLog) landed(want uint64) error {
 		return err
 	}
 	if last != want {
-		return fmt.Errorf("short write: last index is %d, want %d", last, want)
+		return fmt.Errorf("incomplete write to the Raft log: the last stored index is %d, expected %d", last, want)
 	}
 	return nil
 }
@@ -186,7 +186,8 @@ func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 		return err
 	}
 	if l.applied != nil && first > 0 && lo > first && lo <= l.applied() {
-		return l.guard.fail("delete", fmt.Errorf("%w: from %d on, of %d applied", ErrContradicted, lo, l.applied()))
+		return l.guard.fail("delete",
+			fmt.Errorf("%w: conflict at index %d, applied index is %d", ErrContradicted, lo, l.applied()))
 	}
 	return l.guard.write("delete", func() error { return l.inner.DeleteRange(lo, hi) })
 }

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // hcLogger passes raft's log messages to zap: the message stays constant, and the arguments become fields.
@@ -19,8 +19,8 @@ type hcLogger struct {
 	// closing demotes all messages to debug level: raft complains about the connections that a closing node ends on
 	// purpose.
 	closing *atomic.Bool
-	// said collapses repeated messages, which raft logs for as long as it lacks a majority.
-	said *seldom.Log[string]
+	// throttle collapses repeated messages, which raft logs for as long as it lacks a majority.
+	throttle *logthrottle.Log[string]
 }
 
 // demoted lists messages that repeat while a peer or the majority is down. Other code warns about that once: the
@@ -44,7 +44,10 @@ var demoted = map[string]bool{
 }
 
 func newHCLogger(l *zap.Logger) *hcLogger {
-	return &hcLogger{Logger: hclog.NewNullLogger(), log: l.Named("raft"), closing: new(atomic.Bool), said: new(seldom.Log[string])}
+	return &hcLogger{
+		Logger: hclog.NewNullLogger(), log: l.Named("raft"), closing: new(atomic.Bool),
+		throttle: new(logthrottle.Log[string]),
+	}
 }
 
 // Log writes one message. Raft's warnings are logged at info level: operators can't act on them.
@@ -57,13 +60,13 @@ func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
 		return
 	}
 	facts := append(fields(h.args), fields(args)...)
-	h.said.Add(msg, func(times int) { h.log.Log(zl, msg, append(facts, zap.Int("times", times))...) })
+	h.throttle.Add(msg, func(times int) { h.log.Log(zl, msg, append(facts, zap.Int("times", times))...) })
 }
 
 // close flushes the pending messages, and demotes all later ones.
 func (h *hcLogger) close() {
 	h.closing.Store(true)
-	h.said.Close()
+	h.throttle.Close()
 }
 
 func zapLevel(level hclog.Level) zapcore.Level {

@@ -117,7 +117,7 @@ func (l *leadership) run() {
 	for {
 		select {
 		case <-l.nudge:
-			l.look()
+			l.refresh()
 		case <-l.r.ctx.Done():
 			l.close()
 			return
@@ -125,8 +125,8 @@ func (l *leadership) run() {
 	}
 }
 
-// look reads who leads now, and publishes it if that is new.
-func (l *leadership) look() {
+// refresh reads who leads now, and publishes it if that is new.
+func (l *leadership) refresh() {
 	now := LeadershipChange{Leader: l.r.Leader()}
 	now.IsLeader = now.Leader.ID == l.r.opts.ID
 	l.mu.Lock()
@@ -180,11 +180,11 @@ func (l *leadership) establish(term uint64) {
 		if errors.Is(err, context.DeadlineExceeded) && !l.r.OtherVoter(l.r.opts.ID) {
 			continue // still applying the log, and no other voter could take over
 		}
-		l.r.log.Warn("leader could not establish itself", zap.Uint64("term", term), zap.Error(err),
+		l.r.log.Warn("new leader failed to commit its first Raft log entry", zap.Uint64("term", term), zap.Error(err),
 			zap.Bool("committed", committed), zap.String("code", "leader_not_established"))
 		if committed {
 			if err := l.r.TransferLeadership(l.r.ctx, ""); err != nil {
-				l.r.log.Warn("leadership could not be given away", zap.Uint64("term", term), zap.Error(err))
+				l.r.log.Warn("leadership transfer failed", zap.Uint64("term", term), zap.Error(err))
 			}
 		}
 		select {

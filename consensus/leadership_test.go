@@ -52,7 +52,7 @@ func TestLeaderEstablishesItselfLate(t *testing.T) {
 	last.Store(old.Term())
 	c.Kill(old, true)
 	c.eventually("the barrier fails twice", func() bool {
-		return warnings.FilterMessage("leader could not establish itself").Len() > 1
+		return warnings.FilterMessage("new leader failed to commit its first Raft log entry").Len() > 1
 	})
 	for _, n := range c.live() {
 		if _, ok := n.Established(); ok {

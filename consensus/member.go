@@ -34,7 +34,9 @@ func (r *Raft) replicating(term uint64, id raft.ServerID) bool {
 	if rf == nil || rf.State() != raft.Leader || rf.CurrentTerm() != term {
 		return false
 	}
-	return slices.ContainsFunc(rf.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+	return slices.ContainsFunc(rf.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+		return s.ID == id
+	})
 }
 
 // follows reports whether this node is a follower, not a candidate or leader, in term.

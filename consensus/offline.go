@@ -49,7 +49,7 @@ func OpenOffline(o Options) (*Offline, error) {
 }
 
 // ErrNoState says that a directory holds no log.
-var ErrNoState = errors.New("the directory holds no log and no snapshot of a cluster")
+var ErrNoState = errors.New("the data directory contains no Raft log or snapshot")
 
 // Close closes the files.
 func (f *Offline) Close() error { return f.store.Close() }
@@ -60,7 +60,7 @@ func (f *Offline) Replay(m Machine) (Survey, error) {
 	s := Survey{}
 	term, err := f.store.Vote.GetUint64([]byte("CurrentTerm"))
 	if err != nil && err.Error() != "not found" {
-		return s, fmt.Errorf("read the term: %w", err)
+		return s, fmt.Errorf("can't read the Raft term: %w", err)
 	}
 	s.Term = term
 	if err := f.restore(m, &s); err != nil {
@@ -75,14 +75,15 @@ func (f *Offline) Replay(m Machine) (Survey, error) {
 func (f *Offline) restore(m Machine, s *Survey) error {
 	list, err := f.store.Snapshots.List()
 	if err != nil {
-		return fmt.Errorf("list snapshots: %w", err)
+		return fmt.Errorf("can't list snapshots: %w", err)
 	}
 	var errs []error
 	for _, meta := range list {
 		err := f.read(meta.ID, m.Restore)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("snapshot %s: %w", meta.ID, err))
-			f.opts.Logger.Warn("a snapshot can't be read", zap.String("code", "snapshot_damaged"), zap.String("id", meta.ID), zap.Error(err))
+			f.opts.Logger.Warn("can't read snapshot", zap.String("code", "snapshot_damaged"),
+				zap.String("id", meta.ID), zap.Error(err))
 			continue
 		}
 		s.SnapshotIndex, s.SnapshotTerm = meta.Index, meta.Term
@@ -111,7 +112,8 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 		return err
 	}
 	if first > s.SnapshotIndex+1 && last > s.SnapshotIndex {
-		return store.Damaged(store.PartSnapshot, fmt.Errorf("%w: snapshot at %d, log from %d", ErrLogGap, s.SnapshotIndex, first))
+		return store.Damaged(store.PartSnapshot,
+			fmt.Errorf("%w: snapshot is at index %d, log starts at %d", ErrLogGap, s.SnapshotIndex, first))
 	}
 	s.CommittedIndex = f.store.Committed()
 	if err := f.store.Check(s.SnapshotIndex); err != nil {
@@ -145,19 +147,21 @@ func (f *Offline) apply(m Machine, s *Survey) error {
 // Found turns the directory into a new single-node cluster with the state snap; Discard must follow. After a crash it
 // may be called again with the same index, and keeps the work already done.
 func (f *Offline) Found(snap Snapshot, addr string, index, term uint64) error {
-	conf := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(f.opts.ID), Address: raft.ServerAddress(addr)}}}
+	conf := raft.Configuration{
+		Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(f.opts.ID), Address: raft.ServerAddress(addr)}},
+	}
 	done, err := f.Founded(index)
 	if err != nil {
-		return fmt.Errorf("list snapshots: %w", err)
+		return fmt.Errorf("can't list snapshots: %w", err)
 	}
 	if !done {
 		_, trans := raft.NewInmemTransport(raft.ServerAddress(addr)) // for the spelling of addresses
 		sink, err := f.store.Snapshots.Create(raft.SnapshotVersionMax, index, term, conf, 1, trans)
 		if err != nil {
-			return fmt.Errorf("create snapshot: %w", err)
+			return fmt.Errorf("can't create a snapshot: %w", err)
 		}
 		if err := (fsmSnapshot{snap}).Persist(sink); err != nil {
-			return fmt.Errorf("write snapshot: %w", err)
+			return fmt.Errorf("can't write a snapshot: %w", err)
 		}
 	}
 	return nil

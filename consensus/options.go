@@ -76,8 +76,8 @@ type Timeouts struct {
 	Election time.Duration
 	// Lease is how long a leader keeps leading without an answer from a quorum. At most Heartbeat.
 	Lease time.Duration
-	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification was
-	// lost. A short timeout costs CPU time constantly.
+	// Commit is how soon an idle leader sends a new commit index (up to twice as long) if the immediate notification
+	// was lost. A short timeout costs CPU time constantly.
 	Commit time.Duration
 	// Pace is how long after a request that a follower has accepted it needs no heartbeat. With 0 it gets all of
 	// raft's, about seven in a Heartbeat.
@@ -89,7 +89,9 @@ type Timeouts struct {
 
 // Safe returns the default timeouts, which tolerate a busy disk and long garbage collection pauses.
 func Safe() Timeouts {
-	return Timeouts{Heartbeat: time.Second, Election: time.Second, Lease: 500 * time.Millisecond, Commit: 10 * time.Millisecond}
+	return Timeouts{
+		Heartbeat: time.Second, Election: time.Second, Lease: 500 * time.Millisecond, Commit: 10 * time.Millisecond,
+	}
 }
 
 // Fast returns timeouts for a quiet network. Shorter ones cause spurious elections on a small machine.
@@ -153,8 +155,8 @@ type Options struct {
 	// CacheBytes is how much of the newest log is kept in memory (default 4 MiB).
 	CacheBytes int64
 	// MaxEntryBytes bounds one entry (default 64 MiB). If followers forward entries to the leader, it must not exceed
-	// what they can forward (see forward.Overhead). Otherwise a follower would retry forever with an entry that fits the
-	// log but not a request.
+	// what they can forward (see forward.Overhead). Otherwise a follower would retry forever with an entry that fits
+	// the log but not a request.
 	MaxEntryBytes int
 
 	// Memory, if set, holds the log and the snapshots in place of Dir: for tests and demonstrations.
@@ -227,7 +229,7 @@ func (o Options) validate() error {
 	}
 	for _, name := range []string{"ID", "Addr", "Layer", "Machine", "Fatal", "Dir"} {
 		if missing[name] {
-			return fmt.Errorf("%w: %s is missing", errOptions, name)
+			return fmt.Errorf("%w: %s is required", errOptions, name)
 		}
 	}
 	return nil

@@ -68,7 +68,7 @@ func (r *Raft) Propose(entry []byte) *Future {
 // Fits returns ErrTooLarge unless the entry may be proposed. The limit is the same on the leader and on followers.
 func (r *Raft) Fits(entry []byte) error {
 	if len(entry) == 0 || len(entry) > r.opts.MaxEntryBytes {
-		return fmt.Errorf("%w: %d bytes, allowed are 1 to %d", ErrTooLarge, len(entry), r.opts.MaxEntryBytes)
+		return fmt.Errorf("%w: got %d bytes, must be 1 to %d", ErrTooLarge, len(entry), r.opts.MaxEntryBytes)
 	}
 	return nil
 }
@@ -233,9 +233,9 @@ func (p *proposals) drain(limit time.Duration) {
 	}
 }
 
-// settle waits until applied reports that all committed entries have reached the state machine. Raft drops the entries
-// still queued when it stops.
-func (p *proposals) settle(applied func() bool) {
+// awaitApplied waits until applied reports that all committed entries have reached the state machine. Raft drops the
+// entries still queued when it stops.
+func (p *proposals) awaitApplied(applied func() bool) {
 	limit := time.After(abandonTimeout)
 	for !applied() {
 		select {

@@ -18,7 +18,7 @@ func (r *Raft) Purge(ctx context.Context) error {
 	if err := r.store.CheckRoom(r.lastSnapshot()); err != nil {
 		return err
 	}
-	if err := r.insistOnSnapshot(ctx); err != nil {
+	if err := r.forceSnapshot(ctx); err != nil {
 		return err
 	}
 	index := r.store.Snapshots.Newest()
@@ -34,8 +34,8 @@ func (r *Raft) Purge(ctx context.Context) error {
 	})
 }
 
-// insistOnSnapshot takes a snapshot, after the next entry if raft refuses one now.
-func (r *Raft) insistOnSnapshot(ctx context.Context) error {
+// forceSnapshot takes a snapshot, after the next entry if raft refuses one now.
+func (r *Raft) forceSnapshot(ctx context.Context) error {
 	for {
 		_, raised := r.fsm.applied.next()
 		err := r.Snapshot(ctx)
@@ -59,7 +59,7 @@ const followerPatience = 5 * time.Second
 func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, followerPatience)
 	defer cancel()
-	_ = pause.Asking(ctx, progressPoll, func() bool { // the log is cut either way
+	_ = pause.Poll(ctx, progressPoll, func() bool { // the log is cut either way
 		for _, p := range r.Progress() {
 			if p.Match < index && time.Since(p.Answered) < r.opts.Timeouts.Election {
 				return false

@@ -146,7 +146,7 @@ func TestPurgeWithoutRoom(t *testing.T) {
 	n := c.Leader()
 	n.sizes.setLimit(1 << 61) // or a snapshot would cover those bytes
 	n.sizes.notSnapshotted(1 << 60)
-	if err := n.purgeTo(n.AppliedIndex()); err == nil || !strings.Contains(err.Error(), "make room") {
+	if err := n.purgeTo(n.AppliedIndex()); err == nil || !strings.Contains(err.Error(), "free up disk space") {
 		t.Errorf("the purge ended with %v", err)
 	}
 	if first, err := n.store.Log.FirstIndex(); err != nil || first != 1 {

@@ -40,7 +40,7 @@ func newPusher(w *wire, commit func() uint64) *pusher {
 }
 
 // poke wakes run; it doesn't block.
-func (p *pusher) poke() { leaveToken(p.nudge) }
+func (p *pusher) poke() { notify(p.nudge) }
 
 // sending records a request that raft is about to send.
 func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest) {
@@ -60,7 +60,9 @@ func (p *pusher) sending(id raft.ServerID, target raft.ServerAddress, req *raft.
 }
 
 // answered records the response to one of raft's requests or to a push.
-func (p *pusher) answered(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
+func (p *pusher) answered(
+	id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error,
+) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	peer := p.peers[id]

@@ -38,8 +38,8 @@ type Raft struct {
 	// tenure is locked while this node restores a backup. Leadership transfers and member changes take the read lock.
 	tenure sync.RWMutex
 
-	// ctx ends when Close begins. wg counts this node's goroutines; rounds counts those that verify the leadership. Once
-	// shut is set, spawn starts no more goroutines; gate guards shut.
+	// ctx ends when Close begins. wg counts this node's goroutines; rounds counts those that verify the leadership.
+	// Once shut is set, spawn starts no more goroutines; gate guards shut.
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -102,10 +102,10 @@ func (r *Raft) start() error {
 	r.logs = newLogCache(tailLog{r.parallel, r.store.Snapshots.Newest}, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
-		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.worked,
+		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteApplied,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
-	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.screen)
+	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit, r.intercept)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&guardedStable{g, r.store.Vote})
@@ -137,7 +137,7 @@ func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 	case strings.Contains(err.Error(), "failed to load any existing snapshots"):
 		return nil, store.Damaged(store.PartSnapshot, errors.Join(err, r.fsm.failed))
 	}
-	return nil, fmt.Errorf("start raft: %w", errors.Join(err, r.fsm.failed))
+	return nil, fmt.Errorf("can't start Raft: %w", errors.Join(err, r.fsm.failed))
 }
 
 // run starts this package's goroutines beside raft's.
@@ -194,7 +194,8 @@ func (r *Raft) checkLog() error {
 		return err
 	}
 	if at := r.raft.AppliedIndex(); first > at+1 && last > at {
-		return store.Damaged(store.PartSnapshot, fmt.Errorf("%w: snapshot at %d, log from %d", ErrLogGap, at, first))
+		return store.Damaged(store.PartSnapshot,
+			fmt.Errorf("%w: snapshot is at index %d, log starts at %d", ErrLogGap, at, first))
 	}
 	return r.store.Check(r.raft.AppliedIndex())
 }
@@ -202,7 +203,7 @@ func (r *Raft) checkLog() error {
 // fatal reports, once, why the process must end. It is called on raft's goroutines.
 func (r *Raft) fatal(err error) {
 	r.fatalOnce.Do(func() {
-		r.log.Error("consensus cannot go on", zap.Error(err), zap.String("code", "consensus_fatal"))
+		r.log.Error("fatal Raft error", zap.Error(err), zap.String("code", "consensus_fatal"))
 		r.opts.Fatal(err)
 	})
 }
@@ -231,7 +232,7 @@ func (r *Raft) close() error {
 	r.cancel()
 	r.rounds.Wait() // a stopping raft may leave requests unanswered
 	err := r.wire.Close()
-	r.proposals.settle(func() bool { return r.fsm.applied.load() >= r.raft.CommitIndex() })
+	r.proposals.awaitApplied(func() bool { return r.fsm.applied.load() >= r.raft.CommitIndex() })
 	stopped := make(chan error, 1)
 	go func() {
 		err := r.raft.Shutdown().Error()
@@ -255,7 +256,8 @@ func (r *Raft) close() error {
 // ID returns the node's id.
 func (r *Raft) ID() string { return r.opts.ID }
 
-// Go runs f on a goroutine that Close waits for. The context ends when Close begins. It reports false if the node is closed.
+// Go runs f on a goroutine that Close waits for. The context ends when Close begins. It reports false if the node is
+// closed.
 func (r *Raft) Go(f func(context.Context)) bool { return r.spawn(&r.wg, func() { f(r.ctx) }) }
 
 // spawn runs f on a goroutine of a group, unless the node is closed.
@@ -273,7 +275,7 @@ func (r *Raft) spawn(wg *sync.WaitGroup, f func()) bool {
 func (r *Raft) HasState() (bool, error) {
 	has, err := raft.HasExistingState(r.logs, r.store.Vote, r.store.Snapshots)
 	if err != nil {
-		return false, fmt.Errorf("look for state: %w", err)
+		return false, fmt.Errorf("can't check for existing Raft state: %w", err)
 	}
 	return has, nil
 }
@@ -309,6 +311,6 @@ func (r *Raft) electSelf() {
 	ctx, cancel := context.WithTimeout(r.ctx, r.opts.Timeouts.Heartbeat)
 	defer cancel()
 	if err := r.wire.timeoutNow(ctx); err != nil {
-		r.log.Debug("immediate election not started", zap.Error(err))
+		r.log.Debug("failed to start an immediate leader election", zap.Error(err))
 	}
 }

@@ -29,7 +29,7 @@ func (r *Raft) VerifyTerm(ctx context.Context, term uint64) error {
 		return err
 	}
 	if now := r.Leader(); now.ID != r.opts.ID || now.Term != term {
-		return fmt.Errorf("%w: the term changed", ErrNotLeader)
+		return fmt.Errorf("%w: a new leader election has started", ErrNotLeader)
 	}
 	return nil
 }
@@ -42,8 +42,8 @@ func (r *Raft) LinearizableIndex(ctx context.Context) (uint64, error) {
 		return 0, ErrNotLeader
 	}
 	if term, ok := r.Established(); !ok || term != before.Term {
-		// Nothing is known to be committed in this term, so this node's commit index may lag behind the previous leader's.
-		// A barrier brings it up to date.
+		// Nothing is known to be committed in this term, so this node's commit index may lag behind the previous
+		// leader's. A barrier brings it up to date.
 		index, _, err := r.proposals.propose(nil).Wait(ctx)
 		return index, err
 	}
@@ -68,7 +68,8 @@ func (r *Raft) WaitApplied(ctx context.Context, index uint64) error {
 		case <-raised:
 		case <-time.After(waitPoll):
 		case <-ctx.Done():
-			return fmt.Errorf("wait for index %d, applied %d: %w", index, applied, context.Cause(ctx))
+			return fmt.Errorf("gave up waiting for this node to apply Raft log index %d (it has applied up to %d): %w",
+				index, applied, context.Cause(ctx))
 		case <-r.ctx.Done():
 			return ErrShutdown
 		}
@@ -146,7 +147,7 @@ func (v *verifier) launch() {
 	cur := v.next
 	v.next = nil
 	v.flying = v.r.spawn(&v.r.rounds, func() {
-		cur.err = v.ask()
+		cur.err = v.confirmQuorum()
 		close(cur.done)
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -164,9 +165,9 @@ func (v *verifier) launch() {
 	}
 }
 
-// ask repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
-func (v *verifier) ask() error {
-	begun, limit := v.r.wire.acks.ask(), time.NewTimer(verifyTimeout)
+// confirmQuorum repeats VerifyLeader until a majority has accepted a request sent after ask began: see acks.
+func (v *verifier) confirmQuorum() error {
+	begun, limit := v.r.wire.acks.beginCheck(), time.NewTimer(verifyTimeout)
 	defer limit.Stop()
 	for {
 		term := v.r.raft.CurrentTerm()

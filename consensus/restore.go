@@ -20,18 +20,19 @@ import (
 // Errors of a restore.
 var (
 	// ErrNotRestored says that nothing was restored, and nothing has changed.
-	ErrNotRestored = errors.New("not restored")
+	ErrNotRestored = errors.New("backup not restored")
 	// ErrRestoreUnfinished says that this node led a restore and doesn't know whether the cluster committed it.
-	ErrRestoreUnfinished = errors.New("a restore that this node led was not finished")
+	ErrRestoreUnfinished = errors.New("a backup restore was interrupted while this node was the leader")
 	// ErrRestoring rejects a leadership transfer or a member change while this node restores.
-	ErrRestoring = errors.New("a backup is being restored: wait until that is done")
+	ErrRestoring = errors.New("a backup is being restored: wait until it finishes")
 )
 
 // Restoration is a state that is to replace the cluster's.
 type Restoration struct {
 	Body io.Reader
 	Size int64
-	// Index is the lowest index for the restored state. The state is always at least restoreGap above the end of the log.
+	// Index is the lowest index for the restored state. The state is always at least restoreGap above the end of the
+	// log.
 	Index uint64
 	// Check, if set, is called last, when all committed entries are applied and no more can commit. If it returns an
 	// error, nothing is restored. It must be quick.
@@ -67,7 +68,7 @@ func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 		return fmt.Errorf("%w: %w", ErrNotRestored, err)
 	}
 	if err != nil {
-		return fmt.Errorf("restore snapshot: %w", err)
+		return fmt.Errorf("can't restore the snapshot: %w", err)
 	}
 	return nil
 }
@@ -238,10 +239,10 @@ func (r *Raft) checkRestore() error {
 	}
 	list, err := r.store.Snapshots.List()
 	if err != nil {
-		return fmt.Errorf("list snapshots: %w", err)
+		return fmt.Errorf("can't list snapshots: %w", err)
 	}
 	if len(list) > 0 && !slices.Contains(mark.Snapshots, list[0].ID) {
-		if r.dispensable(list[0].Configuration) && !r.wasCommitted(list[0].Index) {
+		if r.othersHaveQuorum(list[0].Configuration) && !r.wasCommitted(list[0].Index) {
 			return ErrRestoreUnfinished
 		}
 	}
@@ -254,11 +255,11 @@ func (r *Raft) wasCommitted(index uint64) bool {
 	return r.store.Committed() >= index
 }
 
-// dispensable reports whether the other voters could have elected a leader without this node. If they couldn't, because
-// it is the only voter or one of two, its restored snapshot is valid: either this node leads again and the others
-// install the snapshot, or the new leader already has it, since this node votes for no other. c is the configuration at
-// the restore, during which members don't change.
-func (r *Raft) dispensable(c raft.Configuration) bool {
+// othersHaveQuorum reports whether the other voters could have elected a leader without this node. If they couldn't,
+// because it is the only voter or one of two, its restored snapshot is valid: either this node leads again and the
+// others install the snapshot, or the new leader already has it, since this node votes for no other. c is the
+// configuration at the restore, during which members don't change.
+func (r *Raft) othersHaveQuorum(c raft.Configuration) bool {
 	voters, others := 0, 0
 	for _, s := range c.Servers {
 		if s.Suffrage != raft.Voter {

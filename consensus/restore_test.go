@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/cutnet"
+	"github.com/botnode/botnode/internal/testkit/cutnet"
 )
 
 // savedCluster is a cluster on disks with a backup of its state, and its leader.

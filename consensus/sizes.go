@@ -94,7 +94,7 @@ func (s *logSizes) StoreLogs(logs []*raft.Log) error {
 // note appends the size of e, and starts over if e doesn't follow the last entry: raft reads the last entry first when
 // it opens, and an installed snapshot leaves a gap.
 func (s *logSizes) note(e *raft.Log) {
-	size := uint32(min(int64(len(e.Data)+logOverhead)+s.owed(), 1<<31))
+	size := uint32(min(int64(len(e.Data)+logOverhead)+s.overhead(), 1<<31))
 	if next := s.first + uint64(len(s.sizes)); len(s.sizes) == 0 || e.Index != next {
 		s.first, s.sizes, s.since, s.below = e.Index, s.sizes[:0], 0, nil
 	}
@@ -102,8 +102,8 @@ func (s *logSizes) note(e *raft.Log) {
 	s.since += int64(size)
 }
 
-// owed returns what the next entry is charged beside its own size.
-func (s *logSizes) owed() int64 {
+// overhead returns what the next entry is charged beside its own size.
+func (s *logSizes) overhead() int64 {
 	if !s.taken {
 		return 0
 	}
@@ -147,7 +147,8 @@ func (s *logSizes) trailing(want int64) uint64 {
 		sum += int64(s.sizes[len(s.sizes)-1-n])
 	}
 	for _, p := range slices.Backward(s.below) {
-		if sum += p.Bytes; sum >= want {
+		sum += p.Bytes
+		if sum >= want {
 			return s.first + uint64(len(s.sizes)) - p.Min
 		}
 	}

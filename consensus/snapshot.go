@@ -28,16 +28,16 @@ func newSnapshotter(r *Raft) *snapshotter {
 }
 
 // trigger is called on each append above the limit; it doesn't block.
-func (s *snapshotter) trigger() { leaveToken(s.due) }
+func (s *snapshotter) trigger() { notify(s.due) }
 
-// worked is called after entries were applied; it doesn't block.
-func (s *snapshotter) worked() {
+// noteApplied is called after entries were applied; it doesn't block.
+func (s *snapshotter) noteApplied() {
 	if s.isSlow() {
-		leaveToken(s.slow)
+		notify(s.slow)
 	}
 }
 
-func leaveToken(in chan<- struct{}) {
+func notify(in chan<- struct{}) {
 	select {
 	case in <- struct{}{}:
 	default:

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrStalled says that a leader has applied nothing for a long time, and couldn't step down.
-var ErrStalled = errors.New("the leader commits nothing")
+var ErrStalled = errors.New("the leader has stopped committing Raft log entries")
 
 const (
 	// stallSteps is the number of checks in a StallTimeout. Checks are counted instead of time, so that a pause of the
@@ -89,13 +89,13 @@ func (r *Raft) stalled(steps int) {
 		return
 	}
 	if steps == stallSteps {
-		r.log.Error("leader commits nothing though a majority answers; stepping down",
+		r.log.Error("the leader can't commit writes although a quorum responds; stepping down",
 			zap.String("code", "leader_stalled"), zap.Duration("for", r.opts.StallTimeout),
 			zap.Uint64("last", r.LastIndex()), zap.Uint64("commit", r.CommitIndex()),
 			zap.Uint64("applied", r.AppliedIndex()))
 	}
 	r.wire.mute(mutedHeartbeats * r.opts.Timeouts.Heartbeat)
 	if steps == fatalStalls*stallSteps {
-		r.fatal(fmt.Errorf("%w: nothing was applied for %v", ErrStalled, fatalStalls*r.opts.StallTimeout))
+		r.fatal(fmt.Errorf("%w: none was applied for %v", ErrStalled, fatalStalls*r.opts.StallTimeout))
 	}
 }

@@ -101,7 +101,7 @@ func (s *stress) leaders() (out []*testNode) {
 func (s *stress) load() {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 200*time.Millisecond)
 	defer cancel()
-	_ = pause.Asking(ctx, 5*time.Millisecond, func() bool { return len(s.leaders()) > 0 })
+	_ = pause.Poll(ctx, 5*time.Millisecond, func() bool { return len(s.leaders()) > 0 })
 	var last *Future
 	for _, n := range s.leaders() {
 		for range 1 + s.rand.IntN(8) {
@@ -173,7 +173,7 @@ func (s *stress) converge() {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 6*patience)
 	defer cancel()
 	var index uint64
-	err := pause.Asking(ctx, 5*time.Millisecond, func() bool {
+	err := pause.Poll(ctx, 5*time.Millisecond, func() bool {
 		for _, n := range s.leaders() {
 			if at, _, err := n.proposals.propose(nil).Wait(ctx); err == nil {
 				index = at

@@ -83,7 +83,7 @@ func (r *Raft) Vouched(id string, term uint64) bool {
 // follows as a uvarint, and the answer is the nanoseconds since then. Older versions refuse it as a malformed report.
 const supportQuery = 2
 
-var errEarlierTerm = errors.New("this node is still in an earlier term")
+var errEarlierTerm = errors.New("this node hasn't seen the latest leader election yet")
 
 // EarlierTermsEnded returns, on the established leader of term, a time after which no earlier leader has begun a check
 // of its leadership that succeeded. Such a check needs a majority, so one of any majority of the voters has supported
@@ -127,7 +127,8 @@ func (r *Raft) EarlierTermsEnded(ctx context.Context, term uint64) (time.Time, e
 			return latest, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("no majority says when it last heard an earlier leader: %w", failed)
+	return time.Time{}, fmt.Errorf(
+		"can't find out when the previous leader was last active, because too few voters answered: %w", failed)
 }
 
 // askSupport returns when a voter last supported a leader before term, by this node's clock. The answer's time in

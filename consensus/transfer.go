@@ -16,9 +16,9 @@ var (
 	// ErrNotVoter says that the node named isn't a voter.
 	ErrNotVoter = errors.New("not a voter")
 	// ErrUnreachable says that a follower doesn't answer its leader.
-	ErrUnreachable = errors.New("does not answer the leader")
+	ErrUnreachable = errors.New("is not responding to the leader")
 	// ErrBehind says that a follower answers, but lacks part of the log.
-	ErrBehind = errors.New("has not caught up with the log")
+	ErrBehind = errors.New("has not caught up with the Raft log")
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 // wait for ever (hashicorp/raft issue 696).
 func (r *Raft) TransferLeadership(ctx context.Context, to string) error {
 	if err := r.transfer(ctx, to); err != nil {
-		return fmt.Errorf("transfer leadership: %w", err)
+		return fmt.Errorf("can't transfer leadership: %w", err)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (r *Raft) transfer(ctx context.Context, to string) error {
 	if err != nil {
 		return err
 	}
-	return r.appoint(ctx, self.Term, successor)
+	return r.transferTo(ctx, self.Term, successor)
 }
 
 // AwaitCurrent returns, on the leader, the first of some followers to confirm that it has the whole log as it was at
@@ -105,7 +105,7 @@ func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.D
 		case p.Match == 0 || p.Match >= last:
 			why = fmt.Errorf("%s %w", id, ErrBehind)
 		default:
-			why = fmt.Errorf("%s %w: it has entry %d of %d", id, ErrBehind, p.Match, last)
+			why = fmt.Errorf("%s %w: it is at index %d, and the leader is at %d", id, ErrBehind, p.Match, last)
 		}
 		if err != nil {
 			why = fmt.Errorf("%w; %w", err, why)
@@ -115,9 +115,9 @@ func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.D
 	return err
 }
 
-// appoint has a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
+// transferTo has a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
 // election timeouts at most: a candidate that lacks an entry would lose.
-func (r *Raft) appoint(ctx context.Context, term uint64, id string) error {
+func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	if !r.proposals.suspended.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: %w", ErrNotLeader, raft.ErrLeadershipTransferInProgress)
 	}
@@ -138,7 +138,7 @@ func (r *Raft) appoint(ctx context.Context, term uint64, id string) error {
 	}
 	failed := make(chan error, 1)
 	r.spawn(&r.wg, func() { // a paused follower holds the request for the whole RPC timeout
-		if err := r.wire.appoint(raft.ServerID(id)); err != nil {
+		if err := r.wire.sendTimeoutNow(raft.ServerID(id)); err != nil {
 			failed <- err
 		}
 	})
@@ -149,12 +149,12 @@ func (r *Raft) appoint(ctx context.Context, term uint64, id string) error {
 	case len(failed) > 0:
 		return fmt.Errorf("%s %w: %w", id, ErrUnreachable, <-failed)
 	}
-	return Unknown(fmt.Errorf("%s has not begun its election", id))
+	return Unknown(fmt.Errorf("%s did not start an election when asked to become the leader", id))
 }
 
 // awaitElectionTimeout waits until done reports true, ctx ends, or an election timeout has passed.
 func (r *Raft) awaitElectionTimeout(ctx context.Context, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, r.opts.Timeouts.Election)
 	defer cancel()
-	_ = pause.Asking(ctx, progressPoll, done) // the caller checks what has happened
+	_ = pause.Poll(ctx, progressPoll, done) // the caller checks what has happened
 }

@@ -29,8 +29,8 @@ type wire struct {
 	// pace is Timeouts.Pace, and paced is Options.Paced.
 	pace  time.Duration
 	paced func() bool
-	// portions bounds the size of AppendEntries requests.
-	portions  *portions
+	// limits bounds the size of AppendEntries requests.
+	limits    *appendLimits
 	acks      *acks
 	support   *support
 	followers *followers
@@ -65,7 +65,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	l := newLayer(o.Layer, o.Peer)
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
-		wanted: wanted, follows: follows, portions: newPortions(), acks: newAcks(), followers: newFollowers(commit),
+		wanted: wanted, follows: follows, limits: newAppendLimits(), acks: newAcks(), followers: newFollowers(commit),
 		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
@@ -103,8 +103,8 @@ func (w *wire) pump(screen func(*wire, raft.RPC) (answered bool)) {
 	}
 }
 
-// ask hands a request to raft's main loop, and waits for the answer. It reports false if the wire is closed first.
-func (w *wire) ask(command any) (raft.RPCResponse, bool) {
+// dispatch hands a request to raft's main loop, and waits for the answer. It reports false if the wire is closed first.
+func (w *wire) dispatch(command any) (raft.RPCResponse, bool) {
 	answer := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: command, RespChan: answer}
 	w.received(rpc)
@@ -120,9 +120,16 @@ func (w *wire) ask(command any) (raft.RPCResponse, bool) {
 	}
 }
 
+// flush waits until raft's main loop has handled the requests that it was given before. It reports false if the wire is
+// closed first. Raft answers a request of term 0 without acting on it.
+func (w *wire) flush() bool {
+	_, ok := w.dispatch(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
+	return ok
+}
+
 // received records a leader's request before raft can accept it.
 func (w *wire) received(rpc raft.RPC) {
-	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && req.Term > 0 {
 		w.support.note(req.Term)
 	}
 }
@@ -197,14 +204,14 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return w.request(send)
 	}
 	for {
-		w.portions.cut(id, req)
+		w.limits.truncate(id, req)
 		w.push.sending(id, target, req)
 		w.followers.update(id, req.Term, func(p *Progress) { p.sending = time.Now() })
 		err := w.request(send)
 		w.followers.update(id, req.Term, func(p *Progress) { p.sent(err, w.timeout) })
 		w.push.answered(id, req, resp, err)
 		if !errors.Is(err, errDial) {
-			w.portions.sent(id, req, err)
+			w.limits.sent(id, req, err)
 			if n := len(req.Entries); err == nil && n > 0 {
 				return w.durable(req.Entries[n-1].Index) // raft commits by this response: see parallelLog
 			}
@@ -264,14 +271,14 @@ func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	return w.request(func() error { return w.NetworkTransport.RequestPreVote(id, target, req, resp) })
 }
 
-// appoint tells a follower to start an election.
-func (w *wire) appoint(id raft.ServerID) error {
+// sendTimeoutNow tells a follower to start an election.
+func (w *wire) sendTimeoutNow(id raft.ServerID) error {
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	// The transport resolves the id.
 	return w.request(func() error { return w.TimeoutNow(id, "", req, new(raft.TimeoutNowResponse)) })
 }
 
-var errMuted = errors.New("this node is stepping down")
+var errMuted = errors.New("this node is stepping down as leader")
 
 // mute makes all requests fail for a time, as if no node could be dialed.
 func (w *wire) mute(d time.Duration) {
@@ -321,7 +328,7 @@ func (w *wire) timeoutNow(ctx context.Context) error {
 	case <-w.done:
 		return ErrShutdown
 	case <-ctx.Done():
-		return fmt.Errorf("raft's loop is busy: %w", ctx.Err())
+		return fmt.Errorf("raft's main loop is busy: %w", ctx.Err())
 	}
 	select {
 	case a := <-answer:

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/golden"
+	"github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // TestWhatIntentsBringStays: by this the journal takes events, and the events of the

@@ -21,7 +21,8 @@ var eventGroups = func() map[string]groups {
 		EventThreadMemberUpdate, EventThreadMembersUpdate,
 		EventStageInstanceCreate, EventStageInstanceUpdate, EventStageInstanceDelete,
 		EventVoiceChannelStatusUpdate, EventVoiceChannelStartTimeUpdate)
-	add(IntentGuildMembers, 0, EventGuildMemberAdd, EventGuildMemberUpdate, EventGuildMemberRemove, EventThreadMembersUpdate)
+	add(IntentGuildMembers, 0, EventGuildMemberAdd, EventGuildMemberUpdate,
+		EventGuildMemberRemove, EventThreadMembersUpdate)
 	add(IntentGuildModeration, 0, EventGuildAuditLogEntryCreate, EventGuildBanAdd, EventGuildBanRemove)
 	add(IntentGuildExpressions, 0, EventGuildEmojisUpdate, EventGuildStickersUpdate,
 		EventGuildSoundboardSoundCreate, EventGuildSoundboardSoundUpdate,

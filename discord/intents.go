@@ -9,7 +9,7 @@ import (
 )
 
 // ErrIntents is returned for a text that names no set of intents.
-var ErrIntents = errors.New("not a set of intents")
+var ErrIntents = errors.New("invalid intents")
 
 // Intents is the set of event groups that IDENTIFY asks for
 // (events/gateway.mdx, "List of Intents").

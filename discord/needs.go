@@ -40,7 +40,8 @@ func Privileged(event string) Intents {
 	case EventMessageCreate, EventMessageUpdate:
 		return IntentMessageContent
 	}
-	if _, known := eventGroups[event]; !known || IntentsDefault.Brings(event, true) || IntentsDefault.Brings(event, false) {
+	_, known := eventGroups[event]
+	if !known || IntentsDefault.Brings(event, true) || IntentsDefault.Brings(event, false) {
 		return 0
 	}
 	return eventGroups[event].guild & IntentsPrivileged

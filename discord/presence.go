@@ -35,14 +35,15 @@ func CheckPresence(raw []byte) error {
 func CompletePresence(raw []byte) ([]byte, error) {
 	var p presence
 	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("the presence: %w", err)
+		return nil, fmt.Errorf("invalid presence: %w", err)
 	}
 	if !slices.Contains(statuses, p.Status) {
-		return nil, fmt.Errorf("the presence: %q is no status: it is one of %s", clip(p.Status), strings.Join(statuses, ", "))
+		return nil, fmt.Errorf("invalid presence: unknown status %q: must be one of %s",
+			clip(p.Status), strings.Join(statuses, ", "))
 	}
 	for i, a := range p.Activities {
 		if err := checkActivity(a); err != nil {
-			return nil, fmt.Errorf("the presence: activity %d: %w", i+1, err)
+			return nil, fmt.Errorf("invalid presence: activity %d: %w", i+1, err)
 		}
 	}
 	if p.Activities == nil {
@@ -50,10 +51,10 @@ func CompletePresence(raw []byte) ([]byte, error) {
 	}
 	done, err := json.Marshal(p) // encoded as in IDENTIFY, where an escaped character takes six bytes
 	if err != nil {
-		return nil, fmt.Errorf("the presence: %w", err)
+		return nil, fmt.Errorf("invalid presence: %w", err)
 	}
 	if len(done) > MaxPresence {
-		return nil, fmt.Errorf("the presence has %d bytes, and may have %d", len(done), MaxPresence)
+		return nil, fmt.Errorf("presence is too large: %d bytes, limit is %d", len(done), MaxPresence)
 	}
 	return done, nil
 }
@@ -68,7 +69,7 @@ func checkActivity(raw []byte) error {
 		return err
 	}
 	if a.Name == nil {
-		return errors.New("it has no name")
+		return errors.New("name is required")
 	}
 	return nil
 }

@@ -17,12 +17,12 @@ func TestCompletePresence(t *testing.T) {
 		}
 	}
 	for raw, want := range map[string]string{
-		`{"foo":"bar"}`: "is no status", `{"status":"asleep"}`: "is no status", `[]`: "cannot unmarshal", `{`: "unexpected end", `null`: "is no status",
-		`{"status":"idle","activities":{}}`: "activities", `{"status":"idle","activities":["x"]}`: "activity 1", `{"status":"idle","activities":[null]}`: "no name",
-		`{"status":"idle","activities":[{"name":"a"},{"type":0}]}`: "activity 2: it has no name", `{"status":"idle","activities":[{"name":1}]}`: "name",
+		`{"foo":"bar"}`: "unknown status", `{"status":"asleep"}`: "unknown status", `[]`: "cannot unmarshal", `{`: "unexpected end", `null`: "unknown status",
+		`{"status":"idle","activities":{}}`: "activities", `{"status":"idle","activities":["x"]}`: "activity 1", `{"status":"idle","activities":[null]}`: "name is required",
+		`{"status":"idle","activities":[{"name":"a"},{"type":0}]}`: "activity 2: name is required", `{"status":"idle","activities":[{"name":1}]}`: "name",
 		`{"status":"idle","since":"now"}`: "invalid number", `{"status":"idle","afk":"no"}`: "afk",
-		`{"status":"idle","activities":[{"name":"` + strings.Repeat("x", 36_000) + `"}]}`: "may have 3500",
-		`{"status":"idle","activities":[{"name":"` + strings.Repeat("<", 600) + `"}]}`:    "may have 3500", // six bytes each on the way
+		`{"status":"idle","activities":[{"name":"` + strings.Repeat("x", 36_000) + `"}]}`: "limit is 3500",
+		`{"status":"idle","activities":[{"name":"` + strings.Repeat("<", 600) + `"}]}`:    "limit is 3500", // six bytes each on the way
 	} {
 		if _, err := CompletePresence([]byte(raw)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s: %v, want %q", raw, err, want)

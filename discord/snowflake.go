@@ -15,7 +15,7 @@ const Epoch = 1420070400000
 const timestampShift = 22
 
 // ErrSnowflake is returned when a text is not a decimal unsigned 64-bit number.
-var ErrSnowflake = errors.New("not a snowflake")
+var ErrSnowflake = errors.New("invalid snowflake ID")
 
 // Snowflake is the id of anything in Discord. In JSON it is a string, because
 // JavaScript cannot hold 64 bits in a number.

@@ -14,10 +14,10 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// turn overlays the caches while one event is handled. disgo's handlers read the old object from
-// the cache, put the new one in, and call the listeners. But the replicated cache has already
-// applied the event, so turn shows the old object until the handler puts the new one in.
-type turn struct {
+// overlay sits on top of the caches while one event is handled. disgo's handlers read the old object from the cache,
+// put the new one in, and call the listeners. But the replicated cache has already applied the event, so the overlay
+// shows the old object until the handler puts the new one in.
+type overlay struct {
 	kind   kinds.Kind // kind of the object in before
 	before []byte     // the object before the event; nil if there is none, or once replaced
 	guild  snowflake.ID
@@ -30,20 +30,30 @@ type turn struct {
 
 // kindOf maps update and delete events to the kind of object that they change.
 var kindOf = map[gateway.EventType]kinds.Kind{
-	gateway.EventTypeGuildUpdate: kinds.Guilds, gateway.EventTypeGuildDelete: kinds.Guilds,
-	gateway.EventTypeGuildRoleUpdate: kinds.Roles, gateway.EventTypeGuildRoleDelete: kinds.Roles,
-	gateway.EventTypeChannelUpdate: kinds.Channels, gateway.EventTypeChannelDelete: kinds.Channels,
-	gateway.EventTypeThreadUpdate: kinds.Channels, gateway.EventTypeThreadDelete: kinds.Channels,
-	gateway.EventTypeGuildMemberUpdate: kinds.Members, gateway.EventTypeGuildMemberRemove: kinds.Members,
-	gateway.EventTypePresenceUpdate: kinds.Presences, gateway.EventTypeVoiceStateUpdate: kinds.VoiceStates,
-	gateway.EventTypeGuildScheduledEventUpdate: kinds.ScheduledEvents, gateway.EventTypeGuildScheduledEventDelete: kinds.ScheduledEvents,
-	gateway.EventTypeStageInstanceUpdate: kinds.StageInstances, gateway.EventTypeStageInstanceDelete: kinds.StageInstances,
-	gateway.EventTypeGuildSoundboardSoundUpdate: kinds.SoundboardSounds, gateway.EventTypeGuildSoundboardSoundDelete: kinds.SoundboardSounds,
-	gateway.EventTypeMessageUpdate: kinds.Messages, gateway.EventTypeMessageDelete: kinds.Messages,
+	gateway.EventTypeGuildUpdate:                kinds.Guilds,
+	gateway.EventTypeGuildDelete:                kinds.Guilds,
+	gateway.EventTypeGuildRoleUpdate:            kinds.Roles,
+	gateway.EventTypeGuildRoleDelete:            kinds.Roles,
+	gateway.EventTypeChannelUpdate:              kinds.Channels,
+	gateway.EventTypeChannelDelete:              kinds.Channels,
+	gateway.EventTypeThreadUpdate:               kinds.Channels,
+	gateway.EventTypeThreadDelete:               kinds.Channels,
+	gateway.EventTypeGuildMemberUpdate:          kinds.Members,
+	gateway.EventTypeGuildMemberRemove:          kinds.Members,
+	gateway.EventTypePresenceUpdate:             kinds.Presences,
+	gateway.EventTypeVoiceStateUpdate:           kinds.VoiceStates,
+	gateway.EventTypeGuildScheduledEventUpdate:  kinds.ScheduledEvents,
+	gateway.EventTypeGuildScheduledEventDelete:  kinds.ScheduledEvents,
+	gateway.EventTypeStageInstanceUpdate:        kinds.StageInstances,
+	gateway.EventTypeStageInstanceDelete:        kinds.StageInstances,
+	gateway.EventTypeGuildSoundboardSoundUpdate: kinds.SoundboardSounds,
+	gateway.EventTypeGuildSoundboardSoundDelete: kinds.SoundboardSounds,
+	gateway.EventTypeMessageUpdate:              kinds.Messages,
+	gateway.EventTypeMessageDelete:              kinds.Messages,
 }
 
-func newTurn(c *botnode.Context, data gateway.EventData) *turn {
-	t := &turn{guild: c.Origin().Guild}
+func newOverlay(c *botnode.Context, data gateway.EventData) *overlay {
+	t := &overlay{guild: c.Origin().Guild}
 	if kind, ok := kindOf[gateway.EventType(c.Event())]; ok {
 		t.kind, t.before = kind, c.Before()
 	}
@@ -79,7 +89,7 @@ type ids struct {
 }
 
 // old returns the object from before the event, if it is the one asked for.
-func (t *turn) old(kind kinds.Kind, id snowflake.ID) []byte {
+func (t *overlay) old(kind kinds.Kind, id snowflake.ID) []byte {
 	if t != nil && t.bulk != nil && kind == kinds.Messages {
 		return t.bulk[id]
 	}
@@ -106,17 +116,17 @@ func (t *turn) old(kind kinds.Kind, id snowflake.ID) []byte {
 }
 
 // replaced notes that the new object has been put in.
-func (t *turn) replaced(kind kinds.Kind) {
+func (t *overlay) replaced(kind kinds.Kind) {
 	if t != nil && t.kind == kind {
 		t.before = nil
 	}
 }
 
-// grouped implements disgo's GroupedCache over one kind of the replicated caches. Writes only
-// affect what the turn shows.
+// grouped implements disgo's GroupedCache over one kind of the replicated caches. Writes only affect what the overlay
+// shows.
 type grouped[T any] struct {
 	v    *botnode.Cache
-	t    *turn
+	t    *overlay
 	kind kinds.Kind
 	get  func(group, id snowflake.ID) (T, error)
 	list func(group snowflake.ID) iter.Seq2[T, error]
@@ -197,10 +207,10 @@ func (c *grouped[T]) All() iter.Seq2[snowflake.ID, T] {
 }
 
 // GroupAll implements cache.GroupedCache.
-func (c *grouped[T]) GroupAll(group snowflake.ID) iter.Seq[T] { return good(c.list(group)) }
+func (c *grouped[T]) GroupAll(group snowflake.ID) iter.Seq[T] { return skipErrors(c.list(group)) }
 
-// good skips the elements that have an error.
-func good[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
+// skipErrors skips the elements that have an error.
+func skipErrors[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for v, err := range seq {
 			if err == nil && !yield(v) {
@@ -211,7 +221,7 @@ func good[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
 }
 
 // newCaches makes disgo's caches over the replicated ones. t may be nil.
-func newCaches(v *botnode.Cache, t *turn) cache.Caches {
+func newCaches(v *botnode.Cache, t *overlay) cache.Caches {
 	g := snowflake.ID(0)
 	if t != nil {
 		g = t.guild
@@ -224,26 +234,36 @@ func newCaches(v *botnode.Cache, t *turn) cache.Caches {
 		cache.WithSelfUserCache(selfUser{v}),
 		cache.WithGuildCache(newGuildCache(v, t)),
 		cache.WithChannelCache(newChannelCache(v, t)),
-		cache.WithStageInstanceCache(cache.NewStageInstanceCache(
-			&grouped[discord.StageInstance]{v, t, kinds.StageInstances, v.StageInstance, v.StageInstances, nil})),
-		cache.WithGuildScheduledEventCache(cache.NewGuildScheduledEventCache(
-			&grouped[discord.GuildScheduledEvent]{v, t, kinds.ScheduledEvents, v.ScheduledEvent, v.ScheduledEvents, nil})),
-		cache.WithGuildSoundboardSoundCache(cache.NewGuildSoundboardSoundCache(
-			&grouped[discord.SoundboardSound]{v, t, kinds.SoundboardSounds, v.SoundboardSound, v.SoundboardSounds, nil})),
-		cache.WithRoleCache(cache.NewRoleCache(
-			&grouped[discord.Role]{v, t, kinds.Roles, v.Role, v.Roles, func(r *discord.Role) { r.GuildID = g }})),
-		cache.WithMemberCache(cache.NewMemberCache(
-			&grouped[discord.Member]{v, t, kinds.Members, v.Member, v.Members, func(m *discord.Member) { m.GuildID = g }})),
-		cache.WithPresenceCache(cache.NewPresenceCache(
-			&grouped[discord.Presence]{v, t, kinds.Presences, v.Presence, v.Presences, func(p *discord.Presence) { p.GuildID = g }})),
-		cache.WithVoiceStateCache(cache.NewVoiceStateCache(
-			&grouped[discord.VoiceState]{v, t, kinds.VoiceStates, v.VoiceState, v.VoiceStates, func(s *discord.VoiceState) { s.GuildID = g }})),
-		cache.WithMessageCache(cache.NewMessageCache(
-			&grouped[discord.Message]{v, t, kinds.Messages, v.Message, messages, nil})),
-		cache.WithEmojiCache(cache.NewEmojiCache(
-			&grouped[discord.Emoji]{v, t, kinds.Emojis, v.Emoji, v.Emojis, nil})),
-		cache.WithStickerCache(cache.NewStickerCache(
-			&grouped[discord.Sticker]{v, t, kinds.Stickers, v.Sticker, v.Stickers, nil})),
+		cache.WithStageInstanceCache(cache.NewStageInstanceCache(&grouped[discord.StageInstance]{
+			v, t, kinds.StageInstances, v.StageInstance, v.StageInstances, nil,
+		})),
+		cache.WithGuildScheduledEventCache(cache.NewGuildScheduledEventCache(&grouped[discord.GuildScheduledEvent]{
+			v, t, kinds.ScheduledEvents, v.ScheduledEvent, v.ScheduledEvents, nil,
+		})),
+		cache.WithGuildSoundboardSoundCache(cache.NewGuildSoundboardSoundCache(&grouped[discord.SoundboardSound]{
+			v, t, kinds.SoundboardSounds, v.SoundboardSound, v.SoundboardSounds, nil,
+		})),
+		cache.WithRoleCache(cache.NewRoleCache(&grouped[discord.Role]{
+			v, t, kinds.Roles, v.Role, v.Roles, func(r *discord.Role) { r.GuildID = g },
+		})),
+		cache.WithMemberCache(cache.NewMemberCache(&grouped[discord.Member]{
+			v, t, kinds.Members, v.Member, v.Members, func(m *discord.Member) { m.GuildID = g },
+		})),
+		cache.WithPresenceCache(cache.NewPresenceCache(&grouped[discord.Presence]{
+			v, t, kinds.Presences, v.Presence, v.Presences, func(p *discord.Presence) { p.GuildID = g },
+		})),
+		cache.WithVoiceStateCache(cache.NewVoiceStateCache(&grouped[discord.VoiceState]{
+			v, t, kinds.VoiceStates, v.VoiceState, v.VoiceStates, func(s *discord.VoiceState) { s.GuildID = g },
+		})),
+		cache.WithMessageCache(cache.NewMessageCache(&grouped[discord.Message]{
+			v, t, kinds.Messages, v.Message, messages, nil,
+		})),
+		cache.WithEmojiCache(cache.NewEmojiCache(&grouped[discord.Emoji]{
+			v, t, kinds.Emojis, v.Emoji, v.Emojis, nil,
+		})),
+		cache.WithStickerCache(cache.NewStickerCache(&grouped[discord.Sticker]{
+			v, t, kinds.Stickers, v.Sticker, v.Stickers, nil,
+		})),
 	)
 }
 

@@ -76,7 +76,7 @@ func first[T any](seq func(func(T) bool)) (v T) {
 }
 
 // deliver has disgo's handler of an event run with the caches of a turn.
-func deliver(t *testing.T, turn *turn, event gateway.EventType, d string, listeners ...bot.EventListener) {
+func deliver(t *testing.T, turn *overlay, event gateway.EventType, d string, listeners ...bot.EventListener) {
 	t.Helper()
 	b := botnode.New()
 	client, err := New(b, "", bot.WithDefaultGateway(), bot.WithEventListeners(listeners...))
@@ -96,19 +96,19 @@ func deliver(t *testing.T, turn *turn, event gateway.EventType, d string, listen
 func TestListenersGetOldObjects(t *testing.T) {
 	t.Parallel()
 	var got []string
-	deliver(t, &turn{kind: kinds.Members, guild: 100, before: []byte(`{"user":{"id":"1","username":"ann"},"nick":"old"}`)},
+	deliver(t, &overlay{kind: kinds.Members, guild: 100, before: []byte(`{"user":{"id":"1","username":"ann"},"nick":"old"}`)},
 		gateway.EventTypeGuildMemberUpdate, `{"guild_id":"100","user":{"id":"1","username":"ann"},"nick":"new","roles":[]}`,
 		bot.NewListenerFunc(func(e *events.GuildMemberUpdate) {
 			now, _ := e.Client().Caches.Member(100, 1)
 			got = append(got, fmt.Sprint(*e.OldMember.Nick, e.OldMember.GuildID, *e.Member.Nick, *now.Nick))
 		}))
-	deliver(t, &turn{kind: kinds.Channels, guild: 100, before: []byte(`{"id":"201","type":0,"name":"old name"}`)},
+	deliver(t, &overlay{kind: kinds.Channels, guild: 100, before: []byte(`{"id":"201","type":0,"name":"old name"}`)},
 		gateway.EventTypeChannelUpdate, `{"id":"201","guild_id":"100","type":0,"name":"new name"}`,
 		bot.NewListenerFunc(func(e *events.GuildChannelUpdate) {
 			now, _ := e.Client().Caches.Channel(201)
 			got = append(got, fmt.Sprint(e.OldChannel.Name(), e.OldChannel.GuildID(), e.Channel.Name(), now.Name()))
 		}))
-	deliver(t, &turn{kind: kinds.Guilds, guild: 77, leaving: true, before: []byte(`{"id":"77","name":"left"}`)},
+	deliver(t, &overlay{kind: kinds.Guilds, guild: 77, leaving: true, before: []byte(`{"id":"77","name":"left"}`)},
 		gateway.EventTypeGuildDelete, `{"id":"77"}`,
 		bot.NewListenerFunc(func(e *events.GuildLeave) {
 			_, still := e.Client().Caches.Guild(77)
@@ -118,7 +118,7 @@ func TestListenersGetOldObjects(t *testing.T) {
 			}
 			got = append(got, fmt.Sprint(e.Guild.Name, " ", still, n))
 		}))
-	deliver(t, &turn{guild: 100, bulk: byID([]byte(`[{"id":"5","content":"first"},{"id":"6","content":"second"}]`))},
+	deliver(t, &overlay{guild: 100, bulk: byID([]byte(`[{"id":"5","content":"first"},{"id":"6","content":"second"}]`))},
 		gateway.EventTypeMessageDeleteBulk, `{"ids":["6","4","5"],"channel_id":"201","guild_id":"100"}`,
 		bot.NewListenerFunc(func(e *events.MessageDelete) { got = append(got, e.Message.Content) }))
 	want := []string{"old100newnew", "old name100new namenew name", "left false 2", "second", "", "first"}
@@ -135,7 +135,7 @@ func TestGuildsAreReadyOrJoined(t *testing.T) {
 	t.Parallel()
 	for _, unready := range []bool{true, false} {
 		var got string
-		deliver(t, &turn{guild: 100, unready: unready}, gateway.EventTypeGuildCreate, home,
+		deliver(t, &overlay{guild: 100, unready: unready}, gateway.EventTypeGuildCreate, home,
 			bot.NewListenerFunc(func(*events.GuildReady) { got += "ready" }),
 			bot.NewListenerFunc(func(*events.GuildJoin) { got += "joined" }))
 		if want := map[bool]string{true: "ready", false: "joined"}[unready]; got != want {

@@ -13,9 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // example is the program examples/disgobot, which TestMain builds.
@@ -45,7 +46,6 @@ type programs struct {
 	s     *sim.Server
 	bin   string
 	dir   string
-	ports testproc.Ports
 	procs map[string]*testproc.Proc
 	http  map[string]string
 }
@@ -63,7 +63,7 @@ func newPrograms(t *testing.T, s *sim.Server) *programs {
 
 func (p *programs) addr() string {
 	p.t.Helper()
-	a, err := p.ports.Addr()
+	a, err := freeport.Addr()
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func (p *programs) start(id string, args ...string) {
 	p.procs[id] = proc
 }
 
-func (p *programs) status(ctx context.Context, id string) (st admin.Status, err error) {
+func (p *programs) status(ctx context.Context, id string) (st api.Status, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.http[id]+"/v1/status", nil)
 	if err != nil {
 		return st, err

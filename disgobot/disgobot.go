@@ -17,12 +17,12 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord"
 	limits "github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/restclient"
+	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/shard"
 )
 
-// ErrNoGateway is returned by New for a client that would connect to nothing.
-var ErrNoGateway = errors.New("disgobot: the client has no gateway: give bot.WithDefaultGateway, " +
+// ErrNoGateway is returned by New if the options configure neither a gateway nor a shard manager.
+var ErrNoGateway = errors.New("disgobot: the client has no gateway: pass bot.WithDefaultGateway, " +
 	"bot.WithGatewayConfigOpts or bot.WithShardManagerConfigOpts")
 
 // handlerPrefix prefixes the names of the handlers that feed a client, one per event type.
@@ -44,10 +44,10 @@ type adapter struct {
 // cluster's configuration, whatever the options say. Caches and the gateway in
 // the options are replaced.
 //
-// The REST options hold, but for the API's address and the rate limiter, which are the node's. Those of
-// bot.WithRestClientConfigOpts are added to b.RESTOptions. Without rest.WithDefaultAllowedMentions,
-// messages ping whom b.AllowedMentions says: by default users only, where disgo pings everyone. A client
-// of bot.WithRest or bot.WithRestClient is replaced, with a warning.
+// The REST options apply, except for the API's address and the rate limiter, which are the node's. Those of
+// bot.WithRestClientConfigOpts are added to b.RESTOptions. Without rest.WithDefaultAllowedMentions, b.AllowedMentions
+// decides who is pinged: by default users only, where disgo pings everyone. A client of bot.WithRest or
+// bot.WithRestClient is replaced, with a warning.
 //
 // token is the token that the node uses. It may be empty for commands that only talk to a node; the
 // client's ApplicationID is then 0. Until b's node has started, the client's REST calls go to
@@ -62,10 +62,8 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	if token == "" {
 		token = noToken
 	}
-	// This first client only supplies the REST client that the options describe. Because it is
-	// given a gateway, disgo makes no network request.
-	nowhere := newGateway(b, allShards, nil)
-	plain, err := disgo.New(token, append(slices.Clone(opts), bot.WithGateway(nowhere), bot.WithShardManager(&shardManager{b: b}))...)
+	// This first client only supplies the REST client that the options describe.
+	plain, err := offlineClient(b, token, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +74,7 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 		return nil, err
 	}
 	client.EventManager = newListeners(client.EventManager, func() (bot.EventManager, error) {
-		more, err := disgo.New(token, append(slices.Clone(opts), bot.WithGateway(nowhere), bot.WithShardManager(&shardManager{b: b}))...)
+		more, err := offlineClient(b, token, opts)
 		if err != nil {
 			return nil, err
 		}
@@ -107,6 +105,14 @@ func New(b *botnode.Bot, token string, opts ...bot.ConfigOpt) (*bot.Client, erro
 	return client, nil
 }
 
+// offlineClient builds a disgo client. Because it is given a gateway, disgo makes no network request.
+func offlineClient(b *botnode.Bot, token string, opts []bot.ConfigOpt) (*bot.Client, error) {
+	offline := []bot.ConfigOpt{
+		bot.WithGateway(newGateway(b, allShards, nil)), bot.WithShardManager(&shardManager{b: b}),
+	}
+	return disgo.New(token, slices.Concat(opts, offline)...)
+}
+
 // noToken is a placeholder token with application id 0, for commands that only talk to a node. No
 // node starts without a real token.
 const noToken = "MA"
@@ -122,7 +128,9 @@ func (noGateway) GetGateway(...rest.RequestOpt) (*dgo.Gateway, error) {
 
 // GetGatewayBot implements rest.Rest.
 func (noGateway) GetGatewayBot(...rest.RequestOpt) (*dgo.GatewayBot, error) {
-	return &dgo.GatewayBot{URL: gateway.URL, Shards: 1, SessionStartLimit: dgo.SessionStartLimit{MaxConcurrency: 1}}, nil
+	return &dgo.GatewayBot{
+		URL: gateway.URL, Shards: 1, SessionStartLimit: dgo.SessionStartLimit{MaxConcurrency: 1},
+	}, nil
 }
 
 // wanted reports whether to register a handler for an event type. It excludes events that only a
@@ -154,34 +162,35 @@ func (a *adapter) handle(c *botnode.Context) error {
 	if err != nil {
 		return err
 	}
-	turn := &turnClient{Client: api, after: a.client.Rest}
+	run := &runClient{Client: api, after: a.client.Rest}
 	client := *a.client
-	client.Rest = rest.New(turn, a.restOpts...)
-	client.Caches = newCaches(c.Cache(), newTurn(c, data))
+	client.Rest = rest.New(run, a.restOpts...)
+	client.Caches = newCaches(c.Cache(), newOverlay(c, data))
 	index, _ := c.Shard()
-	a.handlers[t].HandleGatewayEvent(&client, int(c.Position()), index, data) //nolint:gosec // positions are far below 2^63
-	turn.over.Store(true)
+	sequence := int(c.Position()) //nolint:gosec // positions are far below 2^63
+	a.handlers[t].HandleGatewayEvent(&client, sequence, index, data)
+	run.finished.Store(true)
 	if err := c.Err(); err != nil {
 		return context.Cause(c)
 	}
-	if refused := turn.refused.Load(); refused != nil {
+	if refused := run.refused.Load(); refused != nil {
 		return *refused
 	}
 	return nil
 }
 
-// turnClient sends requests as part of an event's turn. Once the turn is over it sends them outside
-// any turn, because goroutines that a listener started may still run.
-type turnClient struct {
+// runClient sends requests as part of an event's run. Once the run is over it sends them outside any run, because
+// goroutines that a listener started may still run.
+type runClient struct {
 	rest.Client
-	after   rest.Client
-	over    atomic.Bool
-	refused atomic.Pointer[error] // error of the first refused request; a later turn sends it again
+	after    rest.Client
+	finished atomic.Bool
+	refused  atomic.Pointer[error] // error of the first refused request; a later run sends it again
 }
 
 // Do implements rest.Client.
-func (t *turnClient) Do(endpoint *rest.CompiledEndpoint, body, into any, opts ...rest.RequestOpt) error {
-	if t.over.Load() {
+func (t *runClient) Do(endpoint *rest.CompiledEndpoint, body, into any, opts ...rest.RequestOpt) error {
+	if t.finished.Load() {
 		return t.after.Do(endpoint, body, into, opts...)
 	}
 	err := t.Client.Do(endpoint, body, into, opts...)

@@ -8,12 +8,12 @@
 //	...
 //	err = client.OpenGateway(ctx) // as before; the node connects
 //	...
-//	botnode.Main(b)
+//	b.Main()
 //
 // Its events then come from the replicated journal, its caches are the
 // replicated ones, and its REST calls go through the node's limiter.
 //
-// # What holds
+// # Guarantees
 //
 //   - Each event reaches the listeners at least once, on one node at a time, in its guild's order.
 //     As for any botnode handler, it is repeated only after a node dies or goes silent, or a call
@@ -28,11 +28,10 @@
 //   - A presence, once set, is kept for later sessions. Requests for members and voice states go to
 //     the shard's owner.
 //
-// # What does not
+// # Limitations
 //
-//   - Goroutines that a listener starts, and listeners of a client with
-//     asynchronous events: the event may count as handled before they have done
-//     anything, so a death loses their work. Their calls after the listeners have
+//   - Goroutines that a listener starts, and listeners of a client with asynchronous events: the event may count as
+//     handled before they have done anything, so a node failure loses their work. Their calls after the listeners have
 //     returned aren't recognized as repeats.
 //   - A client kept in a variable works, but its calls belong to no event.
 //   - Errors and panics of listeners: disgo's listeners return no error, and disgo logs panics. The

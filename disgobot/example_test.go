@@ -34,6 +34,6 @@ func Example() {
 		return
 	}
 	if len(os.Args) > 1 && os.Args[1] == "start" {
-		botnode.Main(b) // a program calls only this
+		b.Main() // a program calls only this
 	}
 }

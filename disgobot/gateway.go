@@ -94,7 +94,7 @@ func (g *clusterGateway) Send(ctx context.Context, op gateway.Opcode, data gatew
 			g.mu.Lock()
 			g.presence = &p
 			g.mu.Unlock()
-			data = whole(p)
+			data = completePresence(p)
 		}
 	case gateway.OpcodeVoiceStateUpdate, gateway.OpcodeRequestGuildMembers:
 		var err error
@@ -104,14 +104,14 @@ func (g *clusterGateway) Send(ctx context.Context, op gateway.Opcode, data gatew
 	case gateway.OpcodeRequestSoundboardSounds:
 		return g.requestSounds(ctx, data)
 	default:
-		return fmt.Errorf("disgobot: op %d is the node's to send", op)
+		return fmt.Errorf("disgobot: can't send opcode %d: the node manages the gateway connection", op)
 	}
 	return g.b.SendGateway(ctx, shard, discord.Opcode(op), data)
 }
 
-// whole fills in the fields that disgo's options leave out. Discord requires a status, and the
+// completePresence fills in the fields that disgo's options leave out. Discord requires a status, and the
 // presence is stored: an incomplete one would end every later session.
-func whole(p gateway.MessageDataPresenceUpdate) gateway.MessageDataPresenceUpdate {
+func completePresence(p gateway.MessageDataPresenceUpdate) gateway.MessageDataPresenceUpdate {
 	if p.Status == "" {
 		p.Status = dgo.OnlineStatusOnline
 	}
@@ -131,7 +131,7 @@ func (g *clusterGateway) shardOf(data gateway.MessageData) (int, error) {
 		GuildID snowflake.ID `json:"guild_id"`
 	}
 	if err := json.Unmarshal(raw, &of); err != nil || of.GuildID == 0 {
-		return 0, fmt.Errorf("disgobot: a %T names no guild", data)
+		return 0, fmt.Errorf("disgobot: payload %T has no guild ID", data)
 	}
 	n := g.b.Shards()
 	if n == 0 {
@@ -144,7 +144,7 @@ func (g *clusterGateway) shardOf(data gateway.MessageData) (int, error) {
 func (g *clusterGateway) requestSounds(ctx context.Context, data gateway.MessageData) error {
 	req, ok := data.(gateway.MessageDataRequestSoundboardSounds)
 	if !ok {
-		return fmt.Errorf("disgobot: a %T is no request for sounds", data)
+		return fmt.Errorf("disgobot: invalid payload type %T for a soundboard sounds request", data)
 	}
 	n := g.b.Shards()
 	if n == 0 {

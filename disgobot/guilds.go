@@ -31,7 +31,7 @@ func (c *flat[T]) Remove(id snowflake.ID) (T, bool) { return c.grouped.Remove(0,
 func (c *flat[T]) RemoveIf(cache.FilterFunc[T]) {}
 
 // All implements cache.Cache.
-func (c *flat[T]) All() iter.Seq[T] { return good(c.all()) }
+func (c *flat[T]) All() iter.Seq[T] { return skipErrors(c.all()) }
 
 // Aliases for embedding: each interface has a method of its own name, which the field would hide.
 type (
@@ -43,20 +43,23 @@ type (
 type guildCache struct {
 	guildsBelow
 	v *botnode.Cache
-	t *turn
+	t *overlay
 }
 
-func newGuildCache(v *botnode.Cache, t *turn) cache.GuildCache {
+func newGuildCache(v *botnode.Cache, t *overlay) cache.GuildCache {
 	guilds := &flat[discord.Guild]{
-		grouped: grouped[discord.Guild]{v: v, t: t, kind: kinds.Guilds, get: func(_, id snowflake.ID) (discord.Guild, error) { return v.Guild(id) }},
-		all:     v.Guilds,
+		grouped: grouped[discord.Guild]{
+			v: v, t: t, kind: kinds.Guilds,
+			get: func(_, id snowflake.ID) (discord.Guild, error) { return v.Guild(id) },
+		},
+		all: v.Guilds,
 	}
 	none := cache.NewSet[snowflake.ID]()
 	return &guildCache{guildsBelow: cache.NewGuildCache(guilds, none, none), v: v, t: t}
 }
 
-// IsGuildUnready implements cache.GuildCache: it reports whether this turn's GUILD_CREATE is for a
-// guild that the bot was already in.
+// IsGuildUnready implements cache.GuildCache: it reports whether this run's GUILD_CREATE is for a guild that the bot
+// was already in.
 func (c *guildCache) IsGuildUnready(id snowflake.ID) bool {
 	return c.t != nil && c.t.unready && c.t.guild == id
 }
@@ -99,10 +102,10 @@ func (c *channel) UnmarshalJSON(b []byte) error {
 type channelCache struct {
 	channelsBelow
 	v *botnode.Cache
-	t *turn
+	t *overlay
 }
 
-func newChannelCache(v *botnode.Cache, t *turn) cache.ChannelCache {
+func newChannelCache(v *botnode.Cache, t *overlay) cache.ChannelCache {
 	return &channelCache{channelsBelow: cache.NewChannelCache(&channels{v, t}), v: v, t: t}
 }
 
@@ -129,12 +132,12 @@ func (c *channelCache) RemoveChannelsByGuildID(snowflake.ID) {
 
 func guildChannels(v *botnode.Cache, guild snowflake.ID) iter.Seq[discord.GuildChannel] {
 	return func(yield func(discord.GuildChannel) bool) {
-		for ch := range good(v.Channels(guild)) {
+		for ch := range skipErrors(v.Channels(guild)) {
 			if !yield(ch) {
 				return
 			}
 		}
-		for th := range good(v.Threads(guild)) {
+		for th := range skipErrors(v.Threads(guild)) {
 			if !yield(th) {
 				return
 			}
@@ -145,7 +148,7 @@ func guildChannels(v *botnode.Cache, guild snowflake.ID) iter.Seq[discord.GuildC
 // channels holds channels and threads, which the replicated caches keep apart.
 type channels struct {
 	v *botnode.Cache
-	t *turn
+	t *overlay
 }
 
 // Get implements cache.Cache.
@@ -189,7 +192,7 @@ func (c *channels) Len() int {
 // All implements cache.Cache.
 func (c *channels) All() iter.Seq[discord.GuildChannel] {
 	return func(yield func(discord.GuildChannel) bool) {
-		for o := range good(c.v.Raw().All(kinds.Guilds)) {
+		for o := range skipErrors(c.v.Raw().All(kinds.Guilds)) {
 			for ch := range guildChannels(c.v, o.Group) {
 				if !yield(ch) {
 					return

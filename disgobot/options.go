@@ -36,10 +36,10 @@ func readRESTConfig[Config any, Option ~func(*Config)](opts []Option) (out restC
 	return out, nil
 }
 
-// warnReplaced tells of a REST client that the author has built: its options can't be read.
+// warnReplaced warns of a REST client that the author has built: its options can't be read.
 func (c restConfig) warnReplaced(client *bot.Client) {
 	if c.Rest != nil || c.RestClient != nil {
-		client.Logger.Warn("disgobot: the node replaces the client of bot.WithRest or bot.WithRestClient: " +
-			"give its options by bot.WithRestConfigOpts and bot.WithRestClientConfigOpts")
+		client.Logger.Warn("disgobot: the REST client set with bot.WithRest or bot.WithRestClient is ignored: " +
+			"pass its options with bot.WithRestConfigOpts and bot.WithRestClientConfigOpts")
 	}
 }

@@ -2,46 +2,22 @@ package fsm
 
 import (
 	"maps"
-	"slices"
+
+	"github.com/botnode/botnode/internal/access"
 )
 
-// AdminRight says what the holder of an admin token may do at the admin API. Each right includes
-// the ones before it.
-type AdminRight uint8
+// AdminRight says what the holder of an admin token may do. Each right includes the ones before it.
+type AdminRight = access.AdminRight
 
 // The rights of an admin token.
 const (
-	// AdminRead lets its holder read everything but secrets.
-	AdminRead AdminRight = iota + 1
-	// AdminOperate lets its holder run the cluster, too: move, drain, configure.
-	AdminOperate
-	// AdminAll lets its holder do everything: hand out and change secrets, and permanently change
-	// the cluster's membership.
-	AdminAll
+	AdminRead    = access.AdminRead    // read everything but secrets
+	AdminOperate = access.AdminOperate // run the cluster, too: move, drain, configure
+	AdminAll     = access.AdminAll     // also manage secrets and the cluster's membership
 )
 
-// adminRightNames are the names of the rights, as operators write them.
-var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", AdminAll: "admin"}
-
-// String returns the right's name.
-func (r AdminRight) String() string {
-	if int(r) < len(adminRightNames) {
-		return adminRightNames[r]
-	}
-	return "unknown"
-}
-
-// Covers reports whether r includes want.
-func (r AdminRight) Covers(want AdminRight) bool { return r >= want }
-
-// ParseAdminRight reads what String writes.
-func ParseAdminRight(name string) (AdminRight, bool) {
-	i := slices.Index(adminRightNames[:], name)
-	if i <= 0 {
-		return 0, false
-	}
-	return AdminRight(i), true //nolint:gosec // one of three
-}
+// ParseAdminRight parses "read", "operator" or "admin".
+func ParseAdminRight(name string) (AdminRight, bool) { return access.ParseAdminRight(name) }
 
 // AdminToken authenticates operators and their tools at the admin API. The state has only its hash.
 type AdminToken struct {
@@ -81,9 +57,9 @@ func (t *AdminTokens) Token(name string) (AdminToken, bool) {
 // List returns the admin tokens by name.
 func (t *AdminTokens) List() []AdminToken { return sortedValues(t.byName) }
 
-// keysLeft reports whether tokens could still be made and revoked without the named one: either a
+// manageableWithout reports whether tokens could still be made and revoked without the named one: either a
 // token with all rights and no expiry remains, or no token remains and the API is open.
-func (t *AdminTokens) keysLeft(without string) bool {
+func (t *AdminTokens) manageableWithout(without string) bool {
 	for name, k := range t.byName {
 		if name != without && k.Right == AdminAll && k.Expires == 0 {
 			return true
@@ -148,19 +124,22 @@ func (c *PutAdminToken) apply(s *State) Result {
 	had, known := t.byName[k.Name]
 	switch {
 	case k.Name == "" || len(k.Name) > MaxAdminTokenName:
-		return refused("an admin token's name has 1 to 64 bytes")
+		return refused("admin token name must be 1 to 64 bytes long")
 	case k.Right < AdminRead || k.Right > AdminAll:
-		return refused("an admin token has one of the rights read, operator and admin")
+		return refused("invalid admin token right: must be \"read\", \"operator\" or \"admin\"")
 	case known && had == k:
 		return Result{Code: Old, Version: t.Rev}
 	case known:
-		return Result{Code: Conflict, Version: t.Rev, Msg: "there is an admin token of that name; revoke it first"}
+		return Result{
+			Code: Conflict, Version: t.Rev, Msg: "an admin token with that name already exists; revoke it first",
+		}
 	case c.Rev != t.Rev:
-		return Result{Code: Conflict, Version: t.Rev, Msg: "another admin token came or went meanwhile; try again"}
+		return Result{Code: Conflict, Version: t.Rev, Msg: "the admin tokens were modified concurrently; try again"}
 	case !t.Any() && (k.Right != AdminAll || k.Expires != 0):
-		return refused("the first admin token has the right admin and doesn't expire: from then on every request needs a token, and somebody must be able to make more")
+		return refused(
+			"the first admin token must have the admin right and no expiry, so that you can always manage tokens")
 	case len(t.byName) >= MaxAdminTokens:
-		return refused("there are 1000 admin tokens; revoke some")
+		return refused("limit of 1000 admin tokens reached; revoke some")
 	}
 	t.byName[k.Name] = k
 	t.Rev++
@@ -187,9 +166,10 @@ func (c *DropAdminToken) apply(s *State) Result {
 	k, ok := t.byName[c.Name]
 	switch {
 	case !ok || k.Hash != c.Hash:
-		return Result{Code: Old, Version: t.Rev, Msg: "there is no such admin token"}
-	case !t.keysLeft(c.Name):
-		return refused("it is the last admin token that has all rights for good; revoke the others first, or make another")
+		return Result{Code: Old, Version: t.Rev, Msg: "admin token not found"}
+	case !t.manageableWithout(c.Name):
+		return refused("can't revoke the last admin token that has the admin right and no expiry; " +
+			"first create another such token, or revoke all other tokens")
 	}
 	delete(t.byName, c.Name)
 	t.Rev++

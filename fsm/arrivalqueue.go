@@ -66,13 +66,13 @@ func (a *arrival) write(w *sectionWriter) {
 	}
 }
 
-// loadHeld restores a held event from a snapshot.
-func (s *State) loadHeld(r *reader) error {
+// loadQueuedEvent restores a queued event from a snapshot.
+func (s *State) loadQueuedEvent(r *reader) error {
 	at := cache.Arrival{Stage: r.byte(), At: int(r.uint())}
-	h := &held{Entry: decodeEntry(r), slices: r.bytes(), deep: r.bool()}
+	h := &queuedEvent{Entry: decodeEntry(r), slices: r.bytes(), deep: r.bool()}
 	b, sh, _ := s.shard(h.Bot, h.Shard)
 	if sh == nil || r.err != nil {
-		r.fail("an arrival of no shard")
+		r.fail("a queued event refers to an unknown shard")
 		return r.err
 	}
 	a := b.arrivals.of[h.Guild]
@@ -80,6 +80,6 @@ func (s *State) loadHeld(r *reader) error {
 		a = &arrival{guild: h.Guild, Arrival: at}
 		b.arrivals.add(a)
 	}
-	b.wait(a, h)
+	b.queueEvent(a, h)
 	return nil
 }

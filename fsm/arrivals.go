@@ -15,51 +15,52 @@ import (
 type arrival struct {
 	guild         discord.Snowflake
 	cache.Arrival // progress of the first event
-	events        []*held
+	events        []*queuedEvent
 }
 
-// held is an event that waits for its guild. It is immutable, and so is its entry, which has no position yet.
-type held struct {
+// queuedEvent is an event that waits for its guild. It is immutable, and so is its entry, which has no position yet.
+type queuedEvent struct {
 	*Entry
 	slices []byte // Event.Slices; only for a GUILD_CREATE
 	deep   bool
 }
 
-// releaseBytes bounds the held events that one step applies once their guild is complete.
+// releaseBytes bounds the queued events that one step applies once their guild is complete.
 const releaseBytes = 1 << 20
 
-// hold queues an event if its guild is being cached in steps, or has to be, and reports whether the
+// queueIfArriving queues an event if its guild is being cached in steps, or has to be, and reports whether the
 // event waits. An interaction doesn't: Discord wants its answer within three seconds. It is queued
 // only to cache its member again, which the older GUILD_CREATE would overwrite.
-func (b *Bot) hold(s *State, sh *Shard, in *intake, e *Event) bool {
+func (b *Bot) queueIfArriving(s *State, sh *Shard, in *intake, e *Event) bool {
 	a := b.arrivals.of[e.Guild]
 	if a == nil {
 		first := arrival{guild: e.Guild} // not on the heap: nearly all events end here
-		if e.Guild == 0 || !s.since(rulesArrivals) || !b.begins(s, &first, sh, e) {
+		if e.Guild == 0 || !s.hasRules(rulesArrivals) || !b.beginArrival(s, &first, sh, e) {
 			return false
 		}
 		a = new(first)
 		b.arrivals.add(a)
 		s.changes.Sweep = true
 	}
-	h := &held{deep: e.Deep, Entry: &Entry{
-		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type, Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw),
+	h := &queuedEvent{deep: e.Deep, Entry: &Entry{
+		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type, Guild: e.Guild,
+		Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw),
 		Runner: sh.Owner,
 	}}
 	waits := e.Type != discord.EventInteractionCreate
 	if waits {
-		h.Handlers = in.wanting(e)
+		h.Handlers = in.handlersFor(e)
 	}
 	if e.Type == discord.EventGuildCreate {
 		h.slices = slices.Clone(e.Slices)
 	}
-	b.wait(a, h)
+	b.queueEvent(a, h)
 	return waits
 }
 
-// remind queues what READY says of each guild that is being cached in steps. The held events belong
+// queueReadyGuilds queues what READY says of each guild that is being cached in steps. The queued events belong
 // to the previous session, and would otherwise make an unavailable guild available.
-func (b *Bot) remind(sh *Shard, ready []byte) {
+func (b *Bot) queueReadyGuilds(sh *Shard, ready []byte) {
 	if len(b.arrivals.queue) == 0 {
 		return
 	}
@@ -67,35 +68,36 @@ func (b *Bot) remind(sh *Shard, ready []byte) {
 		id := discord.Snowflake(jsonscan.ID(jsonscan.Get(guild, "id")))
 		if a := b.arrivals.of[id]; a != nil {
 			raw := slices.Concat([]byte(`{"guilds":[`), guild, []byte(`]}`))
-			b.wait(a, &held{Entry: &Entry{Bot: b.Name, Shard: sh.Key, Type: discord.EventReady, Guild: id, Raw: raw}})
+			entry := &Entry{Bot: b.Name, Shard: sh.Key, Type: discord.EventReady, Guild: id, Raw: raw}
+			b.queueEvent(a, &queuedEvent{Entry: entry})
 		}
 		return true
 	})
 }
 
-// wait appends an event to its arrival.
-func (b *Bot) wait(a *arrival, h *held) {
+// queueEvent appends an event to its arrival.
+func (b *Bot) queueEvent(a *arrival, h *queuedEvent) {
 	h.sum = h.digest(new(writer))
 	a.events = append(a.events, h)
 	b.waiting += h.memory()
 }
 
-// begins reports whether an event has to be taken in steps.
-func (b *Bot) begins(s *State, a *arrival, sh *Shard, e *Event) bool {
+// beginArrival reports whether an event has to be taken in steps.
+func (b *Bot) beginArrival(s *State, a *arrival, sh *Shard, e *Event) bool {
 	if e.Type == discord.EventGuildDelete {
-		return !e.Deep && s.since(rulesDepartures) && a.BeginRemoval(b.cache, e.Guild, e.Raw)
+		return !e.Deep && s.hasRules(rulesDepartures) && a.BeginRemoval(b.cache, e.Guild, e.Raw)
 	}
 	return !e.Deep && a.Begin(b.cache, int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw, e.Slices)
 }
 
-// arrive does the next step for the first queued guild. Once the guild is complete, its held events are applied.
+// stepArrival does the next step for the first queued guild. Once the guild is complete, its queued events are applied.
 // While any are left the bot must stay in the guild, since READY checks only guilds that the bot is in.
-func (b *Bot) arrive(s *State, most int) {
+func (b *Bot) stepArrival(s *State, most int) {
 	a := b.arrivals.queue[0]
 	_, in := b.cache.Home(a.guild)
 	for room := releaseBytes; len(a.events) > 0 && (room > 0 || !in); a.events = a.events[1:] {
 		h := a.events[0]
-		if !b.release(s, a, h, in, most) {
+		if !b.applyQueued(s, a, h, in, most) {
 			return
 		}
 		b.waiting -= h.memory()
@@ -107,15 +109,15 @@ func (b *Bot) arrive(s *State, most int) {
 	}
 }
 
-// release applies a held event, or returns false if that takes more steps. there says that the bot
+// applyQueued applies a queued event, or returns false if that takes more steps. there says that the bot
 // is in the guild.
-func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool {
-	sh, e := b.present(h), h.event()
+func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, there bool, most int) bool {
+	sh, e := b.currentShard(h), h.event()
 	in := &intake{at: h.At, sid: h.SID, handlers: handlerTable{h.Type: h.Handlers}}
 	if s.node(h.Runner) != nil {
 		in.runner = h.Runner // the handlers are those of its program
 	}
-	if !there { // an earlier held event has removed the guild
+	if !there { // an earlier queued event has removed the guild
 		b.noteInvitations(s, sh, e)
 	}
 	switch {
@@ -123,34 +125,34 @@ func (b *Bot) release(s *State, a *arrival, h *held, there bool, most int) bool 
 		if !a.Remove(b.cache, a.guild, most) {
 			return false
 		}
-		b.take(s, sh, in, e)
+		b.applyEvent(s, sh, in, e)
 	case a.Stage != 0:
-		if !a.Go(b.cache, h.Raw, h.slices, most) {
+		if !a.Step(b.cache, h.Raw, h.slices, most) {
 			return false
 		}
-		b.enter(s, sh, in, e, h.Handlers, nil)
-	case b.begins(s, a, sh, e): // the guild is created again, or removed
+		b.journalEvent(s, sh, in, e, h.Handlers, nil)
+	case b.beginArrival(s, a, sh, e): // the guild is created again, or removed
 		return false
 	case h.Type == discord.EventInteractionCreate, h.Type == discord.EventReady:
-		b.show(s, sh, e)
+		b.cacheEvent(s, sh, e)
 	case h.Type == discord.EventGuildDelete && !there && jsonscan.Get(h.Raw, "unavailable") == nil:
 		// The bot had left already when READY found the guild missing.
 	default:
-		b.take(s, sh, in, e)
+		b.applyEvent(s, sh, in, e)
 	}
 	return true
 }
 
-// present returns the event's current shard: the bot may have got more shards since.
-func (b *Bot) present(h *held) *Shard {
+// currentShard returns the event's current shard: the bot may have got more shards since.
+func (b *Bot) currentShard(h *queuedEvent) *Shard {
 	sh := b.shards[h.Shard]
-	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.gone(sh, h.Guild)) {
+	if now := b.shards[b.ShardOf(h.Guild)]; now != nil && (!b.inUse(sh) || b.guildMoved(sh, h.Guild)) {
 		return now
 	}
 	return sh
 }
 
-func (h *held) event() *Event {
+func (h *queuedEvent) event() *Event {
 	return &Event{S: h.S, Type: h.Type, Guild: h.Guild, Lane: h.Lane, Deep: h.deep, Raw: h.Raw, Slices: h.slices}
 }
 
@@ -166,6 +168,6 @@ func (b *Bot) ArrivingBytes() int64 { return b.waiting }
 // Arriving reports whether events of a shard wait for their guild to be cached.
 func (b *Bot) Arriving(k ShardKey) bool {
 	return slices.ContainsFunc(b.arrivals.queue, func(a *arrival) bool {
-		return slices.ContainsFunc(a.events, func(h *held) bool { return h.Shard == k })
+		return slices.ContainsFunc(a.events, func(h *queuedEvent) bool { return h.Shard == k })
 	})
 }

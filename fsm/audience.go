@@ -19,7 +19,7 @@ const (
 // configuration couldn't switch it off.
 func (s *State) EventDelayMS(b *Bot) int64 {
 	switch ms := b.Config.EventDelayMS; {
-	case !s.since(RulesEventDelay):
+	case !s.hasRules(RulesEventDelay):
 		return 0
 	case ms != nil:
 		return *ms
@@ -37,7 +37,7 @@ type Audience struct {
 
 // Audience returns who wants the events of a shard.
 func (s *State) Audience(b *Bot, sh *Shard) Audience {
-	if !s.since(RulesEventDelay) || len(b.consumers.checkpoints) > 0 {
+	if !s.hasRules(RulesEventDelay) || len(b.consumers.checkpoints) > 0 {
 		return Audience{}
 	}
 	return Audience{
@@ -73,5 +73,5 @@ func (a *Audience) Blank(e *Event) Event {
 
 // blank reports whether the owner has left an event's data out.
 func (s *State) blank(e *Event) bool {
-	return len(e.Raw) == 0 && e.Type == discord.EventPresenceUpdate && s.since(RulesEventDelay)
+	return len(e.Raw) == 0 && e.Type == discord.EventPresenceUpdate && s.hasRules(RulesEventDelay)
 }

@@ -21,42 +21,42 @@ const entryMemory = 640
 // memory estimates the memory that a pending entry uses.
 func (e *Entry) memory() int64 { return int64(len(e.Raw) + len(e.Before) + entryMemory) }
 
-// load is one handler's share of a bot's backlog.
-type load struct{ pending, dead int }
+// handlerBacklog is one handler's share of a bot's backlog.
+type handlerBacklog struct{ pending, dead int }
 
-// tally counts a bot's backlog as it changes.
-type tally struct {
+// backlogCounts counts a bot's backlog as it changes.
+type backlogCounts struct {
 	bytes, deadBytes int64 // memory of pending entries, and of dead letters
-	handlers         map[string]load
+	handlers         map[string]handlerBacklog
 	// The refused letters are in none of the above.
 	refused      int
 	refusedBytes int64
 }
 
 // letters returns the memory of the dead letters that count towards the backlog.
-func (t *tally) letters() int64 { return t.deadBytes + max(0, t.refusedBytes-2*RefusedBytes) }
+func (t *backlogCounts) letters() int64 { return t.deadBytes + max(0, t.refusedBytes-2*RefusedBytes) }
 
-func (t *tally) pending(e *Entry, sign int) {
+func (t *backlogCounts) pending(e *Entry, sign int) {
 	t.bytes += int64(sign) * e.memory()
-	t.count(e.Handlers, load{pending: sign})
+	t.count(e.Handlers, handlerBacklog{pending: sign})
 }
 
-func (t *tally) dead(d *DeadLetter, sign int) {
+func (t *backlogCounts) dead(d *DeadLetter, sign int) {
 	if d.Refused() {
 		t.refused += sign
 		t.refusedBytes += int64(sign) * d.Memory()
 		return
 	}
 	t.deadBytes += int64(sign) * d.Memory()
-	t.count(d.Entry.Handlers, load{dead: sign})
+	t.count(d.Entry.Handlers, handlerBacklog{dead: sign})
 }
 
-func (t *tally) count(handlers []string, by load) {
+func (t *backlogCounts) count(handlers []string, by handlerBacklog) {
 	for _, h := range handlers {
 		l := t.handlers[h]
 		l.pending += by.pending
 		l.dead += by.dead
-		if l == (load{}) {
+		if l == (handlerBacklog{}) {
 			delete(t.handlers, h)
 		} else {
 			t.handlers[h] = l
@@ -65,18 +65,18 @@ func (t *tally) count(handlers []string, by load) {
 }
 
 // replaced updates the counts when e replaces old. Handlers that both lists end with stay as they are.
-func (t *tally) replaced(old, e *Entry) {
+func (t *backlogCounts) replaced(old, e *Entry) {
 	was, is := old.Handlers, e.Handlers
 	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
 		was, is = was[:len(was)-1], is[:len(is)-1]
 	}
-	t.count(was, load{pending: -1})
-	t.count(is, load{pending: 1})
+	t.count(was, handlerBacklog{pending: -1})
+	t.count(is, handlerBacklog{pending: 1})
 }
 
 // Backlog returns how much waits for the bot's handlers.
 func (j *journal) Backlog() Backlog {
-	t := &j.tally
+	t := &j.counts
 	out := Backlog{Bytes: t.bytes + t.letters(), DeadBytes: t.letters()}
 	for name, l := range t.handlers {
 		had, has := out.Pending+out.Dead, l.pending+l.dead
@@ -88,7 +88,7 @@ func (j *journal) Backlog() Backlog {
 }
 
 // BacklogBytes is a cheaper way to get Backlog().Bytes.
-func (j *journal) BacklogBytes() int64 { return j.tally.bytes + j.tally.letters() }
+func (j *journal) BacklogBytes() int64 { return j.counts.bytes + j.counts.letters() }
 
 // PendingOf counts a handler's unfinished events.
-func (j *journal) PendingOf(handler string) int { return j.tally.handlers[handler].pending }
+func (j *journal) PendingOf(handler string) int { return j.counts.handlers[handler].pending }

@@ -8,8 +8,8 @@ import (
 )
 
 // recount computes a bot's tally from scratch.
-func recount(b *Bot) tally {
-	t := tally{handlers: make(map[string]load)}
+func recount(b *Bot) backlogCounts {
+	t := backlogCounts{handlers: make(map[string]handlerBacklog)}
 	for e := range b.PendingEntries() {
 		t.pending(e, 1)
 	}
@@ -32,7 +32,7 @@ func TestBacklogNamesTheHandler(t *testing.T) {
 	if got.Handler != "log" || got.Pending != 0 || got.Dead != 1 || got.DeadBytes != got.Bytes || got.Bytes < entryMemory || got.Bytes != b.bot().BacklogBytes() {
 		t.Errorf("%+v", got)
 	}
-	b.must(&Dead{Bot: testBot, Pos: 2})
+	b.must(&ResolveDeadLetter{Bot: testBot, Pos: 2})
 	if got := b.bot().Backlog(); got != (Backlog{}) {
 		t.Errorf("after all is done: %+v", got)
 	}

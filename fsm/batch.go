@@ -100,7 +100,7 @@ func SplitBatch(entry []byte) ([][]byte, error) {
 // the commands refer to, or nil if they refer to the entry.
 func splitBatch(scratch, entry []byte) (cmds [][]byte, buf []byte, err error) {
 	if len(entry) == 0 {
-		return nil, nil, fmt.Errorf("%w: empty entry", ErrMalformed)
+		return nil, nil, fmt.Errorf("%w: empty Raft log entry", ErrMalformed)
 	}
 	body := entry[1:]
 	switch entry[0] {
@@ -108,7 +108,7 @@ func splitBatch(scratch, entry []byte) (cmds [][]byte, buf []byte, err error) {
 	case packS2:
 		n, err := s2.DecodedLen(body)
 		if err != nil || n > maxEntry {
-			return nil, nil, fmt.Errorf("%w: entry with an impossible size", ErrMalformed)
+			return nil, nil, fmt.Errorf("%w: invalid log entry size", ErrMalformed)
 		}
 		if n > cap(scratch) || n < cap(scratch)/16 {
 			scratch = make([]byte, n)
@@ -118,12 +118,12 @@ func splitBatch(scratch, entry []byte) (cmds [][]byte, buf []byte, err error) {
 		}
 		body = buf
 	default:
-		return nil, nil, fmt.Errorf("%w: entry packed in an unknown way (%d)", ErrMalformed, entry[0])
+		return nil, nil, fmt.Errorf("%w: unknown log entry encoding %d", ErrMalformed, entry[0])
 	}
 	r := reader{b: body}
 	for len(r.b) > 0 {
 		if len(cmds) == maxCommands {
-			r.fail("an entry of too many commands")
+			r.fail("log entry has too many commands")
 			break
 		}
 		cmds = append(cmds, r.bytes())

@@ -82,19 +82,22 @@ func (c *SetBotToken) apply(s *State) Result {
 	had, known := s.botTokens.byBot[c.Bot]
 	switch {
 	case s.trust.Epoch == 0:
-		return noTrust
+		return noTLS
 	case c.Bot == "" || len(c.Bot) > MaxBotName:
-		return refused("a bot's name has 1 to 256 bytes")
+		return refused("bot name must be 1 to 256 bytes long")
 	case len(c.Box) > MaxTokenBox:
-		return refused("a token is too large")
+		return refused("bot token is too large")
 	case had.Rev == c.Rev+1 && had.Epoch == c.Epoch && string(had.Box) == string(c.Box):
 		return Result{Code: Old, Version: had.Rev}
 	case had.Rev != c.Rev:
-		return Result{Code: Conflict, Version: had.Rev, Msg: "the bot's token was changed meanwhile; try again"}
+		return Result{Code: Conflict, Version: had.Rev, Msg: "the bot's token was modified concurrently; try again"}
 	case len(c.Box) > 0 && c.Epoch != s.trust.Epoch:
-		return Result{Code: Conflict, Version: had.Rev, Msg: "the cluster's keys were replaced meanwhile; try again"}
+		return Result{
+			Code: Conflict, Version: had.Rev, Msg: "the cluster's encryption keys were rotated during the request; " +
+				"try again",
+		}
 	case !known && len(s.botTokens.byBot) >= maxTokens:
-		return refused("there are 1000 bots with a sealed token")
+		return refused("limit of 1000 stored bot tokens reached")
 	}
 	s.botTokens.byBot[c.Bot] = BotToken{Rev: c.Rev + 1, Epoch: c.Epoch, Box: append([]byte(nil), c.Box...)}
 	return Result{Version: c.Rev + 1}

@@ -51,13 +51,14 @@ const maxIntakes = 1024
 
 func (c *Changes) reset() {
 	intakes := c.Intakes
-	if *c = (Changes{}); cap(intakes) <= maxIntakes {
+	*c = (Changes{})
+	if cap(intakes) <= maxIntakes {
 		clear(intakes)
 		c.Intakes = intakes[:0]
 	}
 }
 
-// readd records that a dead letter is pending again. If the same log entry buried it, observers
+// readd records that a dead letter is pending again. If the same log entry dead-lettered it, observers
 // never saw it go, and it counts as altered.
 func (c *Changes) readd(e *Entry) {
 	i := slices.IndexFunc(c.Removed, func(r *Entry) bool { return r.Bot == e.Bot && r.Pos == e.Pos })
@@ -76,8 +77,9 @@ func (c *Changes) note(cmd Command) {
 		c.touch(cmd.Bot, cmd.Shard)
 		c.Events = append(c.Events, cmd)
 		return
-	case *Done, *Fail, *Dead, *KVWrite, *KVBatch, *Tick, *Fire, *Expire, *Import, *TouchClient, *BeginClient, *Part,
-		*Remember, *Ack, *Erased:
+	case *Done, *Fail, *ResolveDeadLetter, *KVWrite, *KVBatch, *Tick, *Fire,
+		*Expire, *Import, *TouchClient, *BeginClient, *Part,
+		*RememberAnswers, *Ack, *Erased:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true
@@ -104,7 +106,7 @@ func (c *Changes) note(cmd Command) {
 		c.touch(cmd.Bot, cmd.Shard)
 	case *Permit:
 		c.touch(cmd.Bot, cmd.Shard)
-	case *Clear:
+	case *ReleasePermit:
 		c.touch(cmd.Bot, cmd.Shard)
 	case *Succeed:
 		c.touch(cmd.Bot, cmd.Shard)
@@ -126,7 +128,8 @@ func (c *Changes) note(cmd Command) {
 // give them to other connections, or change what their keys may do.
 func endsClients(cmd Command) bool {
 	switch cmd.(type) {
-	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey, *Ready, *Connect, *Renew,
+	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients,
+		*PutClientKey, *DropClientKey, *Ready, *Connect, *Renew,
 		*RemoveBot:
 		return true
 	}

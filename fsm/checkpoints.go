@@ -99,12 +99,12 @@ func (b *Bot) skipTo(pos uint64, at int64) {
 		open, read := len(c.Open), c.Read
 		c.merge(Progress{Read: pos})
 		c.Lost += uint64(open-len(c.Open)) + c.Read - read
-		b.gap(consumerGap(from, pos, at))
+		b.recordGap(consumerGap(from, pos, at))
 		if c.Name != WorkerConsumer && len(c.Copies) == 0 {
 			delete(b.consumers.byName, c.Name)
 		}
 	}
-	b.tidyConsumers()
+	b.trimConsumers()
 }
 
 // trimCheckpoints drops the checkpoints that no consumer needs.
@@ -179,7 +179,7 @@ func (b *Bot) renewConsumers() {
 		if from := c.Watermark(); c.Begun && from < b.LastPos {
 			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
-			b.gap(consumerGap(from, b.LastPos, at))
+			b.recordGap(consumerGap(from, b.LastPos, at))
 		}
 		c.Copies = nil
 	}
@@ -196,5 +196,5 @@ func (b *Bot) moveConsumersToEnd() {
 		c.Progress = Progress{Read: b.LastPos}
 	}
 	cs.checkpoints = []checkpoint{b.checkpoint(cs.checkpoints[len(cs.checkpoints)-1].at)}
-	b.tidyConsumers()
+	b.trimConsumers()
 }

@@ -48,25 +48,28 @@ func (c *OpenClient) apply(s *State) Result {
 	had := b.clients.sessions[cs.SID]
 	switch {
 	case cs.SID == "" || len(cs.SID) > MaxClientKeyName:
-		return refused("a session's id has 1 to 64 bytes")
+		return refused("session id must be 1 to 64 bytes long")
 	case !ok || !key.Rights.Has(RightEvents):
-		return refused("the client key may not open sessions")
+		return refused("the client key is not allowed to open gateway sessions")
 	case cs.Shards == 0 || cs.Shard >= cs.Shards:
-		return refused("a shard is below the number of shards")
+		return refused("shard index must be less than the shard count")
 	case s.node(cs.Node) == nil:
 		return noNode
 	case had != nil && had.Attach == 1 && had.Conn == cs.Conn:
 		return Result{Version: had.Attach}
 	case had != nil:
-		return Result{Code: Conflict, Version: had.Attach, Msg: "the session exists"}
+		return Result{Code: Conflict, Version: had.Attach, Msg: "the session already exists"}
 	case c.Gaps != b.OpenMark():
-		return Result{Code: Conflict, Msg: "events may have been lost meanwhile, or a session has ended; open another one"}
+		return Result{
+			Code: Conflict,
+			Msg:  "another session ended, or events were missed, while this one was opening; try again",
+		}
 	}
 	if !b.clients.makeRoom(s, &cs) {
-		return refused("the key has 2500 sessions in use, the most; close some, or use another key")
+		return refused("limit of 2500 active sessions per client key reached; close some, or use another key")
 	}
 	if len(b.clients.sessions) >= MaxClientSessions {
-		return refused("the bot has 10000 client sessions; those that are unused end by themselves")
+		return refused("limit of 10000 proxy sessions per bot reached; wait for unused ones to expire")
 	}
 	cs.Attach, cs.Seq, cs.Through = 1, 0, 0
 	cs.First = b.LastPos
@@ -119,7 +122,7 @@ func (c *AttachClient) apply(s *State) Result {
 	case cs.Attach == c.Attach+1 && cs.Conn == c.Conn:
 		return Result{Version: cs.Attach}
 	case cs.Attach != c.Attach:
-		return Result{Code: Conflict, Version: cs.Attach, Msg: "the session has another connection"}
+		return Result{Code: Conflict, Version: cs.Attach, Msg: "the session was resumed on another connection"}
 	}
 	next := *cs
 	next.Attach, next.Conn, next.Node = cs.Attach+1, c.Conn, c.Node
@@ -132,7 +135,7 @@ func (c *AttachClient) apply(s *State) Result {
 }
 
 // TouchClient reports that a session's client is alive, with what it has confirmed or, for a
-// counted session, a newer place.
+// counted session, a newer cursor.
 //
 // Guard: the connection is the session's newest.
 type TouchClient struct {

@@ -107,21 +107,22 @@ func (c *PutClientKey) apply(s *State) Result {
 	k := c.Key
 	switch had, ok := b.clients.keys[k.Name]; {
 	case len(k.Name) == 0 || len(k.Name) > MaxClientKeyName:
-		return refused("a client key's name has 1 to 64 bytes")
-	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.since(rulesConsumers):
-		return refused("a client key needs rights: events, rest, read, catchup")
+		return refused("client key name must be 1 to 64 bytes long")
+	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.hasRules(rulesConsumers):
+		return refused("a client key needs one or more of these rights: events, rest, read, catchup")
 	case ok && had.Hash != k.Hash:
-		return Result{Code: Conflict, Msg: "there is a client key of that name; revoke it first"}
+		return Result{Code: Conflict, Msg: "a client key with that name already exists; revoke it first"}
 	case !ok && k.At <= b.clients.dropped[k.Name]:
-		return Result{Code: Old, Msg: "a client key of that name was revoked since"}
+		return Result{Code: Old, Msg: "the client key was not created: " +
+			"a key with that name was revoked while the request was in progress"}
 	case !ok && len(b.clients.keys) >= MaxClientKeys:
-		return refused("a bot has at most 1000 client keys; revoke some")
+		return refused("limit of 1000 client keys per bot reached; revoke some")
 	}
 	if other, ok := b.ClientKeyOf(k.Hash); ok && other.Name != k.Name {
-		return Result{Code: Conflict, Msg: "another client key has that hash"}
+		return Result{Code: Conflict, Msg: "an identical client key already exists"}
 	}
 	b.clients.putKey(k)
-	if !k.Rights.Has(RightEvents) && s.since(rulesRightsEnd) {
+	if !k.Rights.Has(RightEvents) && s.hasRules(rulesRightsEnd) {
 		b.clients.drop(s, func(cs *ClientSession) bool { return cs.Key == k.Name })
 	}
 	if !k.Rights.Has(RightEvents | RightCatchUp) {
@@ -163,7 +164,7 @@ func (c *DropClientKey) apply(s *State) Result {
 	}
 	k, ok := b.clients.keys[c.Name]
 	if !ok || k.Hash != c.Hash {
-		return Result{Code: Old, Msg: "there is no such client key"}
+		return Result{Code: Old, Msg: "client key not found"}
 	}
 	delete(b.clients.keys, c.Name)
 	delete(b.clients.byHash, c.Hash)

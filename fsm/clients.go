@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// ClientSession is the gateway session of a client of the proxy: a place in the
+// ClientSession is the gateway session of a client of the proxy: a position in the
 // journal, and a filter. Any node can serve it.
 //
 // Its initial events, READY and a GUILD_CREATE for each guild, are made from the caches as of a
@@ -90,15 +90,16 @@ func (c *clients) makeRoom(s *State, next *ClientSession) bool {
 			continue
 		}
 		own++
-		gone := s.since(rulesKeyFull) && (s.node(cs.Node) == nil || cs.Until <= next.Until-clientSilence)
-		if first == nil || gone && !alone || gone == alone && (cs.Until < first.Until || cs.Until == first.Until && cs.SID < first.SID) {
+		gone := s.hasRules(rulesKeyFull) && (s.node(cs.Node) == nil || cs.Until <= next.Until-clientSilence)
+		if first == nil || gone && !alone ||
+			gone == alone && (cs.Until < first.Until || cs.Until == first.Until && cs.SID < first.SID) {
 			first, alone = cs, gone
 		}
 	}
 	if own < MaxKeySessions {
 		return true
 	}
-	if s.since(rulesKeyFull) && !alone {
+	if s.hasRules(rulesKeyFull) && !alone {
 		return false
 	}
 	c.drop(s, func(cs *ClientSession) bool { return cs == first })
@@ -107,17 +108,18 @@ func (c *clients) makeRoom(s *State, next *ClientSession) bool {
 
 // wants reports whether a session may be sent events of a type.
 func (c *clients) wants(event string) bool {
-	return len(c.sessions) > 0 && event != discord.EventReady && event != discord.EventResumed && c.intents.BringsAny(event)
+	return len(c.sessions) > 0 && event != discord.EventReady &&
+		event != discord.EventResumed && c.intents.BringsAny(event)
 }
 
 // ClientNonce begins the nonces under which clients' requests for members reach
 // Discord.
 const ClientNonce = "bnp-"
 
-// unasked reports whether an event answers a member request that no client made, and the bot has no
+// unrequestedChunk reports whether an event answers a member request that no client made, and the bot has no
 // interest in its type. Such events stay out of the journal: a large guild's chunks would push out
 // what clients still need.
-func (b *Bot) unasked(e *Event) bool {
+func (b *Bot) unrequestedChunk(e *Event) bool {
 	at := e.Raw
 	switch e.Type {
 	case discord.EventGuildMembersChunk:
@@ -138,7 +140,7 @@ func (c *clients) drop(s *State, gone func(*ClientSession) bool) {
 	for sid, cs := range c.sessions {
 		if gone(cs) {
 			delete(c.sessions, sid)
-			if s.since(rulesOpenOnce) {
+			if s.hasRules(rulesOpenOnce) {
 				c.ended++
 			}
 			continue
@@ -168,7 +170,7 @@ func (k ShardKey) Shares(i, n uint32) bool {
 }
 
 // noClient answers for a session that is over, or never was.
-var noClient = Result{Code: Old, Msg: "there is no such session"}
+var noClient = Result{Code: Old, Msg: "session not found"}
 
 func (s *State) clientSession(bot, sid string) (*Bot, *ClientSession, Result) {
 	b := s.bots[bot]
@@ -213,7 +215,7 @@ func (s *State) decodeEnded(r *reader) {
 		name, n := r.string(), r.uint()
 		b := s.bots[name]
 		if b == nil || n == 0 || b.clients.ended > 0 {
-			r.fail("sessions of clients of a bot that isn't there, or there twice")
+			r.fail("saved proxy sessions refer to an unknown or duplicate bot")
 			return
 		}
 		b.clients.ended = n
@@ -299,7 +301,8 @@ func (b *Bot) encodeClients(w *writer) {
 }
 
 func (b *Bot) decodeClients(r *reader) {
-	if b.Application = r.bytes(); len(b.Application) == 0 {
+	b.Application = r.bytes()
+	if len(b.Application) == 0 {
 		b.Application = nil
 	}
 	for range r.count(36) {

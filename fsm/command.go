@@ -16,44 +16,44 @@ const Skippable Kind = 0x80
 // The kinds of command. Numbers are part of the log format: they are never
 // reused, and golden bytes in the tests hold their encoding.
 const (
-	KindInit       Kind = 1
-	KindUp         Kind = 2
-	KindDown       Kind = 3
-	KindForget     Kind = 4
-	KindDrain      Kind = 5
-	KindRules      Kind = 6
-	KindRenew      Kind = 7
-	KindConfigure  Kind = 10
-	KindLayout     Kind = 11
-	KindInterests  Kind = 12
-	KindBudget     Kind = 13
-	KindReidentify Kind = 14
-	KindSweep      Kind = 15
-	KindSuccession Kind = 16
-	KindSucceed    Kind = 17
-	KindSettle     Kind = 18
-	KindRemoveBot  Kind = 19
-	KindGrant      Kind = 20
-	KindPermit     Kind = 21
-	KindClear      Kind = 22
-	KindReady      Kind = 23
-	KindEvents     Kind = 24
-	KindLost       Kind = 25
-	KindPart       Kind = 27
-	KindDone       Kind = 30
-	KindFail       Kind = 31
-	KindDead       Kind = 32
-	KindProgram    Kind = 33
-	KindTick       Kind = 34
-	KindPresence   Kind = 35
-	KindRewind     Kind = 36
-	KindKVWrite    Kind = 40
-	KindExpire     Kind = 41
-	KindLock       Kind = 42
-	KindUnlock     Kind = 43
-	KindFire       Kind = 44
-	KindKVBatch    Kind = 45
-	KindRemember   Kind = 46
+	KindInit              Kind = 1
+	KindUp                Kind = 2
+	KindDown              Kind = 3
+	KindForget            Kind = 4
+	KindDrain             Kind = 5
+	KindRules             Kind = 6
+	KindRenew             Kind = 7
+	KindConfigure         Kind = 10
+	KindLayout            Kind = 11
+	KindInterests         Kind = 12
+	KindBudget            Kind = 13
+	KindReidentify        Kind = 14
+	KindSweep             Kind = 15
+	KindSuccession        Kind = 16
+	KindSucceed           Kind = 17
+	KindSettle            Kind = 18
+	KindRemoveBot         Kind = 19
+	KindGrant             Kind = 20
+	KindPermit            Kind = 21
+	KindReleasePermit     Kind = 22
+	KindReady             Kind = 23
+	KindEvents            Kind = 24
+	KindLost              Kind = 25
+	KindPart              Kind = 27
+	KindDone              Kind = 30
+	KindFail              Kind = 31
+	KindResolveDeadLetter Kind = 32
+	KindRegisterHandlers  Kind = 33
+	KindTick              Kind = 34
+	KindPresence          Kind = 35
+	KindRewind            Kind = 36
+	KindKVWrite           Kind = 40
+	KindExpire            Kind = 41
+	KindLock              Kind = 42
+	KindUnlock            Kind = 43
+	KindFire              Kind = 44
+	KindKVBatch           Kind = 45
+	KindRememberAnswers   Kind = 46
 
 	// Shards that an operator connects by hand.
 	KindDisconnect Kind = 28
@@ -87,11 +87,11 @@ const (
 	KindExpireEvents Kind = 102
 
 	// Certificates and the cluster's secret.
-	KindCharter       Kind = 70
+	KindInitCA        Kind = 70
 	KindPutJoinToken  Kind = 71
 	KindDropJoinToken Kind = 72
 	KindEnrol         Kind = 73
-	KindHold          Kind = 74
+	KindReportKeys    Kind = 74
 	KindRotate        Kind = 75
 
 	// Admin tokens, the bots' tokens, and state hashes.
@@ -109,51 +109,51 @@ type Command interface {
 	encode(w *writer)
 	decode(r *reader)
 	// apply checks the guard and, if it holds, changes the state. It may keep slices of the
-	// command's bytes only if keeps says so.
+	// command's bytes only if retainsBytes says so.
 	apply(s *State) Result
 }
 
 // table lists every command that this version knows.
 var table = map[Kind]func() Command{
-	KindInit:       func() Command { return new(Init) },
-	KindUp:         func() Command { return new(Up) },
-	KindDown:       func() Command { return new(Down) },
-	KindForget:     func() Command { return new(Forget) },
-	KindDrain:      func() Command { return new(Drain) },
-	KindRules:      func() Command { return new(Rules) },
-	KindRenew:      func() Command { return new(Renew) },
-	KindConfigure:  func() Command { return new(Configure) },
-	KindLayout:     func() Command { return new(Layout) },
-	KindInterests:  func() Command { return new(Interests) },
-	KindBudget:     func() Command { return new(Budget) },
-	KindReidentify: func() Command { return new(Reidentify) },
-	KindSweep:      func() Command { return new(Sweep) },
-	KindSuccession: func() Command { return new(Succession) },
-	KindSucceed:    func() Command { return new(Succeed) },
-	KindSettle:     func() Command { return new(Settle) },
-	KindHoldBots:   func() Command { return new(HoldBots) },
-	KindRemoveBot:  func() Command { return new(RemoveBot) },
-	KindGrant:      func() Command { return new(Grant) },
-	KindPermit:     func() Command { return new(Permit) },
-	KindClear:      func() Command { return new(Clear) },
-	KindReady:      func() Command { return new(Ready) },
-	KindEvents:     func() Command { return new(Events) },
-	KindLost:       func() Command { return new(Lost) },
-	KindPart:       func() Command { return new(Part) },
-	KindDone:       func() Command { return new(Done) },
-	KindFail:       func() Command { return new(Fail) },
-	KindDead:       func() Command { return new(Dead) },
-	KindProgram:    func() Command { return new(Program) },
-	KindTick:       func() Command { return new(Tick) },
-	KindRewind:     func() Command { return new(Rewind) },
-	KindPresence:   func() Command { return new(Presence) },
-	KindKVBatch:    func() Command { return new(KVBatch) },
-	KindRemember:   func() Command { return new(Remember) },
-	KindKVWrite:    func() Command { return new(KVWrite) },
-	KindExpire:     func() Command { return new(Expire) },
-	KindLock:       func() Command { return new(Lock) },
-	KindUnlock:     func() Command { return new(Unlock) },
-	KindFire:       func() Command { return new(Fire) },
+	KindInit:              func() Command { return new(Init) },
+	KindUp:                func() Command { return new(Up) },
+	KindDown:              func() Command { return new(Down) },
+	KindForget:            func() Command { return new(Forget) },
+	KindDrain:             func() Command { return new(Drain) },
+	KindRules:             func() Command { return new(Rules) },
+	KindRenew:             func() Command { return new(Renew) },
+	KindConfigure:         func() Command { return new(Configure) },
+	KindLayout:            func() Command { return new(Layout) },
+	KindInterests:         func() Command { return new(Interests) },
+	KindBudget:            func() Command { return new(Budget) },
+	KindReidentify:        func() Command { return new(Reidentify) },
+	KindSweep:             func() Command { return new(Sweep) },
+	KindSuccession:        func() Command { return new(Succession) },
+	KindSucceed:           func() Command { return new(Succeed) },
+	KindSettle:            func() Command { return new(Settle) },
+	KindHoldBots:          func() Command { return new(HoldBots) },
+	KindRemoveBot:         func() Command { return new(RemoveBot) },
+	KindGrant:             func() Command { return new(Grant) },
+	KindPermit:            func() Command { return new(Permit) },
+	KindReleasePermit:     func() Command { return new(ReleasePermit) },
+	KindReady:             func() Command { return new(Ready) },
+	KindEvents:            func() Command { return new(Events) },
+	KindLost:              func() Command { return new(Lost) },
+	KindPart:              func() Command { return new(Part) },
+	KindDone:              func() Command { return new(Done) },
+	KindFail:              func() Command { return new(Fail) },
+	KindResolveDeadLetter: func() Command { return new(ResolveDeadLetter) },
+	KindRegisterHandlers:  func() Command { return new(RegisterHandlers) },
+	KindTick:              func() Command { return new(Tick) },
+	KindRewind:            func() Command { return new(Rewind) },
+	KindPresence:          func() Command { return new(Presence) },
+	KindKVBatch:           func() Command { return new(KVBatch) },
+	KindRememberAnswers:   func() Command { return new(RememberAnswers) },
+	KindKVWrite:           func() Command { return new(KVWrite) },
+	KindExpire:            func() Command { return new(Expire) },
+	KindLock:              func() Command { return new(Lock) },
+	KindUnlock:            func() Command { return new(Unlock) },
+	KindFire:              func() Command { return new(Fire) },
 
 	KindDisconnect: func() Command { return new(Disconnect) },
 	KindConnect:    func() Command { return new(Connect) },
@@ -182,11 +182,11 @@ var table = map[Kind]func() Command{
 	KindErased:       func() Command { return new(Erased) },
 	KindExpireEvents: func() Command { return new(ExpireEvents) },
 
-	KindCharter:       func() Command { return new(Charter) },
+	KindInitCA:        func() Command { return new(InitCA) },
 	KindPutJoinToken:  func() Command { return new(PutJoinToken) },
 	KindDropJoinToken: func() Command { return new(DropJoinToken) },
 	KindEnrol:         func() Command { return new(Enrol) },
-	KindHold:          func() Command { return new(Hold) },
+	KindReportKeys:    func() Command { return new(ReportKeys) },
 	KindRotate:        func() Command { return new(Rotate) },
 
 	KindPutAdminToken:  func() Command { return new(PutAdminToken) },
@@ -201,7 +201,9 @@ type UnknownKindError struct{ Kind Kind }
 
 // Error implements error.
 func (e *UnknownKindError) Error() string {
-	return fmt.Sprintf("fsm: command of unknown kind %d: this node runs an older version than the cluster; upgrade it", e.Kind)
+	return fmt.Sprintf("fsm: Raft command of unknown kind %d: "+
+		"this node runs an older version than the cluster; upgrade it",
+		e.Kind)
 }
 
 // NewerRulesError reports rules that this version doesn't implement. The node that meets them has
@@ -210,7 +212,8 @@ type NewerRulesError struct{ Rules uint64 }
 
 // Error implements error.
 func (e *NewerRulesError) Error() string {
-	return fmt.Sprintf("fsm: rules %d: this node runs an older version than the cluster; upgrade it", e.Rules)
+	return fmt.Sprintf(
+		"fsm: unsupported rules version %d: this node runs an older version than the cluster; upgrade it", e.Rules)
 }
 
 // Encode returns the bytes of cmd, made under the given generation.

@@ -66,22 +66,22 @@ type CachePolicy struct {
 // policy validates p and converts it.
 func (p CachePolicy) policy() (out cache.Policy, err error) {
 	if p.MaxCount < 0 || p.MaxBytes < 0 {
-		return out, errors.New("a bound is a number above 0")
+		return out, errors.New("max_count and max_bytes must not be negative")
 	}
 	bounds := p.MaxCount > 0 || p.MaxBytes > 0
 	switch {
 	case p.Mode == "bounded" && !bounds:
-		return out, errors.New("bounded needs max_count or max_bytes")
+		return out, errors.New("mode \"bounded\" requires max_count or max_bytes")
 	case p.Mode == "bounded":
 		out = cache.Policy{Mode: cache.Bounded, MaxCount: p.MaxCount, MaxBytes: p.MaxBytes}
 	case p.Mode != "on" && p.Mode != "off":
-		return out, fmt.Errorf("mode %q is none of off, on, bounded", p.Mode)
+		return out, fmt.Errorf("invalid mode %q: must be \"off\", \"on\" or \"bounded\"", p.Mode)
 	case bounds:
-		return out, fmt.Errorf("a kind that is %s has no bounds: they go with mode bounded", p.Mode)
+		return out, fmt.Errorf("max_count and max_bytes require mode \"bounded\", not %q", p.Mode)
 	case p.Mode == "on":
 		out.Mode = cache.On
 	case p.Filter != "":
-		return out, errors.New("a kind that is off has no filter")
+		return out, errors.New("a filter can't be used with mode \"off\"")
 	}
 	out.Filter, err = cache.ParseFilter(p.Filter)
 	return out, err
@@ -159,19 +159,19 @@ func (c *Configure) decode(r *reader) { c.Bot, c.Rev, c.Config = r.string(), r.u
 
 func (c *Configure) apply(s *State) Result {
 	if c.Bot == "" {
-		return refused("a bot needs a name")
+		return refused("bot name is required")
 	}
 	cfg := DefaultConfig()
 	if err := json.Unmarshal(c.Config, &cfg); err != nil {
-		return refused("the configuration is not JSON")
+		return refused("the configuration is not valid JSON")
 	}
-	if !s.since(rulesConsumers) { // as an older node reads it
+	if !s.hasRules(rulesConsumers) { // as an older node reads it
 		cfg.CatchUpBytes, cfg.CatchUpMS = 0, 0
 	}
-	if !s.since(rulesErasure) {
+	if !s.hasRules(rulesErasure) {
 		cfg.RetainMS = 0
 	}
-	if !s.since(RulesEventDelay) {
+	if !s.hasRules(RulesEventDelay) {
 		cfg.EventDelayMS = nil
 	}
 	policies, err := cfg.Policies()
@@ -183,7 +183,8 @@ func (c *Configure) apply(s *State) Result {
 		if c.Rev != s.AddRev(c.Bot) {
 			return Result{Code: Conflict, Msg: "the bot does not exist"}
 		}
-		if b = s.removed[c.Bot]; b == nil {
+		b = s.removed[c.Bot]
+		if b == nil {
 			b = newBot(c.Bot)
 		}
 		delete(s.removed, c.Bot)
@@ -193,7 +194,10 @@ func (c *Configure) apply(s *State) Result {
 		if c.Rev+1 == b.ConfigRev && bytes.Equal(cfg.encode(), b.Config.encode()) {
 			return Result{Version: b.ConfigRev} // a repeat
 		}
-		return Result{Code: Conflict, Version: b.ConfigRev, Msg: "the configuration has another revision"}
+		return Result{
+			Code: Conflict, Version: b.ConfigRev,
+			Msg: "the configuration was modified concurrently (revision mismatch)",
+		}
 	}
 	if why := b.changeShards(s, cfg.Shards); why != "" {
 		return refused(why)
@@ -207,7 +211,7 @@ func (c *Configure) apply(s *State) Result {
 	b.Config = cfg
 	b.ConfigRev++
 	b.cache.SetPolicies(policies)
-	s.settleConsumers()
+	s.reconcileConsumers()
 	return Result{Version: b.ConfigRev}
 }
 
@@ -245,14 +249,15 @@ func (c *Layout) apply(s *State) Result {
 		return noBot
 	}
 	if c.Total == 0 || c.Total > MaxShards || c.From > c.To || c.To >= c.Total {
-		return refused("a layout needs 1 to 65536 shards, and a range inside them")
+		return refused(
+			"the shard count must be between 1 and 65536, and a shard range LO-HI must have LO <= HI < count")
 	}
 	if b.Layout != 0 && b.Layout != c.Total {
-		return refused("the bot has another shard count in force")
+		return refused("the given shard count doesn't match the bot's current shard count")
 	}
-	if set, err := ParseShards(b.Config.Shards); s.since(rulesOtherShards) && err == nil && b.Layout == 0 &&
+	if set, err := ParseShards(b.Config.Shards); s.hasRules(rulesOtherShards) && err == nil && b.Layout == 0 &&
 		set.Total != 0 && set != (ShardSet{Total: c.Total, From: c.From, To: c.To}) {
-		return refused("the configuration asks for another shard count")
+		return refused("the given shard count doesn't match the bot's `shards` setting")
 	}
 	anew := b.Layout == 0
 	b.Layout = c.Total
@@ -313,7 +318,9 @@ func (c *Interests) apply(s *State) Result {
 		b.interests = next
 		b.InterestsRev++
 	case c.Rev+1 != b.InterestsRev || !maps.EqualFunc(next, b.interests, slices.Equal):
-		return Result{Code: Conflict, Version: b.InterestsRev, Msg: "the interests have another revision"}
+		return Result{
+			Code: Conflict, Version: b.InterestsRev, Msg: "the list of event types to record was modified concurrently",
+		}
 	}
 	return Result{Version: b.InterestsRev}
 }

@@ -30,14 +30,14 @@ func TestParseConfig(t *testing.T) {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	for text, want := range map[string]string{
-		`{"intent":1}`: `unknown field "intent"`, `{`: "EOF", `{"shards":"x"}`: "none of auto",
+		`{"intent":1}`: `unknown field "intent"`, `{`: "EOF", `{"shards":"x"}`: `must be "auto"`,
 		`{"caches":{"member":{"mode":"on"}}}`:                                  `cache policy of member: cache: unknown kind: "member"`,
-		`{"caches":{"members":{"mode":"some"}}}`:                               `mode "some" is none of`,
-		`{"caches":{"members":{"mode":"bounded"}}}`:                            "needs max_count or max_bytes",
-		`{"caches":{"members":{"mode":"on","max_count":5}}}`:                   "has no bounds",
-		`{"caches":{"members":{"mode":"off","filter":"a == 1"}}}`:              "has no filter",
-		`{"caches":{"members":{"mode":"bounded","max_count":-5}}}`:             "above 0",
-		`{"caches":{"members":{"mode":"on","filter":"a = 1"}}}`:                "not a filter",
+		`{"caches":{"members":{"mode":"some"}}}`:                               `invalid mode "some"`,
+		`{"caches":{"members":{"mode":"bounded"}}}`:                            "requires max_count or max_bytes",
+		`{"caches":{"members":{"mode":"on","max_count":5}}}`:                   `require mode "bounded"`,
+		`{"caches":{"members":{"mode":"off","filter":"a == 1"}}}`:              "filter can't be used",
+		`{"caches":{"members":{"mode":"bounded","max_count":-5}}}`:             "must not be negative",
+		`{"caches":{"members":{"mode":"on","filter":"a = 1"}}}`:                "invalid filter",
 		`{"caches":{"roles":{"mode":"x"},"emojis":{"mode":"y"},"users":null}}`: "cache policy of emojis",
 	} {
 		if _, err := ParseConfig([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {

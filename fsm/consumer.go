@@ -248,11 +248,11 @@ func (b *Bot) dropKeyConsumers(key string) {
 			delete(b.consumers.byName, name)
 		}
 	}
-	b.tidyConsumers()
+	b.trimConsumers()
 }
 
-// tidyConsumers drops what the consumers need no more.
-func (b *Bot) tidyConsumers() {
+// trimConsumers drops what the consumers need no more.
+func (b *Bot) trimConsumers() {
 	cs := &b.consumers
 	cs.trimCheckpoints()
 	// While all keep up, two checkpoints follow them, so that few events lie between a checkpoint and a watermark.

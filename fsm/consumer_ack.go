@@ -42,7 +42,7 @@ func (c *Ack) apply(s *State) Result {
 		case cp == nil || cp.State >= CopyStopping || !consumer.Begun:
 			return noCopy
 		case c.Read > b.LastPos:
-			return refused("a position that the journal hasn't reached")
+			return refused("can't acknowledge an event that doesn't exist yet")
 		}
 		cp.Pinned = cp.Pinned && !c.CaughtUp
 		if cp.Serves() {

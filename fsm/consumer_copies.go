@@ -13,7 +13,7 @@ func (c *ConsumerRef) encode(w *writer) {
 func (c *ConsumerRef) decode(r *reader) { c.Bot, c.Consumer = r.string(), r.string() }
 
 // noCopy answers for a copy that is gone, or whose consumer is.
-var noCopy = Result{Code: Old, Msg: "there is no such copy"}
+var noCopy = Result{Code: Old, Msg: "worker process not found"}
 
 // change calls f with the consumer, if it exists, and settles it afterwards.
 func (c *ConsumerRef) change(s *State, f func(*Bot, *Consumer) Result) Result {
@@ -26,8 +26,8 @@ func (c *ConsumerRef) change(s *State, f func(*Bot, *Consumer) Result) Result {
 		return noCopy
 	}
 	res := f(b, consumer)
-	consumer.settle(s, b)
-	b.tidyConsumers()
+	consumer.reconcile(s, b)
+	b.trimConsumers()
 	return res
 }
 
@@ -66,10 +66,11 @@ func (c *Offer) apply(s *State) Result {
 	case s.node(c.Copy.Node) == nil:
 		return noNode
 	case c.Copy.ID == 0 || c.Consumer == "" || len(c.Consumer) > MaxKey || len(c.Copy.Where) > MaxKey:
-		return refused("a copy needs an id, and a name of 1 to 512 bytes")
+		return refused("can't register the worker process: " +
+			"an id and a name are required, and the name and the host's name must each be at most 512 bytes")
 	case b.consumers.byName[c.Consumer] != nil:
 	case len(b.consumers.byName) >= MaxConsumers:
-		return refused("256 shards of clients catch up, which is the most; revoke a key, or use fewer shards")
+		return refused("all \"catchup\" keys together are limited to 256 shards; revoke a key, or use fewer shards")
 	default:
 		b.consumers.byName[c.Consumer] = &Consumer{Name: c.Consumer}
 	}
@@ -78,7 +79,8 @@ func (c *Offer) apply(s *State) Result {
 			return Result{}
 		}
 		if len(consumer.Copies) >= MaxCopies {
-			return refused("the worker has 64 copies and offers, which is the most; stop a supervisor")
+			return refused("limit of 64 processes per worker reached, counting those waiting to start; " +
+				"run the worker's command on fewer nodes or hosts")
 		}
 		cp := c.Copy
 		if c.Running {
@@ -187,7 +189,7 @@ func (c *UpdateCopy) apply(s *State) Result {
 		case c.State == CopyStopping || c.State == CopyGone:
 			c.stop(b, consumer, cp)
 		default:
-			return refused("a copy can't go from " + cp.State.String() + " to " + c.State.String())
+			return refused("invalid worker state transition from " + cp.State.String() + " to " + c.State.String())
 		}
 		return Result{}
 	})
@@ -200,7 +202,7 @@ func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 	case why == "":
 	case running:
 		consumer.crash(cp, why)
-		b.blame(consumer, c.Suspects)
+		b.countCrash(consumer, c.Suspects)
 	case cp.Crashed:
 		consumer.Why = cp.Where + ": " + why
 	}
@@ -213,8 +215,8 @@ func (c *UpdateCopy) stop(b *Bot, consumer *Consumer, cp *Copy) {
 // ConsumerHandler begins the handler's name in a dead letter of a consumer.
 const ConsumerHandler = "botnode: "
 
-// blame counts a crash against open events, and makes dead letters of those that have had too many.
-func (b *Bot) blame(c *Consumer, suspects []uint64) {
+// countCrash counts a crash against open events, and makes dead letters of those that have had too many.
+func (b *Bot) countCrash(c *Consumer, suspects []uint64) {
 	var open []OpenEvent
 	found := false
 	for _, e := range c.Open {
@@ -228,7 +230,7 @@ func (b *Bot) blame(c *Consumer, suspects []uint64) {
 		}
 		letter := *entry
 		letter.Handlers, letter.Deaths, letter.Attempts = []string{ConsumerHandler + c.Name}, e.Deaths, e.Deaths
-		b.journal.inter(&letter, "three processes ended while it ran")
+		b.journal.mergeDeadLetter(&letter, reasonWorkerCrashed)
 		found = true
 	}
 	if found { // the others were only running beside it

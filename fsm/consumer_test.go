@@ -278,7 +278,7 @@ func TestAnswersOutlastAnAbsentWorker(t *testing.T) {
 	b := workerBench(t, "")
 	b.must(offer(1, joe), identify(1), raise(1, CopyReady))
 	b.messages(1)
-	b.must(&Remember{Bot: testBot, Now: 2000, Answers: []Answer{{Name: "reply", Status: 200}}})
+	b.must(&RememberAnswers{Bot: testBot, Now: 2000, Answers: []Answer{{Name: "reply", Status: 200}}})
 	later := events(1, b.shard(shard0).C, message(b.shard(shard0).C+1, 40))
 	later.At += 10 * AnswerLife
 	b.must(later)

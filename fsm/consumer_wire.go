@@ -27,7 +27,7 @@ func (p *Progress) decode(r *reader) {
 	for range r.count(3) {
 		e := OpenEvent{Pos: last + r.uint(), Deaths: r.uint32(), Answered: r.bool()}
 		if e.Pos <= last || e.Pos > p.Read {
-			r.fail("open events that are out of order")
+			r.fail("a worker's unfinished events are out of order")
 			return
 		}
 		p.Open, last = append(p.Open, e), e.Pos
@@ -114,13 +114,13 @@ func (c *Consumer) decode(r *reader) {
 	}
 }
 
-// consumed returns the bots that have consumers, by name.
-func (s *State) consumed() []*Bot {
+// botsWithConsumers returns the bots that have consumers, by name.
+func (s *State) botsWithConsumers() []*Bot {
 	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.consumers.byName) == 0 })
 }
 
 func (s *State) encodeConsumers(w *writer) {
-	for _, b := range s.consumed() {
+	for _, b := range s.botsWithConsumers() {
 		w.string(b.Name)
 		w.uint(uint64(len(b.consumers.byName)))
 		for _, c := range sortedValues(b.consumers.byName) {
@@ -139,7 +139,7 @@ func (s *State) decodeConsumers(r *reader) {
 	for len(r.b) > 0 && r.err == nil {
 		b := s.bots[r.string()]
 		if b == nil || len(b.consumers.byName) > 0 {
-			r.fail("consumers of a bot that isn't there, or there twice")
+			r.fail("a worker's saved progress refers to an unknown or duplicate bot")
 			return
 		}
 		cs, begun := &b.consumers, false
@@ -154,7 +154,7 @@ func (s *State) decodeConsumers(r *reader) {
 			cs.checkpoints = append(cs.checkpoints, cp)
 		}
 		if begun != (len(cs.checkpoints) > 0) {
-			r.fail("consumers without a checkpoint, or the reverse")
+			r.fail("a worker's saved progress doesn't match the cache state saved with it")
 		}
 	}
 }
@@ -190,7 +190,7 @@ func (b *botCapture) writeCheckpoints(w *sectionWriter) {
 func (l *loader) checkpoints() {
 	b := l.s.bots[string(l.chunk())]
 	if b == nil || l.err != nil {
-		l.fail("checkpoints of no bot")
+		l.fail("the cache state saved for workers refers to an unknown bot")
 		return
 	}
 	in := bufio.NewReaderSize(&chunkReader{r: &l.sectionReader}, 64<<10)
@@ -204,6 +204,6 @@ func (l *loader) checkpoints() {
 		b.consumers.checkpoints[i].frozen = later
 	}
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
-		l.fail("bytes after the checkpoints")
+		l.fail("unexpected bytes after the cache state saved for workers")
 	}
 }

@@ -119,11 +119,11 @@ func (s *State) Recompute() Digest {
 			sum.add(kvDigest(k, v))
 			return true
 		})
-		b.interactions.order.Scan(func(_ uint64, n noted) bool {
+		b.interactions.order.Scan(func(_ uint64, n storedInteraction) bool {
 			sum.add(n.digest())
 			return true
 		})
-		b.answers.byName.Scan(func(_ string, a keptAnswer) bool {
+		b.answers.byName.Scan(func(_ string, a storedAnswer) bool {
 			sum.add(a.digest())
 			return true
 		})

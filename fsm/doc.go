@@ -1,4 +1,4 @@
-// Package fsm is the replicated state machine of a cluster: nodes, and for
+// Package fsm (not public API) is the replicated state machine of a cluster: nodes, and for
 // every bot its shards with their gateway sessions, identify permits, journal,
 // key-value store, configuration and caches.
 //

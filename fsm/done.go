@@ -115,7 +115,8 @@ func (c *Done) decode(r *reader) {
 		c.Ranges[i].From = r.string()
 	}
 	if len(c.Also) == 0 && !anyFrom(c.Ranges) || len(c.Also) > 0 && len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 {
-		r.fail("further handlers that are none, or go with reads or writes")
+		r.fail("a record that marks several handlers as finished must name at least one handler, " +
+			"and must have no key-value reads or writes")
 	}
 }
 
@@ -124,46 +125,46 @@ func (c *Done) apply(s *State) Result {
 	if e == nil {
 		return res
 	}
-	if !slices.ContainsFunc(e.Handlers, c.names) {
+	if !slices.ContainsFunc(e.Handlers, c.acknowledges) {
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
 	if e.Runner != c.Runner {
-		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node runs this entry now"}
+		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node has taken over this event"}
 	}
 	if res := b.kv.allowed(c.Writes); res.Code != OK {
 		return res
 	}
-	if key, ok := b.current(c.Reads); !ok {
+	if key, ok := b.readsCurrent(c.Reads); !ok {
 		return Result{Code: Conflict, Msg: "key " + key + " has changed since it was read"}
 	}
 	if prefix, ok := b.kv.unchanged(c.Ranges); !ok {
 		return Result{Code: Conflict, Msg: "keys with the prefix " + prefix + " have changed since they were listed"}
 	}
 	b.kv.write(c.Writes)
-	b.settle(s, sh, e, c.leaves(e.Handlers))
-	b.rewritten(s, c.Writes) // after settle: a timer's own function may set it again
+	b.keepHandlers(s, sh, e, c.remaining(e.Handlers))
+	b.applyTimerWrites(s, c.Writes) // after keepHandlers: a timer's own function may set it again
 	return sh.ok()
 }
 
-// names reports whether the command acknowledges a handler.
-func (c *Done) names(handler string) bool {
+// acknowledges reports whether the command acknowledges a handler.
+func (c *Done) acknowledges(handler string) bool {
 	return handler == c.Handler || slices.Contains(c.Also, handler)
 }
 
-// leaves returns the handlers that the command doesn't acknowledge. Handlers usually finish in their order, and then
+// remaining returns the handlers that the command doesn't acknowledge. Handlers usually finish in their order, and then
 // that needs no new list.
-func (c *Done) leaves(handlers []string) []string {
-	for len(handlers) > 0 && c.names(handlers[0]) {
+func (c *Done) remaining(handlers []string) []string {
+	for len(handlers) > 0 && c.acknowledges(handlers[0]) {
 		handlers = handlers[1:]
 	}
-	if slices.ContainsFunc(handlers, c.names) {
-		return slices.DeleteFunc(slices.Clone(handlers), c.names)
+	if slices.ContainsFunc(handlers, c.acknowledges) {
+		return slices.DeleteFunc(slices.Clone(handlers), c.acknowledges)
 	}
 	return handlers
 }
 
-// settle takes all handlers out of an entry but those that are left.
-func (b *Bot) settle(s *State, sh *Shard, e *Entry, left []string) {
+// keepHandlers takes all handlers out of an entry but those that are left.
+func (b *Bot) keepHandlers(s *State, sh *Shard, e *Entry, left []string) {
 	if len(left) == 0 {
 		b.journal.remove(s, sh, e)
 		b.releaseAnswers(e.Pos)

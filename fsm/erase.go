@@ -62,11 +62,12 @@ func (c *Erase) apply(s *State) Result {
 	x := &s.erasures
 	switch {
 	case (c.User == 0) == (c.Guild == 0):
-		return refused("name either a user or a guild")
+		return refused("specify either a user or a guild")
 	case c.N != x.last+1:
-		return Result{Code: Conflict, Version: x.last, Msg: "another erasure has that number"}
+		return Result{Code: Conflict, Version: x.last, Msg: "another request to erase data was started concurrently"}
 	case len(x.list) >= maxErasures:
-		return refused("too many erasures wait for a node that is down: start that node, or remove it")
+		return refused("too many requests to erase data are waiting for a node that is down: " +
+			"start that node, or remove it")
 	}
 	x.last = c.N
 	x.list = append(x.list, Erasure{N: c.N, Subject: c.Subject})
@@ -99,7 +100,7 @@ func (c *Erased) apply(s *State) Result {
 	x := &s.erasures
 	switch {
 	case c.N > s.Scanned():
-		return refused("the erasure hasn't ended in the replicated state")
+		return refused("the data is still being erased from the replicated state")
 	case c.N <= x.through[c.Node]:
 		return Result{Code: Old}
 	}

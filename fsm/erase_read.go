@@ -53,7 +53,9 @@ func (h *Holdings) HasBefore(before int64) bool {
 	oldest := h.cache.OldestMessage()
 	return oldest != 0 && oldest.Time().UnixMilli() < before ||
 		h.firstAnswer != due{} && h.firstAnswer.at-AnswerLife < before ||
-		slices.ContainsFunc(h.letters, func(d *DeadLetter) bool { return m.owns(d.Entry) || m.erase(d.Entry) != nil }) ||
+		slices.ContainsFunc(h.letters, func(d *DeadLetter) bool {
+			return m.matchesEntry(d.Entry) || m.erase(d.Entry) != nil
+		}) ||
 		slices.ContainsFunc(h.retained, func(e *Entry) bool { return m.erase(e) != nil })
 }
 

@@ -44,8 +44,8 @@ type scanStep struct {
 	objects, bytes int // what the step may still look at
 }
 
-// scanOn advances the bot's first scan by up to most objects.
-func (b *Bot) scanOn(s *State, most int) {
+// stepScan advances the bot's first scan by up to most objects.
+func (b *Bot) stepScan(s *State, most int) {
 	sc := &b.scans[0]
 	step := scanStep{
 		scan: sc, match: matcher{sc.Subject, sc.before, b.cache}, b: b, counts: s.erasure(sc.n),
@@ -75,7 +75,8 @@ func (x *scanStep) take(size int) bool {
 func nextObjects[K uint64 | string, V any](x *scanStep, t tree[K, V], at *K, size func(V) int) (vs []V, more bool) {
 	t.Ascend(*at, func(k K, v V) bool {
 		*at = k
-		if more = !x.take(size(v)); !more {
+		more = !x.take(size(v))
+		if !more {
 			vs = append(vs, v)
 		}
 		return !more
@@ -87,10 +88,10 @@ func (x *scanStep) messages() (more bool) {
 	x.message, more = x.b.cache.EditMessages(x.message, x.objects, func(message []byte) []byte {
 		x.take(len(message))
 		edited := message
-		if x.match.wrote(message) {
+		if x.match.matchesMessage(message) {
 			edited = nil
 		} else if x.User != 0 {
-			edited = x.match.unquote(message, 0)
+			edited = x.match.blankMessages(message, 0)
 		}
 		if !bytes.Equal(edited, message) {
 			x.counts.Messages++
@@ -136,13 +137,13 @@ func (x *scanStep) letters() bool {
 	j := &x.b.journal
 	letters, more := nextObjects(x, j.dead, &x.pos, func(d *DeadLetter) int { return int(d.Memory()) })
 	for _, d := range letters {
-		if x.match.owns(d.Entry) {
-			j.exhume(d)
+		if x.match.matchesEntry(d.Entry) {
+			j.removeDeadLetter(d)
 			x.b.releaseAnswers(d.Entry.Pos)
 			x.counts.DeadLetters++
 		} else if next := x.match.erase(d.Entry); next != nil {
-			j.exhume(d)
-			j.keepDead(&DeadLetter{Entry: next, Err: d.erasedErr()})
+			j.removeDeadLetter(d)
+			j.putDeadLetter(&DeadLetter{Entry: next, Err: d.erasedErr()})
 			x.counts.DeadLetters++
 		}
 	}
@@ -160,13 +161,13 @@ func (d *DeadLetter) erasedErr() string {
 // answers keeps an answer that loses a quote, so that its request still isn't sent twice.
 func (x *scanStep) answers() bool {
 	all := &x.b.answers
-	list, more := nextObjects(x, all.byName, &x.key, func(a keptAnswer) int { return len(a.Body) })
+	list, more := nextObjects(x, all.byName, &x.key, func(a storedAnswer) int { return len(a.Body) })
 	for _, a := range list {
 		if x.n == 0 {
 			if a.pos == 0 && a.expires-AnswerLife < x.before {
 				all.drop(a.Name)
 			}
-		} else if body := x.match.unquote(a.Body, 0); !bytes.Equal(body, a.Body) {
+		} else if body := x.match.blankMessages(a.Body, 0); !bytes.Equal(body, a.Body) {
 			a.Body = body
 			all.put(a)
 		}
@@ -188,7 +189,8 @@ func (x *scanStep) errors() (more bool) {
 	var keys []string
 	for key, item := range x.b.KVScan(TimelinePrefix, x.key) {
 		x.key = key
-		if more = !x.take(len(item.Value)); more {
+		more = !x.take(len(item.Value))
+		if more {
 			break
 		}
 		keys = append(keys, key)

@@ -124,7 +124,7 @@ func TestEraseUser(t *testing.T) {
 	quote := `,"referenced_message":` + b.text(92, 40, ann, "ann-dead-quote", "")
 	b.kill(b.say(7, 40, bob, "bob-dead", quote), RefusedMark+"ann-quote-error")
 	answer := b.text(8, 40, 9, "bot-answer", `,"referenced_message":`+b.text(93, 40, ann, "ann-answered", ""))
-	b.must(&Remember{Bot: testBot, Now: b.now, Answers: []Answer{{Name: "n", Status: 200, Body: []byte(answer)}}})
+	b.must(&RememberAnswers{Bot: testBot, Now: b.now, Answers: []Answer{{Name: "n", Status: 200, Body: []byte(answer)}}})
 	b.write(1, TimelinePrefix+"w", `{"code":"kept-code","error":"ann-warning"}`)
 	b.finish()
 	b.say(9, 40, ann, "ann-pending", "")
@@ -176,7 +176,7 @@ func TestEraseGuild(t *testing.T) {
 	b.kill(b.say(3, 40, bob, "dead-forty", ""), "boom")
 	self := b.send("GUILD_MEMBER_UPDATE", 40, `{"user":{"id":"9"}}`)
 	body := `{"id":"5","channel_id":"41","author":{"id":"9"},"content":"sent-forty"}`
-	b.must(&Remember{Bot: testBot, Now: b.now, Answers: []Answer{{Name: "n", Status: 200, Body: []byte(body)}}})
+	b.must(&RememberAnswers{Bot: testBot, Now: b.now, Answers: []Answer{{Name: "n", Status: 200, Body: []byte(body)}}})
 	b.finish()
 	b.must(&Erase{N: 1, Subject: Subject{Guild: 40}})
 	b.sweep()
@@ -223,7 +223,7 @@ func TestExpireEvents(t *testing.T) {
 	kept := b.send("MESSAGE_DELETE", 40, `{"id":"%d","channel_id":"41"}`, deleted)
 	b.kill(b.say(5, 40, ann, "new-dead", ""), "boom")
 	b.must(done(kept, "log", joe))
-	b.must(&Remember{Bot: testBot, Now: cutoff - 1, Answers: []Answer{{Name: "n", Body: []byte("old-answer")}}})
+	b.must(&RememberAnswers{Bot: testBot, Now: cutoff - 1, Answers: []Answer{{Name: "n", Body: []byte("old-answer")}}})
 	if h := b.bot().Holdings(); h.HasBefore(cutoff-day) || !h.HasBefore(cutoff) || len(h.LettersBefore(cutoff)) != 1 {
 		t.Error("what is due is judged wrongly")
 	}

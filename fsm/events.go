@@ -14,7 +14,7 @@ type Event struct {
 	Type  string
 	Guild discord.Snowflake // 0 where the event has none
 	// Lane orders the event: by default, events of one lane are handled one after the other. The
-	// owner sets it to an interaction's id, a channel or a guild (protocol.PlaceOf).
+	// owner sets it to an interaction's id, a channel or a guild (protocol.GuildAndLane).
 	Lane discord.Snowflake
 	Deep bool   // nested too deep to be looked at: journaled, no effect on caches
 	Raw  []byte // the d of the frame
@@ -104,14 +104,15 @@ func (c *Events) decode(r *reader) {
 		e := &c.Evs[i]
 		t := r.uint()
 		if t >= uint64(len(types)) {
-			r.fail("an event of no type")
+			r.fail("an event has an invalid event type number")
 			return
 		}
 		e.Type = types[t]
 		prev += r.int()
 		e.S = prev
 		e.Guild, e.Lane = discord.Snowflake(r.uint()), discord.Snowflake(r.uint())
-		if e.Deep, e.Slices = r.bool(), r.bytes(); len(e.Slices) == 0 {
+		e.Deep, e.Slices = r.bool(), r.bytes()
+		if len(e.Slices) == 0 {
 			e.Slices = nil
 		}
 		e.Raw = r.bytes()
@@ -129,11 +130,11 @@ func (c *Events) apply(s *State) Result {
 	if sh == nil {
 		return res
 	}
-	if !sh.inForce(c.Epoch) || !sh.has(s, c.SID, c.Session) {
+	if !sh.inForce(c.Epoch) || !sh.hasSession(s, c.SID, c.Session) {
 		return sh.fenced()
 	}
 	if len(c.Evs) == 0 {
-		return refused("a batch without events")
+		return refused("event batch is empty")
 	}
 	last := c.Evs[len(c.Evs)-1].S
 	if last <= sh.C {
@@ -145,7 +146,7 @@ func (c *Events) apply(s *State) Result {
 	if c.Jump && sh.C+1 < c.Evs[0].S {
 		// C may have passed Prev, if the owner read a batch before its RESUME and committed it
 		// afterwards.
-		b.gap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
+		b.recordGap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
 	b.parts.drop(sh.Key, b.shards)
 	b.answers.expire(b.answersClock(c.At))
@@ -155,7 +156,7 @@ func (c *Events) apply(s *State) Result {
 		if e.S <= sh.C {
 			continue
 		}
-		if !s.blank(e) && !b.superseded(s, sh, e) && !sh.repays(e) {
+		if !s.blank(e) && !b.superseded(s, sh, e) && !sh.takeOwed(e) {
 			b.dispatch(s, sh, &in, e)
 		}
 		sh.C = max(sh.C, e.S) // per event, so that a number that doesn't rise has no effect
@@ -174,7 +175,7 @@ type intake struct {
 // session returns the session's name in the journal. Message nonces are made of this name and the
 // event's number, and a server may reuse a session id, whose numbers then repeat.
 func (sh *Shard) session(s *State) string {
-	if !s.since(rulesSessionName) {
+	if !s.hasRules(rulesSessionName) {
 		return sh.SID
 	}
 	return sh.SID + "#" + strconv.FormatUint(sh.Sessions, 10)
@@ -184,14 +185,14 @@ func (sh *Shard) session(s *State) string {
 // an id, and a late command would then hit the wrong session. It is 0, for none, until every node
 // knows rules 5.
 func (s *State) SessionNumber(sh *Shard) uint64 {
-	if !s.since(rulesSessionNumber) {
+	if !s.hasRules(rulesSessionNumber) {
 		return 0
 	}
 	return sh.Sessions
 }
 
-// has reports whether a session is the shard's; number is 0 where a command names none.
-func (sh *Shard) has(s *State, sid string, number uint64) bool {
+// hasSession reports whether a session is the shard's; number is 0 where a command names none.
+func (sh *Shard) hasSession(s *State, sid string, number uint64) bool {
 	return sid != "" && sh.SID == sid && (number == 0 || number == s.SessionNumber(sh))
 }
 
@@ -221,50 +222,51 @@ func (b *Bot) wants(handlers handlerTable, event string) bool {
 func (s *State) cacheEffects(sh *Shard) cache.Effects {
 	told := discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
 	return cache.Effects{
-		Threads: s.since(rulesThreads), Bans: s.since(rulesBans) && !told, Obfuscation: s.since(rulesObfuscation),
+		Threads: s.hasRules(rulesThreads), Bans: s.hasRules(rulesBans) && !told,
+		Obfuscation: s.hasRules(rulesObfuscation),
 	}
 }
 
 // dispatch applies an event, unless its guild is being cached in steps.
 func (b *Bot) dispatch(s *State, sh *Shard, in *intake, e *Event) {
-	if !e.Deep && s.since(rulesAnswers) {
-		b.learnAnswers(e, in.at)
+	if !e.Deep && s.hasRules(rulesAnswers) {
+		b.rememberFromEvent(e, in.at)
 	}
 	b.noteInvitations(s, sh, e)
-	if !b.hold(s, sh, in, e) {
-		b.take(s, sh, in, e)
+	if !b.queueIfArriving(s, sh, in, e) {
+		b.applyEvent(s, sh, in, e)
 	}
 }
 
-// take applies an event to the caches, then to the journal.
-func (b *Bot) take(s *State, sh *Shard, in *intake, e *Event) {
-	handlers := in.wanting(e)
+// applyEvent applies an event to the caches, then to the journal.
+func (b *Bot) applyEvent(s *State, sh *Shard, in *intake, e *Event) {
+	handlers := in.handlersFor(e)
 	var before []byte
-	if len(handlers) > 0 && !e.Deep && (e.Type != discord.EventMessageDeleteBulk || s.since(rulesBulkBefore)) {
+	if len(handlers) > 0 && !e.Deep && (e.Type != discord.EventMessageDeleteBulk || s.hasRules(rulesBulkBefore)) {
 		before = b.cache.Before(e.Type, e.Raw)
 	}
-	if e.Type == discord.EventInteractionCreate && !e.Deep && s.since(rulesInteractions) {
+	if e.Type == discord.EventInteractionCreate && !e.Deep && s.hasRules(rulesInteractions) {
 		b.noteInteraction(e.Raw, in.at)
 	}
-	b.show(s, sh, e)
-	b.enter(s, sh, in, e, handlers, before)
+	b.cacheEvent(s, sh, e)
+	b.journalEvent(s, sh, in, e, handlers, before)
 }
 
-// show applies an event to the caches.
-func (b *Bot) show(s *State, sh *Shard, e *Event) {
+// cacheEvent applies an event to the caches.
+func (b *Bot) cacheEvent(s *State, sh *Shard, e *Event) {
 	if !e.Deep {
 		b.cache.Follow(s.cacheEffects(sh))
 		b.cache.ApplySliced(int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw, e.Slices)
 	}
 }
 
-// enter puts an event into the journal if anybody wants it there.
-func (b *Bot) enter(s *State, sh *Shard, in *intake, e *Event, handlers []string, before []byte) {
+// journalEvent puts an event into the journal if anybody wants it there.
+func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers []string, before []byte) {
 	join := b.settleInvitation(s, e)
 	s.changes.Intakes = append(s.changes.Intakes,
 		Intake{Event: *e, Bot: b, Shard: sh, SID: in.sid, At: in.at, Generation: s.Generation})
 	taken := &s.changes.Intakes[len(s.changes.Intakes)-1]
-	if !b.wants(in.handlers, e.Type) || len(in.handlers[e.Type]) == 0 && b.unasked(e) {
+	if !b.wants(in.handlers, e.Type) || len(in.handlers[e.Type]) == 0 && b.unrequestedChunk(e) {
 		return
 	}
 	runner := in.runner

@@ -33,8 +33,8 @@ func (s *State) extensions() []extension {
 		{extensionSuccessions, s.anySuccession(), s.encodeSuccessions, s.decodeSuccessions},
 		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
 		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
-		{extensionConsumers, len(s.consumed()) > 0, s.encodeConsumers, s.decodeConsumers},
-		{extensionDeletions, len(s.deleting()) > 0, s.encodeDeletions, s.decodeDeletions},
+		{extensionConsumers, len(s.botsWithConsumers()) > 0, s.encodeConsumers, s.decodeConsumers},
+		{extensionDeletions, len(s.botsWithDeletions()) > 0, s.encodeDeletions, s.decodeDeletions},
 		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
 		{extensionErasures, s.anyErasure(), s.encodeErasures, s.decodeErasures},
 	}
@@ -68,7 +68,7 @@ func (s *State) decodeExtensions(r *reader) {
 			known = known[1:]
 		}
 		if len(known) == 0 || known[0].number != number {
-			r.fail("a part that this version doesn't know, or that is out of order: upgrade this node")
+			r.fail("the snapshot has an unknown or out-of-order section: upgrade this node")
 			return
 		}
 		known[0].decode(&part)

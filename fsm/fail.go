@@ -26,7 +26,7 @@ type Fail struct {
 	Alone    bool
 	Failed   []HandlerError
 	// Retries is the entry's Retries. A retried dead letter starts again at 0 attempts, so a late
-	// repeat would otherwise bury it again.
+	// repeat would otherwise dead-letter it again.
 	Retries uint32
 }
 
@@ -64,7 +64,7 @@ func (c *Fail) apply(s *State) Result {
 		return res
 	}
 	if e.Runner != c.Runner {
-		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node runs this entry now"}
+		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node has taken over this event"}
 	}
 	if e.Attempts != c.Attempts || e.Retries != c.Retries || (c.Alone && e.Alone) {
 		return Result{Code: Old, Epoch: sh.Epoch}
@@ -77,7 +77,7 @@ func (c *Fail) apply(s *State) Result {
 	}
 	next.Attempts++
 	next.Alone = false
-	b.giveUp(c.Failed, &next)
+	b.deadLetterExhausted(c.Failed, &next)
 	if len(next.Handlers) == 0 {
 		b.journal.remove(s, sh, e)
 	} else {
@@ -86,8 +86,8 @@ func (c *Fail) apply(s *State) Result {
 	return sh.ok()
 }
 
-// giveUp removes the handlers that are at their limit from next, and makes dead letters for them.
-func (b *Bot) giveUp(failed []HandlerError, next *Entry) {
+// deadLetterExhausted removes the handlers that are at their limit from next, and makes dead letters for them.
+func (b *Bot) deadLetterExhausted(failed []HandlerError, next *Entry) {
 	for _, f := range failed {
 		limit := f.Limit
 		if limit == 0 {
@@ -99,7 +99,7 @@ func (b *Bot) giveUp(failed []HandlerError, next *Entry) {
 		}
 		left := *next
 		left.Handlers = next.Handlers[i : i+1 : i+1]
-		b.journal.inter(&left, f.Err)
+		b.journal.mergeDeadLetter(&left, f.Err)
 		next.Handlers = slices.Concat(next.Handlers[:i], next.Handlers[i+1:])
 	}
 }

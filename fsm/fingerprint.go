@@ -7,35 +7,35 @@ import (
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// printed lists the fields that identify an event across two sessions. The rest of the payload may
+// fingerprintFields lists the fields that identify an event across two sessions. The rest of the payload may
 // differ: a message's text depends on the intents, and a guild's contents on the time.
-var printed = map[string][]string{
+var fingerprintFields = map[string][]string{
 	discord.EventMessageCreate:     {"id"},
 	discord.EventMessageUpdate:     {"id", "edited_timestamp", "pinned"},
 	discord.EventInteractionCreate: {"id"},
 	discord.EventGuildCreate:       {"id"},
 }
 
-// Print returns a fingerprint that is equal for two sessions' copies of an event, in whatever order
+// Fingerprint returns a fingerprint that is equal for two sessions' copies of an event, in whatever order
 // Discord writes an object's members. Apply depends on it, so changing it needs new rules.
-func (e *Event) Print() uint64 {
+func (e *Event) Fingerprint() uint64 {
 	kind := xxh3.HashString(e.Type)
 	if e.Deep {
 		return xxh3.HashSeed(e.Raw, kind)
 	}
-	fields, some := printed[e.Type]
+	fields, some := fingerprintFields[e.Type]
 	if !some {
-		return printOf(e.Raw, kind)
+		return hashJSON(e.Raw, kind)
 	}
 	for _, name := range fields {
-		kind = printOf(jsonscan.Get(e.Raw, name), kind)
+		kind = hashJSON(jsonscan.Get(e.Raw, name), kind)
 	}
 	return kind
 }
 
-// printOf hashes a JSON value. The members of an object are added up, so that their order
+// hashJSON hashes a JSON value. The members of an object are added up, so that their order
 // doesn't count.
-func printOf(val []byte, seed uint64) uint64 {
+func hashJSON(val []byte, seed uint64) uint64 {
 	if len(val) == 0 {
 		return seed + 1
 	}
@@ -43,7 +43,7 @@ func printOf(val []byte, seed uint64) uint64 {
 	case '{':
 		sum := seed + 3
 		if jsonscan.Fields(val, func(key, val []byte) bool {
-			sum += xxh3.HashSeed(key, printOf(val, seed))
+			sum += xxh3.HashSeed(key, hashJSON(val, seed))
 			return true
 		}) == nil {
 			return sum
@@ -51,7 +51,7 @@ func printOf(val []byte, seed uint64) uint64 {
 	case '[':
 		sum := seed
 		if jsonscan.Elements(val, func(val []byte) bool {
-			sum = printOf(val, sum)
+			sum = hashJSON(val, sum)
 			return true
 		}) == nil {
 			return sum + 2

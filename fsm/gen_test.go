@@ -33,7 +33,7 @@ func (g *gen) begun() []byte {
 		&Init{ClusterID: "c"}, &Rules{N: KnownRules}, &Up{Node: joe},
 		&Configure{Bot: testBot, Config: []byte(`{"max_attempts":2,"catch_up_bytes":1600}`)},
 		&Layout{Bot: testBot, Total: 2, From: 0, To: 1}, &Grant{Bot: testBot, Shard: shard0, To: joe}, &Grant{Bot: testBot, Shard: shard1, To: joe},
-		&Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{
+		&RegisterHandlers{Node: joe, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{
 			{Type: "MESSAGE_CREATE", Handlers: []string{"log", "ping"}}, {Type: EventTimer, Handlers: []string{"x", "y"}},
 		}}}},
 		&KVWrite{Bot: testBot, ID: 1 << 32, Change: KVChange{Key: TimerKey("x", "a"), Value: []byte("{}"), Expires: -5}},
@@ -122,7 +122,7 @@ func (g *gen) rare(s *State) Command {
 	case 15, 16, 17, 18:
 		return g.trust(s)
 	case 10, 11:
-		return &Program{Node: g.node(), Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{
+		return &RegisterHandlers{Node: g.node(), Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{
 			{Type: "MESSAGE_CREATE", Handlers: []string{"log", "ping", "new"}[g.n("from", 0, 2):]}, {Type: EventTimer, Handlers: []string{"x"}},
 		}}}}
 	case 0:
@@ -192,7 +192,7 @@ func (g *gen) succession(b *Bot, sh *Shard) Command {
 	owed := make(map[uint64]uint32)
 	for range g.n("owed", 0, 3) {
 		e := message(c.S+int64(g.n("next", 1, 4)), discord.Snowflake(g.n("guild", 1, 3)))
-		owed[e.Print()]++
+		owed[e.Fingerprint()]++
 	}
 	c.Owed = Owing(owed)
 	return c
@@ -205,7 +205,7 @@ func (g *gen) trust(s *State) Command {
 	newest := max(t.Epoch, t.Next)
 	switch g.n("trust", 0, 7) {
 	case 0:
-		return &Charter{Node: id, Authority: Authority{Epoch: 1, Cert: []byte("c"), Key: []byte("k")}, NotAfter: 9}
+		return &InitCA{Node: id, Authority: Authority{Epoch: 1, Cert: []byte("c"), Key: []byte("k")}, NotAfter: 9}
 	case 1:
 		return &PutJoinToken{Rev: g.near(t.Rev), Token: JoinToken{ID: token, Hash: [32]byte{byte(g.n("hash", 1, 2))}, Expires: int64(g.n("expires", 0, 20))}, Now: int64(g.n("now", 0, 20))}
 	case 2:
@@ -216,7 +216,7 @@ func (g *gen) trust(s *State) Command {
 		return &Rotate{Rev: g.near(t.Rev), Authority: Authority{Epoch: t.Epoch + 1, Cert: []byte("n"), Key: []byte("k")}, Secret: SealedSecret{Epoch: t.Epoch + 1, Under: t.Epoch, Box: []byte("b")}}
 	}
 	m, _ := t.Member(id)
-	return &Hold{Node: id, Enrolment: g.near(m.Enrolment), Holds: g.near(newest), Cert: g.near(newest), NotAfter: int64(g.n("after", 0, 20))}
+	return &ReportKeys{Node: id, Enrolment: g.near(m.Enrolment), Holds: g.near(newest), Cert: g.near(newest), NotAfter: int64(g.n("after", 0, 20))}
 }
 
 // tokens draws what becomes of admin tokens and of bots' sealed tokens.
@@ -311,7 +311,7 @@ func (g *gen) events(b *Bot, sh *Shard) Command {
 func (g *gen) permit(b *Bot, sh *Shard) Command {
 	last, held := b.Permit(0)
 	if held && g.n("clear", 0, 1) == 0 {
-		return &Clear{Bot: b.Name, Shard: last.Shard, Epoch: last.Epoch, Ask: last.Ask}
+		return &ReleasePermit{Bot: b.Name, Shard: last.Shard, Epoch: last.Epoch, Ask: last.Ask}
 	}
 	return &Permit{Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), Ask: g.near(last.Ask + 1)}
 }
@@ -366,7 +366,7 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 		change = KVChange{Key: TimerKey(rapid.SampledFrom([]string{"x", "y"}).Draw(g.t, "function"), key), Value: change.Value, Delete: change.Delete, Expires: int64(g.n("due", -5, 20))}
 	}
 	if b.DeadCount() > 0 && g.n("dead", 0, 2) == 0 {
-		return &Dead{Bot: b.Name, Pos: b.DeadLetters()[0].Entry.Pos, Retry: g.n("retry", 0, 2) > 0}
+		return &ResolveDeadLetter{Bot: b.Name, Pos: b.DeadLetters()[0].Entry.Pos, Retry: g.n("retry", 0, 2) > 0}
 	}
 	e := sh.Oldest()
 	if g.n("remember", 0, 4) == 0 {
@@ -393,9 +393,9 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 }
 
 // remember draws an answer for an entry, which may be nil.
-func (g *gen) remember(b *Bot, e *Entry, name string) *Remember {
+func (g *gen) remember(b *Bot, e *Entry, name string) *RememberAnswers {
 	objects := rapid.SampledFrom([]string{"", "/channels/1", "/channels/2"})
-	c := &Remember{
+	c := &RememberAnswers{
 		Bot: b.Name, Now: int64(g.n("now", 0, 3)) * AnswerLife / 2, Deleted: objects.Draw(g.t, "deleted"),
 		Answers: []Answer{{Name: name, Status: 200 * g.n("known", 0, 1), Object: objects.Draw(g.t, "object")}},
 	}

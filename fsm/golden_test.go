@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	formats "github.com/botnode/botnode/internal/golden"
+	formats "github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // samples has a command of every kind with its fields set.
@@ -38,8 +38,8 @@ func samples() map[Kind]Command {
 		KindGrant: &Grant{
 			Bot: testBot, Shard: shard1, Epoch: 300, To: mike, Adopt: true, Why: WhyFailover, From: joe,
 		},
-		KindPermit: &Permit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
-		KindClear:  &Clear{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
+		KindPermit:        &Permit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
+		KindReleasePermit: &ReleasePermit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
 		KindReady: &Ready{
 			Bot: testBot, Shard: shard1, Epoch: 1, SID: "s", URL: "wss://r", S: 1, At: 1700000000000, Raw: []byte(`{}`), After: 7, Intents: 513,
 		},
@@ -72,11 +72,11 @@ func samples() map[Kind]Command {
 		KindCloseClient:   &CloseClient{Bot: testBot, SID: "c1", Attach: 2},
 		KindExpireClients: &ExpireClients{Bot: testBot, Now: 1700000000000},
 		KindBeginClient:   &BeginClient{Bot: testBot, SID: "c1", Attach: 1, Number: 3, Pos: 300},
-		KindCharter:       &Charter{Node: "joe", Authority: Authority{Epoch: 1, Cert: []byte("cert"), Key: []byte("key")}, NotAfter: 1700000000},
+		KindInitCA:        &InitCA{Node: "joe", Authority: Authority{Epoch: 1, Cert: []byte("cert"), Key: []byte("key")}, NotAfter: 1700000000},
 		KindPutJoinToken:  &PutJoinToken{Rev: 3, Token: JoinToken{ID: "t", Hash: [32]byte{1, 2, 3}, Expires: 1700000000000}, Now: 1600000000000},
 		KindDropJoinToken: &DropJoinToken{ID: "t"},
 		KindEnrol:         &Enrol{Token: "t", Node: "mike", Enrolment: 2, Holds: 1, Cert: 1, NotAfter: 1700000000, Now: 1600000000000},
-		KindHold:          &Hold{Node: "mike", Enrolment: 2, Holds: 2, Cert: 1, NotAfter: 1700000000},
+		KindReportKeys:    &ReportKeys{Node: "mike", Enrolment: 2, Holds: 2, Cert: 1, NotAfter: 1700000000},
 		KindRotate: &Rotate{
 			Rev: 5, Authority: Authority{Epoch: 2, Cert: []byte("cert2"), Key: []byte("key2")}, Secret: SealedSecret{Epoch: 2, Under: 1, Box: []byte("box")},
 		},
@@ -87,7 +87,7 @@ func samples() map[Kind]Command {
 		KindSuccession:     &Succession{Bot: testBot, Rev: 3, Total: 2, Shards: []uint32{1}, On: true},
 		KindSucceed: &Succeed{
 			Bot: testBot, Shard: shard0, To: ShardKey{Layout: 4, Index: 2}, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "wss://b", S: 7, Intents: 513, At: 1700000000000, Unsure: true,
-			Owed: []Owed{{Print: 300, Times: 1}, {Print: 1 << 63, Times: 2}},
+			Owed: []Owed{{Fingerprint: 300, Times: 1}, {Fingerprint: 1 << 63, Times: 2}},
 		},
 		KindPart:     &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
 		KindHoldBots: &HoldBots{Why: "a trial"},
@@ -114,17 +114,17 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard1, Pos: 1, Handler: "ping", Runner: joe, Reads: reads, Writes: writes,
 			Ranges: []KVRange{{Prefix: "p/", To: "p/q", Sum: 300}},
 		},
-		KindFail:    &Fail{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Alone: true, Failed: []HandlerError{{Handler: "ping", Err: "boom", Limit: 9}}},
-		KindDead:    &Dead{Bot: testBot, Pos: 1, Retry: true},
-		KindKVBatch: &KVBatch{Bot: testBot, ID: 77, Changes: []KVChange{{Key: "a", Value: []byte("1"), Expires: 9}}},
-		KindRemember: &Remember{Bot: testBot, Pos: 1, Now: 9, Deleted: "/channels/6", Answers: []Answer{
+		KindFail:              &Fail{Bot: testBot, Shard: shard1, Pos: 1, Runner: joe, Attempts: 2, Alone: true, Failed: []HandlerError{{Handler: "ping", Err: "boom", Limit: 9}}},
+		KindResolveDeadLetter: &ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true},
+		KindKVBatch:           &KVBatch{Bot: testBot, ID: 77, Changes: []KVChange{{Key: "a", Value: []byte("1"), Expires: 9}}},
+		KindRememberAnswers: &RememberAnswers{Bot: testBot, Pos: 1, Now: 9, Deleted: "/channels/6", Answers: []Answer{
 			{Name: "n", Status: 201, Body: []byte(`{"id":"7"}`), Object: "/channels/7", Request: 3, Deleted: true},
 		}},
 		KindKVWrite: &KVWrite{
 			Bot: testBot, ID: 77, Conditional: true, IfVersion: 3, Change: KVChange{Key: "a", Value: []byte("1")},
 			Lock: "l", Fence: 4,
 		},
-		KindProgram: &Program{Node: joe, Bots: []BotProgram{
+		KindRegisterHandlers: &RegisterHandlers{Node: joe, Bots: []BotHandlers{
 			{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"ping"}}}},
 		}},
 		KindErase:        &Erase{N: 3, Subject: Subject{User: 300}},

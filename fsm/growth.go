@@ -17,16 +17,20 @@ func (c *Succession) grow(b *Bot) Result {
 	case c.Rev+1 == b.SuccessionRev && (b.Next == c.Total) == c.On:
 		return Result{Version: b.SuccessionRev} // a repeat
 	case c.Rev != b.SuccessionRev:
-		return Result{Code: Conflict, Version: b.SuccessionRev, Msg: "other sessions have been announced since"}
+		return Result{
+			Code: Conflict, Version: b.SuccessionRev,
+			Msg: "another reshard or shard session renewal was requested at the same time",
+		}
 	}
-	why := b.ungrowable(c.Total)
+	why := b.checkGrow(c.Total)
 	if !c.On {
-		why = b.unstoppable(c.Total)
+		why = b.checkCancelGrow(c.Total)
 	}
 	if why != "" {
 		return refused(why)
 	}
-	if b.Next = 0; c.On {
+	b.Next = 0
+	if c.On {
 		b.Next = c.Total
 		for _, sh := range b.shards {
 			sh.Succession = false // the new shards get new sessions anyway
@@ -36,34 +40,34 @@ func (c *Succession) grow(b *Bot) Result {
 	return Result{Version: b.SuccessionRev}
 }
 
-// ungrowable says why a bot can't grow to total shards, "" if it can.
-func (b *Bot) ungrowable(total uint32) string {
+// checkGrow says why a bot can't grow to total shards, "" if it can.
+func (b *Bot) checkGrow(total uint32) string {
 	set, err := ParseShards(b.Config.Shards)
 	switch {
 	case b.Layout == 0:
 		return "the bot's shard count is not known yet"
 	case b.Next != 0:
-		return "the bot is getting " + strconv.Itoa(int(b.Next)) + " shards already"
+		return "the bot is already resharding to " + strconv.Itoa(int(b.Next)) + " shards"
 	case total > MaxShards || total < b.Layout || total%b.Layout != 0:
-		return "the new number of shards has to be a multiple of the present one, " + strconv.Itoa(int(b.Layout))
+		return "the new shard count must be a multiple of the current count, " + strconv.Itoa(int(b.Layout))
 	case err != nil || set.Manual || set.Total != 0 && set.To-set.From+1 != set.Total:
-		return "another cluster may have some of the bot's shards: all have to be here"
+		return "can't reshard: the `shards` setting is \"manual\" or covers only some of the bot's shards"
 	}
 	for k := range b.Layout {
 		if sh := b.shards[ShardKey{Layout: b.Layout, Index: k}]; sh == nil || sh.Parked || sh.SID == "" {
-			return "shard " + strconv.Itoa(int(k)) + " has no session"
+			return "shard " + strconv.Itoa(int(k)) + " has no Discord session"
 		}
 	}
 	return ""
 }
 
-// unstoppable says why a growth can't be canceled, "" if it can.
-func (b *Bot) unstoppable(total uint32) string {
+// checkCancelGrow says why a growth can't be canceled, "" if it can.
+func (b *Bot) checkCancelGrow(total uint32) string {
 	if b.Next != total {
-		return "the bot isn't getting so many shards"
+		return "no reshard to that shard count is in progress"
 	}
 	if n := b.Grown(); n > 0 {
-		return strconv.Itoa(n) + " of the new shards have their guilds already: the others follow"
+		return strconv.Itoa(n) + " of the new shards are already live, so the reshard can't be cancelled"
 	}
 	return ""
 }
@@ -81,7 +85,8 @@ func (b *Bot) Grown() (n int) {
 // inUse reports whether a shard is of the layout in force, or is a new shard that has taken over
 // its guilds.
 func (b *Bot) inUse(sh *Shard) bool {
-	return sh != nil && (sh.Key.Layout == b.Layout || b.Next != 0 && sh.Key.Layout == b.Next && sh.Sessions > 0 && !sh.Parked)
+	return sh != nil && (sh.Key.Layout == b.Layout ||
+		b.Next != 0 && sh.Key.Layout == b.Next && sh.Sessions > 0 && !sh.Parked)
 }
 
 // Successor returns the shard for which k's owner is to start a second session: k itself, a shard
@@ -117,17 +122,17 @@ func (b *Bot) ShardOf(guild discord.Snowflake) ShardKey {
 	return ShardKey{Layout: b.Layout, Index: uint32(discord.ShardOf(guild, int(b.Layout)))}
 }
 
-// gone reports whether a guild has moved from a shard to a new one.
-func (b *Bot) gone(sh *Shard, guild discord.Snowflake) bool {
+// guildMoved reports whether a guild has moved from a shard to a new one.
+func (b *Bot) guildMoved(sh *Shard, guild discord.Snowflake) bool {
 	return b.Next != 0 && sh.Key.Layout == b.Layout && b.ShardOf(guild) != sh.Key && b.ShardOf(guild).Layout == b.Next
 }
 
 // superseded reports whether a new shard brings an event that an old one has read.
 func (b *Bot) superseded(s *State, sh *Shard, e *Event) bool {
-	if b.Next != 0 && s.since(rulesShardZero) {
-		return b.gone(sh, e.RoutedBy(sh.Key))
+	if b.Next != 0 && s.hasRules(rulesShardZero) {
+		return b.guildMoved(sh, e.RoutedBy(sh.Key))
 	}
-	return b.gone(sh, e.Guild)
+	return b.guildMoved(sh, e.Guild)
 }
 
 // RoutedBy returns the guild that decides which shard gets an event that came on shard k. It is 0 for one that goes to
@@ -139,8 +144,8 @@ func (e *Event) RoutedBy(k ShardKey) discord.Snowflake {
 	return e.Guild
 }
 
-// part creates the new shard to, and moves its guilds there from the present shard.
-func (b *Bot) part(from *Shard, to ShardKey) *Shard {
+// splitShard creates the new shard to, and moves its guilds there from the present shard.
+func (b *Bot) splitShard(from *Shard, to ShardKey) *Shard {
 	sh := b.shards[to]
 	if sh == nil {
 		sh = b.newShard(to)
@@ -153,9 +158,9 @@ func (b *Bot) part(from *Shard, to ShardKey) *Shard {
 	return sh
 }
 
-// finish puts the next layout in force once all its shards have taken over. The old shards are
+// finishGrowth puts the next layout in force once all its shards have taken over. The old shards are
 // parked; handlers of their events run on.
-func (b *Bot) finish() {
+func (b *Bot) finishGrowth() {
 	if b.Grown() < int(b.Next) {
 		return
 	}
@@ -164,7 +169,7 @@ func (b *Bot) finish() {
 			sh.Epoch++
 			sh.Owner, sh.From, sh.Parked = NodeRef{}, sh.Owner, true
 			sh.SID, sh.URL, sh.Pin, sh.PinWhy = "", "", "", WhyNormal
-			sh.owe(nil)
+			sh.setOwed(nil)
 		}
 	}
 	for i := b.Layout; i < b.Next; i++ {

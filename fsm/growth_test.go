@@ -55,7 +55,7 @@ func TestBotGrows(t *testing.T) {
 	if index, total, _ := b.bot().Cache().GuildShard(guild(0)); index != 0 || total != 4 {
 		t.Errorf("the guild is at home on shard %d of %d", index, total)
 	}
-	if r := b.do(&Succession{Bot: testBot, Rev: 1, Total: 4})[0]; r.Code != Refused || !strings.Contains(r.Msg, "the others follow") {
+	if r := b.do(&Succession{Bot: testBot, Rev: 1, Total: 4})[0]; r.Code != Refused || !strings.Contains(r.Msg, "can't be cancelled") {
 		t.Errorf("given up half-way: %+v", r)
 	}
 	for _, i := range []uint32{2, 1, 3} {
@@ -78,8 +78,8 @@ func TestBotGrows(t *testing.T) {
 	}
 }
 
-// TestGrowthTakesTheSuccessorsPlace: a shard that was to get another session gets it with the others.
-func TestGrowthTakesTheSuccessorsPlace(t *testing.T) {
+// TestGrowthReplacesASuccession: a shard that was to get another session gets it with the others.
+func TestGrowthReplacesASuccession(t *testing.T) {
 	b := grown(t)
 	b.must(&Succession{Bot: testBot, Rev: 1, Total: 4}, &Succession{Bot: testBot, Rev: 2, Total: 2, Shards: []uint32{0}, On: true})
 	b.must(&Succession{Bot: testBot, Rev: 3, Total: 4, On: true})
@@ -97,8 +97,8 @@ func TestBotCannotGrow(t *testing.T) {
 	}{
 		"no multiple":   {total: 5, why: "multiple"},
 		"fewer":         {total: 1, why: "multiple"},
-		"no session":    {before: []Command{&Lost{Bot: testBot, Shard: shard1, Epoch: 1, SID: "t1"}}, total: 8, why: "shard 1 has no session"},
-		"another count": {before: []Command{&Succession{Bot: testBot, Rev: 2, Total: 4, On: true}}, total: 8, why: "getting 4 shards already"},
+		"no session":    {before: []Command{&Lost{Bot: testBot, Shard: shard1, Epoch: 1, SID: "t1"}}, total: 8, why: "shard 1 has no Discord session"},
+		"another count": {before: []Command{&Succession{Bot: testBot, Rev: 2, Total: 4, On: true}}, total: 8, why: "already resharding to 4 shards"},
 	} {
 		b := grown(t)
 		b.must(&Succession{Bot: testBot, Rev: 1, Total: 4})
@@ -119,7 +119,7 @@ func TestLetterOfAGrownBot(t *testing.T) {
 	for _, i := range []uint32{0, 2, 1, 3} {
 		b.must(takes(b, i))
 	}
-	b.must(&Dead{Bot: testBot, Pos: pos, Retry: true})
+	b.must(&ResolveDeadLetter{Bot: testBot, Pos: pos, Retry: true})
 	if p := b.pending(); len(p) != 1 || len(p[0].Handlers) != 2 || p[0].Shard != shard0 {
 		t.Errorf("%d entries: %+v", len(p), p[0])
 	}
@@ -140,7 +140,7 @@ func TestEntitlementsMoveWithShardZero(t *testing.T) {
 		for rules, want := range map[uint64]int{KnownRules: c.want, 6: c.rules6} {
 			b := grown(t)
 			b.state.Rules = rules
-			b.must(&Program{Node: joe, Bots: []BotProgram{{
+			b.must(&RegisterHandlers{Node: joe, Bots: []BotHandlers{{
 				Bot: testBot, Handlers: []Interest{{Type: discord.EventEntitlementCreate, Handlers: []string{"h"}}},
 			}}})
 			for _, index := range c.taken {

@@ -55,8 +55,8 @@ func choreCases() []guardCase {
 				string(e[0].Raw) == `{"name":"daily","due":200}`
 		}},
 		{
-			name: "tick that the owner's program lacks", code: Refused, msg: "no such schedule", holds: ticks(0),
-			before: []Command{tick(100, false), &Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{{Type: EventTick, Handlers: []string{"hourly"}}}}}}},
+			name: "tick that the owner's program lacks", code: Refused, msg: "this schedule isn't defined", holds: ticks(0),
+			before: []Command{tick(100, false), &RegisterHandlers{Node: joe, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{{Type: EventTick, Handlers: []string{"hourly"}}}}}}},
 			cmd:    tick(200, false),
 		},
 		{name: "tick of a time that was", before: []Command{tick(100, false)}, cmd: tick(100, false), code: Old, holds: ticks(0)},
@@ -76,7 +76,7 @@ func choreCases() []guardCase {
 		{name: "tick that ran before a rewind", before: []Command{tick(900, false), rewind}, cmd: tick(900, false), holds: ticks(0)},
 		{name: "tick without a name", cmd: &Tick{Bot: testBot}, code: Refused},
 		{name: "tick of no bot", cmd: &Tick{Bot: "x", Name: "n"}, code: Refused},
-		{name: "tick before a layout", before: []Command{&Configure{Bot: "two", Config: []byte("{}")}, &Tick{Bot: "two", Name: "n", Due: 1}}, cmd: &Tick{Bot: "two", Name: "n", Due: 2}, code: Refused, msg: "no shard"},
+		{name: "tick before a layout", before: []Command{&Configure{Bot: "two", Config: []byte("{}")}, &Tick{Bot: "two", Name: "n", Due: 1}}, cmd: &Tick{Bot: "two", Name: "n", Due: 2}, code: Refused, msg: "no connected shard"},
 		{name: "lock", cmd: lock, holds: held(joe, 1)},
 		{name: "lock of another", before: []Command{&Lock{Bot: testBot, Name: "l", Node: mike}}, cmd: lock, code: Conflict, holds: held(mike, 1)},
 		{name: "lock by the dead", before: []Command{&Down{Node: joe}}, cmd: lock, code: Refused},
@@ -105,12 +105,12 @@ func choreCases() []guardCase {
 	}
 }
 
-// TestPrograms shows that an event gets the handlers of its owner's program,
+// TestRegisterHandlers shows that an event gets the handlers of its owner's program,
 // and what happens to those of a program that is gone.
-func TestPrograms(t *testing.T) {
+func TestRegisterHandlers(t *testing.T) {
 	b := setup(t)
-	program := func(node NodeRef, handlers ...string) *Program {
-		return &Program{Node: node, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: handlers}}}}}
+	program := func(node NodeRef, handlers ...string) *RegisterHandlers {
+		return &RegisterHandlers{Node: node, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: handlers}}}}}
 	}
 	b.must(program(joe, "old"), program(mike, "new"))
 	b.must(events(1, 1, message(2, 40), Event{S: 3, Type: "MESSAGE_UPDATE", Raw: []byte(`{}`)}))
@@ -159,7 +159,7 @@ func TestOneHandlerGivesUp(t *testing.T) {
 	if p := b.pending(); !slices.Equal(p[0].Handlers, []string{"ping"}) || len(dead) != 1 || !slices.Equal(dead[0].Entry.Handlers, []string{"log"}) || dead[0].Err != "log is broken" {
 		t.Fatalf("after the second: %+v, dead %+v", p[0], dead)
 	}
-	b.must(&Dead{Bot: testBot, Pos: 1, Retry: true})
+	b.must(&ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true})
 	if p := b.pending(); !slices.Equal(p[0].Handlers, []string{"log", "ping"}) || p[0].Attempts != 2 || p[0].Retries != 1 || b.bot().DeadCount() != 0 {
 		t.Fatalf("after the retry: %+v", p[0])
 	}
@@ -297,7 +297,7 @@ func TestRangesNoticePhantoms(t *testing.T) {
 func TestChoresSurviveASnapshot(t *testing.T) {
 	b := setup(t)
 	b.must(
-		&Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"h"}}}}}},
+		&RegisterHandlers{Node: joe, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"h"}}}}}},
 		&Tick{Bot: testBot, Name: "t", Due: 7}, &Lock{Bot: testBot, Name: "l", Node: joe},
 		&Presence{Bot: testBot, Shard: 1, Raw: []byte(`{}`)},
 		&KVWrite{Bot: testBot, ID: 1, Change: KVChange{Key: "k", Value: []byte("v"), Expires: 9}},

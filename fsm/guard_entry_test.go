@@ -22,7 +22,7 @@ func eventCases() []guardCase {
 		{name: "of a fenced owner", cmd: events(0, 1, message(2, 40)), code: Fenced, holds: c(1)},
 		{name: "of another session", cmd: foreign, code: Fenced, holds: c(1)},
 		{name: "of no session", before: []Command{&Lost{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"}}, cmd: three, code: Fenced},
-		{name: "none", cmd: events(1, 1), code: Refused, msg: "without events"},
+		{name: "none", cmd: events(1, 1), code: Refused, msg: "batch is empty"},
 		{name: "of no bot", cmd: &Events{Bot: "x", Shard: shard0}, code: Refused, msg: "no such bot"},
 		{
 			name: "that jump", cmd: jump,
@@ -86,14 +86,14 @@ func entryCases() []guardCase {
 			return left()(b) && len(d) == 1 && d[0].Err == "boom; bang" && d[0].Entry.Attempts == 5
 		}},
 		{name: "fail of no shard", cmd: &Fail{Bot: "x", Shard: shard0}, code: Refused},
-		{name: "retry", before: buried, cmd: &Dead{Bot: testBot, Pos: 1, Retry: true}, holds: func(b *bench) bool {
+		{name: "retry", before: buried, cmd: &ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true}, holds: func(b *bench) bool {
 			return b.bot().DeadCount() == 0 && b.pending()[0].Attempts == 0 && b.pending()[0].Runner == joe
 		}},
-		{name: "drop", before: buried, cmd: &Dead{Bot: testBot, Pos: 1}, holds: func(b *bench) bool {
+		{name: "drop", before: buried, cmd: &ResolveDeadLetter{Bot: testBot, Pos: 1}, holds: func(b *bench) bool {
 			return b.bot().DeadCount() == 0 && left()(b)
 		}},
-		{name: "drop of none", cmd: &Dead{Bot: testBot, Pos: 1}, code: Old},
-		{name: "drop of no bot", cmd: &Dead{Bot: "x", Pos: 1}, code: Refused},
+		{name: "drop of none", cmd: &ResolveDeadLetter{Bot: testBot, Pos: 1}, code: Old},
+		{name: "drop of no bot", cmd: &ResolveDeadLetter{Bot: "x", Pos: 1}, code: Refused},
 	}
 }
 
@@ -131,13 +131,13 @@ func kvCases() []guardCase {
 		},
 		{
 			name: "add to no number", before: []Command{put(1, "n", "many")},
-			cmd: &KVWrite{Bot: testBot, ID: 2, Change: KVChange{Key: "n", Add: 1}}, code: Refused, msg: "no number", holds: value("n", "many"),
+			cmd: &KVWrite{Bot: testBot, ID: 2, Change: KVChange{Key: "n", Add: 1}}, code: Refused, msg: "not an integer", holds: value("n", "many"),
 		},
 		{
 			name: "add too much", before: []Command{put(1, "n", "9223372036854775807")},
-			cmd: &KVWrite{Bot: testBot, ID: 2, Change: KVChange{Key: "n", Add: 1}}, code: Refused, msg: "too large",
+			cmd: &KVWrite{Bot: testBot, ID: 2, Change: KVChange{Key: "n", Add: 1}}, code: Refused, msg: "overflow",
 		},
-		{name: "no request number", cmd: put(0, "k", "v"), code: Refused, msg: "request number"},
+		{name: "no request number", cmd: put(0, "k", "v"), code: Refused, msg: "request id"},
 		{name: "no key", cmd: put(1, "", "v"), code: Refused, msg: "1 to 512 bytes"},
 		{name: "long key", cmd: put(1, long, "v"), code: Refused},
 		{name: "long value", cmd: put(1, "k", string(make([]byte, MaxValue+1))), code: Refused},
@@ -152,7 +152,7 @@ func TestStaleGeneration(t *testing.T) {
 	b.must(&Renew{Generation: 2, KeepSessions: true})
 	was := b.state.Digest()
 	for kind, cmd := range samples() {
-		if timeless(cmd) {
+		if ignoresGeneration(cmd) {
 			continue
 		}
 		r := b.entry(EncodeBatch([][]byte{Encode(1, cmd)}))[0]

@@ -78,7 +78,7 @@ func manualCases() []guardCase {
 			},
 		},
 		{name: "connect to the dead", before: []Command{off, &Down{Node: mike}}, cmd: on(func(c *Connect) { c.To = mike }), code: Refused, msg: "not up"},
-		{name: "connect of what is connected", cmd: on(func(c *Connect) { c.Epoch = 1 }), code: Refused, msg: "is connected"},
+		{name: "connect of what is connected", cmd: on(func(c *Connect) { c.Epoch = 1 }), code: Refused, msg: "is already connected"},
 		{name: "connect of an old epoch", before: []Command{off}, cmd: on(func(c *Connect) { c.Epoch = 1 }), code: Fenced},
 		{name: "connect with a session", before: []Command{off}, cmd: on(func(c *Connect) { c.SID, c.URL, c.C = "s9", "u9", 70 }), holds: func(b *bench) bool {
 			sh := b.shard(shard0)
@@ -89,7 +89,7 @@ func manualCases() []guardCase {
 		}},
 		{
 			name: "connect with its session of before", before: []Command{event, off},
-			cmd: on(func(c *Connect) { c.SID, c.C = "s1", 1 }), code: Refused, msg: "further on",
+			cmd: on(func(c *Connect) { c.SID, c.C = "s1", 1 }), code: Refused, msg: "resume data is out of date",
 		},
 		{name: "connect of a shard that comes", before: []Command{two}, cmd: first(ShardKey{4, 3}), holds: func(b *bench) bool {
 			bot := b.state.Bot("two")
@@ -97,7 +97,7 @@ func manualCases() []guardCase {
 			return bot.Layout == 4 && len(bot.shards) == 1 && sh.Epoch == 1 && sh.SID == "away" && sh.C == 40 && bot.Gaps[0].Kind == "state"
 		}},
 		{name: "connect outside of the layout", before: []Command{two}, cmd: first(ShardKey{4, 4}), code: Malformed},
-		{name: "connect of another count", cmd: &Connect{Bot: testBot, Shard: ShardKey{4, 3}}, code: Refused, msg: "another shard count"},
+		{name: "connect of another count", cmd: &Connect{Bot: testBot, Shard: ShardKey{4, 3}}, code: Refused, msg: "shard count doesn't match"},
 		{name: "connect of an unknown shard's epoch", before: []Command{two}, cmd: &Connect{Bot: "two", Shard: ShardKey{4, 3}, Epoch: 2}, code: Fenced},
 		{name: "connect of no bot", cmd: &Connect{Bot: "x", Shard: shard0}, code: Refused, msg: "no such bot"},
 		{name: "import", before: []Command{off}, cmd: take, holds: func(b *bench) bool {
@@ -108,7 +108,7 @@ func manualCases() []guardCase {
 			sh := b.state.Bot("two").shards[ShardKey{4, 0}]
 			return sh.Parked && sh.Epoch == 0 && b.state.Bot("two").cache.GuildCount(0, 4) == 1
 		}},
-		{name: "import into what is connected", cmd: &Import{Bot: testBot, Shard: shard0, Epoch: 1, Evs: take.Evs}, code: Refused, msg: "is connected"},
+		{name: "import into what is connected", cmd: &Import{Bot: testBot, Shard: shard0, Epoch: 1, Evs: take.Evs}, code: Refused, msg: "is already connected"},
 		{name: "import after the connect", before: []Command{off, on(nil)}, cmd: take, code: Fenced},
 		{
 			name: "import of a message", before: []Command{off}, code: Refused, msg: "only users",

@@ -66,9 +66,9 @@ func clusterCases() []guardCase {
 	}
 	return []guardCase{
 		{name: "init again", cmd: &Init{ClusterID: "c"}},
-		{name: "init of another", cmd: &Init{ClusterID: "d"}, code: Refused, msg: "another id"},
+		{name: "init of another", cmd: &Init{ClusterID: "d"}, code: Refused, msg: "different id"},
 		{name: "up", cmd: &Up{Node: robert}, holds: func(b *bench) bool { return b.state.IsUp(robert) }},
-		{name: "up of nobody", cmd: &Up{}, code: Refused, msg: "needs an id"},
+		{name: "up of nobody", cmd: &Up{}, code: Refused, msg: "id is required"},
 		{name: "up of a new process", cmd: &Up{Node: NodeRef{"joe", 2}}, holds: owner(shard0, NodeRef{})},
 		{
 			name: "up of an old process", before: []Command{&Up{Node: NodeRef{"joe", 5}}}, cmd: &Up{Node: joe},
@@ -83,7 +83,7 @@ func clusterCases() []guardCase {
 			return !b.state.IsUp(joe) && b.shard(shard0).Owner.None() && b.shard(shard0).From == joe
 		}},
 		{name: "down of another", cmd: &Down{Node: mike}, holds: owner(shard0, joe)},
-		{name: "down of an old process", cmd: &Down{Node: NodeRef{"joe", 7}}, code: Refused, msg: "newest process"},
+		{name: "down of an old process", cmd: &Down{Node: NodeRef{"joe", 7}}, code: Refused, msg: "has restarted since"},
 		{name: "down of a stranger", cmd: &Down{Node: robert}, code: Refused},
 		{
 			name: "down before it registered again", before: []Command{&Renew{Generation: 2}}, cmd: &Down{Node: joe},
@@ -97,7 +97,7 @@ func clusterCases() []guardCase {
 		}},
 		{name: "drain a stranger", cmd: &Drain{ID: "x", On: true}, code: Refused},
 		{name: "rules", cmd: &Rules{N: KnownRules}, holds: func(b *bench) bool { return b.state.Rules == KnownRules }},
-		{name: "older rules", cmd: &Rules{N: 0}, code: Refused, msg: "never go back"},
+		{name: "older rules", cmd: &Rules{N: 0}, code: Refused, msg: "can't go back to an older data format"},
 		{name: "state hash", cmd: &StateHash{HashPoint{Index: 7}}, holds: func(b *bench) bool { return b.state.Agreed().Index == 7 }},
 		{name: "an older state hash", before: []Command{&StateHash{HashPoint{Index: 7}}}, cmd: &StateHash{HashPoint{Index: 6}}, code: Old},
 		{name: "renew", cmd: &Renew{Generation: 2}, holds: func(b *bench) bool {
@@ -127,7 +127,7 @@ func botCases() []guardCase {
 		{name: "configure a new bot", cmd: &Configure{Bot: "two", Config: []byte(`{}`)}, holds: func(b *bench) bool {
 			return b.state.Bot("two") != nil
 		}},
-		{name: "configure nobody", cmd: &Configure{Config: []byte(`{}`)}, code: Refused, msg: "needs a name"},
+		{name: "configure nobody", cmd: &Configure{Config: []byte(`{}`)}, code: Refused, msg: "name is required"},
 		{name: "configure what is absent", cmd: &Configure{Bot: "x", Rev: 1, Config: []byte(`{}`)}, code: Conflict},
 		{name: "configure over another", cmd: &Configure{Bot: testBot, Rev: 0, Config: []byte(`{}`)}, code: Conflict},
 		{name: "configure no json", cmd: &Configure{Bot: testBot, Rev: 1, Config: []byte(`{`)}, code: Refused, msg: "JSON"},
@@ -136,7 +136,7 @@ func botCases() []guardCase {
 			cmd: &Configure{Bot: testBot, Rev: 1, Config: []byte(`{"caches":{"members":{"mode":"some"}}}`)},
 		},
 		{name: "layout again", cmd: &Layout{Bot: testBot, Total: 2, From: 0, To: 1}},
-		{name: "layout of another count", cmd: &Layout{Bot: testBot, Total: 4, From: 0, To: 3}, code: Refused, msg: "another shard count"},
+		{name: "layout of another count", cmd: &Layout{Bot: testBot, Total: 4, From: 0, To: 3}, code: Refused, msg: "shard count doesn't match"},
 		{name: "layout of none", cmd: &Layout{Bot: testBot}, code: Refused},
 		{name: "layout out of range", cmd: &Layout{Bot: testBot, Total: 2, From: 1, To: 2}, code: Refused},
 		{name: "layout too large", cmd: &Layout{Bot: testBot, Total: MaxShards + 1, To: MaxShards}, code: Refused},
@@ -191,7 +191,7 @@ func shardCases() []guardCase {
 			name: "ready of a session that never counted, after its successor's", before: []Command{ready(1, "s2")},
 			cmd: &Ready{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s0", After: 1}, code: Refused,
 		},
-		{name: "ready of no session", cmd: ready(1, ""), code: Refused, msg: "needs an id"},
+		{name: "ready of no session", cmd: ready(1, ""), code: Refused, msg: "id is required"},
 		{name: "ready of no shard", cmd: &Ready{Bot: "x", Shard: shard0, SID: "s"}, code: Refused},
 		{name: "lost", cmd: lost, holds: func(b *bench) bool {
 			return b.shard(shard0).SID == "" && b.shard(shard0).URL == "" && b.shard(shard0).C == 1
@@ -207,8 +207,8 @@ func permitCases() []guardCase {
 	permit := func(k ShardKey, epoch, ask uint64) *Permit {
 		return &Permit{Bot: testBot, Shard: k, Epoch: epoch, Key: 0, Ask: ask}
 	}
-	release := func(k ShardKey, epoch, ask uint64) *Clear {
-		return &Clear{Bot: testBot, Shard: k, Epoch: epoch, Key: 0, Ask: ask}
+	release := func(k ShardKey, epoch, ask uint64) *ReleasePermit {
+		return &ReleasePermit{Bot: testBot, Shard: k, Epoch: epoch, Key: 0, Ask: ask}
 	}
 	held := func(want bool) func(*bench) bool {
 		return func(b *bench) bool {
@@ -220,7 +220,7 @@ func permitCases() []guardCase {
 		{name: "permit", cmd: permit(shard1, 1, 1), holds: held(true)},
 		{name: "permit of a fenced owner", cmd: permit(shard1, 0, 1), code: Fenced},
 		{name: "permit with a session", cmd: permit(shard0, 1, 1), code: Refused, msg: "has a session"},
-		{name: "permit of a taken key", before: []Command{permit(shard1, 1, 1)}, cmd: permit(shard1, 1, 2), code: Refused, msg: "taken"},
+		{name: "permit of a taken key", before: []Command{permit(shard1, 1, 1)}, cmd: permit(shard1, 1, 2), code: Refused, msg: "must wait its turn"},
 		{name: "permit that was spent", before: []Command{permit(shard1, 1, 1), release(shard1, 1, 1)}, cmd: permit(shard1, 1, 1), code: Old},
 		{
 			name: "permit below the reserve", cmd: permit(shard1, 1, 1), code: Refused, msg: "reserve",
@@ -231,6 +231,6 @@ func permitCases() []guardCase {
 		{name: "clear of another", before: []Command{permit(shard1, 1, 1)}, cmd: release(shard0, 1, 1), code: Old, holds: held(true)},
 		{name: "clear of an older ask", before: []Command{permit(shard1, 1, 2)}, cmd: release(shard1, 1, 1), code: Old, holds: held(true)},
 		{name: "clear of nothing", cmd: release(shard1, 1, 1), code: Old},
-		{name: "clear of no bot", cmd: &Clear{Bot: "x", Shard: shard1}, code: Refused},
+		{name: "clear of no bot", cmd: &ReleasePermit{Bot: "x", Shard: shard1}, code: Refused},
 	}
 }

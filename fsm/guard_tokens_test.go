@@ -24,11 +24,11 @@ func adminTokenCases() []guardCase {
 		{name: "first", cmd: first, holds: tokens("ops")},
 		{name: "second", before: []Command{first}, cmd: second, holds: tokens("ci", "ops")},
 		{name: "first without all rights", cmd: &PutAdminToken{Token: token("ci", 2, AdminOperate, 0)}, code: Refused, msg: "the first admin token"},
-		{name: "first that expires", cmd: &PutAdminToken{Token: token("ops", 2, AdminAll, 9)}, code: Refused, msg: "doesn't expire"},
-		{name: "without a right", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 0, 0)}, code: Refused, msg: "one of the rights"},
+		{name: "first that expires", cmd: &PutAdminToken{Token: token("ops", 2, AdminAll, 9)}, code: Refused, msg: "no expiry"},
+		{name: "without a right", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 0, 0)}, code: Refused, msg: "invalid admin token right"},
 		{name: "with more than all rights", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("x", 2, 4, 0)}, code: Refused},
 		{name: "without a name", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("", 2, AdminAll, 0)}, code: Refused},
-		{name: "of a known name", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("ops", 2, AdminAll, 0)}, code: Conflict, msg: "of that name"},
+		{name: "of a known name", before: []Command{first}, cmd: &PutAdminToken{Rev: 1, Token: token("ops", 2, AdminAll, 0)}, code: Conflict, msg: "already exists"},
 		{name: "one that was revoked doesn't come back", before: []Command{first, second, drop("ci", 2)}, cmd: second, code: Conflict},
 		{name: "revoke", before: []Command{first, second}, cmd: drop("ci", 2), holds: tokens("ops")},
 		{name: "revoke the last", before: []Command{first}, cmd: drop("ops", 1), holds: tokens()},
@@ -47,7 +47,7 @@ func adminTokenCases() []guardCase {
 }
 
 func botTokenCases() []guardCase {
-	charter := &Charter{Node: "joe", Authority: Authority{Epoch: 1, Cert: []byte("c1"), Key: []byte("k1")}, NotAfter: 10}
+	charter := &InitCA{Node: "joe", Authority: Authority{Epoch: 1, Cert: []byte("c1"), Key: []byte("k1")}, NotAfter: 10}
 	set := &SetBotToken{Bot: testBot, Epoch: 1, Box: []byte("box")}
 	is := func(rev, epoch uint64, box string) func(*bench) bool {
 		return func(b *bench) bool {
@@ -58,7 +58,7 @@ func botTokenCases() []guardCase {
 	return []guardCase{
 		{name: "set", before: []Command{charter}, cmd: set, holds: is(1, 1, "box")},
 		{name: "of a bot that isn't known yet", before: []Command{charter}, cmd: &SetBotToken{Bot: "new", Epoch: 1, Box: []byte("box")}},
-		{name: "without TLS", cmd: set, code: Refused, msg: "no TLS"},
+		{name: "without TLS", cmd: set, code: Refused, msg: "TLS between nodes is not enabled"},
 		{name: "of no bot", before: []Command{charter}, cmd: &SetBotToken{Epoch: 1, Box: []byte("b")}, code: Refused},
 		{name: "too large", before: []Command{charter}, cmd: &SetBotToken{Bot: testBot, Epoch: 1, Box: make([]byte, MaxTokenBox+1)}, code: Refused},
 		{name: "another", before: []Command{charter, set}, cmd: &SetBotToken{Bot: testBot, Rev: 1, Epoch: 1, Box: []byte("two")}, holds: is(2, 1, "two")},

@@ -16,7 +16,7 @@ func (c *HoldBots) decode(r *reader) { c.Why = r.string() }
 
 func (c *HoldBots) apply(s *State) Result {
 	if c.Why != "" && len(s.bots) > 0 {
-		return refused("only a cluster without bots is held by a command")
+		return refused("--hold-bots works only for a new cluster, and this cluster already has a bot")
 	}
 	s.BotsHeld = c.Why
 	return Result{}
@@ -32,7 +32,7 @@ func startsWork(k Kind) bool {
 	return false
 }
 
-var botsHeld = refused("the cluster's bots are held: `botnode release` lets them run")
+var botsHeld = refused("the cluster's bots are on hold: run `botnode release` to start them")
 
 func (s *State) encodeHeld(w *writer) { w.string(s.BotsHeld) }
 func (s *State) decodeHeld(r *reader) { s.BotsHeld = r.string() }

@@ -33,26 +33,26 @@ func hashToken(token string) (h tokenHash) {
 	return h
 }
 
-// noted is an Interaction with its token's hash.
-type noted struct {
+// storedInteraction is an Interaction with its token's hash.
+type storedInteraction struct {
 	Interaction
 	token tokenHash
 }
 
-type notedTree = tree[uint64, noted]
+type interactionTree = tree[uint64, storedInteraction]
 
 // interactions remembers the interactions of a bot that has client keys. Clients answer without a
 // key, perhaps at a node that has never seen them. Each interaction is kept while its token is
 // valid, up to MaxInteractions.
 type interactions struct {
-	order   notedTree // by arrival
-	next    uint64    // next key of order
+	order   interactionTree // by arrival
+	next    uint64          // next key of order
 	byToken map[tokenHash]uint64
 	digest  Digest
 }
 
 func newInteractions() interactions {
-	return interactions{order: newTree[uint64, noted](), byToken: make(map[tokenHash]uint64)}
+	return interactions{order: newTree[uint64, storedInteraction](), byToken: make(map[tokenHash]uint64)}
 }
 
 // noteInteraction remembers the interaction of an INTERACTION_CREATE, and
@@ -70,7 +70,7 @@ func (b *Bot) noteInteraction(d []byte, at int64) {
 		}
 		in.forgetOldest()
 	}
-	in.put(noted{token: hashToken(token), Interaction: Interaction{
+	in.put(storedInteraction{token: hashToken(token), Interaction: Interaction{
 		ID:          discord.Snowflake(jsonscan.ID(jsonscan.Get(d, "id"))),
 		Application: discord.Snowflake(jsonscan.ID(jsonscan.Get(d, "application_id"))),
 		At:          at,
@@ -78,7 +78,7 @@ func (b *Bot) noteInteraction(d []byte, at int64) {
 }
 
 // put adds an interaction, unless its token is known.
-func (in *interactions) put(n noted) {
+func (in *interactions) put(n storedInteraction) {
 	if _, known := in.byToken[n.token]; known {
 		return
 	}
@@ -94,23 +94,23 @@ func (in *interactions) forgetOldest() {
 	in.digest.sub(n.digest())
 }
 
-func (n *noted) digest() Digest {
+func (n *storedInteraction) digest() Digest {
 	w := writer{b: make([]byte, 0, 64)}
 	w.byte('i')
 	n.encode(&w)
 	return w.hash()
 }
 
-func (n *noted) encode(w *writer) {
+func (n *storedInteraction) encode(w *writer) {
 	w.bytes(n.token[:])
 	w.uint(uint64(n.ID))
 	w.uint(uint64(n.Application))
 	w.int(n.At)
 }
 
-func (n *noted) decode(r *reader) {
+func (n *storedInteraction) decode(r *reader) {
 	if copy(n.token[:], r.bytes()) != len(n.token) {
-		r.fail("a token's hash of another length")
+		r.fail("interaction token hash has the wrong length")
 	}
 	n.ID, n.Application, n.At = discord.Snowflake(r.uint()), discord.Snowflake(r.uint()), r.int()
 }
@@ -119,10 +119,10 @@ func (n *noted) decode(r *reader) {
 func (s *State) loadInteraction(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {
-		r.fail("an interaction of no bot")
+		r.fail("a saved interaction refers to an unknown bot")
 		return r.err
 	}
-	var n noted
+	var n storedInteraction
 	n.decode(r)
 	b.interactions.put(n)
 	return nil

@@ -24,7 +24,7 @@ const (
 
 // noteInvitations remembers the unknown guilds that an event names. It runs before the event changes the cache.
 func (b *Bot) noteInvitations(s *State, sh *Shard, e *Event) {
-	if e.Deep || !s.since(rulesInvitations) {
+	if e.Deep || !s.hasRules(rulesInvitations) {
 		return
 	}
 	unknown := func(guild discord.Snowflake) bool {
@@ -51,7 +51,7 @@ func (b *Bot) noteInvitations(s *State, sh *Shard, e *Event) {
 // after the event has changed the cache.
 func (b *Bot) settleInvitation(s *State, e *Event) Join {
 	created := e.Type == discord.EventGuildCreate
-	if !created && e.Type != discord.EventGuildDelete || !s.since(rulesInvitations) {
+	if !created && e.Type != discord.EventGuildDelete || !s.hasRules(rulesInvitations) {
 		return JoinUnknown
 	}
 	unavailable, in := b.cache.Home(e.Guild)
@@ -101,13 +101,13 @@ func (s *State) decodeInvitations(r *reader) {
 	for len(r.b) > 0 && r.err == nil {
 		b := s.bots[r.string()]
 		if b == nil {
-			r.fail("invitations of no bot")
+			r.fail("the saved list of newly joined guilds refers to an unknown bot")
 			return
 		}
 		for range r.count(2) {
 			sh := b.shards[r.shard()]
 			if sh == nil {
-				r.fail("a list of guilds of no shard")
+				r.fail("a saved guild list refers to an unknown shard")
 				return
 			}
 			sh.listed = true

@@ -81,16 +81,16 @@ type journal struct {
 	pending  int                  // entries in the shards' pending trees
 	pbytes   int64                // sum of their weights
 	dead     tree[uint64, *DeadLetter]
-	digest   Digest // sum over the pending entries and the dead letters
-	scratch  writer // for digests
-	tally    tally  // their memory and counts, for the backlog's bound
+	digest   Digest        // sum over the pending entries and the dead letters
+	scratch  writer        // for digests
+	counts   backlogCounts // their memory and counts, for the backlog's bound
 	fired    fired
 }
 
 func newJournal() journal {
 	return journal{
 		retained: newTree[uint64, *Entry](), dead: newTree[uint64, *DeadLetter](),
-		tally: tally{handlers: make(map[string]load)}, fired: make(fired),
+		counts: backlogCounts{handlers: make(map[string]handlerBacklog)}, fired: make(fired),
 	}
 }
 
@@ -99,7 +99,7 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) 
 	j.retained.Load(e.Pos, e)
 	j.bytes += e.Weight()
 	if len(e.Handlers) > 0 {
-		j.enlist(sh, e)
+		j.addPending(sh, e)
 		s.changes.Added = append(s.changes.Added, e)
 	}
 	// The newest entry stays even if it alone exceeds the bound. After the bound has shrunk, the
@@ -110,14 +110,14 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) 
 	}
 }
 
-// enlist makes an entry pending.
-func (j *journal) enlist(sh *Shard, e *Entry) {
+// addPending makes an entry pending.
+func (j *journal) addPending(sh *Shard, e *Entry) {
 	e.sum = e.digest(&j.scratch)
 	sh.pending.Load(e.Pos, e) // like Set, but fast for appends, the usual case
 	j.pending++
 	j.pbytes += e.Weight()
 	j.digest.add(e.sum)
-	j.tally.pending(e, 1)
+	j.counts.pending(e, 1)
 	j.fired.add(e)
 }
 
@@ -127,7 +127,7 @@ func (j *journal) replace(s *State, sh *Shard, old, e *Entry) {
 	sh.pending.Set(e.Pos, e)
 	j.digest.sub(old.sum)
 	j.digest.add(e.sum)
-	j.tally.replaced(old, e)
+	j.counts.replaced(old, e)
 	j.fired.add(e)
 	s.changes.Altered = append(s.changes.Altered, e)
 }
@@ -138,42 +138,42 @@ func (j *journal) remove(s *State, sh *Shard, e *Entry) {
 	j.pending--
 	j.pbytes -= e.Weight()
 	j.digest.sub(e.sum)
-	j.tally.pending(e, -1)
+	j.counts.pending(e, -1)
 	j.fired.remove(e)
 	s.changes.Removed = append(s.changes.Removed, e)
 }
 
-// bury turns the pending entry e into a dead letter that holds last.
-func (j *journal) bury(s *State, sh *Shard, e, last *Entry, err string) {
+// moveToDeadLetters turns the pending entry e into a dead letter that holds last.
+func (j *journal) moveToDeadLetters(s *State, sh *Shard, e, last *Entry, err string) {
 	j.remove(s, sh, e)
-	j.inter(last, err)
+	j.mergeDeadLetter(last, err)
 }
 
-// inter stores a dead letter for e, whose Handlers are those that gave up. It merges the letter
+// mergeDeadLetter stores a dead letter for e, whose Handlers are those that gave up. It merges the letter
 // with an earlier one of the same entry.
-func (j *journal) inter(e *Entry, err string) {
+func (j *journal) mergeDeadLetter(e *Entry, err string) {
 	d := &DeadLetter{Entry: e.clone(), Err: err}
 	if had, ok := j.dead.Get(e.Pos); ok {
-		j.exhume(had)
+		j.removeDeadLetter(had)
 		d.Entry.Handlers = union(had.Entry.Handlers, e.Handlers)
 		d.Err = had.Err + "; " + err
 	}
-	j.keepDead(d)
+	j.putDeadLetter(d)
 }
 
-// keepDead enters a dead letter.
-func (j *journal) keepDead(d *DeadLetter) {
+// putDeadLetter enters a dead letter.
+func (j *journal) putDeadLetter(d *DeadLetter) {
 	j.dead.Set(d.Entry.Pos, d)
 	j.digest.add(d.digest())
-	j.tally.dead(d, 1)
+	j.counts.dead(d, 1)
 	j.fired.add(d.Entry)
 }
 
-// exhume takes a dead letter out.
-func (j *journal) exhume(d *DeadLetter) {
+// removeDeadLetter takes a dead letter out.
+func (j *journal) removeDeadLetter(d *DeadLetter) {
 	j.dead.Delete(d.Entry.Pos)
 	j.digest.sub(d.digest())
-	j.tally.dead(d, -1)
+	j.counts.dead(d, -1)
 	j.fired.remove(d.Entry)
 }
 
@@ -184,8 +184,8 @@ func union(a, b []string) []string {
 	return slices.Compact(out)
 }
 
-// heads returns the positions of the first pending entry of each lane.
-func (sh *Shard) heads() map[uint64]bool {
+// laneHeads returns the positions of the first pending entry of each lane.
+func (sh *Shard) laneHeads() map[uint64]bool {
 	lanes, heads := make(map[discord.Snowflake]bool), make(map[uint64]bool)
 	sh.pending.Scan(func(pos uint64, e *Entry) bool {
 		if !lanes[e.Lane] {
@@ -196,10 +196,10 @@ func (sh *Shard) heads() map[uint64]bool {
 	return heads
 }
 
-// rerun gives each pending entry that pick selects the runner that pick returns. Moving to no
+// reassign gives each pending entry that pick selects the runner that pick returns. Moving to no
 // runner doesn't count as an attempt. A runner's death counts only against the entries in blamed:
 // the others were waiting, and can't have caused it.
-func (b *Bot) rerun(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entry) (to NodeRef, ok bool)) {
+func (b *Bot) reassign(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entry) (to NodeRef, ok bool)) {
 	var picked []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
 		if to, ok := pick(e); ok && to != e.Runner {
@@ -224,7 +224,7 @@ func (b *Bot) rerun(s *State, sh *Shard, blamed map[uint64]bool, pick func(*Entr
 // adopt gives the new owner the shard's entries whose runner satisfies taken. An entry that was
 // running alone has now outlived another runner, and becomes a dead letter.
 func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) bool) {
-	heads := sh.heads() // before burying killers: entries that waited behind one aren't to blame
+	heads := sh.laneHeads() // before any dead letter is made: entries that waited behind it aren't to blame
 	var killers []*Entry
 	sh.pending.Scan(func(_ uint64, e *Entry) bool {
 		if e.Alone && taken(e.Runner) && e.Runner != to {
@@ -233,7 +233,7 @@ func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) 
 		return true
 	})
 	for _, e := range killers {
-		b.journal.bury(s, sh, e, e, "its runner died or fell silent again while it ran alone")
+		b.journal.moveToDeadLetters(s, sh, e, e, reasonRunnerDied)
 	}
-	b.rerun(s, sh, heads, func(e *Entry) (NodeRef, bool) { return to, taken(e.Runner) })
+	b.reassign(s, sh, heads, func(e *Entry) (NodeRef, bool) { return to, taken(e.Runner) })
 }

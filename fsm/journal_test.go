@@ -104,9 +104,9 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// TestBuriedAndRetriedInOneEntry shows that a follower of the changes keeps an
+// TestDeadLetteredAndRetriedInOneEntry shows that a follower of the changes keeps an
 // entry that was a dead letter only within one log entry.
-func TestBuriedAndRetriedInOneEntry(t *testing.T) {
+func TestDeadLetteredAndRetriedInOneEntry(t *testing.T) {
 	b := setup(t)
 	b.must(
 		&Configure{Bot: testBot, Rev: 1, Config: []byte(`{"max_attempts":1}`)},
@@ -115,7 +115,7 @@ func TestBuriedAndRetriedInOneEntry(t *testing.T) {
 	fail := func(retries uint32) *Fail {
 		return &Fail{Bot: testBot, Shard: shard0, Pos: 1, Runner: joe, Failed: bothFailed, Retries: retries}
 	}
-	retry := &Dead{Bot: testBot, Pos: 1, Retry: true}
+	retry := &ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true}
 	b.must(fail(0), retry, fail(1), retry)
 	if d := b.seen.diff(b.state); d != "" || len(b.pending()) != 2 {
 		t.Errorf("%d pending; %s", len(b.pending()), d)

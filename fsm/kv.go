@@ -45,7 +45,7 @@ type kvRequest struct {
 
 func (r kvRequest) result() Result {
 	if r.conflict {
-		return Result{Code: Conflict, Version: r.version, Msg: "the key has another version"}
+		return Result{Code: Conflict, Version: r.version, Msg: "the key's current version isn't the expected one"}
 	}
 	if r.refused {
 		return notAddable
@@ -98,14 +98,15 @@ func (kv *kv) sum(ch KVChange) (sum int64, ok bool) {
 }
 
 var (
-	notAllowed = refused("a key has 1 to 512 bytes, a value at most 256 KiB")
-	notAddable = refused("the key holds no number to add to, or the sum would be too large")
+	notAllowed = refused("key must be 1 to 512 bytes long, and value at most 256 KiB")
+	notAddable = refused("can't increment the key: its value is not an integer, or the sum would overflow")
 
-	notDeletable = refused("a prefix that is reserved, or part of a ranking, can't be deleted")
+	notDeletable = refused("can't delete keys with this prefix: " +
+		"it either is reserved for botnode or covers only part of a ranking (leaderboard)")
 )
 
-// current reports whether every read is still current. If not, it returns a stale key.
-func (b *Bot) current(reads []KVRead) (key string, ok bool) {
+// readsCurrent reports whether every read is still current. If not, it returns a stale key.
+func (b *Bot) readsCurrent(reads []KVRead) (key string, ok bool) {
 	for _, rd := range reads {
 		if b.KVRead(rd.Key).Version != rd.Version {
 			return rd.Key, false
@@ -199,7 +200,7 @@ func (c *KVWrite) decode(r *reader) {
 	c.Bot, c.ID, c.Conditional, c.IfVersion = r.string(), r.uint(), r.bool(), r.uint()
 	changes := decodeChanges(r)
 	if len(changes) != 1 {
-		r.fail("a write of not one key")
+		r.fail("a key-value write must have exactly one key")
 		return
 	}
 	c.Change = changes[0]
@@ -216,11 +217,11 @@ func (c *KVWrite) apply(s *State) Result {
 		return res
 	}
 	if l, ok := b.locks[c.Lock]; c.Lock != "" && (!ok || l.Fence != c.Fence) {
-		return Result{Code: Fenced, Msg: "the lock " + c.Lock + " is another's by now"}
+		return Result{Code: Fenced, Msg: "the writer no longer holds the lock " + c.Lock}
 	}
 	req := kvRequest{id: c.ID}
 	item, _ := b.KVGet(c.Change.Key)
-	if c.IfVersion&firedBit != 0 && s.since(RulesFiredVersion) {
+	if c.IfVersion&firedBit != 0 && s.hasRules(RulesFiredVersion) {
 		item = b.KVRead(c.Change.Key)
 	}
 	if c.Conditional && item.Version != c.IfVersion {
@@ -228,7 +229,7 @@ func (c *KVWrite) apply(s *State) Result {
 	} else {
 		b.kv.write(changes)
 		req.version = b.kv.rev
-		b.rewritten(s, changes)
+		b.applyTimerWrites(s, changes)
 	}
 	b.kv.remember(req)
 	return req.result()
@@ -237,7 +238,7 @@ func (c *KVWrite) apply(s *State) Result {
 // admit checks a request from outside of a handler. If it is a repeat, or refused, settled is true and res its answer.
 func (kv *kv) admit(id uint64, changes []KVChange) (res Result, settled bool) {
 	if id == 0 {
-		return refused("a write needs a request number"), true
+		return refused("a key-value write requires a request id"), true
 	}
 	for _, r := range kv.recent {
 		if r.id == id {
@@ -291,7 +292,7 @@ func decodeChanges(r *reader) []KVChange {
 	for range r.count(5) {
 		key, removal := r.string(), r.byte()
 		if removal > removesPrefix {
-			r.fail("an unknown kind of change")
+			r.fail("unknown key-value operation")
 		}
 		changes = append(changes, KVChange{
 			Key: key, Delete: removal == removesKey, DeletePrefix: removal == removesPrefix,

@@ -1,6 +1,6 @@
 package fsm
 
-// KVBatch writes many keys from outside of a handler, all or none. It takes one place among the remembered requests:
+// KVBatch writes many keys from outside of a handler, all or none. It takes one slot among the remembered requests:
 // as many KVWrites would push out those of other writers, whose repeats would then be applied twice.
 //
 // Guard: ID is the request's random number, not 0: a repeat gets the same answer as the first.
@@ -30,7 +30,7 @@ func (c *KVBatch) apply(s *State) Result {
 		return res
 	}
 	b.kv.write(c.Changes)
-	b.rewritten(s, c.Changes)
+	b.applyTimerWrites(s, c.Changes)
 	req := kvRequest{id: c.ID, version: b.kv.rev}
 	b.kv.remember(req)
 	return req.result()

@@ -72,13 +72,13 @@ func (kv *kv) sweep(i, most int) {
 	}
 }
 
-// deleting returns the bots that have deleted prefixes to sweep, by name.
-func (s *State) deleting() []*Bot {
+// botsWithDeletions returns the bots that have deleted prefixes to sweep, by name.
+func (s *State) botsWithDeletions() []*Bot {
 	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.kv.deletions) == 0 })
 }
 
 func (s *State) encodeDeletions(w *writer) {
-	bots := s.deleting()
+	bots := s.botsWithDeletions()
 	w.uint(uint64(len(bots)))
 	for _, b := range bots {
 		w.string(b.Name)
@@ -95,7 +95,7 @@ func (s *State) decodeDeletions(r *reader) {
 	for range r.count(2) {
 		b := s.bots[r.string()]
 		if b == nil {
-			r.fail("a deleted prefix of no bot")
+			r.fail("a saved deletion of keys refers to an unknown bot")
 			return
 		}
 		for range r.count(3) {

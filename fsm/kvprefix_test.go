@@ -140,7 +140,7 @@ func TestRangesAndPrefixesThatAreRefused(t *testing.T) {
 	from.Ranges = []KVRange{{From: "a", Sum: new(RangeSum).Sum()}}
 	clears.Writes = []KVChange{{Key: "p/", DeletePrefix: true}}
 	for _, r := range b.do(from, clears, &KVWrite{Bot: testBot, ID: 1, Change: clears.Writes[0]}) {
-		if r.Code != Refused || !strings.Contains(r.Msg, "needs rules 7") {
+		if r.Code != Refused || !strings.Contains(r.Msg, "needs a newer data format (rules version 7)") {
 			t.Errorf("under earlier rules: %+v", r)
 		}
 	}

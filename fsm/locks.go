@@ -35,7 +35,7 @@ func (c *Lock) apply(s *State) Result {
 		return noBot
 	}
 	if len(c.Name) == 0 || len(c.Name) > MaxKey {
-		return refused("a lock's name has 1 to 512 bytes")
+		return refused("lock name must be 1 to 512 bytes long")
 	}
 	if s.node(c.Node) == nil {
 		return noNode

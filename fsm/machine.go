@@ -75,7 +75,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	agreed := m.state.agreed.Index
 	for i, c := range cmds {
 		if c.cmd != nil {
-			results[i] = m.state.judge(c)
+			results[i] = m.state.applyParsed(c)
 		}
 	}
 	m.effort.add(m.state, max(len(buf), len(entry)))
@@ -89,10 +89,11 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	m.wake()
 	m.reuse(buf)
 	if m.state.agreed.Index != agreed {
-		m.compare()
+		m.checkAgreedHash()
 	}
 	if m.Strict && m.state.Digest() != m.state.Recompute() {
-		m.fatal(fmt.Errorf("entry %d: the digest kept and the digest computed differ", index))
+		m.fatal(fmt.Errorf("the state is inconsistent at Raft index %d: its checksum doesn't match its contents",
+			index))
 	}
 	return results
 }
@@ -165,7 +166,7 @@ func parseCommand(raw []byte) (parsed, Result, error) {
 	switch {
 	case errors.As(err, &unknown):
 		if unknown.Kind&Skippable != 0 {
-			return parsed{}, refused("skipped: a kind that this version doesn't know"), nil
+			return parsed{}, refused("skipped: this version of botnode doesn't know this kind of Raft command"), nil
 		}
 		return parsed{}, Result{}, err
 	case err != nil:
@@ -184,25 +185,28 @@ func (s *State) Apply(cmd []byte) (Result, error) {
 	if c.cmd == nil {
 		return res, err
 	}
-	return s.judge(c), nil
+	return s.applyParsed(c), nil
 }
 
-// judge applies a command if its generation is in force.
-func (s *State) judge(c parsed) Result {
-	if c.generation != s.Generation && !timeless(c.cmd) {
-		return Result{Code: StaleGeneration, Version: s.Generation, Msg: "proposed under another generation"}
+// applyParsed applies a command if its generation is in force.
+func (s *State) applyParsed(c parsed) Result {
+	if c.generation != s.Generation && !ignoresGeneration(c.cmd) {
+		return Result{
+			Code: StaleGeneration, Version: s.Generation,
+			Msg: "the write is out of date: it was sent before the cluster was restored or recovered",
+		}
 	}
 	if !s.Allows(c.cmd.Kind()) {
-		return notYet(rulesOf[c.cmd.Kind()])
+		return needsRules(rulesOf[c.cmd.Kind()])
 	}
-	if !s.since(RulesRanges) && needsRulesRanges(c.cmd) {
-		return notYet(RulesRanges)
+	if !s.hasRules(RulesRanges) && needsRulesRanges(c.cmd) {
+		return needsRules(RulesRanges)
 	}
 	if s.BotsHeld != "" && startsWork(c.cmd.Kind()) {
 		return botsHeld
 	}
 	r := c.cmd.apply(s)
-	s.kept = s.kept || keeps(c.cmd)
+	s.kept = s.kept || retainsBytes(c.cmd)
 	if r.Code == OK {
 		s.changes.note(c.cmd)
 		if endsClients(c.cmd) {
@@ -212,13 +216,14 @@ func (s *State) judge(c parsed) Result {
 	return r
 }
 
-// keeps reports whether the state may refer to a command's bytes after it was
+// retainsBytes reports whether the state may refer to a command's bytes after it was
 // applied. The journal copies what it takes of Events.
-func keeps(cmd Command) bool {
+func retainsBytes(cmd Command) bool {
 	switch cmd := cmd.(type) {
-	case *Events, *Part, *Fail, *Permit, *Clear, *Grant, *Up, *Down, *Disconnect, *Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
+	case *Events, *Part, *Fail, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
+		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
-	case *Remember, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer:
+	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0
@@ -226,8 +231,8 @@ func keeps(cmd Command) bool {
 	return true
 }
 
-// timeless reports whether a command is accepted under any generation.
-func timeless(c Command) bool {
+// ignoresGeneration reports whether a command is accepted under any generation.
+func ignoresGeneration(c Command) bool {
 	switch c.Kind() {
 	case KindRenew, KindInit:
 		return true
@@ -274,7 +279,7 @@ func (m *Machine) Capture() (*Capture, error) {
 
 // Restore replaces the state by a snapshot's. On an error the old one stays.
 func (m *Machine) Restore(from io.Reader) error {
-	next, index, err := readSnapshot(from, nil, m.had)
+	next, index, err := readSnapshot(from, nil, m.pendingAt)
 	if err != nil {
 		return err
 	}
@@ -292,8 +297,8 @@ func (m *Machine) Restore(from io.Reader) error {
 	return nil
 }
 
-// had returns this node's pending entry at the position of a snapshot's entry, or nil.
-func (m *Machine) had(e *Entry) *Entry {
+// pendingAt returns this node's pending entry at the position of a snapshot's entry, or nil.
+func (m *Machine) pendingAt(e *Entry) *Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	_, sh, _ := m.state.shard(e.Bot, e.Shard)

@@ -36,7 +36,7 @@ func (c *Disconnect) apply(s *State) Result {
 	case sh.Epoch != c.Epoch:
 		return sh.fenced()
 	case b.Next != 0:
-		return refused("the bot is getting more shards")
+		return refused("the bot is being resharded")
 	}
 	sh.Epoch++
 	sh.Owner, sh.From, sh.Parked, sh.Planned = NodeRef{}, sh.Owner, true, false
@@ -94,7 +94,7 @@ func (c *Connect) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
-	sh, res := b.parked(c.Shard, c.Epoch)
+	sh, res := b.connectableShard(c.Shard, c.Epoch)
 	switch {
 	case sh != nil && !sh.Parked && sh.Epoch == c.Epoch+1 && sh.Owner == c.To && (c.SID == "" || sh.SID == c.SID):
 		return sh.ok() // a repeat
@@ -103,9 +103,9 @@ func (c *Connect) apply(s *State) Result {
 	case !c.To.None() && s.node(c.To) == nil:
 		return noNode
 	case c.SID != "" && sh.SID == c.SID && c.C < sh.C:
-		return refused("this cluster is further on in that session")
+		return refused("the resume data is out of date: this cluster has already received later events of that session")
 	}
-	b.know(sh)
+	b.addShard(sh)
 	if c.SID != "" {
 		b.takeSession(s, sh, c)
 	}
@@ -126,17 +126,17 @@ func (c *Connect) apply(s *State) Result {
 func (b *Bot) takeSession(s *State, sh *Shard, c *Connect) {
 	gaps := b.GapCount
 	if sh.Sessions > 0 && (sh.SID != c.SID || sh.C != c.C) {
-		b.gap(GapRecord{Shard: sh.Key, Kind: "elsewhere", From: sh.C, To: c.C, At: c.At})
+		b.recordGap(GapRecord{Shard: sh.Key, Kind: "elsewhere", From: sh.C, To: c.C, At: c.At})
 	}
 	if int64(b.cache.GuildCount(int(sh.Key.Index), int(sh.Key.Layout))) < c.Guilds {
-		b.gap(GapRecord{Shard: sh.Key, Kind: "state", To: c.C, At: c.At})
+		b.recordGap(GapRecord{Shard: sh.Key, Kind: "state", To: c.C, At: c.At})
 	}
-	if b.GapCount > gaps && s.since(rulesConnectEnds) {
+	if b.GapCount > gaps && s.hasRules(rulesConnectEnds) {
 		b.endSharing(s, sh.Key)
 	}
 	if sh.SID != c.SID {
 		sh.Sessions++
-		sh.owe(nil)
+		sh.setOwed(nil)
 	}
 	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.C
 	sh.listed = false // the session may have guilds that this cluster has never heard of
@@ -190,7 +190,7 @@ func (c *Import) apply(s *State) Result {
 	if b == nil {
 		return noBot
 	}
-	sh, res := b.parked(c.Shard, c.Epoch)
+	sh, res := b.connectableShard(c.Shard, c.Epoch)
 	if sh == nil || res.Code != OK {
 		return res
 	}
@@ -198,13 +198,13 @@ func (c *Import) apply(s *State) Result {
 		switch e.Type {
 		case discord.EventReady, discord.EventGuildCreate, discord.EventGuildMembersChunk:
 		default:
-			return refused("only users, guilds and members are imported")
+			return refused("only users, guilds and members can be imported")
 		}
 	}
 	if b.Arriving(c.Shard) { // these events are older, and would undo what is imported
-		return refused("guilds of the shard are being cached still: try again in a moment")
+		return refused("the shard's guilds are still being cached; try again in a moment")
 	}
-	b.know(sh)
+	b.addShard(sh)
 	for _, e := range c.Evs {
 		b.cache.Apply(int(sh.Key.Index), int(sh.Key.Layout), e.Type, e.Raw)
 		if e.Type == discord.EventReady {
@@ -214,23 +214,23 @@ func (c *Import) apply(s *State) Result {
 	return sh.ok()
 }
 
-// parked returns a shard that may be connected: one that is parked under the epoch, or a new one,
-// which the caller adds with know. A Result other than OK says why the shard can't be connected.
-func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
+// connectableShard returns a shard that may be connected: one that is parked under the epoch, or a new one,
+// which the caller adds with addShard. A Result other than OK says why the shard can't be connected.
+func (b *Bot) connectableShard(k ShardKey, epoch uint64) (*Shard, Result) {
 	if sh := b.shards[k]; sh != nil {
 		switch {
 		case b.SuccessionRev > 0 && b.Layout != k.Layout:
-			return sh, refused("the bot has another shard count in force")
+			return sh, refused("the given shard count doesn't match the bot's current shard count")
 		case sh.Epoch != epoch:
 			return sh, sh.fenced()
 		case !sh.Parked:
-			return sh, refused("the shard is connected")
+			return sh, refused("the shard is already connected")
 		}
 		return sh, Result{}
 	}
 	switch {
 	case b.Layout != 0 && b.Layout != k.Layout:
-		return nil, refused("the bot has another shard count in force")
+		return nil, refused("the given shard count doesn't match the bot's current shard count")
 	case epoch != b.firstEpoch:
 		return nil, Result{Code: Fenced}
 	}
@@ -239,8 +239,8 @@ func (b *Bot) parked(k ShardKey, epoch uint64) (*Shard, Result) {
 	return sh, Result{}
 }
 
-// know adds a shard to the bot and puts its layout in force.
-func (b *Bot) know(sh *Shard) {
+// addShard adds a shard to the bot and puts its layout in force.
+func (b *Bot) addShard(sh *Shard) {
 	b.shards[sh.Key] = sh
 	b.Layout = sh.Key.Layout
 }

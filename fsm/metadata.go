@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// Metadata is the part of the state that snapshots and digests encode whole: nodes, programs, trust and tokens, and
-// each bot's configuration, shards, locks and clients. Journals, key-value items, caches, interactions, answers,
+// Metadata is the part of the state that snapshots and digests encode whole: nodes, handlers, certificates and tokens,
+// and each bot's configuration, shards, locks and clients. Journals, key-value items, caches, interactions, answers,
 // arrivals and parts are too large for that, and are written item by item.
 
 func (s *State) encodeMetadata(w *writer) {
@@ -26,10 +26,10 @@ func (s *State) encodeMetadata(w *writer) {
 		w.uint(uint64(n.Weight))
 		w.uint(uint64(n.MaxShards))
 	}
-	w.uint(uint64(len(s.programs)))
-	for _, ref := range s.sortedPrograms() {
+	w.uint(uint64(len(s.handlers)))
+	for _, ref := range s.registeredProcesses() {
 		w.ref(ref)
-		encodePrograms(w, s.programs[ref].list())
+		encodeBotHandlers(w, s.handlers[ref].list())
 	}
 	w.uint(uint64(len(s.bots)))
 	for _, name := range s.BotNames() {
@@ -83,14 +83,14 @@ func (b *Bot) encodeMetadata(w *writer) {
 		w.bool(r.conflict)
 		w.bool(r.refused)
 	}
-	b.encodeChores(w)
+	b.encodeTicksLocksPresences(w)
 	w.uint(b.Sweeps)
 	w.uint(b.PinRev)
 	b.encodeClients(w)
 }
 
-// encodeChores writes schedules, locks and presences.
-func (b *Bot) encodeChores(w *writer) {
+// encodeTicksLocksPresences writes schedules, locks and presences.
+func (b *Bot) encodeTicksLocksPresences(w *writer) {
 	w.uint(uint64(len(b.ticks)))
 	for _, name := range sortedNames(b.ticks) {
 		w.string(name)
@@ -112,7 +112,7 @@ func (b *Bot) encodeChores(w *writer) {
 	}
 }
 
-func (b *Bot) decodeChores(r *reader) {
+func (b *Bot) decodeTicksLocksPresences(r *reader) {
 	for range r.count(2) {
 		name := r.string()
 		b.ticks[name] = r.int()
@@ -151,12 +151,13 @@ func (s *State) decodeMetadata(r *reader) {
 	for range r.count(7) {
 		id := r.string()
 		s.nodes[id] = &Node{
-			Inc: r.uint(), Up: r.bool(), Draining: r.bool(), Enlisted: r.bool(), Weight: r.uint32(), MaxShards: r.uint32(),
+			Inc: r.uint(), Up: r.bool(), Draining: r.bool(), Enlisted: r.bool(),
+			Weight: r.uint32(), MaxShards: r.uint32(),
 		}
 	}
 	for range r.count(3) {
 		ref := r.ref()
-		s.programs[ref] = newHandlersByBot(decodePrograms(r))
+		s.handlers[ref] = newHandlersByBot(decodeBotHandlers(r))
 	}
 	for range r.count(21) {
 		b := newBot(r.string())
@@ -168,7 +169,7 @@ func (s *State) decodeMetadata(r *reader) {
 
 func (b *Bot) decodeMetadata(r *reader) {
 	if err := json.Unmarshal(r.bytes(), &b.Config); err != nil && r.err == nil {
-		r.fail("a configuration that is not JSON")
+		r.fail("configuration is not valid JSON")
 	}
 	b.ConfigRev, b.Layout, b.LastPos = r.uint(), r.uint32(), r.uint()
 	b.Budget = IdentifyBudget{Remaining: int(r.int()), Limit: int(r.int()), MaxConcurrency: int(r.int())}
@@ -189,15 +190,17 @@ func (b *Bot) decodeMetadata(r *reader) {
 		b.Gaps = append(b.Gaps, GapRecord{Shard: r.shard(), Kind: r.string(), From: r.int(), To: r.int(), At: r.int()})
 	}
 	for range r.count(4) {
-		b.kv.recent = append(b.kv.recent, kvRequest{id: r.uint(), version: r.uint(), conflict: r.bool(), refused: r.bool()})
+		b.kv.recent = append(b.kv.recent, kvRequest{
+			id: r.uint(), version: r.uint(), conflict: r.bool(), refused: r.bool(),
+		})
 	}
-	b.decodeChores(r)
+	b.decodeTicksLocksPresences(r)
 	b.Sweeps = r.uint()
 	b.PinRev = r.uint()
 	b.decodeClients(r)
 	policies, err := b.Config.Policies()
 	if err != nil && r.err == nil {
-		r.fail("a cache policy that is unknown")
+		r.fail("invalid cache policy")
 	}
 	b.cache = cache.New(policies)
 }

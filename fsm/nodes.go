@@ -11,7 +11,7 @@ func (c *Init) decode(r *reader) { c.ClusterID = r.string() }
 
 func (c *Init) apply(s *State) Result {
 	if s.ClusterID != "" && s.ClusterID != c.ClusterID {
-		return refused("the cluster has another id")
+		return refused("the cluster is already initialized with a different id")
 	}
 	s.ClusterID = c.ClusterID
 	return Result{}
@@ -44,24 +44,24 @@ func (c *Up) decode(r *reader) { c.Node, c.Weight, c.MaxShards = r.ref(), r.uint
 
 func (c *Up) apply(s *State) Result {
 	if c.Node.None() {
-		return refused("a node needs an id")
+		return refused("node id is required")
 	}
 	n := s.nodes[c.Node.ID]
 	if n == nil {
 		s.nodes[c.Node.ID] = &Node{Inc: c.Node.Inc, Up: true, Weight: c.Weight, MaxShards: c.MaxShards}
-		s.forgetPrograms(c.Node)
+		s.dropOldHandlers(c.Node)
 		return Result{}
 	}
 	if n.Inc == c.Node.Inc && n.Up {
 		return Result{}
 	}
 	if c.Node.Inc <= n.Inc {
-		return Result{Code: Refused, Version: n.Inc, Msg: "a newer process of this node is known"}
+		return Result{Code: Refused, Version: n.Inc, Msg: "a newer process with this node id has started"}
 	}
 	s.release(NodeRef{ID: c.Node.ID, Inc: n.Inc})
 	n.Inc, n.Up, n.Enlisted = c.Node.Inc, true, false
 	n.Weight, n.MaxShards = c.Weight, c.MaxShards
-	s.forgetPrograms(c.Node)
+	s.dropOldHandlers(c.Node)
 	return Result{}
 }
 
@@ -80,7 +80,7 @@ func (c *Down) decode(r *reader) { c.Node = r.ref() }
 func (c *Down) apply(s *State) Result {
 	n := s.nodes[c.Node.ID]
 	if n == nil || n.Inc != c.Node.Inc {
-		return refused("not the newest process of that node")
+		return refused("the node is unknown, or has restarted since the request was made")
 	}
 	n.Up, n.Enlisted = false, false
 	s.release(c.Node)
@@ -98,12 +98,12 @@ func (s *State) release(ref NodeRef) {
 				sh.From = ref
 				s.changes.touch(b.Name, sh.Key)
 			}
-			b.rerun(s, sh, nil, func(e *Entry) (NodeRef, bool) { return NodeRef{}, e.Runner == ref })
+			b.reassign(s, sh, nil, func(e *Entry) (NodeRef, bool) { return NodeRef{}, e.Runner == ref })
 		}
 		b.unlock(func(holder NodeRef) bool { return holder == ref })
-		b.dropCopies(func(node NodeRef) bool { return node == ref }, "its node has ended")
+		b.dropCopies(func(node NodeRef) bool { return node == ref }, reasonNodeEnded)
 	}
-	s.settleConsumers()
+	s.reconcileConsumers()
 }
 
 // Enlist records that a process belongs to the cluster's current run. A run lasts from the bots'
@@ -175,7 +175,7 @@ func (c *Drain) apply(s *State) Result {
 	if c.On {
 		s.unpin(c.ID)
 	}
-	s.settleConsumers()
+	s.reconcileConsumers()
 	return Result{}
 }
 
@@ -200,13 +200,14 @@ func (c *Renew) apply(s *State) Result {
 		return Result{Code: Old}
 	}
 	if c.Generation < s.Generation {
-		return refused("generations never go back")
+		return refused(
+			"this restore or recovery is outdated: the cluster has been restored or recovered again since")
 	}
 	s.Generation = c.Generation
 	for _, n := range s.nodes {
 		n.Up, n.Inc, n.Enlisted = false, 0, false // a live process registers again under its old incarnation
 	}
-	clear(s.programs) // and so does its program
+	clear(s.handlers) // and so do its handlers
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		for key, p := range b.permits {
@@ -223,7 +224,7 @@ func (c *Renew) apply(s *State) Result {
 			if !c.KeepSessions {
 				sh.forgetSession()
 			}
-			b.rerun(s, sh, nil, func(*Entry) (NodeRef, bool) { return NodeRef{}, true })
+			b.reassign(s, sh, nil, func(*Entry) (NodeRef, bool) { return NodeRef{}, true })
 		}
 	}
 	return Result{}
@@ -232,5 +233,5 @@ func (c *Renew) apply(s *State) Result {
 // forgetSession makes the shard's next owner identify.
 func (sh *Shard) forgetSession() {
 	sh.SID, sh.URL, sh.Planned = "", "", false
-	sh.owe(nil)
+	sh.setOwed(nil)
 }

@@ -79,11 +79,11 @@ func (c *Part) apply(s *State) Result {
 	if sh == nil {
 		return res
 	}
-	if !sh.inForce(c.Epoch) || !sh.has(s, c.SID, c.Session) {
+	if !sh.inForce(c.Epoch) || !sh.hasSession(s, c.SID, c.Session) {
 		return sh.fenced()
 	}
 	if len(c.Data) == 0 || c.Size > MaxCommand || c.At > c.Size || c.end() > c.Size {
-		return refused("a part outside of its command")
+		return refused("a large event batch was sent in parts, and one part has an invalid offset or size")
 	}
 	have := b.parts[c.Shard]
 	if have.Sum != c.Sum || have.Size != c.Size || have.Epoch != c.Epoch {
@@ -93,7 +93,7 @@ func (c *Part) apply(s *State) Result {
 	case c.Last <= sh.C, c.end() <= have.end():
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	case c.At != have.end():
-		return Result{Code: Conflict, Msg: "the parts before this one aren't there"}
+		return Result{Code: Conflict, Msg: "a large event batch was sent in parts, and earlier parts are missing"}
 	}
 	have.Data = append(bigbuf.Grow(have.Data, int(c.Size-c.At)), c.Data...)
 	if have.end() < c.Size {
@@ -107,9 +107,10 @@ func (c *Part) apply(s *State) Result {
 func (c *Part) applyWhole(s *State) Result {
 	generation, cmd, err := Decode(c.Data)
 	if e, ok := cmd.(*Events); err != nil || !ok || e.Bot != c.Bot || e.Shard != c.Shard {
-		return Result{Code: Malformed, Msg: "the parts make no batch of their shard's events"}
+		return Result{Code: Malformed, Msg: "a large event batch was sent in parts, " +
+			"but the joined parts aren't a valid batch for this shard"}
 	}
-	return s.judge(parsed{generation: generation, cmd: cmd})
+	return s.applyParsed(parsed{generation: generation, cmd: cmd})
 }
 
 // parts holds each shard's incomplete command, as a single Part. Bytes are only appended, so a
@@ -155,7 +156,7 @@ func (s *State) loadParts(r *reader) error {
 	p.decode(r)
 	b := s.bots[p.Bot]
 	if b == nil || p.At != 0 {
-		r.fail("parts of no bot, or without their beginning")
+		r.fail("a partly received batch of events refers to an unknown bot, or lacks its first part")
 		return r.err
 	}
 	b.parts[p.Shard] = p

@@ -75,21 +75,22 @@ func (c *Permit) apply(s *State) Result {
 	case last.PermitHolder == holder:
 		return Result{Code: Old, Epoch: sh.Epoch} // a repeat of one that was spent
 	case last.Held:
-		return refused("the identify key is taken")
+		return refused("the shard can't log in (IDENTIFY) yet: it must wait its turn under Discord's login rate limit")
 	case sh.SID != "" && b.Successor(sh.Key) == ShardKey{}:
-		return refused("the shard has a session")
+		return refused("the shard already has a session")
 	case b.Budget.Remaining <= b.Config.IdentifyReserve:
-		return refused("no identifies are left but the reserve")
+		return refused("no session starts (logins) left today: " +
+			"Discord's daily limit is used up, except for any reserved by the identify_reserve setting")
 	}
 	b.permits[c.Key] = permit{PermitHolder: holder, Held: true}
 	b.Budget.Remaining--
 	return sh.ok()
 }
 
-// Clear gives an identify key back.
+// ReleasePermit gives an identify key back.
 //
 // Guard: the key is held by (Shard, Epoch, Ask).
-type Clear struct {
+type ReleasePermit struct {
 	Bot   string
 	Shard ShardKey
 	Epoch uint64
@@ -98,9 +99,9 @@ type Clear struct {
 }
 
 // Kind implements Command.
-func (*Clear) Kind() Kind { return KindClear }
+func (*ReleasePermit) Kind() Kind { return KindReleasePermit }
 
-func (c *Clear) encode(w *writer) {
+func (c *ReleasePermit) encode(w *writer) {
 	w.string(c.Bot)
 	w.shard(c.Shard)
 	w.uint(c.Epoch)
@@ -108,12 +109,12 @@ func (c *Clear) encode(w *writer) {
 	w.uint(c.Ask)
 }
 
-func (c *Clear) decode(r *reader) {
+func (c *ReleasePermit) decode(r *reader) {
 	c.Bot, c.Shard, c.Epoch = r.string(), r.shard(), r.uint()
 	c.Key, c.Ask = r.uint32(), r.uint()
 }
 
-func (c *Clear) apply(s *State) Result {
+func (c *ReleasePermit) apply(s *State) Result {
 	b := s.bots[c.Bot]
 	if b == nil {
 		return noBot

@@ -45,7 +45,7 @@ func (c *Pin) apply(s *State) Result {
 		return noBot
 	}
 	if c.Layout != b.Layout {
-		return refused("the bot has another shard count in force")
+		return refused("the given shard count doesn't match the bot's current shard count")
 	}
 	shards := make([]*Shard, 0, len(c.Shards))
 	same := true
@@ -61,13 +61,14 @@ func (c *Pin) apply(s *State) Result {
 		if c.Rev+1 == b.PinRev && same {
 			return Result{Version: b.PinRev} // a repeat
 		}
-		return Result{Code: Conflict, Version: b.PinRev, Msg: "the pins have been changed since"}
+		return Result{Code: Conflict, Version: b.PinRev, Msg: "another request pinned " +
+			"or unpinned the shards at the same time"}
 	}
 	why := c.Why
 	if c.To == "" {
 		why = WhyNormal
 	} else if n := s.nodes[c.To]; n == nil || !n.Up || n.Draining {
-		return refused("a shard can be pinned to a node only that is up and not draining")
+		return refused("can't pin a shard to a node that is down or draining")
 	}
 	for _, sh := range shards {
 		sh.Pin, sh.PinWhy = c.To, why

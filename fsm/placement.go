@@ -24,7 +24,8 @@ func ParsePlacement(text string) (Placement, error) {
 	}
 	list, ok := strings.CutPrefix(text, preferPrefix)
 	if !ok {
-		return Placement{}, fmt.Errorf("%q is neither spread nor prefer:NODE,NODE+NODE", text)
+		return Placement{}, fmt.Errorf("invalid value %q: must be \"spread\", or \"prefer:\" followed by node names "+
+			"in order of preference, such as \"prefer:a,b+c\" (use node a; if it is down, use b and c)", text)
 	}
 	var p Placement
 	var seen []string
@@ -32,10 +33,10 @@ func ParsePlacement(text string) (Placement, error) {
 		names := strings.Split(group, "+")
 		for _, name := range names {
 			if name == "" || strings.Trim(name, nodeNameLetters) != "" {
-				return Placement{}, fmt.Errorf("%q: %q can't be a node's name", text, name)
+				return Placement{}, fmt.Errorf("%q: invalid node name %q", text, name)
 			}
 			if slices.Contains(seen, name) {
-				return Placement{}, fmt.Errorf("%q names %s twice", text, name)
+				return Placement{}, fmt.Errorf("%q lists node %s twice", text, name)
 			}
 			seen = append(seen, name)
 		}

@@ -51,7 +51,7 @@ func (c *Presence) apply(s *State) Result {
 		return noBot
 	}
 	if len(c.Raw) > MaxPresence {
-		return refused("a presence has at most 3500 bytes")
+		return refused("presence must be at most 3500 bytes")
 	}
 	if c.Shard != AllShards && c.Shard >= max(1, b.Layout) {
 		return noShard
@@ -60,7 +60,8 @@ func (c *Presence) apply(s *State) Result {
 		return Result{Version: b.presenceRev} // a repeat
 	}
 	if c.Rev != b.presenceRev {
-		return Result{Code: Conflict, Version: b.presenceRev, Msg: "the presence has another revision"}
+		return Result{Code: Conflict, Version: b.presenceRev, Msg: "the bot's presence " +
+			"(status) was changed by another request at the same time"}
 	}
 	b.presenceRev++
 	if c.Shard == AllShards {

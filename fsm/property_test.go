@@ -74,7 +74,7 @@ func (r *replica) check(t *rapid.T) {
 		if gotN, gotBytes := b.Pending(); gotN != n || gotBytes != bytes {
 			t.Fatalf("%d entries of %d bytes are pending, %d and %d counted", n, bytes, gotN, gotBytes)
 		}
-		if kept, want := b.journal.tally, recount(b); !reflect.DeepEqual(kept, want) {
+		if kept, want := b.journal.counts, recount(b); !reflect.DeepEqual(kept, want) {
 			t.Fatalf("the backlog is %+v, counted are %+v", want, kept)
 		}
 		if kept, want := b.journal.fired, refire(b); !maps.Equal(kept, want) {

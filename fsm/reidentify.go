@@ -44,11 +44,12 @@ func (c *Reidentify) apply(s *State) Result {
 	}
 	for _, other := range b.shards {
 		if other.Planned && other.Key.Layout == b.Layout {
-			return refused("another shard is on its way to a planned session")
+			return refused("another shard is still restarting its session")
 		}
 	}
 	if b.Budget.Remaining <= b.Config.IdentifyReserve {
-		return refused("no identifies are left but the reserve")
+		return refused("no session starts (logins) left today: " +
+			"Discord's daily limit is used up, except for any reserved by the identify_reserve setting")
 	}
 	sh.SID, sh.URL, sh.Planned = "", "", true
 	return sh.ok()

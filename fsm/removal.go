@@ -29,7 +29,9 @@ func (c *RemoveBot) apply(s *State) Result {
 	case b == nil:
 		return noBot
 	case b.ConfigRev != c.Rev:
-		return Result{Code: Conflict, Version: b.ConfigRev, Msg: "the bot's configuration was changed meanwhile; try again"}
+		return Result{
+			Code: Conflict, Version: b.ConfigRev, Msg: "the bot's configuration was modified concurrently; try again",
+		}
 	}
 	for e := range b.PendingEntries() {
 		s.changes.Removed = append(s.changes.Removed, e)
@@ -37,13 +39,13 @@ func (c *RemoveBot) apply(s *State) Result {
 	if t, ok := s.botTokens.byBot[c.Bot]; ok {
 		s.botTokens.byBot[c.Bot] = BotToken{Rev: t.Rev + 1}
 	}
-	s.removed[c.Bot] = b.emptied()
+	s.removed[c.Bot] = b.tombstone()
 	delete(s.bots, c.Bot)
 	return Result{}
 }
 
-// emptied returns a bot without data whose counters go on from b's.
-func (b *Bot) emptied() *Bot {
+// tombstone returns a bot without data whose counters go on from b's.
+func (b *Bot) tombstone() *Bot {
 	e := newBot(b.Name)
 	e.ConfigRev = b.ConfigRev + 1 // no Configure of the removed bot has this revision
 	e.firstEpoch = b.firstEpoch + 1
@@ -124,7 +126,7 @@ func (s *State) decodeRemovals(r *reader) {
 		b.decodeMetadata(r)
 		b.firstEpoch, b.SuccessionRev, b.clients.ended = r.uint(), r.uint(), r.uint()
 		if s.bots[b.Name] != nil {
-			r.fail("a bot that is there and removed")
+			r.fail("bot is listed as both active and removed")
 			return
 		}
 		s.removed[b.Name] = b
@@ -132,7 +134,7 @@ func (s *State) decodeRemovals(r *reader) {
 	for range r.count(2) {
 		b := s.bots[r.string()]
 		if b == nil {
-			r.fail("a first epoch of no bot")
+			r.fail("saved shard ownership data refers to an unknown bot")
 			return
 		}
 		b.firstEpoch = r.uint()

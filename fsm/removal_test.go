@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"testing"
 
-	formats "github.com/botnode/botnode/internal/golden"
+	formats "github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // furnished returns a bench whose bot has something of everything, next to another bot with a key.
@@ -13,7 +13,7 @@ func furnished(t *testing.T) *bench {
 	t.Helper()
 	b := setup(t)
 	b.must(
-		&Rules{N: KnownRules}, samples()[KindCharter],
+		&Rules{N: KnownRules}, samples()[KindInitCA],
 		&SetBotToken{Bot: testBot, Epoch: 1, Box: []byte("sealed token")},
 		&PutClientKey{Bot: testBot, Key: webKey}, opened("a", joe),
 		events(1, 1, message(2, 40), message(3, 41)),
@@ -133,7 +133,7 @@ func TestRestoreRepeatsNoNumberOfARemovedBot(t *testing.T) {
 		}
 		backup.reload()
 		b := cmp.Or(backup.bot(), backup.state.removed[testBot])
-		if b.LastPos != pos+renewalRoom || b.kv.rev != rev+renewalRoom {
+		if b.LastPos != pos+renewalSkip || b.kv.rev != rev+renewalSkip {
 			t.Errorf("removed %+v: position %d after %d, version %d after %d", removed, b.LastPos, pos, b.kv.rev, rev)
 		}
 	}
@@ -154,17 +154,17 @@ func removalCases() []guardCase {
 		{name: "connect under an epoch of the removed bot", before: []Command{remove, add}, cmd: &Connect{Bot: testBot, Shard: shard0}, code: Fenced},
 		{name: "connect under the first epoch", before: []Command{remove, add}, cmd: &Connect{Bot: testBot, Shard: shard0, Epoch: 2}},
 		{
-			name: "token of a removed bot", before: []Command{samples()[KindCharter], remove},
+			name: "token of a removed bot", before: []Command{samples()[KindInitCA], remove},
 			cmd:   token,
 			holds: func(b *bench) bool { return len(b.state.BotToken(testBot).Box) > 0 && b.state.Removed(testBot) },
 		},
 		{
-			name: "token from before the removal", before: []Command{samples()[KindCharter], token, remove},
+			name: "token from before the removal", before: []Command{samples()[KindInitCA], token, remove},
 			cmd: token, code: Conflict,
 		},
 		{
 			name:   "drop the token of a removed bot",
-			before: []Command{samples()[KindCharter], remove, token}, cmd: &SetBotToken{Bot: testBot, Rev: 1},
+			before: []Command{samples()[KindInitCA], remove, token}, cmd: &SetBotToken{Bot: testBot, Rev: 1},
 			holds: func(b *bench) bool { return len(b.state.BotToken(testBot).Box) == 0 },
 		},
 	}

@@ -23,10 +23,10 @@ type Renewal struct {
 	KeepSessions bool
 }
 
-// renewalRoom is how many positions and versions a new generation skips: more than can have been
+// renewalSkip is how many positions and versions a new generation skips: more than can have been
 // assigned since the state was saved. So a journal reader that resumes at its position, or a writer
 // with If-Match, never finds a different event or value under a number that it knows.
-const renewalRoom = 1 << 32
+const renewalSkip = 1 << 32
 
 // Renew starts a new generation in a state that belongs to no machine yet, and captures it. A node
 // that installs the snapshot is in the new generation at once. If Renew were a command after the
@@ -49,8 +49,8 @@ func (s *State) renew(r Renewal) Result {
 		s.trust.keep(r.Members)
 	}
 	for _, b := range s.botsAndRemoved() {
-		b.LastPos += renewalRoom
-		b.kv.rev += renewalRoom
+		b.LastPos += renewalSkip
+		b.kv.rev += renewalSkip
 		b.moveConsumersToEnd()
 	}
 	for id := range s.nodes {

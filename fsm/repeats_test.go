@@ -43,7 +43,7 @@ func TestRetriedLetterIsAnother(t *testing.T) {
 	b.must(events(1, 1, message(2, 40)))
 	was := b.pending()[0]
 	fail := &Fail{Bot: testBot, Shard: shard0, Pos: was.Pos, Runner: joe, Failed: []HandlerError{{Handler: "log", Limit: 1}, {Handler: "ping", Limit: 1}}}
-	retry := &Dead{Bot: testBot, Pos: was.Pos, Retry: true}
+	retry := &ResolveDeadLetter{Bot: testBot, Pos: was.Pos, Retry: true}
 	b.must(fail, retry)
 	p := b.pending()
 	if len(p) != 1 || p[0].Retries == was.Retries {

@@ -8,7 +8,7 @@ const (
 	// OK is the answer of a command that took effect, and of its repeats
 	// where the effect is still visible.
 	OK Code = iota
-	// Old answers a command that has nothing left to do, such as a repeat of Events, Done, Fail or Clear.
+	// Old answers a command that has nothing left to do, such as a repeat of Events, Done, Fail or ReleasePermit.
 	Old
 	// Gap answers Events that do not follow the committed sequence C.
 	Gap
@@ -91,7 +91,7 @@ func EncodeResults(rs []Result) []byte {
 func SplitResults(b []byte, n int) ([][]byte, error) {
 	rd := reader{b: b}
 	if got := rd.count(1); got != n {
-		rd.fail("a batch with another number of results")
+		rd.fail("number of results doesn't match the number of commands")
 		return nil, rd.err
 	}
 	out := make([][]byte, 0, n)

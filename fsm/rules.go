@@ -10,18 +10,18 @@ const KnownRules = 7
 // a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
 // every node knows it.
 var rulesOf = map[Kind]uint64{
-	KindCharter: 2, KindPutJoinToken: 2, KindDropJoinToken: 2, KindEnrol: 2, KindHold: 2, KindRotate: 2,
+	KindInitCA: 2, KindPutJoinToken: 2, KindDropJoinToken: 2, KindEnrol: 2, KindReportKeys: 2, KindRotate: 2,
 	KindPutAdminToken: 2, KindDropAdminToken: 2, KindSetBotToken: 2, KindStateHash: 2,
 	KindBeginClient: 5,
 	KindSuccession:  5, KindSucceed: 5, KindSettle: 5,
 	KindFire: 5,
 	KindPart: 6,
 
-	KindRemoveBot: 7,
-	KindRewind:    7,
-	KindKVBatch:   7,
-	KindRemember:  rulesAnswers,
-	KindHoldBots:  RulesHoldBots,
+	KindRemoveBot:       7,
+	KindRewind:          7,
+	KindKVBatch:         7,
+	KindRememberAnswers: rulesAnswers,
+	KindHoldBots:        RulesHoldBots,
 
 	KindOffer:           rulesConsumers,
 	KindBeginCopy:       rulesConsumers,
@@ -82,16 +82,16 @@ const (
 // can't read.
 const OldestHeldRules = 6
 
-// since reports whether the given rules, or later ones, are in force.
-func (s *State) since(rules uint64) bool { return s.Rules >= rules }
+// hasRules reports whether the given rules, or later ones, are in force.
+func (s *State) hasRules(rules uint64) bool { return s.Rules >= rules }
 
 // Allows reports whether the rules in force have a kind of command.
 func (s *State) Allows(k Kind) bool { return s.Rules >= rulesOf[k] }
 
-// notYet refuses a command whose rules aren't in force.
-func notYet(rules uint64) Result {
-	return refused(fmt.Sprintf("this needs rules %d, which are in force once every node runs a version that knows them: "+
-		"upgrade the others; after --hold-rules, run `botnode upgrade finalize`", rules))
+// needsRules refuses a command whose rules aren't in force.
+func needsRules(rules uint64) Result {
+	return refused(fmt.Sprintf("this feature needs a newer data format (rules version %d): upgrade all nodes. "+
+		"If they run with --hold-rules, also run `botnode upgrade finalize`", rules))
 }
 
 // Rules raises the number that selects the effects of commands. It is
@@ -106,7 +106,7 @@ func (c *Rules) decode(r *reader) { c.N = r.uint() }
 
 func (c *Rules) apply(s *State) Result {
 	if c.N < s.Rules {
-		return refused("rules never go back")
+		return refused("the cluster can't go back to an older data format (rules version)")
 	}
 	s.Rules = c.N
 	return Result{}

@@ -19,7 +19,7 @@ func TestNewKindsWaitForTheirRules(t *testing.T) {
 			t.Errorf("%d: rules %d, and this version knows %d", kind, need, KnownRules)
 		case need > 1 && (res.Code != Refused || b.state.Digest() != was):
 			t.Errorf("%d: %v under rules 1", kind, res)
-		case need == 0 && kind >= KindCharter:
+		case need == 0 && kind >= KindInitCA:
 			t.Errorf("%d came after rules 1, and has none in the table", kind)
 		}
 		if b.state.Allows(kind) != (rulesOf[kind] <= 1) {

@@ -129,27 +129,27 @@ func (c *Ready) apply(s *State) Result {
 		return sh.fenced()
 	}
 	if c.SID == "" {
-		return refused("a session needs an id")
+		return refused("session id is required")
 	}
 	if sh.SID == c.SID {
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	}
 	if sh.Sessions != c.After {
-		return refused("the shard has had another session since that IDENTIFY")
+		return refused("ignored an outdated READY event: the shard has started a newer session")
 	}
 	if sh.Sessions > 0 || b.renumbered(sh.Key) {
 		kind := "session"
 		if sh.Planned {
 			kind = "planned"
 		}
-		b.gap(GapRecord{Shard: sh.Key, Kind: kind, From: sh.C, At: c.At})
+		b.recordGap(GapRecord{Shard: sh.Key, Kind: kind, From: sh.C, At: c.At})
 		b.endSharing(s, sh.Key)
 	}
 	sh.SID, sh.URL, sh.C = c.SID, c.URL, c.S
 	sh.Intents, sh.Planned = c.Intents, false
 	sh.Sessions++
 	sh.Succession = false
-	sh.owe(nil)
+	sh.setOwed(nil)
 	b.noteApplication(c.Raw)
 	missing := b.cache.MissingGuilds(int(sh.Key.Index), int(sh.Key.Layout), c.Raw)
 	evs := make([]Event, 0, 1+len(missing))
@@ -162,12 +162,12 @@ func (c *Ready) apply(s *State) Result {
 	for i := range evs {
 		b.dispatch(s, sh, &in, &evs[i])
 	}
-	b.remind(sh, c.Raw)
-	sh.listed = s.since(rulesInvitations)
+	b.queueReadyGuilds(sh, c.Raw)
+	sh.listed = s.hasRules(rulesInvitations)
 	return sh.ok()
 }
 
-func (b *Bot) gap(g GapRecord) {
+func (b *Bot) recordGap(g GapRecord) {
 	b.GapCount++
 	if len(b.Gaps) >= maxGaps {
 		b.Gaps = append(b.Gaps[:0:0], b.Gaps[1:]...)
@@ -219,7 +219,7 @@ func (c *Lost) apply(s *State) Result {
 	if !sh.inForce(c.Epoch) {
 		return sh.fenced()
 	}
-	if !sh.has(s, c.SID, c.Session) {
+	if !sh.hasSession(s, c.SID, c.Session) {
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
 	sh.SID, sh.URL, sh.Planned = "", "", c.Planned

@@ -18,7 +18,8 @@ type ShardSet struct {
 // ParseShards reads a bot's shard setting: auto, manual, N, or LO-HI/N.
 func ParseShards(setting string) (ShardSet, error) {
 	wrong := func() (ShardSet, error) {
-		return ShardSet{}, fmt.Errorf("%q is none of auto, manual, N and LO-HI/N", setting)
+		return ShardSet{}, fmt.Errorf("invalid value %q: must be \"auto\", \"manual\", a shard count, "+
+			"or a range such as 0-3/8 (shards 0 to 3 of 8)", setting)
 	}
 	switch setting {
 	case "", "auto":
@@ -45,13 +46,15 @@ func ParseShards(setting string) (ShardSet, error) {
 		}
 	}
 	if total < 1 || total > MaxShards || lo > hi || hi >= total {
-		return ShardSet{}, fmt.Errorf("%q: a range lies in 0 to N-1, and N in 1 to %d", setting, MaxShards)
+		return ShardSet{}, fmt.Errorf("invalid value %q: the shard count must be 1 to %d, "+
+			"and a shard range must lie within 0 to count-1",
+			setting, MaxShards)
 	}
 	return ShardSet{Total: uint32(total), From: uint32(lo), To: uint32(hi)}, nil
 }
 
-// names reports whether the setting includes an existing shard.
-func (set ShardSet) names(index uint32) bool {
+// contains reports whether the setting includes an existing shard.
+func (set ShardSet) contains(index uint32) bool {
 	return !set.Manual && (set.Total == 0 || set.From <= index && index <= set.To)
 }
 
@@ -60,9 +63,11 @@ func (set ShardSet) names(index uint32) bool {
 // next Layout creates others.
 func (b *Bot) changeShards(s *State, setting string) (why string) {
 	if b.Next != 0 && setting != b.Config.Shards {
-		return "shards: the bot is getting " + strconv.Itoa(int(b.Next)) + " of them"
+		return "shards: this setting can't be changed while the bot is resharding to " +
+			strconv.Itoa(int(b.Next)) + " shards"
 	}
-	if why = b.shardsDiffer(s, setting); !s.since(rulesOtherShards) || setting == b.Config.Shards || setting == "manual" {
+	why = b.shardsDiffer(s, setting)
+	if !s.hasRules(rulesOtherShards) || setting == b.Config.Shards || setting == "manual" {
 		return why
 	}
 	if set, err := ParseShards(setting); err != nil || why == "" && set.Total != 0 {
@@ -73,7 +78,7 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 	}
 	for _, sh := range b.shards {
 		if sh.pending.Len() > 0 || b.Arriving(sh.Key) {
-			return "shards: events are being handled still: try again in a moment"
+			return "shards: this setting can't be changed while events are still being handled; try again in a moment"
 		}
 	}
 	for _, sh := range b.shards {
@@ -82,7 +87,7 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 			sh.Owner, sh.From, sh.Parked = NodeRef{}, NodeRef{}, true
 			sh.Pin, sh.PinWhy = "", WhyNormal
 			sh.SID, sh.URL, sh.Planned, sh.Succession = "", "", false, false
-			sh.owe(nil)
+			sh.setOwed(nil)
 		}
 	}
 	b.Layout = 0
@@ -130,7 +135,8 @@ func (b *Bot) shardsDiffer(s *State, setting string) string {
 	have := ShardSet{Total: b.Layout, From: b.Layout}
 	for _, sh := range b.sortedShards() {
 		// Leftovers of a corrected count are parked, like shards that an operator has disconnected.
-		left := s.since(rulesOtherShards) && sh.Parked && !now.names(sh.Key.Index) && (sh.Sessions == 0 || !now.Manual)
+		left := s.hasRules(rulesOtherShards) && sh.Parked &&
+			!now.contains(sh.Key.Index) && (sh.Sessions == 0 || !now.Manual)
 		if sh.Key.Layout == b.Layout && !left {
 			have.From, have.To = min(have.From, sh.Key.Index), max(have.To, sh.Key.Index)
 		}
@@ -141,6 +147,7 @@ func (b *Bot) shardsDiffer(s *State, setting string) string {
 	if want == have {
 		return ""
 	}
-	return fmt.Sprintf("shards: %d-%d/%d are in force and can't become %q: once a bot has connected, `botnode reshard --to N` gives it more shards",
+	return fmt.Sprintf("shards: can't change this setting from %d-%d/%d to %q after the bot has connected; "+
+		"use `botnode reshard --to N` to add shards",
 		have.From, have.To, have.Total, setting)
 }

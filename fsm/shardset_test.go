@@ -124,7 +124,7 @@ func TestRetriedLetterOfAnOldShardNumber(t *testing.T) {
 		&Tick{Bot: testBot, Name: "daily", Due: 1, Quiet: true}, &Tick{Bot: testBot, Name: "daily", Due: 2},
 	)
 	e := b.pending()[0]
-	retry := &Dead{Bot: testBot, Pos: e.Pos, Retry: true}
+	retry := &ResolveDeadLetter{Bot: testBot, Pos: e.Pos, Retry: true}
 	b.must(
 		&Fail{Bot: testBot, Shard: e.Shard, Pos: e.Pos, Runner: joe, Failed: []HandlerError{{Handler: "daily"}}},
 		&Configure{Bot: testBot, Rev: b.bot().ConfigRev, Config: []byte(`{"shards":"3","max_attempts":1}`)},

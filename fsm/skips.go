@@ -38,16 +38,16 @@ func decodeSkips(r *reader, evs []Event) {
 	for i := range evs {
 		n := r.uint()
 		if n >= uint64(len(sets)) {
-			r.fail("an event that no set of handlers skips")
+			r.fail("an event refers to a list of skipped handlers that is missing from the Raft command")
 			return
 		}
 		evs[i].Skips = sets[n]
 	}
 }
 
-// wanting returns an event's handlers: those for its type in the owner's program, except for those
+// handlersFor returns an event's handlers: those for its type in the owner's program, except for those
 // that skip it.
-func (in *intake) wanting(e *Event) []string {
+func (in *intake) handlersFor(e *Event) []string {
 	all := in.handlers[e.Type]
 	if len(e.Skips) == 0 {
 		return all

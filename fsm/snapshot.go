@@ -65,8 +65,8 @@ type botCapture struct {
 	items    tree[string, KVItem]
 	cache    *cache.Capture
 
-	interactions notedTree
-	answers      tree[string, keptAnswer]
+	interactions interactionTree
+	answers      tree[string, storedAnswer]
 	arrivals     []arrival
 	parts        parts
 	frozen       []*cache.Cache // see frozenCaches

@@ -20,7 +20,7 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 	e := decodeEntry(r)
 	b, sh, _ := s.shard(e.Bot, e.Shard)
 	if sh == nil || r.err != nil {
-		r.fail("an entry of no shard")
+		r.fail("a saved event refers to an unknown shard")
 		return r.err
 	}
 	if !slices.Equal(e.Handlers, l.handlers) {
@@ -36,10 +36,10 @@ func (l *entryLoader) load(s *State, section byte, r *reader) error {
 		j.bytes += e.Weight()
 	case sectionDead:
 		l.own(e, nil)
-		j.keepDead(&DeadLetter{Entry: e, Err: r.string()})
+		j.putDeadLetter(&DeadLetter{Entry: e, Err: r.string()})
 	default:
 		l.own(e, nil)
-		j.enlist(sh, e)
+		j.addPending(sh, e)
 	}
 	return nil
 }
@@ -87,8 +87,9 @@ func decodeEntry(r *reader) *Entry {
 	}
 	e.Handlers, e.Runner, e.Attempts, e.Deaths = r.strings(), r.ref(), r.uint32(), r.uint32()
 	flags := r.byte()
-	if e.Alone, e.Join = flags&1 != 0, Join(flags>>1); e.Join > JoinNew {
-		r.fail("an entry with unknown flags")
+	e.Alone, e.Join = flags&1 != 0, Join(flags>>1)
+	if e.Join > JoinNew {
+		r.fail("a saved event has unknown flags")
 	}
 	e.Why, e.Retries = Why(r.byte()), r.uint32()
 	return e

@@ -53,7 +53,7 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 		return nil, 0, &NewerRulesError{Rules: l.s.Rules}
 	}
 	if l.s.Digest() != l.digest {
-		return nil, 0, fmt.Errorf("%w: the snapshot's digest is wrong", ErrMalformed)
+		return nil, 0, fmt.Errorf("%w: the restored state doesn't match the snapshot's checksum", ErrMalformed)
 	}
 	return l.s, l.index, nil
 }
@@ -92,7 +92,8 @@ func readMagic(from io.Reader) error {
 		return fmt.Errorf("%w: not a snapshot", ErrMalformed)
 	}
 	if v := magic[len(snapshotMagic)]; v != formatJSON && v != formatPacked {
-		return fmt.Errorf("%w: a snapshot of format %d; this version reads up to %d", ErrMalformed, v, formatPacked)
+		return fmt.Errorf("%w: unsupported snapshot format %d; this version reads up to %d",
+			ErrMalformed, v, formatPacked)
 	}
 	return nil
 }
@@ -111,7 +112,7 @@ type loader struct {
 // section reads one section; sum is the checksum of all before it.
 func (l *loader) section(id byte, sum []byte) {
 	if (id == sectionHead) == l.begun {
-		l.fail("a head that isn't first")
+		l.fail("snapshot header is missing or repeated")
 		return
 	}
 	switch id {
@@ -125,7 +126,7 @@ func (l *loader) section(id byte, sum []byte) {
 	case sectionInteractions:
 		l.each(l.chunk, l.s.loadInteraction)
 	case sectionArrivals:
-		l.each(l.chunk, l.s.loadHeld)
+		l.each(l.chunk, l.s.loadQueuedEvent)
 	case sectionParts:
 		l.each(l.chunk, l.s.loadParts)
 	case sectionCache:
@@ -135,7 +136,7 @@ func (l *loader) section(id byte, sum []byte) {
 	case sectionEnd:
 		l.end(sum)
 	default:
-		l.fail("a section of an unknown kind")
+		l.fail("unknown snapshot section")
 	}
 }
 
@@ -143,7 +144,7 @@ func (l *loader) head() {
 	head, body := &reader{b: l.chunk()}, &reader{b: l.chunk()}
 	l.index, l.digest.Hi, l.digest.Lo = head.uint(), head.uint(), head.uint()
 	if head.end() != nil || l.chunk() != nil {
-		l.fail("a head that is wrong")
+		l.fail("invalid snapshot header")
 		return
 	}
 	l.s.decodeMetadata(body)
@@ -156,7 +157,7 @@ func (l *loader) head() {
 func (l *loader) caches() {
 	b := l.s.bots[string(l.chunk())]
 	if b == nil || l.err != nil {
-		l.fail("caches of no bot")
+		l.fail("saved caches refer to an unknown bot")
 		return
 	}
 	stream := &chunkReader{r: &l.sectionReader}
@@ -167,20 +168,20 @@ func (l *loader) caches() {
 		return
 	}
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
-		l.fail("bytes after the caches")
+		l.fail("unexpected bytes after the snapshot's caches")
 	}
 	b.cache = read
 }
 
 func (l *loader) end(sum []byte) {
 	if got := l.chunk(); l.err == nil && !bytes.Equal(got, sum) {
-		l.fail("the snapshot's checksum is wrong")
+		l.fail("snapshot checksum mismatch")
 	}
 	if l.chunk() != nil {
-		l.fail("a checksum that is too long")
+		l.fail("snapshot checksum is too long")
 	}
 	if _, err := l.r.ReadByte(); l.err == nil && !errors.Is(err, io.EOF) {
-		l.fail("bytes after the snapshot")
+		l.fail("trailing bytes after the snapshot")
 	}
 	l.over = true
 }
@@ -188,7 +189,7 @@ func (l *loader) end(sum []byte) {
 func (s *State) loadItem(r *reader) error {
 	b := s.bots[r.string()]
 	if b == nil {
-		r.fail("a key of no bot")
+		r.fail("stored key refers to an unknown bot")
 		return r.err
 	}
 	key := r.string()

@@ -27,7 +27,7 @@ func (r *sectionReader) fail(what string) {
 // cut fails with the cause of a read that ended early.
 func (r *sectionReader) cut(err error) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%w: the snapshot is cut short or damaged: %w", ErrMalformed, err)
+		r.err = fmt.Errorf("%w: the snapshot is truncated or damaged: %w", ErrMalformed, err)
 	}
 }
 
@@ -57,7 +57,7 @@ func (r *sectionReader) borrow() []byte {
 	}
 	n, err := binary.ReadUvarint(r)
 	if err != nil || n > maxChunk {
-		r.fail("a chunk that cannot be")
+		r.fail("invalid snapshot chunk size")
 		return nil
 	}
 	if n == 0 {

@@ -111,7 +111,7 @@ func TestSnapshotGoesOn(t *testing.T) {
 		&Ready{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", S: 1},
 		&Permit{Bot: testBot, Shard: shard1, Epoch: 1, Ask: 4},
 		done(1, "ping", joe),
-		&Dead{Bot: testBot, Pos: 3, Retry: true},
+		&ResolveDeadLetter{Bot: testBot, Pos: 3, Retry: true},
 		&Down{Node: joe},
 		&Grant{Bot: testBot, Shard: shard0, Epoch: 1, To: mike, Adopt: true},
 		&Events{Bot: testBot, Shard: shard0, Epoch: 2, SID: "s2", Prev: 1, Evs: []Event{message(2, 40)}},
@@ -181,7 +181,7 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 	snap := full(t).snapshot()
 	snap[len(snapshotMagic)] = 3
 	_, _, err := ReadSnapshot(bytes.NewReader(snap))
-	const want = "fsm: malformed bytes: a snapshot of format 3; this version reads up to 2"
+	const want = "fsm: malformed data: unsupported snapshot format 3; this version reads up to 2"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v", err)
 	}

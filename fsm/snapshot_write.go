@@ -68,13 +68,13 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 			e.int(item.Expires)
 		})
 	})
-	b.answers.Scan(func(_ string, a keptAnswer) bool {
+	b.answers.Scan(func(_ string, a storedAnswer) bool {
 		return w.item(func(e *writer) { a.encodeItem(e, b.name) })
 	})
 	w.end()
 	if b.interactions.Len() > 0 {
 		w.section(sectionInteractions)
-		b.interactions.Scan(func(_ uint64, n noted) bool {
+		b.interactions.Scan(func(_ uint64, n storedInteraction) bool {
 			return w.item(func(e *writer) { e.string(b.name); n.encode(e) })
 		})
 		w.end()
@@ -123,7 +123,7 @@ func (w *sectionWriter) end()            { w.write([]byte{0}) }
 func (w *sectionWriter) chunk(b []byte) bool {
 	if len(b) > maxChunk && w.err == nil {
 		// Better no snapshot than one that can't be read.
-		w.err = fmt.Errorf("fsm: a part of %d bytes is too large for a snapshot", len(b))
+		w.err = fmt.Errorf("fsm: a record of %d bytes is too large for a snapshot", len(b))
 	}
 	if len(b) > 0 {
 		var n [binary.MaxVarintLen64]byte

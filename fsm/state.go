@@ -81,7 +81,7 @@ type Shard struct {
 
 	// listed: the cache knows all of the shard's guilds, from a READY. So any other guild is an invitation.
 	listed  bool
-	owed    map[uint64]uint32 // counts of those events, by Event.Print
+	owed    map[uint64]uint32 // counts of those events, by Event.Fingerprint
 	pending pendingTree       // entries with handlers left, by position
 }
 
@@ -118,7 +118,7 @@ type PermitHolder struct {
 	Ask   uint64 // the owner's number of the request that this permit answers
 }
 
-// permit is the newest permit of a key. Its holder is remembered after Clear, so that a late repeat
+// permit is the newest permit of a key. Its holder is remembered after ReleasePermit, so that a late repeat
 // of the Permit does nothing, and a leader notices that a key was used between two checks.
 type permit struct {
 	PermitHolder
@@ -161,7 +161,7 @@ type Bot struct {
 	// parts are the large commands that have arrived in part.
 	parts parts
 	// interests says which event types the journal takes, and the handlers of
-	// owners that registered no program.
+	// owners that registered none.
 	interests handlerTable
 	// InterestsRev counts the lists of interests that were in force.
 	InterestsRev uint64
@@ -181,7 +181,7 @@ type Bot struct {
 	// firstEpoch is the epoch of a new shard: see FirstEpoch.
 	firstEpoch uint64
 
-	shown
+	botReaders
 	journal     journal
 	kv          kv
 	cache       *cache.Cache
@@ -196,15 +196,15 @@ type Bot struct {
 	clients     clients // the proxy's clients
 	// interactions are those that clients may answer without a key.
 	interactions interactions
-	answers      answers
+	answers      answerStore
 	consumers    consumers
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
 	Application []byte
 }
 
-// shown promotes the exported read methods of a Bot's parts to the Bot.
-type shown struct {
+// botReaders promotes the exported read methods of a Bot's parts to the Bot.
+type botReaders struct {
 	*journal
 	*kv
 	*clients
@@ -222,7 +222,7 @@ type State struct {
 	nodes      map[string]*Node
 	bots       map[string]*Bot
 	removed    map[string]*Bot           // the counters of removed bots; no name is in both maps
-	programs   map[NodeRef]handlersByBot // programs of current processes, and of those about to register
+	handlers   map[NodeRef]handlersByBot // handlers of current processes, and of those about to register
 	trust      Trust
 	agreed     HashPoint
 	erasures   erasures
@@ -246,7 +246,7 @@ func NewState() *State {
 		nodes:      make(map[string]*Node),
 		bots:       make(map[string]*Bot),
 		removed:    make(map[string]*Bot),
-		programs:   make(map[NodeRef]handlersByBot),
+		handlers:   make(map[NodeRef]handlersByBot),
 		trust:      newTrust(),
 		erasures:   erasures{through: make(map[string]uint64)},
 
@@ -274,10 +274,10 @@ func newBot(name string) *Bot {
 		clients:   newClients(),
 
 		interactions: newInteractions(),
-		answers:      newAnswers(),
+		answers:      newAnswerStore(),
 		consumers:    consumers{byName: make(map[string]*Consumer)},
 	}
-	b.shown = shown{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}
+	b.botReaders = botReaders{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}
 	return b
 }
 
@@ -294,9 +294,9 @@ func (s *State) node(ref NodeRef) *Node {
 var (
 	noBot   = refused("no such bot")
 	noShard = refused("no such shard")
-	noNode  = refused("no such node, or its process is not up")
+	noNode  = refused("node is unknown or not up")
 
-	noneConnected = refused("the bot has no shard that is connected")
+	noneConnected = refused("the bot has no connected shard")
 )
 
 // shard finds a bot's shard.

@@ -53,8 +53,9 @@ type DivergedError struct {
 
 // Error implements error.
 func (e *DivergedError) Error() string {
-	return fmt.Sprintf("fsm: at entry %d this node's state (digest %s) differs from the majority's (%s): it must not go on. "+
-		"Keep its data directory for a report, start it with an empty one, and let it join again", e.Index, e.Own, e.Agreed)
+	return fmt.Sprintf("fsm: at Raft index %d this node's state (digest %s) differs from the majority's (%s). "+
+		"The node must stop. Keep its data directory for a bug report. Restart the node with an empty directory, "+
+		"and rejoin the cluster", e.Index, e.Own, e.Agreed)
 }
 
 // hashes are a machine's own hash points, the newest last.
@@ -102,9 +103,9 @@ func (m *Machine) NewestHash() HashPoint {
 	return HashPoint{}
 }
 
-// compare stops the machine if its digest differs from the agreed one. A machine that was restored
+// checkAgreedHash stops the machine if its digest differs from the agreed one. A machine that was restored
 // from a snapshot after the hash point has nothing to compare.
-func (m *Machine) compare() {
+func (m *Machine) checkAgreedHash() {
 	agreed := m.state.agreed
 	if own, ok := m.hashes.at(agreed.Index); ok && own.Digest != agreed.Digest {
 		m.fatal(&DivergedError{Index: agreed.Index, Own: own.Digest, Agreed: agreed.Digest})

@@ -60,16 +60,19 @@ func (c *Succession) apply(s *State) Result {
 	case c.Rev+1 == b.SuccessionRev && same:
 		return Result{Version: b.SuccessionRev} // a repeat
 	case c.Rev != b.SuccessionRev:
-		return Result{Code: Conflict, Version: b.SuccessionRev, Msg: "other sessions have been announced since"}
+		return Result{
+			Code: Conflict, Version: b.SuccessionRev,
+			Msg: "another reshard or shard session renewal was requested at the same time",
+		}
 	}
 	for _, index := range c.Shards {
 		switch sh := b.shards[ShardKey{Layout: c.Total, Index: index}]; {
 		case c.On && b.Next != 0:
-			return refused("the bot is getting more shards")
+			return refused("the bot is being resharded")
 		case c.On && sh.Parked:
 			return refused("the shard is disconnected")
 		case c.On && sh.SID == "":
-			return refused("the shard has no session that another one could succeed")
+			return refused("the shard has no session to replace")
 		}
 	}
 	for _, index := range c.Shards {
@@ -104,13 +107,13 @@ type Succeed struct {
 	At      int64 // Unix milliseconds
 	// Unsure says that the two sessions never agreed: events may be missing, or come twice.
 	Unsure bool
-	Owed   []Owed // sorted by Print
+	Owed   []Owed // sorted by Fingerprint
 }
 
 // Owed counts the events with one fingerprint that are already applied and that a session has yet to deliver.
 type Owed struct {
-	Print uint64
-	Times uint32
+	Fingerprint uint64
+	Times       uint32
 }
 
 // Kind implements Command.
@@ -146,23 +149,23 @@ func (c *Succeed) apply(s *State) Result {
 	case !sh.inForce(c.Epoch):
 		return sh.fenced()
 	case c.SID == "":
-		return refused("a session needs an id")
+		return refused("session id is required")
 	case sh.Sessions != c.After:
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	case b.inUse(b.shards[c.To]) && c.To != c.Shard:
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	case b.Successor(c.Shard) != c.To:
-		return refused("no such session is to succeed the shard's")
+		return refused("the shard isn't waiting for this new session")
 	case sh.C != c.C:
 		return Result{Code: Gap, C: sh.C, Epoch: sh.Epoch}
 	}
 	if c.Unsure {
-		b.gap(GapRecord{Shard: sh.Key, Kind: "succession", From: sh.C, To: c.S, At: c.At})
+		b.recordGap(GapRecord{Shard: sh.Key, Kind: "succession", From: sh.C, To: c.S, At: c.At})
 	}
 	if c.To != c.Shard {
-		to := b.part(sh, c.To)
+		to := b.splitShard(sh, c.To)
 		to.begin(c)
-		b.finish()
+		b.finishGrowth()
 		return to.ok()
 	}
 	sh.begin(c)
@@ -174,7 +177,7 @@ func (sh *Shard) begin(c *Succeed) {
 	sh.SID, sh.URL, sh.C, sh.Intents, sh.Planned = c.SID, c.URL, c.S, c.Intents, false
 	sh.Sessions++
 	sh.Succession = false
-	sh.owe(c.Owed)
+	sh.setOwed(c.Owed)
 }
 
 // Settle forgets the events that a session still owes: Discord never sent them to it.
@@ -211,34 +214,35 @@ func (c *Settle) apply(s *State) Result {
 	case sh.SID != c.SID || sh.Owes == 0:
 		return Result{Code: Old, Epoch: sh.Epoch}
 	}
-	sh.owe(nil)
+	sh.setOwed(nil)
 	return sh.ok()
 }
 
-// owe sets the already applied events that the shard's session has yet to deliver.
-func (sh *Shard) owe(list []Owed) {
+// setOwed sets the already applied events that the shard's session has yet to deliver.
+func (sh *Shard) setOwed(list []Owed) {
 	sh.owed, sh.Owes = nil, 0
 	for _, o := range list {
 		if sh.owed == nil {
 			sh.owed = make(map[uint64]uint32, len(list))
 		}
-		sh.owed[o.Print] += o.Times
+		sh.owed[o.Fingerprint] += o.Times
 		sh.Owes += uint64(o.Times)
 	}
 }
 
-// repays reports whether an event was already applied from an earlier session, and if so counts it off.
-func (sh *Shard) repays(e *Event) bool {
+// takeOwed reports whether an event was already applied from an earlier session, and if so counts it off.
+func (sh *Shard) takeOwed(e *Event) bool {
 	if sh.Owes == 0 {
 		return false
 	}
-	mark := e.Print()
+	mark := e.Fingerprint()
 	times := sh.owed[mark]
 	if times == 0 {
 		return false
 	}
 	sh.Owes--
-	if sh.owed[mark] = times - 1; times == 1 {
+	sh.owed[mark] = times - 1
+	if times == 1 {
 		delete(sh.owed, mark)
 	}
 	return true
@@ -248,9 +252,9 @@ func encodeOwed(w *writer, list []Owed) {
 	w.uint(uint64(len(list)))
 	last := uint64(0)
 	for _, o := range list {
-		w.uint(o.Print - last)
+		w.uint(o.Fingerprint - last)
 		w.uint(uint64(o.Times))
-		last = o.Print
+		last = o.Fingerprint
 	}
 }
 
@@ -258,7 +262,7 @@ func decodeOwed(r *reader) (list []Owed) {
 	last := uint64(0)
 	for range r.count(2) {
 		last += r.uint()
-		list = append(list, Owed{Print: last, Times: r.uint32()})
+		list = append(list, Owed{Fingerprint: last, Times: r.uint32()})
 	}
 	return list
 }
@@ -268,10 +272,10 @@ func Owing(owed map[uint64]uint32) []Owed {
 	list := make([]Owed, 0, len(owed))
 	for mark, times := range owed {
 		if times > 0 {
-			list = append(list, Owed{Print: mark, Times: times})
+			list = append(list, Owed{Fingerprint: mark, Times: times})
 		}
 	}
-	slices.SortFunc(list, func(x, y Owed) int { return cmp.Compare(x.Print, y.Print) })
+	slices.SortFunc(list, func(x, y Owed) int { return cmp.Compare(x.Fingerprint, y.Fingerprint) })
 	return list
 }
 
@@ -313,18 +317,18 @@ func (s *State) decodeSuccessions(r *reader) {
 	for len(r.b) > 0 {
 		b := s.bots[r.string()]
 		if b == nil {
-			r.fail("a succession of no bot")
+			r.fail("a saved shard session renewal refers to an unknown bot")
 			return
 		}
 		b.SuccessionRev, b.Next = r.uint(), r.uint32()
 		for range r.count(4) {
 			sh := b.shards[r.shard()]
 			if sh == nil {
-				r.fail("a succession of no shard")
+				r.fail("a saved shard session renewal refers to an unknown shard")
 				return
 			}
 			sh.Succession = r.bool()
-			sh.owe(decodeOwed(r))
+			sh.setOwed(decodeOwed(r))
 		}
 	}
 }

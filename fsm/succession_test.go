@@ -12,7 +12,7 @@ func successionCases() []guardCase {
 		return &Succession{Bot: testBot, Rev: rev, Total: 2, Shards: []uint32{0}, On: on}
 	}
 	succeed := func(change func(*Succeed)) *Succeed {
-		c := &Succeed{Bot: testBot, Shard: shard0, To: shard0, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "u", S: 7, Owed: []Owed{{Print: 5, Times: 2}}}
+		c := &Succeed{Bot: testBot, Shard: shard0, To: shard0, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "u", S: 7, Owed: []Owed{{Fingerprint: 5, Times: 2}}}
 		if change != nil {
 			change(c)
 		}
@@ -33,14 +33,14 @@ func successionCases() []guardCase {
 		{name: "announce late", before: []Command{announce(0, true), announce(1, false)}, cmd: announced[0], code: Conflict},
 		{name: "announce for no bot", cmd: &Succession{Bot: "x"}, code: Refused},
 		{name: "announce for no shard", cmd: &Succession{Bot: testBot, Total: 2, Shards: []uint32{7}, On: true}, code: Refused},
-		{name: "announce for another layout", cmd: &Succession{Bot: testBot, Total: 3, On: true}, code: Refused, msg: "multiple of the present one, 2"},
+		{name: "announce for another layout", cmd: &Succession{Bot: testBot, Total: 3, On: true}, code: Refused, msg: "multiple of the current count, 2"},
 		{name: "announce without a session", cmd: &Succession{Bot: testBot, Total: 2, Shards: []uint32{1}, On: true}, code: Refused, msg: "no session"},
 		{name: "announce while disconnected", before: []Command{&Disconnect{Bot: testBot, Shard: shard0, Epoch: 1}}, cmd: announced[0], code: Refused, msg: "disconnected"},
 		{name: "a permit beside a session", cmd: permit, code: Refused, msg: "has a session"},
 		{name: "a permit for the next session", before: announced, cmd: permit},
 		{name: "succeed", before: announced, cmd: succeed(nil), holds: has("s2", 2, 0)},
 		{name: "succeed unsure", before: announced, cmd: succeed(func(c *Succeed) { c.Unsure = true }), holds: has("s2", 2, 1)},
-		{name: "succeed unannounced", cmd: succeed(nil), code: Refused, msg: "no such session is to succeed"},
+		{name: "succeed unannounced", cmd: succeed(nil), code: Refused, msg: "isn't waiting for this new session"},
 		{name: "succeed after it was given up", before: []Command{announce(0, true), announce(1, false)}, cmd: succeed(nil), code: Refused},
 		{name: "succeed of another owner", before: announced, cmd: succeed(func(c *Succeed) { c.Epoch = 0 }), code: Fenced},
 		{name: "succeed another session", before: announced, cmd: succeed(func(c *Succeed) { c.After = 0 }), code: Old},
@@ -68,7 +68,7 @@ func TestOwedEventsHaveNoEffect(t *testing.T) {
 	first.S, again.S = 12, 13
 	b.must(&Succeed{
 		Bot: testBot, Shard: shard0, To: shard0, Epoch: 1, After: 1, C: 3, SID: "s2", URL: "u", S: 11,
-		Owed: Owing(map[uint64]uint32{first.Print(): 1, again.Print(): 1}),
+		Owed: Owing(map[uint64]uint32{first.Fingerprint(): 1, again.Fingerprint(): 1}),
 	})
 	if err := b.Restore(bytes.NewReader(b.snapshot())); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func TestOwedEventsHaveNoEffect(t *testing.T) {
 // TestPrint: two sessions may be told the same in another order of members, and with what
 // their intents allow. What differs in itself has another print.
 func TestPrint(t *testing.T) {
-	mark := func(kind, raw string) uint64 { return (&Event{Type: kind, Raw: []byte(raw)}).Print() }
+	mark := func(kind, raw string) uint64 { return (&Event{Type: kind, Raw: []byte(raw)}).Fingerprint() }
 	same := [][3]string{
 		{discord.EventGuildMemberUpdate, `{"a":1,"b":{"c":[1,2],"d":"x"}}`, `{"b":{"d":"x","c":[1,2]},"a":1}`},
 		{discord.EventMessageCreate, `{"id":"1","content":"x"}`, `{"content":"","id":"1"}`},
@@ -112,7 +112,7 @@ func TestPrint(t *testing.T) {
 			seen[p] = kind + " " + raw
 		}
 	}
-	if (&Event{Type: "X", Raw: []byte(`{"a":1}`), Deep: true}).Print() == mark("X", `{"a":1}`) {
+	if (&Event{Type: "X", Raw: []byte(`{"a":1}`), Deep: true}).Fingerprint() == mark("X", `{"a":1}`) {
 		t.Error("a deep event isn't looked into")
 	}
 }

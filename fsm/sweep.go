@@ -33,11 +33,11 @@ func (c *Sweep) apply(s *State) Result {
 	b.Sweeps++
 	switch most := int(min(c.Most, maxSweep)); {
 	case len(b.arrivals.queue) > 0:
-		b.arrive(s, most)
+		b.stepArrival(s, most)
 	case len(b.kv.deletions) > 0:
 		b.kv.sweep(0, most)
 	case len(b.scans) > 0:
-		b.scanOn(s, most)
+		b.stepScan(s, most)
 	default:
 		b.cache.Sweep(most)
 	}

@@ -52,7 +52,7 @@ func (c *Tick) apply(s *State) Result {
 		return noBot
 	}
 	if len(c.Name) == 0 || len(c.Name) > MaxKey {
-		return refused("a schedule's name has 1 to 512 bytes")
+		return refused("schedule name must be 1 to 512 bytes long")
 	}
 	last, known := b.ticks[c.Name]
 	if known && c.Due <= last {
@@ -66,8 +66,8 @@ func (c *Tick) apply(s *State) Result {
 	if sh == nil {
 		return noneConnected
 	}
-	if p, ok := s.programs[sh.Owner]; ok && !slices.Contains(p[b.Name][EventTick], c.Name) {
-		return refused("the program of the shard's owner has no such schedule")
+	if p, ok := s.handlers[sh.Owner]; ok && !slices.Contains(p[b.Name][EventTick], c.Name) {
+		return refused("this schedule isn't defined on the node that would run it")
 	}
 	b.ticks[c.Name] = c.Due
 	lane := discord.Snowflake(xxh3.HashString(c.Name))

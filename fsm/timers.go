@@ -131,38 +131,38 @@ func (b *Bot) TimerRuns(key string) bool {
 	return !dead
 }
 
-// rewritten applies a command's writes to timers. A fired timer that is replaced or deleted is
+// applyTimerWrites applies a command's writes to timers. A fired timer that is replaced or deleted is
 // withdrawn, so its function's writes won't commit. A timer that is set to fire at once is fired.
-func (b *Bot) rewritten(s *State, changes []KVChange) {
+func (b *Bot) applyTimerWrites(s *State, changes []KVChange) {
 	for _, ch := range changes {
 		function, _, ok := splitTimer(ch.Key)
 		if !ok {
 			continue
 		}
 		if e := b.journal.fired[ch.Key]; e != nil {
-			b.withdraw(s, e)
+			b.cancelFired(s, e)
 		}
 		if item, there := b.kv.items.Get(ch.Key); there && ch.Expires < 0 && item.Expires == -ch.Expires {
-			if sh := b.carrier(s, function, ch.Key, item.Value); sh != nil {
+			if sh := b.shardForTimer(s, function, ch.Key, item.Value); sh != nil {
 				b.fire(s, sh, ch.Key, item, item.Expires)
 			}
 		}
 	}
 }
 
-// withdraw removes a fired timer's entry or dead letter.
-func (b *Bot) withdraw(s *State, e *Entry) {
+// cancelFired removes a fired timer's entry or dead letter.
+func (b *Bot) cancelFired(s *State, e *Entry) {
 	if d, dead := b.journal.dead.Get(e.Pos); dead {
-		b.journal.exhume(d)
+		b.journal.removeDeadLetter(d)
 	} else {
 		b.journal.remove(s, b.shards[e.Shard], e)
 	}
 	b.releaseAnswers(e.Pos)
 }
 
-// carrier returns the shard that gets a timer's entry: its guild's shard if the owner's program has
+// shardForTimer returns the shard that gets a timer's entry: its guild's shard if the owner's program has
 // the function, else another shard whose owner has it, else nil.
-func (b *Bot) carrier(s *State, function, key string, body []byte) *Shard {
+func (b *Bot) shardForTimer(s *State, function, key string, body []byte) *Shard {
 	if b.Layout == 0 {
 		return nil
 	}
@@ -172,7 +172,8 @@ func (b *Bot) carrier(s *State, function, key string, body []byte) *Shard {
 	}
 	for i := range uint64(b.Layout) {
 		k := ShardKey{Layout: b.Layout, Index: uint32((first + i) % uint64(b.Layout))}
-		if sh := b.shards[k]; sh != nil && !sh.Parked && s.node(sh.Owner) != nil && slices.Contains(s.programs[sh.Owner][b.Name][EventTimer], function) {
+		if sh := b.shards[k]; sh != nil && !sh.Parked && s.node(sh.Owner) != nil &&
+			slices.Contains(s.handlers[sh.Owner][b.Name][EventTimer], function) {
 			return sh
 		}
 	}
@@ -196,7 +197,8 @@ func (b *Bot) fire(s *State, sh *Shard, key string, item KVItem, at int64) {
 	b.append(s, sh, &Entry{
 		Bot: b.Name, Shard: sh.Key, SID: key + "#" + strconv.FormatUint(item.Version, 10), S: item.Expires,
 		Type:  EventTimer,
-		Guild: guild, Lane: lane, At: at, Raw: firedBody(function, id, item), Handlers: []string{function}, Runner: sh.Owner, Why: sh.Why,
+		Guild: guild, Lane: lane, At: at, Raw: firedBody(function, id, item),
+		Handlers: []string{function}, Runner: sh.Owner, Why: sh.Why,
 	})
 }
 
@@ -278,7 +280,8 @@ func (kv *kv) Timer(function, id string) (Timer, bool) { return kv.timer(TimerKe
 func (kv *kv) timer(key string) (Timer, bool) {
 	item, ok := kv.items.Get(key)
 	function, id, _ := splitTimer(key)
-	return Timer{Function: function, ID: id, Due: item.Expires, Body: item.Value, Version: item.Version}, ok && item.Expires > 0
+	timer := Timer{Function: function, ID: id, Due: item.Expires, Body: item.Value, Version: item.Version}
+	return timer, ok && item.Expires > 0
 }
 
 // Guild returns the guild that a timer is for, 0 for none.
@@ -307,7 +310,7 @@ func (kv *kv) TimersOf(function string) int {
 // for.
 func (s *State) Functions(b *Bot) []string {
 	names := sortedNames(b.kv.timers.of)
-	for _, p := range s.programs {
+	for _, p := range s.handlers {
 		names = union(names, p[b.Name][EventTimer])
 	}
 	return names
@@ -316,7 +319,7 @@ func (s *State) Functions(b *Bot) []string {
 // HasFunction reports whether a process that owns a shard has a function, so that timers of it
 // can fire.
 func (s *State) HasFunction(b *Bot, function string) bool {
-	return b.carrier(s, function, "", nil) != nil
+	return b.shardForTimer(s, function, "", nil) != nil
 }
 
 // TimerFunctions returns the functions that have timers, with the time of the next one, Unix

@@ -13,7 +13,7 @@ import (
 func timerSetup(t *testing.T) *bench {
 	t.Helper()
 	b := setup(t)
-	b.must(&Rules{N: KnownRules}, &Program{Node: joe, Bots: []BotProgram{{Bot: testBot, Handlers: []Interest{
+	b.must(&Rules{N: KnownRules}, &RegisterHandlers{Node: joe, Bots: []BotHandlers{{Bot: testBot, Handlers: []Interest{
 		{Type: "MESSAGE_CREATE", Handlers: []string{"log"}}, {Type: EventTimer, Handlers: []string{"remind", "unban"}},
 	}}}})
 	return b
@@ -140,7 +140,7 @@ func TestGivenUpTimers(t *testing.T) {
 				t.Fatal("it isn't given up")
 			}
 			b.must(write(2, change))
-			if r := b.do(&Dead{Bot: testBot, Pos: e.Pos, Retry: true})[0]; r.Code != Old {
+			if r := b.do(&ResolveDeadLetter{Bot: testBot, Pos: e.Pos, Retry: true})[0]; r.Code != Old {
 				t.Errorf("its retry: %v", r.Code)
 			}
 			back, _, err := ReadSnapshot(bytes.NewReader(b.snapshot()))

@@ -198,7 +198,8 @@ func (b *Bot) HearsOfMembers(guild discord.Snowflake) bool {
 	index, total, in := b.cache.GuildShard(guild)
 	sh := b.shards[ShardKey{Layout: uint32(total), Index: uint32(index)}]
 	unavailable, _ := b.cache.Home(guild)
-	return in && !unavailable && sh != nil && sh.SID != "" && !sh.Parked && discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
+	return in && !unavailable && sh != nil && sh.SID != "" && !sh.Parked &&
+		discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
 }
 
 // KeyCount returns the number of keys without timers and the cluster's timeline: those that

@@ -12,7 +12,7 @@ import (
 
 // ErrMalformed is returned for bytes that are not an entry, a command, a
 // result or a snapshot of this package.
-var ErrMalformed = errors.New("fsm: malformed bytes")
+var ErrMalformed = errors.New("fsm: malformed data")
 
 // maxItems bounds a count that is read from bytes before anything is
 // allocated for it.
@@ -80,7 +80,7 @@ func (r *reader) bool() bool {
 	case 1:
 		return true
 	}
-	r.fail("a flag that is neither 0 nor 1")
+	r.fail("invalid boolean: must be 0 or 1")
 	return false
 }
 
@@ -108,7 +108,7 @@ func (r *reader) int() int64 {
 func (r *reader) uint32() uint32 {
 	v := r.uint()
 	if v > math.MaxUint32 {
-		r.fail("a number that is too large")
+		r.fail("integer out of range")
 		return 0
 	}
 	return uint32(v)
@@ -120,7 +120,7 @@ func (r *reader) uint32() uint32 {
 func (r *reader) count(size int) int {
 	n := r.uint()
 	if n > maxItems || n*uint64(size) > uint64(len(r.b)) {
-		r.fail("a count that cannot be")
+		r.fail("invalid list length")
 		return 0
 	}
 	return int(n)
@@ -142,7 +142,7 @@ func (r *reader) bytes() []byte {
 func (r *reader) hash(h *[32]byte) {
 	b := r.bytes()
 	if len(b) != len(h) {
-		r.fail("a hash of another length")
+		r.fail("hash has the wrong length")
 		return
 	}
 	copy(h[:], b)
@@ -178,7 +178,7 @@ func (r *reader) ref() NodeRef { return NodeRef{ID: r.string(), Inc: r.uint()} }
 func (r *reader) shard() ShardKey {
 	layout, index := r.uint(), r.uint()
 	if layout > MaxShards || index >= layout {
-		r.fail("a shard outside its layout")
+		r.fail("shard index out of range")
 		return ShardKey{}
 	}
 	return ShardKey{Layout: uint32(layout), Index: uint32(index)}
@@ -187,7 +187,7 @@ func (r *reader) shard() ShardKey {
 // end fails when bytes are left over.
 func (r *reader) end() error {
 	if r.err == nil && len(r.b) != 0 {
-		r.fail("bytes left over")
+		r.fail("unexpected trailing bytes")
 	}
 	return r.err
 }

@@ -35,7 +35,8 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 		return err
 	}
 	if meta.name() != n.Name {
-		return fmt.Errorf("%w: %q claims to be %q", errMetaSyntax, n.Name, meta.name())
+		return fmt.Errorf("%w: a node announces itself as %q, but its metadata says %q",
+			errMetaSyntax, n.Name, meta.name())
 	}
 	return nil
 }
@@ -134,7 +135,7 @@ func (m *Membership) check(key pair, c Conflict) {
 		m.uncheck(key)
 		return
 	}
-	m.o.Logger.Warn("node id used twice", zap.String("code", "duplicate-id"), zap.String("id", c.ID),
+	m.o.Logger.Warn("duplicate node id", zap.String("code", "duplicate-id"), zap.String("id", c.ID),
 		zap.String("older", c.Older.ClusterAddr), zap.String("newer", c.Newer.ClusterAddr))
 	if m.o.OnConflict != nil {
 		m.o.OnConflict(c)

@@ -1,4 +1,4 @@
-// Package membership knows who is in the cluster, where each node is reached,
+// Package membership (not public API) knows who is in the cluster, where each node is reached,
 // and whether it seems to be alive; and it holds the rules by which a node gets
 // into a cluster in the first place.
 //

@@ -3,7 +3,7 @@ package membership
 import (
 	"testing"
 
-	"github.com/botnode/botnode/internal/golden"
+	"github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // TestGoldenFormats: what nodes gossip about themselves, and what says whose a

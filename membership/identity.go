@@ -31,26 +31,35 @@ const maxIDLen = 100
 // Errors of the data directory. Their text says what to do.
 var (
 	// ErrDirInUse means that another process holds the directory.
-	ErrDirInUse = errors.New("the data directory is in use by another process: stop it, or start this node with another --data-dir")
+	ErrDirInUse = errors.New("the data directory is in use by another process: " +
+		"stop that process, or start this node with another --data-dir")
 	// ErrOtherUser means that the process may not write to the directory.
-	ErrOtherUser = errors.New("the data directory is another user's: give it to the one that the node runs as, or start this node with another --data-dir")
+	ErrOtherUser = errors.New("the data directory is owned by another user: " +
+		"chown it to the user that runs the node, or start this node with another --data-dir")
 	// ErrOtherNode means that the directory is another node's.
-	ErrOtherNode = errors.New("the data directory belongs to another node: start with its --id, or with another --data-dir")
+	ErrOtherNode = errors.New("the data directory belongs to another node: " +
+		"start with that node's --id, or with another --data-dir")
 	// ErrOtherCluster means that the directory is in another cluster.
-	ErrOtherCluster = errors.New("the data directory belongs to another cluster: remove the node there first, then start it with an empty --data-dir")
+	ErrOtherCluster = errors.New("the data directory belongs to another cluster: " +
+		"remove the node from that cluster first, then start it with an empty --data-dir")
 	// ErrCorruptIdentity means that node.json can't be read. It is never
 	// overwritten: a node that forgot who it was could vote twice.
-	ErrCorruptIdentity = errors.New("node.json is damaged or of a newer version: restore it from a backup, or remove the node from the cluster and start it with an empty --data-dir")
+	ErrCorruptIdentity = errors.New("node.json is damaged or was written by a newer version: " +
+		"restore the file from a backup. " +
+		"If you can't, remove the node from the cluster and start it with an empty --data-dir")
 	// ErrJoining means that a join was begun and may have succeeded.
-	ErrJoining = errors.New("this node is marked as joining another: finish or repeat that `botnode join`, or start with an empty --data-dir")
+	ErrJoining = errors.New("this node hasn't finished joining a cluster: " +
+		"repeat the earlier `botnode join`, or start the node with an empty --data-dir")
 	// ErrAlreadyMember means that there is nothing to join or to bootstrap.
-	ErrAlreadyMember = errors.New("this node already belongs to a cluster: to move it, `botnode leave` first and start with an empty --data-dir")
+	ErrAlreadyMember = errors.New("this node already belongs to a cluster: " +
+		"to move it to another cluster, run `botnode leave`, then start it with an empty --data-dir")
 	// ErrDiverged is returned for the directory of a node whose state differed from
 	// the majority's.
-	ErrDiverged = errors.New("this node's state differed from the majority's: keep this --data-dir for a report, " +
-		"start the node with an empty one, and let it join again")
+	ErrDiverged = errors.New("this node's state diverged from the majority's: " +
+		"keep this --data-dir for a bug report, start the node with an empty one, and run `botnode join` again")
 	// ErrBadID is returned for an id that can't be a node's.
-	ErrBadID = errors.New("a node id has 1 to 100 letters, digits, dots, dashes or underscores: choose another --id")
+	ErrBadID = errors.New("a node id must be 1 to 100 letters, digits, dots, dashes or underscores: " +
+		"choose another --id")
 )
 
 // record is what node.json holds.
@@ -58,7 +67,7 @@ type record struct {
 	Format      int    `json:"format"`
 	NodeID      string `json:"node_id"`
 	ClusterID   string `json:"cluster_id,omitempty"`      // set once, by Adopt
-	Bootstrap   string `json:"bootstrapping,omitempty"`   // a cluster id that Bootstrap chose and Adopt hasn't confirmed
+	Bootstrap   string `json:"bootstrapping,omitempty"`   // Bootstrap's cluster id, until Adopt confirms it
 	Joining     string `json:"joining,omitempty"`         // the peer's address; ClusterID and Bootstrap are then empty
 	AwaitsVote  bool   `json:"awaits_vote,omitempty"`     // admitted, but not a voter yet
 	Incarnation uint64 `json:"incarnation"`               // the highest ever given out
@@ -71,15 +80,15 @@ type record struct {
 // Identity records which node and which cluster a data directory belongs to. Every change is synced to disk before the
 // method returns. The directory stays locked until Close.
 type Identity struct {
-	place place
-	now   func() time.Time
+	storage storage
+	now     func() time.Time
 
-	mu  sync.Mutex // guards rec, and the place
+	mu  sync.Mutex // guards rec, and the storage
 	rec record
 }
 
-// place keeps the encoded record.
-type place interface {
+// storage keeps the encoded record.
+type storage interface {
 	// read returns os.ErrNotExist if nothing was ever written.
 	read() ([]byte, error)
 	// write makes b durable before it returns.
@@ -100,7 +109,7 @@ func OpenIdentity(dir, id string) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, withUser(err))
 	}
-	i := &Identity{place: &directory{dir: dir, lock: lock}, now: time.Now}
+	i := &Identity{storage: &directory{dir: dir, lock: lock}, now: time.Now}
 	if err := i.load(id); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), lock.Close())
 	}
@@ -110,13 +119,13 @@ func OpenIdentity(dir, id string) (*Identity, error) {
 // withUser adds the process's user id to a permission error, since that id is hard to see in a container.
 func withUser(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w (it runs as user %d): %w", ErrOtherUser, os.Getuid(), err)
+		return fmt.Errorf("%w (running as uid %d): %w", ErrOtherUser, os.Getuid(), err)
 	}
 	return err
 }
 
 // ErrNoIdentity means that no node has ever run on a directory.
-var ErrNoIdentity = errors.New("the data directory is no node's: name that of the node with --data-dir")
+var ErrNoIdentity = errors.New("not a node's data directory: pass the correct one with --data-dir")
 
 // OpenExisting is OpenIdentity with the node id that the directory already has.
 func OpenExisting(dir string) (*Identity, error) {
@@ -144,12 +153,12 @@ func NodeOf(dir string) string {
 	return rec.NodeID
 }
 
-// OpenMemory is OpenIdentity on memory in place of a directory.
+// OpenMemory is OpenIdentity on memory instead of a directory.
 func OpenMemory(m *Memory, id string) (*Identity, error) {
 	if !ValidID(id) {
 		return nil, fmt.Errorf("%q: %w", id, ErrBadID)
 	}
-	i := &Identity{place: m, now: time.Now}
+	i := &Identity{storage: m, now: time.Now}
 	return i, i.load(id)
 }
 
@@ -166,7 +175,7 @@ func ValidID(id string) bool {
 }
 
 func (i *Identity) load(id string) error {
-	b, err := i.place.read()
+	b, err := i.storage.read()
 	if errors.Is(err, os.ErrNotExist) {
 		return i.store(record{Format: identityFormat, NodeID: id})
 	}
@@ -178,7 +187,7 @@ func (i *Identity) load(id string) error {
 		return err
 	}
 	if rec.NodeID != id {
-		return fmt.Errorf("%w (it is %q, this is %q)", ErrOtherNode, rec.NodeID, id)
+		return fmt.Errorf("%w (the directory's node id is %q, this node's is %q)", ErrOtherNode, rec.NodeID, id)
 	}
 	if rec.Diverged != "" {
 		return fmt.Errorf("%w (%s)", ErrDiverged, rec.Diverged)
@@ -204,7 +213,7 @@ func decodeRecord(b []byte) (record, error) {
 		return record{}, fmt.Errorf("%w: %w", ErrCorruptIdentity, err)
 	}
 	if rec.Sum != rec.sum() {
-		return record{}, fmt.Errorf("%w: its checksum is wrong", ErrCorruptIdentity)
+		return record{}, fmt.Errorf("%w: checksum mismatch", ErrCorruptIdentity)
 	}
 	marks := 0
 	for _, s := range [...]string{rec.ClusterID, rec.Bootstrap, rec.Joining} {
@@ -233,7 +242,7 @@ func (i *Identity) store(rec record) error {
 	if err != nil {
 		return err
 	}
-	if err := i.place.write(append(b, '\n')); err != nil {
+	if err := i.storage.write(append(b, '\n')); err != nil {
 		return fmt.Errorf("%s: %w", identityFile, err)
 	}
 	i.rec = rec
@@ -241,7 +250,7 @@ func (i *Identity) store(rec record) error {
 }
 
 // Close unlocks the directory.
-func (i *Identity) Close() error { return i.place.close() }
+func (i *Identity) Close() error { return i.storage.close() }
 
 // ID returns the node's id.
 func (i *Identity) ID() string {
@@ -290,7 +299,7 @@ func (i *Identity) MarkJoining(peer string) error {
 		return ErrAlreadyMember
 	}
 	if peer == "" {
-		return errors.New("joining: the peer's address is missing")
+		return errors.New("can't join: the address of the node to join is empty")
 	}
 	rec := i.rec
 	rec.Joining = peer
@@ -335,13 +344,13 @@ func (i *Identity) Adopt(clusterID string) error {
 	defer i.mu.Unlock()
 	switch {
 	case clusterID == "":
-		return errors.New("adopt: the cluster id is empty")
+		return errors.New("can't join: this node received an empty cluster id")
 	case i.rec.ClusterID == clusterID:
 		return nil
 	case i.rec.ClusterID != "":
-		return fmt.Errorf("%w (it is %s, not %s)", ErrOtherCluster, i.rec.ClusterID, clusterID)
+		return fmt.Errorf("%w (the directory's cluster is %s, not %s)", ErrOtherCluster, i.rec.ClusterID, clusterID)
 	case i.rec.Bootstrap != "" && i.rec.Bootstrap != clusterID:
-		return fmt.Errorf("%w (it founded %s, not %s)", ErrOtherCluster, i.rec.Bootstrap, clusterID)
+		return fmt.Errorf("%w (this node created cluster %s, not %s)", ErrOtherCluster, i.rec.Bootstrap, clusterID)
 	}
 	rec := i.rec
 	rec.AwaitsVote = rec.Joining != ""

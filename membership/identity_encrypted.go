@@ -20,15 +20,15 @@ func (i *Identity) MarkEncrypted(keyID string, clearLeft bool) error {
 	return i.store(rec)
 }
 
-// ClearLeft reports whether an encrypted directory may still have entries or snapshots in clear.
-func (i *Identity) ClearLeft() bool {
+// PlaintextLeft reports whether an encrypted directory may still have entries or snapshots in clear.
+func (i *Identity) PlaintextLeft() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.rec.ClearLeft
 }
 
-// ClearRemoved records that no entry and no snapshot is in clear any more.
-func (i *Identity) ClearRemoved() error {
+// MarkPlaintextRemoved records that no entry and no snapshot is in clear any more.
+func (i *Identity) MarkPlaintextRemoved() error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	rec := i.rec

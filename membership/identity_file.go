@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/durable"
 )
 
-// directory is the place of an identity on disk, locked.
+// directory is the storage of an identity on disk, locked.
 type directory struct {
 	dir  string
 	lock *flock.Flock

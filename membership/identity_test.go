@@ -28,7 +28,7 @@ func reopen(t *testing.T, i *Identity) *Identity {
 	if err := i.Close(); err != nil {
 		t.Fatal(err)
 	}
-	next := open(t, i.place.(*directory).dir, i.ID())
+	next := open(t, i.storage.(*directory).dir, i.ID())
 	if !reflect.DeepEqual(next.rec, i.rec) {
 		t.Fatalf("on disk is %+v, in memory %+v", next.rec, i.rec)
 	}
@@ -143,7 +143,7 @@ func TestDirectoryRefusals(t *testing.T) {
 
 func TestFailedWriteChangesNothing(t *testing.T) {
 	i := open(t, filepath.Join(t.TempDir(), "d"), "joe")
-	if err := os.RemoveAll(i.place.(*directory).dir); err != nil {
+	if err := os.RemoveAll(i.storage.(*directory).dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := i.MarkJoining("h:1"); err == nil || i.Joining() != "" {
@@ -179,7 +179,7 @@ func FuzzRecord(f *testing.F) {
 func TestDamagedIdentityIsFound(t *testing.T) {
 	rec := record{Format: identityFormat, NodeID: "joe", ClusterID: "c1", Incarnation: 7}
 	place := new(Memory)
-	id := &Identity{place: place, now: time.Now}
+	id := &Identity{storage: place, now: time.Now}
 	if err := id.store(rec); err != nil {
 		t.Fatal(err)
 	}

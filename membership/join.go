@@ -15,7 +15,7 @@ var (
 	// ErrJoinerElsewhere refuses a node that belongs to another cluster.
 	ErrJoinerElsewhere = errors.New("the joining node belongs to another cluster")
 	// ErrCrossedJoin refuses while the asked node is itself joining.
-	ErrCrossedJoin = errors.New("the asked node is itself joining another")
+	ErrCrossedJoin = errors.New("the target node is itself still joining a cluster")
 	// ErrJoinNoLeader refuses temporarily: only a leader can admit a node.
 	ErrJoinNoLeader = errors.New("the cluster has no leader at the moment")
 )
@@ -65,16 +65,23 @@ type Decision struct {
 func DecideJoinRequest(s JoinState) Decision {
 	switch {
 	case s.JoinerID == s.SelfID && SameAddr(s.JoinerAddr, s.SelfAddr):
-		return refuse(ErrJoinSelf, "name the address of another node: `botnode join PEER`")
+		return refuse(ErrJoinSelf, "pass the address of another node: `botnode join PEER`")
 	case s.JoinerID == s.SelfID:
-		return refuse(ErrIDInUse, fmt.Sprintf("%s is the id of the node at %s: start the joining node with another --id and an empty --data-dir", s.SelfID, s.SelfAddr))
+		return refuse(ErrIDInUse, fmt.Sprintf(
+			"the id %s belongs to the node at %s: start the joining node with another --id and an empty --data-dir",
+			s.SelfID, s.SelfAddr))
 	case s.Twin && s.TwinIncarnation > s.JoinerIncarnation,
 		s.Twin && s.TwinIncarnation != s.JoinerIncarnation && !SameAddr(s.TwinAddr, s.JoinerAddr):
-		return refuse(ErrIDInUse, fmt.Sprintf("%s runs at %s: start the joining node with another --id and an empty --data-dir", s.JoinerID, s.TwinAddr))
+		return refuse(ErrIDInUse, fmt.Sprintf(
+			"a node with the id %s is already running at %s: "+
+				"start the joining node with another --id and an empty --data-dir",
+			s.JoinerID, s.TwinAddr))
 	case s.JoinerClusterID != "" && s.JoinerClusterID != s.ClusterID:
 		return refuseElsewhere(s)
 	case s.ClusterID == "" && s.Joining != "":
-		d := refuse(ErrCrossedJoin, fmt.Sprintf("%s is joining %s: wait for it, or join %s as well", s.SelfID, s.Joining, s.Joining))
+		d := refuse(ErrCrossedJoin, fmt.Sprintf(
+			"node %s is still joining through the node at %s: wait until it has finished, or run `botnode join %s`",
+			s.SelfID, s.Joining, s.Joining))
 		d.Retryable = true
 		return d
 	case s.ClusterID == "":
@@ -84,16 +91,20 @@ func DecideJoinRequest(s JoinState) Decision {
 	case s.LeaderAddr != "" && !SameAddr(s.LeaderAddr, s.SelfAddr):
 		return Decision{Action: ForwardToLeader, Addr: s.LeaderAddr}
 	}
-	d := refuse(ErrJoinNoLeader, "try again in a moment; `botnode status` shows what is missing")
+	d := refuse(ErrJoinNoLeader, "try again in a moment; `botnode status` shows which nodes are missing")
 	d.Retryable = true
 	return d
 }
 
 func refuseElsewhere(s JoinState) Decision {
 	if s.ClusterID == "" {
-		return refuse(ErrJoinerElsewhere, fmt.Sprintf("%s is in no cluster yet: run the join on that node instead, towards %s", s.SelfID, s.JoinerAddr))
+		return refuse(ErrJoinerElsewhere, fmt.Sprintf(
+			"%s is not in a cluster yet. To add it to this node's cluster, run `botnode join %s` on that node",
+			s.SelfID, s.JoinerAddr))
 	}
-	return refuse(ErrJoinerElsewhere, fmt.Sprintf("%s is in cluster %s, this is cluster %s: `botnode leave` there first, and start it with an empty --data-dir", s.JoinerID, s.JoinerClusterID, s.ClusterID))
+	return refuse(ErrJoinerElsewhere, fmt.Sprintf("%s belongs to cluster %s, not to this cluster (%s): "+
+		"run `botnode leave` on it first, then start it with an empty --data-dir",
+		s.JoinerID, s.JoinerClusterID, s.ClusterID))
 }
 
 func refuse(reason error, hint string) Decision {

@@ -8,14 +8,14 @@ import (
 )
 
 // errNoKeys is returned by the port while gossip has no key yet.
-var errNoKeys = errors.New("gossip has no key yet")
+var errNoKeys = errors.New("no gossip encryption key is set yet")
 
 // SetKeys sets the gossip keys, each of 16, 24 or 32 bytes. Messages are encrypted with the first key and decrypted
 // with any. To rotate without interruption, give all nodes the new key after the old one, then before it, then alone.
 // Options.Encrypt must be set.
 func (m *Membership) SetKeys(keys [][]byte) error {
 	if !m.o.Encrypt || len(keys) == 0 {
-		return errors.New("membership: keys need Options.Encrypt, and there must be one")
+		return errors.New("membership: SetKeys requires Options.Encrypt and at least one key")
 	}
 	for _, k := range keys {
 		if err := m.keys.AddKey(k); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // logWriter passes memberlist's log lines to zap: one constant message, with the text in a field. Lines are logged at
@@ -17,10 +17,10 @@ import (
 // persistent UDP failures become a warning for the operator, and suspicions, which memberlist reports only in its log,
 // are passed to suspect.
 type logWriter struct {
-	log     *zap.Logger
-	suspect func(name string)
-	mute    func() bool // true while closing, when every send fails
-	said    *seldom.Log[string]
+	log      *zap.Logger
+	suspect  func(name string)
+	mute     func() bool // true while closing, when every send fails
+	throttle *logthrottle.Log[string]
 
 	mu      sync.Mutex // guards what follows
 	blocked int        // failed UDP probes in the window that began at since
@@ -42,9 +42,9 @@ func (w *logWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	if strings.Contains(text, "UDP probes failed") && w.isBlocked(time.Now()) {
-		at := seldom.Now()
-		w.said.Add("udp", func(times int) {
-			w.log.Warn("gossip reaches a node over TCP and not over UDP: open the cluster port for both",
+		at := logthrottle.Now()
+		w.throttle.Add("udp", func(times int) {
+			w.log.Warn("gossip reaches a node over TCP but not UDP: open the cluster port for both protocols",
 				zap.String("code", "gossip"), zap.String("detail", text), zap.Int("times", times), at)
 		})
 		return len(p), nil
@@ -57,7 +57,7 @@ func (w *logWriter) Write(p []byte) (int, error) {
 func (w *logWriter) isBlocked(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now.Sub(w.since) > seldom.Every {
+	if now.Sub(w.since) > logthrottle.Every {
 		w.since, w.blocked = now, 0
 	}
 	w.blocked++

@@ -6,14 +6,14 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // TestGossipWarnsOfWhatCanBeMended: UDP that doesn't get through, once it is no accident,
 // and once a minute.
 func TestGossipWarnsOfWhatCanBeMended(t *testing.T) {
 	core, logs := observer.New(zap.WarnLevel)
-	w := &logWriter{log: zap.New(core), suspect: func(string) {}, mute: func() bool { return false }, said: new(seldom.Log[string])}
+	w := &logWriter{log: zap.New(core), suspect: func(string) {}, mute: func() bool { return false }, throttle: new(logthrottle.Log[string])}
 	l := w.logger()
 	for range 50 {
 		l.Print("[ERR] memberlist: Push/Pull with mike failed: dial tcp: connection refused")

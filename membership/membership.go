@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/seldom"
 )
 
-// Options configure a Membership. Meta, Packets, Streams and Dial are required.
+// Options configure a Membership. Meta, the options Packets, Streams and Dial are required.
 type Options struct {
 	// Meta is this node. Its ID, Incarnation and ClusterAddr never change.
 	Meta Meta
@@ -27,8 +27,8 @@ type Options struct {
 	Dial    func(addr string, timeout time.Duration) (net.Conn, error)
 	// Lookup resolves a host name; nil uses the system's resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-	// Probe returns the process that answers at addr. It distinguishes a restart from two processes with one id; without
-	// it, conflicts aren't detected.
+	// Probe returns the process that answers at addr. It distinguishes a restart from two processes with one id;
+	// without it, conflicts aren't detected.
 	Probe func(ctx context.Context, addr string) (id string, incarnation uint64, err error)
 	// OnConflict is called once for each pair of live processes with one id, on
 	// a goroutine that Close waits for.
@@ -46,17 +46,17 @@ type Options struct {
 
 var (
 	// ErrNotStarted is returned before Start and after Close.
-	ErrNotStarted = errors.New("membership is not running")
+	ErrNotStarted = errors.New("the gossip service (node discovery) is not running")
 	// ErrFixedMeta is returned by Update for a change of the id, the incarnation or the cluster address.
-	ErrFixedMeta = errors.New("id, incarnation and cluster address can't change while the node runs")
+	ErrFixedMeta = errors.New("a node's identity and cluster address can't change while the node runs")
 )
 
 func (o *Options) validate() error {
 	if o.Packets == nil || o.Streams == nil || o.Dial == nil {
-		return errors.New("membership: Packets, Streams and Dial are required")
+		return errors.New("membership: the options Packets, Streams and Dial are required")
 	}
 	if o.Meta.ID == "" || len(o.Meta.name()) > maxName {
-		return fmt.Errorf("membership: node id %q must have 1 to 100 bytes", o.Meta.ID)
+		return fmt.Errorf("membership: node id %q must be 1 to 100 bytes", o.Meta.ID)
 	}
 	if err := checkHostPort(o.Meta.ClusterAddr); err != nil {
 		return fmt.Errorf("membership: cluster address: %w", err)
@@ -79,15 +79,15 @@ func (o *Options) validate() error {
 
 // Membership is this node's view of the cluster.
 type Membership struct {
-	o       Options
-	port    *port
-	keys    *memberlist.Keyring // without keys unless Options.Encrypt
-	changed chan struct{}       // capacity 1
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
-	op      sync.Mutex // serializes Start, Leave, Update and Close
-	said    seldom.Log[string]
+	o        Options
+	port     *port
+	keys     *memberlist.Keyring // without keys unless Options.Encrypt
+	changed  chan struct{}       // capacity 1
+	ctx      context.Context
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+	op       sync.Mutex // serializes Start, Leave, Update and Close
+	throttle logthrottle.Log[string]
 
 	mu      sync.Mutex // guards the fields below; never held while calling memberlist
 	ml      gossip
@@ -179,7 +179,9 @@ func (m *Membership) config() *memberlist.Config {
 	}
 	d := (*delegate)(m)
 	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d
-	w := &logWriter{log: m.o.Logger, suspect: d.suspected, mute: func() bool { return m.ctx.Err() != nil }, said: &m.said}
+	w := &logWriter{
+		log: m.o.Logger, suspect: d.suspected, mute: func() bool { return m.ctx.Err() != nil }, throttle: &m.throttle,
+	}
 	c.Logger = w.logger()
 	return c
 }
@@ -208,12 +210,12 @@ func (m *Membership) Join(addrs []string) (int, error) {
 		}
 		ips, err := m.port.names.all(a)
 		if err != nil {
-			m.o.Logger.Debug("a name that can't be resolved", zap.String("addr", a), zap.Error(err))
+			m.o.Logger.Debug("can't resolve peer address", zap.String("addr", a), zap.Error(err))
 		}
 		targets = append(targets, ips...)
 	}
 	if len(targets) == 0 {
-		return 0, fmt.Errorf("none of %v can be resolved", addrs)
+		return 0, fmt.Errorf("can't resolve any of the peer addresses %v", addrs)
 	}
 	return ml.Join(targets)
 }
@@ -275,7 +277,7 @@ func (m *Membership) Close() error {
 		err = ml.Shutdown()
 	}
 	m.wg.Wait()
-	m.said.Close()
+	m.throttle.Close()
 	return err
 }
 

@@ -52,8 +52,9 @@ const maxName = 128
 
 var (
 	// ErrMetaTooLarge is returned when a node's metadata doesn't fit into gossip.
-	ErrMetaTooLarge = errors.New("node metadata too large for gossip: shorten the tags, the id or the addresses")
-	errMetaSyntax   = errors.New("malformed node metadata")
+	ErrMetaTooLarge = errors.New(
+		"the node's metadata is too large for a gossip message: shorten the node's tags, id or addresses")
+	errMetaSyntax = errors.New("malformed node metadata")
 )
 
 // encode returns the bytes that gossip carries. Equal metas have equal bytes.

@@ -182,10 +182,10 @@ func (p *port) Shutdown() error {
 func checkHostPort(addr string) error {
 	host, portText, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("%q: want host:port: %w", addr, err)
+		return fmt.Errorf("invalid address %q: expected host:port: %w", addr, err)
 	}
 	if n, err := strconv.ParseUint(portText, 10, 16); err != nil || n == 0 || host == "" {
-		return fmt.Errorf("%q: want host:port", addr)
+		return fmt.Errorf("invalid address %q: expected host:port", addr)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (r *resolver) addr(hostport string, last netip.AddrPort) netip.AddrPort {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return netip.AddrPortFrom(ip.Unmap(), uint16(number))
 	}
-	addrs := r.ask(host)
+	addrs := r.cached(host)
 	if len(addrs) == 0 || slices.Contains(addrs, last.Addr().Unmap()) {
 		return last
 	}
@@ -82,10 +82,10 @@ func (r *resolver) all(hostport string) ([]string, error) {
 	return out, nil
 }
 
-var errNoAddress = errors.New("the name has no address")
+var errNoAddress = errors.New("host name resolves to no address")
 
-// ask returns the cached addresses of host, and refreshes them in the background if they are stale.
-func (r *resolver) ask(host string) []netip.Addr {
+// cached returns the cached addresses of host, and refreshes them in the background if they are stale.
+func (r *resolver) cached(host string) []netip.Addr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := r.known[host]

@@ -5,8 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // TestAdminTokensHoldOnEveryNode makes and revokes tokens at different nodes.
@@ -22,7 +23,7 @@ func TestAdminTokensHoldOnEveryNode(t *testing.T) {
 	short, err := two.CreateAdminToken(ctx, "short", fsm.AdminRead, time.Second)
 	must(t, err)
 	until(ctx, t, "the short one expires", func() bool { return time.Now().UnixMilli() > short.ExpiresMS })
-	for _, c := range []*admin.Client{one, two} {
+	for _, c := range []*api.Client{one, two} {
 		shows := func(token string) error {
 			as := *c
 			as.Token = token
@@ -33,7 +34,7 @@ func TestAdminTokensHoldOnEveryNode(t *testing.T) {
 			t.Errorf("tokens that hold: %v", err)
 		}
 		for _, wrong := range []string{"ops", short.Token, "bnadmin.ops.", "bnadmin.none." + ops.Token[len("bnadmin.ops."):], "bnadmin.ci." + ops.Token[len("bnadmin.ops."):]} {
-			if err := shows(wrong); !errors.Is(err, admin.ErrUnauthorized) {
+			if err := shows(wrong); !errors.Is(err, errs.ErrUnauthorized) {
 				t.Errorf("%.12s...: %v", wrong, err)
 			}
 		}
@@ -41,5 +42,5 @@ func TestAdminTokensHoldOnEveryNode(t *testing.T) {
 	must(t, two.RevokeAdminToken(ctx, "ci"))
 	as := *one
 	as.Token = ci.Token
-	until(ctx, t, "it is revoked everywhere", func() bool { _, err := as.AdminTokens(ctx); return errors.Is(err, admin.ErrUnauthorized) })
+	until(ctx, t, "it is revoked everywhere", func() bool { _, err := as.AdminTokens(ctx); return errors.Is(err, errs.ErrUnauthorized) })
 }

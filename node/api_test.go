@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/node"
 )
 
 // apiOf serves a node's admin API on loopback, and returns a client of it.
-func apiOf(t *testing.T, n *node.Node) *admin.Client {
+func apiOf(t *testing.T, n *node.Node) *api.Client {
 	t.Helper()
 	s, err := admin.NewServer(admin.ServerOptions{Addr: "127.0.0.1:0", Backend: n.Admin()})
 	if err != nil {
@@ -25,11 +26,11 @@ func apiOf(t *testing.T, n *node.Node) *admin.Client {
 			t.Error(err)
 		}
 	})
-	return &admin.Client{BaseURL: "http://" + s.Addr(), HTTP: own}
+	return &api.Client{BaseURL: "http://" + s.Addr(), HTTP: own}
 }
 
 // joinToken has a node make a join token.
-func joinToken(ctx context.Context, t *testing.T, n *node.Node, life time.Duration) admin.JoinToken {
+func joinToken(ctx context.Context, t *testing.T, n *node.Node, life time.Duration) api.JoinToken {
 	t.Helper()
 	token, err := n.Keys().CreateJoinToken(ctx, life)
 	must(t, err)

@@ -12,10 +12,10 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 
@@ -87,10 +87,10 @@ func TestSealedBotToken(t *testing.T) {
 	sessions := len(l.Discord().Ledger().Sessions())
 	l.Discord().ReplaceToken(second)
 	until(ctx, t, "Discord refuses the bot", func() bool { return logs.FilterField(zap.String("code", "bot_refused")).Len() >= 2 })
-	if err := two.Admin().Tokens.SetBotToken(ctx, "default", "abc 123"); !errors.Is(err, admin.ErrBadRequest) || strings.Contains(err.Error(), "123") {
+	if err := two.Admin().Tokens.SetBotToken(ctx, "default", "abc 123"); !errors.Is(err, errs.ErrBadRequest) || strings.Contains(err.Error(), "123") {
 		t.Errorf("no token: %v", err)
 	}
-	if err := two.Admin().Tokens.SetBotToken(ctx, "default", "MTIz.token.of-another-bot"); !errors.Is(err, admin.ErrRefused) {
+	if err := two.Admin().Tokens.SetBotToken(ctx, "default", "MTIz.token.of-another-bot"); !errors.Is(err, errs.ErrRefused) {
 		t.Errorf("the token of another account: %v", err)
 	}
 	setToken(ctx, t, two, second)
@@ -176,8 +176,8 @@ func TestBotTokenWithoutTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := n.Admin().Tokens.SetBotToken(t.Context(), "default", "t"); !errors.Is(err, admin.ErrRefused) || !strings.Contains(admin.Hint(err), "--cluster-tls") {
-		t.Errorf("%v (%s)", err, admin.Hint(err))
+	if err := n.Admin().Tokens.SetBotToken(t.Context(), "default", "t"); !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "--cluster-tls") {
+		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}
 	if err := n.Kill(); err != nil {
 		t.Error(err)

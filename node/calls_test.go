@@ -4,17 +4,18 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 )
 
 // TestGrowthTellsOfVoiceCalls: the operator hears beforehand that a call will end, and the log says when it does.
 func TestGrowthTellsOfVoiceCalls(t *testing.T) {
 	t.Parallel()
-	log := newSink(t)
+	log := logtest.New(t)
 	world := sim.Options{Guilds: 2, Members: 3, MaxConcurrency: 16}
 	l, ctx := greeter(t, log, world, discord.EventMessageCreate, discord.IntentsDefault)
 	must(t, l.WaitSettled(ctx))
@@ -26,13 +27,13 @@ func TestGrowthTellsOfVoiceCalls(t *testing.T) {
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
 
-	plan, err := l.Node("joe").Admin().Sessions.Reshard(ctx, "default", admin.ReshardRequest{To: 2})
+	plan, err := l.Node("joe").Admin().Sessions.Reshard(ctx, "default", api.ReshardRequest{To: 2})
 	must(t, err)
 	if plan.VoiceCalls != 1 {
 		t.Errorf("the plan names %d calls", plan.VoiceCalls)
 	}
 	layout(ctx, t, l, 2)
-	warnings := slices.DeleteFunc(slices.Clone(log.since(0)), func(line map[string]any) bool {
+	warnings := slices.DeleteFunc(slices.Clone(log.Since(0)), func(line map[string]any) bool {
 		return line["code"] != "voice_calls_end"
 	})
 	if len(warnings) == 0 || warnings[0]["calls"] != 1.0 {

@@ -9,8 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node/clock"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/shard/protocol"
@@ -43,7 +44,7 @@ type clockView struct {
 
 func newClock(n *Node) *clock.Clock {
 	v := &clockView{n: n}
-	return clock.New(clock.Options{Voters: v.voters, Ask: v.ask, Looked: v.looked})
+	return clock.New(clock.Options{Voters: v.voters, Ask: v.ask, OnPoll: v.updateProblems})
 }
 
 // reached is clock.Clock.Reached, unless a test has given the nodes a clock.
@@ -66,21 +67,21 @@ func (v *clockView) voters() (ids []string) {
 func (v *clockView) ask(ctx context.Context, id string) (time.Time, error) {
 	addr, ok := v.n.peers.Reach(id)
 	if !ok {
-		return time.Time{}, admin.ErrUnreachable
+		return time.Time{}, errs.ErrUnreachable
 	}
 	a, err := v.n.peers.Ask(ctx, addr, peers.Request{Kind: "clock"})
 	if err != nil {
 		return time.Time{}, err
 	}
 	if a.Examined == nil {
-		return time.Time{}, errors.New("the answer has no time")
+		return time.Time{}, errors.New("the peer's response doesn't include its current time")
 	}
 	return time.UnixMilli(a.Examined.ClockMS), nil
 }
 
-// looked updates the problems that come from wrong clocks.
-func (v *clockView) looked(f clock.Fault) {
-	p := admin.Problem{Code: "clock_wrong"}
+// updateProblems updates the problems that come from wrong clocks.
+func (v *clockView) updateProblems(f clock.Fault) {
+	p := api.Problem{Code: "clock_wrong"}
 	if f != (clock.Fault{}) {
 		p.Message = describeFault(v.n.o.ID, f)
 		p.Hint = "run a time service on every node (chrony, systemd-timesyncd); `botnode doctor` compares the clocks"
@@ -89,9 +90,9 @@ func (v *clockView) looked(f clock.Fault) {
 		}
 	}
 	v.wrong = p.Message != ""
-	v.n.told.Tell("", p)
+	v.n.problems.Set("", p)
 	for _, b := range v.n.o.Bots {
-		v.n.told.Tell(b.Name, v.schedulesAhead(b.Name, b.Schedules))
+		v.n.problems.Set(b.Name, v.schedulesAhead(b.Name, b.Schedules))
 	}
 }
 
@@ -105,15 +106,16 @@ func describeFault(id string, f clock.Fault) string {
 		by = fmt.Sprintf("%d days", days)
 	}
 	if f.Of == "" {
-		return fmt.Sprintf("the clock of node %s is %s %s the others'; it goes by theirs", id, by, way)
+		return fmt.Sprintf("the clock of node %s is %s %s the other nodes' clocks; "+
+			"the node uses their time instead of its own", id, by, way)
 	}
 	return fmt.Sprintf("the clock of node %s is %s %s that of %s, and no majority agrees on the time: "+
-		"timers, schedules and expiries wait for the slower clock", id, by, way, f.Of)
+		"timers, schedules and expiry times use the earlier time", id, by, way, f.Of)
 }
 
 // schedulesAhead returns the problem of schedules that miss runs because their last run is in the future. Its message
 // is empty if there are none.
-func (v *clockView) schedulesAhead(bot string, schedules []protocol.Schedule) admin.Problem {
+func (v *clockView) schedulesAhead(bot string, schedules []protocol.Schedule) api.Problem {
 	var names []string
 	now := v.n.Now()
 	_, _ = v.n.Bot(bot, func(b *fsm.Bot) { // no bot yet, no problem
@@ -123,12 +125,13 @@ func (v *clockView) schedulesAhead(bot string, schedules []protocol.Schedule) ad
 			}
 		}
 	})
-	p := admin.Problem{Code: "schedule_ahead"}
+	p := api.Problem{Code: "schedule_ahead"}
 	if len(names) > 0 {
-		p.Message = fmt.Sprintf("bot %s has schedules whose last run is in the future, so they don't run: %s",
+		p.Message = fmt.Sprintf(
+			"bot %s has schedules that don't run, because their last run was recorded with a time in the future: %s",
 			bot, strings.Join(names, ", "))
-		p.Hint = "they go on by themselves once the clocks have been right for five minutes; " +
-			"that needs rules 7 (docs/upgrade.md)"
+		p.Hint = "correct the nodes' clocks, and the schedules resume five minutes later. " +
+			"If the cluster's data format is older than rules version 7, also upgrade it (docs/upgrade.md)"
 	}
 	return p
 }

@@ -28,9 +28,9 @@ func (n *Node) openDataKey() (err error) {
 	return err
 }
 
-// encryptUnder begins to encrypt log and snapshots if the cluster's rules allow it. A founder and a joiner call it
-// before their first entry, so that they write nothing in clear.
-func (n *Node) encryptUnder(rules uint64) error {
+// encryptIfAllowed begins to encrypt log and snapshots if the cluster's rules allow it. A node that bootstraps or
+// joins calls it before its first entry, so that it writes nothing in clear.
+func (n *Node) encryptIfAllowed(rules uint64) error {
 	if rules < rulesEncrypted || n.o.Memory != nil {
 		return nil
 	}
@@ -45,32 +45,32 @@ func (n *Node) encryptUnder(rules uint64) error {
 	return err
 }
 
-// encryptOlder encrypts a directory that was begun under older rules, once the cluster's allow it.
-func (n *Node) encryptOlder(ctx context.Context) {
+// encryptExisting encrypts a directory that was begun under older rules, once the cluster's allow it.
+func (n *Node) encryptExisting(ctx context.Context) {
 	if n.o.Memory != nil || n.Await(ctx, func(s *fsm.State) bool { return s.Rules >= rulesEncrypted }) != nil {
 		return
 	}
 	_ = pause.Try(ctx, purgeRetry, func() error { // it fails only when the node ends
-		err := n.replaceClear(ctx)
+		err := n.purgePlaintext(ctx)
 		if err != nil && ctx.Err() == nil {
-			n.log.Warn("a part of the data directory is still unencrypted; trying again",
+			n.log.Warn("can't finish encrypting the data directory; retrying",
 				zap.String("code", "encryption_unfinished"), zap.Error(err))
 		}
 		return err
 	})
 }
 
-// replaceClear begins to encrypt, and removes what was written before.
-func (n *Node) replaceClear(ctx context.Context) error {
-	if err := n.encryptUnder(rulesEncrypted); err != nil || !n.identity.ClearLeft() {
+// purgePlaintext begins to encrypt, and removes what was written before.
+func (n *Node) purgePlaintext(ctx context.Context) error {
+	if err := n.encryptIfAllowed(rulesEncrypted); err != nil || !n.identity.PlaintextLeft() {
 		return err
 	}
 	if err := n.raft.Load().Purge(ctx); err != nil {
 		return err
 	}
-	if err := n.identity.ClearRemoved(); err != nil {
+	if err := n.identity.MarkPlaintextRemoved(); err != nil {
 		return err
 	}
-	n.log.Info("the log and the snapshots are encrypted now")
+	n.log.Info("the Raft log and snapshots are now encrypted")
 	return nil
 }

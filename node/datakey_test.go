@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -93,7 +93,7 @@ func TestEncryptionBeginsWithItsRules(t *testing.T) {
 	restoreOwn := func() { // which leaves a snapshot
 		n := l.Node("joe")
 		file := bytes.NewReader(save(t, ctx, n))
-		_, err := n.Admin().Backups.RestoreSnapshot(ctx, file, admin.RestoreOptions{KeepSessions: true})
+		_, err := n.Admin().Backups.RestoreSnapshot(ctx, file, api.RestoreOptions{KeepSessions: true})
 		must(t, err)
 	}
 	restoreOwn()

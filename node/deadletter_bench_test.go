@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -91,7 +92,7 @@ func benchmarkDeadLetters(b *testing.B, retry bool) {
 	check(err)
 	s.Start()
 	defer func() { check(s.Stop(ctx)) }()
-	c := &admin.Client{BaseURL: "http://" + s.Addr()}
+	c := &api.Client{BaseURL: "http://" + s.Addr()}
 
 	b.ResetTimer()
 	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.BaseURL+"/v1/dead-letters/groups", nil)

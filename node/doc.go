@@ -1,6 +1,5 @@
-// Package node puts a process together: the one package that knows all the
-// others. It opens what a node needs, wires it and runs it. At the end it closes
-// each part before those that the part uses.
+// Package node (not public API) assembles one node: its storage, Raft, shards and bots. It closes each part before
+// those that the part uses. internal/process adds the servers around it.
 //
 //	       admin API, proxy
 //	             |
@@ -12,4 +11,19 @@
 // (joining) and fsm (what a command does). The subpackages are the self-contained parts of a node. None
 // of them knows the Node: open.go, membership.go and reports.go hand each one the parts or functions that
 // it needs.
+//
+//	cluster    bootstraps, joins and leaves a cluster; admits and removes other nodes; the leader's duties
+//	peers      finds the other nodes, keeps links to them and carries requests between them
+//	keys       the node's certificate, the cluster's CA and secret, join tokens
+//	clock      checks the wall clock against those of the other voters
+//	bots       each bot's token, REST client and rate limiter
+//	intents    gives a bot's sessions the intents that its worker asks for
+//	shardops   operators' commands on shards: move, disconnect, connect, renew, reshard
+//	backup     saves and restores backups; recovers a cluster that has lost its quorum
+//	forget     erases data about people, on command and when it expires
+//	status     what a node records about itself, and what counts as a problem; no I/O
+//	report     collects status, history, diagnostics and state hashes from all nodes
+//	why        keeps the stories of events, and explains what became of one
+//
+// Package lab is no part of a node: it runs several in one process, for tests and `botnode dev`.
 package node

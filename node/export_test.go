@@ -2,19 +2,14 @@ package node
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/keys"
-	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -26,12 +21,6 @@ func (n *Node) ProposeRaw(ctx context.Context, cmd []byte) (fsm.Result, error) {
 	}
 	return fsm.DecodeResult(b)
 }
-
-// AdmitNobody is what a stop begins with.
-func (n *Node) AdmitNobody(ctx context.Context) { n.gate.Close(ctx) }
-
-// Leaves is how many leaves and stops are under way.
-func (n *Node) Leaves() int32 { return n.leaver.UnderWay() }
 
 // TakeSnapshot has raft take a snapshot, as it does once its log has grown.
 func (n *Node) TakeSnapshot(ctx context.Context) error { return n.raft.Load().Snapshot(ctx) }
@@ -64,14 +53,6 @@ func (n *Node) Enrol(ctx context.Context, token, id, addr string) (uint64, error
 	return k.Holder().Enrolment, err
 }
 
-// ForgetEnrolmentsAfter sets how long a machine with a certificate has to be admitted.
-func (n *Node) ForgetEnrolmentsAfter(grace time.Duration) { n.leader.SetGrace(grace) }
-
-// EnrolOnly gets the node a certificate from the node at peer, as a join does first.
-func (n *Node) EnrolOnly(ctx context.Context, peer, token string) error {
-	return n.keys.Enrol(ctx, peer, token)
-}
-
 // LoseKeys empties the part of a node's memory that is its trust.json.
 func (m *Memory) LoseKeys() { m.trust = new(trust.Memory) }
 
@@ -89,34 +70,9 @@ func (n *Node) Term() uint64 {
 	return term
 }
 
-// AskToJoin asks the node at addr to decide on a joiner that says it knows some rules,
-// and to admit it unless it is only asked.
-func (n *Node) AskToJoin(ctx context.Context, addr, joiner string, rules uint64, prepare bool) error {
-	_, err := n.peers.Ask(ctx, addr, peers.Request{Kind: "join", ID: joiner, Addr: "127.0.0.1:1", Incarnation: 1, Rules: rules, Prepare: prepare})
-	return err
-}
-
-// ConfiguredAddrs returns the addresses in the cluster's configuration, by node.
-func (n *Node) ConfiguredAddrs() (out []string) {
-	servers := n.raft.Load().Servers()
-	slices.SortFunc(servers, func(a, b consensus.Server) int { return strings.Compare(a.ID, b.ID) })
-	for _, s := range servers {
-		out = append(out, s.Addr)
-	}
-	return out
-}
-
-// Claimed has this node hear a claim that was made with a bot's token.
-func (n *Node) Claimed(cluster, token string) {
-	m := hmac.New(sha256.New, []byte(token))
-	m.Write([]byte(strings.Join([]string{"botnode claim", cluster, n.ClusterID(), n.o.ID, "", "true"}, "\x00")))
-	b, _ := json.Marshal(map[string]any{"cluster": cluster, "member": n.o.ID, "quorum": true, "proofs": [][]byte{m.Sum(nil)}}) // plain fields
-	n.claims.Handle(b)
-}
-
 // SetUp does what a node does first when it leads.
 func (n *Node) SetUp(ctx context.Context) error {
-	if !n.leader.SetUp(ctx, n.Term()) {
+	if !n.member.Leader().SetUp(ctx, n.Term()) {
 		return errors.New("the cluster is not set up")
 	}
 	return nil
@@ -129,3 +85,13 @@ func (n *Node) AllowAllIntents(bot string) {
 
 // KnowNoRequests makes the node answer other nodes as a version does that lacks their requests' kinds.
 func (n *Node) KnowNoRequests() { n.peers.Serve(nil) }
+
+// ConfiguredAddrs returns the addresses in Raft's configuration, ordered by node.
+func (n *Node) ConfiguredAddrs() (out []string) {
+	servers := n.raft.Load().Servers()
+	slices.SortFunc(servers, func(a, b consensus.Server) int { return strings.Compare(a.ID, b.ID) })
+	for _, s := range servers {
+		out = append(out, s.Addr)
+	}
+	return out
+}

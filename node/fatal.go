@@ -30,7 +30,8 @@ func (f *fatal) raft(err error) {
 func (f *fatal) state(err error) {
 	if diverged := new(fsm.DivergedError); errors.As(err, &diverged) {
 		f.log.Error("this node's state differs from the majority's", zap.String("code", "state_diverged"),
-			zap.Uint64("index", diverged.Index), zap.Stringer("own", diverged.Own), zap.Stringer("agreed", diverged.Agreed))
+			zap.Uint64("index", diverged.Index), zap.Stringer("own", diverged.Own),
+			zap.Stringer("agreed", diverged.Agreed))
 		f.mark(diverged)
 	}
 	f.end(err)
@@ -38,6 +39,8 @@ func (f *fatal) state(err error) {
 
 func (f *fatal) mark(why error) {
 	if err := f.identity.MarkDiverged(why.Error()); err != nil {
-		f.log.Error("the data directory could not be marked", zap.String("code", "state_diverged"), zap.Error(err))
+		f.log.Error(
+			"this node's data differs from the cluster's, and the data directory couldn't be marked as unusable",
+			zap.String("code", "state_diverged"), zap.Error(err))
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
@@ -55,7 +55,7 @@ func TestFirstInstallIsQuiet(t *testing.T) {
 	v, err := l.Node(ids[0]).Overview(ctx)
 	must(t, err)
 	for _, h := range v.Timeline {
-		if h.Kind == admin.HappenedTakeover {
+		if h.Kind == api.HappenedTakeover {
 			t.Errorf("the timeline has %+v", h)
 		}
 	}

@@ -70,7 +70,7 @@ func TestIntentsFollowTheWorker(t *testing.T) {
 	l.Discord().DisallowIntents(int64(members))
 	err := l.Node("joe").FollowIntents(ctx, "default", members|discord.IntentMessageContent)
 	if !errors.Is(err, proxy.ErrIntentRefused) ||
-		!strings.Contains(err.Error(), "guild_members: switch on Server Members Intent on") {
+		!strings.Contains(err.Error(), "guild_members: enable Server Members Intent on") {
 		t.Fatalf("with the switch off: %v", err)
 	}
 	if _, rev := configOf(t, l); rev != 1 || len(l.Discord().Ledger().Identifies()) != 1 {

@@ -20,13 +20,14 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/bundle"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/pause"
@@ -134,25 +135,25 @@ func (a *archive) served(id string) (out map[string][]byte) {
 	return out
 }
 
-func (a *archive) ask(n *node.Node, api *admin.Client) (map[string][]byte, error) {
+func (a *archive) ask(n *node.Node, client *api.Client) (map[string][]byte, error) {
 	out := make(map[string][]byte)
 	var errs error
 	keep := func(source string, v any, err error) {
 		text, bad := json.Marshal(v)
 		out[source], errs = append(out[source], text...), errors.Join(errs, err, bad)
 	}
-	_, err := api.StreamEvents(a.ctx, admin.EventsQuery{}, func(e admin.Event) error {
+	_, err := client.StreamEvents(a.ctx, api.EventsQuery{}, func(e api.Event) error {
 		keep("events", e, nil)
 		return nil
-	}, func(admin.Gap) error { return nil })
+	}, func(api.Gap) error { return nil })
 	keep("events", nil, err)
-	letters, err := api.DeadLetters(a.ctx)
+	letters, err := client.DeadLetters(a.ctx)
 	keep("dead letters", letters, err)
 	overview, err := n.Overview(a.ctx)
 	keep("overview", overview, err)
 	found, err := n.Stories().Search(a.ctx, story.Query{Bot: "default", Limit: story.MaxLimit})
 	keep("stories", found.Records, err)
-	why, err := api.Why(a.ctx, admin.WhyQuery{Guild: discord.Snowflake(a.Discord().GuildIDs()[0])})
+	why, err := client.Why(a.ctx, api.WhyQuery{Guild: discord.Snowflake(a.Discord().GuildIDs()[0])})
 	keep("why", why, err)
 	n.View(func(s *fsm.State) {
 		for _, message := range s.Bot("default").Cache().All(cache.Messages, cache.Ref{}) {
@@ -160,7 +161,7 @@ func (a *archive) ask(n *node.Node, api *admin.Client) (map[string][]byte, error
 		}
 	})
 	var backup, debug bytes.Buffer
-	_, err = api.SaveSnapshot(a.ctx, &backup)
+	_, err = client.SaveSnapshot(a.ctx, &backup)
 	if err := errors.Join(errs, err, n.DebugBundle(a.ctx, &debug, 0)); err != nil {
 		return nil, err
 	}
@@ -250,18 +251,18 @@ func TestForgetAUser(t *testing.T) {
 	a.expect("node3", a.kept("node3"), "ann-wrote", "disk")
 	must(t, a.WaitSettled(a.ctx))
 
-	var res admin.Forgotten
-	api := apiOf(t, a.Node("node1"))
+	var res api.Forgotten
+	client := apiOf(t, a.Node("node1"))
 	until(a.ctx, t, "a report", func() bool { // a starved cluster may lose its leader, or take a node for down
 		var err error
-		res, err = api.Forget(a.ctx, admin.ForgetRequest{User: discord.Snowflake(ann)})
-		return err == nil && res.Nodes[1].State == admin.ForgetDone && res.Nodes[2].State == admin.ForgetDown
+		res, err = client.Forget(a.ctx, api.ForgetRequest{User: discord.Snowflake(ann)})
+		return err == nil && res.Nodes[1].State == api.ForgetDone && res.Nodes[2].State == api.ForgetDown
 	})
 	var kinds []string
 	for _, r := range res.Remains {
 		kinds = append(kinds, r.Kind)
 	}
-	if want := []string{"members", "nodes", "backups", "logs"}; !slices.Equal(kinds, want) {
+	if want := []string{"members", "nodes", "quotes", "backups", "logs"}; !slices.Equal(kinds, want) {
 		t.Errorf("what remains: %+v", res.Remains)
 	}
 	must(t, a.Restart(a.ctx, "node3"))
@@ -367,12 +368,12 @@ func TestForgetWhileHeld(t *testing.T) {
 	must(t, l.Add(ctx, "joe"))
 	n := l.Node("joe")
 	must(t, n.Await(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" && s.BotCount() > 0 }))
-	api := apiOf(t, n)
-	if _, err := api.Forget(ctx, admin.ForgetRequest{User: 1, Guild: 2}); !errors.Is(err, admin.ErrBadRequest) {
+	client := apiOf(t, n)
+	if _, err := client.Forget(ctx, api.ForgetRequest{User: 1, Guild: 2}); !errors.Is(err, errs.ErrBadRequest) {
 		t.Errorf("both a user and a guild: %v", err)
 	}
 	until(ctx, t, "the node is done", func() bool {
-		res, err := api.Forget(ctx, admin.ForgetRequest{Guild: 2})
-		return err == nil && res.Nodes[0].State == admin.ForgetDone
+		res, err := client.Forget(ctx, api.ForgetRequest{Guild: 2})
+		return err == nil && res.Nodes[0].State == api.ForgetDone
 	})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errHeld is why a held cluster sends nothing to Discord, and serves no client of the proxy.
-var errHeld = errors.New("the cluster's bots are held until `botnode release`")
+var errHeld = errors.New("the cluster's bots are held offline until you run `botnode release`")
 
 // held returns errHeld while the bots are held. With Options.HoldBots they also are until the first
 // entry of the log, which has the hold, is applied.
@@ -32,9 +32,10 @@ func (n *Node) warnIfNotHeld(ctx context.Context) {
 		n.View(func(s *fsm.State) { founded = s.ClusterID != "" })
 		return founded && n.CaughtUp()
 	}
-	if !n.o.HoldBots || pause.Asking(ctx, 100*time.Millisecond, known) != nil || n.held() != nil {
+	if !n.o.HoldBots || pause.Poll(ctx, 100*time.Millisecond, known) != nil || n.held() != nil {
 		return
 	}
-	n.log.Warn("the bots are NOT held and connect to Discord: --hold-bots holds only a new cluster, or after a restore. "+
-		"For a trial, stop this node and start it with an empty --data-dir", zap.String("code", "bots_not_held"))
+	n.log.Warn("--hold-bots has no effect, and the bots WILL connect to Discord: "+
+		"the flag applies only to a new cluster or a restore. "+
+		"To test a restore, stop this node and start it with an empty --data-dir", zap.String("code", "bots_not_held"))
 }

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/node"
 )
 
@@ -30,7 +30,7 @@ func TestHoldBotsOnAUsedDirectory(t *testing.T) {
 	var file bytes.Buffer
 	must(t, backups.SaveSnapshot(ctx, &file))
 	for _, asked := range []*bool{new(bool), nil} {
-		res, err := backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), admin.RestoreOptions{Hold: asked})
+		res, err := backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{Hold: asked})
 		must(t, err)
 		if (res.Held != "") != (asked == nil) {
 			t.Errorf("--hold=false %v: held %q", asked != nil, res.Held)

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// openPatience is how long a program's Open may take before the log warns.
-	openPatience = 10 * time.Second
+	// openWarnAfter is how long a program's Open may take before the log warns.
+	openWarnAfter = 10 * time.Second
 	// openGrace is how long a node that stops waits for an Open that ignores its context.
 	openGrace = 5 * time.Second
 )
@@ -26,7 +26,7 @@ func (n *Node) openPrograms(life context.Context) bool {
 		if b.Open == nil {
 			continue
 		}
-		if pause.Until(life, func() bool { return n.setUp(b.Name) }) != nil {
+		if pause.Until(life, func() bool { return n.botSetUp(b.Name) }) != nil {
 			return false
 		}
 		err := n.openProgram(life, b)
@@ -41,9 +41,9 @@ func (n *Node) openPrograms(life context.Context) bool {
 	return true
 }
 
-// setUp reports whether a bot has its store, or won't get one soon: it was removed, or the leader of a running
+// botSetUp reports whether a bot has its store, or won't get one soon: it was removed, or the leader of a running
 // cluster doesn't know it.
-func (n *Node) setUp(bot string) bool {
+func (n *Node) botSetUp(bot string) bool {
 	var known, running bool
 	n.View(func(s *fsm.State) {
 		known = s.Bot(bot) != nil || s.Removed(bot)
@@ -53,9 +53,10 @@ func (n *Node) setUp(bot string) bool {
 }
 
 func (n *Node) openProgram(life context.Context, b *Bot) error {
-	slow := time.AfterFunc(openPatience, func() {
-		n.log.Warn("OnOpen hasn't returned, so this node runs no handlers", zap.String("code", "open_slow"),
-			zap.String("bot", b.Name), zap.String("hint", "start servers and other lasting work in a goroutine"))
+	slow := time.AfterFunc(openWarnAfter, func() {
+		n.log.Warn("the bot's OnOpen function hasn't returned, so this node runs no handlers",
+			zap.String("code", "open_slow"),
+			zap.String("bot", b.Name), zap.String("hint", "start servers and other long-running work in a goroutine"))
 	})
 	defer slow.Stop()
 	result := make(chan error, 1)

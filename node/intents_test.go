@@ -9,21 +9,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
 
 // greeter starts a node whose bot has a handler named greet. What it asks for is the first of the
 // intents, and another one at each start to come.
-func greeter(t *testing.T, log *sink, discordIs sim.Options, event string, intents ...discord.Intents) (*lab.Lab, context.Context) {
+func greeter(t *testing.T, log *logtest.Sink, discordIs sim.Options, event string, intents ...discord.Intents) (*lab.Lab, context.Context) {
 	t.Helper()
 	discordIs.Latency, discordIs.IdentifyWindow = -1, time.Nanosecond
 	l, err := lab.New(lab.Options{
-		Discord: discordIs, Logger: log.logger,
+		Discord: discordIs, Logger: log.Logger,
 		Program: func(string) node.Program {
 			asks := intents[0]
 			intents = intents[min(1, len(intents)-1):]
@@ -45,7 +46,7 @@ func problem(ctx context.Context, t *testing.T, l *lab.Lab, code string, words .
 	until(ctx, t, code+" "+strings.Join(words, " and "), func() bool {
 		st, err := l.Node("joe").Status(ctx)
 		must(t, err)
-		return slices.ContainsFunc(st.Problems, func(p admin.Problem) bool {
+		return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
 			return p.Code == code && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(p.Message+"; "+p.Hint, w) })
 		})
 	})
@@ -53,12 +54,12 @@ func problem(ctx context.Context, t *testing.T, l *lab.Lab, code string, words .
 
 // TestDeafHandlersAreTold of in the status, and in the log of each node that has them.
 func TestDeafHandlersAreTold(t *testing.T) {
-	log := newSink(t)
+	log := logtest.New(t)
 	l, ctx := greeter(t, log, sim.Options{}, discord.EventGuildMemberAdd, discord.IntentsDefault)
 	problem(ctx, t, l, "missing_intents", "GUILD_MEMBER_ADD (handler greet)", "Server Members Intent", "`botnode config set intents=default,guild_members`")
 	must(t, l.Add(ctx, "mike"))
 	told := func() (nodes []any) {
-		for _, line := range log.since(0) {
+		for _, line := range log.Since(0) {
 			if line["code"] == "missing_intents" {
 				nodes = append(nodes, line["node"])
 			}
@@ -74,11 +75,11 @@ func TestDeafHandlersAreTold(t *testing.T) {
 // TestNewerProgramAsksForMore than its cluster has: the configuration holds, and the status and the
 // log say what applies the difference. The same program with fewer is only mentioned.
 func TestNewerProgramAsksForMore(t *testing.T) {
-	log := newSink(t)
+	log := logtest.New(t)
 	const content = discord.IntentMessageContent
 	l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault, discord.IntentsDefault|content, discord.IntentGuildMessages)
 	lines := func(key, part string) (n int) {
-		for _, line := range log.since(0) {
+		for _, line := range log.Since(0) {
 			if text, _ := line[key].(string); strings.Contains(text, part) {
 				n++
 			}
@@ -93,7 +94,7 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 	again()
 	problem(ctx, t, l, "intents_differ", "message_content", "Message Content Intent", "`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
 	until(ctx, t, "the log has it, too", func() bool { return lines("code", "intents_differ") == 1 })
-	if st, err := l.Node("joe").Status(ctx); err != nil || slices.ContainsFunc(st.Problems, func(p admin.Problem) bool { return p.Code == "missing_intents" }) {
+	if st, err := l.Node("joe").Status(ctx); err != nil || slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "missing_intents" }) {
 		t.Errorf("%+v, %v", st.Problems, err)
 	}
 	again()
@@ -108,7 +109,7 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 func TestIntentsAreSwitchedOn(t *testing.T) {
 	t.Parallel()
 	const content, members = discord.IntentMessageContent, discord.IntentGuildMembers
-	log := newSink(t)
+	log := logtest.New(t)
 	l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2, NewApplication: true}, discord.EventMessageCreate, discord.IntentsDefault|content)
 	renew := func(shard int) {
 		t.Helper()
@@ -119,7 +120,7 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 	problem(ctx, t, l, "bot_refused", "message_content for handler greet", "Message Content Intent", "`botnode shard renew 0`", "`botnode config set intents=default,-message_content`")
 	until(ctx, t, "both shards are refused", func() bool { return len(l.Discord().Ledger().Identifies()) == 2 })
 	until(ctx, t, "the log says what the status does", func() bool {
-		return slices.ContainsFunc(log.since(0), func(line map[string]any) bool {
+		return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
 			return line["code"] == "bot_refused" && strings.Contains(fmt.Sprint(line["problem"]), "handler greet") && strings.Contains(fmt.Sprint(line["hint"]), "Message Content Intent")
 		})
 	})
@@ -137,14 +138,14 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 	configure(ctx, t, l, func(c *fsm.Config) { c.Intents |= uint64(members) })
 	problem(ctx, t, l, "successor_refused", "guild_members", "Server Members Intent", "`botnode config set intents=default,message_content`")
 	l.Discord().DisallowIntents(0)
-	refused := slices.IndexFunc(shards(ctx, t, l), func(sh admin.Shard) bool { return sh.Succeeding })
+	refused := slices.IndexFunc(shards(ctx, t, l), func(sh api.Shard) bool { return sh.Succeeding })
 	renew(refused)
 	if s := l.Discord().LiveSessions(); !slices.ContainsFunc(s, func(s sim.SessionState) bool { return s.Intents&int64(members) != 0 }) {
 		t.Errorf("sessions %+v", s)
 	}
 }
 
-func shards(ctx context.Context, t *testing.T, l *lab.Lab) []admin.Shard {
+func shards(ctx context.Context, t *testing.T, l *lab.Lab) []api.Shard {
 	t.Helper()
 	st, err := l.Node("joe").Status(ctx)
 	must(t, err)

@@ -24,7 +24,9 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 				return
 			}
 			if c.Leader.Known {
-				n.log.Info("leader", zap.String("leader", c.Leader.ID), zap.Uint64("term", c.Leader.Term), zap.Bool("established", c.Established))
+				n.log.Info("leadership changed",
+					zap.String("leader", c.Leader.ID), zap.Uint64("term", c.Leader.Term),
+					zap.Bool("established", c.Established))
 			}
 			n.manager.SetLeadership(c.Leader.Term, c.Established)
 			end()
@@ -43,7 +45,7 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 func (n *Node) askEarlierTerms(ctx context.Context, term uint64) {
 	at, err := n.raft.Load().EarlierTermsEnded(ctx, term)
 	if err != nil {
-		n.log.Debug("the end of the earlier terms isn't known", zap.Error(err))
+		n.log.Debug("failed to determine when the previous leader's term ended", zap.Error(err))
 		return
 	}
 	n.manager.EarlierTermsEnded(term, at)
@@ -51,11 +53,11 @@ func (n *Node) askEarlierTerms(ctx context.Context, term uint64) {
 
 // lead runs the leader's duties and the programs' Lead functions until ctx ends.
 func (n *Node) lead(ctx context.Context, term uint64) {
-	if !n.leader.Begin(ctx, term) {
+	if !n.member.Leader().Begin(ctx, term) {
 		return
 	}
-	n.wg.Go(func() { n.leader.Run(ctx, term) })
-	n.wg.Go(func() { n.hashes.Follow(ctx) })
+	n.wg.Go(func() { n.member.Leader().Run(ctx, term) })
+	n.wg.Go(func() { n.hashes.Run(ctx) })
 	n.wg.Go(func() { n.peers.FollowAddresses(ctx) })
 	for _, b := range n.o.Bots {
 		if b.Lead != nil {

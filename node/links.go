@@ -12,14 +12,15 @@ import (
 
 // onLink handles changes of the links to the other nodes' processes.
 func (n *Node) onLink(e transport.LinkEvent) {
-	n.rememberLink(e)
+	n.recordLink(e)
 	peer := fsm.NodeRef{ID: e.Peer.ID, Inc: e.Peer.Incarnation}
 	r := n.raft.Load()
 	switch e.State {
 	case transport.Dead:
 		n.bots.SetReachable(e.Peer.ID, false)
 		n.peers.DropLink(e.Peer.ID)
-		n.log.Info("peer process is dead", zap.String("peer", e.Peer.ID), zap.Uint64("incarnation", e.Peer.Incarnation))
+		n.log.Info("another node's process has exited",
+			zap.String("peer", e.Peer.ID), zap.Uint64("incarnation", e.Peer.Incarnation))
 		if r != nil {
 			r.LeaderLinkDead(e.Peer.ID)
 		}
@@ -38,23 +39,24 @@ func (n *Node) onLink(e transport.LinkEvent) {
 			n.manager.Unreachable(peer)
 		}
 		if errors.Is(e.Err, transport.ErrWrongCluster) {
-			n.log.Error("a node of this cluster belongs to another one now", zap.String("code", "other_cluster"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
+			n.log.Error("a member of this cluster now belongs to another cluster",
+				zap.String("code", "other_cluster"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
 			return
 		}
-		n.log.Info("peer is silent", zap.String("peer", e.Peer.ID), zap.Error(e.Err))
+		n.log.Info("peer is not responding", zap.String("peer", e.Peer.ID), zap.Error(e.Err))
 	}
 }
 
-// rememberLink records a link event, for the timeline and for measuring silences.
-func (n *Node) rememberLink(e transport.LinkEvent) {
+// recordLink records a link event, for the timeline and for measuring silences.
+func (n *Node) recordLink(e transport.LinkEvent) {
 	peer := fsm.NodeRef{ID: e.Peer.ID, Inc: e.Peer.Incarnation}
 	if e.State == transport.Up {
-		n.recorder.Heard(peer)
+		n.recorder.LinkUp(peer)
 		return
 	}
-	n.recorder.Silent(peer, e.Since)
+	n.recorder.LinkDown(peer, e.Since)
 	if e.State == transport.Dead {
-		m, _ := n.members.Lookup(e.Peer.ID)
+		m, _ := n.gossip.Lookup(e.Peer.ID)
 		planned := m.Flags.Has(membership.Draining) || m.Flags.Has(membership.Leaving)
 		n.recorder.Ended(peer, planned, e.At)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// Memory takes the place of a node's data directory. It outlives the node, so
+// Memory replaces a node's data directory. It outlives the node, so
 // that the node can be started again on it. One node at a time may use it.
 type Memory struct {
 	identity *membership.Memory

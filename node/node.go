@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,28 +14,20 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/forward"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/cleanup"
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/membership"
-	"github.com/botnode/botnode/node/admit"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
-	"github.com/botnode/botnode/node/claim"
 	"github.com/botnode/botnode/node/clock"
-	"github.com/botnode/botnode/node/examine"
-	"github.com/botnode/botnode/node/found"
-	"github.com/botnode/botnode/node/history"
+	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/intents"
-	"github.com/botnode/botnode/node/join"
 	"github.com/botnode/botnode/node/keys"
-	"github.com/botnode/botnode/node/lead"
-	"github.com/botnode/botnode/node/leave"
 	"github.com/botnode/botnode/node/peers"
-	"github.com/botnode/botnode/node/register"
 	"github.com/botnode/botnode/node/report"
-	"github.com/botnode/botnode/node/statehash"
-	"github.com/botnode/botnode/node/stories"
-	"github.com/botnode/botnode/node/watch"
+	"github.com/botnode/botnode/node/status"
+	"github.com/botnode/botnode/node/why"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/transport"
@@ -52,7 +43,7 @@ type Node struct {
 
 	identity  *membership.Identity
 	dataKey   *datakey.Key
-	cluster   found.ClusterID
+	clusterID cluster.ID
 	transport *transport.Transport
 	keys      *keys.Keys
 	machine   *fsm.Machine
@@ -61,52 +52,33 @@ type Node struct {
 	late      lateProposer
 	proposer  *forward.Proposer
 	acceptor  *forward.Acceptor
-	members   *membership.Membership
+	gossip    *membership.Membership
 	peers     *peers.Peers
 	bots      *bots.Bots
 	intents   map[string]*intents.Follower // by bot
 	backups   *backup.Keeper
-	past      backup.Past // record of a recovery of the data directory
-	hashes    *statehash.Comparer
-	recorder  *watch.Recorder // data for the console
-	stories   *stories.Stories
+	past      backup.RecoveryRecord // record of a recovery of the data directory
+	hashes    *report.HashChecker
+	recorder  *status.Recorder // data for the console
+	stories   *why.Stories
 	record    story.Recorder // nil if nothing is recorded
 	backlog   backlogWatch
 	clock     *clock.Clock
-
-	// Membership: founding, joining and leaving.
-	claims    *claim.Claims
-	founding  *found.Founding
-	founder   *found.Founder
-	joiner    *join.Joiner
-	gate      *admit.Gate
-	registrar *register.Registrar
-	leaver    *leave.Leaver
-	removal   *leave.Removal
-	leader    *lead.Leader
+	member    *cluster.Member
 
 	// Reports on the node and the cluster.
-	told     report.Told
+	problems report.Problems
 	report   *report.Cluster
-	history  *history.History
-	examiner *examine.Examiner
+	history  *report.History
 
 	started  time.Time
 	ctx      context.Context
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
-	cleanups []cleanup
-	joins    sync.Mutex // held while this node joins, or answers a join
-	rules    sync.Mutex // held while a joiner is checked and admitted, or rules are raised; lock after joins
+	cleanups cleanup.Stack
 	stopOnce sync.Once
 	stopErr  error
 	killed   bool // set under stopOnce
-}
-
-// cleanup undoes one acquisition.
-type cleanup struct {
-	name string
-	f    func() error
 }
 
 // New acquires the node's resources. Nothing runs until Start.
@@ -120,15 +92,15 @@ func New(o Options) (_ *Node, err error) {
 	defer func() {
 		if err != nil {
 			n.cancel()
-			err = errors.Join(err, n.unwind())
+			err = errors.Join(err, n.cleanups.Run())
 		}
 	}()
 	if err := n.identify(); err != nil {
 		return nil, err
 	}
-	n.recorder = watch.NewRecorder(n.self)
+	n.recorder = status.NewRecorder(n.self)
 	if n.ClusterID() != "" { // or the time is left over from a cluster that the node has left
-		n.recorder.AnsweredBefore(history.LastAnswered(n.o.stateDir()))
+		n.recorder.AnsweredBefore(report.LastAnswered(n.o.stateDir()))
 	}
 	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, o.Hide) }))
 	n.openState()
@@ -148,7 +120,7 @@ func New(o Options) (_ *Node, err error) {
 	if err := n.openRaft(); err != nil {
 		return nil, err
 	}
-	if err := found.CheckLog(n.identity, n.raft.Load()); err != nil {
+	if err := cluster.CheckLog(n.identity, n.raft.Load()); err != nil {
 		return nil, err
 	}
 	if n.keys.Missing() {
@@ -160,32 +132,14 @@ func New(o Options) (_ *Node, err error) {
 	if err := n.keys.Enable(n.ctx); err != nil {
 		return nil, err
 	}
-	n.openEntry()
-	n.openExit()
+	n.openMember()
 	if err := n.openBackups(); err != nil {
 		return nil, err
 	}
 	n.openReports()
 	n.openIntents()
-	n.peers.Serve(n.handlers())
+	n.peers.Serve(n.peerHandlers())
 	return n, nil
-}
-
-// acquired registers how to undo the acquisition on the line before.
-func (n *Node) acquired(name string, undo func() error) {
-	n.cleanups = append(n.cleanups, cleanup{name, undo})
-}
-
-// unwind undoes all acquisitions, the last one first.
-func (n *Node) unwind() error {
-	var errs []error
-	for _, c := range slices.Backward(n.cleanups) {
-		if err := c.f(); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", c.name, err))
-		}
-	}
-	n.cleanups = nil
-	return errors.Join(errs...)
 }
 
 // identify opens the data directory and allocates this process's incarnation.
@@ -196,9 +150,9 @@ func (n *Node) identify() error {
 		return err
 	}
 	n.identity = id
-	n.acquired("data directory", id.Close)
+	n.cleanups.Add("data directory", id.Close)
 	if n.o.Memory == nil {
-		if n.past, err = backup.PastOf(n.o.DataDir); err != nil {
+		if n.past, err = backup.LoadRecovery(n.o.DataDir); err != nil {
 			return err
 		}
 	}
@@ -208,23 +162,23 @@ func (n *Node) identify() error {
 	if n.self.Inc, err = id.NextIncarnation(); err != nil {
 		return err
 	}
-	n.cluster.Set(id.ClusterID())
+	n.clusterID.Set(id.ClusterID())
 	return nil
 }
 
 // ClusterID returns the id of the cluster that the node belongs to, "" for none.
-func (n *Node) ClusterID() string { return n.cluster.Get() }
+func (n *Node) ClusterID() string { return n.clusterID.Get() }
 
 // Start opens the cluster port, then starts the background work.
 func (n *Node) Start() error {
 	n.transport.Start()
-	if err := n.members.Start(); err != nil {
+	if err := n.gossip.Start(); err != nil {
 		return err
 	}
 	n.proposer.Start()
-	n.acquired("hooks", n.finishPrograms)
+	n.cleanups.Add("hooks", n.finishPrograms)
 	n.manager.Start()
-	n.acquired("shards", func() error {
+	n.cleanups.Add("shards", func() error {
 		n.manager.Stop()
 		return nil
 	})
@@ -232,26 +186,26 @@ func (n *Node) Start() error {
 	changes, eraser := r.Leadership(), n.newEraser()
 	for _, follow := range []func(context.Context){
 		func(ctx context.Context) { n.followLeadership(ctx, changes) },
-		n.history.Record, n.history.Keep, n.history.Mark, n.history.FollowOutages,
-		n.history.CopyLedgers, n.history.SaveLedger,
+		n.history.Record,
 		n.peers.Follow, n.peers.Find, n.clock.Follow,
-		n.removal.Follow, n.claims.Follow, n.registrar.Follow,
-		n.report.TellUnfit, n.report.TellRefusals, n.report.Measure, n.report.WatchWorkers,
+		n.member.Run,
+		n.report.Run,
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
 		n.bots.FollowConfigs, n.bots.FollowTokens,
 		eraser.Follow, eraser.FollowAges,
-		n.backups.Run, n.warnIfNotHeld, n.encryptOlder,
+		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)
 	}
 	if n.o.Insecure && !n.keys.Enabled() {
-		n.log.Warn("--insecure: whoever reaches the cluster port reads and changes all that the cluster knows", zap.String("code", "insecure"))
+		n.log.Warn("--insecure: anyone who can reach the cluster port can read and change all cluster data",
+			zap.String("code", "insecure"))
 	}
-	return n.joiner.Begin()
+	return n.member.Start()
 }
 
 // run runs a function whose context ends with the node.
@@ -266,22 +220,9 @@ func (n *Node) Self() fsm.NodeRef { return n.self }
 // Addr returns the address under which other nodes reach this one.
 func (n *Node) Addr() string { return n.transport.Addr() }
 
-// Registered reports whether this process is up in the state that this node has applied.
-func (n *Node) Registered() bool { return n.registrar.Registered() }
-
 // Committed returns the index up to which this node knows the log to be committed.
 func (n *Node) Committed() uint64 { return n.raft.Load().CommitIndex() }
 
 // Linked reports whether this node has a link to a peer's process, and so would notice its death at
 // once.
 func (n *Node) Linked(peer fsm.NodeRef) bool { return n.peers.Linked(peer) }
-
-// StoodDown is closed when the node turns out to belong to an older cluster than the
-// one that it has founded. It does nothing more then, and Elsewhere says where to join.
-func (n *Node) StoodDown() <-chan struct{} { return n.claims.StoodDown() }
-
-// Elsewhere returns the cluster that this node has stood down for.
-func (n *Node) Elsewhere() claim.Elsewhere { return n.claims.Elsewhere() }
-
-// Left is closed when the node has left its cluster and should end.
-func (n *Node) Left() <-chan struct{} { return n.leaver.Left() }

@@ -13,8 +13,8 @@ import (
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
+	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/keys"
-	"github.com/botnode/botnode/node/lead"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
@@ -24,7 +24,8 @@ import (
 
 func (n *Node) openBackups() (err error) {
 	o := backup.Options{
-		ID: n.o.ID, Version: n.o.Version, Dir: n.o.stateDir(), ClusterID: n.ClusterID, State: n.Replica, Machine: n.machine,
+		ID: n.o.ID, Version: n.o.Version, Dir: n.o.stateDir(),
+		ClusterID: n.ClusterID, State: n.Replica, Machine: n.machine,
 		Raft: n.raft.Load(), Keys: n.keys.Keychain, Node: backupView{n}, Schedule: n.o.Backup, Log: n.log,
 		HoldBots: n.o.HoldBots, NeedToken: n.bots.NeedToken,
 	}
@@ -35,25 +36,24 @@ func (n *Node) openBackups() (err error) {
 	return err
 }
 
-// ErrExpectTLS is returned by New: nodes without certificates can't agree on which of them founds the
+// ErrExpectTLS is returned by New: nodes without certificates can't agree on which of them bootstraps the
 // cluster.
-var ErrExpectTLS = errors.New("--bootstrap-expect makes clusters without TLS between the nodes alone: start the nodes without it, " +
-
-	"run `botnode init` on one, and give the others a join token with --join-token-file")
+var ErrExpectTLS = errors.New("--bootstrap-expect is not supported with TLS between nodes: start the nodes without " +
+	"that flag, run `botnode init` on one node, and give the others a join token with --join-token-file")
 
 // openKeys opens this node's keys if it uses TLS to the others, which it does beyond loopback unless
 // --insecure is given.
 func (n *Node) openKeys() (err error) {
-	var place trust.Place = trust.Directory(n.o.DataDir)
+	var storage trust.Storage = trust.Directory(n.o.DataDir)
 	if n.o.Memory != nil {
-		place = n.o.Memory.trust
+		storage = n.o.Memory.trust
 	}
 	host, _, bad := net.SplitHostPort(n.o.ClusterAddr)
 	beyond := bad == nil && !transport.IsLoopback(host) && !n.o.Insecure
 	n.keys, err = keys.Open(keys.Options{
-		ID: n.o.ID, Place: place, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || beyond, Explicit: n.o.ClusterTLS,
-		Now:     n.Wall,
-		Replica: n.Replica, ClusterID: n.ClusterID, Former: n.past.Former, Log: n.log, Fatal: n.o.Fatal,
+		ID: n.o.ID, Storage: storage, Wanted: n.o.ClusterTLS || n.o.JoinToken != "" || beyond,
+		Explicit: n.o.ClusterTLS, Now: n.Wall,
+		Replica: n.Replica, ClusterID: n.ClusterID, Former: n.past.ObsoleteHint, Log: n.log, Fatal: n.o.Fatal,
 	})
 	if err == nil && n.o.BootstrapExpect > 0 && n.keys.Lacking() && n.ClusterID() == "" {
 		err = ErrExpectTLS
@@ -79,8 +79,9 @@ func (n *Node) fatal() *fatal { return &fatal{identity: n.identity, end: n.o.Fat
 func (n *Node) listen() error {
 	o := transport.Options{
 		Bind: n.o.ClusterAddr, Advertise: n.o.AdvertiseAddr, ID: n.o.ID, Incarnation: n.self.Inc,
-		ClusterID: n.ClusterID, Former: n.past.Former, Network: n.o.Network, Insecure: n.o.Insecure,
-		Credentials: n.keys.Credentials(), OnLink: n.onLink, OnForeign: func(b []byte) []byte { return n.claims.Handle(b) }, Logger: n.log.Named("transport"),
+		ClusterID: n.ClusterID, Former: n.past.ObsoleteHint, Network: n.o.Network, Insecure: n.o.Insecure,
+		Credentials: n.keys.Credentials(), OnLink: n.onLink,
+		OnForeign: func(b []byte) []byte { return n.member.HandleClaim(b) }, Logger: n.log.Named("transport"),
 	}
 	if n.keys.Enabled() {
 		o.OnStranger = n.keys.HandleStranger
@@ -90,9 +91,10 @@ func (n *Node) listen() error {
 		return err
 	}
 	n.transport = t
-	n.acquired("transport", t.Close)
+	n.cleanups.Add("transport", t.Close)
 	n.peers = peers.New(peers.Options{
-		ID: n.o.ID, Join: n.o.Join, ClusterID: n.ClusterID, Transport: t, Method: methodCluster, Raft: n.raft.Load, Log: n.log,
+		ID: n.o.ID, Join: n.o.Join, ClusterID: n.ClusterID, Transport: t,
+		Method: methodCluster, Raft: n.raft.Load, Log: n.log,
 	})
 	t.HandleOrdered(methodPropose, func(from transport.Peer, req []byte, reply func([]byte, error)) {
 		if n.acceptor == nil || n.raft.Load() == nil {
@@ -134,14 +136,14 @@ func (n *Node) openBots() {
 	for _, b := range n.o.Bots {
 		o.Bots = append(o.Bots, bots.Spec{Name: b.Name, Token: b.Token, Seed: b.Seed})
 		if b.Close != nil {
-			n.acquired("program of "+b.Name, func() error {
+			n.cleanups.Add("program of "+b.Name, func() error {
 				b.Close()
 				return nil
 			})
 		}
 	}
 	n.bots = bots.New(o)
-	n.acquired("bots", n.bots.Close)
+	n.cleanups.Add("bots", n.bots.Close)
 }
 
 // runOptions returns a bot's options for package shard.
@@ -153,7 +155,8 @@ func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 			awaitInterests(ctx, n.Replica, b.Name)
 			return own.Info(ctx)
 		},
-		Compression: n.o.Compression, Dial: n.o.dialer(), Handlers: b.Handlers, Schedules: b.Schedules, OnLive: b.OnLive, OnGone: b.OnGone,
+		Compression: n.o.Compression, Dial: n.o.dialer(), Handlers: b.Handlers,
+		Schedules: b.Schedules, OnLive: b.OnLive, OnGone: b.OnGone,
 	}
 }
 
@@ -166,7 +169,8 @@ func (n *Node) makeManager() {
 		Self: n.self, Machine: n.machine, Proposer: &n.late, Cluster: clusterView{n}, Bots: run,
 		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.o.Hide,
 		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
-		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Workers: n.o.Workers, HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Witness: n.recorder, Logger: n.log,
+		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Slots: n.o.Workers,
+		HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Observer: n.recorder, Logger: n.log,
 		Stories: n.record, StoryText: n.o.Stories.Text,
 	})
 }
@@ -178,18 +182,21 @@ func (n *Node) openRaft() error {
 		})
 	}
 	r, err := consensus.Open(consensus.Options{
-		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore, Layer: n.transport.RaftLayer(), Peer: peerOf,
-		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain}, Caller: caller(methodElection), Resolve: n.peers.Reach,
+		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore,
+		Layer: n.transport.RaftLayer(), Peer: peerOf,
+		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain},
+		Caller:  caller(methodElection), Resolve: n.peers.Reach,
 		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",
 		Effort:        n.machine.Effort,
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
-		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics, Logger: n.log.Named("raft"), Fatal: n.fatal().raft,
+		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics,
+		Logger: n.log.Named("raft"), Fatal: n.fatal().raft,
 		Paced: func() bool { return n.machine.Rules() >= fsm.RulesFewHeartbeats },
 	})
 	if err != nil {
 		return err
 	}
-	n.acquired("raft", r.Close)
+	n.cleanups.Add("raft", r.Close)
 	n.acceptor = forward.NewAcceptor(r, encodeResults)
 	n.raft.Store(r)
 	n.proposer = forward.New(forward.Options{
@@ -197,7 +204,7 @@ func (n *Node) openRaft() error {
 		EncodeResult: encodeResults, SplitResults: fsm.SplitResults, Logger: n.log.Named("proposer"),
 	})
 	n.late.p.Store(n.proposer)
-	n.acquired("proposer", n.proposer.Close)
+	n.cleanups.Add("proposer", n.proposer.Close)
 	return nil
 }
 
@@ -205,7 +212,7 @@ func (n *Node) openMembership() error {
 	m, err := membership.New(membership.Options{
 		Meta: membership.Meta{
 			ID: n.o.ID, Incarnation: n.self.Inc, ClusterAddr: n.transport.Addr(), HTTPAddr: n.o.HTTPAddr,
-			Version: n.o.Version, Rules: fsm.KnownRules, Tags: lead.HoldTags(n.o.HoldRules),
+			Version: n.o.Version, Rules: fsm.KnownRules, Tags: cluster.HoldTags(n.o.HoldRules),
 		},
 		Packets: n.transport.PacketConn(), Streams: n.transport.GossipStreams(), Dial: n.transport.DialGossip,
 		Probe: func(ctx context.Context, addr string) (string, uint64, error) {
@@ -213,19 +220,20 @@ func (n *Node) openMembership() error {
 			return p.ID, p.Incarnation, err
 		},
 		OnConflict: func(c membership.Conflict) {
-			n.log.Error("two nodes use one id; stop one of them", zap.String("code", "id_conflict"),
-				zap.String("id", c.ID), zap.String("older", c.Older.ClusterAddr), zap.String("newer", c.Newer.ClusterAddr))
+			n.log.Error("two nodes have the same id; stop one of them", zap.String("code", "id_conflict"),
+				zap.String("id", c.ID), zap.String("older", c.Older.ClusterAddr),
+				zap.String("newer", c.Newer.ClusterAddr))
 		},
 		Encrypt: n.keys.Enabled(), Logger: n.log.Named("membership"),
 	})
 	if err != nil {
 		return err
 	}
-	n.members = m
+	n.gossip = m
 	n.peers.Attach(m)
-	n.acquired("membership", m.Close)
+	n.cleanups.Add("membership", m.Close)
 	return n.keys.Attach(keys.Node{
 		Transport: n.transport, Members: m, Raft: n.raft.Load(), HTTPAddr: n.o.HTTPAddr,
-		Taken: func(id, addr, cluster string) error { return n.gate.Taken(id, addr, cluster) },
+		CheckIDFree: func(id, addr, cluster string) error { return n.member.CheckIDFree(id, addr, cluster) },
 	})
 }

@@ -18,9 +18,8 @@ import (
 	"github.com/botnode/botnode/internal/redact"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/backup"
-	"github.com/botnode/botnode/node/examine"
-	"github.com/botnode/botnode/node/found"
-	"github.com/botnode/botnode/node/stories"
+	"github.com/botnode/botnode/node/cluster"
+	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 	"github.com/botnode/botnode/transport"
@@ -122,10 +121,10 @@ type Options struct {
 	// Join lists cluster addresses of nodes to join, tried in turn. A member also uses them to find
 	// peers whose addresses have changed.
 	Join []string
-	// FoundingPause is how long a cluster that this node has just founded waits before it runs its
+	// FoundingPause is how long a cluster that this node has just bootstrapped waits before it runs its
 	// bots, so that an older cluster with this node as a member can claim it.
 	FoundingPause time.Duration
-	// BootstrapExpect founds a cluster as soon as this many of the nodes in Join, this one included,
+	// BootstrapExpect bootstraps a cluster as soon as this many of the nodes in Join, this one included,
 	// are up and none belongs to a cluster.
 	BootstrapExpect int
 	// SyncNodes must be up before the bots start. This applies if this node leads and no bot runs in
@@ -157,7 +156,7 @@ type Options struct {
 	Bots          []*Bot
 	Compression   gateway.Compression
 	Timeouts      consensus.Timeouts
-	// Memory, if set, takes the place of DataDir: for tests of a bot.
+	// Memory, if set, replaces DataDir: for tests of a bot.
 	Memory *Memory
 	// Network makes the sockets to other nodes and to Discord; nil for the machine's network. The admin
 	// API isn't part of the node and doesn't use it.
@@ -172,7 +171,7 @@ type Options struct {
 	RequireIntents bool
 	// NoRoutePauses sends each request, however often Discord has refused its route, and waits for any slow mode.
 	NoRoutePauses bool
-	// Workers bounds the concurrent turns of one handler; 0 for the default.
+	// Workers bounds the concurrent runs of one handler; 0 for the default.
 	Workers        int
 	HandlerTimeout time.Duration
 	// StopTimeout bounds how long Stop waits for shards to move away.
@@ -180,13 +179,13 @@ type Options struct {
 	// Backup has the node save backups while it leads.
 	Backup backup.Schedule
 	// Stories says what the node keeps of what became of events; nil for the defaults.
-	Stories *stories.Limits
+	Stories *story.Limits
 	// TracingEnv reads the variables that say where OpenTelemetry spans go, as os.Getenv does; nil for no spans.
 	TracingEnv func(name string) string
 	// HoldRules keeps newer rules than these from coming into force until an operator finalizes the
 	// upgrade; 0 for no limit.
 	HoldRules uint64
-	// HoldBots makes a cluster that this node founds begin with its bots held. It needs no token then.
+	// HoldBots makes a cluster that this node bootstraps begin with its bots held. It needs no token then.
 	// A restore at this node holds them too.
 	HoldBots bool
 	// HashEvery is how many entries lie between two comparisons of the nodes'
@@ -195,7 +194,7 @@ type Options struct {
 	// Metrics may be nil.
 	Metrics Metrics
 	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.
-	Inspect examine.Inspector
+	Inspect report.Inspector
 	// ForgetLog drops the lines of the log that the process keeps in memory, after `botnode forget`. May be nil.
 	ForgetLog func()
 	// Hide removes the programs' secrets from what their handlers say, before the node stores or shows it.
@@ -208,32 +207,32 @@ type Options struct {
 }
 
 // ErrNoToken is returned by New for a bot without a token, if the cluster can't supply one either.
-var ErrNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file; " +
-	"the nodes of a cluster with TLS can get it from there (`botnode bot-token set`)")
+var ErrNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file. " +
+	"If the cluster uses TLS, you can instead store the token with `botnode bot-token set`")
 
 // ErrLogMissing is returned by New for a directory that belongs to a cluster and has no log.
-var ErrLogMissing = found.ErrLogMissing
+var ErrLogMissing = cluster.ErrLogMissing
 
 func (o *Options) validate() error {
 	if o.ID == "" {
-		return errors.New("a node needs an id: give it with --id")
+		return errors.New("a node id is required: set --id")
 	}
 	if o.DataDir == "" && o.Memory == nil {
-		return errors.New("a node needs a directory for its state: give it with --data-dir")
+		return errors.New("a data directory is required: set --data-dir")
 	}
 	if o.Bootstrap && len(o.Join) > 0 {
-		return errors.New("--bootstrap and --join exclude each other: one node is bootstrapped, the others join it")
+		return errors.New("--bootstrap and --join are mutually exclusive: bootstrap one node, join the others")
 	}
 	if o.BootstrapExpect > 0 && len(o.Join) == 0 {
-		return errors.New("--bootstrap-expect needs --join with the addresses of the nodes to wait for")
+		return errors.New("--bootstrap-expect requires --join with the addresses of the nodes to wait for")
 	}
 	names := make(map[string]bool)
 	for _, b := range o.Bots {
 		if b.Name == "" || names[b.Name] {
-			return fmt.Errorf("bot names must be set and differ: %q", b.Name)
+			return fmt.Errorf("invalid bot name %q: must be non-empty and unique", b.Name)
 		}
 		if len(b.Name) > fsm.MaxBotName {
-			return fmt.Errorf("a bot's name has at most %d bytes; %.20q... has %d", fsm.MaxBotName, b.Name, len(b.Name))
+			return fmt.Errorf("bot name must be at most %d bytes; %.20q... has %d", fsm.MaxBotName, b.Name, len(b.Name))
 		}
 		names[b.Name] = true
 	}
@@ -258,8 +257,8 @@ func (o *Options) validate() error {
 	return nil
 }
 
-// hashLook is how often a leader polls for a hash point: more often if tests have set HashEvery.
-func (o *Options) hashLook() time.Duration {
+// hashInterval is how often a leader polls for a hash point: more often if tests have set HashEvery.
+func (o *Options) hashInterval() time.Duration {
 	if o.HashEvery > 0 {
 		return time.Second / 20
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node"
@@ -79,8 +79,8 @@ func TestTimelineOutlivesAllNodes(t *testing.T) {
 		found := false
 		must(t, l.View(func(b *fsm.Bot) {
 			for _, item := range b.KVScan("botnode/timeline/", "") {
-				var h admin.Happening
-				found = found || json.Unmarshal(item.Value, &h) == nil && h.Kind == admin.HappenedDeath && h.Node == dead
+				var h api.Happening
+				found = found || json.Unmarshal(item.Value, &h) == nil && h.Kind == api.HappenedDeath && h.Node == dead
 			}
 		}))
 		return found
@@ -93,17 +93,17 @@ func TestTimelineOutlivesAllNodes(t *testing.T) {
 	}
 	v, err := l.Node(dead).Overview(ctx)
 	must(t, err)
-	if !slices.ContainsFunc(v.Timeline, func(h admin.Happening) bool { return h.Kind == admin.HappenedDeath && h.Node == dead }) {
+	if !slices.ContainsFunc(v.Timeline, func(h api.Happening) bool { return h.Kind == api.HappenedDeath && h.Node == dead }) {
 		t.Errorf("the timeline: %+v", v.Timeline)
 	}
 }
 
 // tellsOf reports whether a timeline has the death of a node and a take-over after it.
-func tellsOf(list []admin.Happening, dead string) bool {
+func tellsOf(list []api.Happening, dead string) bool {
 	died, taken := false, false
 	for _, h := range list {
-		died = died || h.Kind == admin.HappenedDeath && h.Node == dead
-		taken = taken || h.Kind == admin.HappenedTakeover && h.From == dead && len(h.Shards) > 0 && h.SilenceMS > 0
+		died = died || h.Kind == api.HappenedDeath && h.Node == dead
+		taken = taken || h.Kind == api.HappenedTakeover && h.From == dead && len(h.Shards) > 0 && h.SilenceMS > 0
 	}
 	return died && taken
 }

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/shardops"
 	"github.com/botnode/botnode/node/status"
@@ -24,7 +24,7 @@ import (
 // Lock waits until this process holds a named lock of a bot.
 func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) {
 	if len(name) == 0 || len(name) > fsm.MaxKey {
-		return nil, fmt.Errorf("%w: a lock's name has 1 to %d bytes", admin.ErrBadRequest, fsm.MaxKey)
+		return nil, fmt.Errorf("%w: lock name must be 1 to %d bytes long", errs.ErrBadRequest, fsm.MaxKey)
 	}
 	return n.manager.Lock(ctx, bot, name)
 }
@@ -32,14 +32,14 @@ func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) 
 // Speak sends a payload on the gateway connection of the shard with this index, whichever node owns it.
 // It waits while the shard has no connection.
 func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opcode, data []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
 	defer cancel()
 	for {
 		key, err := shardops.KeyOf(n.Replica, bot, index)
 		if err != nil {
 			return err
 		}
-		if err = n.manager.Speak(ctx, bot, key, op, data); err == nil {
+		if err = n.manager.SendGateway(ctx, bot, key, op, data); err == nil {
 			return nil
 		}
 		if pause.For(ctx, 50*time.Millisecond) != nil {
@@ -70,22 +70,15 @@ func (n *Node) Logger() *zap.Logger { return n.log }
 func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 	b := n.bots.Bot(bot)
 	if b == nil {
-		return nil, "", fmt.Errorf("no bot %q in this program", bot)
+		return nil, "", fmt.Errorf("unknown bot %q: this program doesn't define it", bot)
 	}
 	return b.Client()
 }
 
-func (o *Options) botNames() (out []string) {
-	for _, b := range o.Bots {
-		out = append(out, b.Name)
-	}
-	return out
-}
-
 // programs returns what this node's programs want of their bots.
-func (o *Options) programs() (out []status.Program) {
+func (o *Options) programs() (out []status.Requirements) {
 	for _, b := range o.Bots {
-		out = append(out, status.Program{
+		out = append(out, status.Requirements{
 			Bot: b.Name, Interests: b.Interests, Listening: b.Listening, Asks: discord.Intents(b.Seed.Intents),
 			Needs: b.Needs(), API: b.Seed.API, Caches: b.Seed.Caches, OldValues: b.OldValues,
 		})
@@ -94,17 +87,19 @@ func (o *Options) programs() (out []status.Program) {
 }
 
 // handlers returns the command that registers a process's handlers.
-func (o *Options) handlers(self fsm.NodeRef) *fsm.Program {
-	p := &fsm.Program{Node: self}
+func (o *Options) handlers(self fsm.NodeRef) *fsm.RegisterHandlers {
+	p := &fsm.RegisterHandlers{Node: self}
 	for _, b := range o.Bots {
 		handlers := slices.Clone(b.Interests)
 		for _, s := range b.Schedules {
 			handlers = append(handlers, fsm.Interest{Type: fsm.EventTick, Handlers: []string{s.Name}})
 		}
 		if len(b.Timers) > 0 {
-			handlers = append(handlers, fsm.Interest{Type: fsm.EventTimer, Handlers: slices.Sorted(slices.Values(b.Timers))})
+			handlers = append(handlers, fsm.Interest{
+				Type: fsm.EventTimer, Handlers: slices.Sorted(slices.Values(b.Timers)),
+			})
 		}
-		p.Bots = append(p.Bots, fsm.BotProgram{Bot: b.Name, Handlers: handlers})
+		p.Bots = append(p.Bots, fsm.BotHandlers{Bot: b.Name, Handlers: handlers})
 	}
 	return p
 }

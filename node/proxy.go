@@ -12,18 +12,18 @@ var _ proxy.Backend = (*Node)(nil)
 
 // Why this node may not serve clients of the proxy.
 var (
-	errNotMember  = errors.New("it is in no cluster yet")
-	errNotFresh   = errors.New("no leader has answered it of late")
-	errUnknown    = errors.New("the cluster doesn't count on it yet")
-	errNodeDrains = fmt.Errorf("%w: it is being drained", proxy.ErrLeaving)
-	errStops      = fmt.Errorf("%w: it is stopping", proxy.ErrLeaving)
+	errNotMember     = errors.New("the node has not joined a cluster yet")
+	errNotFresh      = errors.New("the node has lost contact with the leader")
+	errNotRegistered = errors.New("the node has not registered with the cluster yet")
+	errDraining      = fmt.Errorf("%w: it is being drained", proxy.ErrLeaving)
+	errStopping      = fmt.Errorf("%w: it is stopping", proxy.ErrLeaving)
 )
 
 // Serving implements proxy.Backend.
 func (n *Node) Serving() error {
 	switch {
-	case n.ctx.Err() != nil || n.leaver.UnderWay() > 0:
-		return errStops
+	case n.ctx.Err() != nil || n.member.HandOvers() > 0:
+		return errStopping
 	case !n.Member():
 		return errNotMember
 	case !n.manager.Fresh():
@@ -31,13 +31,13 @@ func (n *Node) Serving() error {
 	case n.held() != nil:
 		return errHeld
 	}
-	err := errUnknown
+	err := errNotRegistered
 	n.View(func(s *fsm.State) {
 		me, ok := s.Node(n.o.ID)
 		switch {
 		case !ok || !s.IsUp(n.self):
 		case me.Draining:
-			err = errNodeDrains
+			err = errDraining
 		default:
 			err = nil
 		}

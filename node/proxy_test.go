@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/discord/sim"
@@ -419,7 +419,7 @@ func TestClientsBeginAnewAfterARestore(t *testing.T) {
 	p.numbered(0, 3)
 	f.messages(3)
 	file := save(t, p.ctx, p.Node("node1"))
-	if _, err := p.Node("node3").Admin().Backups.RestoreSnapshot(p.ctx, bytes.NewReader(file), admin.RestoreOptions{KeepSessions: true}); err != nil {
+	if _, err := p.Node("node3").Admin().Backups.RestoreSnapshot(p.ctx, bytes.NewReader(file), api.RestoreOptions{KeepSessions: true}); err != nil {
 		t.Fatal(err)
 	}
 	select {

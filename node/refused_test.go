@@ -34,7 +34,7 @@ func TestWrongToken(t *testing.T) {
 	must(t, l.Add(ctx, "joe"))
 	problem(ctx, t, l, "bot_refused", "401", "BOTNODE_TOKEN")
 	coded := func(code string) int { return logs.FilterField(zap.String("code", code)).Len() }
-	until(ctx, t, "it is tried again", func() bool { return logs.FilterMessage("session start limit not read").Len() >= 2 })
+	until(ctx, t, "it is tried again", func() bool { return logs.FilterMessage("failed to fetch the session start limit").Len() >= 2 })
 	until(ctx, t, "the log says so", func() bool { return coded("bot_refused") == 1 })
 	if n := coded("discord_unreachable"); n != 0 {
 		t.Errorf("%d lines say that Discord can't be reached", n)

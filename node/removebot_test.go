@@ -11,9 +11,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -34,11 +35,11 @@ func connections(l *lab.Lab, want int) func() bool {
 }
 
 // problemOf waits until a node's status has a problem, and returns it with the status.
-func problemOf(ctx context.Context, t *testing.T, n *node.Node, code string) (p admin.Problem, st admin.Status) {
+func problemOf(ctx context.Context, t *testing.T, n *node.Node, code string) (p api.Problem, st api.Status) {
 	t.Helper()
 	until(ctx, t, code, func() bool {
 		st, _ = n.Status(ctx)
-		i := slices.IndexFunc(st.Problems, func(p admin.Problem) bool { return p.Code == code })
+		i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == code })
 		if i >= 0 {
 			p = st.Problems[i]
 		}
@@ -75,7 +76,7 @@ func TestRemoveARunningBot(t *testing.T) {
 	l.Kill("node3")
 	until(ctx, t, "both bots are connected", connections(l, 2))
 
-	if err := api.RemoveBot(ctx, "musik"); !errors.Is(err, admin.ErrUnknownBot) {
+	if err := api.RemoveBot(ctx, "musik"); !errors.Is(err, errs.ErrUnknownBot) {
 		t.Errorf("a wrong name: %v", err)
 	}
 	must(t, api.RemoveBot(ctx, "music"))
@@ -134,7 +135,7 @@ func TestABotThatNoNodeRuns(t *testing.T) {
 	api := apiOf(t, one)
 	must(t, api.RemoveBot(ctx, "music"))
 	until(ctx, t, "health", func() bool { st, _ := one.Status(ctx); return st.Health == "ok" })
-	if err := api.AddBot(ctx, "music"); !errors.Is(err, admin.ErrUnknownBot) {
+	if err := api.AddBot(ctx, "music"); !errors.Is(err, errs.ErrUnknownBot) {
 		t.Errorf("a bot that isn't in the settings: %v", err)
 	}
 }
@@ -143,11 +144,11 @@ func TestABotThatNoNodeRuns(t *testing.T) {
 func TestShardsOfABotThatWasAddedAgain(t *testing.T) {
 	t.Parallel()
 	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) { withMusic(o).Seed.Shards = "manual" })
-	api := apiOf(t, l.Node("node1"))
-	api.Bot = "music"
-	must(t, api.RemoveBot(ctx, "music"))
-	must(t, api.AddBot(ctx, "music"))
-	_, err := api.ConnectShard(ctx, "0", admin.ConnectRequest{Of: 1})
+	client := apiOf(t, l.Node("node1"))
+	client.Bot = "music"
+	must(t, client.RemoveBot(ctx, "music"))
+	must(t, client.AddBot(ctx, "music"))
+	_, err := client.ConnectShard(ctx, "0", api.ConnectRequest{Of: 1})
 	must(t, err)
 	until(ctx, t, "both bots are connected", connections(l, 2))
 }
@@ -161,32 +162,32 @@ func TestRemovedBotComesBackOnlyWithAToken(t *testing.T) {
 			music.Token = ""
 		}
 	})
-	api := apiOf(t, l.Node("node1"))
-	api.Bot = "music"
-	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	client := apiOf(t, l.Node("node1"))
+	client.Bot = "music"
+	must(t, client.SetBotToken(ctx, l.Discord().Token()))
 	sealed = true
 	l.Kill("node1")
 	must(t, l.Restart(ctx, "node1"))
 	must(t, l.WaitSettled(ctx))
 	one := l.Node("node1")
-	api = apiOf(t, one)
-	api.Bot = "music"
+	client = apiOf(t, one)
+	client.Bot = "music"
 	var file bytes.Buffer
 	must(t, one.Admin().Backups.SaveSnapshot(ctx, &file))
 	restore := func() error {
-		_, err := one.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), admin.RestoreOptions{})
+		_, err := one.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{})
 		return err
 	}
-	must(t, api.RemoveBot(ctx, "music"))
+	must(t, client.RemoveBot(ctx, "music"))
 	until(ctx, t, "the bot is off Discord", connections(l, 1))
-	for what, err := range map[string]error{"add": api.AddBot(ctx, "music"), "restore": restore()} {
-		if !errors.Is(err, admin.ErrRefused) || !strings.Contains(admin.Hint(err), "bot-token set --bot music") {
+	for what, err := range map[string]error{"add": client.AddBot(ctx, "music"), "restore": restore()} {
+		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "bot-token set --bot music") {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	must(t, api.SetBotToken(ctx, l.Discord().Token()))
-	must(t, api.DropBotToken(ctx))
-	must(t, api.SetBotToken(ctx, l.Discord().Token()))
+	must(t, client.SetBotToken(ctx, l.Discord().Token()))
+	must(t, client.DropBotToken(ctx))
+	must(t, client.SetBotToken(ctx, l.Discord().Token()))
 	must(t, restore())
 	until(ctx, t, "both bots are ready", func() bool {
 		st, _ := one.Status(ctx)

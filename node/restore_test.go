@@ -13,11 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/lab"
@@ -51,13 +53,13 @@ func tuned(t *testing.T, dir string, tune func(string, *node.Options), ids ...st
 // joined is tuned at the moment when the last node has joined.
 func joined(t *testing.T, dir string, tune func(string, *node.Options), ids ...string) (*lab.Lab, context.Context) {
 	t.Helper()
-	return launched(t, lab.Options{Dir: dir, Tune: tune, Logger: newSink(t).logger}, ids...)
+	return launched(t, lab.Options{Dir: dir, Tune: tune, Logger: logtest.New(t).Logger}, ids...)
 }
 
 // logged is cluster with a log of all nodes.
-func logged(t *testing.T, s *sink, ids ...string) (*lab.Lab, context.Context) {
+func logged(t *testing.T, s *logtest.Sink, ids ...string) (*lab.Lab, context.Context) {
 	t.Helper()
-	l, ctx := launched(t, lab.Options{Logger: s.logger}, ids...)
+	l, ctx := launched(t, lab.Options{Logger: s.Logger}, ids...)
 	must(t, l.WaitSettled(ctx))
 	return l, ctx
 }
@@ -216,7 +218,7 @@ func TestRestore(t *testing.T) {
 			}
 		})
 	}
-	res, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{ClusterID: before.cluster})
+	res, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{ClusterID: before.cluster})
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
 	stop()
@@ -283,7 +285,7 @@ func TestRestoreOntoAnotherCluster(t *testing.T) {
 	file := save(t, ctx, old.Node("joe"))
 	file2 := file
 	for range 2 { // two generations in the old cluster, and a long log
-		_, err := old.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file2), admin.RestoreOptions{})
+		_, err := old.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file2), api.RestoreOptions{})
 		must(t, err)
 		must(t, old.WaitSettled(ctx))
 		file2 = save(t, ctx, old.Node("joe"))
@@ -295,7 +297,7 @@ func TestRestoreOntoAnotherCluster(t *testing.T) {
 
 	l, ctx := cluster(t, "anna", "bert", "carl")
 	fresh := look(l.Node("anna"))
-	res, err := l.Node("anna").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{})
+	res, err := l.Node("anna").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
 	if got := look(l.Node("bert")); got.cluster != fresh.cluster || got.nodes != 3 || got.generation != 4 || res.Generation != 4 {
@@ -319,13 +321,13 @@ func TestRestoreRefuses(t *testing.T) {
 	before := look(n)
 	for what, c := range map[string]struct {
 		file []byte
-		o    admin.RestoreOptions
+		o    api.RestoreOptions
 		want error
 	}{
-		"a flipped bit":   {bad, admin.RestoreOptions{}, admin.ErrBadRequest},
-		"half a file":     {file[:len(file)/2], admin.RestoreOptions{}, admin.ErrBadRequest},
-		"another file":    {[]byte("hello"), admin.RestoreOptions{}, admin.ErrBadRequest},
-		"another cluster": {file, admin.RestoreOptions{ClusterID: "nope"}, admin.ErrRefused},
+		"a flipped bit":   {bad, api.RestoreOptions{}, errs.ErrBadRequest},
+		"half a file":     {file[:len(file)/2], api.RestoreOptions{}, errs.ErrBadRequest},
+		"another file":    {[]byte("hello"), api.RestoreOptions{}, errs.ErrBadRequest},
+		"another cluster": {file, api.RestoreOptions{ClusterID: "nope"}, errs.ErrRefused},
 	} {
 		if _, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(c.file), c.o); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", what, err, c.want)
@@ -342,7 +344,7 @@ func TestRestoreKeepsSessions(t *testing.T) {
 	l, ctx := cluster(t, "joe", "mike", "robert")
 	file := save(t, ctx, l.Node("mike"))
 	say(t, ctx, l, "one")
-	_, err := l.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{KeepSessions: true})
+	_, err := l.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{KeepSessions: true})
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
 	say(t, ctx, l, "two")
@@ -425,9 +427,9 @@ func TestEncryptedBackups(t *testing.T) {
 	if bytes.Contains(file.Bytes(), []byte("BNSNAP")) || !bytes.Contains(file.Bytes(), []byte("epoch 1")) {
 		t.Error("the backup is in clear, or doesn't say that it isn't")
 	}
-	_, err := b.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), admin.RestoreOptions{})
-	if !errors.Is(err, admin.ErrRefused) || !strings.Contains(admin.Hint(err), "--key-file") {
-		t.Errorf("another cluster's backup: %v (%s)", err, admin.Hint(err))
+	_, err := b.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{})
+	if !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "--key-file") {
+		t.Errorf("another cluster's backup: %v (%s)", err, errs.Hint(err))
 	}
 	text, err := a.Node("joe").Keys().BackupKey()
 	must(t, err)
@@ -447,13 +449,27 @@ func TestEncryptedBackups(t *testing.T) {
 		file []byte
 	}{{b, "mike", plain.Bytes()}, {a, "joe", file.Bytes()}} {
 		epoch := c.l.Node(c.id).Keys().TLS().Authorities[0].Fingerprint
-		_, err := c.l.Node(c.id).Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(c.file), admin.RestoreOptions{})
+		_, err := c.l.Node(c.id).Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(c.file), api.RestoreOptions{})
 		must(t, err)
 		if got := value(t, c.l, "looked-for"); string(got) != "1" {
 			t.Errorf("%s has %q", c.id, got)
 		}
 		if now := c.l.Node(c.id).Keys().TLS(); len(now.Members) != 1 || now.Members[0].ID != c.id || now.Authorities[0].Fingerprint != epoch {
 			t.Errorf("%s: its certificates are of the backup: %+v", c.id, now)
+		}
+	}
+}
+
+// TestRestoreRightAfterTheJoins: nothing that a restore depends on changes by itself any
+// more once the nodes of a new cluster have joined.
+func TestRestoreRightAfterTheJoins(t *testing.T) {
+	t.Parallel()
+	old, ctx := cluster(t, "joe")
+	file := save(t, ctx, old.Node("joe"))
+	for _, secured := range []bool{false, true} {
+		l, ctx := joined(t, "", func(_ string, o *node.Options) { o.ClusterTLS = secured }, "anna", "bert")
+		if _, err := l.Node("bert").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{}); err != nil {
+			t.Errorf("with TLS %v: %v", secured, err)
 		}
 	}
 }

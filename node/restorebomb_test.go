@@ -12,8 +12,9 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node/backup"
 )
 
@@ -64,17 +65,17 @@ func TestBombIsRefused(t *testing.T) {
 
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20)) // as GOMEMLIMIT does
 	begun := time.Now()
-	_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(bad), admin.RestoreOptions{})
-	if !errors.Is(err, admin.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || admin.Hint(err) == "" {
-		t.Errorf("%v (%s)", err, admin.Hint(err))
+	_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(bad), api.RestoreOptions{})
+	if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || errs.Hint(err) == "" {
+		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}
 	t.Logf("refused after %v: %v", time.Since(begun).Round(time.Millisecond), err)
-	if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, admin.ErrRefused) {
+	if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, errs.ErrRefused) {
 		t.Errorf("inspected: %v", err)
 	}
 	if got := value(t, l, "bomb"); len(got) != 256<<10 {
 		t.Errorf("%d bytes are left", len(got))
 	}
-	_, err = l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{})
+	_, err = l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
 	must(t, err)
 }

@@ -14,8 +14,9 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -48,7 +49,7 @@ func watchIndexes(ctx context.Context, l *lab.Lab) (end func() []string) {
 			last := uint64(0)
 			for ctx.Err() == nil {
 				changed := l.Node(id).Changed()
-				var d admin.Digest
+				var d api.Digest
 				d.AppliedIndex = l.Node(id).View(func(s *fsm.State) { d.Digest = s.Digest().String() })
 				mu.Lock()
 				if had, ok := digests[d.AppliedIndex]; ok && had != d.Digest {
@@ -92,15 +93,15 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 	id, err := l.WaitLeader(ctx)
 	must(t, err)
 	n := l.Node(id)
-	api := apiOf(t, n)
+	client := apiOf(t, n)
 	for _, name := range []string{"first", "ops"} {
-		k, err := api.CreateAdminToken(ctx, name, fsm.AdminAll, 0)
+		k, err := client.CreateAdminToken(ctx, name, fsm.AdminAll, 0)
 		must(t, err)
-		api.Token = cmp.Or(api.Token, k.Token)
+		client.Token = cmp.Or(client.Token, k.Token)
 	}
 	file := save(t, ctx, n)
 	for what, change := range map[string]func() error{
-		"a token is revoked": func() error { return api.RevokeAdminToken(ctx, "ops") },
+		"a token is revoked": func() error { return client.RevokeAdminToken(ctx, "ops") },
 		"keys are rotated":   func() error { return n.Keys().RotateTLS(ctx) },
 	} {
 		var changed error
@@ -108,18 +109,18 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 			changed = change()
 			return nil
 		}
-		_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{})
+		_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
 		must(t, changed)
-		if !errors.Is(err, admin.ErrNotReady) || look(n).generation != 1 {
+		if !errors.Is(err, errs.ErrNotReady) || look(n).generation != 1 {
 			t.Errorf("%s: %v, generation %d", what, err, look(n).generation)
 		}
 	}
-	for errors.Is(err, admin.ErrNotReady) || look(n).generation == 1 { // the rotation goes on for a moment
+	for errors.Is(err, errs.ErrNotReady) || look(n).generation == 1 { // the rotation goes on for a moment
 		must(t, ctx.Err())
-		_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{})
+		_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
 	}
 	must(t, err)
-	if got, err := api.AdminTokens(ctx); err != nil || len(got) != 1 || got[0].Name != "first" {
+	if got, err := client.AdminTokens(ctx); err != nil || len(got) != 1 || got[0].Name != "first" {
 		t.Errorf("the revoked token is back: %+v, %v", got, err)
 	}
 	must(t, l.WaitSettled(ctx))
@@ -139,7 +140,7 @@ func TestStopWaitsForARestore(t *testing.T) {
 	_, err = n.Admin().Backups.RestoreSnapshot(ctx, io.MultiReader(bytes.NewReader(file), &atEnd{func() {
 		go func() { stopped <- l.Stop(ctx, id) }()
 		time.Sleep(20 * time.Millisecond)
-	}}), admin.RestoreOptions{})
+	}}), api.RestoreOptions{})
 	must(t, err)
 	must(t, <-stopped)
 	must(t, l.Restart(ctx, id))

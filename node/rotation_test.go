@@ -98,7 +98,7 @@ func TestARotationWithComersAndGoers(t *testing.T) {
 	for _, id := range l.Living() {
 		until(ctx, t, "the end at "+id, rotated(l.Node(id), 2))
 	}
-	if err := l.TryJoin(ctx, "node5", old); err == nil || !strings.Contains(err.Error(), "made before `botnode tls rotate`") {
+	if err := l.TryJoin(ctx, "node5", old); err == nil || !strings.Contains(err.Error(), "created before `botnode tls rotate`") {
 		t.Errorf("a token of before the rotation: %v", err)
 	}
 	made := joinToken(ctx, t, l.Node("node1"), time.Hour)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/crontab"
+	"github.com/botnode/botnode/internal/author/crontab"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/lab"

@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/node/lab"
 )
 
@@ -19,7 +20,7 @@ func layout(ctx context.Context, t *testing.T, l *lab.Lab, want int) {
 	t.Helper()
 	until(ctx, t, "the shards are ready", func() bool {
 		all := shards(ctx, t, l)
-		return len(all) == want && !slices.ContainsFunc(all, func(sh admin.Shard) bool { return sh.State != "ready" || sh.Total != want })
+		return len(all) == want && !slices.ContainsFunc(all, func(sh api.Shard) bool { return sh.State != "ready" || sh.Total != want })
 	})
 	must(t, l.WaitSettled(ctx))
 }
@@ -28,7 +29,7 @@ func layout(ctx context.Context, t *testing.T, l *lab.Lab, want int) {
 // that the status names helps, be it beside the sessions that the bot has, or in their place.
 func TestTooManyGuilds(t *testing.T) {
 	t.Parallel()
-	l, ctx := greeter(t, newSink(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
+	l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
 	must(t, l.WaitSettled(ctx))
 	invite := func(guilds int) {
 		for range guilds {
@@ -43,7 +44,7 @@ func TestTooManyGuilds(t *testing.T) {
 		t.Errorf("%+v, %v after %v", sh, err, time.Since(begun))
 	}
 	problem(ctx, t, l, "successor_refused", "4011", "`botnode reshard --to 2`")
-	if _, err := ops.Reshard(ctx, "default", admin.ReshardRequest{To: 2}); err != nil {
+	if _, err := ops.Reshard(ctx, "default", api.ReshardRequest{To: 2}); err != nil {
 		t.Fatal(err)
 	}
 	layout(ctx, t, l, 2)
@@ -63,13 +64,13 @@ func TestTooManyGuilds(t *testing.T) {
 // TestRestoredNumberOfShards: a backup is older than the number of shards that Discord takes.
 func TestRestoredNumberOfShards(t *testing.T) {
 	t.Parallel()
-	l, ctx := greeter(t, newSink(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
+	l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
 	must(t, l.WaitSettled(ctx))
 	file := save(t, ctx, l.Node("joe"))
 	for range 2 {
 		l.Discord().AddGuild(3)
 	}
-	_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
+	_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
 	must(t, err)
 	problem(ctx, t, l, "bot_refused", "4011", "`botnode config set shards=2`")
 	configure(ctx, t, l, func(c *fsm.Config) { c.Shards = "2" })

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node"
@@ -27,7 +27,7 @@ func TestStatusWithoutAMajority(t *testing.T) {
 	for _, id := range gone {
 		l.Kill(id)
 	}
-	var st admin.Status
+	var st api.Status
 	until(ctx, t, "the node has no leader", func() bool {
 		st, err = l.Node(left).Status(ctx)
 		must(t, err)
@@ -102,12 +102,12 @@ func TestAVoterOnAThinLineIsNoReserve(t *testing.T) {
 	slow := someFollower(t, ctx, l).Self().ID
 	_, leader, _ := l.Leader()
 	other := slices.DeleteFunc(l.Living(), func(id string) bool { return id == slow || id == leader.Self().ID })[0]
-	var st admin.Status
-	look := func() admin.Node {
+	var st api.Status
+	look := func() api.Node {
 		var err error
 		st, err = l.Node(other).Status(ctx)
 		must(t, err)
-		return st.Nodes[slices.IndexFunc(st.Nodes, func(n admin.Node) bool { return n.ID == slow })]
+		return st.Nodes[slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.ID == slow })]
 	}
 	lines[slow].slow.Store(true)
 	for i := range 40 {
@@ -118,8 +118,8 @@ func TestAVoterOnAThinLineIsNoReserve(t *testing.T) {
 		must(t, err)
 	}
 	until(ctx, t, "the voter lags", func() bool { return look().Lagging })
-	told := slices.ContainsFunc(st.Problems, func(p admin.Problem) bool {
-		return p.Code == "node_behind" && strings.Contains(p.Message, slow+" is no reserve")
+	told := slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
+		return p.Code == "node_behind" && strings.Contains(p.Message, slow+" is lagging")
 	})
 	if !told || st.Health == "ok" {
 		t.Errorf("health %s, problems %+v", st.Health, st.Problems)
@@ -129,7 +129,7 @@ func TestAVoterOnAThinLineIsNoReserve(t *testing.T) {
 
 	l.Kill(slow)
 	killed := time.Now()
-	var n admin.Node
+	var n api.Node
 	until(ctx, t, "the last contact is two seconds ago", func() bool {
 		n = look()
 		return n.LastContactMS > 2000

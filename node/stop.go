@@ -27,13 +27,13 @@ func (n *Node) StopWith(ctx context.Context, between func()) error {
 	n.stopOnce.Do(func() {
 		hand, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
 		defer cancel()
-		n.gate.Close(hand)
+		n.member.StopAdmitting(hand)
 		n.backups.Finish(hand)
-		n.leaver.HandOver(ctx, hand)
+		n.member.HandOver(ctx, hand)
 		between()
 		n.bots.Finish(hand)
 		if err := n.raft.Load().Rest(hand); err != nil {
-			n.log.Debug("no snapshot at the end", zap.Error(err)) // the next start takes longer
+			n.log.Debug("failed to take a snapshot at shutdown", zap.Error(err)) // the next start takes longer
 		}
 		n.stopErr = n.end()
 	})
@@ -63,5 +63,5 @@ func (n *Node) Sever() {
 func (n *Node) end() error {
 	n.cancel()
 	n.wg.Wait()
-	return n.unwind()
+	return n.cleanups.Run()
 }

@@ -5,27 +5,28 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/node/history"
-	"github.com/botnode/botnode/node/stories"
+	"github.com/botnode/botnode/node/report"
+	"github.com/botnode/botnode/node/why"
 )
 
 // openStories opens the node's store of stories. It is closed after all that records.
 func (n *Node) openStories() {
 	o := story.Options{
-		Limits: *n.o.Stories, Folder: story.Dir(filepath.Join(n.o.DataDir, stories.Folder)),
+		Limits: *n.o.Stories, Folder: story.Dir(filepath.Join(n.o.DataDir, why.StoriesDir)),
 		Cipher: n.dataKey.AEAD("stories"), Node: n.o.ID, Version: n.o.Version, Log: n.log,
 	}
 	if n.o.Memory != nil {
 		o.Folder = n.o.Memory.stories
 	}
 	if n.ClusterID() != "" {
-		if o.Ran = history.LastAnswered(n.o.stateDir()); o.Ran.IsZero() {
+		o.Ran = report.LastAnswered(n.o.stateDir())
+		if o.Ran.IsZero() {
 			o.Ran = time.Unix(0, 0) // at some time
 		}
 	}
-	n.stories = stories.Open(o, n.Replica, n.peers)
+	n.stories = why.OpenStories(o, n.Replica, n.peers)
 	n.record = n.stories.Recorder()
-	n.acquired("stories", func() error {
+	n.cleanups.Add("stories", func() error {
 		n.stories.Close(n.killed)
 		return nil
 	})
@@ -35,4 +36,4 @@ func (n *Node) openStories() {
 func (n *Node) Recorder() story.Recorder { return n.record }
 
 // Stories returns the node's stories, and its search of the cluster's.
-func (n *Node) Stories() *stories.Stories { return n.stories }
+func (n *Node) Stories() *why.Stories { return n.stories }

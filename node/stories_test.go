@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node"
-	"github.com/botnode/botnode/node/stories"
+	"github.com/botnode/botnode/node/why"
 )
 
 // storyUser is nobody in the simulated Discord, so the test's records are the only ones.
@@ -24,19 +24,19 @@ func recordRun(n *node.Node, bot string, pos uint64) {
 }
 
 // searched waits for a search from which no nodes but the given ones are missing.
-func searched(ctx context.Context, t *testing.T, n *node.Node, q story.Query, missing ...string) (f stories.Found) {
+func searched(ctx context.Context, t *testing.T, n *node.Node, q story.Query, missing ...string) (f why.Found) {
 	t.Helper()
 	q.User = storyUser
 	until(ctx, t, "the nodes answer", func() bool {
 		var err error
 		f, err = n.Stories().Search(ctx, q)
-		is := func(m stories.Missing, id string) bool { return m.Node == id }
+		is := func(m why.MissingNode, id string) bool { return m.Node == id }
 		return err == nil && slices.EqualFunc(f.Missing, missing, is)
 	})
 	return f
 }
 
-func expectRecorders(t *testing.T, f stories.Found, want ...string) {
+func expectRecorders(t *testing.T, f why.Found, want ...string) {
 	t.Helper()
 	var got []string
 	for _, r := range f.Records {
@@ -47,7 +47,7 @@ func expectRecorders(t *testing.T, f stories.Found, want ...string) {
 	}
 }
 
-func hasGap(f stories.Found, id string, cause story.Cause) bool {
+func hasGap(f why.Found, id string, cause story.Cause) bool {
 	return slices.ContainsFunc(f.Gaps, func(g story.Gap) bool { return g.Node == id && g.Cause == cause })
 }
 
@@ -56,7 +56,7 @@ func TestStoriesOfAllNodes(t *testing.T) {
 	off := false
 	l, ctx := secureLabOf(t, 3, func(_ string, o *node.Options) {
 		if off {
-			o.Stories = new(stories.Limits)
+			o.Stories = new(story.Limits)
 		}
 	})
 	one := l.Node("node1")

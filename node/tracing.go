@@ -17,8 +17,8 @@ func (n *Node) openTracing() {
 	switch {
 	case err == nil:
 		n.record = tracer
-		n.acquired("tracing", tracer.Close)
+		n.cleanups.Add("tracing", tracer.Close)
 	case !errors.Is(err, tracing.ErrOff):
-		n.log.Warn("this node sends no spans", zap.String("code", "tracing_off"), zap.Error(err))
+		n.log.Warn("tracing is disabled on this node", zap.String("code", "tracing_off"), zap.Error(err))
 	}
 }

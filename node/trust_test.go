@@ -12,10 +12,10 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/transport"
@@ -124,7 +124,7 @@ func TestClusterWithTLSSurvivesItsLeaderAndARotation(t *testing.T) {
 	if s := n.Keys().TLS(); s.Epoch != 1 || s.Next != 2 {
 		t.Errorf("it didn't wait: %+v", s)
 	}
-	if err := n.Keys().RotateTLS(ctx); !errors.Is(err, admin.ErrRefused) {
+	if err := n.Keys().RotateTLS(ctx); !errors.Is(err, errs.ErrRefused) {
 		t.Errorf("a second rotation: %v", err)
 	}
 	put(ctx, t, l, "c")
@@ -182,11 +182,11 @@ func TestWhoMayJoin(t *testing.T) {
 		id, token string
 		words     string
 	}{
-		"no token":                         {"a", "", "need a join token"},
+		"no token":                         {"a", "", "a join token is required"},
 		"no token at all":                  {"a", "x", "not a join token"},
-		"a revoked token":                  {"a", revoked, "unknown, wrong, or has expired"},
-		"another secret":                   {"a", forged, "unknown, wrong, or has expired"},
-		"another cluster's token":          {"a", foreign, "of another cluster"},
+		"a revoked token":                  {"a", revoked, "invalid or has expired"},
+		"another secret":                   {"a", forged, "invalid or has expired"},
+		"another cluster's token":          {"a", foreign, "for another cluster"},
 		"the id of a node that is up":      {"node2", good, "is up"},
 		"the id of the node that is asked": {"node1", good, "already in use"},
 	} {
@@ -251,7 +251,7 @@ func TestALiveNodeIsRemovedByForceAlone(t *testing.T) {
 	if victim == leader {
 		victim = name(1)
 	}
-	if err := n.Admin().Nodes.RemoveNode(ctx, victim, false); !errors.Is(err, admin.ErrRefused) || !strings.Contains(err.Error(), "is up") {
+	if err := n.Admin().Nodes.RemoveNode(ctx, victim, false); !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "is still up") {
 		t.Errorf("without force: %v", err)
 	}
 	if err := n.Admin().Nodes.RemoveNode(ctx, victim, true); err != nil {

@@ -2,24 +2,15 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
-	"github.com/botnode/botnode/node/claim"
-	"github.com/botnode/botnode/node/found"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/shardops"
-	"github.com/botnode/botnode/node/statehash"
-	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/transport"
 )
@@ -97,16 +88,16 @@ type backupView struct{ n *Node }
 var _ backup.Node = backupView{}
 
 // Voter implements backup.Node, as do the methods that follow.
-func (v backupView) Voter() bool { return v.n.peers.Votes() }
+func (v backupView) Voter() bool { return v.n.peers.IsVoter() }
 
 // Establish sets the cluster up.
-func (v backupView) Establish(term uint64) bool { return v.n.leader.SetUp(v.n.ctx, term) }
+func (v backupView) Establish(term uint64) bool { return v.n.member.Leader().SetUp(v.n.ctx, term) }
 
 // KnownRules returns the newest rules that all nodes know.
-func (v backupView) KnownRules() (uint64, bool) { return v.n.leader.KnownRules() }
+func (v backupView) KnownRules() (uint64, bool) { return v.n.member.Leader().KnownRules() }
 
 // RulesLimit returns the newest rules that no node holds back.
-func (v backupView) RulesLimit() uint64 { return v.n.leader.RulesLimit() }
+func (v backupView) RulesLimit() uint64 { return v.n.member.Leader().RulesLimit() }
 
 // Accounts returns the bots of this node's program, as its settings and tokens have them.
 func (v backupView) Accounts() map[string]backup.Account {
@@ -127,41 +118,12 @@ func (v backupView) Addrs() (addrs []string) {
 
 // ClusterAt asks a node of any cluster for that cluster's id.
 func (v backupView) ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error) {
-	return v.n.claims.ClusterAt(ctx, addr, useTLS)
+	return v.n.member.ClusterAt(ctx, addr, useTLS)
 }
 
-// electionTime is longer than an election takes while a majority is up.
-const electionTime = 4 * time.Second
-
-// Lead makes this node the leader, and returns its term once it is
-// established.
-func (v backupView) Lead(ctx context.Context) (term uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
-	defer cancel()
-	for {
-		if err := v.n.AwaitLeader(ctx); err != nil {
-			return 0, err
-		}
-		r := v.n.raft.Load()
-		if r.Leader().ID != v.n.o.ID {
-			if _, err := v.n.peers.AskLeader(ctx, peers.Request{Kind: "transfer", ID: v.n.o.ID}); err != nil {
-				v.n.log.Info("leadership has not come here yet", zap.Error(err))
-			}
-		}
-		once, done := context.WithTimeout(ctx, electionTime)
-		err := pause.Until(once, func() bool {
-			var ok bool
-			term, ok = v.n.established()
-			return ok
-		})
-		done()
-		if err == nil {
-			return term, nil
-		}
-		if ctx.Err() != nil {
-			return 0, fmt.Errorf("%w: this node has not become the leader, which a restore needs", admin.ErrNoQuorum)
-		}
-	}
+// Lead makes this node the leader, and returns its term.
+func (v backupView) Lead(ctx context.Context) (uint64, error) {
+	return v.n.member.Leader().Acquire(ctx)
 }
 
 // shardsView is what package shardops sees of the node.
@@ -172,31 +134,3 @@ type shardsView struct {
 }
 
 var _ shardops.Node = shardsView{}
-
-// claimView is what claims see of the node.
-type claimView struct {
-	*peers.Peers
-	*found.Founding
-	*shard.Manager
-}
-
-var _ claim.Node = claimView{}
-
-// hashView is how package statehash reaches the other nodes.
-type hashView struct {
-	*consensus.Raft
-	peers *peers.Peers
-	own   func(index uint64) statehash.Answer
-}
-
-var _ statehash.Node = hashView{}
-
-// DigestAt asks a node for its digest at a hash point.
-func (v hashView) DigestAt(ctx context.Context, id string, index uint64) (statehash.Answer, error) {
-	if id == v.ID() {
-		return v.own(index), nil
-	}
-	addr, _ := v.peers.Reach(id)
-	a, err := v.peers.Ask(ctx, addr, peers.Request{Kind: "hash", Index: index})
-	return statehash.Answer{Digest: a.Hash, Newest: a.Index}, err
-}

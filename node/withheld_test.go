@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 )
 
 // TestIntentIsTakenAway: the bot goes on with the others, says which handlers lack what, and gets the intent back.
@@ -24,7 +25,7 @@ func TestIntentIsTakenAway(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			log := newSink(t)
+			log := logtest.New(t)
 			l, _ := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2}, discord.EventMessageCreate, all)
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // two sessions are replaced in turn
 			defer cancel()
@@ -43,7 +44,7 @@ func TestIntentIsTakenAway(t *testing.T) {
 			problem(ctx, t, l, "intents_withheld", "message_content for handler greet", "Message Content Intent",
 				"`botnode config set intents=default,guild_members,-message_content`")
 			until(ctx, t, "the log says what the status does", func() bool {
-				return slices.ContainsFunc(log.since(0), func(line map[string]any) bool {
+				return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
 					return line["code"] == "intents_withheld" &&
 						strings.Contains(fmt.Sprint(line["problem"]), "handler greet")
 				})
@@ -59,7 +60,7 @@ func TestIntentIsTakenAway(t *testing.T) {
 			until(ctx, t, "the intent is back", func() bool {
 				st, err := l.Node("joe").Status(ctx)
 				return err == nil && having(all) == 2 &&
-					!slices.ContainsFunc(st.Problems, func(p admin.Problem) bool {
+					!slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
 						return p.Code == "intents_withheld"
 					})
 			})

@@ -15,10 +15,10 @@ import (
 // other guild for an invitation. So READY waits until Discord has listed all of them to the cluster.
 var (
 	// errNoSelf means that the bot has had no READY of its own yet.
-	errNoSelf = errors.New("the bot has no session of its own yet; connect again in a while")
+	errNoSelf = errors.New("the bot has not connected to Discord yet; reconnect later")
 	// errNoSession means that a shard that may share guilds with the client has no session now. The guilds
 	// of its last session are known.
-	errNoSession = errors.New("a shard of the bot has no session")
+	errNoSession = errors.New("one of the bot's shards has no gateway session")
 )
 
 // awaitBot waits until the cache has the bot's own user, which READY carries, and the guilds of every
@@ -31,26 +31,27 @@ func (c *conn) awaitBot(ctx context.Context, sess *session) *ending {
 		err = errNoSelf
 		c.s.o.Backend.View(func(st *fsm.State) {
 			if b := st.Bot(sess.client.Bot); b != nil && len(b.Cache().Self()) > 0 {
-				err = lacking(b, &sess.filter)
+				err = whyNotReady(b, &sess.filter)
 			}
 		})
 		return err
 	})
 	if err != nil && !errors.Is(err, errNoSession) {
-		return elsewhere(err.Error())
+		return reconnectElsewhere(err.Error())
 	}
 	return nil
 }
 
-// lacking returns why a session can't begin yet, or nil.
-func lacking(b *fsm.Bot, f *filter) (err error) {
+// whyNotReady returns why a session can't begin yet, or nil.
+func whyNotReady(b *fsm.Bot, f *filter) (err error) {
 	for _, sh := range b.Shards() {
 		if sh.Parked || !sh.Key.Shares(uint32(f.shard), uint32(f.shards)) {
 			continue
 		}
 		switch {
 		case sh.Sessions == 0:
-			return fmt.Errorf("shard %d of the bot has had no session yet, and its guilds aren't known; connect again in a while", sh.Key.Index)
+			return fmt.Errorf("shard %d of the bot has not connected to Discord yet, so its guilds are unknown; "+
+				"reconnect later", sh.Key.Index)
 		case sh.SID == "":
 			err = errNoSession
 		}

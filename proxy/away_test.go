@@ -167,7 +167,7 @@ func TestAnotherKeysSession(t *testing.T) {
 	c.event(discord.EventMessageCreate)
 	thief.b = &bed{key: rest}
 	thief.identify(0, "")
-	if code, reason := thief.closed(); code != 4004 || reason != "the client key has no right to events" {
+	if code, reason := thief.closed(); code != 4004 || reason != `the client key lacks the "events" right` {
 		t.Errorf("a key without the right: %d %s", code, reason)
 	}
 }

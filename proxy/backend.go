@@ -11,10 +11,10 @@ import (
 )
 
 // ErrLeaving is wrapped by those errors of Backend.Serving that waiting won't fix: the node is drained or is stopping.
-var ErrLeaving = errors.New("this node is leaving")
+var ErrLeaving = errors.New("this node no longer accepts proxy clients")
 
 // ErrIntentRefused is wrapped by the error of Backend.FollowIntents if Discord refuses a privileged intent.
-var ErrIntentRefused = errors.New("discord refuses an intent")
+var ErrIntentRefused = errors.New("discord rejected an intent")
 
 // Replica is the node's copy of the cluster's state; see package replica.
 type Replica interface {

@@ -49,7 +49,7 @@ func (c *conn) sendGuilds() {
 		}
 		for n < burstSize && b.sent < len(b.guilds) && c.over == nil {
 			if time.Now().After(b.until) {
-				c.end(dropped("READY and the guilds were not read in time; connect again"))
+				c.end(dropped("timed out waiting for the client to read READY and the guilds; reconnect"))
 				return
 			}
 			guild := b.guilds[b.sent]
@@ -126,7 +126,8 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 func fewMembers(ca *cache.Cache, guild discord.Snowflake) bool {
 	n := 0
 	for range ca.GuildMembers(guild) {
-		if n++; n > mostInBurst {
+		n++
+		if n > mostInBurst {
 			return false
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 )
 
 // wait bounds every wait of these tests.
@@ -125,7 +125,7 @@ func (c *client) counts(m *message) {
 		return
 	case m.T == discord.EventReady:
 		want = 1
-	case m.T == discord.EventResumed, consumer.ForRequester(m.T) && !c.catchesUp:
+	case m.T == discord.EventResumed, controller.ForRequester(m.T) && !c.catchesUp:
 		want = c.seq
 	}
 	if *m.S != want {

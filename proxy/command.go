@@ -37,7 +37,7 @@ func (c *conn) enqueue(do command) {
 	select {
 	case c.cmds <- do:
 	default:
-		c.end(closing(discord.CloseRateLimited, "too many payloads wait for Discord"))
+		c.end(closing(discord.CloseRateLimited, "too many of this client's payloads are waiting to be sent to Discord"))
 	}
 }
 
@@ -46,8 +46,9 @@ func (c *conn) do(do command) {
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
-			c.log.Error("a gateway client's command panicked", zap.String("code", "proxy_panic"), zap.Any("panic", p))
-			c.stop(dropped("internal error; connect again"))
+			c.log.Error("panic while handling a gateway client's command",
+				zap.String("code", "proxy_panic"), zap.Any("panic", p))
+			c.stop(dropped("internal error; reconnect"))
 		}
 	}()
 	do(ctx)
@@ -56,7 +57,7 @@ func (c *conn) do(do command) {
 // command carries out what a client with a session asks for.
 func (c *conn) command(f frame) {
 	if len(f.d) == 0 || f.d[0] != '{' {
-		c.end(closing(discord.CloseDecodeError, "the d of this opcode is an object"))
+		c.end(closing(discord.CloseDecodeError, "invalid payload: field \"d\" must be an object for this opcode"))
 		return
 	}
 	bot := c.sess.client.Bot
@@ -64,24 +65,25 @@ func (c *conn) command(f frame) {
 	case discord.OpPresenceUpdate:
 		f.d = activitiesOf(f.d)
 		if discord.CheckPresence(f.d) != nil {
-			c.end(closing(discord.CloseDecodeError, "a presence has a status and a list of activities"))
+			c.end(closing(discord.CloseDecodeError, "invalid presence: expected a status and a list of activities"))
 			return
 		}
 		pair := []int64{int64(c.sess.shard), int64(c.sess.shards)}
-		c.present(func(ctx context.Context) { c.setPresence(ctx, bot, pair, f.d) })
+		c.updatePresence(func(ctx context.Context) { c.setPresence(ctx, bot, pair, f.d) })
 	case discord.OpRequestGuildMembers:
 		c.requestMembers(f.d)
 	default:
 		d, ok := reencode(f.op, f.d)
 		if !ok {
-			c.end(closing(discord.CloseDecodeError, "the d of this opcode lacks a field, or has one of a wrong type"))
+			c.end(closing(discord.CloseDecodeError,
+				"invalid payload: a field in \"d\" is missing or has the wrong type"))
 			return
 		}
 		f.d = d
 		guilds := guildsOf(f.d)
 		guilds = slices.DeleteFunc(guilds, func(g discord.Snowflake) bool { return g == 0 || !c.sess.owns(g) })
 		if len(guilds) > 0 && (f.op != discord.OpVoiceStateUpdate || !c.isStandby()) {
-			c.enqueue(func(ctx context.Context) { c.speak(ctx, bot, f, guilds) })
+			c.enqueue(func(ctx context.Context) { c.sendByGuild(ctx, bot, f, guilds) })
 		}
 	}
 }
@@ -153,8 +155,8 @@ func snowflakes(val []byte) []discord.Snowflake {
 	return ids
 }
 
-// speak sends a payload on the connections of the shards that have its guilds.
-func (c *conn) speak(ctx context.Context, bot string, f frame, guilds []discord.Snowflake) {
+// sendByGuild sends a payload on the connections of the shards that have its guilds.
+func (c *conn) sendByGuild(ctx context.Context, bot string, f frame, guilds []discord.Snowflake) {
 	layout := c.layout(bot)
 	parts := make(map[int][]discord.Snowflake)
 	var order []int
@@ -171,15 +173,15 @@ func (c *conn) speak(ctx context.Context, bot string, f frame, guilds []discord.
 			ids, _ := json.Marshal(parts[i]) // ids always marshal
 			d = jsonscan.Merge(nil, d, append(append([]byte(`{"guild_ids":`), ids...), '}'), nil)
 		}
-		c.say(ctx, bot, i, f.op, d)
+		c.sendOnShard(ctx, bot, i, f.op, d)
 	}
 }
 
-// say sends a payload on a shard's connection. If that fails the payload is lost, as when a direct
+// sendOnShard sends a payload on a shard's connection. If that fails the payload is lost, as when a direct
 // connection to Discord breaks.
-func (c *conn) say(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) {
+func (c *conn) sendOnShard(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) {
 	if err := c.s.o.Backend.Speak(ctx, bot, shard, op, d); err != nil {
-		c.log.Warn("a client's payload was not sent to Discord", zap.String("code", "proxy_not_sent"),
+		c.log.Warn("failed to forward a client's payload to Discord", zap.String("code", "proxy_not_sent"),
 			zap.Stringer("op", op), zap.Int("shard", shard), zap.Error(err))
 	}
 }

@@ -45,7 +45,7 @@ func (s *Server) newPacker(name string) (packer, error) {
 	case "zstd-stream":
 		return &zstdPacker{streams: s.zstd}, nil
 	}
-	return nil, fmt.Errorf("compress=%.20q is not known here: leave it out, or use zlib-stream or zstd-stream", name)
+	return nil, fmt.Errorf("unsupported compress=%.20q: omit it, or use zlib-stream or zstd-stream", name)
 }
 
 // keepBytes is the largest buffer that is reused for the next message.

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 )
 
 // Intervals and timeouts of a connection.
@@ -42,11 +42,11 @@ type conn struct {
 	self    string // the address that the client used, for resume_gateway_url
 	direct  string // the same for a worker
 	addr    string // the client's address, for limits
-	seat    *seat
+	slot    *slot
 	log     *zap.Logger
 
-	stream     atomic.Pointer[consumer.Stream] // of a client that catches up
-	supervised atomic.Bool                     // it is a worker's, which can't go on at another node
+	stream     atomic.Pointer[controller.Stream] // of a client that catches up
+	supervised atomic.Bool                       // it is a worker's, which can't go on at another node
 
 	inbox   chan input
 	results chan func()
@@ -111,7 +111,8 @@ func (c *conn) loop() {
 	c.until = time.NewTimer(c.s.o.times.identify)
 	defer c.until.Stop()
 	first := c.beforeHello()
-	c.payload(discord.OpHello, fmt.Sprintf(`{"heartbeat_interval":%d,"_trace":["botnode"]}`, heartbeatInterval.Milliseconds()))
+	c.payload(discord.OpHello, fmt.Sprintf(`{"heartbeat_interval":%d,"_trace":["botnode"]}`,
+		heartbeatInterval.Milliseconds()))
 	if first != nil && c.over == nil {
 		c.take(*first)
 	}
@@ -129,7 +130,7 @@ func (c *conn) loop() {
 			c.end(e)
 		case <-c.until.C:
 			if c.phase == waiting {
-				c.end(closing(discord.CloseSessionTimedOut, "no IDENTIFY or RESUME came in time"))
+				c.end(closing(discord.CloseSessionTimedOut, "timed out waiting for IDENTIFY or RESUME"))
 			}
 		case <-wake:
 		}
@@ -161,9 +162,9 @@ func (c *conn) take(in input) {
 // recovered confines a panic to this connection, which it ends.
 func (c *conn) recovered() {
 	if p := recover(); p != nil {
-		c.log.Error("a gateway client's connection panicked", zap.String("code", "proxy_panic"),
+		c.log.Error("panic while serving a gateway client's connection", zap.String("code", "proxy_panic"),
 			zap.Any("panic", p), zap.ByteString("stack", debug.Stack()))
-		c.over = dropped("internal error; connect again")
+		c.over = dropped("internal error; reconnect")
 		c.forget() // an event may be half counted
 	}
 }
@@ -179,7 +180,7 @@ func (c *conn) stop(e *ending) {
 // end ends the connection, or only its session.
 func (c *conn) end(e *ending) {
 	switch {
-	case c.over != nil, e.of != nil && (c.sess == nil || e.of != &c.sess.follower), e.settled && !c.settled():
+	case c.over != nil, e.of != nil && (c.sess == nil || e.of != &c.sess.follower), e.settled && !c.established():
 	case e.retract:
 		c.forget()
 		c.payload(discord.OpInvalidSession, "false")
@@ -188,8 +189,8 @@ func (c *conn) end(e *ending) {
 	}
 }
 
-// settled reports whether the client has been sent READY or RESUMED.
-func (c *conn) settled() bool {
+// established reports whether the client has been sent READY or RESUMED.
+func (c *conn) established() bool {
 	return c.sess != nil && (c.phase == sending || c.phase == live && !c.sess.replay)
 }
 
@@ -204,15 +205,15 @@ func (c *conn) forget() {
 	}
 }
 
-// beside runs f in a goroutine, and then runs the function that f returns in the loop.
-func (c *conn) beside(f func(ctx context.Context) func()) {
+// runAsync runs f in a goroutine, and then runs the function that f returns in the loop.
+func (c *conn) runAsync(f func(ctx context.Context) func()) {
 	c.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(c.ctx, actTimeout)
 		defer cancel()
-		then := func() { c.end(dropped("internal error; connect again")) }
+		then := func() { c.end(dropped("internal error; reconnect")) }
 		defer func() {
 			if p := recover(); p != nil {
-				c.log.Error("a gateway client's request panicked", zap.String("code", "proxy_panic"),
+				c.log.Error("panic while handling a gateway client's request", zap.String("code", "proxy_panic"),
 					zap.Any("panic", p), zap.ByteString("stack", debug.Stack()))
 			}
 			select {
@@ -232,7 +233,7 @@ func (c *conn) handle(f frame) {
 	case discord.OpIdentify, discord.OpResume:
 		switch {
 		case c.phase != waiting:
-			c.end(closing(discord.CloseAlreadyAuthenticated, "there is a session on this connection already"))
+			c.end(closing(discord.CloseAlreadyAuthenticated, "this connection already has a session"))
 		case f.op == discord.OpIdentify:
 			c.identify(f.d)
 		default:
@@ -245,12 +246,12 @@ func (c *conn) handle(f frame) {
 			c.held = append(c.held, f) // bounded by the client's rate limit (maxSends)
 			return
 		case c.sess == nil:
-			c.end(closing(discord.CloseNotAuthenticated, "IDENTIFY or RESUME comes first"))
+			c.end(closing(discord.CloseNotAuthenticated, "not authenticated: send IDENTIFY or RESUME first"))
 			return
 		}
 		c.command(f)
 	default:
-		c.end(closing(discord.CloseUnknownOpcode, "this opcode is none that a client may send"))
+		c.end(closing(discord.CloseUnknownOpcode, "clients may not send this opcode"))
 	}
 }
 
@@ -258,7 +259,7 @@ func (c *conn) handle(f frame) {
 func (c *conn) beat(d []byte) {
 	c.payload(discord.OpHeartbeatACK, "null")
 	if c.sess != nil {
-		c.vouch(c.sess.client)
+		c.allowKeyless(c.sess.client)
 	}
 	if c.sess != nil && c.sess.stream == nil {
 		c.s.touches.add(c.sess.touched(d, c.s.o.Backend.Wall()))
@@ -299,8 +300,8 @@ func (c *conn) write(head []byte, b *body) {
 	}
 	p, err := c.pack.pack(head, b)
 	if err != nil {
-		c.log.Error("an event could not be compressed", zap.String("code", "proxy_compress"), zap.Error(err))
-		c.end(dropped("internal error; connect again"))
+		c.log.Error("failed to compress an event", zap.String("code", "proxy_compress"), zap.Error(err))
+		c.end(dropped("internal error; reconnect"))
 		return
 	}
 	kind := websocket.TextMessage
@@ -331,7 +332,7 @@ func (c *conn) batch(f func()) {
 func (c *conn) hangUp() {
 	e := c.over
 	if !e.quiet {
-		c.cork.hurry(closeTimeout)
+		c.cork.setTimeout(closeTimeout)
 		deadline := time.Now().Add(closeTimeout)
 		_ = c.ws.SetReadDeadline(deadline) // the reader waits for the client's answer
 		if e.first != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 )
 
 // catchesUp reports whether a client is a copy of a consumer. It has no session in the state, and can't resume.
@@ -34,7 +34,7 @@ func (c *conn) followIntents(client clients.Client, want *int64) *ending {
 		cp.Fail(err.Error())
 		return closing(discord.CloseDisallowedIntents, err.Error())
 	case err != nil:
-		return elsewhere(err.Error())
+		return reconnectElsewhere(err.Error())
 	}
 	return nil
 }
@@ -45,16 +45,16 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	if sess.client.Copy == 0 {
 		cp, err = c.s.host.Open(ctx, sess.client, sess.shard, sess.shards)
 	} else if cp == nil {
-		return closing(discord.CloseAuthenticationFailed, "this copy of the worker has ended")
+		return closing(discord.CloseAuthenticationFailed, "this worker process has been stopped")
 	}
 	if err != nil {
 		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
 	}
 	c.viewBot(sess, func(bot *fsm.Bot) {
-		sess.teller, b.application = bot.Teller(), bot.Application
+		sess.userShard, b.application = bot.Teller(), bot.Application
 		sess.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(bot.Cache().Self(), "id")))
 	})
-	id := consumer.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
+	id := controller.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
 	if sess.stream, b.frozen, err = cp.Begin(ctx, id); err != nil {
 		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
 	}
@@ -71,11 +71,11 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 func (c *conn) sendStream() <-chan struct{} {
 	items, wake, over := c.sess.stream.Take()
 	if over {
-		c.end(dropped("this client has been replaced or stopped"))
+		c.end(dropped("this client was stopped, or another client has taken over its events"))
 		return always
 	}
 	if c.status != nil {
-		c.present(c.status)
+		c.updatePresence(c.status)
 	}
 	if len(items) > 0 {
 		c.batch(func() {
@@ -87,7 +87,7 @@ func (c *conn) sendStream() <-chan struct{} {
 	return wake
 }
 
-func (c *conn) sendItem(it consumer.Item) {
+func (c *conn) sendItem(it controller.Item) {
 	if it.Entry == nil {
 		ping := strconv.AppendUint(nil, it.Ping, 10)
 		if c.ws.WriteControl(websocket.PingMessage, ping, time.Now().Add(writeTimeout)) != nil {
@@ -96,9 +96,10 @@ func (c *conn) sendItem(it consumer.Item) {
 		return
 	}
 	d, _ := c.sess.content(it.Entry)
-	if consumer.ForRequester(it.Type) {
+	if controller.ForRequester(it.Type) {
 		var mine bool
-		if d, mine = c.asked.answer(it.Type, d); !mine {
+		d, mine = c.asked.answer(it.Type, d)
+		if !mine {
 			return
 		}
 	}
@@ -109,8 +110,9 @@ func (c *conn) sendItem(it consumer.Item) {
 	c.dispatch(it.Type, c.sess.lastS, &body{d: d})
 }
 
-// present sets the presence. That of a copy waits until the copy has taken over: libraries identify with an empty one.
-func (c *conn) present(set command) {
+// updatePresence sets the presence. That of a copy waits until the copy has taken over: libraries identify with an
+// empty one.
+func (c *conn) updatePresence(set command) {
 	c.status = nil
 	if stream := c.stream.Load(); stream != nil {
 		if serves, _ := stream.Serves(); !serves {
@@ -147,7 +149,7 @@ func (s *Server) contact() error {
 		return err
 	}
 	if !s.o.Backend.Fresh() {
-		return errors.New("no leader has answered it of late")
+		return errors.New("this node has had no recent contact with the cluster's leader")
 	}
 	return nil
 }

@@ -90,8 +90,8 @@ func (c *corkConn) flush() error {
 	return err
 }
 
-// hurry sets the timeout of later writes.
-func (c *corkConn) hurry(timeout time.Duration) {
+// setTimeout sets the timeout of later writes.
+func (c *corkConn) setTimeout(timeout time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timeout = timeout

@@ -31,8 +31,8 @@ func closing(code discord.CloseCode, reason string) *ending {
 // and 1001 are never sent: some libraries take them for the session's end.
 func dropped(reason string) *ending { return closing(discord.CloseUnknownError, reason) }
 
-// elsewhere sends op 7: the client is to resume at another node.
-func elsewhere(reason string) *ending {
+// reconnectElsewhere sends op 7: the client is to resume at another node.
+func reconnectElsewhere(reason string) *ending {
 	e := dropped(reason)
 	e.first = appendPayload(nil, discord.OpReconnect, "null")
 	return e

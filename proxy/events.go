@@ -2,7 +2,7 @@ package proxy
 
 import (
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 )
 
 // sendEvents sends a page of the session's pending events, and returns a channel to wait on.
@@ -12,7 +12,7 @@ func (c *conn) sendEvents() <-chan struct{} {
 		return c.sendStream()
 	}
 	if s.replay && s.next > s.upTo {
-		if s.invented() {
+		if s.seqAhead() {
 			c.end(badSeq())
 			return always
 		}
@@ -46,7 +46,7 @@ func (c *conn) sendEvents() <-chan struct{} {
 			n += len(it.Raw)
 		}
 	})
-	c.tellPlace(s)
+	c.reportPosition(s)
 	return always
 }
 
@@ -59,7 +59,7 @@ func (c *conn) sendEvent(it *item) {
 	s := c.sess
 	event, b := it.Type, body{d: it.Raw, shared: &it.deflation}
 	switch {
-	case consumer.ForRequester(it.Type):
+	case controller.ForRequester(it.Type):
 		d, mine := c.asked.answer(it.Type, it.Raw)
 		if !mine {
 			return

@@ -105,7 +105,8 @@ func (s *Server) follow(bot string) *feed {
 func (s *Server) leave(f *feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f.users--; f.users == 0 {
+	f.users--
+	if f.users == 0 {
 		f.cancel()
 		delete(s.feeds, f.bot)
 	}
@@ -170,7 +171,7 @@ func (f *feed) read() bool {
 	}
 	f.scans = scans
 	if now != f.judged || replaced {
-		f.judge(replaced)
+		f.endStale(replaced)
 		f.judged = now
 	}
 	return f.take(entries)
@@ -184,16 +185,16 @@ func (f *feed) restart(next, generation uint64) {
 	f.broadcast()
 }
 
-// judge ends the connections that must stop; all of them if positions went back. It runs only when the
+// endStale ends the connections that must stop; all of them if positions went back. It runs only when the
 // sessions have changed or the state was replaced, so a later connection checks itself (conn.start).
-func (f *feed) judge(rewound bool) {
+func (f *feed) endStale(rewound bool) {
 	f.mu.Lock()
 	watched := slices.Collect(maps.Keys(f.followers))
 	f.mu.Unlock()
 	ends := make(map[*follower]*ending)
 	f.s.o.Backend.View(func(st *fsm.State) {
 		for _, w := range watched {
-			if e := w.judge(st, f.bot); e != nil {
+			if e := w.stopReason(st, f.bot); e != nil {
 				ends[w] = e
 			} else if rewound {
 				ends[w] = invalid()
@@ -205,23 +206,24 @@ func (f *feed) judge(rewound bool) {
 	}
 }
 
-// judge returns why a connection must stop, or nil.
-func (w *follower) judge(st *fsm.State, bot string) *ending {
+// stopReason returns why a connection must stop, or nil.
+func (w *follower) stopReason(st *fsm.State, bot string) *ending {
 	if st.Removed(bot) {
-		return closing(discord.CloseAuthenticationFailed, "the bot was removed, and the client key with it")
+		return closing(discord.CloseAuthenticationFailed, "the bot and its client keys were removed")
 	}
 	b := st.Bot(bot)
 	if b == nil || st.Generation != w.generation {
 		return invalid()
 	}
 	if k, ok := b.ClientKeyOf(w.key); !ok || !k.Rights.Has(fsm.RightEvents) {
-		return closing(discord.CloseAuthenticationFailed, "the client key was revoked, or has lost its right to events")
+		return closing(discord.CloseAuthenticationFailed,
+			`the client key was revoked, or no longer has the "events" right`)
 	}
 	switch cs, ok := b.ClientSession(w.sid); {
 	case !ok:
 		return invalid()
 	case cs.Attach != w.attach:
-		return dropped("the session goes on at another connection")
+		return dropped("the session was resumed on another connection")
 	}
 	return nil
 }
@@ -305,11 +307,13 @@ func (f *feed) lagging(w *follower, next uint64) (items []*item, lost bool) {
 	var entries []*fsm.Entry
 	var over *ending
 	f.s.o.Backend.View(func(st *fsm.State) {
-		if over = w.judge(st, f.bot); over != nil {
+		over = w.stopReason(st, f.bot)
+		if over != nil {
 			return
 		}
 		b := st.Bot(f.bot)
-		if lost = !b.HasFrom(next); !lost {
+		lost = !b.HasFrom(next)
+		if !lost {
 			entries = page(b, next)
 		}
 	})

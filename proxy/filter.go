@@ -13,8 +13,8 @@ type filter struct {
 	shard, shards int
 	intents       discord.Intents
 	self          discord.Snowflake // the bot's own user
-	// teller is the bot's shard from which USER_UPDATE is taken.
-	teller uint32
+	// userShard is the bot's shard from which USER_UPDATE is taken.
+	userShard uint32
 }
 
 // owns reports whether a guild's events (for guild 0, those without a guild) go to the session's shard
@@ -32,11 +32,11 @@ func (f *filter) passes(e *fsm.Entry) bool {
 	case fsm.EventTick, fsm.EventTimer:
 		return false
 	case discord.EventGuildMembersChunk, discord.EventRateLimited:
-		return false // see consumer.ForRequester
+		return false // see controller.ForRequester
 	case discord.EventUserUpdate:
 		// USER_UPDATE has no guild, but every session needs it to update its copy of the bot's user. So each session
 		// gets exactly one, whether Discord sends it on one shard or on all (which is undocumented).
-		return e.Shard.Index == f.teller
+		return e.Shard.Index == f.userShard
 	}
 	if !f.owns(e.Guild) {
 		return false

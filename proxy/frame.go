@@ -14,7 +14,7 @@ import (
 const maxFrame = 4096
 
 // errFrame means that a payload can't be read.
-var errFrame = errors.New("not a gateway payload")
+var errFrame = errors.New("invalid gateway payload")
 
 // frame is one payload that a client sent.
 type frame struct {

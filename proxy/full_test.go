@@ -27,7 +27,7 @@ func TestAFullKeyRefusesTheNewClient(t *testing.T) {
 	if m := late.next(); m.Op != discord.OpReconnect {
 		t.Errorf("the new client: %+v", m)
 	}
-	if code, reason := late.closed(); code != 4000 || !strings.Contains(reason, "2500 sessions in use") {
+	if code, reason := late.closed(); code != 4000 || !strings.Contains(reason, "2500 active sessions") {
 		t.Errorf("the new client is closed with %d %s", code, reason)
 	}
 	b.say(guildID(0), "still here")

@@ -22,49 +22,50 @@ var upgrader = websocket.Upgrader{
 func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	if !websocket.IsWebSocketUpgrade(r) {
 		w.Header().Set("Upgrade", "websocket")
-		http.Error(w, "this is a gateway: connect with a WebSocket; the REST API is under /api/v10/", http.StatusUpgradeRequired)
+		http.Error(w, "this is the gateway endpoint: connect with a WebSocket; the REST API is under /api/v10/",
+			http.StatusUpgradeRequired)
 		return
 	}
-	seat := s.door.enter(peer(r.RemoteAddr))
-	if seat == nil {
+	slot := s.admission.enter(peer(r.RemoteAddr))
+	if slot == nil {
 		w.Header().Set("Retry-After", "5")
-		http.Error(w, "too many connections that have not identified; try again in a while", http.StatusServiceUnavailable)
+		http.Error(w, "too many connections that have not identified; try again later", http.StatusServiceUnavailable)
 		return
 	}
 	if err := s.admits(r.Context()); err != nil {
-		s.door.leave(seat)
+		s.admission.leave(slot)
 		w.Header().Set("Retry-After", "1")
-		http.Error(w, "this node can't serve now: "+err.Error(), http.StatusServiceUnavailable)
+		http.Error(w, "this node is unavailable: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	version, packer, refusal := s.query(r)
 	cork := &corkWriter{ResponseWriter: w}
 	ws, err := upgrader.Upgrade(cork, r, nil)
 	if err != nil {
-		s.door.leave(seat)
+		s.admission.leave(slot)
 		return
 	}
 	c := &conn{
-		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, addr: seat.addr, seat: seat, log: s.log,
+		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, addr: slot.addr, slot: slot, log: s.log,
 		self: s.gatewayURL(r), direct: s.workerURL(r),
 		inbox: make(chan input, 8), results: make(chan func()), ends: make(chan *ending, 4),
 		done: make(chan struct{}), gone: make(chan struct{}), over: refusal,
 	}
 	ws.SetPongHandler(c.pong)
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
-	if !s.enlist(c) {
+	if !s.track(c) {
 		_ = ws.Close()
 		c.cancel()
-		s.door.leave(seat)
+		s.admission.leave(slot)
 		return
 	}
-	defer s.delist(c)
-	s.door.seated(seat, func() { c.stop(&ending{quiet: true}) })
+	defer s.untrack(c)
+	s.admission.onEvict(slot, func() { c.stop(&ending{quiet: true}) })
 	c.run()
 }
 
-// enlist registers a connection for Close to wait for. It returns false once the server is closing.
-func (s *Server) enlist(c *conn) bool {
+// track registers a connection for Close to wait for. It returns false once the server is closing.
+func (s *Server) track(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
@@ -75,8 +76,8 @@ func (s *Server) enlist(c *conn) bool {
 	return true
 }
 
-func (s *Server) delist(c *conn) {
-	s.door.leave(c.seat)
+func (s *Server) untrack(c *conn) {
+	s.admission.leave(c.slot)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
@@ -96,9 +97,10 @@ func (s *Server) query(r *http.Request) (version int, p packer, refusal *ending)
 	case err != nil:
 		return version, &plainPacker{}, closing(discord.CloseDecodeError, err.Error())
 	case version != 9 && version != 10:
-		return version, &plainPacker{}, closing(discord.CloseInvalidAPIVersion, "this gateway speaks v=10 and v=9")
+		return version, &plainPacker{}, closing(discord.CloseInvalidAPIVersion,
+			"unsupported gateway version: use v=10 or v=9")
 	case q.Get("encoding") != "" && q.Get("encoding") != "json":
-		return version, &plainPacker{}, closing(discord.CloseDecodeError, "this gateway speaks encoding=json only")
+		return version, &plainPacker{}, closing(discord.CloseDecodeError, "unsupported encoding: use encoding=json")
 	}
 	return version, p, nil
 }

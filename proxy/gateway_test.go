@@ -123,7 +123,7 @@ func TestRefusals(t *testing.T) {
 		want int
 		says string
 	}{
-		"a wrong token":           {[]string{identify(`{"token":"x.y.z","intents":0}`)}, 4004, "no client key"},
+		"a wrong token":           {[]string{identify(`{"token":"x.y.z","intents":0}`)}, 4004, "not a client key"},
 		"no token":                {[]string{identify(`{"intents":0}`)}, 4004, ""},
 		"a shard above":           {[]string{identify(`{"token":%q,"intents":0,"shard":[2,2]}`, b.key)}, 4010, ""},
 		"a shard of three":        {[]string{identify(`{"token":%q,"intents":0,"shard":[0,1,2]}`, b.key)}, 4010, ""},

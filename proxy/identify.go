@@ -12,9 +12,9 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/tries"
 	"github.com/botnode/botnode/proxy/clients"
 )
 
@@ -39,7 +39,7 @@ type identifyData struct {
 func (c *conn) identify(d []byte) {
 	var p identifyData
 	if json.Unmarshal(d, &p) != nil {
-		c.end(closing(discord.CloseDecodeError, "the d of IDENTIFY doesn't have the shape that it must have"))
+		c.end(closing(discord.CloseDecodeError, "malformed IDENTIFY payload"))
 		return
 	}
 	shard, shards, refusal := checkShard(p.Shard)
@@ -48,8 +48,8 @@ func (c *conn) identify(d []byte) {
 		return
 	}
 	c.phase = opening
-	c.s.door.busy(c.seat, true)
-	c.beside(func(ctx context.Context) func() {
+	c.s.admission.busy(c.slot, true)
+	c.runAsync(func(ctx context.Context) func() {
 		client, refusal := c.authenticate(ctx, p.Token)
 		if refusal != nil {
 			return c.refused(refusal)
@@ -66,7 +66,7 @@ func (c *conn) identify(d []byte) {
 		if refusal := c.awaitBot(ctx, sess); refusal != nil {
 			return c.refused(refusal)
 		}
-		if refusal := c.intend(ctx, sess, p.Intents); refusal != nil {
+		if refusal := c.grantIntents(ctx, sess, p.Intents); refusal != nil {
 			return c.refused(refusal)
 		}
 		c.awaitGuilds(ctx, sess)
@@ -78,7 +78,7 @@ func (c *conn) identify(d []byte) {
 func (c *conn) refused(e *ending) func() {
 	return func() {
 		c.phase, c.held = waiting, nil
-		c.s.door.busy(c.seat, false)
+		c.s.admission.busy(c.slot, false)
 		c.until.Reset(c.s.o.times.identify)
 		c.end(e)
 	}
@@ -92,40 +92,43 @@ func (c *conn) authenticate(ctx context.Context, token string) (clients.Client, 
 	}
 	var client clients.Client
 	known := false
-	may, err := c.s.keys.Surely(ctx, func() bool {
-		client, known = c.s.keys.Shown(token)
+	may, err := c.s.keys.CheckSynced(ctx, func() bool {
+		client, known = c.s.keys.Lookup(token)
 		return known && client.Rights.Has(fsm.RightEvents)
 	})
 	switch {
 	case may:
-		c.vouch(client)
+		c.allowKeyless(client)
 		return client, nil
 	case err != nil:
-		return clients.Client{}, elsewhere("this node doesn't know the client key, and no majority answers for it now; connect again")
+		return clients.Client{}, reconnectElsewhere(
+			"this node doesn't know the client key and can't reach a quorum to check it; reconnect")
 	}
 	_ = pause.For(ctx, c.s.attempts.wrong(c.addr, time.Now()))
 	if known {
-		return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the client key has no right to events")
+		return clients.Client{}, closing(discord.CloseAuthenticationFailed,
+			`the client key lacks the "events" right`)
 	}
-	return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the token is no client key of this cluster")
+	return clients.Client{}, closing(discord.CloseAuthenticationFailed, "the token is not a client key of this cluster")
 }
 
-// vouch allows the client's address to send the requests that libraries send without a key. A bot that has
+// allowKeyless allows the client's address to send the requests that libraries send without a key. A bot that has
 // just moved to this node may send nothing but answers to interactions.
-func (c *conn) vouch(client clients.Client) {
-	c.s.api.Vouch(tries.NetOf(c.ws.RemoteAddr().String()), client, time.Now())
+func (c *conn) allowKeyless(client clients.Client) {
+	c.s.api.AllowKeyless(authlimit.NetOf(c.ws.RemoteAddr().String()), client, time.Now())
 }
 
-// intend gives a session the intents that its client asks for, if the bot has them.
-func (c *conn) intend(ctx context.Context, sess *session, want *int64) (refusal *ending) {
-	_, err := c.s.keys.Surely(ctx, func() bool {
+// grantIntents gives a session the intents that its client asks for, if the bot has them.
+func (c *conn) grantIntents(ctx context.Context, sess *session, want *int64) (refusal *ending) {
+	_, err := c.s.keys.CheckSynced(ctx, func() bool {
 		var has discord.Intents
 		c.viewBot(sess, func(b *fsm.Bot) { has = discord.Intents(b.Config.Intents) })
 		sess.intents, refusal = checkIntents(want, has)
 		return refusal == nil
 	})
 	if err != nil {
-		return elsewhere("the bot lacks some of the intents as far as this node knows, and no majority answers for it now; connect again")
+		return reconnectElsewhere(
+			"can't check that the bot has the requested intents: this node can't reach a quorum; reconnect")
 	}
 	return refusal
 }
@@ -138,7 +141,7 @@ func (c *conn) awaitServing(ctx context.Context) *ending {
 		err = poll(ctx, c.s.o.times.serve, c.s.o.Backend.Serving)
 	}
 	if err != nil {
-		return elsewhere("this node can't serve now: " + err.Error())
+		return reconnectElsewhere("this node is unavailable: " + err.Error())
 	}
 	return nil
 }
@@ -167,7 +170,7 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 		c.start(sess, b, sending)
 		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
 			presence := firstPresence(p.Presence)
-			c.present(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, presence) })
+			c.updatePresence(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, presence) })
 		}
 	}
 }
@@ -176,7 +179,8 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 // events that the session wants only from the commit on.
 func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending {
 	cs := fsm.ClientSession{
-		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard), Shards: uint32(sess.shards), Intents: uint64(sess.intents),
+		SID: newSID(), Key: sess.client.Name, Shard: uint32(sess.shard),
+		Shards: uint32(sess.shards), Intents: uint64(sess.intents),
 		Node: c.s.o.Backend.Self(), Conn: rand.Uint64(), Until: c.s.o.Backend.Wall().Add(sessionLife).UnixMilli(),
 	}
 	var res fsm.Result
@@ -185,7 +189,7 @@ func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending
 		res, err = c.s.o.Backend.Apply(ctx, func(st *fsm.State) fsm.Command {
 			cmd := &fsm.OpenClient{Bot: sess.client.Bot, Session: cs}
 			if b := st.Bot(sess.client.Bot); b != nil {
-				cmd.Room, cmd.Gaps = room(b.Cache(), &sess.filter), b.OpenMark()
+				cmd.Room, cmd.Gaps = burstReserve(b.Cache(), &sess.filter), b.OpenMark()
 			}
 			return cmd
 		})
@@ -199,7 +203,7 @@ func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending
 	}
 	sess.sid, sess.attach = cs.SID, res.Version
 	if !c.begin(sess, b) {
-		return dropped("the session could not be begun; connect again")
+		return dropped("failed to start the session; reconnect")
 	}
 	return c.beginCounted(ctx, sess, b)
 }
@@ -215,15 +219,16 @@ func (c *conn) refusal(ctx context.Context, res fsm.Result, err error) *ending {
 	}
 	_ = pause.For(ctx, refusedWait)
 	if err != nil {
-		c.log.Warn("the cluster didn't answer for a client's session", zap.String("code", "proxy_no_answer"), zap.Error(err))
-		return elsewhere("the cluster didn't answer; connect again")
+		c.log.Warn("failed to commit a gateway client's session to the cluster",
+			zap.String("code", "proxy_no_answer"), zap.Error(err))
+		return reconnectElsewhere("the cluster didn't respond; reconnect")
 	}
-	return elsewhere("the cluster refused: " + res.Msg)
+	return reconnectElsewhere("the cluster rejected the session: " + res.Msg)
 }
 
-// room returns how many sequence numbers to reserve for a session's burst. It includes a margin, since
+// burstReserve returns how many sequence numbers to reserve for a session's burst. It includes a margin, since
 // guilds may arrive before the session is opened.
-func room(c *cache.Cache, f *filter) uint32 {
+func burstReserve(c *cache.Cache, f *filter) uint32 {
 	n := uint32(0)
 	c.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
 		if f.owns(guild) {
@@ -261,11 +266,12 @@ func (c *conn) begin(sess *session, burst *burst) (ok bool) {
 func (s *session) take(cs *fsm.ClientSession, b *fsm.Bot, generation uint64) {
 	s.generation = generation
 	s.base, s.first = cs.Base, int64(cs.First)-cs.Base
-	if s.counted = cs.Counted(); s.counted {
-		s.self, s.teller = cs.Self, cs.Teller
+	s.counted = cs.Counted()
+	if s.counted {
+		s.self, s.userShard = cs.Self, cs.Teller
 		return
 	}
-	s.teller = b.Teller()
+	s.userShard = b.Teller()
 	s.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
 }
 
@@ -279,7 +285,7 @@ func (c *conn) start(sess *session, b *burst, p phase) {
 	}
 	sess.touch = c.s.o.Backend.Wall()
 	c.sess, c.burst, c.phase = sess, b, p
-	c.s.door.recognise(c.seat)
+	c.s.admission.markIdentified(c.slot)
 	held := c.held
 	c.held = nil
 	for _, f := range held {
@@ -294,7 +300,7 @@ func (c *conn) followFeed(sess *session) {
 	sess.feed.add(&sess.follower)
 	c.s.o.Backend.View(func(st *fsm.State) {
 		// Another connection may have taken the session meanwhile, and the feed checks only at the next change.
-		if e := sess.judge(st, sess.client.Bot); e != nil {
+		if e := sess.stopReason(st, sess.client.Bot); e != nil {
 			sess.finish(e)
 		}
 	})

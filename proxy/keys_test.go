@@ -102,7 +102,7 @@ func (b *bed) rev() (rev uint64) {
 }
 
 // TestFloodOfWrongKeys: whoever shows keys that nobody has, from as many addresses as
-// he likes, makes the node ask no more often than clients.AskEvery, and a new key that comes
+// he likes, makes the node ask no more often than clients.SyncEvery, and a new key that comes
 // among them is taken.
 func TestFloodOfWrongKeys(t *testing.T) {
 	t.Parallel()
@@ -128,7 +128,7 @@ func TestFloodOfWrongKeys(t *testing.T) {
 	wg.Wait()
 	took, asked := time.Since(begun), n.asked.Load()
 	t.Logf("2000 requests, %d questions in %v", asked, took.Round(time.Millisecond))
-	if most := int64(took/clients.AskEvery) + 1; asked > most || asked == 0 {
+	if most := int64(took/clients.SyncEvery) + 1; asked > most || asked == 0 {
 		t.Errorf("%d questions in %v, at most %d may be", asked, took, most)
 	}
 }

@@ -83,7 +83,9 @@ func parseMemberRequest(d []byte) (r memberRequest, ok bool) {
 	if len(guilds) != 1 || users == nil && (len(query) == 0 || query[0] != '"') {
 		return r, false
 	}
-	r = memberRequest{guild: guilds[0], byID: users != nil, query: jsonscan.String(query), nonce: nonceOf(jsonscan.Get(d, "nonce"))}
+	r = memberRequest{
+		guild: guilds[0], byID: users != nil, query: jsonscan.String(query), nonce: nonceOf(jsonscan.Get(d, "nonce")),
+	}
 	r.users = snowflakes(users)
 	r.users = r.users[:min(len(r.users), mostFound)]
 	r.limit, _ = jsonscan.Int(jsonscan.Get(d, "limit"))
@@ -101,9 +103,9 @@ func nonceOf(val []byte) string {
 	return n
 }
 
-// ask returns the d of the op 8 for Discord. It has only parsed and permitted fields, since a payload that
+// payload returns the d of the op 8 for Discord. It has only parsed and permitted fields, since a payload that
 // Discord can't read ends the bot's own connection.
-func (r *memberRequest) ask(nonce string) []byte {
+func (r *memberRequest) payload(nonce string) []byte {
 	d := append([]byte(`{"guild_id":`), quoted(r.guild)...)
 	if r.byID {
 		ids, _ := json.Marshal(append([]discord.Snowflake{}, r.users...)) // ids always marshal
@@ -119,8 +121,8 @@ func (r *memberRequest) ask(nonce string) []byte {
 	return append(append(append(d, `,"nonce":"`...), nonce...), '"', '}')
 }
 
-// whole reports whether all members of the guild are asked for.
-func (r *memberRequest) whole() bool { return !r.byID && r.query == "" && r.limit == 0 }
+// wantsAll reports whether all members of the guild are asked for.
+func (r *memberRequest) wantsAll() bool { return !r.byID && r.query == "" && r.limit == 0 }
 
 // requestMembers answers an op 8 from the cache if the cache has the full answer, and else asks Discord.
 func (c *conn) requestMembers(d []byte) {
@@ -128,9 +130,10 @@ func (c *conn) requestMembers(d []byte) {
 	s := c.sess
 	switch {
 	case !ok:
-		c.end(closing(discord.CloseDecodeError, "op 8 needs a guild_id, and a query or user_ids"))
+		c.end(closing(discord.CloseDecodeError,
+			"op 8 (Request Guild Members) requires guild_id, and either query or user_ids"))
 		return
-	case !s.owns(r.guild), r.whole() && !s.intents.Has(discord.IntentGuildMembers):
+	case !s.owns(r.guild), r.wantsAll() && !s.intents.Has(discord.IntentGuildMembers):
 		return // Discord doesn't answer either
 	}
 	r.presences = r.presences && s.intents.Has(discord.IntentGuildPresences)
@@ -144,7 +147,7 @@ func (c *conn) requestMembers(d []byte) {
 		_, in = b.Cache().Home(r.guild)
 	})
 	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer.
-	if told && knows(frozen, &r) || !in && s.stream != nil {
+	if told && canAnswer(frozen, &r) || !in && s.stream != nil {
 		found, missing := find(frozen, &r)
 		c.answers = append(c.answers, &memberAnswer{
 			memberRequest: r, found: found, missing: missing,
@@ -165,7 +168,7 @@ func (c *conn) requestMembers(d []byte) {
 	c.asked[nonce] = r.nonce
 	bot := s.client.Bot
 	c.enqueue(func(ctx context.Context) {
-		c.say(ctx, bot, discord.ShardOf(r.guild, layout), discord.OpRequestGuildMembers, r.ask(nonce))
+		c.sendOnShard(ctx, bot, discord.ShardOf(r.guild, layout), discord.OpRequestGuildMembers, r.payload(nonce))
 	})
 }
 
@@ -179,8 +182,8 @@ func (c *conn) frozen(bot string) (frozen *cache.Cache, layout int) {
 	return frozen, layout
 }
 
-// knows reports whether a cache can fully answer a request, provided that the bot gets all member events.
-func knows(ca *cache.Cache, r *memberRequest) bool {
+// canAnswer reports whether a cache can fully answer a request, provided that the bot gets all member events.
+func canAnswer(ca *cache.Cache, r *memberRequest) bool {
 	if _, kept := ca.Count(cache.Presences); r.presences && !kept {
 		return false
 	}
@@ -230,7 +233,8 @@ func (c *conn) sendMembers() (more bool) {
 		c.sess.lastS++
 	}
 	c.dispatch(discord.EventGuildMembersChunk, c.sess.lastS, &body{d: d})
-	if a.sent++; a.sent == a.chunks {
+	a.sent++
+	if a.sent == a.chunks {
 		c.answers = c.answers[1:]
 	}
 	return len(c.answers) > 0
@@ -249,7 +253,7 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 		return found, missing
 	}
 	most := int(r.limit)
-	if !r.whole() && (r.limit <= 0 || r.limit > mostFound) {
+	if !r.wantsAll() && (r.limit <= 0 || r.limit > mostFound) {
 		most = mostFound
 	}
 	query := strings.ToLower(r.query)
@@ -257,7 +261,8 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 		if query != "" && !named(ca, id, member, query) {
 			continue
 		}
-		if found = append(found, id); len(found) == most {
+		found = append(found, id)
+		if len(found) == most {
 			break
 		}
 	}
@@ -267,7 +272,8 @@ func find(ca *cache.Cache, r *memberRequest) (found, missing []discord.Snowflake
 // named reports whether one of a member's names begins with prefix, which is in lower case.
 func named(ca *cache.Cache, id discord.Snowflake, member []byte, prefix string) bool {
 	user, _ := ca.User(id)
-	for _, name := range [][]byte{jsonscan.Get(user, "username"), jsonscan.Get(user, "global_name"), jsonscan.Get(member, "nick")} {
+	names := [][]byte{jsonscan.Get(user, "username"), jsonscan.Get(user, "global_name"), jsonscan.Get(member, "nick")}
+	for _, name := range names {
 		if strings.HasPrefix(strings.ToLower(jsonscan.String(name)), prefix) {
 			return true
 		}
@@ -282,12 +288,18 @@ func (r *memberRequest) chunk(ca *cache.Cache, part, missing []discord.Snowflake
 	d = strconv.AppendInt(d, int64(i), 10)
 	d = append(d, `,"chunk_count":`...)
 	d = strconv.AppendInt(d, int64(n), 10)
-	d = appendList(d, "members", part, func(id discord.Snowflake) ([]byte, bool) { return ca.MemberWithUser(r.guild, id) })
+	d = appendList(d, "members", part, func(id discord.Snowflake) ([]byte, bool) {
+		return ca.MemberWithUser(r.guild, id)
+	})
 	if r.presences {
-		d = appendList(d, "presences", part, func(id discord.Snowflake) ([]byte, bool) { return ca.Presence(r.guild, id) })
+		d = appendList(d, "presences", part, func(id discord.Snowflake) ([]byte, bool) {
+			return ca.Presence(r.guild, id)
+		})
 	}
 	if len(missing) > 0 && i == 0 {
-		d = appendList(d, "not_found", missing, func(id discord.Snowflake) ([]byte, bool) { return []byte(quoted(id)), true })
+		d = appendList(d, "not_found", missing, func(id discord.Snowflake) ([]byte, bool) {
+			return []byte(quoted(id)), true
+		})
 	}
 	if r.nonce != "" {
 		nonce, _ := json.Marshal(r.nonce) // a string always marshals

@@ -60,7 +60,7 @@ func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []
 			return
 		}
 		if err != nil {
-			c.log.Warn("a client's presence was not set", zap.String("code", "proxy_not_sent"), zap.Error(err))
+			c.log.Warn("failed to set a client's presence", zap.String("code", "proxy_not_sent"), zap.Error(err))
 			return
 		}
 	}

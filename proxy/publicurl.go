@@ -15,16 +15,16 @@ func PublicURL(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
-		return "", errors.New("an address such as wss://bots.example.org is wanted")
+		return "", errors.New("must be a URL such as wss://bots.example.org")
 	}
 	scheme, ok := map[string]string{"http": "ws", "ws": "ws", "https": "wss", "wss": "wss"}[strings.ToLower(u.Scheme)]
 	switch {
 	case !ok:
-		return "", errors.New("it begins with wss://, ws://, https:// or http://")
+		return "", errors.New("the URL must start with wss://, ws://, https:// or http://")
 	case u.User != nil:
-		return "", errors.New("it has no user and no password")
+		return "", errors.New("the URL must not contain a user name or password")
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		return "", errors.New("nothing follows the host: the proxy is at the root of it")
+		return "", errors.New("the URL must not have a path, query or fragment: the proxy is served at the root")
 	}
 	return scheme + "://" + u.Host, nil
 }
@@ -32,7 +32,7 @@ func PublicURL(text string) (string, error) {
 // gatewayURL returns the gateway's address for a client: the public address, or else the address at which
 // the client reached this node.
 func (s *Server) gatewayURL(r *http.Request) string {
-	if client, _ := s.keys.Shown(r.Header.Get("Authorization")); client.Copy != 0 {
+	if client, _ := s.keys.Lookup(r.Header.Get("Authorization")); client.Copy != 0 {
 		return s.workerURL(r)
 	}
 	if s.o.PublicURL != "" {

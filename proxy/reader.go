@@ -24,8 +24,8 @@ type sends struct {
 	n     int
 }
 
-// another reports whether the client may send one more.
-func (s *sends) another(now time.Time) bool {
+// allow reports whether the client may send one more.
+func (s *sends) allow(now time.Time) bool {
 	if now.Sub(s.since) >= sendWindow {
 		s.since, s.n = now, 0
 	}
@@ -45,12 +45,13 @@ func (c *conn) read() {
 		switch {
 		case err != nil:
 			in.end = readEnding(err)
-		case !count.another(time.Now()):
+		case !count.allow(time.Now()):
 			in.end = closing(discord.CloseRateLimited, "more than 120 payloads in 60 seconds")
 		default:
 			f, err := parseFrame(p)
 			if err != nil {
-				in.end = closing(discord.CloseDecodeError, "a payload is a JSON object with op and d, of 4096 bytes at most")
+				in.end = closing(discord.CloseDecodeError,
+					`a payload must be a JSON object of at most 4096 bytes, with the fields "op" and "d"`)
 			}
 			f.d = append([]byte(nil), f.d...) // buf is reused
 			in.frame = f
@@ -114,7 +115,7 @@ func readEnding(err error) *ending {
 	case errors.As(err, &frame):
 		return &ending{quiet: true, code: discord.CloseCode(frame.Code)}
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return dropped("no heartbeat came in time")
+		return dropped("timed out waiting for a heartbeat")
 	}
 	return &ending{quiet: true}
 }

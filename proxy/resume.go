@@ -21,12 +21,12 @@ type resumeData struct {
 func (c *conn) resume(d []byte) {
 	var p resumeData
 	if json.Unmarshal(d, &p) != nil {
-		c.end(closing(discord.CloseDecodeError, "the d of RESUME doesn't have the shape that it must have"))
+		c.end(closing(discord.CloseDecodeError, "malformed RESUME payload"))
 		return
 	}
 	c.phase = opening
-	c.s.door.busy(c.seat, true)
-	c.beside(func(ctx context.Context) func() {
+	c.s.admission.busy(c.slot, true)
+	c.runAsync(func(ctx context.Context) func() {
 		client, refusal := c.authenticate(ctx, p.Token)
 		if refusal != nil {
 			return c.refused(refusal)
@@ -82,13 +82,13 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 		}
 		return c.resumed(client, p, res.Version)
 	}
-	return nil, elsewhere("the session is being resumed on other connections; connect again")
+	return nil, reconnectElsewhere("the session is being resumed on other connections; reconnect")
 }
 
 // resumed returns an attached session, positioned where its client continues.
 func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*session, *ending) {
 	sess := &session{follower: follower{sid: p.SID, attach: attach}, client: client, replay: true, lastS: *p.Seq}
-	place := fsm.ResumeLost
+	outcome := fsm.ResumeLost
 	c.viewState(client.Bot, func(st *fsm.State, b *fsm.Bot) {
 		cs, ok := b.ClientSession(p.SID)
 		if !ok {
@@ -98,22 +98,22 @@ func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*se
 		sess.take(&cs, b, st.Generation)
 		sess.upTo = b.LastPos
 		if !sess.counted {
-			sess.next, place = b.ResumeClient(&cs, *p.Seq)
+			sess.next, outcome = b.ResumeClient(&cs, *p.Seq)
 			return
 		}
-		var at fsm.ClientPlace
-		at, place = b.ResumeCounted(&cs, *p.Seq)
+		var at fsm.ClientCursor
+		at, outcome = b.ResumeCounted(&cs, *p.Seq)
 		sess.next, sess.count = at.Pos+1, at.Number
 	})
 	switch {
-	case place == fsm.ResumeBadSeq:
+	case outcome == fsm.ResumeBadSeq:
 		return nil, badSeq()
-	case place == fsm.ResumeLost, sess.counted && !c.stepBack(sess):
+	case outcome == fsm.ResumeLost, sess.counted && !c.rewind(sess):
 		return nil, invalid()
 	}
 	return sess, nil
 }
 
 func badSeq() *ending {
-	return closing(discord.CloseInvalidSeq, "the session has no event of that number")
+	return closing(discord.CloseInvalidSeq, "invalid sequence number for this session")
 }

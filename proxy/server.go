@@ -13,12 +13,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/httppeers"
+	"github.com/botnode/botnode/internal/connlimit"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/proxy/api"
 	"github.com/botnode/botnode/proxy/clients"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -49,7 +49,7 @@ type Options struct {
 
 // ErrInsecureBind refuses a proxy that other hosts can reach without TLS, which would expose the client keys in
 // transit.
-var ErrInsecureBind = errors.New("refusing to serve the proxy beyond loopback without TLS")
+var ErrInsecureBind = errors.New("refusing to serve the proxy on a non-loopback address without TLS")
 
 // Limits for unauthenticated peers.
 const (
@@ -69,18 +69,18 @@ type Server struct {
 	o      Options
 	log    *zap.Logger
 	http   *http.Server
-	peers  *httppeers.Peers
+	peers  *connlimit.Limiter
 	api    *api.Handler
 	keys   *clients.Keys
-	host   *consumer.Host
+	host   *controller.Host
 	ctx    context.Context // ends with the server
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the accept loop and the goroutines that all connections share
 
-	door     door
-	attempts attempts
-	touches  toucher
-	zstd     *zstdStreams
+	admission admission
+	attempts  attempts
+	touches   toucher
+	zstd      *zstdStreams
 
 	serving sync.WaitGroup // gateway connections
 
@@ -93,7 +93,7 @@ type Server struct {
 // New starts a server.
 func New(o Options) (*Server, error) {
 	if o.Listener == nil && o.Local == nil || o.Backend == nil {
-		return nil, errors.New("proxy: a server needs a listener and a backend")
+		return nil, errors.New("proxy: Options.Listener and Options.Backend are required")
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
@@ -102,7 +102,7 @@ func New(o Options) (*Server, error) {
 		o.times = usualTimes
 	}
 	s := &Server{
-		o: o, log: o.Logger, peers: httppeers.New(maxPeers, maxSilent),
+		o: o, log: o.Logger, peers: connlimit.New(maxPeers, maxSilent),
 		conns: make(map[*conn]struct{}), feeds: make(map[string]*feed),
 	}
 	var err error
@@ -111,7 +111,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.keys = clients.New(s.ctx, o.Backend)
-	s.host = consumer.New(consumer.Options{
+	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		Stories: o.Stories, Logger: s.log,
 	})
@@ -120,7 +120,7 @@ func New(o Options) (*Server, error) {
 	})
 	s.http = &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes,
-		ConnState: s.peers.State, ConnContext: httppeers.Conn,
+		ConnState: s.peers.State, ConnContext: connlimit.Conn,
 		ErrorLog: zap.NewStdLog(o.Logger.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 	}
 	s.startTouches()
@@ -163,7 +163,7 @@ func (s *Server) Close() error {
 	s.host.Close()
 	s.cancel()
 	err := s.shutdown(s.o.times.finish)
-	s.api.GiveUp()
+	s.api.CancelWaiting()
 	if err != nil { // some requests still wait for rate limits
 		err = s.shutdown(breakTimeout)
 	}
@@ -188,7 +188,7 @@ func (s *Server) Abort() {
 	}
 	s.serving.Wait()
 	s.cancel()
-	s.api.GiveUp()
+	s.api.CancelWaiting()
 	_ = s.http.Close()
 	s.wg.Wait()
 }
@@ -202,7 +202,7 @@ func (s *Server) shutdown(d time.Duration) error {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.peers.Spoke(r.Context())
+	s.peers.MarkActive(r.Context())
 	if r.ContentLength != 0 {
 		// Without a deadline, net/http would read the rest of the body after the answer for an unbounded
 		// time. If the deadline passes, the connection is closed.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // trip is a way to Discord that ends here.

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
-	"github.com/botnode/botnode/proxy/consumer"
+	"github.com/botnode/botnode/worker/controller"
 )
 
 // sessionLife is how long a session without a heartbeat can be resumed.
@@ -25,7 +25,7 @@ type session struct {
 	counter
 	client clients.Client
 	feed   *feed
-	stream *consumer.Stream // takes the place of the feed and the follower, for a client that catches up
+	stream *controller.Stream // takes the place of the feed and the follower, for a client that catches up
 
 	base   int64
 	first  int64  // a client with a lower number is still in the burst
@@ -51,7 +51,7 @@ func checkShard(pair []int64) (shard, shards uint32, refusal *ending) {
 	}
 	const most = 1 << 20 // no bot has as many guilds
 	if len(pair) != 2 || pair[0] < 0 || pair[0] >= pair[1] || pair[1] > most {
-		return 0, 0, closing(discord.CloseInvalidShard, "shard is [i, n] with 0 <= i < n")
+		return 0, 0, closing(discord.CloseInvalidShard, "shard must be [id, count] with 0 <= id < count")
 	}
 	return uint32(pair[0]), uint32(pair[1]), nil
 }
@@ -59,7 +59,7 @@ func checkShard(pair []int64) (shard, shards uint32, refusal *ending) {
 // checkIntents compares what a client wants with what the bot itself is sent.
 func checkIntents(want *int64, has discord.Intents) (discord.Intents, *ending) {
 	if want == nil || *want < 0 {
-		return 0, closing(discord.CloseInvalidIntents, "intents are a number of 0 or more")
+		return 0, closing(discord.CloseInvalidIntents, "intents must be a non-negative number")
 	}
 	in := discord.Intents(*want)
 	missing := in &^ has
@@ -67,9 +67,10 @@ func checkIntents(want *int64, has discord.Intents) (discord.Intents, *ending) {
 	case missing == 0:
 		return in, nil
 	case missing&discord.IntentsPrivileged != 0:
-		return 0, closing(discord.CloseDisallowedIntents, fmt.Sprintf("the bot's own session has not: %v", missing&discord.IntentsPrivileged))
+		return 0, closing(discord.CloseDisallowedIntents,
+			fmt.Sprintf("the bot's Discord session lacks intents: %v", missing&discord.IntentsPrivileged))
 	}
-	return 0, closing(discord.CloseInvalidIntents, fmt.Sprintf("the bot's own session has not: %v", missing))
+	return 0, closing(discord.CloseInvalidIntents, fmt.Sprintf("the bot's Discord session lacks intents: %v", missing))
 }
 
 // seq returns the sequence number of a position. In a counted session it is valid only for the position of
@@ -85,7 +86,7 @@ func (s *session) touched(d []byte, now time.Time) *touch {
 	}
 	s.touch = now
 	if s.counted {
-		return s.place()
+		return s.position()
 	}
 	t := &touch{bot: s.client.Bot, sid: s.sid, attach: s.attach, until: now.Add(sessionLife).UnixMilli()}
 	if n, ok := jsonscan.Int(d); ok && n > 0 && n <= s.lastS && !s.replay {

@@ -28,13 +28,13 @@ func TestResumeAt(t *testing.T) {
 		for name, tc := range map[string]struct {
 			s, through, confirmed int64
 			next                  int64
-			verdict               fsm.ResumePlace
+			verdict               fsm.ResumeResult
 		}{
-			"all was read":               {last, 0, 0, last + 1, fsm.ResumeGoesOn},
-			"the oldest comes next":      {first - 1, 0, 0, first, fsm.ResumeGoesOn},
+			"all was read":               {last, 0, 0, last + 1, fsm.ResumeOK},
+			"the oldest comes next":      {first - 1, 0, 0, first, fsm.ResumeOK},
 			"the one before it is gone":  {first - 2, 0, 0, 0, fsm.ResumeLost},
-			"what is gone was confirmed": {first - 2, first + 1, first - 2, first + 2, fsm.ResumeGoesOn},
-			"what is there was, too":     {first, first + 1, first, first + 1, fsm.ResumeGoesOn},
+			"what is gone was confirmed": {first - 2, first + 1, first - 2, first + 2, fsm.ResumeOK},
+			"what is there was, too":     {first, first + 1, first, first + 1, fsm.ResumeOK},
 			"not all of it was":          {first - 5, first - 3, first - 5, 0, fsm.ResumeLost},
 			"more was confirmed before":  {first - 3, first + 1, first - 2, 0, fsm.ResumeLost},
 			"in the middle of the begin": {1, 0, 0, 0, fsm.ResumeLost},
@@ -44,7 +44,7 @@ func TestResumeAt(t *testing.T) {
 		} {
 			cs.Seq, cs.Through = tc.confirmed, tc.through
 			next, verdict := bot.ResumeClient(&cs, tc.s)
-			if verdict != tc.verdict || verdict == fsm.ResumeGoesOn && int64(next)-cs.Base != tc.next {
+			if verdict != tc.verdict || verdict == fsm.ResumeOK && int64(next)-cs.Base != tc.next {
 				t.Errorf("%s: %d, %d", name, int64(next)-cs.Base, verdict)
 			}
 		}
@@ -126,14 +126,14 @@ func TestSends(t *testing.T) {
 	var s sends
 	now := time.Unix(1000, 0)
 	for i := range maxSends {
-		if !s.another(now) {
+		if !s.allow(now) {
 			t.Fatalf("%d are too many", i+1)
 		}
 	}
-	if s.another(now.Add(sendWindow - 1)) {
+	if s.allow(now.Add(sendWindow - 1)) {
 		t.Error("one too many")
 	}
-	if !s.another(now.Add(sendWindow)) {
+	if !s.allow(now.Add(sendWindow)) {
 		t.Error("the next minute")
 	}
 }

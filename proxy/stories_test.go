@@ -156,6 +156,6 @@ func TestStoryOfAnEventThatKills(t *testing.T) {
 		e = c.gets("active", "run INTERACTION_CREATE")
 	}
 	// Discord has refused the repeated answers, which is no failure.
-	const tail = " | its process ended: signal: killed | POST /interactions/{id}/{token}/callback "
+	const tail = " | the worker's process ended: signal: killed | POST /interactions/{id}/{token}/callback "
 	b.wantStory(5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
 }

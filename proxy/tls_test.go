@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/internal/certfile"
-	"github.com/botnode/botnode/internal/certfile/certtest"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/certtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestTLS: the proxy speaks TLS, HTTP/1.1 alone, and tells its clients so.

@@ -48,7 +48,7 @@ func (s *Server) startTouches() {
 			for {
 				select {
 				case t := <-s.touches.queue:
-					s.tell(t)
+					s.reportTouch(t)
 				case <-s.ctx.Done():
 					return
 				}
@@ -57,24 +57,26 @@ func (s *Server) startTouches() {
 	}
 }
 
-func (s *Server) tell(t *touch) {
+func (s *Server) reportTouch(t *touch) {
 	ctx, cancel := context.WithTimeout(s.ctx, touchTimeout)
 	defer cancel()
 	// The result is ignored: the feed sees in the state whether this connection still has the session.
 	_, _ = s.o.Backend.Apply(ctx, func(*fsm.State) fsm.Command {
-		return &fsm.TouchClient{Bot: t.bot, SID: t.sid, Attach: t.attach, Seq: t.seq, Through: t.through, Until: t.until}
+		return &fsm.TouchClient{
+			Bot: t.bot, SID: t.sid, Attach: t.attach, Seq: t.seq, Through: t.through, Until: t.until,
+		}
 	})
 }
 
 // endSession tells the cluster that the client has closed its session for good, or else reports the
-// session's place, so that a RESUME needs only the journal after it.
+// session's position, so that a RESUME needs only the journal after it.
 func (c *conn) endSession(e *ending) {
 	switch {
 	case c.sess == nil, c.sess.stream != nil:
 		return
 	case !e.quiet || !e.code.EndsSession():
 		if c.sess.counted {
-			c.s.touches.add(c.sess.place())
+			c.s.touches.add(c.sess.position())
 		}
 		return
 	}

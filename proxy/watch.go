@@ -8,24 +8,24 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// lookEvery is how often the server checks whether this node may serve. patience is how long the node may
+// checkEvery is how often the server checks whether this node may serve. patience is how long the node may
 // be unable to before its clients are sent away.
 const (
-	lookEvery = pause.Beat
-	patience  = 1500 * time.Millisecond
+	checkEvery = pause.Beat
+	patience   = 1500 * time.Millisecond
 )
 
 // watch sends the clients away while this node may not serve them.
 func (s *Server) watch() {
 	var since time.Time // when the node became unable to serve; zero while it can
-	pause.Every(s.ctx, lookEvery, func(now time.Time) {
+	pause.Every(s.ctx, checkEvery, func(now time.Time) {
 		switch err := s.o.Backend.Serving(); {
 		case err == nil:
 			since = time.Time{}
 		case since.IsZero() && !errors.Is(err, ErrLeaving):
 			since = now
 		case now.Sub(since) >= patience: // true at once with ErrLeaving, where since stays zero
-			s.sendAway("this node can't serve now: "+err.Error(), true)
+			s.askToReconnect("this node is unavailable: "+err.Error(), true)
 		}
 	})
 }
@@ -37,16 +37,16 @@ func (s *Server) admits(ctx context.Context) error {
 	return poll(ctx, patience, s.o.Backend.Serving)
 }
 
-// sendAway tells clients to reconnect elsewhere: all of them or, if settled, those that have been sent READY or
+// askToReconnect tells clients to reconnect elsewhere: all of them or, if settled, those that have been sent READY or
 // RESUMED.
-func (s *Server) sendAway(reason string, settled bool) {
+func (s *Server) askToReconnect(reason string, settled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {
 		if settled && c.supervised.Load() { // its supervisor pauses it, and the cluster decides about its end
 			continue
 		}
-		e := elsewhere(reason)
+		e := reconnectElsewhere(reason)
 		e.settled = settled
 		c.stop(e)
 	}
@@ -57,7 +57,7 @@ const closeGrace = 2 * time.Second
 
 // endConns closes all connections in order, and by force after closeGrace.
 func (s *Server) endConns() {
-	s.sendAway("this node stops; connect again", false)
+	s.askToReconnect("this node is shutting down; reconnect", false)
 	late := time.AfterFunc(closeGrace, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()

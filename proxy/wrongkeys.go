@@ -73,7 +73,8 @@ func peer(remote string) string {
 	if err != nil {
 		return host
 	}
-	if a = a.Unmap(); a.Is6() {
+	a = a.Unmap()
+	if a.Is6() {
 		if p, err := a.WithZone("").Prefix(64); err == nil {
 			return p.String()
 		}

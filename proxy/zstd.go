@@ -210,7 +210,8 @@ func blocksOf(frame []byte) ([]byte, error) {
 		}
 		last := head&1 != 0
 		rest[0] &^= 1
-		if rest = rest[3+n:]; last {
+		rest = rest[3+n:]
+		if last {
 			if len(rest) > 0 {
 				return nil, errZstd
 			}

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// leaderPatience bounds how long a command waits for a leader: longer than any
+	// leaderTimeout bounds how long a command waits for a leader: longer than any
 	// election takes while a majority lives.
-	leaderPatience = 4 * time.Second
-	// changeAgain is the pause before a change is retried after a conflict.
-	changeAgain = 20 * time.Millisecond
+	leaderTimeout = 4 * time.Second
+	// conflictBackoff is the pause before a change is retried after a conflict.
+	conflictBackoff = 20 * time.Millisecond
 )
 
 // Propose proposes a command and returns its result. Its errors are those of package consensus.
@@ -63,9 +63,9 @@ func (r *Replica) Apply(ctx context.Context, build func(*fsm.State) fsm.Command)
 	return res, r.Sync(ctx)
 }
 
-// AwaitLeader waits up to leaderPatience for a known leader, so that a command fails fast without a quorum.
+// AwaitLeader waits up to leaderTimeout for a known leader, so that a command fails fast without a quorum.
 func (r *Replica) AwaitLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	if pause.Until(ctx, func() bool { return r.o.Log.Leader().Known }) != nil {
 		return fmt.Errorf("%w: no leader is known", ErrNoQuorum)
@@ -82,11 +82,11 @@ func (r *Replica) Command(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 // Change is like Command, but builds the command from the applied state. After a conflict it builds the command again
 // from the newer state. An error from build ends the retries.
 func (r *Replica) Change(ctx context.Context, build func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	for {
 		res, err := r.command(ctx, build)
-		if res.Code != fsm.Conflict || pause.For(ctx, changeAgain) != nil {
+		if res.Code != fsm.Conflict || pause.For(ctx, conflictBackoff) != nil {
 			return res, err
 		}
 		if err := r.Sync(ctx); err != nil {
@@ -99,7 +99,7 @@ func (r *Replica) command(ctx context.Context, build func(*fsm.State) (fsm.Comma
 	if !r.o.Log.Member() {
 		return fsm.Result{}, ErrNotInCluster
 	}
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	if err := r.AwaitLeader(ctx); err != nil {
 		return fsm.Result{}, err
@@ -123,7 +123,7 @@ func outcome(res fsm.Result, err error) error {
 	case err != nil && consensus.NotAppended(err):
 		return fmt.Errorf("%w: %w", ErrNoQuorum, err)
 	case errors.Is(err, consensus.ErrUnknownOutcome):
-		return fmt.Errorf("%w: no majority answered in time", ErrUnknownOutcome)
+		return fmt.Errorf("%w: timed out waiting for a quorum", ErrUnknownOutcome)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 	case res.Code == fsm.OK, res.Code == fsm.Old:

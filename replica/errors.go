@@ -1,16 +1,20 @@
 package replica
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/botnode/botnode/internal/errs"
+)
 
 // Errors of a replica, wrapped with their cause.
 var (
-	ErrUnknownBot     = errors.New("no such bot")
-	ErrNotInCluster   = errors.New("not in a cluster yet") // idle or joining
-	ErrNoQuorum       = errors.New("no quorum")            // no leader, or no majority answers
-	ErrUnknownOutcome = errors.New("outcome unknown")      // may or may not have happened
-	ErrConflict       = errors.New("conflict")             // a version or revision has changed
-	ErrRefused        = errors.New("refused")
-	ErrBadRequest     = errors.New("bad request")
+	ErrUnknownBot     = errs.ErrUnknownBot
+	ErrNotInCluster   = errs.ErrNotInCluster   // idle or joining
+	ErrNoQuorum       = errs.ErrNoQuorum       // no leader, or no majority answers
+	ErrUnknownOutcome = errs.ErrUnknownOutcome // may or may not have happened
+	ErrConflict       = errs.ErrConflict       // a version or revision has changed
+	ErrRefused        = errs.ErrRefused
+	ErrBadRequest     = errs.ErrBadRequest
 	// ErrFenced means that something a write depends on, such as a lock, has another holder by now. It comes with
 	// ErrRefused.
 	ErrFenced = errors.New("fenced")

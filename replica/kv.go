@@ -21,13 +21,14 @@ func (r *Replica) WriteKV(ctx context.Context, cmd *fsm.KVWrite) (version uint64
 
 func (r *Replica) checkKV(change fsm.KVChange) error {
 	if k, v := len(change.Key), len(change.Value); k == 0 || k > fsm.MaxKey || v > fsm.MaxValue {
-		return fmt.Errorf("%w: a key has 1 to %d bytes, a value at most %d", ErrBadRequest, fsm.MaxKey, fsm.MaxValue)
+		return fmt.Errorf("%w: key must be 1 to %d bytes long, and value at most %d bytes",
+			ErrBadRequest, fsm.MaxKey, fsm.MaxValue)
 	}
 	if fsm.IsTimer(change.Key) {
 		allowed := false
 		r.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindFire) })
 		if !allowed {
-			return fmt.Errorf("%w: a node of the cluster runs an older version that has no timers: upgrade it",
+			return fmt.Errorf("%w: a node runs an older version that doesn't support timers: upgrade it",
 				ErrBadRequest)
 		}
 	}
@@ -43,7 +44,8 @@ func (r *Replica) WriteKeys(ctx context.Context, bot string, changes []fsm.KVCha
 	}
 	_, err := r.command(ctx, func(s *fsm.State) (fsm.Command, error) {
 		if !s.Allows(fsm.KindKVBatch) {
-			return nil, fmt.Errorf("%w: writing many keys at once needs rules 7: finish the upgrade", ErrRefused)
+			return nil, fmt.Errorf(
+				"%w: batch writes need a newer data format (rules version 7): finish upgrading the cluster", ErrRefused)
 		}
 		return &fsm.KVBatch{Bot: bot, ID: rand.Uint64() | 1, Changes: changes}, nil
 	})

@@ -1,4 +1,4 @@
-// Package replica reads this node's copy of the cluster's state, and proposes changes to it.
+// Package replica (not public API) reads this node's copy of the cluster's state, and proposes changes to it.
 // It shows what this node has applied, proposes commands to the cluster's log, and
 // waits until this node has what was committed. The admin API, the proxy and the node
 // itself work on the state through it.
@@ -121,13 +121,13 @@ func (r *Replica) Freshness() Freshness {
 	return f
 }
 
-// Patience is the timeout of an operation that a caller waits for.
-const Patience = 15 * time.Second
+// Timeout is the timeout of an operation that a caller waits for.
+const Timeout = 15 * time.Second
 
 // Sync waits until this node has applied everything that was committed before the
 // call. If no quorum answers, the error is ErrNoQuorum.
 func (r *Replica) Sync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	index, err := r.o.Log.LinearizableIndex(ctx)
 	if err == nil {

@@ -16,8 +16,8 @@ const (
 	// fullBytes is how much a shard may have read and not committed while the backlog is full. It is small because a
 	// node may have many shards, and all of them fill up together.
 	fullBytes = 256 << 10
-	// backlogLook is how often a node checks the backlogs.
-	backlogLook = time.Second
+	// backlogCheckInterval is how often a node checks the backlogs.
+	backlogCheckInterval = time.Second
 )
 
 // BacklogBound returns one bot's share of this node's backlog bound, or 0 for no bound.
@@ -25,28 +25,28 @@ func (m *Manager) BacklogBound(s *fsm.State) int64 {
 	return protocol.BacklogBound(m.o.MaxBacklog, s)
 }
 
-// reading reports whether the runner has room for more events from its connection.
-func (r *runner) reading() bool {
-	if r.owner.Full() {
-		return r.owner.BufferedBytes() <= fullBytes
+// canRead reports whether the owner loop has room for more events from its connection.
+func (ol *ownerLoop) canRead() bool {
+	if ol.owner.Full() {
+		return ol.owner.BufferedBytes() <= fullBytes
 	}
-	return r.owner.BufferedBytes() <= bufferBytes
+	return ol.owner.BufferedBytes() <= bufferBytes
 }
 
-// look rechecks a full backlog, since the commands that shrink it don't touch the shard. It also detects the end of
-// an unread connection, which the reader would report only after all buffered events.
-func (r *runner) look() {
-	now := r.m.now()
-	if !r.owner.Full() || now < r.looked+backlogLook {
+// checkBacklog rechecks a full backlog, since the commands that shrink it don't touch the shard. It also detects the
+// end of an unread connection, which the reader would report only after all buffered events.
+func (ol *ownerLoop) checkBacklog() {
+	now := ol.m.now()
+	if !ol.owner.Full() || now < ol.backlogCheckedAt+backlogCheckInterval {
 		return
 	}
-	r.looked = now
-	r.moved.Store(true)
-	if c := r.conn.Load(); c == nil || r.reading() || c.State() != gateway.Closed {
+	ol.backlogCheckedAt = now
+	ol.stateChanged.Store(true)
+	if c := ol.conn.Load(); c == nil || ol.canRead() || c.State() != gateway.Closed {
 		return
 	}
-	r.unlink(false)
-	r.step(protocol.Closed{Conn: r.owner.Conn(), Verdict: discord.VerdictResume})
+	ol.disconnect(false)
+	ol.step(protocol.Closed{Conn: ol.owner.Conn(), Verdict: discord.VerdictResume})
 }
 
 // backlogLevel is how full a bot's backlog is, as reported in the log.
@@ -78,14 +78,14 @@ const fullFor = 30 * time.Second
 
 // backlogSeen is the state of a bot's backlog at the last check.
 type backlogSeen struct {
-	level backlogLevel
-	since protocol.Time // when it reached the level
-	told  bool          // OnFull was called
+	level    backlogLevel
+	since    protocol.Time // when it reached the level
+	notified bool          // OnFull was called
 }
 
 // watchBacklog logs changes of the backlog level for bots of which this node owns a shard, and calls OnFull.
 func (m *Manager) watchBacklog() {
-	tick := pause.NewTicker(backlogLook)
+	tick := pause.NewTicker(backlogCheckInterval)
 	defer tick.Stop()
 	seen := make(map[string]*backlogSeen)
 	for name := range m.bots {
@@ -100,34 +100,34 @@ func (m *Manager) watchBacklog() {
 		}
 		for name, b := range seen {
 			was := b.level
-			if bound, load, mine := m.lookAtBacklog(name, b); b.level != was && mine {
-				m.tellBacklog(name, was, b.level, bound, load)
+			if bound, load, mine := m.checkBacklog(name, b); b.level != was && mine {
+				m.logBacklog(name, was, b.level, bound, load)
 			}
-			if b.level == backlogFull && !b.told && m.now() >= b.since+fullFor && m.o.OnFull != nil {
-				b.told = true
+			if b.level == backlogFull && !b.notified && m.now() >= b.since+fullFor && m.o.OnFull != nil {
+				b.notified = true
 				m.o.OnFull()
 			}
 		}
 	}
 }
 
-// pauses reports whether this node has stopped reading one of a bot's shards because the backlog is full. That lasts
-// until there is plenty of room, while the backlog itself may be full only for a moment.
-func (m *Manager) pauses(bot string) bool {
+// readingPaused reports whether this node has stopped reading one of a bot's shards because the backlog is full. That
+// lasts until there is plenty of room, while the backlog itself may be full only for a moment.
+func (m *Manager) readingPaused(bot string) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	for ref, r := range m.runners {
-		if ref.Bot == bot && r.status.Load().Full {
+	for ref, ol := range m.owners {
+		if ref.Bot == bot && ol.status.Load().Full {
 			return true
 		}
 	}
 	return false
 }
 
-// lookAtBacklog updates seen. If the level has changed, it returns the bound, the backlog's contents, and whether
+// checkBacklog updates seen. If the level has changed, it returns the bound, the backlog's contents, and whether
 // this node owns a shard of the bot.
-func (m *Manager) lookAtBacklog(bot string, seen *backlogSeen) (bound int64, load fsm.Backlog, mine bool) {
-	paused := m.pauses(bot)
+func (m *Manager) checkBacklog(bot string, seen *backlogSeen) (bound int64, load fsm.Backlog, mine bool) {
+	paused := m.readingPaused(bot)
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(bot)
 		if b == nil {
@@ -147,17 +147,20 @@ func (m *Manager) lookAtBacklog(bot string, seen *backlogSeen) (bound int64, loa
 	return bound, load, mine
 }
 
-func (m *Manager) tellBacklog(bot string, was, now backlogLevel, bound int64, load fsm.Backlog) {
-	log := m.log.With(zap.String("bot", bot), zap.String("handler", load.Handler), zap.Int("pending", load.Pending), zap.Int("dead_letters", load.Dead),
+func (m *Manager) logBacklog(bot string, was, now backlogLevel, bound int64, load fsm.Backlog) {
+	log := m.log.With(zap.String("bot", bot), zap.String("handler", load.Handler),
+		zap.Int("pending", load.Pending), zap.Int("dead_letters", load.Dead),
 		zap.Int64("bytes", load.Bytes), zap.Int64("bound", bound))
 	switch {
 	case now == backlogFull:
-		log.Error("the backlog is full: nothing is read from discord until its handlers have caught up or its dead letters are dropped", zap.String("code", "backlog_full"))
+		log.Error("the event backlog is full: reading from discord is paused "+
+			"until handlers catch up or failed events (dead letters) are dropped", zap.String("code", "backlog_full"))
 	case was == backlogFull:
-		log.Info("the backlog has shrunk to half of its bound")
+		log.Info("the event backlog has shrunk to half of its limit")
 	case now == backlogGrows:
-		log.Warn("the backlog grows: when it is full nothing more is read from discord", zap.String("code", "backlog_grows"))
+		log.Warn("the event backlog is growing: reading from discord will pause when it is full",
+			zap.String("code", "backlog_grows"))
 	default:
-		log.Info("the backlog is small again")
+		log.Info("the event backlog is back to normal")
 	}
 }

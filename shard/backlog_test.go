@@ -71,7 +71,7 @@ func TestFullBacklogKeepsItsSession(t *testing.T) {
 	}
 }
 
-// one lets one turn at a time succeed.
+// one lets one run at a time succeed.
 type one chan struct{}
 
 func (o one) Handle(ctx context.Context, _ Delivery) Outcome {
@@ -85,9 +85,9 @@ func (o one) Handle(ctx context.Context, _ Delivery) Outcome {
 
 func (one) Policy(string) HandlerPolicy { return HandlerPolicy{} }
 
-// TestFullBacklogIsTold: the log says that nothing is read as soon as the status does, though
+// TestFullBacklogIsLogged: the log says that nothing is read as soon as the status does, though
 // handlers that go on have made some room in the next moment.
-func TestFullBacklogIsTold(t *testing.T) {
+func TestFullBacklogIsLogged(t *testing.T) {
 	t.Parallel()
 	handlers := make(one)
 	m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
@@ -102,7 +102,7 @@ func TestFullBacklogIsTold(t *testing.T) {
 	// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be read.
 	for before := load(); before > 9<<20/10; before = load() {
 		handlers <- struct{}{}
-		eventually(t, "the turn is acknowledged", func() bool { return load() != before })
+		eventually(t, "the run is acknowledged", func() bool { return load() != before })
 	}
 	if !full() {
 		t.Fatal("the shard is read again")

@@ -21,7 +21,7 @@ func TestManyLargeGuildsTakeTurnsInMemory(t *testing.T) {
 			most = max(most, b.ArrivingBytes())
 			all = b.Cache().GuildsSeenBy(0, 1) == guilds && len(b.Cache().UnavailableGuilds()) == 0
 		})
-		m.lookAtBacklog("default", seen)
+		m.checkBacklog("default", seen)
 		return all || seen.level != backlogFits
 	})
 	if most == 0 || most > 2*bound || seen.level != backlogFits {

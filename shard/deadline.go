@@ -11,9 +11,9 @@ import (
 // longestPause bounds the sum of a run's pauses. A handler that always has a request waiting would never end otherwise.
 const longestPause = 15 * time.Minute
 
-// deadline is the context of a handler's run. It is like context.WithDeadline, but its deadline can be put off, and
-// its time can be paused.
-type deadline struct {
+// deadlineContext is the context of a handler's invocation. It is like context.WithDeadline, but its deadline can be
+// put off, and its time can be paused.
+type deadlineContext struct {
 	parent context.Context //nolint:containedctx // it is one
 
 	mu     sync.Mutex // guards what follows
@@ -28,9 +28,10 @@ type deadline struct {
 	cancel context.CancelCauseFunc
 }
 
-// newDeadline returns a context that ends at a time. If end isn't called within grace after that, hangs is called.
-func newDeadline(parent context.Context, at time.Time, grace time.Duration, hangs func()) *deadline {
-	c := &deadline{parent: parent, at: at}
+// newDeadlineContext returns a context that ends at a time. If end isn't called within grace after that, hangs is
+// called.
+func newDeadlineContext(parent context.Context, at time.Time, grace time.Duration, hangs func()) *deadlineContext {
+	c := &deadlineContext{parent: parent, at: at}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timer = time.AfterFunc(time.Until(at), func() {
@@ -49,13 +50,15 @@ func newDeadline(parent context.Context, at time.Time, grace time.Duration, hang
 }
 
 // latest returns the deadline if the time stays paused. The caller holds mu.
-func (c *deadline) latest() time.Time { return c.at.Add(longestPause - c.paused) }
+func (c *deadlineContext) latest() time.Time { return c.at.Add(longestPause - c.paused) }
 
 // pausedNow returns how much of the present pause counts. The caller holds mu.
-func (c *deadline) pausedNow() time.Duration { return min(time.Since(c.since), longestPause-c.paused) }
+func (c *deadlineContext) pausedNow() time.Duration {
+	return min(time.Since(c.since), longestPause-c.paused)
+}
 
 // finish ends the context, unless its parent has ended before. The caller holds mu.
-func (c *deadline) finish(err error) {
+func (c *deadlineContext) finish(err error) {
 	if c.err != nil {
 		return
 	}
@@ -67,8 +70,8 @@ func (c *deadline) finish(err error) {
 	}
 }
 
-// putOff moves the deadline, unless it is later already or has passed. It reports whether it did.
-func (c *deadline) putOff(at time.Time) bool {
+// extend moves the deadline, unless it is later already or has passed. It reports whether it did.
+func (c *deadlineContext) extend(at time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err != nil || !at.After(c.at) {
@@ -80,18 +83,20 @@ func (c *deadline) putOff(at time.Time) bool {
 }
 
 // pause stops the time until resume is called. Pauses may overlap.
-func (c *deadline) pause() {
+func (c *deadlineContext) pause() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pauses++; c.pauses == 1 {
+	c.pauses++
+	if c.pauses == 1 {
 		c.since = time.Now()
 	}
 }
 
-func (c *deadline) resume() {
+func (c *deadlineContext) resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pauses--; c.pauses > 0 || c.err != nil {
+	c.pauses--
+	if c.pauses > 0 || c.err != nil {
 		return
 	}
 	d := c.pausedNow()
@@ -100,7 +105,7 @@ func (c *deadline) resume() {
 }
 
 // end cancels the context, and returns for how long its time was paused.
-func (c *deadline) end() (paused time.Duration) {
+func (c *deadlineContext) end() (paused time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timer.Stop()
@@ -109,11 +114,12 @@ func (c *deadline) end() (paused time.Duration) {
 }
 
 // context returns inner, and makes it if need be.
-func (c *deadline) context() context.Context {
+func (c *deadlineContext) context() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.inner == nil {
-		if c.inner, c.cancel = context.WithCancelCause(c.parent); c.err != nil {
+		c.inner, c.cancel = context.WithCancelCause(c.parent)
+		if c.err != nil {
 			c.cancel(c.err)
 		}
 	}
@@ -121,7 +127,7 @@ func (c *deadline) context() context.Context {
 }
 
 // Deadline implements context.Context.
-func (c *deadline) Deadline() (time.Time, bool) {
+func (c *deadlineContext) Deadline() (time.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pauses > 0 && c.err == nil {
@@ -131,10 +137,10 @@ func (c *deadline) Deadline() (time.Time, bool) {
 }
 
 // Done implements context.Context.
-func (c *deadline) Done() <-chan struct{} { return c.context().Done() }
+func (c *deadlineContext) Done() <-chan struct{} { return c.context().Done() }
 
 // Err implements context.Context.
-func (c *deadline) Err() error {
+func (c *deadlineContext) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err != nil {
@@ -145,25 +151,27 @@ func (c *deadline) Err() error {
 
 // Value implements context.Context. It asks the parent, so that derived contexts take their error from Err, and
 // not from inner.
-func (c *deadline) Value(key any) any { return c.parent.Value(key) }
+func (c *deadlineContext) Value(key any) any { return c.parent.Value(key) }
 
 // AfterFunc saves each derived context a goroutine.
-func (c *deadline) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.context(), f) }
+func (c *deadlineContext) AfterFunc(f func()) (stop func() bool) {
+	return context.AfterFunc(c.context(), f)
+}
 
 // extender returns Delivery.Extend for a run.
-func (x *execution) extender(ctx *deadline) func(time.Duration) {
-	if x.turn.Entry.Type != discord.EventInteractionCreate || x.policy().Timeout != 0 {
+func (x *execution) extender(ctx *deadlineContext) func(time.Duration) {
+	if x.run.Entry.Type != discord.EventInteractionCreate || x.policy().Timeout != 0 {
 		return nil
 	}
 	return func(d time.Duration) {
-		if at := time.Now().Add(d); ctx.putOff(at) {
+		if at := time.Now().Add(d); ctx.extend(at) {
 			x.extended.Store(&at)
 		}
 	}
 }
 
-// usedUp reports whether the runs so far leave no time for another after a conflict.
-func (x *execution) usedUp() bool {
+// outOfTime reports whether the invocations so far leave no time for another after a conflict.
+func (x *execution) outOfTime() bool {
 	until := x.extended.Load()
 	return x.spent > x.timeout() && (until == nil || time.Now().After(*until))
 }

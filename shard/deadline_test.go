@@ -25,7 +25,7 @@ func TestDeadline(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var hangs atomic.Bool
 			want := time.Now().Add(time.Minute)
-			c := newDeadline(t.Context(), want, time.Second, func() { hangs.Store(true) })
+			c := newDeadlineContext(t.Context(), want, time.Second, func() { hangs.Store(true) })
 			defer c.end()
 			if tt.looked {
 				c.Done()
@@ -48,15 +48,15 @@ func TestDeadline(t *testing.T) {
 func TestDeadlineIsPutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		c := newDeadline(t.Context(), start.Add(time.Second), time.Second, func() {})
+		c := newDeadlineContext(t.Context(), start.Add(time.Second), time.Second, func() {})
 		defer c.end()
 		derived, cancel := context.WithCancel(c)
 		defer cancel()
-		if !c.putOff(start.Add(time.Minute)) || c.putOff(start.Add(2*time.Second)) {
+		if !c.extend(start.Add(time.Minute)) || c.extend(start.Add(2*time.Second)) {
 			t.Error("a deadline is to move forward only")
 		}
 		<-derived.Done()
-		if took := time.Since(start); took != time.Minute || c.putOff(start.Add(time.Hour)) {
+		if took := time.Since(start); took != time.Minute || c.extend(start.Add(time.Hour)) {
 			t.Errorf("it has ended after %v, or was moved after its end", took)
 		}
 		for _, err := range []error{c.Err(), derived.Err(), context.Cause(c)} {
@@ -70,7 +70,7 @@ func TestDeadlineIsPutOff(t *testing.T) {
 func TestDeadlineIsPaused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		c := newDeadline(t.Context(), start.Add(3*time.Second), time.Second, func() { t.Error("abandoned") })
+		c := newDeadlineContext(t.Context(), start.Add(3*time.Second), time.Second, func() { t.Error("abandoned") })
 		time.Sleep(time.Second)
 		c.pause()
 		c.pause()
@@ -91,7 +91,7 @@ func TestDeadlineIsPaused(t *testing.T) {
 func TestPausesOfARunAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
-		c := newDeadline(t.Context(), begun.Add(time.Minute), time.Second, func() {})
+		c := newDeadlineContext(t.Context(), begun.Add(time.Minute), time.Second, func() {})
 		defer c.end()
 		c.pause()
 		<-time.After(10 * time.Minute)

@@ -143,8 +143,8 @@ func TestRebuiltLanesIgnoreOlderChanges(t *testing.T) {
 		}
 	})
 	p.do(&fsm.Done{Bot: "default", Shard: testShard, Pos: e.Pos, Handler: "h", Runner: refJoe})
-	m.disp.take(dispatchInput{restored: true})
-	m.disp.take(dispatchInput{changes: &fsm.Changes{Added: []*fsm.Entry{e}}, index: index})
+	m.disp.handleInput(dispatchInput{restored: true})
+	m.disp.handleInput(dispatchInput{changes: &fsm.Changes{Added: []*fsm.Entry{e}}, index: index})
 	if start, _ := m.disp.lanes.Next(m.now()); len(start) > 0 {
 		t.Errorf("entry %d starts although it is done", start[0].Entry.Pos)
 	}
@@ -157,10 +157,10 @@ func TestRestoreKeepsWhatIsFinished(t *testing.T) {
 	entry := func(attempts uint32) *fsm.Entry {
 		return &fsm.Entry{Bot: "default", Pos: 1, Shard: testShard, Runner: refJoe, Attempts: attempts, Handlers: []string{"h"}}
 	}
-	for name, finish := range map[string]func(*protocol.Lanes, *protocol.Turn){
-		"passed":  func(l *protocol.Lanes, r *protocol.Turn) { l.Passed(r) },
-		"settled": func(l *protocol.Lanes, r *protocol.Turn) { l.Settled(r, false) },
-		"failed":  func(l *protocol.Lanes, r *protocol.Turn) { l.Failed(r, fsm.HandlerError{}, false, 0) },
+	for name, finish := range map[string]func(*protocol.Lanes, *protocol.Run){
+		"passed":  func(l *protocol.Lanes, r *protocol.Run) { l.Passed(r) },
+		"settled": func(l *protocol.Lanes, r *protocol.Run) { l.Settled(r, false) },
+		"failed":  func(l *protocol.Lanes, r *protocol.Run) { l.Failed(r, fsm.HandlerError{}, false, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := protocol.NewLanes(refJoe)
@@ -205,7 +205,7 @@ func TestOthersRunWhenOneFails(t *testing.T) {
 				}
 				return out
 			})
-			p.do(&fsm.Program{Node: refJoe, Bots: []fsm.BotProgram{{Bot: "default", Handlers: []fsm.Interest{
+			p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
 				{Type: discord.EventMessageCreate, Handlers: []string{"a", "stubborn", "z"}},
 			}}}})
 			p.do(&fsm.Events{
@@ -245,17 +245,17 @@ func TestHandlerThatIsGone(t *testing.T) {
 	}
 }
 
-// turns collects what a manager measures of handlers.
-type turns struct {
+// runMetrics collects what a manager measures of handlers.
+type runMetrics struct {
 	noMetrics
 	results chan string
 }
 
-func (m turns) HandlerEnded(_, _, result string, _ time.Duration) { m.results <- result }
-func (m turns) InteractionSkipped(string, string)                 { m.results <- "skipped" }
+func (m runMetrics) HandlerEnded(_, _, result string, _ time.Duration) { m.results <- result }
+func (m runMetrics) InteractionSkipped(string, string)                 { m.results <- "skipped" }
 
-// Each turn of a handler is measured once, by what became of it.
-func TestTurnsAreMeasured(t *testing.T) {
+// Each run of a handler is measured once, by what became of it.
+func TestRunsAreMeasured(t *testing.T) {
 	t.Parallel()
 	plan := []func() Outcome{
 		func() Outcome { panic("no") },
@@ -264,7 +264,7 @@ func TestTurnsAreMeasured(t *testing.T) {
 		func() Outcome { return Outcome{} },
 	}
 	var runs atomic.Int32
-	measured := turns{results: make(chan string, 10)}
+	measured := runMetrics{results: make(chan string, 10)}
 	startedWith(t, 1, func(Delivery) Outcome { return plan[min(int(runs.Add(1)), len(plan))-1]() }, measured)
 	for _, want := range []string{ResultPanicked, ResultFailed, ResultCancelled, ResultOK} {
 		select {
@@ -279,9 +279,9 @@ func TestTurnsAreMeasured(t *testing.T) {
 }
 
 // An event that is skipped as too late is measured as that, and is done with.
-func TestLateTurnsAreMeasured(t *testing.T) {
+func TestLateRunsAreMeasured(t *testing.T) {
 	t.Parallel()
-	measured := turns{results: make(chan string, 10)}
+	measured := runMetrics{results: make(chan string, 10)}
 	startedWith(t, 1, func(Delivery) Outcome { return Outcome{Late: true} }, measured)
 	for _, want := range []string{"skipped", ResultLate} {
 		select {

@@ -1,9 +1,6 @@
 package shard
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,117 +8,17 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard/protocol"
-)
-
-// Delivery is one handler's turn at one journal entry.
-type Delivery struct {
-	Entry   *fsm.Entry
-	Handler string
-	// Attempt counts the handler's attempts at the entry from 1, and Repeat says that
-	// an earlier one may have had an effect.
-	Attempt uint32
-	Repeat  bool
-	// Excused is how many of the earlier attempts were no failures, and don't count toward the handler's limit.
-	Excused uint32
-	// Urgent says that a person waits for the entry to be handled.
-	Urgent bool
-	// Waits is to be told when the handler's requests wait for Discord's limits.
-	Waits rest.Waits
-	// Gate returns nil if the handler may write to Discord now: this node is
-	// fresh and still the entry's runner.
-	Gate func() error
-	// Extend gives the run so much time from now on, if it has less. It is nil unless the entry is an interaction
-	// and the handler has no Timeout of its own.
-	Extend func(time.Duration)
-	// Notes takes what the run's story is to tell. It is nil if no stories are recorded.
-	Notes *story.Notes
-}
-
-// Outcome is the result of a handler's turn.
-type Outcome struct {
-	Err error
-	// Late says that the handler was not run, since its answer would come too late.
-	Late bool
-	// Reads, Ranges and Writes of the key-value store commit with the acknowledgement.
-	Reads  []fsm.KVRead
-	Ranges []fsm.KVRange
-	Writes []fsm.KVChange
-	// Settle, if set, returns the outcome to commit instead of this one, which then has no reads or writes. It waits
-	// for other turns to commit, which doesn't count against the handler's timeout. It returns false if the handler
-	// has to run again.
-	Settle func(ctx context.Context) (Outcome, bool)
-	// End, if set, is called once, when it is known whether this turn committed its writes.
-	End func(committed bool)
-	// Again, if set, rebuilds the outcome from the current state after a conflict, without running the handler again.
-	// It returns false if the handler has to run again.
-	Again func() (Outcome, bool)
-	// Postpone, together with Err, is how long the handler has to wait before it can do its work. That counts as
-	// neither a failure nor an attempt.
-	Postpone time.Duration
-}
-
-// Handlers run the handlers of a bot's program. Handle is called on many
-// goroutines, must return soon after its context ends, and may panic.
-type Handlers interface {
-	Handle(ctx context.Context, d Delivery) Outcome
-	// Policy returns how a handler is to be run. It is called often.
-	Policy(handler string) HandlerPolicy
-}
-
-// Skipper is implemented by Handlers that can tell from the payload alone which handlers will ignore an event. The
-// node that reads the event from Discord asks it.
-type Skipper interface {
-	// Skips returns those handlers' names, sorted. The caller doesn't modify the list.
-	Skips(event string, raw []byte) []string
-}
-
-// HandlerPolicy says how a handler is run. Zero values mean the defaults.
-type HandlerPolicy struct {
-	// Timeout bounds one attempt, without its waits for limits; default is the manager's HandlerTimeout.
-	Timeout time.Duration
-	// Attempts is the number of failures after which an entry becomes a dead letter for the handler; default is the
-	// bot's max_attempts.
-	Attempts int
-	// Backoff is the wait after the first failure. It doubles with each further failure, up to a hundred times the
-	// first; default 100 ms.
-	Backoff time.Duration
-	// Order is the order in which the handler wants its events.
-	Order protocol.Order
-	// Window is how old an interaction may be before the handler has no use for it;
-	// 0 for any age.
-	Window time.Duration
-	// Harmless says that the handler can't end its process, so that no death is blamed on its entries.
-	Harmless bool
-}
-
-// Errors that end a handler's context or refuse its writes.
-var (
-	// ErrNotRunner means that another node runs the entry now.
-	ErrNotRunner = errors.New("another node runs this entry now")
-	// ErrNotFresh means that no leader has answered this node recently, so another node may be running the entry.
-	ErrNotFresh = errors.New("this node has lost contact with the leader")
-	// ErrNoHandler is the outcome of a handler that the program doesn't have:
-	// the entry is a dead letter for it at once, since no attempt can help.
-	ErrNoHandler = errors.New("this node's program has no such handler")
-	// ErrUnreadable is the outcome of a handler whose event the program can't decode. A retry can't help.
-	ErrUnreadable = errors.New("this program can't read the event")
-	// ErrFinal is the outcome of a handler whose failure is permanent.
-	ErrFinal    = errors.New("another attempt would fail, too")
-	errRefused  = fmt.Errorf("the acknowledgement was refused: %w", ErrNotRunner)
-	errDeadline = errors.New("the handler did not return in time")
 )
 
 // Waits of the dispatcher.
 const (
-	handlerGrace  = 5 * time.Second        // between a handler's deadline and its abandonment
-	stopGrace     = 3 * time.Second        // the same, for a node that is stopping
-	failBackoff   = 100 * time.Millisecond // first backoff of a handler without a policy
-	backoffFactor = 100                    // ratio of the longest backoff to the first
-	conflictTries = 200                    // roughly what fits into a handler's timeout
+	handlerGrace       = 5 * time.Second        // between a handler's deadline and its abandonment
+	stopGrace          = 3 * time.Second        // the same, for a node that is stopping
+	failBackoff        = 100 * time.Millisecond // first backoff of a handler without a policy
+	backoffFactor      = 100                    // ratio of the longest backoff to the first
+	maxConflictRetries = 200                    // roughly what fits into a handler's timeout
 )
 
 // dispatchInput is a message to the dispatcher's loop. Only one kind is set.
@@ -129,14 +26,14 @@ type dispatchInput struct {
 	changes  *fsm.Changes
 	index    uint64 // index of the log entry that made the changes
 	restored bool
-	granted  *fsm.ShardRef // a shard without a runner has changed
-	over     *verdict
-	returned *protocol.Turn // a turn that was abandoned as hanging and has now returned
-	repeat   *repeat
+	granted  *fsm.ShardRef // a shard without an owner loop has changed
+	ended    *runReport
+	returned *protocol.Run // a run that was abandoned as hanging and has now returned
+	retry    *pendingAck
 }
 
-// repeat is an acknowledgement whose outcome is unknown.
-type repeat struct {
+// pendingAck is an acknowledgement whose outcome is unknown.
+type pendingAck struct {
 	entry protocol.EntryKey
 	cmd   []byte
 	at    protocol.Time
@@ -144,22 +41,22 @@ type repeat struct {
 
 // dispatcher starts handlers for the entries that this node runs.
 type dispatcher struct {
-	m       *Manager
-	mail    *mailbox[dispatchInput]
-	lanes   *protocol.Lanes
-	running map[*protocol.Turn]*execution
-	repeats []repeat
-	grace   time.Duration // handlerGrace, except in tests
-	upTo    uint64        // the index that the lanes were last rebuilt at
-	queue   runQueue
-	passed  passed
-	timers  *mailbox[*execution] // see startTimers
-	workers sync.WaitGroup
-	idle    idleWorkers
-	riding  atomic.Int64 // acknowledgements that were held back and have no outcome yet
+	m            *Manager
+	mail         *mailbox[dispatchInput]
+	lanes        *protocol.Lanes
+	running      map[*protocol.Run]*execution
+	retries      []pendingAck
+	grace        time.Duration // handlerGrace, except in tests
+	upTo         uint64        // the index that the lanes were last rebuilt at
+	queue        runQueue
+	acks         ackBatch
+	timers       *mailbox[*execution] // see startTimers
+	wg           sync.WaitGroup
+	idle         idleExecutors
+	deferredAcks atomic.Int64 // acknowledgements that were held back and have no outcome yet
 
-	added    []addedEntry  // oldest first; see review
-	reviewed protocol.Time // when review last looked
+	added    []addedEntry  // oldest first; see recordSlowRuns
+	reviewed protocol.Time // when recordSlowRuns last looked
 	skew     atomic.Int64  // see measureSkew
 
 	mu          sync.Mutex // guards what follows
@@ -169,28 +66,28 @@ type dispatcher struct {
 func newDispatcher(m *Manager) *dispatcher {
 	d := &dispatcher{
 		m: m, mail: newMailbox[dispatchInput](), lanes: protocol.NewLanes(m.o.Self),
-		running: make(map[*protocol.Turn]*execution), grace: handlerGrace,
+		running: make(map[*protocol.Run]*execution), grace: handlerGrace,
 		timers: newMailbox[*execution](),
 	}
-	d.queue.callWorker = func() { d.execute(nil) }
+	d.queue.wakeExecutor = func() { d.execute(nil) }
 	d.queue.wakeLoop = func() {
-		d.acknowledgePassed()
-		d.mail.poke()
+		d.proposeAcks()
+		d.mail.notify()
 	}
-	if m.o.Workers > 0 {
-		d.lanes.Places = m.o.Workers
+	if m.o.Slots > 0 {
+		d.lanes.Slots = m.o.Slots
 	}
 	d.lanes.Order = func(e *fsm.Entry, handler string) protocol.Order { return m.policyFor(e, handler).Order }
 	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
-	d.lanes.Worthless, d.lanes.Urgent = d.worthless, m.urgent
+	d.lanes.Expired, d.lanes.Urgent = d.expired, m.urgent
 	return d
 }
 
 // age is the time since an entry was read from Discord.
 func (m *Manager) age(e *fsm.Entry) time.Duration { return m.o.Wall().Sub(time.UnixMilli(e.At)) }
 
-// worthless reports whether an interaction is too old for Discord to accept an answer. Its turn then ends at once.
-func (d *dispatcher) worthless(e *fsm.Entry, handler string) bool {
+// expired reports whether an interaction is too old for Discord to accept an answer. Its run then ends at once.
+func (d *dispatcher) expired(e *fsm.Entry, handler string) bool {
 	if e.Type != discord.EventInteractionCreate || e.Attempts > 0 { // it may have deferred its answer
 		return false
 	}
@@ -207,7 +104,7 @@ func (m *Manager) Handling() (left, running int) {
 }
 
 func (d *dispatcher) run() {
-	d.workers.Go(d.startTimers)
+	d.wg.Go(d.startTimers)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -215,7 +112,7 @@ func (d *dispatcher) run() {
 		select {
 		case <-d.m.ctx.Done():
 			d.shutdown()
-			d.acknowledgePassed()
+			d.proposeAcks()
 			d.flushAcks()
 			return
 		case <-d.mail.wake:
@@ -225,20 +122,20 @@ func (d *dispatcher) run() {
 		// from it while it was silent.
 		fresh := d.m.Fresh()
 		for _, in := range d.mail.take() {
-			d.take(in)
+			d.handleInput(in)
 		}
-		d.acknowledgePassed() // the run queue may never be empty
-		for _, t := range d.lanes.Hurried() {
+		d.proposeAcks() // the run queue may never be empty
+		for _, t := range d.lanes.TakePromoted() {
 			if x := d.running[t]; x != nil {
-				x.hurry()
+				x.promote()
 				d.startQueued(x)
 			}
 		}
-		d.repeatDue()
+		d.retryDue()
 		if fresh {
-			d.begin()
+			d.startReady()
 		}
-		d.review()
+		d.recordSlowRuns()
 		d.mu.Lock()
 		d.left, d.inUse = d.lanes.Len()
 		d.mu.Unlock()
@@ -253,13 +150,13 @@ func (d *dispatcher) wait() time.Duration {
 	if len(d.running) > 0 && d.m.stories.on() {
 		wait = min(wait, d.reviewed+reviewEvery-now)
 	}
-	if len(d.repeats) > 0 {
-		wait = min(wait, d.repeats[0].at-now)
+	if len(d.retries) > 0 {
+		wait = min(wait, d.retries[0].at-now)
 	}
 	return max(wait, 0)
 }
 
-// shutdown cancels the running turns and waits for them, but only for stopGrace: a handler that ignores its context
+// shutdown cancels the active runs and waits for them, but only for stopGrace: a handler that ignores its context
 // must not keep the process alive.
 func (d *dispatcher) shutdown() {
 	for _, x := range d.running {
@@ -267,17 +164,18 @@ func (d *dispatcher) shutdown() {
 	}
 	all := make(chan struct{})
 	go func() {
-		d.workers.Wait()
+		d.wg.Wait()
 		close(all)
 	}()
 	select {
 	case <-all:
 	case <-time.After(stopGrace):
-		d.m.log.Warn("handlers did not return; leaving them", zap.String("code", "handler_hangs"))
+		d.m.log.Warn("timed out waiting for handlers to return; shutting down anyway",
+			zap.String("code", "handler_hangs"))
 	}
 }
 
-func (d *dispatcher) take(in dispatchInput) {
+func (d *dispatcher) handleInput(in dispatchInput) {
 	switch {
 	case in.changes != nil:
 		d.noteAdded(in.changes.Added)
@@ -306,54 +204,54 @@ func (d *dispatcher) take(in dispatchInput) {
 		d.cancel(d.lanes.Reset(generation, all))
 	case in.granted != nil:
 		if d.m.view(*in.granted).Owner == d.m.o.Self {
-			if r := d.m.runner(*in.granted); r != nil {
-				r.touch()
+			if ol := d.m.ensureOwnerLoop(*in.granted); ol != nil {
+				ol.notify()
 			}
 		}
-	case in.over != nil:
-		d.finish(in.over)
+	case in.ended != nil:
+		d.finish(in.ended)
 	case in.returned != nil:
 		d.lanes.Returned(in.returned)
-	case in.repeat != nil:
-		d.repeats = append(d.repeats, *in.repeat)
+	case in.retry != nil:
+		d.retries = append(d.retries, *in.retry)
 	}
 }
 
-func (d *dispatcher) cancel(turns []*protocol.Turn) {
-	for _, t := range turns {
+func (d *dispatcher) cancel(runs []*protocol.Run) {
+	for _, t := range runs {
 		if x := d.running[t]; x != nil && !x.acked.Load() {
 			x.cancel(ErrNotRunner)
 		}
 	}
 }
 
-// begin starts what may start, if this node is fresh.
-func (d *dispatcher) begin() {
+// startReady starts what may start, if this node is fresh.
+func (d *dispatcher) startReady() {
 	if !d.m.Fresh() {
 		return
 	}
 	generation := d.m.generation()
 	if generation != d.lanes.Generation() {
 		// Positions may belong to other events now. The lanes are stale, and the log will refuse the acknowledgements
-		// of running turns.
-		d.take(dispatchInput{restored: true})
+		// of active runs.
+		d.handleInput(dispatchInput{restored: true})
 	}
 	start, record := d.lanes.Next(d.m.now())
 	for _, f := range record {
 		d.acknowledge(protocol.EntryKey{Bot: f.Bot, Pos: f.Pos}, generation, f)
 	}
-	turns := make([]*execution, len(start))
+	runs := make([]*execution, len(start))
 	for i, t := range start {
-		turns[i] = newExecution(d, t, generation)
-		d.running[t] = turns[i]
+		runs[i] = newExecution(d, t, generation)
+		d.running[t] = runs[i]
 		d.m.stats.Started.Add(1)
 	}
-	d.start(turns)
+	d.start(runs)
 }
 
-func (d *dispatcher) finish(v *verdict) {
-	delete(d.running, v.x.turn)
-	v.tell(d.lanes, d.m.now())
+func (d *dispatcher) finish(v *runReport) {
+	delete(d.running, v.x.run)
+	v.apply(d.lanes, d.m.now())
 }
 
 // acknowledge proposes a command until its outcome is known or the entry has another runner. generation is the one in
@@ -365,18 +263,18 @@ func (d *dispatcher) acknowledge(e protocol.EntryKey, generation uint64, cmd fsm
 func (d *dispatcher) submit(e protocol.EntryKey, cmd []byte) {
 	d.m.submit(cmd, func(_ fsm.Result, err error) {
 		if err != nil {
-			d.mail.push(dispatchInput{repeat: &repeat{entry: e, cmd: cmd, at: d.m.now() + d.m.o.Timing.Retry}})
+			d.mail.push(dispatchInput{retry: &pendingAck{entry: e, cmd: cmd, at: d.m.now() + d.m.o.Timing.Retry}})
 		}
 	})
 }
 
-// repeatDue retries proposals that had no definite answer, with the same bytes.
-func (d *dispatcher) repeatDue() {
+// retryDue retries proposals that had no definite answer, with the same bytes.
+func (d *dispatcher) retryDue() {
 	now := d.m.now()
-	for len(d.repeats) > 0 && d.repeats[0].at <= now {
-		r := d.repeats[0]
-		d.repeats = d.repeats[1:]
-		if d.lanes.Runs(r.entry) {
+	for len(d.retries) > 0 && d.retries[0].at <= now {
+		r := d.retries[0]
+		d.retries = d.retries[1:]
+		if d.lanes.IsRunner(r.entry) {
 			d.submit(r.entry, r.cmd)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // oneEntry gives refJoe's program handlers, and an entry for them.
 func oneEntry(p *fakeProposer, handlers ...string) {
-	p.do(&fsm.Program{Node: refJoe, Bots: []fsm.BotProgram{{Bot: "default", Handlers: []fsm.Interest{
+	p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
 		{Type: discord.EventMessageCreate, Handlers: handlers},
 	}}}})
 	p.do(&fsm.Events{
@@ -121,7 +121,7 @@ func TestRetryRepeatsNoOther(t *testing.T) {
 	})
 	oneEntry(p, "a", "z")
 	<-begun
-	p.do(&fsm.Dead{Bot: "default", Pos: 1, Retry: true})
+	p.do(&fsm.ResolveDeadLetter{Bot: "default", Pos: 1, Retry: true})
 	close(goOn)
 	eventually(t, "the entry is done", func() bool { left, dead := pending(m.o.Machine); return left+dead == 0 })
 	if got := []int{runs.get("a"), runs.get("z")}; !slices.Equal(got, []int{2, 2}) {

@@ -11,7 +11,7 @@ import (
 // A failover's silence begins when the old owner stops serving the shard, which is before the Grant. The new owner
 // finds that time in one of three ways, by what is left of the old one:
 //
-//   - It is dead or unreachable: the Witness knows since when.
+//   - It is dead or unreachable: the Observer knows since when.
 //   - It lives and doesn't reach Discord: the move is announced, and the target asks it.
 //   - It lives and the leader doesn't hear it: the leader has waited Timing.Unheard.
 
@@ -20,7 +20,7 @@ type silentFor struct {
 	MS int64 `json:"silent_ms"` // how long the shard has had no connection with events; 0 while it has one
 }
 
-// ownerSilent is that answer in a runner's mail. The Owner never sees it.
+// ownerSilent is that answer in an owner loop's mail. The Owner never sees it.
 type ownerSilent struct {
 	protocol.Input
 	epoch uint64 // of the announced Grant
@@ -28,24 +28,24 @@ type ownerSilent struct {
 }
 
 // askOwner asks a shard's owner, at the announcement of a move, since when the shard has been silent.
-func (r *runner) askOwner(epoch uint64) {
-	v := r.m.view(r.ref)
+func (ol *ownerLoop) askOwner(epoch uint64) {
+	v := ol.m.view(ol.ref)
 	if v.Owner.None() {
 		return
 	}
-	r.call(v.Owner.ID, message{Kind: msgSilent}, func(answer []byte) {
+	ol.call(v.Owner.ID, message{Kind: msgSilent}, func(answer []byte) {
 		var silent silentFor
 		if json.Unmarshal(answer, &silent) == nil && silent.MS > 0 {
-			r.mail.push(ownerSilent{epoch: epoch, since: r.m.now() - time.Duration(silent.MS)*time.Millisecond})
+			ol.mail.push(ownerSilent{epoch: epoch, since: ol.m.now() - time.Duration(silent.MS)*time.Millisecond})
 		}
 	})
 }
 
-// answerSilent answers msgSilent.
-func (m *Manager) answerSilent(ref fsm.ShardRef) ([]byte, error) {
+// handleSilent answers msgSilent.
+func (m *Manager) handleSilent(ref fsm.ShardRef) ([]byte, error) {
 	var answer silentFor
-	if r := m.known(ref); r != nil {
-		if st := r.status.Load(); st.Mine && st.silent != 0 {
+	if ol := m.findOwnerLoop(ref); ol != nil {
+		if st := ol.status.Load(); st.Mine && st.silent != 0 {
 			answer.MS = (m.now() - st.silent).Milliseconds()
 		}
 	}
@@ -53,18 +53,18 @@ func (m *Manager) answerSilent(ref fsm.ShardRef) ([]byte, error) {
 }
 
 // failedAt returns when the previous owner stopped serving the shard, at the latest the time of the Grant.
-func (r *runner) failedAt() protocol.Time {
-	granted := r.takes.since
+func (ol *ownerLoop) failedAt() protocol.Time {
+	granted := ol.takeover.since
 	at := granted
-	if r.told.epoch == r.takes.epoch {
-		at = min(at, r.told.since)
+	if ol.prevOwner.epoch == ol.takeover.epoch {
+		at = min(at, ol.prevOwner.since)
 	}
-	if since := r.m.o.Witness.SilentSince(r.takes.from, r.m.wall(granted)); !since.IsZero() {
-		return min(at, since.Sub(r.m.start)+startsAt)
+	if since := ol.m.o.Observer.SilentSince(ol.takeover.from, ol.m.wall(granted)); !since.IsZero() {
+		return min(at, since.Sub(ol.m.start)+startsAt)
 	}
-	r.m.o.Machine.View(func(_ uint64, s *fsm.State) {
-		if s.IsUp(r.takes.from) {
-			at = min(at, granted-r.m.o.Timing.Unheard())
+	ol.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		if s.IsUp(ol.takeover.from) {
+			at = min(at, granted-ol.m.o.Timing.Unheard())
 		}
 	})
 	return at

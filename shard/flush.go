@@ -9,11 +9,11 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// flush asks a runner to commit the events that it has read. The Owner never sees it.
+// flush asks an owner loop to commit the events that it has read. The Owner never sees it.
 type flush struct {
 	protocol.Input
 	last int64         // the newest of those events
-	done chan struct{} // closed when the runner holds that event no more
+	done chan struct{} // closed when the owner loop holds that event no more
 }
 
 // Flush has all owners commit the events that they have read, and waits for that. It gives an owner up after
@@ -50,7 +50,7 @@ func (m *Manager) flushOwn(ctx context.Context) {
 		}
 		f := flush{done: make(chan struct{})}
 		select {
-		case m.known(ref).events <- f: // behind what its connection has read
+		case m.findOwnerLoop(ref).events <- f: // behind what its connection has read
 			waits = append(waits, f.done)
 		case <-ctx.Done():
 		}
@@ -63,17 +63,17 @@ func (m *Manager) flushOwn(ctx context.Context) {
 	}
 }
 
-// beginFlush proposes what the runner holds.
-func (r *runner) beginFlush(f flush) {
-	f.last = r.owner.LastRead()
-	r.flushes = append(r.flushes, f)
-	r.step(protocol.Hurry{})
+// beginFlush proposes what the owner loop holds.
+func (ol *ownerLoop) beginFlush(f flush) {
+	f.last = ol.owner.LastRead()
+	ol.flushes = append(ol.flushes, f)
+	ol.step(protocol.Flush{})
 }
 
 // endFlushes answers the flushes whose events are committed, or dropped with their connection.
-func (r *runner) endFlushes() {
-	r.flushes = slices.DeleteFunc(r.flushes, func(f flush) bool {
-		if r.owner.Holds(f.last) {
+func (ol *ownerLoop) endFlushes() {
+	ol.flushes = slices.DeleteFunc(ol.flushes, func(f flush) bool {
+		if ol.owner.Holds(f.last) {
 			return false
 		}
 		close(f.done)

@@ -40,7 +40,7 @@ func (m *Manager) freshLoop() {
 		asked := make(chan struct{})
 		go func() {
 			defer close(asked)
-			m.askFresh(ctx)
+			m.renewFresh(ctx)
 		}()
 		again := false
 		select {
@@ -66,36 +66,38 @@ func (m *Manager) freshLoop() {
 	}
 }
 
-func (m *Manager) askFresh(ctx context.Context) {
+func (m *Manager) renewFresh(ctx context.Context) {
 	before := m.Fresh()
 	sent := m.now()
 	term := m.o.Cluster.Term()
 	answer, err := m.send(ctx, "", message{Kind: msgFresh, Leaving: m.leaving.Load(), Quiet: !before, Term: term})
 	if err == nil && !m.o.Cluster.Vouch(term) {
-		err = errors.New("the term has changed since the request")
+		err = errors.New("a leader election took place during the request")
 	}
 	if err == nil && !m.Fresh() {
 		err = m.catchUp(ctx, answer)
 	}
 	if err != nil {
 		if before && !m.Fresh() {
-			m.log.Warn("no leader answers; this node is quiet until one does", zap.String("code", "not_fresh"), zap.Error(err))
+			m.log.Warn("lost contact with the leader; pausing handlers and requests to discord",
+				zap.String("code", "not_fresh"), zap.Error(err))
 		}
 		return
 	}
-	m.heardLeader(answer)
+	m.recordLeaderReply(answer)
 	was := m.Fresh() // freshness may have expired while the request was in flight
-	m.o.Witness.LeaderAnswered(!was)
+	m.o.Observer.LeaderAnswered(!was)
 	m.fresh.Store(int64(sent + m.o.Timing.Fresh))
 	if !was {
-		m.log.Info("this node is fresh")
+		m.log.Info("this node is in contact with the leader, and can run handlers and send requests")
 		m.wakeAll()
 	}
 }
 
-// heardLeader handles the part of a leader's answer after the index: the nodes that the bots' first start waits for.
-func (m *Manager) heardLeader(answer []byte) {
-	m.lead.heard()
+// recordLeaderReply handles the part of a leader's answer after the index: the nodes that the bots' first start waits
+// for.
+func (m *Manager) recordLeaderReply(answer []byte) {
+	m.lead.leaderSeen()
 	_, n := binary.Uvarint(answer)
 	if n <= 0 {
 		return
@@ -125,7 +127,7 @@ func (m *Manager) Waiting() []string {
 func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 	index, n := binary.Uvarint(answer)
 	if n <= 0 {
-		return errors.New("the leader's answer can't be read")
+		return errors.New("malformed response from the leader")
 	}
 	for {
 		changed := m.o.Machine.Changed()
@@ -142,6 +144,6 @@ func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
 
 // wakeAll wakes every loop that may have been waiting for freshness.
 func (m *Manager) wakeAll() {
-	m.disp.mail.poke()
-	m.touchAll()
+	m.disp.mail.notify()
+	m.notifyOwners()
 }

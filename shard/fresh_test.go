@@ -69,7 +69,7 @@ func TestFreshFromWhenItAsked(t *testing.T) {
 	m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: fakeCluster{}})
 	var came protocol.Time
 	m.o.Cluster = slow{fakeCluster{leader: "mike"}, m, &came}
-	m.askFresh(t.Context())
+	m.renewFresh(t.Context())
 	if !m.Fresh() {
 		t.Fatal("not fresh")
 	}
@@ -98,7 +98,7 @@ func TestFreshTakesAVerifiedLeader(t *testing.T) {
 	if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, errNoMajority) {
 		t.Errorf("it answers that it leads: %v", err)
 	}
-	if m.askFresh(t.Context()); m.Fresh() {
+	if m.renewFresh(t.Context()); m.Fresh() {
 		t.Error("it is fresh by its own word")
 	}
 }
@@ -123,7 +123,7 @@ func TestFreshByANodesWord(t *testing.T) {
 		c := vouching{cutOff{fakeCluster{leader: "joe"}}, tc.moved}
 		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: c})
 		m.SetLeadership(tc.leads, true)
-		m.askFresh(t.Context())
+		m.renewFresh(t.Context())
 		if fresh := m.freshUntil() > 0; fresh != tc.fresh {
 			t.Errorf("%+v: fresh is %v", tc, fresh)
 		}
@@ -178,7 +178,7 @@ func TestWhoIsFarBehindIsNotFresh(t *testing.T) {
 		c := withLags{inTerm{fakeCluster{leader: "joe"}, 3}, map[string]time.Duration{refMike.ID: lag}}
 		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: c})
 		m.SetLeadership(3, true)
-		if err := m.lead.fresh(t.Context(), message{Node: refMike}); (err == nil) != fresh {
+		if err := m.lead.handleFresh(t.Context(), message{Node: refMike}); (err == nil) != fresh {
 			t.Errorf("%v behind: %v", lag, err)
 		}
 	}

@@ -31,12 +31,12 @@ func TestGateOfAnExecution(t *testing.T) {
 	}{
 		"it runs":                              {true, func(*execution) {}, nil},
 		"no leader answers the node":           {false, func(*execution) {}, ErrNotFresh},
-		"it was given up as it doesn't return": {true, func(x *execution) { x.over.Store(true) }, ErrNotRunner},
+		"it was given up as it doesn't return": {true, func(x *execution) { x.ended.Store(true) }, ErrNotRunner},
 		"another node runs the entry":          {true, func(x *execution) { x.cancel(ErrNotRunner) }, ErrNotRunner},
 		"the node stops":                       {true, func(x *execution) { x.cancel(errStopping) }, errStopping},
 	} {
 		letAct(m, c.fresh)
-		x := newExecution(m.disp, &protocol.Turn{Entry: &fsm.Entry{}}, 1)
+		x := newExecution(m.disp, &protocol.Run{Entry: &fsm.Entry{}}, 1)
 		c.end(x)
 		if err := x.gate(); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
 			t.Errorf("%s: %v, want %v", what, err, c.want)
@@ -54,18 +54,18 @@ func TestNoHandlerStartsWithoutALeader(t *testing.T) {
 		return Outcome{}
 	})})
 	journal(t, p, 1)
-	m.disp.take(dispatchInput{restored: true})
+	m.disp.handleInput(dispatchInput{restored: true})
 	letAct(m, false)
-	m.disp.begin()
+	m.disp.startReady()
 	if _, running := m.disp.lanes.Len(); running != 0 || m.stats.Started.Load() != 0 {
 		t.Errorf("%d handlers run although no leader answers", running)
 	}
 	letAct(m, true)
-	m.disp.begin()
+	m.disp.startReady()
 	if m.stats.Started.Load() != 1 {
 		t.Error("none starts although one answers")
 	}
 	eventually(t, "the handler has run", func() bool { return runs.Load() == 1 })
 	m.stop()
-	m.disp.workers.Wait()
+	m.disp.wg.Wait()
 }

@@ -15,36 +15,38 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// complaint is a logged warning, kept so that it isn't repeated at every attempt.
-type complaint struct {
+// loggedWarning is a logged warning, kept so that it isn't repeated at every attempt.
+type loggedWarning struct {
 	text string
 	at   time.Time
 }
 
-// complainEvery is how often the same warning is given.
-const complainEvery = time.Minute
+// warnInterval is how often the same warning is given.
+const warnInterval = time.Minute
 
-// notRead warns that the session start limit could not be read, at most once a minute for the same error.
-func (l *leaderLoop) notRead(bot string, err error) {
+// warnBudgetUnread warns that the session start limit could not be read, at most once a minute for the same error.
+func (l *leaderLoop) warnBudgetUnread(bot string, err error) {
 	if errors.Is(err, ErrTokenRefused) || errors.Is(err, rest.ErrNoToken) {
-		l.m.log.Debug("session start limit not read", zap.String("bot", bot), zap.Error(err)) // package node warns
+		// Package node warns of these.
+		l.m.log.Debug("failed to fetch the session start limit", zap.String("bot", bot), zap.Error(err))
 		return
 	}
 	l.mu.Lock()
-	last, now := l.unread[bot], time.Now()
-	again := last.text == err.Error() && now.Sub(last.at) < complainEvery
+	last, now := l.budgetWarnings[bot], time.Now()
+	again := last.text == err.Error() && now.Sub(last.at) < warnInterval
 	if !again {
-		l.unread[bot] = complaint{text: err.Error(), at: now}
+		l.budgetWarnings[bot] = loggedWarning{text: err.Error(), at: now}
 	}
 	l.mu.Unlock()
 	if !again {
-		l.m.log.Warn("session start limit not read; trying again", zap.String("bot", bot), zap.String("code", "discord_unreachable"), zap.Error(err))
+		l.m.log.Warn("failed to fetch the session start limit; retrying",
+			zap.String("bot", bot), zap.String("code", "discord_unreachable"), zap.Error(err))
 	}
 }
 
-// reads marks a bot's session start limit as being read by led. It returns false if led is already reading it, since
-// the rules repeat their request every few seconds.
-func (l *leaderLoop) reads(led *protocol.Leader, bot string) bool {
+// beginBudgetRead marks a bot's session start limit as being read by led. It returns false if led is already reading
+// it, since the rules repeat their request every few seconds.
+func (l *leaderLoop) beginBudgetRead(led *protocol.Leader, bot string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.reading[bot] == led {
@@ -54,8 +56,8 @@ func (l *leaderLoop) reads(led *protocol.Leader, bot string) bool {
 	return true
 }
 
-// hasRead removes the mark that reads has set.
-func (l *leaderLoop) hasRead(led *protocol.Leader, bot string) {
+// endBudgetRead removes the mark that beginBudgetRead has set.
+func (l *leaderLoop) endBudgetRead(led *protocol.Leader, bot string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.reading[bot] == led {
@@ -66,16 +68,16 @@ func (l *leaderLoop) hasRead(led *protocol.Leader, bot string) {
 // readBudget asks Discord for the session start limit and proposes it, along with a layout if the bot has none.
 func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	b := l.m.bots[bot]
-	if b == nil || !l.reads(led, bot) {
+	if b == nil || !l.beginBudgetRead(led, bot) {
 		return
 	}
-	defer l.hasRead(led, bot)
+	defer l.endBudgetRead(led, bot)
 	ctx, cancel := context.WithTimeout(l.m.ctx, 15*time.Second)
 	defer cancel()
-	open := l.m.permitted(bot)
+	open := l.m.outstandingPermits(bot)
 	info, err := l.m.gatewayInfo(ctx, b)
 	if err != nil {
-		l.notRead(bot, err)
+		l.warnBudgetUnread(bot, err)
 		return
 	}
 	var generation uint64
@@ -90,12 +92,15 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	if layout == 0 && shards != "manual" {
 		cmd, err := layoutOf(bot, shards, info.Shards)
 		if err != nil {
-			l.m.log.Error("the bot's shard setting is wrong", zap.String("bot", bot), zap.String("code", "bad_shards"), zap.Error(err))
+			l.m.log.Error("invalid shards setting", zap.String("bot", bot),
+				zap.String("code", "bad_shards"), zap.Error(err))
 			return
 		}
 		l.m.leadSubmit(term, fsm.Encode(generation, cmd), func(fsm.Result, error) {})
 	}
-	budget := fsm.IdentifyBudget{Remaining: max(0, info.Remaining-open), Limit: info.Limit, MaxConcurrency: info.MaxConcurrency}
+	budget := fsm.IdentifyBudget{
+		Remaining: max(0, info.Remaining-open), Limit: info.Limit, MaxConcurrency: info.MaxConcurrency,
+	}
 	l.m.leadSubmit(term, fsm.Encode(generation, &fsm.Budget{Bot: bot, Budget: budget}), func(r fsm.Result, err error) {
 		if err != nil || r.Code != fsm.OK {
 			return
@@ -105,14 +110,14 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 		if l.leader == led {
 			led.BudgetRead(bot)
 			led.Recommended(bot, info.Shards)
-			led.Renews(bot, l.m.now()+info.ResetAfter)
+			led.SetBudgetReset(bot, l.m.now()+info.ResetAfter)
 		}
-		l.poke()
+		l.notify()
 	})
 }
 
-// permitted counts a bot's outstanding permits. Discord may not have counted their IDENTIFYs yet.
-func (m *Manager) permitted(bot string) (n int) {
+// outstandingPermits counts a bot's outstanding permits. Discord may not have counted their IDENTIFYs yet.
+func (m *Manager) outstandingPermits(bot string) (n int) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(bot)
 		if b == nil {
@@ -139,26 +144,26 @@ func layoutOf(bot, setting string, recommended int) (*fsm.Layout, error) {
 	return &fsm.Layout{Bot: bot, Total: set.Total, From: set.From, To: set.To}, nil
 }
 
-// ErrAnswered is wrapped by an error of BotOptions.Info if Discord answered, but not with the information.
-var ErrAnswered = errors.New("discord has answered")
+// ErrBadResponse is wrapped by an error of BotOptions.Info if Discord answered, but not with the information.
+var ErrBadResponse = errors.New("unexpected response from discord")
 
 // ErrTokenRefused is wrapped by an error of BotOptions.Info if Discord refuses the bot's token.
-var ErrTokenRefused = errors.New("discord refuses the bot's token")
+var ErrTokenRefused = errors.New("discord rejected the bot's token")
 
-// ownInfo is how long a node tries to reach Discord by itself.
-const ownInfo = 5 * time.Second
+// infoTimeout is how long a node tries to reach Discord by itself.
+const infoTimeout = 5 * time.Second
 
-// infoApart is how long a leader waits for one node's answer before it also asks the next node.
-const infoApart = time.Second
+// infoHedgeDelay is how long a leader waits for one node's answer before it also asks the next node.
+const infoHedgeDelay = time.Second
 
 // gatewayInfo asks Discord for a bot's gateway information, through another node if this one doesn't reach Discord.
 // Otherwise a leader that is cut off from Discord would give no permits, though the other nodes could use them. A
 // rejection by Discord is final, since every node would get the same.
 func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, error) {
-	own, cancel := context.WithTimeout(ctx, ownInfo)
+	own, cancel := context.WithTimeout(ctx, infoTimeout)
 	info, err := b.Info(own)
 	cancel()
-	if err == nil || errors.Is(err, ErrAnswered) {
+	if err == nil || errors.Is(err, ErrBadResponse) {
 		return info, err
 	}
 	var up []string
@@ -169,18 +174,18 @@ func (m *Manager) gatewayInfo(ctx context.Context, b *BotOptions) (GatewayInfo, 
 			}
 		}
 	})
-	if info := m.infoByWayOf(ctx, up, b.Name); info.names() {
+	if info := m.infoViaPeers(ctx, up, b.Name); info.valid() {
 		return info, nil
 	}
 	return GatewayInfo{}, err
 }
 
-// names reports whether the answer names a gateway and a number of shards.
-func (i GatewayInfo) names() bool { return i.URL != "" && i.Shards > 0 }
+// valid reports whether the answer names a gateway and a number of shards.
+func (i GatewayInfo) valid() bool { return i.URL != "" && i.Shards > 0 }
 
-// infoByWayOf asks nodes in turn. Several may be cut off, so it waits only infoApart before it also asks the next. It
-// returns the first good answer, or the zero value.
-func (m *Manager) infoByWayOf(ctx context.Context, ids []string, bot string) GatewayInfo {
+// infoViaPeers asks nodes in turn. Several may be cut off, so it waits only infoHedgeDelay before it also asks the
+// next. It returns the first good answer, or the zero value.
+func (m *Manager) infoViaPeers(ctx context.Context, ids []string, bot string) GatewayInfo {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan GatewayInfo, len(ids))
@@ -191,7 +196,7 @@ func (m *Manager) infoByWayOf(ctx context.Context, ids []string, bot string) Gat
 		case <-ctx.Done():
 			return GatewayInfo{}
 		case info := <-answers:
-			if info.names() {
+			if info.valid() {
 				return info
 			}
 			answered++
@@ -202,36 +207,37 @@ func (m *Manager) infoByWayOf(ctx context.Context, ids []string, bot string) Gat
 			}
 			id := ids[asked]
 			asked++
-			m.wg.Go(func() { answers <- m.infoOf(ctx, id, bot) })
-			next.Reset(infoApart)
+			m.wg.Go(func() { answers <- m.infoFromPeer(ctx, id, bot) })
+			next.Reset(infoHedgeDelay)
 		}
 	}
 	return GatewayInfo{}
 }
 
-// infoOf has another node read a bot's gateway information. It returns the zero value on failure.
-func (m *Manager) infoOf(ctx context.Context, id, bot string) (info GatewayInfo) {
+// infoFromPeer has another node read a bot's gateway information. It returns the zero value on failure.
+func (m *Manager) infoFromPeer(ctx context.Context, id, bot string) (info GatewayInfo) {
 	answer, err := m.send(ctx, id, message{Kind: msgInfo, Bot: bot})
 	if err == nil {
 		err = json.Unmarshal(answer, &info)
 	}
-	if err == nil && !info.names() {
-		err = errors.New("it names no gateway")
+	if err == nil && !info.valid() {
+		err = errors.New("response has no gateway URL or shard count")
 	}
 	if err != nil {
-		m.log.Debug("gateway information not read by way of another node", zap.String("peer", id), zap.Error(err))
+		m.log.Debug("failed to fetch Discord's gateway information through another node",
+			zap.String("peer", id), zap.Error(err))
 		return GatewayInfo{}
 	}
 	return info
 }
 
-// infoFor answers a leader that doesn't reach Discord by itself.
-func (m *Manager) infoFor(ctx context.Context, bot string) ([]byte, error) {
+// handleInfo answers a leader that doesn't reach Discord by itself.
+func (m *Manager) handleInfo(ctx context.Context, bot string) ([]byte, error) {
 	b := m.bots[bot]
 	if b == nil {
-		return nil, fmt.Errorf("no bot %q is in this node's program", bot)
+		return nil, fmt.Errorf("unknown bot %q on this node", bot)
 	}
-	ctx, cancel := context.WithTimeout(ctx, ownInfo)
+	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	info, err := b.Info(ctx)
 	if err != nil {

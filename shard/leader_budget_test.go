@@ -85,7 +85,7 @@ func TestInfoOfAnotherNodeIsChecked(t *testing.T) {
 type answeredErr struct{}
 
 func (answeredErr) Error() string        { return "503" }
-func (answeredErr) Is(target error) bool { return target == ErrAnswered }
+func (answeredErr) Is(target error) bool { return target == ErrBadResponse }
 
 // TestInfoDoesNotWaitForNodesThatHang: one that reaches Discord is found behind
 // others that don't, and one that answers is enough.

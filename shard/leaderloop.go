@@ -34,20 +34,21 @@ type leaderLoop struct {
 	term   uint64
 	leader *protocol.Leader // nil unless this node leads an established term
 	// begun means that the run has begun, as far as this process knows.
-	begun bool
-	told  []string // the awaited nodes that were last logged
+	begun         bool
+	loggedWaiting []string // the awaited nodes that were last logged
 	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
-	awaitUntil protocol.Time
-	killed     map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
-	lost       map[fsm.NodeRef]bool        // the same for processes that are unreachable
-	unread     map[string]complaint        // the last warning about an unread session start limit, by bot
-	reading    map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
+	awaitUntil     protocol.Time
+	killed         map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
+	lost           map[fsm.NodeRef]bool        // the same for processes that are unreachable
+	budgetWarnings map[string]loggedWarning    // the last warning about an unread session start limit, by bot
+	reading        map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
 
 func newLeaderLoop(m *Manager) *leaderLoop {
 	return &leaderLoop{
 		m: m, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), killed: make(map[fsm.NodeRef]bool),
-		lost: make(map[fsm.NodeRef]bool), unread: make(map[string]complaint), reading: make(map[string]*protocol.Leader),
+		lost: make(map[fsm.NodeRef]bool), budgetWarnings: make(map[string]loggedWarning),
+		reading: make(map[string]*protocol.Leader),
 	}
 }
 
@@ -55,48 +56,49 @@ func newLeaderLoop(m *Manager) *leaderLoop {
 func (l *leaderLoop) newLeader() *protocol.Leader {
 	led := protocol.NewLeader(l.m.o.Timing, l.m.now())
 	led.MaxBacklog, led.DelayIdentify = l.m.o.MaxBacklog, l.m.o.DelayIdentify
-	l.awaits()
+	l.startSyncTimeout()
 	led.Self, led.Await, led.AwaitUntil, led.Begun = l.m.o.Self, l.m.o.SyncNodes, l.awaitUntil, l.begun
 	return led
 }
 
-// awaits starts the sync timeout, unless it is running. It is called once there is a leader, since before that there
-// is no quorum. The lock is held.
-func (l *leaderLoop) awaits() {
+// startSyncTimeout starts the sync timeout, unless it is running. It is called once there is a leader, since before
+// that there is no quorum. The lock is held.
+func (l *leaderLoop) startSyncTimeout() {
 	if l.awaitUntil == 0 {
 		l.awaitUntil = l.m.now() + l.m.o.SyncTimeout
 	}
 }
 
-// heard records that a leader has answered this node.
-func (l *leaderLoop) heard() {
+// leaderSeen records that a leader has answered this node.
+func (l *leaderLoop) leaderSeen() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.awaits()
+	l.startSyncTimeout()
 }
 
-// begins records whether the run has begun, and logs the nodes that it waits for. The lock is held.
-func (l *leaderLoop) begins(led *protocol.Leader) {
+// logColdStart records whether the run has begun, and logs the nodes that it waits for. The lock is held.
+func (l *leaderLoop) logColdStart(led *protocol.Leader) {
 	waiting := led.Waiting()
 	switch {
-	case led.Begun && len(l.told) > 0:
+	case led.Begun && len(l.loggedWaiting) > 0:
 		timedOut := l.m.now() >= led.AwaitUntil
 		if timedOut {
-			l.m.log.Warn("--sync-timeout is over, and these nodes aren't up",
-				zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", l.told))
+			l.m.log.Warn("--sync-timeout expired before all nodes in --sync-nodes came up",
+				zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", l.loggedWaiting))
 		}
-		l.m.log.Info("the bot starts", zap.Strings("waited_for", l.told), zap.Bool("timed_out", timedOut))
-	case !slices.Equal(waiting, l.told):
-		l.m.log.Info("the bot does not start before these nodes are up, or --sync-timeout is over",
-			zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", waiting), zap.Duration("left", led.AwaitUntil-l.m.now()))
+		l.m.log.Info("starting the bot", zap.Strings("waited_for", l.loggedWaiting), zap.Bool("timed_out", timedOut))
+	case !slices.Equal(waiting, l.loggedWaiting):
+		l.m.log.Info("delaying the bot's start until the nodes in --sync-nodes are up, or --sync-timeout expires",
+			zap.String("code", "waiting_for_nodes"), zap.Strings("nodes", waiting),
+			zap.Duration("left", led.AwaitUntil-l.m.now()))
 	}
-	l.begun, l.told = led.Begun, waiting
+	l.begun, l.loggedWaiting = led.Begun, waiting
 	l.m.setWaiting(waiting)
 }
 
-func (l *leaderLoop) poke() { signal(l.wake) }
+func (l *leaderLoop) notify() { signal(l.wake) }
 
-func (l *leaderLoop) set(term uint64, established bool) {
+func (l *leaderLoop) setLeadership(term uint64, established bool) {
 	l.mu.Lock()
 	switch {
 	case !established:
@@ -112,39 +114,39 @@ func (l *leaderLoop) set(term uint64, established bool) {
 	}
 	l.mu.Unlock()
 	signal(l.changed)
-	l.poke()
+	l.notify()
 }
 
-// death records that a process is dead.
-func (l *leaderLoop) death(ref fsm.NodeRef) {
+// markDead records that a process is dead.
+func (l *leaderLoop) markDead(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.killed[ref] = true
 	if l.leader != nil {
 		l.leader.Killed(ref)
-		l.poke()
+		l.notify()
 	}
 }
 
-// loss records that a process is unreachable.
-func (l *leaderLoop) loss(ref fsm.NodeRef) {
+// markUnreachable records that a process is unreachable.
+func (l *leaderLoop) markUnreachable(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lost[ref] = true
 	if l.leader != nil {
 		l.leader.Unreachable(ref)
-		l.poke()
+		l.notify()
 	}
 }
 
-// life records that a process answers, perhaps after it was taken for dead: a firewall may have refused the dial.
-func (l *leaderLoop) life(ref fsm.NodeRef) {
+// markAlive records that a process answers, perhaps after it was taken for dead: a firewall may have refused the dial.
+func (l *leaderLoop) markAlive(ref fsm.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.killed, ref)
 	delete(l.lost, ref)
 	if l.leader != nil {
-		l.leader.Lives(ref)
+		l.leader.Alive(ref)
 	}
 }
 
@@ -154,24 +156,24 @@ func (l *leaderLoop) earlierTermsEnded(term uint64, at protocol.Time) {
 	defer l.mu.Unlock()
 	if l.leader != nil && l.term == term {
 		l.leader.EarlierTermsEnded(at)
-		l.poke()
+		l.notify()
 	}
 }
 
-// with calls f with the leader's rules, then has them plan again.
-func (l *leaderLoop) with(f func(*protocol.Leader) error) error {
+// updateAndPlan calls f with the leader's rules, then has them plan again.
+func (l *leaderLoop) updateAndPlan(f func(*protocol.Leader) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.leader == nil {
 		return ErrNotLeading
 	}
 	err := f(l.leader)
-	l.poke()
+	l.notify()
 	return err
 }
 
-// hear calls f with the leader's rules, without having them plan at once.
-func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
+// update calls f with the leader's rules, without having them plan at once.
+func (l *leaderLoop) update(f func(*protocol.Leader)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.leader == nil {
@@ -185,10 +187,11 @@ func (l *leaderLoop) hear(f func(*protocol.Leader)) error {
 // has reached them. A node that is further behind goes quiet, and so loses its shards like a silent one.
 const maxLag = 4 * time.Second
 
-// fresh answers a node's request for freshness. Leadership is verified for a time after the request was sent: by the
-// sender's own word, or by a round that begins after the request arrived. Both hold for the term of the current Leader
-// only. Otherwise a node that was deposed and reelected could answer without having applied the Grants made in between.
-func (l *leaderLoop) fresh(ctx context.Context, msg message) error {
+// handleFresh answers a node's request for freshness. Leadership is verified for a time after the request was sent: by
+// the sender's own word, or by a round that begins after the request arrived. Both hold for the term of the current
+// Leader only. Otherwise a node that was deposed and reelected could answer without having applied the Grants made in
+// between.
+func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 	node := msg.Node
 	l.mu.Lock()
 	led, term := l.leader, l.term
@@ -202,7 +205,7 @@ func (l *leaderLoop) fresh(ctx context.Context, msg message) error {
 		}
 	}
 	if lag := l.m.o.Cluster.Lag(node.ID); lag > maxLag {
-		return fmt.Errorf("node %s is %v behind the log", node.ID, lag.Round(time.Second))
+		return fmt.Errorf("node %s is %v behind in applying the Raft log", node.ID, lag.Round(time.Second))
 	}
 	stuck := false
 	if msg.Quiet { // a fresh node's answer mustn't wait for the state
@@ -214,7 +217,7 @@ func (l *leaderLoop) fresh(ctx context.Context, msg message) error {
 		return ErrNotLeading
 	}
 	if led.Refuses(l.m.now(), node, stuck) {
-		return fmt.Errorf("the answers don't reach node %s in time, so its shards go to others", node.ID)
+		return fmt.Errorf("node %s receives the leader's responses too late; moving its shards to other nodes", node.ID)
 	}
 	led.Answered(node, l.m.now(), msg.Leaving)
 	return nil
@@ -234,7 +237,7 @@ func (l *leaderLoop) run() {
 		if wait, leads := l.plan(); leads {
 			timer.Reset(wait)
 		} else {
-			timer.Stop() // set wakes the loop when this node becomes leader
+			timer.Stop() // setLeadership wakes the loop when this node becomes leader
 		}
 	}
 }
@@ -253,12 +256,12 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 		led.Plan(l.m.now(), s)
 		held = s.BotsHeld != ""
 	})
-	l.begins(led)
+	l.logColdStart(led)
 	if !held {
-		l.layouts()
-		dueSoon = l.chores(l.m.o.Reached())
+		l.requestLayouts()
+		dueSoon = l.planTimedWork(l.m.o.Reached())
 	}
-	todo := led.TakeOut()
+	todo := led.TakeActions()
 	now := l.m.now()
 	wait = pause.Next(min(pause.Beat, l.m.o.Timing.Fresh/5))
 	if dueSoon || len(todo) > 0 || now < l.active+activeFor {
@@ -270,18 +273,18 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	return wait, true
 }
 
-// layouts asks Discord for the shard count of bots that have no layout yet. The lock is held.
-func (l *leaderLoop) layouts() {
+// requestLayouts asks Discord for the shard count of bots that have no layout yet. The lock is held.
+func (l *leaderLoop) requestLayouts() {
 	var missing []string
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
-			if s.Bot(name).Layout == 0 && l.m.bots[name] != nil && !protocol.ByHand(s.Bot(name)) {
+			if s.Bot(name).Layout == 0 && l.m.bots[name] != nil && !protocol.IsManual(s.Bot(name)) {
 				missing = append(missing, name)
 			}
 		}
 	})
 	for _, name := range missing {
-		l.leader.WantBudget(l.m.now(), name)
+		l.leader.RequestBudget(l.m.now(), name)
 	}
 }
 
@@ -290,19 +293,21 @@ func (l *leaderLoop) perform(led *protocol.Leader, term uint64, actions []protoc
 		switch a := a.(type) {
 		case protocol.LeaderPropose:
 			// In order: a Down before the Grants that follow from it.
-			l.m.leadSubmit(term, fsm.Encode(a.Generation, a.Cmd), func(r fsm.Result, err error) { l.answered(a, r, err) })
+			l.m.leadSubmit(term, fsm.Encode(a.Generation, a.Cmd), func(r fsm.Result, err error) {
+				l.handleResult(a, r, err)
+			})
 		case protocol.Announce:
-			l.tell(a.To, fsm.ShardRef{Bot: a.Bot, Shard: a.Shard}, message{Kind: msgAnnounce, Epoch: a.Epoch})
+			l.send(a.To, fsm.ShardRef{Bot: a.Bot, Shard: a.Shard}, message{Kind: msgAnnounce, Epoch: a.Epoch})
 		case protocol.TryAgain:
-			l.tell(a.To, fsm.ShardRef{Bot: a.Bot, Shard: a.Shard}, message{Kind: msgTry, Epoch: a.Epoch})
+			l.send(a.To, fsm.ShardRef{Bot: a.Bot, Shard: a.Shard}, message{Kind: msgTry, Epoch: a.Epoch})
 		case protocol.ReadBudget:
 			l.m.wg.Go(func() { l.readBudget(led, term, a.Bot) })
 		}
 	}
 }
 
-// tell sends a node a message about a shard.
-func (l *leaderLoop) tell(to fsm.NodeRef, about fsm.ShardRef, msg message) {
+// send sends a node a message about a shard.
+func (l *leaderLoop) send(to fsm.NodeRef, about fsm.ShardRef, msg message) {
 	l.m.wg.Go(func() { l.m.sendAbout(about, to.ID, msg, l.m.log) })
 }
 
@@ -311,15 +316,18 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 	switch c := a.Cmd.(type) {
 	case *fsm.Grant:
 		l.m.log.Info("granting shard", zap.String("bot", c.Bot), zap.Uint32("shard", c.Shard.Index),
-			zap.Stringer("to", c.To), zap.Stringer("from", c.From), zap.Stringer("why", c.Why), zap.Bool("adopt", c.Adopt))
+			zap.Stringer("to", c.To), zap.Stringer("from", c.From),
+			zap.Stringer("why", c.Why), zap.Bool("adopt", c.Adopt))
 	case *fsm.Reidentify:
-		l.m.log.Info("ending a session that has other intents than the configuration", zap.String("bot", c.Bot), zap.Uint32("shard", c.Shard.Index))
+		l.m.log.Info("restarting the session to apply the configured intents",
+			zap.String("bot", c.Bot), zap.Uint32("shard", c.Shard.Index))
 	case *fsm.Succession:
 		if len(c.Shards) == 0 {
-			l.m.log.Info("the bot gets more shards: it has too many guilds for those that it has", zap.String("bot", c.Bot), zap.Uint32("shards", c.Total))
+			l.m.log.Info("resharding: the bot has too many guilds for its shard count",
+				zap.String("bot", c.Bot), zap.Uint32("shards", c.Total))
 		}
 	case *fsm.Rewind:
-		l.m.log.Warn("a schedule's last run was in the future; it goes on from now",
+		l.m.log.Warn("a schedule's last run was recorded with a time in the future; resetting that time to now",
 			zap.String("code", "schedule_ahead"),
 			zap.String("bot", c.Bot), zap.String("schedule", c.Name), zap.Time("last", time.UnixMilli(c.From)))
 	case *fsm.Down:
@@ -327,12 +335,12 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 	}
 }
 
-func (l *leaderLoop) answered(a protocol.LeaderPropose, r fsm.Result, err error) {
+func (l *leaderLoop) handleResult(a protocol.LeaderPropose, r fsm.Result, err error) {
 	if err != nil || r.Code != fsm.OK {
-		l.m.log.Debug("proposal of the leader without effect", zap.String("key", a.Key),
+		l.m.log.Debug("the leader's change to the cluster state failed or had no effect", zap.String("key", a.Key),
 			zap.Stringer("result", r.Code), zap.String("why", r.Msg), zap.Error(err))
 	} else {
 		l.log(a)
 	}
-	l.poke()
+	l.notify()
 }

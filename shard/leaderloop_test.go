@@ -225,7 +225,7 @@ func freshAnswer(t *testing.T, m *Manager, ref fsm.NodeRef) (waiting []string) {
 		t.Fatal(err)
 	}
 	asker, _ := newTestManager(t)
-	asker.heardLeader(answer)
+	asker.recordLeaderReply(answer)
 	return asker.Waiting()
 }
 

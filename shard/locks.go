@@ -13,14 +13,14 @@ import (
 )
 
 // ErrLockLost ends the context of a lock that another process may hold now.
-var ErrLockLost = errors.New("the lock is no longer this process's")
+var ErrLockLost = errors.New("this process no longer holds the lock")
 
 // errReleased is the cause of a lock's end when its holder released it.
 var errReleased = errors.New("the lock was released")
 
-// lockLook is how often held and awaited locks are polled. A node that has lost its leader sees no changes, and must
-// notice within a quarter of Fresh, which is the leader's margin before it frees the node's locks.
-const lockLook = 50 * time.Millisecond
+// lockPollInterval is how often held and awaited locks are polled. A node that has lost its leader sees no changes, and
+// must notice within a quarter of Fresh, which is the leader's margin before it frees the node's locks.
+const lockPollInterval = 50 * time.Millisecond
 
 // lockID names a lock of a bot.
 type lockID struct{ bot, name string }
@@ -49,7 +49,7 @@ func (h *Held) Release() {
 	}
 	h.t.mu.Unlock()
 	h.cancel(errReleased)
-	h.t.poke()
+	h.t.notify()
 }
 
 // lockTable reconciles the locks that this process wants with the applied state. It is level-triggered: if the state
@@ -73,18 +73,18 @@ func newLockTable(m *Manager) *lockTable {
 	}
 }
 
-func (t *lockTable) poke() { signal(t.wake) }
+func (t *lockTable) notify() { signal(t.wake) }
 
 // Lock waits until this process holds a named lock of a bot.
 func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 	if len(name) > fsm.MaxKey { // the state would refuse it again and again
-		return nil, fmt.Errorf("a lock's name has at most %d bytes, and this one has %d", fsm.MaxKey, len(name))
+		return nil, fmt.Errorf("lock name must be at most %d bytes long, got %d", fsm.MaxKey, len(name))
 	}
 	t, id, ch := m.locks, lockID{bot, name}, make(chan *Held, 1)
 	t.mu.Lock()
 	t.waiting[id] = append(t.waiting[id], ch)
 	t.mu.Unlock()
-	t.poke()
+	t.notify()
 	var err error
 	select {
 	case h := <-ch:
@@ -94,7 +94,7 @@ func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 	case <-m.ctx.Done():
 		err = errStopping
 	}
-	t.forget(id, ch)
+	t.removeWaiter(id, ch)
 	select {
 	case h := <-ch: // the lock arrived at the same moment
 		h.Release()
@@ -103,7 +103,7 @@ func (m *Manager) Lock(ctx context.Context, bot, name string) (*Held, error) {
 	return nil, err
 }
 
-func (t *lockTable) forget(id lockID, ch chan *Held) {
+func (t *lockTable) removeWaiter(id lockID, ch chan *Held) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.waiting[id] = slices.DeleteFunc(t.waiting[id], func(w chan *Held) bool { return w == ch })
@@ -113,7 +113,7 @@ func (t *lockTable) forget(id lockID, ch chan *Held) {
 }
 
 func (t *lockTable) run() {
-	timer := time.NewTimer(lockLook)
+	timer := time.NewTimer(lockPollInterval)
 	defer timer.Stop()
 	for {
 		select {
@@ -128,8 +128,8 @@ func (t *lockTable) run() {
 		case <-timer.C:
 		}
 		wait := time.Second
-		if t.look() {
-			wait = lockLook
+		if t.reconcile() {
+			wait = lockPollInterval
 		}
 		timer.Reset(pause.Next(wait))
 	}
@@ -163,8 +163,8 @@ func (t *lockTable) view() lockView {
 	return v
 }
 
-// look reconciles the locks once. It reports whether any lock is held or awaited.
-func (t *lockTable) look() bool {
+// reconcile reconciles the locks once. It reports whether any lock is held or awaited.
+func (t *lockTable) reconcile() bool {
 	// Read freshness before the state. If the node is fresh, the state then shows every lock that was taken from it
 	// while it was silent.
 	fresh := t.m.Fresh()
@@ -186,7 +186,7 @@ func (t *lockTable) look() bool {
 		switch {
 		case t.held[id] != nil:
 		case fresh && len(t.waiting[id]) > 0 && t.given[id] != fence:
-			t.give(id, fence)
+			t.grant(id, fence)
 		default:
 			t.given[id] = fence // the Unlock may commit at any moment, so nobody gets this fence any more
 			t.propose(v.generation, "unlock "+id.bot+"/"+id.name, &fsm.Unlock{Bot: id.bot, Name: id.name, Fence: fence})
@@ -205,19 +205,20 @@ func (t *lockTable) look() bool {
 	return len(t.held)+len(t.waiting)+len(v.mine) > 0
 }
 
-// give hands a lock to its first waiter.
-func (t *lockTable) give(id lockID, fence uint64) {
+// grant hands a lock to its first waiter.
+func (t *lockTable) grant(id lockID, fence uint64) {
 	ctx, cancel := context.WithCancelCause(t.m.ctx)
 	h := &Held{Fence: fence, id: id, t: t, ctx: ctx, cancel: cancel}
 	t.held[id], t.given[id] = h, fence
 	ch := t.waiting[id][0]
-	if t.waiting[id] = t.waiting[id][1:]; len(t.waiting[id]) == 0 {
+	t.waiting[id] = t.waiting[id][1:]
+	if len(t.waiting[id]) == 0 {
 		delete(t.waiting, id)
 	}
 	ch <- h
 }
 
-// propose proposes a command, unless it is in flight. A later look retries a failed proposal. t.mu is held.
+// propose proposes a command, unless it is in flight. A later reconcile retries a failed proposal. t.mu is held.
 func (t *lockTable) propose(generation uint64, key string, cmd fsm.Command) {
 	if t.sent[key] {
 		return

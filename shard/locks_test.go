@@ -239,8 +239,8 @@ func TestChores(t *testing.T) {
 		{at(15, 4, 0), sure, 6, 0},
 	} {
 		loop.leader = protocol.NewLeader(m.o.Timing, m.now()) // that has proposed nothing yet
-		loop.chores(step.wall, step.sure)
-		for _, a := range loop.leader.TakeOut() {
+		loop.planTimedWork(step.wall, step.sure)
+		for _, a := range loop.leader.TakeActions() {
 			p.do(a.(protocol.LeaderPropose).Cmd)
 		}
 		var runs []*fsm.Entry

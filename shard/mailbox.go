@@ -14,7 +14,7 @@ func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: make(chan struct
 
 func (m *mailbox[T]) push(v T) {
 	m.put(v)
-	m.poke()
+	m.notify()
 }
 
 // put is push for a sender that wakes the loop later.
@@ -24,8 +24,8 @@ func (m *mailbox[T]) put(v T) {
 	m.items = append(m.items, v)
 }
 
-// poke wakes the loop even if there is no item.
-func (m *mailbox[T]) poke() { signal(m.wake) }
+// notify wakes the loop even if there is no item.
+func (m *mailbox[T]) notify() { signal(m.wake) }
 
 func (m *mailbox[T]) take() []T {
 	m.mu.Lock()

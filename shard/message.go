@@ -21,17 +21,17 @@ const messageTimeout = time.Second
 
 // The kinds of message between the shard packages of two nodes.
 const (
-	msgFresh    = "fresh"    // node to leader: do you lead?
-	msgAsk      = "ask"      // owner to leader: a permit, please
-	msgPrepared = "prepared" // target to leader: my connection has its HELLO
-	msgAnnounce = "announce" // leader to target: connect up to HELLO
-	msgInfo     = "info"     // leader to any node: read the bot's gateway information
-	msgStranded = "stranded" // owner to leader: I don't reach Discord
-	msgTry      = "try"      // leader to such an owner: dial now, another node does
-	msgReleased = "released" // old owner to new owner: my connection is gone
-	msgSilent   = "silent"   // target to owner: since when has the shard been silent?
-	msgFlush    = "flush"    // any node to owner: commit the events that you have read
-	msgSpeak    = "speak"    // any node to owner: send a payload on the gateway connection
+	msgFresh       = "fresh"    // node to leader: do you lead?
+	msgAsk         = "ask"      // owner to leader: a permit, please
+	msgPrepared    = "prepared" // target to leader: my connection has its HELLO
+	msgAnnounce    = "announce" // leader to target: connect up to HELLO
+	msgInfo        = "info"     // leader to any node: read the bot's gateway information
+	msgStranded    = "stranded" // owner to leader: I don't reach Discord
+	msgTry         = "try"      // leader to such an owner: dial now, another node does
+	msgReleased    = "released" // old owner to new owner: my connection is gone
+	msgSilent      = "silent"   // target to owner: since when has the shard been silent?
+	msgFlush       = "flush"    // any node to owner: commit the events that you have read
+	msgSendGateway = "speak"    // any node to owner: send a payload on the gateway connection
 )
 
 // message is sent from node to node. It is only advice: state changes only by commands.
@@ -52,7 +52,7 @@ type message struct {
 }
 
 // ErrNotLeading is returned by a node that is asked as the leader but isn't, or whose term is not established yet.
-var ErrNotLeading = errors.New("this node does not lead the cluster")
+var ErrNotLeading = errors.New("this node is not the leader")
 
 // send delivers a message to a node, or to the leader where to is "".
 func (m *Manager) send(ctx context.Context, to string, msg message) ([]byte, error) {
@@ -83,7 +83,7 @@ func (m *Manager) sendAbout(ref fsm.ShardRef, to string, msg message, log *zap.L
 	msg.Bot, msg.Shard = ref.Bot, ref.Shard
 	answer, err := m.send(ctx, to, msg)
 	if err != nil && m.ctx.Err() == nil {
-		log.Debug("message not delivered", zap.String("kind", msg.Kind), zap.Error(err))
+		log.Debug("failed to send a message to a peer", zap.String("kind", msg.Kind), zap.Error(err))
 	}
 	return answer, err == nil
 }
@@ -92,10 +92,10 @@ func (m *Manager) sendAbout(ref fsm.ShardRef, to string, msg message, log *zap.L
 func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]byte, error) {
 	var msg message
 	if err := json.Unmarshal(b, &msg); err != nil {
-		return nil, fmt.Errorf("a message that can't be read: %w", err)
+		return nil, fmt.Errorf("malformed peer message: %w", err)
 	}
 	if msg.Node.ID != from {
-		return nil, fmt.Errorf("a message of %s that names %s", from, msg.Node.ID)
+		return nil, fmt.Errorf("message from node %s claims to be from node %s", from, msg.Node.ID)
 	}
 	return m.receive(ctx, msg)
 }
@@ -104,30 +104,30 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	switch msg.Kind {
 	case msgFresh:
-		if err := m.lead.fresh(ctx, msg); err != nil {
+		if err := m.lead.handleFresh(ctx, msg); err != nil {
 			return nil, err
 		}
 		answer := binary.AppendUvarint(nil, m.o.Machine.Index())
 		return append(answer, strings.Join(m.Waiting(), ",")...), nil
 	case msgAsk:
-		return m.asked(msg)
+		return m.handlePermitRequest(msg)
 	case msgInfo:
-		return m.infoFor(ctx, msg.Bot)
+		return m.handleInfo(ctx, msg.Bot)
 	case msgSilent:
-		return m.answerSilent(fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard})
+		return m.handleSilent(fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard})
 	case msgFlush:
 		m.flushOwn(ctx)
 		return nil, nil
-	case msgSpeak:
-		return nil, m.speak(ctx, msg)
+	case msgSendGateway:
+		return nil, m.handleSendGateway(ctx, msg)
 	}
-	return nil, m.take(msg)
+	return nil, m.handleNotice(msg)
 }
 
-// asked handles an owner's request for a permit, and answers how long the owner has to wait.
-func (m *Manager) asked(msg message) ([]byte, error) {
+// handlePermitRequest handles an owner's request for a permit, and answers how long the owner has to wait.
+func (m *Manager) handlePermitRequest(msg message) ([]byte, error) {
 	var wait permitWait
-	err := m.lead.with(func(l *protocol.Leader) error {
+	err := m.lead.updateAndPlan(func(l *protocol.Leader) error {
 		l.AskedPermit(m.now(), msg.Bot, msg.Key, msg.Shard, msg.Epoch, msg.Ask)
 		wait.MS = l.NextStart(m.now(), msg.Bot, msg.Shard, msg.Epoch).Milliseconds()
 		return nil
@@ -138,31 +138,31 @@ func (m *Manager) asked(msg message) ([]byte, error) {
 	return json.Marshal(wait)
 }
 
-func (m *Manager) take(msg message) error {
+func (m *Manager) handleNotice(msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
 	switch msg.Kind {
 	case msgPrepared:
-		return m.lead.with(func(l *protocol.Leader) error {
+		return m.lead.updateAndPlan(func(l *protocol.Leader) error {
 			l.Prepared(msg.Bot, msg.Shard, msg.Epoch)
 			return nil
 		})
 	case msgStranded:
 		// Each stranded shard reports twice a second, which is too often to plan each time.
-		return m.lead.hear(func(l *protocol.Leader) { l.Stranded(m.now(), msg.Node, msg.Bot, msg.Shard, msg.Epoch) })
+		return m.lead.update(func(l *protocol.Leader) { l.Stranded(m.now(), msg.Node, msg.Bot, msg.Shard, msg.Epoch) })
 	case msgAnnounce, msgTry, msgReleased:
-		r := m.runner(ref)
-		if r == nil {
+		ol := m.ensureOwnerLoop(ref)
+		if ol == nil {
 			return protocol.ErrUnknownShard
 		}
 		switch msg.Kind {
 		case msgAnnounce:
-			r.mail.push(protocol.Announced{Epoch: msg.Epoch})
+			ol.mail.push(protocol.Announced{Epoch: msg.Epoch})
 		case msgTry:
-			r.mail.push(protocol.TriedAgain{Epoch: msg.Epoch})
+			ol.mail.push(protocol.TriedAgain{Epoch: msg.Epoch})
 		default:
-			r.mail.push(protocol.HandedOver{Epoch: msg.Epoch})
+			ol.mail.push(protocol.HandedOver{Epoch: msg.Epoch})
 		}
 		return nil
 	}
-	return fmt.Errorf("a message of unknown kind %q", msg.Kind)
+	return fmt.Errorf("unknown peer message kind %q", msg.Kind)
 }

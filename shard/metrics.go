@@ -4,7 +4,7 @@ import "time"
 
 // Metrics receives measurements. Its methods are called on hot paths and must not block.
 type Metrics interface {
-	// HandlerEnded is called after each turn of a handler. result is one of the Result constants.
+	// HandlerEnded is called after each run of a handler. result is one of the Result constants.
 	HandlerEnded(bot, handler, result string, took time.Duration)
 	// CommandEnded is called as well if a handler has several functions, with the name of the one that ran.
 	CommandEnded(bot, command, result string)
@@ -23,7 +23,7 @@ type Metrics interface {
 	TookOver(bot, why string, gap time.Duration, replayed int)
 }
 
-// Results of a handler's turn.
+// Results of a handler's run.
 const (
 	ResultOK       = "ok"
 	ResultFailed   = "failed"

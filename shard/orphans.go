@@ -26,8 +26,8 @@ func (m *Manager) dialOrphans(owner fsm.NodeRef) {
 		}
 	})
 	for ref, epoch := range epochs {
-		if r := m.runner(ref); r != nil {
-			r.mail.push(protocol.Orphaned{Epoch: epoch})
+		if ol := m.ensureOwnerLoop(ref); ol != nil {
+			ol.mail.push(protocol.Orphaned{Epoch: epoch})
 		}
 	}
 }

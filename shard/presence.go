@@ -21,40 +21,40 @@ const (
 	presenceWindow  = 20*time.Second + 500*time.Millisecond
 )
 
-// showing is what a runner knows of the presence that its session shows.
-type showing struct {
+// presenceState is what an owner loop knows of the presence that its session shows.
+type presenceState struct {
 	raw    []byte          // the presence last sent; nil if unknown
 	sent   []protocol.Time // times of the most recent changes, oldest first
-	change *change         // the change in flight, or nil
+	change *presenceUpdate // the change in flight, or nil
 	behind bool            // a newer presence is waiting to be sent
 }
 
-// change is an op 3 in flight.
-type change struct {
+// presenceUpdate is an op 3 in flight.
+type presenceUpdate struct {
 	done chan struct{} // closed when the send has succeeded or failed
 	at   protocol.Time // when done was closed
 }
 
-// took notes a change.
-func (s *showing) took(now protocol.Time) {
+// recordSent notes a change.
+func (s *presenceState) recordSent(now protocol.Time) {
 	s.sent = append(s.sent, now)
 	s.sent = s.sent[max(0, len(s.sent)-presenceChanges):]
 }
 
 // identified notes the presence that a new session began with.
-func (s *showing) identified(now protocol.Time, raw []byte) {
+func (s *presenceState) identified(now protocol.Time, raw []byte) {
 	s.raw = raw
 	if raw != nil {
-		s.took(now)
+		s.recordSent(now)
 	}
 }
 
-// free reports whether another change may be sent.
-func (s *showing) free(now protocol.Time) bool {
+// maySend reports whether another change may be sent.
+func (s *presenceState) maySend(now protocol.Time) bool {
 	if s.change != nil {
 		select {
 		case <-s.change.done:
-			s.took(s.change.at)
+			s.recordSent(s.change.at)
 			s.change = nil
 		default:
 			return false // one change at a time, or an older presence might arrive last
@@ -77,40 +77,41 @@ func presence(b *fsm.Bot, shard uint32) []byte {
 	return whole
 }
 
-// showPresence brings a session's presence in line with the applied state. While changes have to wait, intermediate
+// syncPresence brings a session's presence in line with the applied state. While changes have to wait, intermediate
 // ones are skipped, and only the newest is sent.
-func (r *runner) showPresence() {
-	s := &r.showing
+func (ol *ownerLoop) syncPresence() {
+	s := &ol.presence
 	s.behind = false
-	c := r.conn.Load()
-	if r.owner.Phase() != protocol.Live || c == nil {
+	c := ol.conn.Load()
+	if ol.owner.Phase() != protocol.Live || c == nil {
 		return
 	}
 	var want []byte
-	r.m.o.Machine.View(func(_ uint64, st *fsm.State) {
-		if b := st.Bot(r.ref.Bot); b != nil {
-			want = presence(b, r.ref.Shard.Index)
+	ol.m.o.Machine.View(func(_ uint64, st *fsm.State) {
+		if b := st.Bot(ol.ref.Bot); b != nil {
+			want = presence(b, ol.ref.Shard.Index)
 		}
 	})
 	if bytes.Equal(want, s.raw) {
 		return
 	}
-	if s.behind = !s.free(r.m.now()); s.behind {
+	s.behind = !s.maySend(ol.m.now())
+	if s.behind {
 		return
 	}
 	s.raw = want
 	if want == nil {
 		want = noPresence
 	}
-	x := &change{done: make(chan struct{})}
+	x := &presenceUpdate{done: make(chan struct{})}
 	s.change = x
-	r.wg.Go(func() {
-		defer r.touch() // there may be a newer one by now
+	ol.wg.Go(func() {
+		defer ol.notify() // there may be a newer one by now
 		defer close(x.done)
-		if err := c.Send(r.ctx, discord.OpPresenceUpdate, want); err != nil {
+		if err := c.Send(ol.ctx, discord.OpPresenceUpdate, want); err != nil {
 			// The next connection shows it, since a resumed session is always sent the presence.
-			r.log.Debug("presence not sent", zap.Error(err))
+			ol.log.Debug("failed to send the presence update", zap.Error(err))
 		}
-		x.at = r.m.now()
+		x.at = ol.m.now()
 	})
 }

@@ -41,9 +41,9 @@ func TestOutcomesAreSettledAndTold(t *testing.T) {
 		return func(context.Context) (Outcome, bool) { return out, ok }
 	}
 	for name, tt := range map[string]struct {
-		turn func(f *fates, run int) Outcome
-		runs int
-		want []string
+		handle func(f *fates, run int) Outcome
+		runs   int
+		want   []string
 	}{
 		"committed": {func(f *fates, _ int) Outcome {
 			return Outcome{Settle: settled(Outcome{Writes: write, End: f.end("a ")}, true), End: f.end("never ")}
@@ -72,7 +72,7 @@ func TestOutcomesAreSettledAndTold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var runs calls
 			f := new(fates)
-			m, p := started(t, 0, func(d Delivery) Outcome { return tt.turn(f, runs.add(d.Handler)) })
+			m, p := started(t, 0, func(d Delivery) Outcome { return tt.handle(f, runs.add(d.Handler)) })
 			oneEntry(p, "h")
 			eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
 			eventually(t, "all is told", func() bool { return len(f.get()) >= len(tt.want) })

@@ -16,12 +16,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// sink turns one connection's callbacks into inputs of its runner. It blocks while the runner is behind, and then
-// nothing is read from Discord.
+// sink turns one connection's callbacks into inputs of its owner loop. It blocks while the owner loop is behind, and
+// then nothing is read from Discord.
 type sink struct {
-	r    *runner
+	loop *ownerLoop
 	conn uint64
-	gone chan struct{} // closed when the runner has dropped the connection
+	gone chan struct{} // closed when the owner loop has dropped the connection
 	next *atomic.Bool  // the session isn't the shard's yet
 
 	token [sha256.Size]byte // hash of the token that the connection uses
@@ -33,23 +33,24 @@ type sink struct {
 // markBytes is how much of a connection's events lies between two marks.
 const markBytes = 256 << 10
 
-// mark is a marker in a runner's queue of events. The Owner never sees it.
+// mark is a marker in an owner loop's queue of events. The Owner never sees it.
 type mark struct {
 	protocol.Input
-	reached chan struct{} // closed when the runner has handled everything before the mark
+	reached chan struct{} // closed when the owner loop has handled everything before the mark
 }
 
-// pace keeps a connection at most two marks ahead of its runner. The queue between them is bounded only by count, and
-// at the start of a session each event may have megabytes.
+// pace keeps a connection at most two marks ahead of its owner loop. The queue between them is bounded only by count,
+// and at the start of a session each event may have megabytes.
 func (s *sink) pace(bytes int) {
-	if s.unmarked += bytes; s.unmarked < markBytes {
+	s.unmarked += bytes
+	if s.unmarked < markBytes {
 		return
 	}
 	if s.reached != nil {
 		select {
 		case <-s.reached:
 		case <-s.gone:
-		case <-s.r.ctx.Done():
+		case <-s.loop.ctx.Done():
 		}
 	}
 	s.unmarked, s.reached = 0, make(chan struct{})
@@ -58,31 +59,31 @@ func (s *sink) pace(bytes int) {
 
 func (s *sink) push(in protocol.Input) {
 	select {
-	case s.r.events <- in:
+	case s.loop.events <- in:
 	case <-s.gone:
-	case <-s.r.ctx.Done():
+	case <-s.loop.ctx.Done():
 	}
 }
 
 func (s *sink) Hello(time.Duration) {
-	s.r.met(GatewayConnected)
+	s.loop.countGateway(GatewayConnected)
 	s.push(protocol.Connected{Conn: s.conn})
 }
 
 func (s *sink) InvalidSession(resumable bool) {
-	s.r.log.Info("session invalidated by discord", zap.Bool("resumable", resumable))
-	s.r.met(GatewayInvalid)
+	s.loop.log.Info("session invalidated by discord", zap.Bool("resumable", resumable))
+	s.loop.countGateway(GatewayInvalid)
 	s.push(protocol.Invalidated{Conn: s.conn, Resumable: resumable})
 }
 
 func (s *sink) Reconnect() {
-	s.r.met(GatewayReconnect)
+	s.loop.countGateway(GatewayReconnect)
 	s.push(protocol.ReconnectAsked{Conn: s.conn})
 }
 
 func (s *sink) Latency(d time.Duration) {
 	if !s.next.Load() {
-		s.r.latency.Store(int64(d))
+		s.loop.latency.Store(int64(d))
 	}
 }
 
@@ -91,24 +92,25 @@ func (s *sink) CaughtUp() { s.push(protocol.CaughtUp{Conn: s.conn}) }
 
 func (s *sink) Closed(c gateway.Closure) {
 	select {
-	case <-s.gone: // the runner dropped the connection itself
+	case <-s.gone: // the owner loop dropped the connection itself
 	default:
-		s.r.m.o.Metrics.GatewayClosed(s.r.ref.Bot, int(c.Code))
-		s.r.log.Info("gateway connection closed", zap.Int("close_code", int(c.Code)),
+		s.loop.m.o.Metrics.GatewayClosed(s.loop.ref.Bot, int(c.Code))
+		s.loop.log.Info("gateway connection closed", zap.Int("close_code", int(c.Code)),
 			zap.String("cause", c.Cause), zap.Stringer("verdict", c.Verdict), zap.NamedError("detail", c.Err))
 	}
-	if c.Verdict == discord.VerdictFatal && c.Code == discord.CloseAuthenticationFailed && s.token != sha256.Sum256([]byte(s.r.bot.Token())) {
+	if c.Verdict == discord.VerdictFatal && c.Code == discord.CloseAuthenticationFailed &&
+		s.token != sha256.Sum256([]byte(s.loop.bot.Token())) {
 		c.Verdict = discord.VerdictResume // there is another token to try by now
 	}
 	switch {
 	case c.Verdict != discord.VerdictFatal:
 	case s.next.Load():
-		s.r.refusedNext(c)
+		s.loop.successorRefused(c)
 	default:
-		s.r.fatal(c)
+		s.loop.recordFatal(c)
 	}
 	closed := protocol.Closed{Conn: s.conn, Verdict: c.Verdict}
-	closed.Disallowed = c.Code == discord.CloseDisallowedIntents && !s.r.m.o.RequireIntents
+	closed.Disallowed = c.Code == discord.CloseDisallowedIntents && !s.loop.m.o.RequireIntents
 	if closed.Disallowed {
 		closed.Denied = s.denied()
 	}
@@ -118,22 +120,22 @@ func (s *sink) Closed(c gateway.Closure) {
 // denied asks Discord which intents the bot may not have, since a close code doesn't say. It returns none on
 // failure.
 func (s *sink) denied() discord.Intents {
-	if s.r.bot.Denied == nil {
+	if s.loop.bot.Denied == nil {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(s.r.ctx, ownInfo)
+	ctx, cancel := context.WithTimeout(s.loop.ctx, infoTimeout)
 	defer cancel()
-	intents, err := s.r.bot.Denied(ctx)
+	intents, err := s.loop.bot.Denied(ctx)
 	if err != nil {
-		s.r.log.Info("the application's flags weren't read, so any privileged intent may be the refused one",
+		s.loop.log.Info("failed to fetch the application's flags; can't tell which privileged intent was rejected",
 			zap.Error(err))
 	}
 	return intents
 }
 
 func (s *sink) Dispatch(d gateway.Dispatch) {
-	s.r.read.Add(1)
-	at := s.r.m.o.Wall().UnixMilli()
+	s.loop.read.Add(1)
+	at := s.loop.m.o.Wall().UnixMilli()
 	if d.Type == discord.EventReady {
 		s.push(protocol.ReadyRead{
 			Conn: s.conn, S: d.Seq, At: at, Raw: d.Data,
@@ -146,8 +148,8 @@ func (s *sink) Dispatch(d gateway.Dispatch) {
 	if !d.Deep {
 		found := cache.Slice(d.Data, d.Fields...)
 		e.Slices = found.Slices
-		e.Guild, e.Lane = protocol.PlaceOf(d.Type, found.Guild, found.ID, found.Channel)
-		if s, ok := s.r.bot.Handlers.(Skipper); ok {
+		e.Guild, e.Lane = protocol.GuildAndLane(d.Type, found.Guild, found.ID, found.Channel)
+		if s, ok := s.loop.bot.Handlers.(Skipper); ok {
 			e.Skips = s.Skips(d.Type, d.Data)
 		}
 	}

@@ -178,7 +178,8 @@ func (s *stories) addRun(records []story.Record, q *queuedRun) []story.Record {
 		if r.Arrival == nil {
 			r.Arrival = new(story.Arrival)
 		}
-		r.Arrival.Skipped = append(slices.Clip(r.Arrival.Skipped), story.Skip{Handler: q.run.Handler, Reason: q.skipped})
+		skip := story.Skip{Handler: q.run.Handler, Reason: q.skipped}
+		r.Arrival.Skipped = append(slices.Clip(r.Arrival.Skipped), skip)
 	}
 	return records
 }
@@ -189,5 +190,5 @@ func (s *stories) errorText(err string) string {
 	if err == "" {
 		return ""
 	}
-	return clip(string(bundle.Hide([]byte(s.o.Hide(err)), nil)), tellText)
+	return truncate(string(bundle.Redact([]byte(s.o.Hide(err)), nil)), maxErrorText)
 }

@@ -86,7 +86,7 @@ func recording(t *testing.T, bot storyBot, handlers ...string) (*Manager, *fakeP
 	m.o.Hide = func(s string) string { return strings.ReplaceAll(s, "secret", "***") }
 	p.do(&fsm.Rules{N: fsm.KnownRules})
 	journal(t, p, 0)
-	p.do(&fsm.Program{Node: refJoe, Bots: []fsm.BotProgram{{Bot: "default", Handlers: []fsm.Interest{
+	p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
 		{Type: discord.EventMessageCreate, Handlers: handlers},
 	}}}})
 	return m, p, r
@@ -203,7 +203,7 @@ func endsOf(runs []story.Run) (ends []string) {
 func TestRunsSayHowTheyEnded(t *testing.T) {
 	t.Parallel()
 	var runs calls
-	long := strings.Repeat("x", tellText)
+	long := strings.Repeat("x", maxErrorText)
 	outcomes := map[string]struct {
 		first func(Delivery) Outcome
 		ends  []string
@@ -249,7 +249,7 @@ func TestRunsSayHowTheyEnded(t *testing.T) {
 			t.Errorf("%s: got %q, want %q; span %v", name, ends, o.ends, got[len(got)-1].Span)
 		}
 	}
-	line := p.logs.FilterMessage("handler failed for the last time: its event is a dead letter").All()[0].ContextMap()
+	line := p.logs.FilterMessage("handler failed and won't be retried: the event is kept as a dead letter").All()[0].ContextMap()
 	if line["guild"] != "1" || line["channel"] != "2" || line["user"] != "3" {
 		t.Errorf("the dead letter's log line has %v", line)
 	}
@@ -286,7 +286,7 @@ func TestATimerIsFollowedFromItsRun(t *testing.T) {
 		timer := fsm.KVChange{Key: fsm.TimerKey("later", "k"), Value: []byte(`{"by":"3"}`), Expires: -9}
 		return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}, timer}}
 	})
-	p.do(&fsm.Program{Node: refJoe, Bots: []fsm.BotProgram{{Bot: "default", Handlers: []fsm.Interest{
+	p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
 		{Type: fsm.EventTimer, Handlers: []string{"later"}}, {Type: discord.EventMessageCreate, Handlers: []string{"a"}},
 	}}}})
 	startLeading(t, m)
@@ -315,7 +315,7 @@ func TestWaitsAreRecordedWhileTheyLast(t *testing.T) {
 		<-release
 		return Outcome{}
 	}, "crowded", "ordered")
-	m.disp.lanes.Places = 1
+	m.disp.lanes.Slots = 1
 	startLeading(t, m)
 	defer close(release)
 	commitEvents(p, said(2, "hi"), said(3, "hi"))

@@ -19,8 +19,8 @@ type arrival struct {
 	noIntent bool
 }
 
-// personal reports whether somebody may ask why events of a type had no answer, even if nobody has wanted them.
-func personal(event string) bool {
+// causedByUser reports whether somebody may ask why events of a type had no answer, even if nobody has wanted them.
+func causedByUser(event string) bool {
 	switch event {
 	case discord.EventInteractionCreate, discord.EventVoiceStateUpdate,
 		discord.EventGuildMemberAdd, discord.EventGuildMemberUpdate, discord.EventGuildMemberRemove:
@@ -39,10 +39,10 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 			continue
 		}
 		intents := discord.Intents(in.Shard.Intents)
-		a := arrival{wanted: wanting(in), filtered: in.Skips}
+		a := arrival{wanted: recipients(in), filtered: in.Skips}
 		a.noIntent = intents != 0 && !intents.Has(discord.IntentMessageContent)
 		switch {
-		case len(a.wanted) == 0 && !personal(in.Type):
+		case len(a.wanted) == 0 && !causedByUser(in.Type):
 			continue
 		case in.Entry != nil:
 			a.event, a.raw = eventOf(in.Entry, in.Generation), in.Entry.Raw
@@ -57,8 +57,8 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 	}
 }
 
-// wanting returns the handlers and the consumers that are to get an event.
-func wanting(in *fsm.Intake) []string {
+// recipients returns the handlers and the consumers that are to get an event.
+func recipients(in *fsm.Intake) []string {
 	if in.Entry == nil {
 		return nil
 	}

@@ -37,7 +37,7 @@ const maxStoryName = 400
 func describe(event *story.Event, raw []byte) (content []byte) {
 	o := origin.Of(event.Type, raw)
 	event.Channel, event.User, event.Message = o.Channel, o.User, o.Message
-	event.Name, event.Kind = clip(o.Name, maxStoryName), o.Kind
+	event.Name, event.Kind = truncate(o.Name, maxStoryName), o.Kind
 	return o.Content
 }
 
@@ -48,5 +48,5 @@ func StoryTimer(w fsm.KVChange) (story.Timer, bool) {
 	}
 	name := w.Key[len(fsm.TimerKey("", ""))-len("/"):]
 	due := max(w.Expires, -w.Expires) // negative if it fires at once
-	return story.Timer{Name: clip(name, maxStoryName), Due: time.UnixMilli(due)}, true
+	return story.Timer{Name: truncate(name, maxStoryName), Due: time.UnixMilli(due)}, true
 }

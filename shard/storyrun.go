@@ -21,31 +21,31 @@ type runStory struct {
 	span  any           // see story.Run
 	skew  time.Duration // from the machine's clock to that of the events' times
 
-	// These are set by the goroutine that ends the run.
+	// These are set by the goroutine that ends the invocation.
 	err        error // the handler's own
 	panicked   bool
 	late       bool
 	writes     []fsm.KVChange // that have committed
 	committing atomic.Bool    // the handler has succeeded
 
-	shown *shownRun // belongs to the dispatcher's loop
+	progress *runProgress // belongs to the dispatcher's loop
 }
 
-// beginStory returns the context and the notes for a handler's run. The notes are nil if nothing is recorded.
-func (x *execution) beginStory(ctx context.Context, t *attempt) (context.Context, *story.Notes) {
+// beginStory returns the context and the notes for a handler's invocation. The notes are nil if nothing is recorded.
+func (x *execution) beginStory(ctx context.Context, inv *invocation) (context.Context, *story.Notes) {
 	if !x.d.m.stories.on() {
 		return ctx, nil
 	}
-	x.record(story.Run{End: story.Conflict}) // only then has the turn had a run before
-	t.story.skew = time.Duration(x.d.skew.Load())
+	x.record(story.Run{End: story.Conflict}) // only then has the run had an invocation before
+	inv.story.skew = time.Duration(x.d.skew.Load())
 	if tracer, ok := x.d.m.o.Stories.(story.Tracer); ok {
-		event := StoryEvent(x.turn.Entry, x.generation)
-		run := story.Run{Handler: t.handler, Attempt: int(x.turn.Attempt), Began: t.since.Add(t.story.skew)}
+		event := StoryEvent(x.run.Entry, x.generation)
+		run := story.Run{Handler: inv.handler, Attempt: int(x.run.Attempt), Began: inv.since.Add(inv.story.skew)}
 		ctx = story.Trace(ctx, tracer, &event, &run)
-		t.story.span = run.Span
+		inv.story.span = run.Span
 	}
-	x.unrecorded.Store(t)
-	return ctx, &t.story.notes
+	x.unrecorded.Store(inv)
+	return ctx, &inv.story.notes
 }
 
 // returned takes what a handler has returned.
@@ -54,14 +54,14 @@ func (s *runStory) returned(out *Outcome, panicked bool) {
 	s.committing.Store(out.Err == nil)
 }
 
-// committed notes the writes that have committed with the newest run.
+// committed notes the writes that have committed with the newest invocation.
 func (x *execution) committed(writes []fsm.KVChange) {
-	if t := x.unrecorded.Load(); t != nil {
-		t.story.writes = writes
+	if inv := x.unrecorded.Load(); inv != nil {
+		inv.story.writes = writes
 	}
 }
 
-// recordEnd records the newest run of a turn that hasn't failed. err is what handle has returned.
+// recordEnd records the newest invocation of a run that hasn't failed. err is what handle has returned.
 func (x *execution) recordEnd(err error) {
 	switch {
 	case x.unrecorded.Load() == nil:
@@ -74,22 +74,22 @@ func (x *execution) recordEnd(err error) {
 	}
 }
 
-// recordFailure records the newest run of a turn that has failed. dropped says that it leaves no dead letter.
+// recordFailure records the newest invocation of a run that has failed. dropped says that it leaves no dead letter.
 func (x *execution) recordFailure(err error, last, dropped bool) {
-	t := x.unrecorded.Load()
-	if t == nil {
+	inv := x.unrecorded.Load()
+	if inv == nil {
 		return
 	}
-	run := story.Run{End: story.Failed, Final: last, Err: failureText(cmp.Or(t.story.err, err))}
+	run := story.Run{End: story.Failed, Final: last, Err: failureText(cmp.Or(inv.story.err, err))}
 	switch {
 	case last && !dropped:
 		run.End = story.DeadLetter
-	case t.story.panicked:
+	case inv.story.panicked:
 		run.End = story.Panicked
 	case errors.Is(err, errDeadline):
 		run.End = story.TimedOut
 	}
-	if errors.Is(err, errDeadline) && t.story.err != nil {
+	if errors.Is(err, errDeadline) && inv.story.err != nil {
 		run.Err = errDeadline.Error() + ": " + run.Err
 	}
 	x.record(run)
@@ -98,27 +98,27 @@ func (x *execution) recordFailure(err error, last, dropped bool) {
 // failureText leaves out what the run's field Final says.
 func failureText(err error) string { return strings.TrimPrefix(err.Error(), ErrFinal.Error()+": ") }
 
-// record queues the newest run with an end, unless that has happened.
+// record queues the newest invocation with an end, unless that has happened.
 func (x *execution) record(run story.Run) {
-	t := x.unrecorded.Swap(nil)
-	if t == nil {
+	inv := x.unrecorded.Swap(nil)
+	if inv == nil {
 		return
 	}
-	for _, w := range t.story.writes {
+	for _, w := range inv.story.writes {
 		if timer, ok := StoryTimer(w); !ok {
 			run.Writes++
 		} else if len(run.Timers) < maxStoryTimers {
 			run.Timers = append(run.Timers, timer)
 		}
 	}
-	q := x.snapshot(t, run)
+	q := x.snapshot(inv, run)
 	if r := &q.run; r.End == story.Done { // the entry is acknowledged, which needn't mean success
 		switch {
-		case t.story.err != nil:
-			r.End, r.Final, r.Err = story.Failed, true, failureText(t.story.err)
-		case t.story.late && len(r.Requests) > 0:
-			r.End, r.Final, r.Err = story.Failed, true, "the interaction had expired before its answer came"
-		case t.story.late:
+		case inv.story.err != nil:
+			r.End, r.Final, r.Err = story.Failed, true, failureText(inv.story.err)
+		case inv.story.late && len(r.Requests) > 0:
+			r.End, r.Final, r.Err = story.Failed, true, "the interaction expired before the response reached Discord"
+		case inv.story.late:
 			q.skipped = story.TooOld
 		}
 	}
@@ -126,14 +126,14 @@ func (x *execution) record(run story.Run) {
 }
 
 // snapshot completes a run with what it has done so far.
-func (x *execution) snapshot(t *attempt, run story.Run) queuedRun {
-	run.Handler, run.Attempt, run.Span = t.handler, int(x.turn.Attempt), t.story.span
-	run.Began, run.Took = t.since.Add(t.story.skew), time.Since(t.since)
-	q := queuedRun{entry: x.turn.Entry, generation: x.generation, run: run}
-	q.skipped = t.story.notes.CopyTo(&q.run)
+func (x *execution) snapshot(inv *invocation, run story.Run) queuedRun {
+	run.Handler, run.Attempt, run.Span = inv.handler, int(x.run.Attempt), inv.story.span
+	run.Began, run.Took = inv.since.Add(inv.story.skew), time.Since(inv.since)
+	q := queuedRun{entry: x.run.Entry, generation: x.generation, run: run}
+	q.skipped = inv.story.notes.CopyTo(&q.run)
 	for i := range q.run.Requests {
 		r := &q.run.Requests[i]
-		r.Began = r.Began.Add(t.story.skew)
+		r.Began = r.Began.Add(inv.story.skew)
 	}
 	return q
 }

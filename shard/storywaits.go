@@ -8,12 +8,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// This file records the turns that take long, or don't begin, while that lasts. It runs in the dispatcher's loop.
+// This file records the runs that take long, or don't begin, while that lasts. It runs in the dispatcher's loop.
 
 const (
-	// reviewEvery is how often the turns are looked at. A run that has waited so long for a limit is recorded.
+	// reviewEvery is how often the runs are looked at. A run that has waited so long for a limit is recorded.
 	reviewEvery = 500 * time.Millisecond
-	// longAfter is the time after which any run is recorded, and a turn that hasn't begun.
+	// longAfter is the time after which any run is recorded, and a run that hasn't begun.
 	longAfter = time.Second
 )
 
@@ -23,8 +23,8 @@ type addedEntry struct {
 	at  protocol.Time
 }
 
-// shownRun is what was last recorded of a run in progress.
-type shownRun struct {
+// runProgress is what was last recorded of a run in progress.
+type runProgress struct {
 	took     time.Duration
 	waits    story.Wait
 	requests int
@@ -47,8 +47,8 @@ func (d *dispatcher) noteAdded(added []*fsm.Entry) {
 	}
 }
 
-// review records what has taken long.
-func (d *dispatcher) review() {
+// recordSlowRuns records what has taken long.
+func (d *dispatcher) recordSlowRuns() {
 	now := d.m.now()
 	if now < d.reviewed+reviewEvery || !d.m.stories.on() {
 		return
@@ -59,8 +59,8 @@ func (d *dispatcher) review() {
 		x.recordRunning()
 	}
 	for ; len(d.added) > 0 && d.added[0].at+longAfter <= now; d.added = d.added[1:] {
-		for _, u := range d.lanes.Unbegun(d.added[0].key) {
-			d.recordUnbegun(u)
+		for _, u := range d.lanes.Waiting(d.added[0].key) {
+			d.recordWaiting(u)
 		}
 	}
 }
@@ -76,10 +76,10 @@ func (d *dispatcher) measureSkew() {
 	d.skew.Store(int64(skew))
 }
 
-func (d *dispatcher) recordUnbegun(u protocol.Unbegun) {
+func (d *dispatcher) recordWaiting(u protocol.WaitingRun) {
 	run := story.Run{Handler: u.Handler, End: story.Queued, Began: d.m.o.Wall(), Behind: u.Behind}
 	switch {
-	case u.Crowded:
+	case u.NeedsSlot:
 		run.WaitsFor = story.ForPlace
 	case u.Behind != 0:
 		run.WaitsFor = story.ForLane
@@ -89,26 +89,26 @@ func (d *dispatcher) recordUnbegun(u protocol.Unbegun) {
 
 // recordRunning records a long run, and again when it has got on. The intervals grow, which bounds the records.
 func (x *execution) recordRunning() {
-	t := x.unrecorded.Load()
-	if t == nil {
+	inv := x.unrecorded.Load()
+	if inv == nil {
 		return
 	}
-	took, shown := time.Since(t.since), t.story.shown
+	took, shown := time.Since(inv.since), inv.story.progress
 	if took < reviewEvery || shown != nil && took < shown.took+shown.took/4 {
 		return
 	}
 	run := story.Run{End: story.Running}
-	if t.story.committing.Load() {
+	if inv.story.committing.Load() {
 		run.WaitsFor = story.ForCommit
 	}
-	q := x.snapshot(t, run)
+	q := x.snapshot(inv, run)
 	q.skipped = "" // the run's last record has it
-	now := shownRun{took, q.run.WaitsFor, len(q.run.Requests) + q.run.Omitted}
+	now := runProgress{took, q.run.WaitsFor, len(q.run.Requests) + q.run.Omitted}
 	if took < longAfter && now.waits != story.ForLimit {
 		return
 	}
 	if shown == nil || shown.waits != now.waits || shown.requests != now.requests {
-		t.story.shown = new(now)
-		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == t }) // or it would replace the run's end
+		inv.story.progress = new(now)
+		x.d.m.stories.ran(&q, func() bool { return x.unrecorded.Load() == inv }) // or it would replace the run's end
 	}
 }

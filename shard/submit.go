@@ -18,8 +18,8 @@ func decoding(done func(fsm.Result, error)) func([]byte, error) {
 	}
 }
 
-// await proposes a command and waits for its outcome, or until the manager stops.
-func (m *Manager) await(cmd []byte) (fsm.Result, error) {
+// submitAndWait proposes a command and waits for its outcome, or until the manager stops.
+func (m *Manager) submitAndWait(cmd []byte) (fsm.Result, error) {
 	var res fsm.Result
 	answered := make(chan error, 1)
 	m.submit(cmd, func(r fsm.Result, err error) {

@@ -75,7 +75,8 @@ func (t *takeoverRecorder) read(in protocol.Input, conn uint64) {
 		if in.Conn != conn {
 			return
 		}
-		if t.replaying = in.Event.Type != discord.EventResumed; t.replaying {
+		t.replaying = in.Event.Type != discord.EventResumed
+		if t.replaying {
 			t.count++
 		}
 	}

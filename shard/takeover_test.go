@@ -17,7 +17,7 @@ func TestTakeoverCountsTheReplay(t *testing.T) {
 	t.Parallel()
 	m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 1}, nil, 0)
 	takeover := func() Takeover {
-		if last := m.runner(fsm.ShardRef{Bot: "default", Shard: testShard}).status.Load().Takeover; last != nil {
+		if last := m.ensureOwnerLoop(fsm.ShardRef{Bot: "default", Shard: testShard}).status.Load().Takeover; last != nil {
 			return *last
 		}
 		return Takeover{}

@@ -12,7 +12,7 @@ import (
 // urgentFor is how long a person is taken to wait for the bot's response. Older events are a backlog.
 const urgentFor = 10 * time.Second
 
-// urgent reports whether a person waits for an entry to be handled. Such a turn goes before others, for a place and
+// urgent reports whether a person waits for an entry to be handled. Such a run goes before others, for a slot and
 // at Discord's limits. Events that come in masses, such as those of guilds and members, are never urgent.
 func (m *Manager) urgent(e *fsm.Entry) bool {
 	switch e.Type {

@@ -22,7 +22,8 @@ func (t *Transport) acceptLoop() {
 				return
 			}
 			// Out of descriptors, most likely: wait for some to be closed.
-			t.log.Warn("cluster port can't accept", zap.String("code", "cluster-accept"), zap.Error(err))
+			t.log.Warn("failed to accept a connection on the cluster port",
+				zap.String("code", "cluster-accept"), zap.Error(err))
 			if pause.For(t.ctx, 50*time.Millisecond) != nil {
 				return
 			}
@@ -39,7 +40,7 @@ func (t *Transport) accepted(c net.Conn) {
 		_ = c.Close()
 		return
 	}
-	if !t.spawn(func() { t.welcome(c) }) {
+	if !t.spawn(func() { t.serveAccepted(c) }) {
 		t.drop(c)
 	}
 }
@@ -51,8 +52,8 @@ func (t *Transport) drop(c net.Conn) {
 	_ = c.Close()
 }
 
-// welcome does the accepting side's handshake and hands the connection on.
-func (t *Transport) welcome(raw net.Conn) {
+// serveAccepted does the accepting side's handshake and hands the connection on.
+func (t *Transport) serveAccepted(raw net.Conn) {
 	conn, k, err := t.handshake(raw)
 	if err != nil {
 		t.drop(raw)
@@ -77,11 +78,12 @@ func (t *Transport) welcome(raw net.Conn) {
 // level. A refused peer retries at once, so each refusal is logged once a minute.
 func (t *Transport) logRefused(c net.Conn, err error) {
 	fields := []zap.Field{zap.Stringer("remote", c.RemoteAddr()), zap.Error(err)}
-	if cause, refused := errors.AsType[*RefusedError](err); refused && t.refusals.tell("from "+remoteHost(c)+" "+cause.text(), time.Now()) {
+	cause, refused := errors.AsType[*RefusedError](err)
+	if refused && t.refusals.shouldLog("from "+remoteHost(c)+" "+cause.text(), time.Now()) {
 		t.log.Warn("cluster connection refused", append(fields, zap.String("code", "cluster-refused"))...)
 		return
 	}
-	t.log.Debug("cluster connection ended in handshake", fields...)
+	t.log.Debug("cluster connection closed during the handshake", fields...)
 }
 
 // handshake reads the hello, checks it, and answers.
@@ -99,7 +101,7 @@ func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	if err != nil {
 		return nil, 0, t.refuseOtherProtocol(raw, err)
 	}
-	release, answer, note := t.decide(wrapped, h)
+	release, answer, note := t.answerHello(wrapped, h)
 	if _, err := wrapped.Write(t.header(answer, note).append(nil)); err != nil {
 		release()
 		return nil, 0, err
@@ -157,15 +159,17 @@ func (t *Transport) refuseOtherProtocol(raw net.Conn, err error) error {
 	return err
 }
 
-// decide answers a hello. It checks the certificate before the cluster and the id. release is never nil.
-func (t *Transport) decide(c net.Conn, h header) (release func(), answer kind, note string) {
+// answerHello answers a hello. It checks the certificate before the cluster and the id. release is never nil.
+func (t *Transport) answerHello(c net.Conn, h header) (release func(), answer kind, note string) {
 	release = func() {}
 	if h.version == protocolVersion {
-		if answer, note = t.proven(c, h); answer != answerOK {
+		answer, note = t.checkIdentity(c, h)
+		if answer != answerOK {
 			return release, answer, note
 		}
 	}
-	if answer, note = t.judge(h); answer != answerOK || h.kind.outside() {
+	answer, note = t.checkHello(h)
+	if answer != answerOK || h.kind.outside() {
 		return release, answer, note
 	}
 	registered, answer, note := t.register(h)
@@ -175,27 +179,31 @@ func (t *Transport) decide(c net.Conn, h header) (release func(), answer kind, n
 	return release, answer, note
 }
 
-// judge checks a hello without looking at other connections.
-func (t *Transport) judge(h header) (kind, string) {
+// checkHello checks a hello without looking at other connections.
+func (t *Transport) checkHello(h header) (kind, string) {
 	mine := t.opts.ClusterID()
 	switch {
 	case h.version != protocolVersion:
-		return answerVersion, fmt.Sprintf("%s speaks version %d, the caller %d: upgrade the older node", t.opts.ID, protocolVersion, h.version)
+		return answerVersion, fmt.Sprintf(
+			"%s uses protocol version %d, the connecting node uses %d: upgrade the older node",
+			t.opts.ID, protocolVersion, h.version)
 	case h.kind == kindStranger && t.opts.OnStranger == nil:
-		return answerRefused, t.opts.ID + " speaks no TLS to other nodes: join it without a join token"
+		return answerRefused, t.opts.ID + " doesn't use TLS between nodes: omit the join token"
 	case h.kind < kindRPC || h.kind > kindForeign, h.kind == kindForeign && t.opts.OnForeign == nil:
-		return answerRefused, fmt.Sprintf("%s doesn't serve %s", t.opts.ID, h.kind)
+		return answerRefused, fmt.Sprintf("node %s doesn't accept %s", t.opts.ID, h.kind)
 	case h.id == "":
-		return answerRefused, "the caller's node id is empty"
+		return answerRefused, "the connecting node sent an empty node id"
 	case !sameCluster(h.kind, h.cluster, mine):
 		if t.opts.Former != nil {
 			if became := t.opts.Former(h.cluster); became != "" {
 				return answerCluster, became
 			}
 		}
-		return answerCluster, fmt.Sprintf("%s belongs to %s, the caller %s to %s", t.opts.ID, clusterName(mine), h.id, clusterName(h.cluster))
+		return answerCluster, fmt.Sprintf("%s belongs to %s, but the connecting node %s belongs to %s",
+			t.opts.ID, clusterName(mine), h.id, clusterName(h.cluster))
 	case h.id == t.opts.ID && h.incarnation != t.opts.Incarnation:
-		return answerDuplicate, fmt.Sprintf("%s at %s already uses the id %q: start the other node with another --id", t.opts.ID, t.addr, h.id)
+		return answerDuplicate, fmt.Sprintf("%s at %s already uses the id %q: start the other node with another --id",
+			t.opts.ID, t.addr, h.id)
 	}
 	return answerOK, ""
 }
@@ -226,13 +234,18 @@ func (t *Transport) register(h header) (func(), kind, string) {
 		ctx, cancel := context.WithTimeout(t.ctx, 500*time.Millisecond)
 		defer cancel()
 		if found, err := t.Probe(ctx, known.Addr); err == nil && found == known {
-			return nil, answerDuplicate, fmt.Sprintf("%q also runs at %s: start one of the two with another --id", h.id, known.Addr)
+			return nil, answerDuplicate, fmt.Sprintf(
+				"node %q is already running at %s: start one of the two with another --id",
+				h.id, known.Addr)
 		}
 		release, known, v = t.peers.admit(p, true)
 	}
 	if v == stale {
-		return nil, answerStale, fmt.Sprintf("%q runs at %s with incarnation %d, the caller has %d", h.id, known.Addr, known.Incarnation, p.Incarnation)
+		return nil, answerStale, fmt.Sprintf(
+			"node %q has restarted and now runs at %s (start #%d); "+
+				"this connection comes from its old process (start #%d)",
+			h.id, known.Addr, known.Incarnation, p.Incarnation)
 	}
-	t.calledBy(p)
+	t.skipBackoff(p)
 	return release, answerOK, ""
 }

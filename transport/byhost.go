@@ -9,7 +9,7 @@ import (
 // up maxInbound.
 const maxGreetings = 128
 
-var errTooManyGreetings = errors.New("too many connections of that host are in their handshake")
+var errTooManyGreetings = errors.New("too many concurrent handshakes from this host")
 
 // byHost counts by host. The zero value is ready.
 type byHost struct {
@@ -34,7 +34,8 @@ func (b *byHost) enter(host string, limit int) bool {
 func (b *byHost) leave(host string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.n[host]--; b.n[host] <= 0 {
+	b.n[host]--
+	if b.n[host] <= 0 {
 		delete(b.n, host)
 	}
 }

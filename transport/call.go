@@ -103,7 +103,9 @@ type clientConn struct {
 }
 
 func newClientConn(conn *Conn) *clientConn {
-	return &clientConn{conn: conn, w: newFrameWriter(conn), closed: make(chan struct{}), calls: make(map[uint64]*Pending)}
+	return &clientConn{
+		conn: conn, w: newFrameWriter(conn), closed: make(chan struct{}), calls: make(map[uint64]*Pending),
+	}
 }
 
 // begin registers and queues a request. An error means that it wasn't queued.
@@ -119,7 +121,7 @@ func (c *clientConn) begin(ctx context.Context, m Method, req []byte) (*Pending,
 	c.calls[p.id] = p
 	c.mu.Unlock()
 
-	at, err := c.w.request(ctx, frameHeader{typ: frameRequest, method: m, id: p.id, aux: patience(ctx)}, req)
+	at, err := c.w.request(ctx, frameHeader{typ: frameRequest, method: m, id: p.id, aux: timeoutMillis(ctx)}, req)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
@@ -133,8 +135,8 @@ func (c *clientConn) begin(ctx context.Context, m Method, req []byte) (*Pending,
 	return p, nil
 }
 
-// patience returns the time left until ctx's deadline in ms, rounded up; 0 means no deadline.
-func patience(ctx context.Context) uint32 {
+// timeoutMillis returns the time left until ctx's deadline in ms, rounded up; 0 means no deadline.
+func timeoutMillis(ctx context.Context) uint32 {
 	d, ok := ctx.Deadline()
 	if !ok {
 		return 0
@@ -169,7 +171,7 @@ func (c *clientConn) readLoop() error {
 		case frameError:
 			c.finish(f.id, result{err: decodeRemoteError(payload)})
 		default:
-			return errors.New("unexpected frame from a server")
+			return errors.New("the peer sent an unexpected frame type instead of an RPC response")
 		}
 	}
 }

@@ -104,7 +104,8 @@ func (r *registry) releaser(e *registered) func() {
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if e.refs--; e.refs == 0 && r.entries[e.peer.ID] == e {
+		e.refs--
+		if e.refs == 0 && r.entries[e.peer.ID] == e {
 			delete(r.entries, e.peer.ID)
 		}
 	}

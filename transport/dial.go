@@ -16,7 +16,7 @@ func (t *Transport) dial(ctx context.Context, addr string, k kind) (*Conn, error
 	defer cancel()
 	stop := context.AfterFunc(t.ctx, cancel)
 	defer stop()
-	raw, err := t.reach(ctx, addr)
+	raw, err := t.dialHedged(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +24,7 @@ func (t *Transport) dial(ctx context.Context, addr string, k kind) (*Conn, error
 		_ = raw.Close()
 		return nil, ErrClosed
 	}
-	conn, err := t.greet(ctx, raw, addr, k)
+	conn, err := t.sendHello(ctx, raw, addr, k)
 	t.noteDialled(addr, err)
 	if err != nil {
 		t.untrack(raw)
@@ -34,12 +34,12 @@ func (t *Transport) dial(ctx context.Context, addr string, k kind) (*Conn, error
 	return conn, nil
 }
 
-// knockEvery is the interval between parallel dials while none is answered.
-const knockEvery = 250 * time.Millisecond
+// hedgeEvery is the interval between parallel dials while none is answered.
+const hedgeEvery = 250 * time.Millisecond
 
-// reach connects to addr. While nothing answers, it starts another dial every knockEvery: the kernel retries only after
-// one second, then two, which would delay reconnecting to a node. The first dial to finish decides.
-func (t *Transport) reach(ctx context.Context, addr string) (net.Conn, error) {
+// dialHedged connects to addr. While nothing answers, it starts another dial every hedgeEvery: the kernel retries
+// only after one second, then two, which would delay reconnecting to a node. The first dial to finish decides.
+func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, error) {
 	type answer struct {
 		conn net.Conn
 		err  error
@@ -60,7 +60,7 @@ func (t *Transport) reach(ctx context.Context, addr string) (net.Conn, error) {
 		}
 	}
 	wg.Go(knock)
-	again := time.NewTicker(knockEvery)
+	again := time.NewTicker(hedgeEvery)
 	defer again.Stop()
 	for {
 		select {
@@ -74,8 +74,8 @@ func (t *Transport) reach(ctx context.Context, addr string) (net.Conn, error) {
 	}
 }
 
-// greet sends the hello and reads the answer.
-func (t *Transport) greet(ctx context.Context, raw net.Conn, addr string, k kind) (*Conn, error) {
+// sendHello sends the hello and reads the answer.
+func (t *Transport) sendHello(ctx context.Context, raw net.Conn, addr string, k kind) (*Conn, error) {
 	deadline, _ := ctx.Deadline()
 	if err := raw.SetDeadline(deadline); err != nil {
 		return nil, err
@@ -123,20 +123,26 @@ func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 	switch {
 	case h.kind != answerOK && h.kind >= answerOK:
 		if h.version != protocolVersion {
-			h.note = fmt.Sprintf("it speaks version %d, this node %d: upgrade the older one", h.version, protocolVersion)
+			h.note = fmt.Sprintf("the peer uses protocol version %d, this node uses %d: upgrade the older one",
+				h.version, protocolVersion)
 		}
 		return nil, &RefusedError{Reason: h.kind.reason(), Addr: addr, Message: h.note}
 	case h.kind != answerOK || h.version != protocolVersion:
-		return nil, &RefusedError{Reason: ErrNotPeer, Addr: addr, Message: "the answer isn't one"}
+		return nil, &RefusedError{Reason: ErrNotPeer, Addr: addr, Message: "invalid handshake response"}
 	case t.opts.Credentials != nil && h.id != proven:
-		return nil, &RefusedError{Reason: ErrUntrusted, Addr: addr, Message: fmt.Sprintf("the certificate is of node %s, the answer of %s", proven, h.id)}
+		return nil, &RefusedError{
+			Reason: ErrUntrusted, Addr: addr,
+			Message: fmt.Sprintf("the certificate was issued to node %s, but the peer claims to be %s", proven, h.id),
+		}
 	}
 	p := Peer{ID: h.id, Incarnation: h.incarnation, Addr: h.addr}
 	// A peer that answered our dial is alive, so it replaces an older incarnation, but never a newer one.
 	release, known, v := t.peers.admit(p, true)
 	if v == stale {
 		return nil, &RefusedError{Reason: ErrStaleIncarnation, Addr: addr,
-			Message: fmt.Sprintf("%q runs at %s with incarnation %d, here is %d", p.ID, known.Addr, known.Incarnation, p.Incarnation)}
+			Message: fmt.Sprintf("node %q has restarted and now runs at %s (start #%d); "+
+				"this connection reached its old process (start #%d)",
+				p.ID, known.Addr, known.Incarnation, p.Incarnation)}
 	}
 	return release, nil
 }

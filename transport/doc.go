@@ -1,4 +1,4 @@
-// Package transport carries everything that nodes of one cluster say to each
+// Package transport (not public API) carries everything that nodes of one cluster say to each
 // other over a single port number: a TCP listener whose connections begin with
 // a header (raft streams, gossip streams, rpc), and a UDP socket for gossip.
 //

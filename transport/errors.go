@@ -11,13 +11,14 @@ var (
 	ErrUnreachable = errors.New("peer unreachable, nothing was sent")
 	// ErrUnknownOutcome is returned by Call when the request was, or may have
 	// been, sent and no answer came. The call may have had its effect.
-	ErrUnknownOutcome = errors.New("no answer from peer, outcome unknown")
+	ErrUnknownOutcome = errors.New("no response from peer, outcome unknown")
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("transport closed")
 	// ErrPortInUse is returned by Listen when another process holds the port.
 	ErrPortInUse = errors.New("port is already in use")
-	// ErrInsecureBind is returned by Listen for an address beyond loopback when neither TLS nor Options.Insecure is set.
-	ErrInsecureBind = errors.New("refusing to listen beyond loopback without TLS")
+	// ErrInsecureBind is returned by Listen for an address beyond loopback when neither TLS nor Options.Insecure is
+	// set.
+	ErrInsecureBind = errors.New("refusing to listen on a non-loopback address without TLS")
 	// ErrTooLarge is returned by Call for a message above MaxMessage.
 	ErrTooLarge = errors.New("message too large")
 )
@@ -29,18 +30,18 @@ var (
 	// protocol at all.
 	ErrNotPeer = errors.New("not a botnode cluster port")
 	// ErrWrongVersion means that the peer speaks another protocol version.
-	ErrWrongVersion = errors.New("peer speaks another cluster protocol version")
+	ErrWrongVersion = errors.New("peer uses a different cluster protocol version")
 	// ErrWrongCluster means that the peer belongs to another cluster.
 	ErrWrongCluster = errors.New("peer belongs to another cluster")
 	// ErrDuplicateID means that two live processes use one node id.
 	ErrDuplicateID = errors.New("node id is already in use by another process")
 	// ErrWrongPeer means that a node other than the expected one answered.
-	ErrWrongPeer = errors.New("another node answers at this address")
+	ErrWrongPeer = errors.New("a different node is listening at this address")
 	// ErrUntrusted means that a certificate is missing, isn't of this cluster, is
 	// of another node, or was revoked.
-	ErrUntrusted = errors.New("the certificate isn't believed")
+	ErrUntrusted = errors.New("untrusted certificate")
 	// ErrStaleIncarnation means that a newer incarnation of the node is known.
-	ErrStaleIncarnation = errors.New("a newer incarnation of this node is known")
+	ErrStaleIncarnation = errors.New("a newer process with this node id has started")
 	// ErrRefused is any other refusal.
 	ErrRefused = errors.New("peer refused the connection")
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/botnode/botnode/internal/golden"
+	"github.com/botnode/botnode/internal/testkit/golden"
 )
 
 // TestGoldenHandshake: nodes of two versions speak to each other, or tell each

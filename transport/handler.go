@@ -85,7 +85,7 @@ func (s *serverConn) readLoop() error {
 		case frameRequest:
 			err = s.serve(f, payload)
 		default:
-			err = errors.New("unexpected frame from a caller")
+			err = errors.New("the peer sent an unexpected frame type instead of an RPC request")
 		}
 		if err != nil {
 			return err
@@ -99,7 +99,9 @@ func (s *serverConn) serve(f frameHeader, req []byte) error {
 	res := &response{s: s, f: f}
 	switch {
 	case h == nil:
-		res.reply(nil, &RemoteError{Code: CodeUnknownMethod, Message: "this node doesn't serve the method: is it of an older version?"})
+		res.reply(nil, &RemoteError{
+			Code: CodeUnknownMethod, Message: "unknown RPC method: this node may be running an older version",
+		})
 	case h.ordered != nil:
 		h.ordered(s.conn.peer, req, res.reply)
 	default:
@@ -144,7 +146,7 @@ func (r *response) reply(data []byte, err error) {
 	}
 	h := frameHeader{typ: frameResponse, method: r.f.method, id: r.f.id}
 	if err == nil && len(data) > MaxMessage {
-		err = &RemoteError{Code: CodeTooLarge, Message: "the answer exceeds the message limit"}
+		err = &RemoteError{Code: CodeTooLarge, Message: "the response exceeds the message size limit"}
 	}
 	if err != nil {
 		h.typ = frameError

@@ -66,7 +66,7 @@ func (k kind) String() string {
 	case kindStranger:
 		return "join requests"
 	case kindForeign:
-		return "words of other clusters"
+		return "requests from other clusters"
 	}
 	return fmt.Sprintf("kind(%#x)", byte(k))
 }
@@ -95,8 +95,8 @@ const (
 
 // The ways in which a header can be malformed.
 var (
-	errMagic     = errors.New("unknown first bytes")
-	errTLS       = errors.New("the other end speaks TLS, this one does not")
+	errMagic     = errors.New("unrecognized protocol header")
+	errTLS       = errors.New("the peer uses TLS, but this node does not")
 	errTruncated = errors.New("truncated header")
 	errOversize  = errors.New("oversize header")
 )

@@ -18,8 +18,8 @@ type LinkState int
 const (
 	// Up means that the peer's process answers.
 	Up LinkState = iota + 1
-	// Dead means that the process which was Up is certainly gone. Its link ended, and either a newer incarnation answered
-	// the redial, or the redial was refused although the process listens for as long as it lives.
+	// Dead means that the process which was Up is certainly gone. Its link ended, and either a newer incarnation
+	// answered the redial, or the redial was refused although the process listens for as long as it lives.
 	Dead
 	// Lost means that the peer is silent for an unknown reason: a hung process, a cut cable, a firewall. Up of the same
 	// incarnation may follow.
@@ -114,7 +114,7 @@ func (l *link) run(ctx context.Context) {
 			l.up(conn.conn.peer)
 			err = l.monitor(ctx, conn)
 			if ctx.Err() == nil {
-				l.t.log.Debug("peer link ended", zap.String("peer", l.id), zap.Error(err))
+				l.t.log.Debug("connection to a peer closed", zap.String("peer", l.id), zap.Error(err))
 			}
 			l.ended = time.Now()
 			wait, resets = l.t.timing.backoffMin, 0
@@ -131,7 +131,7 @@ func (l *link) run(ctx context.Context) {
 			continue
 		}
 		l.down(err)
-		if l.rest(ctx, wait) {
+		if l.awaitRedial(ctx, wait) {
 			wait = l.t.timing.backoffMin
 			continue
 		}
@@ -139,9 +139,9 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// rest waits before the next dial. It returns true early if the peer connects to this node, which shows that the peer
-// is listening.
-func (l *link) rest(ctx context.Context, wait time.Duration) (called bool) {
+// awaitRedial waits before the next dial. It returns true early if the peer connects to this node, which shows that
+// the peer is listening.
+func (l *link) awaitRedial(ctx context.Context, wait time.Duration) (called bool) {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -153,8 +153,8 @@ func (l *link) rest(ctx context.Context, wait time.Duration) (called bool) {
 	return false
 }
 
-// calledBy makes the link to a peer that has just connected skip its backoff.
-func (t *Transport) calledBy(p Peer) {
+// skipBackoff makes the link to a peer that has just connected skip its backoff.
+func (t *Transport) skipBackoff(p Peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l := t.links[p.Addr]; l != nil && l.id == p.ID {
@@ -194,7 +194,7 @@ func (l *link) up(p Peer) {
 	l.report(Up, time.Now(), nil)
 }
 
-var errNewIncarnation = errors.New("a newer incarnation answers")
+var errNewIncarnation = errors.New("the peer has restarted")
 
 // down reports a failed dial: a death if the address refuses, else a loss.
 func (l *link) down(err error) {
@@ -246,7 +246,7 @@ func isReset(err error) bool {
 }
 
 // errSilent ends a connection on which nothing was heard for too long.
-var errSilent = errors.New("nothing heard on the link")
+var errSilent = errors.New("timed out waiting for the peer's heartbeat")
 
 // monitor pings until the connection ends. It reports Lost while no frame arrives, and Up when one does. A silent
 // connection is kept for a while, so that a paused peer can simply continue. But if the peer answers a probe on another

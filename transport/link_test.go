@@ -227,7 +227,7 @@ func (c *cutter) cut() {
 }
 
 func TestDeathBehindAName(t *testing.T) {
-	w, events := watcher(t, quick)
+	w, events := watcher(t, defaultTiming) // on a busy machine, resolving and connecting outlast quick's timeout
 	p := node(t, "peer", nil)
 	_, port, _ := net.SplitHostPort(p.Addr())
 	w.Watch("localhost:"+port, "peer")

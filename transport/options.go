@@ -21,7 +21,9 @@ type Network interface {
 // kernel is the real network.
 type kernel struct{ net.Dialer }
 
-func (*kernel) Listen(network, addr string) (net.Listener, error) { return net.Listen(network, addr) } //nolint:noctx // binding doesn't block
+func (*kernel) Listen(network, addr string) (net.Listener, error) {
+	return net.Listen(network, addr) //nolint:noctx // binding doesn't block
+}
 
 func (*kernel) ListenPacket(network, addr string) (net.PacketConn, error) {
 	return net.ListenPacket(network, addr) //nolint:noctx // binding doesn't block
@@ -54,7 +56,8 @@ type Options struct {
 	Network Network
 	// Insecure permits listening beyond loopback without TLS.
 	Insecure bool
-	// OnLink receives the events of watched peers. It is called on one goroutine per peer, in order, and must not block.
+	// OnLink receives the events of watched peers. It is called on one goroutine per peer, in order, and must not
+	// block.
 	OnLink func(LinkEvent)
 	// Logger defaults to a silent one.
 	Logger *zap.Logger
@@ -63,7 +66,7 @@ type Options struct {
 // validate checks o and fills in what may be left out.
 func (o *Options) validate() error {
 	if o.ID == "" || len(o.ID) > 255 {
-		return fmt.Errorf("transport: node id must have 1 to 255 bytes, has %d", len(o.ID))
+		return fmt.Errorf("transport: node id must be 1 to 255 bytes, got %d", len(o.ID))
 	}
 	if o.ClusterID == nil {
 		o.ClusterID = func() string { return "" }
@@ -76,10 +79,11 @@ func (o *Options) validate() error {
 	}
 	host, _, err := net.SplitHostPort(o.Bind)
 	if err != nil {
-		return fmt.Errorf("--cluster-addr %q: want host:port: %w", o.Bind, err)
+		return fmt.Errorf("--cluster-addr %q: expected host:port: %w", o.Bind, err)
 	}
 	if o.Credentials == nil && !o.Insecure && !IsLoopback(host) {
-		return fmt.Errorf("--cluster-addr %s: %w: configure TLS, use a loopback address, or pass --insecure", o.Bind, ErrInsecureBind)
+		return fmt.Errorf("--cluster-addr %s: %w: configure TLS, use a loopback address, or pass --insecure",
+			o.Bind, ErrInsecureBind)
 	}
 	if o.Credentials == nil {
 		o.OnStranger = nil // secrets are sent only over TLS
@@ -100,7 +104,8 @@ func (o *Options) advertised(bound *net.TCPAddr) (string, error) {
 	port := strconv.Itoa(bound.Port)
 	if o.Advertise == "" {
 		if bound.IP.IsUnspecified() {
-			return "", fmt.Errorf("--cluster-addr %s listens on all interfaces: name the address that the other nodes dial with --advertise-addr", o.Bind)
+			return "", fmt.Errorf("--cluster-addr %s listens on all interfaces: "+
+				"set --advertise-addr to the address that other nodes should dial", o.Bind)
 		}
 		return net.JoinHostPort(bound.IP.String(), port), nil
 	}
@@ -108,7 +113,7 @@ func (o *Options) advertised(bound *net.TCPAddr) (string, error) {
 	if err != nil {
 		var ae *net.AddrError
 		if !errors.As(err, &ae) || ae.Err != "missing port in address" {
-			return "", fmt.Errorf("--advertise-addr %q: want host[:port]: %w", o.Advertise, err)
+			return "", fmt.Errorf("--advertise-addr %q: expected host[:port]: %w", o.Advertise, err)
 		}
 		host, p = o.Advertise, ""
 	}

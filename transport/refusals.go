@@ -12,8 +12,8 @@ import (
 const (
 	// refusalAgain is the interval between logs of the same refusal: a refused peer retries several times a second.
 	refusalAgain = time.Minute
-	// refusalLasts is how long an address must refuse this node before that is logged: others may briefly not know a node
-	// that has just joined.
+	// refusalLasts is how long an address must refuse this node before that is logged: others may briefly not know a
+	// node that has just joined.
 	refusalLasts = 3 * time.Second
 	// refusalsTold bounds the refusals logged per minute, since a stranger controls part of a refusal's text.
 	refusalsTold = 256
@@ -34,8 +34,8 @@ type refusing struct {
 	since, last time.Time
 }
 
-// tell reports whether what should be logged now, and if so records it as logged.
-func (r *refusals) tell(what string, now time.Time) bool {
+// shouldLog reports whether what should be logged now, and if so records it as logged.
+func (r *refusals) shouldLog(what string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.told, func(_ string, at time.Time) bool { return now.Sub(at) >= refusalAgain })
@@ -76,8 +76,8 @@ func (r *refusals) dialled(addr string, err error, now time.Time) (lasting *Refu
 	return cause
 }
 
-// present returns the current refusal for addr, or nil.
-func (r *refusals) present(addr string, now time.Time) *RefusedError {
+// current returns the current refusal for addr, or nil.
+func (r *refusals) current(addr string, now time.Time) *RefusedError {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if was := r.by[addr]; was != nil && now.Sub(was.last) < refusalHolds {
@@ -89,7 +89,7 @@ func (r *refusals) present(addr string, now time.Time) *RefusedError {
 // Refusal returns why recent handshakes with addr were refused, by either side. It returns nil if none was refused
 // recently, or if a handshake has succeeded since.
 func (t *Transport) Refusal(addr string) error {
-	if cause := t.refusals.present(addr, time.Now()); cause != nil {
+	if cause := t.refusals.current(addr, time.Now()); cause != nil {
 		return cause
 	}
 	return nil
@@ -98,8 +98,9 @@ func (t *Transport) Refusal(addr string) error {
 // noteDialled records the outcome of a handshake, and warns about a lasting refusal.
 func (t *Transport) noteDialled(addr string, err error) {
 	cause := t.refusals.dialled(addr, err, time.Now())
-	if cause != nil && t.refusals.tell("by "+addr+" "+cause.text(), time.Now()) {
-		t.log.Warn("this node and another don't speak: one of them refuses", zap.String("addr", addr), zap.String("code", "node_refused"),
+	if cause != nil && t.refusals.shouldLog("by "+addr+" "+cause.text(), time.Now()) {
+		t.log.Warn("handshake with another node was rejected",
+			zap.String("addr", addr), zap.String("code", "node_refused"),
 			zap.String("error", cause.text()))
 	}
 }

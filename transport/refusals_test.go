@@ -37,11 +37,11 @@ func TestRefusalsAreToldWhenTheyLast(t *testing.T) {
 		if lasting := r.dialled("a", step.err, at(step.after)); (lasting != nil) != step.lasts {
 			t.Errorf("%v after %v: lasting %v", step.err, step.after, lasting)
 		}
-		if present := r.present("a", at(step.after)); (present != nil) != step.present {
+		if present := r.current("a", at(step.after)); (present != nil) != step.present {
 			t.Errorf("%v after %v: present %v", step.err, step.after, present)
 		}
 	}
-	if r.present("b", at(0)) != nil || r.present("a", at(time.Minute)) != nil {
+	if r.current("b", at(0)) != nil || r.current("a", at(time.Minute)) != nil {
 		t.Error("a refusal of another address, or of long ago")
 	}
 	for _, told := range []struct {
@@ -49,7 +49,7 @@ func TestRefusalsAreToldWhenTheyLast(t *testing.T) {
 		after time.Duration
 		want  bool
 	}{{"x", 0, true}, {"x", time.Second, false}, {"y", time.Second, true}, {"x", refusalAgain, true}, {"y", refusalAgain, false}} {
-		if got := r.tell(told.what, at(told.after)); got != told.want {
+		if got := r.shouldLog(told.what, at(told.after)); got != told.want {
 			t.Errorf("%s after %v: told %v", told.what, told.after, got)
 		}
 	}
@@ -61,14 +61,14 @@ func TestRefusalsAreBounded(t *testing.T) {
 	var r refusals
 	now, told := time.Now(), 0
 	for i := range 10 * refusalsTold {
-		if r.tell(strconv.Itoa(i), now) {
+		if r.shouldLog(strconv.Itoa(i), now) {
 			told++
 		}
 	}
 	if told != refusalsTold || len(r.told) != refusalsTold {
 		t.Errorf("%d told, %d kept", told, len(r.told))
 	}
-	if !r.tell("later", now.Add(refusalAgain)) {
+	if !r.shouldLog("later", now.Add(refusalAgain)) {
 		t.Error("nothing is told after a minute")
 	}
 }
@@ -86,6 +86,10 @@ func TestRefusedIsLoggedOnce(t *testing.T) {
 		if _, err := a.Probe(testContext(t), b.Addr()); !errors.Is(err, ErrWrongCluster) {
 			t.Fatal(err)
 		}
+	}
+	// A refusal is logged after it is sent. Close waits for the goroutines that do both.
+	if err := b.Close(); err != nil {
+		t.Fatal(err)
 	}
 	if n := logs.FilterMessage("cluster connection refused").Len(); n != 1 {
 		t.Errorf("%d lines: %v", n, logs.All())
@@ -111,7 +115,7 @@ func TestRefusalHasOnlyItsReason(t *testing.T) {
 	}
 	h, err := readHeader(c)
 	want := header{version: protocolVersion, kind: answerRefused, note: h.note}
-	if err != nil || h != want || !strings.Contains(h.note, "no TLS") || strings.Contains(h.note, "robert") {
+	if err != nil || h != want || !strings.Contains(h.note, "doesn't use TLS") || strings.Contains(h.note, "robert") {
 		t.Errorf("%+v, %v", h, err)
 	}
 }

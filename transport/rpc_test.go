@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 const mEcho, mOrdered, mStuck, mFail Method = 1, 2, 3, 4
@@ -99,7 +99,7 @@ func TestRemoteErrors(t *testing.T) {
 		{mFail, "coded", "not_leader", "ask c"},
 		{mFail, "plain", CodeFailed, "plain"},
 		{mFail, "huge", CodeTooLarge, "exceeds"},
-		{99, "", CodeUnknownMethod, "serve"},
+		{99, "", CodeUnknownMethod, "unknown RPC method"},
 	} {
 		_, err := a.Call(testContext(t), b.Addr(), tt.m, []byte(tt.req))
 		var re *RemoteError

@@ -26,7 +26,9 @@ func (k kind) outside() bool { return k == kindStranger || k == kindForeign }
 
 // AskAsStranger sends one request to the node at addr, over TLS and without a client certificate. verify checks the
 // other end's chain before anything is sent.
-func (t *Transport) AskAsStranger(ctx context.Context, addr string, verify func([]*x509.Certificate) error, req []byte) ([]byte, error) {
+func (t *Transport) AskAsStranger(
+	ctx context.Context, addr string, verify func([]*x509.Certificate) error, req []byte,
+) ([]byte, error) {
 	return t.askOnce(ctx, addr, kindStranger, func(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		return dialTLS(ctx, raw, addr, baseTLS(), verify)
 	}, req)
@@ -49,7 +51,9 @@ func (t *Transport) AskAnyCluster(ctx context.Context, addr string, useTLS bool,
 }
 
 // askOnce makes a connection for one request and its answer.
-func (t *Transport) askOnce(ctx context.Context, addr string, k kind, wrap func(context.Context, net.Conn) (net.Conn, error), req []byte) ([]byte, error) {
+func (t *Transport) askOnce(
+	ctx context.Context, addr string, k kind, wrap func(context.Context, net.Conn) (net.Conn, error), req []byte,
+) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, strangerTimeout)
 	defer cancel()
 	stop := context.AfterFunc(t.ctx, cancel)
@@ -118,7 +122,7 @@ func remoteHost(c net.Conn) string {
 	return host
 }
 
-var errStrangerMessage = errors.New("a message that is too large")
+var errStrangerMessage = errors.New("message too large")
 
 func writeMessage(w io.Writer, b []byte) error {
 	if len(b) > maxStrangerMessage {

@@ -80,12 +80,12 @@ func (t *Transport) dialStream(addr string, k kind, timeout time.Duration) (net.
 		_ = c.Close()
 		return nil, err
 	}
-	t.note(c, addr)
+	t.trackStream(c, addr)
 	return c, nil
 }
 
-// note registers a stream for endStuck until it is closed.
-func (t *Transport) note(c *Conn, addr string) {
+// trackStream registers a stream for endStuck until it is closed.
+func (t *Transport) trackStream(c *Conn, addr string) {
 	release := c.release
 	c.release = func() {
 		release()

@@ -63,15 +63,15 @@ func (t *Transport) wrapClient(ctx context.Context, raw net.Conn, addr string) (
 	var id string
 	wrapped, err := dialTLS(ctx, raw, addr, cfg, func(chain []*x509.Certificate) error {
 		var err error
-		id, err = t.believe(raw, chain)
+		id, err = t.verifyPeer(raw, chain)
 		return err
 	})
 	return wrapped, id, err
 }
 
-// believe verifies the chain that the other end presented. It records the chain first, so that CloseRefused finds the
-// connection if the node is revoked a moment later.
-func (t *Transport) believe(raw net.Conn, chain []*x509.Certificate) (id string, err error) {
+// verifyPeer verifies the chain that the other end presented. It records the chain first, so that CloseRefused finds
+// the connection if the node is revoked a moment later.
+func (t *Transport) verifyPeer(raw net.Conn, chain []*x509.Certificate) (id string, err error) {
 	t.mu.Lock()
 	if e, open := t.conns[raw]; open {
 		e.chain = chain
@@ -107,15 +107,24 @@ func (t *Transport) closeEnds(bad func(end) bool) {
 }
 
 // dialTLS does the client's TLS handshake and checks the server's chain with verify.
-func dialTLS(ctx context.Context, raw net.Conn, addr string, cfg *tls.Config, verify func([]*x509.Certificate) error) (net.Conn, error) {
+func dialTLS(
+	ctx context.Context, raw net.Conn, addr string, cfg *tls.Config, verify func([]*x509.Certificate) error,
+) (net.Conn, error) {
 	cfg.InsecureSkipVerify = true //nolint:gosec // verify judges the chain below
 	s := &secure{Conn: tls.Client(raw, cfg), raw: raw}
 	if err := s.HandshakeContext(ctx); err != nil {
 		if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-			return nil, &RefusedError{Reason: ErrNotPeer, Addr: addr, Message: "it speaks no TLS, and this node does: " + samePlainly}
+			return nil, &RefusedError{
+				Reason: ErrNotPeer, Addr: addr,
+				Message: "the peer doesn't use TLS, but this node does: " + mixedTLSHint,
+			}
 		}
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
-			return nil, &RefusedError{Reason: ErrUntrusted, Addr: addr, Message: "it ended the handshake (" + op.Err.Error() + "), as a node does that belongs to no cluster and has no certificate"}
+			return nil, &RefusedError{
+				Reason: ErrUntrusted, Addr: addr,
+				Message: "the peer aborted the TLS handshake (" + op.Err.Error() + "); " +
+					"it may have no certificate because it hasn't joined a cluster yet",
+			}
 		}
 		return nil, err
 	}
@@ -125,29 +134,31 @@ func dialTLS(ctx context.Context, raw net.Conn, addr string, cfg *tls.Config, ve
 	return s, nil
 }
 
-// samePlainly says what to do about nodes that differ in whether they use TLS.
-const samePlainly = "all nodes of a cluster have TLS between them, or none has (--insecure, or addresses on loopback)"
+// mixedTLSHint says what to do about nodes that differ in whether they use TLS.
+const mixedTLSHint = "use TLS on all nodes of a cluster or on none. TLS is off with --insecure or on loopback addresses"
 
-// holder verifies the certificate of an accepted connection and returns its node id, or "" without TLS.
-func (t *Transport) holder(c net.Conn) (string, error) {
+// peerID verifies the certificate of an accepted connection and returns its node id, or "" without TLS.
+func (t *Transport) peerID(c net.Conn) (string, error) {
 	s, ok := c.(*secure)
 	if !ok {
 		return "", nil
 	}
-	return t.believe(s.raw, s.ConnectionState().PeerCertificates)
+	return t.verifyPeer(s.raw, s.ConnectionState().PeerCertificates)
 }
 
-// proven checks that a hello comes from the node named in the certificate. It skips strangers, which have no
+// checkIdentity checks that a hello comes from the node named in the certificate. It skips strangers, which have no
 // certificate yet, and foreign nodes, whose certificates can't be verified here.
-func (t *Transport) proven(c net.Conn, h header) (kind, string) {
+func (t *Transport) checkIdentity(c net.Conn, h header) (kind, string) {
 	if t.opts.Credentials == nil || h.kind.outside() {
 		return answerOK, ""
 	}
-	switch id, err := t.holder(c); {
+	switch id, err := t.peerID(c); {
 	case err != nil:
-		return answerUntrusted, fmt.Sprintf("%s doesn't believe %s: %v", t.opts.ID, h.id, err)
+		return answerUntrusted, fmt.Sprintf("%s doesn't trust the certificate of %s: %v", t.opts.ID, h.id, err)
 	case id != h.id:
-		return answerUntrusted, fmt.Sprintf("the certificate is of node %s, the caller says that it is %s", id, h.id)
+		return answerUntrusted, fmt.Sprintf(
+			"the certificate was issued to node %s, but the connecting node claims to be %s",
+			id, h.id)
 	}
 	return answerOK, ""
 }
@@ -155,9 +166,9 @@ func (t *Transport) proven(c net.Conn, h header) (kind, string) {
 // refusePlainly refuses a caller when only one of the two ends uses TLS. It answers in plain text, which the caller can
 // recognize either way.
 func (t *Transport) refusePlainly(raw net.Conn, cause error) error {
-	message := "the caller speaks no TLS, and this node does: " + samePlainly
+	message := "the connecting node doesn't use TLS, but this node does: " + mixedTLSHint
 	if errors.Is(cause, errTLS) {
-		message = "the caller speaks TLS, and this node doesn't: " + samePlainly
+		message = "the connecting node uses TLS, but this node doesn't: " + mixedTLSHint
 	}
 	_, _ = raw.Write(t.header(answerRefused, message).append(nil))
 	return &RefusedError{Reason: ErrNotPeer, Addr: raw.RemoteAddr().String(), Message: message}

@@ -112,9 +112,9 @@ func TestTLSWrapsBothEnds(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 	_, err := plain.Probe(testContext(t), b.Addr())
-	refusal(t, "a node without TLS", err, ErrRefused, "the caller speaks no TLS")
+	refusal(t, "a node without TLS", err, ErrRefused, "the connecting node doesn't use TLS")
 	_, err = a.Probe(testContext(t), plain.Addr())
-	refusal(t, "a node with TLS at one without", err, ErrNotPeer, "speaks no TLS")
+	refusal(t, "a node with TLS at one without", err, ErrNotPeer, "doesn't use TLS")
 }
 
 // TestNodesProveWhoTheyAre has nodes that show another cluster's certificate,
@@ -128,21 +128,21 @@ func TestNodesProveWhoTheyAre(t *testing.T) {
 	_, err := stranger.Probe(testContext(t), b.Addr())
 	refusal(t, "the other end isn't of this cluster", err, ErrUntrusted, "not of this cluster")
 
-	// One that believes b, whom b doesn't believe.
+	// One that trusts b, whom b doesn't trust.
 	gullible := other.node(t, "a")
 	gullible.root = ca.cert
 	_, err = node(t, "a", with(gullible)).Probe(testContext(t), b.Addr())
-	refusal(t, "the caller isn't of this cluster", err, ErrUntrusted, "b doesn't believe a")
+	refusal(t, "the caller isn't of this cluster", err, ErrUntrusted, "b doesn't trust the certificate of a")
 
 	liar := node(t, "a", with(ca.node(t, "c")))
 	_, err = liar.Probe(testContext(t), b.Addr())
-	refusal(t, "the certificate of another node", err, ErrUntrusted, "is of node c")
+	refusal(t, "the certificate of another node", err, ErrUntrusted, "issued to node c")
 	_, err = liar.RaftLayer().Dial(b.Addr(), 5*time.Second)
-	refusal(t, "the same for raft", err, ErrUntrusted, "is of node c")
+	refusal(t, "the same for raft", err, ErrUntrusted, "issued to node c")
 
 	impostor := node(t, "d", with(ca.node(t, "e")))
 	_, err = node(t, "f", with(ca.node(t, "f"))).Probe(testContext(t), impostor.Addr())
-	refusal(t, "an answer under another name", err, ErrUntrusted, "is of node e")
+	refusal(t, "an answer under another name", err, ErrUntrusted, "issued to node e")
 
 	good := node(t, "g", with(ca.node(t, "g")))
 	if _, err := good.Probe(testContext(t), b.Addr()); err != nil {
@@ -191,22 +191,22 @@ func TestStrangersAskOnceAndNothingElse(t *testing.T) {
 		}
 	})
 	joiner := node(t, "j", with(&testCredentials{}))
-	believe := func([]*x509.Certificate) error { return nil }
-	got, err := joiner.AskAsStranger(testContext(t), b.Addr(), believe, []byte("x"))
+	trustAll := func([]*x509.Certificate) error { return nil }
+	got, err := joiner.AskAsStranger(testContext(t), b.Addr(), trustAll, []byte("x"))
 	if err != nil || string(got) != "answer to x" || <-asked != "j@127.0.0.1:x" {
 		t.Errorf("got %q, %v", got, err)
 	}
 	doubt := func([]*x509.Certificate) error { return errors.New("not the one") }
 	_, err = joiner.AskAsStranger(testContext(t), b.Addr(), doubt, []byte("secret"))
-	refusal(t, "an end that isn't believed", err, ErrUntrusted, "not the one")
+	refusal(t, "an end that isn't trusted", err, ErrUntrusted, "not the one")
 	if len(asked) != 0 {
 		t.Errorf("it was told %q", <-asked)
 	}
-	_, err = joiner.AskAsStranger(testContext(t), node(t, "p", nil).Addr(), believe, []byte("secret"))
-	refusal(t, "a node without TLS", err, ErrNotPeer, "speaks no TLS")
-	_, err = joiner.AskAsStranger(testContext(t), node(t, "q", with(ca.node(t, "q"))).Addr(), believe, nil)
-	refusal(t, "a node that admits nobody", err, ErrRefused, "without a join token")
-	if _, err := joiner.AskAsStranger(testContext(t), b.Addr(), believe, make([]byte, maxStrangerMessage+1)); err == nil {
+	_, err = joiner.AskAsStranger(testContext(t), node(t, "p", nil).Addr(), trustAll, []byte("secret"))
+	refusal(t, "a node without TLS", err, ErrNotPeer, "doesn't use TLS")
+	_, err = joiner.AskAsStranger(testContext(t), node(t, "q", with(ca.node(t, "q"))).Addr(), trustAll, nil)
+	refusal(t, "a node that admits nobody", err, ErrRefused, "omit the join token")
+	if _, err := joiner.AskAsStranger(testContext(t), b.Addr(), trustAll, make([]byte, maxStrangerMessage+1)); err == nil {
 		t.Error("a message that is too large was sent")
 	}
 }
@@ -338,9 +338,9 @@ func TestAHostThatSaysNothingKeepsNoOtherOut(t *testing.T) {
 // joined to a cluster with TLS.
 func TestTheRefusalOfANodeWithoutACertificateIsNamed(t *testing.T) {
 	idle := node(t, "idle", with(&testCredentials{}))
-	believe := func([]*x509.Certificate) error { return nil }
-	_, err := node(t, "j", with(&testCredentials{})).AskAsStranger(testContext(t), idle.Addr(), believe, nil)
-	refusal(t, "a stranger", err, ErrUntrusted, "belongs to no cluster")
+	trustAll := func([]*x509.Certificate) error { return nil }
+	_, err := node(t, "j", with(&testCredentials{})).AskAsStranger(testContext(t), idle.Addr(), trustAll, nil)
+	refusal(t, "a stranger", err, ErrUntrusted, "joined a cluster")
 	_, err = node(t, "k", with(newAuthority(t).node(t, "k"))).Probe(testContext(t), idle.Addr())
-	refusal(t, "a node", err, ErrUntrusted, "belongs to no cluster")
+	refusal(t, "a node", err, ErrUntrusted, "joined a cluster")
 }

@@ -122,7 +122,8 @@ func listenPair(on Network, bind string) (net.Listener, net.PacketConn, error) {
 // bindError says which flag to change.
 func bindError(bind, network string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("--cluster-addr %s: %s %w: stop the other process or choose another --cluster-addr: %w", bind, network, ErrPortInUse, err)
+		return fmt.Errorf("--cluster-addr %s: %s %w: stop the other process or choose another --cluster-addr: %w",
+			bind, network, ErrPortInUse, err)
 	}
 	return fmt.Errorf("--cluster-addr %s: %w", bind, err)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 func TestListenRefusals(t *testing.T) {

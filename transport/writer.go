@@ -9,11 +9,11 @@ import (
 const (
 	// softPending is the amount of unwritten bytes above which requests wait.
 	softPending = 4 << 20
-	// hardPending is the amount above which the connection is closed. Answers never wait, since a peer that doesn't read
-	// must not block the answering goroutine (raft's apply loop, say).
+	// hardPending is the amount above which the connection is closed. Answers never wait, since a peer that doesn't
+	// read must not block the answering goroutine (raft's apply loop, say).
 	hardPending = 4 * MaxMessage
-	// keepBuffer is the largest capacity kept for reuse. A buffer above smallBuffer is kept only if at least 1/keepShare
-	// of it was used.
+	// keepBuffer is the largest capacity kept for reuse. A buffer above smallBuffer is kept only if at least
+	// 1/keepShare of it was used.
 	keepBuffer  = 8 << 20
 	keepShare   = 16
 	smallBuffer = 64 << 10

@@ -10,7 +10,7 @@ func TestAdminToken(t *testing.T) {
 	for _, name := range []string{"ops", "ci.deploy", "a.b.c"} {
 		k := NewAdminToken(name)
 		back, ok := ParseAdminToken(k.Text())
-		if !ok || back != k || !Shown(back.Secret, k.Hash()) || Shown(back.Secret+"x", k.Hash()) {
+		if !ok || back != k || !MatchesHash(back.Secret, k.Hash()) || MatchesHash(back.Secret+"x", k.Hash()) {
 			t.Errorf("%s: read as %v, %t", name, back, ok)
 		}
 		if text := fmt.Sprintf("%v %+v %#v %s", k, k, k, k); strings.Contains(text, k.Secret) {

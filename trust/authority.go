@@ -65,7 +65,7 @@ func NewAuthority(clusterID string, epoch uint64, now time.Time) (*Authority, er
 func OpenAuthority(s Secret, cert, sealedKey []byte) (*Authority, error) {
 	c, err := x509.ParseCertificate(cert)
 	if err != nil {
-		return nil, fmt.Errorf("the cluster's authority: %w", err)
+		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
 	der, err := s.Unseal(sealAuthority, Fingerprint(cert), sealedKey)
 	if err != nil {
@@ -73,7 +73,7 @@ func OpenAuthority(s Secret, cert, sealedKey []byte) (*Authority, error) {
 	}
 	key, err := x509.ParseECPrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("the cluster's authority: %w", err)
+		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
 	return &Authority{Epoch: s.Epoch, Cert: c, key: key}, nil
 }
@@ -119,7 +119,9 @@ type Holder struct {
 const holderScheme = "botnode"
 
 func (h Holder) uri() *url.URL {
-	return &url.URL{Scheme: holderScheme, Host: h.ClusterID, Path: "/" + h.ID + "/" + strconv.FormatUint(h.Enrolment, 10)}
+	return &url.URL{
+		Scheme: holderScheme, Host: h.ClusterID, Path: "/" + h.ID + "/" + strconv.FormatUint(h.Enrolment, 10),
+	}
 }
 
 // holderOf returns the node that a certificate was issued to.
@@ -131,7 +133,7 @@ func holderOf(c *x509.Certificate) (Holder, error) {
 			return Holder{ClusterID: u.Host, ID: id, Enrolment: n}, nil
 		}
 	}
-	return Holder{}, errors.New("the certificate names no node")
+	return Holder{}, errors.New("the certificate contains no node id")
 }
 
 // Sign issues a certificate for a request. It takes only the public key and the host names from the request. Host names
@@ -142,10 +144,10 @@ func (a *Authority) Sign(request []byte, h Holder, now time.Time) ([]byte, error
 		err = r.CheckSignature()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the request for a certificate: %w", err)
+		return nil, fmt.Errorf("invalid certificate signing request: %w", err)
 	}
 	if len(r.DNSNames)+len(r.IPAddresses) > maxHosts {
-		return nil, errors.New("the request for a certificate names too many hosts")
+		return nil, errors.New("the certificate signing request lists too many hosts")
 	}
 	end := now.Add(CertificateLife)
 	if end.After(a.Cert.NotAfter) {

@@ -17,7 +17,7 @@ func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error 
 	if s := k.live.Load(); s.rec.ClusterID == clusterID {
 		return nil
 	} else if s.rec.ClusterID != "" {
-		return fmt.Errorf("this node has keys of cluster %s", s.rec.ClusterID)
+		return fmt.Errorf("this node already has keys for cluster %s", s.rec.ClusterID)
 	}
 	secret := NewSecret(1)
 	a, err := NewAuthority(clusterID, secret.Epoch, now)
@@ -44,15 +44,15 @@ func (k *Keychain) Found(clusterID string, hosts []string, now time.Time) error 
 			return err
 		}
 		rec.Founding = &Charter{Cert: a.Cert.Raw, SealedKey: sealed, NotAfter: leaf.NotAfter.Unix()}
-		return rec.hold(key, cert)
+		return rec.setCertificate(key, cert)
 	})
 }
 
-// hold stores key and its certificate, together with the authority that signed it.
-func (rec *record) hold(key *ecdsa.PrivateKey, cert []byte) error {
+// setCertificate stores key and its certificate, together with the authority that signed it.
+func (rec *record) setCertificate(key *ecdsa.PrivateKey, cert []byte) error {
 	leaf, err := x509.ParseCertificate(cert)
 	if err != nil {
-		return fmt.Errorf("the certificate: %w", err)
+		return fmt.Errorf("invalid certificate: %w", err)
 	}
 	der, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
@@ -65,7 +65,7 @@ func (rec *record) hold(key *ecdsa.PrivateKey, cert []byte) error {
 			return nil
 		}
 	}
-	return errors.New("the certificate is of no authority that this node believes")
+	return errors.New("the certificate isn't signed by a CA that this node trusts")
 }
 
 // Founded records that the founder's charter is in the replicated state.
@@ -100,7 +100,7 @@ type Grant struct {
 }
 
 // String hides the secrets from logs.
-func (g Grant) String() string { return "grant of cluster " + g.ClusterID }
+func (g Grant) String() string { return "keys for cluster " + g.ClusterID }
 
 // GoString hides the secrets from logs.
 func (g Grant) GoString() string { return g.String() }
@@ -109,21 +109,22 @@ func (g Grant) GoString() string { return g.String() }
 func (k *Keychain) Accept(r *Request, g Grant) error {
 	return k.change(func(rec *record) error {
 		if rec.ClusterID != "" && rec.ClusterID != g.ClusterID {
-			return fmt.Errorf("this node has keys of cluster %s, and was granted those of %s", rec.ClusterID, g.ClusterID)
+			return fmt.Errorf("this node has keys for cluster %s, but received keys for cluster %s",
+				rec.ClusterID, g.ClusterID)
 		}
 		rec.ClusterID = g.ClusterID
 		for _, root := range g.Roots {
-			rec.believe(root)
+			rec.addRoot(root)
 		}
 		for _, s := range g.Secrets {
 			rec.keep(s)
 		}
 		rec.InUse = max(rec.InUse, g.InUse)
-		return rec.hold(r.key, g.Cert)
+		return rec.setCertificate(r.key, g.Cert)
 	})
 }
 
-func (rec *record) believe(root []byte) {
+func (rec *record) addRoot(root []byte) {
 	if !slices.ContainsFunc(rec.Roots, func(r []byte) bool { return string(r) == string(root) }) {
 		rec.Roots = append(rec.Roots, root)
 	}
@@ -163,7 +164,7 @@ func (k *Keychain) Rename(clusterID string, a *Authority, now time.Time) error {
 	}
 	return k.change(func(rec *record) error {
 		rec.ClusterID = clusterID
-		return rec.hold(r.key, cert)
+		return rec.setCertificate(r.key, cert)
 	})
 }
 
@@ -193,14 +194,15 @@ func (k *Keychain) Learn(roots [][]byte, sealed []SealedSecret, inUse, rev uint6
 			}
 		}
 		if _, ok := rec.secret(inUse); !ok {
-			return fmt.Errorf("the secret of epoch %d: %w", inUse, ErrNoKey)
+			return fmt.Errorf("version %d of the cluster's secret key: %w", inUse, ErrNoKey)
 		}
 		rec.InUse = inUse
 		rec.Roots = slices.Clone(roots)
 		if len(rec.Chain) > 1 {
-			rec.believe(rec.Chain[1])
+			rec.addRoot(rec.Chain[1])
 		}
-		if had.InUse == rec.InUse && slices.Equal(had.Secrets, rec.Secrets) && slices.EqualFunc(had.Roots, rec.Roots, bytes.Equal) {
+		if had.InUse == rec.InUse && slices.Equal(had.Secrets, rec.Secrets) &&
+			slices.EqualFunc(had.Roots, rec.Roots, bytes.Equal) {
 			return errUnchanged
 		}
 		rec.Rev = rev
@@ -220,11 +222,12 @@ func (rec *record) unseal(s SealedSecret) error {
 	}
 	under, ok := rec.secret(s.Under)
 	if !ok {
-		return fmt.Errorf("the secret of epoch %d is sealed under that of epoch %d: %w", s.Epoch, s.Under, ErrNoKey)
+		return fmt.Errorf("can't decrypt version %d of the cluster's secret key without the previous version, %d: %w",
+			s.Epoch, s.Under, ErrNoKey)
 	}
 	key, err := under.Unseal(sealSecret, fmt.Sprint(s.Epoch), s.Box)
 	if err != nil || len(key) != KeySize {
-		return fmt.Errorf("the secret of epoch %d: %w", s.Epoch, ErrSealed)
+		return fmt.Errorf("version %d of the cluster's secret key: %w", s.Epoch, ErrSealed)
 	}
 	rec.keep(Secret{Epoch: s.Epoch, Key: [KeySize]byte(key)})
 	return nil

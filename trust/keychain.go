@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// Place keeps a keychain's bytes.
-type Place interface {
+// Storage keeps a keychain's bytes.
+type Storage interface {
 	// Read returns os.ErrNotExist if nothing was ever written.
 	Read() ([]byte, error)
 	// Write makes b durable before it returns.
@@ -55,8 +55,8 @@ const (
 // Keychain holds one node's key and certificate, the authorities that it trusts, and the cluster's secrets. Each change
 // is durable before it takes effect. It is safe for concurrent use; reads don't block.
 type Keychain struct {
-	place Place
-	id    string
+	storage Storage
+	id      string
 	// Refuse, if set, is called with the holder of an otherwise valid certificate, and returns an error to reject the
 	// holder. Set it before use.
 	Refuse func(Holder) error
@@ -76,18 +76,19 @@ type state struct {
 // Errors of a keychain.
 var (
 	// ErrNoCertificate is returned while the node belongs to no cluster yet.
-	ErrNoCertificate = errors.New("this node has no certificate yet: it belongs to no cluster")
+	ErrNoCertificate = errors.New("this node has no certificate yet: it hasn't joined a cluster")
 	// ErrCorruptKeychain is returned for a damaged file.
-	ErrCorruptKeychain = errors.New("the keys of this node can't be read (trust.json): restore the file, " +
-		"or remove the node from its cluster, empty its --data-dir and join again with a join token")
+	ErrCorruptKeychain = errors.New("can't read this node's keys (trust.json): " +
+		"restore the file. If you can't, remove the node from its cluster, " +
+		"empty its --data-dir and join again with a join token")
 	// ErrOtherNode is returned for the keys of another node.
 	ErrOtherNode = errors.New("the keys in this directory belong to another node")
 )
 
-// OpenKeychain reads the keychain in place. An empty place means that the node belongs to no cluster.
-func OpenKeychain(place Place, nodeID string) (*Keychain, error) {
-	k := &Keychain{place: place, id: nodeID}
-	b, err := place.Read()
+// OpenKeychain reads the keychain in storage. An empty storage means that the node belongs to no cluster.
+func OpenKeychain(storage Storage, nodeID string) (*Keychain, error) {
+	k := &Keychain{storage: storage, id: nodeID}
+	b, err := storage.Read()
 	if errors.Is(err, os.ErrNotExist) {
 		k.live.Store(new(state))
 		return k, nil
@@ -104,7 +105,7 @@ func OpenKeychain(place Place, nodeID string) (*Keychain, error) {
 		return nil, fmt.Errorf("%w (%w)", ErrCorruptKeychain, err)
 	}
 	if rec.NodeID != nodeID {
-		return nil, fmt.Errorf("%w (%q, this is %q)", ErrOtherNode, rec.NodeID, nodeID)
+		return nil, fmt.Errorf("%w (they belong to %q, this node is %q)", ErrOtherNode, rec.NodeID, nodeID)
 	}
 	k.live.Store(s)
 	return k, nil
@@ -118,7 +119,7 @@ func (rec record) open() (*state, error) {
 	}
 	key, err := x509.ParseECPrivateKey(rec.Key)
 	if err != nil {
-		return nil, errors.New("the node's key") // err may contain key material
+		return nil, errors.New("invalid node private key") // err may contain key material
 	}
 	leaf, err := x509.ParseCertificate(rec.Chain[0])
 	if err != nil {
@@ -128,7 +129,7 @@ func (rec record) open() (*state, error) {
 		return nil, err
 	}
 	if pub, ok := leaf.PublicKey.(*ecdsa.PublicKey); !ok || !pub.Equal(key.Public()) {
-		return nil, errors.New("the node's certificate is of another key")
+		return nil, errors.New("the node's certificate doesn't match its private key")
 	}
 	s.own = tls.Certificate{Certificate: rec.Chain, PrivateKey: key, Leaf: leaf}
 	for _, der := range rec.Roots {
@@ -164,7 +165,7 @@ func (k *Keychain) change(f func(*record) error) error {
 	if err != nil {
 		return err
 	}
-	if err := k.place.Write(append(b, '\n')); err != nil {
+	if err := k.storage.Write(append(b, '\n')); err != nil {
 		return fmt.Errorf("trust.json: %w", err)
 	}
 	k.live.Store(s)
@@ -205,7 +206,7 @@ func (k *Keychain) SignedBy(authority []byte) bool {
 func (k *Keychain) Verify(chain []*x509.Certificate) (string, error) {
 	s := k.live.Load()
 	if len(chain) == 0 {
-		return "", errors.New("the other end shows no certificate: it isn't a node of this cluster")
+		return "", errors.New("the peer presented no certificate: it isn't a node of this cluster")
 	}
 	h, err := verify(chain[0], s.roots)
 	switch {
@@ -218,7 +219,7 @@ func (k *Keychain) Verify(chain []*x509.Certificate) (string, error) {
 	case err != nil:
 		return "", err
 	case h.ClusterID != s.holder.ClusterID:
-		return "", fmt.Errorf("the certificate is of cluster %s", h.ClusterID)
+		return "", fmt.Errorf("the certificate belongs to another cluster (%s)", h.ClusterID)
 	}
 	return h.ID, nil
 }
@@ -240,10 +241,11 @@ func verify(leaf *x509.Certificate, roots []*x509.Certificate) (Holder, error) {
 	if err != nil {
 		var invalid x509.CertificateInvalidError
 		if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
-			return Holder{}, fmt.Errorf("the certificate isn't valid now (%s to %s): compare the clocks, or let the node join again with a join token",
+			return Holder{}, fmt.Errorf("the certificate has expired or is not yet valid (valid from %s to %s): "+
+				"check the clocks, or join the node again with a join token",
 				leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 		}
-		return Holder{}, fmt.Errorf("the certificate isn't of this cluster's authority: %w", err)
+		return Holder{}, fmt.Errorf("the certificate isn't signed by this cluster's CA: %w", err)
 	}
 	return holderOf(leaf)
 }

@@ -62,24 +62,24 @@ func (s Secret) BackupKey() BackupKey {
 
 // ErrSealed is returned for data that can't be unsealed: it was sealed with another key or for another purpose, or was
 // changed.
-var ErrSealed = errors.New("sealed with another key, or damaged")
+var ErrSealed = errors.New("can't decrypt: wrong key or damaged data")
 
-// Seal encrypts plain and binds it to a purpose and a place in the state, so that data sealed for another purpose or
-// place can't be substituted.
-func (s Secret) Seal(purpose, place string, plain []byte) []byte {
+// Seal encrypts plain and binds it to a purpose and a location in the state, so that data sealed for another purpose or
+// location can't be substituted.
+func (s Secret) Seal(purpose, location string, plain []byte) []byte {
 	gcm := s.aead(purpose)
 	nonce := make([]byte, gcm.NonceSize(), gcm.NonceSize()+len(plain)+gcm.Overhead())
 	_, _ = rand.Read(nonce) // never fails
-	return gcm.Seal(nonce, nonce, plain, []byte(place))
+	return gcm.Seal(nonce, nonce, plain, []byte(location))
 }
 
 // Unseal is the inverse of Seal.
-func (s Secret) Unseal(purpose, place string, box []byte) ([]byte, error) {
+func (s Secret) Unseal(purpose, location string, box []byte) ([]byte, error) {
 	gcm := s.aead(purpose)
 	if len(box) < gcm.NonceSize() {
 		return nil, fmt.Errorf("%s: %w", purpose, ErrSealed)
 	}
-	plain, err := gcm.Open(nil, box[:gcm.NonceSize()], box[gcm.NonceSize():], []byte(place))
+	plain, err := gcm.Open(nil, box[:gcm.NonceSize()], box[gcm.NonceSize():], []byte(location))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", purpose, ErrSealed)
 	}
@@ -104,7 +104,7 @@ func newGCM(key [KeySize]byte) cipher.AEAD {
 }
 
 // String hides the key from logs.
-func (s Secret) String() string { return fmt.Sprintf("secret of epoch %d", s.Epoch) }
+func (s Secret) String() string { return fmt.Sprintf("cluster secret key, version %d", s.Epoch) }
 
 // GoString hides the key from logs.
 func (s Secret) GoString() string { return s.String() }

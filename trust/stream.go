@@ -30,7 +30,7 @@ func (k BackupKey) Text() string {
 }
 
 // String hides the key from logs.
-func (k BackupKey) String() string { return fmt.Sprintf("backup key of epoch %d", k.Epoch) }
+func (k BackupKey) String() string { return fmt.Sprintf("backup key, version %d", k.Epoch) }
 
 // GoString hides the key from logs.
 func (k BackupKey) GoString() string { return k.String() }
@@ -40,12 +40,12 @@ func ParseBackupKey(text string) (BackupKey, error) {
 	var k BackupKey
 	parts := strings.Split(strings.TrimSpace(text), ".")
 	if len(parts) != 3 || parts[0] != backupKeyPrefix {
-		return k, errors.New("not a backup key: `botnode tls backup-key` prints one")
+		return k, errors.New("not a backup key: get one with `botnode tls backup-key`")
 	}
 	epoch, err := strconv.ParseUint(parts[1], 10, 64)
 	key, keyErr := base64.RawURLEncoding.DecodeString(parts[2])
 	if err != nil || keyErr != nil || epoch == 0 || len(key) != KeySize {
-		return k, errors.New("a backup key that is cut off or changed")
+		return k, errors.New("the backup key is truncated or mistyped")
 	}
 	k.Epoch = epoch
 	copy(k.Key[:], key)
@@ -103,7 +103,9 @@ type streamBox struct {
 
 func newStreamBox(k BackupKey, head, about []byte) streamBox {
 	sum := sha256.Sum256(about)
-	return streamBox{gcm: newGCM(derive(k.Key[:], head[streamHead-32:], purposeStream)), head: append(bytes.Clone(head), sum[:]...)}
+	return streamBox{
+		gcm: newGCM(derive(k.Key[:], head[streamHead-32:], purposeStream)), head: append(bytes.Clone(head), sum[:]...),
+	}
 }
 
 // next returns the nonce and the additional data of the next chunk.
@@ -169,9 +171,9 @@ func (s *streamWriter) Close() error {
 // Errors of encrypted streams.
 var (
 	// ErrNoKey is returned for a stream whose epoch's key isn't available.
-	ErrNoKey = errors.New("encrypted with a key that isn't at hand")
+	ErrNoKey = errors.New("the decryption key is not available")
 	// ErrDamaged is returned for a stream that was changed or cut off.
-	ErrDamaged = errors.New("the encrypted data is damaged, or ends too soon")
+	ErrDamaged = errors.New("the encrypted data is damaged or truncated")
 )
 
 // StreamEpoch reports whether r starts with an encrypted stream, and the epoch of its key. It consumes nothing.
@@ -194,12 +196,12 @@ func NewReader(r io.Reader, key func(epoch uint64) (BackupKey, bool), about []by
 		return nil, fmt.Errorf("%w: not an encrypted stream", ErrDamaged)
 	}
 	if v := head[len(streamMagic)]; v != streamVersion {
-		return nil, fmt.Errorf("an encrypted stream of format %d; this version reads format %d", v, streamVersion)
+		return nil, fmt.Errorf("unsupported encryption format %d: this version reads format %d", v, streamVersion)
 	}
 	epoch := binary.BigEndian.Uint64(head[len(streamMagic)+1:])
 	k, ok := key(epoch)
 	if !ok {
-		return nil, fmt.Errorf("%w (epoch %d)", ErrNoKey, epoch)
+		return nil, fmt.Errorf("%w (key version %d)", ErrNoKey, epoch)
 	}
 	return &streamReader{r: r, box: newStreamBox(k, head, about)}, nil
 }
@@ -272,7 +274,7 @@ func trailing(r io.Reader) error {
 	var b [1]byte
 	switch n, err := r.Read(b[:]); {
 	case n > 0:
-		return fmt.Errorf("%w: bytes behind its end", ErrDamaged)
+		return fmt.Errorf("%w: unexpected trailing data", ErrDamaged)
 	case err != nil && !errors.Is(err, io.EOF):
 		return err
 	}

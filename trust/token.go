@@ -28,7 +28,8 @@ func NewJoinToken(epoch uint64, authority []byte) JoinToken {
 	_, _ = rand.Read(id) // never fails
 	_, _ = rand.Read(secret)
 	return JoinToken{
-		ID: fmt.Sprintf("%x-%d", id, epoch), Fingerprint: Fingerprint(authority), Secret: base64.RawURLEncoding.EncodeToString(secret),
+		ID: fmt.Sprintf("%x-%d", id, epoch), Fingerprint: Fingerprint(authority),
+		Secret: base64.RawURLEncoding.EncodeToString(secret),
 	}
 }
 
@@ -53,14 +54,14 @@ func (t JoinToken) GoString() string { return t.String() }
 // Hash is what the cluster keeps of the secret.
 func (t JoinToken) Hash() [32]byte { return sha256.Sum256([]byte(t.Secret)) }
 
-// Shown reports, in constant time, whether a secret matches the hash that the cluster keeps.
-func Shown(secret string, hash [32]byte) bool {
+// MatchesHash reports, in constant time, whether a secret matches the hash that the cluster keeps.
+func MatchesHash(secret string, hash [32]byte) bool {
 	sum := sha256.Sum256([]byte(secret))
 	return subtle.ConstantTimeCompare(sum[:], hash[:]) == 1
 }
 
 // ErrJoinToken is returned for a text that is no join token.
-var ErrJoinToken = errors.New("not a join token: `botnode join-token create`, on a node of the cluster, prints one")
+var ErrJoinToken = errors.New("not a join token: create one with `botnode join-token create` on a node of the cluster")
 
 // ParseJoinToken reads what Text writes.
 func ParseJoinToken(text string) (JoinToken, error) {
@@ -78,7 +79,8 @@ func ParseJoinToken(text string) (JoinToken, error) {
 }
 
 // ErrOtherCluster is returned when the other end isn't the cluster that issued the join token.
-var ErrOtherCluster = errors.New("the join token is of another cluster or was made before `botnode tls rotate`, or somebody else answers in the cluster's name")
+var ErrOtherCluster = errors.New("the peer's certificate doesn't match the join token. Either the token is " +
+	"for another cluster, or it was created before `botnode tls rotate`, or the peer is impersonating the cluster")
 
 // Verify checks that a certificate chain ends with the token's authority. Call it before sending the secret.
 func (t JoinToken) Verify(chain []*x509.Certificate) error {

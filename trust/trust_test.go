@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func found(t *testing.T, cluster string, place Place) *Keychain {
+func found(t *testing.T, cluster string, place Storage) *Keychain {
 	t.Helper()
 	k, err := OpenKeychain(place, "joe")
 	if err == nil {
@@ -86,12 +86,12 @@ func TestWhoIsBelieved(t *testing.T) {
 	}{
 		"a member":                       {chain(t, bob), "bob", ""},
 		"itself":                         {chain(t, k), "joe", ""},
-		"another authority":              {chain(t, foreign), "", "isn't of this cluster's authority"},
-		"nothing":                        {nil, "", "shows no certificate"},
-		"one that has expired":           {chain(t, enrolled(t, k, "old", now.Add(-2*CertificateLife))), "", "isn't valid now"},
-		"one that is to come":            {chain(t, enrolled(t, k, "new", now.Add(3*skew))), "", "isn't valid now"},
+		"another authority":              {chain(t, foreign), "", "isn't signed by this cluster's CA"},
+		"nothing":                        {nil, "", "presented no certificate"},
+		"one that has expired":           {chain(t, enrolled(t, k, "old", now.Add(-2*CertificateLife))), "", "expired or is not yet valid"},
+		"one that is to come":            {chain(t, enrolled(t, k, "new", now.Add(3*skew))), "", "expired or is not yet valid"},
 		"a clock within the skew":        {chain(t, enrolled(t, k, "eve", now.Add(skew/2))), "eve", ""},
-		"the authority itself as a node": {chain(t, bob)[1:], "", "names no node"},
+		"the authority itself as a node": {chain(t, bob)[1:], "", "contains no node id"},
 	} {
 		id, err := k.Verify(c.chain)
 		if id != c.id || (err == nil) != (c.words == "") || err != nil && !strings.Contains(err.Error(), c.words) {
@@ -105,7 +105,7 @@ func TestWhoIsBelieved(t *testing.T) {
 		return nil
 	}
 	if _, err := k.Verify(chain(t, bob)); err == nil {
-		t.Error("a refused node is believed")
+		t.Error("a refused node is trusted")
 	}
 	if leaf := chain(t, bob)[0]; leaf.VerifyHostname("10.0.0.2") != nil || leaf.VerifyHostname("10.0.0.1") == nil {
 		t.Error("the certificate is good for the wrong hosts")
@@ -171,7 +171,7 @@ func TestJoinTokens(t *testing.T) {
 	if err != nil || got != token {
 		t.Errorf("%v, %v", got, err)
 	}
-	if !Shown(token.Secret, token.Hash()) || Shown(token.Secret+"x", token.Hash()) || Shown("", token.Hash()) {
+	if !MatchesHash(token.Secret, token.Hash()) || MatchesHash(token.Secret+"x", token.Hash()) || MatchesHash("", token.Hash()) {
 		t.Error("a secret is compared wrongly")
 	}
 	if err := got.Verify(chain(t, k)); err != nil {
@@ -182,10 +182,10 @@ func TestJoinTokens(t *testing.T) {
 	}
 	// A true root with somebody else's leaf before it.
 	if err := got.Verify([]*x509.Certificate{chain(t, foreign)[0], chain(t, k)[1]}); err == nil {
-		t.Error("a chain that doesn't hang together is believed")
+		t.Error("a chain that doesn't hang together is trusted")
 	}
 	if err := got.Verify(nil); err == nil {
-		t.Error("nothing is believed")
+		t.Error("nothing is trusted")
 	}
 	for _, text := range []string{"", "x", "bnjoin.a.b.c", strings.TrimSuffix(token.Text(), "A") + "!", token.Text() + ".x", token.Text()[:40]} {
 		if _, err := ParseJoinToken(text); !errors.Is(err, ErrJoinToken) {
@@ -296,7 +296,7 @@ func TestRotation(t *testing.T) {
 		}
 		each("the new authority alone")
 		if got := len(n.Roots()); got != 1 {
-			t.Errorf("%d authorities are believed", got)
+			t.Errorf("%d authorities are trusted", got)
 		}
 		if s, ok := n.Current(); !ok || s != next {
 			t.Error("another secret is in use")

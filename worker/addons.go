@@ -39,7 +39,8 @@ func newAddons(dir string) (_ *addons, err error) {
 		dir, err = filepath.Abs(dir)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("no folder for the worker's add-ons (TMPDIR names a temporary one): %w", err)
+		return nil, fmt.Errorf("can't create the directory for botnode's discord.js and discord.py add-ons "+
+			"(TMPDIR sets the location of temporary directories): %w", err)
 	}
 	a := &addons{dir: dir}
 	if err := a.write(); err != nil {
@@ -71,7 +72,7 @@ func (a *addons) write() error {
 		return os.WriteFile(path, text, 0o600)
 	})
 	if err != nil {
-		return fmt.Errorf("writing the worker's add-ons: %w", err)
+		return fmt.Errorf("can't write botnode's discord.js and discord.py add-ons: %w", err)
 	}
 	return nil
 }
@@ -84,7 +85,7 @@ func makePrivate(dir string) error {
 	case err != nil:
 		return os.Mkdir(dir, 0o700)
 	case !info.IsDir() || !owned(info):
-		return fmt.Errorf("%s isn't this user's folder: remove it", dir)
+		return fmt.Errorf("%s is not a directory owned by the current user: remove it", dir)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -15,27 +15,30 @@ func Check(command []string) error {
 		return err
 	}
 	if len(command) == 0 {
-		return errors.New("no command is given: put it after --, as in -- node bot.js")
+		return errors.New("no command given: put it after --, as in -- node bot.js")
 	}
 	name := command[0]
 	if variable, _, ok := strings.Cut(name, "="); ok && !strings.Contains(variable, "/") { // its value may be a secret
-		return fmt.Errorf("%s=... is no program: set it before botnode, and the program inherits it", variable)
+		return fmt.Errorf("%s=... is an environment variable, not a command: "+
+			"put it before `botnode` on the command line, and the worker inherits it",
+			variable)
 	}
 	_, err := exec.LookPath(name)
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("can't run %q: %w; %s", name, errors.Unwrap(err), cure(name, err))
+	return fmt.Errorf("can't run %q: %w; %s", name, errors.Unwrap(err), lookPathHint(name, err))
 }
 
-// cure says what to do about a program that exec.LookPath has refused.
-func cure(name string, err error) string {
+// lookPathHint says what to do about a program that exec.LookPath has refused.
+func lookPathHint(name string, err error) string {
 	info, missing := os.Stat(name)
 	switch {
 	case missing == nil && !info.IsDir(), errors.Is(err, fs.ErrPermission):
-		return "name its interpreter first, as in -- node bot.js, or make it executable and give its path"
+		return "put an interpreter before the file, as in `-- node bot.js`, " +
+			"or make the file executable and use its path"
 	case strings.Contains(name, " "):
-		return "give the program and each argument as a word of its own, without quotes around them all"
+		return "pass the command and its arguments separately, without quotes around the whole line"
 	}
-	return "install it, or give its whole path"
+	return "install it, or use its full path"
 }

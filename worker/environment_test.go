@@ -88,7 +88,7 @@ func TestAddonsAreWrittenThroughNoLink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.write(); err == nil || !strings.Contains(err.Error(), "isn't this user's folder") {
+	if err := a.write(); err == nil || !strings.Contains(err.Error(), "not a directory owned by the current user") {
 		t.Error(err)
 	}
 }

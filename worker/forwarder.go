@@ -23,7 +23,7 @@ type forwarder struct {
 func newForwarder(dial func(context.Context) (net.Conn, error)) (*forwarder, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return nil, fmt.Errorf("no loopback port for the worker: %w", err)
+		return nil, fmt.Errorf("can't listen on a loopback port for the worker: %w", err)
 	}
 	return &forwarder{ln: ln, dial: dial}, nil
 }

@@ -54,7 +54,7 @@ func (l *nodeLink) run() {
 		if conn == nil {
 			return
 		}
-		l.log.Debug("the supervisor is linked to the node")
+		l.log.Debug("worker supervisor connected to the node")
 		newSession(l, conn).run()
 		if pause.For(l.s.leaving, firstRetry) != nil {
 			return
@@ -79,7 +79,7 @@ func (l *nodeLink) await(ctx context.Context) *link.Conn {
 		starts := status == http.StatusServiceUnavailable && time.Since(begun) < startupTime
 		if why := cause(err); why != told && !starts && ctx.Err() == nil {
 			told = why
-			l.log.Warn("no link to the node, so no worker runs through it; trying again",
+			l.log.Warn("can't start a worker without a connection to the node; retrying",
 				zap.String("code", "worker_link"), zap.Error(err))
 		}
 		if pause.For(ctx, wait) != nil {
@@ -118,9 +118,9 @@ func (l *nodeLink) connect(ctx context.Context) (*link.Conn, error) {
 		return nil, err
 	}
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, err := l.greet(raw)
+	conn, err := l.sendHello(raw)
 	if !keep() {
-		err = fmt.Errorf("the node doesn't answer: %w", ctx.Err())
+		err = fmt.Errorf("the node didn't respond: %w", ctx.Err())
 	}
 	if err != nil {
 		_ = raw.Close()
@@ -136,7 +136,7 @@ func (l *nodeLink) dial(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", l.node.Addr)
 }
 
-func (l *nodeLink) greet(raw net.Conn) (*link.Conn, error) {
+func (l *nodeLink) sendHello(raw net.Conn) (*link.Conn, error) {
 	conn, err := link.Open(raw, l.node.Addr, link.PathSupervisor, l.s.o.Key)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (l *nodeLink) greet(raw net.Conn) (*link.Conn, error) {
 	}
 	m, err := conn.Receive(0)
 	if err == nil && m.Op != link.OpWelcome {
-		err = fmt.Errorf("the node has answered the hello with %q: %s", m.Op, m.Why)
+		err = fmt.Errorf("unexpected handshake response %q from the node: %s", m.Op, m.Why)
 	}
 	return conn, err
 }

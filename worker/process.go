@@ -70,11 +70,11 @@ func (p *process) wait() string {
 	p.tree.kill()
 	dying, cancel := context.WithTimeout(context.Background(), p.s.o.times.grace)
 	defer cancel()
-	err := p.gone(dying)
+	err := p.awaitExit(dying)
 	p.output.finish(outputTimeout)
 	p.tree.release()
 	if err != nil {
-		return "killed, but a process doesn't end: it may wait for a disk"
+		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
 	why := p.cmd.ProcessState.String()
 	if last := p.output.lastErrors(); last != "" && endedItself(p.cmd.ProcessState) {
@@ -89,14 +89,15 @@ func (p *process) terminate() {
 	p.tree.terminate()
 	grace, cancel := context.WithTimeout(p.killed, p.s.o.times.grace)
 	defer cancel()
-	if errors.Is(p.gone(grace), context.DeadlineExceeded) {
-		p.s.log.Warn("the worker hasn't ended after SIGTERM, and is killed: let it exit in its handler",
+	if errors.Is(p.awaitExit(grace), context.DeadlineExceeded) {
+		p.s.log.Warn(
+			"killing the worker, which didn't exit after SIGTERM: make sure that its signal handler exits the process",
 			zap.String("code", "worker_killed"), zap.Int("pid", p.pid), zap.Duration("after", p.s.o.times.grace))
 	}
 }
 
-// gone waits until no process of the copy runs.
-func (p *process) gone(ctx context.Context) error {
+// awaitExit waits until no process of the copy runs.
+func (p *process) awaitExit(ctx context.Context) error {
 	select {
 	case <-p.exited:
 		return p.tree.wait(ctx)

@@ -152,10 +152,10 @@ func TestCheck(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"no-such-program": `can't run "no-such-program": executable file not found in $PATH; install it`,
-		"bot.js":          "name its interpreter first",
-		"./bot.js":        "permission denied; name its interpreter first",
-		"DEBUG=1":         "DEBUG=... is no program: set it before botnode",
-		"node bot.js":     "a word of its own",
+		"bot.js":          "put an interpreter before the file",
+		"./bot.js":        "permission denied; put an interpreter before the file",
+		"DEBUG=1":         "DEBUG=... is an environment variable, not a command: put it before `botnode`",
+		"node bot.js":     "its arguments separately",
 	} {
 		if err := Check([]string{name}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", name, err, want)

@@ -14,10 +14,10 @@ import (
 
 // Why the supervisor ends a link.
 var (
-	errLeft     = errors.New("the supervisor may leave")
-	errSilent   = errors.New("the node is silent")
-	errStale    = errors.New("the node is out of contact with its cluster, and can't hand the worker over")
-	errLeaveEnd = errors.New("the worker wasn't handed over in time")
+	errLeft     = errors.New("worker handover is complete")
+	errSilent   = errors.New("the node stopped responding")
+	errStale    = errors.New("can't hand over to a replacement worker: the node has lost contact with its cluster")
+	errLeaveEnd = errors.New("timed out handing over to a replacement worker")
 )
 
 // session is one link with its copies. The goroutine in run owns it.
@@ -47,7 +47,8 @@ func (x *session) run() {
 		defer close(orders)
 		for {
 			var m link.Message
-			if m, broken = x.conn.Receive(0); broken != nil {
+			m, broken = x.conn.Receive(0)
+			if broken != nil {
 				return
 			}
 			orders <- m
@@ -63,12 +64,13 @@ func (x *session) run() {
 	for range len(x.copies) {
 		<-x.ended
 	}
-	switch err = cmp.Or(err, broken); {
+	err = cmp.Or(err, broken)
+	switch {
 	case errors.Is(err, errLeft), x.s.ctx.Err() != nil:
 	case len(x.copies) == 0:
-		x.log.Info("the link to the node has ended", zap.Error(err))
+		x.log.Info("connection to the node closed", zap.Error(err))
 	default:
-		x.log.Warn("the link to the node has ended, and its copies were killed",
+		x.log.Warn("connection to the node closed; killed the workers that used it",
 			zap.String("code", "worker_link"), zap.Error(err))
 	}
 }
@@ -88,7 +90,7 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 				return nil
 			}
 			silence.Reset(x.s.o.times.silent)
-			err = x.obey(m)
+			err = x.handle(m)
 		case m := <-x.ended:
 			delete(x.copies, m.Copy)
 			err = x.conn.Send(m)
@@ -119,8 +121,8 @@ func (x *session) leave() error {
 	return x.conn.Send(link.Message{Op: link.OpLeave})
 }
 
-// obey carries out a message of the node. One that it doesn't know is from a newer version, and is ignored.
-func (x *session) obey(m link.Message) error {
+// handle carries out a message of the node. One that it doesn't know is from a newer version, and is ignored.
+func (x *session) handle(m link.Message) error {
 	x.heard = time.Now()
 	switch m.Op {
 	case link.OpBeat:
@@ -192,7 +194,7 @@ func (x *session) pauseOrResume() {
 	for _, p := range x.copies {
 		if pause {
 			p.tree.pause()
-			x.log.Info("worker paused: the node is out of contact", zap.Int("pid", p.pid))
+			x.log.Info("worker paused: lost contact with the cluster", zap.Int("pid", p.pid))
 		} else {
 			p.tree.resume()
 			x.log.Info("worker resumed", zap.Int("pid", p.pid))

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/worker/link"
 )
 

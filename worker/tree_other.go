@@ -12,7 +12,8 @@ import (
 
 // supported refuses workers here. Nothing below is reached.
 func supported() error {
-	return errors.New("a worker needs Linux or macOS, whose signals pause and stop it: use WSL or a container")
+	return errors.New("workers require Linux or macOS, since they are paused and stopped with signals: " +
+		"use WSL or a container")
 }
 
 type tree struct{}

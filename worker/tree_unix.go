@@ -14,8 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// lookEvery is how often a tree that is ending is looked at.
-const lookEvery = 20 * time.Millisecond
+// pollEvery is how often a tree that is ending is looked at.
+const pollEvery = 20 * time.Millisecond
 
 func supported() error { return nil }
 
@@ -36,7 +36,7 @@ func startTree(cmd *exec.Cmd) (*tree, error) {
 	if t.disarm, err = killAtExit(t.group); err != nil {
 		t.kill()
 		_ = cmd.Wait() // it was killed
-		return nil, fmt.Errorf("nothing would end the worker if botnode were killed: %w", err)
+		return nil, fmt.Errorf("can't start the watchdog that stops the worker if botnode is killed: %w", err)
 	}
 	return t, nil
 }
@@ -50,7 +50,7 @@ func (t *tree) signal(s syscall.Signal) { _ = syscall.Kill(-t.group, s) } // fai
 
 // wait waits until no process runs, once the first one was waited for. It returns an error if ctx ends before.
 func (t *tree) wait(ctx context.Context) error {
-	return pause.Asking(ctx, lookEvery, func() bool {
+	return pause.Poll(ctx, pollEvery, func() bool {
 		t.reap()
 		return syscall.Kill(-t.group, 0) != nil || onlyZombies(t.group)
 	})

@@ -1,5 +1,6 @@
-// Package console is the page that each node shows at its admin API: plain HTML, CSS and JavaScript modules, embedded
-// as they are written. The files hold no data: the page queries the API, so a visitor sees only what the API allows.
+// Package console (not public API) is the page that each node shows at its admin API: plain HTML, CSS and JavaScript
+// modules, embedded as they are written. The files hold no data: the page queries the API, so a visitor sees only
+// what the API allows.
 package console
 
 import (
@@ -18,24 +19,31 @@ var files embed.FS
 
 // policy lets the page run its own modules and call its own node, and nothing else. User input
 // can't become markup either: browsers that support Trusted Types reject that.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; worker-src 'self'; " +
-	"manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types doors"
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"worker-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
+	"require-trusted-types-for 'script'; trusted-types probe"
 
-// doors is the policy of the worker that looks for another node when the page's node has died: it
+// probePolicy is the policy of the worker that looks for another node when the page's node has died: it
 // may probe any address. The worker has no access to the page.
 const (
-	doorsFile = "doors.js"
-	doors     = "default-src 'none'; connect-src http: https:"
+	probeFile   = "probe.js"
+	probePolicy = "default-src 'none'; connect-src http: https:"
 )
 
 // types pins the MIME types that a machine's own table may lack or name differently.
-var types = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".html": "text/html; charset=utf-8", ".svg": "image/svg+xml"}
+var types = map[string]string{
+	".js":   "text/javascript; charset=utf-8",
+	".css":  "text/css; charset=utf-8",
+	".html": "text/html; charset=utf-8",
+	".svg":  "image/svg+xml",
+}
 
 // Handler serves the page at / and its parts below /console/.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serve(w, r, "index.html") })
-	mux.HandleFunc("GET /console/{file}", func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.PathValue("file")) })
+	mux.HandleFunc("GET /console/{file}",
+		func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.PathValue("file")) })
 	return mux
 }
 
@@ -47,8 +55,8 @@ func serve(w http.ResponseWriter, r *http.Request, name string) {
 	}
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
-	if name == doorsFile {
-		h.Set("Content-Security-Policy", doors)
+	if name == probeFile {
+		h.Set("Content-Security-Policy", probePolicy)
 	}
 	h.Set("Content-Type", types[path.Ext(name)])
 	if h.Get("Content-Type") == "" {

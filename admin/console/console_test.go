@@ -37,7 +37,7 @@ func TestPolicy(t *testing.T) {
 		if w.Code != http.StatusOK || !strings.HasPrefix(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") || w.Header().Get("Content-Type") == "" {
 			t.Errorf("%s: %d %v", path, w.Code, w.Header())
 		}
-		if strings.Contains(policy, "http:") != (path == "/console/"+doorsFile) {
+		if strings.Contains(policy, "http:") != (path == "/console/"+probeFile) {
 			t.Errorf("%s may speak to others: %s", path, policy)
 		}
 		if again := get(t, path, "If-None-Match", w.Header().Get("ETag")); again.Code != http.StatusNotModified {

@@ -31,7 +31,8 @@ func (s *show) animate() (stop func()) {
 func (s *show) area() []string {
 	sum := s.srv.Ledger().Summary()
 	lines := append([]string{""}, s.sparkline()...)
-	return append(lines, fmt.Sprintf("  sent %d   answered once %d   on its way %d   duplicated %d   typical answer %.1f ms",
+	return append(lines, fmt.Sprintf(
+		"  sent %d   answered once %d   in flight %d   duplicated %d   typical answer %.1f ms",
 		sum.Sent, sum.AnsweredOnce, len(sum.Unanswered), len(sum.Duplicated), sum.P50MS))
 }
 
@@ -54,7 +55,7 @@ func (s *show) sparkline() []string {
 func (s *show) closeUp() []string {
 	const before = 20
 	from := s.res.kill.window.from.Add(-before * zoom)
-	return chart(s.screen.p, "the kill from close by: answers per 25 ms", perShard(s.answers(), from, zoom, chartWidth),
+	return chart(s.screen.p, "close-up of the kill: answers per 25 ms", perShard(s.answers(), from, zoom, chartWidth),
 		axis([]mark{{s.res.kill.window.from, "kill -9 " + s.res.kill.node}}, from, zoom, chartWidth))
 }
 
@@ -85,7 +86,8 @@ const (
 
 // chart draws sparklines between a title and their axis.
 func chart(p palette, title string, rows []series, axis []string) []string {
-	out := []string{"  " + p.bold(title) + p.dim(fmt.Sprintf("   %c none   %c as many as there are pings", none, levels[parLevel-1]))}
+	legend := fmt.Sprintf("   %c none   %c all pings answered", none, levels[parLevel-1])
+	out := []string{"  " + p.bold(title) + p.dim(legend)}
 	for _, r := range rows {
 		out = append(out, "  "+p.dim(pad(r.name, nameWidth))+paintSpark(p, spark(r.counts, r.par)))
 	}

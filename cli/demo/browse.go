@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // How long a browser may take to show the leader's page before the leader is killed, and how
@@ -38,14 +38,14 @@ func (s *show) open(ctx context.Context) error {
 	if s.browse == nil {
 		return nil
 	}
-	st, err := s.c.waitStatus(ctx, s.c.nodes[0], "a leader", func(st *admin.Status) bool { return st.Leader != nil })
+	st, err := s.c.waitStatus(ctx, s.c.nodes[0], "a leader", func(st *api.Status) bool { return st.Leader != nil })
 	if err != nil {
 		return err
 	}
 	url := "http://" + s.c.byID(st.Leader.ID).http
-	text := "its console, in your browser: %s"
+	text := "opened this node's console in your browser: %s"
 	if err := s.browse(url); err != nil {
-		text = "open its console in a browser: %s" // this machine may have no browser
+		text = "open this node's console in a browser: %s" // this machine may have no browser
 	}
 	s.screen.event(time.Now(), st.Leader.ID, text, url)
 	return s.wait(ctx, opening)
@@ -56,6 +56,6 @@ func (s *show) look(ctx context.Context) {
 	if s.browse == nil {
 		return
 	}
-	s.screen.event(time.Now(), "cluster", "goes on for %s, for you to look around in the console", short(looking))
+	s.screen.event(time.Now(), "cluster", "keeps running for %s so that you can explore the console", short(looking))
 	_ = s.wait(ctx, looking)
 }

@@ -13,20 +13,20 @@ func Command() *cobra.Command {
 	open, worker := false, false
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Kill the leader of three nodes under load and see what it costs",
-		Long: `Demo starts a simulated Discord and three nodes as real processes in a temporary folder, joins
-them, lets users write 200 pings a second, kills the leader with SIGKILL, starts it again, moves a
-shard, and shows the ledger: what was sent, answered, lost and duplicated, and how long the bot was
-silent. It needs no internet and no token, takes about 12 seconds, and leaves nothing behind.
+		Short: "Show a failover: kill the leader of three nodes under load",
+		Long: `Demo starts a simulated Discord and a cluster of three node processes in a temporary directory.
+While users send 200 pings a second, it kills the leader with SIGKILL, restarts it, and moves a
+shard. It then reports how many pings were sent, answered, lost and duplicated, and how long the bot
+was silent. It needs no internet and no token, takes about 12 seconds, and cleans up after itself.
 
-With --open the leader's console opens in your browser, and you see it there: the page goes on
+With --open, the leader's web console opens in your browser. After the kill, the page reconnects
 through another node.
 
-With --worker the nodes run an ordinary discord.js bot. Its process is killed, it is deployed anew,
-and its node is killed. That needs Node.js, and discord.js 14: that of the current folder, or else
-npm downloads it into a temporary one.
+With --worker, the nodes run an ordinary discord.js bot. The demo kills the bot's process, redeploys
+it, and kills its node. This requires Node.js. It uses discord.js 14 from the current directory, or
+downloads it with npm into a temporary one.
 
-It exits with 0 only if nothing was lost or duplicated and no session had to be begun anew.`,
+The exit code is 0 only if nothing was lost or duplicated and every gateway session was resumed.`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -45,7 +45,7 @@ It exits with 0 only if nothing was lost or duplicated and no session had to be 
 			return Run(ctx, o)
 		},
 	}
-	c.Flags().BoolVar(&open, "open", false, "show it in the console, in your browser")
-	c.Flags().BoolVar(&worker, "worker", false, "show it with a discord.js bot; needs Node.js")
+	c.Flags().BoolVar(&open, "open", false, "watch the demo in the web console, in your browser")
+	c.Flags().BoolVar(&worker, "worker", false, "run the demo with a discord.js bot; requires Node.js")
 	return c
 }

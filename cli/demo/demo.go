@@ -13,13 +13,13 @@ import (
 
 // ErrLedger is returned when the demo ran to its end and the ledger isn't
 // clean: something was lost, duplicated, or needed a new session.
-var ErrLedger = errors.New("the ledger is not clean")
+var ErrLedger = errors.New("verification failed")
 
 // ErrInterrupted is returned when the context ended before the demo did.
 var ErrInterrupted = errors.New("interrupted")
 
 // errSlow ends a demo that hangs.
-var errSlow = errors.New("the demo took too long")
+var errSlow = errors.New("the demo timed out")
 
 // Options say what to run and where to show it.
 type Options struct {
@@ -47,7 +47,7 @@ func (o *Options) fill() (err error) {
 	}
 	if o.Executable == "" {
 		if o.Executable, err = os.Executable(); err != nil {
-			return fmt.Errorf("demo: the program's own file: %w", err)
+			return fmt.Errorf("demo: can't find the botnode executable: %w", err)
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ const (
 	shards    = 3
 	guilds    = 90                      // a bot answers a guild's pings serially, a few per second
 	request   = 100 * time.Millisecond  // Discord's latency per request
-	calm      = 2500 * time.Millisecond // load before the kill
+	warmup    = 2500 * time.Millisecond // load before the kill
 	down      = 2200 * time.Millisecond // until the killed node is started again
 	rejoin    = 1800 * time.Millisecond // until the planned move
 	after     = 2000 * time.Millisecond // until the load ends
@@ -81,9 +81,8 @@ func simulated() *sim.Server {
 	})
 }
 
-// Run runs the demo. It returns nil only if nothing was lost or duplicated and
-// no session had to be begun anew. However it ends, it leaves no process
-// behind, and no file but the nodes' logs after a failure.
+// Run runs the demo. It returns nil only if nothing was lost or duplicated and every session was resumed. However it
+// ends, it leaves no process behind, and no file but the nodes' logs after a failure.
 func Run(ctx context.Context, o Options) error {
 	if err := o.fill(); err != nil {
 		return err
@@ -93,15 +92,15 @@ func Run(ctx context.Context, o Options) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errSlow)
 	defer cancel()
-	return staged(ctx, o, newScreen(o), func(s *show) error { return s.play(ctx) })
+	return withCluster(ctx, o, newScreen(o), func(s *show) error { return s.play(ctx) })
 }
 
 func newScreen(o Options) *screen {
 	return &screen{w: o.Stdout, p: palette(o.Color), live: o.Color, width: o.Width, began: time.Now()}
 }
 
-// staged gives play a simulated Discord and a cluster that isn't started, and cleans up afterwards.
-func staged(ctx context.Context, o Options, screen *screen, play func(*show) error) (err error) {
+// withCluster gives play a simulated Discord and a cluster that isn't started, and cleans up afterwards.
+func withCluster(ctx context.Context, o Options, screen *screen, play func(*show) error) (err error) {
 	srv := simulated()
 	if err := srv.Start(); err != nil {
 		return err
@@ -111,7 +110,7 @@ func staged(ctx context.Context, o Options, screen *screen, play func(*show) err
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
-	defer func() { err = ended(c, err) }()
+	defer func() { err = cleanUp(c, err) }()
 
 	s := &show{srv: srv, c: c, browse: o.Browse, screen: screen}
 	stop := s.animate()
@@ -122,8 +121,8 @@ func staged(ctx context.Context, o Options, screen *screen, play func(*show) err
 	return err
 }
 
-// ended cleans up. After a failure it adds the location of the logs to the error.
-func ended(c *cluster, err error) error {
+// cleanUp cleans up. After a failure it adds the location of the logs to the error.
+func cleanUp(c *cluster, err error) error {
 	interrupted := errors.Is(err, context.Canceled)
 	keep := err != nil && !interrupted
 	closed := c.close(keep)

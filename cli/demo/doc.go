@@ -1,4 +1,4 @@
-// Package demo is `botnode demo`: a simulated Discord, three nodes as real processes, a leader that is
+// Package demo (not public API) is `botnode demo`: a simulated Discord, three nodes as real processes, a leader that is
 // killed with SIGKILL under load, its return and a planned move, and the ledger of what that cost.
 //
 // The simulator keeps the ledger, so the nodes don't judge themselves. The demo is not a benchmark:

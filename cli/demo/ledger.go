@@ -86,9 +86,10 @@ func (r *result) problems() []string {
 	sum := &r.sum
 	add(sum.Sent == 0, "no ping was sent")
 	add(len(sum.Unanswered) > 0, "%s lost (%s)", count(len(sum.Unanswered), "ping"), some(sum.Unanswered))
-	add(len(sum.Duplicated) > 0, "%s answered more than once (%s)", count(len(sum.Duplicated), "ping"), some(sum.Duplicated))
-	add(sum.Undeliverable > 0, "%s while Discord had no session to send to", count(sum.Undeliverable, "ping"))
-	add(sum.Strays > 0, "%s to pings that nobody wrote", count(sum.Strays, "answer"))
+	add(len(sum.Duplicated) > 0, "%s answered more than once (%s)",
+		count(len(sum.Duplicated), "ping"), some(sum.Duplicated))
+	add(sum.Undeliverable > 0, "%s sent while the bot had no gateway session", count(sum.Undeliverable, "ping"))
+	add(sum.Strays > 0, "%s to pings that were never sent", count(sum.Strays, "answer"))
 	add(sum.Identifies > shards, "%d IDENTIFYs for %d shards: a session was lost", sum.Identifies, shards)
 	return out
 }
@@ -110,7 +111,7 @@ func some(list []int) string {
 func intro(p palette) []string {
 	return []string{
 		p.bold("botnode demo") + ": one bot on three nodes, and the leader is killed under load.",
-		p.dim("The nodes are real processes; Discord is simulated, and takes 100 ms for a request as the real one."),
+		p.dim("The nodes are real processes; Discord is simulated, with a realistic 100 ms per request."),
 		p.dim("No internet, no token, about 12 seconds."),
 		"",
 	}
@@ -118,10 +119,10 @@ func intro(p palette) []string {
 
 // busy is the median answer time above which the machine or its disk must be under other load:
 // three commits and a few loopback messages add less than that to the trip to Discord.
-const busy = onWay + 15.0 // ms
+const busy = transitMS + 15.0 // ms
 
-// onWay is how long an answer is in flight until users see it: half of a request's latency.
-const onWay = float64(request/time.Millisecond) / 2
+// transitMS is how long an answer is in flight until users see it: half of a request's latency.
+const transitMS = float64(request/time.Millisecond) / 2
 
 // busyNote explains uneven bars.
 func busyNote(p palette, r *result) []string {
@@ -129,7 +130,7 @@ func busyNote(p palette, r *result) []string {
 		return nil
 	}
 	return []string{"  " + p.yellow(fmt.Sprintf(
-		"This machine or its disk is busy: a typical answer took %s. Bars are even on one that isn't.", millis(r.sum.P50MS)))}
+		"This machine or its disk is busy: a typical answer took %s, so the bars are uneven.", millis(r.sum.P50MS)))}
 }
 
 // ledgerRow is one line of the ledger.
@@ -150,11 +151,11 @@ func ledgerRow(p palette, name, value, note string, bad bool) string {
 func countLines(p palette, r *result, rate int) []string {
 	sum := &r.sum
 	lost, twice := len(sum.Unanswered)+sum.Undeliverable, len(sum.Duplicated)
-	load := fmt.Sprintf("%d a second, %s", rate, short(r.load.to.Sub(r.load.from)))
-	times := fmt.Sprintf("p50 %s, p99 %s, slowest %s; %s of each on the way",
-		millis(sum.P50MS), millis(sum.P99MS), millis(sum.MaxMS), millis(onWay))
+	load := fmt.Sprintf("%d a second for %s", rate, short(r.load.to.Sub(r.load.from)))
+	times := fmt.Sprintf("p50 %s, p99 %s, slowest %s; includes %s in transit",
+		millis(sum.P50MS), millis(sum.P99MS), millis(sum.MaxMS), millis(transitMS))
 	return []string{
-		"  " + p.bold("ledger") + p.dim("  (kept by the simulated Discord, not by the nodes)"),
+		"  " + p.bold("ledger") + p.dim("  (recorded by the simulated Discord, not by the nodes)"),
 		ledgerRow(p, "pings sent", thousands(sum.Sent+sum.Undeliverable), load, false),
 		ledgerRow(p, "answered once", thousands(sum.AnsweredOnce), times, sum.AnsweredOnce != sum.Sent),
 		ledgerRow(p, "lost", thousands(lost), "", lost > 0),
@@ -165,12 +166,13 @@ func countLines(p palette, r *result, rate int) []string {
 
 // ledgerLines is the ledger.
 func ledgerLines(p palette, r *result) []string {
-	kill := fmt.Sprintf("%s of %s: %s, %s replayed",
+	kill := fmt.Sprintf("%s of %s: silent %s, %s replayed",
 		shardList(r.kill.shards), r.kill.node, short(r.kill.own), count(r.kill.replays, "event"))
-	move := fmt.Sprintf("%s, %s to %s: %s", shardList(r.move.shards), r.move.from, r.move.node, short(r.move.own))
+	move := fmt.Sprintf("%s, %s to %s: silent %s",
+		shardList(r.move.shards), r.move.from, r.move.node, short(r.move.own))
 	return append(countLines(p, r, rate),
 		ledgerRow(p, "longest silence", millis(r.sum.LongestSilenceMS),
-			"of the whole bot; a ping comes every 5 ms", false),
+			"measured across all shards, with one ping every 5 ms", false),
 		ledgerRow(p, "  after the kill", short(r.kill.silence), kill, false),
 		ledgerRow(p, "  at the move", short(r.move.silence), move, false),
 	)
@@ -180,14 +182,14 @@ func surplus(n int) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s sent twice and shown once: the nonce", count(n, "answer"))
+	return fmt.Sprintf("%s sent twice, deduplicated by nonce", count(n, "answer"))
 }
 
 func identifyNote(sum *sim.Summary) string {
 	if sum.Identifies > shards {
-		return fmt.Sprintf("one a shard are %d: sessions were lost", shards)
+		return fmt.Sprintf("expected %d, one per shard: sessions were lost", shards)
 	}
-	return fmt.Sprintf("one a shard, at the start; then %s, no new session", count(sum.ResumesOK, "RESUME"))
+	return fmt.Sprintf("one per shard at startup; then %s, no new session", count(sum.ResumesOK, "RESUME"))
 }
 
 // judgement is the verdict in words.
@@ -195,10 +197,11 @@ func judgement(p palette, r *result) []string {
 	bad := r.problems()
 	if len(bad) == 0 {
 		return []string{
-			p.green("Nothing lost, nothing doubled, no session begun anew.") + p.dim(fmt.Sprintf("  (%.1f s)", r.took.Seconds())),
+			p.green("Nothing lost, nothing duplicated, every session resumed.") +
+				p.dim(fmt.Sprintf("  (%.1f s)", r.took.Seconds())),
 		}
 	}
-	out := []string{p.red("The ledger is not clean:")}
+	out := []string{p.red("Verification failed:")}
 	for _, b := range bad {
 		out = append(out, "  "+b)
 	}

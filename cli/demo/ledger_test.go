@@ -49,7 +49,7 @@ func TestProblems(t *testing.T) {
 		"no ping was sent":         func(s *sim.Summary) { s.Sent = 0 },
 		"1 ping lost (7)":          func(s *sim.Summary) { s.Unanswered = []int{7} },
 		"2 pings answered more":    func(s *sim.Summary) { s.Duplicated = []int{7, 9} },
-		"3 pings while Discord":    func(s *sim.Summary) { s.Undeliverable = 3 },
+		"3 pings sent while":       func(s *sim.Summary) { s.Undeliverable = 3 },
 		"1 answer to pings":        func(s *sim.Summary) { s.Strays = 1 },
 		"4 IDENTIFYs for 3 shards": func(s *sim.Summary) { s.Identifies = 4 },
 	} {

@@ -19,7 +19,7 @@ var botSource []byte
 const installLimit = 5 * time.Minute
 
 // errNoNodeJS is returned where the demo of a worker can't run.
-var errNoNodeJS = errors.New("--worker needs Node.js, and `node` isn't in PATH: install it, or leave --worker out")
+var errNoNodeJS = errors.New("--worker needs Node.js, and `node` isn't in PATH: install it, or omit --worker")
 
 // findScript prints the folder node_modules that has discord.js 14, or fails.
 const findScript = `
@@ -49,11 +49,12 @@ func prepareBot(ctx context.Context, dir string, screen *screen) (modules string
 	if err != nil {
 		return "", err
 	}
-	if modules = installedModules(ctx); modules != "" {
+	modules = installedModules(ctx)
+	if modules != "" {
 		screen.event(time.Now(), "bot.js", "uses the discord.js in %s", modules)
 		return modules, nil
 	}
-	screen.event(time.Now(), "npm", "this folder has no discord.js 14: downloading it into a temporary one")
+	screen.event(time.Now(), "npm", "discord.js 14 not found here: downloading it into a temporary directory")
 	ctx, cancel := context.WithTimeout(ctx, installLimit)
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund",
@@ -62,7 +63,8 @@ func prepareBot(ctx context.Context, dir string, screen *screen) (modules string
 	if out, err := npm.CombinedOutput(); ctx.Err() != nil {
 		return "", fmt.Errorf("npm install: %w", ctx.Err())
 	} else if err != nil {
-		return "", fmt.Errorf("npm install: %w; or run the demo in a folder that has discord.js 14\n%s", err, out)
+		return "", fmt.Errorf("npm install: %w; "+
+			"to skip the download, run the demo in a directory that has discord.js 14\n%s", err, out)
 	}
 	return filepath.Join(dir, "node_modules"), nil
 }

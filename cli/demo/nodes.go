@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/freeport"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -41,9 +42,12 @@ type cluster struct {
 // undoes it.
 func newCluster(program, discord, token string) (*cluster, error) {
 	ids := []string{"joe", "mike", "robert"}
-	ports, err := freePorts(2 * len(ids))
-	if err != nil {
-		return nil, err
+	ports := make([]string, 2*len(ids))
+	for i := range ports {
+		var err error
+		if ports[i], err = freeport.Addr(); err != nil {
+			return nil, err
+		}
 	}
 	dir, err := os.MkdirTemp("", "botnode-demo-")
 	if err != nil {
@@ -72,7 +76,7 @@ func (c *cluster) start(n *node) error {
 	}, c.bot)
 	p, err := startProcess(c.spawner, c.program, args, c.env, c.dir, n.log)
 	if err != nil {
-		return fmt.Errorf("%s does not start: %w", n.id, err)
+		return fmt.Errorf("can't start node %s: %w", n.id, err)
 	}
 	n.proc = p
 	return nil
@@ -87,12 +91,12 @@ func (c *cluster) kill(n *node) {
 }
 
 // client speaks to a node as `botnode status`, `join` and `shard move` do.
-func (c *cluster) client(n *node) *admin.Client {
-	return &admin.Client{BaseURL: "http://" + n.http, HTTP: c.http}
+func (c *cluster) client(n *node) *api.Client {
+	return &api.Client{BaseURL: "http://" + n.http, HTTP: c.http}
 }
 
 // status asks a node for the state of the cluster.
-func (c *cluster) status(ctx context.Context, n *node) (admin.Status, error) {
+func (c *cluster) status(ctx context.Context, n *node) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return c.client(n).Status(ctx, true)
@@ -123,7 +127,7 @@ func (c *cluster) alive() error {
 			continue
 		}
 		if err := n.proc.ended(); err != nil {
-			return fmt.Errorf("%s has ended by itself (%w); its last words:\n%s", n.id, err, lastLines(n.log, 5))
+			return fmt.Errorf("%s exited unexpectedly (%w); last log lines:\n%s", n.id, err, lastLines(n.log, 5))
 		}
 	}
 	return nil
@@ -148,7 +152,9 @@ func (c *cluster) running() []*node {
 const pollEvery = 10 * time.Millisecond
 
 // waitStatus polls a node until its status satisfies ok. It fails if a node exits or the context ends.
-func (c *cluster) waitStatus(ctx context.Context, n *node, what string, ok func(*admin.Status) bool) (admin.Status, error) {
+func (c *cluster) waitStatus(
+	ctx context.Context, n *node, what string, ok func(*api.Status) bool,
+) (api.Status, error) {
 	for {
 		st, err := c.status(ctx, n)
 		if err == nil && ok(&st) {
@@ -158,13 +164,13 @@ func (c *cluster) waitStatus(ctx context.Context, n *node, what string, ok func(
 			return st, dead
 		}
 		if cause := pause.For(ctx, pollEvery); cause != nil {
-			return st, fmt.Errorf("waited for %s in vain: %w (%s)", what, cause, describe(&st, err))
+			return st, fmt.Errorf("gave up waiting for %s: %w (%s)", what, cause, describe(&st, err))
 		}
 	}
 }
 
 // describe says in a few words what is wrong with a cluster.
-func describe(st *admin.Status, err error) string {
+func describe(st *api.Status, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -182,7 +188,7 @@ func describe(st *admin.Status, err error) string {
 
 // ready says whether all nodes vote and all shards are ready, and nothing is
 // about to change.
-func ready(st *admin.Status, nodes, shards int) bool {
+func ready(st *api.Status, nodes, shards int) bool {
 	if st.Health != "ok" || st.Leader == nil || len(st.Nodes) != nodes || len(st.Shards) != shards {
 		return false
 	}
@@ -200,7 +206,7 @@ func ready(st *admin.Status, nodes, shards int) bool {
 }
 
 // owned lists the shards of a node.
-func owned(st *admin.Status, id string) []int {
+func owned(st *api.Status, id string) []int {
 	var out []int
 	for _, s := range st.Shards {
 		if s.Owner == id {
@@ -211,6 +217,6 @@ func owned(st *admin.Status, id string) []int {
 }
 
 // even says whether every node has a shard.
-func even(st *admin.Status) bool {
-	return !slices.ContainsFunc(st.Nodes, func(n admin.Node) bool { return len(owned(st, n.ID)) == 0 })
+func even(st *api.Status) bool {
+	return !slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return len(owned(st, n.ID)) == 0 })
 }

@@ -12,8 +12,8 @@ type quoted struct{ what, outage, lost string }
 // nostrum's guide "Multi-node" (guides/advanced/multi_node.md), by the guide's
 // own configuration and by the one that is best for it.
 var nostrumKill = [...]quoted{
-	{"nostrum, the guide's 5,000 ms", "5.43 s", "about 1,080"},
-	{"nostrum, timeout 0: the fair bar", "0.36-0.39 s", "69-74"},
+	{"nostrum, 5 s timeout (per its guide)", "5.43 s", "about 1,080"},
+	{"nostrum, timeout 0 (best case)", "0.36-0.39 s", "69-74"},
 }
 
 // nostrumLines compares this run with nostrumKill, and marks which figures are quoted.
@@ -22,7 +22,8 @@ func nostrumLines(p palette, r *result) []string {
 		return "  " + pad(what, 36) + padLeft(outage, 13) + padLeft(lost, 15) + "   " + session
 	}
 	out := []string{
-		"  " + p.bold("the same kill with nostrum's multi-node guide") + "  " + p.yellow("measured elsewhere, not now"),
+		"  " + p.bold("for comparison: failover with nostrum, the Elixir Discord library") + "  " +
+			p.yellow("quoted, not measured here"),
 		p.dim(row("", "outage", "events lost", "session")),
 	}
 	for _, q := range nostrumKill {
@@ -42,9 +43,10 @@ func nostrumLines(p palette, r *result) []string {
 
 // conditions describes both setups, so that readers don't take the figures for one measurement.
 func conditions(cpus int) []string {
-	return strings.Split(fmt.Sprintf(`nostrum: commit e63a62f, OTP 25, three BEAM nodes on one 2-core machine, a fake gateway on
+	const text = `nostrum: commit e63a62f, OTP 25, three BEAM nodes on one 2-core machine, a fake gateway on
 loopback with TLS, 1 shard, 200 events/s; time from kill -9 of the active node to the first event
 after it (5.43 s: median of 5). The timeout is how long the others wait before they start the bot.
 botnode: this machine (%s for nodes and simulator), loopback without TLS, %d shards,
-%d events/s; longest silence of a shard of the killed leader, from answer to answer.`, count(cpus, "core"), shards, rate), "\n")
+%d events/s; longest time between two answers on any shard that the killed leader ran.`
+	return strings.Split(fmt.Sprintf(text, count(cpus, "core"), shards, rate), "\n")
 }

@@ -101,7 +101,8 @@ func (p *process) ended() error {
 func childEnv(env []string, token string) []string {
 	var out []string
 	for _, v := range env {
-		if !strings.HasPrefix(v, "BOTNODE_") && !strings.HasPrefix(v, "DISCORD_TOKEN=") && !strings.HasPrefix(v, "STATE_DIRECTORY=") {
+		if !strings.HasPrefix(v, "BOTNODE_") && !strings.HasPrefix(v, "DISCORD_TOKEN=") &&
+			!strings.HasPrefix(v, "STATE_DIRECTORY=") {
 			out = append(out, v)
 		}
 	}

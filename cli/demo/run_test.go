@@ -33,7 +33,7 @@ func TestNodesThatEndAreReportedWithTheirLogs(t *testing.T) {
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{"has ended by itself", "these are my last words", "logs are kept in " + tmp} {
+	for _, want := range []string{"exited unexpectedly", "these are my last words", "logs are kept in " + tmp} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in: %v", want, err)
 		}
@@ -106,16 +106,5 @@ func TestChildEnv(t *testing.T) {
 	got := childEnv([]string{"PATH=/bin", "BOTNODE_HTTP=x", "BOTNODE_TOKEN=real", "DISCORD_TOKEN=real", "STATE_DIRECTORY=/var/lib"}, "simulated")
 	if want := []string{"PATH=/bin", "BOTNODE_TOKEN=simulated"}; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestFreePorts(t *testing.T) {
-	ports, err := freePorts(6)
-	if err != nil || len(ports) != 6 {
-		t.Fatal(ports, err)
-	}
-	slices.Sort(ports)
-	if len(slices.Compact(ports)) != 6 {
-		t.Errorf("a port twice: %q", ports)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -52,7 +52,7 @@ func playAll(ctx context.Context, scenes ...func(context.Context) error) error {
 
 // begin starts three nodes that know nothing of each other.
 func (s *show) begin(ctx context.Context) error {
-	s.screen.event(time.Now(), "discord", "simulated on %s: %d guilds, %d shards; it keeps the ledger",
+	s.screen.event(time.Now(), "discord", "simulated on %s: %d guilds, %d shards; records every ping and answer",
 		s.srv.Addr(), guilds, shards)
 	for _, n := range s.c.nodes {
 		if err := s.c.start(n); err != nil {
@@ -61,7 +61,7 @@ func (s *show) begin(ctx context.Context) error {
 		s.screen.event(time.Now(), n.id, "botnode start --id %s ... %s  %s", n.id, s.c.botShown, s.pid(n))
 	}
 	for _, n := range s.c.nodes {
-		if _, err := s.c.waitStatus(ctx, n, n.id+" to start", func(*admin.Status) bool { return true }); err != nil {
+		if _, err := s.c.waitStatus(ctx, n, n.id+" to start", func(*api.Status) bool { return true }); err != nil {
 			return err
 		}
 	}
@@ -76,9 +76,10 @@ func (s *show) join(ctx context.Context) error {
 	for _, n := range s.c.nodes[1:] {
 		start := time.Now()
 		if _, err := s.c.client(n).Join(ctx, first.cluster, "", nil); err != nil {
-			return fmt.Errorf("%s does not join %s: %w", n.id, first.id, err)
+			return fmt.Errorf("%s can't join %s: %w", n.id, first.id, err)
 		}
-		s.screen.event(time.Now(), n.id, "botnode join %s  (%s): a voter after %s", first.cluster, first.id, short(time.Since(start)))
+		s.screen.event(time.Now(), n.id, "botnode join %s  (%s): became a voter after %s",
+			first.cluster, first.id, short(time.Since(start)))
 	}
 	return nil
 }
@@ -101,7 +102,7 @@ func (s *show) settle(ctx context.Context) error {
 	}
 	if leader := st.Leader.ID; len(owned(&st, leader)) == 0 {
 		if err := s.c.client(s.c.nodes[0]).MoveShard(ctx, strconv.Itoa(st.Shards[0].ID), leader); err != nil {
-			return fmt.Errorf("a shard for the leader: %w", err)
+			return fmt.Errorf("moving a shard to the leader: %w", err)
 		}
 		if st, err = s.spread(ctx); err != nil {
 			return err
@@ -112,9 +113,9 @@ func (s *show) settle(ctx context.Context) error {
 }
 
 // spread waits until all nodes see all shards ready.
-func (s *show) spread(ctx context.Context) (st admin.Status, err error) {
+func (s *show) spread(ctx context.Context) (st api.Status, err error) {
 	for _, n := range s.c.running() {
-		st, err = s.c.waitStatus(ctx, n, "the shards", func(st *admin.Status) bool {
+		st, err = s.c.waitStatus(ctx, n, "the shards", func(st *api.Status) bool {
 			return ready(st, len(s.c.nodes), shards)
 		})
 		if err != nil {
@@ -125,7 +126,7 @@ func (s *show) spread(ctx context.Context) (st admin.Status, err error) {
 }
 
 // owners says who has which shards.
-func (s *show) owners(st *admin.Status) string {
+func (s *show) owners(st *api.Status) string {
 	var parts []string
 	for _, n := range s.c.nodes {
 		if list := owned(st, n.id); len(list) > 0 {
@@ -139,19 +140,19 @@ func (s *show) owners(st *admin.Status) string {
 func (s *show) ping(ctx context.Context) error {
 	s.startLoad(rate)
 	s.screen.show(s.area)
-	return s.wait(ctx, calm)
+	return s.wait(ctx, warmup)
 }
 
 // startLoad lets users write so many pings a second.
 func (s *show) startLoad(rate float64) {
 	s.res.load.from = time.Now()
 	s.load = s.srv.StartLoad(sim.Load{Kind: "ping", Rate: rate})
-	s.screen.event(s.res.load.from, "users", "write !ping N, %v a second, in all guilds; the bot answers pong N", rate)
+	s.screen.event(s.res.load.from, "users", "send !ping N, %v a second, in all guilds; the bot answers pong N", rate)
 }
 
 // kill sends SIGKILL to the leader and shows how the other nodes react.
 func (s *show) kill(ctx context.Context) error {
-	st, err := s.c.waitStatus(ctx, s.c.nodes[0], "a quiet moment", func(st *admin.Status) bool {
+	st, err := s.c.waitStatus(ctx, s.c.nodes[0], "a healthy cluster", func(st *api.Status) bool {
 		return ready(st, len(s.c.nodes), shards) && len(owned(st, st.Leader.ID)) > 0
 	})
 	if err != nil {
@@ -163,15 +164,17 @@ func (s *show) kill(ctx context.Context) error {
 	pid := dead.proc.pid()
 	s.c.kill(dead)
 	s.mark(k.window.from, "kill -9 "+dead.id)
-	s.screen.event(k.window.from, dead.id, "%s %d: it was the leader and had %s", s.screen.p.red("kill -9"), pid, shardList(k.shards))
+	s.screen.event(k.window.from, dead.id, "%s %d: it was the leader and had %s",
+		s.screen.p.red("kill -9"), pid, shardList(k.shards))
 	other := s.c.running()[0]
-	st, err = s.c.waitStatus(ctx, other, "a new leader", func(st *admin.Status) bool {
+	st, err = s.c.waitStatus(ctx, other, "a new leader", func(st *api.Status) bool {
 		return st.Leader != nil && st.Leader.ID != dead.id
 	})
 	if err != nil {
 		return err
 	}
-	s.screen.event(time.Now(), st.Leader.ID, "leads now, seen %s after the kill", short(time.Since(k.window.from)))
+	s.screen.event(time.Now(), st.Leader.ID, "is the new leader, seen %s after the kill",
+		short(time.Since(k.window.from)))
 	if err := s.takenOver(ctx, other, dead.id); err != nil {
 		return err
 	}
@@ -191,7 +194,7 @@ func (s *show) takenOver(ctx context.Context, ask *node, dead string) error {
 		}
 		return out
 	}
-	st, err := s.c.waitStatus(ctx, ask, "the shards of "+dead+" to be taken over", func(st *admin.Status) bool {
+	st, err := s.c.waitStatus(ctx, ask, "the shards of "+dead+" to be taken over", func(st *api.Status) bool {
 		for _, sh := range st.Shards {
 			if sh.State != "ready" || sh.Owner == dead {
 				return false
@@ -230,13 +233,13 @@ func (s *show) restart(ctx context.Context) error {
 	}
 	s.mark(at, n.id+" is back")
 	s.screen.event(at, n.id, "botnode start, as before  %s", s.pid(n))
-	_, err = s.c.waitStatus(ctx, n, n.id+" to catch up", func(st *admin.Status) bool {
+	_, err = s.c.waitStatus(ctx, n, n.id+" to catch up", func(st *api.Status) bool {
 		return st.State == "follower" && !st.Stale && st.AppliedIndex >= target
 	})
 	if err != nil {
 		return err
 	}
-	s.screen.event(time.Now(), n.id, "a follower again, caught up %s after its start", short(time.Since(at)))
+	s.screen.event(time.Now(), n.id, "is a follower again, and caught up %s after its restart", short(time.Since(at)))
 	return s.wait(ctx, time.Until(at.Add(rejoin)))
 }
 
@@ -244,7 +247,7 @@ func (s *show) restart(ctx context.Context) error {
 func (s *show) move(ctx context.Context) error {
 	to := s.res.kill.node
 	ask := s.c.byID(to)
-	st, err := s.c.waitStatus(ctx, ask, "a quiet moment", func(st *admin.Status) bool {
+	st, err := s.c.waitStatus(ctx, ask, "a healthy cluster", func(st *api.Status) bool {
 		return ready(st, len(s.c.nodes), shards)
 	})
 	if err != nil {
@@ -257,12 +260,12 @@ func (s *show) move(ctx context.Context) error {
 		}
 	}
 	if len(m.shards) == 0 {
-		return errors.New("no shard is left to be moved: " + to + " has them all")
+		return errors.New("no shard to move: node " + to + " already has all shards")
 	}
 	m.node, m.window.from = to, time.Now()
 	s.mark(m.window.from, "move to "+to)
 	if err := s.c.client(ask).MoveShard(ctx, strconv.Itoa(m.shards[0]), to); err != nil {
-		return fmt.Errorf("the planned move: %w", err)
+		return fmt.Errorf("moving a shard: %w", err)
 	}
 	s.screen.event(time.Now(), to, "botnode shard move %d --to %s  (from %s): done after %s", m.shards[0], to, m.from,
 		s.screen.p.bold(short(time.Since(m.window.from))))

@@ -72,7 +72,7 @@ func axis(marks []mark, start time.Time, bucket time.Duration, width int) []stri
 		if col < 0 {
 			continue
 		}
-		lines = place(lines, text, col)
+		lines = putLabel(lines, text, col)
 	}
 	out := make([]string, len(lines))
 	for i, l := range lines {
@@ -81,8 +81,8 @@ func axis(marks []mark, start time.Time, bucket time.Duration, width int) []stri
 	return out
 }
 
-// place puts text at col of the first line that is free there.
-func place(lines [][]rune, text []rune, col int) [][]rune {
+// putLabel puts text at col of the first line that is free there.
+func putLabel(lines [][]rune, text []rune, col int) [][]rune {
 	for i, l := range lines {
 		if len(l) < col {
 			lines[i] = append([]rune(pad(string(l), col)), text...)

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // The plan of the demo with a worker.
@@ -52,7 +52,7 @@ func runWorker(ctx context.Context, o Options) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, workerLimit, errSlow)
 	defer cancel()
-	return staged(ctx, o, screen, func(s *show) error {
+	return withCluster(ctx, o, screen, func(s *show) error {
 		s.c.bot, s.c.botShown = []string{"--", "node", filepath.Join(dir, "bot.js")}, "-- node bot.js"
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
@@ -74,18 +74,19 @@ func (w *workerShow) settle(ctx context.Context) error {
 	}
 	active, err := w.activeCopy(ctx, "")
 	if err == nil {
-		w.screen.event(time.Now(), active.Node, "runs bot.js; the cluster has the intents that it asked for")
+		w.screen.event(time.Now(), active.Node,
+			"runs bot.js, and connects to Discord with the intents that bot.js requests")
 	}
 	return err
 }
 
 // activeCopy waits for an active copy other than the one with an id.
-func (w *workerShow) activeCopy(ctx context.Context, not string) (active admin.WorkerCopy, err error) {
-	_, err = w.c.waitStatus(ctx, w.c.running()[0], "an active copy of the bot", func(st *admin.Status) bool {
+func (w *workerShow) activeCopy(ctx context.Context, not string) (active api.WorkerCopy, err error) {
+	_, err = w.c.waitStatus(ctx, w.c.running()[0], "an active bot process", func(st *api.Status) bool {
 		if len(st.Bots) == 0 || st.Bots[0].Worker == nil {
 			return false
 		}
-		return slices.ContainsFunc(st.Bots[0].Worker.Copies, func(c admin.WorkerCopy) bool {
+		return slices.ContainsFunc(st.Bots[0].Worker.Copies, func(c api.WorkerCopy) bool {
 			active = c
 			return c.State == "active" && c.ID != not
 		})
@@ -113,7 +114,7 @@ func (w *workerShow) incident(ctx context.Context, name string, do func(*node) e
 	if err != nil {
 		return err
 	}
-	w.screen.event(time.Now(), next.Node, "a new copy of bot.js is active after %s", short(time.Since(from)))
+	w.screen.event(time.Now(), next.Node, "a new bot.js process is active after %s", short(time.Since(from)))
 	w.incidents = append(w.incidents, workerIncident{name, span{from, time.Now().Add(aftermath)}})
 	return w.wait(ctx, workerCalm)
 }
@@ -131,7 +132,7 @@ func (w *workerShow) killCopy(ctx context.Context) error {
 
 func (w *workerShow) deploy(ctx context.Context) error {
 	return w.incident(ctx, "worker restart", func(n *node) error {
-		w.screen.event(time.Now(), n.id, "botnode worker restart: a deploy")
+		w.screen.event(time.Now(), n.id, "botnode worker restart, as in a deploy")
 		_, err := w.c.client(n).Worker().Restart(ctx)
 		return err
 	})
@@ -160,13 +161,13 @@ func workerProcess(n *node) (*os.Process, error) {
 			return os.FindProcess(entry.PID)
 		}
 	}
-	return nil, fmt.Errorf("the log of %s names no process of the bot", n.id)
+	return nil, fmt.Errorf("can't find the bot's process ID in the log of %s", n.id)
 }
 
 func workerIntro(p palette) []string {
 	return []string{
-		p.bold("botnode demo --worker") + ": an ordinary discord.js bot on three nodes is killed under load.",
-		p.dim("The nodes and the bot are real processes; Discord is simulated, and takes 100 ms for a request."),
+		p.bold("botnode demo --worker") + ": runs an ordinary discord.js bot on three nodes, and kills it under load.",
+		p.dim("The nodes and the bot are real processes; Discord is simulated, with 100 ms per request."),
 		"",
 	}
 }
@@ -177,7 +178,7 @@ func (w *workerShow) verdict() error {
 	p, answers := w.screen.p, w.answers()
 	lines := append([]string{""}, countLines(p, &w.res, workerRate)...)
 	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
-		"pings wait meanwhile; --standby keeps a second copy ready", false))
+		"pings wait in a queue; --standby shortens the wait with a spare process", false))
 	for _, x := range w.incidents {
 		lines = append(lines, ledgerRow(p, "", short(silence(answers, w.res.load, x.window, nil)), x.name, false))
 	}

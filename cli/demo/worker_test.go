@@ -32,7 +32,7 @@ func TestWorkerDemo(t *testing.T) {
 	if err := Run(t.Context(), Options{Executable: binary, Stdout: &out, Worker: true}); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	if n := strings.Count(out.String(), "a new copy of bot.js is active"); n != 3 {
+	if n := strings.Count(out.String(), "a new bot.js process is active"); n != 3 {
 		t.Errorf("%d new copies:\n%s", n, &out)
 	}
 	if !regexp.MustCompile(`answered once +[1-9].*\n +lost +0\n +duplicated +0`).MatchString(out.String()) {

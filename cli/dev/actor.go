@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 // This file has the commands that choose who types, and where.
@@ -22,8 +22,8 @@ func (s *session) change(f func(*sim.Interact)) {
 	f(&s.actor)
 }
 
-// place names where the user writes.
-func (s *session) place() string {
+// location names where the user writes.
+func (s *session) location() string {
 	if s.actor.DM {
 		return "@bot"
 	}
@@ -35,7 +35,7 @@ func (s *session) channels() []sim.ID {
 	truth, _ := s.lab.Discord().Truth(s.guild)
 	maps.Copy(truth.Channels, truth.Threads)
 	created := slices.DeleteFunc(slices.Sorted(maps.Keys(truth.Channels)), func(id sim.ID) bool {
-		return id.Time().Before(s.begun.Add(-s.o.Patience))
+		return id.Time().Before(s.begun.Add(-s.o.Timeout))
 	})
 	return append(s.lab.Discord().TextChannels(s.guild), created...)
 }
@@ -51,7 +51,7 @@ func (s *session) channel(_ context.Context, wanted string) error {
 		}
 	}
 	if wanted != "" {
-		return fmt.Errorf("there is no channel %s; \":channel\" lists those that there are", wanted)
+		return fmt.Errorf("unknown channel %s; \":channel\" lists the channels", wanted)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (s *session) dm(context.Context, string) error {
 
 func (s *session) locale(_ context.Context, locale string) error {
 	if locale == "" {
-		return errors.New(":locale LOCALE, such as: :locale de")
+		return errors.New("usage: :locale LOCALE, for example :locale de")
 	}
 	s.change(func(a *sim.Interact) { a.Locale = locale })
 	return nil
@@ -72,11 +72,11 @@ func (s *session) locale(_ context.Context, locale string) error {
 // firstUsers are the names of a new guild's owner, its moderator, and a member without rights.
 var firstUsers = map[string]string{"owner": "user1", "moderator": "user2", "member": "user3"}
 
-func (s *session) become(_ context.Context, who string) (err error) {
+func (s *session) actAs(_ context.Context, who string) (err error) {
 	user := sim.OwnerID
 	switch who {
 	case "":
-		return errors.New(":as WHO, such as: :as moderator")
+		return errors.New("usage: :as WHO, for example :as moderator")
 	case "app-owner":
 		err = s.lab.Discord().JoinAs(s.guild, user)
 	default:
@@ -101,7 +101,7 @@ func (s *session) memberNames() map[string]sim.ID {
 func (s *session) memberNamed(name string) (sim.ID, error) {
 	id, found := s.memberNames()[strings.TrimPrefix(name, "@")]
 	if !found {
-		return 0, fmt.Errorf("there is no member %s; \":members\" lists their names", name)
+		return 0, fmt.Errorf("unknown member %s; \":members\" lists the members", name)
 	}
 	return id, nil
 }

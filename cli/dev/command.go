@@ -25,29 +25,28 @@ func Command(program, beside func() cli.Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev [flags] [-- COMMAND [ARG...]]",
 		Short: "Talk to the bot at a prompt, without a token or a network",
-		Long: `Dev runs the bot on one node, in memory, against a simulated Discord. A line that is typed is a
-message that a user writes in a channel; what the bot writes is printed, and so are the requests
-other than messages that it makes, and the warnings of the node.
+		Long: `Dev runs the bot on one in-memory node against a simulated Discord. Each line that you type is sent
+as a user's message. Dev prints the bot's messages, its other API requests, and the node's warnings.
 
-Lines that begin with a colon are commands; ":help" lists them. "/hello" runs a slash command, as in
-Discord. The end of the input ends it, once everything has been handled. If the input isn't a
-terminal there is no prompt, and the exit code is 1 if a line was refused or a handler gave up:
+Lines that start with a colon are commands; ":help" lists them. "/hello" runs a slash command, as in
+Discord. At the end of the input, dev waits for pending events and exits. If the input isn't a
+terminal there is no prompt, and the exit code is 1 if a line was rejected or a handler failed:
 
     printf '!ping\n' | botnode dev
 
-A command after -- is the bot: a program in discord.js or discord.py, unchanged. What it prints goes
-to standard error.
+To run an unmodified discord.js or discord.py bot, put its command after --. Its output goes to
+standard error.
 
     botnode dev -- node bot.js
 
-With --proxy the node has a proxy, and a bot in any language can be tried with it: its two URLs and a
-key, the same each time, are printed. It goes on after the end of the input, until it is interrupted
-or told to :quit. The stock binary runs no bot of its own then.
+With --proxy, a bot in any language can connect through the node's proxy. Dev prints the REST and
+gateway URLs and a fixed client key, and keeps running after the end of the input, until Ctrl-C or
+:quit. botnode's built-in ping bot doesn't run in this mode.
 
     botnode dev --proxy
 
-With --new-application the simulated Discord refuses what it refuses an application in which nobody
-has switched on a privileged intent.`,
+With --new-application, the simulated Discord rejects privileged intents, as Discord does for an
+application that hasn't enabled them.`,
 		Args:          cli.WorkerArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -63,14 +62,15 @@ has switched on a privileged intent.`,
 			}
 			return Run(ctx, Options{
 				Program: program, Stdin: cmd.InOrStdin(), Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
-				Prompt: isTerminal(cmd.InOrStdin()), Patience: 30 * time.Second, Proxy: addr, NewApplication: fresh,
+				Prompt: isTerminal(cmd.InOrStdin()), Timeout: 30 * time.Second, Proxy: addr, NewApplication: fresh,
 				Command: command,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&addr, "proxy", "", "serve bots in any language on this `address`, which is a loopback one")
+	cmd.Flags().StringVar(&addr, "proxy", "", "serve the proxy for bots in any language on this loopback `address`")
 	cmd.Flags().Lookup("proxy").NoOptDefVal = "127.0.0.1:7301"
-	cmd.Flags().BoolVar(&fresh, "new-application", false, "refuse privileged intents, as Discord does until they are switched on")
+	cmd.Flags().BoolVar(&fresh, "new-application", false,
+		"reject privileged intents, as Discord does until they are enabled")
 	return cmd
 }
 
@@ -97,8 +97,8 @@ type Options struct {
 	Stderr  io.Writer
 	// Prompt prints a prompt before each line, for interactive use.
 	Prompt bool
-	// Patience bounds how long one line may take to be handled.
-	Patience time.Duration
+	// Timeout bounds how long one line may take to be handled.
+	Timeout time.Duration
 	// Proxy is the address on which bots in any language are served, "" for none.
 	Proxy string
 	// NewApplication has Discord refuse privileged intents.
@@ -122,7 +122,7 @@ func Run(ctx context.Context, o Options) error {
 }
 
 // errFailed ends a script after failures that were already printed.
-var errFailed = errors.New("dev: a line was refused, or a handler gave up: see above")
+var errFailed = errors.New("dev: an input line was rejected or a handler failed: see above")
 
 func (s *session) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -131,7 +131,7 @@ func (s *session) run(ctx context.Context) error {
 		s.greet()
 	}
 	if s.o.Proxy != "" {
-		s.introduce()
+		s.printProxyInfo()
 	}
 	return s.serve(ctx, lines(ctx, s.o.Stdin))
 }

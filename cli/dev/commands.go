@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // cutCommand splits ":name rest". Text such as ":)" is no command.
@@ -33,27 +33,29 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"help", "", "list the commands", (*session).help},
-		{"channel", "[NAME]", "write in another channel; without a name, list them", (*session).channel},
-		{"dm", "", "write direct messages to the bot", (*session).dm},
-		{"as", "WHO", "be owner, moderator, member, app-owner, or one of :members", (*session).become},
-		{"locale", "LOCALE", "use Discord in another language, such as de", (*session).locale},
-		{"edit", "TEXT", "change your last message", (*session).edit},
+		{"channel", "[NAME]", "switch to another channel; without a name, list the channels", (*session).channel},
+		{"dm", "", "switch to direct messages with the bot", (*session).dm},
+		{"as", "WHO", "act as owner, moderator, member, app-owner, or a user listed by :members", (*session).actAs},
+		{"locale", "LOCALE", "set the user's language, such as de", (*session).locale},
+		{"edit", "TEXT", "edit your last message", (*session).edit},
 		{"delete", "", "delete your last message", (*session).delete},
-		{"members", "", "list the members, whom a command's options name", (*session).members},
-		{"slash", "NAME [KEY=VALUE ...]", "run a slash command: /NAME does so, too", (*session).slash},
-		{"complete", "NAME KEY=TEXT", "ask for the choices of the last option", (*session).complete},
-		{"menu", "NAME [MEMBER]", "run a context menu on a member, or on your last message", (*session).menu},
-		{"click", "CUSTOM_ID [VALUE ...]", "click a button, or choose in a menu; its label will do", (*session).click},
-		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "fill in a modal; its title will do", (*session).submit},
-		{"time", "+DURATION", "put the clock forward, as in +3d or +90m", (*session).time},
-		{"join", "", "a member joins the guild", mutate("join")},
-		{"leave", "", "a member leaves the guild", mutate("leave")},
+		{"members", "", "list the member names to use in command options", (*session).members},
+		{"slash", "NAME [KEY=VALUE ...]", "run a slash command; same as /NAME", (*session).slash},
+		{"complete", "NAME KEY=TEXT", "show autocomplete suggestions for a slash command's last option",
+			(*session).complete},
+		{"menu", "NAME [MEMBER]", "run a context menu command on a member, or on your last message", (*session).menu},
+		{"click", "CUSTOM_ID [VALUE ...]", "click a button or choose from a select menu, by custom ID or label",
+			(*session).click},
+		{"submit", "CUSTOM_ID [INPUT=TEXT ...]", "submit a modal, by ID or title", (*session).submit},
+		{"time", "+DURATION", "advance the clock, for example by +3d or +90m", (*session).time},
+		{"join", "", "simulate a member joining the guild", mutate("join")},
+		{"leave", "", "simulate a member leaving the guild", mutate("leave")},
 		{"remove", "", "remove the bot from the guild", (*session).remove},
 		{"invite", "", "invite the bot back", (*session).invite},
-		{"event", "TYPE JSON", "send the bot any event", (*session).event},
+		{"event", "TYPE JSON", "send a raw gateway event to the bot", (*session).event},
 		{"kv", "[PREFIX]", "show the bot's replicated store", (*session).kv},
 		{"restart", "", "kill the node as kill -9 does, and start it again", (*session).restart},
-		{"quit", "", "end", func(*session, context.Context, string) error { return errQuit }},
+		{"quit", "", "exit", func(*session, context.Context, string) error { return errQuit }},
 	}
 }
 
@@ -63,11 +65,11 @@ func (s *session) command(ctx context.Context, name, rest string) error {
 			return c.run(s, ctx, rest)
 		}
 	}
-	return fmt.Errorf("there is no command :%s; \":help\" lists those that there are", name)
+	return fmt.Errorf("unknown command :%s; \":help\" lists the commands", name)
 }
 
 func (s *session) help(context.Context, string) error {
-	s.printf("Everything but the commands is a message of a user in %s.\n", s.place())
+	s.printf("Any line that isn't a command is sent as a user's message in %s.\n", s.location())
 	for _, c := range commands() {
 		s.printf("  %-28s %s\n", strings.TrimSpace(":"+c.name+" "+c.args), c.help)
 	}
@@ -87,7 +89,7 @@ func (s *session) remove(context.Context, string) error {
 
 func (s *session) invite(context.Context, string) error {
 	if s.lab.Discord().Invite(s.guild) != nil {
-		return errors.New(`the bot is in the guild already; ":remove" removes it`)
+		return errors.New(`the bot is already in the guild; ":remove" removes it`)
 	}
 	return nil
 }
@@ -95,14 +97,15 @@ func (s *session) invite(context.Context, string) error {
 func (s *session) event(_ context.Context, rest string) error {
 	kind, data, _ := strings.Cut(rest, " ")
 	if kind == "" || !json.Valid([]byte(data)) {
-		return errors.New(":event TYPE JSON, such as: :event GUILD_BAN_ADD {\"guild_id\":\"" + s.guild.String() + "\",\"user\":{\"id\":\"1\"}}")
+		return fmt.Errorf(
+			`usage: :event TYPE JSON, for example :event GUILD_BAN_ADD {"guild_id":"%s","user":{"id":"1"}}`, s.guild)
 	}
 	n, err := s.lab.Emit(strings.ToUpper(kind), json.RawMessage(data))
 	switch {
 	case errors.Is(err, sim.ErrUnknown):
-		return fmt.Errorf("the event's guild_id is not that of the guild, which is %s", s.guild)
+		return fmt.Errorf("unknown guild_id in the event: the simulated guild is %s", s.guild)
 	case err == nil && n == 0:
-		return errors.New("the bot doesn't hear that: do its Intents include those of the event?")
+		return errors.New("the bot didn't receive the event: check that its Intents cover this event type")
 	}
 	return err
 }
@@ -119,21 +122,10 @@ func (s *session) kv(_ context.Context, prefix string) error {
 }
 
 func (s *session) restart(ctx context.Context, _ string) error {
-	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
-	if s.daemon == nil {
-		return errors.New("the last restart has failed: end with :quit")
-	}
-	err := s.daemon.Abort()
-	s.daemon = nil
-	if err != nil {
-		return err
-	}
 	s.lab.Kill(nodeID)
 	if err := s.lab.Restart(ctx, nodeID); err != nil {
-		return err
-	}
-	if err := s.openDaemon(); err != nil {
 		return err
 	}
 	return s.workerStarted(ctx, false)
@@ -141,24 +133,24 @@ func (s *session) restart(ctx context.Context, _ string) error {
 
 // time puts the clock of the node forward.
 func (s *session) time(ctx context.Context, rest string) error {
-	d, err := ahead(rest)
+	d, err := parseAdvance(rest)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
 	if err := s.lab.Advance(ctx, d); err != nil {
 		return err
 	}
-	s.printf("It is %s.\n", s.lab.Now().Format(time.DateTime))
+	s.printf("The time is now %s.\n", s.lab.Now().Format(time.DateTime))
 	return nil
 }
 
-// ahead parses how far to advance the clock.
-func ahead(text string) (time.Duration, error) {
-	d, err := typed.Duration(text)
+// parseAdvance parses how far to advance the clock.
+func parseAdvance(text string) (time.Duration, error) {
+	d, err := userinput.Duration(text)
 	if err != nil || d <= 0 {
-		return 0, errors.New(":time +DURATION, such as: :time +3d, :time +90m")
+		return 0, errors.New("usage: :time +DURATION, for example :time +3d or :time +90m")
 	}
 	return d, nil
 }

@@ -12,10 +12,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
@@ -53,7 +53,7 @@ func runScript(t *testing.T, input string) (stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	err := Run(t.Context(), Options{
-		Program: program, Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs, Patience: 20 * time.Second,
+		Program: program, Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs, Timeout: 20 * time.Second,
 	})
 	refused := strings.HasPrefix(out.String(), "! ") || strings.Contains(out.String(), "\n! ")
 	if failed := refused || strings.Contains(errs.String(), "handler failed"); failed != errors.Is(err, errFailed) || !failed && err != nil {
@@ -68,29 +68,29 @@ func TestTranscript(t *testing.T) {
 		"nothing":  {"", ""},
 		"messages": {"hello\n\n:)\n:kv\n", "seen/MESSAGE_CREATE = {\n"},
 		"members":  {":join\n:leave\n:kv seen/GUILD\n:kv x\n", "seen/GUILD_MEMBER_ADD = {\nseen/GUILD_MEMBER_REMOVE = {\n"},
-		"slash":    {":slash ban user=ada days=7 loud=true\n:slash\n:slash x y\n:kv\n", "! :slash NAME [KEY=VALUE ...]\n! /x: \"y\" is not KEY=VALUE\nseen/INTERACTION_CREATE = {\n"},
-		"channels": {":channel\n:channel text-2\n:channel nowhere\n", "#text-0\n#text-1\n#text-2\n! there is no channel nowhere; \":channel\" lists those that there are\n"},
+		"slash":    {":slash ban user=ada days=7 loud=true\n:slash\n:slash x y\n:kv\n", "! usage: :slash NAME [KEY=VALUE ...]\n! /x: invalid option \"y\": expected KEY=VALUE\nseen/INTERACTION_CREATE = {\n"},
+		"channels": {":channel\n:channel text-2\n:channel nowhere\n", "#text-0\n#text-1\n#text-2\n! unknown channel nowhere; \":channel\" lists the channels\n"},
 		"events": {
 			":event\n:event GUILD_MEMBER_ADD {\"guild_id\":\"5\"}\n:event message_reaction_add {}\n:event guild_member_add {\"user\":{\"id\":\"1\"}}\n:kv\n",
-			"! :event TYPE JSON, such as: :event GUILD_BAN_ADD {\"guild_id\":\"419430400000000001\",\"user\":{\"id\":\"1\"}}\n" +
-				"! the event's guild_id is not that of the guild, which is 419430400000000001\n" +
-				"! the bot doesn't hear that: do its Intents include those of the event?\n" +
+			"! usage: :event TYPE JSON, for example :event GUILD_BAN_ADD {\"guild_id\":\"419430400000000001\",\"user\":{\"id\":\"1\"}}\n" +
+				"! unknown guild_id in the event: the simulated guild is 419430400000000001\n" +
+				"! the bot didn't receive the event: check that its Intents cover this event type\n" +
 				"seen/GUILD_MEMBER_ADD = {\n",
 		},
-		"clicks": {":click vote/tea\n:click\n:submit form/1 name=ada\n:submit form/1 name\n:kv\n", "! no message has a button or a menu with the custom_id \"vote/tea\": no message has any\n! :click CUSTOM_ID [VALUE ...]\n! \"name\" is not INPUT=TEXT\nseen/INTERACTION_CREATE = {\n"},
-		"time":   {":time 3\n:time -3d\n", "! :time +DURATION, such as: :time +3d, :time +90m\n! :time +DURATION, such as: :time +3d, :time +90m\n"},
+		"clicks": {":click vote/tea\n:click\n:submit form/1 name=ada\n:submit form/1 name\n:kv\n", "! unknown custom_id \"vote/tea\"; the bot's messages have no buttons or menus\n! usage: :click CUSTOM_ID [VALUE ...]\n! invalid argument \"name\": expected INPUT=TEXT\nseen/INTERACTION_CREATE = {\n"},
+		"time":   {":time 3\n:time -3d\n", "! usage: :time +DURATION, for example :time +3d or :time +90m\n! usage: :time +DURATION, for example :time +3d or :time +90m\n"},
 		"removal": {
 			":invite\n:remove\n:remove\n:invite\nhello\n:kv\n",
-			"! the bot is in the guild already; \":remove\" removes it\n" +
+			"! the bot is already in the guild; \":remove\" removes it\n" +
 				"! the bot isn't in the guild; \":invite\" brings it back\nseen/MESSAGE_CREATE = {\n",
 		},
 		"restart": {"hello\n:restart\n:kv\n", "seen/MESSAGE_CREATE = {\n"},
 		"escapes": {
 			":channel ä\x1b[2J\u202e\n",
-			`! there is no channel ä\x1b[2J\u202e; ":channel" lists those that there are` + "\n",
+			`! unknown channel ä\x1b[2J\u202e; ":channel" lists the channels` + "\n",
 		},
 		"quit":    {":quit\nhello\n:kv\n", ""},
-		"unknown": {":jion\n", "! there is no command :jion; \":help\" lists those that there are\n"},
+		"unknown": {":jion\n", "! unknown command :jion; \":help\" lists the commands\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -132,11 +132,11 @@ func TestPromptAndInterrupt(t *testing.T) {
 		"#text-0> ": func() { go func() { _, _ = io.WriteString(typed, ":channel text-1\n") }() },
 		"#text-1> ": cancel,
 	}
-	err := Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: io.Discard, Prompt: true, Patience: 20 * time.Second})
+	err := Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: io.Discard, Prompt: true, Timeout: 20 * time.Second})
 	if err != nil {
 		t.Error(err)
 	}
-	if got := out.text.String(); !strings.Contains(got, "connected to a simulated Discord") || !strings.Contains(got, "console: http://127.0.0.1:") || !strings.Contains(got, "switch on Server Members Intent, Presence Intent and Message Content Intent on") || !strings.HasSuffix(got, "#text-0> #text-1> ") {
+	if got := out.text.String(); !strings.Contains(got, "connected to a simulated Discord") || !strings.Contains(got, "console: http://127.0.0.1:") || !strings.Contains(got, "enable Server Members Intent, Presence Intent and Message Content Intent on") || !strings.HasSuffix(got, "#text-0> #text-1> ") {
 		t.Errorf("%q", got)
 	}
 }
@@ -144,9 +144,9 @@ func TestPromptAndInterrupt(t *testing.T) {
 // TestNewApplication: what Discord would refuse is told before anything is typed.
 func TestNewApplication(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Patience: 20 * time.Second, NewApplication: true})
-	if err == nil || !strings.Contains(err.Error(), "message_content for handler counter") || !strings.Contains(admin.Hint(err), "Message Content Intent") {
-		t.Errorf("%v (%s)", err, admin.Hint(err))
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second, NewApplication: true})
+	if err == nil || !strings.Contains(err.Error(), "message_content for handler counter") || !strings.Contains(errs.Hint(err), "Message Content Intent") {
+		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}
 }
 

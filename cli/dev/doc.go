@@ -1,4 +1,4 @@
-// Package dev is `botnode dev`: a bot at a prompt. Each typed line becomes a user's message in a
+// Package dev (not public API) is `botnode dev`: a bot at a prompt. Each typed line becomes a user's message in a
 // simulated Discord, and what the bot writes is printed. The node and the Discord are in memory
 // (package node/lab): there is no token, no network and no file.
 //

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/nearest"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/suggest"
 	"github.com/botnode/botnode/node/lab"
 )
 
@@ -18,11 +18,11 @@ import (
 const registration = 2 * time.Second
 
 func (s *session) slash(ctx context.Context, rest string) error {
-	return s.typed(ctx, s.actor, rest, ":slash NAME [KEY=VALUE ...]")
+	return s.typed(ctx, s.actor, rest, "usage: :slash NAME [KEY=VALUE ...]")
 }
 
 func (s *session) complete(ctx context.Context, rest string) error {
-	const usage = ":complete NAME [KEY=VALUE ...] KEY=TEXT"
+	const usage = "usage: :complete NAME [KEY=VALUE ...] KEY=TEXT"
 	if !strings.Contains(rest, "=") {
 		return errors.New(usage)
 	}
@@ -43,9 +43,9 @@ func (s *session) typed(ctx context.Context, in sim.Interact, rest, usage string
 	if err := s.checkOffered(ctx, words[0]); err != nil {
 		return err
 	}
-	err = heard(s.lab.Discord().TypedBy(in, words))
+	err = checkDelivered(s.lab.Discord().TypedBy(in, words))
 	if err != nil && strings.Contains(err.Error(), "a member") { // the simulator's refusals have no types
-		return fmt.Errorf("%w; \":members\" lists their names", err)
+		return fmt.Errorf("%w; \":members\" lists the members", err)
 	}
 	return err
 }
@@ -69,17 +69,17 @@ func (s *session) menu(ctx context.Context, rest string) error {
 			return err
 		}
 	case len(words) != 1:
-		return errors.New(`:menu NAME [MEMBER], such as: :menu "Show rank" user3`)
-	case s.said == nil:
-		return errNothingSaid
+		return errors.New(`usage: :menu NAME [MEMBER], for example :menu "Show rank" user3`)
+	case s.lastMessage == nil:
+		return errNoMessage
 	default:
-		in.Channel, in.DM, in.Target = s.said.Channel, false, s.said.ID
+		in.Channel, in.DM, in.Target = s.lastMessage.Channel, false, s.lastMessage.ID
 	}
 	in.Name = words[0]
 	if err := s.checkOffered(ctx, in.Name); err != nil {
 		return err
 	}
-	return heard(s.lab.Discord().Interact(in))
+	return checkDelivered(s.lab.Discord().Interact(in))
 }
 
 // offered lists the commands that Discord offers to users. If the bot has registered none, the
@@ -87,7 +87,7 @@ func (s *session) menu(ctx context.Context, rest string) error {
 func (s *session) offered(ctx context.Context) (all []string) {
 	wait := registration
 	if s.hasCommands {
-		wait = s.o.Patience
+		wait = s.o.Timeout
 	}
 	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(wait))
 	defer cancel()
@@ -109,10 +109,10 @@ func (s *session) checkOffered(ctx context.Context, name string) error {
 }
 
 func unknown(name string, all []string) error {
-	if near := nearest.Of(name, all); near != "" {
-		return fmt.Errorf("there is no command /%s: did you mean /%s?", name, near)
+	if near := suggest.Closest(name, all); near != "" {
+		return fmt.Errorf("unknown command /%s: did you mean /%s?", name, near)
 	}
-	return fmt.Errorf("there is no command /%s, only /%s", name, strings.Join(all, ", /"))
+	return fmt.Errorf("unknown command /%s; available: /%s", name, strings.Join(all, ", /"))
 }
 
 // cutSlash strips the slash from a line that Discord's client would treat as a command.
@@ -141,7 +141,7 @@ func split(line string) (words []string, err error) {
 		}
 	}
 	if quoted {
-		return nil, errors.New("a quote isn't closed")
+		return nil, errors.New("unterminated quote")
 	}
 	if begun {
 		words = append(words, word.String())
@@ -149,7 +149,7 @@ func split(line string) (words []string, err error) {
 	return words, nil
 }
 
-var errUnheard = errors.New("the bot doesn't get it")
+var errNotDelivered = errors.New("the bot didn't receive the interaction")
 
 func (s *session) click(_ context.Context, rest string) error {
 	words, err := split(rest)
@@ -157,7 +157,7 @@ func (s *session) click(_ context.Context, rest string) error {
 		return err
 	}
 	if len(words) == 0 {
-		return errors.New(":click CUSTOM_ID [VALUE ...]")
+		return errors.New("usage: :click CUSTOM_ID [VALUE ...]")
 	}
 	by := sim.Interact{User: s.actor.User, Channel: s.actor.Channel, Locale: s.actor.Locale}
 	in, err := s.lab.Find(lab.Click{By: by, Name: words[0], Values: words[1:]})
@@ -168,7 +168,7 @@ func (s *session) click(_ context.Context, rest string) error {
 	if err != nil {
 		return err
 	}
-	return heard(s.lab.Discord().Interact(in))
+	return checkDelivered(s.lab.Discord().Interact(in))
 }
 
 func (s *session) submit(_ context.Context, rest string) error {
@@ -177,13 +177,13 @@ func (s *session) submit(_ context.Context, rest string) error {
 		return err
 	}
 	if len(words) == 0 {
-		return errors.New(":submit CUSTOM_ID [INPUT=TEXT ...]")
+		return errors.New("usage: :submit CUSTOM_ID [INPUT=TEXT ...]")
 	}
 	inputs := make(map[string]string)
 	for _, w := range words[1:] {
 		key, text, ok := strings.Cut(w, "=")
 		if !ok || key == "" {
-			return fmt.Errorf("%q is not INPUT=TEXT", w)
+			return fmt.Errorf("invalid argument %q: expected INPUT=TEXT", w)
 		}
 		inputs[key] = text
 	}
@@ -191,12 +191,12 @@ func (s *session) submit(_ context.Context, rest string) error {
 	if err != nil {
 		return err
 	}
-	return heard(s.lab.Discord().Interact(lab.Submission(s.actor, customID, inputs)))
+	return checkDelivered(s.lab.Discord().Interact(lab.Submission(s.actor, customID, inputs)))
 }
 
-func heard(x *sim.Interacted, err error) error {
+func checkDelivered(x *sim.Interacted, err error) error {
 	if err == nil && x.Delivered == 0 {
-		err = errUnheard
+		err = errNotDelivered
 	}
 	return err
 }

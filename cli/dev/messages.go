@@ -7,24 +7,24 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 )
 
-var errNothingSaid = errors.New("there is no message of yours to change: type one first")
+var errNoMessage = errors.New("no previous message: type one first")
 
 func (s *session) edit(_ context.Context, text string) error {
 	switch {
 	case text == "":
-		return errors.New(":edit TEXT")
-	case s.said == nil:
-		return errNothingSaid
+		return errors.New("usage: :edit TEXT")
+	case s.lastMessage == nil:
+		return errNoMessage
 	}
-	_, err := s.lab.Discord().Edit(sim.Edit{Channel: s.said.Channel, Message: s.said.ID, Content: text})
+	_, err := s.lab.Discord().Edit(sim.Edit{Channel: s.lastMessage.Channel, Message: s.lastMessage.ID, Content: text})
 	return err
 }
 
 func (s *session) delete(context.Context, string) error {
-	said := s.said
+	said := s.lastMessage
 	if said == nil {
-		return errNothingSaid
+		return errNoMessage
 	}
-	s.said = nil
+	s.lastMessage = nil
 	return s.lab.Discord().DeleteMessage(said.Channel, said.ID)
 }

@@ -25,7 +25,7 @@ func (s *session) finish() error {
 	if n := s.lab.Node(nodeID); !s.finishes || n == nil || !n.Registered() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.o.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), s.o.Timeout)
 	defer cancel()
 	return s.lab.Stop(ctx, nodeID)
 }

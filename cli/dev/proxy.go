@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/proxy/clients"
 )
@@ -36,7 +37,7 @@ func (s *session) putClientKey(ctx context.Context) error {
 		err = errors.New(res.Msg)
 	}
 	if err != nil {
-		return fmt.Errorf("making a client key: %w", err)
+		return fmt.Errorf("creating a client key: %w", err)
 	}
 	return nil
 }
@@ -44,9 +45,9 @@ func (s *session) putClientKey(ctx context.Context) error {
 // listen binds an address, which has to be a loopback one.
 func listen(addr string) (*port, error) {
 	ln, err := admin.Listen("--proxy", addr, false)
-	if errors.Is(err, admin.ErrInsecureBind) {
-		return nil, admin.WithHint(fmt.Errorf("%w: --proxy %s", proxy.ErrInsecureBind, addr),
-			"listen on 127.0.0.1: everybody knows this proxy's key")
+	if errors.Is(err, errs.ErrInsecureBind) {
+		return nil, errs.WithHint(fmt.Errorf("%w: --proxy %s", proxy.ErrInsecureBind, addr),
+			"use a 127.0.0.1 address, because the dev proxy's key is fixed and publicly known")
 	}
 	if err != nil {
 		return nil, err
@@ -54,8 +55,9 @@ func listen(addr string) (*port, error) {
 	return &port{ln.(*net.TCPListener)}, nil
 }
 
-// introduce prints how a bot in another language reaches the proxy.
-func (s *session) introduce() {
-	addr := s.daemon.ProxyAddr()
-	s.printf("PROXY=http://%s   REST below /api/v10, gateway ws://%s\nKEY=%s   in place of the bot's token\n", addr, addr, clientKey())
+// printProxyInfo prints how a bot in another language reaches the proxy.
+func (s *session) printProxyInfo() {
+	addr := s.lab.Process(nodeID).ProxyAddr()
+	s.printf("PROXY=http://%s   REST under /api/v10, gateway ws://%s\nKEY=%s   use it as the bot's token\n",
+		addr, addr, clientKey())
 }

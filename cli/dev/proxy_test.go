@@ -149,7 +149,7 @@ func TestForeignBot(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Patience: 20 * time.Second, Proxy: "127.0.0.1:0"})
+		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Timeout: 20 * time.Second, Proxy: "127.0.0.1:0"})
 	}()
 	channel := ""
 	f := &foreign{t: t, url: out.await(t, `PROXY=(\S+)`)[1], key: out.await(t, `KEY=(\S+)`)[1]}
@@ -186,7 +186,7 @@ func TestForeignBot(t *testing.T) {
 // TestForeignBotsAreOfThisMachine: everybody knows the key.
 func TestForeignBotsAreOfThisMachine(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Patience: 20 * time.Second, Proxy: "0.0.0.0:0"})
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second, Proxy: "0.0.0.0:0"})
 	if err == nil || !strings.Contains(err.Error(), proxy.ErrInsecureBind.Error()) {
 		t.Errorf("%v", err)
 	}

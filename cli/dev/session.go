@@ -15,11 +15,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
-	"github.com/botnode/botnode/node/daemon"
 	"github.com/botnode/botnode/node/lab"
 )
 
@@ -36,11 +35,10 @@ type session struct {
 	guild sim.ID
 	// actor is who types, where, and in which language. Changes hold out, since the output reads it.
 	actor       sim.Interact
-	as          string     // the prompt's name for the user, "" before :as
-	hasCommands bool       // the program registers commands
-	said        *sim.Said  // the user's last message, or nil
-	fatal       chan error // capacity 1
-	daemon      *daemon.Daemon
+	as          string      // the prompt's name for the user, "" before :as
+	hasCommands bool        // the program registers commands
+	lastMessage *sim.Said   // the user's last message, or nil
+	fatal       chan error  // capacity 1
 	finishes    bool        // the program has functions for its end
 	crashes     uint64      // of the worker, up to the node's last start
 	switches    string      // privileged intents to switch on at the real Discord, or ""
@@ -63,10 +61,11 @@ func start(ctx context.Context, o Options) (*session, error) {
 	var err error
 	s.lab, err = lab.New(lab.Options{
 		Discord: sim.Options{
-			Guilds: 1, Members: 10, Channels: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, NewApplication: o.NewApplication,
-			BotPermissions: sim.Administrator, KeepShown: true,
+			Guilds: 1, Members: 10, Channels: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1,
+			NewApplication: o.NewApplication, BotPermissions: sim.Administrator, KeepShown: true,
 		},
 		ExcuseStalls: true,
+		Servers:      s.servers,
 		Logger:       func(string) *zap.Logger { return log },
 		Program: func(string) node.Program {
 			p := o.Program()
@@ -87,7 +86,7 @@ func start(ctx context.Context, o Options) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.Patience)
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	if err := s.open(ctx); err != nil {
 		s.close()
@@ -101,13 +100,10 @@ func start(ctx context.Context, o Options) (*session, error) {
 
 // open starts the node and what serves around it.
 func (s *session) open(ctx context.Context) error {
-	if err := s.lab.Add(ctx, nodeID); err != nil {
-		return err
-	}
 	if err := s.openPorts(); err != nil {
 		return err
 	}
-	if err := s.openDaemon(); err != nil {
+	if err := s.lab.Add(ctx, nodeID); err != nil {
 		return err
 	}
 	if err := s.connected(ctx); err != nil {
@@ -145,7 +141,7 @@ func (s *session) refusal(ctx context.Context) (err error) {
 		st, _ := s.lab.Node(nodeID).Status(ctx) // on error the status has no problems
 		for _, p := range st.Problems {
 			if p.Code == "bot_refused" {
-				err = admin.WithHint(errors.New(p.Message), p.Hint)
+				err = errs.WithHint(errors.New(p.Message), p.Hint)
 			}
 		}
 		return err != nil
@@ -158,7 +154,7 @@ func (s *session) logger() *zap.Logger {
 	enc := zap.NewDevelopmentEncoderConfig()
 	enc.TimeKey, enc.NameKey = "", ""
 	core := zapcore.NewCore(zapcore.NewConsoleEncoder(enc), zapcore.AddSync(s.o.Stderr), zapcore.WarnLevel)
-	return zap.New(attentive{core, &s.failed})
+	return zap.New(failureCore{core, &s.failed})
 }
 
 // lines reads the input on a goroutine. That goroutine outlives the session unless the input is
@@ -196,10 +192,10 @@ func (s *session) serve(ctx context.Context, in <-chan string) error {
 		case <-ctx.Done():
 			return nil
 		case err := <-s.fatal:
-			return fmt.Errorf("the node can't go on: %w", err)
+			return fmt.Errorf("fatal node error: %w", err)
 		case line, ok := <-in:
 			if !ok && s.o.Proxy == "" {
-				return s.settleWithin(ctx, s.o.Patience)
+				return s.settleWithin(ctx, s.o.Timeout)
 			}
 			if !ok {
 				in = nil // keep serving the proxy's clients
@@ -236,9 +232,9 @@ func (s *session) line(ctx context.Context, line string) error {
 	if err != nil {
 		return err
 	}
-	s.said = m
+	s.lastMessage = m
 	if m.Delivered == 0 {
-		return errors.New("the bot doesn't hear that: do its Intents include those of guild messages?")
+		return errors.New("the bot didn't receive the message: check that its Intents include guild messages")
 	}
 	return s.settle(ctx)
 }
@@ -248,7 +244,7 @@ func (s *session) settle(ctx context.Context) error { return s.settleWithin(ctx,
 
 // settleWithin is settle, with the time that a worker's listeners may take.
 func (s *session) settleWithin(ctx context.Context, listeners time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, s.o.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
 	err := s.lab.WaitSettled(ctx)
 	if err == nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/botnode/botnode/internal/transcript"
+	"github.com/botnode/botnode/internal/author/transcript"
 )
 
 func (s *session) printf(format string, args ...any) {
@@ -15,16 +15,16 @@ func (s *session) printf(format string, args ...any) {
 
 func (s *session) prompt() {
 	if s.o.Prompt {
-		s.printf("%s%s> ", s.as, s.place())
+		s.printf("%s%s> ", s.as, s.location())
 	}
 }
 
 func (s *session) greet() {
-	s.printf("The bot is connected to a simulated Discord. What you type, a user writes in %s; "+
-		"\":help\" shows what else there is.\n", s.place())
-	s.printf("Its console: http://%s\n", s.daemon.AdminAddr())
+	s.printf("The bot is connected to a simulated Discord. What you type is sent as a message in %s; "+
+		"\":help\" lists the commands.\n", s.location())
+	s.printf("Web console: http://%s\n", s.lab.Process(nodeID).AdminAddr())
 	if s.switches != "" {
-		s.printf("At the real Discord, switch on %s on its application's page Bot.\n", s.switches)
+		s.printf("For the real Discord, enable %s on the Bot page of the Developer Portal.\n", s.switches)
 	}
 }
 

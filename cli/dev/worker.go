@@ -56,9 +56,9 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 	case active:
 		return nil
 	case late == nil:
-		return errors.New("the program doesn't start: " + strings.TrimPrefix(c.Why, nodeID+": "))
+		return errors.New("the worker failed to start: " + strings.TrimPrefix(c.Why, nodeID+": "))
 	}
-	return fmt.Errorf("the program hasn't logged in with discord.js or discord.py: %w", late)
+	return fmt.Errorf("the worker didn't log in with discord.js or discord.py: %w", late)
 }
 
 // stopping reports whether a copy is being ended. Its supervisor then tells better why.
@@ -83,7 +83,7 @@ func (s *session) workerSettled(ctx context.Context, within time.Duration) error
 		return c.Read >= last
 	}
 	if pause.Until(ctx, given) != nil {
-		return fmt.Errorf("the program takes no events: %s", c.Why)
+		return fmt.Errorf("the worker isn't receiving events: %s", c.LastCrash())
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

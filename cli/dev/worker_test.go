@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/cli"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // withWorker runs `dev -- command` as the stock binary does.
@@ -64,11 +64,11 @@ func TestAListenerThatThrowsFailsAScript(t *testing.T) {
 func TestAWorkerThatDoesntStart(t *testing.T) {
 	t.Parallel()
 	_, _, err := withWorker(t, "", "sh", "-c", "echo no database >&2; exit 3")
-	if err == nil || !strings.Contains(err.Error(), "doesn't start: exit status 3: no database") {
+	if err == nil || !strings.Contains(err.Error(), "failed to start: exit status 3: no database") {
 		t.Error(err)
 	}
 	err = Run(t.Context(), Options{
-		Program: program, Command: []string{"sleep", "300"}, Patience: 2 * time.Second,
+		Program: program, Command: []string{"sleep", "300"}, Timeout: 2 * time.Second,
 		Stdin: strings.NewReader(""), Stdout: new(output), Stderr: new(output),
 	})
 	if !errors.Is(err, context.DeadlineExceeded) {

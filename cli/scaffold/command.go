@@ -1,4 +1,4 @@
-// Package scaffold is `botnode new`: it writes the directory of a new bot.
+// Package scaffold (not public API) is `botnode new`: it writes the directory of a new bot.
 package scaffold
 
 import (
@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // Command is `botnode new`. version is botnode's, without a "v".
@@ -15,17 +15,17 @@ func Command(version string) *cobra.Command {
 	var clone string
 	cmd := &cobra.Command{
 		Use:   "new DIRECTORY",
-		Short: "Write a new bot in Go, with a test and a Dockerfile",
-		Long: `New makes a directory with a small bot, its test, a Dockerfile and a go.mod. The directory must not
-exist. Its name becomes that of the module and of the program. It needs Go.
+		Short: "Create a Go bot project with a test and a Dockerfile",
+		Long: `Create a directory with a small bot, a test, a Dockerfile and a go.mod. The directory must not
+exist yet. Its name becomes the name of the module and the binary. Go must be installed.
 
-If this program was built in a clone of botnode, the bot uses that clone, by a replace line in its
-go.mod. Otherwise it uses the published module of this version.`,
+If this binary was built from a clone of botnode, go.mod points to that clone with a replace
+directive. Otherwise go.mod requires the published botnode module at this binary's version.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return nil
 			}
-			return usagef("name one directory, as in `%s mybot`", cmd.CommandPath())
+			return usagef("expected one directory name, as in `%s mybot`", cmd.CommandPath())
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := filepath.Clean(args[0])
@@ -55,6 +55,6 @@ const nextSteps = `created %s. In that directory:
 type usageError string
 
 func (e usageError) Error() string { return string(e) }
-func (usageError) Unwrap() error   { return admin.ErrBadRequest }
+func (usageError) Unwrap() error   { return errs.ErrBadRequest }
 
 func usagef(format string, args ...any) error { return usageError(fmt.Sprintf(format, args...)) }

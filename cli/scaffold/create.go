@@ -11,7 +11,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // templates has a file for each of the bot's. The suffix hides them from Go's tools.
@@ -80,11 +80,11 @@ func require(ctx context.Context, dir string, from source) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, exec.ErrNotFound):
-		return errors.New("the program go isn't in PATH: install Go from https://go.dev/dl")
+		return errors.New("go not found in PATH: install Go from https://go.dev/dl")
 	case from.Clone == "":
-		err = fmt.Errorf("can't get %s %s: %w\n%s", module, from.Version, err, strings.TrimSpace(said.String()))
-		return admin.WithHint(err, "with a clone of botnode, add --clone DIRECTORY")
+		err = fmt.Errorf("can't download %s %s: %w\n%s", module, from.Version, err, strings.TrimSpace(said.String()))
+		return errs.WithHint(err, "to use a local clone of botnode, pass --clone DIRECTORY")
 	default:
-		return fmt.Errorf("can't get the bot's modules: %w\n%s", err, strings.TrimSpace(said.String()))
+		return fmt.Errorf("can't download the bot's dependencies: %w\n%s", err, strings.TrimSpace(said.String()))
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // run runs `botnode new`.
@@ -69,8 +69,8 @@ func TestMistakesWriteNothing(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "name one directory"},
-		{[]string{"a", "b"}, "name one directory"},
+		{nil, "expected one directory"},
+		{[]string{"a", "b"}, "expected one directory"},
 		{[]string{""}, "invalid name"},
 		{[]string{".."}, "invalid name"},
 		{[]string{"My Bot"}, `invalid name "My Bot"`},
@@ -81,10 +81,10 @@ func TestMistakesWriteNothing(t *testing.T) {
 		{[]string{"taken"}, `"taken" already exists`},
 		{[]string{"file"}, `"file" already exists`},
 		{[]string{filepath.Join("missing", "bot")}, `"missing" doesn't exist`},
-		{[]string{"bot", "--clone", "taken"}, "has no go.mod of"},
+		{[]string{"bot", "--clone", "taken"}, "has no go.mod for"},
 	} {
 		_, err := run(t, tt.args...)
-		if err == nil || !strings.Contains(err.Error(), tt.want) || admin.ExitCode(err) != admin.ExitUsage {
+		if err == nil || !strings.Contains(err.Error(), tt.want) || errs.ExitCode(err) != errs.ExitUsage {
 			t.Errorf("new %q: %v, want %q and the exit code of a mistake", tt.args, err, tt.want)
 		}
 	}
@@ -97,7 +97,7 @@ func TestMissingModuleLeavesNothing(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 	parent := t.TempDir()
 	err := create(t.Context(), filepath.Join(parent, "bot"), source{Version: "v0.0.1"})
-	if err == nil || !strings.Contains(admin.Hint(err), "--clone") || list(t, parent) != "" {
+	if err == nil || !strings.Contains(errs.Hint(err), "--clone") || list(t, parent) != "" {
 		t.Errorf("create: %v; the directory has %q", err, list(t, parent))
 	}
 }

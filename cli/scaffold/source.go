@@ -22,7 +22,7 @@ func findSource(named, version string) (source, error) {
 	s := source{Version: "v" + version}
 	if named != "" {
 		if !isClone(named) {
-			return s, usagef("--clone: %q has no go.mod of %s", named, module)
+			return s, usagef("--clone: %q has no go.mod for module %s", named, module)
 		}
 		var err error
 		s.Clone, err = filepath.Abs(named)

@@ -49,7 +49,8 @@ func run(args []string) int {
 		zap.Int("guilds", len(srv.GuildIDs())))
 	<-ctx.Done()
 	s := srv.Ledger().Summary()
-	log.Info("stopping", zap.Int("events", s.Events), zap.Int("identifies", s.Identifies), zap.Int("resumes", s.Resumes),
+	log.Info("stopping", zap.Int("events", s.Events), zap.Int("identifies", s.Identifies),
+		zap.Int("resumes", s.Resumes),
 		zap.Int("posted", s.Posted))
 	return 0
 }

@@ -68,7 +68,7 @@ func (a *Acceptor) Handle(from string, req []byte, reply func([]byte, error)) {
 	case askIndex:
 		a.readIndex(reply)
 	default:
-		reply(nil, fmt.Errorf("%w: unknown kind %d", errForward, req[0]))
+		reply(nil, fmt.Errorf("%w: unknown request type %d", errForward, req[0]))
 	}
 }
 
@@ -88,7 +88,7 @@ func newSender() *sender {
 }
 
 // accept proposes e if it is next, followed by the held entries that waited for it. Otherwise it holds e.
-func (s *sender) accept(p place, e heldEntry, propose func(heldEntry)) {
+func (s *sender) accept(p position, e heldEntry, propose func(heldEntry)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.former[p.session] {
@@ -123,7 +123,7 @@ func (s *sender) accept(p place, e heldEntry, propose func(heldEntry)) {
 }
 
 // begin starts a stream. It rejects the held entries of the previous stream, which will never be next.
-func (s *sender) begin(p place) {
+func (s *sender) begin(p position) {
 	for _, e := range s.held {
 		refuse(e)
 	}

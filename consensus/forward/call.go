@@ -59,7 +59,7 @@ func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 	}
 	answer, err := p.o.Caller.Call(ctx, leader.Addr, []byte{askIndex})
 	if err != nil {
-		return 0, fmt.Errorf("ask leader %s: %w", leader.ID, err)
+		return 0, fmt.Errorf("can't get the latest commit index from leader %s: %w", leader.ID, err)
 	}
 	index, _, err := decodeOutcome(answer)
 	return index, err

@@ -17,8 +17,8 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/cutnet"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/cutnet"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

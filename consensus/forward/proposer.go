@@ -77,10 +77,10 @@ type Proposer struct {
 
 // command waits in the queue.
 type command struct {
-	bytes []byte
-	done  func(res []byte, err error)
-	at    time.Time
-	haste haste
+	bytes   []byte
+	done    func(res []byte, err error)
+	at      time.Time
+	urgency urgency
 }
 
 // New makes a proposer; Start starts it.
@@ -144,7 +144,7 @@ func (p *Proposer) Submit(cmd []byte, done func(res []byte, err error)) {
 // SubmitShared is Submit for a command that other nodes send theirs with: see consensus.Raft.ProposeShared. An older
 // leader refuses it.
 func (p *Proposer) SubmitShared(cmd []byte, done func(res []byte, err error)) {
-	if err := p.submit(context.Background(), command{bytes: cmd, done: done, haste: shares}); err != nil {
+	if err := p.submit(context.Background(), command{bytes: cmd, done: done, urgency: shares}); err != nil {
 		done(nil, err)
 	}
 }
@@ -194,7 +194,7 @@ func (p *Proposer) enqueue(c command) (<-chan struct{}, error) {
 // fits returns nil for a command that may be proposed, else consensus.ErrTooLarge.
 func (p *Proposer) fits(cmd []byte) error {
 	if most := p.o.MaxCommandBytes; most > 0 && len(cmd) > most {
-		return fmt.Errorf("%w: a command of %d bytes, at most %d are allowed", consensus.ErrTooLarge, len(cmd), most)
+		return fmt.Errorf("%w: the write is %d bytes, limit is %d", consensus.ErrTooLarge, len(cmd), most)
 	}
 	return nil
 }
@@ -204,14 +204,14 @@ func (p *Proposer) takeBatch() []command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.overdue && len(p.riders) > 0 {
-		return p.board(nil, 0)
+		return p.addRiders(nil, 0)
 	}
 	n, size := 0, 0
 	for n < len(p.queue) && (n == 0 || size+len(p.queue[n].bytes) <= p.o.MaxBatchBytes) {
 		size += len(p.queue[n].bytes)
 		n++
 	}
-	return p.board(p.remove(n), size)
+	return p.addRiders(p.remove(n), size)
 }
 
 // remove takes the first n commands off the queue and wakes the callers that wait for space. The lock is held.

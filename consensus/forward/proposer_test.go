@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/cutnet"
 	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/cutnet"
 )
 
 func TestProposerKeepsOrder(t *testing.T) {
@@ -255,7 +255,7 @@ func TestAcceptorHoldsBackAndRefuses(t *testing.T) {
 	}
 	s := newSender()
 	accept := func(session, stream, seq uint64, name string) {
-		s.accept(place{session, stream, seq}, entry(name), func(e heldEntry) { proposed = append(proposed, string(e.entry)) })
+		s.accept(position{session, stream, seq}, entry(name), func(e heldEntry) { proposed = append(proposed, string(e.entry)) })
 	}
 	accept(1, 1, 2, "c")
 	accept(1, 1, 1, "b")
@@ -285,7 +285,7 @@ func TestAcceptorHoldsBackAndRefuses(t *testing.T) {
 }
 
 func FuzzDecodeForwarded(f *testing.F) {
-	f.Add(encodeEntry(place{1, 2, 3}, []byte("entry"))[1:])
+	f.Add(encodeEntry(position{1, 2, 3}, []byte("entry"))[1:])
 	f.Add(encodeOutcome(7, []byte("res"), nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p, entry, err := decodeEntry(b); err == nil {

@@ -10,18 +10,19 @@ import (
 // Riders are commands that aren't urgent: they wait up to Options.Linger to join another batch. An acknowledgement that
 // no caller waits for then needs no entry of its own, which halves the disk writes of a bot with few events.
 
-// haste is how long a command may wait for others.
-type haste uint8
+// urgency is how long a command may wait for others.
+type urgency uint8
 
 const (
-	atOnce haste = iota
-	shares       // at the leader, for the commands of other nodes
-	rides        // here, for the next batch
+	atOnce urgency = iota
+	shares         // at the leader, for the commands of other nodes
+	rides          // here, for the next batch
 )
 
 // isShared reports whether a batch may wait at the leader. Riders come last in it, and alone they have waited enough.
 func isShared(batch []command) bool {
-	return batch[0].haste == shares && !slices.ContainsFunc(batch, func(c command) bool { return c.haste == atOnce })
+	return batch[0].urgency == shares &&
+		!slices.ContainsFunc(batch, func(c command) bool { return c.urgency == atOnce })
 }
 
 // SubmitRider queues a command that may wait for others. It may overtake commands of Submit, or be overtaken. It never
@@ -63,8 +64,8 @@ func (p *Proposer) poke() {
 	}
 }
 
-// board adds riders to a batch of size bytes. An empty batch gets riders only once they are due. The lock is held.
-func (p *Proposer) board(batch []command, size int) []command {
+// addRiders adds riders to a batch of size bytes. An empty batch gets riders only once they are due. The lock is held.
+func (p *Proposer) addRiders(batch []command, size int) []command {
 	p.overdue = false
 	if len(p.riders) == 0 || (len(batch) == 0 && !p.due) {
 		return batch

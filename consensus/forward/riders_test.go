@@ -23,9 +23,9 @@ func TestWhichBatchesWaitAtTheLeader(t *testing.T) {
 		batch []command
 		want  bool
 	}{
-		"shared, with a rider":       {[]command{{haste: shares}, {haste: rides}}, true},
-		"shared, with an urgent one": {[]command{{haste: shares}, {haste: atOnce}}, false},
-		"riders that are due":        {[]command{{haste: rides}}, false},
+		"shared, with a rider":       {[]command{{urgency: shares}, {urgency: rides}}, true},
+		"shared, with an urgent one": {[]command{{urgency: shares}, {urgency: atOnce}}, false},
+		"riders that are due":        {[]command{{urgency: rides}}, false},
 	} {
 		if got := isShared(tt.batch); got != tt.want {
 			t.Errorf("%s: %t", name, got)

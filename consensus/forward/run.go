@@ -23,29 +23,29 @@ type batch struct {
 // flight tracks the batches in flight, which all go to one leader in one term. After an error or a leader change,
 // nothing is sent until all of them have returned, and then a new stream begins.
 type flight struct {
-	leader consensus.Leader
-	place  place
-	count  int
-	bytes  int
-	broken bool
-	ctx    context.Context
-	cancel context.CancelFunc
-	back   chan *batch
-	wg     sync.WaitGroup
+	leader   consensus.Leader
+	position position
+	count    int
+	bytes    int
+	broken   bool
+	ctx      context.Context
+	cancel   context.CancelFunc
+	back     chan *batch
+	wg       sync.WaitGroup
 }
 
 // run sends all batches and receives all outcomes. Only run uses the flight.
 func (p *Proposer) run() {
 	defer close(p.stopped)
 	states := p.o.Raft.Leadership()
-	f := &flight{place: place{session: p.session}, back: make(chan *batch, p.o.MaxInFlight), cancel: func() {}}
+	f := &flight{position: position{session: p.session}, back: make(chan *batch, p.o.MaxInFlight), cancel: func() {}}
 	hold := time.NewTimer(time.Hour)
 	defer hold.Stop()
 	for {
 		select {
 		case <-p.wake:
 		case b := <-f.back:
-			p.landed(f, b)
+			p.completeBatch(f, b)
 		case _, ok := <-states:
 			if !ok {
 				states = nil // the node is closed; the queue fails by HoldTimeout or Close
@@ -97,8 +97,8 @@ func (f *flight) begin(leader consensus.Leader) {
 	f.cancel()
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.leader, f.broken = leader, false
-	f.place.stream++
-	f.place.seq = 0
+	f.position.stream++
+	f.position.seq = 0
 }
 
 // slowestLine is the rate, in bytes a second, at which a batch is given time for itself and for those before it. If a
@@ -127,8 +127,8 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	f.count++
 	f.bytes += b.size
 	limit := p.o.CallTimeout + time.Duration(f.bytes)*time.Second/slowestLine
-	at, ctx := f.place, f.ctx
-	f.place.seq++
+	at, ctx := f.position, f.ctx
+	f.position.seq++
 	shared := isShared(cmds)
 	if f.leader.ID == p.o.Raft.ID() {
 		future := propose(p.o.Raft, entry, shared)
@@ -170,8 +170,8 @@ func (b *batch) callRemote(ctx context.Context, c consensus.Caller, addr string,
 	_, b.res, b.err = decodeOutcome(answer)
 }
 
-// landed gives the outcome of a batch to its commands.
-func (p *Proposer) landed(f *flight, b *batch) {
+// completeBatch gives the outcome of a batch to its commands.
+func (p *Proposer) completeBatch(f *flight, b *batch) {
 	f.count--
 	f.bytes -= b.size
 	var parts [][]byte
@@ -184,7 +184,8 @@ func (p *Proposer) landed(f *flight, b *batch) {
 		if large := f.bytes > p.o.MaxInFlight*p.o.MaxBatchBytes; !large || !errors.Is(b.err, context.DeadlineExceeded) {
 			f.leave()
 		}
-		p.o.Logger.Debug("batch failed", zap.String("leader", f.leader.ID), zap.Int("commands", len(b.cmds)), zap.Error(b.err))
+		p.o.Logger.Debug("a batch of Raft writes failed", zap.String("leader", f.leader.ID),
+			zap.Int("commands", len(b.cmds)), zap.Error(b.err))
 	}
 	p.deliver.add(func() {
 		for i, c := range b.cmds {
@@ -201,10 +202,10 @@ func (p *Proposer) landed(f *flight, b *batch) {
 func (p *Proposer) split(b *batch) ([][]byte, error) {
 	parts, err := p.o.SplitResults(b.res, len(b.cmds))
 	if err == nil && len(parts) != len(b.cmds) {
-		err = fmt.Errorf("%d results for %d commands", len(parts), len(b.cmds))
+		err = fmt.Errorf("got %d results for %d writes", len(parts), len(b.cmds))
 	}
 	if err != nil {
-		return nil, consensus.Unknown(fmt.Errorf("split results: %w", err))
+		return nil, consensus.Unknown(fmt.Errorf("can't decode the results of a batch of Raft writes: %w", err))
 	}
 	return parts, nil
 }
@@ -214,7 +215,7 @@ func (p *Proposer) finish(f *flight) {
 	f.leave()
 	f.wg.Wait()
 	for f.count > 0 {
-		p.landed(f, <-f.back)
+		p.completeBatch(f, <-f.back)
 	}
 }
 

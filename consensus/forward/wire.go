@@ -32,20 +32,20 @@ const (
 	gotTooLarge = 3
 )
 
-// place is an entry's position among its sender's entries. The entries of a stream are appended in the order of seq,
+// position is an entry's position among its sender's entries. The entries of a stream are appended in the order of seq,
 // which starts at 0 and has no gaps. A sender starts a new stream when the outcome of the last one is unknown, and a
 // new session at each start.
-type place struct {
+type position struct {
 	session     uint64
 	stream, seq uint64
 }
 
-var errForward = errors.New("malformed forwarded request")
+var errForward = errors.New("malformed request forwarded to the leader")
 
 // Overhead is the most bytes that a request adds to the entry that it carries.
 const Overhead = 1 + 8 + 2*binary.MaxVarintLen64
 
-func encodeEntry(p place, entry []byte) []byte {
+func encodeEntry(p position, entry []byte) []byte {
 	b := make([]byte, 0, len(entry)+Overhead)
 	b = append(b, askEntry)
 	b = binary.BigEndian.AppendUint64(b, p.session)
@@ -55,14 +55,14 @@ func encodeEntry(p place, entry []byte) []byte {
 }
 
 // decodeEntry reads what follows the first byte. The entry shares b's memory.
-func decodeEntry(b []byte) (place, []byte, error) {
+func decodeEntry(b []byte) (position, []byte, error) {
 	if len(b) < 8 {
-		return place{}, nil, errForward
+		return position{}, nil, errForward
 	}
 	d := varint.Reader{Rest: b[8:]}
-	p := place{session: binary.BigEndian.Uint64(b), stream: d.Uint(64), seq: d.Uint(64)}
+	p := position{session: binary.BigEndian.Uint64(b), stream: d.Uint(64), seq: d.Uint(64)}
 	if d.Bad {
-		return place{}, nil, errForward
+		return position{}, nil, errForward
 	}
 	return p, d.Rest, nil
 }
@@ -90,16 +90,17 @@ func decodeOutcome(b []byte) (index uint64, res []byte, err error) {
 	switch b[0] {
 	case gotOK:
 		d := varint.Reader{Rest: b[1:]}
-		if index = d.Uint(64); d.Bad {
+		index = d.Uint(64)
+		if d.Bad {
 			return 0, nil, consensus.Unknown(errForward)
 		}
 		return index, d.Rest, nil
 	case gotNotLeader:
-		return 0, nil, fmt.Errorf("%w, says the node that was asked", consensus.ErrNotLeader)
+		return 0, nil, fmt.Errorf("the node that the request was forwarded to is %w", consensus.ErrNotLeader)
 	case gotTooLarge:
-		return 0, nil, fmt.Errorf("%w, says the leader: %s", consensus.ErrTooLarge, b[1:])
+		return 0, nil, fmt.Errorf("%w (reported by the leader): %s", consensus.ErrTooLarge, b[1:])
 	case gotUnknown:
-		return 0, nil, fmt.Errorf("%w, says the leader: %s", consensus.ErrUnknownOutcome, b[1:])
+		return 0, nil, fmt.Errorf("%w (reported by the leader): %s", consensus.ErrUnknownOutcome, b[1:])
 	default:
 		return 0, nil, consensus.Unknown(errForward)
 	}

@@ -29,7 +29,7 @@ type boltLog struct {
 func openBolt(path string, pieceBytes int) (engine, error) {
 	full, err := checkPages(path, int64(pieceBytes))
 	if err = ignoreAbsent(err); err != nil {
-		return nil, fmt.Errorf("open log %s: %w", path, err)
+		return nil, fmt.Errorf("can't open the Raft log %s: %w", path, err)
 	}
 	l := &boltLog{full: full}
 	err = l.try(func() (err error) {
@@ -38,9 +38,9 @@ func openBolt(path string, pieceBytes int) (engine, error) {
 	})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, fmt.Errorf("open log %s: another process has it open: %w", path, err)
+		return nil, fmt.Errorf("can't open the Raft log %s: another process has it open: %w", path, err)
 	case err != nil:
-		return nil, Damaged(PartLog, fmt.Errorf("open log %s: %w", path, err))
+		return nil, Damaged(PartLog, fmt.Errorf("can't open the Raft log %s: %w", path, err))
 	}
 	return l, nil
 }

@@ -10,7 +10,7 @@ import (
 	"os"
 )
 
-var errBoltPage = errors.New("a page of the database is damaged")
+var errBoltPage = errors.New("damaged database page")
 
 // The format of bbolt (internal/common in its source), in native byte order. A page header has: id (8 bytes), type,
 // element count (2 each), overflow page count (4). The elements follow. In a branch: key offset from the element's
@@ -68,7 +68,8 @@ func (p *boltPages) meta() (root uint64, err error) {
 		size, txid := int64(native.Uint32(b[8:])), native.Uint64(b[48:])
 		sum := fnv.New64a()
 		_, _ = sum.Write(b[:metaSize-8])
-		if native.Uint32(b) != metaMagic || native.Uint64(b[metaSize-8:]) != sum.Sum64() || at > 0 && at != size || found && txid < newest {
+		if native.Uint32(b) != metaMagic || native.Uint64(b[metaSize-8:]) != sum.Sum64() ||
+			at > 0 && at != size || found && txid < newest {
 			continue
 		}
 		found, newest = true, txid
@@ -79,7 +80,8 @@ func (p *boltPages) meta() (root uint64, err error) {
 		return 0, err
 	}
 	if !found || p.top > uint64(stat.Size()/p.size) {
-		return 0, fmt.Errorf("%w: it was cut off, or both of its first pages are damaged", errBoltPage)
+		return 0, fmt.Errorf("%w: the file is truncated, or both of bbolt's header (meta) pages are damaged",
+			errBoltPage)
 	}
 	p.seen = make([]bool, p.top)
 	return root, nil
@@ -138,7 +140,8 @@ func (p *boltPages) elements(b, least []byte) error {
 		e := b[at:]
 		flags, pos, keyLen, valueLen := uint32(0), native.Uint32(e), native.Uint32(e[4:]), uint32(0)
 		if kind == leafPage {
-			flags, pos, keyLen, valueLen = native.Uint32(e), native.Uint32(e[4:]), native.Uint32(e[8:]), native.Uint32(e[12:])
+			flags, pos = native.Uint32(e), native.Uint32(e[4:])
+			keyLen, valueLen = native.Uint32(e[8:]), native.Uint32(e[12:])
 		}
 		if uint64(pos)+uint64(keyLen)+uint64(valueLen) > uint64(len(e)) || flags > bucketFlag {
 			return errBoltPage
@@ -173,7 +176,8 @@ func (p *boltPages) child(value []byte) error {
 	if root := native.Uint64(value); root != 0 {
 		return p.bucket(root)
 	}
-	if p.last = nil; len(value) < bucketSize+pageHeader {
+	p.last = nil
+	if len(value) < bucketSize+pageHeader {
 		return errBoltPage
 	}
 	return p.elements(value[bucketSize:], nil)

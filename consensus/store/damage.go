@@ -10,7 +10,9 @@ import (
 var ErrDamaged = errors.New("the data directory is damaged")
 
 // ErrBelowDamagedSnapshot says that both the newest snapshot and the log above an older one are damaged.
-var ErrBelowDamagedSnapshot = errors.New("the newest snapshot can't be read, and neither can an entry between an older one and it")
+var ErrBelowDamagedSnapshot = errors.New(
+	"the newest snapshot is unreadable, " +
+		"and an older one can't be used because a Raft log entry after it is unreadable too")
 
 // The parts of a directory that can be damaged.
 const (
@@ -34,7 +36,7 @@ func (e *DamageError) Unwrap() []error { return []error{ErrDamaged, e.Err} }
 // Damaged wraps a non-nil err in a DamageError. A failure of the system, such as a full disk, is no evidence of damage
 // and is returned unchanged.
 func Damaged(part string, err error) error {
-	if err == nil || hindered(err) {
+	if err == nil || isSystemError(err) {
 		return err
 	}
 	return &DamageError{part, err}

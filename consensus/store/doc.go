@@ -1,4 +1,5 @@
-// Package store keeps on disk what a node of a Raft group must not forget: its log, its vote, and snapshots of its state.
+// Package store (not public API) keeps on disk what a node of a Raft group must not forget: its log, its vote, and
+// snapshots of its state.
 //
 // [Open] opens a directory, or fails with [ErrDamaged]: a node that has lost acknowledged entries or its vote could
 // undo a commit, or vote twice. The log is in one of two stores, [WAL] or [Bolt]; Open migrates it if the options name

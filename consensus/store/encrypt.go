@@ -15,7 +15,7 @@ import (
 )
 
 // errOtherKey is damage, too: whoever opens a store has checked that the key is the directory's.
-var errOtherKey = errors.New("it is encrypted under another key than this directory's")
+var errOtherKey = errors.New("the data was not encrypted with this data directory's key")
 
 const (
 	// encryptedType is set in the stored type of an entry whose data is encrypted.

@@ -71,7 +71,7 @@ func openExtent(dir string, known bool) (*extentRecord, error) {
 func (r *extentRecord) read() error {
 	b := make([]byte, 2*slotSize)
 	if n, err := r.file.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) || n < len(b) {
-		return fmt.Errorf("%d bytes: %w", n, errors.Join(err, durable.ErrDamaged))
+		return fmt.Errorf("could read only %d bytes: %w", n, errors.Join(err, durable.ErrDamaged))
 	}
 	empty, good := true, false
 	for slot := range 2 {
@@ -136,9 +136,13 @@ func (r *extentRecord) deleting(first, lo, hi, snapshot uint64) error {
 func (r *extentRecord) check(last, snapshot uint64) error {
 	switch e := r.now; {
 	case snapshot < e.Base:
-		return Damaged(PartSnapshot, fmt.Errorf("the newest snapshot that can be read is of index %d, and the log was cut off below %d", snapshot, e.Base))
+		return Damaged(PartSnapshot, fmt.Errorf(
+			"data is missing: the newest readable snapshot ends at index %d, "+
+				"but the Raft log entries up to index %d were already deleted", snapshot, e.Base))
 	case max(last, snapshot) < e.Last:
-		return Damaged(PartLog, fmt.Errorf("it ends at index %d, and had been written up to %d", max(last, snapshot), e.Last))
+		return Damaged(PartLog,
+			fmt.Errorf("entries are missing at the end of the Raft log: "+
+				"it ends at index %d, but entries up to %d had been written", max(last, snapshot), e.Last))
 	}
 	return nil
 }

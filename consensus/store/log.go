@@ -68,10 +68,11 @@ func openLog(o Options, enc *encryption, snapshot func() uint64, used bool) (*ch
 // open opens the existing log or creates one, and migrates it if the options select the other store.
 func (l *checkedLog) open(o Options) (err error) {
 	known := false
-	if l.kind, known = kindOf(o.Dir); !known {
+	l.kind, known = kindOf(o.Dir)
+	if !known {
 		l.kind = cmp.Or(o.Log, WAL)
 		if err := makeLog(l.kind, o); err != nil {
-			return fmt.Errorf("make the log: %w", err)
+			return fmt.Errorf("can't create the Raft log: %w", err)
 		}
 	}
 	if l.engine, err = openEngine(l.kind, filepath.Join(o.Dir, fileOf(l.kind)), o); err != nil {
@@ -81,7 +82,7 @@ func (l *checkedLog) open(o Options) (err error) {
 		return err
 	}
 	if err := l.moveTo(o.Log); err != nil {
-		return fmt.Errorf("move the log from %s to %s: %w", l.kind, o.Log, err)
+		return fmt.Errorf("can't migrate the Raft log from %s to %s: %w", l.kind, o.Log, err)
 	}
 	l.kind = o.Log
 	return nil
@@ -108,7 +109,7 @@ func openEngine(k Kind, path string, o Options) (engine, error) {
 	case Bolt:
 		return openBolt(path, o.SegmentBytes)
 	}
-	return nil, fmt.Errorf("%q is no store for a log: there are %v", k, Kinds)
+	return nil, fmt.Errorf("unknown log store %q: must be one of %v", k, Kinds)
 }
 
 // verify checks the log against the extent, and reads all entries above the snapshot.
@@ -128,7 +129,8 @@ func (l *checkedLog) verify() error {
 	var e raft.Log
 	for i := max(first, snapshot+1); i <= last; i++ {
 		if err := l.GetLog(i, &e); err != nil {
-			return Damaged(PartLog, fmt.Errorf("entry %d of %d to %d: %w", i, first, last, err))
+			return Damaged(PartLog, fmt.Errorf("can't read Raft log entry %d (the log has entries %d to %d): %w",
+				i, first, last, err))
 		}
 	}
 	return nil
@@ -176,7 +178,7 @@ func (l *checkedLog) read(index uint64, out *raft.Log) (err error) {
 		return err
 	}
 	if out.Index != index {
-		return fmt.Errorf("entry %d is in its place", out.Index)
+		return fmt.Errorf("the stored Raft log entry has index %d, not the one requested", out.Index)
 	}
 	return nil
 }
@@ -191,7 +193,7 @@ func (l *checkedLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
 	}
-	if err := l.dropOutrun(logs[0].Index); err != nil {
+	if err := l.dropSuperseded(logs[0].Index); err != nil {
 		return err
 	}
 	if err := l.engine.StoreLogs(l.encode(logs)); err != nil {
@@ -209,10 +211,10 @@ func (l *checkedLog) encode(logs []*raft.Log) []*raft.Log {
 	return out
 }
 
-// dropOutrun deletes a log that ends below the snapshot preceding the entry next. Raft deletes such a log when it
+// dropSuperseded deletes a log that ends below the snapshot preceding the entry next. Raft deletes such a log when it
 // installs the snapshot, but not after a crash between the two steps, and the WAL rejects an entry that doesn't follow
 // its last one.
-func (l *checkedLog) dropOutrun(next uint64) error {
+func (l *checkedLog) dropSuperseded(next uint64) error {
 	last, err := l.LastIndex()
 	if err != nil || last == 0 || next <= last+1 || l.snapshot() < next-1 {
 		return err

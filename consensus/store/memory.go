@@ -142,7 +142,7 @@ func (s *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	defer s.m.mu.Unlock()
 	snap := s.m.snapshot
 	if snap == nil || snap.meta.ID != id {
-		return nil, nil, fmt.Errorf("there is no snapshot %s", id)
+		return nil, nil, fmt.Errorf("snapshot %s not found", id)
 	}
 	meta := snap.meta
 	return &meta, io.NopCloser(bytes.NewReader(snap.data)), nil

@@ -32,14 +32,14 @@ func (l *checkedLog) moveTo(k Kind) error {
 	if err := c.extend(l.commit()); err != nil {
 		return errors.Join(err, to.Close())
 	}
-	if err := l.exchange(c, k); err != nil {
+	if err := l.switchTo(c, k); err != nil {
 		return err
 	}
 	return finishMove(l.o.Dir)
 }
 
-// exchange completes and closes a copy, and puts it in force. If that fails halfway, the log stays closed.
-func (l *checkedLog) exchange(c *logCopy, k Kind) error {
+// switchTo completes and closes a copy, and puts it in force. If that fails halfway, the log stays closed.
+func (l *checkedLog) switchTo(c *logCopy, k Kind) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := errors.Join(c.extend(math.MaxUint64), c.to.Close()); err != nil {
@@ -133,7 +133,8 @@ func (c *logCopy) extend(upTo uint64) error {
 	if c.next > 0 && first != c.first {
 		return errOvertaken
 	}
-	if last = min(last, upTo); last == 0 || last < first {
+	last = min(last, upTo)
+	if last == 0 || last < first {
 		return nil
 	}
 	if c.next == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // errOvertaken says that the leader's snapshot arrived during a purge.
-var errOvertaken = errors.New("another snapshot has arrived meanwhile: try again")
+var errOvertaken = errors.New("erasing old data from disk was interrupted by a new snapshot: try again")
 
 // purgeFiles is how many new files of the log may exist during a purge: the copy's first, the one that replaces it when
 // it gets an entry, and the next one of the log in use.
@@ -26,7 +26,8 @@ func (s *Store) CheckRoom(bytes int64) error {
 	}
 	need := uint64(bytes + purgeFiles*int64(s.log.o.SegmentBytes)) //nolint:gosec // sizes aren't negative
 	if space, known := disk.SpaceOf(s.log.o.Dir); known && space.Free < need {
-		return fmt.Errorf("a purge needs %d MiB, and %d MiB are free: make room on the disk of %s",
+		return fmt.Errorf("rewriting the Raft log to erase old data needs %d MiB, but only %d MiB are free: "+
+			"free up disk space for %s",
 			need>>20, space.Free>>20, s.log.o.Dir)
 	}
 	return nil
@@ -39,10 +40,10 @@ func (s *Store) Purge() error {
 		return nil
 	}
 	if err := s.Snapshots.removeOlder(); err != nil {
-		return fmt.Errorf("remove older snapshots: %w", err)
+		return fmt.Errorf("can't remove older snapshots: %w", err)
 	}
 	if err := s.log.rewrite(); err != nil {
-		return fmt.Errorf("rewrite the log: %w", err)
+		return fmt.Errorf("can't rewrite the Raft log: %w", err)
 	}
 	return nil
 }

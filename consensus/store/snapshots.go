@@ -20,7 +20,8 @@ import (
 const (
 	// snapshotDir is where the library keeps snapshots, each in a folder.
 	snapshotDir = "snapshots"
-	// stateFile is the state in a snapshot's folder, and unfinishedSuffix ends the name of a folder that isn't in force.
+	// stateFile is the state in a snapshot's folder, and unfinishedSuffix ends the name of a folder that isn't in
+	// force.
 	stateFile        = "state.bin"
 	unfinishedSuffix = ".tmp"
 	// snapshotsRetained is how many snapshots stay on disk: the newest may turn out to be unreadable.
@@ -50,7 +51,7 @@ func openSnapshots(o Options, enc *encryption) (*Snapshots, error) {
 	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsRetained, o.Libraries)
 	if err != nil {
-		return nil, fmt.Errorf("open snapshot store: %w", err)
+		return nil, fmt.Errorf("can't open the snapshot store: %w", err)
 	}
 	s := &Snapshots{SnapshotStore: files, dir: o.Dir, log: o.Logger, encryption: enc}
 	if err := s.noteExisting(); err != nil {
@@ -95,7 +96,7 @@ func removeUnfinished(snapshots string) error {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
 	if err != nil {
-		return fmt.Errorf("remove snapshots that were cut off: %w", err)
+		return fmt.Errorf("can't remove incomplete snapshots: %w", err)
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ type Options struct {
 	Dir string
 	// Log selects the log store. An empty Kind keeps the current store; a new directory then gets a WAL.
 	Log Kind
-	// SegmentBytes is the size of a WAL file (default 64 MiB). Files are preallocated, so that an append changes no file
-	// metadata.
+	// SegmentBytes is the size of a WAL file (default 64 MiB). Files are preallocated, so that an append changes no
+	// file metadata.
 	SegmentBytes int
 	// Key decrypts what is encrypted; nil for a directory that is all in clear. With Encrypt, or from the call of
 	// Store.Encrypt on, entries and snapshots are encrypted under it.
@@ -40,7 +40,7 @@ type Store struct {
 
 // Open opens a directory and verifies that it holds what was written to it. Only one process at a time may use it.
 func Open(o Options) (_ *Store, err error) {
-	defer func() { err = withCure(o.Dir, err) }()
+	defer func() { err = withHint(o.Dir, err) }()
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = 64 << 20
 	}
@@ -51,13 +51,13 @@ func Open(o Options) (_ *Store, err error) {
 		o.Libraries = hclog.NewNullLogger()
 	}
 	if err := makePrivate(filepath.Join(o.Dir, snapshotDir)); err != nil {
-		return nil, fmt.Errorf("make snapshot directory: %w", err)
+		return nil, fmt.Errorf("can't create the snapshot directory: %w", err)
 	}
-	if err := usable(o.Dir); err != nil {
+	if err := checkReadable(o.Dir); err != nil {
 		return nil, err
 	}
 	if err := finishMove(o.Dir); err != nil {
-		return nil, fmt.Errorf("finish the move of the log: %w", err)
+		return nil, fmt.Errorf("can't finish migrating the Raft log: %w", err)
 	}
 	used, err := isUsed(o.Dir)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // sumLen is the length of a checksum.
 const sumLen = 8
 
-var errEntrySum = errors.New("the checksum of an entry is wrong")
+var errEntrySum = errors.New("log entry checksum mismatch")
 
 // entrySum covers all of an entry but the time at which it was proposed.
 func entrySum(l *raft.Log, extensions []byte) uint64 {
@@ -39,7 +39,8 @@ func unsum(l *raft.Log) error {
 	if n < 0 || order.Uint64(l.Extensions[n:]) != entrySum(l, l.Extensions[:n]) {
 		return errEntrySum
 	}
-	if l.Extensions = l.Extensions[:n]; n == 0 {
+	l.Extensions = l.Extensions[:n]
+	if n == 0 {
 		l.Extensions = nil
 	}
 	return nil

@@ -39,7 +39,8 @@ func UsageOf(dir string) (u Usage, err error) {
 func eachFile(dir string, f func(path string, info fs.FileInfo) error, parts ...string) error {
 	var errs []error
 	for _, part := range parts {
-		errs = append(errs, filepath.WalkDir(filepath.Join(dir, part), func(path string, d fs.DirEntry, err error) error {
+		root := filepath.Join(dir, part)
+		errs = append(errs, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return ignoreAbsent(err)
 			}

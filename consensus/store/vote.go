@@ -110,7 +110,7 @@ func (s *vote) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(v) != 8 {
-		return 0, fmt.Errorf("%s has %d bytes, want a number", key, len(v))
+		return 0, fmt.Errorf("invalid value for %s: got %d bytes, expected an 8-byte number", key, len(v))
 	}
 	return binary.BigEndian.Uint64(v), nil
 }

@@ -34,17 +34,17 @@ func openWAL(dir string, size int, hl hclog.Logger) (engine, error) {
 
 func openWALOn(disk types.VFS, dir string, size int, hl hclog.Logger) (*walLog, error) {
 	if err := makePrivate(dir); err != nil {
-		return nil, fmt.Errorf("make log directory: %w", err)
+		return nil, fmt.Errorf("can't create the Raft log's directory: %w", err)
 	}
 	l := &walLog{list: &walList{dir: dir}, size: size}
 	files := &walFiles{segment.NewFiler(dir, disk), l.list}
-	err := files.mend(size)
+	err := files.repair(size)
 	if err == nil {
 		l.WAL, err = wal.Open(dir, wal.WithMetaStore(l.list), wal.WithSegmentFiler(files),
 			wal.WithSegmentSize(size), wal.WithLogger(hl.Named("wal")))
 	}
 	if err != nil {
-		return nil, Damaged(PartLog, fmt.Errorf("open log %s: %w", dir, err))
+		return nil, Damaged(PartLog, fmt.Errorf("can't open the Raft log %s: %w", dir, err))
 	}
 	return l, nil
 }
@@ -54,7 +54,7 @@ func openWALOn(disk types.VFS, dir string, size int, hl hclog.Logger) (*walLog, 
 func (l *walLog) StoreLogs(logs []*raft.Log) error {
 	err := l.WAL.StoreLogs(logs)
 	if failed := l.list.failed.Load(); errors.Is(err, types.ErrSealed) && failed != nil {
-		return fmt.Errorf("make the next file of the log: %w", *failed)
+		return fmt.Errorf("can't create the next Raft log file: %w", *failed)
 	}
 	return err
 }
@@ -98,9 +98,9 @@ func (f *walFiles) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	return w, f.list.note(err)
 }
 
-// mend repairs the newest file after a crash during a write, so that the library can continue from it. It erases a torn
+// repair fixes the newest file after a crash during a write, so that the library can continue from it. It erases a torn
 // append, and lists the file as full if it is.
-func (f *walFiles) mend(size int) error {
+func (f *walFiles) repair(size int) error {
 	dir := f.list.dir
 	state, err := f.list.Load(dir)
 	if err != nil || len(state.Segments) == 0 {

@@ -16,7 +16,8 @@ import (
 // walListFile lists the log's files.
 const walListFile = "files.json"
 
-// walList is the list of the WAL's files, in a file with a checksum. It changes when a file is full, and with deletions.
+// walList is the list of the WAL's files, in a file with a checksum. It changes when a file is full, and with
+// deletions.
 type walList struct {
 	dir string
 	// failed is the error of the last attempt to list or create a log file, or nil.
@@ -33,7 +34,8 @@ func (m *walList) Load(dir string) (s types.PersistentState, err error) {
 	if errors.Is(err, os.ErrNotExist) {
 		files, bad := filepath.Glob(filepath.Join(dir, "*.wal"))
 		if bad == nil && len(files) > 0 {
-			bad = Damaged(PartLog, fmt.Errorf("there are files of a log and no %s", walListFile))
+			bad = Damaged(PartLog, fmt.Errorf("the Raft log has segment files, but their list, %s, is missing",
+				walListFile))
 		}
 		return s, bad
 	}
@@ -63,7 +65,7 @@ func (m *walList) note(err error) error {
 }
 
 // errNotStable: the term and the vote are elsewhere.
-var errNotStable = errors.New("the list of the log's files keeps no other values")
+var errNotStable = errors.New("internal error: the WAL's metadata store doesn't support key-value operations")
 
 // GetStable implements types.MetaStore.
 func (m *walList) GetStable([]byte) ([]byte, error) { return nil, errNotStable }

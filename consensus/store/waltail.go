@@ -68,7 +68,7 @@ func (t *tail) walk(entries uint64) error {
 		case segment.FrameIndex:
 			t.index = uint64(at + walFrameHeader)
 		default:
-			return fmt.Errorf("%w: a frame of type %d at %d", types.ErrCorrupt, h[0], at)
+			return fmt.Errorf("%w: unexpected frame type %d at offset %d", types.ErrCorrupt, h[0], at)
 		}
 		t.end += (size + 7) &^ 7
 	}
@@ -86,7 +86,10 @@ func (t *tail) clear() error {
 		return err
 	}
 	if at, err := t.followed(int(stat.Size() - t.end)); err != nil || at > 0 {
-		return errors.Join(err, fmt.Errorf("%w: the log stops at byte %d, and an append that came later is whole at byte %d", types.ErrCorrupt, t.end, at))
+		return errors.Join(err, fmt.Errorf(
+			"%w: the Raft log file is damaged in the middle: "+
+				"the data at offset %d is unreadable, but later data at offset %d is intact",
+			types.ErrCorrupt, t.end, at))
 	}
 	return errors.Join(t.file.Truncate(t.end), t.file.Truncate(stat.Size()), t.file.Sync())
 }

@@ -1,12 +1,12 @@
-# Three nodes of a real bot on one machine: its token is in the file `token` beside this one, which the containers' user
-# has to read.
+# Three nodes of a real bot on one machine. Put the bot's token in a file named `token` in this directory, readable by
+# the containers' user.
 #
 #     chown 65532 token
 #     docker compose up --detach
 #     docker compose exec joe /botnode status
 #
-# The nodes speak to each other in the clear, on a network of their own: that is what --insecure allows, and what has them
-# make the cluster by themselves. On several machines they have TLS: docs/install.md.
+# The nodes communicate without TLS (--insecure) on a private network, so they can form the cluster without a join
+# token. Across several machines, use TLS: see docs/install.md.
 name: botnode
 
 x-node: &node
@@ -25,7 +25,7 @@ x-environment: &environment
   BOTNODE_CLUSTER_ADDR: 0.0.0.0:7101
   BOTNODE_JOIN: joe:7101,mike:7101,robert:7101
   BOTNODE_BOOTSTRAP_EXPECT: "3"
-  # The engine restarts a node after `botnode leave`, too. It then stays out of the cluster.
+  # Docker restarts a node even after `botnode leave`. This setting keeps that node from rejoining.
   BOTNODE_REJOIN: "false"
   BOTNODE_INSECURE: "true"
   BOTNODE_METRICS_ADDR: 0.0.0.0:9101

@@ -1,10 +1,11 @@
-# A bot in discord.js with its node. Take this file into the bot's repository; `make image` builds the image botnode.
-# For discord.py, begin with python:3-slim, install with pip, and name python in the last line.
+# A discord.js bot and botnode in one image. Copy this file into the bot's repository. It needs the botnode image, which
+# `make image` builds in botnode's repository.
+# For discord.py, start from python:3-slim, install with pip, and run python in the last line.
 FROM node:22-slim
 COPY --from=botnode /botnode /usr/local/bin/botnode
-# Node.js brings its own authorities, so its image has none for botnode.
+# botnode needs the system's CA certificates, which the Node.js image lacks.
 COPY --from=botnode /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-# A new volume takes over its owner.
+# A new volume inherits the owner of /data.
 COPY --from=botnode --chown=65532:65532 /data /data
 
 WORKDIR /app
@@ -18,5 +19,5 @@ VOLUME /data
 # A hand-over takes longer than the ten seconds that Docker waits: give `docker run` --stop-timeout 135.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["botnode"]
-# For nodes that are elsewhere: run in place of start, with BOTNODE_PROXY and BOTNODE_CLIENT_KEY.
+# To connect to nodes that run elsewhere, replace "start" with "run", and set BOTNODE_PROXY and BOTNODE_CLIENT_KEY.
 CMD ["start", "--", "node", "bot.js"]

@@ -1,5 +1,5 @@
-# Three nodes with TLS between them. Once, when the pods of `kubectl apply -f botnode.yaml` run, with the bot's token in the
-# file `token`:
+# Three nodes with TLS between them. Run `kubectl apply -f botnode.yaml`, and put the bot's token in a file named
+# `token`. When the pods are running, run these commands once:
 #
 #     kubectl exec botnode-0 -- /botnode init
 #     kubectl exec -i botnode-0 -- /botnode bot-token set < token
@@ -16,7 +16,7 @@ metadata:
   labels: {app.kubernetes.io/name: botnode}
 spec:
   clusterIP: None
-  # Nodes find each other by these names before they are ready, and to become so.
+  # Nodes must resolve each other's names before they can become ready.
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: botnode}
   ports:
@@ -41,7 +41,7 @@ metadata:
 spec:
   serviceName: botnode
   replicas: 3
-  # In order, the first pod would wait for a majority that is never started.
+  # With OrderedReady, the first pod would wait forever for a quorum, and the others would never start.
   podManagementPolicy: Parallel
   selector: {matchLabels: {app.kubernetes.io/name: botnode}}
   template:
@@ -49,13 +49,13 @@ spec:
       labels: {app.kubernetes.io/name: botnode}
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9101"}
     spec:
-      # A node hands over within five seconds, and gives up after 25 where there is no majority to hand over to.
+      # A stopping node hands over its shards within 5 s. Without a quorum, it gives up after 25 s.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
-      # Else each service adds variables: one called `app` has APP_PORT, which may be a setting of your bot.
+      # Service links add variables (APP_PORT for a service named `app`) that may clash with your bot's settings.
       enableServiceLinks: false
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
-      # Two nodes on one machine die together. On a cluster of one machine they may.
+      # Prefer separate machines, so that one failure stops only one node. A single machine still works.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -68,7 +68,7 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: BOTNODE_ID, value: $(POD_NAME)}
             - {name: BOTNODE_CLUSTER_ADDR, value: "0.0.0.0:7101"}
-            # A name: the pod's address changes with each restart.
+            # Advertise a DNS name, because the pod's IP address changes with each restart.
             - {name: BOTNODE_ADVERTISE_ADDR, value: "$(POD_NAME).botnode:7101"}
             - {name: BOTNODE_JOIN, value: "botnode-0.botnode:7101,botnode-1.botnode:7101,botnode-2.botnode:7101"}
             - {name: BOTNODE_JOIN_TOKEN_FILE, value: /run/botnode/join-token}
@@ -78,17 +78,17 @@ spec:
             - {name: cluster, containerPort: 7101}
             - {name: gossip, containerPort: 7101, protocol: UDP}
             - {name: metrics, containerPort: 9101}
-          # The metrics port answers these, too, without a token. /livez stays good without a majority.
+          # The metrics port also serves the probes, without a token. /livez succeeds even without a quorum.
           livenessProbe: {httpGet: {path: /livez, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 5, timeoutSeconds: 3}
-          # A node takes its limit of memory into account (docs/operations.md#memory-and-disks).
+          # A node adapts to its memory limit (docs/sizing.md#memory-and-disk-limits).
           resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 1Gi}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: join, mountPath: /run/botnode, readOnly: true}
       volumes:
-        # It is there only while machines join: optional, so that pods start without it.
+        # The secret exists only while nodes join. It is optional so that pods can start without it.
         - {name: join, secret: {secretName: botnode-join, optional: true, defaultMode: 0440}}
   volumeClaimTemplates:
     - metadata: {name: data}

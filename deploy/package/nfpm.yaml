@@ -10,9 +10,9 @@ maintainer: botnode <https://github.com/botnode/botnode>
 homepage: https://github.com/botnode/botnode
 license: Apache-2.0
 description: |-
-  A Discord bot that survives its machines
+  Keeps a Discord bot online through machine failures
   botnode runs a Discord bot on a cluster of nodes: caches, sessions and shards
-  are replicated, so that any node can go on where another stopped.
+  are replicated, so that any node can take over when another fails.
 contents:
   - {src: "${STAGE}/botnode", dst: /usr/bin/botnode, expand: true, file_info: {mode: 0755}}
   - {src: "${STAGE}/discordsim", dst: /usr/bin/discordsim, expand: true, file_info: {mode: 0755}}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What the node knows stays in /var/lib/botnode, and so does its user.
+# Keeps the node's data in /var/lib/botnode, and the botnode user.
 set -e
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload

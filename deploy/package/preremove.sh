@@ -1,6 +1,6 @@
 #!/bin/sh
-# A package manager also calls this before an upgrade, which goes on with the node
-# running: "upgrade" of deb, 1 of rpm.
+# Package managers also call this during an upgrade (deb passes "upgrade", rpm
+# passes 1). In that case the node keeps running.
 set -e
 case "$1" in
 upgrade | failed-upgrade | 1) exit 0 ;;

@@ -18,18 +18,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warn, job: botnode, node: c}
             exp_annotations:
-              summary: Node c is down. Of three nodes one may be, not two
-              action: Start it again, or replace it after `botnode node remove c`
+              summary: Node c is down. A three-node cluster stops if a second node fails
+              action: Restart the node. To replace it instead, first run `botnode node remove c`
       - {eval_time: 4m, alertname: BotnodeNoLeader}
       - eval_time: 8m
         alertname: BotnodeNoLeader
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: No node has a leader, so the bot does nothing
+              summary: No node reports contact with a leader, so the bot is down
               action: Start the missing nodes. If a majority is lost for good, see docs/recovery.md
 
-  - name: a fresh node is no second cluster, a node of another one is
+  - name: only a node with another cluster id counts as a second cluster
     interval: 15s
     input_series:
       - {series: 'botnode_info{job="botnode",instance="a",cluster="x"}', values: '1x40'}
@@ -44,7 +44,7 @@ tests:
           - exp_labels: {severity: page, job: botnode}
             exp_annotations:
               summary: The nodes belong to 2 clusters, so the bot may answer everything twice
-              action: "`botnode status` at each node; join those of the younger cluster to the older one, with empty data directories"
+              action: "Run `botnode status` on each node. Restart the newer cluster's nodes with empty data directories, and join them to the older cluster"
 
   - name: a node that is cut off shows old problems
     interval: 15s
@@ -62,15 +62,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: botnode, code: shards_not_ready}
             exp_annotations:
-              summary: "Events of the bot are not read from Discord: shards_not_ready"
-              action: "`botnode status` has the command to run"
+              summary: "The bot is not reading events from Discord: shards_not_ready"
+              action: "Run `botnode status` to see the cause and the fix"
       - eval_time: 8m
         alertname: BotnodeProblem
         exp_alerts:
           - exp_labels: {severity: warn, job: botnode, code: disk_low}
             exp_annotations:
               summary: "`botnode status` shows the problem disk_low"
-              action: docs/errors.md says what to do
+              action: Look up the problem's code in docs/errors.md
 
   - name: one handler of two fails
     interval: 15s
@@ -85,8 +85,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warn, job: botnode, bot: default, handler: ban}
             exp_annotations:
-              summary: More than a tenth of the turns of handler ban fail
-              action: "`handler_failed` in the nodes' logs has the error"
+              summary: More than 10% of the runs of handler ban fail
+              action: "Search the nodes' logs for `handler_failed` to see the error"
 
   - name: a worker crashes once, then again and again
     interval: 15s
@@ -104,19 +104,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: botnode, bot: default}
             exp_annotations:
-              summary: Bot default has no active worker, so its events wait
-              action: "`botnode status` says how the last copy has ended; the program's output is in its node's"
+              summary: Bot default has no active worker, so its events are not being handled
+              action: "`botnode status` shows why the last worker process exited. The worker's output is in the log of the node that ran it"
       - eval_time: 9m
         alertname: BotnodeWorkerCrashes
         exp_alerts:
           - exp_labels: {severity: warn, job: botnode, bot: default}
             exp_annotations:
-              summary: The worker of bot default crashes again and again
-              action: "`botnode worker status` says how the last copy has ended"
+              summary: The worker of bot default keeps crashing
+              action: "`botnode worker status` shows why the last worker process exited"
       - eval_time: 13m
         alertname: BotnodeProblem
         exp_alerts:
           - exp_labels: {severity: warn, job: botnode, code: worker_lags}
             exp_annotations:
               summary: "`botnode status` shows the problem worker_lags"
-              action: docs/errors.md says what to do
+              action: Look up the problem's code in docs/errors.md

@@ -1,12 +1,12 @@
-# Alerts for Prometheus. They want the nodes of a cluster in a job that is called botnode:
+# Alerts for Prometheus. They expect a cluster's nodes in a job named botnode:
 #
 #     scrape_configs:
 #       - job_name: botnode
 #         params: {deprecated: ["false"]}
 #         static_configs: [{targets: ["10.0.0.1:9101", "10.0.0.2:9101", "10.0.0.3:9101"]}]
 #
-# What the cluster knows together is the same on every node: max() of it, never sum(). A node that no leader answers shows
-# what it knew last, so it isn't asked.
+# Every node reports the same cluster-wide metrics, so aggregate them with max(), never sum(). A node without contact
+# with a leader reports outdated values; `botnode_stale == 0` filters those out.
 groups:
   - name: botnode
     rules:
@@ -15,7 +15,7 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: No node has a leader, so the bot does nothing
+          summary: No node reports contact with a leader, so the bot is down
           action: Start the missing nodes. If a majority is lost for good, see docs/recovery.md
       - alert: BotnodeTwoClusters
         expr: count by (job) (count by (job, cluster) (botnode_info{job="botnode", cluster!=""})) > 1
@@ -23,35 +23,35 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The nodes belong to {{ $value }} clusters, so the bot may answer everything twice
-          action: "`botnode status` at each node; join those of the younger cluster to the older one, with empty data directories"
+          action: "Run `botnode status` on each node. Restart the newer cluster's nodes with empty data directories, and join them to the older cluster"
       - alert: BotnodeNotConnected
         expr: max by (job, code) (botnode_problem{job="botnode", code=~"shards_not_ready|bot_refused|backlog_full|no_room"} and on (instance) (botnode_stale == 0)) > 0
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "Events of the bot are not read from Discord: {{ $labels.code }}"
-          action: "`botnode status` has the command to run"
+          summary: "The bot is not reading events from Discord: {{ $labels.code }}"
+          action: "Run `botnode status` to see the cause and the fix"
       - alert: BotnodeWorkerDown
-        # An average, since a worker that crashes again and again is up now and then.
+        # Uses an average, because a worker in a crash loop is briefly up between crashes.
         expr: max by (job, bot) (avg_over_time(botnode_worker_up{job="botnode"}[2m]) and on (instance) (botnode_stale == 0)) < 0.5
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: Bot {{ $labels.bot }} has no active worker, so its events wait
-          action: "`botnode status` says how the last copy has ended; the program's output is in its node's"
+          summary: Bot {{ $labels.bot }} has no active worker, so its events are not being handled
+          action: "`botnode status` shows why the last worker process exited. The worker's output is in the log of the node that ran it"
       - alert: BotnodeNodeDown
         expr: max by (job, node) (botnode_node_up{job="botnode"} and on (instance) (botnode_stale == 0)) == 0
         for: 2m
         labels: {severity: warn}
         annotations:
-          summary: Node {{ $labels.node }} is down. Of three nodes one may be, not two
-          action: Start it again, or replace it after `botnode node remove {{ $labels.node }}`
+          summary: Node {{ $labels.node }} is down. A three-node cluster stops if a second node fails
+          action: Restart the node. To replace it instead, first run `botnode node remove {{ $labels.node }}`
       - alert: BotnodeWorkerCrashes
         expr: max by (job, bot) (increase(botnode_worker_crashes_total{job="botnode"}[15m])) >= 3
         labels: {severity: warn}
         annotations:
-          summary: The worker of bot {{ $labels.bot }} crashes again and again
-          action: "`botnode worker status` says how the last copy has ended"
+          summary: The worker of bot {{ $labels.bot }} keeps crashing
+          action: "`botnode worker status` shows why the last worker process exited"
       - alert: BotnodeHandlersFail
         expr: |-
           sum by (job, bot, handler) (rate(botnode_handler_seconds_count{job="botnode", result=~"failed|panicked|timed_out"}[5m]))
@@ -59,27 +59,27 @@ groups:
         for: 5m
         labels: {severity: warn}
         annotations:
-          summary: More than a tenth of the turns of handler {{ $labels.handler }} fail
-          action: "`handler_failed` in the nodes' logs has the error"
+          summary: More than 10% of the runs of handler {{ $labels.handler }} fail
+          action: "Search the nodes' logs for `handler_failed` to see the error"
       - alert: BotnodeInvalidRequests
         expr: max by (job, bot) (botnode_rest_invalid_requests{job="botnode"}) > 1000
         labels: {severity: warn}
         annotations:
-          summary: Discord has refused {{ $value }} requests in ten minutes. From 9,000 on nothing is sent
-          action: Look for handlers that write where the bot may not, by `handler_failed` in the logs
+          summary: Discord has refused {{ $value }} requests in ten minutes. At 9,000, the bot only answers interactions, to avoid a ban
+          action: Search the logs for `handler_refused` and `handler_failed` to find the handlers whose requests lack permissions
       - alert: BotnodeEventsLost
         expr: max by (job, bot) (increase(botnode_session_gaps_total{job="botnode"}[10m])) > 0
         labels: {severity: warn}
         annotations:
-          summary: Bot {{ $labels.bot }} may have lost events. A session was not resumed, or they waited too long for a worker
-          action: "`session_lost` in the logs has the reason; `botnode worker status` counts a worker's lost events"
+          summary: Bot {{ $labels.bot }} may have lost events. A Discord session was not resumed, or events waited too long for a worker
+          action: "Search the logs for `session_lost` to see the reason. `botnode worker status` counts a worker's lost events"
       - alert: BotnodeCertificateEnds
         expr: min by (job, instance, listener) (botnode_certificate_expiry_timestamp_seconds{job="botnode"}) - time() < 7 * 86400
         for: 1h
         labels: {severity: warn}
         annotations:
-          summary: The certificate of {{ $labels.instance }} ({{ $labels.listener }}) ends in {{ $value | humanizeDuration }}
-          action: Renew the file; nodes read it again by themselves. One of the cluster's own is renewed while a majority is there
+          summary: The certificate of {{ $labels.instance }} ({{ $labels.listener }}) expires in {{ $value | humanizeDuration }}
+          action: If you supplied the certificate, replace its file; the node reloads it. Certificates issued by the cluster renew automatically while a majority of nodes is up
       - alert: BotnodeBackupsNotCopied
         expr: |-
           sum by (job) (increase(botnode_backup_copies_total{job="botnode", result="failed"}[3h])) > 0
@@ -87,14 +87,14 @@ groups:
         for: 15m
         labels: {severity: warn}
         annotations:
-          summary: Backups don't reach the storage of --backup-s3
-          action: "`backup_copy_failed` in the leader's log has the reason"
+          summary: Backup uploads to S3 (--backup-s3) are failing
+          action: "Search the leader's log for `backup_copy_failed` to see the reason"
       - alert: BotnodeProblem
-        # Left out is what has an alert above, what ends by itself, and what somebody has chosen.
+        # Excludes problems that have their own alert above, resolve by themselves, or result from an operator's choice.
         expr: |-
           max by (job, code) (botnode_problem{job="botnode", code!~"shards_not_ready|bot_refused|backlog_full|no_room|node_down|no_leader|stale|catching_up|joining|not_in_cluster|few_voters|node_draining|insecure|shards_disconnected|sessions_outdated|backup_not_copied|worker_down|worker_crashing"}) > 0
         for: 5m
         labels: {severity: warn}
         annotations:
           summary: "`botnode status` shows the problem {{ $labels.code }}"
-          action: docs/errors.md says what to do
+          action: Look up the problem's code in docs/errors.md

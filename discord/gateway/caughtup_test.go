@@ -32,7 +32,7 @@ func TestOnlyItsOwnAnswerEndsACatchUp(t *testing.T) {
 func TestCatchUpAfterMergedHeartbeats(t *testing.T) {
 	c := &Conn{machine: NewMachine(Config{HelloTimeout: time.Hour, Jitter: 0.5})}
 	c.machine.Step(Moment{}, Input{Kind: InHello, Interval: 40 * time.Second})
-	step := func(kind InputKind) { c.absorb(c.machine.Step(Moment{Now: time.Second}, Input{Kind: kind})) }
+	step := func(kind InputKind) { c.queueOutputs(c.machine.Step(Moment{Now: time.Second}, Input{Kind: kind})) }
 	step(InBeatRequest)
 	step(InBeatRequest)
 	c.urgent = urgent{} // the writer has sent it

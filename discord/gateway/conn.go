@@ -22,11 +22,11 @@ var (
 	ErrClosed = errors.New("gateway connection closed")
 	// ErrPayloadTooLarge means more than MaxPayload bytes, which would cost the
 	// connection a 4002.
-	ErrPayloadTooLarge = errors.New("gateway payload above 4096 bytes")
+	ErrPayloadTooLarge = errors.New("gateway payload exceeds 4096 bytes")
 	// ErrPayload means that the data is not JSON.
 	ErrPayload = errors.New("gateway payload is not JSON")
 	// ErrOpcode means an opcode that only the connection itself may send.
-	ErrOpcode = errors.New("gateway opcode is not for sending")
+	ErrOpcode = errors.New("this gateway opcode can't be sent by application code")
 )
 
 // Conn is one connection to the gateway, from the handshake to its Closed report.
@@ -228,7 +228,7 @@ func (c *Conn) apply(in Input, f *frame) {
 		first = outs[0]
 		rest = append(rest, outs[1:]...)
 	}
-	wake := c.absorb(outs)
+	wake := c.queueOutputs(outs)
 	// The writer also waits for Live, to take sends, and for earlier deadlines.
 	if c.machine.State() != before || c.machine.NextDeadline(at.Paused) < c.armed {
 		wake = true
@@ -253,9 +253,9 @@ func (c *Conn) apply(in Input, f *frame) {
 	}
 }
 
-// absorb queues the writer's outputs in c.urgent. It runs under the same lock as the step, so that two
+// queueOutputs queues the writer's outputs in c.urgent. It runs under the same lock as the step, so that two
 // goroutines cannot reorder them. c.mu is held.
-func (c *Conn) absorb(outs []Output) (wake bool) {
+func (c *Conn) queueOutputs(outs []Output) (wake bool) {
 	for i := range outs {
 		switch outs[i].Do {
 		case DoBeat:
@@ -311,6 +311,7 @@ func (c *Conn) perform(o Output, in Input, f *frame) {
 	case DoDrop:
 		c.endTCP()
 	case DoIgnore:
-		c.log.Debug("gateway input ignored", zap.Int("kind", int(in.Kind)))
+		c.log.Debug("ignored an unexpected HELLO, or an unexpected request to identify or resume",
+			zap.Int("kind", int(in.Kind)))
 	}
 }

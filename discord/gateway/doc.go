@@ -1,4 +1,4 @@
-// Package gateway is one connection to Discord's gateway: a pure state machine
+// Package gateway (not public API) is one connection to Discord's gateway: a pure state machine
 // (Machine) and a thin loop that does its I/O (Conn).
 //
 // A Conn lives from the dial to one Closed report. It reports HELLO to its owner, sends heartbeats, and waits for the

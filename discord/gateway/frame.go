@@ -59,7 +59,7 @@ func parseFrame(msg []byte, fields []jsonscan.Field) (frame, error) {
 	switch f.op {
 	case discord.OpDispatch:
 		if !env.HasSeq || env.Seq < 0 {
-			return frame{}, fmt.Errorf("%w: an event without a sequence number", ErrMalformed)
+			return frame{}, fmt.Errorf("%w: event has no sequence number", ErrMalformed)
 		}
 		f.in = Input{Kind: InDispatch, Type: intern(env.Type)}
 	case discord.OpHello:

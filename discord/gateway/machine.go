@@ -218,7 +218,8 @@ func (m *Machine) stepOpen(in Input) {
 	case InAck:
 		m.ack()
 	case InCatchUp:
-		if m.catchUp = beatBefore; m.inFlight == 0 {
+		m.catchUp = beatBefore
+		if m.inFlight == 0 {
 			m.catchUp = beatSent
 			m.beat()
 		}
@@ -348,4 +349,4 @@ func (m *Machine) enter(s State, due time.Duration) { m.state, m.due = s, due }
 
 func (m *Machine) emit(o Output) { m.out = append(m.out, o) }
 
-var errHello = errors.New("hello without a heartbeat interval")
+var errHello = errors.New("HELLO payload has no heartbeat interval")

@@ -68,13 +68,13 @@ const defaultMaxMessage = 64 << 20
 // withDefaults fills what is empty and refuses what cannot work.
 func (o Options) withDefaults() (Options, error) {
 	if o.Sink == nil {
-		return o, errors.New("gateway: no sink")
+		return o, errors.New("gateway: Options.Sink is required")
 	}
 	if o.Token == "" {
-		return o, errors.New("gateway: no token")
+		return o, errors.New("gateway: a token is required")
 	}
 	if o.MaxMessage < 0 || o.MaxMessage > 1<<30 {
-		return o, fmt.Errorf("gateway: max message %d is out of range", o.MaxMessage)
+		return o, fmt.Errorf("gateway: message size limit %d is out of range", o.MaxMessage)
 	}
 	for _, d := range []struct {
 		at    *time.Duration
@@ -124,7 +124,7 @@ func (o Options) address() (string, error) {
 		return "", fmt.Errorf("gateway url: %w", err)
 	}
 	if (u.Scheme != "wss" && u.Scheme != "ws") || u.Host == "" {
-		return "", fmt.Errorf("gateway url %q: want ws://host or wss://host", u.Redacted())
+		return "", fmt.Errorf("invalid gateway URL %q: expected ws://host or wss://host", u.Redacted())
 	}
 	if u.Path == "" {
 		u.Path = "/"

@@ -37,7 +37,7 @@ func useProxy(d *websocket.Dialer, o Options, addr string) error {
 	}
 	port, known := map[string]string{"http": "80", "https": "443"}[proxy.Scheme]
 	if !known {
-		return fmt.Errorf("proxy %s: its scheme is none of http, https, socks5 and socks5h", proxy.Host)
+		return fmt.Errorf("proxy %s: unsupported scheme: use http, https, socks5 or socks5h", proxy.Host)
 	}
 	dial := d.NetDialContext
 	d.NetDialContext = func(ctx context.Context, network, target string) (net.Conn, error) {
@@ -80,7 +80,7 @@ func connect(nc net.Conn, user *url.Userinfo, target string) error {
 		return err
 	}
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("CONNECT was answered with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
+		return fmt.Errorf("CONNECT failed with status %d %s", res.StatusCode, http.StatusText(res.StatusCode))
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (r *receiver) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		p, err := r.whole(src)
+		p, err := r.readMessage(src)
 		if err != nil {
 			return nil, err
 		}
@@ -48,9 +48,9 @@ func (r *receiver) next() ([]byte, error) {
 	}
 }
 
-// whole reads one WebSocket message. The buffer grows by what has arrived, never
+// readMessage reads one WebSocket message. The buffer grows by what has arrived, never
 // by what a header announces.
-func (r *receiver) whole(src io.Reader) ([]byte, error) {
+func (r *receiver) readMessage(src io.Reader) ([]byte, error) {
 	r.buf = recycle(r.buf)
 	for {
 		if len(r.buf) == cap(r.buf) {

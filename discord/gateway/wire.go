@@ -84,7 +84,7 @@ const (
 	CauseBadStream     = "bad compressed stream"      // zlib or zstd did not accept it
 	CauseTooBig        = "message too big"            // above Options.MaxMessage
 	CauseWrite         = "write failed"               // or took longer than WriteTimeout
-	CauseOrder         = "order cannot be sent"       // an IDENTIFY or RESUME above 4,096 bytes
+	CauseOrder         = "invalid IDENTIFY or RESUME" // an IDENTIFY or RESUME above 4,096 bytes
 )
 
 // Closure is how a connection ended.

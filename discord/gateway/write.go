@@ -114,7 +114,8 @@ func (c *Conn) tick(asked time.Duration) {
 			c.paused += over + late
 		}
 		c.mu.Unlock()
-		c.log.Warn("gateway timer late", zap.String("code", "gateway_timer_late"), zap.Duration("by", over))
+		c.log.Warn("a gateway connection's timer fired late; the process may be overloaded or was paused",
+			zap.String("code", "gateway_timer_late"), zap.Duration("by", over))
 	}
 	c.apply(Input{Kind: InTick}, nil)
 }
@@ -171,7 +172,7 @@ func encode(op discord.Opcode, data []byte) ([]byte, error) {
 		data = null
 	}
 	if len(data) > MaxPayload {
-		return nil, fmt.Errorf("%w: %v with %d bytes", ErrPayloadTooLarge, op, len(data))
+		return nil, fmt.Errorf("%w: the %v payload is %d bytes", ErrPayloadTooLarge, op, len(data))
 	}
 	if !gjson.ValidBytes(data) {
 		return nil, fmt.Errorf("%w: %v", ErrPayload, op)
@@ -180,7 +181,7 @@ func encode(op discord.Opcode, data []byte) ([]byte, error) {
 	b = strconv.AppendInt(b, int64(op), 10)
 	b = append(append(append(b, `,"d":`...), data...), '}')
 	if len(b) > MaxPayload {
-		return nil, fmt.Errorf("%w: %v with %d bytes", ErrPayloadTooLarge, op, len(b))
+		return nil, fmt.Errorf("%w: the %v payload is %d bytes", ErrPayloadTooLarge, op, len(b))
 	}
 	return b, nil
 }

@@ -86,7 +86,8 @@ func (a *Attempt) end() {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pending--; a.pending == 0 && a.idle != nil {
+	a.pending--
+	if a.pending == 0 && a.idle != nil {
 		close(a.idle)
 		a.idle = nil
 	}

@@ -182,7 +182,7 @@ func (f *formNonce) copy(part *multipart.Part) error {
 		return err
 	}
 	if len(value) > maxField {
-		return errors.New("a field of the form is too long")
+		return errors.New("multipart form field is too long")
 	}
 	switch name {
 	case "payload_json":

@@ -85,11 +85,11 @@ func (b *bucket) available(now time.Time) int {
 func (b *bucket) room(now time.Time) int {
 	switch *b.kind {
 	case windowed:
-		return b.window.places(now) - b.inflight
+		return b.window.slots(now) - b.inflight
 	case refilling:
-		return b.refill.places(now) - b.inflight
+		return b.refill.slots(now) - b.inflight
 	}
-	return min(b.window.places(now), b.refill.places(now)) - b.inflight
+	return min(b.window.slots(now), b.refill.slots(now)) - b.inflight
 }
 
 // next returns the index in the queue of the first waiter whose route isn't stopped, or -1.
@@ -118,12 +118,13 @@ func (b *bucket) wakeAt(now time.Time) time.Time {
 	case b.state != known:
 		return at
 	}
-	if *b.kind != refilling && b.window.places(now) <= b.inflight {
-		if at = b.window.wakeAt(); at.IsZero() {
+	if *b.kind != refilling && b.window.slots(now) <= b.inflight {
+		at = b.window.wakeAt()
+		if at.IsZero() {
 			return at
 		}
 	}
-	if *b.kind != windowed && b.refill.places(now) <= b.inflight {
+	if *b.kind != windowed && b.refill.slots(now) <= b.inflight {
 		if b.inflight >= b.refill.limit {
 			return time.Time{}
 		}
@@ -149,7 +150,7 @@ func (b *bucket) earliest(now time.Time, n int, w *waiter) time.Time {
 	if *b.kind == refilling || *b.kind == unsure && b.inflight > 0 { // an answer may tell that it refills
 		next = b.refill.wakeAt(n + 1)
 	} else {
-		next = b.window.earliest(now, n-max(b.window.places(now)-b.inflight, 0))
+		next = b.window.earliest(now, n-max(b.window.slots(now)-b.inflight, 0))
 	}
 	if next.After(at) {
 		return next
@@ -182,13 +183,13 @@ func (b *bucket) observe(now time.Time, w *waiter, a Answer) {
 		return
 	case a.Fate == Lost || a.Bucket == "":
 		b.uncounted(now, a)
-	case a.aside(): // the counts stay as they were
+	case a.isSublimit(): // the counts stay as they were
 	default:
-		b.state, *b.kind = known, b.kind.judge(b.window, a)
+		b.state, *b.kind = known, b.kind.infer(b.window, a)
 		b.window.count(now, a)
-		b.refill.count(now, w.placed, a)
-		if w.placed.After(b.seen) {
-			b.seen = w.placed
+		b.refill.count(now, w.slotAt, a)
+		if w.slotAt.After(b.seen) {
+			b.seen = w.slotAt
 		}
 	}
 	if a.Status == http.StatusTooManyRequests && (a.Scope == ScopeUser || a.Scope == ScopeShared) {
@@ -207,26 +208,26 @@ func (b *bucket) uncounted(now time.Time, a Answer) {
 		if a.orphan {
 			now = now.Add(flightTime)
 		}
-		b.lose(now)
+		b.countLost(now)
 	}
 }
 
-// lose records a request that Discord may have counted, no later than by.
-func (b *bucket) lose(by time.Time) {
-	b.window.lose(by)
-	b.refill.lose(by)
+// countLost records a request that Discord may have counted, no later than by.
+func (b *bucket) countLost(by time.Time) {
+	b.window.countLost(by)
+	b.refill.countLost(by)
 }
 
-// aside is true for a 429 from a bucket that has places left. Such a 429 is about another limit, such as
+// isSublimit is true for a 429 from a bucket that has slots left. Such a 429 is about another limit, such as
 // that on renaming a channel, and affects only its own route.
-func (a Answer) aside() bool {
+func (a Answer) isSublimit() bool {
 	return a.Status == http.StatusTooManyRequests && a.Bucket != "" && a.Remaining > 0
 }
 
 // block obeys a 429.
 func (b *bucket) block(now time.Time, r Request, a Answer) {
 	route := ""
-	if a.aside() {
+	if a.isSublimit() {
 		route = r.Route
 	}
 	b.stop(route, stop{now.Add(a.RetryAfter + pad), a.Scope})
@@ -255,7 +256,7 @@ func (b *bucket) whole(now time.Time) bool {
 			return false
 		}
 	}
-	return now.After(b.window.resetAt) && now.After(b.refill.wholeAt) && b.window.places(now) == b.window.limit
+	return now.After(b.window.resetAt) && now.After(b.refill.wholeAt) && b.window.slots(now) == b.window.limit
 }
 
 // push inserts a waiter into the queue, and returns its index.

@@ -20,7 +20,7 @@ const (
 )
 
 // errMoved means that the counting node has changed, so the request must ask again.
-var errMoved = errors.New("rest: another node counts by now")
+var errMoved = errors.New("rest: the cluster's shared rate limiter has moved to another node")
 
 // Member is one process of the cluster.
 type Member struct {
@@ -85,15 +85,15 @@ type Cluster struct {
 
 	ids  uint64             // id of the newest request
 	out  map[uint64]*permit // requests that wait or are on the wire
-	ends []ended            // ended requests not yet reported to the leader
+	ends []endedRequest     // ended requests not yet reported to the leader
 	full bool               // the leader needs a full report
 	wake chan struct{}      // capacity 1
 
-	guests  map[string]*guest // the other nodes, if this one leads
-	missing map[string]bool   // nodes that haven't reported to this leader yet
-	before  uint64            // the newest known term of a previous leader
-	led     uint64            // the newest known term whose leader's counts were handed on
-	barrier *time.Timer
+	followers map[string]*follower // the other nodes, if this one leads
+	missing   map[string]bool      // nodes that haven't reported to this leader yet
+	before    uint64               // the newest known term of a previous leader
+	led       uint64               // the newest known term whose leader's counts were handed on
+	barrier   *time.Timer
 
 	invalid func(time.Time) int // invalid requests of this node; nil until bound
 	others  int                 // invalid requests of the other nodes
@@ -117,13 +117,13 @@ var _ Limiter = (*Cluster)(nil)
 func NewCluster(o ClusterOptions) *Cluster {
 	c := &Cluster{
 		o: o, here: newLocalLimiter(0), changed: make(chan struct{}), lost: map[string]time.Time{},
-		out: map[uint64]*permit{}, wake: make(chan struct{}, 1), guests: map[string]*guest{},
+		out: map[uint64]*permit{}, wake: make(chan struct{}, 1), followers: map[string]*follower{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.reach, c.cut = context.WithCancel(c.ctx)
 	c.cut()
 	c.SetGlobalPerSecond(o.GlobalPerSecond)
-	c.wg.Go(c.teller)
+	c.wg.Go(c.updateLoop)
 	return c
 }
 
@@ -155,7 +155,7 @@ func (c *Cluster) othersInvalid() int {
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
 	if c.role == leading {
-		return c.invalidBut("")
+		return c.invalidExcept("")
 	}
 	return c.others
 }
@@ -170,8 +170,8 @@ type permit struct {
 
 var _ Permit = (*permit)(nil)
 
-// flies is true if the request has been granted, so that it may be in flight.
-func (p *permit) flies() bool { return p.w != nil && p.w.stage == settled && p.w.err == nil }
+// inFlight is true if the request has been granted, so that it may be in flight.
+func (p *permit) inFlight() bool { return p.w != nil && p.w.stage == settled && p.w.err == nil }
 
 // Acquire implements Limiter. Interactions are counted locally: they have no global limit, and each has
 // buckets of its own.
@@ -206,7 +206,7 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 		return nil, ErrClosed
 	}
 	now := time.Now()
-	c.look(now)
+	c.updateRole(now)
 	c.ids++
 	p := &permit{c: c, id: c.ids, req: r}
 	c.out[p.id] = p
@@ -215,7 +215,7 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 		c.here.enter(p.w, now)
 		c.here.mu.Unlock()
 		_, err := c.here.wait(ctx, p.w)
-		return p, c.unless(err, p)
+		return p, c.forgetOnError(err, p)
 	}
 	if until, scope := c.here.stopped(r); until.After(now) {
 		// Wait out this node's own 429 here: the ask could reach the leader before the report of the 429.
@@ -224,10 +224,10 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 		late := w.tooLate(now, until, scope)
 		c.here.mu.Unlock()
 		if late {
-			return p, c.unless(w.err, p)
+			return p, c.forgetOnError(w.err, p)
 		}
 		c.await(ctx, until.Sub(now))
-		return p, c.unless(errMoved, p)
+		return p, c.forgetOnError(errMoved, p)
 	}
 	leader, term, reach := c.leader.ID, c.leader.Term, c.reach
 	if reach.Err() != nil && c.without.IsZero() {
@@ -235,13 +235,13 @@ func (c *Cluster) try(ctx context.Context, r Request) (*permit, error) {
 	}
 	c.here.mu.Unlock()
 	if reach.Err() != nil {
-		return p, c.unless(errMoved, p)
+		return p, c.forgetOnError(errMoved, p)
 	}
-	return p, c.unless(c.ask(ctx, reach, leader, term, p), p)
+	return p, c.forgetOnError(c.askLeader(ctx, reach, leader, term, p), p)
 }
 
-// unless forgets the request if err is set, and returns err.
-func (c *Cluster) unless(err error, p *permit) error {
+// forgetOnError forgets the request if err is set, and returns err.
+func (c *Cluster) forgetOnError(err error, p *permit) error {
 	if err != nil {
 		c.here.mu.Lock()
 		defer c.here.mu.Unlock()
@@ -250,16 +250,16 @@ func (c *Cluster) unless(err error, p *permit) error {
 	return err
 }
 
-// ask asks the leader for a place.
-func (c *Cluster) ask(ctx, reach context.Context, leader string, term uint64, p *permit) error {
-	q := ask{Term: term, ID: p.id, Age: time.Since(p.req.Since), Request: p.req}
+// askLeader asks the leader for a slot.
+func (c *Cluster) askLeader(ctx, reach context.Context, leader string, term uint64, p *permit) error {
+	q := acquireRequest{Term: term, ID: p.id, Age: time.Since(p.req.Since), Request: p.req}
 	if deadline, ok := ctx.Deadline(); ok {
 		q.Patience = max(time.Until(deadline), 1)
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(reach, cancel)()
-	var a asked
+	var a acquireResponse
 	err := c.call(call, leader, message{Ask: &q}, &a)
 	c.here.mu.Lock()
 	defer c.here.mu.Unlock()
@@ -272,7 +272,7 @@ func (c *Cluster) ask(ctx, reach context.Context, leader string, term uint64, p 
 		return &RateLimitError{RetryAfter: a.Wait, Route: p.req.Template, Scope: a.Scope}
 	case err == nil && reach.Err() == nil && ctx.Err() == nil:
 		c.without = time.Time{}
-		p.w = c.here.book(p.req, time.Now())
+		p.w = c.here.countRemote(p.req, time.Now())
 		return nil
 	}
 	c.end(p, Answer{Fate: Unsent}) // it may have been granted
@@ -288,13 +288,13 @@ func (c *Cluster) ask(ctx, reach context.Context, leader string, term uint64, p 
 // end queues the report of a request's end for the leader.
 func (c *Cluster) end(p *permit, a Answer) {
 	if len(c.ends) < maxEnds {
-		c.ends = append(c.ends, ended{p.id, p.req, a})
+		c.ends = append(c.ends, endedRequest{p.id, p.req, a})
 	}
-	c.nudge()
+	c.wakeUpdateLoop()
 }
 
-// nudge wakes the teller.
-func (c *Cluster) nudge() {
+// wakeUpdateLoop wakes the update loop.
+func (c *Cluster) wakeUpdateLoop() {
 	select {
 	case c.wake <- struct{}{}:
 	default:

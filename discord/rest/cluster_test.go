@@ -45,7 +45,7 @@ func (n *meshNode) open() int {
 	n.c.here.mu.Lock()
 	defer n.c.here.mu.Unlock()
 	sum := 0
-	for _, g := range n.c.guests {
+	for _, g := range n.c.followers {
 		sum += len(g.requests)
 	}
 	return sum
@@ -270,8 +270,8 @@ func TestALeaderOutOfReach(t *testing.T) {
 	})
 }
 
-// A node that goes out of reach with places in a bucket may be gone for ever. The
-// others get these places.
+// A node that goes out of reach with slots in a bucket may be gone for ever. The
+// others get these slots.
 func TestPlacesOfASilentNodeAreFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := channelOf(true)
@@ -288,8 +288,8 @@ func TestPlacesOfASilentNodeAreFreed(t *testing.T) {
 		m.sever(silent)
 		start := time.Now()
 		mustSend(t, leader.rt, "GET", "/channels/1/x")
-		if waited := time.Since(start); waited > goneAfter+tellEvery+5*time.Second {
-			t.Errorf("another node waited %s for places that nobody gives back", waited)
+		if waited := time.Since(start); waited > goneAfter+updateEvery+5*time.Second {
+			t.Errorf("another node waited %s for slots that nobody gives back", waited)
 		}
 	})
 }
@@ -366,7 +366,7 @@ func TestInvalidRequestsAreCountedTogether(t *testing.T) {
 		for i := range 4 {
 			mustSend(t, nodes[i%2].rt, "GET", fmt.Sprintf("/channels/%d/x", i))
 		}
-		time.Sleep(3 * tellEvery)
+		time.Sleep(3 * updateEvery)
 		for _, n := range nodes {
 			if s := n.rt.Stats(); s.Invalid+s.Others != 4 {
 				t.Errorf("%s counts %d and %d of others", n.member.ID, s.Invalid, s.Others)
@@ -396,7 +396,7 @@ func TestA429IsObeyedByTheNextLeader(t *testing.T) {
 				_, _ = send(t.Context(), left[1].rt, "PATCH", "/channels/1", "")
 				got <- time.Since(start)
 			}()
-			time.Sleep(2 * tellEvery)
+			time.Sleep(2 * updateEvery)
 			if dies {
 				m.leader.kill()
 				m.show(atOnce, left...)

@@ -94,7 +94,7 @@ func (w clusterWorld) run(t *testing.T) string {
 			}
 		}
 	}
-	time.Sleep(tellEvery + 4*w.between) // all have heard of it
+	time.Sleep(updateEvery + 4*w.between) // all have heard of it
 	*cut = w.losses
 	learnt := len(api.hits)
 	api.forget()
@@ -163,7 +163,7 @@ func (w clusterWorld) run(t *testing.T) string {
 	time.Sleep(w.pause + 5*time.Second) // what is told is heard
 	burst := 0
 	if w.pause > silentAfter {
-		burst = 2 * w.perSec // what one that stood still had on the wire, and its places until it has asked
+		burst = 2 * w.perSec // what one that stood still had on the wire, and its slots until it has asked
 	}
 	if api.globals > burst {
 		return fmt.Sprintf("%d global 429s", api.globals)
@@ -219,7 +219,7 @@ func (w clusterWorld) leftOver(nodes []*meshNode) string {
 		for _, b := range n.c.here.buckets {
 			inflight += b.inflight
 		}
-		for _, g := range n.c.guests {
+		for _, g := range n.c.followers {
 			out += len(g.requests)
 		}
 		for _, l := range n.c.here.lanes {
@@ -239,7 +239,7 @@ func (w clusterWorld) dump(nodes []*meshNode) string {
 	for _, n := range nodes {
 		n.c.here.mu.Lock()
 		now := time.Now()
-		fmt.Fprintf(&out, "\n%s: role %d, leader %+v, %d out, %d guests, mode %+v", n.member.ID, n.c.role, n.c.leader, len(n.c.out), len(n.c.guests), n.c.here.mode)
+		fmt.Fprintf(&out, "\n%s: role %d, leader %+v, %d out, %d followers, mode %+v", n.member.ID, n.c.role, n.c.leader, len(n.c.out), len(n.c.followers), n.c.here.mode)
 		for key, b := range n.c.here.buckets {
 			if len(b.queue) > 0 || b.inflight > 0 {
 				fmt.Fprintf(&out, "\n  bucket %+v: queue %d inflight %d state %d room %d window %+v refill %+v", key, len(b.queue), b.inflight, b.state, b.room(now), b.window, b.refill)

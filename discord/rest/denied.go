@@ -32,7 +32,7 @@ const (
 
 // lasting lists Discord's codes for refusals that the next request on the route would get, too: unknown channel,
 // missing access, closed DMs, missing permissions, archived thread, no mutual guild, locked thread, long slow mode.
-var lasting = []int{10003, 50001, 50007, 50013, 50083, 50278, 160005, codeSlowMode}
+var lasting = []int{10003, 50001, 50007, 50013, 50083, 50278, 160005, CodeSlowMode}
 
 // denial is a route that Discord has refused since its last success.
 type denial struct {
@@ -120,7 +120,7 @@ func (ds *denials) answer(c *call, sending bool) *http.Response {
 		ds.forget(c.denial)
 		return nil
 	}
-	if !now.Before(d.next) && (!sending || ds.ask(c.denial, now)) {
+	if !now.Before(d.next) && (!sending || ds.beginProbe(c.denial, now)) {
 		return nil
 	}
 	return &http.Response{
@@ -130,8 +130,8 @@ func (ds *denials) answer(c *call, sending bool) *http.Response {
 	}
 }
 
-// ask begins the next pause, and reports false if another request has just done so.
-func (ds *denials) ask(key string, now time.Time) bool {
+// beginProbe begins the next pause, and reports false if another request has just done so.
+func (ds *denials) beginProbe(key string, now time.Time) bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	d, ok := ds.of[key]
@@ -153,7 +153,7 @@ func (ds *denials) note(c *call, a Answer, res *http.Response, now time.Time) {
 		return
 	}
 	if a.Status == http.StatusTooManyRequests {
-		if code, _ := errorCode(res); code == codeSlowMode && a.RetryAfter <= LongestSlowMode {
+		if code, _ := errorCode(res); code == CodeSlowMode && a.RetryAfter <= LongestSlowMode {
 			ds.forget(c.denial) // it is nearly over, and the request waits for that
 		}
 		return
@@ -177,7 +177,8 @@ func (ds *denials) refused(key string, latest denial, now time.Time) {
 		ds.makeRoom(now)
 	}
 	d.status, d.body, d.last = latest.status, latest.body, now
-	if d.times++; d.times == PauseAfter {
+	d.times++
+	if d.times == PauseAfter {
 		d.pause, d.next = FirstPause, now.Add(FirstPause)
 	}
 	ds.of[key] = d

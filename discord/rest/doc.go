@@ -1,6 +1,6 @@
-// Package rest is an [http.RoundTripper] for Discord's REST API. It enforces Discord's published limits
-// before Discord has to: the buckets, learned from the answers' headers; the global limit; and the count
-// of invalid requests that ends in a ban of the IP address (topics/rate-limits.mdx).
+// Package rest (not public API) is an [http.RoundTripper] for Discord's REST API. It enforces Discord's published
+// limits before Discord has to: the buckets, learned from the answers' headers; the global limit; and the count of
+// invalid requests that ends in a ban of the IP address (topics/rate-limits.mdx).
 //
 // One request passes, in this order:
 //

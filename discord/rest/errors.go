@@ -15,7 +15,7 @@ var ErrClosed = errors.New("rest: closed")
 var ErrUnauthorized = errors.New("rest: the bot's token was refused")
 
 // ErrNoToken is returned when a request needs the bot's token and there is none.
-var ErrNoToken = errors.New("rest: no token")
+var ErrNoToken = errors.New("rest: no bot token is set")
 
 // ErrRateLimited is matched by every [RateLimitError].
 var ErrRateLimited = errors.New("rest: rate limited")

@@ -36,8 +36,9 @@ func (c *Cluster) noteGlobal(seen bool, now time.Time) {
 	c.sawGlobal = true
 	c.applyLimit(now)
 	if c.setting < 0 && c.o.Logger != nil {
-		c.o.Logger.Warn("the API has a global rate limit, so the cluster keeps Discord's from now on; "+
-			"if the bot is allowed more, set rest_per_second", zap.Int("per_second", c.limit))
+		c.o.Logger.Warn(
+			"hit Discord's global rate limit; the cluster now limits itself to Discord's default request rate. "+
+				"If Discord has granted the bot a higher limit, set rest_per_second", zap.Int("per_second", c.limit))
 	}
 }
 

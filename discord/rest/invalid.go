@@ -123,7 +123,8 @@ func (r *refusals) wait(now time.Time, others int) time.Duration {
 		if slot < 0 {
 			continue
 		}
-		if over -= r.slots[slot%invalidSlots]; over <= 0 {
+		over -= r.slots[slot%invalidSlots]
+		if over <= 0 {
 			return r.start.Add(time.Duration(slot+invalidSlots) * invalidSlot).Sub(now)
 		}
 	}

@@ -7,19 +7,19 @@ import (
 
 // lane enforces the global limit of one identity. It reads no clock.
 //
-// A request holds a place while it is in flight and for a second after its answer. Discord counts the
+// A request holds a slot while it is in flight and for a second after its answer. Discord counts the
 // request some time between sending and answer, so no second on Discord's clock sees more than limit
 // requests. A window counted from the sending would let a slow request and the next window's first one
 // arrive together. The price is throughput: limit/(1 s + latency) requests a second.
 type lane struct {
-	none     bool // no limit is enforced
-	limit    int  // how many places there are
-	inflight int
-	spare    int         // places reserved for the next leader, in case this one dies
-	heir     time.Time   // until then this leader, being new, may use the spare places
-	cooling  []time.Time // when the places of ended requests become free, ascending
-	blocked  time.Time
-	scope    Scope
+	none       bool // no limit is enforced
+	limit      int  // how many slots there are
+	inflight   int
+	spare      int         // slots reserved for the next leader, in case this one dies
+	spareUntil time.Time   // until then this leader, being new, may use the spare slots
+	cooling    []time.Time // when the slots of ended requests become free, ascending
+	blocked    time.Time
+	scope      Scope
 
 	queue     []*waiter
 	overtakes overtakes
@@ -37,7 +37,7 @@ func (l *lane) available(now time.Time) int {
 		return 0
 	case l.none:
 		return 1
-	case now.Before(l.heir):
+	case now.Before(l.spareUntil):
 		return l.limit - used
 	default:
 		return l.limit - used - l.spare
@@ -63,7 +63,7 @@ func (l *lane) earliest(now time.Time, n int, w *waiter) time.Time {
 	if l.blocked.After(at) {
 		at = l.blocked
 	}
-	if w.req.Patient { // a place is free within a second, and a new start would only cost it its position
+	if w.req.Patient { // a slot is free within a second, and a new start would only cost it its position
 		return at
 	}
 	if behind := n - max(l.available(now), 0); !l.none && behind >= 0 && len(l.cooling) > 0 {
@@ -77,20 +77,20 @@ func (l *lane) earliest(now time.Time, n int, w *waiter) time.Time {
 // why names the limit that the lane's waiters wait for.
 func (l *lane) why(time.Time, *waiter) Scope { return l.scope }
 
-// done gives a place back.
+// done gives a slot back.
 func (l *lane) done(now time.Time, a Answer) {
 	l.inflight--
 	switch {
 	case a.Fate == Unsent:
 	case a.orphan:
-		l.rest(1, now.Add(laneRest))
+		l.holdUntil(1, now.Add(laneRest))
 	default:
-		l.rest(1, now.Add(laneWindow+pad))
+		l.holdUntil(1, now.Add(laneWindow+pad))
 	}
 }
 
-// rest holds n places until a time.
-func (l *lane) rest(n int, until time.Time) {
+// holdUntil holds n slots until a time.
+func (l *lane) holdUntil(n int, until time.Time) {
 	if !l.none && n > 0 {
 		i, _ := slices.BinarySearchFunc(l.cooling, until, time.Time.Compare)
 		l.cooling = slices.Insert(l.cooling, i, slices.Repeat([]time.Time{until}, min(n, 1<<16))...)
@@ -107,7 +107,7 @@ func (l *lane) block(now time.Time, a Answer) {
 // push puts a waiter into the queue.
 func (l *lane) push(w *waiter) { l.queue = slices.Insert(l.queue, w.position(l.queue), w) }
 
-// used returns how many places are taken.
+// used returns how many slots are taken.
 func (l *lane) used(now time.Time) int {
 	done := 0
 	for done < len(l.cooling) && !l.cooling[done].After(now) {

@@ -55,7 +55,8 @@ func (l *localLimiter) learn(b *bucket, r Request, hash string, now time.Time) *
 		return b // the route keeps a bucket of its own: correct, only less shared
 	}
 	target := l.get(key)
-	if b = b.self(); b != target {
+	b = b.self()
+	if b != target {
 		l.moveRoute(b, target, r.Route)
 	}
 	return target

@@ -38,7 +38,9 @@ var (
 
 // newLocalLimiter returns a limiter that knows no bucket yet.
 func newLocalLimiter(globalPerSecond int) *localLimiter {
-	l := &localLimiter{buckets: map[bucketKey]*bucket{}, routes: map[string]string{}, kinds: map[string]*kind{}, sweepAt: firstSweep}
+	l := &localLimiter{
+		buckets: map[bucketKey]*bucket{}, routes: map[string]string{}, kinds: map[string]*kind{}, sweepAt: firstSweep,
+	}
 	for i := range l.lanes {
 		l.lanes[i] = &lane{limit: globalPerSecond}
 	}
@@ -105,8 +107,8 @@ func (l *localLimiter) enter(w *waiter, now time.Time) {
 	}
 	b := l.find(w.req)
 	b.used, w.entered = now, now
-	place := b.push(w)
-	if w.tooLate(now, b.earliest(now, place, w), b.why(now, w)) || w.tooLate(now, w.lane.blocked, w.lane.scope) {
+	position := b.push(w)
+	if w.tooLate(now, b.earliest(now, position, w), b.why(now, w)) || w.tooLate(now, w.lane.blocked, w.lane.scope) {
 		b.remove(w)
 		return
 	}
@@ -147,9 +149,9 @@ func (l *localLimiter) stopped(r Request) (time.Time, Scope) {
 	return lane.blocked, lane.scope
 }
 
-// book counts a request that another node has allowed.
-func (l *localLimiter) book(r Request, placed time.Time) *waiter {
-	w := &waiter{limiter: l, req: r, bucket: l.find(r), placed: placed, lane: l.lanes[r.Identity], stage: settled}
+// countRemote counts a request that another node has allowed.
+func (l *localLimiter) countRemote(r Request, placed time.Time) *waiter {
+	w := &waiter{limiter: l, req: r, bucket: l.find(r), slotAt: placed, lane: l.lanes[r.Identity], stage: settled}
 	w.bucket.inflight++
 	w.lane.inflight++
 	return w
@@ -247,13 +249,13 @@ func (l *localLimiter) pump(b *bucket, now time.Time) {
 		b.queue = slices.Delete(b.queue, i, i+1)
 		b.overtakes.count(w, b.queue)
 		b.inflight++
-		w.placed = now
+		w.slotAt = now
 		l.enterLane(w, now)
 	}
 	l.arm(&b.timer, len(b.queue) > 0 && !b.mode.held, b.wakeAt(now), now, func(now time.Time) { l.pump(b.self(), now) })
 }
 
-// enterLane moves a waiter that has its place in a bucket to its lane, or fails it if it would miss its deadline.
+// enterLane moves a waiter that has its slot in a bucket to its lane, or fails it if it would miss its deadline.
 func (l *localLimiter) enterLane(w *waiter, now time.Time) {
 	w.stage = inLane
 	if w.tooLate(now, w.lane.earliest(now, w.position(w.lane.queue), w), w.lane.scope) {
@@ -268,7 +270,7 @@ func (l *localLimiter) pumpLane(lane *lane, now time.Time) {
 	for len(lane.queue) > 0 && !l.closed && lane.available(now) > 0 && !lane.paced(now) {
 		lane.grant(now).settle(nil)
 	}
-	lane.used(now) // drops the places that are free again, so that no timer is set for them
+	lane.used(now) // drops the slots that are free again, so that no timer is set for them
 	l.arm(&lane.timer, len(lane.queue) > 0, lane.wakeAt(now), now, func(now time.Time) { l.pumpLane(lane, now) })
 }
 

@@ -48,7 +48,7 @@ func (t *RoundTripper) observe(req *http.Request) *observation {
 		r.Channel, _ = discord.ParseSnowflake(id) // 0 if it is too large for an id
 	}
 	r.Deferral = route.Callback() && defers(req)
-	r.Answer = route.shows() && !r.Deferral
+	r.Answer = route.userVisible() && !r.Deferral
 	return &observation{observer: observer, request: r}
 }
 
@@ -97,8 +97,8 @@ func (o *observation) report(waits story.Wait) {
 	o.observer.Observe(*r, waits)
 }
 
-// shows reports whether a request on the route shows a user something: a message, a reaction or a response.
-func (r Route) shows() bool {
+// userVisible reports whether a request on the route shows a user something: a message, a reaction or a response.
+func (r Route) userVisible() bool {
 	switch r.Method {
 	case http.MethodPost:
 		return r.CreateMessage() || r.OwnToken()

@@ -101,20 +101,20 @@ func (o Options) validate() (*url.URL, error) {
 	base, err := url.Parse(o.BaseURL)
 	switch {
 	case err != nil:
-		errs = append(errs, errors.New("base URL can't be read"))
+		errs = append(errs, errors.New("invalid base URL"))
 	case base.Scheme != "http" && base.Scheme != "https" || base.Host == "":
-		errs = append(errs, errors.New("base URL needs http or https and a host"))
+		errs = append(errs, errors.New("base URL must have an http or https scheme and a host"))
 	case base.User != nil:
-		errs = append(errs, errors.New("base URL holds credentials"))
+		errs = append(errs, errors.New("base URL must not contain credentials"))
 	}
 	if o.GlobalPerSecond < 1 {
-		errs = append(errs, errors.New("global limit is below 1"))
+		errs = append(errs, errors.New("the global rate limit must be at least 1 request per second"))
 	}
 	if o.InvalidLimit < 1 || o.InvalidLimit >= invalidPerWindow {
-		errs = append(errs, fmt.Errorf("invalid limit is not within 1 and %d", invalidPerWindow-1))
+		errs = append(errs, fmt.Errorf("the limit on invalid requests must be between 1 and %d", invalidPerWindow-1))
 	}
 	if o.MaxWait < 0 {
-		errs = append(errs, errors.New("max wait is negative"))
+		errs = append(errs, errors.New("the maximum wait for a rate limit must not be negative"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("rest: %w", err)

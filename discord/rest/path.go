@@ -9,7 +9,7 @@ import (
 
 // ErrPath is returned, without anything being sent, for a path whose values would turn it into another
 // route: an emoji, code or token that is empty or has a slash or a question mark.
-var ErrPath = errors.New("rest: a value can't be a part of a path")
+var ErrPath = errors.New("rest: invalid path parameter")
 
 // CheckPath checks a path, which may have a query, against the route that it was built from, such as
 // "/invites/{code}", and returns the path to send. Its error names the placeholder whose value isn't one
@@ -24,11 +24,11 @@ func CheckPath(route, path string) (string, error) {
 		value := strings.HasPrefix(seg, "{")
 		switch {
 		case i >= len(have), value && !PlainSegment(have[i]), !value && seg != have[i]:
-			return "", fmt.Errorf("%w: %s of %s", ErrPath, valueAt(want, i), route)
+			return "", fmt.Errorf("%w: %s in route %s", ErrPath, valueAt(want, i), route)
 		}
 	}
 	if len(have) > len(want) || asks && !isQuery(query) {
-		return "", fmt.Errorf("%w: %s of %s", ErrPath, valueAt(want, len(want)-1), route)
+		return "", fmt.Errorf("%w: %s in route %s", ErrPath, valueAt(want, len(want)-1), route)
 	}
 	return whole, nil
 }
@@ -57,7 +57,8 @@ func isQuery(text string) bool {
 // slash, backslash or control character. That must also hold after decoding it once or twice.
 func PlainSegment(seg string) bool {
 	for range 3 {
-		if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, func(r rune) bool { return r < ' ' || r == 0x7f || r == '/' || r == '\\' }) {
+		forbidden := func(r rune) bool { return r < ' ' || r == 0x7f || r == '/' || r == '\\' }
+		if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, forbidden) {
 			return false
 		}
 		plain, err := url.PathUnescape(seg)

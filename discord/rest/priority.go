@@ -40,7 +40,8 @@ func (n *overtakes) count(w *waiter, queue []*waiter) {
 	if w.req.Background || len(queue) == 0 || !queue[len(queue)-1].req.Background {
 		return
 	}
-	if *n++; *n < maxOvertakes {
+	*n++
+	if *n < maxOvertakes {
 		return
 	}
 	*n = -1 // the promoted request will be counted, too
@@ -53,13 +54,13 @@ func (n *overtakes) count(w *waiter, queue []*waiter) {
 }
 
 // paced reports whether the first waiter is a background request that must wait for its time. Once half of the
-// places are taken, such requests are spread over the second. Then the places also become free one by one, and
+// slots are taken, such requests are spread over the second. Then the slots also become free one by one, and
 // another request waits for the next of them, not for up to a second.
 func (l *lane) paced(now time.Time) bool {
 	return !l.none && len(l.queue) > 0 && l.queue[0].req.Background && now.Before(l.pace) && 2*l.used(now) >= l.limit
 }
 
-// grant takes the first waiter out of the queue, and gives it a place.
+// grant takes the first waiter out of the queue, and gives it a slot.
 func (l *lane) grant(now time.Time) *waiter {
 	w := l.queue[0]
 	l.queue = l.queue[1:]
@@ -74,7 +75,7 @@ func (l *lane) grant(now time.Time) *waiter {
 	return w
 }
 
-// takeBack frees a place of the bucket that a background request holds while it waits in the lane, which may be for
+// takeBack frees a slot of the bucket that a background request holds while it waits in the lane, which may be for
 // minutes. The request waits in the bucket again. takeBack reports whether there was one.
 func (b *bucket) takeBack(l *lane) bool {
 	for i, w := range slices.Backward(l.queue) {

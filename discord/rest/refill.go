@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// refill counts a bucket whose places come back one at a time, as in most of Discord's buckets. Each
-// request delays the time at which the bucket is whole (fully replenished) by one place's refill time, so
+// refill counts a bucket whose slots come back one at a time, as in most of Discord's buckets. Each
+// request delays the time at which the bucket is whole (fully replenished) by one slot's refill time, so
 // that time is all the state needed.
 //
 // Invariant: the bucket is whole no later than wholeAt plus one refill time for each request in flight. wholeAt only
@@ -17,13 +17,13 @@ import (
 type refill struct {
 	limit   int
 	wholeAt time.Time
-	// least and most bound the time until one place is back.
+	// least and most bound the time until one slot is back.
 	least, most time.Duration
 	lost        []time.Time // for each lost request that no answer includes yet, when it was counted at the latest
 }
 
-// places is how many requests Discord would accept; the caller subtracts those in flight.
-func (r *refill) places(now time.Time) int {
+// slots is how many requests Discord would accept; the caller subtracts those in flight.
+func (r *refill) slots(now time.Time) int {
 	left := r.wholeAt.Sub(now)
 	switch {
 	case left <= 0:
@@ -34,13 +34,13 @@ func (r *refill) places(now time.Time) int {
 	return r.limit - int(min((left+r.least-1)/r.least, math.MaxInt32))
 }
 
-// wakeAt is when there are n places.
+// wakeAt is when there are n slots.
 func (r *refill) wakeAt(n int) time.Time {
 	return r.wholeAt.Add(-time.Duration(r.limit-n) * r.least)
 }
 
-// lose records a request that Discord may have counted, no later than by.
-func (r *refill) lose(by time.Time) {
+// countLost records a request that Discord may have counted, no later than by.
+func (r *refill) countLost(by time.Time) {
 	if by.After(r.wholeAt) {
 		r.wholeAt = by
 	}
@@ -56,7 +56,7 @@ func (r *refill) count(now, sent time.Time, a Answer) {
 	r.whole(now.Add(a.ResetAfter + pad))
 }
 
-// bound narrows the time until one place is back.
+// bound narrows the time until one slot is back.
 func (r *refill) bound(limit int, least, most time.Duration) {
 	if limit != r.limit {
 		r.limit, r.least, r.most = limit, least, most
@@ -66,12 +66,13 @@ func (r *refill) bound(limit int, least, most time.Duration) {
 
 // whole records a reported time at which the bucket is whole, and adds the lost requests to it.
 func (r *refill) whole(at time.Time) {
-	if at = at.Add(time.Duration(len(r.lost)) * r.most); at.After(r.wholeAt) {
+	at = at.Add(time.Duration(len(r.lost)) * r.most)
+	if at.After(r.wholeAt) {
 		r.wholeAt = at
 	}
 }
 
-// each bounds the refill time of one place, assuming that the bucket refills. The newest used place hasn't
+// each bounds the refill time of one slot, assuming that the bucket refills. The newest used slot hasn't
 // begun to refill, and the oldest may be almost back.
 func (a Answer) each() (least, most time.Duration) {
 	const rounded = 2 * time.Millisecond // rounding by Discord and by us
@@ -79,7 +80,7 @@ func (a Answer) each() (least, most time.Duration) {
 	return max(a.ResetAfter-rounded, 0) / used, (a.ResetAfter + rounded) / max(used-1, 1)
 }
 
-// kind is how the places of a bucket come back. All buckets of one name are of one kind.
+// kind is how the slots of a bucket come back. All buckets of one name are of one kind.
 type kind uint8
 
 const (
@@ -88,9 +89,9 @@ const (
 	refilling             // one after the other
 )
 
-// judge infers a bucket's kind by comparing an answer with the newest earlier one. In a refilling bucket
+// infer infers a bucket's kind by comparing an answer with the newest earlier one. In a refilling bucket
 // each request moves the reset; a window's reset moves only once the window is over.
-func (k kind) judge(before window, a Answer) kind {
+func (k kind) infer(before window, a Answer) kind {
 	each, _ := a.each()
 	written := a.Reset - a.ResetAfter.Milliseconds()
 	apart := max(a.Reset, before.reset) - min(a.Reset, before.reset)

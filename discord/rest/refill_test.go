@@ -134,7 +134,7 @@ func TestTwoAnswersTellTheKind(t *testing.T) {
 		"places that are back early": {Answer{Limit: 50, Remaining: 48, Reset: 100_020, ResetAfter: 40 * time.Millisecond}, unsure},
 		"no clock of Discord's":      {Answer{Limit: 5, Remaining: 3, ResetAfter: time.Second}, windowed},
 	} {
-		if got := unsure.judge(first, tt.a); got != tt.want {
+		if got := unsure.infer(first, tt.a); got != tt.want {
 			t.Errorf("%s: kind %d, want %d", name, got, tt.want)
 		}
 	}
@@ -145,13 +145,13 @@ func TestPlacesComeBackOneByOne(t *testing.T) {
 	start := time.Unix(100, 0)
 	var r refill
 	r.count(start, start, Answer{Limit: 5, ResetAfter: 5 * time.Second})
-	after := func(d time.Duration) int { return r.places(start.Add(d)) }
+	after := func(d time.Duration) int { return r.slots(start.Add(d)) }
 	for n := range 6 {
 		if got := after(time.Duration(n)*time.Second + time.Second/2); got != n {
 			t.Errorf("%d places after %d.5 s", got, n)
 		}
 	}
-	r.lose(start)
+	r.countLost(start)
 	r.count(start, start, Answer{Limit: 5, ResetAfter: 5 * time.Second}) // was sent before that, and may not have it counted
 	if got := after(2500 * time.Millisecond); got != 1 {
 		t.Errorf("%d places after 2.5 s, with one lost", got)

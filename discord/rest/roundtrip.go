@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/logthrottle"
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/seldom"
 	"github.com/botnode/botnode/internal/story"
 )
 
@@ -32,9 +32,9 @@ type RoundTripper struct {
 	used      atomic.Int64 // when a connection to the API was last used, in nanoseconds from start; 0 for never
 	closed    atomic.Bool
 	stats     counters
-	limited   seldom.Log[Scope]  // 429s, for the log
-	differing seldom.Log[string] // repeats with another body, by route
-	underway  underway
+	limited   logthrottle.Log[Scope]  // 429s, for the log
+	differing logthrottle.Log[string] // repeats with another body, by route
+	underway  inProgress
 	open      context.Context //nolint:containedctx // it ends with Close
 	cancel    context.CancelFunc
 }
@@ -52,7 +52,7 @@ func New(o Options) (*RoundTripper, error) {
 		opts: o, base: base, transport: o.Transport, limiter: o.Limiter,
 		refusals: newRefusals(o.InvalidLimit), start: time.Now(),
 		denials:  denials{permissions: o.Permissions, of: map[string]denial{}},
-		underway: underway{ended: map[string]chan struct{}{}},
+		underway: inProgress{ended: map[string]chan struct{}{}},
 	}
 	t.open, t.cancel = context.WithCancel(context.Background())
 	if t.transport == nil {
@@ -319,7 +319,7 @@ func (c *call) acquire() (Permit, error) {
 	t.stats.waiting.Add(1)
 	defer t.stats.waiting.Add(-1)
 	c.observed.await(story.ForLimit)
-	permit, err := c.ask(ctx)
+	permit, err := c.requestPermit(ctx)
 	if err != nil && ctx.Err() != nil && c.original.Context().Err() == nil {
 		return nil, &RateLimitError{RetryAfter: max(wait, time.Second), Route: c.route.Template, Scope: ScopeUser}
 	}
@@ -381,10 +381,12 @@ func (t *RoundTripper) warnInvalid(own int) {
 	n := own + t.othersInvalid()
 	switch t.refusals.rise(n) {
 	case invalidAll:
-		t.opts.Logger.Warn("too many invalid requests, only interactions are answered for a while",
+		t.opts.Logger.Warn("too many invalid requests; "+
+			"temporarily sending only interaction responses to avoid a Discord ban",
 			zap.String("code", "rest-invalid-limit"), zap.Int("invalid", n))
 	case invalidHalf:
-		t.opts.Logger.Warn("half of the invalid requests that Discord forgives are used up",
+		t.opts.Logger.Warn("invalid requests (401, 403, 429) have reached half of the limit; "+
+			"at the limit, botnode pauses requests to avoid a Discord ban",
 			zap.String("code", "rest-invalid-half"), zap.Int("invalid", n), zap.Int("stop_at", t.opts.InvalidLimit))
 	}
 }
@@ -399,7 +401,7 @@ func (c *call) note(a Answer, res *http.Response) {
 	switch {
 	case a.Status == http.StatusTooManyRequests:
 		t.stats.limited(a.Scope)
-		at := seldom.Now()
+		at := logthrottle.Now()
 		t.limited.Add(a.Scope, func(times int) {
 			t.opts.Logger.Warn("rate limited", zap.String("code", "rest-limited"), zap.String("route", c.route.Key),
 				zap.String("scope", string(a.Scope)), zap.Duration("retry_after", a.RetryAfter),

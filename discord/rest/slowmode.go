@@ -9,8 +9,8 @@ import (
 // hours, for which the handler would hold up the guild's later events.
 const LongestSlowMode = 10 * time.Second
 
-// codeSlowMode is Discord's code of the 429 that a slow mode causes.
-const codeSlowMode = 20016
+// CodeSlowMode is Discord's code of the 429 that a slow mode causes.
+const CodeSlowMode = 20016
 
 // refusedBySlowMode reports whether an answer is a 429 to treat as a refusal: the handler gets it, and the route is
 // paused if it keeps coming. Other callers, such as the proxy's clients, wait as for any limit.
@@ -20,5 +20,5 @@ func (c *call) refusedBySlowMode(a Answer, res *http.Response) bool {
 		return false
 	}
 	code, _ := errorCode(res)
-	return code == codeSlowMode
+	return code == CodeSlowMode
 }

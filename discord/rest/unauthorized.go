@@ -22,14 +22,16 @@ func (c *call) unauthorized(now time.Time) {
 	t := c.t
 	if c.route.Method == http.MethodGet && c.route.Template == selfPath {
 		t.refusals.refuseToken(c.token)
-		t.opts.Logger.Warn("the bot's token was refused", zap.String("code", "rest-unauthorized"), zap.String("route", c.route.Key))
+		t.opts.Logger.Warn("the bot's token was refused",
+			zap.String("code", "rest-unauthorized"), zap.String("route", c.route.Key))
 		return
 	}
 	if t.refusals.tokenRefused(c.token) || !t.refusals.askNow(now) {
 		return
 	}
 	ctx := c.original.Context()
-	ask, err := t.prepare((&http.Request{Method: http.MethodGet, URL: &url.URL{Path: selfPath}, Header: http.Header{}}).WithContext(ctx), nil)
+	self := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: selfPath}, Header: http.Header{}}
+	ask, err := t.prepare(self.WithContext(ctx), nil)
 	if err != nil {
 		return // the token is gone meanwhile
 	}

@@ -9,13 +9,13 @@ type waiter struct {
 	deadline time.Time // zero: none
 	entered  time.Time // when it began to wait here
 	bucket   *bucket   // use bucket.self(): it may have been absorbed
-	placed   time.Time // when it got its place in the bucket; zero if that isn't known
-	// told, if set, is called in place of closing ready, under the limiter's lock.
-	told  func(error)
-	lane  *lane
-	stage stage
-	err   error         // set before ready is closed
-	ready chan struct{} // closed when the stage is settled
+	slotAt   time.Time // when it got its slot in the bucket; zero if that isn't known
+	// onSettled, if set, is called instead of closing ready, under the limiter's lock.
+	onSettled func(error)
+	lane      *lane
+	stage     stage
+	err       error         // set before ready is closed
+	ready     chan struct{} // closed when the stage is settled
 }
 
 // stage is where a waiter is.
@@ -23,15 +23,15 @@ type stage uint8
 
 const (
 	inBucket stage = iota // in its bucket's queue
-	inLane                // has its place in the bucket, waits in its lane's queue
+	inLane                // has its slot in the bucket, waits in its lane's queue
 	settled               // has its permit or its error
 )
 
 // settle grants the permit, or fails the request with an error.
 func (w *waiter) settle(err error) {
 	w.stage, w.err = settled, err
-	if w.told != nil {
-		w.told(err)
+	if w.onSettled != nil {
+		w.onSettled(err)
 		return
 	}
 	close(w.ready)
@@ -54,7 +54,10 @@ func (w *waiter) tooLate(now, at time.Time, scope Scope) bool {
 }
 
 // keep fails the waiters of a queue that would miss their deadlines, and returns the others.
-func keep(queue []*waiter, now time.Time, why func(time.Time, *waiter) Scope, earliest func(time.Time, int, *waiter) time.Time) []*waiter {
+func keep(
+	queue []*waiter, now time.Time, why func(time.Time, *waiter) Scope,
+	earliest func(time.Time, int, *waiter) time.Time,
+) []*waiter {
 	kept := queue[:0]
 	for _, w := range queue {
 		if !w.tooLate(now, earliest(now, len(kept), w), why(now, w)) {

@@ -16,8 +16,8 @@ type Waits interface {
 	BeginWait(hurry func()) (urgent bool, end func())
 }
 
-// ask asks the limiter for a permit. A request of an attempt that isn't urgent is a background request.
-func (c *call) ask(ctx context.Context) (permit Permit, err error) {
+// requestPermit asks the limiter for a permit. A request of an attempt that isn't urgent is a background request.
+func (c *call) requestPermit(ctx context.Context) (permit Permit, err error) {
 	if c.attempt == nil || c.attempt.waits == nil || ctx.Err() != nil {
 		return c.t.limiter.Acquire(ctx, c.limit)
 	}

@@ -43,13 +43,13 @@ func (w *window) roll(now time.Time) {
 	}
 }
 
-// places is how many requests Discord would accept; the caller subtracts those in flight.
-func (w *window) places(now time.Time) int {
+// slots is how many requests Discord would accept; the caller subtracts those in flight.
+func (w *window) slots(now time.Time) int {
 	w.roll(now)
 	return w.remaining - len(w.lost)
 }
 
-// wakeAt is when there will be more places if no answer arrives; zero if unknown.
+// wakeAt is when there will be more slots if no answer arrives; zero if unknown.
 func (w *window) wakeAt() time.Time {
 	var at time.Time
 	if !w.rolled {
@@ -69,8 +69,8 @@ func (w *window) earliest(now time.Time, n int) time.Time {
 	return w.resetAt.Add(time.Duration(n/max(w.limit, 1)) * w.length)
 }
 
-// lose records a request that Discord may have counted, no later than by.
-func (w *window) lose(by time.Time) {
+// countLost records a request that Discord may have counted, no later than by.
+func (w *window) countLost(by time.Time) {
 	until := by.Add(w.length + pad)
 	i, _ := slices.BinarySearchFunc(w.lost, until, time.Time.Compare)
 	w.lost = slices.Insert(w.lost, i, until)

@@ -51,7 +51,8 @@ func (c *call) admit(rt *route, segs []string) *reply {
 	var have Permissions
 	switch segs[0] {
 	case "guilds":
-		if g = w.guildOf(id); g == nil {
+		g = w.guildOf(id)
+		if g == nil {
 			return refuse(http.StatusNotFound, 10004, "Unknown Guild")
 		}
 		have = g.rightsOf(BotID).granted

@@ -51,7 +51,7 @@ type chat struct {
 // blendLoad is what one event of a "blend" load does.
 func (s *Server) blendLoad(l *Load) (func(int), error) {
 	if l.Presences < 0 || l.Presences > 100 || l.PingEvery < 0 {
-		return nil, fmt.Errorf("%w: presences must be 0 to 100, and ping_every not negative", ErrLoad)
+		return nil, fmt.Errorf("%w: presences must be 0 to 100, and ping_every must not be negative", ErrLoad)
 	}
 	w := s.world
 	w.mu.Lock()

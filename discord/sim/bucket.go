@@ -16,15 +16,15 @@ const unlimited = 1 << 20
 // bucket is the state of one rate limit.
 type bucket struct {
 	Limit
-	// whole is when all places are free again. In a fixed window, requests don't move it.
+	// whole is when all slots are free again. In a fixed window, requests don't move it.
 	whole time.Time
-	used  int // places taken; fixed windows only
+	used  int // slots taken; fixed windows only
 }
 
-// each is the refill time of one place.
+// each is the refill time of one slot.
 func (b *bucket) each() time.Duration { return b.Window / time.Duration(b.Requests) }
 
-// take takes a place or, if none is free, returns how long it is until one is.
+// take takes a slot or, if none is free, returns how long it is until one is.
 func (b *bucket) take(now time.Time) time.Duration {
 	again := !now.Before(b.whole)
 	if b.Fixed {
@@ -48,7 +48,7 @@ func (b *bucket) take(now time.Time) time.Duration {
 	return 0
 }
 
-// left is the number of free places.
+// left is the number of free slots.
 func (b *bucket) left(now time.Time) int {
 	switch {
 	case !now.Before(b.whole):

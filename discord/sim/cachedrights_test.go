@@ -12,7 +12,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 )
 
 // comparedPermissions are those that the rules treat specially, and two that they don't.

@@ -85,7 +85,9 @@ func (p *formProblem) reply() reply {
 	for _, field := range slices.Backward(p.path) {
 		errs = obj{field: errs}
 	}
-	return reply{status: http.StatusBadRequest, body: obj{"code": 50035, "message": "Invalid Form Body", "errors": errs}}
+	return reply{
+		status: http.StatusBadRequest, body: obj{"code": 50035, "message": "Invalid Form Body", "errors": errs},
+	}
 }
 
 // readCommand parses and validates a command.
@@ -106,7 +108,8 @@ func (f *commandForm) check() *formProblem {
 	}
 	if f.Type != 1 {
 		if f.Description != "" || len(f.Options) > 0 {
-			return problem("APPLICATION_COMMAND_INVALID_DESCRIPTION", "Context menu commands cannot have a description or options", "description")
+			return problem("APPLICATION_COMMAND_INVALID_DESCRIPTION",
+				"Context menu commands cannot have a description or options", "description")
 		}
 		return length(f.Name, maxCommandName, "name")
 	}
@@ -117,7 +120,8 @@ func (f *commandForm) check() *formProblem {
 		return p
 	}
 	if size := textLen(f.Name, f.Description) + optionsLen(f.Options); size > maxCommandTotal {
-		return problem("APPLICATION_COMMAND_TOO_LARGE", fmt.Sprintf("Command exceeds maximum size (%d)", maxCommandTotal))
+		return problem("APPLICATION_COMMAND_TOO_LARGE",
+			fmt.Sprintf("Command exceeds maximum size (%d)", maxCommandTotal))
 	}
 	return nil
 }
@@ -143,9 +147,11 @@ func checkOptions(list []optionForm) *formProblem {
 		at := []string{"options", strconv.Itoa(i)}
 		switch {
 		case seen[o.Name]:
-			return problem("APPLICATION_COMMAND_OPTIONS_NAME_ALREADY_EXISTS", "Option name already exists", "name").under(at...)
+			return problem("APPLICATION_COMMAND_OPTIONS_NAME_ALREADY_EXISTS",
+				"Option name already exists", "name").under(at...)
 		case o.Required && i > 0 && !list[i-1].Required:
-			return problem("APPLICATION_COMMAND_OPTIONS_REQUIRED_INVALID", "Required options must be placed before non-required options").under(at...)
+			return problem("APPLICATION_COMMAND_OPTIONS_REQUIRED_INVALID",
+				"Required options must be placed before non-required options").under(at...)
 		}
 		seen[o.Name] = true
 		if p := o.check(); p != nil {

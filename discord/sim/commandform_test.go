@@ -129,15 +129,15 @@ func TestCommandsAreRunAsTheyAreDefined(t *testing.T) {
 		say     string
 	}{
 		{"say", []map[string]any{opt("text")}, ""}, {"say", []map[string]any{opt("times"), opt("text")}, ""},
-		{"say", nil, `/say needs the option "text"`}, {"say", []map[string]any{opt("text"), opt("tims")}, `/say has no option "tims"`},
+		{"say", nil, `/say requires option "text"`}, {"say", []map[string]any{opt("text"), opt("tims")}, `/say has no option "tims"`},
 		{"config", []map[string]any{opt("show")}, ""}, {"config", []map[string]any{opt("set", opt("key"))}, ""},
-		{"config", []map[string]any{opt("set")}, `/config set needs the option "key"`}, {"config", nil, "one of its subcommands"},
-		{"say", []map[string]any{value("text", "x"), value("times", 5)}, ""}, {"say", []map[string]any{value("text", 5)}, `"text" of /say is a text, not 5`},
-		{"say", []map[string]any{value("text", "x"), value("times", 5.5)}, `"times" of /say is a whole number, not 5.5`},
+		{"config", []map[string]any{opt("set")}, `/config set requires option "key"`}, {"config", nil, "requires a subcommand"},
+		{"say", []map[string]any{value("text", "x"), value("times", 5)}, ""}, {"say", []map[string]any{value("text", 5)}, `"text" of /say must be a string, got 5`},
+		{"say", []map[string]any{value("text", "x"), value("times", 5.5)}, `"times" of /say must be a whole number, got 5.5`},
 		{"roll", []map[string]any{value("sides", 2), value("odds", 0.5), value("name", "äö")}, ""},
-		{"roll", []map[string]any{value("sides", 1)}, `"sides" of /roll is a whole number from 2 to 100, not 1`},
-		{"roll", []map[string]any{value("sides", 101)}, "not 101"}, {"roll", []map[string]any{value("odds", 0.6)}, "is a number up to 0.5, not 0.6"},
-		{"roll", []map[string]any{value("name", "ä")}, "is a text with a length from 2 on"},
+		{"roll", []map[string]any{value("sides", 1)}, `"sides" of /roll must be a whole number from 2 to 100, got 1`},
+		{"roll", []map[string]any{value("sides", 101)}, "got 101"}, {"roll", []map[string]any{value("odds", 0.6)}, "must be a number of at most 0.5, got 0.6"},
+		{"roll", []map[string]any{value("name", "ä")}, "must be a string with a length of at least 2"},
 		{"not-registered", []map[string]any{opt("x")}, ""},
 	} {
 		_, err := srv.Interact(sim.Interact{Name: x.name, Options: x.options})

@@ -51,8 +51,10 @@ func readCommands(list []json.RawMessage) (forms []commandForm, wanted map[comma
 func (a *apps) refuses(scope string, all map[commandKey]ID, fresh int) *reply {
 	count := map[int]int{}
 	for key := range all {
-		if count[key.kind]++; count[key.kind] > mostCommands[key.kind] {
-			r := apiError(http.StatusBadRequest, 30032, fmt.Sprintf("Maximum number of application commands reached (%d)", mostCommands[key.kind]))
+		count[key.kind]++
+		if count[key.kind] > mostCommands[key.kind] {
+			r := apiError(http.StatusBadRequest, 30032,
+				fmt.Sprintf("Maximum number of application commands reached (%d)", mostCommands[key.kind]))
 			return &r
 		}
 	}
@@ -62,7 +64,8 @@ func (a *apps) refuses(scope string, all map[commandKey]ID, fresh int) *reply {
 		a.days[scope] = day
 	}
 	if day.n+fresh > mostCreates {
-		r := apiError(http.StatusBadRequest, 30034, fmt.Sprintf("Maximum number of daily application command creates has been reached (%d)", mostCreates))
+		r := apiError(http.StatusBadRequest, 30034,
+			fmt.Sprintf("Maximum number of daily application command creates has been reached (%d)", mostCreates))
 		return &r
 	}
 	day.n += fresh

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -73,11 +74,15 @@ type FullLedger struct {
 
 // controlRoutes is the control API, by method and path below /_sim/.
 var controlRoutes = map[string]func(*Server, http.ResponseWriter, *http.Request) (any, error){
-	"GET info":      func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) { return s.Info(), nil },
-	"GET ledger":    controlLedger,
-	"GET timeline":  controlTimeline,
-	"GET guilds":    func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) { return s.ledger.Guilds(), nil },
-	"GET requests":  func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) { return s.ledger.Requests(), nil },
+	"GET info":     func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) { return s.Info(), nil },
+	"GET ledger":   controlLedger,
+	"GET timeline": controlTimeline,
+	"GET guilds": func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) {
+		return s.ledger.Guilds(), nil
+	},
+	"GET requests": func(s *Server, _ http.ResponseWriter, _ *http.Request) (any, error) {
+		return s.ledger.Requests(), nil
+	},
 	"POST say":      controlSay,
 	"POST interact": controlInteract,
 	"POST load":     controlLoad,
@@ -109,7 +114,8 @@ func (s *Server) serveControl(w http.ResponseWriter, r *http.Request) {
 		out, err = f(s, w, r)
 	case isTruth && r.Method == http.MethodGet:
 		t, found := s.Truth(ParseID(id))
-		if out = t; !found {
+		out = t
+		if !found {
 			err = ErrUnknown
 		}
 	default:
@@ -147,7 +153,8 @@ func controlLedger(s *Server, _ http.ResponseWriter, r *http.Request) (any, erro
 		return s.ledger.Summary(), nil
 	}
 	return FullLedger{
-		s.ledger.Summary(), s.ledger.Identifies(), s.ledger.Resumes(), s.ledger.Posted(), s.ledger.Interactions(), s.ledger.Faults(), s.ledger.Sessions(),
+		s.ledger.Summary(), s.ledger.Identifies(), s.ledger.Resumes(), s.ledger.Posted(),
+		s.ledger.Interactions(), s.ledger.Faults(), s.ledger.Sessions(),
 	}, nil
 }
 
@@ -199,7 +206,7 @@ func (s *Server) waited(r *http.Request, ms int, out SayResponse, start time.Tim
 	defer stop()
 	p, err := answer(ctx)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("sent with id %d, but the bot didn't answer: %w", out.ID, err)
 	}
 	out.Answer, out.TookMS = &p, millis(time.Since(start))
 	return out, nil
@@ -250,7 +257,7 @@ func controlLatency(s *Server, _ http.ResponseWriter, r *http.Request) (any, err
 		return nil, err
 	}
 	if q.MS < 0 || q.MaxMS < 0 {
-		return nil, errors.New("a latency can't be negative; 0 is none")
+		return nil, errors.New("latency can't be negative")
 	}
 	ms := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
 	s.SetLatency(ms(q.MS), ms(q.MaxMS))
@@ -274,7 +281,7 @@ func controlToken(s *Server, _ http.ResponseWriter, r *http.Request) (any, error
 		return nil, err
 	}
 	if q.Token == "" {
-		return nil, errors.New("a token is wanted")
+		return nil, errors.New("token is required")
 	}
 	s.ReplaceToken(q.Token)
 	return obj{}, nil

@@ -32,7 +32,8 @@ func scatter(n uint64) uint64 {
 		for round := range uint64(feistelRounds) {
 			left, right = right, left^feistelRound(right, round)
 		}
-		if n = left<<halfBits | right; n < decadeMS {
+		n = left<<halfBits | right
+		if n < decadeMS {
 			return n
 		}
 	}
@@ -45,7 +46,8 @@ func unscatter(n uint64) uint64 {
 		for round := range uint64(feistelRounds) {
 			left, right = right^feistelRound(left, feistelRounds-1-round), left
 		}
-		if n = left<<halfBits | right; n < decadeMS {
+		n = left<<halfBits | right
+		if n < decadeMS {
 			return n
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func (s *Server) Dispatch(guild ID, kind string, data any) (int, error) {
 	b, err := json.Marshal(data)
 	if err != nil {
-		return 0, fmt.Errorf("sim: the data of %s: %w", kind, err)
+		return 0, fmt.Errorf("sim: invalid data for event %s: %w", kind, err)
 	}
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()

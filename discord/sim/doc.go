@@ -1,4 +1,4 @@
-// Package sim is a Discord that runs on loopback: a gateway, a REST API and a
+// Package sim (not public API) is a Discord that runs on loopback: a gateway, a REST API and a
 // ledger of everything that crossed them. It is shaped like httptest.Server:
 //
 //	srv := sim.New(sim.Options{Guilds: 3})

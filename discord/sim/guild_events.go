@@ -68,7 +68,7 @@ func (c *changes) threadCreate(g *guild, parent, owner ID, name string, id ID) r
 		id = c.world.ids.next()
 	}
 	r := threadObject(id, parent, owner, name)
-	c.world.placeThread(g, id, r)
+	c.world.addThread(g, id, r)
 	delete(g.states, id)
 	if g.sees(id) {
 		c.hub.emit(g.id, "THREAD_CREATE", splice(g.in(r), "newly_created", raw("true")))

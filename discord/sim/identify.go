@@ -32,7 +32,9 @@ func (c *conn) identify(d json.RawMessage) int {
 	if len(p.Shard) == 0 {
 		p.Shard = []int64{0, 1}
 	}
-	rec := Identify{Remote: c.remote, Browser: p.Properties.Browser, Shard: [2]int64{p.Shard[0], p.Shard[len(p.Shard)-1]}}
+	rec := Identify{
+		Remote: c.remote, Browser: p.Properties.Browser, Shard: [2]int64{p.Shard[0], p.Shard[len(p.Shard)-1]},
+	}
 	code := c.checkIdentify(&p)
 	if code != 0 {
 		rec.Result = closeReason[code]

@@ -9,20 +9,21 @@ func (s *Server) interactionLoad(l *Load) (func(i int), error) {
 		in = *l.Interact
 	}
 	if in.Type == 0 && in.Name == "" {
-		return nil, fmt.Errorf("%w: the command needs a name", ErrLoad)
+		return nil, fmt.Errorf("%w: command name is required", ErrLoad)
 	}
-	if next, ok := s.turn(in, 0, l.Users); in.Guild|in.Channel|in.User != 0 && !ok {
-		return nil, fmt.Errorf("%w: there is no channel %v, guild %v or user %v in it", ErrLoad, next.Channel, next.Guild, next.User)
+	if next, ok := s.nthInteraction(in, 0, l.Users); in.Guild|in.Channel|in.User != 0 && !ok {
+		return nil, fmt.Errorf("%w: channel %v, guild %v or member %v not found",
+			ErrLoad, next.Channel, next.Guild, next.User)
 	}
 	return func(i int) {
-		if next, ok := s.turn(in, i, l.Users); ok {
+		if next, ok := s.nthInteraction(in, i, l.Users); ok {
 			_, _ = s.Interact(next)
 		}
 	}, nil
 }
 
-// turn fills in the user and channel of event i. It returns false if either doesn't exist.
-func (s *Server) turn(in Interact, i, users int) (Interact, bool) {
+// nthInteraction fills in the user and channel of event i. It returns false if either doesn't exist.
+func (s *Server) nthInteraction(in Interact, i, users int) (Interact, bool) {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -31,7 +32,8 @@ func (s *Server) turn(in Interact, i, users int) (Interact, bool) {
 	case in.Channel != 0:
 		g = w.owner[in.Channel]
 	case in.Guild != 0:
-		if g = w.guildOf(in.Guild); g != nil && len(g.text) > 0 {
+		g = w.guildOf(in.Guild)
+		if g != nil && len(g.text) > 0 {
 			in.Channel = g.text[i%len(g.text)]
 		}
 	default:

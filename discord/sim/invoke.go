@@ -52,7 +52,7 @@ const contextBotDM = 1
 func (f *commandForm) offeredTo(by actor) error {
 	if by.guild == nil {
 		if len(f.Contexts) > 0 && !slices.Contains(f.Contexts, contextBotDM) || f.InDMs != nil && !*f.InDMs {
-			return fmt.Errorf("%w: /%s isn't offered in direct messages", ErrRefused, f.Name)
+			return fmt.Errorf("%w: /%s isn't available in direct messages", ErrRefused, f.Name)
 		}
 		return nil
 	}
@@ -84,7 +84,7 @@ func (a *apps) command(key commandKey, guild ID) (f commandForm, found bool) {
 func fits(of, locale string, known []optionForm, given []givenOption) error {
 	subs := slices.ContainsFunc(known, func(o optionForm) bool { return o.sub() })
 	if subs && len(given) != 1 {
-		return fmt.Errorf("%w: %s is run by one of its subcommands", ErrOptions, of)
+		return fmt.Errorf("%w: %s requires a subcommand", ErrOptions, of)
 	}
 	for i := range given {
 		g, o := &given[i], optionNamed(known, locale, given[i].Name)
@@ -97,9 +97,10 @@ func fits(of, locale string, known []optionForm, given []givenOption) error {
 			g.Type = o.Type
 			return fits(of+" "+g.Name, locale, o.Options, g.Options)
 		case g.Focused && !o.Autocomplete:
-			return fmt.Errorf("%w: the option %q of %s has no autocomplete", ErrOptions, o.Name, of)
+			return fmt.Errorf("%w: option %q of %s has no autocomplete", ErrOptions, o.Name, of)
 		case !g.Focused && !o.takes(g.Value):
-			return fmt.Errorf("%w: the option %q of %s is %s, not %s", ErrOptions, o.Name, of, o.wants(), encode(g.Value))
+			return fmt.Errorf("%w: option %q of %s must be %s, got %s",
+				ErrOptions, o.Name, of, o.wants(), encode(g.Value))
 		}
 		g.Type = o.Type
 	}
@@ -108,7 +109,7 @@ func fits(of, locale string, known []optionForm, given []givenOption) error {
 	}
 	for _, o := range known {
 		if o.Required && !slices.ContainsFunc(given, func(g givenOption) bool { return g.Name == o.Name }) {
-			return fmt.Errorf("%w: %s needs the option %q", ErrOptions, of, o.Name)
+			return fmt.Errorf("%w: %s requires option %q", ErrOptions, of, o.Name)
 		}
 	}
 	return nil
@@ -167,9 +168,9 @@ func bounds(of string, least, most *float64) string {
 	case least != nil && most != nil:
 		return fmt.Sprintf("%s from %v to %v", of, *least, *most)
 	case least != nil:
-		return fmt.Sprintf("%s from %v on", of, *least)
+		return fmt.Sprintf("%s of at least %v", of, *least)
 	case most != nil:
-		return fmt.Sprintf("%s up to %v", of, *most)
+		return fmt.Sprintf("%s of at most %v", of, *most)
 	}
 	return ""
 }
@@ -181,11 +182,11 @@ func (o *optionForm) wants() string {
 		for i, c := range o.Choices {
 			names[i] = fmt.Sprintf("%q", c.Name)
 		}
-		return fmt.Sprintf("one of its choices %v", names)
+		return fmt.Sprintf("one of %v", names)
 	}
 	switch o.Type {
 	case optionString:
-		return "a text" + bounds(" with a length", o.MinLength, o.MaxLength)
+		return "a string" + bounds(" with a length", o.MinLength, o.MaxLength)
 	case optionInteger:
 		return "a whole number" + bounds("", o.MinValue, o.MaxValue)
 	case optionNumber:
@@ -199,7 +200,7 @@ func (o *optionForm) wants() string {
 	case optionRole:
 		return "a role"
 	case optionAttachment:
-		return "a file's name"
+		return "a file name"
 	}
 	return "an id"
 }

@@ -46,7 +46,8 @@ func (l *limits) limitOf(name string) Limit {
 	if !own && l.opts.NoRouteLimits {
 		lim = Limit{Requests: -1}
 	} else if !own {
-		if lim, own = defaultLimits[name]; !own {
+		lim, own = defaultLimits[name]
+		if !own {
 			lim = anyLimit
 		}
 	}
@@ -104,8 +105,8 @@ func (l *limits) take(rt *route, segs []string) (header map[string]string, refus
 	return header, nil
 }
 
-// blame counts an invalid request of an address.
-func (l *limits) blame(ip string) {
+// countInvalid counts an invalid request of an address.
+func (l *limits) countInvalid(ip string) {
 	if l.opts.InvalidLimit < 0 {
 		return
 	}

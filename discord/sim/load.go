@@ -34,7 +34,7 @@ type Load struct {
 }
 
 // ErrLoad is returned for a load that can't run.
-var ErrLoad = errors.New("sim: bad load")
+var ErrLoad = errors.New("sim: invalid load")
 
 // RunLoad generates load until the load is finished or ctx ends.
 func (s *Server) RunLoad(ctx context.Context, l Load) error {
@@ -71,7 +71,7 @@ func (s *Server) loadStep(l *Load) (func(i int), error) {
 		return s.blendLoad(l)
 	}
 	if _, ok := mutations[l.Kind]; !ok && l.Kind != "mixed" {
-		return nil, fmt.Errorf("%w: kind %q", ErrLoad, l.Kind)
+		return nil, fmt.Errorf("%w: unknown kind %q", ErrLoad, l.Kind)
 	}
 	return func(int) { _ = s.Mutate(l.Kind, 1) }, nil
 }
@@ -80,7 +80,7 @@ func (s *Server) loadStep(l *Load) (func(i int), error) {
 // doesn't depend on the scheduler.
 func pace(ctx context.Context, l Load, step func(i int)) error {
 	if l.Rate <= 0 {
-		return fmt.Errorf("%w: rate %v", ErrLoad, l.Rate)
+		return fmt.Errorf("%w: rate must be positive, got %v", ErrLoad, l.Rate)
 	}
 	start := time.Now()
 	timer := time.NewTimer(0)

@@ -66,9 +66,11 @@ func newTemplate(g *guild, channel, author ID, pad int) *template {
 	user := encode(m["user"])
 	delete(m, "user")
 	t := &template{version: g.members.version}
-	t.head = []byte(`{"type":0,"tts":false,"pinned":false,"mentions":[],"mention_roles":[],"mention_everyone":false,"member":`)
+	t.head = []byte(`{"type":0,"tts":false,"pinned":false,"mentions":[],"mention_roles":[],` +
+		`"mention_everyone":false,"member":`)
 	t.head = append(t.head, encode(m)...)
-	t.head = append(t.head, `,"flags":0,"edited_timestamp":null,"components":[],"channel_type":0,"channel_id":"`+channel.String()+
+	t.head = append(t.head, `,"flags":0,"edited_timestamp":null,"components":[],"channel_type":0,`+
+		`"channel_id":"`+channel.String()+
 		`","guild_id":"`+g.id.String()+`","attachments":[],"author":`...)
 	t.head = append(t.head, user...)
 	t.head = append(t.head, `,"id":"`...)
@@ -102,11 +104,13 @@ func (t *template) render(id ID, at time.Time, content string) raw {
 // proseText is the source of message padding: random words, which compress about as well as real
 // text. One repeated word would compress too well.
 var proseText = sync.OnceValue(func() string {
-	words := strings.Fields("the of and to in is you that it he was for on are as with his they at be this have from or " +
-		"one had by word but not what all were we when your can said there use an each which she do how their if will " +
-		"up other about out many then them these so some her would make like him into time has look two more write go " +
-		"see number no way could people my than first water been call who oil its now find long down day did get come " +
-		"made may part server channel bot message role thanks lol okay yes maybe tomorrow game stream music guild raid")
+	words := strings.Fields(`
+		the of and to in is you that it he was for on are as with his they at be this have from or one had by word
+		but not what all were we when your can said there use an each which she do how their if will up other about
+		out many then them these so some her would make like him into time has look two more write go see number no
+		way could people my than first water been call who oil its now find long down day did get come made may part
+		server channel bot message role thanks lol okay yes maybe tomorrow game stream music guild raid
+	`)
 	rng := rand.New(rand.NewPCG(1, 2))
 	var b strings.Builder
 	for b.Len() < 256<<10 {

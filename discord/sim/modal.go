@@ -21,7 +21,7 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 	}
 	for _, id := range slices.Sorted(maps.Keys(inputs)) {
 		if !slices.Contains(ids, id) {
-			return "", nil, fmt.Errorf("the modal %q has no input %q, only %q", f.Title, id, ids)
+			return "", nil, fmt.Errorf("modal %q has no input %q; its inputs are %q", f.Title, id, ids)
 		}
 	}
 	filled := map[string]string{}
@@ -35,9 +35,9 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 		}
 		switch text := filled[c.CustomID]; {
 		case text == "" && (c.Required == nil || *c.Required):
-			return "", nil, fmt.Errorf("the modal %q needs the input %q", f.Title, c.CustomID)
+			return "", nil, fmt.Errorf("modal %q requires input %q", f.Title, c.CustomID)
 		case text != "" && !between(float64(textLen(text)), c.MinLength, c.MaxLength):
-			return "", nil, fmt.Errorf("the input %q of the modal %q is a text%s, not of %d", c.CustomID, f.Title,
+			return "", nil, fmt.Errorf("input %q of modal %q must be a string%s, got length %d", c.CustomID, f.Title,
 				bounds(" with a length", c.MinLength, c.MaxLength), textLen(text))
 		}
 	}

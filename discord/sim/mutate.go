@@ -22,7 +22,9 @@ var mutations = map[string]func(*Server, *guild){
 }
 
 // mixed lists the kinds that "mixed" draws from, in a fixed order. None adds or removes a guild.
-var mixed = []string{"member", "join", "leave", "rejoin", "role", "channel", "thread", "presence", "voice", "emoji", "guild"}
+var mixed = []string{
+	"member", "join", "leave", "rejoin", "role", "channel", "thread", "presence", "voice", "emoji", "guild",
+}
 
 // Mutate makes n random changes of a kind: member, join, leave, rejoin, role, channel, thread,
 // presence, voice, emoji, guild, or mixed. The same seed and calls give the same changes, except
@@ -43,7 +45,7 @@ func (s *Server) Mutate(kind string, n int) error {
 		}
 		w.mu.Unlock()
 		if !ok {
-			return fmt.Errorf("%w: kind %q", ErrLoad, kind)
+			return fmt.Errorf("%w: unknown kind %q", ErrLoad, kind)
 		}
 	}
 	return nil
@@ -108,7 +110,8 @@ func mutateThread(s *Server, g *guild) {
 	n := len(g.threads.keys)
 	switch op := rng.IntN(4); {
 	case op == 0 && len(g.text) > 0, n == 0 && len(g.text) > 0:
-		s.changes.threadCreate(g, g.text[rng.IntN(len(g.text))], g.members.pick(rng), fmt.Sprintf("thread %d", rng.IntN(1000)), 0)
+		s.changes.threadCreate(g, g.text[rng.IntN(len(g.text))], g.members.pick(rng),
+			fmt.Sprintf("thread %d", rng.IntN(1000)), 0)
 	case n == 0:
 	case op == 1:
 		s.changes.threadDelete(g, g.threads.keys[rng.IntN(n)], true)
@@ -140,7 +143,8 @@ func mutateVoice(s *Server, g *guild) {
 	case in && rng.IntN(2) == 0:
 		s.changes.putVoice(g, id, 0, "", false, false)
 	case len(channels) > 0:
-		s.changes.putVoice(g, id, channels[rng.IntN(len(channels))], fmt.Sprintf("%032x", uint64(id)), rng.IntN(2) == 0, false)
+		s.changes.putVoice(g, id, channels[rng.IntN(len(channels))], fmt.Sprintf("%032x", uint64(id)),
+			rng.IntN(2) == 0, false)
 	default:
 		s.changes.channelCreate(g, 2, fmt.Sprintf("voice-%d", rng.IntN(1000)), obj{})
 	}

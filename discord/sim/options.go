@@ -12,7 +12,7 @@ import (
 type Options struct {
 	// Addr is the listen address; default a free loopback port.
 	Addr string
-	// Listener is used in place of Addr if it is set; Close closes it.
+	// Listener is used instead of Addr if it is set; Close closes it.
 	Listener net.Listener
 	// Token, if set, is the only bot token that is accepted, without "Bot ". By default any token
 	// is accepted, and none is stored.
@@ -209,11 +209,11 @@ type Switches struct {
 
 // Limit is a bucket's rate limit: a number of requests per window.
 type Limit struct {
-	// Requests is the number of places; negative is no limit.
+	// Requests is the number of slots; negative is no limit.
 	Requests int
-	// Window is the time in which an empty bucket refills, one place at a time at even intervals.
+	// Window is the time in which an empty bucket refills, one slot at a time at even intervals.
 	Window time.Duration
-	// Fixed gives the places back all at once, a Window after the first request, as
+	// Fixed gives the slots back all at once, a Window after the first request, as
 	// Discord still does on some routes.
 	Fixed bool
 }

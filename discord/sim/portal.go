@@ -27,7 +27,8 @@ func (s *Server) applicationFlags() (flags int) {
 }
 
 // errDisallowed is the usage message of controlIntents.
-var errDisallowed = errors.New(`sim: which intents may the application not ask for? {"disallowed":"message_content"}, or "privileged", or "none"`)
+var errDisallowed = errors.New(
+	`sim: "disallowed" must be intent names such as "message_content", or "privileged" or "none"`)
 
 // controlIntents is POST /_sim/intents: names as in --intents, or the number.
 func controlIntents(s *Server, _ http.ResponseWriter, r *http.Request) (any, error) {

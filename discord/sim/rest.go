@@ -220,7 +220,8 @@ func (c *call) logged(bucket string, rep reply) reply {
 		}
 	}
 	c.srv.ledger.request(Request{
-		Remote: c.r.RemoteAddr, Method: c.r.Method, Path: c.r.URL.Path, Bucket: bucket, Status: rep.status, Scope: rep.scope,
+		Remote: c.r.RemoteAddr, Method: c.r.Method, Path: c.r.URL.Path, Bucket: bucket,
+		Status: rep.status, Scope: rep.scope,
 		Code: code, Message: message,
 	})
 	return rep
@@ -234,7 +235,7 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 		s.sleep(d)
 	}
 	if !rt.open && !s.hub.authentic(c.token()) {
-		x.limits.blame(ip)
+		x.limits.countInvalid(ip)
 		return apiError(http.StatusUnauthorized, 0, "401: Unauthorized"), true
 	}
 	fault, hit := s.faults.forRequest(rt.bucket)
@@ -246,7 +247,7 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 	}
 	header, refusal := x.limits.take(rt, segs)
 	if refusal != nil {
-		x.limits.blame(ip)
+		x.limits.countInvalid(ip)
 		return *refusal, true
 	}
 	rep := reply{}
@@ -258,7 +259,7 @@ func (x *rest) answer(c *call, rt *route, segs []string, ip string) (reply, bool
 		rep = rt.handle(c)
 	}
 	if rep.status == http.StatusForbidden || rep.status == http.StatusUnauthorized || rep.scope != "" {
-		x.limits.blame(ip)
+		x.limits.countInvalid(ip)
 	}
 	if hit {
 		return x.faulty(fault, ip)
@@ -279,20 +280,20 @@ func (x *rest) faulty(f Fault, ip string) (reply, bool) {
 		status = http.StatusBadGateway
 	}
 	if status == http.StatusForbidden || status == http.StatusUnauthorized {
-		x.limits.blame(ip)
+		x.limits.countInvalid(ip)
 	}
 	return apiError(status, 0, http.StatusText(status)), true
 }
 
 // faulty429 returns an injected 429. The scope "shared" means that other clients caused it, so the
-// bot's own bucket still has places.
+// bot's own bucket still has slots.
 func (x *rest) faulty429(f Fault, rt *route, ip string) reply {
 	now, wait, scope := time.Now(), time.Duration(max(f.MS, 50))*time.Millisecond, cmp.Or(f.Scope, "user")
 	b := bucket{Limit: Limit{Requests: 5, Window: wait, Fixed: true}, whole: now.Add(wait), used: 5}
 	if scope == "shared" {
 		b.used = 1
 	} else {
-		x.limits.blame(ip)
+		x.limits.countInvalid(ip)
 	}
 	if scope == "global" {
 		return *tooMany(scope, wait, nil)

@@ -54,7 +54,8 @@ func (c *call) channel() (g *guild, r raw, thread bool) {
 	if g == nil {
 		return nil, nil, false
 	}
-	if r, thread = g.threads.rows[id]; thread {
+	r, thread = g.threads.rows[id]
+	if thread {
 		return g, r, true
 	}
 	return g, g.channels.rows[id], false
@@ -84,8 +85,10 @@ func editChannel(c *call) reply {
 	}
 	f := c.fields()
 	if !thread {
-		return ok(g.in(c.srv.changes.channelUpdate(g, c.id(0), pickFields(f, "name", "type", "position", "topic", "nsfw",
-			"rate_limit_per_user", "bitrate", "user_limit", "permission_overwrites", "parent_id", "rtc_region", "flags"))))
+		return ok(g.in(c.srv.changes.channelUpdate(g, c.id(0), pickFields(f,
+			"name", "type", "position", "topic", "nsfw",
+			"rate_limit_per_user", "bitrate", "user_limit", "permission_overwrites", "parent_id",
+			"rtc_region", "flags"))))
 	}
 	fields := g.threadMetadata(c.id(0), pickFields(f, "archived", "auto_archive_duration", "locked"))
 	maps.Copy(fields, pickFields(f, "name", "rate_limit_per_user", "flags"))
@@ -160,7 +163,8 @@ func createChannel(c *call) reply {
 		return invalidForm("name", "BASE_TYPE_REQUIRED", "This field is required")
 	}
 	return c.inGuild(func(g *guild) reply {
-		id := c.srv.changes.channelCreate(g, b.Type, b.Name, pickFields(c.fields(), "topic", "nsfw", "position", "parent_id",
+		id := c.srv.changes.channelCreate(g, b.Type, b.Name, pickFields(c.fields(),
+			"topic", "nsfw", "position", "parent_id",
 			"permission_overwrites", "rate_limit_per_user", "bitrate", "user_limit"))
 		return created(g.in(g.channels.rows[id]))
 	})

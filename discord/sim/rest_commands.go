@@ -22,7 +22,8 @@ func newApps(entryPoint bool) *apps {
 	if entryPoint {
 		// Discord creates this command when an Activity is switched on.
 		a.upsert("", 0, commandForm{Type: typeEntryPoint}, encode(obj{
-			"name": "launch", "description": "Launch simbot", "handler": 2, "integration_types": []int{0, 1}, "contexts": []int{0, 1, 2},
+			"name": "launch", "description": "Launch simbot", "handler": 2,
+			"integration_types": []int{0, 1}, "contexts": []int{0, 1, 2},
 		}), a.scope(""))
 	}
 	return a
@@ -162,8 +163,9 @@ func putCommands(c *call) reply {
 	return c.inApp(false, func(t *table, scope string, _ ID) reply {
 		known, fresh := t.commands(), 0
 		if hasEntryPoint(known) && !hasEntryPoint(wanted) {
-			return apiError(http.StatusBadRequest, 50240, "You cannot remove this app's Entry Point command in a bulk update operation. "+
-				"Please include the Entry Point command in your update request or delete it separately.")
+			return apiError(http.StatusBadRequest, 50240,
+				"You cannot remove this app's Entry Point command in a bulk update operation. "+
+					"Please include the Entry Point command in your update request or delete it separately.")
 		}
 		for key := range wanted {
 			if known[key] == 0 {

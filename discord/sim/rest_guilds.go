@@ -73,7 +73,9 @@ func roleFields(o obj) obj {
 }
 
 func createRole(c *call) reply {
-	return c.inGuild(func(g *guild) reply { return ok(c.srv.changes.roleCreate(g, "new role", roleFields(c.fields()))) })
+	return c.inGuild(func(g *guild) reply {
+		return ok(c.srv.changes.roleCreate(g, "new role", roleFields(c.fields())))
+	})
 }
 
 func editRole(c *call) reply {

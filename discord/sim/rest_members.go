@@ -82,7 +82,8 @@ func editMember(c *call) reply {
 			name, _ := ch.(string)
 			c.srv.changes.putVoice(g, id, ParseID(name), "moved", false, false)
 		}
-		return ok(c.srv.changes.memberUpdate(g, id, pickFields(f, "nick", "roles", "mute", "deaf", "communication_disabled_until", "flags")))
+		return ok(c.srv.changes.memberUpdate(g, id,
+			pickFields(f, "nick", "roles", "mute", "deaf", "communication_disabled_until", "flags")))
 	})
 }
 

@@ -20,7 +20,8 @@ var roots = map[string]bool{
 
 // lists are the last segments whose GET is a list.
 var lists = map[string]bool{
-	"invites": true, "integrations": true, "webhooks": true, "scheduled-events": true, "stickers": true, "templates": true,
+	"invites": true, "integrations": true, "webhooks": true, "scheduled-events": true,
+	"stickers": true, "templates": true,
 	"bans": true, "rules": true, "entitlements": true, "skus": true, "subscriptions": true, "connections": true,
 	"metadata": true, "users": true, "soundboard-sounds": true, "pins": true, "regions": true,
 }

@@ -116,8 +116,10 @@ func (w *world) dmObject(id, user ID) raw {
 
 func getApplication(c *call) reply {
 	return ok(obj{
-		"id": BotID, "name": "simbot", "icon": nil, "description": "", "bot_public": true, "bot_require_code_grant": false,
-		"verify_key": "00", "flags": c.srv.applicationFlags(), "owner": applicationOwner, "team": nil, "summary": "",
+		"id": BotID, "name": "simbot", "icon": nil, "description": "", "bot_public": true,
+		"bot_require_code_grant": false, "verify_key": "00",
+		"flags": c.srv.applicationFlags(), "owner": applicationOwner,
+		"team": nil, "summary": "",
 		"type": nil, "hook": true,
 		"bot": botUser, "approximate_guild_count": c.srv.guildsOf(0, 1), "approximate_user_install_count": 0,
 		"redirect_uris": []any{}, "interactions_endpoint_url": nil, "event_webhooks_status": 1,

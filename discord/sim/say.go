@@ -11,7 +11,7 @@ import (
 var ErrUnknown = errors.New("sim: unknown guild, channel or user")
 
 // ErrRefused is returned for what Discord doesn't let a user do.
-var ErrRefused = errors.New("sim: Discord refuses this")
+var ErrRefused = errors.New("sim: Discord would reject this")
 
 // Say is a message that a user writes.
 type Say struct {
@@ -105,7 +105,8 @@ func (a actor) mayWrite() error {
 		}
 	}
 	if wait := a.guild.slowMode(a.user, a.channel); wait > 0 {
-		return fmt.Errorf("%w: in slow mode user %v has to wait %v more", ErrRefused, a.user, wait.Round(time.Second))
+		return fmt.Errorf("%w: slow mode is on, user %v must wait another %v",
+			ErrRefused, a.user, wait.Round(time.Second))
 	}
 	return nil
 }
@@ -173,7 +174,7 @@ func (s *Server) Edit(e Edit) (int, error) {
 	author := authorOf(r)
 	switch {
 	case !w.exists(e.Channel) || author == 0 || author == BotID:
-		return 0, fmt.Errorf("%w: channel %v has no message %v of a user", ErrUnknown, e.Channel, e.Message)
+		return 0, fmt.Errorf("%w: channel %v has no user message %v", ErrUnknown, e.Channel, e.Message)
 	case g != nil && g.state(e.Channel).archived():
 		return 0, fmt.Errorf("%w: thread %v is archived", ErrRefused, e.Channel)
 	}

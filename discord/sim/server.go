@@ -83,7 +83,8 @@ func (s *Server) Start() error {
 	serve := s.http.Serve
 	if s.opts.TLS != nil {
 		s.http.TLSConfig = s.opts.TLS.Clone()
-		serve = func(l net.Listener) error { return s.http.ServeTLS(l, "", "") } // the certificate is in the configuration
+		// The certificate is in the configuration.
+		serve = func(l net.Listener) error { return s.http.ServeTLS(l, "", "") }
 	}
 	s.wg.Go(func() { _ = serve(corkListener{l}) })
 	return nil
@@ -207,5 +208,7 @@ func (s *Server) guildsLocked(id, n int64) int {
 
 // selfUser is the bot's user as it sees itself.
 func (s *Server) selfUser() raw {
-	return with(botUser, obj{"verified": true, "mfa_enabled": true, "email": nil, "flags": 0, "bio": "", "locale": "en-US"})
+	return with(botUser, obj{
+		"verified": true, "mfa_enabled": true, "email": nil, "flags": 0, "bio": "", "locale": "en-US",
+	})
 }

@@ -26,7 +26,8 @@ func (s *Server) contextMenu(in *Interact, a actor) (obj, error) {
 	} else if _, known := s.world.user(in.Target); known {
 		s.world.resolveID(resolved, a, optionUser, in.Target)
 	} else {
-		return nil, fmt.Errorf("%w: %v is no user, and no message in channel %v", ErrUnknown, in.Target, a.channel)
+		return nil, fmt.Errorf("%w: target %v is neither a user nor a message in channel %v",
+			ErrUnknown, in.Target, a.channel)
 	}
 	if f, found := s.apps.command(commandKey{in.Name, kind}, in.Guild); found && !s.opts.AllRights {
 		if err := f.offeredTo(a); err != nil {

@@ -117,7 +117,10 @@ func (s *Server) LiveSessions() []SessionState {
 	out := []SessionState{}
 	for _, x := range s.hub.live(-1) {
 		x.mu.Lock()
-		st := SessionState{ID: x.id, Shard: x.shard, Seq: x.seq, Buffered: len(x.ring) - x.head, Pending: len(x.pending), Intents: x.intents, Late: len(x.late)}
+		st := SessionState{
+			ID: x.id, Shard: x.shard, Seq: x.seq, Buffered: len(x.ring) - x.head,
+			Pending: len(x.pending), Intents: x.intents, Late: len(x.late),
+		}
 		if x.conn != nil {
 			st.Connected, st.Remote = true, x.conn.remote
 			x.conn.mu.Lock()

@@ -60,7 +60,7 @@ func (w *world) typed(guild ID, locale string, known []optionForm, words []strin
 	for _, word := range words {
 		key, text, ok := strings.Cut(word, "=")
 		if !ok || key == "" {
-			return nil, fmt.Errorf("%q is not KEY=VALUE", word)
+			return nil, fmt.Errorf("invalid option %q: expected KEY=VALUE", word)
 		}
 		g := givenOption{Name: key}
 		if o := optionNamed(known, locale, key); o != nil {

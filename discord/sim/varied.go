@@ -21,8 +21,8 @@ func (w *world) variedID() ID {
 	return scatteredID(decadeMS - w.objects)
 }
 
-// furnishVaried gives a new guild of Options.Varied its roles, channels, emojis and presences.
-func (w *world) furnishVaried(g *guild) {
+// populateVaried gives a new guild of Options.Varied its roles, channels, emojis and presences.
+func (w *world) populateVaried(g *guild) {
 	d := newDice(uint64(g.id))
 	g.joined = d.date()
 	g.base = with(baseGuild(g), obj{
@@ -37,7 +37,7 @@ func (w *world) furnishVaried(g *guild) {
 		g.members.roles = append(g.members.roles, role)
 	}
 	g.botRole, g.moderators = w.variedID(), w.variedID()
-	w.placeVariedChannels(d, g)
+	w.addVariedChannels(d, g)
 	for range d.between(0, 40) {
 		emoji := w.variedID()
 		g.emojis.put(emoji, fmt.Appendf(nil, `{"version":%d,"roles":[],"require_colons":true,"name":"%s",`+
@@ -58,19 +58,19 @@ func variedRole(d dice, id ID, position int) raw {
 		d.chance(30), color, color)
 }
 
-// placeVariedChannels makes 5 to 50 channels: categories of eight, each with five for text and two for voice.
-func (w *world) placeVariedChannels(d dice, g *guild) {
+// addVariedChannels makes 5 to 50 channels: categories of eight, each with five for text and two for voice.
+func (w *world) addVariedChannels(d dice, g *guild) {
 	const channelCategory = 4
 	var category ID
 	for position := range d.between(5, 50) {
 		id := w.variedID()
 		r := fmt.Appendf(nil, `{"id":"%d","name":"%s","position":%d,"flags":0,"permission_overwrites":%s,`,
 			id, d.name(), position, variedOverwrites(d, g))
-		switch place := position % 8; {
-		case place == 0:
+		switch offset := position % 8; {
+		case offset == 0:
 			category = id
 			r = fmt.Appendf(r, `"type":%d}`, channelCategory)
-		case place <= 5:
+		case offset <= 5:
 			g.text = append(g.text, id)
 			r = fmt.Appendf(r, `"type":0,"parent_id":"%d","topic":%s,"rate_limit_per_user":0,"nsfw":false,`+
 				`"last_message_id":"%d"}`, category, d.orNull(35, d.text(20, 120)), d.id())

@@ -93,8 +93,9 @@ func (w *world) addGuild(o *Options, members int) *guild {
 	i := len(w.guilds)
 	g := &guild{
 		id: guildID(i), index: i, joined: "2021-03-04T05:06:07.000000+00:00",
-		channels: newTable(o.Channels), roles: newTable(o.Roles), emojis: newTable(o.Emojis), threads: newTable(o.Threads),
-		voice: map[ID]raw{}, presences: map[ID]raw{}, requested: map[string]time.Time{}, bans: newTable(0),
+		channels: newTable(o.Channels), roles: newTable(o.Roles), emojis: newTable(o.Emojis),
+		threads: newTable(o.Threads),
+		voice:   map[ID]raw{}, presences: map[ID]raw{}, requested: map[string]time.Time{}, bans: newTable(0),
 		members: memberSet{first: w.users, n: members, gone: map[int]bool{}, changed: map[ID]raw{}},
 		lenient: o.AllRights, states: map[ID]*channelState{}, spoke: map[speaker]time.Time{},
 	}
@@ -103,9 +104,9 @@ func (w *world) addGuild(o *Options, members int) *guild {
 	w.users += int64(members)
 	if o.Varied {
 		g.id = w.variedID()
-		w.furnishVaried(g)
+		w.populateVaried(g)
 	} else {
-		w.furnish(o, g)
+		w.populate(o, g)
 	}
 	g.addStaff(o.BotPermissions)
 	w.guilds = append(w.guilds, g)
@@ -113,8 +114,8 @@ func (w *world) addGuild(o *Options, members int) *guild {
 	return g
 }
 
-// furnish gives a new guild what the options say that each has.
-func (w *world) furnish(o *Options, g *guild) {
+// populate gives a new guild what the options say that each has.
+func (w *world) populate(o *Options, g *guild) {
 	next := g.id
 	id := func() ID { next += 1 << 8; return next }
 	g.base = baseGuild(g)
@@ -125,13 +126,13 @@ func (w *world) furnish(o *Options, g *guild) {
 		g.members.roles = append(g.members.roles, role)
 	}
 	for c := range max(0, o.Channels) {
-		w.placeChannel(g, id(), 0, fmt.Sprintf("text-%d", c), c)
+		w.addChannel(g, id(), 0, fmt.Sprintf("text-%d", c), c)
 	}
 	if len(g.text) > 0 {
 		g.base = with(g.base, obj{"system_channel_id": g.text[0]}) // where Discord welcomes members
 	}
 	for c := range max(0, o.VoiceChannels) {
-		w.placeChannel(g, id(), 2, fmt.Sprintf("voice-%d", c), o.Channels+c)
+		w.addChannel(g, id(), 2, fmt.Sprintf("voice-%d", c), o.Channels+c)
 	}
 	for e := range max(0, o.Emojis) {
 		em := id()
@@ -140,7 +141,7 @@ func (w *world) furnish(o *Options, g *guild) {
 	for t := range max(0, o.Threads) {
 		if len(g.text) > 0 {
 			th := id()
-			w.placeThread(g, th, threadObject(th, g.text[t%len(g.text)], g.members.id(0), fmt.Sprintf("thread %d", t)))
+			w.addThread(g, th, threadObject(th, g.text[t%len(g.text)], g.members.id(0), fmt.Sprintf("thread %d", t)))
 		}
 	}
 	for p := 0; p < min(o.Presences, g.members.n-1); p++ {
@@ -196,7 +197,8 @@ func (w *world) user(id ID) (raw, bool) {
 
 // dmWith returns the channel of the direct messages with a user, and whether it is new.
 func (w *world) dmWith(user ID) (channel ID, created bool) {
-	if channel = w.dmOf[user]; channel != 0 {
+	channel = w.dmOf[user]
+	if channel != 0 {
 		return channel, false
 	}
 	channel = w.ids.next()
@@ -209,7 +211,7 @@ func (w *world) exists(channel ID) bool {
 	return w.owner[channel] != nil || w.dms[channel] != 0 || w.left[channel]
 }
 
-func (w *world) placeChannel(g *guild, id ID, kind int, name string, pos int) {
+func (w *world) addChannel(g *guild, id ID, kind int, name string, pos int) {
 	g.channels.put(id, channelObject(id, kind, name, pos))
 	w.owner[id] = g
 	if kind == 0 {
@@ -217,7 +219,7 @@ func (w *world) placeChannel(g *guild, id ID, kind int, name string, pos int) {
 	}
 }
 
-func (w *world) placeThread(g *guild, id ID, r raw) {
+func (w *world) addThread(g *guild, id ID, r raw) {
 	g.threads.put(id, r)
 	w.owner[id] = g
 }

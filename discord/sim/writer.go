@@ -24,7 +24,7 @@ func (c *conn) write() {
 		}
 		var err error
 		if scratch, err = c.writeBatch(batch, scratch); err != nil {
-			c.bury()
+			c.markDead()
 			_ = c.net.Close()
 			return
 		}
@@ -35,10 +35,10 @@ func (c *conn) write() {
 				// Closing now could reset the connection before the client has read the frame. The
 				// reader waits for the client to close, and the killer timer bounds that wait.
 				c.net.closeWrite()
-				c.bury()
+				c.markDead()
 				return
 			}
-			c.bury()
+			c.markDead()
 			_ = c.net.Close()
 			return
 		}
@@ -65,8 +65,8 @@ func (c *conn) take(batch []out) ([]out, bool, int) {
 	return batch, c.ending, c.code
 }
 
-// bury marks the connection dead and takes it from its session.
-func (c *conn) bury() {
+// markDead marks the connection dead and takes it from its session.
+func (c *conn) markDead() {
 	c.mu.Lock()
 	c.dead, c.ending, c.q = true, true, nil
 	c.room.Broadcast()

@@ -23,7 +23,7 @@ type whenAndWhat struct {
 	What string        `desc:"What it is about" max:"1000"`
 }
 
-func main() { botnode.Main(newBot()) }
+func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()

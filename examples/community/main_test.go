@@ -59,7 +59,7 @@ func TestCommandsInDirectMessages(t *testing.T) {
 	tb.Wait("the commands are registered", func() bool { return len(tb.Discord().Commands(0)) > 0 })
 	for _, name := range []string{"top", "giveaway"} {
 		_, err := tb.Discord().Interact(sim.Interact{DM: true, Name: name})
-		if !strings.Contains(fmt.Sprint(err), "isn't offered in direct messages") {
+		if !strings.Contains(fmt.Sprint(err), "isn't available in direct messages") {
 			t.Errorf("/%s: %v", name, err)
 		}
 	}

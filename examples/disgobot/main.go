@@ -38,7 +38,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "error while connecting to gateway:", err)
 		os.Exit(1)
 	}
-	botnode.Main(b)
+	b.Main()
 }
 
 func onMessageCreate(event *events.MessageCreate) {
@@ -78,6 +78,6 @@ func reply(event *events.MessageCreate, text string) {
 // report logs an error, since a listener can't return one.
 func report(client *bot.Client, err error) {
 	if err != nil {
-		client.Logger.Warn("a request has failed", "error", err)
+		client.Logger.Warn("request failed", "error", err)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-func main() { botnode.Main(newBot()) }
+func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	bot := botnode.New()

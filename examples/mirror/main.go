@@ -25,10 +25,10 @@ import (
 )
 
 func main() {
-	path := flag.String("file", "events.tsv", "the file that is written, and read to know where to go on")
-	bot := flag.String("bot", "", "the bot, where the cluster has several")
+	path := flag.String("file", "events.tsv", "output file; mirroring resumes after its last line")
+	bot := flag.String("bot", "", "bot name, if the cluster runs several")
 	flag.Parse()
-	err := errors.New("the admin addresses of the nodes are wanted")
+	err := errors.New("at least one node's admin address is required")
 	if flag.NArg() > 0 {
 		err = (&mirror{bot: *bot, nodes: flag.Args()}).run(*path)
 	}
@@ -79,7 +79,7 @@ func (m *mirror) resume() error {
 		}
 		pos, _, _ := strings.Cut(line, "\t")
 		if m.last, err = strconv.ParseUint(pos, 10, 64); err != nil {
-			return fmt.Errorf("%s: not a line of a mirror: %q", m.file.Name(), line)
+			return fmt.Errorf("%s: invalid line in the output file: %q", m.file.Name(), line)
 		}
 		whole += int64(len(line))
 	}

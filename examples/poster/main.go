@@ -19,17 +19,17 @@ import (
 )
 
 var tips = []string{
-	"Words that are hard to take back are easy to sleep over.",
+	"Sleep on a message before you send it in anger.",
 	"A question with an example in it is half answered.",
-	"The short message is the one that is read.",
+	"Short messages get read.",
 }
 
-func main() { botnode.Main(newBot()) }
+func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
 	b.Command(discord.SlashCommandCreate{
-		Name: "tips", Description: "A tip in this channel every morning",
+		Name: "tips", Description: "Post a tip in this channel every morning",
 		Contexts:                 []discord.InteractionContextType{discord.InteractionContextTypeGuild},
 		DefaultMemberPermissions: omit.NewPtr(discord.PermissionManageChannels),
 		Options: []discord.ApplicationCommandOption{
@@ -52,9 +52,9 @@ func subscribe(i *botnode.Interaction) error {
 	case err != nil:
 		return err
 	case !added:
-		return i.RespondEphemeral("This channel has tips already.")
+		return i.RespondEphemeral("This channel is already subscribed.")
 	}
-	return i.Announce("A tip comes here every morning.") // once the key is committed
+	return i.Announce("I'll post a tip here every morning.") // once the key is committed
 }
 
 func unsubscribe(i *botnode.Interaction) error {
@@ -82,7 +82,7 @@ func post(c *botnode.Context) error {
 	for key := range c.KV().List(subscribers) {
 		channel, err := snowflake.Parse(strings.TrimPrefix(key, subscribers))
 		if err != nil {
-			c.Logger().Warn("a subscriber is no channel", "key", key)
+			c.Logger().Warn("invalid channel ID in a subscription", "key", key)
 			continue
 		}
 		if err := c.After("deliver", wait, delivery{channel, text}); err != nil {
@@ -100,7 +100,7 @@ func deliver(c *botnode.Context, d delivery) error {
 	case rest.IsJSONErrorCode(err, rest.JSONErrorCodeUnknownChannel):
 		c.KV().Delete(subscribers + d.Channel.String())
 	case botnode.Refused(err): // the permission may be back tomorrow
-		c.Logger().Info("a channel refuses its tip", "channel", d.Channel)
+		c.Logger().Info("can't post the tip in a channel", "channel", d.Channel)
 	default:
 		return err
 	}

@@ -21,7 +21,7 @@ func TestEachTipOnceInEachChannel(t *testing.T) {
 	var channels []discord.Snowflake
 	for _, guild := range tb.Guilds() {
 		for _, id := range tb.Channels(guild)[:2] {
-			tb.CommandIn(id, "tips", map[string]any{"on": map[string]any{}}).Expect("A tip comes here every morning.")
+			tb.CommandIn(id, "tips", map[string]any{"on": map[string]any{}}).Expect("I'll post a tip here every morning.")
 			channels = append(channels, id)
 		}
 	}
@@ -39,7 +39,7 @@ func TestEachTipOnceInEachChannel(t *testing.T) {
 		tip.ExpectNone()
 	}
 	for _, id := range channels {
-		want := []string{"A tip comes here every morning."}
+		want := []string{"I'll post a tip here every morning."}
 		for day := range mornings {
 			want = append(want, text(day+1))
 		}
@@ -59,9 +59,9 @@ func TestSubscriptionsEnd(t *testing.T) {
 	t.Parallel()
 	tb := botnodetest.Start(t, newBot, botnodetest.Nodes(3))
 	on, off := map[string]any{"on": map[string]any{}}, map[string]any{"off": map[string]any{}}
-	tb.Command("tips", on).Expect("A tip comes here every morning.")
+	tb.Command("tips", on).Expect("I'll post a tip here every morning.")
 	tb.KillLeader()
-	tb.Command("tips", on).Expect("This channel has tips already.")
+	tb.Command("tips", on).Expect("This channel is already subscribed.")
 	tb.Tick("tip").Expect(text(1))
 	tb.Command("tips", off).Expect("No more tips here.")
 	tb.Settle()

@@ -23,7 +23,7 @@ const (
 	enough = 3 // stars until a message is on the board
 )
 
-func main() { botnode.Main(newBot()) }
+func main() { newBot().Main() }
 
 func newBot() *botnode.Bot {
 	b := botnode.New()
@@ -95,7 +95,7 @@ func (m message) show(c *botnode.Context) error {
 	}
 	err = m.publish(c, to, post, stars)
 	if botnode.Refused(err) { // the message, the post or the board is deleted, or a permission is missing
-		c.Logger().Info("a starred message can't be shown", "error", err)
+		c.Logger().Info("can't post a starred message", "error", err)
 		return nil // so the star is stored
 	}
 	return err

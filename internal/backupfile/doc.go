@@ -76,9 +76,9 @@ type Unseal func(keyID string, from io.Reader, header []byte) (io.Reader, error)
 // Errors from reading a file.
 var (
 	// ErrNotBackup means that the file is something else.
-	ErrNotBackup = errors.New("not a backup")
+	ErrNotBackup = errors.New("not a backup file")
 	// ErrFormat means that this version can't read the file's format.
-	ErrFormat = errors.New("a backup of a newer format")
+	ErrFormat = errors.New("unsupported backup format")
 	// ErrDamaged means that bytes are missing or aren't those that were written.
 	ErrDamaged = errors.New("the backup is damaged")
 	// ErrSealed means that the payload is encrypted and there is no key for it.

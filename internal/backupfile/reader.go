@@ -27,7 +27,7 @@ func NewReader(from io.Reader, unseal Unseal) (*Reader, error) {
 		return nil, ErrNotBackup
 	}
 	if v := lead[len(magic)]; v != Format {
-		return nil, fmt.Errorf("%w: %d; this version reads %d", ErrFormat, v, Format)
+		return nil, fmt.Errorf("%w %d: this version reads format %d", ErrFormat, v, Format)
 	}
 	head, err := c.header()
 	if err != nil {
@@ -87,7 +87,7 @@ type chunkReader struct {
 func (c *chunkReader) take(n int) ([]byte, error) {
 	var b bytes.Buffer
 	if got, err := io.CopyN(&b, c.from, int64(n)); err != nil {
-		return nil, fmt.Errorf("%w: it ends in the middle (%d of %d bytes): %w", ErrDamaged, got, n, err)
+		return nil, fmt.Errorf("%w: truncated (read %d of %d bytes): %w", ErrDamaged, got, n, err)
 	}
 	_, _ = c.hash.Write(b.Bytes()) // a hash never fails
 	return b.Bytes(), nil
@@ -100,7 +100,7 @@ func (c *chunkReader) header() ([]byte, error) {
 	}
 	n := order.Uint32(b)
 	if n > maxHeader {
-		return nil, fmt.Errorf("%w: a header of %d bytes", ErrDamaged, n)
+		return nil, fmt.Errorf("%w: invalid header size %d", ErrDamaged, n)
 	}
 	head, err := c.take(int(n))
 	if err != nil {
@@ -111,7 +111,7 @@ func (c *chunkReader) header() ([]byte, error) {
 		return nil, err
 	}
 	if order.Uint64(sum) != xxh3.Hash(head) {
-		return nil, fmt.Errorf("%w: the header's checksum is wrong", ErrDamaged)
+		return nil, fmt.Errorf("%w: header checksum mismatch", ErrDamaged)
 	}
 	return head, nil
 }
@@ -140,7 +140,7 @@ func (c *chunkReader) next() error {
 	case n == 0:
 		return c.end()
 	case n > chunkSize:
-		return fmt.Errorf("%w: a chunk of %d bytes", ErrDamaged, n)
+		return fmt.Errorf("%w: invalid chunk size %d", ErrDamaged, n)
 	}
 	if c.chunk, err = c.take(int(n)); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (c *chunkReader) next() error {
 		return err
 	}
 	if order.Uint64(sum) != chunkSum(c.number, c.chunk) {
-		return fmt.Errorf("%w: the checksum of chunk %d is wrong", ErrDamaged, c.number)
+		return fmt.Errorf("%w: checksum mismatch in chunk %d", ErrDamaged, c.number)
 	}
 	c.number++
 	c.size += uint64(n)
@@ -165,7 +165,7 @@ func (c *chunkReader) end() error {
 		return err
 	}
 	if size := order.Uint64(b); size != c.size {
-		return fmt.Errorf("%w: a payload of %d bytes where %d were written", ErrDamaged, c.size, size)
+		return fmt.Errorf("%w: payload is %d bytes, expected %d", ErrDamaged, c.size, size)
 	}
 	want := c.hash.Sum128().Bytes()
 	sum, err := c.take(len(want))
@@ -173,10 +173,10 @@ func (c *chunkReader) end() error {
 		return err
 	}
 	if !bytes.Equal(sum, want[:]) {
-		return fmt.Errorf("%w: the file's checksum is wrong", ErrDamaged)
+		return fmt.Errorf("%w: file checksum mismatch", ErrDamaged)
 	}
 	if _, err := c.from.ReadByte(); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%w: something follows its end", ErrDamaged)
+		return fmt.Errorf("%w: unexpected data after the end of the backup", ErrDamaged)
 	}
 	return io.EOF
 }

@@ -30,7 +30,7 @@ func Pack(folder string, files []File, secrets []string) ([]byte, error) {
 		}
 		data := f.Data
 		if !strings.HasSuffix(f.Name, profile) {
-			data = Hide(data, secrets)
+			data = Redact(data, secrets)
 		}
 		if _, err := w.Write(data); err != nil {
 			return nil, err

@@ -23,7 +23,7 @@ func TestHide(t *testing.T) {
 		"joe at 10.0.0.1:7101, term 12, guild 81384788765712384":            "joe at 10.0.0.1:7101, term 12, guild 81384788765712384",
 		"goroutine 7 [select, 2 minutes]:\nmain.run(0xc000012345)":          "goroutine 7 [select, 2 minutes]:\nmain.run(0xc000012345)",
 	} {
-		if got := string(Hide([]byte(in), []string{"hunter22", "", "no"})); got != want {
+		if got := string(Redact([]byte(in), []string{"hunter22", "", "no"})); got != want {
 			t.Errorf("%q\n became %q\n    want %q", in, got, want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // Err is returned for a certificate or key that can't be used.
-var Err = errors.New("the certificate can't be used")
+var Err = errors.New("can't load the TLS certificate")
 
 // every is the minimum time between two checks of the files.
 const every = 10 * time.Second
@@ -101,11 +101,12 @@ func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		marks, err := c.marks()
 		if err == nil && marks != c.files {
 			if err = c.read(marks); err == nil {
-				c.log.Info("the certificate was read anew", zap.String("file", c.certFile))
+				c.log.Info("TLS certificate reloaded", zap.String("file", c.certFile))
 			}
 		}
 		if err != nil {
-			c.log.Warn("the certificate can't be read; the one before goes on", zap.String("code", "certificate_files"),
+			c.log.Warn("can't reload the TLS certificate; keeping the previous one",
+				zap.String("code", "certificate_files"),
 				zap.String("file", c.certFile), zap.Error(err))
 		}
 	}
@@ -124,5 +125,7 @@ func (c *Certificate) Listen(ln net.Listener) net.Listener { return Listen(ln, c
 // Listen wraps a listener into TLS; get returns the certificate of a handshake.
 // HTTP/2 isn't offered: a WebSocket begins as HTTP/1.1.
 func Listen(ln net.Listener, get func(*tls.ClientHelloInfo) (*tls.Certificate, error)) net.Listener {
-	return tls.NewListener(ln, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: get})
+	return tls.NewListener(ln, &tls.Config{
+		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: get,
+	})
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/certfile/certtest"
+	"github.com/botnode/botnode/internal/testkit/certtest"
 )
 
 // TestCertificateFollowsItsFiles: a renewed certificate is shown without a

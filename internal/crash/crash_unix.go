@@ -23,14 +23,14 @@ func Abort() error {
 	debug.SetTraceback("crash")
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil {
-		return fmt.Errorf("read the limit of core files: %w", err)
+		return fmt.Errorf("can't get the core dump size limit: %w", err)
 	}
 	if limit.Cur != 0 && os.Getenv("GOTRACEBACK") == "crash" {
 		return nil
 	}
 	limit.Cur = 0
 	if err := syscall.Setrlimit(syscall.RLIMIT_CORE, &limit); err != nil {
-		return fmt.Errorf("set the limit of core files: %w", err)
+		return fmt.Errorf("can't set the core dump size limit: %w", err)
 	}
 	return dumpNoMemory()
 }

@@ -19,13 +19,13 @@ const purposeSeal = "data key"
 // Errors of a directory's key. After each of them the directory is as it was.
 var (
 	// ErrNeeded says that the key is sealed, and no outside key was given.
-	ErrNeeded = errors.New("the data directory is encrypted under a key from outside it: " +
-		"name that key's file with --data-key-file")
+	ErrNeeded = errors.New("the data directory is encrypted with an external key: " +
+		"pass the key file with --data-key-file")
 	// ErrWrong says that none of the outside keys opens the directory's key.
-	ErrWrong = errors.New("the data directory is encrypted under another key than that of --data-key-file: " +
-		"give the right file. To replace a key, put the new one on the file's first line and the old one below it")
+	ErrWrong = errors.New("the key in --data-key-file doesn't decrypt the data directory: pass the correct file. " +
+		"To replace the key, put the new one on the file's first line and the old one below it")
 	// ErrLost says that the directory's own file is missing, damaged, or another directory's.
-	ErrLost = errors.New("the data directory can't be decrypted without its " + FileName + ": put that file back")
+	ErrLost = errors.New("the data directory can't be decrypted without its " + FileName + ": restore that file")
 )
 
 // stored is the content of FileName. It has one of its fields.
@@ -53,7 +53,7 @@ func Open(dir, id string, outside Outside) (*Key, error) {
 		err = durable.WriteChecked(dir, FileName, b)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store the data key: %w", err)
+		return nil, fmt.Errorf("can't store the data directory's encryption key: %w", err)
 	}
 	return k, nil
 }
@@ -72,15 +72,16 @@ func load(dir, id string, outside Outside) (k *Key, current bool, err error) {
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, durable.ErrDamaged):
 		return nil, false, fmt.Errorf("%w (%w)", ErrLost, err)
 	case err != nil:
-		return nil, false, fmt.Errorf("read the data key: %w", err)
+		return nil, false, fmt.Errorf("can't read the data directory's encryption key: %w", err)
 	case json.Unmarshal(b, &s) != nil || len(s.Key) != size && s.Sealed == nil:
-		return nil, false, fmt.Errorf("%w (%s holds no key)", ErrLost, filepath.Join(dir, FileName))
+		return nil, false, fmt.Errorf("%w (%s contains no key)", ErrLost, filepath.Join(dir, FileName))
 	}
 	if k, current, err = s.open(outside); err != nil {
 		return nil, false, err
 	}
 	if id != "" && k.ID() != id {
-		return nil, false, fmt.Errorf("%w (%s is another directory's)", ErrLost, filepath.Join(dir, FileName))
+		return nil, false, fmt.Errorf("%w (%s belongs to another data directory)",
+			ErrLost, filepath.Join(dir, FileName))
 	}
 	return k, current, nil
 }

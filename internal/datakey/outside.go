@@ -14,7 +14,7 @@ const (
 	// leastLength keeps passwords out: a key isn't stretched, so it must be too long to guess.
 	leastLength  = 32
 	maxFileBytes = 4 << 10
-	makeOne      = "`openssl rand -base64 32` prints one"
+	makeOne      = "generate a key with `openssl rand -base64 32`"
 )
 
 // ReadOutside reads a file with one key on each line. Its errors never quote the file.
@@ -30,13 +30,13 @@ func ReadOutside(path string) (Outside, error) {
 			continue
 		}
 		if len(line) < leastLength || strings.ContainsFunc(line, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return nil, fmt.Errorf("%s, line %d: a key has at least %d random ASCII characters, and no spaces: %s",
+			return nil, fmt.Errorf("%s, line %d: a key must be at least %d random ASCII characters without spaces: %s",
 				path, i+1, leastLength, makeOne)
 		}
 		keys = append(keys, &Key{[]byte(line)})
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("%s holds no key: %s", path, makeOne)
+		return nil, fmt.Errorf("%s contains no key: %s", path, makeOne)
 	}
 	return keys, nil
 }

@@ -10,6 +10,7 @@ func SpaceOf(dir string) (Space, bool) {
 	if unix.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
 		return Space{}, false
 	}
-	block := uint64(fs.Bsize)                                                     //nolint:gosec,unconvert // the types differ by system
+	//nolint:gosec,unconvert // the types differ by system
+	block := uint64(fs.Bsize)
 	return Space{Free: uint64(fs.Bavail) * block, Total: fs.Blocks * block}, true //nolint:gosec,unconvert // the same
 }

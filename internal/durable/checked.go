@@ -12,12 +12,12 @@ import (
 )
 
 // ErrDamaged means that a file isn't what was written.
-var ErrDamaged = errors.New("its checksum is wrong")
+var ErrDamaged = errors.New("checksum mismatch")
 
 // WriteChecked is WriteFile for a one-line payload, and adds a second line with its checksum.
 func WriteChecked(dir, name string, payload []byte) error {
 	if bytes.IndexByte(payload, '\n') >= 0 {
-		return fmt.Errorf("%s: a payload of several lines", name)
+		return fmt.Errorf("can't write %s: the content must be a single line", name)
 	}
 	b := append(bytes.Clone(payload), '\n')
 	b = append(b, sum(payload)...)

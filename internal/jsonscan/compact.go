@@ -42,7 +42,8 @@ func compactValue(b []byte, i int) int {
 		if at(b, i) != ',' {
 			return -1
 		}
-		if i++; levels&1 == 1 {
+		i++
+		if levels&1 == 1 {
 			i = compactName(b, i)
 		}
 	}
@@ -51,7 +52,8 @@ func compactValue(b []byte, i int) int {
 // compactName reads a member's name and its colon.
 func compactName(b []byte, i int) int {
 	if at(b, i) == '"' {
-		if i = compactString(b, i); at(b, i) == ':' {
+		i = compactString(b, i)
+		if at(b, i) == ':' {
 			return i + 1
 		}
 	}

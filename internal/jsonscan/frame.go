@@ -61,7 +61,8 @@ func compactObject(b []byte, member func(name, value int) (end int)) int {
 		if at(b, i+1) != '"' || at(b, end) != '"' || at(b, end+1) != ':' {
 			return -1
 		}
-		if i = member(name, end+len(`":`)); at(b, i) == '}' {
+		i = member(name, end+len(`":`))
+		if at(b, i) == '}' {
 			return i + 1
 		}
 	}

@@ -67,7 +67,8 @@ func nestedEnd(b []byte, i int) int {
 		case plain:
 			i++
 		case quote:
-			if i = stringEnd(b, i+1); i < 0 {
+			i = stringEnd(b, i+1)
+			if i < 0 {
 				return -1
 			}
 		case open:
@@ -75,7 +76,8 @@ func nestedEnd(b []byte, i int) int {
 			i++
 		default:
 			i++
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i
 			}
 		}
@@ -90,12 +92,14 @@ func valueEnd(b []byte, i int) (int, error) {
 	}
 	switch class[b[i]] {
 	case quote:
-		if i = stringEnd(b, i+1); i < 0 {
+		i = stringEnd(b, i+1)
+		if i < 0 {
 			return 0, ErrTruncated
 		}
 		return i, nil
 	case open:
-		if i = nestedEnd(b, i); i < 0 {
+		i = nestedEnd(b, i)
+		if i < 0 {
 			return 0, ErrTruncated
 		}
 		return i, nil
@@ -120,16 +124,19 @@ func Depth(b []byte, limit int) error {
 			i++
 			continue
 		case quote:
-			if i = stringEnd(b, i+1); i < 0 {
+			i = stringEnd(b, i+1)
+			if i < 0 {
 				return ErrTruncated
 			}
 			continue
 		case open:
-			if depth++; depth > limit {
+			depth++
+			if depth > limit {
 				return ErrTooDeep
 			}
 		default:
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return ErrSyntax
 			}
 		}

@@ -103,7 +103,8 @@ func unescaped(raw []byte) ([]byte, bool) {
 			continue
 		}
 		n := 0
-		if out, n = escape(out, raw[i:]); n == 0 {
+		out, n = escape(out, raw[i:])
+		if n == 0 {
 			return nil, false
 		}
 		i += n

@@ -40,7 +40,8 @@ func (m *members) next() (raw, val []byte, ok bool) {
 		return m.fail(len(m.b))
 	}
 	raw = m.b[i+1 : end-1]
-	if i = space(m.b, end); i >= len(m.b) || m.b[i] != ':' {
+	i = space(m.b, end)
+	if i >= len(m.b) || m.b[i] != ':' {
 		return m.fail(i)
 	}
 	start := space(m.b, i+1)
@@ -129,7 +130,8 @@ func Elements(arr []byte, yield func(val []byte) bool) error {
 func ElementsFrom(arr []byte, from int, yield func(val []byte) bool) (next int, err error) {
 	i := from
 	if from == 0 {
-		if i = space(arr, 0); i >= len(arr) {
+		i = space(arr, 0)
+		if i >= len(arr) {
 			return 0, ErrTruncated
 		}
 		if arr[i] != '[' {

@@ -12,10 +12,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/nearest"
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // The fields of an object, as indexes of names.
@@ -36,16 +35,16 @@ var names = [...]string{"key", "value", "ttl", "expires_ms", "base64", "key_base
 type object [len(names)][]byte
 
 // add appends the key of an object, whose text is valid JSON.
-func (l *List) add(text []byte, now time.Time) error {
+func (l *List) add(text []byte, opts Options) error {
 	o, fieldErr := split(text)
-	key, err := o.key()
+	key, err := o.key(opts.MaxKey)
 	switch {
 	case err != nil && fieldErr != nil:
 		return fieldErr // such as a misspelled "key"
 	case err != nil:
 		return err
 	}
-	change, err := o.change(key, now)
+	item, err := o.item(key, opts)
 	if fieldErr != nil {
 		err = fieldErr
 	}
@@ -55,7 +54,7 @@ func (l *List) add(text []byte, now time.Time) error {
 	if l.NotUTF8 == "" && !utf8.Valid(o[fieldValue]) {
 		l.NotUTF8 = key
 	}
-	l.Keys = append(l.Keys, change)
+	l.Keys = append(l.Keys, item)
 	return nil
 }
 
@@ -67,32 +66,32 @@ func split(text []byte) (o object, wrong error) {
 		case i < 0:
 			wrong = unknownField(string(name))
 		case o[i] != nil:
-			wrong = fmt.Errorf("the field %q is there twice", names[i])
+			wrong = fmt.Errorf("duplicate field %q", names[i])
 		case i == fieldValue || !jsonscan.IsNull(value):
 			o[i] = value
 		}
 		return true
 	})
 	if err != nil {
-		return o, errors.New(`an object is wanted, as in {"key":"prefix","value":"!"}`)
+		return o, errors.New(`expected an object, such as {"key":"prefix","value":"!"}`)
 	}
 	return o, wrong
 }
 
 func unknownField(name string) error {
-	if near := nearest.Of(name, names[:]); near != "" {
+	if near := suggest.Closest(name, names[:]); near != "" {
 		return fmt.Errorf("unknown field %.40q: did you mean %q?", name, near)
 	}
-	return fmt.Errorf("unknown field %.40q: there are %s", name, strings.Join(names[:], ", "))
+	return fmt.Errorf("unknown field %.40q: valid fields are %s", name, strings.Join(names[:], ", "))
 }
 
-func (o *object) key() (string, error) {
+func (o *object) key(maxLen int) (string, error) {
 	if o[fieldKey] != nil && o[fieldKey][0] != '"' {
-		return "", fmt.Errorf(`the key %.40s is no text: put it in quotes`, o[fieldKey])
+		return "", fmt.Errorf(`the key %.40s is not a string: put it in quotes`, o[fieldKey])
 	}
 	key := jsonscan.String(o[fieldKey])
 	if !utf8.ValidString(key) {
-		return "", errors.New("the text is not in UTF-8: save it as UTF-8")
+		return "", errors.New("the key is not valid UTF-8: save the file as UTF-8")
 	}
 	if o[fieldKeyBase64] != nil {
 		exact, err := o.decoded(fieldKeyBase64)
@@ -101,42 +100,43 @@ func (o *object) key() (string, error) {
 		}
 		// Like JSON, the conversion to runes replaces each byte that isn't UTF-8.
 		if o[fieldKey] != nil && key != string([]rune(string(exact))) {
-			return "", fmt.Errorf(`key %.40q: "key" and "key_base64" differ: delete the one that is out of date`, key)
+			return "", fmt.Errorf("key %.40q: \"key\" and \"key_base64\" differ: delete the field that is out of date",
+				key)
 		}
 		key = string(exact)
 	}
 	switch {
 	case key == "":
-		return "", errors.New(`an object has no key: "key" is a text in quotes, and not empty`)
-	case len(key) > fsm.MaxKey:
-		return "", fmt.Errorf("key %.40q has %d bytes, and may have %d", key, len(key), fsm.MaxKey)
+		return "", errors.New(`"key" is required and must be a non-empty string`)
+	case len(key) > maxLen:
+		return "", fmt.Errorf("key %.40q has %d bytes; the limit is %d", key, len(key), maxLen)
 	}
 	return key, nil
 }
 
-func (o *object) change(key string, now time.Time) (change fsm.KVChange, err error) {
-	change.Key = key
-	if change.Value, err = o.value(); err != nil {
-		return change, err
+func (o *object) item(key string, opts Options) (item Item, err error) {
+	item.Key = key
+	if item.Value, err = o.value(); err != nil {
+		return item, err
 	}
-	if len(change.Value) > fsm.MaxValue {
-		return change, fmt.Errorf("the value has %d bytes, and may have %d", len(change.Value), fsm.MaxValue)
+	if len(item.Value) > opts.MaxValue {
+		return item, fmt.Errorf("the value has %d bytes; the limit is %d", len(item.Value), opts.MaxValue)
 	}
-	change.Expires, err = o.expires(now)
-	return change, err
+	item.Expires, err = o.expires(opts.Now)
+	return item, err
 }
 
 func (o *object) value() ([]byte, error) {
 	encoded, ok := jsonscan.Bool(o[fieldBase64])
 	switch {
 	case !ok && o[fieldBase64] != nil:
-		return nil, errors.New(`"base64" is true or false`)
+		return nil, errors.New(`"base64" must be true or false`)
 	case encoded && o[fieldValueBase64] != nil:
-		return nil, errors.New(`it has "base64" and "value_base64": delete one`)
+		return nil, errors.New(`both "base64" and "value_base64" are set: delete one`)
 	case o[fieldValueBase64] != nil:
 		return o.exactValue()
 	case o[fieldValue] == nil:
-		return nil, errors.New(`it has no "value"`)
+		return nil, errors.New(`"value" is required`)
 	case encoded:
 		return o.decoded(fieldValue)
 	}
@@ -174,7 +174,7 @@ func sameJSON(a, b []byte) bool {
 func (o *object) decoded(field int) ([]byte, error) {
 	b, err := base64.StdEncoding.DecodeString(jsonscan.String(o[field]))
 	if err != nil || o[field][0] != '"' {
-		return nil, fmt.Errorf("%q is not a text in base64", names[field])
+		return nil, fmt.Errorf("%q must be a base64 string", names[field])
 	}
 	return b, nil
 }
@@ -183,18 +183,18 @@ func (o *object) decoded(field int) ([]byte, error) {
 func (o *object) expires(now time.Time) (int64, error) {
 	switch {
 	case o[fieldTTL] != nil && o[fieldExpires] != nil:
-		return 0, errors.New(`it has "ttl" and "expires_ms": delete one`)
+		return 0, errors.New(`both "ttl" and "expires_ms" are set: delete one`)
 	case o[fieldTTL] != nil:
-		ttl, err := typed.Duration(jsonscan.String(o[fieldTTL]))
+		ttl, err := userinput.Duration(jsonscan.String(o[fieldTTL]))
 		if err != nil || ttl <= 0 {
-			return 0, fmt.Errorf(`"ttl" is a duration above zero with its unit, as in "90s" or "24h", not %.40s`,
+			return 0, fmt.Errorf(`"ttl" must be a positive duration, such as "90s" or "24h", not %.40s`,
 				o[fieldTTL])
 		}
 		return now.Add(ttl).UnixMilli(), nil
 	case o[fieldExpires] != nil:
 		at, ok := jsonscan.Int(o[fieldExpires])
 		if !ok || at < 0 {
-			return 0, fmt.Errorf(`"expires_ms" is a time in Unix milliseconds, not %.40s`, o[fieldExpires])
+			return 0, fmt.Errorf(`"expires_ms" must be a time in Unix milliseconds, not %.40s`, o[fieldExpires])
 		}
 		if at >= 1e9 && at < 1e10 { // January to April 1970; as seconds, the years 2001 to 2286
 			return 0, fmt.Errorf(`"expires_ms" is %d, a time in 1970: if these are seconds, multiply by 1000`, at)

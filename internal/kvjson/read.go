@@ -14,31 +14,43 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/textfile"
 )
 
 // MaxObject bounds the text of one key. Indentation makes it much longer than the value.
 const MaxObject = 64 << 20
 
+// Options configure Read.
+type Options struct {
+	MaxKey, MaxValue int            // the store's limits, in bytes
+	Now              time.Time      // a ttl counts from here
+	Progress         func(keys int) // if set, called after each key with the number of keys so far
+}
+
+// Item is a key with its value.
+type Item struct {
+	Key     string
+	Value   []byte
+	Expires int64 // Unix milliseconds; 0 for never
+}
+
 // List is the content of a valid text.
 type List struct {
-	Keys []fsm.KVChange // in order, each key once
+	Keys []Item // in order, each key once
 	// NotUTF8 is the first key whose value has bytes outside of UTF-8, or "". Either an editor has changed the
 	// encoding, or the first release has printed such a value.
 	NotUTF8 string
 }
 
-// Read reads and checks a whole list. A ttl counts from now. After each key it calls progress with the number of keys
-// so far. Errors name the line, and the key if there is one.
-func Read(r io.Reader, now time.Time, progress func(keys int)) (List, error) {
+// Read reads and checks a whole list. Errors name the line, and the key if there is one.
+func Read(r io.Reader, opts Options) (List, error) {
 	text := bufio.NewReaderSize(textfile.Reader(r), 64<<10)
 	if begin, _ := text.Peek(2); bytes.IndexByte(begin, 0) >= 0 { // the decoder reports a failure to read
-		return List{}, errors.New("this is no text, or is in UTF-16 without a byte-order mark: save it as UTF-8")
+		return List{}, errors.New("the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	in := &source{r: text}
 	in.json = json.NewDecoder(in)
-	list, err := in.list(now, progress)
+	list, err := in.list(opts)
 	if err != nil {
 		return List{}, err
 	}
@@ -54,7 +66,7 @@ type source struct {
 	pending  int // bytes read since the last complete object
 }
 
-var errTooLong = fmt.Errorf("an object has more than %d MiB: is a quote or a bracket missing?", MaxObject>>20)
+var errTooLong = fmt.Errorf("an object exceeds %d MiB: is a quote or a bracket missing?", MaxObject>>20)
 
 // Read implements io.Reader.
 func (s *source) Read(b []byte) (int, error) {
@@ -69,13 +81,13 @@ func (s *source) Read(b []byte) (int, error) {
 
 func newlines(b []byte) int { return bytes.Count(b, []byte("\n")) }
 
-func (s *source) list(now time.Time, progress func(int)) (list List, err error) {
+func (s *source) list(opts Options) (list List, err error) {
 	begin, err := s.json.Token()
 	if _, syntax := errors.AsType[*json.SyntaxError](err); err != nil && !syntax && !errors.Is(err, io.EOF) {
 		return list, err
 	}
 	if begin != json.Delim('[') {
-		return list, errors.New(`this is no list of keys: one looks like [{"key":"prefix","value":"!"}]`)
+		return list, errors.New(`expected a JSON array of keys, such as [{"key":"prefix","value":"!"}]`)
 	}
 	var object json.RawMessage
 	for s.json.More() {
@@ -83,18 +95,20 @@ func (s *source) list(now time.Time, progress func(int)) (list List, err error) 
 			return list, s.malformed(err)
 		}
 		s.pending = 0
-		if err := list.add(object, now); err != nil {
+		if err := list.add(object, opts); err != nil {
 			line, _ := s.position()
 			return list, fmt.Errorf("line %d: %w", line-newlines(object), err)
 		}
-		progress(len(list.Keys))
+		if opts.Progress != nil {
+			opts.Progress(len(list.Keys))
+		}
 	}
 	if _, err := s.json.Token(); err != nil {
 		return list, s.malformed(err)
 	}
 	line, _ := s.position()
 	if _, err := s.json.Token(); !errors.Is(err, io.EOF) {
-		return list, fmt.Errorf("line %d: the list ends here, and more text follows: make one list of all keys", line)
+		return list, fmt.Errorf("line %d: unexpected text after the array: put all keys in one array", line)
 	}
 	return list, nil
 }
@@ -108,7 +122,7 @@ func (s *source) position() (line int, rest []byte) {
 // malformed adds the line to an error of the decoder.
 func (s *source) malformed(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("line %d: the list of keys is cut off", s.newlines+1)
+		return fmt.Errorf("line %d: the list of keys is truncated", s.newlines+1)
 	}
 	line, rest := s.position()
 	// A decoder's offsets are not those of the text, so find the same fault again in the rest.
@@ -116,7 +130,7 @@ func (s *source) malformed(err error) error {
 	if syntax && again.Error() == err.Error() {
 		line += newlines(rest[:again.Offset-1])
 		if c, size := utf8.DecodeRune(rest[again.Offset-1:]); size > 1 { // the decoder names only its first byte
-			err = fmt.Errorf("invalid character %q: texts stand in straight quotes (\")", c)
+			err = fmt.Errorf("invalid character %q: strings need straight quotes (\")", c)
 		}
 	}
 	return fmt.Errorf("line %d: %w", line, err)
@@ -124,14 +138,14 @@ func (s *source) malformed(err error) error {
 
 // distinct sorts the keys and drops exact repeats. Keys are written concurrently, so of two different writes to one
 // key either might win.
-func distinct(keys []fsm.KVChange) ([]fsm.KVChange, error) {
-	slices.SortFunc(keys, func(a, b fsm.KVChange) int { return strings.Compare(a.Key, b.Key) })
-	keys = slices.CompactFunc(keys, func(a, b fsm.KVChange) bool {
+func distinct(keys []Item) ([]Item, error) {
+	slices.SortFunc(keys, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
+	keys = slices.CompactFunc(keys, func(a, b Item) bool {
 		return a.Key == b.Key && a.Expires == b.Expires && bytes.Equal(a.Value, b.Value)
 	})
 	for i := 1; i < len(keys); i++ {
 		if keys[i].Key == keys[i-1].Key {
-			return nil, fmt.Errorf("key %q is there twice, with different values or times: delete one", keys[i].Key)
+			return nil, fmt.Errorf("duplicate key %q with different values or expiry times: delete one", keys[i].Key)
 		}
 	}
 	return keys, nil

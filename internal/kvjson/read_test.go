@@ -16,7 +16,7 @@ import (
 )
 
 func read(text string) (List, error) {
-	return Read(strings.NewReader(text), time.UnixMilli(1000), func(int) {})
+	return Read(strings.NewReader(text), Options{MaxKey: fsm.MaxKey, MaxValue: fsm.MaxValue, Now: time.UnixMilli(1000)})
 }
 
 func told(l List) string {
@@ -55,41 +55,41 @@ func TestAccepted(t *testing.T) {
 
 // refused maps texts to a part of their error.
 var refused = map[string]string{
-	``:                                  "no list of keys",
-	`{"key":"a","value":1}`:             "no list of keys",
-	`key,value`:                         "no list of keys",
+	``:                                  "expected a JSON array",
+	`{"key":"a","value":1}`:             "expected a JSON array",
+	`key,value`:                         "expected a JSON array",
 	"[\x00]\x00":                        "UTF-16 without a byte-order mark",
-	`[1]`:                               "an object is wanted",
-	`[null]`:                            "an object is wanted",
+	`[1]`:                               "expected an object",
+	`[null]`:                            "expected an object",
 	`[{"val":"?","key":"prefix"}]`:      `line 1: key "prefix": unknown field "val"`,
 	`[{"kye":"a","value":1}]`:           `unknown field "kye"`,
-	`[{"key":"a"}]`:                     `it has no "value"`,
-	`[{"key":"a","base64":true}]`:       `it has no "value"`,
-	`[{"value":1}]`:                     "has no key",
-	`[{"key":5,"value":1}]`:             "the key 5 is no text",
-	`[{"key":"a","value":1,"value":2}]`: `"value" is there twice`,
-	"[{\"key\":\"\xe9\",\"value\":1}]":  "not in UTF-8",
+	`[{"key":"a"}]`:                     `"value" is required`,
+	`[{"key":"a","base64":true}]`:       `"value" is required`,
+	`[{"value":1}]`:                     `"key" is required`,
+	`[{"key":5,"value":1}]`:             "the key 5 is not a string",
+	`[{"key":"a","value":1,"value":2}]`: `duplicate field "value"`,
+	"[{\"key\":\"\xe9\",\"value\":1}]":  "not valid UTF-8",
 	`[{"key":“a”,"value":1}]`:           "line 1: invalid character '“'",
 	`[{"key":"a","value":1,"expires_ms":1798339608}]`: "multiply by 1000",
 
 	`[{"key":"a","value":[1,3],"value_base64":"WzEsIDJd"}]`:        `"value" and "value_base64" differ`,
 	`[{"key":"b","key_base64":"/w==","value":1}]`:                  `"key" and "key_base64" differ`,
-	`[{"key":"a","value":"?","base64":true}]`:                      "not a text in base64",
-	`[{"key":"a","value":5,"base64":true}]`:                        "not a text in base64",
+	`[{"key":"a","value":"?","base64":true}]`:                      "must be a base64 string",
+	`[{"key":"a","value":5,"base64":true}]`:                        "must be a base64 string",
 	`[{"key":"a","value":"","base64":"yes"}]`:                      "true or false",
 	`[{"key":"a","value":"","base64":true,"value_base64":""}]`:     "delete one",
-	`[{"key":"a","value":1,"ttl":60}]`:                             `with its unit, as in "90s"`,
-	`[{"key":"a","value":1,"ttl":"-1s"}]`:                          "above zero",
+	`[{"key":"a","value":1,"ttl":60}]`:                             `duration, such as "90s"`,
+	`[{"key":"a","value":1,"ttl":"-1s"}]`:                          "positive duration",
 	`[{"key":"a","value":1,"ttl":"1s","expires_ms":5}]`:            "delete one",
 	`[{"key":"a","value":1,"expires_ms":-5}]`:                      "Unix milliseconds",
-	`[{"key":"a","value":1},{"key":"a","value":2}]`:                `key "a" is there twice`,
+	`[{"key":"a","value":1},{"key":"a","value":2}]`:                `duplicate key "a"`,
 	"[{\"key\":\"a\",\"value\":1},\n\n{\n\"key\":\"b\"\n}\n\n]":    `line 3: key "b"`,
 	"[\n{\"key\":\"a\",\n\"value\":hi}\n\n]":                       "line 3: invalid character 'h'",
 	"[{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\n\"value\":1}]": "line 2: ",
 	"[{\"key\":\"a\",\"value\":1},\n]":                             "line 2: invalid character ']'",
-	"[\n{\"key\":\"a\",\"value\":1}":                               "line 2: the list of keys is cut off",
-	`[{"key":"a","val`:                                             "cut off",
-	"[]\n[]":                                                       "more text follows",
+	"[\n{\"key\":\"a\",\"value\":1}":                               "line 2: the list of keys is truncated",
+	`[{"key":"a","val`:                                             "truncated",
+	"[]\n[]":                                                       "unexpected text after",
 }
 
 func TestRefused(t *testing.T) {
@@ -127,7 +127,7 @@ type endless struct{}
 func (endless) Read(b []byte) (int, error) { return copy(b, bytes.Repeat([]byte("x"), len(b))), nil }
 
 func TestEndlessObjectIsRefused(t *testing.T) {
-	_, err := Read(io.MultiReader(strings.NewReader(`[{"key":"`), endless{}), time.Now(), func(int) {})
+	_, err := Read(io.MultiReader(strings.NewReader(`[{"key":"`), endless{}), Options{})
 	if !errors.Is(err, errTooLong) {
 		t.Error(err)
 	}

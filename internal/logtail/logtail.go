@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // Tail holds the most recent lines written to it, up to a limit in bytes. Each Write must pass
@@ -28,7 +28,7 @@ func New(limit int) *Tail { return &Tail{limit: limit} }
 func (t *Tail) Write(lines []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Since(t.cleared) < 2*seldom.Every && bytes.Contains(lines, []byte(seldom.LastKey)) {
+	if time.Since(t.cleared) < 2*logthrottle.Every && bytes.Contains(lines, []byte(logthrottle.LastKey)) {
 		return len(lines), nil
 	}
 	t.text = append(t.text, lines...)
@@ -38,7 +38,7 @@ func (t *Tail) Write(lines []byte) (int, error) {
 	return len(lines), nil
 }
 
-// Clear drops what is held. Lines that package seldom still holds back are dropped when they come.
+// Clear drops what is held. Lines that package logthrottle still holds back are dropped when they come.
 func (t *Tail) Clear() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

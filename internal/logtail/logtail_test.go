@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 func TestTail(t *testing.T) {
@@ -33,7 +33,7 @@ func TestClear(t *testing.T) {
 	tail := New(100)
 	_, _ = fmt.Fprintln(tail, "before")
 	tail.Clear()
-	_, _ = fmt.Fprintln(tail, "held back", seldom.LastKey)
+	_, _ = fmt.Fprintln(tail, "held back", logthrottle.LastKey)
 	_, _ = fmt.Fprintln(tail, "after")
 	if got := string(tail.Text()); got != "after\n" {
 		t.Errorf("the tail is %q", got)

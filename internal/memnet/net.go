@@ -82,7 +82,8 @@ func (h *Host) bind(network, addr string, taken func(netip.AddrPort) bool) (neti
 	case h.dead:
 		return at, opError("listen", network, nil, net.ErrClosed)
 	case at.Port() != 0 && taken(at):
-		return at, opError("listen", network, net.TCPAddrFromAddrPort(at), os.NewSyscallError("bind", syscall.EADDRINUSE))
+		return at, opError("listen", network, net.TCPAddrFromAddrPort(at),
+			os.NewSyscallError("bind", syscall.EADDRINUSE))
 	}
 	for at.Port() == 0 {
 		// Ports are assigned round-robin, so a freed port isn't reused soon.
@@ -109,7 +110,7 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	}
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return nil, opError("dial", network, nil, fmt.Errorf("memnet knows no names: %w", err))
+		return nil, opError("dial", network, nil, fmt.Errorf("the in-memory network can't resolve host names: %w", err))
 	}
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()

@@ -72,7 +72,8 @@ func (p *pipe) take(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		case p.head < len(p.buf):
 			n := copy(b, p.buf[p.head:])
-			if p.head += n; p.head == len(p.buf) {
+			p.head += n
+			if p.head == len(p.buf) {
 				p.buf, p.head = p.buf[:0], 0
 			}
 			p.change.Broadcast()

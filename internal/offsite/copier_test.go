@@ -158,7 +158,7 @@ func TestSourceOfCredentials(t *testing.T) {
 		{map[string]string{"AWS_PROFILE": "bot"}, ".aws/config", "[profile bot]\n" + process,
 			"credential_process of profile bot in ~/.aws/config"},
 		{nil, ".aws/credentials", "[other]\n" + static,
-			"profile default has none in ~/.aws/credentials or ~/.aws/config"},
+			"none found for profile default in ~/.aws/credentials or ~/.aws/config"},
 	} {
 		home := t.TempDir()
 		t.Setenv("HOME", home)

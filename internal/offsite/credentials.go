@@ -11,12 +11,12 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
 
-	"github.com/botnode/botnode/internal/typed"
+	"github.com/botnode/botnode/internal/userinput"
 )
 
 // ErrCredentials means that no credentials were found.
-var ErrCredentials = errors.New("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
-	"or put them into a profile")
+var ErrCredentials = errors.New("no credentials: " +
+	"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add them to an AWS profile")
 
 // Source is where credentials come from.
 type Source struct {
@@ -40,7 +40,7 @@ func FindSource() (Source, error) {
 	const static = "aws_access_key_id"
 	for _, key := range []string{static, "sso_role_name", "credential_process"} { // in the library's order
 		for _, file := range files {
-			path, err := typed.Home(file)
+			path, err := userinput.Home(file)
 			if err != nil || !profileHas(path, profile, key) {
 				continue
 			}
@@ -52,7 +52,7 @@ func FindSource() (Source, error) {
 			return Source{Name: name, External: key != static, provider: provider}, nil
 		}
 	}
-	return Source{}, fmt.Errorf("%w (profile %s has none in %s or %s, or these can't be read)",
+	return Source{}, fmt.Errorf("%w (none found for profile %s in %s or %s, or the files are unreadable)",
 		ErrCredentials, profile, files[0], files[1])
 }
 
@@ -84,7 +84,7 @@ func (s Source) Read(ctx context.Context) (credentials.Value, error) {
 		r.err = context.Cause(ctx)
 	}
 	if r.err == nil && (r.v.AccessKeyID == "" || r.v.SecretAccessKey == "") {
-		r.err = errors.New("the key's id or its secret is empty")
+		r.err = errors.New("the access key ID or the secret access key is empty")
 	}
 	if r.err != nil {
 		return r.v, fmt.Errorf("credentials from %s: %w", s.Name, r.err)

@@ -72,7 +72,7 @@ func (c *Copier) Run(ctx context.Context) {
 		}
 		c.o.Tried(err)
 		if err != nil {
-			c.o.Log.Warn("a backup could not be copied", zap.String("code", "backup_copy_failed"),
+			c.o.Log.Warn("failed to copy a backup to S3", zap.String("code", "backup_copy_failed"),
 				zap.Stringer("to", &c.o.Target), zap.Error(err))
 			_ = pause.For(ctx, c.o.Retry) // the loop checks ctx
 			c.Wake()                      // nobody else does once the node has stopped leading
@@ -80,7 +80,7 @@ func (c *Copier) Run(ctx context.Context) {
 	}
 }
 
-var errStalled = errors.New("the copy has made no progress")
+var errStalled = errors.New("the upload has made no progress")
 
 // progress restarts a timer whenever the library, which takes it for a reader, has sent some bytes.
 type progress struct {
@@ -144,7 +144,7 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 	}
 	c.last = here[0].name
 	if err := c.prune(ctx, client, there); err != nil && ctx.Err() == nil { // the copy is safe all the same
-		c.o.Log.Warn("an old backup could not be removed", zap.String("code", "backup_prune_failed"),
+		c.o.Log.Warn("failed to remove an old backup from S3", zap.String("code", "backup_prune_failed"),
 			zap.Stringer("from", &c.o.Target), zap.Error(err))
 	}
 	return nil
@@ -153,7 +153,8 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 // list returns the cluster's backups in the bucket, the newest first.
 func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfile.Names) ([]backup, error) {
 	var names []string
-	for o := range client.ListObjects(ctx, c.o.Target.Bucket, minio.ListObjectsOptions{Prefix: c.o.Target.key("botnode-" + c.o.Cluster() + "-")}) {
+	opts := minio.ListObjectsOptions{Prefix: c.o.Target.key("botnode-" + c.o.Cluster() + "-")}
+	for o := range client.ListObjects(ctx, c.o.Target.Bucket, opts) {
 		if o.Err != nil {
 			return nil, o.Err
 		}
@@ -168,7 +169,8 @@ func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backup
 		return nil
 	}
 	for _, b := range there[c.o.Keep:] {
-		if err := client.RemoveObject(ctx, c.o.Target.Bucket, c.o.Target.key(b.name), minio.RemoveObjectOptions{}); err != nil {
+		key := c.o.Target.key(b.name)
+		if err := client.RemoveObject(ctx, c.o.Target.Bucket, key, minio.RemoveObjectOptions{}); err != nil {
 			return fmt.Errorf("remove %s: %w", b.name, err)
 		}
 	}
@@ -188,6 +190,8 @@ func newest(scheme backupfile.Names, names []string) (out []backup) {
 			out = append(out, backup{name, index})
 		}
 	}
-	slices.SortFunc(out, func(x, y backup) int { return cmp.Or(cmp.Compare(y.index, x.index), cmp.Compare(y.name, x.name)) })
+	slices.SortFunc(out, func(x, y backup) int {
+		return cmp.Or(cmp.Compare(y.index, x.index), cmp.Compare(y.name, x.name))
+	})
 	return out
 }

@@ -13,11 +13,11 @@ func TestParseTarget(t *testing.T) {
 		"https://s3.example.org:9000/bucket/a/b/":     "https://s3.example.org:9000/bucket/a/b",
 		"http://127.0.0.1:9000/bucket":                "http://127.0.0.1:9000/bucket",
 		"http://s3.example.org/bucket":                "use https",
-		"https://s3.example.org":                      "is not like",
-		"s3://bucket/prefix":                          "is not like",
-		"https://key:canary@s3.example.org/bucket":    "credentials come from",
-		"https://s3.example.org/bucket?secret=canary": "credentials come from",
-		"https://key:canary@s3.example.org:x/bucket":  "no URL",
+		"https://s3.example.org":                      "expected https://HOST",
+		"s3://bucket/prefix":                          "expected https://HOST",
+		"https://key:canary@s3.example.org/bucket":    "set credentials in",
+		"https://s3.example.org/bucket?secret=canary": "set credentials in",
+		"https://key:canary@s3.example.org:x/bucket":  "invalid URL:",
 	} {
 		target, err := ParseTarget(text)
 		got := target.String()

@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// Target is a place in a bucket.
+// Target is a location in a bucket.
 type Target struct {
 	Host   string // includes the port unless it is the default
 	Plain  bool   // no TLS; allowed only on loopback
@@ -26,17 +26,19 @@ type Target struct {
 func ParseTarget(text string) (Target, error) {
 	u, err := url.Parse(text)
 	if err != nil {
-		return Target{}, errors.New("it is no URL like https://HOST/BUCKET/PREFIX") // err quotes the text, which may hold a password
+		// err quotes the text, which may hold a password.
+		return Target{}, errors.New("invalid URL: expected https://HOST/BUCKET/PREFIX")
 	}
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	t := Target{Host: u.Host, Plain: u.Scheme == "http", Bucket: bucket, Prefix: prefix}
 	switch {
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return t, errors.New("it has an address, a bucket and a prefix only; credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+		return t, errors.New("the URL must contain only a host, a bucket and a prefix; " +
+			"set credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	case u.Host == "" || bucket == "" || u.Scheme != "https" && u.Scheme != "http":
-		return t, fmt.Errorf("%q is not like https://HOST/BUCKET/PREFIX", text)
+		return t, fmt.Errorf("invalid URL %q: expected https://HOST/BUCKET/PREFIX", text)
 	case t.Plain && !loopback(u.Hostname()):
-		return t, errors.New("http is for loopback alone: use https")
+		return t, errors.New("http is only allowed for loopback addresses: use https")
 	}
 	return t, nil
 }

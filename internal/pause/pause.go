@@ -23,10 +23,10 @@ const look = 5 * time.Millisecond
 
 // Until polls until ok returns true, or returns why ctx has ended. It is for conditions that have
 // no notification.
-func Until(ctx context.Context, ok func() bool) error { return Asking(ctx, look, ok) }
+func Until(ctx context.Context, ok func() bool) error { return Poll(ctx, look, ok) }
 
-// Asking is Until with the given polling interval.
-func Asking(ctx context.Context, period time.Duration, ok func() bool) error {
+// Poll is Until with the given polling interval.
+func Poll(ctx context.Context, period time.Duration, ok func() bool) error {
 	for !ok() {
 		if err := For(ctx, Next(period)); err != nil {
 			return err
@@ -37,7 +37,7 @@ func Asking(ctx context.Context, period time.Duration, ok func() bool) error {
 
 // Try calls f once per period until f returns nil. If ctx ends first, it returns f's last error.
 func Try(ctx context.Context, period time.Duration, f func() error) (err error) {
-	_ = Asking(ctx, period, func() bool { // err is more informative than ctx's error
+	_ = Poll(ctx, period, func() bool { // err is more informative than ctx's error
 		err = f()
 		return err == nil
 	})

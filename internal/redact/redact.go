@@ -21,7 +21,8 @@ const Shortest = 6
 func New(secrets []string) func(string) string {
 	var all []string
 	for _, s := range secrets {
-		if s = strings.TrimSpace(s); len(s) >= Shortest {
+		s = strings.TrimSpace(s)
+		if len(s) >= Shortest {
 			all = append(all, forms(s)...)
 		}
 	}

@@ -190,7 +190,8 @@ func list[T any](d *decoder, item func() T) (items []T) {
 func decodeRecord(b []byte) (r Record, ok bool) {
 	d := &decoder{Reader: varint.Reader{Rest: b}}
 	ev := &r.Event
-	if d.base = int64(d.fixed()); d.base != 0 {
+	d.base = int64(d.fixed())
+	if d.base != 0 {
 		ev.At = time.Unix(0, d.base)
 	}
 	ev.Guild, ev.Channel, ev.User, ev.Message = d.id(), d.id(), d.id(), d.id()

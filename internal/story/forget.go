@@ -19,7 +19,7 @@ type Subject struct {
 // are kept. After an error some may be left.
 func (s *Store) Forget(ctx context.Context, of Subject) (removed int, err error) {
 	if of == (Subject{}) {
-		return 0, errors.New("forgetting stories needs a user, a guild or a bot")
+		return 0, errors.New("can't erase event records: specify a user, guild or bot")
 	}
 	s.flush()
 	want := headOf(&Event{Bot: of.Bot, User: of.User, Guild: of.Guild})
@@ -62,7 +62,7 @@ func (s *Store) forgetIn(seg *segment, want *head) (int, error) {
 func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
 	f, err := s.o.Folder.open(seg.name)
 	if err != nil {
-		s.lose(seg.span.gap(Damaged, seg.class))
+		s.recordGap(seg.span.gap(Damaged, seg.class))
 		return 0, s.remove(seg)
 	}
 	b := &builder{table: table{written: seg.written}}
@@ -89,7 +89,7 @@ func (s *Store) rewrite(seg *segment, drop *head) (removed int, err error) {
 	out = append(out, b.footer(s.o.Cipher)...)
 	if err := s.o.Folder.replace(seg.name, out); err != nil {
 		s.report(err)
-		s.lose(b.span().gap(WriteFailed, seg.class))
+		s.recordGap(b.span().gap(WriteFailed, seg.class))
 		return removed, s.remove(seg)
 	}
 	seg.size, seg.span, seg.builder = int64(len(out)), b.span(), nil
@@ -118,13 +118,13 @@ func (s *Store) eachBlock(r *reader, seg *segment, f func(block []byte)) {
 			unread.from = min(spanOf(block).from, unread.until)
 			f(block)
 		case at.span == span{}:
-			s.lose(unread.gap(Damaged, seg.class))
+			s.recordGap(unread.gap(Damaged, seg.class))
 		default:
-			s.lose(at.gap(Damaged, seg.class))
+			s.recordGap(at.gap(Damaged, seg.class))
 		}
 	}
 	if !whole {
-		s.lose(unread.gap(Damaged, seg.class))
+		s.recordGap(unread.gap(Damaged, seg.class))
 	}
 }
 

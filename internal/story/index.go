@@ -86,7 +86,8 @@ func candidates(blocks []blockRef, want *head, read func(bucket int) ([]byte, er
 				hits[n]++
 			}
 		}
-		if needed++; !slices.Contains(hits, needed) {
+		needed++
+		if !slices.Contains(hits, needed) {
 			return nil
 		}
 	}

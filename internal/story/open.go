@@ -43,15 +43,16 @@ func Open(o Options) *Store {
 	err := s.openSegments(now)
 	switch {
 	case err != nil || stateErr != nil && !errors.Is(stateErr, fs.ErrNotExist):
-		s.lose(Gap{Until: now, Cause: Damaged})
+		s.recordGap(Gap{Until: now, Cause: Damaged})
 	case s.state.Open:
-		s.lose(Gap{From: s.lastEvent(s.state.At, now), Until: now, Cause: Killed})
+		s.recordGap(Gap{From: s.lastEvent(s.state.At, now), Until: now, Cause: Killed})
 	case o.Ran.After(s.state.At):
-		s.lose(Gap{From: s.state.At, Until: now, Cause: Off})
+		s.recordGap(Gap{From: s.state.At, Until: now, Cause: Off})
 	}
 	for c, was := range s.state.Keep {
-		if s.state.Keep[c] = o.keep(class(c)); stateErr == nil && was < s.state.Keep[c] {
-			s.lose(Gap{Until: now.Add(-was), Cause: Expired, SeenOnly: class(c) == seen})
+		s.state.Keep[c] = o.keep(class(c))
+		if stateErr == nil && was < s.state.Keep[c] {
+			s.recordGap(Gap{Until: now.Add(-was), Cause: Expired, SeenOnly: class(c) == seen})
 		}
 	}
 	s.state.Open, s.state.At, s.unsaved = true, now, true
@@ -87,8 +88,8 @@ func (s *Store) save() error {
 	return err
 }
 
-// lose notes a gap.
-func (s *Store) lose(g Gap) { s.state.Gaps, s.unsaved = addGap(s.state.Gaps, g), true }
+// recordGap notes a gap.
+func (s *Store) recordGap(g Gap) { s.state.Gaps, s.unsaved = addGap(s.state.Gaps, g), true }
 
 // lastEvent returns a time from first to last up to which all records were written.
 func (s *Store) lastEvent(first, last time.Time) time.Time {
@@ -140,7 +141,7 @@ func (s *Store) openSegment(seg *segment, now time.Time) error {
 	f.close()
 	if err != nil {
 		if !s.state.Open { // Close has finished it, so it is cut short
-			s.lose(seg.span.gap(Damaged, seg.class))
+			s.recordGap(seg.span.gap(Damaged, seg.class))
 		}
 		_, err = s.rewrite(seg, nil)
 		return err

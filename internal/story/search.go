@@ -42,7 +42,8 @@ func (s *Store) Search(ctx context.Context, q Query) (Result, error) {
 	}
 	res := Result{Records: se.found.records()}
 	for _, g := range slices.Concat(s.gaps(), se.gaps, se.found.cut) {
-		if g.Node = s.o.Node; g.Overlaps(q) {
+		g.Node = s.o.Node
+		if g.Overlaps(q) {
 			res.Gaps = append(res.Gaps, g)
 		}
 	}

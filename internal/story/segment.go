@@ -24,7 +24,8 @@ const (
 )
 
 // errDamaged means that a part of a segment isn't what was written, or was written under another key.
-var errDamaged = errors.New("damaged, or encrypted under another key")
+var errDamaged = errors.New(
+	"an event record file (used by `botnode why`) is damaged, or encrypted with a different key")
 
 // frameRef locates a frame, header included.
 type frameRef struct{ offset, size int64 }

@@ -113,7 +113,7 @@ func (s *Store) Abandon() {
 // report logs the first of a series of failures.
 func (s *Store) report(err error) {
 	if err != nil && !s.failing {
-		s.o.Log.Warn("stories can't be written, and will be missing from `botnode why`; check the disk",
+		s.o.Log.Warn("can't write event records, so they will be missing from `botnode why`; check the disk",
 			zap.String("code", "stories_lost"), zap.Error(err))
 	}
 	s.failing = err != nil

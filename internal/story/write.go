@@ -22,7 +22,7 @@ func (s *Store) flush() (next time.Time) {
 	waiting, dropped := s.queue.take(s.spare)
 	s.spare = waiting
 	for _, g := range dropped {
-		s.lose(g)
+		s.recordGap(g)
 	}
 	now := time.Now()
 	var errs []error
@@ -32,7 +32,7 @@ func (s *Store) flush() (next time.Time) {
 			rest = rest[len(block):]
 			err := s.append(c, block, now)
 			if err != nil {
-				s.lose(spanOf(block).gap(WriteFailed, c))
+				s.recordGap(spanOf(block).gap(WriteFailed, c))
 			}
 			errs = append(errs, err)
 		}
@@ -47,7 +47,8 @@ func (s *Store) flush() (next time.Time) {
 func firstBlock(waiting []byte) []byte {
 	size := 0
 	for r := range records(waiting) {
-		if size += len(r); size >= blockBytes {
+		size += len(r)
+		if size >= blockBytes {
 			break
 		}
 	}
@@ -164,7 +165,7 @@ func (s *Store) trim(now time.Time) error {
 			return err
 		}
 		used[c] -= seg.size
-		s.lose(Gap{Until: seg.written, Cause: Full, SeenOnly: c == seen})
+		s.recordGap(Gap{Until: seg.written, Cause: Full, SeenOnly: c == seen})
 	}
 	return nil
 }

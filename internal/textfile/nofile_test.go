@@ -19,7 +19,7 @@ func TestNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		"/dev/zero": "it may have 1 MiB", dir: "is a directory", pipe: "a pipe that nobody writes to", filepath.Join(dir, "none"): "no such file",
+		"/dev/zero": "the limit is 1 MiB", dir: "is a directory", pipe: "a pipe with no writer", filepath.Join(dir, "none"): "no such file",
 	} {
 		patience := 10 * time.Second
 		if path == pipe {

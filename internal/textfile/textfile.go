@@ -56,7 +56,7 @@ func read(path string, most int64, patience time.Duration) ([]byte, error) {
 	case r := <-done:
 		return r.text, r.err
 	case <-late:
-		return nil, fmt.Errorf("%s has not ended after %s: is it a pipe that nobody writes to?", path, patience)
+		return nil, fmt.Errorf("reading %s timed out after %s: is it a pipe with no writer?", path, patience)
 	}
 }
 
@@ -69,18 +69,18 @@ func Decode(r io.Reader, most int64) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("can't be read: %w", err)
 	case limited.N == 0:
-		return nil, fmt.Errorf("is too large: it may have %s", size(most))
+		return nil, fmt.Errorf("is too large: the limit is %s", size(most))
 	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("is no text, or is in UTF-16 without a byte-order mark: save it as UTF-8")
+		return nil, errors.New("is not a text file, or is UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	line := 0
 	for b := range bytes.Lines(text) {
 		line++
 		if !utf8.Valid(b) {
-			return nil, fmt.Errorf("is not in UTF-8: see its line %d, and save it as UTF-8", line)
+			return nil, fmt.Errorf("has invalid UTF-8 on line %d: save it as UTF-8", line)
 		}
 	}
 	return text, nil

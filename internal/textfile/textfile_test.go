@@ -30,10 +30,10 @@ func TestRead(t *testing.T) {
 		"Notepad's Unicode":      {saved: wide(binary.LittleEndian, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))},
 		"UTF-16, big end first":  {saved: wide(binary.BigEndian, "\ufeff"+text)},
 		"UTF-16 without a mark":  {saved: wide(binary.LittleEndian, text), err: "UTF-16 without a byte-order mark"},
-		"a code page":            {saved: "first\nid: k\xf6ln\n", err: "not in UTF-8: see its line 2"},
-		"a code page at the end": {saved: "first\nid: k\xf6", err: "not in UTF-8: see its line 2"},
+		"a code page":            {saved: "first\nid: k\xf6ln\n", err: "invalid UTF-8 on line 2"},
+		"a code page at the end": {saved: "first\nid: k\xf6", err: "invalid UTF-8 on line 2"},
 		"the largest":            {saved: text + strings.Repeat("x", 1000-len(text))},
-		"too large":              {saved: strings.Repeat("x", 1001), err: "it may have 1000 bytes"},
+		"too large":              {saved: strings.Repeat("x", 1001), err: "the limit is 1000 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/botnode/botnode/internal/seldom"
+	"github.com/botnode/botnode/internal/logthrottle"
 )
 
 // maxResponse bounds what is read of a collector's response, so that its connection can be used again.
@@ -25,7 +25,7 @@ type exporter struct {
 	settings
 	client   *http.Client
 	log      *zap.Logger
-	failures seldom.Log[struct{}]
+	failures logthrottle.Log[struct{}]
 	ctx      context.Context //nolint:containedctx // it ends with giveUp
 	giveUp   context.CancelFunc
 }
@@ -51,9 +51,9 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	defer cancel()
 	defer context.AfterFunc(e.ctx, cancel)()
 	if err := e.send(ctx, spans); err != nil {
-		at := seldom.Now()
+		at := logthrottle.Now()
 		e.failures.Add(struct{}{}, func(times int) {
-			e.log.Warn("spans are lost; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT",
+			e.log.Warn("failed to export spans; check the collector and OTEL_EXPORTER_OTLP_ENDPOINT",
 				zap.String("code", "spans_lost"), zap.Int("batches", times), at, zap.Error(err))
 		})
 	}
@@ -80,7 +80,7 @@ func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	defer func() { _ = res.Body.Close() }()
 	_, _ = io.CopyN(io.Discard, res.Body, maxResponse)
 	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("the collector answered with status %d", res.StatusCode)
+		return fmt.Errorf("the collector returned HTTP status %d", res.StatusCode)
 	}
 	return nil
 }

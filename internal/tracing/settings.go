@@ -36,7 +36,8 @@ type variables func(string) string
 
 // get returns a variable of the exporter, and the name under which it was found.
 func (v variables) get(suffix string) (value, name string) {
-	if value = strings.TrimSpace(v(forTraces + suffix)); value != "" {
+	value = strings.TrimSpace(v(forTraces + suffix))
+	if value != "" {
 		return value, forTraces + suffix
 	}
 	return strings.TrimSpace(v(general + suffix)), general + suffix
@@ -45,7 +46,8 @@ func (v variables) get(suffix string) (value, name string) {
 // wantSpans reports whether spans are to be sent.
 func (v variables) wantSpans() bool {
 	endpoint, _ := v.get("ENDPOINT")
-	disabled := strings.EqualFold(v("OTEL_SDK_DISABLED"), "true") || strings.EqualFold(v("OTEL_TRACES_EXPORTER"), "none")
+	disabled := strings.EqualFold(v("OTEL_SDK_DISABLED"), "true") ||
+		strings.EqualFold(v("OTEL_TRACES_EXPORTER"), "none")
 	return endpoint != "" && !disabled
 }
 
@@ -70,7 +72,8 @@ func (s *settings) readFormat(v variables) error {
 			name, value, protocol)
 	}
 	value, name := v.get("COMPRESSION")
-	if s.gzip = strings.EqualFold(value, "gzip"); !s.gzip && value != "" && !strings.EqualFold(value, "none") {
+	s.gzip = strings.EqualFold(value, "gzip")
+	if !s.gzip && value != "" && !strings.EqualFold(value, "none") {
 		return fmt.Errorf("%s: unsupported compression %q: use gzip or none", name, value)
 	}
 	return nil
@@ -81,7 +84,7 @@ func (s *settings) readURL(v variables) error {
 	value, name := v.get("ENDPOINT")
 	u, err := url.Parse(value)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("%s: invalid URL: write it like http://localhost:4318", name)
+		return fmt.Errorf("%s: invalid URL: expected one like http://localhost:4318", name)
 	}
 	if name == general+"ENDPOINT" {
 		u = u.JoinPath("v1/traces")
@@ -130,7 +133,8 @@ func (s *settings) readTLS(v variables) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if s.tls.RootCAs = x509.NewCertPool(); !s.tls.RootCAs.AppendCertsFromPEM(pem) {
+		s.tls.RootCAs = x509.NewCertPool()
+		if !s.tls.RootCAs.AppendCertsFromPEM(pem) {
 			return fmt.Errorf("%s: %s has no certificate in PEM format", name, file)
 		}
 	}

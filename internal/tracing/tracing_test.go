@@ -18,7 +18,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/internal/tracing/tracingtest"
+	"github.com/botnode/botnode/internal/testkit/tracingtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

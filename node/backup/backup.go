@@ -1,4 +1,4 @@
-// Package backup keeps a cluster's state outside of its nodes. It saves backups, by schedule and on
+// Package backup (not public API) keeps a cluster's state outside of its nodes. It saves backups, by schedule and on
 // request, and restores them. When a majority is lost, it makes a new cluster out of a remaining node's
 // directory.
 package backup
@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
@@ -80,7 +81,7 @@ func New(o Options) (*Keeper, error) {
 	if err := os.MkdirAll(o.Schedule.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("--backup-dir: %w", err)
 	}
-	k.auto = &saver{of: k, o: o.Schedule}
+	k.auto = &saver{manager: k, o: o.Schedule}
 	return k, nil
 }
 
@@ -101,7 +102,7 @@ func (k *Keeper) Report() *Report { return k.auto.report() }
 // SaveSnapshot implements admin.Backups.
 func (k *Keeper) SaveSnapshot(_ context.Context, w io.Writer) error {
 	if k.o.ClusterID() == "" {
-		return fmt.Errorf("%w: this node belongs to no cluster yet, and has nothing to save", admin.ErrRefused)
+		return fmt.Errorf("%w: nothing to back up: this node belongs to no cluster yet", errs.ErrRefused)
 	}
 	_, err := k.write(w)
 	return err

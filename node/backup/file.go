@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -21,8 +21,9 @@ func (k *Keeper) write(to io.Writer) (h backupfile.Header, err error) {
 	}
 	defer c.Release()
 	h = backupfile.Header{
-		Cluster: k.o.ClusterID(), Node: k.o.ID, Version: k.o.Version, Created: time.Now().UTC().Truncate(time.Millisecond),
-		Index: c.Index(), Term: k.o.Raft.Term(), Generation: c.Generation(), Digest: c.Digest().String(),
+		Cluster: k.o.ClusterID(), Node: k.o.ID, Version: k.o.Version,
+		Created: time.Now().UTC().Truncate(time.Millisecond),
+		Index:   c.Index(), Term: k.o.Raft.Term(), Generation: c.Generation(), Digest: c.Digest().String(),
 		Counts: backupfile.Counts(c.Counts()), Addrs: k.o.Node.Addrs(), TLS: k.o.Keys != nil,
 	}
 	w, err := backupfile.NewWriter(to, h, sealWith(k.o.Keys))
@@ -44,9 +45,10 @@ func sealWith(keys *trust.Keychain) backupfile.Seal {
 	if !ok {
 		return backupfile.Seal{}
 	}
-	return backupfile.Seal{KeyID: fmt.Sprint("epoch ", secret.Epoch), Wrap: func(to io.Writer, header []byte) (io.WriteCloser, error) {
+	wrap := func(to io.Writer, header []byte) (io.WriteCloser, error) {
 		return trust.NewWriter(to, secret.BackupKey(), header)
-	}}
+	}
+	return backupfile.Seal{KeyID: fmt.Sprint("epoch ", secret.Epoch), Wrap: wrap}
 }
 
 // Unseal decrypts backups. key finds the key of an epoch.
@@ -67,7 +69,7 @@ type unsealed struct{ io.Reader }
 func (u unsealed) Read(b []byte) (int, error) {
 	n, err := u.Reader.Read(b)
 	if errors.Is(err, trust.ErrDamaged) {
-		err = fmt.Errorf("%w with another key than the one that was given", backupfile.ErrSealed)
+		err = fmt.Errorf("%w with a different key than the one given", backupfile.ErrSealed)
 	}
 	return n, err
 }
@@ -83,12 +85,12 @@ type Backup struct {
 // Read reads a whole backup and verifies the file's checksums, the state's digest, and that the header
 // matches the state.
 //
-// A backup that unpacks to more than this machine can hold is refused (admin.ErrRefused).
+// A backup that unpacks to more than this machine can hold is refused (errs.ErrRefused).
 func Read(from io.Reader, unseal backupfile.Unseal) (*Backup, error) {
 	return read(from, unseal, machineMemory())
 }
 
-func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, error) {
+func read(from io.Reader, unseal backupfile.Unseal, room memoryBudget) (*Backup, error) {
 	r, err := backupfile.NewReader(from, unseal)
 	if err != nil {
 		return nil, err
@@ -98,7 +100,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, e
 		return nil, err
 	}
 	s, index, err := fsm.ReadSnapshotWithin(payload, room.check)
-	if errors.Is(err, backupfile.ErrSealed) || errors.Is(err, admin.ErrRefused) {
+	if errors.Is(err, backupfile.ErrSealed) || errors.Is(err, errs.ErrRefused) {
 		return nil, err
 	}
 	if bad := r.Verify(); bad != nil { // a checksum error comes first: it is the cause of any decoding error
@@ -109,7 +111,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryRoom) (*Backup, e
 	}
 	h := r.Header
 	if h.Index != index || h.Digest != s.Digest().String() || h.Generation != s.Generation {
-		return nil, fmt.Errorf("%w: its header is another state's", backupfile.ErrDamaged)
+		return nil, fmt.Errorf("%w: its header does not match its contents", backupfile.ErrDamaged)
 	}
 	return &Backup{Header: h, Size: r.Size(), State: s, Index: index}, nil
 }
@@ -119,11 +121,16 @@ func backupErr(err error) error {
 	var newer *fsm.NewerRulesError
 	switch {
 	case errors.Is(err, backupfile.ErrSealed):
-		return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrRefused, err), "it was made by a cluster with other keys: give its backup key (`botnode tls backup-key` there) with --key-file")
+		return errs.WithHint(fmt.Errorf("%w: %w", errs.ErrRefused, err),
+			"the backup was encrypted by another cluster: run `botnode tls backup-key` there, "+
+				"and pass the key with --key-file")
 	case errors.As(err, &newer), errors.Is(err, backupfile.ErrFormat):
-		return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrRefused, err), "restore it with the version that wrote it, or a newer one")
-	case errors.Is(err, backupfile.ErrDamaged), errors.Is(err, backupfile.ErrNotBackup), errors.Is(err, fsm.ErrMalformed):
-		return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrBadRequest, err), "`botnode snapshot inspect FILE` verifies a file; take another one")
+		return errs.WithHint(fmt.Errorf("%w: %w", errs.ErrRefused, err),
+			"restore the backup with the botnode version that saved it, or a newer one")
+	case errors.Is(err, backupfile.ErrDamaged), errors.Is(err, backupfile.ErrNotBackup),
+		errors.Is(err, fsm.ErrMalformed):
+		return errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
+			"use another backup; `botnode backup inspect FILE` verifies a file")
 	}
 	return err
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 )
 
@@ -49,9 +49,11 @@ func difference(backup *fsm.State, runs map[string]Account, own bool) string {
 		case !known:
 			return fmt.Sprintf("the backup has bot %s, which this cluster didn't run", name)
 		case was.API != is.API:
-			return fmt.Sprintf("the backup's bot %s uses Discord at %s, and this cluster used %s", name, was.API, is.API)
+			return fmt.Sprintf("the backup's bot %s uses the Discord API at %s, but this cluster used %s",
+				name, was.API, is.API)
 		case was.User != is.User && was.User != "" && is.User != "":
-			return fmt.Sprintf("the backup's bot %s is Discord's user %s, and this cluster's is %s", name, was.User, is.User)
+			return fmt.Sprintf("the backup's bot %s has the Discord user id %s, but this cluster's bot has %s",
+				name, was.User, is.User)
 		}
 	}
 	return ""
@@ -68,14 +70,15 @@ func (k *Keeper) decideHold(b *Backup, asked *bool) error {
 		why = "a backup was restored with --hold"
 	}
 	if why == "" && asked == nil && k.o.HoldBots && k.o.State.BotsHeld() == "" {
-		why = "a backup was restored at a node with --hold-bots"
+		why = "a backup was restored on a node with --hold-bots"
 	}
 	b.State.BotsHeld = cmp.Or(why, k.o.State.BotsHeld())
 	if why == "" || b.State.Allows(fsm.KindHoldBots) {
 		return nil
 	}
-	err := fmt.Errorf("%w: the bots would be held (%s), and rules %d can't hold them; nothing was changed",
-		admin.ErrRefused, why, b.State.Rules)
-	return admin.WithHint(err, "restore into a cluster of this version without --hold-rules; "+
-		"or give --hold=false, and the backup's bots run at once")
+	err := fmt.Errorf("%w: nothing was restored. The bots would have to stay offline afterwards (%s), "+
+		"and the data format in use (rules version %d) doesn't support that",
+		errs.ErrRefused, why, b.State.Rules)
+	return errs.WithHint(err, "restore into a cluster that runs this botnode version without --hold-rules, "+
+		"or pass --hold=false to start the backup's bots immediately")
 }

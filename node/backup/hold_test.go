@@ -22,7 +22,7 @@ func TestDifference(t *testing.T) {
 		"the same":                {runs: map[string]Account{"b": {api, "42"}, "more": {}}},
 		"no user is known":        {runs: map[string]Account{"b": {API: api}}},
 		"another address":         {runs: map[string]Account{"b": {"http://127.0.0.1:1", "42"}}, own: true, want: "127.0.0.1:1"},
-		"another user":            {runs: map[string]Account{"b": {api, "43"}}, want: "user 42"},
+		"another user":            {runs: map[string]Account{"b": {api, "43"}}, want: "user id 42"},
 		"another name":            {runs: map[string]Account{"c": {api, "42"}}, want: "has bot b"},
 		"a bot that it has ended": {runs: map[string]Account{"c": {api, "42"}}, own: true},
 	} {

@@ -9,20 +9,20 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // TestRoomInMemory: what counts is what is in use, and what was unpacked.
 func TestRoomInMemory(t *testing.T) {
 	const gib = 1 << 30
-	if m := uint64(machineMemory()); m < gib/4 || memoryRoom(m).check(1) != nil {
+	if m := uint64(machineMemory()); m < gib/4 || memoryBudget(m).check(1) != nil {
 		t.Errorf("a machine of %d bytes has no room for one", m)
 	}
-	if err := memoryRoom(1000 * gib).check(2001 * gib); !errors.Is(err, admin.ErrRefused) {
+	if err := memoryBudget(1000 * gib).check(2001 * gib); !errors.Is(err, errs.ErrRefused) {
 		t.Errorf("unpacked more than twice what there is: %v", err)
 	}
 	hold := make([]byte, 8<<20)
-	if err := memoryRoom(8 << 20).check(1); !errors.Is(err, admin.ErrRefused) {
+	if err := memoryBudget(8 << 20).check(1); !errors.Is(err, errs.ErrRefused) {
 		t.Errorf("with %d bytes in use: %v", len(hold), err)
 	}
 	runtime.KeepAlive(hold)
@@ -40,7 +40,7 @@ func TestRoomInMemory(t *testing.T) {
 func TestRoomOnTheDisk(t *testing.T) {
 	free := uint64(1 << 30)
 	n, err := fillDisk(func(b int) (uint64, bool) { free -= uint64(b); return free, true })
-	if !errors.Is(err, admin.ErrRefused) || free < 256<<20 || free > 400<<20 || n == 0 {
+	if !errors.Is(err, errs.ErrRefused) || free < 256<<20 || free > 400<<20 || n == 0 {
 		t.Errorf("%v with %d MiB free after %d", err, free>>20, n)
 	}
 	if _, err := fillDisk(func(int) (uint64, bool) { return 0, false }); err != nil {
@@ -51,7 +51,7 @@ func TestRoomOnTheDisk(t *testing.T) {
 // fillDisk writes 2 GiB where wrote says what is free after so many bytes.
 func fillDisk(wrote func(int) (uint64, bool)) (total int, err error) {
 	last := 0
-	d := &diskRoom{to: io.Discard, free: func() (uint64, bool) { n := total - last; last = total; return wrote(n) }}
+	d := &spaceChecker{to: io.Discard, free: func() (uint64, bool) { n := total - last; last = total; return wrote(n) }}
 	for piece := make([]byte, 1<<20); total < 2<<30; total += len(piece) {
 		if _, err := d.Write(piece); err != nil {
 			return total, err
@@ -69,7 +69,7 @@ func TestRestoreBringsNoRulesInForce(t *testing.T) {
 		{2, 2, 0, false, true}, {1, 2, 2, true, true}, {2, 1, 2, true, true},
 		{2, 1, 1, true, false}, {2, 1, 0, false, false},
 	} {
-		if err := rulesAllow(c.rules, c.inForce, c.known, c.all); (err == nil) != c.ok || err != nil && !errors.Is(err, admin.ErrRefused) {
+		if err := rulesAllow(c.rules, c.inForce, c.known, c.all); (err == nil) != c.ok || err != nil && !errors.Is(err, errs.ErrRefused) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

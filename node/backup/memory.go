@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 )
 
-// memoryRoom is the machine's memory in bytes, and bounds what a backup may unpack to. A small file can
+// memoryBudget is the machine's memory in bytes, and bounds what a backup may unpack to. A small file can
 // unpack to any size, and the cluster would lose a node that runs out of memory.
-type memoryRoom uint64
+type memoryBudget uint64
 
 const (
 	// unpackedTimes is how much larger a state may be unpacked than in memory: an event that waits for
@@ -28,7 +28,7 @@ const (
 
 // check returns an error once more has been unpacked than a node's state can hold, or three quarters of
 // the memory are in use. The unpacked state is held in addition to the node's own.
-func (m memoryRoom) check(unpacked int64) error {
+func (m memoryBudget) check(unpacked int64) error {
 	if uint64(unpacked) > unpackedTimes*uint64(m) { //nolint:gosec // a count
 		return m.refusal(unpacked)
 	}
@@ -43,9 +43,11 @@ func (m memoryRoom) check(unpacked int64) error {
 	return m.refusal(unpacked)
 }
 
-func (m memoryRoom) refusal(unpacked int64) error {
-	return admin.WithHint(fmt.Errorf("%w: the backup unpacks to more than this machine, with %d MiB of memory, can hold (%d MiB so far)", admin.ErrRefused, uint64(m)>>20, unpacked>>20),
-		"if the file is known to be good, use a machine with more memory; where it comes from a stranger, don't")
+func (m memoryBudget) refusal(unpacked int64) error {
+	return errs.WithHint(
+		fmt.Errorf("%w: the backup is too large for this machine's %d MiB of memory (%d MiB unpacked so far)",
+			errs.ErrRefused, uint64(m)>>20, unpacked>>20),
+		"if you trust the file, restore it on a machine with more memory")
 }
 
 // heapBytes returns the size of the heap's objects.
@@ -60,7 +62,7 @@ func heapBytes() uint64 {
 
 // machineMemory returns how much memory this process may use: the minimum of the machine's memory, its
 // control groups' limits, and GOMEMLIMIT.
-func machineMemory() memoryRoom {
+func machineMemory() memoryBudget {
 	least := uint64(math.MaxUint64)
 	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
 		for line := range strings.Lines(string(b)) {
@@ -83,7 +85,7 @@ func machineMemory() memoryRoom {
 	if least == math.MaxUint64 {
 		least = fallbackMemory
 	}
-	return memoryRoom(least)
+	return memoryBudget(least)
 }
 
 // memoryLimits lists the files with the memory limits of the process's control group and its ancestors:

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/backupfile"
 )
 
@@ -16,12 +16,12 @@ const (
 )
 
 // OriginOf returns the cluster that saved a backup.
-func OriginOf(h backupfile.Header) admin.Origin {
-	return admin.Origin{Cluster: h.Cluster, Addrs: h.Addrs, TLS: h.TLS}
+func OriginOf(h backupfile.Header) api.Origin {
+	return api.Origin{Cluster: h.Cluster, Addrs: h.Addrs, TLS: h.TLS}
 }
 
 // FindOrigin implements admin.Origins.
-func (k *Keeper) FindOrigin(ctx context.Context, o admin.Origin) (addr string) {
+func (k *Keeper) FindOrigin(ctx context.Context, o api.Origin) (addr string) {
 	if o.Cluster == "" || o.Cluster == k.o.ClusterID() {
 		return ""
 	}

@@ -11,11 +11,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/trust"
@@ -25,7 +25,8 @@ import (
 var (
 	// ErrRecovering refuses to start a node on a directory whose recovery was not
 	// finished.
-	ErrRecovering = errors.New("a recovery of this data directory was begun and not finished: run `botnode recover --data-dir` again")
+	ErrRecovering = errors.New("the recovery of this data directory was interrupted: " +
+		"run `botnode recover --data-dir DIR` again")
 	// ErrRecovered refuses a second recovery of a directory.
 	ErrRecovered = errors.New("this data directory has been recovered already")
 )
@@ -33,9 +34,9 @@ var (
 // recoveryName is the file that a recovery writes first. It stays in the data directory.
 const recoveryName = "recovery.json"
 
-// Past is the plan of a recovery, and later its record. It is written before anything changes, so that
+// RecoveryRecord is the plan of a recovery, and later its record. It is written before anything changes, so that
 // an interrupted recovery resumes with the same plan.
-type Past struct {
+type RecoveryRecord struct {
 	Done       bool      `json:"done"`
 	OldCluster string    `json:"old_cluster"`
 	NewCluster string    `json:"new_cluster"`
@@ -45,7 +46,7 @@ type Past struct {
 	BegunAt    time.Time `json:"begun_at"`
 }
 
-func readPast(dir string) (f Past, err error) {
+func readRecovery(dir string) (f RecoveryRecord, err error) {
 	b, err := os.ReadFile(filepath.Join(dir, recoveryName))
 	if errors.Is(err, os.ErrNotExist) {
 		return f, nil
@@ -59,7 +60,7 @@ func readPast(dir string) (f Past, err error) {
 	return f, nil
 }
 
-func (p Past) write(dir string) error {
+func (p RecoveryRecord) write(dir string) error {
 	b, err := json.MarshalIndent(p, "", "  ")
 	if err != nil {
 		return err
@@ -68,24 +69,25 @@ func (p Past) write(dir string) error {
 }
 
 // begun reports whether a recovery was begun at all.
-func (p Past) begun() bool { return p.NewCluster != "" }
+func (p RecoveryRecord) begun() bool { return p.NewCluster != "" }
 
-// PastOf reads a data directory's recovery record. It returns ErrRecovering if the recovery is
+// LoadRecovery reads a data directory's recovery record. It returns ErrRecovering if the recovery is
 // unfinished.
-func PastOf(dir string) (p Past, err error) {
-	if p, err = readPast(dir); err == nil && p.begun() && !p.Done {
+func LoadRecovery(dir string) (p RecoveryRecord, err error) {
+	if p, err = readRecovery(dir); err == nil && p.begun() && !p.Done {
 		err = ErrRecovering
 	}
 	return p, err
 }
 
-// Former returns the advice for a node of the cluster that this one was recovered from, and "" for any
+// ObsoleteHint returns the advice for a node of the cluster that this one was recovered from, and "" for any
 // other cluster.
-func (p Past) Former(cluster string) string {
+func (p RecoveryRecord) ObsoleteHint(cluster string) string {
 	if !p.begun() || cluster != p.OldCluster {
 		return ""
 	}
-	return fmt.Sprintf("cluster %s lost its majority and was recovered as %s: what this node has is void; start it with an empty --data-dir and `botnode join` it",
+	return fmt.Sprintf("cluster %s lost its quorum and was recovered as %s, so this node's data is obsolete; "+
+		"start the node with an empty --data-dir, then run `botnode join`",
 		cluster, p.NewCluster)
 }
 
@@ -108,7 +110,7 @@ type Recovery struct {
 	offline  *consensus.Offline
 	machine  *fsm.Machine
 	keys     *trust.Keychain // nil without TLS
-	file     Past
+	file     RecoveryRecord
 }
 
 // OpenRecovery reads a directory to the end of its log, and changes nothing.
@@ -123,11 +125,12 @@ func OpenRecovery(dir string, outside datakey.Outside, log *zap.Logger) (_ *Reco
 		}
 	}()
 	r.NodeID, r.Cluster = r.identity.ID(), r.identity.ClusterID()
-	if r.file, err = readPast(dir); err != nil {
+	if r.file, err = readRecovery(dir); err != nil {
 		return nil, err
 	}
 	if r.Cluster == "" {
-		return nil, admin.WithHint(admin.ErrNotInCluster, "a node that was in no cluster has nothing to recover")
+		return nil, errs.WithHint(errs.ErrNotInCluster,
+			"there is nothing to recover: this node never joined a cluster")
 	}
 	keys, err := trust.OpenKeychain(trust.Directory(dir), r.NodeID)
 	if err != nil {
@@ -195,12 +198,16 @@ func (r *Recovery) check() error {
 	case r.Resumes:
 		return nil
 	case r.addr == "":
-		return fmt.Errorf("%w: node %s is no member of the configuration that its log ends with", admin.ErrRefused, r.NodeID)
+		return fmt.Errorf("%w: node %s can't be recovered: according to its Raft log, it is no longer a cluster member",
+			errs.ErrRefused, r.NodeID)
 	case others == 0 && r.file.Done && r.file.NewCluster == r.Cluster:
-		return admin.WithHint(fmt.Errorf("%w: %w: on %s cluster %s became cluster %s, generation %d", admin.ErrRefused, ErrRecovered,
-			r.file.BegunAt.Format(time.RFC3339), r.file.OldCluster, r.file.NewCluster, r.file.Generation), "start the node, and join the others to it")
+		err := fmt.Errorf("%w: %w: at %s, cluster %s became cluster %s (the restore counter rose to %d)",
+			errs.ErrRefused, ErrRecovered,
+			r.file.BegunAt.Format(time.RFC3339), r.file.OldCluster, r.file.NewCluster, r.file.Generation)
+		return errs.WithHint(err, "start this node, then add the other nodes with `botnode join`")
 	case others == 0:
-		return admin.WithHint(fmt.Errorf("%w: node %s is the only voter of its cluster", admin.ErrRefused, r.NodeID), "start it: it needs no other to lead")
+		return errs.WithHint(fmt.Errorf("%w: node %s is the only voter of its cluster", errs.ErrRefused, r.NodeID),
+			"no recovery is needed: just start the node")
 	}
 	return nil
 }
@@ -229,7 +236,7 @@ func (r *Recovery) Run(ctx context.Context, keepSessions bool) (Result, error) {
 func (r *Recovery) steps(keepSessions bool) []func() error {
 	return []func() error{
 		r.plan,
-		func() error { return r.found(keepSessions) },
+		func() error { return r.bootstrap(keepSessions) },
 		func() error { return r.offline.Discard() },
 		r.rekey,
 		func() error { return r.identity.Recover(r.file.NewCluster) },
@@ -245,7 +252,7 @@ func (r *Recovery) plan() error {
 	if r.Resumes {
 		return nil
 	}
-	r.file = Past{
+	r.file = RecoveryRecord{
 		OldCluster: r.Cluster, NewCluster: membership.NewClusterID(), Generation: r.Generation + 1,
 		Index: r.Survey.LastIndex + 1, Term: r.Survey.LastTerm, BegunAt: time.Now().UTC().Truncate(time.Second),
 	}
@@ -262,7 +269,7 @@ func (r *Recovery) rekey() error {
 	r.machine.View(func(_ uint64, s *fsm.State) { a = s.Trust().Authority() })
 	secret, ok := r.keys.Secret(a.Epoch)
 	if !ok {
-		return fmt.Errorf("the secret of epoch %d: %w", a.Epoch, trust.ErrNoKey)
+		return fmt.Errorf("can't load version %d of the cluster secret: %w", a.Epoch, trust.ErrNoKey)
 	}
 	authority, err := trust.OpenAuthority(secret, a.Cert, a.Key)
 	if err != nil {
@@ -271,7 +278,7 @@ func (r *Recovery) rekey() error {
 	return r.keys.Rename(r.file.NewCluster, authority, time.Now())
 }
 
-func (r *Recovery) found(keepSessions bool) error {
+func (r *Recovery) bootstrap(keepSessions bool) error {
 	done, err := r.offline.Founded(r.file.Index)
 	if err != nil {
 		return err
@@ -282,7 +289,7 @@ func (r *Recovery) found(keepSessions bool) error {
 			Members: []string{r.NodeID}, Alone: true, KeepSessions: keepSessions,
 		})
 		if res.Code != fsm.OK {
-			return fmt.Errorf("%w: %s", admin.ErrRefused, res.Msg)
+			return fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 		}
 	}
 	c, err := r.machine.Capture()

@@ -11,9 +11,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/keys"
 )
@@ -21,23 +22,28 @@ import (
 // restoreTimeout bounds a restore once its file has been received.
 const restoreTimeout = 10 * time.Minute
 
-// restoreRoom is how many entries may be appended while a restore is being prepared: the restored
+// restoreHeadroom is how many entries may be appended while a restore is being prepared: the restored
 // state's index is above them all.
-const restoreRoom = 1 << 20
+const restoreHeadroom = 1 << 20
 
 // RestoreSnapshot implements admin.Backups. The whole file is received and verified before anything
 // changes. This node then becomes the leader, which saves sending the file to the current one.
-func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.RestoreOptions) (admin.RestoreResult, error) {
-	var none admin.RestoreResult
+func (k *Keeper) RestoreSnapshot(
+	ctx context.Context, from io.Reader, o api.RestoreOptions,
+) (api.RestoreResult, error) {
+	var none api.RestoreResult
 	switch {
 	case !k.o.State.Member():
-		return none, admin.WithHint(admin.ErrNotInCluster, "make a cluster first: `botnode start --bootstrap`")
+		return none, errs.WithHint(errs.ErrNotInCluster, "create a cluster first: `botnode start --bootstrap`")
 	case o.ClusterID != "" && o.ClusterID != k.o.ClusterID():
-		return none, admin.WithHint(fmt.Errorf("%w: this is cluster %s, not %s", admin.ErrRefused, k.o.ClusterID(), o.ClusterID), "--http names the node that is spoken to")
+		return none, errs.WithHint(
+			fmt.Errorf("%w: this is cluster %s, not %s", errs.ErrRefused, k.o.ClusterID(), o.ClusterID),
+			"check that --http points to the right cluster")
 	case !k.o.Node.Voter():
-		return none, admin.WithHint(fmt.Errorf("%w: this node is no voter", admin.ErrRefused), "restore at a voter: `botnode node list` shows them")
+		return none, errs.WithHint(fmt.Errorf("%w: this node is not a voter", errs.ErrRefused),
+			"send the restore to a node that is a voter; `botnode node list` shows the voters")
 	case !k.restoring.TryLock():
-		return none, fmt.Errorf("%w: another restore is under way", admin.ErrNotReady)
+		return none, fmt.Errorf("%w: another restore is in progress", errs.ErrNotReady)
 	}
 	defer k.restoring.Unlock()
 	b, err := k.receive(from)
@@ -55,7 +61,8 @@ func (k *Keeper) RestoreSnapshot(ctx context.Context, from io.Reader, o admin.Re
 	res, err := k.restore(ctx, b, o, term)
 	if err == nil && origin != "" {
 		res.OriginAddr = origin
-		k.o.Log.Warn("the cluster that saved the restored backup still answers", zap.String("code", "origin_answers"),
+		k.o.Log.Warn("the cluster that the restored backup came from is still running",
+			zap.String("code", "origin_answers"),
 			zap.String("other_cluster", b.Header.Cluster), zap.String("addr", origin), zap.Bool("held", res.Held != ""))
 	}
 	return res, err
@@ -69,11 +76,11 @@ func (k *Keeper) receive(from io.Reader) (*Backup, error) {
 	}
 	defer func() { _ = f.Close() }()
 	dir := filepath.Dir(f.file.Name())
-	switch _, err := io.Copy(&diskRoom{to: f, free: func() (uint64, bool) { return freeOf(dir) }}, from); {
-	case errors.Is(err, admin.ErrRefused):
+	switch _, err := io.Copy(&spaceChecker{to: f, free: func() (uint64, bool) { return freeSpace(dir) }}, from); {
+	case errors.Is(err, errs.ErrRefused):
 		return nil, err
 	case err != nil:
-		return nil, fmt.Errorf("%w: the file did not come whole: %w", admin.ErrBadRequest, err)
+		return nil, fmt.Errorf("%w: incomplete upload: %w", errs.ErrBadRequest, err)
 	}
 	file, err := f.reader()
 	if err != nil {
@@ -84,21 +91,23 @@ func (k *Keeper) receive(from io.Reader) (*Backup, error) {
 }
 
 // restore replaces the cluster's state, on the leader of a term.
-func (k *Keeper) restore(ctx context.Context, b *Backup, o admin.RestoreOptions, term uint64) (admin.RestoreResult, error) {
+func (k *Keeper) restore(
+	ctx context.Context, b *Backup, o api.RestoreOptions, term uint64,
+) (api.RestoreResult, error) {
 	p, err := k.prepare(b, o)
 	if err != nil {
-		return admin.RestoreResult{}, err
+		return api.RestoreResult{}, err
 	}
 	defer func() { _ = p.file.Close() }()
 	if err := k.install(ctx, p, term); err != nil {
-		return admin.RestoreResult{}, err
+		return api.RestoreResult{}, err
 	}
 	k.o.Log.Info("restored", zap.Uint64("generation", p.renewal.Generation), zap.String("held", p.held))
 	// Set the cluster up as a new leader does. If this node no longer leads, its successor does that.
 	k.o.Node.Establish(term)
-	return admin.RestoreResult{
-		Generation: p.renewal.Generation, ClusterID: p.renewal.ClusterID, FromCluster: b.Header.Cluster, BackupIndex: b.Index,
-		Created: b.Header.Created, SessionsKept: o.KeepSessions, Held: p.held,
+	return api.RestoreResult{
+		Generation: p.renewal.Generation, ClusterID: p.renewal.ClusterID, FromCluster: b.Header.Cluster,
+		BackupIndex: b.Index, Created: b.Header.Created, SessionsKept: o.KeepSessions, Held: p.held,
 	}, nil
 }
 
@@ -114,9 +123,13 @@ type prepared struct {
 }
 
 // prepare turns a backup into the state that this cluster continues with.
-func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
+func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 	r := k.o.Raft
-	p := &prepared{renewal: fsm.Renewal{ClusterID: k.o.ClusterID(), Index: r.LastIndex() + restoreRoom, KeepSessions: o.KeepSessions}}
+	p := &prepared{
+		renewal: fsm.Renewal{
+			ClusterID: k.o.ClusterID(), Index: r.LastIndex() + restoreHeadroom, KeepSessions: o.KeepSessions,
+		},
+	}
 	for _, s := range r.Servers() {
 		p.renewal.Members = append(p.renewal.Members, s.ID)
 	}
@@ -132,8 +145,9 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 		return nil, err
 	}
 	if rules > max(p.standing.Rules, k.o.Node.RulesLimit()) {
-		err := fmt.Errorf("%w: the backup has rules %d, which --hold-rules holds back", admin.ErrRefused, rules)
-		return nil, admin.WithHint(err, "take a backup from before those rules, or run `botnode upgrade finalize` first")
+		err := fmt.Errorf("%w: the backup has a newer data format (rules version %d) than --hold-rules allows",
+			errs.ErrRefused, rules)
+		return nil, errs.WithHint(err, "use a backup from before the upgrade, or run `botnode upgrade finalize` first")
 	}
 	if err := k.decideHold(b, o.Hold); err != nil {
 		return nil, err
@@ -144,7 +158,7 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 	p.held = b.State.BotsHeld
 	c, res := b.State.Renew(b.Index, p.renewal)
 	if res.Code != fsm.OK {
-		return nil, fmt.Errorf("%w: %s", admin.ErrRefused, res.Msg)
+		return nil, fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 	}
 	defer c.Release()
 	p.index = c.Index()
@@ -159,7 +173,8 @@ func (k *Keeper) prepare(b *Backup, o admin.RestoreOptions) (*prepared, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	p.file = f
-	k.o.Log.Info("restoring a backup", zap.Uint64("generation", p.renewal.Generation), zap.Uint64("backup_index", b.Index),
+	k.o.Log.Info("restoring a backup",
+		zap.Uint64("generation", p.renewal.Generation), zap.Uint64("backup_index", b.Index),
 		zap.String("backup_cluster", b.Header.Cluster), zap.Time("backup_created", b.Header.Created))
 	return p, nil
 }
@@ -183,12 +198,12 @@ func (k *Keeper) checkTokens(next *fsm.State, removed []string) error {
 func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 	r := k.o.Raft
 	if leads, ok := r.Established(); !ok || leads != term {
-		return fmt.Errorf("%w: leadership has gone; nothing was changed", admin.ErrNotReady)
+		return fmt.Errorf("%w: this node lost leadership before the restore; nothing was changed", errs.ErrNotReady)
 	}
 	check := func() (err error) {
 		k.o.Machine.View(func(index uint64, s *fsm.State) {
 			if s.Standing() != p.standing || index > p.renewal.Index {
-				err = errStanding
+				err = errClusterChanged
 			}
 		})
 		return err
@@ -196,16 +211,16 @@ func (k *Keeper) install(ctx context.Context, p *prepared, term uint64) error {
 	to := consensus.Restoration{Body: p.body, Size: p.size, Index: p.index, Check: check}
 	switch err := r.RestoreSnapshot(ctx, to); {
 	case errors.Is(err, consensus.ErrNotRestored):
-		return fmt.Errorf("%w: nothing was changed: %w", admin.ErrNotReady, err)
+		return fmt.Errorf("%w: nothing was changed: %w", errs.ErrNotReady, err)
 	case err != nil:
-		return fmt.Errorf("%w: %w", admin.ErrUnknownOutcome, err)
+		return fmt.Errorf("%w: %w", errs.ErrUnknownOutcome, err)
 	}
 	return nil
 }
 
-// errStanding keeps a restore from undoing changes that were committed while it was prepared, and that
+// errClusterChanged keeps a restore from undoing changes that were committed while it was prepared, and that
 // nodes may already have written to their own disks.
-var errStanding = errors.New("the cluster's keys, tokens or rules have changed meanwhile: try again")
+var errClusterChanged = errors.New("the cluster's keys, tokens or data format changed during the restore: try again")
 
 // rulesAllow refuses a state with newer rules than those in force, unless every node knows them: a node
 // that doesn't would stop.
@@ -214,11 +229,15 @@ func rulesAllow(rules, inForce, known uint64, all bool) error {
 	case rules <= inForce || all && known >= rules:
 		return nil
 	case !all:
-		return admin.WithHint(fmt.Errorf("%w: the backup has rules %d, the cluster %d, and a node is down that may not know them", admin.ErrRefused, rules, inForce),
+		return errs.WithHint(fmt.Errorf(
+			"%w: the backup has a newer data format (rules version %d) than the cluster (%d), "+
+				"and a node that is down may not support that format", errs.ErrRefused, rules, inForce),
 			"start or remove the nodes that are down")
 	}
-	return admin.WithHint(fmt.Errorf("%w: the backup has rules %d, and a node knows %d only", admin.ErrRefused, rules, known),
-		"upgrade all nodes to the version that wrote it, or a newer one")
+	return errs.WithHint(
+		fmt.Errorf("%w: the backup's data format is rules version %d, but a node supports only version %d",
+			errs.ErrRefused, rules, known),
+		"upgrade all nodes to the version that wrote the backup, or a newer one")
 }
 
 // Finish waits for a restore on this node to end: a node that stops during a restore can't start again.

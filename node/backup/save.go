@@ -27,8 +27,8 @@ type Schedule struct {
 
 // saver saves backups when they are due.
 type saver struct {
-	of *Keeper
-	o  Schedule
+	manager *Keeper
+	o       Schedule
 
 	mu     sync.Mutex // guards what follows
 	last   time.Time  // time of the cluster's newest file in the directory
@@ -52,10 +52,11 @@ func (a *saver) run(ctx context.Context) {
 	look := min(a.o.Every/10, time.Second)
 	next := time.Time{}
 	for pause.For(ctx, max(look, 10*time.Millisecond)) == nil {
-		if _, leads := a.of.o.Raft.Established(); !leads || !a.of.o.State.Member() || time.Now().Before(next) {
+		_, leads := a.manager.o.Raft.Established()
+		if !leads || !a.manager.o.State.Member() || time.Now().Before(next) {
 			continue
 		}
-		if !a.of.o.State.Released() {
+		if !a.manager.o.State.Released() {
 			// A trial may have the folder and the bucket of production in its settings. A state without its first entry
 			// would be an empty backup, and put off the next one.
 			continue
@@ -70,7 +71,8 @@ func (a *saver) run(ctx context.Context) {
 		}
 		if err != nil {
 			a.note(file{}, err)
-			a.of.o.Log.Warn("backup failed", zap.String("code", "backup_failed"), zap.String("dir", a.o.Dir), zap.Error(err))
+			a.manager.o.Log.Warn("backup failed",
+				zap.String("code", "backup_failed"), zap.String("dir", a.o.Dir), zap.Error(err))
 			next = time.Now().Add(min(retry, a.o.Every))
 		}
 	}
@@ -95,7 +97,7 @@ func (a *saver) files() ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := backupfile.NamesOf(a.of.o.ClusterID())
+	names := backupfile.NamesOf(a.manager.o.ClusterID())
 	var files []file
 	for _, e := range entries {
 		index, at, ok := names.Parse(e.Name())
@@ -118,12 +120,12 @@ func (a *saver) files() ([]file, error) {
 // save writes a backup to a temporary file and renames it, so that a backup's name never refers to a
 // partial file. Then it prunes old backups.
 func (a *saver) save() error {
-	if err := a.sweep(); err != nil {
+	if err := a.removePartial(); err != nil {
 		return err
 	}
 	var f file
-	err := durable.Create(a.o.Dir, a.temporary()+"*.tmp", func(to *os.File) (string, error) {
-		h, err := a.of.write(to)
+	err := durable.Create(a.o.Dir, a.tempPrefix()+"*.tmp", func(to *os.File) (string, error) {
+		h, err := a.manager.write(to)
 		if err != nil {
 			return "", err
 		}
@@ -138,23 +140,24 @@ func (a *saver) save() error {
 		return err
 	}
 	a.note(f, nil)
-	a.of.o.Log.Info("backup saved", zap.String("file", f.name), zap.Int64("bytes", f.size), zap.Uint64("index", f.index))
+	a.manager.o.Log.Info("backup saved",
+		zap.String("file", f.name), zap.Int64("bytes", f.size), zap.Uint64("index", f.index))
 	return a.prune()
 }
 
-// temporary returns the name prefix of this node's unfinished files. The directory may be shared, even
+// tempPrefix returns the name prefix of this node's unfinished files. The directory may be shared, even
 // with other clusters.
-func (a *saver) temporary() string {
-	return ".botnode-" + a.of.o.ClusterID() + "-" + a.of.o.ID + "-"
+func (a *saver) tempPrefix() string {
+	return ".botnode-" + a.manager.o.ClusterID() + "-" + a.manager.o.ID + "-"
 }
 
-// sweep removes the unfinished files of this node's earlier processes. Each is as large as a backup.
-func (a *saver) sweep() error {
+// removePartial removes the unfinished files of this node's earlier processes. Each is as large as a backup.
+func (a *saver) removePartial() error {
 	entries, err := os.ReadDir(a.o.Dir)
 	if err != nil {
 		return err
 	}
-	own := regexp.MustCompile(`^` + regexp.QuoteMeta(a.temporary()) + `\d+\.tmp$`)
+	own := regexp.MustCompile(`^` + regexp.QuoteMeta(a.tempPrefix()) + `\d+\.tmp$`)
 	var errs []error
 	for _, e := range entries {
 		if own.MatchString(e.Name()) && e.Type().IsRegular() {
@@ -191,8 +194,8 @@ func (a *saver) note(f file, err error) {
 	} else {
 		a.last, a.size = f.at, f.size
 	}
-	if a.of.o.Saved != nil {
-		a.of.o.Saved(a.last, a.size, err)
+	if a.manager.o.Saved != nil {
+		a.manager.o.Saved(a.last, a.size, err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // beside it, and it isn't what is kept.
 func TestBackupOfAClockThatWasAhead(t *testing.T) {
 	dir := t.TempDir()
-	a := &saver{of: &Keeper{o: Options{ID: "joe", ClusterID: func() string { return "c" }}}, o: Schedule{Dir: dir, Every: time.Hour, Keep: 2}}
+	a := &saver{manager: &Keeper{o: Options{ID: "joe", ClusterID: func() string { return "c" }}}, o: Schedule{Dir: dir, Every: time.Hour, Keep: 2}}
 	name := func(index string, at time.Time) string {
 		return "botnode-c-" + index + "-" + at.UTC().Format("20060102T150405Z") + ".backup"
 	}
@@ -53,14 +53,14 @@ func TestBackupOfAClockThatWasAhead(t *testing.T) {
 // and nothing of others.
 func TestBackupsLeaveNothingHalf(t *testing.T) {
 	dir := t.TempDir()
-	a := &saver{of: &Keeper{o: Options{ID: "joe", ClusterID: func() string { return "c" }}}, o: Schedule{Dir: dir}}
+	a := &saver{manager: &Keeper{o: Options{ID: "joe", ClusterID: func() string { return "c" }}}, o: Schedule{Dir: dir}}
 	others := []string{".botnode-c-joe-2-77.tmp", ".botnode-d-joe-77.tmp", ".botnode-c-mike-77.tmp", ".botnode-c-joe-x.tmp", "x"}
 	for _, name := range append(others, ".botnode-c-joe-77.tmp") {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := a.sweep(); err != nil {
+	if err := a.removePartial(); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(dir)

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/replica"
 )
@@ -26,17 +27,21 @@ func (a *Bots) AccountID(ctx context.Context, bot string) (discord.Snowflake, er
 	}
 	b := a.named[bot]
 	if b == nil {
-		return 0, admin.WithHint(fmt.Errorf("%w: this node's program doesn't have bot %s, whose user isn't known yet", admin.ErrNotReady, bot),
-			"ask a node that runs it, or wait until it is connected")
+		return 0, errs.WithHint(
+			fmt.Errorf("%w: the user id of bot %s is not known yet, and this node does not run the bot",
+				errs.ErrNotReady, bot),
+			"send the request to a node that runs the bot, or wait until the bot has connected")
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
 	defer cancel()
 	var user struct {
 		ID discord.Snowflake `json:"id"`
 	}
 	if err := b.get(ctx, "/users/@me", &user); err != nil || user.ID == 0 {
-		return 0, admin.WithHint(fmt.Errorf("%w: the bot's user isn't known: it has had no session yet, and Discord doesn't say (%w)", admin.ErrNotReady, err),
-			"a client key begins with the bot's id; `botnode status` says what keeps the bot from Discord")
+		return 0, errs.WithHint(
+			fmt.Errorf("%w: the bot's user id is unknown: it has never connected, and asking Discord failed (%w)",
+				errs.ErrNotReady, err),
+			"creating a client key requires the bot's user id; `botnode status` shows why the bot can't connect")
 	}
 	return user.ID, nil
 }

@@ -24,7 +24,7 @@ func (b *Bot) Denied(ctx context.Context) (denied discord.Intents, err error) {
 		return 0, err
 	}
 	if application.Flags == nil {
-		return 0, errors.New("discord's answer to Get Current Application has no flags")
+		return 0, errors.New(`no "flags" field in Discord's response to GET /applications/@me`)
 	}
 	for intent, flags := range intentFlags {
 		if *application.Flags&flags == 0 {

@@ -1,4 +1,4 @@
-// Package bots is a node's side of Discord's REST API, for each bot of its program: the
+// Package bots (not public API) is a node's side of Discord's REST API, for each bot of its program: the
 // token, the client, and the limiter that keeps Discord's limits together with those of
 // the other nodes.
 package bots
@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -79,15 +80,16 @@ type Bots struct {
 // Bot holds one bot's token, REST client and limiter.
 type Bot struct {
 	Spec
-	of     *Bots
+	bots   *Bots
 	sealed sealedToken
 	asking chan struct{} // capacity 1: full while the gateway's address is looked up
+
+	gateway atomic.Pointer[gatewayAddress] // nil until Discord has given one
 
 	mu      sync.Mutex // guards what follows
 	trip    *rest.RoundTripper
 	limiter *rest.Cluster // nil until it is needed
 	api     string
-	gateway string // the general gateway address, as Discord last gave it
 }
 
 // New returns the bots of a node. It sends no requests.
@@ -95,7 +97,7 @@ func New(o Options) *Bots {
 	a := &Bots{o: o, named: make(map[string]*Bot)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	for _, s := range o.Bots {
-		b := &Bot{Spec: s, of: a, asking: make(chan struct{}, 1)}
+		b := &Bot{Spec: s, bots: a, asking: make(chan struct{}, 1)}
 		a.all, a.named[s.Name] = append(a.all, b), b
 	}
 	return a
@@ -125,14 +127,14 @@ func (b *Bot) close() {
 // Bot returns the named bot, or nil if the program doesn't have it.
 func (a *Bots) Bot(name string) *Bot { return a.named[name] }
 
-// Use sums up the bots' use of Discord's REST API.
-type Use struct {
+// Usage sums up the bots' use of Discord's REST API.
+type Usage struct {
 	Requests map[string]uint64 // by bot, the requests of this node since its start
 	Refused  map[string]string // by bot, why Discord refuses it; nil if it refuses none
 }
 
-// Use returns the bots' use so far.
-func (a *Bots) Use() (u Use) {
+// Usage returns the bots' use so far.
+func (a *Bots) Usage() (u Usage) {
 	u.Requests = make(map[string]uint64, len(a.all))
 	for _, b := range a.all {
 		u.Requests[b.Name] = b.requests()

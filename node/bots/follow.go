@@ -51,8 +51,8 @@ func (a *Bots) FollowTokens(ctx context.Context) {
 
 // tokenSeen is what this node has logged about a bot's token.
 type tokenSeen struct {
-	rev  uint64
-	said bool // logged that the token is missing or can't be opened
+	rev    uint64
+	logged bool // logged that the token is missing or can't be opened
 }
 
 // waitTokens waits until a token or the secret's epoch changes. It also times out, because the leader
@@ -81,28 +81,32 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	log := a.o.Log.With(zap.String("bot", b.Name))
 	switch {
 	case err != nil:
-		if !was.said {
-			log.Warn("the bot's sealed token can't be opened yet; trying again", zap.String("code", "bot_token_sealed"), zap.Error(err))
+		if !was.logged {
+			log.Warn("can't decrypt the stored bot token yet; retrying",
+				zap.String("code", "bot_token_sealed"), zap.Error(err))
 		}
 		seen[b.Name] = tokenSeen{was.rev, true}
 		return false
 	case of.Rev == was.rev:
-		if b.lacksToken() && !was.said {
+		if b.lacksToken() && !was.logged {
 			if !a.o.State.Member() || !a.o.State.CaughtUp() {
 				return false // the cluster may have one
 			}
-			log.Log(a.lackLevel(b.Name), "this node has no token of the bot and serves none of its shards: "+
-				"`botnode bot-token set` gives the cluster one, or set BOTNODE_TOKEN or DISCORD_TOKEN, or give --token-file",
+			log.Log(a.missingTokenLevel(b.Name), "this node has no token for the bot and serves none of its shards: "+
+				"run `botnode bot-token set`, set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file",
 				zap.String("code", "no_bot_token"))
 			seen[b.Name] = tokenSeen{was.rev, true}
 		}
 		return true
 	case text == "":
-		log.Info("the bot's sealed token was dropped")
+		log.Info("the bot token stored in the cluster was deleted")
 	default:
-		log.Info("the bot's sealed token is in use", zap.Uint64("revision", of.Rev), zap.Uint64("epoch", of.Epoch))
+		log.Info("using the bot token stored in the cluster",
+			zap.Uint64("revision", of.Rev), zap.Uint64("epoch", of.Epoch))
 		if b.Token != "" && b.Token != text {
-			log.Warn("this node's own token of the bot differs from the cluster's, which goes before it: take it away", zap.String("code", "bot_token_differs"))
+			log.Warn("this node's bot token is ignored because the cluster stores a different one; "+
+				"remove the token from this node's settings",
+				zap.String("code", "bot_token_differs"))
 		}
 	}
 	seen[b.Name] = tokenSeen{rev: of.Rev}
@@ -110,9 +114,9 @@ func (a *Bots) noteToken(b *Bot, seen map[string]tokenSeen) bool {
 	return true
 }
 
-// lackLevel is the level at which a missing token is logged. For a bot that has never had shards, setting the token is
-// just the next step of the installation.
-func (a *Bots) lackLevel(bot string) zapcore.Level {
+// missingTokenLevel is the level at which a missing token is logged. For a bot that has never had shards, setting the
+// token is just the next step of the installation.
+func (a *Bots) missingTokenLevel(bot string) zapcore.Level {
 	level := zap.InfoLevel
 	a.o.State.View(func(s *fsm.State) {
 		if b := s.Bot(bot); b != nil && b.Layout > 0 {
@@ -139,7 +143,7 @@ func (a *Bots) resealTokens(ctx context.Context, epoch uint64) bool {
 	})
 	for _, bot := range old {
 		if err := a.reseal(ctx, bot, epoch); err != nil {
-			a.o.Log.Warn("the bot's token is not sealed under the new secret yet; trying again",
+			a.o.Log.Warn("can't re-encrypt the bot token with the new cluster secret yet; retrying",
 				zap.String("bot", bot), zap.String("code", "bot_token_sealed"), zap.Error(err))
 			done = false
 		}
@@ -159,20 +163,21 @@ func (a *Bots) reseal(ctx context.Context, bot string, epoch uint64) error {
 		return err
 	}
 	box := secret.Seal(sealBotToken, bot, []byte(text))
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
 	defer cancel()
-	_, err = a.o.State.Propose(ctx, &fsm.SetBotToken{Bot: bot, Rev: of.Rev, Epoch: epoch, Box: box}) // a newer token wins
+	// A newer token wins.
+	_, err = a.o.State.Propose(ctx, &fsm.SetBotToken{Bot: bot, Rev: of.Rev, Epoch: epoch, Box: box})
 	return err
 }
 
-// configLook is how often the bots' configurations are polled for changes.
-const configLook = 200 * time.Millisecond
+// configPollEvery is how often the bots' configurations are polled for changes.
+const configPollEvery = 200 * time.Millisecond
 
 // FollowConfigs applies the configured rate limits and API addresses to the REST clients, until ctx
 // ends.
 func (a *Bots) FollowConfigs(ctx context.Context) {
 	done := make(map[string]uint64) // revision of the configuration, by bot
-	pause.Every(ctx, configLook, func(time.Time) {
+	pause.Every(ctx, configPollEvery, func(time.Time) {
 		for _, b := range a.all {
 			rev := uint64(0)
 			_, _ = a.o.State.Bot(b.Name, func(have *fsm.Bot) { rev = have.ConfigRev }) // 0 until the bot exists

@@ -44,10 +44,10 @@ func newRotated(t *testing.T) *rotated {
 	}
 	for _, cmd := range []fsm.Command{
 		&fsm.Rules{N: fsm.KnownRules},
-		&fsm.Charter{Node: "joe", Authority: fsm.Authority{Epoch: 1, Cert: []byte("a")}},
+		&fsm.InitCA{Node: "joe", Authority: fsm.Authority{Epoch: 1, Cert: []byte("a")}},
 		&fsm.SetBotToken{Bot: "b", Epoch: 1, Box: old.Seal(sealBotToken, "b", []byte("token"))},
 		&fsm.Rotate{Rev: 1, Authority: fsm.Authority{Epoch: 2, Cert: []byte("b")}, Secret: fsm.SealedSecret{Epoch: 2, Under: 1, Box: box}},
-		&fsm.Hold{Node: "joe", Enrolment: 1, Holds: 2, Cert: 2},
+		&fsm.ReportKeys{Node: "joe", Enrolment: 1, Holds: 2, Cert: 2},
 	} {
 		if res := c.apply(fsm.Encode(1, cmd)); res.Code != fsm.OK {
 			t.Fatalf("%T: %+v", cmd, res)

@@ -16,15 +16,15 @@ import (
 
 // peers reaches the limiters of one bot on the other nodes.
 type peers struct {
-	of  *Bots
-	bot string
+	bots *Bots
+	bot  string
 }
 
 var _ rest.Peers = peers{}
 
 // Call implements rest.Peers.
 func (p peers) Call(ctx context.Context, to string, msg []byte) ([]byte, error) {
-	return p.of.o.Node.Call(ctx, to, p.of.o.Limits, forBot(p.bot, msg))
+	return p.bots.o.Node.Call(ctx, to, p.bots.o.Limits, forBot(p.bot, msg))
 }
 
 // forBot prefixes a message with a bot's name.
@@ -39,12 +39,12 @@ var errStarting = errors.New("the node is starting")
 func (a *Bots) limiterOf(req []byte) (*rest.Cluster, string, []byte, error) {
 	size, read := binary.Uvarint(req)
 	if read <= 0 || size > uint64(len(req)-read) {
-		return nil, "", nil, errors.New("unreadable message of a REST limiter: is the node of another version?")
+		return nil, "", nil, errors.New("malformed rate limiter message; the sender may run another version")
 	}
 	bot, msg := string(req[read:read+int(size)]), req[read+int(size):]
 	b := a.named[bot]
 	if b == nil {
-		return nil, "", nil, errors.New("no bot " + bot + " in this node's program")
+		return nil, "", nil, errors.New("this node does not run bot " + bot)
 	}
 	l := b.clusterLimiter()
 	if l == nil {
@@ -91,13 +91,15 @@ func (a *Bots) leader() rest.Leader {
 // FollowLeader tells the limiters who leads, and when a process has come or gone.
 func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.LeadershipChange) {
 	for _, b := range a.all {
-		_, _, _ = b.client() // the limiter serves other nodes even before a first request; a bad API fails requests later
+		// The limiter serves other nodes even before a first request. A bad API address fails requests later.
+		_, _, _ = b.client()
 	}
 	var last rest.Leader
 	for {
 		changed := a.o.State.TopologyChanged()
 		leader := a.leader()
-		if leader.Term != last.Term || leader.ID != last.ID || leader.None != last.None || !slices.Equal(leader.Nodes, last.Nodes) {
+		newLeader := leader.Term != last.Term || leader.ID != last.ID || leader.None != last.None
+		if newLeader || !slices.Equal(leader.Nodes, last.Nodes) {
 			last = leader
 			for _, b := range a.all {
 				if l := b.clusterLimiter(); l != nil {

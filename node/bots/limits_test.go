@@ -43,8 +43,8 @@ func bare(t *testing.T, specs ...Spec) (*Bots, *alone) {
 func TestMessagesOfOldLimitersAreForOneProcess(t *testing.T) {
 	a, _ := bare(t)
 	for inc, want := range map[uint64]string{
-		4: "this is not the process that the message is for",
-		5: "no bot x in this node's program",
+		4: "ignored a rate limiter message that was sent before the receiving node restarted",
+		5: "this node does not run bot x",
 	} {
 		msg := append(binary.AppendUvarint(nil, inc), 1, 'x')
 		calls := 0

@@ -12,8 +12,8 @@ import (
 
 // memory keeps Discord's answers to a bot in the replicated state. Before rules 7 it keeps nothing.
 type memory struct {
-	of  *Bots
-	bot string
+	bots *Bots
+	bot  string
 }
 
 var _ rest.Memory = memory{}
@@ -23,8 +23,8 @@ const rememberAgain = 50 * time.Millisecond
 
 // view shows the bot's state, if the rules in force have answers.
 func (m memory) view(f func(*fsm.Bot)) {
-	m.of.o.State.View(func(s *fsm.State) {
-		if b := s.Bot(m.bot); b != nil && s.Allows(fsm.KindRemember) {
+	m.bots.o.State.View(func(s *fsm.State) {
+		if b := s.Bot(m.bot); b != nil && s.Allows(fsm.KindRememberAnswers) {
 			f(b)
 		}
 	})
@@ -33,7 +33,7 @@ func (m memory) view(f func(*fsm.Bot)) {
 // Recall implements rest.Memory.
 func (m memory) Recall(name string) (rest.Remembered, bool) {
 	var answer fsm.Answer
-	now, ok := m.of.o.Wall().UnixMilli(), false
+	now, ok := m.bots.o.Wall().UnixMilli(), false
 	m.view(func(b *fsm.Bot) { answer, ok = b.Answer(name, now) })
 	return rest.Remembered(answer), ok
 }
@@ -46,7 +46,7 @@ func (m memory) Has(object string) (has bool) {
 
 // Remember implements rest.Memory.
 func (m memory) Remember(ctx context.Context, event uint64, answers []rest.Remembered, deleted string) {
-	cmd := &fsm.Remember{Bot: m.bot, Pos: event, Now: m.of.o.Wall().UnixMilli(), Deleted: deleted}
+	cmd := &fsm.RememberAnswers{Bot: m.bot, Pos: event, Now: m.bots.o.Wall().UnixMilli(), Deleted: deleted}
 	for _, answer := range answers {
 		cmd.Answers = append(cmd.Answers, fsm.Answer(answer))
 	}
@@ -56,7 +56,7 @@ func (m memory) Remember(ctx context.Context, event uint64, answers []rest.Remem
 		if !wanted {
 			return
 		}
-		_, err := m.of.o.State.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+		_, err := m.bots.o.State.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 		if err == nil || pause.For(ctx, rememberAgain) != nil {
 			return
 		}
@@ -65,10 +65,10 @@ func (m memory) Remember(ctx context.Context, event uint64, answers []rest.Remem
 
 // Sync implements rest.Memory.
 func (m memory) Sync(ctx context.Context) error {
-	if !m.of.o.Node.Fresh() { // without waiting for a leader, like any other write
+	if !m.bots.o.Node.Fresh() { // without waiting for a leader, like any other write
 		return shard.ErrNotFresh
 	}
-	return m.of.o.State.Sync(ctx)
+	return m.bots.o.State.Sync(ctx)
 }
 
 // finishWithin bounds Finish, which may wait for a leader that no longer comes.

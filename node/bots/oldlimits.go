@@ -18,7 +18,7 @@ import (
 func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byte, error)) {
 	inc, read := binary.Uvarint(req)
 	if read <= 0 || inc != a.o.Self.Inc {
-		reply(nil, errors.New("this is not the process that the message is for"))
+		reply(nil, errors.New("ignored a rate limiter message that was sent before the receiving node restarted"))
 		return
 	}
 	l, bot, msg, err := a.limiterOf(req[read:])
@@ -30,13 +30,13 @@ func (a *Bots) HandleOldLimits(from transport.Peer, req []byte, reply func([]byt
 		l.SetLeader(a.leader()) // no limiter leads while an old one is connected
 	}
 	if back := l.AnswerOld(msg, reply); back != nil {
-		a.wg.Go(func() { a.tellOldLimiter(from, bot, back) })
+		a.wg.Go(func() { a.sendToOldLimiter(from, bot, back) })
 	}
 }
 
-// tellOldLimiter retries sending a message for a few seconds. A limiter that misses it allows its node
+// sendToOldLimiter retries sending a message for a few seconds. A limiter that misses it allows its node
 // fewer requests.
-func (a *Bots) tellOldLimiter(to transport.Peer, bot string, msg []byte) {
+func (a *Bots) sendToOldLimiter(to transport.Peer, bot string, msg []byte) {
 	ctx, cancel := context.WithTimeout(a.ctx, 5*time.Second)
 	defer cancel()
 	_ = pause.Try(ctx, 100*time.Millisecond, func() error {
@@ -50,7 +50,8 @@ func (a *Bots) tellOldLimiter(to transport.Peer, bot string, msg []byte) {
 func (a *Bots) hasOldLimiters() bool {
 	found := false
 	a.oldLimits.Range(func(id, inc any) bool {
-		process := fsm.NodeRef{ID: id.(string), Inc: inc.(uint64)} //nolint:errcheck,forcetypeassert // nothing else is stored
+		//nolint:errcheck,forcetypeassert // nothing else is stored
+		process := fsm.NodeRef{ID: id.(string), Inc: inc.(uint64)}
 		found = found || a.o.Node.Linked(process)
 		return true
 	})

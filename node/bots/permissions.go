@@ -13,7 +13,7 @@ import (
 
 // permissions is rest.Options.Permissions. What the caches don't keep can't change the result.
 func (b *Bot) permissions(path string) (sum uint64) {
-	b.of.o.State.View(func(s *fsm.State) {
+	b.bots.o.State.View(func(s *fsm.State) {
 		if bot := s.Bot(b.Name); bot != nil {
 			sum = permissionsOf(bot.Cache(), path)
 		}

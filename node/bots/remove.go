@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -38,7 +39,7 @@ func (a *Bots) RemoveBot(ctx context.Context, bot string) error {
 	if _, err := a.o.State.Command(ctx, cmd); err != nil {
 		return err
 	}
-	a.o.Log.Info("the bot is removed, with all its data", zap.String("bot", bot))
+	a.o.Log.Info("bot removed, with all its data", zap.String("bot", bot))
 	return a.o.State.Await(ctx, func(s *fsm.State) bool {
 		b := s.Bot(bot)
 		return b == nil || b.ConfigRev > cmd.Rev
@@ -52,12 +53,14 @@ func removal(s *fsm.State, bot string) (*fsm.RemoveBot, error) {
 	case s.Removed(bot):
 		return nil, nil
 	case b == nil:
-		return nil, admin.WithHint(fmt.Errorf("%w: %s", admin.ErrUnknownBot, bot), "`botnode status` shows the bots")
+		return nil, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownBot, bot), "`botnode status` shows the bots")
 	case !s.Allows(fsm.KindRemoveBot):
 		// An older node would stop at the command.
-		return nil, admin.WithHint(
-			fmt.Errorf("%w: removing a bot needs rules 7, and rules %d are in force", admin.ErrRefused, s.Rules),
-			"upgrade all nodes; `botnode status` says if --hold-rules holds the rules back (docs/upgrade.md)")
+		return nil, errs.WithHint(
+			fmt.Errorf("%w: removing a bot needs a newer data format (rules version 7), "+
+				"but the cluster is at version %d",
+				errs.ErrRefused, s.Rules),
+			"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize` (docs/upgrade.md)")
 	}
 	return &fsm.RemoveBot{Bot: bot, Rev: b.ConfigRev}, nil
 }
@@ -66,8 +69,9 @@ func removal(s *fsm.State, bot string) (*fsm.RemoveBot, error) {
 func (a *Bots) AddBot(ctx context.Context, bot string) error {
 	b := a.named[bot]
 	if b == nil {
-		return admin.WithHint(fmt.Errorf("%w in this node's settings: %s", admin.ErrUnknownBot, bot),
-			"put it into `bots:` of every node, and restart them; this node has "+strings.Join(a.Names(), ", "))
+		return errs.WithHint(fmt.Errorf("%w in this node's settings: %s", errs.ErrUnknownBot, bot),
+			"add the bot to `bots:` on every node, and restart the nodes; this node's bots: "+
+				strings.Join(a.Names(), ", "))
 	}
 	seed, err := json.Marshal(b.Seed)
 	if err != nil {
@@ -88,7 +92,7 @@ func (a *Bots) AddBot(ctx context.Context, bot string) error {
 	if _, err := a.o.State.Command(ctx, cmd); err != nil {
 		return err
 	}
-	a.o.Log.Info("the bot is added", zap.String("bot", bot))
+	a.o.Log.Info("bot added", zap.String("bot", bot))
 	return a.o.State.Sync(ctx)
 }
 
@@ -98,14 +102,15 @@ func (a *Bots) NeedToken(bot string) error {
 	if b := a.named[bot]; b == nil || b.TokenNow() != "" {
 		return nil
 	}
-	err := fmt.Errorf("%w: the removed bot %s would come back without a token; nothing was changed", admin.ErrRefused, bot)
-	return admin.WithHint(err, "run `botnode bot-token set --bot "+bot+"` first, or give each node the bot's token")
+	err := fmt.Errorf("%w: bot %s was removed, and can't be brought back without its Discord token; "+
+		"nothing was changed", errs.ErrRefused, bot)
+	return errs.WithHint(err, "run `botnode bot-token set --bot "+bot+"` first, or give each node the bot's token")
 }
 
 // catchUp makes sure that this node knows which bots the cluster has.
 func (a *Bots) catchUp(ctx context.Context) error {
 	if !a.o.State.Member() {
-		return admin.ErrNotInCluster
+		return errs.ErrNotInCluster
 	}
 	if err := a.o.State.AwaitLeader(ctx); err != nil {
 		return err
@@ -114,20 +119,20 @@ func (a *Bots) catchUp(ctx context.Context) error {
 }
 
 func (b *Bot) removed() (yes bool) {
-	b.of.o.State.View(func(s *fsm.State) { yes = s.Removed(b.Name) })
+	b.bots.o.State.View(func(s *fsm.State) { yes = s.Removed(b.Name) })
 	return yes
 }
 
 // UnlessRemoved runs f until ctx ends or the bot is removed, and again whenever the bot is added.
 func (b *Bot) UnlessRemoved(ctx context.Context, f func(context.Context)) {
-	for ctx.Err() == nil && pause.Asking(ctx, configLook, func() bool { return !b.removed() }) == nil {
+	for ctx.Err() == nil && pause.Poll(ctx, configPollEvery, func() bool { return !b.removed() }) == nil {
 		there, cancel := context.WithCancel(ctx)
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			f(there)
 		}()
-		_ = pause.Asking(ctx, configLook, b.removed) // the loop checks ctx
+		_ = pause.Poll(ctx, configPollEvery, b.removed) // the loop checks ctx
 		cancel()
 		<-done
 	}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // TestNoRemovalIsProposedBeforeItsRules: a node of rules 6 would stop at the command.
 func TestNoRemovalIsProposedBeforeItsRules(t *testing.T) {
-	for rules, want := range map[uint64]error{6: admin.ErrRefused, 7: nil} {
+	for rules, want := range map[uint64]error{6: errs.ErrRefused, 7: nil} {
 		s := fsm.NewState()
 		for _, c := range []fsm.Command{&fsm.Rules{N: rules}, &fsm.Configure{Bot: "music", Config: []byte(`{}`)}} {
 			if _, err := s.Apply(fsm.Encode(1, c)); err != nil {

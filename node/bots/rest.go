@@ -19,51 +19,57 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// client returns the transport for the API that the replicated configuration names.
-func (b *Bot) client() (*rest.RoundTripper, string, error) {
+// config returns the bot's replicated configuration, or its seed until the cluster has one.
+func (b *Bot) config() fsm.Config {
 	config := b.Seed
-	b.of.o.State.View(func(s *fsm.State) {
+	b.bots.o.State.View(func(s *fsm.State) {
 		if have := s.Bot(b.Name); have != nil {
 			config = have.Config
 		}
 	})
+	return config
+}
+
+// client returns the transport for the API that the replicated configuration names.
+func (b *Bot) client() (*rest.RoundTripper, string, error) {
+	config := b.config()
 	api, limit := config.API, globalLimit(&config)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.limiter == nil {
 		// One limiter for the life of the process, even if the API changes: the other nodes keep
-		// account of its requests and its places.
+		// account of its requests and its slots.
 		b.limiter = rest.NewCluster(rest.ClusterOptions{
-			Self: rest.Member{ID: b.of.o.Self.ID, Inc: b.of.o.Self.Inc}, Peers: peers{b.of, b.Name},
+			Self: rest.Member{ID: b.bots.o.Self.ID, Inc: b.bots.o.Self.Inc}, Peers: peers{b.bots, b.Name},
 			GlobalPerSecond: limit,
-			Logger:          b.of.o.Log.Named("rest").With(zap.String("bot", b.Name)),
+			Logger:          b.bots.o.Log.Named("rest").With(zap.String("bot", b.Name)),
 		})
-		b.limiter.SetLeader(b.of.leader())
+		b.limiter.SetLeader(b.bots.leader())
 	}
 	b.limiter.SetGlobalPerSecond(limit)
 	if b.trip != nil && b.api == api {
 		return b.trip, api, nil
 	}
 	trip, err := rest.New(rest.Options{
-		BaseURL: api, Dial: b.of.o.Dial, Token: b.TokenNow,
+		BaseURL: api, Dial: b.bots.o.Dial, Token: b.TokenNow,
 		Limiter:     b.limiter,
-		UserAgent:   discord.UserAgent(b.of.o.Version),
-		Off:         b.of.o.Held,
+		UserAgent:   discord.UserAgent(b.bots.o.Version),
+		Off:         b.bots.o.Held,
 		Permissions: b.permissions,
-		Memory:      memory{b.of, b.Name},
-		NoPauses:    b.of.o.NoRoutePauses,
+		Memory:      memory{b.bots, b.Name},
+		NoPauses:    b.bots.o.NoRoutePauses,
 		Gate: func(context.Context) error {
-			if !b.of.o.Node.Fresh() {
+			if !b.bots.o.Node.Fresh() {
 				return shard.ErrNotFresh
 			}
 			return nil
 		},
 		OnAnswer: func(status int, took, waited time.Duration) {
-			if b.of.o.OnAnswer != nil {
-				b.of.o.OnAnswer(b.Name, status, took, waited)
+			if b.bots.o.OnAnswer != nil {
+				b.bots.o.OnAnswer(b.Name, status, took, waited)
 			}
 		},
-		Logger: b.of.o.Log.Named("rest"),
+		Logger: b.bots.o.Log.Named("rest"),
 	})
 	if err != nil {
 		return nil, "", err
@@ -71,7 +77,7 @@ func (b *Bot) client() (*rest.RoundTripper, string, error) {
 	if b.trip != nil {
 		b.trip.Close()
 	}
-	b.trip, b.api, b.gateway = trip, api, ""
+	b.trip, b.api = trip, api
 	return trip, api, nil
 }
 
@@ -120,10 +126,10 @@ func (b *Bot) get(ctx context.Context, path string, into any) error {
 		return err
 	}
 	if res.StatusCode == http.StatusUnauthorized {
-		return answered{fmt.Errorf("%w: %s to GET %s", shard.ErrTokenRefused, res.Status, path)}
+		return answered{fmt.Errorf("%w: got %s for GET %s", shard.ErrTokenRefused, res.Status, path)}
 	}
 	if res.StatusCode != http.StatusOK {
-		return answered{fmt.Errorf("discord answers %s to GET %s", res.Status, path)}
+		return answered{fmt.Errorf("discord responded %s to GET %s", res.Status, path)}
 	}
 	return json.Unmarshal(body, into)
 }
@@ -132,7 +138,7 @@ func (b *Bot) get(ctx context.Context, path string, into any) error {
 type answered struct{ error }
 
 func (e answered) Unwrap() error      { return e.error }
-func (answered) Is(target error) bool { return target == shard.ErrAnswered }
+func (answered) Is(target error) bool { return target == shard.ErrBadResponse }
 
 // refusal returns why Discord refuses the bot, "" if it doesn't.
 func (b *Bot) refusal() string {
@@ -157,21 +163,23 @@ func (b *Bot) Info(ctx context.Context) (shard.GatewayInfo, error) {
 			ResetAfter     int64 `json:"reset_after"` // milliseconds
 		} `json:"session_start_limit"`
 	}
+	api := b.config().API
 	if err := b.get(ctx, "/gateway/bot", &answer); err != nil {
 		return shard.GatewayInfo{}, err
 	}
 	if answer.URL == "" || answer.Shards < 1 {
-		return shard.GatewayInfo{}, answered{errors.New("discord's answer to Get Gateway Bot names no gateway")}
+		return shard.GatewayInfo{}, answered{errors.New("missing URL or shard count in Discord's gateway info")}
 	}
-	b.mu.Lock()
-	b.gateway = answer.URL
-	b.mu.Unlock()
+	b.gateway.Store(&gatewayAddress{api: api, url: answer.URL})
 	return shard.GatewayInfo{
 		URL: answer.URL, Shards: answer.Shards, Remaining: answer.Limit.Remaining,
 		Limit: answer.Limit.Total, MaxConcurrency: answer.Limit.MaxConcurrency,
 		ResetAfter: time.Duration(answer.Limit.ResetAfter) * time.Millisecond,
 	}, nil
 }
+
+// gatewayAddress is the general gateway URL that an API gave. It is valid only while the bot uses that API.
+type gatewayAddress struct{ api, url string }
 
 // GatewayURL returns the general address of the gateway. All shards of a new node want it at once, so one asks and
 // the others wait for its answer.
@@ -184,21 +192,18 @@ func (b *Bot) GatewayURL(ctx context.Context) (string, error) {
 	case <-ctx.Done():
 		return "", fmt.Errorf("the gateway's address is not known yet: %w", ctx.Err())
 	}
-	b.mu.Lock()
-	known := b.gateway
-	b.mu.Unlock()
-	if known != "" {
-		return known, nil
+	for { // the API may change during the request
+		api := b.config().API
+		if known := b.gateway.Load(); known != nil && known.api == api {
+			return known.url, nil
+		}
+		addr, err := b.askGateway(ctx)
+		if err != nil {
+			b.bots.o.Log.Debug("can't fetch the gateway address", zap.String("bot", b.Name), zap.Error(err))
+			return "", err
+		}
+		b.gateway.Store(&gatewayAddress{api: api, url: addr})
 	}
-	addr, err := b.askGateway(ctx)
-	if err != nil {
-		b.of.o.Log.Debug("gateway address not read", zap.String("bot", b.Name), zap.Error(err))
-		return "", err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.gateway = addr
-	return addr, nil
 }
 
 // askGateway reads the gateway's address from Get Gateway. Get Gateway Bot has it too, but allows the whole cluster
@@ -209,7 +214,7 @@ func (b *Bot) askGateway(ctx context.Context) (string, error) {
 		URL string `json:"url"`
 	}
 	err := b.get(ctx, "/gateway", &answer)
-	if errors.Is(err, shard.ErrAnswered) || err == nil && answer.URL == "" {
+	if errors.Is(err, shard.ErrBadResponse) || err == nil && answer.URL == "" {
 		info, err := b.Info(ctx)
 		return info.URL, err
 	}

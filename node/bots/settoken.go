@@ -10,7 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -24,7 +26,7 @@ func (a *Bots) SetBotToken(ctx context.Context, bot, token string) error {
 	return a.changeToken(ctx, bot, func() (uint64, []byte, error) {
 		secret, ok := a.o.Keys.Current()
 		if !ok {
-			return 0, nil, fmt.Errorf("%w: %w", admin.ErrNotReady, trust.ErrNoCertificate)
+			return 0, nil, fmt.Errorf("%w: %w", errs.ErrNotReady, trust.ErrNoCertificate)
 		}
 		return secret.Epoch, secret.Seal(sealBotToken, bot, []byte(token)), nil
 	})
@@ -37,9 +39,11 @@ func (a *Bots) DropBotToken(ctx context.Context, bot string) error {
 
 func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch uint64, box []byte, err error)) error {
 	if !a.o.Keys.Enabled() {
-		return admin.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes, so that a token in its state could be read", admin.ErrRefused),
-			"a cluster of one node gets TLS when that is restarted with --cluster-tls (docs/grow.md); "+
-				"without, give each node its token by BOTNODE_TOKEN or --token-file")
+		return errs.WithHint(
+			fmt.Errorf("%w: can't store the bot's token safely: this cluster has no TLS between its nodes",
+				errs.ErrRefused),
+			"give each node the token with BOTNODE_TOKEN or --token-file. "+
+				"Or, if the cluster has only one node, restart it with --cluster-tls to enable TLS (docs/grow.md)")
 	}
 	if err := a.o.Keys.AwaitAuthority(ctx); err != nil {
 		return err
@@ -51,7 +55,8 @@ func (a *Bots) changeToken(ctx context.Context, bot string, seal func() (epoch u
 		return &fsm.SetBotToken{Bot: bot, Rev: s.BotToken(bot).Rev, Epoch: epoch, Box: box}, err
 	})
 	if err == nil {
-		a.o.Log.Info("the bot's sealed token was changed", zap.String("bot", bot), zap.Bool("dropped", dropped))
+		a.o.Log.Info("the bot token stored in the cluster was changed",
+			zap.String("bot", bot), zap.Bool("dropped", dropped))
 	}
 	return err
 }
@@ -61,28 +66,29 @@ const maxToken = 512
 
 // checkToken validates a token's form and account. Errors never contain the token.
 func (a *Bots) checkToken(bot, token string) error {
-	bad := func(why string) error { return fmt.Errorf("%w: the token %s", admin.ErrBadRequest, why) }
+	invalid := func(r rune) bool { return r > unicode.MaxASCII || unicode.IsSpace(r) || unicode.IsControl(r) }
+	bad := func(why string) error { return fmt.Errorf("%w: the token %s", errs.ErrBadRequest, why) }
 	switch {
 	case token == "":
 		return bad("is empty")
 	case len(token) > maxToken:
 		return bad("is too long")
-	case strings.ContainsFunc(token, func(r rune) bool { return r > unicode.MaxASCII || unicode.IsSpace(r) || unicode.IsControl(r) }):
-		return bad("has a blank or another character in it that no token has")
+	case strings.ContainsFunc(token, invalid):
+		return bad("contains whitespace or another invalid character")
 	}
 	known, says := a.cachedID(bot), userOf(token)
 	if known != 0 && says != "" && says != fmt.Sprint(known) {
-		return admin.WithHint(fmt.Errorf("%w: the token is of another bot account than the one that runs here", admin.ErrRefused),
-			"its first part is the id of its account; --bot names the bot that is meant")
+		return errs.WithHint(fmt.Errorf("%w: the token belongs to another bot account", errs.ErrRefused),
+			"check that you copied the right bot's token, or select another bot with --bot")
 	}
 	return nil
 }
 
 // BotToken implements admin.BotTokens.
-func (a *Bots) BotToken(bot string) admin.BotToken {
+func (a *Bots) BotToken(bot string) api.BotToken {
 	var of fsm.BotToken
 	a.o.State.View(func(s *fsm.State) { of = s.BotToken(bot) })
-	out := admin.BotToken{Bot: bot, Sealed: len(of.Box) > 0, Revision: of.Rev, Epoch: of.Epoch, Uses: "none"}
+	out := api.BotToken{Bot: bot, Sealed: len(of.Box) > 0, Revision: of.Rev, Epoch: of.Epoch, Uses: "none"}
 	b := a.named[bot]
 	if b == nil {
 		return out

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// sealBotToken is the purpose for which a bot's token is sealed; the place is the
+// sealBotToken is the purpose for which a bot's token is sealed; the context is the
 // bot's name.
 const sealBotToken = "bot token"
 
@@ -30,16 +30,16 @@ func (b *Bot) TokenNow() string {
 
 // sealedNow opens the bot's sealed token, once per revision.
 func (b *Bot) sealedNow() (text string, of fsm.BotToken, err error) {
-	if !b.of.o.Keys.Enabled() {
+	if !b.bots.o.Keys.Enabled() {
 		return "", of, nil
 	}
-	b.of.o.State.View(func(s *fsm.State) { of = s.BotToken(b.Name) })
+	b.bots.o.State.View(func(s *fsm.State) { of = s.BotToken(b.Name) })
 	t := &b.sealed
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.of.Rev != of.Rev || t.err != nil {
 		t.of = of
-		t.text, t.err = b.of.unsealToken(b.Name, of)
+		t.text, t.err = b.bots.unsealToken(b.Name, of)
 	}
 	return t.text, of, t.err
 }
@@ -61,7 +61,7 @@ func (a *Bots) unsealToken(bot string, of fsm.BotToken) (string, error) {
 	}
 	secret, ok := a.o.Keys.Secret(of.Epoch)
 	if !ok {
-		return "", fmt.Errorf("the secret of epoch %d: %w", of.Epoch, trust.ErrNoKey)
+		return "", fmt.Errorf("can't load version %d of the cluster secret: %w", of.Epoch, trust.ErrNoKey)
 	}
 	plain, err := secret.Unseal(sealBotToken, bot, of.Box)
 	return string(plain), err

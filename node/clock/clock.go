@@ -1,5 +1,5 @@
-// Package clock checks a node's wall clock against those of the other voters. A timer that has fired and a key that
-// has expired can't be taken back, so no single clock decides that their time has come.
+// Package clock (not public API) checks a node's wall clock against those of the other voters. A timer that has fired
+// and a key that has expired can't be taken back, so no single clock decides that their time has come.
 //
 // The package never sets the machine's clock. docs/design/timers.md, "Whose clock", gives the reasons.
 package clock
@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// lookEvery is the pause between two readings of the other clocks. The monotonic clock carries a reading forward.
-	lookEvery = 5 * time.Second
-	// lookAgain is that pause while a majority hasn't been read, and lookWrong while the clocks disagree.
-	lookAgain = 100 * time.Millisecond
-	lookWrong = time.Second
+	// pollEvery is the pause between two readings of the other clocks. The monotonic clock carries a reading forward.
+	pollEvery = 5 * time.Second
+	// pollRetry is that pause while a majority hasn't been read, and pollSkewed while the clocks disagree.
+	pollRetry  = 100 * time.Millisecond
+	pollSkewed = time.Second
 	// askTimeout bounds a reading, and so its error. It must be below tolerance.
 	askTimeout = time.Second
 )
@@ -28,8 +28,8 @@ type Options struct {
 	Voters func() []string
 	// Ask returns the time by another node's machine.
 	Ask func(ctx context.Context, id string) (time.Time, error)
-	// Looked is called after each round of readings, with the zero Fault if this node's clock is right.
-	Looked func(Fault)
+	// OnPoll is called after each round of readings, with the zero Fault if this node's clock is right.
+	OnPoll func(Fault)
 }
 
 // Clock is a node's view of the time. Its methods are safe for concurrent use.
@@ -78,7 +78,7 @@ func (c *Clock) Reached() (t time.Time, sure bool) {
 // Follow reads the other voters' clocks until ctx ends.
 func (c *Clock) Follow(ctx context.Context) {
 	// Voters come and go between two rounds: a new one raises the majority.
-	tick := time.NewTicker(lookWrong)
+	tick := time.NewTicker(pollSkewed)
 	defer tick.Stop()
 	var (
 		voters []string
@@ -86,14 +86,14 @@ func (c *Clock) Follow(ctx context.Context) {
 		wrong  bool
 	)
 	for {
-		if now := c.o.Voters(); wrong || !slices.Equal(now, voters) || time.Since(last) >= lookEvery {
+		if now := c.o.Voters(); wrong || !slices.Equal(now, voters) || time.Since(last) >= pollEvery {
 			voters, last = now, time.Now()
-			fault, enough := c.look(ctx, voters)
-			c.o.Looked(fault)
+			fault, enough := c.poll(ctx, voters)
+			c.o.OnPoll(fault)
 			wrong = fault != Fault{} || !enough
-			tick.Reset(lookWrong)
+			tick.Reset(pollSkewed)
 			if !enough {
-				tick.Reset(lookAgain)
+				tick.Reset(pollRetry)
 			}
 		}
 		select {
@@ -106,9 +106,9 @@ func (c *Clock) Follow(ctx context.Context) {
 	}
 }
 
-// look reads the voters' clocks. The last reading of a node that doesn't answer stays in use. enough is true if a
+// poll reads the voters' clocks. The last reading of a node that doesn't answer stays in use. enough is true if a
 // majority has ever been read.
-func (c *Clock) look(ctx context.Context, voters []string) (fault Fault, enough bool) {
+func (c *Clock) poll(ctx context.Context, voters []string) (fault Fault, enough bool) {
 	c.read(func(v *view) {
 		v.voters = 1 + len(voters)
 		maps.DeleteFunc(v.others, func(id string, _ *track) bool { return !slices.Contains(voters, id) })

@@ -27,8 +27,8 @@ type track struct {
 	// settled.
 	before  time.Time
 	settled time.Duration
-	// even is the time of the last jump, or of the first reading.
-	even time.Duration
+	// steadySince is the time of the last jump, or of the first reading.
+	steadySince time.Duration
 }
 
 // observe takes a reading, and reports whether the clock has jumped.
@@ -39,7 +39,7 @@ func (t *track) observe(at time.Duration, wall time.Time) (jumped bool) {
 		t.before, t.settled = t.earliest(at), at+settle
 	}
 	if jumped || t.origin.IsZero() {
-		t.even = at
+		t.steadySince = at
 	}
 	t.origin = origin
 	return jumped
@@ -126,7 +126,7 @@ func (v *view) reached() (_ time.Time, sure bool) {
 	if now.Sub(reached) > tolerance {
 		return reached, false
 	}
-	return now, v.agree(func(t *track) bool { return v.at-t.even >= sureAfter && near(t.origin.Add(v.at), now) })
+	return now, v.agree(func(t *track) bool { return v.at-t.steadySince >= sureAfter && near(t.origin.Add(v.at), now) })
 }
 
 // Fault says how a node's clock differs from the others'.

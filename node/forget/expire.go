@@ -21,8 +21,8 @@ const (
 	expireAfter = 27
 )
 
-// surveyEvery is the pause between two searches for what is due. It is below the shortest period, 48 minutes.
-const surveyEvery = 10 * time.Minute
+// expiryCheckEvery is the pause between two searches for what is due. It is below the shortest period, 48 minutes.
+const expiryCheckEvery = 10 * time.Minute
 
 // period returns a thirtieth of a bot's bound, if it has one.
 func period(b *fsm.Bot) (p time.Duration, bounded bool) {
@@ -32,7 +32,7 @@ func period(b *fsm.Bot) (p time.Duration, bounded bool) {
 
 // FollowAges has the bots' old events expire while this node leads, until ctx ends.
 func (e *Eraser) FollowAges(ctx context.Context) {
-	pause.Every(ctx, surveyEvery, func(time.Time) { e.Expire(ctx) })
+	pause.Every(ctx, expiryCheckEvery, func(time.Time) { e.Expire(ctx) })
 }
 
 // Expire proposes an expiry for each bot that has something due, if this node leads. It does nothing until the
@@ -58,7 +58,8 @@ func (e *Eraser) expireBot(ctx context.Context, bot string, now time.Time) {
 	var p time.Duration
 	_, _ = e.State.Bot(bot, func(b *fsm.Bot) { // a bot that is gone holds nothing
 		var bounded bool
-		if p, bounded = period(b); bounded && !b.Expiring() {
+		p, bounded = period(b)
+		if bounded && !b.Expiring() {
 			held = b.Holdings()
 		}
 	})
@@ -69,7 +70,7 @@ func (e *Eraser) expireBot(ctx context.Context, bot string, now time.Time) {
 	// The letters are logged first: the command may take effect although it returns an error.
 	e.logLetters(bot, held.LettersBefore(before))
 	if _, err := e.State.Command(ctx, &fsm.ExpireEvents{Bot: bot, Before: before}); err != nil {
-		e.Log.Debug("old events haven't expired; trying again", zap.String("bot", bot), zap.Error(err))
+		e.Log.Debug("can't delete expired events; will retry", zap.String("bot", bot), zap.Error(err))
 	}
 }
 
@@ -84,7 +85,8 @@ func (e *Eraser) logLetters(bot string, letters []*fsm.DeadLetter) {
 	}
 	for _, handler := range slices.Sorted(maps.Keys(positions)) {
 		all := positions[handler]
-		e.Log.Warn("dead letters have reached retain_time and are dropped", zap.String("code", "dead_letters_expired"),
+		e.Log.Warn("deleting dead letters (failed events) that are near or past the age limit set by retain_time",
+			zap.String("code", "dead_letters_expired"),
 			zap.String("bot", bot), zap.String("handler", handler), zap.Int("count", len(all)),
 			zap.Uint64("first", all[0]), zap.Uint64("last", all[len(all)-1]))
 	}

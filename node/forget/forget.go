@@ -1,6 +1,6 @@
-// Package forget removes what a node keeps about people: on an operator's order, and when it has grown old. The
-// replicated state erases its own part (fsm.Erase, fsm.ExpireEvents). This package proposes the expiries, and does
-// what each node must do for itself. See docs/design/forget.md.
+// Package forget (not public API) removes what a node keeps about people: on an operator's order, and when it has
+// grown old. The replicated state erases its own part (fsm.Erase, fsm.ExpireEvents). This package proposes the
+// expiries, and does what each node must do for itself. See docs/design/forget.md.
 package forget
 
 import (
@@ -43,8 +43,8 @@ type Eraser struct {
 }
 
 const (
-	// lookEvery is the pause between two looks at the state's erasures.
-	lookEvery = time.Second
+	// pollEvery is the pause between two looks at the state's erasures.
+	pollEvery = time.Second
 	// recordsArrive is longer than the record of a finished event takes to reach the stories.
 	recordsArrive = 500 * time.Millisecond
 	// retryAfter is the pause after a failure: a snapshot costs too much to be tried each second.
@@ -54,17 +54,17 @@ const (
 // Follow carries out the erasures on this node's own data, and purges its log at intervals, until ctx ends.
 func (e *Eraser) Follow(ctx context.Context) {
 	e.purged = e.lastPurge()
-	pause.Every(ctx, lookEvery, func(now time.Time) {
+	pause.Every(ctx, pollEvery, func(now time.Time) {
 		if !e.due(now) {
 			e.settle(ctx)
 			return
 		}
-		// A state that is behind may lack this node's own word that it is done, or still have what has expired.
+		// A state that is behind may lack this node's own report that it is done, or still have what has expired.
 		if e.State.Sync(ctx) != nil || !e.due(now) {
 			return
 		}
 		if err := e.erase(ctx); err != nil && ctx.Err() == nil {
-			e.Log.Warn("this node's copy of erased or expired events isn't deleted yet",
+			e.Log.Warn("can't delete this node's copy of erased or expired events; will retry",
 				zap.String("code", "forget_failed"), zap.Error(err))
 			_ = pause.For(ctx, retryAfter) // Every ends with ctx
 		}

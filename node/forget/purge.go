@@ -36,22 +36,22 @@ func (e *Eraser) lastPurge() time.Time {
 			return info.ModTime()
 		}
 	}
-	return e.mark()
+	return e.markPurged()
 }
 
 func (e *Eraser) purge(ctx context.Context) error {
 	if err := e.Raft.Purge(ctx); err != nil {
-		return fmt.Errorf("purge the log: %w", err)
+		return fmt.Errorf("can't purge the Raft log: %w", err)
 	}
-	e.purged = e.mark()
+	e.purged = e.markPurged()
 	return nil
 }
 
-// mark records the present as the time of the last purge, and returns it.
-func (e *Eraser) mark() time.Time {
+// markPurged records the present as the time of the last purge, and returns it.
+func (e *Eraser) markPurged() time.Time {
 	if e.Dir != "" {
 		if err := os.WriteFile(filepath.Join(e.Dir, PurgedFile), nil, 0o600); err != nil {
-			e.Log.Debug("the time of the log's purge isn't kept", zap.Error(err))
+			e.Log.Debug("can't save the time of the last Raft log purge", zap.Error(err))
 		}
 	}
 	return time.Now().Round(0) // a machine's sleep counts, too

@@ -14,11 +14,11 @@ const firstWait = 15 * time.Second
 // Awaited reports whether a new bot's first session should wait for its worker to ask for intents. That saves a second
 // session, and the guilds come with what those intents add to them: a successor's guilds don't reach the cache.
 func Awaited(b *fsm.Bot, nodeStarted time.Time) bool {
-	return time.Since(nodeStarted) < firstWait && untold(b)
+	return time.Since(nodeStarted) < firstWait && mayNeedMore(b)
 }
 
-// untold reports whether a bot has its first configuration, has had no session, and may need more intents.
-func untold(b *fsm.Bot) bool {
+// mayNeedMore reports whether a bot has its first configuration, has had no session, and may need more intents.
+func mayNeedMore(b *fsm.Bot) bool {
 	return b.ConfigRev == 1 && !discord.Intents(b.Config.Intents).Has(discord.IntentsAll) &&
 		!slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.Sessions > 0 })
 }

@@ -1,4 +1,4 @@
-// Package intents gives a bot's sessions the intents that its worker asks for.
+// Package intents (not public API) gives a bot's sessions the intents that its worker asks for.
 //
 // It only changes the bot's configuration, as an operator would, and the leader replaces the sessions. It never takes
 // an intent away: it can't know who else needs one.
@@ -65,12 +65,12 @@ func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
 
 // missing returns the intents of want that a session of the bot lacks, or has yet to be begun with.
 func (f *Follower) missing(want discord.Intents) (missing discord.Intents, err error) {
-	_, err = f.State.Bot(f.Bot, func(b *fsm.Bot) { missing = want &^ common(b) })
+	_, err = f.State.Bot(f.Bot, func(b *fsm.Bot) { missing = want &^ sessionIntents(b) })
 	return missing, err
 }
 
-// common returns the intents that the configuration has, and the last session of each connected shard.
-func common(b *fsm.Bot) discord.Intents {
+// sessionIntents returns the intents that the configuration has, and the last session of each connected shard.
+func sessionIntents(b *fsm.Bot) discord.Intents {
 	if b.Layout == 0 && b.Config.Shards != "manual" {
 		return 0
 	}
@@ -92,17 +92,17 @@ func (f *Follower) configure(ctx context.Context, want discord.Intents, again bo
 	err = f.change(ctx, func(b *fsm.Bot, c *fsm.Config) bool {
 		added = want &^ discord.Intents(c.Intents)
 		c.Intents |= uint64(want)
-		kept := want.Has(discord.IntentGuildPresences) && keep(c, cache.Presences)
-		return added != 0 || kept || again || untold(b)
+		kept := want.Has(discord.IntentGuildPresences) && enableCache(c, cache.Presences)
+		return added != 0 || kept || again || mayNeedMore(b)
 	})
 	if err == nil && added != 0 {
-		f.Log.Info("the bot gets the intents that its worker asks for", zap.Stringer("intents", added))
+		f.Log.Info("added the intents that the worker requested", zap.Stringer("intents", added))
 	}
 	return added, err
 }
 
-// keep switches the cache of a kind on, unless an operator has given it a policy. It reports whether it did.
-func keep(c *fsm.Config, kind cache.Kind) bool {
+// enableCache switches the cache of a kind on, unless an operator has given it a policy. It reports whether it did.
+func enableCache(c *fsm.Config, kind cache.Kind) bool {
 	if _, chosen := c.Caches[kind.String()]; chosen {
 		return false
 	}
@@ -135,19 +135,19 @@ func (f *Follower) change(ctx context.Context, edit func(*fsm.Bot, *fsm.Config) 
 	return f.State.Sync(ctx)
 }
 
-// look is how often the shards' owners are asked whether Discord refuses a session.
-const look = time.Second
+// pollEvery is how often the shards' owners are asked whether Discord refuses a session.
+const pollEvery = time.Second
 
 // await waits until the sessions have the intents, or returns the privileged ones that the gateway refuses.
 func (f *Follower) await(ctx context.Context, want discord.Intents) (refused discord.Intents, err error) {
 	// A refusal counts when it is seen twice in a row: the first may be that of an earlier attempt.
 	for seen := 0; ; {
 		var missing, dropped discord.Intents
-		once, cancel := context.WithTimeout(ctx, look)
+		once, cancel := context.WithTimeout(ctx, pollEvery)
 		_ = f.State.Await(once, func(s *fsm.State) bool { // on timeout, ask the owners
 			missing, dropped = want, want
 			if b := s.Bot(f.Bot); b != nil {
-				missing, dropped = want&^common(b), want&^discord.Intents(b.Config.Intents)
+				missing, dropped = want&^sessionIntents(b), want&^discord.Intents(b.Config.Intents)
 			}
 			return missing == 0 || dropped != 0
 		})
@@ -158,7 +158,8 @@ func (f *Follower) await(ctx context.Context, want discord.Intents) (refused dis
 		case ctx.Err() != nil:
 			return 0, fmt.Errorf("the bot's sessions don't have the intents %v yet: %w", missing, context.Cause(ctx))
 		case dropped != 0:
-			return 0, fmt.Errorf("the intents %v were taken out of the bot's configuration meanwhile", dropped)
+			return 0, fmt.Errorf("can't add the intents %v: "+
+				"another change removed them from the bot's configuration at the same time", dropped)
 		case missing&discord.IntentsPrivileged == 0 || !f.gatewayRefuses(ctx):
 			seen = 0
 		case seen > 0:

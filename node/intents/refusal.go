@@ -25,7 +25,7 @@ const (
 
 // refusal is the error for privileged intents that the bot may not have.
 func refusal(intents discord.Intents) error {
-	return fmt.Errorf("%w: %v: switch on %s on the application's page Bot in Discord's developer portal",
+	return fmt.Errorf("%w: %v: enable %s on the Bot page of Discord's developer portal",
 		proxy.ErrIntentRefused, intents, intents.Switches())
 }
 
@@ -38,7 +38,8 @@ func (f *Follower) denied(ctx context.Context, intents discord.Intents) discord.
 	defer cancel()
 	denied, err := f.Denied(ctx)
 	if err != nil {
-		f.Log.Info("the application's flags weren't read, so the gateway is asked for the intents", zap.Error(err))
+		f.Log.Info("can't check which privileged intents are enabled for the application; "+
+			"requesting the intents anyway", zap.Error(err))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,15 +81,15 @@ func (f *Follower) withdraw(ctx context.Context, added discord.Intents) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.State.Change(ctx, f.callOff)
+	_, err = f.State.Change(ctx, f.cancelSuccessions)
 	if errors.Is(err, errUnchanged) {
 		return nil
 	}
 	return err
 }
 
-// callOff makes the command that takes back the announcements for sessions which have the configured intents.
-func (f *Follower) callOff(s *fsm.State) (fsm.Command, error) {
+// cancelSuccessions makes the command that takes back the announcements for sessions which have the configured intents.
+func (f *Follower) cancelSuccessions(s *fsm.State) (fsm.Command, error) {
 	b := s.Bot(f.Bot)
 	if b == nil {
 		return nil, errUnchanged

@@ -5,11 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
@@ -38,8 +39,9 @@ type answer struct {
 func (k *Keys) Enrol(ctx context.Context, peer, token string) error {
 	if !k.Enabled() {
 		if token != "" {
-			return admin.WithHint(fmt.Errorf("%w: this node speaks no TLS to other nodes, and a join token needs it", admin.ErrRefused),
-				"start it with --cluster-tls, or with an address beyond loopback and without --insecure")
+			err := fmt.Errorf("%w: a join token requires cluster TLS, which is off on this node", errs.ErrRefused)
+			return errs.WithHint(err,
+				"start the node with --cluster-tls, or on a non-loopback address without --insecure")
 		}
 		return nil
 	}
@@ -52,12 +54,12 @@ func (k *Keys) Enrol(ctx context.Context, peer, token string) error {
 // EnrolAnew gets this node a new certificate, even if it has one.
 func (k *Keys) EnrolAnew(ctx context.Context, peer, token string) error {
 	if token == "" {
-		return admin.WithHint(fmt.Errorf("%w: the nodes of a cluster with TLS need a join token", admin.ErrRefused),
-			"`botnode join-token create` on a node of the cluster prints one; give its file with --join-token-file")
+		return errs.WithHint(fmt.Errorf("%w: a join token is required to join a cluster with TLS", errs.ErrRefused),
+			"run `botnode join-token create` on a cluster member, and pass the token with --join-token-file")
 	}
 	t, err := trust.ParseJoinToken(token)
 	if err != nil {
-		return fmt.Errorf("%w: %w", admin.ErrBadRequest, err)
+		return fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 	}
 	r, err := trust.NewRequest(k.hosts())
 	if err != nil {
@@ -69,10 +71,11 @@ func (k *Keys) EnrolAnew(ctx context.Context, peer, token string) error {
 			if err := k.Accept(r, grant); err != nil {
 				return err
 			}
-			k.o.Log.Info("the node has a certificate of the cluster", zap.String("cluster", grant.ClusterID), zap.String("peer", peer))
+			k.o.Log.Info("received a certificate from the cluster",
+				zap.String("cluster", grant.ClusterID), zap.String("peer", peer))
 			return k.useForGossip()
 		}
-		if !errors.Is(err, admin.ErrNotReady) || try > 20 || pause.For(ctx, 200*time.Millisecond) != nil {
+		if !errors.Is(err, errs.ErrNotReady) || try > 20 || pause.For(ctx, 200*time.Millisecond) != nil {
 			return err
 		}
 	}
@@ -89,19 +92,20 @@ func (k *Keys) askGrant(ctx context.Context, peer string, t trust.JoinToken, r *
 	refused := new(transport.RefusedError)
 	switch {
 	case errors.As(err, &refused):
-		return trust.Grant{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+		return trust.Grant{}, fmt.Errorf("%w: %w", errs.ErrRefused, err)
 	case err != nil:
-		return trust.Grant{}, fmt.Errorf("%w: %w", admin.ErrUnreachable, err)
+		return trust.Grant{}, fmt.Errorf("%w: %w", errs.ErrUnreachable, err)
 	}
 	var a answer
 	if err := json.Unmarshal(res, &a); err != nil {
-		return trust.Grant{}, errors.New("an answer that can't be read") // omit err: it may quote secrets
+		return trust.Grant{}, errors.New("can't decode the peer's response") // omit err: it may quote secrets
 	}
 	switch {
 	case a.Refused != "" && a.Retryable:
-		return trust.Grant{}, admin.WithHint(fmt.Errorf("%w: %s", admin.ErrNotReady, a.Refused), a.Hint)
+		return trust.Grant{}, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrNotReady, a.Refused), a.Hint)
 	case a.Refused != "" || a.Grant == nil:
-		return trust.Grant{}, admin.WithHint(fmt.Errorf("%w: %s", admin.ErrRefused, a.Refused), a.Hint)
+		reason := strings.TrimPrefix(a.Refused, errs.ErrRefused.Error()+": ")
+		return trust.Grant{}, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, reason), a.Hint)
 	}
 	return *a.Grant, nil
 }

@@ -23,7 +23,7 @@ const renewCheck = 10 * time.Minute
 // the steps of a rotation, and renews its certificate.
 func (k *Keys) Follow(ctx context.Context) {
 	if !k.Enabled() {
-		k.expectNone(ctx)
+		k.failIfTLS(ctx)
 		return
 	}
 	var seen uint64
@@ -32,10 +32,12 @@ func (k *Keys) Follow(ctx context.Context) {
 		var t trustView
 		k.state.View(func(s *fsm.State) { t = viewTrust(s.Trust(), k.o.ID) })
 		wait := renewCheck
-		if t.rev != seen || failed || k.certificateEnds() {
-			err := k.keepUp(ctx, t)
-			if failed = err != nil; failed {
-				k.o.Log.Warn("the node's keys could not be brought up to date; trying again", zap.String("code", "trust_behind"), zap.Error(err))
+		if t.rev != seen || failed || k.expiresSoon() {
+			err := k.reconcile(ctx, t)
+			failed = err != nil
+			if failed {
+				k.o.Log.Warn("failed to update the node's TLS and encryption keys; retrying",
+					zap.String("code", "trust_behind"), zap.Error(err))
 				wait = time.Second
 			}
 			seen = t.rev
@@ -46,20 +48,20 @@ func (k *Keys) Follow(ctx context.Context) {
 	}
 }
 
-// expectNone ends a node without keys as soon as its log shows that the cluster has TLS.
-func (k *Keys) expectNone(ctx context.Context) {
+// failIfTLS ends a node without keys as soon as its log shows that the cluster has TLS.
+func (k *Keys) failIfTLS(ctx context.Context) {
 	for !k.Missing() {
 		if !k.wait(ctx, 0, renewCheck) {
 			return
 		}
 	}
-	k.o.Log.Error("this node's keys are gone", zap.String("code", "keys_gone"), zap.Error(ErrGone))
+	k.o.Log.Error("this node's TLS keys are missing", zap.String("code", "keys_gone"), zap.Error(ErrGone))
 	k.o.Fatal(ErrGone)
 }
 
-// farewell is how long a removed node keeps its connections, so that a leaving node gets the answer to
+// removalGrace is how long a removed node keeps its connections, so that a leaving node gets the answer to
 // its own removal.
-const farewell = 200 * time.Millisecond
+const removalGrace = 200 * time.Millisecond
 
 // CloseRemoved closes the connections to and from removed nodes, since certificates are checked only
 // when a connection is made.
@@ -70,7 +72,7 @@ func (k *Keys) CloseRemoved(ctx context.Context) {
 	for {
 		var rev uint64
 		k.state.View(func(s *fsm.State) { rev = s.Trust().Rev })
-		if pause.For(ctx, farewell) != nil {
+		if pause.For(ctx, removalGrace) != nil {
 			return
 		}
 		k.node.Transport.CloseRefused(k.Refuses)
@@ -111,23 +113,23 @@ func viewTrust(t *fsm.Trust, id string) trustView {
 	return v
 }
 
-func (k *Keys) certificateEnds() bool {
+func (k *Keys) expiresSoon() bool {
 	return k.Ready() && k.NotAfter().Sub(k.o.Now()) < trust.RenewBefore
 }
 
-// moved reports whether this node has an address that its certificate doesn't name. Other nodes don't
+// addrChanged reports whether this node has an address that its certificate doesn't name. Other nodes don't
 // mind, but clients of the admin API would refuse it.
-func (k *Keys) moved() bool {
+func (k *Keys) addrChanged() bool {
 	own, err := k.Certificate()
 	return err == nil && slices.ContainsFunc(k.hosts(), func(host string) bool {
 		return own.Leaf.VerifyHostname(host) != nil
 	})
 }
 
-// keepUp brings this node's keys up to date with the state, and reports them to the cluster. It ignores
+// reconcile brings this node's keys up to date with the state, and reports them to the cluster. It ignores
 // a state that predates the node's enrolment or keys: that state is being replayed, and its
 // certificates are stale.
-func (k *Keys) keepUp(ctx context.Context, t trustView) error {
+func (k *Keys) reconcile(ctx context.Context, t trustView) error {
 	if t.epoch == 0 || !k.Ready() || t.rev < k.Rev() || !t.known || t.member.Enrolment != k.Holder().Enrolment {
 		return nil
 	}
@@ -137,13 +139,13 @@ func (k *Keys) keepUp(ctx context.Context, t trustView) error {
 	if err := k.useForGossip(); err != nil {
 		return err
 	}
-	if !k.SignedBy(t.authority.Cert) || k.certificateEnds() || !k.named && k.moved() {
+	if !k.SignedBy(t.authority.Cert) || k.expiresSoon() || !k.named && k.addrChanged() {
 		if err := k.renew(t); err != nil {
 			return err
 		}
 	}
 	k.named = true
-	if err := k.reportHold(ctx, t); err != nil {
+	if err := k.reportKeys(ctx, t); err != nil {
 		return err
 	}
 	return k.sealSnapshot(ctx, t)
@@ -179,7 +181,7 @@ func (k *Keys) renew(t trustView) error {
 	if err != nil {
 		return err
 	}
-	k.o.Log.Info("the node's certificate is renewed", zap.Uint64("epoch", t.authority.Epoch))
+	k.o.Log.Info("renewed the node's certificate", zap.Uint64("epoch", t.authority.Epoch))
 	return k.Accept(r, trust.Grant{ClusterID: k.Holder().ClusterID, Cert: cert, Roots: t.roots})
 }
 
@@ -187,23 +189,23 @@ func (k *Keys) renew(t trustView) error {
 func (k *Keys) authority(a fsm.Authority) (*trust.Authority, error) {
 	secret, ok := k.Secret(a.Epoch)
 	if !ok {
-		return nil, fmt.Errorf("the secret of epoch %d: %w", a.Epoch, trust.ErrNoKey)
+		return nil, fmt.Errorf("can't load version %d of the cluster secret: %w", a.Epoch, trust.ErrNoKey)
 	}
 	return trust.OpenAuthority(secret, a.Cert, a.Key)
 }
 
-// reportHold tells the cluster which secret and certificate this node has on disk. The
+// reportKeys tells the cluster which secret and certificate this node has on disk. The
 // certificate is signed by the authority in use.
-func (k *Keys) reportHold(ctx context.Context, t trustView) error {
+func (k *Keys) reportKeys(ctx context.Context, t trustView) error {
 	secrets, _ := k.Secrets()
-	cmd := &fsm.Hold{
+	cmd := &fsm.ReportKeys{
 		Node: k.o.ID, Enrolment: k.Holder().Enrolment, Cert: t.authority.Epoch,
 		Holds: min(secrets[len(secrets)-1].Epoch, max(t.epoch, t.next)), NotAfter: k.NotAfter().Unix(),
 	}
 	if t.member.Holds >= cmd.Holds && t.member.Cert >= cmd.Cert && t.member.NotAfter >= cmd.NotAfter {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience)
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
 	defer cancel()
 	_, err := k.state.Propose(ctx, cmd)
 	return err

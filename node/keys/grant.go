@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
@@ -22,25 +22,28 @@ func (k *Keys) HandleStranger(ctx context.Context, from transport.Peer, host str
 		out, _ := json.Marshal(a) // plain fields
 		return out
 	}
-	if !k.wrong.May(host, time.Now()) {
-		return say(answer{Refused: "too many wrong join tokens from that address", Hint: "wait a minute", Retryable: true})
+	if !k.wrong.Allow(host, time.Now()) {
+		return say(answer{
+			Refused: "too many invalid join tokens from this address", Hint: "retry in a minute", Retryable: true,
+		})
 	}
 	var req Request
 	if err := json.Unmarshal(b, &req); err != nil {
-		k.wrong.Count(host, time.Now())
-		return say(answer{Refused: "a request that can't be read: is a node of another version?"})
+		k.wrong.Fail(host, time.Now())
+		return say(answer{Refused: "can't decode the request; the nodes may be running different versions"})
 	}
 	grant, err := k.Grant(ctx, req, from.Addr)
 	switch {
-	case errors.Is(err, errWrongToken):
-		k.wrong.Count(host, time.Now())
-		k.o.Log.Warn("a machine was refused: its join token is unknown, wrong or has expired",
-			zap.String("code", "join_token_refused"), zap.String("joiner", req.ID), zap.String("host", host), zap.String("token", clip(req.Token)))
-		return say(answer{Refused: err.Error(), Hint: "`botnode join-token create` makes a new one"})
+	case errors.Is(err, errInvalidToken):
+		k.wrong.Fail(host, time.Now())
+		k.o.Log.Warn("refused a joining node: its join token is invalid or has expired",
+			zap.String("code", "join_token_refused"), zap.String("joiner", req.ID),
+			zap.String("host", host), zap.String("token", clip(req.Token)))
+		return say(answer{Refused: err.Error(), Hint: "create a new token with `botnode join-token create`"})
 	case err != nil:
-		return say(answer{Refused: err.Error(), Hint: admin.Hint(err), Retryable: !errors.Is(err, admin.ErrRefused)})
+		return say(answer{Refused: err.Error(), Hint: errs.Hint(err), Retryable: !errors.Is(err, errs.ErrRefused)})
 	}
-	k.o.Log.Info("a machine got a certificate", zap.String("joiner", req.ID), zap.String("host", host),
+	k.o.Log.Info("issued a certificate to a joining node", zap.String("joiner", req.ID), zap.String("host", host),
 		zap.String("addr", from.Addr), zap.String("token", req.Token))
 	return say(answer{Grant: &grant})
 }
@@ -48,32 +51,35 @@ func (k *Keys) HandleStranger(ctx context.Context, from transport.Peer, host str
 // clip shortens untrusted input for the log.
 func clip(s string) string { return s[:min(len(s), 32)] }
 
-var errWrongToken = errors.New("the join token is unknown, wrong, or has expired")
+var errInvalidToken = errors.New("the join token is invalid or has expired")
 
 // Grant issues a certificate to the machine at addr if its join token is valid.
 func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant, error) {
 	if !membership.ValidID(req.ID) {
-		return trust.Grant{}, fmt.Errorf("%w: %w", admin.ErrRefused, membership.ErrBadID)
+		return trust.Grant{}, fmt.Errorf("%w: %w", errs.ErrRefused, membership.ErrBadID)
 	}
 	if !k.state.Member() {
-		return trust.Grant{}, admin.ErrNotInCluster
+		return trust.Grant{}, errs.ErrNotInCluster
 	}
-	if !k.tokenIsGood(req) {
+	if !k.validToken(req) {
 		if err := k.state.Sync(ctx); err != nil { // the token may be newer than the applied state
 			return trust.Grant{}, err
 		}
-		if !k.tokenIsGood(req) {
-			return trust.Grant{}, errWrongToken
+		if !k.validToken(req) {
+			return trust.Grant{}, errInvalidToken
 		}
 	}
 	// Check before the enrolment revokes the certificates of a node that is down: a machine that would
 	// be refused afterwards must not lock that node out.
 	up := false
-	k.state.View(func(s *fsm.State) { have, ok := s.Node(req.ID); up = ok && have.Up })
+	k.state.View(func(s *fsm.State) {
+		have, ok := s.Node(req.ID)
+		up = ok && have.Up
+	})
 	if up { // Enrol's guard has the last word
-		return trust.Grant{}, fmt.Errorf("%w: a node of that id is up", admin.ErrRefused)
+		return trust.Grant{}, fmt.Errorf("%w: a node with that id is up and running", errs.ErrRefused)
 	}
-	if err := k.node.Taken(req.ID, addr, req.Cluster); err != nil {
+	if err := k.node.CheckIDFree(req.ID, addr, req.Cluster); err != nil {
 		return trust.Grant{}, err
 	}
 	for {
@@ -84,13 +90,13 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 		res, err := k.state.Propose(ctx, cmd)
 		switch {
 		case err != nil:
-			return g, fmt.Errorf("%w: %w", admin.ErrNoQuorum, err)
+			return g, fmt.Errorf("%w: %w", errs.ErrNoQuorum, err)
 		case res.Code == fsm.OK:
 			return g, nil
 		// Old may mean that another machine with this id got this enrolment number. Two must not share
 		// it, so retry as for a conflict.
 		case res.Code != fsm.Conflict && res.Code != fsm.Old:
-			return g, fmt.Errorf("%w: %s", admin.ErrRefused, res.Msg)
+			return g, fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 		}
 		if err := k.state.Sync(ctx); err != nil {
 			return g, err
@@ -98,11 +104,11 @@ func (k *Keys) Grant(ctx context.Context, req Request, addr string) (trust.Grant
 	}
 }
 
-func (k *Keys) tokenIsGood(req Request) bool {
+func (k *Keys) validToken(req Request) bool {
 	var t fsm.JoinToken
 	known := false
 	k.state.View(func(s *fsm.State) { t, known = s.Trust().JoinToken(req.Token) })
-	return trust.Shown(req.Secret, t.Hash) && known && time.Now().UnixMilli() < t.Expires
+	return trust.MatchesHash(req.Secret, t.Hash) && known && time.Now().UnixMilli() < t.Expires
 }
 
 // makeGrant signs a certificate, and returns the command that must commit before it is handed out.
@@ -117,12 +123,13 @@ func (k *Keys) makeGrant(req Request) (trust.Grant, *fsm.Enrol, error) {
 	now := k.o.Now()
 	cert, err := a.Sign(req.CSR, trust.Holder{ClusterID: k.o.ClusterID(), ID: req.ID, Enrolment: enrolment}, now)
 	if err != nil {
-		return trust.Grant{}, nil, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+		return trust.Grant{}, nil, fmt.Errorf("%w: %w", errs.ErrRefused, err)
 	}
 	secrets, inUse := k.Secrets()
 	return trust.Grant{ClusterID: k.o.ClusterID(), Cert: cert, Roots: t.roots, Secrets: secrets, InUse: inUse},
 		&fsm.Enrol{
-			Token: req.Token, Node: req.ID, Enrolment: enrolment, Holds: min(secrets[len(secrets)-1].Epoch, max(t.epoch, t.next)),
-			Cert: t.authority.Epoch, NotAfter: now.Add(trust.CertificateLife).Unix(), Now: now.UnixMilli(),
+			Token: req.Token, Node: req.ID, Enrolment: enrolment,
+			Holds: min(secrets[len(secrets)-1].Epoch, max(t.epoch, t.next)),
+			Cert:  t.authority.Epoch, NotAfter: now.Add(trust.CertificateLife).Unix(), Now: now.UnixMilli(),
 		}, nil
 }

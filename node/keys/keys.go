@@ -1,4 +1,4 @@
-// Package keys holds a node's certificate, the secret that all nodes share, and the authority that
+// Package keys (not public API) holds a node's certificate, the secret that all nodes share, and the authority that
 // signs certificates. It keeps them in line with what the cluster agrees on, gives machines with a
 // join token their certificates, and encrypts the snapshots of the state.
 package keys
@@ -16,7 +16,7 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/tries"
+	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/transport"
@@ -24,20 +24,22 @@ import (
 )
 
 // ErrPlain is returned by Open and Enable if TLS is wanted and the directory's cluster has none.
-var ErrPlain = errors.New("this directory belongs to a cluster without TLS between its nodes: " +
-	"--cluster-tls turns TLS on if this is its only node (docs/grow.md), and --insecure goes on without. " +
-	"If that cluster has TLS, this node's trust.json is gone: " +
-	"restore the file, or remove the node from its cluster, empty its --data-dir and join again with a join token")
+var ErrPlain = errors.New("the data directory belongs to a cluster without TLS between its nodes. " +
+	"To keep running without TLS, pass --insecure. To enable TLS on a single-node cluster, pass --cluster-tls " +
+	"(docs/grow.md). If the other nodes do use TLS, this node has lost its trust.json: restore that file, " +
+	"or remove the node from the cluster and join it again with an empty --data-dir and a join token")
 
 // ErrGone is returned by node.New, and given to Options.Fatal, if the directory's cluster has TLS and
 // the node's keys are gone: the node would serve the cluster's state to anybody.
-var ErrGone = errors.New("this directory belongs to a cluster with TLS between its nodes, and this node's trust.json is gone: " +
-	"restore the file, or remove the node from its cluster, empty its --data-dir and join again with a join token")
+var ErrGone = errors.New("the data directory belongs to a cluster with TLS between its nodes, " +
+	"but this node's trust.json is missing: " +
+	"restore the file. If you can't, remove the node from its cluster, " +
+	"empty its --data-dir and join again with a join token")
 
 // Options say whose keys they are, and where they are kept.
 type Options struct {
-	ID    string
-	Place trust.Place
+	ID      string
+	Storage trust.Storage
 	// Wanted enables TLS for a node that has no certificate yet.
 	Wanted bool
 	// Explicit says that the operator has asked for TLS itself, not only for an address or a join that
@@ -61,9 +63,9 @@ type Node struct {
 	Members   *membership.Membership
 	Raft      *consensus.Raft
 	HTTPAddr  string
-	// Taken returns an error if the id belongs to another machine, which may come back.
+	// CheckIDFree returns an error if the id belongs to another machine, which may come back.
 	// cluster is the one that the new machine already belongs to, or "".
-	Taken func(id, addr, cluster string) error
+	CheckIDFree func(id, addr, cluster string) error
 }
 
 // Keys are a node's keys. Without TLS between the nodes there are none, and the
@@ -73,14 +75,14 @@ type Keys struct {
 	o      Options
 	state  *replica.Replica
 	node   Node
-	wrong  tries.Wrong // wrong join tokens, by address
-	sealed uint64      // upper bound of the epoch of the node's snapshot; owned by Follow
-	named  bool        // the certificate was made to fit this process's addresses; owned by Follow
+	wrong  authlimit.Limiter // wrong join tokens, by address
+	sealed uint64            // upper bound of the epoch of the node's snapshot; owned by Follow
+	named  bool              // the certificate was made to fit this process's addresses; owned by Follow
 }
 
 // Open opens a node's keys, if the node uses TLS to the others.
 func Open(o Options) (*Keys, error) {
-	chain, err := trust.OpenKeychain(o.Place, o.ID)
+	chain, err := trust.OpenKeychain(o.Storage, o.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,7 @@ func Open(o Options) (*Keys, error) {
 	case !chain.Ready() && o.ClusterID() != "" && !o.Explicit:
 		return nil, ErrPlain
 	}
-	chain.Refuse = k.refuseHolder
+	chain.Refuse = k.checkRevoked
 	k.Keychain = chain
 	_, k.sealed = chain.Secrets()
 	return k, nil
@@ -127,15 +129,16 @@ func (k *Keys) Missing() (yes bool) {
 	return yes
 }
 
-// refuseHolder refuses the certificates of nodes that were removed.
-func (k *Keys) refuseHolder(h trust.Holder) error {
+// checkRevoked refuses the certificates of nodes that were removed.
+func (k *Keys) checkRevoked(h trust.Holder) error {
 	if text := k.o.Former(h.ClusterID); text != "" {
 		return errors.New(text)
 	}
 	revoked := false
 	k.state.View(func(s *fsm.State) { revoked = s.Trust().Revoked(h.ID, h.Enrolment) })
 	if revoked {
-		return fmt.Errorf("node %s was removed from the cluster, or its id was given to another: it can join again with an empty --data-dir and a join token", h.ID)
+		return fmt.Errorf("node %s was removed from the cluster, or another node took its id: "+
+			"to join again, start the node with an empty --data-dir and a join token", h.ID)
 	}
 	return nil
 }
@@ -154,7 +157,8 @@ func (k *Keys) hosts() []string {
 	out := []string{"localhost", "127.0.0.1", "::1"}
 	for _, addr := range []string{k.node.Transport.Addr(), k.node.HTTPAddr} {
 		host, _, err := net.SplitHostPort(addr)
-		if ip := net.ParseIP(host); err == nil && host != "" && (ip == nil || !ip.IsUnspecified()) && !slices.Contains(out, host) {
+		ip := net.ParseIP(host)
+		if err == nil && host != "" && (ip == nil || !ip.IsUnspecified()) && !slices.Contains(out, host) {
 			out = append(out, host)
 		}
 	}
@@ -189,7 +193,7 @@ func (k *Keys) gossips(epoch uint64) (yes bool) {
 	return yes
 }
 
-// Found makes the keys of the cluster that this node founds.
+// Found makes the keys of the cluster that this node bootstraps.
 func (k *Keys) Found(clusterID string) error {
 	if !k.Enabled() {
 		return nil
@@ -200,7 +204,7 @@ func (k *Keys) Found(clusterID string) error {
 	return k.useForGossip()
 }
 
-// Establish brings a founder's authority into the replicated state.
+// Establish brings a bootstrap node's authority into the replicated state.
 func (k *Keys) Establish(ctx context.Context) error {
 	if !k.Enabled() {
 		return nil
@@ -209,7 +213,9 @@ func (k *Keys) Establish(ctx context.Context) error {
 	if !pending {
 		return nil
 	}
-	res, err := k.state.Propose(ctx, &fsm.Charter{Node: k.o.ID, Authority: fsm.Authority{Epoch: 1, Cert: c.Cert, Key: c.SealedKey}, NotAfter: c.NotAfter})
+	res, err := k.state.Propose(ctx, &fsm.InitCA{
+		Node: k.o.ID, Authority: fsm.Authority{Epoch: 1, Cert: c.Cert, Key: c.SealedKey}, NotAfter: c.NotAfter,
+	})
 	switch {
 	case err != nil:
 		return err

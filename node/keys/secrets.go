@@ -8,7 +8,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -16,29 +18,30 @@ var _ admin.Secrets = (*Keys)(nil)
 
 // errNoTLS refuses an operation that needs certificates.
 func errNoTLS() error {
-	return admin.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes", admin.ErrRefused),
-		"a cluster of one node gets TLS when that is restarted with --cluster-tls (docs/grow.md)")
+	return errs.WithHint(fmt.Errorf("%w: this cluster has no TLS between its nodes", errs.ErrRefused),
+		"to enable TLS on a single-node cluster, restart the node with --cluster-tls (docs/grow.md)")
 }
 
-// foundingTime is longer than a founder takes to record the cluster's authority.
-const foundingTime = 4 * time.Second
+// authorityTimeout is longer than a bootstrap node takes to record the cluster's authority.
+const authorityTimeout = 4 * time.Second
 
 // AwaitAuthority waits briefly until the cluster's authority is recorded, which in a new cluster may
 // take a moment.
 func (k *Keys) AwaitAuthority(ctx context.Context) error {
 	if !k.state.Member() {
-		return admin.WithHint(admin.ErrNotInCluster, "`botnode join PEER` first, or `botnode init` for a new cluster")
+		return errs.WithHint(errs.ErrNotInCluster,
+			"run `botnode join PEER` first, or `botnode init` to create a new cluster")
 	}
-	ctx, cancel := context.WithTimeout(ctx, foundingTime)
+	ctx, cancel := context.WithTimeout(ctx, authorityTimeout)
 	defer cancel()
 	if k.state.Await(ctx, func(s *fsm.State) bool { return s.Trust().Epoch != 0 }) != nil {
-		return fmt.Errorf("%w: the cluster's authority isn't recorded yet", admin.ErrNotReady)
+		return fmt.Errorf("%w: the cluster's CA certificate is still being set up", errs.ErrNotReady)
 	}
 	return nil
 }
 
 // CreateJoinToken implements admin.Secrets.
-func (k *Keys) CreateJoinToken(ctx context.Context, life time.Duration) (out admin.JoinToken, err error) {
+func (k *Keys) CreateJoinToken(ctx context.Context, life time.Duration) (out api.JoinToken, err error) {
 	if !k.Enabled() {
 		return out, errNoTLS()
 	}
@@ -54,14 +57,14 @@ func (k *Keys) CreateJoinToken(ctx context.Context, life time.Duration) (out adm
 		return &fsm.PutJoinToken{Rev: s.Trust().Rev, Token: kept, Now: now.UnixMilli()}, nil
 	})
 	if err != nil {
-		return admin.JoinToken{}, err
+		return api.JoinToken{}, err
 	}
 	return out, nil
 }
 
 // TLS implements admin.Secrets.
-func (k *Keys) TLS() admin.TLS {
-	out := admin.TLS{Members: []admin.TLSMember{}, Authorities: []admin.TLSAuthority{}}
+func (k *Keys) TLS() api.TLS {
+	out := api.TLS{Members: []api.TLSMember{}, Authorities: []api.TLSAuthority{}}
 	if !k.Enabled() {
 		return out
 	}
@@ -70,11 +73,13 @@ func (k *Keys) TLS() admin.TLS {
 		t := s.Trust()
 		out.Epoch, out.Next = t.Epoch, t.Next
 		for _, a := range t.Authorities {
-			out.Authorities = append(out.Authorities, admin.TLSAuthority{Epoch: a.Epoch, Fingerprint: trust.Fingerprint(a.Cert), Certificate: trust.PEM(a.Cert)})
+			out.Authorities = append(out.Authorities, api.TLSAuthority{
+				Epoch: a.Epoch, Fingerprint: trust.Fingerprint(a.Cert), Certificate: trust.PEM(a.Cert),
+			})
 		}
 		for _, id := range t.Members() {
 			m, _ := t.Member(id)
-			out.Members = append(out.Members, admin.TLSMember{
+			out.Members = append(out.Members, api.TLSMember{
 				ID: id, Holds: m.Holds, Certificate: m.Cert, NotAfter: time.Unix(m.NotAfter, 0).UTC(),
 				Behind: t.Next != 0 && (m.Holds < t.Next || t.Epoch == t.Next && m.Cert < t.Next),
 			})
@@ -95,7 +100,7 @@ func (k *Keys) RotateTLS(ctx context.Context) error {
 	k.state.View(func(s *fsm.State) { rev, epoch = s.Trust().Rev, s.Trust().Epoch })
 	secret, ok := k.Secret(epoch)
 	if !ok {
-		return fmt.Errorf("%w: this node hasn't the secret in use yet", admin.ErrNotReady)
+		return fmt.Errorf("%w: this node has not received the current cluster secret yet", errs.ErrNotReady)
 	}
 	next := trust.NewSecret(epoch + 1)
 	a, err := trust.NewAuthority(k.o.ClusterID(), next.Epoch, k.o.Now())
@@ -111,7 +116,7 @@ func (k *Keys) RotateTLS(ctx context.Context) error {
 		Secret: fsm.SealedSecret{Epoch: next.Epoch, Under: epoch, Box: trust.SealNext(secret, next)},
 	})
 	if err == nil {
-		k.o.Log.Info("a rotation of the cluster's keys has begun", zap.Uint64("epoch", next.Epoch))
+		k.o.Log.Info("started rotating the cluster's keys", zap.Uint64("epoch", next.Epoch))
 	}
 	return err
 }
@@ -123,7 +128,7 @@ func (k *Keys) BackupKey() (string, error) {
 	}
 	secret, ok := k.Current()
 	if !ok {
-		return "", fmt.Errorf("%w: %w", admin.ErrNotInCluster, trust.ErrNoCertificate)
+		return "", fmt.Errorf("%w: %w", errs.ErrNotInCluster, trust.ErrNoCertificate)
 	}
 	return secret.BackupKey().Text(), nil
 }

@@ -91,8 +91,9 @@ func decrypted(r io.Reader, keys *trust.Keychain) (io.Reader, error) {
 	}
 	plain, err := trust.NewReader(in, keys.BackupKey, nil)
 	if errors.Is(err, trust.ErrNoKey) {
-		err = fmt.Errorf("a snapshot that this node's keys don't open: %w: restore its trust.json, "+
-			"or remove it from its cluster, empty its --data-dir and join again with a join token", err)
+		err = fmt.Errorf("can't decrypt the snapshot with this node's keys: %w: restore the node's trust.json. "+
+			"If you can't, remove the node from its cluster, "+
+			"empty its --data-dir and join again with a join token", err)
 	}
 	return plain, err
 }

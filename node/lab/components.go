@@ -57,11 +57,11 @@ func (l *Lab) notFound(name string) error {
 	if _, _, message := l.discord.FindComponent(0, 0, name); message != 0 {
 		return fmt.Errorf("the button or menu %q is in another channel, or in a message for another user", name)
 	}
-	there := "no message has any"
+	there := "the bot's messages have no buttons or menus"
 	if ids := l.discord.CustomIDs(); len(ids) > 0 {
-		there = "there are " + strings.Join(ids, ", ")
+		there = "available ids: " + strings.Join(ids, ", ")
 	}
-	return fmt.Errorf("no message has a button or a menu with the custom_id %q: %s", name, there)
+	return fmt.Errorf("unknown custom_id %q; %s", name, there)
 }
 
 // Submission returns the interaction of a user who fills in a modal, with a text for each of its inputs.

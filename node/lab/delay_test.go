@@ -12,7 +12,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/node"
 )
 
@@ -25,7 +26,7 @@ type reads struct {
 func (r *reads) EventsRead(_ string, n uint64) { r.n.Add(n) }
 
 func (r *reads) options() Options {
-	r.Metrics = admin.NewMeter()
+	r.Metrics = metrics.NewMeter()
 	return Options{Tune: func(_ string, o *node.Options) { o.Metrics = r }}
 }
 

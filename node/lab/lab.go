@@ -1,4 +1,4 @@
-// Package lab runs the nodes of a cluster inside one process, against a simulated Discord. The network
+// Package lab (not public API) runs the nodes of a cluster inside one process, against a simulated Discord. The network
 // is in memory, and so are the data directories by default. The nodes run the same code as in
 // production; only the sockets and the disks differ.
 //
@@ -26,6 +26,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -45,6 +46,8 @@ type Options struct {
 	TLS bool
 	// Tune, if set, may change a node's options before it is made.
 	Tune func(id string, o *node.Options)
+	// Servers, if set, returns what runs beside a node, at each of its starts. The lab fills in Node.
+	Servers func(id string) process.Options
 	// Logger, if set, makes a node's log.
 	Logger func(id string) *zap.Logger
 	// Fatal is called when a node must not go on, unless it was killed or stopped.
@@ -76,19 +79,21 @@ type Lab struct {
 // all stall together without any having failed. Detecting a death needs no timeout: the closed sockets
 // confirm it.
 var patient = consensus.Timeouts{
-	Heartbeat: 1500 * time.Millisecond, Election: 1500 * time.Millisecond, Lease: 1200 * time.Millisecond, Commit: 50 * time.Millisecond,
+	Heartbeat: 1500 * time.Millisecond, Election: 1500 * time.Millisecond, Lease: 1200 * time.Millisecond,
+	Commit: 50 * time.Millisecond,
 }
 
 // machine is the part of a node that outlives its processes: a disk and an address.
 type machine struct {
 	addr   string
 	memory *node.Memory // nil with Options.Dir
-	proc   *process     // nil while the node is down
-	killed []*process
+	proc   *incarnation // nil while the node is down
+	killed []*incarnation
 }
 
-// process is one start of a node.
-type process struct {
+// incarnation is one start of a node.
+type incarnation struct {
+	process   *process.Process
 	node      *node.Node
 	host      *memnet.Host
 	want      []fsm.Interest // the program's interests
@@ -139,7 +144,7 @@ func (l *Lab) Add(ctx context.Context, id string) error {
 	l.mu.Lock()
 	if l.nodes[id] != nil {
 		l.mu.Unlock()
-		return fmt.Errorf("there is a node %q already", id)
+		return fmt.Errorf("node %q already exists", id)
 	}
 	l.nodes[id] = m
 	l.order = append(l.order, id)
@@ -199,7 +204,7 @@ func (l *Lab) Outside(id string) (_ *node.Node, end func(), _ error) {
 	return n, func() {
 		m.proc.over.Store(true)
 		m.proc.host.Kill()
-		_ = n.Kill() // its sockets are gone
+		_ = m.proc.process.Kill() // its sockets are gone
 	}, nil
 }
 
@@ -213,14 +218,15 @@ func (l *Lab) peer() string {
 
 // start starts a process of a node.
 func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
-	proc := &process{host: l.net.Host(), gone: make(chan struct{})}
+	proc := &incarnation{host: l.net.Host(), gone: make(chan struct{})}
 	p := l.o.Program(id)
 	proc.want, proc.schedules = p.Interests, p.Schedules
 	proc.opens, proc.finishes = p.Open != nil, p.Finish != nil
 	seed := fsm.DefaultConfig()
 	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
 	o := node.Options{
-		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host, Timeouts: patient,
+		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host,
+		Timeouts:   patient,
 		ClusterTLS: l.o.TLS, Clock: l.Now, Excused: l.o.Discord.Excused,
 		Logger: untilOver(l.o.Logger(id), &proc.over), Fatal: func(err error) {
 			if !proc.over.Load() {
@@ -241,24 +247,30 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	if l.o.Tune != nil {
 		l.o.Tune(id, &o)
 	}
+	var wiring process.Options
+	if l.o.Servers != nil {
+		wiring = l.o.Servers(id)
+	}
+	wiring.Node = o
 	var err error
-	l.labelled(func() { proc.node, err = node.New(o) })
+	l.labelled(func() { proc.process, err = process.New(wiring) })
 	if err != nil {
 		proc.host.Kill()
 		return nil, err
 	}
-	if p.Attach != nil {
-		p.Attach(proc.node)
-	}
+	proc.node = proc.process.Node()
 	l.mu.Lock()
 	m.proc, m.addr = proc, proc.node.Addr()
 	l.mu.Unlock()
-	l.labelled(func() { err = proc.node.Start() })
+	l.labelled(func() { err = proc.process.Start() })
 	return proc.node, err
 }
 
 // Kill ends a node's process at once. It reports false if the node isn't up.
 func (l *Lab) Kill(id string) bool {
+	if p := l.Process(id); p != nil {
+		_ = p.AbortServers() // the next start may need their real sockets; Close reports the error
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m := l.nodes[id]
@@ -275,7 +287,7 @@ func (l *Lab) Kill(id string) bool {
 	}
 	m.proc, m.killed = nil, append(m.killed, p)
 	go func() {
-		p.err = p.node.Kill()
+		p.err = p.process.Kill()
 		close(p.gone)
 	}()
 	return true
@@ -292,7 +304,7 @@ func (l *Lab) Stop(ctx context.Context, id string) error {
 	}
 	p := m.proc
 	l.mu.Unlock()
-	err := p.node.Stop(ctx)
+	err := p.process.Stop(ctx)
 	p.over.Store(true)
 	p.host.Kill()
 	l.mu.Lock()
@@ -339,10 +351,18 @@ func (l *Lab) machine(id string) *machine {
 
 // Node returns a node that is up, or nil.
 func (l *Lab) Node(id string) *node.Node {
+	if p := l.Process(id); p != nil {
+		return p.Node()
+	}
+	return nil
+}
+
+// Process returns the process of a node that is up, or nil.
+func (l *Lab) Process(id string) *process.Process {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m := l.nodes[id]; m != nil && m.proc != nil {
-		return m.proc.node
+		return m.proc.process
 	}
 	return nil
 }

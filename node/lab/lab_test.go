@@ -161,7 +161,7 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Kill(owner)
-	if err := l.Serving(); err == nil || !strings.Contains(err.Error(), "shard 0: no living node owns it") {
+	if err := l.Serving(); err == nil || !strings.Contains(err.Error(), "shard 0: not assigned to a running node") {
 		t.Errorf("right after the owner's death: %v", err)
 	}
 	for _, id := range l.Living() {
@@ -172,7 +172,7 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 	}
 	short, cancel := context.WithTimeout(ctx, 5*time.Millisecond)
 	defer cancel()
-	if _, err := l.WaitLeader(short); err == nil || !strings.Contains(err.Error(), "no node leads") {
+	if _, err := l.WaitLeader(short); err == nil || !strings.Contains(err.Error(), "the cluster has no leader") {
 		t.Errorf("without a leader: %v", err)
 	}
 	for what, err := range map[string]error{
@@ -222,7 +222,7 @@ func TestCommandOptions(t *testing.T) {
 	if err != nil || string(b) != want {
 		t.Errorf("%s, %v", b, err)
 	}
-	if _, err := CommandOptions(map[string]any{"sub": map[string]any{"x": []int{1}}}); err == nil || !strings.Contains(err.Error(), "option x: a []int") {
+	if _, err := CommandOptions(map[string]any{"sub": map[string]any{"x": []int{1}}}); err == nil || !strings.Contains(err.Error(), "option x: unsupported value type []int") {
 		t.Errorf("a list: %v", err)
 	}
 }

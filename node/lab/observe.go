@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node"
 )
@@ -65,7 +65,7 @@ func (l *Lab) waitLinked(ctx context.Context) error {
 			}
 			for peer, p := range living {
 				if peer != id && !n.Linked(p.Self()) {
-					return fmt.Errorf("node %q has no link to %q yet", id, peer)
+					return fmt.Errorf("node %q has no connection to %q yet", id, peer)
 				}
 			}
 		}
@@ -137,7 +137,7 @@ func (l *Lab) check(handled bool) error {
 			missing = unhandled(b)
 		}
 		if late := overdue(st, b, schedules, l.Now()); missing == nil && handled && late != "" {
-			missing = fmt.Errorf("%s is due and hasn't begun", late)
+			missing = fmt.Errorf("%s is due but hasn't started", late)
 		}
 	})
 	if err != nil {
@@ -171,13 +171,13 @@ func (l *Lab) unheard(st *fsm.State, owner fsm.NodeRef) string {
 	defer l.mu.Unlock()
 	m := l.nodes[owner.ID]
 	if m == nil || m.proc == nil {
-		return "no living node owns it"
+		return "not assigned to a running node"
 	}
 	for _, in := range m.proc.want {
 		have := st.HandlersOf(owner, l.o.Bot, in.Type)
 		for _, name := range in.Handlers {
 			if !slices.Contains(have, name) {
-				return fmt.Sprintf("the cluster doesn't know handler %q of %s yet", name, owner.ID)
+				return fmt.Sprintf("handler %q of node %s isn't registered with the cluster yet", name, owner.ID)
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func (l *Lab) unheard(st *fsm.State, owner fsm.NodeRef) string {
 // unhandled describes an event that still waits for handlers.
 func unhandled(b *fsm.Bot) error {
 	for e := range b.PendingEntries() {
-		return fmt.Errorf("%s at position %d is not handled yet: %v wait, on %s, %d attempts failed",
+		return fmt.Errorf("%s at position %d is not handled yet: waiting for handlers %v on %s (%d attempts failed)",
 			e.Type, e.Pos, e.Handlers, e.Runner.ID, e.Attempts)
 	}
 	return nil
@@ -199,17 +199,17 @@ func (l *Lab) serves(sh *fsm.Shard, sessions map[string]sim.SessionState) string
 	s, live := sessions[sh.SID]
 	switch {
 	case n == nil || n.Self() != sh.Owner:
-		return "no living node owns it"
+		return "not assigned to a running node"
 	case sh.SID == "":
 		return fmt.Sprintf("%s has no session yet", sh.Owner.ID)
 	case !live:
-		return "Discord has ended its session"
+		return "Discord has ended the shard's session"
 	case !s.Connected:
 		return fmt.Sprintf("%s isn't connected to Discord", sh.Owner.ID)
 	case s.Pending > 0:
-		return fmt.Sprintf("%d guilds have not come yet", s.Pending)
+		return fmt.Sprintf("%d guilds have not arrived yet", s.Pending)
 	case sh.C < s.Seq:
-		return fmt.Sprintf("events up to %d are committed, Discord has sent %d", sh.C, s.Seq)
+		return fmt.Sprintf("only %d of the %d events that Discord sent are committed", sh.C, s.Seq)
 	}
 	return ""
 }
@@ -234,7 +234,7 @@ func (l *Lab) leading(ctx context.Context) (n *node.Node, err error) {
 	err = poll(ctx, func() error {
 		var ok bool
 		if _, n, ok = l.Leader(); !ok {
-			return errors.New("no node leads")
+			return errors.New("the cluster has no leader")
 		}
 		return nil
 	})
@@ -254,7 +254,7 @@ func (l *Lab) Move(ctx context.Context, index int, to string) error {
 		if err == nil {
 			return l.WaitServing(ctx)
 		}
-		if !errors.Is(err, admin.ErrUnknownOutcome) || ctx.Err() != nil {
+		if !errors.Is(err, errs.ErrUnknownOutcome) || ctx.Err() != nil {
 			return err
 		}
 	}

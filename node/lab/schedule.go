@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/node"
 )
 
-var errNotBegun = errors.New("a schedule begins when a leader first sees it")
+var errNotBegun = errors.New("the leader has not registered the schedule yet")
 
 // RunSchedule has a schedule of the bot run now, besides its own times. It waits
 // until the schedule has begun in the cluster.
@@ -33,7 +33,7 @@ func (l *Lab) tick(ctx context.Context, n *node.Node, name string) error {
 	last, begun := int64(0), false
 	_, err := n.Bot(l.o.Bot, func(b *fsm.Bot) { last, begun = b.LastTick(name) })
 	if err == nil && !begun {
-		err = fmt.Errorf("no schedule %q has begun: %w", name, errNotBegun)
+		err = fmt.Errorf("schedule %q is not active: %w", name, errNotBegun)
 	}
 	if err != nil {
 		return err

@@ -91,7 +91,7 @@ func CommandOptions(options map[string]any) ([]map[string]any, error) {
 			}
 			o["type"], o["options"] = subcommand(inner), inner
 		default:
-			return nil, fmt.Errorf("option %s: a %T can't be an option", name, v)
+			return nil, fmt.Errorf("option %s: unsupported value type %T", name, v)
 		}
 		out = append(out, o)
 	}

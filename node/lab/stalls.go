@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/pause"
 )
 

@@ -17,14 +17,18 @@ import (
 func (p *Peers) FollowAddresses(ctx context.Context) {
 	pause.Every(ctx, time.Second, func(time.Time) {
 		r := p.o.Raft()
-		for s, ok := nextMove(r.Servers(), p.present); ok && ctx.Err() == nil; s, ok = nextMove(r.Servers(), p.present) {
-			once, cancel := context.WithTimeout(ctx, replica.Patience)
+		for {
+			s, ok := nextMove(r.Servers(), p.liveAddr)
+			if !ok || ctx.Err() != nil {
+				return
+			}
+			once, cancel := context.WithTimeout(ctx, replica.Timeout)
 			err := readdress(once, r, s)
 			cancel()
 			if err != nil {
 				return // tried again at the next tick
 			}
-			p.o.Log.Info("a node has another address now", zap.String("peer", s.ID), zap.String("addr", s.Addr))
+			p.o.Log.Info("updated a node's address", zap.String("peer", s.ID), zap.String("addr", s.Addr))
 		}
 	})
 }
@@ -53,16 +57,16 @@ func nextMove(servers []consensus.Server, present func(id string) (string, bool)
 	if blocked == nil {
 		return consensus.Server{}, false
 	}
-	return away(*blocked), true
+	return withPlaceholder(*blocked), true
 }
 
-// Displace frees a server's address for another node that now listens there.
-func Displace(ctx context.Context, r *consensus.Raft, s consensus.Server) error {
-	return readdress(ctx, r, away(s))
+// FreeAddr frees a server's address for another node that now listens there.
+func FreeAddr(ctx context.Context, r *consensus.Raft, s consensus.Server) error {
+	return readdress(ctx, r, withPlaceholder(s))
 }
 
-// away returns s with a placeholder address, because another node has taken its own.
-func away(s consensus.Server) consensus.Server {
+// withPlaceholder returns s with a placeholder address, because another node has taken its own.
+func withPlaceholder(s consensus.Server) consensus.Server {
 	s.Addr = s.ID + ".moved.invalid:1"
 	return s
 }

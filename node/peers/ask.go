@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/status"
-	"github.com/botnode/botnode/node/watch"
 	"github.com/botnode/botnode/transport"
 )
 
@@ -31,31 +31,31 @@ type Request struct {
 	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows; 0 from early versions
 	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
 
-	After *watch.Place `json:"after,omitempty"` // watch, ledger: return the news after this place
-	Query *story.Query `json:"query,omitempty"` // stories
+	After *status.Cursor `json:"after,omitempty"` // watch, ledger: return what came after this cursor
+	Query *story.Query   `json:"query,omitempty"` // stories
 }
 
 // Answer answers a Request. A refusal is an answer, too.
 type Answer struct {
-	ClusterID string         `json:"cluster_id,omitempty"`
-	Index     uint64         `json:"index,omitempty"` // log index that a joiner must apply
-	Rules     uint64         `json:"rules,omitempty"` // join: the rules in force
-	Refused   string         `json:"refused,omitempty"`
-	Hint      string         `json:"hint,omitempty"`
-	Retryable bool           `json:"retryable,omitempty"`
-	Removed   bool           `json:"removed,omitempty"` // member: the node has been removed
-	Report    *status.Report `json:"report,omitempty"`
-	Hash      *fsm.Digest    `json:"hash,omitempty"`
-	Examined  *Examination   `json:"examined,omitempty"`
-	Watch     *watch.Report  `json:"watch,omitempty"`
-	Periods   *watch.Periods `json:"periods,omitempty"`
-	Debug     []byte         `json:"debug,omitempty"`
-	Stories   *story.Result  `json:"stories,omitempty"`
+	ClusterID string          `json:"cluster_id,omitempty"`
+	Index     uint64          `json:"index,omitempty"` // log index that a joiner must apply
+	Rules     uint64          `json:"rules,omitempty"` // join: the rules in force
+	Refused   string          `json:"refused,omitempty"`
+	Hint      string          `json:"hint,omitempty"`
+	Retryable bool            `json:"retryable,omitempty"`
+	Removed   bool            `json:"removed,omitempty"` // member: the node has been removed
+	Report    *status.Report  `json:"report,omitempty"`
+	Hash      *fsm.Digest     `json:"hash,omitempty"`
+	Examined  *Examination    `json:"examined,omitempty"`
+	Watch     *status.Update  `json:"watch,omitempty"`
+	Periods   *status.Periods `json:"periods,omitempty"`
+	Debug     []byte          `json:"debug,omitempty"`
+	Stories   *story.Result   `json:"stories,omitempty"`
 }
 
-// Examination is an admin.Examination with the node's clock.
+// Examination is an api.Examination with the node's clock.
 type Examination struct {
-	admin.Examination
+	api.Examination
 	ClockMS int64 `json:"clock_ms"` // Unix milliseconds
 }
 
@@ -77,14 +77,14 @@ func (p *Peers) Ask(ctx context.Context, addr string, req Request) (Answer, erro
 	}
 	var a Answer
 	if err := json.Unmarshal(res, &a); err != nil {
-		return a, fmt.Errorf("an answer that can't be read: %w", err)
+		return a, fmt.Errorf("can't decode the peer's response: %w", err)
 	}
 	if a.Refused != "" {
-		err := fmt.Errorf("%w: %s", admin.ErrRefused, a.Refused)
+		err := fmt.Errorf("%w: %s", errs.ErrRefused, a.Refused)
 		if a.Retryable {
-			err = fmt.Errorf("%w: %s", admin.ErrNotReady, a.Refused)
+			err = fmt.Errorf("%w: %s", errs.ErrNotReady, a.Refused)
 		}
-		return a, admin.WithHint(err, a.Hint)
+		return a, errs.WithHint(err, a.Hint)
 	}
 	return a, nil
 }
@@ -93,12 +93,12 @@ func (p *Peers) Ask(ctx context.Context, addr string, req Request) (Answer, erro
 func (p *Peers) AskLeader(ctx context.Context, req Request) (Answer, error) {
 	l := p.o.Raft().Leader()
 	if !l.Known {
-		return Answer{}, admin.ErrNoQuorum
+		return Answer{}, errs.ErrNoQuorum
 	}
 	if l.ID == p.o.ID {
 		a, err := p.answer(ctx, req)
 		if err == nil && a.Refused != "" {
-			err = admin.WithHint(fmt.Errorf("%w: %s", admin.ErrRefused, a.Refused), a.Hint)
+			err = errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, a.Refused), a.Hint)
 		}
 		return a, err
 	}
@@ -122,7 +122,7 @@ func (p *Peers) AskReport(ctx context.Context, addr string) (status.Report, erro
 func (p *Peers) Handle(ctx context.Context, _ transport.Peer, b []byte) ([]byte, error) {
 	var req Request
 	if err := json.Unmarshal(b, &req); err != nil {
-		return nil, fmt.Errorf("a request that can't be read: %w", err)
+		return nil, fmt.Errorf("can't decode the peer's request: %w", err)
 	}
 	a, err := p.answer(ctx, req)
 	if err != nil {
@@ -138,7 +138,7 @@ func (p *Peers) answer(ctx context.Context, req Request) (Answer, error) {
 	}
 	f, ok := (*handlers)[req.Kind]
 	if !ok {
-		return Answer{}, fmt.Errorf("a request of unknown kind %q: is a node of another version?", req.Kind)
+		return Answer{}, fmt.Errorf("received a request of unknown kind %q; node versions may differ", req.Kind)
 	}
 	return f(ctx, req)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/membership"
 )
 
@@ -16,8 +16,8 @@ func (p *Peers) servers() []consensus.Server { return p.o.Raft().Servers() }
 // Alone reports whether there is no other node.
 func (p *Peers) Alone() bool { return len(p.servers()) < 2 }
 
-// Votes reports whether this node has a vote.
-func (p *Peers) Votes() bool {
+// IsVoter reports whether this node has a vote.
+func (p *Peers) IsVoter() bool {
 	return slices.ContainsFunc(p.servers(), func(s consensus.Server) bool { return s.Voter && s.ID == p.o.ID })
 }
 
@@ -29,12 +29,12 @@ func (p *Peers) IsMember(id string) bool {
 	return slices.ContainsFunc(p.servers(), func(s consensus.Server) bool { return s.ID == id })
 }
 
-// Known returns an error unless there is a node of that id.
-func (p *Peers) Known(id string) error {
+// CheckMember returns an error unless there is a node of that id.
+func (p *Peers) CheckMember(id string) error {
 	if p.IsMember(id) {
 		return nil
 	}
-	return admin.WithHint(fmt.Errorf("%w: %s", admin.ErrUnknownNode, id), "`botnode node list` shows the nodes")
+	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownNode, id), "see `botnode node list` for node ids")
 }
 
 // Each calls f concurrently for each other node that has an address, and waits.

@@ -1,5 +1,5 @@
-// Package peers finds the other nodes of a cluster, keeps links to them, and carries requests about the
-// cluster itself.
+// Package peers (not public API) finds the other nodes of a cluster, keeps links to them, and carries requests about
+// the cluster itself.
 package peers
 
 import (
@@ -36,11 +36,11 @@ type Peers struct {
 	handlers atomic.Pointer[map[string]Handler]    // nil until Serve
 	watched  sync.Map                              // node id -> watched address
 	linked   sync.Map                              // node id -> incarnation of the process that a link reaches
-	look     chan struct{}                         // capacity 1: the peers may have changed
+	refresh  chan struct{}                         // capacity 1: the peers may have changed
 }
 
 // New returns the peers of a node.
-func New(o Options) *Peers { return &Peers{o: o, look: make(chan struct{}, 1)} }
+func New(o Options) *Peers { return &Peers{o: o, refresh: make(chan struct{}, 1)} }
 
 // Attach gives the peers the node's gossip, before the node starts.
 func (p *Peers) Attach(m *membership.Membership) { p.members.Store(m) }
@@ -72,7 +72,8 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 	last := ""
 	if members := p.members.Load(); members != nil {
 		m, _ := members.Lookup(id)
-		if last = m.ClusterAddr; last != "" && (p.Links(id) || m.Status == membership.Alive) {
+		last = m.ClusterAddr
+		if last != "" && (p.Links(id) || m.Status == membership.Alive) {
 			return last, true
 		}
 	}
@@ -110,16 +111,16 @@ func (p *Peers) Follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.members.Load().Changed():
-		case <-p.look:
+		case <-p.refresh:
 		case <-time.After(pause.Next(pause.Beat)):
 		}
 	}
 }
 
-// LookAround makes Follow check the peers now. It is called when this node has become a member.
-func (p *Peers) LookAround() {
+// Refresh makes Follow check the peers now. It is called when this node has become a member.
+func (p *Peers) Refresh() {
 	select {
-	case p.look <- struct{}{}:
+	case p.refresh <- struct{}{}:
 	default:
 	}
 }
@@ -156,8 +157,8 @@ func (p *Peers) watchPeers() {
 	}
 }
 
-// present returns a node's address, and whether its process is known to be alive there.
-func (p *Peers) present(id string) (addr string, ok bool) {
+// liveAddr returns a node's address, and whether its process is known to be alive there.
+func (p *Peers) liveAddr(id string) (addr string, ok bool) {
 	if id == p.o.ID {
 		return p.o.Transport.Addr(), true
 	}

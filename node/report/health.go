@@ -11,24 +11,24 @@ import (
 )
 
 // Live implements admin.Reporter: the state machine's lock can be taken.
-func (o *Own) Live() error {
+func (l *Local) Live() error {
 	free := make(chan struct{})
 	go func() {
-		o.State.View(func(*fsm.State) {})
+		l.State.View(func(*fsm.State) {})
 		close(free)
 	}()
 	select {
 	case <-free:
 		return nil
 	case <-time.After(2 * time.Second):
-		return errors.New("the state machine is stuck")
+		return errors.New("the Raft state machine is stuck")
 	}
 }
 
 // Ready implements admin.Reporter.
-func (o *Own) Ready() []admin.Check {
-	if !o.State.Member() {
-		return []admin.Check{{Name: "member", Problem: "in no cluster yet"}}
+func (l *Local) Ready() []admin.Check {
+	if !l.State.Member() {
+		return []admin.Check{{Name: "member", Problem: "not in a cluster yet"}}
 	}
 	check := func(name string, bad bool, problem string) admin.Check {
 		if !bad {
@@ -36,14 +36,16 @@ func (o *Own) Ready() []admin.Check {
 		}
 		return admin.Check{Name: name, Problem: problem}
 	}
-	commit, applied := o.Raft.CommitIndex(), o.Raft.AppliedIndex()
-	waiting := o.Manager.Waiting()
+	commit, applied := l.Raft.CommitIndex(), l.Raft.AppliedIndex()
+	waiting := l.Manager.Waiting()
 	return []admin.Check{
 		check("member", false, ""),
-		check("sync", len(waiting) > 0, "the bot does not start before "+strings.Join(waiting, ", ")+" is up, or --sync-timeout is over"),
-		check("leader", !o.Raft.Leader().Known, "no leader is known"),
-		check("applied", commit > applied+1000, fmt.Sprintf("%d entries behind", int64(commit-applied))),
-		check("token", o.Bots.LacksToken() != "", "there is no token of bot "+o.Bots.LacksToken()+": `botnode bot-token set`"),
-		check("fresh", !o.Manager.Fresh(), "no leader has answered of late"),
+		check("sync", len(waiting) > 0,
+			"waiting for "+strings.Join(waiting, ", ")+" to come up, or for --sync-timeout to expire"),
+		check("leader", !l.Raft.Leader().Known, "no leader is known"),
+		check("applied", commit > applied+1000, fmt.Sprintf("%d Raft log entries behind", int64(commit-applied))),
+		check("token", l.Bots.LacksToken() != "",
+			"no token for bot "+l.Bots.LacksToken()+": run `botnode bot-token set`"),
+		check("fresh", !l.Manager.Fresh(), "no recent contact with a leader"),
 	}
 }

@@ -13,9 +13,9 @@ type rates struct {
 	rest   map[string]float64 // by bot
 }
 
-// Measure keeps the rates in the node's report current, until ctx ends. Rates computed on request would be averages
-// since the previous request, which may be days ago.
-func (o *Own) Measure(ctx context.Context) {
+// measureRates keeps the rates in the node's report current, until ctx ends. Rates computed on request would be
+// averages since the previous request, which may be days ago.
+func (l *Local) measureRates(ctx context.Context) {
 	at := time.Now()
 	var events uint64
 	var requests map[string]uint64
@@ -23,8 +23,8 @@ func (o *Own) Measure(ctx context.Context) {
 		if time.Since(at) < time.Second/2 {
 			return // the tick before was late, and a rate of the few milliseconds since would be 0 or huge
 		}
-		now, read, sent := time.Now(), uint64(0), o.Bots.Use().Requests
-		for _, s := range o.Manager.Status() {
+		now, read, sent := time.Now(), uint64(0), l.Bots.Usage().Requests
+		for _, s := range l.Manager.Status() {
 			read += s.Read
 		}
 		// A bot's count of requests begins anew when its API's address changes.
@@ -33,7 +33,7 @@ func (o *Own) Measure(ctx context.Context) {
 		for bot, n := range sent {
 			r.rest[bot] = per(n, requests[bot])
 		}
-		o.rates.Store(r)
+		l.rates.Store(r)
 		at, events, requests = now, read, sent
 	})
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,20 +13,20 @@ import (
 	"github.com/botnode/botnode/node/status"
 )
 
-// refusalLook is how often the node checks whether Discord refuses one of its bots.
-const refusalLook = time.Second
+// refusalInterval is how often the node checks whether Discord refuses one of its bots.
+const refusalInterval = time.Second
 
-// TellRefusals logs why Discord refuses a bot on this node, in the words of the status, until ctx ends.
-func (c *Cluster) TellRefusals(ctx context.Context) {
-	told := make(map[string]string)
-	pause.Every(ctx, refusalLook, func(time.Time) {
+// logRefusals logs why Discord refuses a bot on this node, in the words of the status, until ctx ends.
+func (c *Cluster) logRefusals(ctx context.Context) {
+	logged := make(map[string]string)
+	pause.Every(ctx, refusalInterval, func(time.Time) {
 		now := c.refused()
 		for bot, why := range now {
-			if told[bot] != why {
-				c.tellRefusal(bot)
+			if logged[bot] != why {
+				c.logRefusal(bot)
 			}
 		}
-		told = now
+		logged = now
 	})
 }
 
@@ -44,19 +45,18 @@ func (c *Cluster) refused() map[string]string {
 	for bot, intents := range withheld {
 		out[bot] += intents.String()
 	}
-	maps.Copy(out, c.Bots.Use().Refused)
+	maps.Copy(out, c.Bots.Usage().Refused)
 	return out
 }
 
-func (c *Cluster) tellRefusal(bot string) {
+func (c *Cluster) logRefusal(bot string) {
 	reports := map[string]status.Report{c.Self.ID: c.Report()}
 	st := c.statusFrom(reports)
 	if p, ok := status.Refusal(c.facts(&st, reports), bot); ok {
-		what := "discord refuses the bot, which stays stopped until that is mended"
+		what := "discord refuses the bot's login; the bot stays stopped until the cause is fixed"
 		if p.Code == "intents_withheld" {
-			what = "discord has taken privileged intents away; the bot goes on without them"
+			what = "discord revoked privileged intents; the bot continues without them"
 		}
-		c.Log.Error(what,
-			zap.String("bot", bot), zap.String("code", p.Code), zap.String("problem", p.Message), zap.String("hint", p.Hint))
+		c.Log.Error(what, slices.Insert(problemFields(p), 0, zap.String("bot", bot))...)
 	}
 }

@@ -10,36 +10,31 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/membership"
-	"github.com/botnode/botnode/node/claim"
-	"github.com/botnode/botnode/node/join"
+	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/keys"
-	"github.com/botnode/botnode/node/leave"
-	"github.com/botnode/botnode/node/statehash"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/transport"
 )
 
-// Cluster makes the status of a node's cluster. All exported fields are required.
+// Cluster reports on a node's whole cluster. All exported fields but Inspect are required.
 type Cluster struct {
-	*Own
-	HTTPAddr  string
-	Insecure  bool
-	Members   *membership.Membership
-	Transport *transport.Transport
-	Keys      *keys.Keys
-	Hashes    *statehash.Comparer
-	Claims    *claim.Claims
-	Joiner    *join.Joiner
-	Removal   *leave.Removal
-	Programs  []status.Program // this node's programs
-	Clock     func() time.Time // wall clock
-	Log       *zap.Logger
-	// Holds returns the rules that nodes hold, by node.
-	Holds func() map[string]uint64
+	*Local
+	HTTPAddr     string
+	Insecure     bool
+	Members      *membership.Membership
+	Transport    *transport.Transport
+	Keys         *keys.Keys
+	Hashes       *HashChecker
+	Member       *cluster.Member
+	Requirements []status.Requirements // of this node's bots
+	Clock        func() time.Time      // wall clock
+	Log          *zap.Logger
+	// Inspect adds files to this node's part of a debug bundle. May be nil.
+	Inspect Inspector
 
 	workers status.Workers
 }
@@ -48,17 +43,18 @@ type Cluster struct {
 const startGrace = 30 * time.Second
 
 // Status implements admin.Reporter.
-func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
+func (c *Cluster) Status(ctx context.Context) (api.Status, error) {
 	reports := c.Reports(ctx)
 	st := c.statusFrom(reports)
 	st.Problems = status.Problems(c.facts(&st, reports))
 	st.Health = status.Health(&st)
 	if c.State.Member() && !c.State.CaughtUp() && time.Since(c.Started) < startGrace {
 		// The problems found in the node's old state may be stale.
-		st.Problems = []admin.Problem{{
-			Code: "catching_up", Message: "this node has just started, and hasn't caught up with its cluster yet", Hint: "wait a moment: `botnode wait --for ready`",
+		st.Problems = []api.Problem{{
+			Code: "catching_up", Message: "this node has just started, and hasn't caught up with its cluster yet",
+			Hint: "wait a moment: `botnode wait --for ready`",
 		}}
-		if p, lost := status.Majority(&st); lost {
+		if p, lost := status.QuorumProblem(&st); lost {
 			st.Problems = slices.Insert(st.Problems, 0, p) // waiting alone won't help
 		}
 	}
@@ -67,7 +63,7 @@ func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
 
 // Reports collects the reports of all nodes that answer in time, by id.
 func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
-	ctx, cancel := context.WithTimeout(ctx, 400*time.Millisecond)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	out := map[string]status.Report{c.Self.ID: c.Report()}
 	var mu sync.Mutex
@@ -82,7 +78,7 @@ func (c *Cluster) Reports(ctx context.Context) map[string]status.Report {
 }
 
 // statusFrom builds the status from the given reports, without its problems.
-func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
+func (c *Cluster) statusFrom(reports map[string]status.Report) api.Status {
 	st := c.top()
 	st.Nodes = c.nodes(reports)
 	for _, node := range st.Nodes {
@@ -98,68 +94,77 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) admin.Status {
 			bot, shards := status.Bot(s.Bot(name), reports, s)
 			bot.Backlog = status.Backlog(s.Bot(name), c.Manager.BacklogBound(s), shards)
 			bot.Timers = status.Timers(s, s.Bot(name), c.Clock())
-			bot.Worker = c.workers.Look(s.Bot(name), time.Now(), live)
+			bot.Worker = c.workers.Observe(s.Bot(name), time.Now(), live)
 			st.Bots = append(st.Bots, bot)
 			st.Shards = append(st.Shards, shards...)
 		}
 	})
-	st.RulesHeld = status.RulesHeld(st.Rules, c.Holds())
+	st.RulesHeld = status.RulesHeld(st.Rules, c.Member.Leader().Holds())
 	for i, b := range st.Bots {
 		if own := c.Bots.Bot(b.Name); own != nil {
 			st.Bots[i].RESTInvalid = own.Invalid()
 		}
 	}
 	for i, sh := range st.Shards {
-		if at := slices.IndexFunc(st.Nodes, func(node admin.Node) bool { return node.ID == sh.Owner }); at >= 0 {
+		if at := slices.IndexFunc(st.Nodes, func(node api.Node) bool { return node.ID == sh.Owner }); at >= 0 {
 			st.Nodes[at].Shards++
 		}
 		if c.Manager.Moving(sh.Bot, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)}) {
 			st.Shards[i].State = "moving"
 		}
 	}
-	status.Stall(&st)
+	status.MarkStalled(&st)
 	return st
 }
 
 // top is the part of the status that raft and the node's options know.
-func (c *Cluster) top() admin.Status {
-	st := admin.Status{
+func (c *Cluster) top() api.Status {
+	st := api.Status{
 		Schema: 1, Version: c.Version, ClusterID: c.ClusterID(), ID: c.Self.ID, State: c.role(),
 		CommitIndex: c.Raft.CommitIndex(), Stale: !c.Manager.Fresh(), Insecure: c.Insecure, ClusterName: c.ClusterName,
-		Nodes: []admin.Node{}, Bots: []admin.Bot{}, Shards: []admin.Shard{},
+		Nodes: []api.Node{}, Bots: []api.Bot{}, Shards: []api.Shard{},
 	}
 	if l := c.Raft.Leader(); l.Known {
-		st.Leader = &admin.LeaderID{ID: l.ID}
+		st.Leader = &api.LeaderID{ID: l.ID}
 		st.Term = l.Term
 	}
 	return st
 }
 
 // facts gathers the input of status.Problems.
-func (c *Cluster) facts(st *admin.Status, reports map[string]status.Report) status.Facts {
+func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status.Facts {
 	f := status.Facts{
-		Status: st, Reports: reports, Now: time.Now(), Waiting: c.Manager.Waiting(), Refusal: c.Transport.Refusal,
-		Differs: c.Hashes.Differs(), Lacks: c.Bots.LacksToken(), TLS: c.Keys.Enabled(), Removed: c.Removal.Known(),
-		Configs: make(map[string]fsm.Config), Begun: make(map[string]discord.Intents), Programs: c.Programs,
+		Status:         st,
+		Reports:        reports,
+		Now:            time.Now(),
+		Waiting:        c.Manager.Waiting(),
+		Refusal:        c.Transport.Refusal,
+		DivergedAt:     c.Hashes.divergedAt(),
+		MissingToken:   c.Bots.LacksToken(),
+		TLS:            c.Keys.Enabled(),
+		Removed:        c.Member.Removed(),
+		Configs:        make(map[string]fsm.Config),
+		SessionIntents: make(map[string]discord.Intents),
+		Requirements:   c.Requirements,
 	}
-	f.Holds = c.Holds()
-	if t := c.Joiner.Trouble(); t != nil {
+	f.Holds = c.Member.Leader().Holds()
+	if t := c.Member.LastJoinFailure(); t != nil {
 		f.JoinPeer, f.JoinError = t.Peer, t.Err
 	}
-	if other, present := c.Claims.Rival(); present {
+	if other, present := c.Member.Rival(); present {
 		f.Rival.Cluster, f.Rival.Addr = other.Cluster, other.Addr
 	}
 	c.State.View(func(s *fsm.State) {
 		f.RemovedBots = s.RemovedBots()
 		for _, name := range s.BotNames() {
-			f.Configs[name], f.Begun[name] = s.Bot(name).Config, begunWith(s.Bot(name))
+			f.Configs[name], f.SessionIntents[name] = s.Bot(name).Config, sessionIntents(s.Bot(name))
 		}
 	})
 	return f
 }
 
-// begunWith returns the intents that all of a bot's sessions have.
-func begunWith(b *fsm.Bot) discord.Intents {
+// sessionIntents returns the intents that all of a bot's sessions have.
+func sessionIntents(b *fsm.Bot) discord.Intents {
 	all := discord.Intents(b.Config.Intents)
 	for _, sh := range b.Shards() {
 		if sh.SID != "" {
@@ -170,20 +175,23 @@ func begunWith(b *fsm.Bot) discord.Intents {
 }
 
 // stateHash converts a hash point for the status. It is empty before the first hash point.
-func stateHash(p fsm.HashPoint) admin.Digest {
+func stateHash(p fsm.HashPoint) api.Digest {
 	if p.Index == 0 {
-		return admin.Digest{}
+		return api.Digest{}
 	}
-	return admin.Digest{AppliedIndex: p.Index, Digest: p.Digest.String()}
+	return api.Digest{AppliedIndex: p.Index, Digest: p.Digest.String()}
 }
 
-func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
-	out := []admin.Node{}
+func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
+	out := []api.Node{}
 	leader := reports[c.Raft.Leader().ID]
 	for _, s := range c.Raft.Servers() {
-		node := admin.Node{ID: s.ID, ClusterAddr: s.Addr, Voter: s.Voter, State: "unknown", Status: "dead", LastContactMS: -1}
+		node := api.Node{
+			ID: s.ID, ClusterAddr: s.Addr, Voter: s.Voter, State: "unknown", Status: "dead", LastContactMS: -1,
+		}
 		if m, ok := c.Members.Lookup(s.ID); ok {
-			node.ClusterAddr, node.HTTPAddr, node.Version, node.Status = m.ClusterAddr, m.HTTPAddr, m.Version, m.Status.String()
+			node.ClusterAddr, node.HTTPAddr = m.ClusterAddr, m.HTTPAddr
+			node.Version, node.Status = m.Version, m.Status.String()
 			node.Alive = m.Status == membership.Alive
 			if node.Alive && !c.Peers.Linked(fsm.NodeRef{ID: m.ID, Inc: m.Incarnation}) {
 				node.Alive, node.Status = false, "suspect" // gossip takes seconds to notice
@@ -192,12 +200,13 @@ func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
 		if rep, ok := reports[s.ID]; ok {
 			node.State, node.Alive, node.Status = rep.State, true, "alive"
 			node.AppliedIndex, node.UptimeS, node.Version = rep.Applied, rep.UptimeS, rep.Version
-			node.EventsPerS, node.MemoryBytes, node.Fresh, node.CatchingUp = rep.EventsPerS, rep.Memory, rep.Fresh, rep.CatchingUp
+			node.EventsPerS, node.MemoryBytes = rep.EventsPerS, rep.Memory
+			node.Fresh, node.CatchingUp = rep.Fresh, rep.CatchingUp
 			node.ProxyAddr, node.Clients = rep.ProxyAddr, rep.Clients
 			node.LastContactMS = 0
-			node.Backups = (*admin.NodeBackups)(rep.Backup)
+			node.Backups = (*api.NodeBackups)(rep.Backup)
 		}
-		status.Follow(&node, &leader)
+		status.AddProgress(&node, &leader)
 		if s.ID == c.Self.ID {
 			node.HTTPAddr, node.ClusterAddr = c.HTTPAddr, c.Transport.Addr()
 		}
@@ -207,6 +216,6 @@ func (c *Cluster) nodes(reports map[string]status.Report) []admin.Node {
 		})
 		out = append(out, node)
 	}
-	slices.SortFunc(out, func(a, b admin.Node) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(out, func(a, b api.Node) int { return strings.Compare(a.ID, b.ID) })
 	return out
 }

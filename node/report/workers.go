@@ -8,13 +8,13 @@ import (
 	"github.com/botnode/botnode/internal/pause"
 )
 
-// WatchWorkers looks at the bots' workers until ctx ends, so that the status knows when they served and crashed.
-func (c *Cluster) WatchWorkers(ctx context.Context) {
+// watchWorkers looks at the bots' workers until ctx ends, so that the status knows when they served and crashed.
+func (c *Cluster) watchWorkers(ctx context.Context) {
 	pause.Every(ctx, time.Second, func(time.Time) {
 		live := c.State.CaughtUp()
 		c.State.View(func(s *fsm.State) {
 			for _, name := range s.BotNames() {
-				c.workers.Look(s.Bot(name), time.Now(), live)
+				c.workers.Observe(s.Bot(name), time.Now(), live)
 			}
 		})
 	})

@@ -8,47 +8,52 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/status"
 )
 
 // ConnectShard implements admin.Sessions.
-func (o *Ops) ConnectShard(ctx context.Context, bot string, index int, req admin.ConnectRequest) (admin.Shard, error) {
+func (o *Ops) ConnectShard(ctx context.Context, bot string, index int, req api.ConnectRequest) (api.Shard, error) {
 	if err := o.connectable(bot, req.Resume); err != nil {
-		return admin.Shard{}, err
+		return api.Shard{}, err
 	}
 	if req.To != "" {
-		if err := o.Node.Known(req.To); err != nil {
-			return admin.Shard{}, err
+		if err := o.Node.CheckMember(req.To); err != nil {
+			return api.Shard{}, err
 		}
 	}
 	key, err := o.connect(ctx, bot, index, req)
 	if err != nil || req.Check {
-		return admin.Shard{}, err
+		return api.Shard{}, err
 	}
 	out := o.awaitReady(ctx, bot, key)
-	o.Log.Info("shard is connected by hand", zap.String("bot", bot), zap.Uint32("shard", key.Index),
+	o.Log.Info("shard connected manually", zap.String("bot", bot), zap.Uint32("shard", key.Index),
 		zap.String("owner", out.Owner), zap.String("state", out.State), zap.Int64("seq", out.Seq))
 	return out, nil
 }
 
 // connectable refuses a session of another account.
-func (o *Ops) connectable(bot string, r *admin.Resume) error {
+func (o *Ops) connectable(bot string, r *api.Resume) error {
 	if r == nil {
 		return nil
 	}
 	if id := o.Bots.UserID(bot); id != "" && r.UserID != "" && id != r.UserID {
-		return admin.WithHint(fmt.Errorf("%w: the session is of the account %s, this node's token of %s", admin.ErrRefused, r.UserID, id),
-			"start the nodes with the token of the bot whose session it is")
+		return errs.WithHint(
+			fmt.Errorf("%w: the session belongs to account %s, but this node's token belongs to account %s",
+				errs.ErrRefused, r.UserID, id),
+			"start the nodes with the token of the bot that owns the session")
 	}
 	return nil
 }
 
 // connect connects a shard, and returns its key.
-func (o *Ops) connect(ctx context.Context, bot string, index int, req admin.ConnectRequest) (key fsm.ShardKey, err error) {
+func (o *Ops) connect(
+	ctx context.Context, bot string, index int, req api.ConnectRequest,
+) (key fsm.ShardKey, err error) {
 	for {
 		sh, key, err := o.unconnected(bot, index, req.Of)
 		if err != nil {
@@ -59,7 +64,9 @@ func (o *Ops) connect(ctx context.Context, bot string, index int, req admin.Conn
 			return key, err
 		}
 		if req.Resume != nil && sh.self == nil && len(req.Resume.User) > 0 {
-			self := []fsm.Imported{{Type: discord.EventReady, Raw: slices.Concat([]byte(`{"user":`), req.Resume.User, []byte("}"))}}
+			self := []fsm.Imported{
+				{Type: discord.EventReady, Raw: slices.Concat([]byte(`{"user":`), req.Resume.User, []byte("}"))},
+			}
 			if err := o.importEvents(ctx, bot, key, sh.Epoch, self); err != nil {
 				return key, err
 			}
@@ -84,39 +91,51 @@ func (o *Ops) unconnected(bot string, index, of int) (record, fsm.ShardKey, erro
 	switch {
 	case err != nil:
 	case sh.layout == 0 && !sh.manual:
-		err = admin.WithHint(fmt.Errorf("%w: the shard count of bot %s is not known yet", admin.ErrNotReady, bot), "`botnode status` says what it waits for")
+		err = errs.WithHint(fmt.Errorf("%w: the shard count of bot %s is not known yet", errs.ErrNotReady, bot),
+			"`botnode status` shows the cause")
 	case sh.layout == 0 && of == 0:
-		err = admin.WithHint(fmt.Errorf("%w: how many shards has bot %s in all?", admin.ErrBadRequest, bot), fmt.Sprintf("`botnode shard connect %d --of N`", index))
+		err = errs.WithHint(fmt.Errorf("%w: the total shard count of bot %s is required", errs.ErrBadRequest, bot),
+			fmt.Sprintf("pass the total with `botnode shard connect %d --of N`", index))
 	case sh.layout == 0:
 		key.Layout = uint32(of)
 	case of != 0 && uint32(of) != sh.layout:
-		err = admin.WithHint(fmt.Errorf("%w: bot %s has %d shards in all here, not %d", admin.ErrRefused, bot, sh.layout, of),
-			"a session goes on under the shard count that it began with: start the other cluster with the same")
+		err = errs.WithHint(
+			fmt.Errorf("%w: bot %s has %d shards in this cluster, not %d", errs.ErrRefused, bot, sh.layout, of),
+			"a session can't change its shard count: use the same count in both clusters")
 	}
 	switch {
 	case err != nil:
 	case key.Index >= key.Layout:
-		err = admin.WithHint(fmt.Errorf("%w: %d of %d", admin.ErrUnknownShard, index, key.Layout), "shards are counted from 0")
+		err = errs.WithHint(fmt.Errorf("%w: %d (the shard count is %d)", errs.ErrUnknownShard, index, key.Layout),
+			"shard ids start at 0")
 	case sh.known && !sh.Parked:
-		err = admin.WithHint(fmt.Errorf("%w: shard %d is connected", admin.ErrRefused, index),
-			fmt.Sprintf("`botnode shard move %d --to ID` moves it, `botnode shard disconnect %d` disconnects it", index, index))
+		err = errs.WithHint(fmt.Errorf("%w: shard %d is connected already", errs.ErrRefused, index),
+			fmt.Sprintf("to move the shard, run `botnode shard move %d --to ID`. "+
+				"To disconnect it, run `botnode shard disconnect %d`",
+				index, index))
 	}
 	return sh, key, err
 }
 
-func (o *Ops) connectCommand(bot string, key fsm.ShardKey, sh fsm.Shard, req admin.ConnectRequest) (*fsm.Connect, error) {
+func (o *Ops) connectCommand(
+	bot string, key fsm.ShardKey, sh fsm.Shard, req api.ConnectRequest,
+) (*fsm.Connect, error) {
 	cmd := &fsm.Connect{Bot: bot, Shard: key, Epoch: sh.Epoch, At: time.Now().UnixMilli()}
 	if r := req.Resume; r != nil {
 		if sh.SID == r.SessionID && r.Seq < sh.C {
-			return nil, admin.WithHint(fmt.Errorf("%w: the resume information ends at event %d, this cluster has that session up to %d", admin.ErrRefused, r.Seq, sh.C),
-				fmt.Sprintf("`botnode shard connect %d` goes on from here", key.Index))
+			return nil, errs.WithHint(
+				fmt.Errorf(
+					"%w: the resume data is out of date: it ends at event %d, but this cluster is already at event %d",
+					errs.ErrRefused, r.Seq, sh.C),
+				fmt.Sprintf("to resume from this cluster's last event, run `botnode shard connect %d`", key.Index))
 		}
 		cmd.SID, cmd.URL, cmd.C, cmd.Guilds = r.SessionID, r.ResumeURL, r.Seq, int64(r.Guilds)
 	}
 	if req.To == "" {
 		return cmd, nil
 	}
-	err := admin.WithHint(fmt.Errorf("%w: node %s is not up, or is draining", admin.ErrRefused, req.To), "`botnode node list` shows the nodes")
+	err := errs.WithHint(fmt.Errorf("%w: node %s is not up, or is draining", errs.ErrRefused, req.To),
+		"`botnode node list` shows the nodes")
 	o.State.View(func(s *fsm.State) {
 		if to, ok := s.Node(req.To); ok && to.Up && !to.Draining {
 			cmd.To, err = fsm.NodeRef{ID: req.To, Inc: to.Inc}, nil
@@ -125,12 +144,12 @@ func (o *Ops) connectCommand(bot string, key fsm.ShardKey, sh fsm.Shard, req adm
 	return cmd, err
 }
 
-// awaitReady waits up to readyTime until a shard is ready or Discord refuses it, and returns its
+// awaitReady waits up to readyTimeout until a shard is ready or Discord refuses it, and returns its
 // status.
-func (o *Ops) awaitReady(ctx context.Context, bot string, key fsm.ShardKey) (out admin.Shard) {
-	ctx, cancel := context.WithTimeout(ctx, readyTime)
+func (o *Ops) awaitReady(ctx context.Context, bot string, key fsm.ShardKey) (out api.Shard) {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	_ = pause.Asking(ctx, askEvery, func() bool { // on timeout, the answer shows the shard's state
+	_ = pause.Poll(ctx, pollEvery, func() bool { // on timeout, the answer shows the shard's state
 		out = o.shardNow(ctx, bot, key)
 		return out.State == "ready" || out.State == "refused"
 	})
@@ -138,7 +157,7 @@ func (o *Ops) awaitReady(ctx context.Context, bot string, key fsm.ShardKey) (out
 }
 
 // shardNow returns a shard as the status shows it.
-func (o *Ops) shardNow(ctx context.Context, bot string, key fsm.ShardKey) (out admin.Shard) {
+func (o *Ops) shardNow(ctx context.Context, bot string, key fsm.ShardKey) (out api.Shard) {
 	reports := o.Node.Reports(ctx)
 	o.State.View(func(s *fsm.State) {
 		_, shards := status.Bot(s.Bot(bot), reports, s)
@@ -175,7 +194,8 @@ func (o *Ops) importEvents(ctx context.Context, bot string, key fsm.ShardKey, ep
 		res, err := o.State.Command(ctx, &fsm.Import{Bot: bot, Shard: key, Epoch: epoch, Evs: batch})
 		if err != nil {
 			if res.Code == fsm.Fenced {
-				err = fmt.Errorf("%w: the shard was connected meanwhile", admin.ErrRefused)
+				err = fmt.Errorf("%w: can't finish importing the shard's cache: "+
+					"another request connected the shard in the meantime", errs.ErrRefused)
 			}
 			return err
 		}

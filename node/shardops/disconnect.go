@@ -9,21 +9,22 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/status"
 )
 
 // Timeouts of the commands that disconnect and connect shards.
 const (
-	// dropTime bounds the wait for the old owner to confirm that it has closed its connection. An owner
+	// dropTimeout bounds the wait for the old owner to confirm that it has closed its connection. An owner
 	// that doesn't answer is fenced anyway.
-	dropTime = 2 * time.Second
-	// readyTime bounds the wait for a shard that was connected to be ready.
-	readyTime = 20 * time.Second
-	// askEvery is how often the other nodes are polled meanwhile.
-	askEvery = 20 * time.Millisecond
+	dropTimeout = 2 * time.Second
+	// readyTimeout bounds the wait for a shard that was connected to be ready.
+	readyTimeout = 20 * time.Second
+	// pollEvery is how often the other nodes are polled meanwhile.
+	pollEvery = 20 * time.Millisecond
 )
 
 // record is what the state has of a shard and of its bot.
@@ -48,14 +49,14 @@ func (o *Ops) shardOf(bot string, index int) (r record, err error) {
 }
 
 // DisconnectShard implements admin.Sessions.
-func (o *Ops) DisconnectShard(ctx context.Context, bot string, index int, drain time.Duration) (admin.Resume, error) {
+func (o *Ops) DisconnectShard(ctx context.Context, bot string, index int, drain time.Duration) (api.Resume, error) {
 	key, err := KeyOf(o.State, bot, index)
 	if err != nil {
-		return admin.Resume{}, err
+		return api.Resume{}, err
 	}
 	owner, err := o.park(ctx, bot, key)
 	if err != nil {
-		return admin.Resume{}, err
+		return api.Resume{}, err
 	}
 	o.awaitDrop(ctx, bot, key, owner)
 	o.awaitDrained(ctx, bot, key, drain)
@@ -89,7 +90,8 @@ func (o *Ops) awaitEpoch(ctx context.Context, bot string, key fsm.ShardKey, epoc
 	gone := false
 	err := o.State.Await(ctx, func(s *fsm.State) bool {
 		b := s.Bot(bot)
-		if gone = b == nil; gone {
+		gone = b == nil
+		if gone {
 			return true
 		}
 		sh, known := b.Shard(fsm.ShardKey{Layout: b.Layout, Index: key.Index})
@@ -97,9 +99,9 @@ func (o *Ops) awaitEpoch(ctx context.Context, bot string, key fsm.ShardKey, epoc
 	})
 	switch {
 	case gone:
-		return admin.ErrUnknownBot
+		return errs.ErrUnknownBot
 	case err != nil:
-		return fmt.Errorf("%w: this node has not heard of it in time", admin.ErrUnknownOutcome)
+		return fmt.Errorf("%w: timed out waiting for this node to apply the change", errs.ErrUnknownOutcome)
 	}
 	return nil
 }
@@ -111,9 +113,9 @@ func (o *Ops) awaitDrop(ctx context.Context, bot string, key fsm.ShardKey, owner
 	if !up {
 		return // its sockets closed with the process
 	}
-	ctx, cancel := context.WithTimeout(ctx, dropTime)
+	ctx, cancel := context.WithTimeout(ctx, dropTimeout)
 	defer cancel()
-	_ = pause.Asking(ctx, askEvery, func() bool { // on timeout, the owner is fenced anyway
+	_ = pause.Poll(ctx, pollEvery, func() bool { // on timeout, the owner is fenced anyway
 		reports := o.Node.Reports(ctx)
 		if _, answers := reports[owner.ID]; !answers {
 			return false
@@ -137,13 +139,14 @@ func (o *Ops) awaitDrained(ctx context.Context, bot string, key fsm.ShardKey, li
 	})
 }
 
-// undoneNamed bounds the unhandled events that the answer lists.
-const undoneNamed = 20
+// maxUndoneListed bounds the unhandled events that the answer lists.
+const maxUndoneListed = 20
 
 // resumeOf describes a parked shard's session.
-func (o *Ops) resumeOf(bot string, key fsm.ShardKey) admin.Resume {
-	out := admin.Resume{
-		Schema: 1, ClusterID: o.ClusterID(), Bot: bot, UserID: o.Bots.UserID(bot), Shard: int(key.Index), Total: int(key.Layout), At: time.Now().UTC(),
+func (o *Ops) resumeOf(bot string, key fsm.ShardKey) api.Resume {
+	out := api.Resume{
+		Schema: 1, ClusterID: o.ClusterID(), Bot: bot, UserID: o.Bots.UserID(bot), Shard: int(key.Index),
+		Total: int(key.Layout), At: time.Now().UTC(),
 	}
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
@@ -154,10 +157,10 @@ func (o *Ops) resumeOf(bot string, key fsm.ShardKey) admin.Resume {
 		out.User = bytes.Clone(b.Cache().Self())
 		out.Undone = sh.PendingCount()
 		for e := range b.PendingEntries() {
-			if e.Shard != key || len(out.UndoneEvents) == undoneNamed {
+			if e.Shard != key || len(out.UndoneEvents) == maxUndoneListed {
 				continue
 			}
-			u := admin.UndoneEvent{Pos: e.Pos, Seq: e.S, Type: e.Type, Handlers: e.Handlers}
+			u := api.UndoneEvent{Pos: e.Pos, Seq: e.S, Type: e.Type, Handlers: e.Handlers}
 			if e.Guild != 0 {
 				u.Guild = e.Guild.String()
 			}

@@ -1,4 +1,4 @@
-// Package shardops carries out operators' commands on shards: it moves them to a node, disconnects and
+// Package shardops (not public API) carries out operators' commands on shards: it moves them to a node, disconnects and
 // connects them, renews their sessions, and raises their number.
 package shardops
 
@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/replica"
@@ -26,8 +27,8 @@ type Options struct {
 
 // Node is what Ops needs from its node.
 type Node interface {
-	// Known returns an error unless a node of that id is a member of the cluster.
-	Known(id string) error
+	// CheckMember returns an error unless a node of that id is a member of the cluster.
+	CheckMember(id string) error
 	// Dead reports whether gossip considers a node dead.
 	Dead(id string) bool
 	// Reports returns the reports of all nodes that answer in time.
@@ -49,7 +50,7 @@ func New(o Options) *Ops { return &Ops{o} }
 
 // KeyOf returns the key of a bot's shard under the shard count in force.
 func KeyOf(r *replica.Replica, bot string, index int) (key fsm.ShardKey, err error) {
-	err = admin.ErrUnknownBot
+	err = errs.ErrUnknownBot
 	r.View(func(s *fsm.State) {
 		b := s.Bot(bot)
 		if b == nil {
@@ -58,7 +59,8 @@ func KeyOf(r *replica.Replica, bot string, index int) (key fsm.ShardKey, err err
 		key = fsm.ShardKey{Layout: b.Layout, Index: uint32(index)}
 		err = nil
 		if _, ok := b.Shard(key); !ok || index < 0 {
-			err = admin.WithHint(fmt.Errorf("%w: %d", admin.ErrUnknownShard, index), "`botnode shard list` shows the shards")
+			err = errs.WithHint(fmt.Errorf("%w: %d", errs.ErrUnknownShard, index),
+				"`botnode shard list` shows the shards")
 		}
 	})
 	return key, err

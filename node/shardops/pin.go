@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -16,7 +16,7 @@ import (
 // registers only after it has caught up.
 const targetTimeout = 8 * time.Second
 
-// perShard is the time that a move gets for each shard, on top of replica.Patience.
+// perShard is the time that a move gets for each shard, on top of replica.Timeout.
 const perShard = 250 * time.Millisecond
 
 // MoveShard implements admin.Placer.
@@ -25,7 +25,7 @@ func (o *Ops) MoveShard(ctx context.Context, bot string, index int, to string) e
 	if err != nil {
 		return err
 	}
-	return o.pin(ctx, pinning{bot: bot, shards: []fsm.ShardKey{key}, to: to, why: fsm.WhyHandoff})
+	return o.pin(ctx, pinRequest{bot: bot, shards: []fsm.ShardKey{key}, to: to, why: fsm.WhyHandoff})
 }
 
 // Takeover implements admin.Placer.
@@ -37,7 +37,7 @@ func (o *Ops) Takeover(ctx context.Context, bot, to string) error {
 	if len(shards) == 0 {
 		return refusedTarget(to, errAllParked)
 	}
-	return o.pin(ctx, pinning{bot: bot, shards: shards, to: to, why: fsm.WhyTakeover})
+	return o.pin(ctx, pinRequest{bot: bot, shards: shards, to: to, why: fsm.WhyTakeover})
 }
 
 // shardsOf returns a bot's shards that aren't parked. It waits up to targetTimeout for the shard count.
@@ -47,7 +47,8 @@ func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, 
 	unknown := false
 	waited := o.State.Await(ctx, func(s *fsm.State) bool {
 		b := s.Bot(bot)
-		if unknown = b == nil; unknown {
+		unknown = b == nil
+		if unknown {
 			return true
 		}
 		for _, sh := range b.Shards() {
@@ -59,15 +60,15 @@ func (o *Ops) shardsOf(ctx context.Context, bot string) (shards []fsm.ShardKey, 
 	})
 	switch {
 	case unknown:
-		return nil, admin.ErrUnknownBot
+		return nil, errs.ErrUnknownBot
 	case waited != nil:
-		return nil, fmt.Errorf("%w: the bot's shard count is not known yet", admin.ErrNotReady)
+		return nil, fmt.Errorf("%w: the bot's shard count is not known yet", errs.ErrNotReady)
 	}
 	return shards, nil
 }
 
-// pinning is an operator's request to pin or unpin shards.
-type pinning struct {
+// pinRequest is an operator's request to pin or unpin shards.
+type pinRequest struct {
 	bot    string
 	shards []fsm.ShardKey // keys in the current layout
 	to     string         // "" to take the pins away
@@ -75,7 +76,7 @@ type pinning struct {
 }
 
 // command returns the request as an fsm.Pin.
-func (p *pinning) command(s *fsm.State) fsm.Command {
+func (p *pinRequest) command(s *fsm.State) fsm.Command {
 	c := &fsm.Pin{Bot: p.bot, To: p.to, Why: p.why}
 	if b := s.Bot(p.bot); b != nil {
 		c.Rev, c.Layout = b.PinRev, b.Layout
@@ -88,13 +89,13 @@ func (p *pinning) command(s *fsm.State) fsm.Command {
 
 // pin has the leader move shards to a node and keep them there, and returns
 // when that node has them.
-func (o *Ops) pin(ctx context.Context, p pinning) error {
+func (o *Ops) pin(ctx context.Context, p pinRequest) error {
 	if p.to != "" {
-		if err := o.Node.Known(p.to); err != nil {
+		if err := o.Node.CheckMember(p.to); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.Patience+time.Duration(len(p.shards))*perShard)
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout+time.Duration(len(p.shards))*perShard)
 	defer cancel()
 	if err := o.State.AwaitLeader(ctx); err != nil {
 		return err
@@ -116,12 +117,13 @@ func (o *Ops) pin(ctx context.Context, p pinning) error {
 			})
 		}
 	}
-	return admin.WithHint(fmt.Errorf("%w: %s does not have all of the shards yet", admin.ErrUnknownOutcome, p.to),
-		"`botnode shard list`: what is left moves as soon as it can; --release takes the order back")
+	return errs.WithHint(fmt.Errorf("%w: not all shards have moved to node %s yet", errs.ErrUnknownOutcome, p.to),
+		"the remaining shards move as soon as they can: see `botnode shard list`; "+
+			"to cancel the move, repeat the command with --release instead of --to")
 }
 
 // proposePin proposes the pin once its node can take it.
-func (o *Ops) proposePin(ctx context.Context, p *pinning) error {
+func (o *Ops) proposePin(ctx context.Context, p *pinRequest) error {
 	if p.to != "" {
 		if err := o.awaitTarget(ctx, p); err != nil {
 			return err
@@ -130,7 +132,7 @@ func (o *Ops) proposePin(ctx context.Context, p *pinning) error {
 	var cmd fsm.Command
 	o.State.View(func(s *fsm.State) { cmd = p.command(s) })
 	_, err := o.State.Command(ctx, cmd)
-	if errors.Is(err, admin.ErrConflict) {
+	if errors.Is(err, errs.ErrConflict) {
 		return nil // the pins changed concurrently: the caller retries
 	}
 	if err != nil {
@@ -147,7 +149,7 @@ func (o *Ops) proposePin(ctx context.Context, p *pinning) error {
 
 // done reports whether all shards are pinned as wanted, and whether their
 // node has them.
-func (p *pinning) done(s *fsm.State) (pinned, moved bool) {
+func (p *pinRequest) done(s *fsm.State) (pinned, moved bool) {
 	pinned, moved = true, true
 	b := s.Bot(p.bot)
 	if b == nil {
@@ -164,13 +166,13 @@ func (p *pinning) done(s *fsm.State) (pinned, moved bool) {
 var (
 	errNotUp     = errors.New("is not up")
 	errDraining  = errors.New("is draining")
-	errNoRoom    = errors.New("has no room for so many shards")
+	errNoRoom    = errors.New("has no room for that many shards")
 	errParked    = errors.New("the shard is disconnected")
 	errAllParked = errors.New("all shards are disconnected")
 )
 
-// unable returns why the target can't take the shards now, or nil.
-func (o *Ops) unable(p *pinning) (err error) {
+// checkTarget returns why the target can't take the shards now, or nil.
+func (o *Ops) checkTarget(p *pinRequest) (err error) {
 	o.State.View(func(s *fsm.State) {
 		node, ok := s.Node(p.to)
 		others := 0
@@ -200,12 +202,12 @@ func (o *Ops) unable(p *pinning) (err error) {
 }
 
 // awaitTarget waits up to targetTimeout for the target to be up.
-func (o *Ops) awaitTarget(ctx context.Context, p *pinning) error {
+func (o *Ops) awaitTarget(ctx context.Context, p *pinRequest) error {
 	limit, cancel := context.WithTimeout(ctx, targetTimeout)
 	defer cancel()
 	for {
 		changed := o.State.Changed()
-		err := o.unable(p)
+		err := o.checkTarget(p)
 		if errors.Is(err, errNotUp) && !o.Node.Dead(p.to) {
 			select {
 			case <-changed:
@@ -222,17 +224,18 @@ func (o *Ops) awaitTarget(ctx context.Context, p *pinning) error {
 // refusedTarget turns an error of unable into a refusal with a hint.
 func refusedTarget(id string, err error) error {
 	refuse := func(hint string) error {
-		return admin.WithHint(fmt.Errorf("%w: %s %w", admin.ErrRefused, id, err), hint)
+		return errs.WithHint(fmt.Errorf("%w: %s %w", errs.ErrRefused, id, err), hint)
 	}
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, errNotUp):
-		return refuse("start it; `botnode node list` shows who is up")
+		return refuse("start the node; `botnode node list` shows which nodes are up")
 	case errors.Is(err, errDraining):
-		return refuse("`botnode undrain " + id + "` first")
+		return refuse("run `botnode undrain " + id + "` first")
 	case errors.Is(err, errNoRoom):
-		return refuse("start it with a larger --max-shards, or move other shards away first")
+		return refuse("restart the node with a larger --max-shards, or move other shards away first")
 	}
-	return admin.WithHint(fmt.Errorf("%w: %w", admin.ErrRefused, err), "`botnode shard connect N --to "+id+"` connects it there")
+	return errs.WithHint(fmt.Errorf("%w: %w", errs.ErrRefused, err),
+		"to connect shard N on node "+id+", run `botnode shard connect N --to "+id+"`")
 }

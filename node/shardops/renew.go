@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/status"
@@ -15,22 +15,23 @@ import (
 )
 
 // RenewShard implements admin.Sessions.
-func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (admin.Shard, error) {
+func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (api.Shard, error) {
 	key, err := KeyOf(o.State, bot, index)
 	if err != nil {
-		return admin.Shard{}, err
+		return api.Shard{}, err
 	}
 	o.awaitOwner(ctx, bot, key)
 	refused := o.refusedWith(ctx, bot, key)
-	begin, limit := o.endSession, readyTime
-	if o.succeedable(ctx, bot, key) {
-		begin, limit = o.succeedSession, succeedTime
+	begin, limit := o.endSession, readyTimeout
+	if o.canOverlap(ctx, bot, key) {
+		begin, limit = o.succeedSession, successionTimeout
 	}
 	sessions, err := begin(ctx, bot, key)
 	if err != nil {
-		return admin.Shard{}, err
+		return api.Shard{}, err
 	}
-	o.Log.Info("a shard begins a new session by an operator's order", zap.String("bot", bot), zap.Uint32("shard", key.Index))
+	o.Log.Info("renewing the shard's session at an operator's request",
+		zap.String("bot", bot), zap.Uint32("shard", key.Index))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o.awaitSession(bounded, bot, key, sessions)
@@ -38,7 +39,8 @@ func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (admin.Shar
 	if out.State == "ready" {
 		for _, other := range refused {
 			if _, err := o.endSession(ctx, bot, other); err != nil {
-				o.Log.Info("another shard that Discord had refused isn't tried again", zap.String("bot", bot), zap.Uint32("shard", other.Index), zap.Error(err))
+				o.Log.Info("can't start a new session for a shard whose login Discord had rejected",
+					zap.String("bot", bot), zap.Uint32("shard", other.Index), zap.Error(err))
 			}
 		}
 	}
@@ -59,19 +61,20 @@ func (o *Ops) awaitSession(ctx context.Context, bot string, key fsm.ShardKey, se
 			return sh.Sessions > sessions
 		})
 		cancel()
-		if rep, _ := status.OwnerReport(o.Node.Reports(ctx), sh.Owner.ID, bot, key); rep.Fatal != "" || rep.Refused != "" || sh.Sessions > sessions {
+		rep, _ := status.OwnerReport(o.Node.Reports(ctx), sh.Owner.ID, bot, key)
+		if rep.Fatal != "" || rep.Refused != "" || sh.Sessions > sessions {
 			return
 		}
 	}
 }
 
-// succeedTime bounds the wait for a new session to take over: it has to receive its guilds, and is then
+// successionTimeout bounds the wait for a new session to take over: it has to receive its guilds, and is then
 // compared with the current session for some seconds.
-const succeedTime = 40 * time.Second
+const successionTimeout = 40 * time.Second
 
-// succeedable reports whether a shard's session can continue until a new one takes over: the shard is
+// canOverlap reports whether a shard's session can continue until a new one takes over: the shard is
 // connected, and the rules in force allow successions.
-func (o *Ops) succeedable(ctx context.Context, bot string, key fsm.ShardKey) (yes bool) {
+func (o *Ops) canOverlap(ctx context.Context, bot string, key fsm.ShardKey) (yes bool) {
 	o.State.View(func(s *fsm.State) { yes = s.Allows(fsm.KindSuccession) })
 	return yes && o.shardNow(ctx, bot, key).State == "ready"
 }
@@ -119,9 +122,13 @@ func (o *Ops) endSession(ctx context.Context, bot string, key fsm.ShardKey) (ses
 		}
 		res, err := o.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
 			if sh.SID == "" {
-				return &fsm.Grant{Bot: bot, Shard: key, Epoch: sh.Epoch, To: sh.Owner, From: sh.Owner, Why: fsm.WhyNormal}, nil
+				return &fsm.Grant{
+					Bot: bot, Shard: key, Epoch: sh.Epoch, To: sh.Owner, From: sh.Owner, Why: fsm.WhyNormal,
+				}, nil
 			}
-			return &fsm.Lost{Bot: bot, Shard: key, Epoch: sh.Epoch, SID: sh.SID, Session: s.SessionNumber(&sh.Shard), Planned: true}, nil
+			return &fsm.Lost{
+				Bot: bot, Shard: key, Epoch: sh.Epoch, SID: sh.SID, Session: s.SessionNumber(&sh.Shard), Planned: true,
+			}, nil
 		})
 		if res.Code != fsm.Fenced {
 			return sh.Sessions, err

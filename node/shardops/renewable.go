@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node/status"
 )
 
-// ownerTime bounds the wait for a shard to have an owner: after a node's death another one has it
+// ownerTimeout bounds the wait for a shard to have an owner: after a node's death another one has it
 // within moments.
-const ownerTime = 5 * time.Second
+const ownerTimeout = 5 * time.Second
 
 func (o *Ops) awaitOwner(ctx context.Context, bot string, key fsm.ShardKey) {
-	ctx, cancel := context.WithTimeout(ctx, ownerTime)
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	_ = o.State.Await(ctx, func(s *fsm.State) bool { // on timeout, renewable reports it
 		b := s.Bot(bot)
@@ -32,7 +32,7 @@ func (o *Ops) awaitOwner(ctx context.Context, bot string, key fsm.ShardKey) {
 // takes over, which waits until there is room for both.
 func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 	refused := func(hint, format string, args ...any) {
-		err = admin.WithHint(fmt.Errorf("%w: "+format, append([]any{admin.ErrRefused}, args...)...), hint)
+		err = errs.WithHint(fmt.Errorf("%w: "+format, append([]any{errs.ErrRefused}, args...)...), hint)
 	}
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
@@ -40,17 +40,26 @@ func (o *Ops) renewable(bot string, sh fsm.Shard, beside bool) (err error) {
 		left, reserve := b.Budget.Remaining, b.Config.IdentifyReserve
 		switch {
 		case sh.Parked:
-			refused(fmt.Sprintf("`botnode shard connect %d` first, unless another cluster has it", sh.Key.Index), "shard %d is disconnected", sh.Key.Index)
+			refused(fmt.Sprintf("run `botnode shard connect %d` first, unless another cluster runs the shard",
+				sh.Key.Index),
+				"shard %d is disconnected", sh.Key.Index)
 		case sh.Owner.None():
-			refused("`botnode status` says what it waits for", "no node has shard %d: it begins a session when one does", sh.Key.Index)
+			refused("`botnode status` shows the cause",
+				"shard %d is unassigned; it starts a session once it is assigned to a node", sh.Key.Index)
 		case b.Next != 0 && beside:
-			refused("`botnode status` shows how far that is", "bot %s is getting %d shards, each with a new session", bot, b.Next)
+			refused("`botnode status` shows the progress",
+				"bot %s is resharding to %d shards, which gives every shard a new session anyway", bot, b.Next)
 		case b.Budget.Limit > 0 && left <= 0:
-			refused("wait for Discord's daily reset", "bot %s has no session starts left today", bot)
+			refused("wait until Discord resets the daily limit on session starts",
+				"bot %s has no session starts left today", bot)
 		case b.Budget.Limit > 0 && left <= reserve:
-			refused(fmt.Sprintf("`botnode config set identify_reserve=%d` frees one", left-1), "bot %s has %d session starts left today, and keeps %d in reserve", bot, left, reserve)
+			refused(fmt.Sprintf(
+				"to allow one more session start, lower the reserve: `botnode config set identify_reserve=%d`", left-1),
+				"bot %s has only %d session starts left today, and the identify_reserve setting reserves %d",
+				bot, left, reserve)
 		case !beside && sh.SID != "" && bound > 0 && b.BacklogBytes() >= bound:
-			refused("`botnode status` names the handler that events wait for", "the backlog of bot %s is full, and no session begins before it has room", bot)
+			refused("`botnode status` shows which handler is behind",
+				"the event backlog of bot %s is full; no session can start until more events are handled", bot)
 		}
 	})
 	return err

@@ -8,14 +8,15 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // Reshard implements admin.Sessions.
-func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest) (admin.Reshard, error) {
+func (o *Ops) Reshard(ctx context.Context, bot string, req api.ReshardRequest) (api.Reshard, error) {
 	for {
 		out, done, err := o.reshardPlan(bot, req)
 		if err != nil || done || req.DryRun {
@@ -26,7 +27,7 @@ func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest)
 			continue // another announcement came first: retry
 		}
 		if err == nil {
-			o.Log.Info("a bot's number of shards changes by an operator's order", zap.String("bot", bot))
+			o.Log.Info("changing the shard count at an operator's request", zap.String("bot", bot))
 		}
 		return out, err
 	}
@@ -34,32 +35,35 @@ func (o *Ops) Reshard(ctx context.Context, bot string, req admin.ReshardRequest)
 
 // reshardPlan returns what a change of the shard count takes, or why it is refused. done means that it
 // is already under way or complete.
-func (o *Ops) reshardPlan(bot string, req admin.ReshardRequest) (out admin.Reshard, done bool, err error) {
+func (o *Ops) reshardPlan(bot string, req api.ReshardRequest) (out api.Reshard, done bool, err error) {
 	refused := func(hint, format string, args ...any) {
-		err = admin.WithHint(fmt.Errorf("%w: "+format, append([]any{admin.ErrRefused}, args...)...), hint)
+		err = errs.WithHint(fmt.Errorf("%w: "+format, append([]any{errs.ErrRefused}, args...)...), hint)
 	}
 	o.State.View(func(s *fsm.State) {
 		b := s.Bot(bot)
 		if b == nil {
-			err = admin.ErrUnknownBot
+			err = errs.ErrUnknownBot
 			return
 		}
 		out = growthOf(b, req.To)
 		switch {
 		case !s.Allows(fsm.KindSuccession):
-			refused("upgrade the other nodes", "every node has to know how a bot gets more shards")
+			refused("upgrade the other nodes", "not all nodes support resharding")
 		case req.Abort && b.Next == 0:
-			refused("", "bot %s isn't getting more shards", bot)
+			refused("", "bot %s is not resharding", bot)
 		case req.Abort:
 			out.To = int(b.Next)
 		case req.To == int(b.Layout) && b.Next == 0, req.To == int(b.Next):
 			done = true
 		case req.To <= 0 || req.To > fsm.MaxShards || b.Layout > 0 && req.To%int(b.Layout) != 0:
 			next := protocol.NextLayout(int(b.Layout), b.Budget.MaxConcurrency)
-			refused(fmt.Sprintf("`botnode reshard --to %d`", next),
-				"the new number has to be a multiple of the present one, %d", b.Layout)
+			refused(fmt.Sprintf("use a valid count, such as `botnode reshard --to %d`", next),
+				"the new shard count must be a multiple of the current one, %d", b.Layout)
 		case b.Budget.Limit > 0 && out.Starts > out.Left:
-			refused("wait for the daily reset, or apply a smaller `identify_reserve`", "%d session starts are needed, and %d are left today beside the reserve", out.Starts, out.Left)
+			refused(
+				"wait until Discord resets the daily limit on session starts, or lower the `identify_reserve` setting",
+				"%d session starts are needed, but only %d are left today, "+
+					"not counting those reserved by identify_reserve", out.Starts, out.Left)
 		}
 	})
 	return out, done, err
@@ -67,9 +71,11 @@ func (o *Ops) reshardPlan(bot string, req admin.ReshardRequest) (out admin.Resha
 
 // growthOf estimates a bot's progress toward a shard count. Each current shard hands its guilds to its
 // new shards one at a time, and each is compared with it for a little over twice Timing.Apart.
-func growthOf(b *fsm.Bot, to int) admin.Reshard {
+func growthOf(b *fsm.Bot, to int) api.Reshard {
 	t := protocol.DefaultTiming()
-	out := admin.Reshard{Bot: b.Name, From: int(b.Layout), To: to, Left: max(0, b.Budget.Remaining-b.Config.IdentifyReserve)}
+	out := api.Reshard{
+		Bot: b.Name, From: int(b.Layout), To: to, Left: max(0, b.Budget.Remaining-b.Config.IdentifyReserve),
+	}
 	if b.Next != 0 {
 		out.To, out.Done = int(b.Next), b.Grown()
 	} else {

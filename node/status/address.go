@@ -3,19 +3,21 @@ package status
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
-// Elsewhere returns a problem if a bot's configured Discord address differs from the one that its node
+// APIMismatch returns a problem if a bot's configured Discord address differs from the one that its node
 // was started with, usually after a trial with a simulated Discord. Otherwise ok is false.
-func Elsewhere(p *Program, api string) (problem admin.Problem, ok bool) {
-	if p.API == "" || api == p.API {
+func APIMismatch(p *Requirements, configured string) (problem api.Problem, ok bool) {
+	if p.API == "" || configured == p.API {
 		return problem, false
 	}
-	return admin.Problem{
-		Code:    "config_differs",
-		Message: fmt.Sprintf("bot %s speaks to Discord at %s, as its configuration says, and this node was started for %s", p.Bot, api, p.API),
-		Hint: "for another Discord start the node with another --data-dir; to take the bot along, `botnode config set discord_api=" + p.API +
-			"` and `botnode shard renew N` for each shard; to stay, start the nodes with --discord-api " + api,
+	return api.Problem{
+		Code: "config_differs",
+		Message: fmt.Sprintf("bot %s is configured for the Discord API at %s, but this node was started with %s",
+			p.Bot, configured, p.API),
+		Hint: "to switch the bot to the new address, run `botnode config set discord_api=" + p.API + "`, " +
+			"then `botnode shard renew N` for each shard. To start over with no data instead, " +
+			"use another --data-dir. To keep the old address, start the nodes with --discord-api " + configured,
 	}, true
 }

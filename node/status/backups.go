@@ -3,13 +3,13 @@ package status
 import (
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/node/backup"
 )
 
 // overdueBackup says why the cluster's backups are overdue, or "" if they aren't or no node has a
 // schedule. The newest backup of any node counts.
-func overdueBackup(reports map[string]Report, leader *admin.LeaderID, now time.Time) (why string) {
+func overdueBackup(reports map[string]Report, leader *api.LeaderID, now time.Time) (why string) {
 	var newest, every, since int64
 	for _, r := range reports {
 		if b := r.Backup; b != nil {
@@ -26,16 +26,16 @@ func overdueBackup(reports map[string]Report, leader *admin.LeaderID, now time.T
 	}
 	last := "no backup has been saved yet"
 	if newest > 0 {
-		last = "the last backup is of " + time.UnixMilli(newest).UTC().Format(time.RFC3339)
+		last = "the last backup was saved at " + time.UnixMilli(newest).UTC().Format(time.RFC3339)
 	}
 	if leader == nil {
 		return last
 	}
 	switch r, ok := reports[leader.ID]; {
 	case ok && r.Backup == nil:
-		return last + ": " + leader.ID + ", which leads, has no --backup-dir"
+		return last + ": " + leader.ID + ", the leader, has no --backup-dir"
 	case ok && r.Backup.Failed != "":
-		return last + ": at " + leader.ID + ": " + r.Backup.Failed
+		return last + "; the latest attempt failed on node " + leader.ID + ": " + r.Backup.Failed
 	}
 	return last
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/node/backup"
 )
 
@@ -28,12 +28,12 @@ func TestOverdueBackup(t *testing.T) {
 		"a recent one":        {map[string]Report{"joe": with(time.Minute, 9000, "")}, ""},
 		"another node's":      {map[string]Report{"joe": with(time.Hour, 9000, ""), "mike": with(time.Minute, 9000, "")}, ""},
 		"just started":        {map[string]Report{"joe": with(0, 30, "")}, ""},
-		"its clock is ahead":  {map[string]Report{"joe": with(-time.Hour*24, 9000, ""), "mike": with(time.Hour, 9000, "")}, "the last backup is of"},
+		"its clock is ahead":  {map[string]Report{"joe": with(-time.Hour*24, 9000, ""), "mike": with(time.Hour, 9000, "")}, "the last backup was saved at"},
 		"never":               {map[string]Report{"joe": with(0, 9000, "")}, "no backup has been saved"},
 		"long ago":            {map[string]Report{"joe": with(time.Hour, 9000, "no space")}, "no space"},
-		"the leader has none": {map[string]Report{"joe": {UptimeS: 9000}, "mike": with(time.Hour, 9000, "")}, "joe, which leads, has no --backup-dir"},
+		"the leader has none": {map[string]Report{"joe": {UptimeS: 9000}, "mike": with(time.Hour, 9000, "")}, "joe, the leader, has no --backup-dir"},
 	} {
-		got := overdueBackup(tc.reports, &admin.LeaderID{ID: "joe"}, now)
+		got := overdueBackup(tc.reports, &api.LeaderID{ID: "joe"}, now)
 		if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
 		}

@@ -3,7 +3,7 @@ package status
 import (
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
@@ -11,10 +11,10 @@ import (
 
 // Bot describes a bot and its shards out of the applied state and the
 // owners' reports.
-func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admin.Shard) {
-	bot := admin.Bot{
+func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Shard) {
+	bot := api.Bot{
 		Name: b.Name, Layout: int(b.Layout), GrowingTo: int(b.Next), ShardsByState: map[string]int{},
-		Identify: admin.Identify{
+		Identify: api.Identify{
 			Remaining: b.Budget.Remaining, Limit: b.Budget.Limit, MaxConcurrency: b.Budget.MaxConcurrency,
 		},
 		Manual: b.Config.Shards == "manual", Placement: b.Config.Placement,
@@ -28,19 +28,20 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 	bot.Refused, _ = b.RefusedLetters()
 	bot.DeadLetters -= bot.Refused
 	bot.Unacked, bot.UnackedBytes = b.Pending()
-	var shards []admin.Shard
+	var shards []api.Shard
 	var oldest int64
 	if b.Next != 0 {
 		bot.Grown = b.Grown()
 	}
-	told := ownersOf(reports, b.Name)
+	byOwner := ownersOf(reports, b.Name)
 	for _, sh := range b.Shards() {
 		if b.Retired(sh.Key) {
 			continue // only its last events are being handled
 		}
-		out := admin.Shard{
+		out := api.Shard{
 			Bot: b.Name, ID: int(sh.Key.Index), Total: int(sh.Key.Layout), Owner: sh.Owner.ID, Epoch: sh.Epoch,
-			Seq: sh.C, SessionID: sh.SID, Guilds: b.Cache().GuildsSeenBy(int(sh.Key.Index), int(sh.Key.Layout)), Unacked: sh.PendingCount(), State: "connecting", Pin: sh.Pin,
+			Seq: sh.C, SessionID: sh.SID, Guilds: b.Cache().GuildsSeenBy(int(sh.Key.Index), int(sh.Key.Layout)),
+			Unacked: sh.PendingCount(), State: "connecting", Pin: sh.Pin,
 			Succeeding: sh.Succession,
 		}
 		bot.Fullest = max(bot.Fullest, out.Guilds)
@@ -50,7 +51,7 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (admin.Bot, []admi
 		if e := sh.OldestBut(deferred); e != nil && (oldest == 0 || e.At < oldest) {
 			oldest = e.At
 		}
-		rep, ok := told.of(sh.Owner.ID, sh.Key)
+		rep, ok := byOwner.of(sh.Owner.ID, sh.Key)
 		switch {
 		case sh.Parked:
 			out.State = "manual"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 )
@@ -12,9 +12,9 @@ import (
 // suggestedMessages is the limit that a hint proposes for the cache of messages, which would grow without one.
 const suggestedMessages = 10_000
 
-// UnfitCaches reports the caches that a program needs and the bot's configuration turns off. Limits and filters are the
-// operator's choice, and so is a cache that the node's own file turns off.
-func UnfitCaches(p *Program, config *fsm.Config) (out []admin.Problem) {
+// CacheProblems reports the caches that a program needs and the bot's configuration turns off. Limits and filters are
+// the operator's choice, and so is a cache that the node's own file turns off.
+func CacheProblems(p *Requirements, config *fsm.Config) (out []api.Problem) {
 	have, err := config.Policies()
 	if err != nil {
 		return nil // the cluster accepts no such configuration
@@ -25,21 +25,23 @@ func UnfitCaches(p *Program, config *fsm.Config) (out []admin.Problem) {
 		if have[kind].Mode != cache.Off || want.Mode == "off" || !named && len(readers) == 0 {
 			continue
 		}
-		message := fmt.Sprintf("this node's program or file asks for the cache of %s, which is off for bot %s",
+		message := fmt.Sprintf("this node's program or config file needs the cache of %s, which is off for bot %s",
 			kind, p.Bot)
 		var declare string
 		if !named {
-			message = fmt.Sprintf("bot %s doesn't cache %s, so the old value is always nil in handler %s",
+			message = fmt.Sprintf(
+				"bot %s doesn't cache %s, so handler %s always gets nil as the object's previous state",
 				p.Bot, kind, strings.Join(readers, ", "))
 			declare = fmt.Sprintf("add the cache of %s to Bot.Caches, and in a running cluster run ", kind)
 		}
 		if !named && kind == cache.Messages {
 			want.MaxCount = suggestedMessages
 		}
-		out = append(out, admin.Problem{
+		out = append(out, api.Problem{
 			Code: "caches_differ", Message: message,
 			Hint: declare + "`botnode config set " + cacheSetting(kind, want) + "`; " +
-				"to do without it, put `caches: {" + kind.String() + ": off}` into the nodes' files",
+				"to run without this cache, put `caches: {" + kind.String() +
+				": off}` into the nodes' config files",
 		})
 	}
 	return out

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // contested names the cause if shards of a bot lose their sessions right after each RESUME.
-func (f *finder) contested(b *admin.Bot) {
+func (f *finder) contested(b *api.Bot) {
 	var shards []uint32
 	for _, r := range f.Reports {
 		for _, sh := range r.Shards {
@@ -22,10 +22,11 @@ func (f *finder) contested(b *admin.Bot) {
 		return
 	}
 	first := slices.Min(shards)
-	hint := fmt.Sprintf("stop the other cluster, or run `botnode shard disconnect %d` there; "+
-		"if there is none, something on the way to Discord cuts the connections", first)
+	hint := fmt.Sprintf("if another cluster runs this bot, stop it, or run `botnode shard disconnect %d` there. "+
+		"Otherwise, check the network path to Discord", first)
 	f.add("session_contested", hint,
-		"bot %s: the session of shard %d is taken away right after each RESUME (%s in all): another cluster probably "+
-			"has the same session, as after --keep-sessions, and events are handled twice",
+		"bot %s: shard %d loses its session right after each RESUME (%s affected): "+
+			"another cluster probably uses the same session, so events are handled twice. "+
+			"A restore with --keep-sessions can cause this",
 		b.Name, first, plural.Of(len(shards), "shard"))
 }

@@ -1,4 +1,9 @@
-// Package status computes the parts of the cluster's status from the nodes' reports and the replicated
-// state: the condition of each bot and shard, and the problems that an operator should know of. It does
-// no I/O. Package report asks the nodes and assembles the status.
+// Package status (not public API) is the data and the rules behind `botnode status` and the console, without any I/O:
+// what a node records about itself, and what counts as a problem. Package report does the collecting and serving.
+//
+// The present: [Report] is a node's current condition, [Bot] describes a bot from all nodes' reports and the
+// replicated state, and [Problems] lists what an operator should act on.
+//
+// The past: a [Recorder] keeps one process's recent happenings and counters, bounded and in memory. A [Timeline]
+// merges the happenings of all nodes, and a [SeriesStore] holds the counts of the last day.
 package status

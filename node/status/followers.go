@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // Follower is what a leader knows of another node.
@@ -27,8 +27,8 @@ const (
 	inContact = time.Second
 )
 
-// Follow adds to a node what the leader's report says of it.
-func Follow(node *admin.Node, leader *Report) {
+// AddProgress adds to a node what the leader's report says of it.
+func AddProgress(node *api.Node, leader *Report) {
 	f, known := leader.Followers[node.ID]
 	if known && f.ContactMS >= 0 {
 		node.LastContactMS = f.ContactMS
@@ -45,13 +45,14 @@ func Follow(node *admin.Node, leader *Report) {
 	node.Lagging = node.Alive && (node.Lagging || f.Snapshot || f.LagMS > maxLag.Milliseconds())
 }
 
-// lagging says that a voter is no reserve.
-func (f *finder) lagging(node *admin.Node) {
-	lacks := "it needs a snapshot"
+// lagging reports a voter that is too far behind to stand in for another.
+func (f *finder) lagging(node *api.Node) {
+	lacks := "it needs a snapshot from the leader"
 	if node.Behind > 0 {
-		lacks = fmt.Sprintf("it lacks %d of the log's entries", node.Behind)
+		lacks = fmt.Sprintf("it is %d log entries behind", node.Behind)
 	}
-	f.add("node_behind", "stop no other node until it has caught up; if it doesn't, check its link to the leader, "+
-		"and its disk: `botnode doctor`",
-		"node %s is no reserve: %s, and after another voter's failure the bot may have to wait for it", node.ID, lacks)
+	f.add("node_behind", "don't stop other nodes until the lagging node has caught up. "+
+		"If it doesn't catch up, run `botnode doctor` to check its disk and its connection to the leader",
+		"node %s is lagging: %s; if another voter fails, the bot may stall until the lagging node catches up",
+		node.ID, lacks)
 }

@@ -3,20 +3,20 @@ package status
 import (
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestFollow: what the leader's report adds to a node.
 func TestFollow(t *testing.T) {
-	answered := admin.Node{ID: "n", State: "follower", Status: "alive", Alive: true, AppliedIndex: 300}
-	late := admin.Node{ID: "n", State: "unknown", Status: "suspect", LastContactMS: -1}
+	answered := api.Node{ID: "n", State: "follower", Status: "alive", Alive: true, AppliedIndex: 300}
+	late := api.Node{ID: "n", State: "unknown", Status: "suspect", LastContactMS: -1}
 	type want struct {
 		contact        int64
 		behind         uint64
 		alive, lagging bool
 	}
 	for what, tt := range map[string]struct {
-		node admin.Node
+		node api.Node
 		said *Follower
 		want want
 	}{
@@ -38,7 +38,7 @@ func TestFollow(t *testing.T) {
 		if tt.said != nil {
 			leader.Followers = map[string]Follower{"n": *tt.said}
 		}
-		Follow(&n, &leader)
+		AddProgress(&n, &leader)
 		if got := (want{n.LastContactMS, n.Behind, n.Alive, n.Lagging}); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", what, got, tt.want)
 		}
@@ -47,12 +47,12 @@ func TestFollow(t *testing.T) {
 
 // TestAVoterWithAnEmptyDirectoryIsMissing: its process answers, but it can't vote.
 func TestAVoterWithAnEmptyDirectoryIsMissing(t *testing.T) {
-	got := Quorum([]admin.Node{
+	got := Quorum([]api.Node{
 		{ID: "joe", Voter: true, Alive: true, State: "candidate"},
 		{ID: "mike", Voter: true, Alive: true, State: "idle"},
 		{ID: "robert", Voter: true, State: "unknown"},
 	})
-	if got != (admin.Quorum{Have: 1, Need: 2}) {
+	if got != (api.Quorum{Have: 1, Need: 2}) {
 		t.Errorf("%+v", got)
 	}
 }

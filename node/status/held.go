@@ -3,7 +3,7 @@ package status
 import (
 	"slices"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // followFromHold are the problems that a held cluster has by design. Their hints would mislead.
@@ -17,8 +17,10 @@ func (f *finder) held() {
 	if f.Status.BotsHeld == "" {
 		return
 	}
-	f.out = slices.DeleteFunc(f.out, func(p admin.Problem) bool { return slices.Contains(followFromHold, p.Code) })
+	f.out = slices.DeleteFunc(f.out, func(p api.Problem) bool { return slices.Contains(followFromHold, p.Code) })
 	f.add("bots_held",
-		"`botnode release` lets them run; stop the backup's own cluster first. After a trial, stop this one",
-		"the bots are held, so nothing connects, runs or is backed up: %s", f.Status.BotsHeld)
+		"stop the cluster that the backup came from, then start the bots with `botnode release`; "+
+			"if this was a test restore, stop this cluster instead",
+		"the bots are held offline, so they don't connect to Discord, run handlers or get backed up: %s",
+		f.Status.BotsHeld)
 }

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
-// Program is what a node's program wants of a bot.
-type Program struct {
+// Requirements are what a node's program and settings need of a bot's configuration.
+type Requirements struct {
 	Bot       string
 	Interests []fsm.Interest
 	Listening []string // handlers whose events are optional
@@ -28,42 +28,47 @@ type Program struct {
 	OldValues map[cache.Kind][]string
 }
 
-// Unfit reports the intents that a program wants and the bot's configuration lacks: those without which
+// IntentProblems reports the intents that a program wants and the bot's configuration lacks: those without which
 // a handler gets no events, and the others that the program asks for.
-func Unfit(p *Program, have discord.Intents) (out []admin.Problem) {
+func IntentProblems(p *Requirements, have discord.Intents) (out []api.Problem) {
 	var what []string
-	var deaf discord.Intents
-	for _, i := range unheard(p, have) {
+	var lacking discord.Intents
+	for _, i := range undelivered(p, have) {
 		what = append(what, fmt.Sprintf("%s (handler %s)", i.Type, strings.Join(i.Handlers, ", ")))
-		deaf |= discord.IntentsOf(i.Type)
+		lacking |= discord.IntentsOf(i.Type)
 	}
-	more := p.Asks &^ (have | deaf)
-	cure := "`botnode config set intents=" + (have | deaf | more).Setting(p.Needs) + "`"
-	if switches := (deaf | more).Switches(); switches != "" {
-		cure = "switch on " + switches + " in Discord's developer portal, then " + cure
+	more := p.Asks &^ (have | lacking)
+	hint := "`botnode config set intents=" + (have | lacking | more).Setting(p.Needs) + "`"
+	if switches := (lacking | more).Switches(); switches != "" {
+		hint = "enable " + switches + " in Discord's developer portal, then " + hint
 	}
-	if deaf != 0 {
-		out = append(out, admin.Problem{
-			Code: "missing_intents", Hint: cure,
-			Message: fmt.Sprintf("bot %s isn't sent %s: it doesn't ask for the intents %v", p.Bot, strings.Join(what, ", "), deaf),
+	if lacking != 0 {
+		out = append(out, api.Problem{
+			Code: "missing_intents", Hint: hint,
+			Message: fmt.Sprintf("bot %s doesn't receive %s: it lacks the intents %v", p.Bot, strings.Join(what, ", "),
+				lacking),
 		})
 	}
 	if more != 0 {
-		out = append(out, admin.Problem{
-			Code: "intents_differ", Hint: cure + "; to do without them, start the nodes with `--intents " + have.Setting(p.Needs) + "`",
-			Message: fmt.Sprintf("this node's program or flags ask for the intents %v, which the configuration of bot %s doesn't have", more, p.Bot),
+		out = append(out, api.Problem{
+			Code: "intents_differ",
+			Hint: hint + ". To run without these intents, start the nodes with `--intents " +
+				have.Setting(p.Needs) + "`",
+			Message: fmt.Sprintf("this node's program or flags ask for the intents %v, which bot %s doesn't have",
+				more, p.Bot),
 		})
 	}
 	return out
 }
 
-// unheard lists, by event, the handlers whose events never come with the intents in have.
-func unheard(p *Program, have discord.Intents) (out []fsm.Interest) {
+// undelivered lists, by event, the handlers whose events never come with the intents in have.
+func undelivered(p *Requirements, have discord.Intents) (out []fsm.Interest) {
 	for _, i := range p.Interests {
 		if have.BringsAny(i.Type) {
 			continue
 		}
-		i.Handlers = slices.DeleteFunc(slices.Clone(i.Handlers), func(name string) bool { return slices.Contains(p.Listening, name) })
+		i.Handlers = slices.DeleteFunc(slices.Clone(i.Handlers),
+			func(name string) bool { return slices.Contains(p.Listening, name) })
 		if len(i.Handlers) > 0 {
 			out = append(out, i)
 		}

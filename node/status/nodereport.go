@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/shard"
@@ -42,38 +42,38 @@ type Report struct {
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
 	// Problems are those that the node's programs have reported.
-	Problems []admin.Problem `json:"problems,omitempty"`
+	Problems []api.Problem `json:"problems,omitempty"`
 }
 
 // ShardReport is one shard in a report of its owner.
 type ShardReport struct {
-	Bot       string          `json:"bot"`
-	Index     uint32          `json:"index"`
-	Layout    uint32          `json:"layout,omitempty"`
-	Phase     string          `json:"phase"`
-	LatencyMS float64         `json:"latency_ms"`
-	Fatal     string          `json:"fatal,omitempty"`
-	Takeover  *admin.Takeover `json:"takeover,omitempty"`
-	Full      bool            `json:"full,omitempty"`    // reading is paused: the backlog is full
-	Refused   string          `json:"refused,omitempty"` // why its session gets no successor
-	NextTryMS int64           `json:"next_try_ms,omitempty"`
-	Lacks     []string        `json:"lacks,omitempty"`     // kinds of events that only other shards get
-	Contested bool            `json:"contested,omitempty"` // its session is lost right after each RESUME
-	Withheld  uint64          `json:"withheld,omitempty"`  // intents that Discord has taken away
+	Bot       string        `json:"bot"`
+	Index     uint32        `json:"index"`
+	Layout    uint32        `json:"layout,omitempty"`
+	Phase     string        `json:"phase"`
+	LatencyMS float64       `json:"latency_ms"`
+	Fatal     string        `json:"fatal,omitempty"`
+	Takeover  *api.Takeover `json:"takeover,omitempty"`
+	Full      bool          `json:"full,omitempty"`    // reading is paused: the backlog is full
+	Refused   string        `json:"refused,omitempty"` // why its session gets no successor
+	NextTryMS int64         `json:"next_try_ms,omitempty"`
+	Lacks     []string      `json:"lacks,omitempty"`     // kinds of events that only other shards get
+	Contested bool          `json:"contested,omitempty"` // its session is lost right after each RESUME
+	Withheld  uint64        `json:"withheld,omitempty"`  // intents that Discord has taken away
 }
 
 // TakeoverOf describes how a shard came to its owner; nil for nil.
-func TakeoverOf(t *shard.Takeover) *admin.Takeover {
+func TakeoverOf(t *shard.Takeover) *api.Takeover {
 	if t == nil {
 		return nil
 	}
-	return &admin.Takeover{
+	return &api.Takeover{
 		Kind: t.Why.String(), From: t.From.ID, GapMS: float64(t.Gap) / 1e6, Replayed: t.Replayed, At: t.At,
 	}
 }
 
-// toldProblems gathers the problems that the programs of all nodes have reported, without duplicates.
-func toldProblems(reports map[string]Report) (out []admin.Problem) {
+// reportedProblems gathers the problems that the programs of all nodes have reported, without duplicates.
+func reportedProblems(reports map[string]Report) (out []api.Problem) {
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		for _, p := range reports[id].Problems {
 			if !slices.Contains(out, p) {

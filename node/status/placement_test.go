@@ -4,25 +4,25 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestAPlacementOfStrangers is a problem of the status, and no reason to call the
 // cluster unhealthy.
 func TestAPlacementOfStrangers(t *testing.T) {
-	st := &admin.Status{
-		State: "leader", Leader: &admin.LeaderID{ID: "joe"},
-		Nodes: []admin.Node{{ID: "joe", Voter: true, Alive: true}, {ID: "mike", Voter: true, Alive: true}, {ID: "robert", Voter: true, Alive: true}},
+	st := &api.Status{
+		State: "leader", Leader: &api.LeaderID{ID: "joe"},
+		Nodes: []api.Node{{ID: "joe", Voter: true, Alive: true}, {ID: "mike", Voter: true, Alive: true}, {ID: "robert", Voter: true, Alive: true}},
 	}
 	for placement, words := range map[string]string{
 		"spread":                 "",
 		"prefer:joe,mike+robert": "",
-		"prefer:joe,mikr":        "the placement of bot b names mikr, which the cluster doesn't have",
-		"prefer:anna+bert":       "the placement of bot b names anna, bert, which the cluster doesn't have, and no other node",
+		"prefer:joe,mikr":        "the shard placement of bot b lists nodes that are not in the cluster: mikr",
+		"prefer:anna+bert":       "the shard placement of bot b lists nodes that are not in the cluster: anna, bert; none of the listed nodes exists",
 	} {
-		st.Bots = []admin.Bot{{Name: "b", Layout: 1, Placement: placement, ShardsByState: map[string]int{"ready": 1}}}
+		st.Bots = []api.Bot{{Name: "b", Layout: 1, Placement: placement, ShardsByState: map[string]int{"ready": 1}}}
 		st.Problems = Problems(Facts{Status: st, Refusal: func(string) error { return nil }})
-		i := slices.IndexFunc(st.Problems, func(p admin.Problem) bool { return p.Code == "placement_unknown_node" })
+		i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == "placement_unknown_node" })
 		switch {
 		case (i >= 0) != (words != ""):
 			t.Errorf("%s: %+v", placement, st.Problems)

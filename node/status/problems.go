@@ -6,27 +6,28 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // Facts are the input of Problems: the status, and what only this node knows.
 type Facts struct {
-	Status  *admin.Status
+	Status  *api.Status
 	Reports map[string]Report
 	Now     time.Time
 	// Waiting are the nodes without which the bots don't start yet.
 	Waiting []string
 	// Refusal returns the error if this node or the node at addr refuses the other's connections.
 	Refusal func(addr string) error
-	// Differs is the hash point at which no majority agrees; nil if there is none.
-	Differs *uint64
-	// Lacks names a bot for which this node has no token, or "".
-	Lacks string
+	// DivergedAt is the hash point at which no majority agrees; nil if there is none.
+	DivergedAt *uint64
+	// MissingToken names a bot for which this node has no token, or "".
+	MissingToken string
 	// TLS: the nodes speak TLS, so that the cluster can keep a bot's token.
 	TLS bool
 	// Removed: this node was removed from its cluster.
@@ -38,12 +39,12 @@ type Facts struct {
 	JoinError error
 	// Configs are the bots' replicated configurations.
 	Configs map[string]fsm.Config
-	// Begun holds, by bot, the intents that all of its sessions have.
-	Begun map[string]discord.Intents
+	// SessionIntents holds, by bot, the intents that all of its sessions have.
+	SessionIntents map[string]discord.Intents
 	// RemovedBots names the bots that an operator has removed.
 	RemovedBots []string
-	// Programs are the bots that this node runs.
-	Programs []Program
+	// Requirements are the bots that this node runs.
+	Requirements []Requirements
 	// Holds are the values of --hold-rules, by node.
 	Holds map[string]uint64
 }
@@ -51,21 +52,21 @@ type Facts struct {
 // finder collects problems.
 type finder struct {
 	Facts
-	out []admin.Problem
+	out []api.Problem
 }
 
 func (f *finder) add(code, hint, format string, args ...any) {
-	f.out = append(f.out, admin.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
+	f.out = append(f.out, api.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
 // Problems lists what an operator should know, the worst first.
-func Problems(facts Facts) []admin.Problem {
-	f := finder{Facts: facts, out: []admin.Problem{}}
+func Problems(facts Facts) []api.Problem {
+	f := finder{Facts: facts, out: []api.Problem{}}
 	switch f.Status.State {
 	case "idle":
-		f.outside()
+		f.notInCluster()
 	case "joining":
-		f.add("joining", "botnode join PEER", "this node has begun to join a cluster and has not been admitted yet")
+		f.add("joining", "botnode join PEER", "this node is joining a cluster and has not been admitted yet")
 	default:
 		f.cluster()
 		for i := range f.Status.Bots {
@@ -77,29 +78,31 @@ func Problems(facts Facts) []admin.Problem {
 		f.held()
 	}
 	f.out = append(f.out, diskProblems(f.Reports)...)
-	f.out = append(f.out, toldProblems(f.Reports)...)
-	if f.Differs != nil {
-		f.add("state_differs", "compare `botnode status` and GET /v1/digest of all nodes; restore a backup if it stays",
-			"the nodes' states differ at entry %d, and no majority agrees", *f.Differs)
+	f.out = append(f.out, reportedProblems(f.Reports)...)
+	if f.DivergedAt != nil {
+		f.add("state_differs",
+			"compare the output of `botnode status` and GET /v1/digest on all nodes; "+
+				"if the nodes' states keep differing, restore a backup",
+			"the nodes' states differ at Raft log index %d, and no majority agrees", *f.DivergedAt)
 	}
-	for i := range f.Programs {
-		if c, known := f.Configs[f.Programs[i].Bot]; known {
-			f.out = append(f.out, Unfit(&f.Programs[i], discord.Intents(c.Intents))...)
-			f.out = append(f.out, UnfitCaches(&f.Programs[i], &c)...)
+	for i := range f.Requirements {
+		if c, known := f.Configs[f.Requirements[i].Bot]; known {
+			f.out = append(f.out, IntentProblems(&f.Requirements[i], discord.Intents(c.Intents))...)
+			f.out = append(f.out, CacheProblems(&f.Requirements[i], &c)...)
 		}
 	}
 	f.membership()
 	return f.out
 }
 
-// outside says why this node is in no cluster, unless it was removed from one.
-func (f *finder) outside() {
+// notInCluster says why this node is in no cluster, unless it was removed from one.
+func (f *finder) notInCluster() {
 	const hint = "botnode join PEER"
 	switch {
 	case f.Removed:
 	case f.JoinPeer != "":
-		f.add("not_in_cluster", cmp.Or(admin.Hint(f.JoinError), hint),
-			"this node belongs to no cluster yet: joining %s is tried again and again: %v", f.JoinPeer, f.JoinError)
+		f.add("not_in_cluster", cmp.Or(errs.Hint(f.JoinError), hint),
+			"this node belongs to no cluster yet: still trying to join %s: %v", f.JoinPeer, f.JoinError)
 	default:
 		f.add("not_in_cluster", hint, "this node belongs to no cluster yet")
 	}
@@ -108,36 +111,41 @@ func (f *finder) outside() {
 // cluster finds what concerns the cluster as a whole.
 func (f *finder) cluster() {
 	st := f.Status
-	if p, lost := Majority(st); lost {
+	if p, lost := QuorumProblem(st); lost {
 		f.out = append(f.out, p)
 		return // all below follows from it
 	}
 	if st.Leader == nil {
-		f.add("no_leader", "botnode status --http URL of another node", "no leader is known: %d voters are alive, and %d are needed", st.Quorum.Have, st.Quorum.Need)
+		f.add("no_leader", "check another node's view with `botnode status --http URL`",
+			"no leader is known: %d voters are alive, and %d are needed", st.Quorum.Have, st.Quorum.Need)
 	}
 	if st.Stale {
-		f.add("stale", "check the network between the nodes", "no leader has answered this node of late: what it shows may be old, and it is quiet")
+		f.add("stale", "check the network between the nodes",
+			"no recent contact with a leader: this node handles no events, and its status may be stale")
 	}
 	if len(f.Waiting) > 0 {
-		f.add("waiting_for_nodes", "start them and have them join; or wait for --sync-timeout", "the bot has not started: it waits for %s", strings.Join(f.Waiting, ", "))
+		f.add("waiting_for_nodes",
+			"start those nodes and add them with `botnode join`; after --sync-timeout the bot starts without them",
+			"the bot has not started: waiting for %s", strings.Join(f.Waiting, ", "))
 	}
 	if n := withoutRoom(st); n > 0 {
-		f.add("no_room", "start another node, or one with a larger --max-shards", "%s without a node: all that are up have as many as --max-shards allows", plural.Of(n, "shard"))
+		f.add("no_room", "start another node, or restart a node with a larger --max-shards",
+			"%s unassigned: all available nodes have reached --max-shards", plural.Of(n, "shard"))
 	}
 }
 
 // bot finds what concerns one bot.
-func (f *finder) bot(b *admin.Bot) {
+func (f *finder) bot(b *api.Bot) {
 	if f.notRun(b) {
 		return // its other problems follow from this one
 	}
-	if p, ok := Elsewhere(f.program(b.Name), f.Configs[b.Name].API); ok {
+	if p, ok := APIMismatch(f.requirements(b.Name), f.Configs[b.Name].API); ok {
 		f.out = append(f.out, p)
 	}
 	if b.Fatal != "" {
 		f.refused(b)
 	}
-	if noMajority(f.Status) {
+	if noQuorum(f.Status) {
 		return // the rest follows from that, or can't be cured without a majority
 	}
 	if p := backlogProblem(b); p.Code != "" {
@@ -148,57 +156,73 @@ func (f *finder) bot(b *admin.Bot) {
 	f.worker(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {
-		f.add("dead_letters", "botnode dead-letter list", "bot %s has %s", b.Name, plural.Of(b.DeadLetters, "dead letter"))
+		f.add("dead_letters", "see them with `botnode dead-letter list`",
+			"bot %s has %s", b.Name, plural.Of(b.DeadLetters, "dead letter"))
 	}
 	if b.RESTInvalid >= rest.DefaultInvalidLimit {
-		f.add("rest_stopped", "the log names the refused handlers as code=handler_refused; it ends within ten minutes",
-			"bot %s only answers interactions, to avoid a ban by discord: %d invalid requests in ten minutes",
+		f.add("rest_stopped",
+			"other requests resume within ten minutes; "+
+				"to find the handlers that sent the invalid ones, search the log for code=handler_refused",
+			"bot %s made %d invalid requests in ten minutes; to avoid a Discord ban, it now only answers interactions",
 			b.Name, b.RESTInvalid)
 	}
 	f.timers(b)
 	if b.OldestMS > 60_000 && b.Unacked > 0 {
-		f.add("handlers_lag", "the log has the failures as code=handler_failed; `botnode status --watch` shows whether they get fewer",
-			"bot %s has %s unhandled, the oldest for %d s, and %d of them wait for handler %s", b.Name, plural.Of(b.Unacked, "event"), b.OldestMS/1000, b.Backlog.Pending, b.Backlog.Handler)
+		f.add("handlers_lag",
+			"failures are logged with code=handler_failed; `botnode status --watch` shows whether the backlog shrinks",
+			"bot %s has %s unhandled (the oldest has waited %d s); %d of them wait for handler %s",
+			b.Name, plural.Of(b.Unacked, "event"), b.OldestMS/1000, b.Backlog.Pending, b.Backlog.Handler)
 	}
 	if b.Identify.Limit > 0 && b.Identify.Remaining*10 < b.Identify.Limit {
-		f.add("identify_budget", "wait for the daily reset; don't restart sessions", "bot %s has %d of %d session starts left", b.Name, b.Identify.Remaining, b.Identify.Limit)
+		f.add("identify_budget", "avoid restarting sessions until Discord resets the daily limit",
+			"bot %s has %d of %d session starts left today", b.Name, b.Identify.Remaining, b.Identify.Limit)
 	}
 }
 
 // shards finds what keeps a bot's shards from Discord.
-func (f *finder) shards(b *admin.Bot) {
+func (f *finder) shards(b *api.Bot) {
 	switch waiting := unconnected(b); {
 	case b.Fatal != "" || waiting == "":
-	case f.Lacks == b.Name:
-		f.add("shards_not_ready", "`botnode bot-token set` gives the cluster one", "bot %s: this node has no token of it, and serves none of its shards", b.Name)
+	case f.MissingToken == b.Name:
+		f.add("shards_not_ready", "store a token with `botnode bot-token set`",
+			"bot %s: this node has no token for the bot, and serves none of its shards", b.Name)
 	case b.Backlog.Paused:
-		f.add("shards_not_ready", "they connect when the backlog has room again", "bot %s: %s%s", b.Name, waiting, nextTry(f.Status, b.Name))
-	case f.beginning(b):
-		f.add("shards_not_ready", "wait: `botnode wait --for ready`; after a minute the log of the shard's owner says why: look for code=ready_late",
-			"bot %s: %s: they begin their sessions one after the other, as Discord has it", b.Name, waiting)
+		f.add("shards_not_ready", "the shards connect once the event backlog shrinks",
+			"bot %s: %s%s", b.Name, waiting, nextTry(f.Status, b.Name))
+	case f.identifying(b):
+		f.add("shards_not_ready",
+			"wait with `botnode wait --for ready`. "+
+				"If that takes over a minute, look for code=ready_late in the log of the shard's node",
+			"bot %s: %s: shards start their sessions one after the other, as Discord requires", b.Name, waiting)
 	default:
-		f.add("shards_not_ready", "if it lasts, the log of the shard's owner says why: look for code=gateway_unreachable, discord_unreachable, identify_paused or ready_late",
+		f.add("shards_not_ready", "if it persists, look in the log of the shard's node for "+
+			"code=gateway_unreachable, discord_unreachable, identify_paused or ready_late",
 			"bot %s: %s%s", b.Name, waiting, nextTry(f.Status, b.Name))
 	}
 	if n := b.ShardsByState["manual"]; n > 0 && !b.Manual {
-		f.add("shards_disconnected", "botnode shard connect N", "bot %s: shards that an operator has disconnected: %d", b.Name, n)
+		f.add("shards_disconnected", "reconnect each shard with `botnode shard connect N`",
+			"bot %s: an operator has disconnected %d of its shards", b.Name, n)
 	}
-	if b.Fullest >= protocol.Crowded && b.GrowingTo == 0 {
-		f.add("shards_crowded", fmt.Sprintf("`botnode reshard --to %d`", nextLayout(b)),
-			"bot %s: a shard has %d guilds, and Discord begins no session for more than %d", b.Name, b.Fullest,
-			protocol.MaxGuilds)
+	if b.Fullest >= protocol.GrowAtGuilds && b.GrowingTo == 0 {
+		f.add("shards_crowded", fmt.Sprintf("add shards with `botnode reshard --to %d`", nextLayout(b)),
+			"bot %s: a shard has %d guilds, and Discord refuses new sessions above %d guilds per shard",
+			b.Name, b.Fullest, protocol.MaxGuilds)
 	}
 	if b.GrowingTo > 0 {
-		f.add("shards_growing", fmt.Sprintf("wait: `botnode reshard --to %d` says how long", b.GrowingTo), "bot %s gets %d shards: %d have their guilds", b.Name, b.GrowingTo, b.Grown)
+		f.add("shards_growing", fmt.Sprintf(
+			"wait for resharding to finish; `botnode reshard --to %d` shows the time remaining", b.GrowingTo),
+			"bot %s is resharding to %d shards: %d are done", b.Name, b.GrowingTo, b.Grown)
 	}
-	f.lacking(b)
+	f.missingEvents(b)
 	switch {
 	case f.withheld(b): // the other two follow from that
 	case b.RefusedSession != "":
 		f.successorRefused(b)
 	case b.OldIntents > 0:
-		f.add("sessions_outdated", "wait: they are replaced one by one while session starts are left; `botnode status --watch`",
-			"bot %s: %d of %d sessions were begun with other intents than the configuration has now", b.Name, b.OldIntents, b.Layout)
+		f.add("sessions_outdated",
+			"no action is needed: the sessions are replaced one by one, within Discord's daily limit; "+
+				"`botnode status --watch` shows the progress",
+			"bot %s: %d of %d sessions still use the previous intents", b.Name, b.OldIntents, b.Layout)
 	}
 }
 
@@ -215,28 +239,34 @@ func (f *finder) nodes() {
 		}
 		switch {
 		case refused != nil:
-			f.add("node_refused", "do what it says; if it is this node that is refused, the status of another one shows the cluster",
-				"node %s and this one don't speak: %v", node.ID, refused)
-		case !node.Alive && noMajority(f.Status):
-			f.add("node_down", "start it again; without a majority no node can be removed", "node %s is %s",
+			f.add("node_refused",
+				"fix the error shown above. If the other nodes reject this node, run `botnode status` on one of them",
+				"the connection between node %s and this node was rejected: %v", node.ID, refused)
+		case !node.Alive && noQuorum(f.Status):
+			f.add("node_down", "restart the node; removing it isn't possible while the cluster has no quorum",
+				"node %s is %s",
 				node.ID, node.Status)
 		case !node.Alive:
-			f.add("node_down", "start it again, or `botnode node remove "+node.ID+"`", "node %s is %s", node.ID, node.Status)
-		case noMajority(f.Status):
+			f.add("node_down", "restart the node, or remove it with `botnode node remove "+node.ID+"`",
+				"node %s is %s", node.ID, node.Status)
+		case noQuorum(f.Status):
 		case node.Lagging && node.Voter:
 			f.lagging(&node)
 		case node.Draining:
-			f.add("node_draining", "botnode undrain "+node.ID, "node %s is draining: it gets no shards", node.ID)
+			f.add("node_draining", "to let the node run shards again, run `botnode undrain "+node.ID+"`",
+				"node %s is draining: it gets no shards", node.ID)
 		}
 	}
-	if noMajority(f.Status) {
+	if noQuorum(f.Status) {
 		return // no node can join, and no backup is saved
 	}
 	if voters > 0 && voters < 3 {
-		f.add("few_voters", "start another node and `botnode join` it", "voters: %d: the cluster does not survive the loss of a node", voters)
+		f.add("few_voters", "start another node, and add it with `botnode join`",
+			"too few voters (%d): the cluster does not survive the loss of a node", voters)
 	}
 	if overdue := overdueBackup(f.Reports, f.Status.Leader, f.Now); overdue != "" {
-		f.add("backup_overdue", "look for code=backup_failed in the leader's log; give --backup-dir to every node", "%s", overdue)
+		f.add("backup_overdue", "look for code=backup_failed in the leader's log; set --backup-dir on every node",
+			"%s", overdue)
 	}
 	if f.Status.Insecure {
 		f.add("insecure", "use TLS between the nodes", "this node runs with --insecure")
@@ -246,17 +276,22 @@ func (f *finder) nodes() {
 // membership says what keeps this node out of its cluster, or in two.
 func (f *finder) membership() {
 	if f.Removed {
-		f.add("removed", "move its data directory aside, start it with an empty one, and `botnode join PEER`", "this node was removed from its cluster")
+		f.add("removed", "move the data directory aside, start the node with an empty one, and run `botnode join PEER`",
+			"this node was removed from its cluster")
 	}
 	if f.Rival.Cluster != "" {
-		f.add("second_cluster", "stop one of the two: `botnode node remove "+f.Status.ID+"` there, or leave this one, with an empty data directory, and join that",
-			"cluster %s runs the same bot and counts this node as its own (%s): each event is handled twice", f.Rival.Cluster, f.Rival.Addr)
+		f.add("second_cluster",
+			"stop one of the two clusters. If this node should no longer be in the other cluster, "+
+				"run `botnode node remove "+f.Status.ID+"` on that cluster. "+
+				"If it should, restart this node with an empty data directory, and join that cluster again",
+			"cluster %s (at %s) runs the same bot and lists this node as a member: each event is handled twice",
+			f.Rival.Cluster, f.Rival.Addr)
 	}
 }
 
 // silent reports whether Discord refuses a bot and no bot has a connected shard, so that no user gets
 // an answer.
-func silent(bots []admin.Bot) bool {
+func silent(bots []api.Bot) bool {
 	refused := false
 	for _, b := range bots {
 		if b.ShardsByState["ready"] > 0 {
@@ -268,13 +303,14 @@ func silent(bots []admin.Bot) bool {
 }
 
 // Health sums the problems up: ok, degraded or down.
-func Health(st *admin.Status) string {
+func Health(st *api.Status) string {
 	if st.Leader == nil || st.Stale || silent(st.Bots) {
 		return "down"
 	}
 	for _, p := range st.Problems {
 		switch p.Code {
-		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node", "shards_growing", "intents_differ", "config_differs":
+		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
+			"shards_growing", "intents_differ", "config_differs":
 		case "rules_held", "rules_not_held", "caches_differ":
 		case "bot_removed":
 			if len(st.Bots) == 0 {

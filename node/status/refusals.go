@@ -7,20 +7,20 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // refused explains why Discord permanently refuses a bot.
-func (f *finder) refused(b *admin.Bot) {
+func (f *finder) refused(b *api.Bot) {
 	message, hint := f.refusal(b, b.Fatal, 0)
 	f.add("bot_refused", hint, "%s", message)
 }
 
 // Refusal says why Discord permanently refuses a bot or some of its intents, and what helps. ok is false if it doesn't.
-func Refusal(facts Facts, bot string) (p admin.Problem, ok bool) {
+func Refusal(facts Facts, bot string) (p api.Problem, ok bool) {
 	f := finder{Facts: facts}
 	for i := range f.Status.Bots {
 		switch b := &f.Status.Bots[i]; {
@@ -36,20 +36,20 @@ func Refusal(facts Facts, bot string) (p admin.Problem, ok bool) {
 }
 
 // successorRefused explains why Discord refuses the successor of one of the bot's sessions.
-func (f *finder) successorRefused(b *admin.Bot) {
-	message, hint := f.refusal(b, b.RefusedSession, f.Begun[b.Name])
-	f.add("successor_refused", hint, "%s; the shards go on with the sessions that they have", message)
+func (f *finder) successorRefused(b *api.Bot) {
+	message, hint := f.refusal(b, b.RefusedSession, f.SessionIntents[b.Name])
+	f.add("successor_refused", hint, "%s; the shards keep their current sessions", message)
 }
 
 // refusal explains a refusal and what helps. why begins with the close code if the gateway refused.
 // have are the intents that Discord has already allowed.
-func (f *finder) refusal(b *admin.Bot, why string, have discord.Intents) (message, hint string) {
+func (f *finder) refusal(b *api.Bot, why string, have discord.Intents) (message, hint string) {
 	first, _, _ := strings.Cut(why, " ")
 	code, _ := strconv.Atoi(first) // 0 is no close code
 	message = "discord refuses bot " + b.Name + ": " + why
 	switch discord.CloseCode(code) {
 	case discord.CloseInvalidShard, discord.CloseShardingRequired:
-		return message + fmt.Sprintf(": it doesn't take the bot in %d shards", b.Layout), f.otherShards(b)
+		return message + fmt.Sprintf(": it does not accept %d shards for this bot", b.Layout), f.otherShards(b)
 	case discord.CloseDisallowedIntents:
 		return f.disallowed(b, have)
 	case discord.CloseInvalidIntents:
@@ -58,17 +58,19 @@ func (f *finder) refusal(b *admin.Bot, why string, have discord.Intents) (messag
 		return message, "upgrade botnode"
 	}
 	if !f.TLS {
-		return message, "start each node again with the bot's right token, in BOTNODE_TOKEN or --token-file; the bot's page in Discord's developer portal makes a new one"
+		return message, "restart each node with a valid token in BOTNODE_TOKEN or --token-file; " +
+			"you can reset the token on the Bot page of Discord's developer portal"
 	}
-	return message, "give the cluster the bot's right token: `botnode bot-token set`; the bot's page in Discord's developer portal makes a new one"
+	return message, "store a valid token with `botnode bot-token set`; " +
+		"you can reset the token on the Bot page of Discord's developer portal"
 }
 
 // nextLayout returns the number of shards that hints propose for a bot.
-func nextLayout(b *admin.Bot) int { return protocol.NextLayout(b.Layout, b.Identify.MaxConcurrency) }
+func nextLayout(b *api.Bot) int { return protocol.NextLayout(b.Layout, b.Identify.MaxConcurrency) }
 
 // otherShards returns the hint for changing a bot's shard count: a reshard if every shard has a
 // session, else a fresh start with another count.
-func (f *finder) otherShards(b *admin.Bot) string {
+func (f *finder) otherShards(b *api.Bot) string {
 	var live []string
 	for _, sh := range f.Status.Shards {
 		if sh.Bot == b.Name && sh.SessionID != "" && sh.State != "manual" {
@@ -76,49 +78,52 @@ func (f *finder) otherShards(b *admin.Bot) string {
 		}
 	}
 	if len(live) > 0 && len(live) == b.Layout {
-		return fmt.Sprintf("`botnode reshard --to %d`", nextLayout(b))
+		return fmt.Sprintf("add shards with `botnode reshard --to %d`", nextLayout(b))
 	}
-	hint := "`botnode config set shards=auto` takes the number that Discord recommends"
+	hint := "`botnode config set shards=auto` uses the shard count that Discord recommends"
 	switch set, err := fsm.ParseShards(f.Configs[b.Name].Shards); {
 	case err != nil:
 	case set == fsm.ShardSet{}: // it was what Discord recommended
 		hint = fmt.Sprintf("`botnode config set shards=%d`", 2*b.Layout)
 	case set.To-set.From+1 < set.Total:
-		hint = "`botnode config set shards=LO-HI/N` with a larger N, in each cluster that runs a part of the bot"
+		hint = "run `botnode config set shards=LO-HI/N` with a larger total N, " +
+			"in each cluster that runs some of the bot's shards"
 	}
 	if len(live) > 0 {
-		hint = "`botnode shard disconnect` each shard that has a session (" + strings.Join(live, ", ") + "), and begin anew: " + hint
+		hint = "run `botnode shard disconnect` for each shard that has a session (" + strings.Join(live, ", ") +
+			"), then set a new shard count: " + hint
 	}
 	return hint
 }
 
 // disallowed says which requested intents the bot's application isn't allowed, which handlers need
 // them, and how to do without them.
-func (f *finder) disallowed(b *admin.Bot, have discord.Intents) (message, hint string) {
+func (f *finder) disallowed(b *api.Bot, have discord.Intents) (message, hint string) {
 	asked := discord.Intents(f.Configs[b.Name].Intents)
 	refused := asked & discord.IntentsPrivileged &^ have
 	if refused == 0 {
 		refused = asked & discord.IntentsPrivileged // an allowed intent has been switched off since
 	}
-	p := f.program(b.Name)
-	message = fmt.Sprintf("discord refuses the intents %v of bot %s, which its application may not have", refused, b.Name)
+	p := f.requirements(b.Name)
+	message = fmt.Sprintf("discord refuses the intents %v of bot %s: they are not enabled for its application",
+		refused, b.Name)
 	if who := p.needing(refused); len(who) > 0 {
-		message += ": it asks for " + strings.Join(who, ", and for ")
+		message += "; the bot needs " + strings.Join(who, ", and ")
 	}
 	without := asked &^ refused
 	if unneeded := refused &^ p.Needs; unneeded != 0 {
 		without = asked &^ unneeded
 	}
-	again := "and `botnode shard renew " + f.refusedShard(b) + "`"
+	again := "then run `botnode shard renew " + f.refusedShard(b) + "`"
 	if b.GrowingTo > 0 {
-		again = "which is noticed within an hour"
+		again = "which takes effect within an hour"
 	}
-	return message, "switch on " + refused.Switches() + " on the application's page Bot in Discord's developer portal, " + again +
-		"; or do without: " + f.doWithout(b, without)
+	return message, "enable " + refused.Switches() + " on the Bot page of Discord's developer portal, " + again +
+		". To run without these intents instead: " + f.doWithout(b, without)
 }
 
 // needing lists privileged intents with the handlers that need them.
-func (p *Program) needing(privileged discord.Intents) (out []string) {
+func (p *Requirements) needing(privileged discord.Intents) (out []string) {
 	for v := uint64(privileged); v != 0; v &= v - 1 {
 		intent := discord.Intents(1) << bits.TrailingZeros64(v)
 		var handlers []string
@@ -136,10 +141,10 @@ func (p *Program) needing(privileged discord.Intents) (out []string) {
 }
 
 // refusedShard names the first shard whose session Discord refuses.
-func (f *finder) refusedShard(b *admin.Bot) string {
-	told := ownersOf(f.Reports, b.Name)
+func (f *finder) refusedShard(b *api.Bot) string {
+	byOwner := ownersOf(f.Reports, b.Name)
 	for _, sh := range f.Status.Shards {
-		rep, ok := told.of(sh.Owner, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)})
+		rep, ok := byOwner.of(sh.Owner, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)})
 		if sh.Bot == b.Name && ok && (rep.Fatal != "" || rep.Refused != "") {
 			return strconv.Itoa(sh.ID)
 		}
@@ -147,11 +152,11 @@ func (f *finder) refusedShard(b *admin.Bot) string {
 	return "0"
 }
 
-// program returns what this node's program wants of a bot: nothing if it doesn't run it.
-func (f *finder) program(bot string) *Program {
-	i := slices.IndexFunc(f.Programs, func(p Program) bool { return p.Bot == bot })
+// requirements returns what this node's program wants of a bot: nothing if it doesn't run it.
+func (f *finder) requirements(bot string) *Requirements {
+	i := slices.IndexFunc(f.Requirements, func(p Requirements) bool { return p.Bot == bot })
 	if i < 0 {
-		return &Program{Bot: bot}
+		return &Requirements{Bot: bot}
 	}
-	return &f.Programs[i]
+	return &f.Requirements[i]
 }

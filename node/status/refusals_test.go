@@ -5,17 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
 func TestStoppedRequestsAreAProblem(t *testing.T) {
 	for invalid, want := range map[int]bool{8999: false, 9000: true} {
-		f := finder{Facts: Facts{Status: &admin.Status{Leader: &admin.LeaderID{ID: "joe"}}}}
-		f.bot(&admin.Bot{Name: "b", RESTInvalid: invalid})
+		f := finder{Facts: Facts{Status: &api.Status{Leader: &api.LeaderID{ID: "joe"}}}}
+		f.bot(&api.Bot{Name: "b", RESTInvalid: invalid})
 		if got := slices.ContainsFunc(f.out,
-			func(p admin.Problem) bool { return p.Code == "rest_stopped" }); got != want {
+			func(p api.Problem) bool { return p.Code == "rest_stopped" }); got != want {
 			t.Errorf("%d invalid requests: %+v", invalid, f.out)
 		}
 	}

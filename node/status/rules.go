@@ -19,16 +19,18 @@ func (f *finder) rules() {
 	inForce := f.Status.Rules
 	nodes := slices.Sorted(maps.Keys(f.Holds))
 	if f.Status.RulesHeld {
-		f.add("rules_held", "`botnode upgrade finalize`, once you won't go back to the previous version",
-			"rules %d are in force, and --hold-rules of %s holds rules %d back: what needs them is refused",
+		f.add("rules_held", "run `botnode upgrade finalize` once you no longer need to roll back",
+			"the cluster stays on the older data format (rules version %d) because --hold-rules is set on %s: "+
+				"features that need version %d are unavailable",
 			inForce, strings.Join(nodes, ", "), fsm.KnownRules)
 		return
 	}
 	nodes = slices.DeleteFunc(nodes, func(id string) bool { return f.Holds[id] >= inForce })
 	if len(nodes) > 0 {
-		f.add("rules_not_held", "take --hold-rules out of the settings; it needs no restart of its own",
-			"rules %d are in force, so --hold-rules %d of %s has no effect: "+
-				"the previous version can't read this cluster",
+		f.add("rules_not_held", "remove --hold-rules from the nodes' settings; no restart is needed",
+			"the cluster is already at rules version %d (the newer data format), "+
+				"so --hold-rules %d on %s has no effect: "+
+				"a rollback is no longer possible",
 			inForce, f.Holds[nodes[0]], strings.Join(nodes, ", "))
 	}
 }

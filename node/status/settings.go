@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // This file compares the bots of the cluster with those in the nodes' settings.
@@ -25,15 +25,16 @@ func (f *finder) bySettings(bot string) (with, without []string) {
 }
 
 // notRun finds a bot that is missing in the settings of the nodes that should run it.
-func (f *finder) notRun(b *admin.Bot) bool {
+func (f *finder) notRun(b *api.Bot) bool {
 	_, without := f.bySettings(b.Name)
 	if len(without) == 0 {
 		return false
 	}
-	remove := "`botnode bot remove " + b.Name + "` deletes it with all its data"
+	remove := "run `botnode bot remove " + b.Name + "` to delete the bot with all its data"
 	if len(without) == len(f.Reports) {
-		f.add("bot_not_run", "put it back into `bots:` of every node, or "+remove,
-			"no node runs bot %s: none that answers has it in its settings", b.Name)
+		f.add("bot_not_run", "add the bot back to `bots:` in the configuration file on every node, or "+remove,
+			"no node runs bot %s: the bot is missing from `bots:` in the configuration file on every reachable node",
+			b.Name)
 		return true
 	}
 	// The leader asks Discord for the number of shards, and their owners connect them.
@@ -42,9 +43,10 @@ func (f *finder) notRun(b *admin.Bot) bool {
 		stuck = stuck || sh.Bot == b.Name && slices.Contains(without, sh.Owner)
 	}
 	if stuck {
-		f.add("bot_not_run", "give all nodes the same `bots:`, or "+remove,
-			"shards of bot %s wait for nodes that don't have it in their settings: %s", b.Name,
-			strings.Join(without, ", "))
+		f.add("bot_not_run", "give all nodes the same `bots:` setting, or "+remove,
+			"bot %s can't start some shards: "+
+				"the bot is missing from `bots:` in the configuration file on these nodes: %s",
+			b.Name, strings.Join(without, ", "))
 	}
 	return stuck
 }
@@ -61,5 +63,6 @@ func (f *finder) removedBots() {
 
 // RemovedHint says what to do about a removed bot that is in a node's settings.
 func RemovedHint(bot string) string {
-	return "take it out of `bots:` and restart the node, or `botnode bot add " + bot + "` starts it anew"
+	return "remove the bot from `bots:` in the configuration file and restart the node, " +
+		"or run `botnode bot add " + bot + "` to recreate it"
 }

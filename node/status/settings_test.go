@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // TestBotMissingInSettings has a shard of music on joe, who leads.
@@ -16,17 +16,17 @@ func TestBotMissingInSettings(t *testing.T) {
 	}{
 		"all have it":         {both, both, ""},
 		"none has it":         {other, other, "no node runs bot music"},
-		"its owner lacks it":  {other, both, "in their settings: joe"},
+		"its owner lacks it":  {other, both, "missing from `bots:` in the configuration file on these nodes: joe"},
 		"another lacks it":    {both, other, ""},
 		"older nodes":         {nil, nil, ""},
 		"an older one may do": {nil, other, ""},
 	} {
 		f := finder{Facts: Facts{
-			Status: &admin.Status{Leader: &admin.LeaderID{ID: "joe"},
-				Shards: []admin.Shard{{Bot: "music", Owner: "joe"}}},
+			Status: &api.Status{Leader: &api.LeaderID{ID: "joe"},
+				Shards: []api.Shard{{Bot: "music", Owner: "joe"}}},
 			Reports: map[string]Report{"joe": {Bots: c.joe}, "mike": {Bots: c.mike}},
 		}}
-		found := f.notRun(&admin.Bot{Name: "music", Layout: 1})
+		found := f.notRun(&api.Bot{Name: "music", Layout: 1})
 		if found != (c.says != "") || found && !strings.Contains(f.out[0].Message, c.says) {
 			t.Errorf("%s: %+v", name, f.out)
 		}

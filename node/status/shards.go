@@ -6,19 +6,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 )
 
 // withoutRoom counts the shards without an owner, if every eligible node is at its --max-shards.
-func withoutRoom(st *admin.Status) int {
+func withoutRoom(st *api.Status) int {
 	up := 0
 	for _, node := range st.Nodes {
 		if !node.Alive || node.Draining {
 			continue
 		}
-		if up++; node.MaxShards == 0 || node.Shards < node.MaxShards {
+		up++
+		if node.MaxShards == 0 || node.Shards < node.MaxShards {
 			return 0
 		}
 	}
@@ -32,12 +33,12 @@ func withoutRoom(st *admin.Status) int {
 }
 
 // unconnected says which shards of a bot are not served, "" if all are.
-func unconnected(b *admin.Bot) string {
+func unconnected(b *api.Bot) string {
 	if b.Layout == 0 && b.Manual {
 		return "" // no shard has been connected yet
 	}
 	if b.Layout == 0 {
-		return "its shard count is not known yet: Discord has not been asked with success"
+		return "its shard count is not known yet: no request to Discord has succeeded"
 	}
 	waiting, all := 0, 0
 	for state, n := range b.ShardsByState {
@@ -52,22 +53,23 @@ func unconnected(b *admin.Bot) string {
 	return fmt.Sprintf("%d of %d shards are not connected to Discord", waiting, all)
 }
 
-// soon is the longest normal wait of a shard for its turn to identify. A longer wait is logged.
-const soon = 10 * time.Second
+// normalIdentifyWait is the longest normal wait of a shard for its turn to identify. A longer wait is logged.
+const normalIdentifyWait = 10 * time.Second
 
-// beginning reports whether all shards of a bot that aren't connected have reached Discord, and
+// identifying reports whether all shards of a bot that aren't connected have reached Discord, and
 // wait for nothing but their turn or their READY.
-func (f *finder) beginning(b *admin.Bot) bool {
+func (f *finder) identifying(b *api.Bot) bool {
 	if b.Layout == 0 {
 		return false
 	}
-	told := ownersOf(f.Reports, b.Name)
+	byOwner := ownersOf(f.Reports, b.Name)
 	for _, sh := range f.Status.Shards {
 		if sh.Bot != b.Name || sh.State == "ready" || sh.State == "manual" {
 			continue
 		}
-		rep, ok := told.of(sh.Owner, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)})
-		if !ok || rep.NextTryMS > soon.Milliseconds() || !slices.Contains([]string{"hello", "identifying", "resuming"}, rep.Phase) {
+		rep, ok := byOwner.of(sh.Owner, fsm.ShardKey{Layout: uint32(sh.Total), Index: uint32(sh.ID)})
+		reached := slices.Contains([]string{"hello", "identifying", "resuming"}, rep.Phase)
+		if !ok || rep.NextTryMS > normalIdentifyWait.Milliseconds() || !reached {
 			return false
 		}
 	}
@@ -75,7 +77,7 @@ func (f *finder) beginning(b *admin.Bot) bool {
 }
 
 // nextTry says when the next of a bot's waiting shards is retried.
-func nextTry(st *admin.Status, bot string) string {
+func nextTry(st *api.Status, bot string) string {
 	first := int64(0)
 	for _, sh := range st.Shards {
 		if sh.Bot == bot && sh.NextTryMS > 0 && (first == 0 || sh.NextTryMS < first) {
@@ -88,15 +90,16 @@ func nextTry(st *admin.Status, bot string) string {
 	return fmt.Sprintf("; the next try is in %v", (time.Duration(first) * time.Millisecond).Round(time.Second))
 }
 
-// lacking names the kinds of events that shards of a bot don't get, though others do.
-func (f *finder) lacking(b *admin.Bot) {
-	var first admin.Shard
+// missingEvents names the kinds of events that shards of a bot don't get, though others do.
+func (f *finder) missingEvents(b *api.Bot) {
+	var first api.Shard
 	lacking := 0
 	for _, sh := range f.Status.Shards {
 		if sh.Bot != b.Name || len(sh.Lacks) == 0 {
 			continue
 		}
-		if lacking++; lacking == 1 {
+		lacking++
+		if lacking == 1 {
 			first = sh
 		}
 	}
@@ -105,8 +108,11 @@ func (f *finder) lacking(b *admin.Bot) {
 	}
 	others := ""
 	if lacking > 1 {
-		others = fmt.Sprintf("; %s in all lack some", plural.Of(lacking, "shard"))
+		others = fmt.Sprintf("; %s are affected", plural.Of(lacking, "shard"))
 	}
-	f.add("events_missing", fmt.Sprintf("`botnode shard renew %d`; nodes that are started with --renew-silent do it by themselves", first.ID),
-		"bot %s: shard %d is connected and gets no %s any more, though other shards do%s", b.Name, first.ID, strings.Join(first.Lacks, ", "), others)
+	f.add("events_missing",
+		fmt.Sprintf("run `botnode shard renew %d` to start a new session. "+
+			"To do this automatically, start the nodes with --renew-silent", first.ID),
+		"bot %s: shard %d is connected but no longer receives %s, though other shards do%s",
+		b.Name, first.ID, strings.Join(first.Lacks, ", "), others)
 }

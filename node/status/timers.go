@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -15,7 +15,7 @@ const stuckAfter = time.Minute
 
 // Timers sums up a bot's timers. None is stuck while no node has the bot's shards: then other
 // problems say what is missing.
-func Timers(s *fsm.State, b *fsm.Bot, now time.Time) (out admin.BotTimers) {
+func Timers(s *fsm.State, b *fsm.Bot, now time.Time) (out api.BotTimers) {
 	served := slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return !sh.Parked && s.IsUp(sh.Owner) })
 	for function, next := range s.TimerFunctions(b) {
 		out.Waiting += next.Waiting
@@ -30,9 +30,12 @@ func Timers(s *fsm.State, b *fsm.Bot, now time.Time) (out admin.BotTimers) {
 }
 
 // timers finds timers that can't fire because their function is gone.
-func (f *finder) timers(b *admin.Bot) {
+func (f *finder) timers(b *api.Bot) {
 	if stuck := b.Timers.Stuck; len(stuck) > 0 {
-		f.add("timers_stuck", "start the version of the program that has the function; or `botnode timer cancel "+stuck[0]+" --all`",
-			"bot %s has timers that are due and can't run: no node with shards of the bot has the function %s", b.Name, strings.Join(stuck, ", "))
+		f.add("timers_stuck",
+			"deploy a version of the bot that has the function, "+
+				"or cancel the timers with `botnode timer cancel "+stuck[0]+" --all`",
+			"bot %s has timers that are due and can't run: the deployed version of the bot lacks the function %s",
+			b.Name, strings.Join(stuck, ", "))
 	}
 }

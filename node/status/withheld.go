@@ -3,12 +3,12 @@ package status
 import (
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 )
 
 // withheld reports the intents that a bot's shards do without because Discord has taken them away, if there are any.
-func (f *finder) withheld(b *admin.Bot) (found bool) {
+func (f *finder) withheld(b *api.Bot) (found bool) {
 	var intents discord.Intents
 	for _, rep := range f.Reports {
 		for _, sh := range rep.Shards {
@@ -20,17 +20,16 @@ func (f *finder) withheld(b *admin.Bot) (found bool) {
 	if intents == 0 {
 		return false
 	}
-	p := f.program(b.Name)
+	p := f.requirements(b.Name)
 	lacking := ""
 	if who := p.needing(intents); len(who) > 0 {
-		lacking = ": it lacks " + strings.Join(who, ", and ")
+		lacking = ", but needs " + strings.Join(who, ", and ")
 	}
 	without := discord.Intents(f.Configs[b.Name].Intents) &^ intents
-	hint := "switch on " + intents.Switches() + " on the application's page Bot in Discord's developer portal, " +
-		"or apply for it there; that is noticed within an hour, or by `botnode shard renew " + f.refusedShard(b) +
-		"`; " +
-		"or do without for good: " + f.doWithout(b, without)
-	f.add("intents_withheld", hint, "discord no longer allows bot %s the intents %v, and it goes on without them%s",
+	hint := "enable " + intents.Switches() + " on the Bot page of Discord's developer portal, " +
+		"or apply there for approval. The change takes effect within an hour, or after `botnode shard renew " +
+		f.refusedShard(b) + "`. To run without these intents permanently: " + f.doWithout(b, without)
+	f.add("intents_withheld", hint, "discord no longer allows bot %s the intents %v; the bot continues without them%s",
 		b.Name, intents, lacking)
 	return true
 }

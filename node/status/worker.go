@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -21,11 +21,11 @@ const (
 // The zero value is ready for use, and safe for concurrent use.
 type Workers struct {
 	mu   sync.Mutex // guards seen
-	seen map[string]*workerPast
+	seen map[string]*workerHistory
 }
 
-// workerPast is what a node has seen of one worker.
-type workerPast struct {
+// workerHistory is what a node has seen of one worker.
+type workerHistory struct {
 	crashes uint64      // the consumer's at the last look
 	started uint64      // likewise
 	crashed []time.Time // when the recent ones were seen
@@ -34,7 +34,7 @@ type workerPast struct {
 }
 
 // note records a look at the worker.
-func (p *workerPast) note(c *fsm.Consumer, now time.Time) {
+func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
 		p.crashed, p.served = append(p.crashed, now), time.Time{}
 	}
@@ -49,24 +49,24 @@ func (p *workerPast) note(c *fsm.Consumer, now time.Time) {
 }
 
 // state returns the worker's state after note.
-func (p *workerPast) state(c *fsm.Consumer, now time.Time) string {
+func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 	has := func(from, to fsm.CopyState) bool {
 		return slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State >= from && cp.State <= to })
 	}
 	switch {
 	case has(fsm.CopyActive, fsm.CopyActive):
-		return admin.WorkerActive
+		return api.WorkerActive
 	case has(fsm.CopyStarting, fsm.CopyStopping) && now.Sub(p.served) < replaceGrace:
-		return admin.WorkerReplacing
+		return api.WorkerReplacing
 	case has(fsm.CopyStarting, fsm.CopyReady):
-		return admin.WorkerStarting
+		return api.WorkerStarting
 	}
-	return admin.WorkerDown
+	return api.WorkerDown
 }
 
-// Look describes a bot's worker, or returns nil if it has none. Call it about once a second. live is false while the
+// Observe describes a bot's worker, or returns nil if it has none. Call it about once a second. live is false while the
 // node still replays its log, in which nothing happens now.
-func (ws *Workers) Look(b *fsm.Bot, now time.Time, live bool) *admin.Worker {
+func (ws *Workers) Observe(b *fsm.Bot, now time.Time, live bool) *api.Worker {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	c, found := b.Consumer(fsm.WorkerConsumer)
@@ -76,10 +76,10 @@ func (ws *Workers) Look(b *fsm.Bot, now time.Time, live bool) *admin.Worker {
 	}
 	past := ws.seen[b.Name]
 	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
-		past = &workerPast{crashes: c.Crashes, started: c.Started}
+		past = &workerHistory{crashes: c.Crashes, started: c.Started}
 	}
 	if ws.seen == nil {
-		ws.seen = make(map[string]*workerPast)
+		ws.seen = make(map[string]*workerHistory)
 	}
 	if live {
 		ws.seen[b.Name] = past
@@ -91,17 +91,17 @@ func (ws *Workers) Look(b *fsm.Bot, now time.Time, live bool) *admin.Worker {
 }
 
 // describeWorker returns what the replicated state says of a worker.
-func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *admin.Worker {
-	w := &admin.Worker{
-		Bot: b.Name, Copies: []admin.WorkerCopy{}, Intents: c.Intents,
-		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.Why,
+func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
+	w := &api.Worker{
+		Bot: b.Name, Copies: []api.WorkerCopy{}, Intents: c.Intents,
+		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut,
 	}
 	if active, ok := c.Active(); ok {
 		w.Node, w.Where = active.Node.ID, active.Where
 	}
 	for _, cp := range c.Copies {
-		w.Copies = append(w.Copies, admin.WorkerCopy{
+		w.Copies = append(w.Copies, api.WorkerCopy{
 			ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
 			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
 		})

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
 // TestWorkerStates: a planned hand-over isn't an outage, unless it lasts or a copy crashes in it.
 func TestWorkerStates(t *testing.T) {
-	var past workerPast
+	var past workerHistory
 	start := time.Now()
 	for i, step := range []struct {
 		second  int
@@ -21,18 +21,18 @@ func TestWorkerStates(t *testing.T) {
 		state   string
 		recent  int
 	}{
-		{0, fsm.CopyOffered, 0, admin.WorkerDown, 0},
-		{1, fsm.CopyStarting, 0, admin.WorkerStarting, 0},
-		{2, fsm.CopyActive, 0, admin.WorkerActive, 0},
-		{3, fsm.CopyDraining, 0, admin.WorkerReplacing, 0},
-		{4, fsm.CopyStopping, 0, admin.WorkerReplacing, 0},
-		{5, fsm.CopyStarting, 0, admin.WorkerReplacing, 0},
-		{70, fsm.CopyStarting, 0, admin.WorkerStarting, 0},
-		{71, fsm.CopyActive, 0, admin.WorkerActive, 0},
-		{72, fsm.CopyStopping, 1, admin.WorkerDown, 1},
-		{73, fsm.CopyStarting, 3, admin.WorkerStarting, 3},
-		{373, fsm.CopyActive, 3, admin.WorkerActive, 2},
-		{374, fsm.CopyActive, 3, admin.WorkerActive, 0},
+		{0, fsm.CopyOffered, 0, api.WorkerDown, 0},
+		{1, fsm.CopyStarting, 0, api.WorkerStarting, 0},
+		{2, fsm.CopyActive, 0, api.WorkerActive, 0},
+		{3, fsm.CopyDraining, 0, api.WorkerReplacing, 0},
+		{4, fsm.CopyStopping, 0, api.WorkerReplacing, 0},
+		{5, fsm.CopyStarting, 0, api.WorkerReplacing, 0},
+		{70, fsm.CopyStarting, 0, api.WorkerStarting, 0},
+		{71, fsm.CopyActive, 0, api.WorkerActive, 0},
+		{72, fsm.CopyStopping, 1, api.WorkerDown, 1},
+		{73, fsm.CopyStarting, 3, api.WorkerStarting, 3},
+		{373, fsm.CopyActive, 3, api.WorkerActive, 2},
+		{374, fsm.CopyActive, 3, api.WorkerActive, 0},
 	} {
 		c := fsm.Consumer{Copies: []fsm.Copy{{State: step.copy}}, Crashes: step.crashes}
 		now := start.Add(time.Duration(step.second) * time.Second)
@@ -45,7 +45,7 @@ func TestWorkerStates(t *testing.T) {
 
 // TestRestartEndsACrashLoop: the problem goes with its cure.
 func TestRestartEndsACrashLoop(t *testing.T) {
-	var past workerPast
+	var past workerHistory
 	past.note(&fsm.Consumer{Crashes: 5}, time.Now())
 	past.note(&fsm.Consumer{Crashes: 5, Started: 1}, time.Now())
 	past.note(&fsm.Consumer{Crashes: 6, Started: 1}, time.Now())
@@ -57,32 +57,32 @@ func TestRestartEndsACrashLoop(t *testing.T) {
 func TestWorkerProblems(t *testing.T) {
 	const members = uint64(discord.IntentGuildMembers)
 	for name, tt := range map[string]struct {
-		worker admin.Worker
+		worker api.Worker
 		codes  string
 		words  string
 	}{
-		"active":       {admin.Worker{State: admin.WorkerActive, RecentCrashes: 2}, "", ""},
-		"hand-over":    {admin.Worker{State: admin.WorkerReplacing}, "", ""},
-		"slow command": {admin.Worker{State: admin.WorkerActive, Unfinished: 1, OldestMS: 300_000}, "", ""},
-		"gone":         {admin.Worker{State: admin.WorkerDown}, "worker_down", "`botnode worker remove`"},
+		"active":       {api.Worker{State: api.WorkerActive, RecentCrashes: 2}, "", ""},
+		"hand-over":    {api.Worker{State: api.WorkerReplacing}, "", ""},
+		"slow command": {api.Worker{State: api.WorkerActive, Unfinished: 1, OldestMS: 300_000}, "", ""},
+		"gone":         {api.Worker{State: api.WorkerDown}, "worker_down", "`botnode worker remove`"},
 		"draining nodes": {
-			admin.Worker{State: admin.WorkerDown, Copies: []admin.WorkerCopy{{State: "offered"}}},
+			api.Worker{State: api.WorkerDown, Copies: []api.WorkerCopy{{State: "offered"}}},
 			"worker_down", "draining",
 		},
 		"crash loop": {
-			admin.Worker{State: admin.WorkerDown, RecentCrashes: 3, Why: "joe: exit status 1"},
-			"worker_down worker_crashing", "3 times in five minutes, last at joe: exit status 1",
+			api.Worker{State: api.WorkerDown, RecentCrashes: 3, Why: "joe: exit status 1"},
+			"worker_down worker_crashing", "3 times in five minutes; last crash: joe: exit status 1",
 		},
 		"behind": {
-			admin.Worker{State: admin.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
+			api.Worker{State: api.WorkerActive, Unfinished: 900, OldestMS: 62_000, WaitingMS: 61_000},
 			"worker_lags", "900 events unfinished, the oldest for 1m2s",
 		},
 		"intent taken out": {
-			admin.Worker{State: admin.WorkerActive, Node: "joe", Intents: members}, "missing_intents", "guild_members",
+			api.Worker{State: api.WorkerActive, Node: "joe", Intents: members}, "missing_intents", "guild_members",
 		},
 	} {
 		var f finder
-		f.worker(&admin.Bot{Name: "default", Worker: &tt.worker})
+		f.worker(&api.Bot{Name: "default", Worker: &tt.worker})
 		var codes, text []string
 		for _, p := range f.out {
 			codes, text = append(codes, p.Code), append(text, p.Message, p.Hint)
@@ -96,9 +96,9 @@ func TestWorkerProblems(t *testing.T) {
 // TestDoingWithoutAWorkersIntent begins in its program, which would add it again.
 func TestDoingWithoutAWorkersIntent(t *testing.T) {
 	var f finder
-	b := admin.Bot{Worker: &admin.Worker{Intents: uint64(discord.IntentGuilds | discord.IntentGuildMembers)}}
+	b := api.Bot{Worker: &api.Worker{Intents: uint64(discord.IntentGuilds | discord.IntentGuildMembers)}}
 	got := f.doWithout(&b, discord.IntentsDefault)
-	if !strings.HasPrefix(got, "take guild_members out of the worker's") {
+	if !strings.HasPrefix(got, "remove guild_members from the worker's") {
 		t.Error(got)
 	}
 	if got := f.doWithout(&b, discord.IntentsAll); !strings.HasPrefix(got, "`botnode config set") {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
@@ -18,46 +18,49 @@ const (
 )
 
 // hintWorkerOutput says where the cause of a worker's failure is.
-const hintWorkerOutput = "the program's output is in the log of what runs it"
+const hintWorkerOutput = "see the worker's output in the log of its node, or of `botnode run`"
 
 // worker finds what keeps a bot's worker from its events.
-func (f *finder) worker(b *admin.Bot) {
+func (f *finder) worker(b *api.Bot) {
 	w := b.Worker
 	if w == nil {
 		return
 	}
 	switch {
-	case w.State == admin.WorkerDown || w.State == admin.WorkerStarting:
+	case w.State == api.WorkerDown || w.State == api.WorkerStarting:
 		f.workerDown(w)
 	case w.WaitingMS > waitingLimitMS || w.OldestMS > fsm.InteractionLife+waitingLimitMS:
-		f.add("worker_lags", "`botnode worker status` shows whether they get fewer; if not, "+hintWorkerOutput,
+		f.add("worker_lags", "`botnode worker status` shows whether the worker is catching up; if not, "+
+			hintWorkerOutput,
 			"the worker of bot %s has %s unfinished, the oldest for %s", b.Name, events(w.Unfinished), age(w.OldestMS))
 	}
 	if w.RecentCrashes >= crashLoop {
-		f.add("worker_crashing", hintWorkerOutput+"; fix it, then `botnode worker restart`",
-			"the worker of bot %s has ended %d times in five minutes, last at %s", b.Name, w.RecentCrashes, w.Why)
+		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run `botnode worker restart`",
+			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",
+			b.Name, w.RecentCrashes, w.Why)
 	}
 	if lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll; lacks != 0 && w.Node != "" {
-		f.add("missing_intents", "`botnode worker restart` adds them again",
-			"the worker of bot %s asks for the intents %v, which were taken out of the configuration", b.Name, lacks)
+		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
+			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)
 	}
 }
 
 // workerDown says why no copy is active.
-func (f *finder) workerDown(w *admin.Worker) {
+func (f *finder) workerDown(w *api.Worker) {
 	message := "bot " + w.Bot + " has no active worker"
-	hint := "start a node with the program, `botnode start ... -- COMMAND`; to do without it, `botnode worker remove`"
+	hint := "start a node with your bot's command: `botnode start ... -- COMMAND`. " +
+		"If the bot no longer needs a worker, run `botnode worker remove`"
 	switch i := slices.IndexFunc(w.Copies, starts); {
 	case i >= 0:
-		message += ": a copy is starting at " + w.Copies[i].Where
-		hint = "wait: `botnode wait --for worker`; if it lasts, " + hintWorkerOutput
+		message += ": a worker process is starting on " + w.Copies[i].Where
+		hint = "wait with `botnode wait --for worker`; if it persists, " + hintWorkerOutput
 	case w.RecentCrashes > 0:
-		hint = "it is started again after a pause, if a node has the command; " + hintWorkerOutput
+		hint = "botnode restarts the worker automatically after a delay; " + hintWorkerOutput
 	case len(w.Copies) > 0:
-		hint = "`botnode worker status` shows its copies; none starts on a node that is draining"
+		hint = "check `botnode worker status`; note that a draining node doesn't start worker processes"
 	}
 	if w.Unfinished > 0 {
-		message += "; waiting for it: " + events(w.Unfinished) + ", the oldest for " + age(w.OldestMS)
+		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS)
 	}
 	if w.Why != "" && w.RecentCrashes < crashLoop { // else worker_crashing says it
 		message += "; last crash: " + w.Why
@@ -65,19 +68,19 @@ func (f *finder) workerDown(w *admin.Worker) {
 	f.add("worker_down", hint, "%s", message)
 }
 
-func starts(c admin.WorkerCopy) bool {
+func starts(c api.WorkerCopy) bool {
 	return c.State == fsm.CopyStarting.String() || c.State == fsm.CopyReady.String()
 }
 
 // doWithout returns the advice to do without refused intents, by setting those that remain. A worker that asks for a
 // refused one would only add it again.
-func (f *finder) doWithout(b *admin.Bot, remaining discord.Intents) string {
-	advice := "`botnode config set intents=" + remaining.Setting(f.program(b.Name).Needs) + "`"
+func (f *finder) doWithout(b *api.Bot, remaining discord.Intents) string {
+	advice := "`botnode config set intents=" + remaining.Setting(f.requirements(b.Name).Needs) + "`"
 	if b.Worker == nil {
 		return advice
 	}
 	if asked := discord.Intents(b.Worker.Intents) & discord.IntentsPrivileged &^ remaining; asked != 0 {
-		return "take " + asked.String() + " out of the worker's program, restart it, and " + advice
+		return "remove " + asked.String() + " from the worker's program, restart the worker, and run " + advice
 	}
 	return advice
 }

@@ -3,7 +3,7 @@ package why
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // The levels of a verdict.
@@ -60,12 +60,12 @@ var (
 )
 
 // say returns a verdict of this cause. hint is the cure, or "".
-func (c cause) say(hint, format string, args ...any) admin.Verdict {
-	return admin.Verdict{Cause: c.code, Level: c.level, Hint: hint, Message: fmt.Sprintf(format, args...)}
+func (c cause) say(hint, format string, args ...any) api.Verdict {
+	return api.Verdict{Cause: c.code, Level: c.level, Hint: hint, Message: fmt.Sprintf(format, args...)}
 }
 
 // suspect is say for a cause that nothing proves.
-func (c cause) suspect(hint, format string, args ...any) admin.Verdict {
+func (c cause) suspect(hint, format string, args ...any) api.Verdict {
 	v := c.say(hint, format, args...)
 	v.Possible = true
 	return v

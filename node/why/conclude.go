@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 )
 
 // conclude picks the verdict of a whole answer. stories are the newest first.
-func conclude(stories []admin.Story, findings []admin.Verdict) admin.Verdict {
+func conclude(stories []api.Story, findings []api.Verdict) api.Verdict {
 	if s := decisive(stories); s != nil {
 		return withLaterFinding(s, findings)
 	}
@@ -26,12 +26,12 @@ func conclude(stories []admin.Story, findings []admin.Verdict) admin.Verdict {
 		return stories[0].Verdict
 	}
 	return nothing.say("check the ids and --since; events that no handler acted on are kept only briefly",
-		"%s, and nothing is known that would have kept one from coming", absent)
+		"%s, and no known problem explains that", absent)
 }
 
-// decisive returns the story that a question is most likely about: the newest message, interaction, answer or failure;
+// decisive returns the story that a query is most likely about: the newest message, interaction, answer or failure;
 // nil if there is none. A user who got no answer often goes on writing, so a failure counts until an answer follows it.
-func decisive(stories []admin.Story) (asked *admin.Story) {
+func decisive(stories []api.Story) (asked *api.Story) {
 	for i := range stories {
 		s := &stories[i]
 		switch {
@@ -39,23 +39,23 @@ func decisive(stories []admin.Story) (asked *admin.Story) {
 			return s
 		case s.Verdict.Level == levelOK:
 			return cmp.Or(asked, s)
-		case asked == nil && asks(s.Type):
+		case asked == nil && expectsAnswer(s.Type):
 			asked = s
 		}
 	}
 	return asked
 }
 
-// asks reports whether a user expects an answer to an event of a type.
-func asks(event string) bool {
+// expectsAnswer reports whether a user expects an answer to an event of a type.
+func expectsAnswer(event string) bool {
 	return event == discord.EventMessageCreate || event == discord.EventInteractionCreate
 }
 
 // withLaterFinding returns a story's verdict, unless something has broken since. A proven failure outweighs that.
-func withLaterFinding(s *admin.Story, findings []admin.Verdict) admin.Verdict {
+func withLaterFinding(s *api.Story, findings []api.Verdict) api.Verdict {
 	for _, v := range findings {
 		if s.Verdict.Level != levelError && v.Level == levelError && (v.AtMS == 0 || v.AtMS > s.AtMS) {
-			v.Message = fmt.Sprintf("a later event may be missing: %s (the last on record: %s)",
+			v.Message = fmt.Sprintf("a later event may be missing: %s (outcome of the last recorded event: %s)",
 				v.Message, s.Verdict.Message)
 			return v
 		}

@@ -96,12 +96,12 @@ func (f *facts) addRun(r *run) {
 	switch {
 	case i < 0 || r.End == story.Late:
 		f.runs = append(f.runs, r)
-	case r.isOver() || !f.runs[i].isOver() && r.Took >= f.runs[i].Took:
+	case r.hasEnded() || !f.runs[i].hasEnded() && r.Took >= f.runs[i].Took:
 		f.runs[i] = r
 	}
 }
 
-func (r *run) isOver() bool { return r.End != story.Running && r.End != story.Queued }
+func (r *run) hasEnded() bool { return r.End != story.Running && r.End != story.Queued }
 
 func union[T comparable](have, more []T) []T {
 	for _, item := range more {
@@ -116,7 +116,7 @@ func (f *facts) isInteraction() bool { return f.Type == discord.EventInteraction
 
 // sent returns when the user acted, as far as Discord's id tells it. That is earlier than At after a replay.
 func (f *facts) sent() time.Time {
-	if asks(f.Type) && f.Message != 0 && f.Message.Time().Before(f.At) {
+	if expectsAnswer(f.Type) && f.Message != 0 && f.Message.Time().Before(f.At) {
 		return f.Message.Time()
 	}
 	return f.At
@@ -179,4 +179,4 @@ func (r *run) hasFailed() bool {
 
 func succeeded(q *story.Request) bool { return q.Status/100 == 2 }
 
-func underWay(q *story.Request) bool { return q.Status == 0 && q.Err == "" }
+func inFlight(q *story.Request) bool { return q.Status == 0 && q.Err == "" }

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/story"
 )
 
@@ -20,7 +21,6 @@ import (
 const (
 	codeUnknownChannel     = 10003
 	codeUnknownInteraction = 10062
-	codeSlowMode           = 20016
 	codeMissingAccess      = 50001
 	codeMissingPermissions = 50013
 	codeInvalidToken       = 50027
@@ -29,10 +29,10 @@ const (
 // refusals explains the other codes that commonly keep an answer from a user.
 var refusals = map[int]string{
 	10008:  "the message was deleted",
-	10015:  "the interaction's token is unknown",
-	40060:  "the interaction had an answer already",
+	10015:  "the interaction's token is invalid or has expired",
+	40060:  "the interaction was already answered",
 	50006:  "the message is empty",
-	50007:  "the user takes no direct messages from the bot",
+	50007:  "the user doesn't accept direct messages from the bot",
 	50035:  "the request's body is invalid",
 	50083:  "the thread is archived",
 	160005: "the thread is locked",
@@ -44,61 +44,62 @@ var letterPreamble = regexp.MustCompile(
 	`^(` + regexp.QuoteMeta(fsm.RefusedMark) + `)?handler \S+: (another attempt would fail, too: )?`)
 
 // failure explains what went wrong, in the event's runs or in what followed from them.
-func (w *world) failure(f *facts) (admin.Verdict, bool) {
-	v, ok := w.ownFailure(f)
+func (env *environment) failure(f *facts) (api.Verdict, bool) {
+	v, ok := env.ownFailure(f)
 	if !ok {
-		v, ok = w.followedFailure(f)
+		v, ok = env.followedFailure(f)
 	}
 	if r, replied := f.firstReply(); ok && replied {
-		v.Message = fmt.Sprintf("answered after %s, but %s", lasting(r.at.Sub(f.At)), v.Message)
+		v.Message = fmt.Sprintf("answered after %s, but %s", formatDuration(r.at.Sub(f.At)), v.Message)
 	}
 	return v, ok
 }
 
-func (w *world) ownFailure(f *facts) (admin.Verdict, bool) {
+func (env *environment) ownFailure(f *facts) (api.Verdict, bool) {
 	for _, r := range f.lastRuns() {
 		if r.hasFailed() {
-			return f.withOutlook(w.failedRun(f, r), r.Handler), true
+			return f.withRetryInfo(env.failedRun(f, r), r.Handler), true
 		}
 	}
 	if d := f.dead; d != nil { // its run's record is gone, or the run ended its process
-		r := &run{Run: story.Run{Handler: strings.Join(d.Entry.Handlers, ", "), End: story.DeadLetter, Err: d.Err}}
+		handlers := strings.Join(d.Entry.Handlers, ", ")
+		r := &run{Run: story.Run{Handler: handlers, End: story.DeadLetter, Err: d.Reason()}}
 		r.Err = letterPreamble.ReplaceAllString(r.Err, "$1")
-		return f.withOutlook(w.failedRun(f, r), ""), true
+		return f.withRetryInfo(env.failedRun(f, r), ""), true
 	}
 	if _, replied := f.firstReply(); replied {
-		return admin.Verdict{}, false
+		return api.Verdict{}, false
 	}
 	for _, r := range slices.Backward(f.runs) { // the handler has ignored the error
 		if q := r.failedAnswer(); q != nil && (r.End == story.Done || r.End == story.Late) {
-			return w.failedRequest(f, r, q), true
+			return env.failedRequest(f, r, q), true
 		}
 	}
-	return admin.Verdict{}, false
+	return api.Verdict{}, false
 }
 
-func (w *world) followedFailure(f *facts) (admin.Verdict, bool) {
+func (env *environment) followedFailure(f *facts) (api.Verdict, bool) {
 	for _, t := range f.timers() {
 		if t.fired == nil {
 			continue
 		}
-		if v := w.verdict(t.fired); v.Level == levelError {
+		if v := env.verdict(t.fired); v.Level == levelError {
 			if !t.announces() {
-				v.Message = fmt.Sprintf("at timer %s: %s", t.Name, v.Message)
+				v.Message = fmt.Sprintf("in timer %s: %s", t.Name, v.Message)
 			}
 			return v, true
 		}
 	}
-	return admin.Verdict{}, false
+	return api.Verdict{}, false
 }
 
-// withOutlook adds what becomes of the event after a handler's failure.
-func (f *facts) withOutlook(v admin.Verdict, handler string) admin.Verdict {
+// withRetryInfo adds what becomes of the event after a handler's failure.
+func (f *facts) withRetryInfo(v api.Verdict, handler string) api.Verdict {
 	switch {
 	case slices.Contains(f.pending, handler):
-		v.Message += "; it will be tried again"
+		v.Message += "; the event will be tried again"
 	case f.canBeRetried() && v.Cause != channelDeleted.code:
-		v.Hint += fmt.Sprintf("; `botnode dead-letter retry %d` runs it again", f.Pos)
+		v.Hint += fmt.Sprintf("; `botnode dead-letter retry %d` retries the event", f.Pos)
 		v.Hint = strings.TrimPrefix(v.Hint, "; ")
 	}
 	return v
@@ -109,17 +110,18 @@ func (f *facts) canBeRetried() bool {
 	return f.dead != nil && !f.isInteraction() && !slices.ContainsFunc(f.dead.Entry.Handlers, isConsumer)
 }
 
-func (w *world) failedRun(f *facts, r *run) admin.Verdict {
-	name := f.runner(r.Handler)
+func (env *environment) failedRun(f *facts, r *run) api.Verdict {
+	name := f.handlerName(r.Handler)
 	_, value, hasValue := strings.Cut(r.Err, "panic: ")
 	if r.End == story.Panicked || r.End == story.DeadLetter && hasValue {
-		return panicked.say("the node's log has the stack", "%s panicked: %s", name, brief(cmp.Or(value, r.Err)))
+		return panicked.say("see the stack trace in the node's log",
+			"%s panicked: %s", name, brief(cmp.Or(value, r.Err)))
 	}
 	if q := r.blamed(); q != nil {
-		return w.failedRequest(f, r, q)
+		return env.failedRequest(f, r, q)
 	}
 	if r.timedOut() {
-		return tooSlow.say("make it faster, or give it a longer timeout", "%s timed out", name)
+		return tooSlow.say("make the handler faster, or raise its timeout", "%s timed out", name)
 	}
 	if strings.HasPrefix(r.Err, fsm.RefusedMark) {
 		return refused.say("", "Discord refused: %s", brief(r.Err))
@@ -136,7 +138,7 @@ func (r *run) timedOut() bool {
 func (r *run) failedAnswer() *story.Request {
 	for i := range slices.Backward(r.Requests) {
 		if q := &r.Requests[i]; q.Answer || q.Deferral {
-			if succeeded(q) || underWay(q) {
+			if succeeded(q) || inFlight(q) {
 				return nil
 			}
 			return q
@@ -153,7 +155,7 @@ func (f *facts) ignoredRefusal() (*run, *story.Request) {
 		}
 		for i := range slices.Backward(r.Requests) {
 			q := &r.Requests[i]
-			if (q.Code == codeMissingPermissions || q.Code == codeMissingAccess) && !r.madeGood(i) {
+			if (q.Code == codeMissingPermissions || q.Code == codeMissingAccess) && !r.retriedOK(i) {
 				return r, q
 			}
 		}
@@ -168,7 +170,7 @@ func (r *run) blamed() *story.Request {
 		quoted := q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code))
 		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status/100 == 5
 		cutShort := r.timedOut() && q.Took < r.Took/2 // the time was spent elsewhere
-		if quoted || unserved && !cutShort && !r.madeGood(i) {
+		if quoted || unserved && !cutShort && !r.retriedOK(i) {
 			return q
 		}
 	}
@@ -178,40 +180,42 @@ func (r *run) blamed() *story.Request {
 	return r.failedAnswer()
 }
 
-// madeGood reports whether a later request of the run to the same route has succeeded.
-func (r *run) madeGood(i int) bool {
+// retriedOK reports whether a later request of the run to the same route has succeeded.
+func (r *run) retriedOK(i int) bool {
 	return slices.ContainsFunc(r.Requests[i+1:], func(later story.Request) bool {
 		return succeeded(&later) && later.Method == r.Requests[i].Method && later.Route == r.Requests[i].Route
 	})
 }
 
 const (
-	hintLimit = "send fewer requests of that kind"
-	hintView  = "give the bot View Channel there"
+	hintLimit = "send fewer requests of the kind that is rate limited"
+	hintView  = "give the bot the View Channel permission in that channel"
 )
 
-func (w *world) failedRequest(f *facts, r *run, q *story.Request) admin.Verdict {
-	route, channel := q.Method+" "+q.Route, w.names.channel(cmp.Or(q.Channel, f.Channel))
+func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Verdict {
+	route, channel := q.Method+" "+q.Route, env.names.channel(cmp.Or(q.Channel, f.Channel))
 	switch {
 	case q.Code == codeUnknownInteraction:
-		return w.expired(f, r, q)
+		return env.expired(f, r, q)
 	case q.Code == codeInvalidToken && q.Began.Sub(f.At) >= interactions.TokenWindow:
 		return tooSlow.say("send a message to the channel instead",
-			"the answer came after %s, and Discord takes none after 15 minutes", lasting(q.Began.Sub(f.At)))
+			"the answer was sent after %s, but an interaction expires after 15 minutes",
+			formatDuration(q.Began.Sub(f.At)))
 	case q.Code == codeUnknownChannel:
 		return channelDeleted.say("", "Discord refused: %s was deleted", channel)
 	case q.Code == codeMissingAccess && q.Channel != 0:
 		return missingPermission.say(hintView, "Discord refused: the bot can't see %s", channel)
 	case q.Code == codeMissingPermissions || q.Code == codeMissingAccess:
-		return w.lackedPermission(q, channel)
-	case q.Code == codeSlowMode:
-		return rateLimited.say("give the bot Bypass Slowmode there", "Discord refused: %s is in slow mode", channel)
+		return env.lackedPermission(q, channel)
+	case q.Code == rest.CodeSlowMode:
+		return rateLimited.say("give the bot the Bypass Slowmode permission in that channel",
+			"Discord refused: %s is in slow mode", channel)
 	case q.Status == http.StatusTooManyRequests || q.Status == 0 && heldByLimit(q):
-		return rateLimited.say(hintLimit, "a rate limit held back %s; it was given up after %s", route, lasting(q.Took))
+		return rateLimited.say(hintLimit, "%s was rate limited; gave up after %s", route, formatDuration(q.Took))
 	case q.Status == 0:
 		return failed.say("", "%s got no response: %s", route, brief(cmp.Or(q.Err, r.Err)))
 	case q.Status >= http.StatusInternalServerError:
-		return discordFailed.say("", "Discord failed at %s, with status %d", route, q.Status)
+		return discordFailed.say("", "Discord server error on %s: status %d", route, q.Status)
 	case refusals[q.Code] != "":
 		return refused.say("", "Discord refused: %s", refusals[q.Code])
 	}
@@ -221,52 +225,57 @@ func (w *world) failedRequest(f *facts, r *run, q *story.Request) admin.Verdict 
 // heldByLimit reports whether a request was never sent because of a rate limit. A wait that is known to be too long
 // fails at once.
 func heldByLimit(q *story.Request) bool {
-	return q.Waited >= max(noticeableWait, q.Took/2) || strings.Contains(q.Err, "rate limit")
+	return q.Waited >= max(noticeableWait, q.Took/2) || strings.Contains(q.Err, "rate limited")
 }
 
-func (w *world) lackedPermission(q *story.Request, channel string) admin.Verdict {
+func (env *environment) lackedPermission(q *story.Request, channel string) api.Verdict {
 	needs := permissionFor[q.Method+" "+q.Route]
 	switch {
 	case needs != "" && q.Channel == 0:
-		return missingPermission.say("give the bot's role that permission, and a place above the roles that it acts on",
+		return missingPermission.say(
+			"give the bot's role that permission, and rank the role above the roles that the bot manages",
 			"Discord refused %s %s, which needs %s", q.Method, q.Route, needs)
 	case needs != "":
-		return missingPermission.say("give the bot that permission there",
+		return missingPermission.say("give the bot that permission in that channel",
 			"Discord refused %s %s in %s, which needs %s", q.Method, q.Route, channel, needs)
 	case q.Channel == 0:
-		return missingPermission.say("give the bot's role that permission, and a place above the roles that it acts on",
+		return missingPermission.say(
+			"give the bot's role that permission, and rank the role above the roles that the bot manages",
 			"Discord refused: the bot lacks the permission for %s %s", q.Method, q.Route)
 	case q.Method != http.MethodPost || !strings.HasSuffix(q.Route, "/messages"):
-		return missingPermission.say("give the bot that permission there",
+		return missingPermission.say("give the bot that permission in that channel",
 			"Discord refused: the bot lacks the permission for %s %s in %s", q.Method, q.Route, channel)
-	case w.writable[q.Channel]:
-		return missingPermission.say("it may write there now; embeds, files and replies need permissions of their own",
+	case env.writable[q.Channel]:
+		return missingPermission.say(
+			"the bot currently has the Send Messages permission in that channel; "+
+				"check whether it may also send embeds, files and replies",
 			"Discord refused: the bot lacked a permission for its message in %s", channel)
 	}
-	return missingPermission.say("give the bot Send Messages there",
+	return missingPermission.say("give the bot the Send Messages permission in that channel",
 		"Discord refused: the bot may not write in %s", channel)
 }
 
 // expired says where the time went that Discord allows for the first answer to an interaction.
-func (w *world) expired(f *facts, r *run, q *story.Request) admin.Verdict {
-	if v, ok := w.expiredInOutage(f, q.Began.Add(q.Took)); ok {
+func (env *environment) expired(f *facts, r *run, q *story.Request) api.Verdict {
+	if v, ok := env.expiredInOutage(f, q.Began.Add(q.Took)); ok {
 		return v
 	}
-	const rule = "Discord takes the first answer for only 3 s"
+	const rule = "Discord requires the first answer within 3 s"
 	late, queued, worked := f.At.Sub(f.sent()), r.Began.Sub(f.At), q.Began.Add(q.Took).Sub(r.Began)
 	switch max(late, queued, worked) {
 	case worked:
-		return tooSlow.say("defer the answer before slow work",
-			"%s took %s to answer, and %s", f.runner(r.Handler), lasting(worked), rule)
+		return tooSlow.say("defer the interaction's response before doing slow work",
+			"%s took %s to answer, and %s", f.handlerName(r.Handler), formatDuration(worked), rule)
 	case queued:
 		return tooOld.say("`botnode status` shows whether the handlers keep up",
-			"the interaction waited %s for its handler, and %s", lasting(queued), rule)
+			"the interaction waited %s for its handler, and %s", formatDuration(queued), rule)
 	}
-	return tooOld.say("", "the interaction reached the bot %s after it was sent, and %s", lasting(late), rule)
+	return tooOld.say("", "the interaction reached the bot %s after it was sent, and %s", formatDuration(late), rule)
 }
 
 // expiredInOutage explains an event that became too old while the cluster was down. It was too old at noticed.
-func (w *world) expiredInOutage(f *facts, noticed time.Time) (admin.Verdict, bool) {
-	down, was := w.downBetween(f.sent(), f.sent().Add(min(interactions.AnswerWindow, noticed.Sub(f.sent()))))
-	return outage.say(hintOutage, "the cluster was down for %s, and then it was too late to answer", lasting(down)), was
+func (env *environment) expiredInOutage(f *facts, noticed time.Time) (api.Verdict, bool) {
+	down, was := env.downBetween(f.sent(), f.sent().Add(min(interactions.AnswerWindow, noticed.Sub(f.sent()))))
+	return outage.say(hintOutage,
+		"the cluster was down for %s; when it came back, it was too late to answer", formatDuration(down)), was
 }

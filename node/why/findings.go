@@ -8,65 +8,66 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/interactions"
 )
 
-// mostIncidents is how many past gaps and outages are listed.
-const mostIncidents = 10
+// maxIncidents is how many past gaps and outages are listed.
+const maxIncidents = 10
 
 // findings lists what may have kept events from coming since a time, the weightiest first: what is broken now, what
 // was, and what may be meant as it is.
-func (w *world) findings(since time.Time) []admin.Verdict {
-	all := []admin.Verdict{}
-	add := func(v admin.Verdict, holds bool) {
+func (env *environment) findings(since time.Time) []api.Verdict {
+	all := []api.Verdict{}
+	add := func(v api.Verdict, holds bool) {
 		if holds {
 			all = append(all, v)
 		}
 	}
-	add(w.noLeader())
-	add(w.botsHeld())
-	add(notInGuild.suspect("invite it again", "the bot isn't in %s", list(w.left, w.names.guild)), len(w.left) > 0)
-	add(guildUnavailable.suspect("", "Discord has an outage of %s", list(w.unavailable, w.names.guild)),
-		len(w.unavailable) > 0)
-	if !w.leaderless && w.held == "" { // or all shards are down for that reason
-		all = append(all, w.shardFindings()...)
+	add(env.noLeader())
+	add(env.botsHeld())
+	add(notInGuild.suspect("invite the bot again", "the bot isn't in %s", list(env.left, env.names.guild)),
+		len(env.left) > 0)
+	add(guildUnavailable.suspect("", "a Discord outage affects %s", list(env.unavailable, env.names.guild)),
+		len(env.unavailable) > 0)
+	if !env.leaderless && env.held == "" { // or all shards are down for that reason
+		all = append(all, env.shardFindings()...)
 	}
-	add(w.noWorker())
+	add(env.noWorker())
 
-	deaf := !w.intents.Brings(discord.EventMessageCreate, true)
-	intent := missingIntent.suspect(w.hintIntent(discord.IntentGuildMessages),
-		"the bot lacks the intent GUILD_MESSAGES, so Discord sends it no messages of guilds")
+	lacksIntent := !env.intents.Brings(discord.EventMessageCreate, true)
+	intent := missingIntent.suspect(env.hintIntent(discord.IntentGuildMessages),
+		"the bot lacks the intent GUILD_MESSAGES, so it receives no guild messages")
 	hidden := channelHidden.suspect(hintView,
-		"the bot can't see %s, and gets no message that is written there", list(w.hidden, w.names.channel))
-	add(intent, deaf && w.listens)
-	if w.hiddenIsAsked {
+		"the bot can't see %s, so it receives no messages from there", list(env.hidden, env.names.channel))
+	add(intent, lacksIntent && env.listens)
+	if env.hiddenIsAsked {
 		hidden.Level = levelError
 	}
-	add(hidden, w.hiddenIsAsked)
-	all = append(all, w.incidents(since)...)
-	add(intent, deaf && !w.listens)
-	add(hidden, len(w.hidden) > 0 && !w.hiddenIsAsked)
+	add(hidden, env.hiddenIsAsked)
+	all = append(all, env.incidents(since)...)
+	add(intent, lacksIntent && !env.listens)
+	add(hidden, len(env.hidden) > 0 && !env.hiddenIsAsked)
 	return all
 }
 
 // shardFindings has one finding for all shards in the same trouble.
-func (w *world) shardFindings() (out []admin.Verdict) {
-	if w.bot.Layout == 0 && len(w.shards) == 0 {
-		return []admin.Verdict{disconnected.suspect("`botnode status` says why", "the bot has no shards yet")}
+func (env *environment) shardFindings() (out []api.Verdict) {
+	if env.bot.Layout == 0 && len(env.shards) == 0 {
+		return []api.Verdict{disconnected.suspect("`botnode status` shows the cause", "the bot has no shards yet")}
 	}
-	ids := make(map[admin.Verdict][]int)
-	for i := range w.shards {
-		v, troubled := w.trouble(&w.shards[i])
+	ids := make(map[api.Verdict][]int)
+	for i := range env.shards {
+		v, troubled := env.trouble(&env.shards[i])
 		if !troubled {
 			continue
 		}
 		if ids[v] == nil {
 			out = append(out, v)
 		}
-		ids[v] = append(ids[v], w.shards[i].ID)
+		ids[v] = append(ids[v], env.shards[i].ID)
 	}
 	for i, v := range out {
 		out[i].Message = fmt.Sprintf("shard %s %s", list(ids[v], strconv.Itoa), v.Message)
@@ -75,67 +76,72 @@ func (w *world) shardFindings() (out []admin.Verdict) {
 }
 
 // trouble says what keeps a shard from its events, in a sentence that lacks its subject.
-func (w *world) trouble(sh *admin.Shard) (admin.Verdict, bool) {
-	const hint = "`botnode status` says why"
+func (env *environment) trouble(sh *api.Shard) (api.Verdict, bool) {
+	const hint = "`botnode status` shows the cause"
 	switch {
 	case sh.State == "manual":
-		return parked.suspect("`botnode shard connect`", "is parked: an operator has disconnected it"), true
+		return parked.suspect("reconnect the shard with `botnode shard connect`",
+			"was disconnected by an operator"), true
 	case sh.State == "refused":
-		return disconnected.suspect(hint, "is refused by Discord: %s", w.bot.Fatal), true
+		return disconnected.suspect(hint, "is refused by Discord: %s", env.bot.Fatal), true
 	case sh.State == "unassigned":
-		return disconnected.suspect(hint, "has no node"), true
+		return disconnected.suspect(hint, "is not assigned to a node"), true
 	case sh.State == "stalled":
-		return disconnected.suspect(hint, "is on a node that has no leader"), true
+		return disconnected.suspect(hint, "is on a node that has no contact with a leader"), true
 	case sh.Paused:
-		return backlogFull.suspect(hint, "isn't read, since too many events wait for handlers"), true
+		return backlogFull.suspect(hint, "is paused: too many events are waiting for handlers"), true
 	case sh.State != "ready" && sh.SessionID == "":
 		return disconnected.suspect(hint, "has no session, so its events are lost"), true
 	case sh.State != "ready":
-		return disconnected.suspect(hint, "isn't connected to Discord; its events come late if it resumes"), true
+		return disconnected.suspect(hint,
+			"isn't connected to Discord; its events will arrive late if the session is resumed"), true
 	case len(sh.Lacks) > 0:
-		return eventsMissing.suspect("`botnode shard renew`",
-			"gets no %s any more, though other shards do", strings.Join(sh.Lacks, ", ")), true
+		return eventsMissing.suspect("start a new session with `botnode shard renew`",
+			"no longer receives %s, though other shards do", strings.Join(sh.Lacks, ", ")), true
 	}
-	return admin.Verdict{}, false
+	return api.Verdict{}, false
 }
 
 // gapReasons explains the kinds of fsm.GapRecord.
 var gapReasons = map[string]string{
-	"session":    "its session couldn't be resumed",
-	"planned":    "its session was replaced on purpose",
-	"jump":       "Discord left out events when it resumed",
-	"elsewhere":  "another cluster had its session",
-	"state":      "its session came from another cluster",
-	"succession": "a new session took over without agreeing with the old one",
+	"session":   "the shard's session couldn't be resumed",
+	"planned":   "the shard's session was replaced on purpose",
+	"jump":      "Discord skipped events when the session was resumed",
+	"elsewhere": "another cluster was using the shard's session",
+	"state":     "the shard's session was imported from another cluster",
+	"succession": "the shard's session was replaced, " +
+		"and events may have been missed between the old and the new session",
 }
 
 // incidents lists what ended since a time, the newest first: gaps, which lose events, and then outages, which only
 // delay them. An outage counts if an interaction can expire in it.
-func (w *world) incidents(since time.Time) (out []admin.Verdict) {
-	add := func(v admin.Verdict, ended int64) {
-		if v.AtMS = ended; ended >= since.UnixMilli() {
+func (env *environment) incidents(since time.Time) (out []api.Verdict) {
+	add := func(v api.Verdict, ended int64) {
+		v.AtMS = ended
+		if ended >= since.UnixMilli() {
 			out = append(out, v)
 		}
 	}
-	for _, g := range slices.Backward(w.gaps) {
-		inScope := slices.ContainsFunc(w.shards, func(sh admin.Shard) bool { return overlap(sh, g.Shard) })
+	for _, g := range slices.Backward(env.gaps) {
+		inScope := slices.ContainsFunc(env.shards, func(sh api.Shard) bool { return overlap(sh, g.Shard) })
 		if inScope && g.Kind != fsm.GapConsumer {
 			add(gap.suspect("ask the user to try again",
-				"shard %d had a gap until %s ago, in which events may be lost: %s",
-				g.Shard.Index, w.age(time.UnixMilli(g.At)), cmp.Or(gapReasons[g.Kind], g.Kind)), g.At)
+				"shard %d may have lost events during an interruption (gap) that ended %s ago: %s",
+				g.Shard.Index, env.age(time.UnixMilli(g.At)), cmp.Or(gapReasons[g.Kind], g.Kind)), g.At)
 		}
 	}
-	for _, o := range w.outages {
+	for _, o := range env.outages {
 		if lengthOf(o) >= interactions.AnswerWindow {
-			add(outage.suspect(hintOutage, "the cluster was down for %s until %s ago, and couldn't answer commands",
-				lasting(lengthOf(o)), w.age(time.UnixMilli(o.AtMS))), o.AtMS)
+			add(outage.suspect(hintOutage,
+				"the cluster was down for %s and couldn't answer commands; it came back %s ago",
+				formatDuration(lengthOf(o)), env.age(time.UnixMilli(o.AtMS))), o.AtMS)
 		}
 	}
-	return out[:min(len(out), mostIncidents)]
+	return out[:min(len(out), maxIncidents)]
 }
 
 // overlap reports whether a shard may have guilds in common with one that may be of an earlier shard count.
-func overlap(sh admin.Shard, other fsm.ShardKey) bool {
+func overlap(sh api.Shard, other fsm.ShardKey) bool {
 	a, b := sh.Total, int(other.Layout)
 	for b != 0 {
 		a, b = b, a%b

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// deepest is how many timers in a row a story follows. A timer that sets itself again has no end.
-	deepest = 3
-	// mostSearches bounds the searches for timers that one question causes.
-	mostSearches = 16
-	// firings is how many firings of one name are looked at, from the newest.
-	firings = 100
+	// maxTimerDepth is how many timers in a row a story follows. A timer that sets itself again has no end.
+	maxTimerDepth = 3
+	// maxTimerSearches bounds the searches for timers that one query causes.
+	maxTimerSearches = 16
+	// maxFirings is how many firings of one name are looked at, from the newest.
+	maxFirings = 100
 )
 
 // follow attaches to the events' runs what became of their timers. It returns the events that are no part of another's
@@ -33,7 +33,7 @@ func (e *Explainer) follow(ctx context.Context, bot string, events []*facts) []*
 	}
 	slices.Reverse(roots)
 	slices.Reverse(open)
-	for budget := mostSearches; budget > 0 && len(open) > 0; {
+	for budget := maxTimerSearches; budget > 0 && len(open) > 0; {
 		open = slices.DeleteFunc(open, func(t *timer) bool { return t.Due.After(e.Now().Add(skew)) })
 		open = open[:min(len(open), budget)]
 		budget -= len(open)
@@ -53,7 +53,7 @@ func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*time
 	for i, t := range timers {
 		wg.Go(func() {
 			// The main search has reported the nodes that are missing, and an ended context.
-			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-skew), Limit: firings})
+			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-skew), Limit: maxFirings})
 			found[i] = result.Records
 		})
 	}
@@ -82,10 +82,10 @@ func (p *pool) attach(f *facts, depth int) (open []*timer) {
 		for _, set := range r.Timers {
 			t := &timer{Timer: set, set: r.Began, after: f.Pos, depth: depth}
 			r.followed = append(r.followed, t)
-			if depth < deepest {
+			if depth < maxTimerDepth {
 				open = append(open, p.fire(t)...)
 			}
-			if t.fired == nil && depth < deepest {
+			if t.fired == nil && depth < maxTimerDepth {
 				open = append(open, t)
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/node/stories"
 )
 
 // A timer that sets itself again is followed in the order of its firings, and not for ever.
@@ -27,15 +26,15 @@ func TestFollowATimerThatRepeats(t *testing.T) {
 	var searches atomic.Int32
 	e := Explainer{
 		Now: func() time.Time { return t0.Add(time.Hour) },
-		Search: func(context.Context, story.Query) (stories.Found, error) {
+		Search: func(context.Context, story.Query) (Found, error) {
 			searches.Add(1)
-			return stories.Found{Records: firings}, nil
+			return Found{Records: firings}, nil
 		},
 	}
 	first := record(1)
 	first.Event.Session = "s"
 	all := withFollowed(e.follow(t.Context(), "", merge([]story.Record{first, record(2)})))
-	if len(all) != 1+deepest || searches.Load() != 1 {
+	if len(all) != 1+maxTimerDepth || searches.Load() != 1 {
 		t.Fatalf("%d events after %d searches", len(all), searches.Load())
 	}
 	for i, f := range all {

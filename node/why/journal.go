@@ -29,7 +29,7 @@ func candidates(b *fsm.Bot, q story.Query) (pending, dead, retained []*fsm.Entry
 		add(&dead, d.Entry)
 	}
 	for e := range b.RetainedFrom(q.Pos) {
-		if asks(e.Type) && !e.Blanked() {
+		if expectsAnswer(e.Type) && !e.Blanked() {
 			add(&retained, e)
 		}
 	}
@@ -91,9 +91,9 @@ func (f *facts) readProgress(b *fsm.Bot, shards []fsm.Shard) {
 // stateLag is how long the journal may take to learn that a run has finished its event.
 const stateLag = 5 * time.Second
 
-// trustRecentEnds takes the handlers that have just finished the event out of pending. If the journal still waits for
+// dropJustFinished takes the handlers that have just finished the event out of pending. If the journal still waits for
 // one after stateLag, its end may be lost, and it may run again.
-func (f *facts) trustRecentEnds(now time.Time) {
+func (f *facts) dropJustFinished(now time.Time) {
 	for _, r := range f.lastRuns() {
 		if (r.End == story.Done || r.End == story.Rejected) && now.Sub(r.Began.Add(r.Took)) < stateLag {
 			f.pending = slices.DeleteFunc(f.pending, func(handler string) bool { return handler == r.Handler })

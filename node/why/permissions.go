@@ -31,5 +31,6 @@ var permissionFor = map[string]string{
 	"PATCH /guilds/{id}":                          "Manage Server",
 	"GET /guilds/{id}/audit-logs":                 "View Audit Log",
 
-	"PATCH /guilds/{id}/members/{id}": "a permission for each field, such as Timeout Members or Manage Nicknames",
+	"PATCH /guilds/{id}/members/{id}": "the permission that matches the change, " +
+		"such as Timeout Members or Manage Nicknames",
 }

@@ -8,17 +8,17 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/cacheview"
+	"github.com/botnode/botnode/internal/author/cacheview"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/story"
 )
 
-// mostGuildsInspected bounds the guilds of a user whose channels are checked, since the state is locked meanwhile.
-const mostGuildsInspected = 5
+// maxGuildsInspected bounds the guilds of a user whose channels are checked, since the state is locked meanwhile.
+const maxGuildsInspected = 5
 
 // guildsOf returns the guilds from which a query's events would have come, 0 for direct messages; nil for any.
 func guildsOf(c *cache.Cache, q story.Query, events []*facts) (guilds []discord.Snowflake) {
@@ -37,12 +37,13 @@ func guildsOf(c *cache.Cache, q story.Query, events []*facts) (guilds []discord.
 	return union(guilds, slices.Collect(c.UserGuilds(q.User)))
 }
 
-// readScope fills in what concerns the places from which a query's events would have come. events are the newest first.
-func (w *world) readScope(b *fsm.Bot, q story.Query, events []*facts) {
+// readScope fills in what concerns the guilds and channels from which a query's events would have come. events are the
+// newest first.
+func (env *environment) readScope(b *fsm.Bot, q story.Query, events []*facts) {
 	c := b.Cache()
 	guilds := guildsOf(c, q, events)
 	if guilds != nil && b.Layout > 0 {
-		w.shards = slices.DeleteFunc(w.shards, func(sh admin.Shard) bool {
+		env.shards = slices.DeleteFunc(env.shards, func(sh api.Shard) bool {
 			return !slices.ContainsFunc(guilds, func(g discord.Snowflake) bool { return overlap(sh, b.ShardOf(g)) })
 		})
 	}
@@ -50,50 +51,51 @@ func (w *world) readScope(b *fsm.Bot, q story.Query, events []*facts) {
 		switch unavailable, in := c.Home(guild); {
 		case guild == 0:
 		case unavailable:
-			w.unavailable = append(w.unavailable, guild)
-		case !in && i == 0 && w.knowsGuilds(b, guild): // the user has been elsewhere since the others
-			w.left = append(w.left, guild)
+			env.unavailable = append(env.unavailable, guild)
+		case !in && i == 0 && env.knowsGuilds(b, guild): // the user has been elsewhere since the others
+			env.left = append(env.left, guild)
 		}
 	}
-	w.readHidden(c, q, guilds, events)
-	for _, id := range slices.Concat(guilds[:min(len(guilds), mostListed)], w.unavailable, w.hidden) {
-		w.names.read(c, id)
+	env.readHidden(c, q, guilds, events)
+	for _, id := range slices.Concat(guilds[:min(len(guilds), maxListed)], env.unavailable, env.hidden) {
+		env.names.read(c, id)
 	}
 }
 
 // knowsGuilds reports whether the shard of a guild is one of this cluster's, and has been told its guilds.
-func (w *world) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
+func (env *environment) knowsGuilds(b *fsm.Bot, guild discord.Snowflake) bool {
 	sh, ok := b.Shard(b.ShardOf(guild))
 	return ok && sh.Sessions > 0
 }
 
-// readHidden finds the channels that the bot can't see: the one in question, or else those of the user.
-func (w *world) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowflake, events []*facts) {
+// readHidden finds the channels that the bot can't see: the one in query, or else those of the user.
+func (env *environment) readHidden(c *cache.Cache, q story.Query, guilds []discord.Snowflake, events []*facts) {
 	if len(events) > 0 && events[0].isInteraction() { // interactions come from any channel
 		return
 	}
 	if q.Channel != 0 {
-		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, w.now); known && !may {
-			w.hidden, w.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
+		if may, known := botMay(c, q.Channel, dgo.PermissionViewChannel, env.now); known && !may {
+			env.hidden, env.hiddenIsAsked = []discord.Snowflake{q.Channel}, true
 		}
 		return
 	}
-	for _, guild := range guilds[:min(len(guilds), mostGuildsInspected)] {
+	for _, guild := range guilds[:min(len(guilds), maxGuildsInspected)] {
 		user, isMember := member(c, guild, q.User)
 		self, isIn := member(c, guild, selfID(c))
-		if !isMember || !isIn {
+		// A user who has written only in hidden channels may not be cached, but the query can name the guild.
+		if !isIn || !isMember && (q.User == 0 || q.Guild == 0) {
 			continue
 		}
 		for channel, raw := range c.GuildChannels(guild) {
 			kind, _ := jsonscan.Int(jsonscan.Get(raw, "type"))
-			own, err := cacheview.Permissions(c, &self, channel, w.now)
+			own, err := cacheview.Permissions(c, &self, channel, env.now)
 			if err != nil || own.Has(dgo.PermissionViewChannel) || kind == int64(dgo.ChannelTypeGuildCategory) {
 				continue
 			}
 			// As a rule Discord doesn't tell a bot who may use a channel that it can't see.
-			p, err := cacheview.Permissions(c, &user, channel, w.now)
-			if err != nil || p.Has(dgo.PermissionSendMessages) {
-				w.hidden = append(w.hidden, channel)
+			p, err := cacheview.Permissions(c, &user, channel, env.now)
+			if !isMember || err != nil || p.Has(dgo.PermissionSendMessages) {
+				env.hidden = append(env.hidden, channel)
 			}
 		}
 	}
@@ -123,14 +125,14 @@ func botMay(c *cache.Cache, channel discord.Snowflake, p dgo.Permissions, now ti
 	return has.Has(p), err == nil
 }
 
-// readPlaces looks up what the story of an event says of its guild, its channels and its user.
-func (w *world) readPlaces(c *cache.Cache, f *facts) {
-	w.names.read(c, f.Guild, f.Channel, f.User)
+// readNames looks up what the story of an event says of its guild, its channels and its user.
+func (env *environment) readNames(c *cache.Cache, f *facts) {
+	env.names.read(c, f.Guild, f.Channel, f.User)
 	for _, r := range f.runs {
 		for _, q := range r.Requests {
-			w.names.read(c, q.Channel)
-			if _, done := w.writable[q.Channel]; !done && q.Code == codeMissingPermissions {
-				w.writable[q.Channel], _ = botMay(c, q.Channel, dgo.PermissionSendMessages, w.now)
+			env.names.read(c, q.Channel)
+			if _, done := env.writable[q.Channel]; !done && q.Code == codeMissingPermissions {
+				env.writable[q.Channel], _ = botMay(c, q.Channel, dgo.PermissionSendMessages, env.now)
 			}
 		}
 	}

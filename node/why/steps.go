@@ -7,25 +7,25 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/internal/story"
 )
 
-// tell writes an event's story.
-func (w *world) tell(f *facts) admin.Story {
-	s := admin.Story{
+// story writes an event's story.
+func (env *environment) story(f *facts) api.Story {
+	s := api.Story{
 		Ref: idText(f.Message), Pos: f.Pos, Type: f.Type, AtMS: f.At.UnixMilli(), Shard: f.Shard,
 		Guild: idText(f.Guild), Channel: idText(f.Channel), User: idText(f.User), Message: idText(f.Message),
-		Name: f.Name, Text: f.Text, Steps: w.steps(f), Verdict: w.verdict(f),
+		Name: f.Name, Text: f.Text, Steps: env.steps(f), Verdict: env.verdict(f),
 	}
 	if f.Pos != 0 {
 		s.Ref = strconv.FormatUint(f.Pos, 10)
 	}
 	for _, t := range f.timers() {
 		if t.fired != nil {
-			s.Followed = append(s.Followed, w.tell(t.fired))
+			s.Followed = append(s.Followed, env.story(t.fired))
 		}
 	}
 	return s
@@ -39,14 +39,14 @@ func idText(id discord.Snowflake) string {
 }
 
 // steps keeps the steps of a run together, though runs may overlap.
-func (w *world) steps(f *facts) []admin.Step {
-	steps := []admin.Step{f.arrivalStep()}
+func (env *environment) steps(f *facts) []api.Step {
+	steps := []api.Step{f.arrivalStep()}
 	for _, s := range f.Skipped {
 		message := cmp.Or(skipWords[s.Reason], string(s.Reason))
 		if s.Handler != "" {
-			message = fmt.Sprintf("%s didn't get it: %s", who(s.Handler), message)
+			message = fmt.Sprintf("%s didn't get the event: %s", who(s.Handler), message)
 		}
-		steps = append(steps, admin.Step{
+		steps = append(steps, api.Step{
 			Kind: "skipped", AtMS: f.At.UnixMilli(), Handler: s.Handler, Outcome: string(s.Reason), Message: message,
 		})
 	}
@@ -59,33 +59,36 @@ func (w *world) steps(f *facts) []admin.Step {
 		for i := range r.Requests {
 			steps = append(steps, r.requestStep(&r.Requests[i]))
 		}
-		steps = append(steps, w.commitSteps(r)...)
+		steps = append(steps, env.commitSteps(r)...)
 	}
-	last := slices.MaxFunc(steps, func(a, b admin.Step) int { return cmp.Compare(a.AtMS, b.AtMS) }).AtMS
 	if d := f.dead; d != nil {
-		steps = append(steps, admin.Step{
-			Kind: "dead_letter", AtMS: last, Failed: true, Attempt: int(d.Entry.Attempts), Error: d.Err,
-			Message: fmt.Sprintf("is dead letter %d, of %s", f.Pos, list(d.Entry.Handlers, who)),
+		var ended int64
+		for _, s := range steps {
+			ended = max(ended, s.AtMS+int64(s.TookMS))
+		}
+		steps = append(steps, api.Step{
+			Kind: "dead_letter", AtMS: ended, Failed: true, Attempt: int(d.Entry.Attempts), Error: d.Reason(),
+			Message: fmt.Sprintf("became dead letter %d of %s", f.Pos, list(d.Entry.Handlers, who)),
 		})
 	}
 	if len(f.pending) > 0 {
-		steps = append(steps, admin.Step{
-			Kind: "pending", AtMS: w.now.UnixMilli(), Message: "still waits for " + list(f.pending, who),
+		steps = append(steps, api.Step{
+			Kind: "pending", AtMS: env.now.UnixMilli(), Message: "still waiting for " + list(f.pending, who),
 		})
 	}
 	return steps
 }
 
 var skipWords = map[story.Reason]string{
-	story.NoHandler:  "no handler listens to this type",
-	story.Filtered:   "a filter rejected it",
-	story.NoCommand:  "the program has no such command or component",
-	story.TooOld:     "it was too old",
-	story.WorkerDown: "it was too old when the worker was back",
+	story.NoHandler:  "no handler listens to this event type",
+	story.Filtered:   "a filter rejected the event",
+	story.NoCommand:  "the bot has no handler for this command or component",
+	story.TooOld:     "the event was too old",
+	story.WorkerDown: "the event had expired by the time the worker was back",
 }
 
-func (f *facts) arrivalStep() admin.Step {
-	message := fmt.Sprintf("came on shard %d", f.Shard)
+func (f *facts) arrivalStep() api.Step {
+	message := fmt.Sprintf("arrived on shard %d", f.Shard)
 	if f.Session == "" {
 		message = fmt.Sprintf("fired on shard %d", f.Shard)
 	}
@@ -93,7 +96,7 @@ func (f *facts) arrivalStep() admin.Step {
 		message += " at " + f.reader
 	}
 	if late := f.At.Sub(f.sent()); late >= time.Second {
-		message += fmt.Sprintf(", %s after it was sent", lasting(late))
+		message += fmt.Sprintf(", %s after it was sent", formatDuration(late))
 	}
 	if f.NoContent {
 		message += ", without its text"
@@ -101,17 +104,17 @@ func (f *facts) arrivalStep() admin.Step {
 	if len(f.Wanted) > 0 {
 		message += ", for " + list(f.Wanted, who)
 	}
-	return admin.Step{Kind: "arrived", AtMS: f.At.UnixMilli(), Node: f.reader, Version: f.version, Message: message}
+	return api.Step{Kind: "arrived", AtMS: f.At.UnixMilli(), Node: f.reader, Version: f.version, Message: message}
 }
 
 var endWords = map[story.End]string{
 	story.Done:       "succeeded",
-	story.Rejected:   "turned the user down",
+	story.Rejected:   "rejected the user's request",
 	story.TimedOut:   "timed out",
-	story.Conflict:   "lost a conflict in the store",
-	story.Postponed:  "was postponed at a rate limit",
+	story.Conflict:   "hit a write conflict in the store",
+	story.Postponed:  "was postponed by a rate limit",
 	story.Stopped:    "was stopped",
-	story.DeadLetter: "failed for the last time",
+	story.DeadLetter: "failed its final attempt",
 }
 
 // attempt numbers a run if its handler has had several attempts. A retry of a dead letter counts from 1 again.
@@ -134,8 +137,8 @@ func (f *facts) attempt(r *run) string {
 	return ""
 }
 
-func (f *facts) runStep(r *run) admin.Step {
-	s := admin.Step{
+func (f *facts) runStep(r *run) api.Step {
+	s := api.Step{
 		Kind: "run", AtMS: r.Began.UnixMilli(), Failed: r.hasFailed(), Node: r.node, Version: r.version,
 		Handler: r.Handler, Attempt: r.Attempt, Outcome: string(r.End), WaitedMS: milliseconds(r.Began.Sub(f.At)),
 		TookMS: milliseconds(r.Took), Error: r.Err, ErrorID: r.ErrorID,
@@ -149,12 +152,12 @@ func (f *facts) runStep(r *run) admin.Step {
 	case story.Running, story.Queued:
 		s.Message += " " + waitWords[r.WaitsFor]
 	case story.Late:
-		s.Message += " made a request after its run"
+		s.Message += " made a request after it had returned"
 	default:
-		s.Message += fmt.Sprintf(" %s after %s", cmp.Or(endWords[r.End], string(r.End)), lasting(r.Took))
+		s.Message += fmt.Sprintf(" %s after %s", cmp.Or(endWords[r.End], string(r.End)), formatDuration(r.Took))
 	}
 	if r.Omitted > 0 {
-		s.Message += fmt.Sprintf(", with %d requests more than are listed", r.Omitted)
+		s.Message += fmt.Sprintf(", with %d more requests not listed", r.Omitted)
 	}
 	if r.Err != "" {
 		s.Message += ": " + brief(r.Err)
@@ -165,12 +168,12 @@ func (f *facts) runStep(r *run) admin.Step {
 	return s
 }
 
-// leastWait is more than a request takes to pass limits that aren't reached.
-const leastWait = 20 * time.Millisecond
+// minLimitWait is more than a request takes to pass limits that aren't reached.
+const minLimitWait = 20 * time.Millisecond
 
-func (r *run) requestStep(q *story.Request) admin.Step {
-	s := admin.Step{
-		Kind: "request", AtMS: q.Began.UnixMilli(), Failed: !succeeded(q) && !underWay(q), Node: r.node,
+func (r *run) requestStep(q *story.Request) api.Step {
+	s := api.Step{
+		Kind: "request", AtMS: q.Began.UnixMilli(), Failed: !succeeded(q) && !inFlight(q), Node: r.node,
 		Handler: r.Handler, Attempt: r.Attempt, WaitedMS: milliseconds(q.Waited), TookMS: milliseconds(q.Took),
 		Error: q.Err, Route: q.Method + " " + q.Route, Status: q.Status, Code: q.Code,
 	}
@@ -181,15 +184,15 @@ func (r *run) requestStep(q *story.Request) admin.Step {
 	if q.Code != 0 {
 		result += fmt.Sprintf(" with code %d", q.Code)
 	}
-	s.Message = fmt.Sprintf("%s: %s after %s", s.Route, result, lasting(q.Took))
-	if q.Waited >= leastWait {
-		s.Message += fmt.Sprintf(", %s of it for a rate limit", lasting(q.Waited))
+	s.Message = fmt.Sprintf("%s: %s after %s", s.Route, result, formatDuration(q.Took))
+	if q.Waited >= minLimitWait {
+		s.Message += fmt.Sprintf(", including %s waiting for a rate limit", formatDuration(q.Waited))
 	}
 	if q.Deferral {
-		s.Message += " (a deferral)"
+		s.Message += " (deferred the answer)"
 	}
 	if q.Remembered {
-		s.Message += " (not sent: the node remembered this response)"
+		s.Message += " (not sent: Discord's response to an earlier request was reused)"
 	}
 	if q.Err != "" {
 		s.Message += ": " + brief(q.Err)
@@ -197,9 +200,9 @@ func (r *run) requestStep(q *story.Request) admin.Step {
 	return s
 }
 
-func (w *world) commitSteps(r *run) (steps []admin.Step) {
+func (env *environment) commitSteps(r *run) (steps []api.Step) {
 	note := func(kind, message string) {
-		steps = append(steps, admin.Step{
+		steps = append(steps, api.Step{
 			Kind: kind, AtMS: r.Began.Add(r.Took).UnixMilli(), Node: r.node, Handler: r.Handler, Message: message,
 		})
 	}
@@ -207,12 +210,12 @@ func (w *world) commitSteps(r *run) (steps []admin.Step) {
 		note("committed", "committed "+plural.Of(r.Writes, "write"))
 	}
 	for _, t := range r.followed {
-		message := fmt.Sprintf("set timer %s for %s later", t.Name, lasting(t.Due.Sub(r.Began)))
+		message := fmt.Sprintf("set timer %s to fire in %s", t.Name, formatDuration(t.Due.Sub(r.Began)))
 		if t.announces() {
-			message = "committed an announcement"
+			message = "queued a message to send after the commit"
 		}
 		if t.waits {
-			message += "; it is " + w.due(t.Due)
+			message += "; it is " + env.due(t.Due)
 		}
 		note("timer", message)
 	}

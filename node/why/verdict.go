@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/origin"
@@ -14,15 +14,15 @@ import (
 )
 
 // verdict says how an event's story ends. The first rule that applies decides.
-func (w *world) verdict(f *facts) admin.Verdict {
-	rules := []func(*facts) (admin.Verdict, bool){w.failure, w.rejection, w.answer, w.unfinished, w.skip}
+func (env *environment) verdict(f *facts) api.Verdict {
+	rules := []func(*facts) (api.Verdict, bool){env.failure, env.rejection, env.answer, env.unfinished, env.skip}
 	for _, rule := range rules {
 		if v, ok := rule(f); ok {
 			v.AtMS = f.At.UnixMilli()
 			return v
 		}
 	}
-	v := w.silence(f)
+	v := env.unanswered(f)
 	v.AtMS = f.At.UnixMilli()
 	return v
 }
@@ -65,38 +65,38 @@ func (f *facts) firstReply() (first reply, ok bool) {
 // noticeableWait is the wait for a rate limit from which a sentence names it.
 const noticeableWait = 500 * time.Millisecond
 
-func (w *world) answer(f *facts) (admin.Verdict, bool) {
+func (env *environment) answer(f *facts) (api.Verdict, bool) {
 	r, ok := f.firstReply()
 	if !ok {
-		return admin.Verdict{}, false
+		return api.Verdict{}, false
 	}
-	if down, was := w.downBetween(f.sent(), r.at); was {
-		return answered.say("", "answered after %s, since the cluster was down for %s",
-			lasting(r.at.Sub(f.sent())), lasting(down)), true
+	if down, was := env.downBetween(f.sent(), r.at); was {
+		return answered.say("", "answered after %s, because the cluster was down for %s",
+			formatDuration(r.at.Sub(f.sent())), formatDuration(down)), true
 	}
-	v := answered.say("", "answered after %s", lasting(r.at.Sub(f.At)))
+	v := answered.say("", "answered after %s", formatDuration(r.at.Sub(f.At)))
 	if r.waited >= noticeableWait {
-		v.Message += fmt.Sprintf(", of which it waited %s for a rate limit", lasting(r.waited))
+		v.Message += fmt.Sprintf(", including %s waiting for a rate limit", formatDuration(r.waited))
 	}
 	return v, true
 }
 
-func (w *world) rejection(f *facts) (admin.Verdict, bool) {
+func (env *environment) rejection(f *facts) (api.Verdict, bool) {
 	for _, r := range f.lastRuns() {
 		if r.End != story.Rejected {
 			continue
 		}
-		v := rejected.say("", "%s turned the user down", f.runner(r.Handler))
+		v := rejected.say("", "%s rejected the user's request", f.handlerName(r.Handler))
 		if r.Err != "" {
 			v.Message += ": " + brief(r.Err)
 		}
 		return v, true
 	}
-	return admin.Verdict{}, false
+	return api.Verdict{}, false
 }
 
-// runner names a handler in a sentence. For an interaction, the command says more than the handler of all of them.
-func (f *facts) runner(handler string) string {
+// handlerName names a handler in a sentence. For an interaction, the command says more than the handler of all of them.
+func (f *facts) handlerName(handler string) string {
 	if f.isInteraction() && f.Name != "" && !isConsumer(handler) {
 		return "the handler of " + f.subject()
 	}
@@ -111,40 +111,40 @@ func (f *facts) subject() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %q", f.Kind, f.Name))
 }
 
-// unfinished says what an event waits for.
-func (w *world) unfinished(f *facts) (admin.Verdict, bool) {
+// unfinished says what an event is waiting for.
+func (env *environment) unfinished(f *facts) (api.Verdict, bool) {
 	if len(f.pending) == 0 {
-		return admin.Verdict{}, false
+		return api.Verdict{}, false
 	}
-	if v, down := w.noLeader(); down {
+	if v, down := env.noLeader(); down {
 		return certain(v), true
 	}
-	if v, down := w.noWorker(); down && slices.Contains(f.pending, workerHandler) {
-		v.Message = fmt.Sprintf("the event has waited for %s: %s", w.age(f.At), v.Message)
+	if v, down := env.noWorker(); down && slices.Contains(f.pending, workerHandler) {
+		v.Message = fmt.Sprintf("the event has waited for %s: %s", env.age(f.At), v.Message)
 		return certain(v), true
 	}
 	for _, r := range f.lastRuns() {
-		if (!r.isOver() || r.End == story.Postponed) && slices.Contains(f.pending, r.Handler) {
-			return w.holdup(f, r), true
+		if (!r.hasEnded() || r.End == story.Postponed) && slices.Contains(f.pending, r.Handler) {
+			return env.blockedOn(f, r), true
 		}
 	}
-	if v, is := w.botsHeld(); is {
+	if v, is := env.botsHeld(); is {
 		return certain(v), true
 	}
-	return waiting.say("`botnode status` shows what holds up the handlers",
-		"%s hasn't finished the event after %s; it may wait behind earlier events",
-		list(f.pending, f.runner), w.age(f.At)), true
+	return waiting.say("`botnode status` shows what is delaying the handlers",
+		"%s hasn't finished the event after %s; earlier events may be ahead in the queue",
+		list(f.pending, f.handlerName), env.age(f.At)), true
 }
 
-// holdup says what a run that hasn't ended was last seen to wait for.
-func (w *world) holdup(f *facts, r *run) admin.Verdict {
-	name, age := f.runner(r.Handler), w.age(f.At)
+// blockedOn says what a run that hasn't ended was last seen to wait for.
+func (env *environment) blockedOn(f *facts, r *run) api.Verdict {
+	name, age := f.handlerName(r.Handler), env.age(f.At)
 	switch {
 	case r.WaitsFor == story.ForLimit || r.End == story.Postponed:
-		return rateLimited.say(hintLimit, "no answer after %s: %s waits for a rate limit", age, name)
+		return rateLimited.say(hintLimit, "no answer after %s: %s is waiting for a rate limit", age, name)
 	case r.WaitsFor == story.ForLane && r.Behind != 0:
-		return waiting.say(fmt.Sprintf("`botnode why %d` tells of that event", r.Behind),
-			"no answer after %s: %s waits for the earlier event %d", age, name, r.Behind)
+		return waiting.say(fmt.Sprintf("`botnode why %d` explains that event", r.Behind),
+			"no answer after %s: %s is waiting for the earlier event %d", age, name, r.Behind)
 	case r.End == story.Queued:
 		return waiting.say("", "no answer after %s: %s %s", age, name, waitWords[r.WaitsFor])
 	case r.WaitsFor != "":
@@ -154,50 +154,51 @@ func (w *world) holdup(f *facts, r *run) admin.Verdict {
 }
 
 var waitWords = map[story.Wait]string{
-	"":                "hasn't ended",
-	story.ForLimit:    "waits for a rate limit",
-	story.ForResponse: "waits for Discord's response",
-	story.ForCommit:   "waits for a commit",
-	story.ForLane:     "waits for an earlier event",
-	story.ForPlace:    "waits for one of its other runs to end",
+	"":                "is still running",
+	story.ForLimit:    "is waiting for a rate limit",
+	story.ForResponse: "is waiting for Discord's response",
+	story.ForCommit:   "is waiting for the cluster to commit a write",
+	story.ForLane:     "is waiting for an earlier event",
+	story.ForPlace:    "is waiting, because it has reached its limit of concurrent runs",
 }
 
-func certain(v admin.Verdict) admin.Verdict {
+func certain(v api.Verdict) api.Verdict {
 	v.Possible = false
 	return v
 }
 
-const hintCommand = "register a handler for it, or remove it from Discord"
+const hintCommand = "register a handler for the command or component, or remove it from Discord"
 
 // skip explains an event that was kept from the handler that should have answered it.
-func (w *world) skip(f *facts) (admin.Verdict, bool) {
+func (env *environment) skip(f *facts) (api.Verdict, bool) {
 	handlers, noWorker := f.skippedFor(story.TooOld), len(f.skippedFor(story.WorkerDown)) > 0
 	if len(handlers) > 0 || noWorker {
-		if v, ok := w.expiredInOutage(f, w.now); ok {
+		if v, ok := env.expiredInOutage(f, env.now); ok {
 			return v, true
 		}
 		if noWorker {
-			return workerDown.say("with --standby a second copy takes over at once",
-				"the worker was down or restarting, and when it was back it was too late to answer"), true
+			return workerDown.say("use --standby, so that a spare worker process takes over at once",
+				"the worker was down or restarting, and came back too late to answer"), true
 		}
 		return tooOld.say("`botnode status` shows whether the handlers keep up",
-			"the event was too old when its turn came, so %s didn't run", list(handlers, f.runnerOrAny)), true
+			"the event expired while it was queued, so %s didn't run", list(handlers, f.handlerNameOrAny)), true
 	}
 	if len(f.skippedFor(story.NoCommand)) > 0 {
 		return noCommand.say(hintCommand, "the program has no handler for %s", f.subject()), true
 	}
-	if slices.ContainsFunc(w.gaps, func(g fsm.GapRecord) bool { return dropped(g, f) }) {
-		return workerDown.say("keep a worker running, or raise catch_up_ms and catch_up_bytes",
-			"the event was dropped, having waited too long for a worker"), true
+	if slices.ContainsFunc(env.gaps, func(g fsm.GapRecord) bool { return dropped(g, f) }) {
+		return workerDown.say(
+			"keep a worker running, or enlarge its event queue with the settings catch_up_time and catch_up_bytes",
+			"the event was dropped after waiting too long for a worker"), true
 	}
-	return admin.Verdict{}, false
+	return api.Verdict{}, false
 }
 
-func (f *facts) runnerOrAny(handler string) string {
+func (f *facts) handlerNameOrAny(handler string) string {
 	if handler == "" {
 		return "its handler"
 	}
-	return f.runner(handler)
+	return f.handlerName(handler)
 }
 
 // dropped reports whether a consumer lost the event in a gap.
@@ -206,11 +207,11 @@ func dropped(g fsm.GapRecord, f *facts) bool {
 	return g.Kind == fsm.GapConsumer && g.From < pos && pos <= g.To && len(f.runs) == 0
 }
 
-// silence explains an event at which nothing went wrong, and that got no answer.
-func (w *world) silence(f *facts) admin.Verdict {
+// unanswered explains an event at which nothing went wrong, and that got no answer.
+func (env *environment) unanswered(f *facts) api.Verdict {
 	last := slices.DeleteFunc(f.lastRuns(), func(r *run) bool { return f.skips(r.Handler) })
 	filters := f.skippedFor(story.Filtered)
-	ran := list(last, func(r *run) string { return f.runner(r.Handler) })
+	ran := list(last, func(r *run) string { return f.handlerName(r.Handler) })
 	next := slices.IndexFunc(f.timers(), func(t *timer) bool {
 		return t.waits || t.fired != nil && len(t.fired.pending) > 0
 	})
@@ -218,28 +219,30 @@ func (w *world) silence(f *facts) admin.Verdict {
 	switch {
 	case next >= 0:
 		t := f.timers()[next]
-		return scheduled.say("", "no answer yet: timer %s is %s", t.Name, w.due(t.Due))
-	case !f.recorded() && w.now.Sub(f.At) < nodeSkew:
-		return unknown.say("ask again in a moment", "the event is finished, and its records are still to come")
+		return scheduled.say("", "no answer yet: timer %s is %s", t.Name, env.due(t.Due))
+	case !f.recorded() && env.now.Sub(f.At) < nodeSkew:
+		return unknown.say("repeat the search in a moment",
+			"the event is finished, but its records haven't been written yet")
 	case !f.recorded():
-		return unknown.say("", "the event is finished, but no node that answered has the record of how")
+		return unknown.say("", "the event is finished, but no reachable node has a record of the outcome")
 	case refusal != nil:
-		return w.failedRequest(f, refusedRun, refusal)
+		return env.failedRequest(f, refusedRun, refusal)
 	case f.NoContent && (len(f.Wanted) > 0 || len(filters) > 0):
-		return missingIntent.suspect(w.hintIntent(discord.IntentMessageContent),
-			"the message came without its text, since the bot lacks the intent MESSAGE_CONTENT, and got no answer")
+		return missingIntent.suspect(env.hintIntent(discord.IntentMessageContent),
+			"no answer: the message came without its text, since the bot lacks the intent MESSAGE_CONTENT")
 	case slices.ContainsFunc(f.Wanted, isClient):
-		return unknown.say("", "the event was left to the proxy's clients, whose answers aren't recorded")
+		return unknown.say("", "the event is handled by proxy clients, and botnode doesn't record their answers")
 	case len(last) > 0 && f.isInteraction():
 		return f.unansweredInteraction(ran)
 	case len(last) > 0 && len(filters) > 0:
-		return handled.say("", "%s ran and sent no answer; the filter of %s rejected it", ran, list(filters, who))
+		return handled.say("", "%s ran and sent no answer; the filter of %s rejected the event",
+			ran, list(filters, who))
 	case len(last) > 0:
 		return handled.say("", "%s ran and sent no answer", ran)
 	case len(filters) > 0:
-		return filtered.say("", "the filter of %s rejected the event", list(filters, f.runnerOrAny))
+		return filtered.say("", "the filter of %s rejected the event", list(filters, f.handlerNameOrAny))
 	case f.isInteraction():
-		return noCommand.say(hintCommand, "the program has no handler of interactions")
+		return noCommand.say(hintCommand, "the program has no interaction handler")
 	}
 	return noHandler.say("", "no handler listens to %s", f.Type)
 }
@@ -270,13 +273,14 @@ func (t *timer) lostAnnouncement() bool {
 	return t.announces() && (t.fired == nil || !t.fired.recorded())
 }
 
-func (f *facts) unansweredInteraction(ran string) admin.Verdict {
+func (f *facts) unansweredInteraction(ran string) api.Verdict {
 	for _, r := range f.runs {
 		for i := range r.Requests {
 			if q := &r.Requests[i]; q.Deferral && succeeded(q) {
-				return noAnswer.say("send the answer after the deferral", "%s deferred its answer, and sent none", ran)
+				return noAnswer.say("make the handler send its answer after deferring",
+					"%s deferred its answer, but never sent it", ran)
 			}
 		}
 	}
-	return noAnswer.say("answer on each path of the handler", "%s returned without an answer", ran)
+	return noAnswer.say("send an answer on every code path of the handler", "%s returned without an answer", ran)
 }

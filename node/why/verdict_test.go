@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
@@ -22,10 +22,10 @@ const (
 var t0 = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // quiet is a healthy cluster, a minute later.
-func quiet() *world {
-	return &world{
+func quiet() *environment {
+	return &environment{
 		now: t0.Add(time.Minute), names: names{general.String(): "general"}, intents: discord.IntentsDefault,
-		bot: admin.Bot{Layout: 2}, shards: []admin.Shard{{ID: 1, Total: 2, State: "ready", SessionID: "s"}},
+		bot: api.Bot{Layout: 2}, shards: []api.Shard{{ID: 1, Total: 2, State: "ready", SessionID: "s"}},
 	}
 }
 
@@ -85,8 +85,8 @@ func ran(end story.End, err string, requests ...story.Request) story.Run {
 }
 
 func TestVerdict(t *testing.T) {
-	down := func(w *world) {
-		w.outages = []admin.Happening{{SinceMS: t0.Add(-9 * time.Second).UnixMilli(), AtMS: t0.UnixMilli()}}
+	down := func(env *environment) {
+		env.outages = []api.Happening{{SinceMS: t0.Add(-9 * time.Second).UnixMilli(), AtMS: t0.UnixMilli()}}
 	}
 	sentEarlier := func(f *facts) { f.Message = discord.SnowflakeAt(t0.Add(-8 * time.Second)) }
 	slow, limited, deferral, lookup := post(404, 10062), post(200, 0), post(204, 0), post(404, 10007)
@@ -104,16 +104,16 @@ func TestVerdict(t *testing.T) {
 		Err: fsm.RefusedMark + "handler chat: another attempt would fail, too: 50013: Missing Permissions"}
 
 	for _, tt := range []struct {
-		name  string
-		facts *facts
-		world func(*world)
-		want  string // the cause, "?" if it is only possible, and the sentence's beginning
+		name        string
+		facts       *facts
+		environment func(*environment)
+		want        string // the cause, "?" if it is only possible, and the sentence's beginning
 	}{
 		{"answer", message(ran(story.Done, "", post(200, 0))), nil, "answered: answered after 112 ms"},
 		{"answer after a limit", message(ran(story.Done, "", limited)), nil,
-			"answered: answered after 5.0 s, of which it waited 4.0 s for a rate limit"},
+			"answered: answered after 5.0 s, including 4.0 s waiting for a rate limit"},
 		{"answer after an outage", message(ran(story.Done, "", post(200, 0))).with(sentEarlier), down,
-			"answered: answered after 8.1 s, since the cluster was down for 9.0 s"},
+			"answered: answered after 8.1 s, because the cluster was down for 9.0 s"},
 		{"answer in a retry", message(ran(story.Failed, "502", post(502, 0)), ran(story.Done, "", post(200, 0))), nil,
 			"answered: "},
 		{"a worker's late answer", command(ran(story.Done, ""), ran(story.Late, "", post(200, 0))), nil, "answered: "},
@@ -130,7 +130,7 @@ func TestVerdict(t *testing.T) {
 		{"no right", message(ran(story.DeadLetter, "50013: Missing Permissions", post(403, 50013))), nil,
 			"missing_permission: Discord refused: the bot may not write in #general"},
 		{"another right", message(ran(story.Failed, "", post(403, 50013))),
-			func(w *world) { w.writable = map[discord.Snowflake]bool{general: true} },
+			func(env *environment) { env.writable = map[discord.Snowflake]bool{general: true} },
 			"missing_permission: Discord refused: the bot lacked a permission for its message in #general"},
 		{"ignored refusal", message(ran(story.Done, "", post(403, 50001))), nil,
 			"missing_permission: Discord refused: the bot can't see #general"},
@@ -144,12 +144,12 @@ func TestVerdict(t *testing.T) {
 			message(ran(story.Done, "")).setting("botnode.announce/", message(ran(story.Failed, "", post(404, 10003)))),
 			nil, "channel_deleted: Discord refused: #general was deleted"},
 		{"closed direct messages", message(ran(story.Failed, "", post(403, 50007))), nil,
-			"refused: Discord refused: the user takes no direct messages"},
+			"refused: Discord refused: the user doesn't accept direct messages"},
 		{"Discord fails", message(ran(story.Failed, "", post(502, 0))).waitingFor("chat"), nil,
-			"discord_failed: Discord failed at POST /channels/{id}/messages, with status 502; it will be tried again"},
+			"discord_failed: Discord server error on POST /channels/{id}/messages: status 502; the event will be tried again"},
 		{"an expected 404 isn't blamed", message(ran(story.Failed, "no database", lookup)), nil,
 			"failed: handler chat failed: no database"},
-		{"limit", message(ran(story.Failed, "", unsent)), nil, "rate_limited: a rate limit held back PUT /x"},
+		{"limit", message(ran(story.Failed, "", unsent)), nil, "rate_limited: PUT /x was rate limited"},
 		{"postponed", message(ran(story.Postponed, "")).waitingFor("chat"), nil, "rate_limited: no answer after 1 min"},
 		{"panic", command(ran(story.Panicked, "panic: boom")), nil,
 			"panicked: the handler of /tag create panicked: boom"},
@@ -166,7 +166,7 @@ func TestVerdict(t *testing.T) {
 		{"too old", command(ran(story.Done, "")).skipping("chat", story.TooOld), nil, "too_old: "},
 
 		{"check", command(ran(story.Rejected, "Wait 5 s.", post(204, 0))), nil,
-			"rejected: the handler of /tag create turned the user down: Wait 5 s."},
+			"rejected: the handler of /tag create rejected the user's request: Wait 5 s."},
 		{"no command", command(ran(story.Done, "", post(204, 0))).skipping("chat", story.NoCommand), nil,
 			"no_command: the program has no handler for /tag create"},
 		{"filter", message().skipping("chat", story.Filtered), nil, "filtered: the filter of handler chat"},
@@ -182,40 +182,42 @@ func TestVerdict(t *testing.T) {
 
 		{"running", message(ran(story.Running, "")).waitingFor("chat"), nil, "running: "},
 		{"behind", message(story.Run{End: story.Queued, WaitsFor: story.ForLane, Behind: 5}).waitingFor("chat"), nil,
-			"waiting: no answer after 1 min: handler chat waits for the earlier event 5"},
+			"waiting: no answer after 1 min: handler chat is waiting for the earlier event 5"},
 		{"dead worker", message().waitingFor(workerHandler),
-			func(w *world) { w.bot.Worker = &admin.Worker{State: admin.WorkerDown} },
+			func(env *environment) { env.bot.Worker = &api.Worker{State: api.WorkerDown} },
 			"worker_down: the event has waited for 1 min: the bot has no active worker"},
 		{"too old for a new worker", command().skipping(workerHandler, story.WorkerDown), nil,
 			"worker_down: the worker was down"},
 		{"just finished",
-			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.trustRecentEnds(t0) }), nil,
+			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.dropJustFinished(t0) }), nil,
 			"handled: "},
 		{"finished, but not in the journal",
-			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.trustRecentEnds(quiet().now) }),
+			message(ran(story.Done, "")).waitingFor("chat").with(func(f *facts) { f.dropJustFinished(quiet().now) }),
 			nil, "waiting: "},
 		{"dropped for a worker", message(),
-			func(w *world) { w.gaps = []fsm.GapRecord{{Kind: fsm.GapConsumer, From: 6, To: 7, At: t0.UnixMilli()}} },
+			func(env *environment) {
+				env.gaps = []fsm.GapRecord{{Kind: fsm.GapConsumer, From: 6, To: 7, At: t0.UnixMilli()}}
+			},
 			"worker_down: the event was dropped"},
-		{"no leader", message().waitingFor("chat"), func(w *world) { w.leaderless = true }, "outage: "},
+		{"no leader", message().waitingFor("chat"), func(env *environment) { env.leaderless = true }, "outage: "},
 
 		{"the run's end is lost", message(ran(story.Running, "")), nil, "unknown: "},
 		{"the run is lost", message().with(func(f *facts) { f.Wanted = []string{"chat"} }), nil, "unknown: "},
 		{"only in the journal", message().with(func(f *facts) { f.reader = "" }), nil, "unknown: "},
 		{"clients", command().with(func(f *facts) { f.Wanted = []string{fsm.ProxyClients} }), nil,
-			"unknown: the event was left"},
+			"unknown: the event is handled by proxy clients"},
 	} {
-		w := quiet()
-		if tt.world != nil {
-			tt.world(w)
+		env := quiet()
+		if tt.environment != nil {
+			tt.environment(env)
 		}
-		if got := short(w.tell(tt.facts).Verdict); !strings.HasPrefix(got, tt.want) {
+		if got := short(env.story(tt.facts).Verdict); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s:\n got %s\nwant %s", tt.name, got, tt.want)
 		}
 	}
 }
 
-func short(v admin.Verdict) string {
+func short(v api.Verdict) string {
 	if v.Possible {
 		v.Cause += "?"
 	}

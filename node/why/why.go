@@ -1,6 +1,7 @@
-// Package why tells what became of events, and why a user got no answer. It merges the nodes' records (package stories)
-// with what the replicated state knows, and ends each story in a sentence. It stores nothing, and states as a cause
-// only what a record proves: all else is marked as possible. See docs/why.md.
+// Package why (not public API) explains what became of events, and why a user got no answer. [Stories] keeps a node's
+// records and searches those of all nodes. [Explainer] merges them with the replicated state, and ends each story in
+// a verdict. It states as a cause only what a record proves: all else is marked as possible. See docs/why.md and
+// docs/design/stories.md.
 package why
 
 import (
@@ -12,20 +13,21 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/node/stories"
 	"github.com/botnode/botnode/replica"
 )
 
 // Explainer implements admin.Explainer. All fields are required.
 type Explainer struct {
 	State   *replica.Replica
-	Search  func(context.Context, story.Query) (stories.Found, error)
-	Status  func(context.Context) (admin.Status, error)
-	Outages func(context.Context) []admin.Happening
+	Search  func(context.Context, story.Query) (Found, error)
+	Status  func(context.Context) (api.Status, error)
+	Outages func(context.Context) []api.Happening
 	// Now reads the clock by which events get their times.
 	Now func() time.Time
 }
@@ -44,42 +46,43 @@ const (
 
 // search is what was found for a query.
 type search struct {
-	stories.Found
+	Found
 	query  story.Query
 	events []*facts // the newest first
 	full   bool     // the query's limit was reached
 }
 
 // Why answers a query. It needs no quorum.
-func (e *Explainer) Why(ctx context.Context, bot string, q admin.WhyQuery) (admin.Why, error) {
+func (e *Explainer) Why(ctx context.Context, bot string, q api.WhyQuery) (api.Why, error) {
 	asked, err := parse(bot, q, e.Now())
 	if err != nil {
-		return admin.Why{}, err
+		return api.Why{}, err
 	}
 	q.Limit = cmp.Or(q.Limit, defaultLimit)
-	if asked.Limit = min(eventsPerStory*q.Limit, story.MaxLimit); q.Failed {
+	asked.Limit = min(eventsPerStory*q.Limit, story.MaxLimit)
+	if q.Failed {
 		asked.Limit = story.MaxLimit
 	}
-	w := &world{names: make(names), writable: make(map[discord.Snowflake]bool)}
+	env := &environment{names: make(names), writable: make(map[discord.Snowflake]bool)}
 	var wg sync.WaitGroup
 	var statusErr error
-	wg.Go(func() { w.outages = e.Outages(ctx) })
-	wg.Go(func() { statusErr = e.readStatus(ctx, bot, w) })
+	wg.Go(func() { env.outages = e.Outages(ctx) })
+	wg.Go(func() { statusErr = e.readStatus(ctx, bot, env) })
 	s, err := e.findSettled(ctx, &asked)
 	wg.Wait()
 	if err = cmp.Or(err, statusErr); err != nil {
-		return admin.Why{}, err
+		return api.Why{}, err
 	}
-	if err := e.readState(w, &s); err != nil {
-		return admin.Why{}, err
+	if err := e.readState(env, &s); err != nil {
+		return api.Why{}, err
 	}
-	why := w.explain(&s, q)
+	why := env.explain(&s, q)
 	why.More = why.More || s.full
 	return why, nil
 }
 
-// findSettled finds a question's events and what followed from them.
-func (e *Explainer) findSettled(ctx context.Context, asked *question) (search, error) {
+// findSettled finds a query's events and what followed from them.
+func (e *Explainer) findSettled(ctx context.Context, asked *query) (search, error) {
 	for again := false; ; again = true {
 		began := e.Now()
 		s, err := e.find(ctx, asked)
@@ -88,7 +91,7 @@ func (e *Explainer) findSettled(ctx context.Context, asked *question) (search, e
 		}
 		s.full = len(s.events) >= asked.Limit
 		s.events = e.follow(ctx, asked.Bot, s.events)
-		newest := slices.IndexFunc(s.events, func(f *facts) bool { return asks(f.Type) })
+		newest := slices.IndexFunc(s.events, func(f *facts) bool { return expectsAnswer(f.Type) })
 		if again || newest < 0 || !s.events[newest].isUnderWay(began) {
 			return s, nil
 		}
@@ -100,13 +103,14 @@ func (e *Explainer) findSettled(ctx context.Context, asked *question) (search, e
 
 func (f *facts) isUnderWay(now time.Time) bool { return now.Sub(f.At) < youngFor && !f.recorded() }
 
-// find tries the readings of a question until one has events.
-func (e *Explainer) find(ctx context.Context, asked *question) (first search, err error) {
-	var readings []story.Query
-	if _, err := e.State.Bot(asked.Bot, func(b *fsm.Bot) { readings = asked.readings(b.Cache()) }); err != nil {
-		return first, fmt.Errorf("%w: %s", admin.ErrUnknownBot, asked.Bot)
+// find tries the interpretations of a query until one has events.
+func (e *Explainer) find(ctx context.Context, asked *query) (first search, err error) {
+	var interpretations []story.Query
+	_, err = e.State.Bot(asked.Bot, func(b *fsm.Bot) { interpretations = asked.interpretations(b.Cache()) })
+	if err != nil {
+		return first, fmt.Errorf("%w: %s", errs.ErrUnknownBot, asked.Bot)
 	}
-	for i, q := range readings {
+	for i, q := range interpretations {
 		s := search{query: q}
 		if s.Found, err = e.Search(ctx, q); err != nil {
 			return s, err
@@ -137,68 +141,69 @@ func (e *Explainer) fromJournal(q story.Query) (records []story.Record) {
 	return records
 }
 
-func (e *Explainer) readStatus(ctx context.Context, bot string, w *world) error {
+func (e *Explainer) readStatus(ctx context.Context, bot string, env *environment) error {
 	st, err := e.Status(ctx)
-	w.leaderless, w.held = st.Stale, st.BotsHeld
-	w.shards = slices.DeleteFunc(slices.Clone(st.Shards), func(sh admin.Shard) bool { return sh.Bot != bot })
-	if i := slices.IndexFunc(st.Bots, func(b admin.Bot) bool { return b.Name == bot }); i >= 0 {
-		w.bot = st.Bots[i]
+	env.leaderless, env.held = st.Stale, st.BotsHeld
+	env.shards = slices.DeleteFunc(slices.Clone(st.Shards), func(sh api.Shard) bool { return sh.Bot != bot })
+	if i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == bot }); i >= 0 {
+		env.bot = st.Bots[i]
 	}
 	return err
 }
 
-// readState adds what the replicated state knows to the world and to the events.
-func (e *Explainer) readState(w *world, s *search) (err error) {
-	w.now = e.Now()
+// readState adds what the replicated state knows to the environment and to the events.
+func (e *Explainer) readState(env *environment, s *search) (err error) {
+	env.now = e.Now()
 	e.State.View(func(st *fsm.State) {
 		b := st.Bot(s.query.Bot)
 		if b == nil {
-			err = fmt.Errorf("%w: %s", admin.ErrUnknownBot, s.query.Bot)
+			err = fmt.Errorf("%w: %s", errs.ErrUnknownBot, s.query.Bot)
 			return
 		}
 		handlers, _ := b.WantsType(discord.EventMessageCreate)
-		w.gaps, w.intents, w.listens = slices.Clone(b.Gaps), discord.Intents(b.Config.Intents), len(handlers) > 0
+		env.gaps, env.intents, env.listens = slices.Clone(b.Gaps), discord.Intents(b.Config.Intents), len(handlers) > 0
 		shards := b.Shards()
 		for _, f := range withFollowed(s.events) {
 			if f.Pos != 0 && f.Generation == st.Generation {
 				f.readProgress(b, shards)
-				f.trustRecentEnds(w.now)
+				f.dropJustFinished(env.now)
 			}
 			for _, t := range f.timers() {
 				t.readTimer(b)
 			}
-			w.readPlaces(b.Cache(), f)
+			env.readNames(b.Cache(), f)
 		}
-		w.readScope(b, s.query, s.events)
+		env.readScope(b, s.query, s.events)
 	})
 	return err
 }
 
 // explain writes the answer.
-func (w *world) explain(s *search, q admin.WhyQuery) admin.Why {
-	why := admin.Why{Bot: s.query.Bot, Stories: []admin.Story{}, Findings: []admin.Verdict{}, Names: w.names}
+func (env *environment) explain(s *search, q api.WhyQuery) api.Why {
+	why := api.Why{Bot: s.query.Bot, Stories: []api.Story{}, Findings: []api.Verdict{}, Names: env.names}
 	since := s.query.Since
 	if !since.IsZero() {
 		why.SinceMS = since.UnixMilli()
 	}
 	for _, f := range s.events {
-		if q.Failed && w.verdict(f).Level != levelError {
+		if q.Failed && env.verdict(f).Level != levelError {
 			continue
 		}
-		if why.More = len(why.Stories) == q.Limit; why.More {
+		why.More = len(why.Stories) == q.Limit
+		if why.More {
 			break
 		}
-		why.Stories = append(why.Stories, w.tell(f))
+		why.Stories = append(why.Stories, env.story(f))
 	}
 	switch {
 	case len(s.events) > 0 && (s.query.Pos != 0 || s.query.Message != 0): // the event that was asked for has come
 		since = s.events[len(s.events)-1].At
 	case s.query.Pos == 0: // a position shows that an event has come
-		why.Findings = w.findings(since)
+		why.Findings = env.findings(since)
 	}
-	why.Verdict, why.Missing = conclude(why.Stories, why.Findings), w.missing(s, since)
+	why.Verdict, why.Missing = conclude(why.Stories, why.Findings), env.missing(s, since)
 	if q.Failed && len(why.Stories) == 0 && len(s.events) > 0 {
-		why.Verdict = nothing.say("", "nothing went wrong at the events that were searched")
+		why.Verdict = nothing.say("", "no failure was found among the newest matching events")
 	}
 	return why
 }

@@ -53,23 +53,23 @@ func who(handler string) string {
 	return "handler " + handler
 }
 
-// mostListed is how many names a sentence lists.
-const mostListed = 4
+// maxListed is how many names a sentence lists.
+const maxListed = 4
 
 // list joins the first of some names, and counts the others.
 func list[T any](items []T, name func(T) string) string {
 	var parts []string
-	for _, item := range items[:min(len(items), mostListed)] {
+	for _, item := range items[:min(len(items), maxListed)] {
 		parts = append(parts, name(item))
 	}
-	if more := len(items) - mostListed; more > 0 {
+	if more := len(items) - maxListed; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(parts, ", "), more)
 	}
 	return strings.Join(parts, ", ")
 }
 
-// lasting writes a duration as precisely as a reader needs it. Clocks of two nodes can make one negative.
-func lasting(d time.Duration) string {
+// formatDuration writes a duration as precisely as a reader needs it. Clocks of two nodes can make one negative.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Second:
 		return fmt.Sprintf("%d ms", max(d, 0).Milliseconds())

@@ -22,33 +22,36 @@ const (
 // addresses is what the server remembers about remote addresses. It reads no clock.
 type addresses struct {
 	mu      sync.Mutex // guards what follows
-	vouched *recent[vouched]
+	keys    *recent[addressKey]
 	wrong   *recent[time.Time] // when all of an address's wrong keys are forgiven
 	refused *recent[time.Time] // the same for tokens that Discord refused
 }
 
-// vouched is a key that an address has shown.
-type vouched struct {
+// addressKey is a key that an address has shown.
+type addressKey struct {
 	hash  [32]byte
 	until time.Time
 }
 
 func newAddresses() *addresses {
-	return &addresses{vouched: newRecent[vouched](maxAddresses), wrong: newRecent[time.Time](maxAddresses), refused: newRecent[time.Time](maxAddresses)}
+	return &addresses{
+		keys: newRecent[addressKey](maxAddresses), wrong: newRecent[time.Time](maxAddresses),
+		refused: newRecent[time.Time](maxAddresses),
+	}
 }
 
-// vouch notes that an address has shown a key with the right to send requests.
-func (a *addresses) vouch(addr netip.Prefix, hash [32]byte, now time.Time) {
+// setKey notes that an address has shown a key with the right to send requests.
+func (a *addresses) setKey(addr netip.Prefix, hash [32]byte, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.vouched.put(addr, vouched{hash, now.Add(vouchTime)})
+	a.keys.put(addr, addressKey{hash, now.Add(vouchTime)})
 }
 
-// vouchedFor returns the hash of the key that an address presented recently.
-func (a *addresses) vouchedFor(addr netip.Prefix, now time.Time) (hash [32]byte, ok bool) {
+// keyOf returns the hash of the key that an address presented recently.
+func (a *addresses) keyOf(addr netip.Prefix, now time.Time) (hash [32]byte, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	v, ok := a.vouched.get(addr)
+	v, ok := a.keys.get(addr)
 	return v.hash, ok && now.Before(v.until)
 }
 

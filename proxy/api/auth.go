@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/tries"
+	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/proxy/clients"
 )
 
@@ -19,9 +19,9 @@ type client struct {
 	vouched bool
 }
 
-// shown looks up the key in an Authorization header.
-func (h *Handler) shown(text string) (c client, ok bool) {
-	c.Client, ok = h.o.Keys.Shown(text)
+// lookupKey looks up the key in an Authorization header.
+func (h *Handler) lookupKey(text string) (c client, ok bool) {
+	c.Client, ok = h.o.Keys.Lookup(text)
 	return c, ok
 }
 
@@ -29,11 +29,11 @@ func (h *Handler) shown(text string) (c client, ok bool) {
 // without Authorization. Such a request is identified by that token, if it belongs to one of the bot's
 // interactions, or else by the key that its address presented recently.
 func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) (client, *apiError) {
-	addr, now := tries.NetOf(r.RemoteAddr), time.Now()
+	addr, now := authlimit.NetOf(r.RemoteAddr), time.Now()
 	shown := r.Header.Get("Authorization")
 	if shown != "" {
-		if c, ok := h.shown(shown); ok {
-			h.Vouch(addr, c.Client, now)
+		if c, ok := h.lookupKey(shown); ok {
+			h.AllowKeyless(addr, c.Client, now)
 			return c, nil
 		}
 	} else if route.OwnToken() {
@@ -59,22 +59,22 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 
 // newClient authenticates a key that this node doesn't know, but that may be newer than its applied state.
 func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix) (c client, e *apiError) {
-	known, err := h.o.Keys.Surely(ctx, func() (ok bool) { c, ok = h.shown(shown); return ok })
+	known, err := h.o.Keys.CheckSynced(ctx, func() (ok bool) { c, ok = h.lookupKey(shown); return ok })
 	switch {
 	case err != nil:
 		return client{}, errNotFresh
 	case !known:
 		return client{}, errUnauthorized
 	}
-	h.Vouch(addr, c.Client, time.Now())
+	h.AllowKeyless(addr, c.Client, time.Now())
 	return c, nil
 }
 
-// Vouch records that an address has presented a key, here or at the gateway. The address may then send the
+// AllowKeyless records that an address has presented a key, here or at the gateway. The address may then send the
 // requests that libraries send without a key.
-func (h *Handler) Vouch(addr netip.Prefix, c clients.Client, now time.Time) {
+func (h *Handler) AllowKeyless(addr netip.Prefix, c clients.Client, now time.Time) {
 	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 { // a worker shows its key each time, or it couldn't be fenced
-		h.addresses.vouch(addr, c.Hash, now)
+		h.addresses.setKey(addr, c.Hash, now)
 	}
 }
 
@@ -84,8 +84,8 @@ func (h *Handler) refuses(ctx context.Context, c client, method string) *apiErro
 	if allowed(c.Rights, method) {
 		return nil
 	}
-	may, err := h.o.Keys.Surely(ctx, func() bool {
-		now, known := h.o.Keys.Of(c.Hash)
+	may, err := h.o.Keys.CheckSynced(ctx, func() bool {
+		now, known := h.o.Keys.ByHash(c.Hash)
 		return known && allowed(now.Rights, method)
 	})
 	switch {
@@ -98,15 +98,17 @@ func (h *Handler) refuses(ctx context.Context, c client, method string) *apiErro
 }
 
 // keyless is authenticate for a request whose path carries a token of its own.
-func (h *Handler) keyless(r *http.Request, path apiPath, route rest.Route, addr netip.Prefix, now time.Time) (c client, ok bool, e *apiError) {
+func (h *Handler) keyless(
+	r *http.Request, path apiPath, route rest.Route, addr netip.Prefix, now time.Time,
+) (c client, ok bool, e *apiError) {
 	in, readable := parseInteraction(path.rest)
 	if readable {
 		if c, ok = h.answering(in, now); ok {
 			return c, true, nil
 		}
 	}
-	if hash, known := h.addresses.vouchedFor(addr, now); known && !ofBrowser(r.Header) {
-		if c.Client, ok = h.o.Keys.Of(hash); ok {
+	if hash, known := h.addresses.keyOf(addr, now); known && !fromBrowser(r.Header) {
+		if c.Client, ok = h.o.Keys.ByHash(hash); ok {
 			if wait := h.addresses.refusedFor(addr, now); wait > 0 {
 				return client{}, false, tooMany(wait, "refused_tokens")
 			}
@@ -120,14 +122,14 @@ func (h *Handler) keyless(r *http.Request, path apiPath, route rest.Route, addr 
 	return c, ok, nil
 }
 
-// ofBrowser reports whether a web page sent a request. A page on a client's machine shares the client's address.
-func ofBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Sec-Fetch-Site") != "" }
+// fromBrowser reports whether a web page sent a request. A page on a client's machine shares the client's address.
+func fromBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Sec-Fetch-Site") != "" }
 
-// noteVouched counts Discord's refusals of keyless requests against their address. After some thousands of
+// noteKeyless counts Discord's refusals of keyless requests against their address. After some thousands of
 // them Discord would ban the node's address (topics/rate-limits.mdx, "Invalid Request Limit").
-func (h *Handler) noteVouched(r *http.Request, c client, status int) {
+func (h *Handler) noteKeyless(r *http.Request, c client, status int) {
 	if c.vouched && (status == http.StatusUnauthorized || status == http.StatusForbidden) {
-		h.addresses.refuse(tries.NetOf(r.RemoteAddr), time.Now())
+		h.addresses.refuse(authlimit.NetOf(r.RemoteAddr), time.Now())
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/tries"
+	"github.com/botnode/botnode/internal/authlimit"
 )
 
 // TestRights: which key may send what.
@@ -88,7 +88,7 @@ func TestNoKeyNoService(t *testing.T) {
 	if asked != 4 {
 		t.Errorf("Discord was asked %d times", asked)
 	}
-	k, _ := st.o.Keys.Shown(st.key)
+	k, _ := st.o.Keys.Lookup(st.key)
 	st.apply(&fsm.DropClientKey{Bot: "default", Name: "web", Hash: k.Hash})
 	if g := st.do("GET", "/api/v10/users/@me", nil); g.status != 401 {
 		t.Errorf("a key that was revoked: %d", g.status)
@@ -240,7 +240,7 @@ func TestAddressesArePure(t *testing.T) {
 		a, now := newAddresses(), time.Unix(1_700_000_000, 0)
 		begun := now
 		made := 0
-		addr := tries.NetOf("192.0.2.1:1")
+		addr := authlimit.NetOf("192.0.2.1:1")
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
 			now = now.Add(time.Duration(rapid.IntRange(0, 5000).Draw(t, "ms")) * time.Millisecond)
 			if wait := a.fail(addr, now); wait == 0 {
@@ -256,14 +256,14 @@ func TestAddressesArePure(t *testing.T) {
 	a, now := newAddresses(), time.Unix(1_700_000_000, 0)
 	for i := range 3 * maxAddresses {
 		p := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 32)
-		a.vouch(p, [32]byte{1}, now)
+		a.setKey(p, [32]byte{1}, now)
 		a.fail(p, now)
 	}
-	if len(a.vouched.items) != maxAddresses || a.vouched.order.Len() != maxAddresses || len(a.wrong.items) != maxAddresses {
-		t.Errorf("%d, %d and %d are remembered", len(a.vouched.items), a.vouched.order.Len(), len(a.wrong.items))
+	if len(a.keys.items) != maxAddresses || a.keys.order.Len() != maxAddresses || len(a.wrong.items) != maxAddresses {
+		t.Errorf("%d, %d and %d are remembered", len(a.keys.items), a.keys.order.Len(), len(a.wrong.items))
 	}
-	addr := tries.NetOf("[2001:db8::1%eth0]:5")
-	a.vouch(addr, [32]byte{7}, now)
+	addr := authlimit.NetOf("[2001:db8::1%eth0]:5")
+	a.setKey(addr, [32]byte{7}, now)
 	for _, x := range []struct {
 		addr  string
 		after time.Duration
@@ -272,7 +272,7 @@ func TestAddressesArePure(t *testing.T) {
 		{"[2001:db8::2]:9", 0, true}, {"[2001:db8:0:1::2]:9", 0, false}, {"[2001:db8::1]:5", vouchTime - 1, true}, {"[2001:db8::1]:5", vouchTime, false},
 		{"pipe", 0, false},
 	} {
-		if hash, ok := a.vouchedFor(tries.NetOf(x.addr), now.Add(x.after)); ok != x.known || ok && hash != [32]byte{7} {
+		if hash, ok := a.keyOf(authlimit.NetOf(x.addr), now.Add(x.after)); ok != x.known || ok && hash != [32]byte{7} {
 			t.Errorf("%s after %v: %t", x.addr, x.after, ok)
 		}
 	}

@@ -34,7 +34,9 @@ type pace struct {
 }
 
 // usualPace is the default.
-var usualPace = pace{pause: 20 * time.Second, grace: 30 * time.Second, rate: 16 << 10, answer: 30 * time.Second, api: 2 * time.Minute}
+var usualPace = pace{
+	pause: 20 * time.Second, grace: 30 * time.Second, rate: 16 << 10, answer: 30 * time.Second, api: 2 * time.Minute,
+}
 
 // source reads a client's body, and enforces its maximum size and minimum pace.
 type source struct {
@@ -113,7 +115,10 @@ func (s *source) failure() *apiError {
 	case errors.Is(s.err, os.ErrDeadlineExceeded):
 		return errSlowBody
 	}
-	return &apiError{status: http.StatusBadRequest, message: "the request's body ended before its end", own: "bad_body", hangUp: true}
+	return &apiError{
+		status: http.StatusBadRequest, own: "bad_body", hangUp: true,
+		message: "the request body is truncated",
+	}
 }
 
 // payload puts a client's body into the request for Discord.
@@ -146,7 +151,7 @@ func (p *payload) load(r *http.Request) *apiError {
 	if r.ContentLength > most {
 		return p.stream(nil, r.ContentLength)
 	}
-	head, whole, e := p.hold(most, r.ContentLength)
+	head, whole, e := p.buffer(most, r.ContentLength)
 	if e != nil {
 		return e
 	}
@@ -173,8 +178,8 @@ func (p *payload) load(r *http.Request) *apiError {
 	return nil
 }
 
-// hold buffers up to most bytes, charged to the memory budget. It returns them, and whether they are the whole body.
-func (p *payload) hold(most, length int64) (head []byte, whole bool, e *apiError) {
+// buffer buffers up to most bytes, charged to the memory budget. It returns them, and whether they are the whole body.
+func (p *payload) buffer(most, length int64) (head []byte, whole bool, e *apiError) {
 	size := length + 1 // one more, to detect the end
 	if length < 0 {
 		size = most + 1

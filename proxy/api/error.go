@@ -32,24 +32,69 @@ type apiError struct {
 // The errors without parameters. Messages and codes are Discord's where Discord has one
 // (topics/opcodes-and-status-codes.mdx, "JSON").
 var (
-	errNotFound     = &apiError{status: http.StatusNotFound, message: "404: Not Found", own: "not_found"}
-	errVersion      = &apiError{status: http.StatusBadRequest, message: "Invalid API version specified", code: 50041, own: "api_version"}
+	errNotFound = &apiError{status: http.StatusNotFound, message: "404: Not Found", own: "not_found"}
+	errVersion  = &apiError{
+		status: http.StatusBadRequest, code: 50041, own: "api_version",
+		message: "Invalid API version specified",
+	}
 	errMethod       = &apiError{status: http.StatusMethodNotAllowed, message: "405: Method Not Allowed", own: "method"}
 	errUnauthorized = &apiError{status: http.StatusUnauthorized, message: "401: Unauthorized", own: "client_key"}
-	errRights       = &apiError{status: http.StatusForbidden, message: "Missing Access: the client key doesn't have the right to send this request", code: 50001, own: "client_rights"}
-	errTooLarge     = &apiError{status: http.StatusRequestEntityTooLarge, message: "Request entity too large", code: 40005, own: "too_large", hangUp: true}
-	errSlowBody     = &apiError{status: http.StatusRequestTimeout, message: "the request's body came too slowly", own: "slow_body", retry: true, hangUp: true}
-	errForm         = &apiError{status: http.StatusBadRequest, message: "the request's body is not a form that can be read", code: 50035, own: "bad_form", hangUp: true}
-	errBusy         = &apiError{status: http.StatusServiceUnavailable, message: "this node has too many requests under way", own: "busy", retry: true}
-	errNotFresh     = &apiError{status: http.StatusServiceUnavailable, message: "this node has lost its cluster for the moment", own: "not_fresh", retry: true}
-	errClosing      = &apiError{status: http.StatusServiceUnavailable, message: "this node stops", own: "closing", retry: true, hangUp: true}
-	errNoBot        = &apiError{status: http.StatusServiceUnavailable, message: "this node doesn't run the client key's bot", own: "no_bot"}
-	errBotRefused   = &apiError{status: http.StatusBadGateway, message: "Discord refuses the bot's token; the client key is right", own: "bot_refused"}
-	errRedirect     = &apiError{status: http.StatusBadGateway, message: "Discord's API answered with a redirect, which is not followed", own: "redirect"}
-	errWebhookGone  = &apiError{status: http.StatusNotFound, message: "Unknown Webhook", code: 10015, own: "webhook_gone"}
-	errMaxWait      = &apiError{status: http.StatusBadRequest, message: "Botnode-Max-Wait: a duration such as 2.5s is wanted, from 0s to 15m", own: "max_wait"}
-	errIdempotency  = &apiError{status: http.StatusBadRequest, message: "Botnode-Idempotency-Key has 1 to 256 characters", own: "idempotency_key"}
-	errPanic        = &apiError{status: http.StatusInternalServerError, message: "500: Internal Server Error", own: "proxy_panic"}
+	errRights       = &apiError{
+		status: http.StatusForbidden, code: 50001, own: "client_rights",
+		message: "Missing Access: the client key doesn't have the right to send this request",
+	}
+	errTooLarge = &apiError{
+		status: http.StatusRequestEntityTooLarge, code: 40005, own: "too_large", hangUp: true,
+		message: "Request entity too large",
+	}
+	errSlowBody = &apiError{
+		status: http.StatusRequestTimeout, own: "slow_body", retry: true, hangUp: true,
+		message: "timed out reading the request body",
+	}
+	errForm = &apiError{
+		status: http.StatusBadRequest, code: 50035, own: "bad_form", hangUp: true,
+		message: "the request body is not a valid multipart form",
+	}
+	errBusy = &apiError{
+		status: http.StatusServiceUnavailable, own: "busy", retry: true,
+		message: "this node has too many requests in flight",
+	}
+	errNotFresh = &apiError{
+		status: http.StatusServiceUnavailable, own: "not_fresh", retry: true,
+		message: "this node has temporarily lost contact with its cluster",
+	}
+	errClosing = &apiError{
+		status: http.StatusServiceUnavailable, own: "closing", retry: true, hangUp: true,
+		message: "this node is shutting down",
+	}
+	errNoBot = &apiError{
+		status: http.StatusServiceUnavailable, own: "no_bot",
+		message: "this node doesn't run the bot that the client key belongs to",
+	}
+	errBotRefused = &apiError{
+		status: http.StatusBadGateway, own: "bot_refused",
+		message: "Discord rejected the bot's token; the client key is valid",
+	}
+	errRedirect = &apiError{
+		status: http.StatusBadGateway, own: "redirect",
+		message: "Discord's API returned a redirect, which the proxy doesn't follow",
+	}
+	errWebhookGone = &apiError{
+		status: http.StatusNotFound, code: 10015, own: "webhook_gone",
+		message: "Unknown Webhook",
+	}
+	errMaxWait = &apiError{
+		status: http.StatusBadRequest, own: "max_wait",
+		message: "Botnode-Max-Wait must be a duration between 0s and 15m, such as 2.5s",
+	}
+	errIdempotency = &apiError{
+		status: http.StatusBadRequest, own: "idempotency_key",
+		message: "Botnode-Idempotency-Key must be 1 to 256 characters",
+	}
+	errPanic = &apiError{
+		status: http.StatusInternalServerError, own: "proxy_panic",
+		message: "500: Internal Server Error",
+	}
 )
 
 // tooMany returns a 429 decided by the proxy.
@@ -57,9 +102,9 @@ func tooMany(after time.Duration, own string) *apiError {
 	return &apiError{status: http.StatusTooManyRequests, own: own, retry: true, after: after, scope: rest.ScopeUser}
 }
 
-// ofError turns the error of a request that got no answer into the client's answer. The text of err is
+// toAPIError turns the error of a request that got no answer into the client's answer. The text of err is
 // withheld, since it may hold internal addresses.
-func ofError(err error, repeatable bool) *apiError {
+func toAPIError(err error, repeatable bool) *apiError {
 	if limit, ok := errors.AsType[*rest.RateLimitError](err); ok {
 		e := tooMany(limit.RetryAfter, "rate_limited")
 		e.scope, e.global = limit.Scope, limit.Scope == rest.ScopeGlobal
@@ -82,9 +127,15 @@ func ofError(err error, repeatable bool) *apiError {
 	case errors.Is(err, rest.ErrClosed):
 		return errClosing
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return &apiError{status: http.StatusBadGateway, message: "Discord did not answer in time; whether the request had an effect is not known", own: "discord_timeout", retry: repeatable}
+		return &apiError{
+			status: http.StatusBadGateway, own: "discord_timeout", retry: repeatable,
+			message: "the request to Discord timed out; it may or may not have taken effect",
+		}
 	}
-	return &apiError{status: http.StatusBadGateway, message: "Discord can't be reached, or broke the connection off", own: "discord_unreachable", retry: repeatable}
+	return &apiError{
+		status: http.StatusBadGateway, own: "discord_unreachable", retry: repeatable,
+		message: "Discord is unreachable or closed the connection",
+	}
 }
 
 // write answers with the error. The response's header must not have been sent yet.
@@ -123,5 +174,8 @@ func (e *apiError) limited(h http.Header) map[string]any {
 	if e.global {
 		h.Set("X-RateLimit-Global", "true")
 	}
-	return map[string]any{"message": "You are being rate limited.", "retry_after": math.Ceil(after.Seconds()*1000) / 1000, "global": e.global}
+	return map[string]any{
+		"message":     "You are being rate limited.",
+		"retry_after": math.Ceil(after.Seconds()*1000) / 1000, "global": e.global,
+	}
 }

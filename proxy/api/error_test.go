@@ -45,7 +45,7 @@ func TestErrors(t *testing.T) {
 	} {
 		w := httptest.NewRecorder()
 		w.Header().Set("X-Left", "over")
-		ofError(x.err, x.repeatable).write(w)
+		toAPIError(x.err, x.repeatable).write(w)
 		text := w.Body.String()
 		if w.Code != x.status || !strings.Contains(text, fmt.Sprintf(`"botnode":{"error":%q,"retryable":%t}`, x.own, x.retry)) {
 			t.Errorf("%v: %d %s", x.err, w.Code, text)
@@ -70,7 +70,7 @@ func Test429(t *testing.T) {
 		{rest.ScopeUser, "user", ""}, {rest.ScopeShared, "shared", ""}, {rest.ScopeGlobal, "global", "true"}, {rest.ScopeEdge, "global", "true"},
 	} {
 		w := httptest.NewRecorder()
-		ofError(&rest.RateLimitError{RetryAfter: 1234567 * time.Microsecond, Scope: x.scope}, false).write(w)
+		toAPIError(&rest.RateLimitError{RetryAfter: 1234567 * time.Microsecond, Scope: x.scope}, false).write(w)
 		h := w.Header()
 		if w.Code != 429 || h.Get("Retry-After") != "2" || h.Get("X-RateLimit-Reset-After") != "1.235" || h.Get("X-RateLimit-Scope") != x.want ||
 			h.Get("X-RateLimit-Global") != x.global || h.Get("Via") == "" {
@@ -283,7 +283,7 @@ func TestErrorsAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, ok := strings.Cut(string(text), "## Answers of the proxy")
+	_, section, ok := strings.Cut(string(text), "## Proxy errors")
 	section, _, _ = strings.Cut(section, "\n## ")
 	if !ok {
 		t.Fatal("docs/errors.md has no section on the proxy's answers")
@@ -300,7 +300,7 @@ func ownErrors() (names []string) {
 	for _, e := range []*apiError{
 		errNotFound, errVersion, errMethod, errUnauthorized, errRights, errTooLarge, errSlowBody, errForm, errBusy, errNotFresh, errClosing, errNoBot,
 		errBotRefused, errRedirect, errWebhookGone, errMaxWait, errIdempotency, errPanic,
-		ofError(context.DeadlineExceeded, false), ofError(errors.New("x"), false), ofError(&rest.RateLimitError{}, false),
+		toAPIError(context.DeadlineExceeded, false), toAPIError(errors.New("x"), false), toAPIError(&rest.RateLimitError{}, false),
 	} {
 		names = append(names, e.own)
 	}

@@ -41,7 +41,8 @@ func (h *Handler) serveGatewayRoute(w http.ResponseWriter, r *http.Request, path
 		})
 		answer["shards"] = shards
 		answer["session_start_limit"] = map[string]int{
-			"total": max(starts, shards), "remaining": max(starts, shards), "reset_after": 0, "max_concurrency": max(concurrency, (shards+turns-1)/turns),
+			"total": max(starts, shards), "remaining": max(starts, shards), "reset_after": 0,
+			"max_concurrency": max(concurrency, (shards+turns-1)/turns),
 		}
 	}
 	text, _ := json.Marshal(answer) // plain values

@@ -65,11 +65,11 @@ type Handler struct {
 	waits     *slots // requests that wait for their interaction, by address
 	buffered  *budget
 	pace      pace
-	ctx       context.Context // canceled by GiveUp
+	ctx       context.Context // canceled by CancelWaiting
 	cancel    context.CancelFunc
 }
 
-// New returns a handler. GiveUp ends it.
+// New returns a handler. CancelWaiting ends it.
 func New(o Options) *Handler {
 	if o.Metrics == nil {
 		o.Metrics = noMetrics{}
@@ -83,8 +83,8 @@ func New(o Options) *Handler {
 	return h
 }
 
-// GiveUp cancels the requests that still wait, and tells their clients that this node is stopping.
-func (h *Handler) GiveUp() { h.cancel() }
+// CancelWaiting cancels the requests that still wait, and tells their clients that this node is stopping.
+func (h *Handler) CancelWaiting() { h.cancel() }
 
 // Headers that a client may send for the proxy itself.
 const (
@@ -109,10 +109,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.o.Metrics.ProxyRequest(a.class(), time.Since(begun))
 		switch {
 		case p == nil:
-		case p == any(http.ErrAbortHandler) || a.status != 0: // the only way to tell the client that its answer is cut off
+		case p == any(http.ErrAbortHandler) || a.status != 0: // the only way to signal a truncated response
 			panic(http.ErrAbortHandler)
 		default:
-			h.o.Logger.Error("a request panicked", zap.String("code", "proxy_panic"), zap.String("panic", faultText(p)), zap.ByteString("stack", debug.Stack()))
+			h.o.Logger.Error("panic while proxying a request",
+				zap.String("code", "proxy_panic"), zap.String("panic", faultText(p)),
+				zap.ByteString("stack", debug.Stack()))
 			errPanic.write(a)
 		}
 	}()
@@ -222,7 +224,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 		return h.unanswered(r, p, err)
 	}
 	defer func() { _ = res.Body.Close() }()
-	h.noteVouched(r, c, res.StatusCode)
+	h.noteKeyless(r, c, res.StatusCode)
 	switch {
 	case res.StatusCode == http.StatusUnauthorized && !route.OwnToken() && tokenRefused(trip):
 		return errBotRefused
@@ -251,9 +253,9 @@ func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 		e.retry = repeatable
 		return &e
 	}
-	e := ofError(err, repeatable)
+	e := toAPIError(err, repeatable)
 	if e.status == http.StatusBadGateway {
-		h.o.Logger.Debug("a request got no answer", zap.String("error", e.own), zap.Error(rest.Redact(err)))
+		h.o.Logger.Debug("a proxied request got no response", zap.String("error", e.own), zap.Error(rest.Redact(err)))
 	}
 	return e
 }

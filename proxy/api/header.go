@@ -10,7 +10,8 @@ import (
 
 // hopByHop are the headers that apply to a single connection (RFC 9110, 7.6.1).
 var hopByHop = []string{
-	"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
+	"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate",
+	"Proxy-Authorization", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
 }
 
 // notForDiscord are the request headers that are meant for the proxy or reveal the client's origin.
@@ -20,7 +21,9 @@ var notForDiscord = []string{
 }
 
 // notForClients are the response headers about Discord's own host, which a client would apply to the proxy's.
-var notForClients = []string{"Set-Cookie", "Alt-Svc", "Strict-Transport-Security", "Nel", "Report-To", "Reporting-Endpoints", "Location"}
+var notForClients = []string{
+	"Set-Cookie", "Alt-Svc", "Strict-Transport-Security", "Nel", "Report-To", "Reporting-Endpoints", "Location",
+}
 
 // requestHeader returns the headers that go on to Discord.
 func requestHeader(h http.Header) http.Header {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // dial connects to a stand.
@@ -271,7 +271,7 @@ func TestGiveUp(t *testing.T) {
 	answer := make(chan got, 1)
 	go func() { answer <- st.do("GET", "/api/v10/guilds/1", nil, "Botnode-Max-Wait", "5m") }()
 	within(t, 5*time.Second, "it waits", func() bool { return st.underWay() == 1 })
-	st.GiveUp()
+	st.CancelWaiting()
 	if g := <-answer; g.status != 503 || g.own() != "closing" {
 		t.Errorf("one that waits: %d %s", g.status, g.text)
 	}

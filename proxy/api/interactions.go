@@ -62,7 +62,9 @@ func (h *Handler) answering(p interactionPath, now time.Time) (c client, ok bool
 				want = in.ID
 			}
 			if ok = p.id == want && now.UnixMilli() < in.At+fsm.InteractionLife && b.AnyClientKey(fsm.RightREST); ok {
-				c.Client = clients.Client{Bot: name, Rights: fsm.RightREST, Hash: clients.HashKey("interactions of " + name)}
+				c.Client = clients.Client{
+					Bot: name, Rights: fsm.RightREST, Hash: clients.HashKey("interactions of " + name),
+				}
 			}
 			return
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/tries"
+	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/proxy/clients"
 )
 
@@ -55,7 +55,7 @@ func TestWrongTokensWaitWithinBounds(t *testing.T) {
 	t.Parallel()
 	st := onHandler(t, func(http.ResponseWriter, *http.Request) {})
 	for range maxInteractionWaitsOf {
-		if st.waits.take(clients.HashKey(tries.NetOf("127.0.0.1:1").String())) == nil {
+		if st.waits.take(clients.HashKey(authlimit.NetOf("127.0.0.1:1").String())) == nil {
 			t.Fatal("no place")
 		}
 	}

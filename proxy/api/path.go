@@ -59,7 +59,8 @@ func (p apiPath) target(base string, rawQuery string) *url.URL {
 		return nil
 	}
 	u, err := url.Parse(prefix + p.rest)
-	if err != nil || u.Host != b.Host || u.Scheme != b.Scheme || u.User != nil || !strings.HasPrefix(u.EscapedPath(), b.EscapedPath()+"/") || u.Fragment != "" {
+	if err != nil || u.Host != b.Host || u.Scheme != b.Scheme || u.User != nil ||
+		!strings.HasPrefix(u.EscapedPath(), b.EscapedPath()+"/") || u.Fragment != "" {
 		return nil
 	}
 	u.RawQuery = rawQuery

@@ -146,7 +146,7 @@ func serve(t testing.TB, n *restNode) *restStand {
 	client := srv.Client()
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	t.Cleanup(func() {
-		h.GiveUp()
+		h.CancelWaiting()
 		srv.Close()
 		cancel()
 		wg.Wait()

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 )
 
-// Workers sends the requests of workers; see package consumer.
+// Workers sends the requests of workers; see package worker/controller.
 type Workers interface {
 	Send(r WorkerRequest) (*http.Response, error)
 }
@@ -28,8 +28,9 @@ type WorkerRequest struct {
 
 // Why Workers refuses a request.
 var (
-	ErrWorkerStopped = errors.New("this copy of the worker is being stopped")
-	ErrStandby       = errors.New("this copy of the worker is a standby, and may change nothing until it takes over")
+	ErrWorkerStopped = errors.New("this worker process is being stopped")
+	ErrStandby       = errors.New(
+		"this worker process is a standby, and may send only read requests until it takes over")
 )
 
 // roundTrip sends any client's request.

@@ -1,5 +1,5 @@
-// Package clients looks up client keys. Before a client is refused for something that this node doesn't
-// know, it asks the cluster.
+// Package clients (not public API) looks up client keys. Before a client is refused for something that this node
+// doesn't know, it asks the cluster.
 package clients
 
 import (
@@ -40,12 +40,12 @@ type Replica interface {
 // Keys are the client keys of all bots.
 type Keys struct {
 	replica Replica
-	asker   *asker
+	syncer  *syncer
 	local   sync.Map // the Clients of this node's copies, by hash
 }
 
 // New returns the keys in a replica. The caller must call Run. When ctx ends, Run returns and waiting calls fail.
-func New(ctx context.Context, r Replica) *Keys { return &Keys{replica: r, asker: newAsker(ctx)} }
+func New(ctx context.Context, r Replica) *Keys { return &Keys{replica: r, syncer: newSyncer(ctx)} }
 
 // Add adds a key that only this node knows.
 func (k *Keys) Add(c Client) { k.local.Store(c.Hash, c) }
@@ -53,20 +53,21 @@ func (k *Keys) Add(c Client) { k.local.Store(c.Hash, c) }
 // Remove undoes Add.
 func (k *Keys) Remove(hash [32]byte) { k.local.Delete(hash) }
 
-// Shown looks up the key in an Authorization header or an IDENTIFY, with or without the prefix "Bot " or
+// Lookup looks up the key in an Authorization header or an IDENTIFY, with or without the prefix "Bot " or
 // "Bearer ". ok is false for an unknown key.
-func (k *Keys) Shown(shown string) (c Client, ok bool) {
+func (k *Keys) Lookup(shown string) (c Client, ok bool) {
 	if len(shown) > maxKey {
 		return Client{}, false
 	}
-	if scheme, key, found := strings.Cut(shown, " "); found && (strings.EqualFold(scheme, "Bot") || strings.EqualFold(scheme, "Bearer")) {
+	scheme, key, found := strings.Cut(shown, " ")
+	if found && (strings.EqualFold(scheme, "Bot") || strings.EqualFold(scheme, "Bearer")) {
 		shown = key
 	}
-	return k.Of(HashKey(strings.TrimSpace(shown)))
+	return k.ByHash(HashKey(strings.TrimSpace(shown)))
 }
 
-// Of looks up a key by its hash.
-func (k *Keys) Of(hash [32]byte) (c Client, ok bool) {
+// ByHash looks up a key by its hash.
+func (k *Keys) ByHash(hash [32]byte) (c Client, ok bool) {
 	if local, found := k.local.Load(hash); found {
 		c, ok = local.(Client)
 		return c, ok

@@ -40,7 +40,7 @@ func TestLanesAlone(t *testing.T) {
 		}
 	}
 	nothing("another runs")
-	// Others come all the time; it still gets its turn: nothing starts before it,
+	// Others come all the time; it still gets its run: nothing starts before it,
 	// nothing beside it, and no other is blamed for what happens meanwhile.
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(4, 4, laneSelf)}})
 	nothing("another still runs")
@@ -51,7 +51,7 @@ func TestLanesAlone(t *testing.T) {
 	l.Apply(fsm.Changes{Altered: bad[:1]})
 	on := expectStart(t, l, 1, "2")["2"]
 	nothing("it runs")
-	l.Again(on) // cut short: it is still the one to be blamed
+	l.Interrupted(on) // cut short: it is still the one to be blamed
 	l.Passed(expectStart(t, l, 1, "2")["2"])
 	nothing("its acknowledgement is on its way")
 	l.Apply(fsm.Changes{Removed: bad[:1]})
@@ -111,9 +111,9 @@ func TestLanesKeepTheOrderOfSuspects(t *testing.T) {
 // A suspect that is to be tried later no longer runs alone: the log hears of it
 // before others begin, or their end would be its end.
 func TestLanesClearASuspectThatWaits(t *testing.T) {
-	for name, end := range map[string]func(l *Lanes, r *Turn){
-		"postponed": func(l *Lanes, r *Turn) { l.Postponed(r, time.Minute) },
-		"failed":    func(l *Lanes, r *Turn) { l.Failed(r, fsm.HandlerError{Handler: "h"}, false, time.Minute) },
+	for name, end := range map[string]func(l *Lanes, r *Run){
+		"postponed": func(l *Lanes, r *Run) { l.Postponed(r, time.Minute) },
+		"failed":    func(l *Lanes, r *Run) { l.Failed(r, fsm.HandlerError{Handler: "h"}, false, time.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLanes(laneSelf)

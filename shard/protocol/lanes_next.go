@@ -8,215 +8,216 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Next returns the turns to begin now, and marks them running. record holds the commands that the log needs before
-// other turns may begin: failures, and entries that are about to run alone.
+// Next returns the runs to begin now, and marks them running. record holds the commands that the log needs before
+// other runs may begin: failures, and entries that are about to run alone.
 //
-// Once a suspect is recorded, nothing else begins here until its outcome is applied or it has run for Aside. So if
+// Once a suspect is recorded, nothing else begins here until its outcome is applied or it has run for SlowAfter. So if
 // the process dies, only the suspect is given up.
-func (l *Lanes) Next(now Time) (start []*Turn, record []*fsm.Fail) {
-	record = l.tell()
-	l.pass(now)
+func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
+	record = l.takeFails()
+	l.advanceTime(now)
 	if l.alone != nil || l.awaited != nil {
 		return nil, record
 	}
-	l.gather(now)
+	l.collectReady(now)
 	for {
-		if len(l.suspects) == 0 || l.others && !l.suspects[0].entry.Alone {
-			start = append(start, l.begin(now)...)
-			l.others = false
+		if len(l.suspects) == 0 || l.othersFirst && !l.suspects[0].entry.Alone {
+			start = append(start, l.startAll(now)...)
+			l.othersFirst = false
 		}
-		if len(l.suspects) == 0 || l.busy > 0 {
+		if len(l.suspects) == 0 || l.crashCandidates > 0 {
 			return start, record
 		}
-		if alone, fail := l.question(now); len(alone)+len(fail) > 0 {
+		if alone, fail := l.runSuspect(now); len(alone)+len(fail) > 0 {
 			return append(start, alone...), append(record, fail...)
 		}
 	}
 }
 
-// pass handles the passing of time: turns that have blocked others for Aside step aside, and delayed turns that are
-// due are queued.
-func (l *Lanes) pass(now Time) {
-	for len(l.watched) > 0 && l.watched[0].at+l.Aside <= now {
+// advanceTime handles the passing of time: runs that have blocked others for SlowAfter step aside, and delayed runs
+// that are due are queued.
+func (l *Lanes) advanceTime(now Time) {
+	for len(l.watched) > 0 && l.watched[0].at+l.SlowAfter <= now {
 		w := shift(&l.watched)
-		if w.t.begun == w.at {
-			l.trust(w.t)
+		if w.t.startedAt == w.at {
+			l.clearCrashCandidate(w.t)
 		}
-		if w.t.since == w.at {
-			l.overdue(w.t)
+		if w.t.blockingSince == w.at {
+			l.unblockLane(w.t)
 		}
 	}
 	for len(l.delayed) > 0 && l.delayed[0].at <= now {
 		if d := heap.Pop(&l.delayed).(delay); !d.t.gone {
-			l.stir(d.t)
+			l.markDirty(d.t)
 		}
 	}
 }
 
-// watch records that a turn blocks others from now on.
-func (l *Lanes) watch(t *want, now Time) { l.watched = append(l.watched, delay{t: t, at: now}) }
+// watch records that a run blocks others from now on.
+func (l *Lanes) watch(t *pendingRun, now Time) { l.watched = append(l.watched, delay{t: t, at: now}) }
 
-// trust stops counting a turn among those that may yet crash the process.
-func (l *Lanes) trust(t *want) {
-	if t.begun == 0 {
+// clearCrashCandidate stops counting a run among those that may yet crash the process.
+func (l *Lanes) clearCrashCandidate(t *pendingRun) {
+	if t.startedAt == 0 {
 		return
 	}
-	t.begun = 0
-	l.busy--
+	t.startedAt = 0
+	l.crashCandidates--
 	if l.alone == t {
 		l.alone = nil
 	}
 }
 
-// gather lists the turns that may begin if their handlers have a place.
-func (l *Lanes) gather(now Time) {
+// collectReady lists the runs that may begin if their handlers have a slot.
+func (l *Lanes) collectReady(now Time) {
 	lanes := l.queue
 	l.queue = nil
 	for _, ln := range lanes {
 		ln.ready = false
-		l.look(ln, now)
+		l.scanLane(ln, now)
 	}
-	loose := l.loose
-	l.loose = nil
+	loose := l.laneless
+	l.laneless = nil
 	for _, t := range loose {
-		if l.may(t, now) {
-			l.offer(t)
+		if l.mayEnqueue(t, now) {
+			l.enqueue(t)
 		}
 	}
 }
 
-// offer lists a turn among those that may begin.
-func (l *Lanes) offer(t *want) {
+// enqueue lists a run among those that may begin.
+func (l *Lanes) enqueue(t *pendingRun) {
 	t.queued = true
 	if t.job.entry.Alone {
-		l.suspect(t.job, true) // nothing else begins while the log marks the entry as running alone
+		l.addSuspect(t.job, true) // nothing else begins while the log marks the entry as running alone
 		return
 	}
 	l.ready = append(l.ready, t)
 }
 
-// begin starts the turns that are ready. It loops, since a turn that must yield to an earlier one queues its lane
+// startAll starts the runs that are ready. It loops, since a run that must yield to an earlier one queues its lane
 // again.
-func (l *Lanes) begin(now Time) (start []*Turn) {
+func (l *Lanes) startAll(now Time) (start []*Run) {
 	for {
-		l.gather(now)
-		start = append(start, l.listed(now)...)
+		l.collectReady(now)
+		start = append(start, l.startReady(now)...)
 		if len(l.queue) == 0 {
 			return start
 		}
 	}
 }
 
-// listed starts the listed turns for which there are places. Turns that already wait for a place go first.
-func (l *Lanes) listed(now Time) (start []*Turn) {
+// startReady starts the listed runs for which there are slots. Runs that already wait for a slot go first.
+func (l *Lanes) startReady(now Time) (start []*Run) {
 	ready := l.ready
 	l.ready = nil
 	for _, t := range ready {
-		if !l.valid(t) {
+		if !l.revalidate(t) {
 			continue
 		}
-		if p := l.placeFor(t); p != nil {
-			start = append(start, l.run(t, p, now))
+		if p := l.freePoolFor(t); p != nil {
+			start = append(start, l.startRun(t, p, now))
 		} else {
-			l.await(t)
+			l.awaitSlot(t)
 		}
 	}
-	return append(start, l.fill(now)...)
+	return append(start, l.startWaiting(now)...)
 }
 
-// valid reports whether a turn that is listed may still begin, and unlists it if not.
-func (l *Lanes) valid(t *want) bool {
+// revalidate reports whether a run that is listed may still begin, and unlists it if not.
+func (l *Lanes) revalidate(t *pendingRun) bool {
 	switch {
-	case !t.queued: // question has already started it
+	case !t.queued: // runSuspect has already started it
 		return false
 	case t.gone || t.phase != waiting || t.job.entry.Runner != l.Self:
 		t.queued = false
 		return false
-	case !t.first():
+	case !t.isHead():
 		t.queued = false
 		l.wake(t.lane)
 		return false
-	case l.suspicious(t.job):
-		l.suspect(t.job, false)
+	case l.isSuspect(t.job):
+		l.addSuspect(t.job, false)
 		return false
 	}
 	return true
 }
 
-// fill begins turns that have waited for a place.
-func (l *Lanes) fill(now Time) (start []*Turn) {
-	crowded := l.crowded
-	l.crowded = nil
+// startWaiting begins runs that have waited for a slot.
+func (l *Lanes) startWaiting(now Time) (start []*Run) {
+	crowded := l.fullPools
+	l.fullPools = nil
 	for _, p := range crowded {
 		for len(p.queue) > 0 {
 			t := p.queue[0]
-			if l.valid(t) {
-				if !l.room(p, t) {
+			if l.revalidate(t) {
+				if !l.hasSlot(p, t) {
 					break
 				}
-				start = append(start, l.run(t, p, now))
+				start = append(start, l.startRun(t, p, now))
 			}
 			shift(&p.queue)
 		}
-		if p.full = len(p.queue) > 0; p.full {
-			l.crowded = append(l.crowded, p)
+		p.full = len(p.queue) > 0
+		if p.full {
+			l.fullPools = append(l.fullPools, p)
 		}
 	}
 	return start
 }
 
-func (l *Lanes) crowd(p *places, t *want) {
+func (l *Lanes) enqueueIn(p *slotPool, t *pendingRun) {
 	p.queue = append(p.queue, t)
 	if !p.full {
 		p.full = true
-		l.crowded = append(l.crowded, p)
+		l.fullPools = append(l.fullPools, p)
 	}
 }
 
-func (l *Lanes) placesOf(t *want) *places {
-	k := placesKey{t.job.entry.Bot, t.handler, t.job.entry.Type == discord.EventInteractionCreate}
-	p := l.places[k]
+func (l *Lanes) poolOf(t *pendingRun) *slotPool {
+	k := slotKey{t.job.entry.Bot, t.handler, t.job.entry.Type == discord.EventInteractionCreate}
+	p := l.pools[k]
 	if p == nil {
-		p = &places{limit: l.Places}
+		p = &slotPool{limit: l.Slots}
 		if k.interactions {
 			p.limit *= 4 // one handler serves all commands, and no lane throttles interactions
 		} else if l.Urgent != nil {
-			p.reserve = &places{limit: l.Places / reserveShare}
+			p.reserve = &slotPool{limit: l.Slots / reserveShare}
 			p.limit -= p.reserve.limit
 		}
-		l.places[k] = p
+		l.pools[k] = p
 	}
 	return p
 }
 
-// room reports whether there is a place for a turn. Worthless turns end at once, and may use up to twice the limit.
-func (l *Lanes) room(p *places, t *want) bool {
-	return p.used < p.limit || p.used < 2*p.limit && l.Worthless != nil && l.Worthless(t.job.entry, t.handler)
+// hasSlot reports whether there is a slot for a run. Expired runs end at once, and may use up to twice the limit.
+func (l *Lanes) hasSlot(p *slotPool, t *pendingRun) bool {
+	return p.used < p.limit || p.used < 2*p.limit && l.Expired != nil && l.Expired(t.job.entry, t.handler)
 }
 
-// run marks a turn as running, in one of p's places.
-func (l *Lanes) run(t *want, p *places, now Time) *Turn {
+// startRun marks a run as running, in one of p's slots.
+func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 	e := t.job.entry
-	t.run = &Turn{
-		Entry: e, Handler: t.handler, Attempt: t.count + 1, Excused: t.excused, Hurried: t.hurried,
-		Repeat: t.began || e.Attempts > 0, of: t, at: p,
+	t.run = &Run{
+		Entry: e, Handler: t.handler, Attempt: t.attempts + 1, Excused: t.excused, Promoted: t.promoted,
+		Repeat: t.everStarted || e.Attempts > 0, pending: t, pool: p,
 	}
-	t.phase, t.queued, t.began, t.left = running, false, true, false
+	t.phase, t.queued, t.everStarted, t.runnerChanged = running, false, true, false
 	l.running++
-	l.busy++
+	l.crashCandidates++
 	p.used++
-	t.begun = now
-	if t.since != now {
+	t.startedAt = now
+	if t.blockingSince != now {
 		l.watch(t, now)
 	}
-	if t.lane != nil && t.since == 0 {
-		t.since = now
+	if t.lane != nil && t.blockingSince == 0 {
+		t.blockingSince = now
 	}
 	return t.run
 }
 
-// suspect adds an entry to the queue of suspects, at the front if first is set.
-func (l *Lanes) suspect(j *job, first bool) {
+// addSuspect adds an entry to the queue of suspects, at the front if first is set.
+func (l *Lanes) addSuspect(j *job, first bool) {
 	if j.suspect {
 		return
 	}
@@ -228,31 +229,32 @@ func (l *Lanes) suspect(j *job, first bool) {
 	}
 }
 
-// question starts a handler of the first suspect, or first returns the Fail that marks it as running alone.
-func (l *Lanes) question(now Time) (start []*Turn, record []*fsm.Fail) {
+// runSuspect starts a handler of the first suspect, or first returns the Fail that marks it as running alone.
+func (l *Lanes) runSuspect(now Time) (start []*Run, record []*fsm.Fail) {
 	for len(l.suspects) > 0 {
 		j := l.suspects[0]
-		var due []*want
-		for _, t := range j.turns {
-			if t.queued && !t.first() {
+		var due []*pendingRun
+		for _, t := range j.runs {
+			if t.queued && !t.isHead() {
 				l.wake(t.lane)
 			}
-			if t.queued = t.queued && l.due(t, now) && t.first(); t.queued {
+			t.queued = t.queued && l.due(t, now) && t.isHead()
+			if t.queued {
 				due = append(due, t)
 			}
 		}
-		if len(due) > 0 && l.suspicious(j) {
+		if len(due) > 0 && l.isSuspect(j) {
 			if !j.entry.Alone {
 				l.awaited = j
-				return nil, []*fsm.Fail{l.fail(j.entry, true, nil)}
+				return nil, []*fsm.Fail{l.failCommand(j.entry, true, nil)}
 			}
-			l.alone, l.others = due[0], true
+			l.alone, l.othersFirst = due[0], true
 			due = due[:1]
 		}
 		for _, t := range due {
-			start = append(start, l.run(t, l.placesOf(t), now))
+			start = append(start, l.startRun(t, l.poolOf(t), now))
 		}
-		if !slices.ContainsFunc(j.turns, func(t *want) bool { return t.queued }) {
+		if !slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.queued }) {
 			shift(&l.suspects).suspect = false
 		}
 		if len(start) > 0 {
@@ -264,11 +266,11 @@ func (l *Lanes) question(now Time) (start []*Turn, record []*fsm.Fail) {
 
 // Deadline returns the earliest time at which Next may have new work.
 func (l *Lanes) Deadline() (at Time, ok bool) {
-	for len(l.watched) > 0 && !l.watched[0].holds() {
+	for len(l.watched) > 0 && !l.watched[0].isCurrent() {
 		shift(&l.watched)
 	}
 	if len(l.watched) > 0 {
-		at, ok = l.watched[0].at+l.Aside, true
+		at, ok = l.watched[0].at+l.SlowAfter, true
 	}
 	if len(l.delayed) > 0 && (!ok || l.delayed[0].at < at) {
 		at, ok = l.delayed[0].at, true
@@ -276,5 +278,5 @@ func (l *Lanes) Deadline() (at Time, ok bool) {
 	return at, ok
 }
 
-// holds reports whether a watch is still current: its turn has blocked others since d.at.
-func (d delay) holds() bool { return d.t.begun == d.at || d.t.since == d.at }
+// isCurrent reports whether a watch is still current: its run has blocked others since d.at.
+func (d delay) isCurrent() bool { return d.t.startedAt == d.at || d.t.blockingSince == d.at }

@@ -13,12 +13,12 @@ import (
 )
 
 // TestLanesProperties runs lanes against a journal that changes as the log
-// would change it: no turn begins that may not, none is forgotten.
+// would change it: no run begins that may not, none is forgotten.
 func TestLanesProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := &laneWorld{l: NewLanes(laneSelf), journal: map[uint64]*fsm.Entry{}, dead: map[uint64]*fsm.Entry{}, turns: map[string]*laneTurn{}, slow: map[string]bool{}, now: 1}
-		w.l.Aside = 10
-		w.l.Places = rapid.SampledFrom([]int{1, 3, 100}).Draw(t, "places")
+		w := &laneWorld{l: NewLanes(laneSelf), journal: map[uint64]*fsm.Entry{}, dead: map[uint64]*fsm.Entry{}, runs: map[string]*laneTurn{}, slow: map[string]bool{}, now: 1}
+		w.l.SlowAfter = 10
+		w.l.Slots = rapid.SampledFrom([]int{1, 3, 100}).Draw(t, "slots")
 		t.Repeat(map[string]func(*rapid.T){
 			"add": w.add, "move": w.move, "next": w.next, "pass": w.pass, "write": w.write, "fail": w.fail,
 			"cut": w.cut, "postpone": w.postpone, "apply": w.apply, "wait": w.wait, "reset": w.reset, "": w.look,
@@ -30,7 +30,7 @@ func TestLanesProperties(t *testing.T) {
 
 // laneTurn is what the world knows of a handler that an entry names.
 type laneTurn struct {
-	run   *Turn // while it runs
+	run   *Run // while it runs
 	came  Time
 	began Time // first
 	at    Time // the newest
@@ -44,18 +44,18 @@ type laneWorld struct {
 	now     Time
 	journal map[uint64]*fsm.Entry // what is left, as this node has applied it
 	dead    map[uint64]*fsm.Entry // what was given up
-	hung    []*Turn               // that haven't returned
-	turns   map[string]*laneTurn
+	hung    []*Run                // that haven't returned
+	runs    map[string]*laneTurn
 	slow    map[string]bool // see hangs
 	log     []func()        // commands that are proposed and not applied, in order
 }
 
-func (w *laneWorld) turn(e *fsm.Entry, handler string) *laneTurn {
+func (w *laneWorld) run(e *fsm.Entry, handler string) *laneTurn {
 	key := fmt.Sprint(e.Pos, handler)
-	if w.turns[key] == nil {
-		w.turns[key] = new(laneTurn)
+	if w.runs[key] == nil {
+		w.runs[key] = new(laneTurn)
 	}
-	return w.turns[key]
+	return w.runs[key]
 }
 
 func (w *laneWorld) add(t *rapid.T) {
@@ -65,7 +65,7 @@ func (w *laneWorld) add(t *rapid.T) {
 	e := entryAt(w.pos, discord.Snowflake(rapid.IntRange(1, 3).Draw(t, "lane")), runner, handlers...)
 	w.journal[w.pos] = e
 	for _, h := range handlers {
-		w.turn(e, h).came = w.now
+		w.run(e, h).came = w.now
 	}
 	w.l.Apply(fsm.Changes{Added: []*fsm.Entry{e}})
 }
@@ -88,12 +88,12 @@ func (w *laneWorld) look(*rapid.T) {
 	}
 }
 
-// running returns a turn that is under way.
+// running returns a run that is under way.
 func (w *laneWorld) running(t *rapid.T) *laneTurn {
 	var on []*laneTurn
 	for pos := range w.pos {
 		for _, h := range []string{"a", "b"} {
-			if x := w.turns[fmt.Sprint(pos+1, h)]; x != nil && x.run != nil {
+			if x := w.runs[fmt.Sprint(pos+1, h)]; x != nil && x.run != nil {
 				on = append(on, x)
 			}
 		}
@@ -101,7 +101,7 @@ func (w *laneWorld) running(t *rapid.T) *laneTurn {
 	if len(on) == 0 {
 		t.Skip("nothing runs")
 	}
-	return rapid.SampledFrom(on).Draw(t, "turn")
+	return rapid.SampledFrom(on).Draw(t, "run")
 }
 
 // move gives an entry to another node, as after a silence.
@@ -123,7 +123,7 @@ func (w *laneWorld) move(t *rapid.T) {
 		}
 	})
 	for _, h := range e.Handlers {
-		w.turn(e, h).acked = false // what is on its way is refused, or is another's
+		w.run(e, h).acked = false // what is on its way is refused, or is another's
 	}
 }
 
@@ -139,8 +139,8 @@ func (w *laneWorld) change(e *fsm.Entry, f func(*fsm.Entry)) {
 }
 
 func (w *laneWorld) next(t *rapid.T) {
-	for _, x := range w.turns {
-		x.slow = x.slow || x.run != nil && x.at+w.l.Aside <= w.now
+	for _, x := range w.runs {
+		x.slow = x.slow || x.run != nil && x.at+w.l.SlowAfter <= w.now
 	}
 	start, record := w.l.Next(w.now)
 	for _, f := range record {
@@ -180,7 +180,7 @@ func (w *laneWorld) retry(t *rapid.T) {
 			continue
 		}
 		delete(w.dead, d.Pos)
-		w.turn(d, d.Handlers[0]).acked = false
+		w.run(d, d.Handlers[0]).acked = false
 		if e != nil {
 			w.change(e, func(next *fsm.Entry) {
 				next.Retries++
@@ -200,17 +200,17 @@ func (w *laneWorld) retry(t *rapid.T) {
 
 func (w *laneWorld) propose(f func()) { w.log = append(w.log, f) }
 
-func (w *laneWorld) begin(t *rapid.T, r *Turn) {
-	e, x := w.journal[r.Entry.Pos], w.turn(r.Entry, r.Handler)
+func (w *laneWorld) begin(t *rapid.T, r *Run) {
+	e, x := w.journal[r.Entry.Pos], w.run(r.Entry, r.Handler)
 	if e != r.Entry || e.Runner != laneSelf || !slices.Contains(e.Handlers, r.Handler) || x.run != nil || x.acked {
 		t.Fatalf("%s of entry %d begins: %+v, %+v", r.Handler, r.Entry.Pos, e, x)
 	}
 	for _, other := range w.entries() {
-		if other.Pos >= e.Pos || other.Lane != e.Lane || other.Runner != laneSelf || w.l.Places < 100 || w.hangs(e.Lane, r.Handler) {
+		if other.Pos >= e.Pos || other.Lane != e.Lane || other.Runner != laneSelf || w.l.Slots < 100 || w.hangs(e.Lane, r.Handler) {
 			continue
 		}
 		for _, h := range other.Handlers {
-			if before := w.turn(other, h); !before.acked && !before.slow && before.began+w.l.Aside > w.now && !w.hangs(e.Lane, h) {
+			if before := w.run(other, h); !before.acked && !before.slow && before.began+w.l.SlowAfter > w.now && !w.hangs(e.Lane, h) {
 				t.Fatalf("%s of entry %d begins at %d while %s of %d of its lane is under way since %d", r.Handler, e.Pos, w.now, h, other.Pos, before.began)
 			}
 		}
@@ -224,8 +224,8 @@ func (w *laneWorld) begin(t *rapid.T, r *Turn) {
 
 // alone checks that nothing begins beside a suspect, until that has run for long.
 func (w *laneWorld) alone(t *rapid.T, e *fsm.Entry) {
-	for _, x := range w.turns {
-		if x.run == nil || x.at+w.l.Aside <= w.now || w.journal[x.run.Entry.Pos] == nil {
+	for _, x := range w.runs {
+		if x.run == nil || x.at+w.l.SlowAfter <= w.now || w.journal[x.run.Entry.Pos] == nil {
 			continue
 		}
 		if e.Alone || x.run.Entry.Alone {
@@ -237,38 +237,38 @@ func (w *laneWorld) alone(t *rapid.T, e *fsm.Entry) {
 // inTurn checks that a handler's events of a lane begin one after the other, whoever
 // else is slow.
 func (w *laneWorld) inTurn(t *rapid.T, e *fsm.Entry, handler string) {
-	if w.turn(e, handler).began > 0 || e.Retries > 0 {
+	if w.run(e, handler).began > 0 || e.Retries > 0 {
 		return // it has stepped aside before
 	}
 	for _, other := range w.entries() {
 		if other.Pos >= e.Pos || other.Lane != e.Lane || other.Runner != laneSelf || other.Attempts+other.Retries > 0 || !slices.Contains(other.Handlers, handler) {
 			continue
 		}
-		if x := w.turn(other, handler); !x.acked && !x.slow && (x.began == 0 || x.at+w.l.Aside > w.now) {
+		if x := w.run(other, handler); !x.acked && !x.slow && (x.began == 0 || x.at+w.l.SlowAfter > w.now) {
 			t.Fatalf("%s of entry %d begins at %d before that of %d is over: %+v", handler, e.Pos, w.now, other.Pos, x)
 		}
 	}
 }
 
-// hangs reports whether a turn of a handler may ever have stepped aside in a lane:
+// hangs reports whether a run of a handler may ever have stepped aside in a lane:
 // those behind it need not wait for others then.
 func (w *laneWorld) hangs(lane discord.Snowflake, h string) bool {
 	key := fmt.Sprint(lane, h)
 	w.slow[key] = w.slow[key] || slices.ContainsFunc(w.entries(), func(e *fsm.Entry) bool {
-		x := w.turn(e, h)
-		return e.Lane == lane && slices.Contains(e.Handlers, h) && (x.slow || e.Runner == laneOther || x.came+w.l.Aside <= w.now)
+		x := w.run(e, h)
+		return e.Lane == lane && slices.Contains(e.Handlers, h) && (x.slow || e.Runner == laneOther || x.came+w.l.SlowAfter <= w.now)
 	})
 	return w.slow[key]
 }
 
-// valid reports whether the log would take an acknowledgement of a turn.
-func (w *laneWorld) valid(r *Turn) bool {
+// valid reports whether the log would take an acknowledgement of a run.
+func (w *laneWorld) valid(r *Run) bool {
 	e := w.journal[r.Entry.Pos]
 	return e != nil && e.Runner == laneSelf && slices.Contains(e.Handlers, r.Handler)
 }
 
-// done proposes the acknowledgement of a turn.
-func (w *laneWorld) done(x *laneTurn, r *Turn) {
+// done proposes the acknowledgement of a run.
+func (w *laneWorld) done(x *laneTurn, r *Run) {
 	if x.acked = w.valid(r); !x.acked {
 		return
 	}
@@ -286,7 +286,7 @@ func (w *laneWorld) pass(t *rapid.T) {
 	r := x.run
 	x.run = nil
 	w.done(x, r)
-	if left := r.of.left; left {
+	if left := r.pending.runnerChanged; left {
 		x.acked = false // the lanes don't trust it, so it may run again
 	}
 	w.l.Passed(r)
@@ -308,7 +308,7 @@ func (w *laneWorld) fail(t *rapid.T) {
 	w.failed(r, spent)
 }
 
-func (w *laneWorld) failed(r *Turn, spent bool) {
+func (w *laneWorld) failed(r *Run, spent bool) {
 	f := fsm.HandlerError{Handler: r.Handler}
 	if spent {
 		f.Limit = 1
@@ -316,7 +316,7 @@ func (w *laneWorld) failed(r *Turn, spent bool) {
 	w.l.Failed(r, f, spent, w.now+5)
 }
 
-// hang gives up a turn that doesn't return.
+// hang gives up a run that doesn't return.
 func (w *laneWorld) hang(t *rapid.T) {
 	x := w.running(t)
 	r := x.run
@@ -336,7 +336,7 @@ func (w *laneWorld) cut(t *rapid.T) {
 	x := w.running(t)
 	r := x.run
 	x.run = nil
-	w.l.Again(r)
+	w.l.Interrupted(r)
 }
 
 func (w *laneWorld) postpone(t *rapid.T) {
@@ -366,12 +366,12 @@ func (w *laneWorld) drain(t *rapid.T) {
 		w.comeBack(t)
 	}
 	for range 20 * (len(w.journal) + 4) {
-		for _, x := range w.turns {
+		for _, x := range w.runs {
 			if x.run != nil {
 				r := x.run
 				x.run = nil
 				w.done(x, r)
-				if r.of.left {
+				if r.pending.runnerChanged {
 					x.acked = false
 				}
 				w.l.Passed(r)
@@ -394,12 +394,12 @@ func (w *laneWorld) drain(t *rapid.T) {
 		t.Fatalf("%d entries are left, %d running: %+v", left, running, w.entries()[0])
 	}
 	w.l.Next(w.now + time.Hour)
-	if l := w.l; len(l.lanes)+len(l.queue)+len(l.loose)+len(l.ready)+len(l.crowded)+len(l.delayed)+len(l.watched)+len(l.telling)+len(l.suspects)+l.busy > 0 {
+	if l := w.l; len(l.lanes)+len(l.queue)+len(l.laneless)+len(l.ready)+len(l.fullPools)+len(l.delayed)+len(l.watched)+len(l.failQueue)+len(l.suspects)+l.crashCandidates > 0 {
 		t.Errorf("something is kept: %+v", l)
 	}
-	for k, p := range w.l.places {
+	for k, p := range w.l.pools {
 		if p.used != 0 || len(p.queue) > 0 {
-			t.Errorf("of %v %d places are taken, and %d turns wait", k, p.used, len(p.queue))
+			t.Errorf("of %v %d slots are taken, and %d runs wait", k, p.used, len(p.queue))
 		}
 	}
 }

@@ -23,10 +23,10 @@ func entryAt(pos uint64, channel discord.Snowflake, runner fsm.NodeRef, handlers
 	return &fsm.Entry{Bot: "x", Pos: pos, Type: discord.EventMessageCreate, Lane: channel, Runner: runner, Handlers: handlers}
 }
 
-// begun names turns: "1" for the handler h of entry 1, "1z" for another.
-func begun(turns []*Turn) []string {
-	out := make([]string, len(turns))
-	for i, t := range turns {
+// begun names runs: "1" for the handler h of entry 1, "1z" for another.
+func begun(runs []*Run) []string {
+	out := make([]string, len(runs))
+	for i, t := range runs {
 		if out[i] = fmt.Sprint(t.Entry.Pos); t.Handler != "h" {
 			out[i] += t.Handler
 		}
@@ -34,13 +34,13 @@ func begun(turns []*Turn) []string {
 	return out
 }
 
-// expectStart has the turns begin that are due, which must be those named, and
+// expectStart has the runs begin that are due, which must be those named, and
 // returns them by name.
-func expectStart(t *testing.T, l *Lanes, now Time, want ...string) map[string]*Turn {
+func expectStart(t *testing.T, l *Lanes, now Time, want ...string) map[string]*Run {
 	t.Helper()
 	start, _ := l.Next(now)
 	got := begun(start)
-	out := make(map[string]*Turn)
+	out := make(map[string]*Run)
 	for i, name := range got {
 		out[name] = start[i]
 	}
@@ -87,12 +87,12 @@ func TestLanesRunHandlersSideBySide(t *testing.T) {
 // What is slow, fails or waits holds up nobody for longer than a second.
 func TestLanesStepAside(t *testing.T) {
 	for name, c := range map[string]struct {
-		end func(l *Lanes, r *Turn)
+		end func(l *Lanes, r *Run)
 		at  Time // when the lane goes on
 	}{
-		"it hangs":        {func(*Lanes, *Turn) {}, 1 + time.Second},
-		"it fails":        {func(l *Lanes, r *Turn) { l.Failed(r, fsm.HandlerError{}, false, time.Hour) }, 2},
-		"it is postponed": {func(l *Lanes, r *Turn) { l.Postponed(r, time.Hour) }, 2},
+		"it hangs":        {func(*Lanes, *Run) {}, 1 + time.Second},
+		"it fails":        {func(l *Lanes, r *Run) { l.Failed(r, fsm.HandlerError{}, false, time.Hour) }, 2},
+		"it is postponed": {func(l *Lanes, r *Run) { l.Postponed(r, time.Hour) }, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLanes(laneSelf)
@@ -166,10 +166,10 @@ func TestLanesKeepAnOrderThatIsWanted(t *testing.T) {
 	}
 }
 
-// A handler that hangs at every event takes its own places, and no others'.
-func TestLanesGiveEachHandlerItsPlaces(t *testing.T) {
+// A handler that hangs at every event takes its own slots, and no others'.
+func TestLanesGiveEachHandlerItsSlots(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Places = 2
+	l.Slots = 2
 	for pos := range uint64(5) {
 		l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(pos+1, discord.Snowflake(pos+1), laneSelf)}})
 	}
@@ -181,7 +181,7 @@ func TestLanesGiveEachHandlerItsPlaces(t *testing.T) {
 	expectStart(t, l, 3)
 	l.Returned(on["1"])
 	expectStart(t, l, 4, "3")
-	l.Worthless = func(e *fsm.Entry, _ string) bool { return e.Pos == 4 }
+	l.Expired = func(e *fsm.Entry, _ string) bool { return e.Pos == 4 }
 	expectStart(t, l, 5, "4")
 }
 
@@ -235,7 +235,7 @@ func TestLanesTellOfFailures(t *testing.T) {
 	e := entryAt(1, 7, laneSelf, "a", "b", "c")
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{e}})
 	on := expectStart(t, l, 1, "1a", "1b", "1c")
-	fail := func(r *Turn, spent bool) { l.Failed(r, fsm.HandlerError{Handler: r.Handler}, spent, 2) }
+	fail := func(r *Run, spent bool) { l.Failed(r, fsm.HandlerError{Handler: r.Handler}, spent, 2) }
 	told := func(want ...string) {
 		t.Helper()
 		_, record := l.Next(1)
@@ -258,7 +258,7 @@ func TestLanesTellOfFailures(t *testing.T) {
 	told() // the entry has an attempt more already: b's failure is the same one
 	more := expectStart(t, l, 2, "1a", "1b")
 	if more["1a"].Attempt != 2 || !more["1a"].Repeat || on["1a"].Repeat {
-		t.Errorf("a's turns: %+v, %+v", on["1a"], more["1a"])
+		t.Errorf("a's runs: %+v, %+v", on["1a"], more["1a"])
 	}
 	fail(on["1c"], true)
 	told("c")
@@ -282,10 +282,10 @@ func TestLanesStartRetriedLetters(t *testing.T) {
 // An entry that went away and came back while its handler ran has been refused
 // its acknowledgement: it starts again.
 func TestLanesComeBack(t *testing.T) {
-	for name, end := range map[string]func(*Lanes, *Turn){
-		"passed":  func(l *Lanes, r *Turn) { l.Passed(r) },
-		"refused": func(l *Lanes, r *Turn) { l.Settled(r, true) },
-		"failed":  func(l *Lanes, r *Turn) { l.Failed(r, fsm.HandlerError{}, false, 0) },
+	for name, end := range map[string]func(*Lanes, *Run){
+		"passed":  func(l *Lanes, r *Run) { l.Passed(r) },
+		"refused": func(l *Lanes, r *Run) { l.Settled(r, true) },
+		"failed":  func(l *Lanes, r *Run) { l.Failed(r, fsm.HandlerError{}, false, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLanes(laneSelf)
@@ -311,19 +311,19 @@ func TestLanesResetInAnotherGeneration(t *testing.T) {
 	l.Reset(1, []*fsm.Entry{old})
 	first := expectStart(t, l, 1, "1")["1"]
 	if cancel := l.Reset(1, []*fsm.Entry{altered(old, func(*fsm.Entry) {})}); len(cancel) != 0 {
-		t.Fatal("a turn of this generation was cancelled")
+		t.Fatal("a run of this generation was cancelled")
 	}
 	expectStart(t, l, 1)
 	if cancel := l.Reset(2, []*fsm.Entry{entryAt(1, 7, laneSelf)}); !slices.Contains(cancel, first) {
-		t.Fatal("a turn of an older generation goes on")
+		t.Fatal("a run of an older generation goes on")
 	}
 	second := expectStart(t, l, 1, "1")["1"]
 	l.Passed(first) // says nothing of the entry that has its position now
-	l.Again(second)
+	l.Interrupted(second)
 	expectStart(t, l, 1, "1")
 }
 
-// A turn that waits for its time has the loop look again then.
+// A run that waits for its time has the loop look again then.
 func TestLanesDeadline(t *testing.T) {
 	l := NewLanes(laneSelf)
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(1, 7, laneSelf)}})
@@ -340,10 +340,10 @@ func TestLanesDeadline(t *testing.T) {
 }
 
 // TestAnEntryComesBackBeforeTheNext: its acknowledgement was refused, while the next one of its
-// channel waited for a place. Where nothing steps aside it goes first.
+// channel waited for a slot. Where nothing steps aside it goes first.
 func TestAnEntryComesBackBeforeTheNext(t *testing.T) {
 	l := NewLanes(laneSelf)
-	l.Places, l.Order = 1, func(*fsm.Entry, string) Order { return OrderChannel }
+	l.Slots, l.Order = 1, func(*fsm.Entry, string) Order { return OrderChannel }
 	e := []*fsm.Entry{entryAt(1, 7, laneSelf), entryAt(2, 7, laneSelf), entryAt(3, 8, laneSelf)}
 	for i, channel := range []string{"7", "7", "8"} {
 		e[i].Raw = []byte(`{"channel_id":"` + channel + `"}`)

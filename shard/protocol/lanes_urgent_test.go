@@ -8,49 +8,49 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// crowdedLanes have eight places. The entries 1 to 7 have all but the reserve, and 8 and 9 wait. Each is in the lane
+// crowdedLanes have eight slots. The entries 1 to 7 have all but the reserve, and 8 and 9 wait. Each is in the lane
 // of its number. Entries from 100 on are urgent.
-func crowdedLanes(t *testing.T) (*Lanes, map[string]*Turn) {
+func crowdedLanes(t *testing.T) (*Lanes, map[string]*Run) {
 	t.Helper()
 	l := NewLanes(laneSelf)
-	l.Places, l.Urgent = 8, func(e *fsm.Entry) bool { return e.Pos >= 100 }
+	l.Slots, l.Urgent = 8, func(e *fsm.Entry) bool { return e.Pos >= 100 }
 	for pos := range uint64(9) {
 		l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(pos+1, discord.Snowflake(pos+1), laneSelf)}})
 	}
 	return l, expectStart(t, l, 1, "1", "2", "3", "4", "5", "6", "7")
 }
 
-func TestLanesKeepPlacesForUrgentTurns(t *testing.T) {
+func TestLanesKeepSlotsForUrgentRuns(t *testing.T) {
 	l, crowd := crowdedLanes(t)
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(100, 100, laneSelf), entryAt(101, 101, laneSelf)}})
 	l.Passed(expectStart(t, l, 2, "100")["100"])
 	expectStart(t, l, 3, "101")
 	l.Passed(crowd["1"])
-	expectStart(t, l, 4, "8") // the other places go in turn, so that the crowd never starves
+	expectStart(t, l, 4, "8") // the other slots go in turn, so that the crowd never starves
 }
 
-func TestLanesHurryWhatAnUrgentTurnWaitsFor(t *testing.T) {
+func TestLanesPromoteWhatAnUrgentRunWaitsFor(t *testing.T) {
 	l, crowd := crowdedLanes(t)
 	l.Apply(fsm.Changes{Added: []*fsm.Entry{
 		entryAt(10, 2, laneSelf), entryAt(100, 1, laneSelf), entryAt(101, 9, laneSelf),
 	}})
-	if got := l.Hurried(); !slices.Equal(got, []*Turn{crowd["1"]}) {
-		t.Errorf("hurried %v, want 1", begun(got))
+	if got := l.TakePromoted(); !slices.Equal(got, []*Run{crowd["1"]}) {
+		t.Errorf("promoted %v, want 1", begun(got))
 	}
 	before := expectStart(t, l, 2, "9")["9"]
-	if !before.Hurried {
+	if !before.Promoted {
 		t.Error("9 doesn't know that a person waits")
 	}
 	l.Passed(before)
 	expectStart(t, l, 3, "101")
 }
 
-func TestLanesHurryNoBacklog(t *testing.T) {
+func TestLanesPromoteNoBacklog(t *testing.T) {
 	l, _ := crowdedLanes(t)
-	for i := range uint64(maxHurried) {
+	for i := range uint64(maxPromoted) {
 		l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(10+i, 1, laneSelf)}})
 	}
-	if l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(100, 1, laneSelf)}}); len(l.Hurried()) > 0 {
+	if l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(100, 1, laneSelf)}}); len(l.TakePromoted()) > 0 {
 		t.Error("a whole backlog has become urgent")
 	}
 }
@@ -73,7 +73,7 @@ func TestLanesExcuseMoves(t *testing.T) {
 		e = altered(counted(e), func(e *fsm.Entry) { e.Runner = runner })
 		l.Apply(fsm.Changes{Altered: []*fsm.Entry{e}})
 	}
-	if turn := expectStart(t, l, 1, "1")["1"]; turn.Attempt != 5 || turn.Excused != 3 {
-		t.Errorf("attempt %d, %d excused; want 5 and 3", turn.Attempt, turn.Excused)
+	if run := expectStart(t, l, 1, "1")["1"]; run.Attempt != 5 || run.Excused != 3 {
+		t.Errorf("attempt %d, %d excused; want 5 and 3", run.Attempt, run.Excused)
 	}
 }

@@ -69,44 +69,44 @@ type Leader struct {
 	AwaitUntil Time
 	// DelayIdentify, if set, reports whether a bot gets no permit for now.
 	DelayIdentify func(*fsm.Bot) bool
-	// Crowded is the number of guilds at which a shard is too full.
-	Crowded int
+	// GrowAtGuilds is the number of guilds at which a shard is too full.
+	GrowAtGuilds int
 	// MaxBacklog is the node's backlog bound, from shard.Options.
 	MaxBacklog int64
 	// Begun means that shards may be granted: as far as this process knows, the run has begun.
 	Begun bool
 
-	waiting    []string // nodes that the first start waits for
-	generation uint64   // the state's generation at the last Plan, 0 before the first
-	renewed    Time     // when the generation last changed
-	planned    Time     // when Plan was last called
-	resumed    Time     // when this leader last resumed after a pause
-	earlier    Time     // see EarlierTermsEnded; Established until it is known
+	waiting         []string // nodes that the first start waits for
+	generation      uint64   // the state's generation at the last Plan, 0 before the first
+	restoredAt      Time     // when the generation last changed
+	planned         Time     // when Plan was last called
+	resumed         Time     // when this leader last resumed after a pause
+	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
 	answered map[fsm.NodeRef]Time // when each node's request for freshness was last answered
 	firstUp  map[fsm.NodeRef]Time
-	falls    map[string]int       // each node's recent deaths: see fell
+	deaths   map[string]int       // each node's recent deaths: see recordDown
 	killed   map[fsm.NodeRef]bool // processes whose death is confirmed
 	leaving  map[fsm.NodeRef]bool // processes that are shutting down
 	sent     map[string]Time      // proposals in flight, by key
 	moves    map[shardID]*move
-	stranded map[shardID]stranding
-	avoid    map[avoider]avoidance
+	stranded map[shardID]strandedReport
+	avoid    map[avoidKey]avoidance
 	keys     map[permitKey]*keyState
 	budgets  map[string]bool // bots whose budget was read in this term
 	asked    map[string]Time // when each bot's budget was last requested
-	paces    map[string]*pace
+	backoffs map[string]*identifyBackoff
 	growths  map[string]growth
 
 	quietSince  map[fsm.NodeRef]Time // see Refuses
 	unreachable map[fsm.NodeRef]bool
 
-	// placed counts the shards that each node has or is to have, by bot.
-	placed map[string]map[string]int
+	// shardCounts counts the shards that each node has or is to have, by bot.
+	shardCounts map[string]map[string]int
 	// avoided holds the nodes that recently failed to connect a shard of the bot being planned. It is empty if all
 	// targets failed.
-	avoided map[string]bool
-	detours bool // some target is not avoided, so that bot's stranded shards may move
+	avoided   map[string]bool
+	canRescue bool // some target is not avoided, so that bot's stranded shards may move
 
 	out []LeaderAction
 }
@@ -114,22 +114,22 @@ type Leader struct {
 // NewLeader returns the leader's rules at the beginning of a term.
 func NewLeader(t Timing, established Time) *Leader {
 	return &Leader{
-		Timing: t, Established: established, earlier: established, Stable: 2 * time.Second, MaxMoves: 2,
-		answered: make(map[fsm.NodeRef]Time),
-		firstUp:  make(map[fsm.NodeRef]Time),
-		falls:    make(map[string]int),
-		killed:   make(map[fsm.NodeRef]bool),
-		leaving:  make(map[fsm.NodeRef]bool),
-		sent:     make(map[string]Time),
-		moves:    make(map[shardID]*move),
-		stranded: make(map[shardID]stranding),
-		avoid:    make(map[avoider]avoidance),
-		keys:     make(map[permitKey]*keyState),
-		budgets:  make(map[string]bool),
-		asked:    make(map[string]Time),
-		paces:    make(map[string]*pace),
-		growths:  make(map[string]growth),
-		Crowded:  Crowded,
+		Timing: t, Established: established, earlierTermsEnd: established, Stable: 2 * time.Second, MaxMoves: 2,
+		answered:     make(map[fsm.NodeRef]Time),
+		firstUp:      make(map[fsm.NodeRef]Time),
+		deaths:       make(map[string]int),
+		killed:       make(map[fsm.NodeRef]bool),
+		leaving:      make(map[fsm.NodeRef]bool),
+		sent:         make(map[string]Time),
+		moves:        make(map[shardID]*move),
+		stranded:     make(map[shardID]strandedReport),
+		avoid:        make(map[avoidKey]avoidance),
+		keys:         make(map[permitKey]*keyState),
+		budgets:      make(map[string]bool),
+		asked:        make(map[string]Time),
+		backoffs:     make(map[string]*identifyBackoff),
+		growths:      make(map[string]growth),
+		GrowAtGuilds: GrowAtGuilds,
 
 		quietSince:  make(map[fsm.NodeRef]Time),
 		unreachable: make(map[fsm.NodeRef]bool),
@@ -178,7 +178,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	}
 	l.planned = now
 	if l.generation != 0 && l.generation != s.Generation {
-		l.renew(now)
+		l.resetAfterRestore(now)
 	}
 	l.generation = s.Generation
 	for key, at := range l.sent {
@@ -187,15 +187,15 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		}
 	}
 	live := l.planNodes(now, s)
-	if !l.begin(now, s, live) {
+	if !l.planColdStart(now, s, live) {
 		return l.out
 	}
 	if s.BotsHeld != "" {
 		l.planErasures(now, s)
 		return l.out
 	}
-	l.count(s)
-	l.forget(now)
+	l.countShards(s)
+	l.expireStranded(now)
 	l.forgetRemoved(s)
 	for _, name := range s.BotNames() {
 		b := s.Bot(name)
@@ -211,16 +211,16 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	return l.out
 }
 
-// renew forgets all plans after a restore. The restored epochs, permits and budget may be older than those that the
-// plans were made from.
-func (l *Leader) renew(now Time) {
-	l.renewed = now
+// resetAfterRestore forgets all plans after a restore. The restored epochs, permits and budget may be older than those
+// that the plans were made from.
+func (l *Leader) resetAfterRestore(now Time) {
+	l.restoredAt = now
 	clear(l.sent)
 	clear(l.moves)
 	clear(l.stranded)
 	clear(l.keys)
 	clear(l.budgets)
-	clear(l.paces)
+	clear(l.backoffs)
 }
 
 // liveNode is a node whose process is up and not silent.
@@ -262,14 +262,14 @@ func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 	}
 	for ref := range l.firstUp {
 		if live[ref.ID].ref != ref {
-			l.fell(now, ref)
+			l.recordDown(now, ref)
 		}
 	}
 	return live
 }
 
-// shardTask returns the key of a proposal about a shard in its current epoch.
-func shardTask(what string, b *fsm.Bot, sh fsm.Shard) string {
+// proposalKey returns the key of a proposal about a shard in its current epoch.
+func proposalKey(what string, b *fsm.Bot, sh fsm.Shard) string {
 	return fmt.Sprintf("%s %s %v %d", what, b.Name, sh.Key, sh.Epoch)
 }
 
@@ -296,20 +296,20 @@ func WantedShard(b *fsm.Bot, sh *fsm.Shard) fsm.ShardKey {
 	return sh.Key
 }
 
-// TakeOut returns the actions of the last call and forgets them.
-func (l *Leader) TakeOut() []LeaderAction {
+// TakeActions returns the actions of the last call and forgets them.
+func (l *Leader) TakeActions() []LeaderAction {
 	out := l.out
 	l.out = nil
 	return out
 }
 
-// Want proposes a command, unless one with the same step as its key was proposed recently.
-func (l *Leader) Want(now Time, s *fsm.State, step string, cmd fsm.Command) {
+// Propose proposes a command, unless one with the same step as its key was proposed recently.
+func (l *Leader) Propose(now Time, s *fsm.State, step string, cmd fsm.Command) {
 	l.propose(now, s, step, cmd)
 }
 
-// Lives retracts what was reported with Killed or Unreachable.
-func (l *Leader) Lives(ref fsm.NodeRef) {
+// Alive retracts what was reported with Killed or Unreachable.
+func (l *Leader) Alive(ref fsm.NodeRef) {
 	delete(l.killed, ref)
 	delete(l.unreachable, ref)
 }

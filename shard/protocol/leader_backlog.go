@@ -10,8 +10,8 @@ func BacklogBound(node int64, s *fsm.State) int64 { return node / int64(max(1, s
 // working schedules keep running for a long time while another handler hangs.
 const noTicksAbove = 1.1
 
-// crowded reports whether a bot's backlog exceeds the given fraction of its bound.
-func (l *Leader) crowded(s *fsm.State, b *fsm.Bot, part float64) bool {
+// backlogAbove reports whether a bot's backlog exceeds the given fraction of its bound.
+func (l *Leader) backlogAbove(s *fsm.State, b *fsm.Bot, part float64) bool {
 	bound := BacklogBound(l.MaxBacklog, s)
 	return bound > 0 && float64(b.BacklogBytes()) > part*float64(bound)
 }

@@ -10,7 +10,7 @@ import (
 // with other intents gets a successor. That happens one shard at a time: if Discord rejects the new intents, only one
 // shard has asked for them. While the cluster has an older version, a session is ended before the next one begins.
 func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
-	if b.Next != 0 || l.crowded(s, b, goOnBelow) {
+	if b.Next != 0 || l.backlogAbove(s, b, resumeBelow) {
 		return // the next session would have to wait
 	}
 	var next fsm.Shard
@@ -32,7 +32,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		return
 	}
 	if next.SID != "" && l.mayIdentify(now, s, b, next.Key) {
-		l.propose(now, s, shardTask("reidentify", b, next)+" "+next.SID, &fsm.Reidentify{
+		l.propose(now, s, proposalKey("reidentify", b, next)+" "+next.SID, &fsm.Reidentify{
 			Bot: b.Name, Shard: next.Key, Epoch: next.Epoch, SID: next.SID,
 		})
 	}
@@ -43,7 +43,8 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 func (l *Leader) mayIdentify(now Time, s *fsm.State, b *fsm.Bot, k fsm.ShardKey) bool {
 	key := IdentifyKey(b, k)
 	ks := l.key(permitKey{b.Name, key})
-	if _, held := b.Permit(key); held || ks.used || len(ks.asks) > 0 || now < l.pace(b.Name).next || now < l.freeAt(s, b, key, ks) {
+	if _, held := b.Permit(key); held || ks.used || len(ks.asks) > 0 ||
+		now < l.backoff(b.Name).next || now < l.freeAt(s, b, key, ks) {
 		return false
 	}
 	return l.withinBudget(now, b)

@@ -59,7 +59,7 @@ func TestLeaderRenewsSessionsOneByOne(t *testing.T) {
 			if len(permits) != 1 {
 				t.Fatalf("%d permits: the session was ended before its successor may begin", len(permits))
 			}
-			b.apply(&fsm.Clear{Bot: testBot, Shard: permits[0].Shard, Epoch: permits[0].Epoch, Key: permits[0].Key, Ask: permits[0].Ask})
+			b.apply(&fsm.ReleasePermit{Bot: testBot, Shard: permits[0].Shard, Epoch: permits[0].Epoch, Key: permits[0].Key, Ask: permits[0].Ask})
 			b.begin(k, fmt.Sprint("new", k))
 			last = b.now
 		}

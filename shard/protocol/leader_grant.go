@@ -9,19 +9,19 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// settled is the uptime after which a node's count of deaths is reset.
-const settled = 5 * time.Minute
+// flapResetAfter is the uptime after which a node's count of deaths is reset.
+const flapResetAfter = 5 * time.Minute
 
-// maxFalls bounds how often a node's repeated deaths double the wait before shards fail back to it.
-const maxFalls = 5
+// maxFailbackDoublings bounds how often a node's repeated deaths double the wait before shards fail back to it.
+const maxFailbackDoublings = 5
 
-// fell records that a process is no longer up. A planned shutdown doesn't count as a death.
-func (l *Leader) fell(now Time, ref fsm.NodeRef) {
-	if now-l.firstUp[ref] > settled {
-		l.falls[ref.ID] = 0
+// recordDown records that a process is no longer up. A planned shutdown doesn't count as a death.
+func (l *Leader) recordDown(now Time, ref fsm.NodeRef) {
+	if now-l.firstUp[ref] > flapResetAfter {
+		l.deaths[ref.ID] = 0
 	}
 	if !l.leaving[ref] {
-		l.falls[ref.ID] = min(l.falls[ref.ID]+1, maxFalls+1)
+		l.deaths[ref.ID] = min(l.deaths[ref.ID]+1, maxFailbackDoublings+1)
 	}
 	delete(l.firstUp, ref)
 }
@@ -31,22 +31,22 @@ func (l *Leader) fell(now Time, ref fsm.NodeRef) {
 // so that shards don't follow a node that comes and goes.
 func (l *Leader) failbackAfter(b *fsm.Bot, id string) time.Duration {
 	base := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
-	return base << max(l.falls[id]-1, 0)
+	return base << max(l.deaths[id]-1, 0)
 }
 
-// count counts each node's shards, for the limits that all bots share.
-func (l *Leader) count(s *fsm.State) {
-	l.placed = make(map[string]map[string]int)
+// countShards counts each node's shards, for the limits that all bots share.
+func (l *Leader) countShards(s *fsm.State) {
+	l.shardCounts = make(map[string]map[string]int)
 	for _, name := range s.BotNames() {
 		of := make(map[string]int)
 		for _, sh := range s.Bot(name).Shards() {
 			of[sh.Owner.ID]++
 		}
-		l.placed[name] = of
+		l.shardCounts[name] = of
 	}
 }
 
-// planShards grants the shards that have no live owner, and starts planned moves. Place picks the nodes.
+// planShards grants the shards that have no live owner, and starts planned moves. Assign picks the nodes.
 func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	where, err := fsm.ParsePlacement(b.Config.Placement)
 	if err != nil {
@@ -60,10 +60,10 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			shards = append(shards, sh)
 		}
 	}
-	placed := make([]Placed, len(shards))
+	placed := make([]Assignment, len(shards))
 	orphan := make([]bool, len(shards))
 	for i, sh := range shards {
-		placed[i] = Placed{Bot: b.Name, Index: sh.Key.Index, Pin: sh.Pin}
+		placed[i] = Assignment{Bot: b.Name, Index: sh.Key.Index, Pin: sh.Pin}
 		n, ok := live[sh.Owner.ID]
 		switch {
 		case !ok || n.ref != sh.Owner:
@@ -81,15 +81,15 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			placed[i].Node = m.to.ID
 		}
 	}
-	want := l.want(b, where, placed, live)
+	want := l.desiredNodes(b, where, placed, live)
 	for i, sh := range shards {
 		switch {
 		case orphan[i] && want[i] != "":
 			delete(l.moves, shardID{b.Name, sh.Key})
 			l.grant(now, s, b, sh, live[want[i]].ref)
 		case orphan[i]:
-		case l.adoptStrays(now, s, b, sh, live):
-		case ByHand(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh):
+		case l.adoptLeftEntries(now, s, b, sh, live):
+		case IsManual(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh):
 			// A manual shard moves only for a pin, a drain, or an owner that can't reach Discord.
 		case want[i] != "" && want[i] != sh.Owner.ID:
 			l.rebalance(now, b, sh, where, live[sh.Owner.ID], live[want[i]])
@@ -98,18 +98,18 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	l.planMoves(now, s, b, live)
 }
 
-// want returns the node that each of a bot's shards should be on.
-func (l *Leader) want(b *fsm.Bot, where fsm.Placement, placed []Placed, live map[string]liveNode) []string {
+// desiredNodes returns the node that each of a bot's shards should be on.
+func (l *Leader) desiredNodes(b *fsm.Bot, where fsm.Placement, placed []Assignment, live map[string]liveNode) []string {
 	keep := len(where.Prefer) > 0 && !b.Config.Failback
-	want := Place(placed, l.capped(placed, l.targets(b, where, live)), keep)
+	want := Assign(placed, l.capAvoided(placed, l.targets(b, where, live)), keep)
 	if len(l.avoided) > 0 && slices.Contains(want, "") {
-		leftOver(placed, want, l.targets(b, where, live), keep)
+		assignLeftovers(placed, want, l.targets(b, where, live), keep)
 	}
 	of := make(map[string]int)
 	for _, id := range want {
 		of[id]++
 	}
-	l.placed[b.Name] = of
+	l.shardCounts[b.Name] = of
 	return want
 }
 
@@ -122,7 +122,7 @@ func (l *Leader) targets(b *fsm.Bot, where fsm.Placement, live map[string]liveNo
 		}
 		t := Target{ID: id, Weight: float64(n.weight), Room: n.maxShards, Group: where.Group(id)}
 		if t.Room >= 0 {
-			for bot, of := range l.placed {
+			for bot, of := range l.shardCounts {
 				if bot != b.Name {
 					t.Room -= of[id]
 				}
@@ -169,7 +169,7 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		}
 	}
 	if active < most {
-		l.start(now, b, sh, to.ref, why, rescue)
+		l.startMove(now, b, sh, to.ref, why, rescue)
 	}
 }
 
@@ -182,14 +182,14 @@ func (l *Leader) grant(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, to fsm.
 	if from.None() || sh.Epoch == 0 {
 		why = fsm.WhyNormal
 	}
-	l.propose(now, s, shardTask("grant", b, sh), &fsm.Grant{
+	l.propose(now, s, proposalKey("grant", b, sh), &fsm.Grant{
 		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: to, Adopt: true, Why: why, From: from,
 	})
 }
 
-// adoptStrays hands unfinished journal entries from an earlier owner to the current one. It does so when the earlier
-// owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed that.
-func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
+// adoptLeftEntries hands unfinished journal entries from an earlier owner to the current one. It does so when the
+// earlier owner is gone, or when its drain time after a planned move is over. It reports whether it has proposed that.
+func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, live map[string]liveNode) bool {
 	e := sh.Oldest()
 	if e == nil || e.Runner == sh.Owner {
 		return false
@@ -207,7 +207,7 @@ func (l *Leader) adoptStrays(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, l
 		}
 	}
 	delete(l.moves, id)
-	l.propose(now, s, shardTask("adopt", b, sh), &fsm.Grant{
+	l.propose(now, s, proposalKey("adopt", b, sh), &fsm.Grant{
 		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: sh.Owner, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
 	})
 	return true

@@ -178,7 +178,7 @@ func TestLeaderFailsBackWhenTheNodeIsStable(t *testing.T) {
 		}
 		b.wantOwners("joe is back", "joe", "joe", "joe")
 	}
-	b.run(2 * settled)
+	b.run(2 * flapResetAfter)
 	b.l.Killed(b.nodes[2])
 	b.run(time.Second)
 	b.boot("joe", 1, 0)

@@ -12,8 +12,8 @@ import (
 // (events/gateway.mdx, "Sharding").
 const MaxGuilds = 2500
 
-// Crowded is the number of guilds at which a shard is too full.
-const Crowded = MaxGuilds * 8 / 10
+// GrowAtGuilds is the number of guilds at which a shard is too full.
+const GrowAtGuilds = MaxGuilds * 8 / 10
 
 // growth is what a leader knows of a bot's need for shards.
 type growth struct {
@@ -34,13 +34,14 @@ func (l *Leader) Recommended(bot string, shards int) {
 func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 	set, err := fsm.ParseShards(b.Config.Shards)
 	g := l.growths[b.Name]
-	if err != nil || set != (fsm.ShardSet{}) || b.Layout == 0 || b.Next != 0 || now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
+	if err != nil || set != (fsm.ShardSet{}) || b.Layout == 0 || b.Next != 0 ||
+		now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
 		return
 	}
 	g.next = now + l.Timing.Grow
 	l.growths[b.Name] = g
-	l.WantBudget(now, b.Name) // the answer includes the recommendation
-	crowded, concurrency := Fullest(b) >= l.Crowded, b.Budget.MaxConcurrency
+	l.RequestBudget(now, b.Name) // the answer includes the recommendation
+	crowded, concurrency := MaxShardGuilds(b) >= l.GrowAtGuilds, b.Budget.MaxConcurrency
 	total := grownTo(b.Layout, g.recommended, concurrency, crowded)
 	if total == b.Layout || b.Budget.Remaining-int(total) < b.Config.IdentifyReserve {
 		return
@@ -108,8 +109,8 @@ func VoiceCalls(b *fsm.Bot, k fsm.ShardKey) (calls int) {
 // AllVoiceCalls is VoiceCalls for all shards.
 func AllVoiceCalls(b *fsm.Bot) int { return VoiceCalls(b, fsm.ShardKey{Layout: 1}) }
 
-// Fullest returns how many guilds the bot's fullest shard has.
-func Fullest(b *fsm.Bot) (most int) {
+// MaxShardGuilds returns how many guilds the bot's fullest shard has.
+func MaxShardGuilds(b *fsm.Bot) (most int) {
 	for i := range b.Layout {
 		most = max(most, b.Cache().GuildsSeenBy(int(i), int(b.Layout)))
 	}

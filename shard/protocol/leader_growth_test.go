@@ -58,7 +58,7 @@ func TestLeaderHasABotGrow(t *testing.T) {
 		}
 		do(&fsm.Events{Bot: "default", Shard: fsm.ShardKey{Layout: 2}, Epoch: 1, SID: "s0", Prev: 1, Evs: evs}, &fsm.Rules{N: fsm.KnownRules})
 		l := NewLeader(DefaultTiming(), time.Hour)
-		l.Crowded = c.crowded
+		l.GrowAtGuilds = c.crowded
 		l.Recommended("default", c.recommended)
 		var got uint32
 		m.View(func(_ uint64, s *fsm.State) {

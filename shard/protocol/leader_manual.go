@@ -2,12 +2,14 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// ByHand reports whether a bot's shards are connected by an operator.
-func ByHand(b *fsm.Bot) bool { return b.Config.Shards == "manual" }
+// IsManual reports whether a bot's shards are connected by an operator.
+func IsManual(b *fsm.Bot) bool { return b.Config.Shards == "manual" }
 
 // planParked handles the entries of a parked shard. They finish on their runner. If the runner is gone they go to
 // another node, since the shard may stay parked indefinitely.
-func (l *Leader) planParked(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, live map[string]liveNode) {
+func (l *Leader) planParked(
+	now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, where fsm.Placement, live map[string]liveNode,
+) {
 	delete(l.moves, shardID{b.Name, sh.Key})
 	e := sh.Oldest()
 	if e == nil {
@@ -16,11 +18,12 @@ func (l *Leader) planParked(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, wh
 	if n, ok := live[e.Runner.ID]; ok && n.ref == e.Runner {
 		return
 	}
-	to := Place([]Placed{{Bot: b.Name, Index: sh.Key.Index}}, l.targets(b, where, live), false)[0]
+	to := Assign([]Assignment{{Bot: b.Name, Index: sh.Key.Index}}, l.targets(b, where, live), false)[0]
 	if to == "" {
 		return
 	}
-	l.propose(now, s, shardTask("entries", b, sh), &fsm.Grant{
-		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: live[to].ref, Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
+	l.propose(now, s, proposalKey("entries", b, sh), &fsm.Grant{
+		Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch, To: live[to].ref,
+		Adopt: true, Why: fsm.WhyFailover, From: e.Runner,
 	})
 }

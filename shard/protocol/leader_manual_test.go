@@ -56,7 +56,7 @@ func TestLeaderLeavesParkedShardsAlone(t *testing.T) {
 }
 
 // A parked shard counts for nobody's share of the load.
-func TestLeaderPlacesWithoutParkedShards(t *testing.T) {
+func TestLeaderAssignsWithoutParkedShards(t *testing.T) {
 	b := newRunningBench(t, 2)
 	for k := range uint32(2) {
 		if sh := b.shard(k); sh.Owner.ID == "a" {
@@ -170,7 +170,7 @@ func TestLeaderReadsASharedBudgetAgain(t *testing.T) {
 		b.apply(&fsm.Configure{Bot: "m", Config: []byte(`{"shards":"` + setting + `","identify_reserve":0}`)},
 			&fsm.Budget{Bot: "m", Budget: fsm.IdentifyBudget{Remaining: 5, Limit: 5, MaxConcurrency: 1}},
 			&fsm.Connect{Bot: "m", Shard: fsm.ShardKey{Layout: 4}, To: b.nodes[0]})
-		b.l.WantBudget(b.now, "m")
+		b.l.RequestBudget(b.now, "m")
 		b.l.BudgetRead("m")
 		b.now += sharedEvery
 		b.l.AskedPermit(b.now, "m", 0, fsm.ShardKey{Layout: 4}, 1, 1)

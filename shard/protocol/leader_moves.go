@@ -20,22 +20,22 @@ const (
 
 // move is a planned move of one shard.
 type move struct {
-	to    fsm.NodeRef
-	from  fsm.NodeRef
-	epoch uint64 // the epoch after the Grant
-	why   fsm.Why
-	phase movePhase
-	since Time
-	told  Time // when it was last announced
+	to          fsm.NodeRef
+	from        fsm.NodeRef
+	epoch       uint64 // the epoch after the Grant
+	why         fsm.Why
+	phase       movePhase
+	since       Time
+	announcedAt Time // when it was last announced
 
 	rescue bool // the owner doesn't reach Discord
 	tried  Time // when the owner was told to dial once more, or 0
 }
 
-// start begins a planned move. It is done when the applied state says so.
-func (l *Leader) start(now Time, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef, why fsm.Why, rescue bool) {
+// startMove begins a planned move. It is done when the applied state says so.
+func (l *Leader) startMove(now Time, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef, why fsm.Why, rescue bool) {
 	l.moves[shardID{b.Name, sh.Key}] = &move{
-		to: to, from: sh.Owner, epoch: sh.Epoch + 1, why: why, since: now, told: now, rescue: rescue,
+		to: to, from: sh.Owner, epoch: sh.Epoch + 1, why: why, since: now, announcedAt: now, rescue: rescue,
 	}
 	l.out = append(l.out, Announce{Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch + 1, To: to})
 }
@@ -82,36 +82,36 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 		delete(l.moves, id) // something else happened to the shard
 	case sh.Epoch >= m.epoch && m.phase != draining:
 		m.phase, m.since = draining, now
-		l.moved(now, b.Name, m)
+		l.moveGranted(now, b.Name, m)
 	case m.phase == draining:
 		if e := sh.Oldest(); e == nil || e.Runner == sh.Owner {
 			delete(l.moves, id)
 		}
 	case !alive || target.ref != m.to:
 		delete(l.moves, id)
-	case m.rescue && !l.says(b, sh):
+	case m.rescue && !l.reportedStranded(b, sh):
 		delete(l.moves, id) // the owner has connected after all
 	case now >= m.since+l.Timing.Prepare:
 		delete(l.moves, id) // the target can't connect: the shard stays where it is
-		l.failed(now, b.Name, m)
-	case m.phase == granting && identifies(b, sh):
+		l.moveTimedOut(now, b.Name, m)
+	case m.phase == granting && holdsPermit(b, sh):
 		// The owner is starting a session, whose events a move would lose. Wait for it.
 	case m.phase == granting && m.rescue && !l.triedAgain(now, b, sh, m):
 		// The target has reached Discord. If an outage has just ended, the owner's next dial succeeds too, and it
 		// keeps its shard.
 	case m.phase == granting:
-		l.propose(now, s, shardTask("move", b, sh), &fsm.Grant{
+		l.propose(now, s, proposalKey("move", b, sh), &fsm.Grant{
 			Bot: b.Name, Shard: sh.Key, Epoch: m.epoch - 1, To: m.to, Why: m.why, From: m.from,
 		})
-	case now >= m.told+l.Timing.Ask:
-		m.told = now
+	case now >= m.announcedAt+l.Timing.Ask:
+		m.announcedAt = now
 		l.out = append(l.out, Announce{Bot: b.Name, Shard: sh.Key, Epoch: m.epoch, To: m.to})
 	}
 }
 
-// identifies reports whether a shard's owner holds a permit. If so, it may have begun a session that isn't committed
+// holdsPermit reports whether a shard's owner holds a permit. If so, it may have begun a session that isn't committed
 // yet.
-func identifies(b *fsm.Bot, sh fsm.Shard) bool {
+func holdsPermit(b *fsm.Bot, sh fsm.Shard) bool {
 	for _, key := range b.PermitKeys() {
 		if p, held := b.Permit(key); held && p.Shard == sh.Key && p.Epoch == sh.Epoch {
 			return true

@@ -35,9 +35,9 @@ const exhaustedEvery = 20 * time.Second
 // sharedEvery is how long a budget reading stays valid if other clusters share the bot.
 const sharedEvery = 30 * time.Second
 
-// shared reports whether other clusters may have shards of the bot, and so may
+// sharesBudget reports whether other clusters may have shards of the bot, and so may
 // use up its session starts: all have one budget at Discord.
-func shared(b *fsm.Bot) bool { return ByHand(b) || strings.Contains(b.Config.Shards, "/") }
+func sharesBudget(b *fsm.Bot) bool { return IsManual(b) || strings.Contains(b.Config.Shards, "/") }
 
 // AskedPermit records an owner's request for an identify permit.
 func (l *Leader) AskedPermit(now Time, bot string, key uint32, k fsm.ShardKey, epoch, ask uint64) {
@@ -62,17 +62,19 @@ func (l *Leader) key(k permitKey) *keyState {
 // planPermits paces a bot's IDENTIFYs. Each key has one permit at a time, and the next follows Timing.Identify after
 // the last was seen cleared.
 func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
-	l.look(now, b)
+	l.updateBackoff(now, b)
 	for _, key := range b.PermitKeys() {
 		holder, held := b.Permit(key)
 		ks := l.key(permitKey{b.Name, key})
 		if ks.holder != holder {
 			ks.holder, ks.since, ks.used = holder, now, true
-			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool { return a.shard == holder.Shard && a.ask <= holder.Ask })
-			l.started(now, b, holder.Shard)
+			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
+				return a.shard == holder.Shard && a.ask <= holder.Ask
+			})
+			l.recordStart(now, b, holder.Shard)
 		}
 		if held && now >= ks.since+l.Timing.Permit+l.Timing.Identify {
-			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &fsm.Clear{
+			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &fsm.ReleasePermit{
 				Bot: b.Name, Shard: holder.Shard, Epoch: holder.Epoch, Key: key, Ask: holder.Ask,
 			})
 		}
@@ -85,17 +87,17 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 }
 
-// turn ranks a key's shards round-robin, starting after its last holder, so that a shard that never gets a session
-// doesn't starve the others.
-func turn(k fsm.ShardKey, last fsm.PermitHolder) uint32 {
+// roundRobinRank ranks a key's shards round-robin, starting after its last holder, so that a shard that never gets a
+// session doesn't starve the others.
+func roundRobinRank(k fsm.ShardKey, last fsm.PermitHolder) uint32 {
 	if last.Epoch > 0 && k.Index <= last.Shard.Index {
 		return k.Index + fsm.MaxShards
 	}
 	return k.Index
 }
 
-// urgency ranks shards without a session before those that only need a successor.
-func urgency(b *fsm.Bot, k fsm.ShardKey) uint32 {
+// permitPriority ranks shards without a session before those that only need a successor.
+func permitPriority(b *fsm.Bot, k fsm.ShardKey) uint32 {
 	if sh, _ := b.Shard(k); sh.SID != "" {
 		return 2 * fsm.MaxShards
 	}
@@ -107,7 +109,7 @@ func (l *Leader) freeAt(s *fsm.State, b *fsm.Bot, key uint32, ks *keyState) Time
 	if s.Generation > 1 {
 		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
 		// permit.
-		return max(ks.free, max(l.Established, l.renewed)+l.Timing.Permit+l.Timing.Identify)
+		return max(ks.free, max(l.Established, l.restoredAt)+l.Timing.Permit+l.Timing.Identify)
 	}
 	if !slices.Contains(b.PermitKeys(), key) {
 		return 0 // a key that was never permitted can't have been used
@@ -136,17 +138,17 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 	}
 	ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
 		sh, ok := b.Shard(a.shard)
-		return !ok || sh.Epoch != a.epoch || sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{} || now >= a.at+l.Timing.Permit ||
-			wantedKey(b, &sh) != key
+		return !ok || sh.Epoch != a.epoch || sh.SID != "" && b.Successor(sh.Key) == fsm.ShardKey{} ||
+			now >= a.at+l.Timing.Permit || wantedKey(b, &sh) != key
 	})
 	asks := slices.DeleteFunc(slices.Clone(ks.asks), func(a permitAsk) bool {
 		sh, _ := b.Shard(a.shard)
-		return !l.pace(b.Name).mayStart(now, &sh)
+		return !l.backoff(b.Name).mayStart(now, &sh)
 	})
 	if len(asks) == 0 {
 		return
 	}
-	if shared(b) && now >= l.asked[b.Name]+sharedEvery {
+	if sharesBudget(b) && now >= l.asked[b.Name]+sharedEvery {
 		delete(l.budgets, b.Name)
 	}
 	if !l.withinBudget(now, b) {
@@ -156,15 +158,16 @@ func (l *Leader) planKey(now Time, s *fsm.State, b *fsm.Bot, key uint32, ks *key
 		return
 	}
 	first := slices.MinFunc(asks, func(x, y permitAsk) int {
-		return cmp.Compare(urgency(b, x.shard)+turn(x.shard, ks.holder), urgency(b, y.shard)+turn(y.shard, ks.holder))
+		return cmp.Compare(permitPriority(b, x.shard)+roundRobinRank(x.shard, ks.holder),
+			permitPriority(b, y.shard)+roundRobinRank(y.shard, ks.holder))
 	})
 	l.propose(now, s, fmt.Sprintf("permit %s %d", b.Name, key), &fsm.Permit{
 		Bot: b.Name, Shard: first.shard, Epoch: first.epoch, Key: key, Ask: first.ask,
 	})
 }
 
-// WantBudget asks for the bot's gateway information, unless it did so recently.
-func (l *Leader) WantBudget(now Time, bot string) {
+// RequestBudget asks for the bot's gateway information, unless it did so recently.
+func (l *Leader) RequestBudget(now Time, bot string) {
 	if at, ok := l.asked[bot]; !ok || now >= at+budgetEvery {
 		l.asked[bot] = now
 		l.out = append(l.out, ReadBudget{Bot: bot})
@@ -175,16 +178,17 @@ func (l *Leader) WantBudget(now Time, bot string) {
 // read it yet.
 func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
 	if !l.budgets[b.Name] {
-		l.WantBudget(now, b.Name)
+		l.RequestBudget(now, b.Name)
 		return false
 	}
-	p := l.pace(b.Name)
-	if p.spent = b.Budget.Remaining <= b.Config.IdentifyReserve; !p.spent {
+	p := l.backoff(b.Name)
+	p.budgetExhausted = b.Budget.Remaining <= b.Config.IdentifyReserve
+	if !p.budgetExhausted {
 		return true
 	}
 	// Discord renews the budget once a day, and polling is the only way to find out.
 	if now >= l.asked[b.Name]+exhaustedEvery {
-		l.WantBudget(now, b.Name)
+		l.RequestBudget(now, b.Name)
 	}
 	return false
 }

@@ -43,7 +43,7 @@ func TestLeaderPacesPermits(t *testing.T) {
 			}
 			last = b.now
 			order = append(order, p.Shard.Index)
-			b.apply(&fsm.Clear{Bot: testBot, Shard: p.Shard, Epoch: p.Epoch, Key: p.Key, Ask: p.Ask})
+			b.apply(&fsm.ReleasePermit{Bot: testBot, Shard: p.Shard, Epoch: p.Epoch, Key: p.Key, Ask: p.Ask})
 		}
 		b.pass(200 * time.Millisecond)
 	}
@@ -67,7 +67,7 @@ func TestLeaderClearsWhatIsNotReported(t *testing.T) {
 	began := b.now
 	for {
 		b.pass(200 * time.Millisecond)
-		if len(proposals[*fsm.Clear](b.settle())) > 0 {
+		if len(proposals[*fsm.ReleasePermit](b.settle())) > 0 {
 			break
 		}
 		if b.now > began+time.Minute {
@@ -145,7 +145,7 @@ func TestShardsWithoutASessionGoFirst(t *testing.T) {
 	b.budget(b.settle(), 100)
 	b.settle()
 	sh := b.shard(0)
-	b.apply(&fsm.Clear{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
+	b.apply(&fsm.ReleasePermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
 	b.apply(&fsm.Ready{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", S: 1, Raw: []byte(`{}`)})
 	b.apply(&fsm.Rules{N: fsm.KnownRules})
 	b.apply(&fsm.Succession{Bot: testBot, Total: 2, Shards: []uint32{0}, On: true})

@@ -75,7 +75,7 @@ func (l *Leader) Tick(now Time, wall time.Time, s *fsm.State, b *fsm.Bot, sched 
 		l.recordTimes(now, s, b, sched) // from here on, what falls due is due by these times
 		return
 	}
-	if l.crowded(s, b, noTicksAbove) {
+	if l.backlogAbove(s, b, noTicksAbove) {
 		return // one later entry stands for all missed times
 	}
 	cmd.Due = due.UnixMilli()

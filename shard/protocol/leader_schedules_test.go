@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/crontab"
+	"github.com/botnode/botnode/internal/author/crontab"
 )
 
 // scheduleBench has a leader look at a schedule, in a week that begins on Monday the 7th.

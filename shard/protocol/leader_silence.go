@@ -2,14 +2,14 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// Unreachable records that a process answers nothing on its link, until Lives is called.
+// Unreachable records that a process answers nothing on its link, until Alive is called.
 func (l *Leader) Unreachable(ref fsm.NodeRef) { l.unreachable[ref] = true }
 
 // EarlierTermsEnded records a time after which no request was sent that an earlier leader answered. After a long time
 // without a leader it is ignored: links are then only just coming back, and their nodes get the usual time to ask.
 func (l *Leader) EarlierTermsEnded(at Time) {
 	if l.Established-at < 2*l.Timing.Fresh {
-		l.earlier = min(at, l.Established)
+		l.earlierTermsEnd = min(at, l.Established)
 	}
 }
 
@@ -20,7 +20,7 @@ func (l *Leader) silent(ref fsm.NodeRef, now Time) bool { return now > l.silentA
 // the time for which it may still be fresh.
 func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 	if l.unreachable[ref] {
-		return max(l.answered[ref], l.earlier, l.resumed) + l.Timing.Lapsed()
+		return max(l.answered[ref], l.earlierTermsEnd, l.resumed) + l.Timing.Lapsed()
 	}
 	return l.unheardAfter(ref)
 }

@@ -37,7 +37,7 @@ func TestWhenASilentOwnerLosesItsShard(t *testing.T) {
 				b.l.Unreachable(owner)
 			}
 			if tc.back {
-				b.l.Lives(owner)
+				b.l.Alive(owner)
 			}
 			for b.settle(); b.shard(0).Owner == owner && b.now < answered+5*time.Second; b.settle() {
 				next := b.l.NextSilence(b.now+333*ms) + 1

@@ -10,19 +10,19 @@ import (
 // and Discord doesn't limit connections as it does IDENTIFYs.
 const maxRescues = 16
 
-// maxRelapses bounds how often the time for which a node is avoided is doubled.
-const maxRelapses = 2
+// maxAvoidDoublings bounds how often the time for which a node is avoided is doubled.
+const maxAvoidDoublings = 2
 
-// stranding is an owner's report that it gets no HELLO.
-type stranding struct {
+// strandedReport is an owner's report that it gets no HELLO.
+type strandedReport struct {
 	by    fsm.NodeRef
 	epoch uint64
 	at    Time
 }
 
-// avoider identifies a node for one bot. Avoidance is per bot, since bots may differ in gateway address, and a node
+// avoidKey identifies a node for one bot. Avoidance is per bot, since bots may differ in gateway address, and a node
 // may lack one bot's token.
-type avoider struct {
+type avoidKey struct {
 	bot string
 	ref fsm.NodeRef
 }
@@ -37,17 +37,18 @@ type avoidance struct {
 // Stranded records an owner's report that it doesn't reach Discord for a shard. The shard gets a planned move, which
 // completes only after another node has read HELLO. So nothing moves in an outage of Discord.
 func (l *Leader) Stranded(now Time, by fsm.NodeRef, bot string, k fsm.ShardKey, epoch uint64) {
-	l.stranded[shardID{bot, k}] = stranding{by: by, epoch: epoch, at: now}
+	l.stranded[shardID{bot, k}] = strandedReport{by: by, epoch: epoch, at: now}
 }
 
 // isStranded reports whether a shard's owner recently sent Stranded and another node may do better. An owner that
 // stopped reporting is connected, so no move starts; it is still avoided for a while.
 func (l *Leader) isStranded(b *fsm.Bot, sh fsm.Shard) bool {
-	return l.detours && l.says(b, sh) && l.planned < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
+	return l.canRescue && l.reportedStranded(b, sh) &&
+		l.planned < l.stranded[shardID{b.Name, sh.Key}].at+l.Timing.Ask*3/2
 }
 
-// says reports whether there is a Stranded report from the shard's current owner and epoch.
-func (l *Leader) says(b *fsm.Bot, sh fsm.Shard) bool {
+// reportedStranded reports whether there is a Stranded report from the shard's current owner and epoch.
+func (l *Leader) reportedStranded(b *fsm.Bot, sh fsm.Shard) bool {
 	w, ok := l.stranded[shardID{b.Name, sh.Key}]
 	return ok && w.by == sh.Owner && w.epoch == sh.Epoch
 }
@@ -62,15 +63,15 @@ func (l *Leader) triedAgain(now Time, b *fsm.Bot, sh fsm.Shard, m *move) bool {
 	return l.stranded[shardID{b.Name, sh.Key}].at >= m.tried+2*l.Timing.Ask
 }
 
-// forget drops stale Stranded reports and avoidances that expired long ago.
-func (l *Leader) forget(now Time) {
+// expireStranded drops stale Stranded reports and avoidances that expired long ago.
+func (l *Leader) expireStranded(now Time) {
 	for id, w := range l.stranded {
 		if now >= w.at+4*l.Timing.Ask {
 			delete(l.stranded, id)
 		}
 	}
 	for k, a := range l.avoid {
-		if now >= max(a.failed, a.lost)+settled {
+		if now >= max(a.failed, a.lost)+flapResetAfter {
 			delete(l.avoid, k)
 		}
 	}
@@ -99,18 +100,18 @@ func (l *Leader) planAvoided(now Time, bot string, live map[string]liveNode) {
 		}
 	}
 	maps.Copy(lost, failing)
-	l.avoided, l.detours = make(map[string]bool), false
+	l.avoided, l.canRescue = make(map[string]bool), false
 	for _, avoided := range []map[string]bool{failing, lost} {
 		for id, n := range live {
 			if n.target && !avoided[id] {
-				l.avoided, l.detours = avoided, true
+				l.avoided, l.canRescue = avoided, true
 			}
 		}
 	}
 }
 
-// capped limits each avoided target to the shards that it already has or that are pinned to it.
-func (l *Leader) capped(placed []Placed, targets []Target) []Target {
+// capAvoided limits each avoided target to the shards that it already has or that are pinned to it.
+func (l *Leader) capAvoided(placed []Assignment, targets []Target) []Target {
 	for i, t := range targets {
 		if !l.avoided[t.ID] {
 			continue
@@ -128,9 +129,9 @@ func (l *Leader) capped(placed []Placed, targets []Target) []Target {
 	return targets
 }
 
-// leftOver places the shards that have no node in want on avoided targets, as a last resort.
-func leftOver(placed []Placed, want []string, targets []Target, keep bool) {
-	var left []Placed
+// assignLeftovers places the shards that have no node in want on avoided targets, as a last resort.
+func assignLeftovers(placed []Assignment, want []string, targets []Target, keep bool) {
+	var left []Assignment
 	var at []int
 	for i, id := range want {
 		if id == "" {
@@ -144,31 +145,31 @@ func leftOver(placed []Placed, want []string, targets []Target, keep bool) {
 			}
 		}
 	}
-	for i, id := range Place(left, targets, keep) {
+	for i, id := range Assign(left, targets, keep) {
 		want[at[i]] = id
 	}
 }
 
-// moved records that a planned move was granted. A rescue proves that another node reaches Discord, so the old owner
-// is avoided.
-func (l *Leader) moved(now Time, bot string, m *move) {
+// moveGranted records that a planned move was granted. A rescue proves that another node reaches Discord, so the old
+// owner is avoided.
+func (l *Leader) moveGranted(now Time, bot string, m *move) {
 	if !m.rescue {
 		return
 	}
-	a := l.avoid[avoider{bot, m.from}]
+	a := l.avoid[avoidKey{bot, m.from}]
 	if now >= a.lost {
 		a.times++ // shards of one outage count once
 	}
-	a.lost = now + l.Timing.Avoid<<min(a.times-1, maxRelapses)
-	l.avoid[avoider{bot, m.from}] = a
+	a.lost = now + l.Timing.Avoid<<min(a.times-1, maxAvoidDoublings)
+	l.avoid[avoidKey{bot, m.from}] = a
 }
 
-// failed records that a planned move timed out, and avoids the target if it never read HELLO.
-func (l *Leader) failed(now Time, bot string, m *move) {
+// moveTimedOut records that a planned move timed out, and avoids the target if it never read HELLO.
+func (l *Leader) moveTimedOut(now Time, bot string, m *move) {
 	if m.phase != announced {
 		return // the target did connect; the move waited for the owner
 	}
-	a := l.avoid[avoider{bot, m.to}]
+	a := l.avoid[avoidKey{bot, m.to}]
 	a.failed = now + l.Timing.Avoid
-	l.avoid[avoider{bot, m.to}] = a
+	l.avoid[avoidKey{bot, m.to}] = a
 }

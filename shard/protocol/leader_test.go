@@ -311,7 +311,7 @@ func TestLeaderMovesNoShardThatIdentifies(t *testing.T) {
 		t.Fatal("moved while its owner identifies")
 	}
 	b.session(0)
-	b.apply(&fsm.Clear{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Key: 0, Ask: 1})
+	b.apply(&fsm.ReleasePermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Key: 0, Ask: 1})
 	if b.settle(); b.shard(0).Owner != to {
 		t.Errorf("the owner is %v once it has identified", b.shard(0).Owner)
 	}

@@ -11,7 +11,7 @@ import (
 // Order says which events a handler is given one after the other.
 type Order uint8
 
-// The orders. Only OrderUsual lets a slow or failing turn step aside. The others wait for it, since the author asked
+// The orders. Only OrderUsual lets a slow or failing run step aside. The others wait for it, since the author asked
 // for that order.
 const (
 	// OrderUsual: interactions and timers never wait. Messages, reactions and typing are ordered by channel, other
@@ -25,50 +25,50 @@ const (
 	OrderUser
 	// OrderNone waits for nothing.
 	OrderNone
-	// OrderGuildApart is OrderGuild in lines of its own. It is for writes to a database, whose outage mustn't hold up
+	// OrderGuildApart is OrderGuild in lanes of its own. It is for writes to a database, whose outage mustn't hold up
 	// the handlers with OrderGuild.
 	OrderGuildApart
 )
 
-// line names the queue that a turn waits in. Within a line, an event's turns begin when those of the previous event
-// are over. The zero line means no ordering.
-type line struct {
+// orderKey names the queue that a run waits in. Within a queue, an event's runs begin when those of the previous event
+// are over. The zero key means no ordering.
+type orderKey struct {
 	order Order
 	id    discord.Snowflake
-	// strict means that no turn steps aside, and that one event's handlers also run one at a time.
+	// strict means that no run steps aside, and that one event's handlers also run one at a time.
 	strict bool
 }
 
-// lineOf returns the line of an entry for a handler with an order.
-func lineOf(e *fsm.Entry, o Order) line {
+// orderKeyOf returns the key of an entry for a handler with an order.
+func orderKeyOf(e *fsm.Entry, o Order) orderKey {
 	switch {
 	case o == OrderNone:
-		return line{}
+		return orderKey{}
 	case e.Type == fsm.EventTick:
-		return line{order: OrderUsual, id: e.Lane, strict: true}
+		return orderKey{order: OrderUsual, id: e.Lane, strict: true}
 	case e.Type == fsm.EventTimer && o == OrderUsual:
-		return line{}
+		return orderKey{}
 	case o == OrderGuild, o == OrderGuildApart:
-		return line{order: o, id: guildOf(e), strict: true}
+		return orderKey{order: o, id: guildOf(e), strict: true}
 	case o == OrderChannel:
 		if c := ChannelOf(e); c != 0 {
-			return line{order: o, id: c, strict: true}
+			return orderKey{order: o, id: c, strict: true}
 		}
-		return line{order: OrderGuild, id: guildOf(e), strict: true}
+		return orderKey{order: OrderGuild, id: guildOf(e), strict: true}
 	case o == OrderUser:
 		if u := UserOf(e.Raw); u != 0 {
-			return line{order: o, id: u, strict: true}
+			return orderKey{order: o, id: u, strict: true}
 		}
-		return line{order: OrderGuild, id: guildOf(e), strict: true}
+		return orderKey{order: OrderGuild, id: guildOf(e), strict: true}
 	case e.Type == discord.EventInteractionCreate:
-		return line{}
+		return orderKey{}
 	case e.Lane == e.Guild && e.Guild != 0 && ofChannel(e.Type):
 		// An owner of an older version put the event into its guild's lane.
-		return line{order: OrderChannel, id: ChannelOf(e)}
+		return orderKey{order: OrderChannel, id: ChannelOf(e)}
 	case ofChannel(e.Type):
-		return line{order: OrderChannel, id: e.Lane}
+		return orderKey{order: OrderChannel, id: e.Lane}
 	}
-	return line{order: OrderGuild, id: e.Lane}
+	return orderKey{order: OrderGuild, id: e.Lane}
 }
 
 // ofChannel reports whether events of a type are ordered by channel.
@@ -110,10 +110,10 @@ func UserOf(raw []byte) discord.Snowflake {
 	return 0
 }
 
-// PlaceOf returns the guild that an event belongs to, and its lane. By default, events of one
+// GuildAndLane returns the guild that an event belongs to, and its lane. By default, events of one
 // lane are handled one after the other. If a process dies, the first event of each lane is
 // suspected.
-func PlaceOf(event string, guild, id, channel uint64) (g, lane discord.Snowflake) {
+func GuildAndLane(event string, guild, id, channel uint64) (g, lane discord.Snowflake) {
 	g = discord.Snowflake(guild)
 	if g == 0 {
 		switch event {

@@ -92,43 +92,43 @@ type Owner struct {
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
 
-	view       View
-	freshUntil Time
-	conn       conn
-	dead       uint64 // never dial under an epoch up to this one again
-	lostSID    string // the session that Discord has ended, until a Lost is applied
-	lostEpoch  uint64 // epoch of the lost session's connection
-	lostAt     int64  // last sequence read from the lost session
-	granted    Time   // when a planned Grant was seen, while waiting for the handover
-	released   uint64 // epoch for which the old owner reported dropping its connection
-	prepare    uint64 // the epoch that a planned move has announced
-	guess      bool   // prepare comes from Orphaned: no leader has announced it
-	prepareEnd Time
+	view        View
+	freshUntil  Time
+	conn        conn
+	fencedEpoch uint64 // never dial under an epoch up to this one again
+	lostSID     string // the session that Discord has ended, until a Lost is applied
+	lostEpoch   uint64 // epoch of the lost session's connection
+	lostAt      int64  // last sequence read from the lost session
+	granted     Time   // when a planned Grant was seen, while waiting for the handover
+	released    uint64 // epoch for which the old owner reported dropping its connection
+	prepare     uint64 // the epoch that a planned move has announced
+	speculative bool   // prepare comes from Orphaned: no leader has announced it
+	prepareEnd  Time
 
-	buf      []bufEvent // read events above the committed sequence
-	bufBytes int        // total size of buf
-	due      Time       // when the first of buf is due
-	quietAt  Time       // from when on the shard counts as quiet
-	full     bool       // the backlog reached its bound and hasn't fallen to goOnBelow since
-	flight   *flight    // the proposal in flight
-	clear    *flight    // the Clear in flight
-	next     successor  // the session that is to replace the shard's
-	settled  Time       // when Settle was last proposed
-	asks     []ask
-	askSeq   uint64
-	used     uint64 // the newest ask whose permit was spent
-	left     uint64 // the ask of an IDENTIFY whose connection was dropped before Discord answered
+	buf           []bufEvent // read events above the committed sequence
+	bufBytes      int        // total size of buf
+	due           Time       // when the first of buf is due
+	quietAt       Time       // from when on the shard counts as quiet
+	full          bool       // the backlog reached its bound and hasn't fallen to resumeBelow since
+	inflight      *proposal  // the proposal in flight
+	permitRelease *proposal  // the ReleasePermit in flight
+	next          successor  // the session that is to replace the shard's
+	settled       Time       // when Settle was last proposed
+	asks          []permitRequest
+	askSeq        uint64
+	usedAsk       uint64 // the newest ask whose permit was spent
+	abandonedAsk  uint64 // the ask of an IDENTIFY whose connection was dropped before Discord answered
 
-	connSeq  uint64
-	propSeq  uint64
-	failures int // consecutive failed dials and sessions
-	retryAt  Time
-	doubt    Time // when a session was lost right after its RESUME or IDENTIFY
-	refusals refusals
-	contest  contest
-	dialled  Time // start of the current run of failed dials, or 0
-	told     Time // when Stranded was last sent to the leader
-	stopped  bool // Discord said that retrying is useless
+	connSeq        uint64
+	propSeq        uint64
+	failures       int // consecutive failed dials and sessions
+	retryAt        Time
+	earlyLossAt    Time // when a session was lost right after its RESUME or IDENTIFY
+	resumeFailures resumeFailures
+	contest        contest
+	dialingSince   Time // start of the current run of failed dials, or 0
+	strandedSentAt Time // when Stranded was last sent to the leader
+	stopped        bool // Discord said that retrying is useless
 
 	withheld uint64 // configured intents that Discord has refused
 
@@ -146,8 +146,8 @@ type bufEvent struct {
 // size estimates the event's bytes in a batch.
 func (e *bufEvent) size() int { return len(e.Raw) + len(e.Slices) + 16 }
 
-// flight is a proposal in flight.
-type flight struct {
+// proposal is a command in flight.
+type proposal struct {
 	id      uint64
 	cmd     fsm.Command
 	gen     uint64
@@ -158,7 +158,7 @@ type flight struct {
 	overtakes bool
 }
 
-type ask struct {
+type permitRequest struct {
 	n  uint64
 	at Time
 }
@@ -167,7 +167,7 @@ type ask struct {
 func (o *Owner) Phase() Phase { return o.conn.phase }
 
 // Mine reports whether the applied state says that this node owns the shard.
-func (o *Owner) Mine() bool { return o.view.Owner == o.Self && o.view.Epoch > o.dead }
+func (o *Owner) Mine() bool { return o.view.Owner == o.Self && o.view.Epoch > o.fencedEpoch }
 
 // Stopped reports whether Discord has rejected the shard permanently. Nothing is retried until something changes that
 // may help.
@@ -193,41 +193,41 @@ func (o *Owner) fresh(now Time) bool {
 func (o *Owner) Step(now Time, in Input) []Action {
 	clear(o.out) // or a quiet shard would retain its last proposed events
 	o.out = o.out[:0]
-	if !o.forSuccessor(now, in) {
+	if !o.stepSuccessor(now, in) {
 		in.step(o, now)
 	}
 	o.decide(now)
 	return o.out
 }
 
-func (o *Owner) do(a Action) { o.out = append(o.out, a) }
+func (o *Owner) emit(a Action) { o.out = append(o.out, a) }
 
 // decide brings the connection in line with the applied state. It is
 // level-triggered: calling it once more changes nothing.
 func (o *Owner) decide(now Time) {
-	o.inherit(now)
+	o.promoteSuccessor(now)
 	o.fence(now)
-	o.giveUp(now)
-	o.returnPermit()
-	o.repeat(now)
+	o.checkHandshakeTimeout(now)
+	o.releaseUsedPermit()
+	o.retryProposals(now)
 	switch o.conn.phase {
 	case Idle:
 		o.decideIdle(now)
-		o.finish()
+		o.drainLostSession()
 	case Hello:
 		o.decideHello(now)
 	case Identifying, Resuming, Live:
 		if !o.full {
-			o.takeOver(now)
+			o.proposeSucceed(now)
 			o.settle(now)
 			if now >= o.waitsUntil() {
-				o.pump(o.conn.sid, o.conn.epoch)
+				o.proposeEvents(o.conn.sid, o.conn.epoch)
 			}
 		}
 	}
 	o.planSuccessor(now)
 	o.proposeLost()
-	o.tellStranded(now)
+	o.reportStranded(now)
 }
 
 // fence drops a connection whose epoch, generation or session is over.
@@ -240,43 +240,45 @@ func (o *Owner) fence(now Time) {
 	case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():
 		if c.bound && c.gen == o.view.Generation {
 			// Epochs of different generations can't be compared.
-			o.dead = max(o.dead, c.epoch)
+			o.fencedEpoch = max(o.fencedEpoch, c.epoch)
 		}
 		o.drop()
 		if o.view.Owner != o.Self && !o.view.Owner.None() {
-			o.do(Released{To: o.view.Owner, Epoch: o.view.Epoch})
+			o.emit(Released{To: o.view.Owner, Epoch: o.view.Epoch})
 		}
 		o.retryAt, o.failures = now, 0
 	case !c.bound && o.view.Epoch < c.epoch && now >= o.prepareEnd:
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
 		o.drop() // the Grant went to another node, or this node was declared dead
+	case !c.bound && !c.general && o.view.SID == "":
+		o.drop() // the session ended before the RESUME, and an IDENTIFY must go to the general address
 	case c.readying && o.view.SID != c.sid && o.view.Sessions > c.after,
 		c.bound && !c.readying && c.phase != Identifying && o.view.SID != c.sid && o.lostSID != c.sid:
 		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
 		// needn't keep the session.
-		o.do(Drop{Conn: c.id, End: true})
+		o.emit(Drop{Conn: c.id, End: true})
 		o.reset()
 	}
 }
 
-// giveUp drops a connection on which Discord doesn't answer RESUME or IDENTIFY. Heartbeats alone could keep it open
-// forever.
-func (o *Owner) giveUp(now Time) {
-	at, waits := o.patience()
+// checkHandshakeTimeout drops a connection on which Discord doesn't answer RESUME or IDENTIFY. Heartbeats alone could
+// keep it open forever.
+func (o *Owner) checkHandshakeTimeout(now Time) {
+	at, waits := o.handshakeDeadline()
 	if !waits {
 		return
 	}
 	if c := &o.conn; c.phase == Identifying && !c.late && now >= c.since+o.Timing.Late {
 		c.late = true
-		o.do(Late{})
+		o.emit(Late{})
 	}
 	if now < at {
 		return
 	}
-	if o.refused(now, true) {
-		o.do(Drop{Conn: o.conn.id})
-		o.forgotten()
+	if o.recordResumeFailure(now, true) {
+		o.emit(Drop{Conn: o.conn.id})
+		o.abandonSession()
 	} else {
 		o.drop()
 	}
@@ -284,8 +286,8 @@ func (o *Owner) giveUp(now Time) {
 	o.retryAt = now + o.backoff()
 }
 
-// patience returns the deadline for an answer to RESUME or IDENTIFY, and whether an answer is pending.
-func (o *Owner) patience() (until Time, waits bool) {
+// handshakeDeadline returns the deadline for an answer to RESUME or IDENTIFY, and whether an answer is pending.
+func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	switch c := &o.conn; {
 	case c.phase == Resuming:
 		return c.since + o.Timing.Answer, o.Timing.Answer > 0
@@ -301,18 +303,18 @@ func (o *Owner) drop() {
 	if o.conn.phase == Idle {
 		return
 	}
-	o.do(Drop{Conn: o.conn.id, End: o.view.Retired})
+	o.emit(Drop{Conn: o.conn.id, End: o.view.Retired})
 	o.reset()
 }
 
 func (o *Owner) reset() {
 	o.conn = conn{}
 	o.buf, o.bufBytes = nil, 0
-	if o.flight != nil {
-		switch o.flight.cmd.(type) {
+	if o.inflight != nil {
+		switch o.inflight.cmd.(type) {
 		case *fsm.Lost, *fsm.Succeed:
 		default:
-			o.flight = nil
+			o.inflight = nil
 		}
 	}
 }
@@ -324,7 +326,7 @@ func (o *Owner) decideIdle(now Time) {
 	epoch := o.view.Epoch
 	switch {
 	case o.Mine():
-		if !o.fresh(now) || now < o.retryAt || o.resting() || o.lostSID != "" && o.view.SID == o.lostSID {
+		if !o.fresh(now) || now < o.retryAt || o.identifyPaused() || o.lostSID != "" && o.view.SID == o.lostSID {
 			return
 		}
 	case o.prepare > epoch && now < o.prepareEnd && now >= o.retryAt:
@@ -338,49 +340,49 @@ func (o *Owner) decideIdle(now Time) {
 		url = "" // after a failure, every other attempt goes to the general address
 	}
 	o.conn = conn{id: o.connSeq, phase: Dialing, epoch: epoch, gen: o.view.Generation, general: url == ""}
-	o.do(Dial{Conn: o.conn.id, URL: url})
+	o.emit(Dial{Conn: o.conn.id, URL: url})
 }
 
-func (o *Owner) propose(cmd fsm.Command) *flight { return o.proposeShared(cmd, false) }
+func (o *Owner) propose(cmd fsm.Command) *proposal { return o.proposeShared(cmd, false) }
 
-func (o *Owner) proposeShared(cmd fsm.Command, shared bool) *flight {
+func (o *Owner) proposeShared(cmd fsm.Command, shared bool) *proposal {
 	o.propSeq++
-	f := &flight{id: o.propSeq, cmd: cmd, gen: o.view.Generation}
-	o.do(Propose{ID: f.id, Generation: f.gen, Cmd: cmd, Shared: shared})
+	f := &proposal{id: o.propSeq, cmd: cmd, gen: o.view.Generation}
+	o.emit(Propose{ID: f.id, Generation: f.gen, Cmd: cmd, Shared: shared})
 	return f
 }
 
-// repeat retries proposals that had no definite answer, with the same bytes.
-func (o *Owner) repeat(now Time) {
-	for _, f := range []*flight{o.flight, o.clear} {
+// retryProposals retries proposals that had no definite answer, with the same bytes.
+func (o *Owner) retryProposals(now Time) {
+	for _, f := range []*proposal{o.inflight, o.permitRelease} {
 		if f != nil && f.waiting && now >= f.retryAt {
 			f.waiting = false
-			o.do(Propose{ID: f.id, Generation: f.gen, Cmd: f.cmd})
+			o.emit(Propose{ID: f.id, Generation: f.gen, Cmd: f.cmd})
 		}
 	}
 }
 
-// closed handles the end of the connection; v says what that means for the session.
-func (o *Owner) closed(now Time, v discord.Verdict) {
-	if o.guess && o.conn.epoch > o.view.Epoch {
+// handleClose handles the end of the connection; v says what that means for the session.
+func (o *Owner) handleClose(now Time, v discord.Verdict) {
+	if o.speculative && o.conn.epoch > o.view.Epoch {
 		o.prepare = 0 // a guess is worth one attempt, which doesn't count as a failure
 		o.reset()
 		return
 	}
-	o.unreached()
-	o.endWait()
+	o.recordDialFailure()
+	o.flushBeforeClose()
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
-		o.doubt = now
+		o.earlyLossAt = now
 	}
 	least := time.Duration(0)
 	if v == discord.VerdictResume {
-		least = o.interrupted(now)
+		least = o.recordInterruption(now)
 	}
 	switch {
 	case v == discord.VerdictNewSession:
-		o.lost()
-	case v == discord.VerdictResume && o.refused(now, false):
-		o.forgotten()
+		o.sessionLost()
+	case v == discord.VerdictResume && o.recordResumeFailure(now, false):
+		o.abandonSession()
 	default:
 		o.reset()
 	}
@@ -390,7 +392,7 @@ func (o *Owner) closed(now Time, v discord.Verdict) {
 		o.retryAt = max(o.retryAt, now+o.Timing.Full)
 	}
 	if v == discord.VerdictFatal {
-		o.stopped, o.dialled = true, 0
+		o.stopped, o.dialingSince = true, 0
 	}
 }
 

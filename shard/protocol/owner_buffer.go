@@ -16,14 +16,14 @@ func (o *Owner) trim(c int64) {
 	for i < len(o.buf) && o.buf[i].S <= c {
 		i++
 	}
-	o.forget(i)
-	if o.flight.events() != nil && o.flight.last <= c {
-		o.flight = nil
+	o.discard(i)
+	if o.inflight.events() != nil && o.inflight.last <= c {
+		o.inflight = nil
 	}
 }
 
-// forget removes the first n events from the buffer.
-func (o *Owner) forget(n int) {
+// discard removes the first n events from the buffer.
+func (o *Owner) discard(n int) {
 	if n == 0 {
 		return
 	}
@@ -43,7 +43,7 @@ func (o *Owner) forget(n int) {
 }
 
 // events returns the batch that f proposes, or nil if f is nil or proposes another command.
-func (f *flight) events() *fsm.Events {
+func (f *proposal) events() *fsm.Events {
 	if f == nil {
 		return nil
 	}
@@ -51,11 +51,11 @@ func (f *flight) events() *fsm.Events {
 	return cmd
 }
 
-// pump proposes buffered events if nothing is in flight, or an interaction may overtake it. The next batch accumulates
-// meanwhile.
-func (o *Owner) pump(sid string, epoch uint64) {
+// proposeEvents proposes buffered events if nothing is in flight, or an interaction may overtake it. The next batch
+// accumulates meanwhile.
+func (o *Owner) proposeEvents(sid string, epoch uint64) {
 	overtakes := o.mayOvertake()
-	if o.flight != nil && !overtakes || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
+	if o.inflight != nil && !overtakes || len(o.buf) == 0 || o.conn.readying || o.view.SID != sid {
 		return
 	}
 	n, size := 0, 0
@@ -78,9 +78,9 @@ func (o *Owner) pump(sid string, epoch uint64) {
 	for i := range n {
 		cmd.Evs[i] = audience.Blank(&o.buf[i].Event)
 	}
-	o.flight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
-	o.flight.last = cmd.Evs[n-1].S
-	o.flight.overtakes = overtakes
+	o.inflight = o.proposeShared(cmd, o.waitsUntil() > 0 && o.Shard.Layout > 1)
+	o.inflight.last = cmd.Evs[n-1].S
+	o.inflight.overtakes = overtakes
 }
 
 const (
@@ -94,7 +94,7 @@ const (
 // state skips the events that it has, so either may be applied, or both. A replacement isn't replaced, which bounds the
 // repeats under a flood of commands.
 func (o *Owner) mayOvertake() bool {
-	f := o.flight
+	f := o.inflight
 	if f.events() == nil || f.waiting || f.overtakes || o.bufBytes > overtakeBytes {
 		return false
 	}

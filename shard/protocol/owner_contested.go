@@ -17,9 +17,9 @@ type contest struct {
 // a few.
 const freeLosses = 8
 
-// interrupted records that Discord or the network ends the connection of a session that can be resumed. It returns
-// the least wait before the next dial.
-func (o *Owner) interrupted(now Time) time.Duration {
+// recordInterruption records that Discord or the network ends the connection of a session that can be resumed. It
+// returns the least wait before the next dial.
+func (o *Owner) recordInterruption(now Time) time.Duration {
 	c, k := &o.conn, &o.contest
 	if c.phase != Live {
 		return 0 // failures counts it
@@ -37,7 +37,7 @@ func (o *Owner) interrupted(now Time) time.Duration {
 		k.wait = o.waitAfter(k.losses - freeLosses)
 	}
 	if k.losses > freeLosses && now >= k.until {
-		o.do(Contested{})
+		o.emit(Contested{})
 	}
 	if k.losses > freeLosses || now < k.until {
 		k.until = now + 2*o.Timing.BackoffMax // the rival's longest wait ends well before

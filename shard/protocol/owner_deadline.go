@@ -11,18 +11,18 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 			next = t
 		}
 	}
-	for _, f := range []*flight{o.flight, o.clear} {
+	for _, f := range []*proposal{o.inflight, o.permitRelease} {
 		if f != nil && f.waiting {
 			sooner(f.retryAt)
 		}
 	}
-	if o.flight == nil {
+	if o.inflight == nil {
 		sooner(o.waitsUntil())
 	}
 	if at := o.strandedAt(); at >= 0 {
 		sooner(at)
 	}
-	if at, waits := o.patience(); waits {
+	if at, waits := o.handshakeDeadline(); waits {
 		sooner(at)
 		if c := &o.conn; c.phase == Identifying && !c.late {
 			sooner(c.since + o.Timing.Late)
@@ -38,7 +38,7 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 		sooner(o.retryAt)
 	case Hello:
 		sooner(o.prepareEnd)
-		if o.doubtful() {
+		if o.mayBeDeposed() {
 			sooner(now + o.Timing.Retry)
 		}
 		if o.granted > 0 {

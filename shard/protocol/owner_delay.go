@@ -16,14 +16,14 @@ const (
 	quietAfter = 250 * time.Millisecond
 	// ignoredDelay is how long an event waits that nobody wants.
 	ignoredDelay = time.Second
-	// enoughBytes of events are worth an entry of their own.
-	enoughBytes = fsm.MaxBatch / 2
+	// flushBytes of events are worth an entry of their own.
+	flushBytes = fsm.MaxBatch / 2
 )
 
-// Hurry ends the wait of the events that have been read.
-type Hurry struct{}
+// Flush ends the wait of the events that have been read.
+type Flush struct{}
 
-func (Hurry) step(o *Owner, _ Time) {
+func (Flush) step(o *Owner, _ Time) {
 	for i := range o.buf {
 		o.buf[i].due = 0
 	}
@@ -34,7 +34,7 @@ func (Hurry) step(o *Owner, _ Time) {
 func (o *Owner) dueAt(now Time, in *EventRead) Time {
 	delay := o.view.Delay
 	switch e := &in.Event; {
-	case delay <= 0, e.Type == discord.EventInteractionCreate, answers(e.Type):
+	case delay <= 0, e.Type == discord.EventInteractionCreate, isReply(e.Type):
 		return 0
 	case o.view.Audience.Ignores(e):
 		return now + ignoredDelay
@@ -52,17 +52,17 @@ func (o *Owner) dueAt(now Time, in *EventRead) Time {
 // waitsUntil returns until when the buffered events wait. Two sessions are compared by what is committed, so nothing
 // waits while one replaces another.
 func (o *Owner) waitsUntil() Time {
-	if len(o.buf) == 0 || o.bufBytes >= enoughBytes || o.view.Delay <= 0 || o.next.phase != Idle || o.view.Owes > 0 {
+	if len(o.buf) == 0 || o.bufBytes >= flushBytes || o.view.Delay <= 0 || o.next.phase != Idle || o.view.Owes > 0 {
 		return 0
 	}
 	return o.due
 }
 
-// endWait proposes what waits before a connection is given up, in case Discord refuses the RESUME.
-func (o *Owner) endWait() {
+// flushBeforeClose proposes what waits before a connection is given up, in case Discord refuses the RESUME.
+func (o *Owner) flushBeforeClose() {
 	if o.conn.phase == Live && !o.full && o.waitsUntil() > 0 {
-		Hurry{}.step(o, 0)
-		o.pump(o.conn.sid, o.conn.epoch)
+		Flush{}.step(o, 0)
+		o.proposeEvents(o.conn.sid, o.conn.epoch)
 	}
 }
 

@@ -59,7 +59,7 @@ func TestOwnerLetsEventsWait(t *testing.T) {
 		"an unwanted edit":   {kind: discord.EventMessageUpdate, wait: time.Second},
 		"an unwanted role":   {kind: discord.EventGuildRoleUpdate, wait: 30 * ms},
 		"an unwanted member": {kind: discord.EventGuildMemberUpdate, wait: 30 * ms},
-		"a large event":      {kind: discord.EventTypingStart, raw: string(make([]byte, enoughBytes))},
+		"a large event":      {kind: discord.EventTypingStart, raw: string(make([]byte, flushBytes))},
 		"after a quiet moment": {
 			kind: discord.EventMessageCreate, before: func(b *ownerBench) { b.now += quietAfter },
 		},
@@ -120,11 +120,11 @@ func TestOwnerProposesWhatWaitsWhenItsConnectionEnds(t *testing.T) {
 	}
 }
 
-func TestOwnerHurries(t *testing.T) {
+func TestOwnerFlushes(t *testing.T) {
 	b := busyBench(t)
 	b.want(b.hear(12, discord.EventInteractionCreate, ""), "Events(11..12)")
 	b.want(b.hear(13, discord.EventTypingStart, ""), "")
-	b.want(b.step(Hurry{}), "")
+	b.want(b.step(Flush{}), "")
 	b.want(b.answer(fsm.Result{C: 12}), "Events(12..13)")
 }
 
@@ -144,7 +144,7 @@ func TestOwnerLeavesPresencesOut(t *testing.T) {
 			b := busyBench(t)
 			b.apply(tt.view)
 			b.hear(12, discord.EventPresenceUpdate, tt.raw)
-			b.step(Hurry{})
+			b.step(Flush{})
 			e := b.last().Cmd.(*fsm.Events).Evs[0]
 			if e.S != 12 || bytes.Equal(e.Raw, []byte(tt.raw)) != tt.kept {
 				t.Errorf("%d %s", e.S, e.Raw)

@@ -6,8 +6,8 @@ import "github.com/botnode/botnode/discord"
 // configuration stays, so the leader announces a successor for the session as after any change of intents. That
 // successor asks for everything, once an hour, and brings the intent back when Discord allows it.
 
-// allowed returns the configured intents without those that Discord has refused.
-func (o *Owner) allowed() uint64 { return o.view.Intents &^ o.withheld }
+// allowedIntents returns the configured intents without those that Discord has refused.
+func (o *Owner) allowedIntents() uint64 { return o.view.Intents &^ o.withheld }
 
 // Withheld returns the configured intents that the shard does without because Discord refuses them.
 func (o *Owner) Withheld() discord.Intents {
@@ -17,10 +17,10 @@ func (o *Owner) Withheld() discord.Intents {
 	return discord.Intents(o.withheld &^ o.view.Begun)
 }
 
-// doWithout notes which intents Discord has closed a connection for, and reports whether another IDENTIFY is worth
-// its session start. A shard that has never had a session stays refused: whoever sets up a bot should hear at once
-// that a switch is off.
-func (o *Owner) doWithout(in Closed, c *conn) bool {
+// withholdIntents notes which intents Discord has closed a connection for, and reports whether another IDENTIFY is
+// worth its session start. A shard that has never had a session stays refused: whoever sets up a bot should hear at
+// once that a switch is off.
+func (o *Owner) withholdIntents(in Closed, c *conn) bool {
 	asked := c.intents
 	if c == &o.conn && c.sid != "" {
 		asked = o.view.Begun
@@ -40,7 +40,7 @@ func (o *Owner) doWithout(in Closed, c *conn) bool {
 // successorIntents returns what a successor asks for. A bot has to grow even while it lacks an intent.
 func (o *Owner) successorIntents() uint64 {
 	if o.next.to != o.Shard {
-		return o.allowed()
+		return o.allowedIntents()
 	}
 	return o.view.Intents
 }

@@ -23,7 +23,7 @@ func TestOwnerDoesWithoutRefusedIntents(t *testing.T) {
 		b.o.view = View{Intents: uint64(c.asked), Sessions: c.sessions}
 		b.o.conn = conn{id: 1, phase: Identifying, bound: true, intents: uint64(c.asked)}
 		Closed{Conn: 1, Verdict: discord.VerdictFatal, Disallowed: true, Denied: c.denied}.step(b.o, b.now)
-		next := discord.Intents(b.o.allowed())
+		next := discord.Intents(b.o.allowedIntents())
 		if b.o.Stopped() {
 			next = 0
 		}
@@ -53,7 +53,7 @@ func TestBotGrowsWithoutARefusedIntent(t *testing.T) {
 	} {
 		b := identifyingBench(t)
 		b.o.view.Intents, b.o.next.intents, b.o.next.to = all, all, to
-		b.o.forSuccessor(b.now, Closed{Conn: b.next(), Verdict: discord.VerdictFatal, Disallowed: true})
+		b.o.stepSuccessor(b.now, Closed{Conn: b.next(), Verdict: discord.VerdictFatal, Disallowed: true})
 		soon := b.o.next.retryAt < b.now+time.Minute
 		b.o.next.to = to
 		if got := b.o.successorIntents(); got != want || soon != (want != all) {

@@ -179,7 +179,7 @@ func (in Applied) step(o *Owner, now Time) {
 	old := o.view
 	o.view, o.freshUntil = in.View, in.FreshUntil
 	o.withheld &= in.View.Intents
-	o.weigh()
+	o.updateFull()
 	if old.ConfigRev != in.View.ConfigRev || old.Epoch != in.View.Epoch {
 		// What Discord rejected permanently may be allowed now, or an operator has reconnected the shard to find out.
 		Restart{}.step(o, now)
@@ -196,24 +196,25 @@ func (in Applied) step(o *Owner, now Time) {
 		o.stopped, o.failures, o.retryAt = false, 0, now
 	}
 	if old.Generation != in.View.Generation {
-		o.dead, o.prepare, o.released, o.lostSID, o.clear = 0, 0, 0, "", nil
+		o.fencedEpoch, o.prepare, o.released, o.lostSID, o.permitRelease = 0, 0, 0, "", nil
 	}
-	if o.clear != nil && (!o.view.HasPermit || o.view.Permit.Ask != o.clearAsk() || o.view.Permit.Shard != o.Shard) {
-		o.clear = nil // the Clear was applied, even if its answer was lost
+	if o.permitRelease != nil &&
+		(!o.view.HasPermit || o.view.Permit.Ask != o.releasedAsk() || o.view.Permit.Shard != o.Shard) {
+		o.permitRelease = nil // the ReleasePermit was applied, even if its answer was lost
 	}
 	c := &o.conn
 	if c.readying && c.sid != "" && o.view.SID == c.sid {
 		c.readying, c.phase = false, Live
 		o.failures = 0
-		o.flight = nil
+		o.inflight = nil
 	}
 	if c.bound && o.view.SID == c.sid || o.lostSID != "" && o.view.SID == o.lostSID {
 		o.trim(o.view.C)
 	}
 }
 
-func (o *Owner) clearAsk() uint64 {
-	c, _ := o.clear.cmd.(*fsm.Clear)
+func (o *Owner) releasedAsk() uint64 {
+	c, _ := o.permitRelease.cmd.(*fsm.ReleasePermit)
 	return c.Ask
 }
 
@@ -221,9 +222,9 @@ func (in Connected) step(o *Owner, _ Time) {
 	if in.Conn != o.conn.id || o.conn.phase != Dialing {
 		return
 	}
-	o.conn.phase, o.dialled = Hello, 0
-	if o.conn.epoch > o.view.Epoch && !o.guess {
-		o.do(Prepared{Epoch: o.conn.epoch})
+	o.conn.phase, o.dialingSince = Hello, 0
+	if o.conn.epoch > o.view.Epoch && !o.speculative {
+		o.emit(Prepared{Epoch: o.conn.epoch})
 	}
 }
 
@@ -239,7 +240,7 @@ func (in ReadyRead) step(o *Owner, now Time) {
 		return
 	}
 	c.readying, c.sid, c.prev = true, in.SID, in.S
-	o.flight = o.propose(&fsm.Ready{
+	o.inflight = o.propose(&fsm.Ready{
 		Bot: o.Bot, Shard: o.Shard, Epoch: c.epoch, SID: in.SID, URL: in.URL, S: in.S, At: in.At, Raw: in.Raw,
 		After: c.after, Intents: c.intents,
 	})
@@ -259,13 +260,13 @@ func (in EventRead) step(o *Owner, now Time) {
 		c.first = false
 		if c.phase == Resuming {
 			c.phase = Live
-			o.failures, o.refusals = 0, refusals{}
+			o.failures, o.resumeFailures = 0, resumeFailures{}
 		}
 	}
 	c.prev = in.Event.S
 	o.buf = append(o.buf, ev)
 	o.bufBytes += ev.size()
-	o.next.compare(now, o.Shard, &ev.Event)
+	o.next.recordOld(now, o.Shard, &ev.Event)
 }
 
 func (in Invalidated) step(o *Owner, now Time) {
@@ -273,17 +274,17 @@ func (in Invalidated) step(o *Owner, now Time) {
 	if in.Conn != c.id || c.phase == Idle {
 		return
 	}
-	o.endWait()
-	o.do(Drop{Conn: c.id})
+	o.flushBeforeClose()
+	o.emit(Drop{Conn: c.id})
 	least := time.Duration(0)
 	if in.Resumable {
-		least = o.interrupted(now)
+		least = o.recordInterruption(now)
 	}
 	switch {
 	case !in.Resumable:
-		o.lost()
-	case o.refused(now, false):
-		o.forgotten()
+		o.sessionLost()
+	case o.recordResumeFailure(now, false):
+		o.abandonSession()
 	default:
 		o.reset()
 	}
@@ -296,11 +297,11 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 	if in.Conn != o.conn.id || o.conn.phase == Idle {
 		return
 	}
-	o.endWait()
-	least := o.interrupted(now)
-	if o.refused(now, false) {
-		o.do(Drop{Conn: o.conn.id})
-		o.forgotten()
+	o.flushBeforeClose()
+	least := o.recordInterruption(now)
+	if o.recordResumeFailure(now, false) {
+		o.emit(Drop{Conn: o.conn.id})
+		o.abandonSession()
 	} else {
 		o.drop()
 	}
@@ -310,46 +311,46 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 
 func (in Closed) step(o *Owner, now Time) {
 	if in.Conn == o.conn.id && o.conn.phase != Idle {
-		if o.doWithout(in, &o.conn) {
+		if o.withholdIntents(in, &o.conn) {
 			in.Verdict = discord.VerdictNewSession
 		}
-		o.closed(now, in.Verdict)
+		o.handleClose(now, in.Verdict)
 	}
 }
 
 func (in Answered) step(o *Owner, now Time) {
 	switch {
-	case o.clear != nil && in.ID == o.clear.id:
+	case o.permitRelease != nil && in.ID == o.permitRelease.id:
 		if in.Unknown {
-			o.clear.again(now + o.Timing.Retry)
+			o.permitRelease.scheduleRetry(now + o.Timing.Retry)
 			return
 		}
-		// Wait for the applied state to show the Clear. Without this delay a lagging node would propose it again on
-		// every round trip.
-		o.clear.again(now + o.Timing.Ask)
-	case o.flight != nil && in.ID == o.flight.id:
+		// Wait for the applied state to show the ReleasePermit. Without this delay a lagging node would propose it
+		// again on every round trip.
+		o.permitRelease.scheduleRetry(now + o.Timing.Ask)
+	case o.inflight != nil && in.ID == o.inflight.id:
 		switch {
-		case in.TooLarge && o.passOver():
+		case in.TooLarge && o.skipOversized():
 			return
 		case in.TooLarge:
-			o.flight.again(now + largeRetry)
+			o.inflight.scheduleRetry(now + largeRetry)
 			return
 		case in.Unknown:
-			o.flight.again(now + o.Timing.Retry)
+			o.inflight.scheduleRetry(now + o.Timing.Retry)
 			return
 		}
-		o.answered(now, in.Result)
+		o.handleResult(now, in.Result)
 	}
 }
 
-func (f *flight) again(at Time) { f.waiting, f.retryAt = true, at }
+func (f *proposal) scheduleRetry(at Time) { f.waiting, f.retryAt = true, at }
 
-// answered handles the definite answer to the proposal in o.flight.
-func (o *Owner) answered(now Time, r fsm.Result) {
-	f := o.flight
-	o.flight = nil
+// handleResult handles the definite answer to the proposal in o.inflight.
+func (o *Owner) handleResult(now Time, r fsm.Result) {
+	f := o.inflight
+	o.inflight = nil
 	if _, ok := f.cmd.(*fsm.Succeed); ok {
-		o.succeeded(now, f, r)
+		o.handleSucceedResult(now, f, r)
 		return
 	}
 	switch r.Code {
@@ -359,33 +360,33 @@ func (o *Owner) answered(now Time, r fsm.Result) {
 			// Only the applied state makes the connection live. Keep the flight until then, so that no events
 			// overtake READY.
 			if o.conn.readying {
-				o.flight = f
+				o.inflight = f
 			}
 		case *fsm.Events:
 			o.trim(r.C)
 		case *fsm.Settle:
 			o.settled = now // the applied state will show it
 		case *fsm.Lost:
-			f.again(now + o.Timing.Ask) // retry unless the applied state shows it first
-			o.flight = f
+			f.scheduleRetry(now + o.Timing.Ask) // retry unless the applied state shows it first
+			o.inflight = f
 		}
 	case fsm.Gap:
 		if !o.covers(r.C) {
 			o.drop()
-			o.forget(len(o.buf))
+			o.discard(len(o.buf))
 			o.retryAt = now
 		}
 	default: // Fenced, Refused, StaleGeneration: the applied state will show the reason
 		if _, lost := f.cmd.(*fsm.Lost); lost {
-			f.again(now + o.Timing.Ask)
-			o.flight = f
+			f.scheduleRetry(now + o.Timing.Ask)
+			o.inflight = f
 			return
 		}
 		if r.Code == fsm.Fenced && r.Epoch > o.conn.epoch {
-			o.dead = max(o.dead, o.conn.epoch)
+			o.fencedEpoch = max(o.fencedEpoch, o.conn.epoch)
 		}
 		o.drop()
-		o.forget(len(o.buf))
+		o.discard(len(o.buf))
 		o.retryAt = now + o.Timing.Retry
 	}
 }

@@ -6,11 +6,11 @@ import "time"
 // a higher limit may be started meanwhile.
 const largeRetry = time.Minute
 
-// passOver discards an event that is too large to commit, since retrying it would block all later events. The next
-// event is marked as a jump, which the state records as a gap. passOver reports false if the proposal in flight is
+// skipOversized discards an event that is too large to commit, since retrying it would block all later events. The next
+// event is marked as a jump, which the state records as a gap. skipOversized reports false if the proposal in flight is
 // anything but that single event.
-func (o *Owner) passOver() bool {
-	cmd := o.flight.events()
+func (o *Owner) skipOversized() bool {
+	cmd := o.inflight.events()
 	if cmd == nil || len(o.buf) == 0 {
 		return false
 	}
@@ -18,8 +18,8 @@ func (o *Owner) passOver() bool {
 	if len(cmd.Evs) != 1 || cmd.Evs[0].S != first.S {
 		return false
 	}
-	o.flight = nil
-	o.forget(1)
+	o.inflight = nil
+	o.discard(1)
 	if len(o.buf) > 0 {
 		o.buf[0].prev, o.buf[0].jump = first.prev, true
 	} else if o.conn.prev == first.S { // the next one is still to be read

@@ -2,50 +2,50 @@ package protocol
 
 import "github.com/botnode/botnode/fsm"
 
-// lost resets a connection whose session Discord has ended. Discord won't replay the buffered events, so they are
-// kept and committed before the session's end.
-func (o *Owner) lost() {
+// sessionLost resets a connection whose session Discord has ended. Discord won't replay the buffered events, so they
+// are kept and committed before the session's end.
+func (o *Owner) sessionLost() {
 	c := o.conn
 	if !c.bound || c.sid == "" {
 		o.reset()
 		return
 	}
 	o.lostSID, o.lostEpoch = c.sid, c.epoch
-	buf, size, f := o.buf, o.bufBytes, o.flight
+	buf, size, f := o.buf, o.bufBytes, o.inflight
 	o.reset()
 	if c.readying || o.view.SID != c.sid {
 		return // READY is not committed, so the session's events can't be
 	}
 	o.buf, o.bufBytes, o.lostAt = buf, size, c.prev
 	if n := &o.next; n.overlap != nil {
-		n.alone = n.overlap.End(o.lostAt)
+		n.gapless = n.overlap.End(o.lostAt)
 	}
 	if f.events() != nil {
-		o.flight = f
+		o.inflight = f
 	}
 }
 
-// finish proposes the remaining events of a session that Discord has ended, or discards them once they can't be
-// committed any more.
-func (o *Owner) finish() {
-	inFlight := o.flight.events() != nil
+// drainLostSession proposes the remaining events of a session that Discord has ended, or discards them once they can't
+// be committed any more.
+func (o *Owner) drainLostSession() {
+	inFlight := o.inflight.events() != nil
 	if len(o.buf) == 0 && !inFlight {
 		return
 	}
 	if o.lostSID != "" && o.view.SID == o.lostSID && o.Mine() && o.view.Epoch == o.lostEpoch {
-		o.pump(o.lostSID, o.lostEpoch)
+		o.proposeEvents(o.lostSID, o.lostEpoch)
 		return
 	}
-	o.forget(len(o.buf))
+	o.discard(len(o.buf))
 	if inFlight {
-		o.flight = nil
+		o.inflight = nil
 	}
 }
 
 // proposeLost records the end of a session that Discord has ended.
 func (o *Owner) proposeLost() {
-	if f := o.flight; f != nil && f.moot(o) {
-		o.flight = nil
+	if f := o.inflight; f != nil && f.obsolete(o) {
+		o.inflight = nil
 	}
 	if o.lostSID == "" {
 		return
@@ -54,13 +54,15 @@ func (o *Owner) proposeLost() {
 		o.lostSID = ""
 		return
 	}
-	if o.flight == nil && !o.succeeds() {
-		o.flight = o.propose(&fsm.Lost{Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.lostSID, Session: o.view.Session})
+	if o.inflight == nil && !o.successorIsGapless() {
+		o.inflight = o.propose(&fsm.Lost{
+			Bot: o.Bot, Shard: o.Shard, Epoch: o.view.Epoch, SID: o.lostSID, Session: o.view.Session,
+		})
 	}
 }
 
-// moot reports whether f is a Lost or Succeed that the applied state has made obsolete.
-func (f *flight) moot(o *Owner) bool {
+// obsolete reports whether f is a Lost or Succeed that the applied state has made obsolete.
+func (f *proposal) obsolete(o *Owner) bool {
 	switch c := f.cmd.(type) {
 	case *fsm.Lost:
 		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.SID != o.view.SID

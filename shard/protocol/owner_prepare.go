@@ -4,21 +4,21 @@ package protocol
 
 func (in Announced) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch {
-		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, false
+		o.prepare, o.prepareEnd, o.granted, o.speculative = in.Epoch, now+o.Timing.Prepare, 0, false
 		if c := &o.conn; c.phase != Idle && !c.bound && c.epoch > o.view.Epoch {
 			// The connection was made for another announcement, perhaps by a leader that didn't know of a restore
 			// yet. A connection that hasn't gone past HELLO can serve any epoch.
 			c.epoch = in.Epoch
 		}
 		if o.conn.phase >= Hello && o.conn.epoch == in.Epoch {
-			o.do(Prepared(in)) // the announcement was repeated
+			o.emit(Prepared(in)) // the announcement was repeated
 		}
 	}
 }
 
 func (in Orphaned) step(o *Owner, now Time) {
 	if in.Epoch > o.view.Epoch && o.conn.phase == Idle {
-		o.prepare, o.prepareEnd, o.granted, o.guess = in.Epoch, now+o.Timing.Prepare, 0, true
+		o.prepare, o.prepareEnd, o.granted, o.speculative = in.Epoch, now+o.Timing.Prepare, 0, true
 	}
 }
 

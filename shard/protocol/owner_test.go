@@ -264,7 +264,7 @@ func TestOwnerIdentifies(t *testing.T) {
 func TestOwnerSpendsAPermitOnce(t *testing.T) {
 	b := newOwnerBench(t)
 	b.identify()
-	b.want(b.step(Closed{Conn: b.conn()}), "Clear Dial()") // before READY; the permit still shows
+	b.want(b.step(Closed{Conn: b.conn()}), "ReleasePermit Dial()") // before READY; the permit still shows
 	b.want(b.step(Connected{Conn: b.conn()}), "")
 	b.now += b.o.Timing.Ask
 	b.want(b.apply(func(v *View) { v.HasPermit = false }), "AskPermit")
@@ -277,9 +277,9 @@ func TestOwnerReturnsItsPermitWithTheAnswer(t *testing.T) {
 		answer func(b *ownerBench) Input
 		want   string
 	}{
-		"READY":  {func(b *ownerBench) Input { return ReadyRead{Conn: b.conn(), SID: "new", S: 1} }, "Ready Clear"},
-		"op 9":   {func(b *ownerBench) Input { return Invalidated{Conn: b.conn()} }, "Drop Clear"},
-		"closed": {func(b *ownerBench) Input { return Closed{Conn: b.conn()} }, "Clear Dial()"},
+		"READY":  {func(b *ownerBench) Input { return ReadyRead{Conn: b.conn(), SID: "new", S: 1} }, "Ready ReleasePermit"},
+		"op 9":   {func(b *ownerBench) Input { return Invalidated{Conn: b.conn()} }, "Drop ReleasePermit"},
+		"closed": {func(b *ownerBench) Input { return Closed{Conn: b.conn()} }, "ReleasePermit Dial()"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newOwnerBench(t)
@@ -298,7 +298,7 @@ func TestOwnerIgnoresAnOldPermit(t *testing.T) {
 	b.now += b.o.Timing.Permit
 	b.want(b.apply(func(v *View) {
 		v.HasPermit, v.Permit = true, fsm.PermitHolder{Shard: ownerShard, Epoch: 5, Ask: 1}
-	}), "Clear")
+	}), "ReleasePermit")
 }
 
 func TestOwnerReadyRefused(t *testing.T) {
@@ -335,7 +335,7 @@ func TestOwnerWaitsForTheStateAfterAnAnswer(t *testing.T) {
 
 	b = newOwnerBench(t)
 	b.identify()
-	b.want(b.step(Closed{Conn: b.conn()}), "Clear Dial()")
+	b.want(b.step(Closed{Conn: b.conn()}), "ReleasePermit Dial()")
 	b.want(b.answer(fsm.Result{Code: fsm.Old}), "")
 	b.want(b.step(Connected{Conn: b.conn()}), "")
 	b.want(b.apply(nil), "")
@@ -560,4 +560,12 @@ func TestQuietOwnerKeepsNoEvents(t *testing.T) {
 			t.Errorf("%#v is still held", a)
 		}
 	}
+}
+
+// TestOwnerIdentifiesOnlyAtTheGeneralAddress ends a session while its resume URL is being dialled.
+func TestOwnerIdentifiesOnlyAtTheGeneralAddress(t *testing.T) {
+	b := newOwnerBench(t)
+	b.want(b.apply(nil), "Dial(s)")
+	b.want(b.apply(func(v *View) { v.SID = "" }), "Drop Dial()")
+	b.permitted()
 }

@@ -9,10 +9,10 @@ import (
 
 // placements counts who gets what when nothing is placed yet.
 func placements(n int, targets ...Target) map[string]int {
-	return loads(Place(unplaced(n), targets, false))
+	return loads(Assign(unplaced(n), targets, false))
 }
 
-func TestPlacePrefersGroups(t *testing.T) {
+func TestAssignPrefersGroups(t *testing.T) {
 	joe := Target{ID: "joe", Weight: 1, Room: -1}
 	mike, robert := Target{ID: "mike", Weight: 1, Room: -1, Group: 1}, Target{ID: "robert", Weight: 1, Room: -1, Group: 1}
 	anna := Target{ID: "anna", Weight: 1, Room: -1, Group: 2}
@@ -34,9 +34,9 @@ func TestPlacePrefersGroups(t *testing.T) {
 	}
 }
 
-func TestPlaceKeepsOrReturns(t *testing.T) {
+func TestAssignKeepsOrReturns(t *testing.T) {
 	targets := []Target{{"joe", 1, -1, 0}, {"mike", 1, -1, 1}, {"robert", 1, -1, 1}}
-	on := func(nodes ...string) []Placed {
+	on := func(nodes ...string) []Assignment {
 		out := unplaced(len(nodes))
 		for i, n := range nodes {
 			out[i].Node = n
@@ -45,7 +45,7 @@ func TestPlaceKeepsOrReturns(t *testing.T) {
 	}
 	for _, c := range []struct {
 		what string
-		from []Placed
+		from []Assignment
 		keep bool
 		want []string
 	}{
@@ -54,7 +54,7 @@ func TestPlaceKeepsOrReturns(t *testing.T) {
 		{"what has nobody goes to the first", on("", "robert", "gone"), true, []string{"joe", "robert", "joe"}},
 		{"kept, and evened in its group", on("mike", "mike", "mike", "mike"), true, nil},
 	} {
-		got := Place(c.from, targets, c.keep)
+		got := Assign(c.from, targets, c.keep)
 		if c.want != nil && !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.what, got, c.want)
 		}
@@ -64,7 +64,7 @@ func TestPlaceKeepsOrReturns(t *testing.T) {
 	}
 }
 
-func TestPlaceWeightZero(t *testing.T) {
+func TestAssignWeightZero(t *testing.T) {
 	idle := Target{ID: "idle", Room: -1}
 	if got := placements(3, idle, Target{ID: "a", Weight: 1, Room: -1, Group: 7}); got["a"] != 3 {
 		t.Errorf("beside a node of a worse group: %v", got)
@@ -75,13 +75,13 @@ func TestPlaceWeightZero(t *testing.T) {
 	if got := placements(3, idle); got["idle"] != 3 {
 		t.Errorf("alone: %v", got)
 	}
-	there := []Placed{{Bot: "b", Node: "idle"}}
-	if got := Place(there, []Target{idle, {ID: "a", Weight: 1, Room: -1}}, true); got[0] != "a" {
+	there := []Assignment{{Bot: "b", Node: "idle"}}
+	if got := Assign(there, []Target{idle, {ID: "a", Weight: 1, Room: -1}}, true); got[0] != "a" {
 		t.Errorf("it keeps its shard: %v", got)
 	}
 }
 
-func TestPlaceLimits(t *testing.T) {
+func TestAssignLimits(t *testing.T) {
 	a, b := Target{ID: "a", Weight: 1, Room: 1}, Target{ID: "b", Weight: 1, Room: -1}
 	if got := placements(6, a, b); got["a"] != 1 || got["b"] != 5 {
 		t.Errorf("room for one of six: %v", got)
@@ -96,34 +96,34 @@ func TestPlaceLimits(t *testing.T) {
 	}
 }
 
-func TestPlacePins(t *testing.T) {
+func TestAssignPins(t *testing.T) {
 	targets := targetsOf("a", "b")
 	pinned := unplaced(4)
 	for i := range pinned {
 		pinned[i].Node = []string{"a", "b"}[i%2]
 		pinned[i].Pin = "a"
 	}
-	if got := loads(Place(pinned, targets, false)); got["a"] != 4 {
+	if got := loads(Assign(pinned, targets, false)); got["a"] != 4 {
 		t.Errorf("all pinned to a: %v", got)
 	}
 	for i := range pinned[:3] {
 		pinned[i].Pin = ""
 	}
-	if got := loads(Place(pinned, targets, false)); got["a"] != 2 || got["b"] != 2 {
+	if got := loads(Assign(pinned, targets, false)); got["a"] != 2 || got["b"] != 2 {
 		t.Errorf("one pinned to a counts there: %v", got)
 	}
 	pinned[0].Pin = "gone"
-	if got := Place(pinned, targets, false); got[0] == "gone" || got[0] == "" {
+	if got := Assign(pinned, targets, false); got[0] == "gone" || got[0] == "" {
 		t.Errorf("pinned to a node that is no target: %v", got)
 	}
 	targets[0].Room = 0
-	if got := loads(Place(pinned, targets, false)); got["b"] != 4 {
+	if got := loads(Assign(pinned, targets, false)); got["b"] != 4 {
 		t.Errorf("pinned to a node without room: %v", got)
 	}
 }
 
 // drawGroups draws shards with pins, and targets with weights, rooms and groups.
-func drawGroups(t *rapid.T) ([]Placed, []Target) {
+func drawGroups(t *rapid.T) ([]Assignment, []Target) {
 	shards, targets := drawPlaced(t)
 	for i := range targets {
 		targets[i].Weight = float64(rapid.IntRange(0, 3).Draw(t, "weight"))
@@ -146,11 +146,11 @@ func target(targets []Target, id string) (Target, bool) {
 	return targets[i], true
 }
 
-func TestPlaceGroupProperties(t *testing.T) {
+func TestAssignGroupProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		shards, targets := drawGroups(t)
 		keep := rapid.Bool().Draw(t, "keep")
-		got := Place(shards, targets, keep)
+		got := Assign(shards, targets, keep)
 		load := loads(got)
 		room := 0
 		for _, tg := range targets {
@@ -193,13 +193,13 @@ func TestPlaceGroupProperties(t *testing.T) {
 }
 
 // What is placed stays placed, and pins end with the grant that breaks them.
-func TestPlaceGroupsSettle(t *testing.T) {
+func TestAssignGroupsSettle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		shards, targets := drawGroups(t)
 		keep := rapid.Bool().Draw(t, "keep")
-		next := func(from []Placed) []Placed {
+		next := func(from []Assignment) []Assignment {
 			out := slices.Clone(from)
-			for i, id := range Place(from, targets, keep) {
+			for i, id := range Assign(from, targets, keep) {
 				if out[i].Node = id; out[i].Pin != id {
 					out[i].Pin = ""
 				}
@@ -212,7 +212,7 @@ func TestPlaceGroupsSettle(t *testing.T) {
 		}
 		mixed := slices.Clone(targets)
 		slices.Reverse(mixed)
-		if a, b := Place(shards, targets, keep), Place(shards, mixed, keep); !slices.Equal(a, b) {
+		if a, b := Assign(shards, targets, keep), Assign(shards, mixed, keep); !slices.Equal(a, b) {
 			t.Fatalf("the order of targets matters: %v, %v", a, b)
 		}
 	})

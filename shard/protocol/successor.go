@@ -13,28 +13,28 @@ import (
 // buffered events. Until it takes over nothing depends on it, so it can be dropped at any moment.
 type successor struct {
 	conn
-	to       fsm.ShardKey // the shard of the new session
-	prepared Time         // when that shard's owner was last told to connect
-	url      string
-	overlap  *succession.Overlap        // compares the sessions; nil before IDENTIFY and once Succeed is proposed
-	awaited  map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
-	had      uint64                     // the old session's intents
-	before   int64                      // the old session's last read sequence when the new one began
-	apart    bool                       // the old session has no connection
-	alone    bool                       // Discord has ended the old session; the new one continues without a gap
-	look     Time                       // when the two are compared next
-	wake     Time                       // when a Tick is wanted
-	at       int64                      // when its newest event was read, Unix milliseconds
-	echo     echo                       // the catch-up of both connections
-	buf      []bufEvent                 // the new session's events, from the first that may be needed
-	bytes    int
-	asked    bool // Succeed was proposed: the session may be the shard's by now
-	failures int
-	retryAt  Time
+	to              fsm.ShardKey // the shard of the new session
+	prepared        Time         // when that shard's owner was last told to connect
+	url             string
+	overlap         *succession.Overlap        // nil before IDENTIFY and once Succeed is proposed
+	awaited         map[discord.Snowflake]bool // guilds that READY has named and that haven't come yet
+	oldIntents      uint64                     // the old session's intents
+	before          int64                      // the old session's last read sequence when the new one began
+	oldDisconnected bool                       // the old session has no connection
+	gapless         bool                       // Discord has ended the old session; the new one continues without a gap
+	compareAt       Time                       // when the two are compared next
+	wake            Time                       // when a Tick is wanted
+	at              int64                      // when its newest event was read, Unix milliseconds
+	probe           catchUpProbe               // the catch-up of both connections
+	buf             []bufEvent                 // the new session's events, from the first that may be needed
+	bytes           int
+	proposed        bool // Succeed was proposed: the session may be the shard's by now
+	failures        int
+	retryAt         Time
 }
 
-// echo tracks the heartbeats that show both connections to be drained.
-type echo struct {
+// catchUpProbe tracks the heartbeats that show both connections to be drained.
+type catchUpProbe struct {
 	asked Time   // when both were asked, 0 for not yet
 	old   uint64 // the old session's connection at that time; 0 once it has answered
 	next  Time   // when they are asked again
@@ -51,61 +51,65 @@ const (
 	maxSuccessor = 64 << 20
 )
 
-// wanted reports whether a successor is announced, and this node may start it.
-func (o *Owner) wanted() bool {
+// successorWanted reports whether a successor is announced, and this node may start it.
+func (o *Owner) successorWanted() bool {
 	v := &o.view
 	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.full
 }
 
-// succeeds reports whether the successor can replace a session that Discord has ended, without a gap.
-func (o *Owner) succeeds() bool { return o.next.alone }
+// successorIsGapless reports whether the successor can replace a session that Discord has ended, without a gap.
+func (o *Owner) successorIsGapless() bool { return o.next.gapless }
 
 // planSuccessor brings the successor in line with the applied state.
 func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
-	if n.phase != Idle && (!n.asked && (!o.wanted() || n.to != o.view.Successor) || n.epoch != o.view.Epoch || n.gen != o.view.Generation || n.asked && o.flight == nil || o.ended() && !n.alone && !n.asked) {
+	if n.phase != Idle && (!n.proposed && (!o.successorWanted() || n.to != o.view.Successor) ||
+		n.epoch != o.view.Epoch || n.gen != o.view.Generation ||
+		n.proposed && o.inflight == nil ||
+		o.sessionEnded() && !n.gapless && !n.proposed) {
 		if n.phase == Identifying {
-			o.left = o.used
+			o.abandonedAsk = o.usedAsk
 		}
-		o.leaveSuccessor(now, false)
+		o.dropSuccessor(now, false)
 	}
 	switch n.phase {
 	case Idle:
-		if o.wanted() && o.conn.phase == Live && !o.conn.readying && o.fresh(now) && now >= n.retryAt {
+		if o.successorWanted() && o.conn.phase == Live && !o.conn.readying && o.fresh(now) && now >= n.retryAt {
 			o.connSeq++
 			n.conn = conn{id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation, general: true}
 			n.to = o.view.Successor
-			o.do(Dial{Conn: n.id, Next: true})
+			o.emit(Dial{Conn: n.id, Next: true})
 		}
 	case Hello:
-		if o.fresh(now) && o.permitted(now) {
-			n.phase, n.bound, n.since, n.intents, n.had = Identifying, true, now, o.successorIntents(), o.view.Begun
+		if o.fresh(now) && o.takePermit(now) {
+			n.phase, n.bound, n.since = Identifying, true, now
+			n.intents, n.oldIntents = o.successorIntents(), o.view.Begun
 			n.overlap = succession.New(now, o.Timing.Apart, 0)
-			o.do(Identify{Conn: n.id, Intents: n.intents, Shard: n.to})
+			o.emit(Identify{Conn: n.id, Intents: n.intents, Shard: n.to})
 		}
 	case Identifying:
 		if now >= n.since+o.Timing.Answer {
-			o.leaveSuccessor(now, true)
+			o.dropSuccessor(now, true)
 			return
 		}
-		o.hold(now)
+		o.restartIfDisconnected(now)
 	case Live:
-		o.follow(now)
+		o.compareSessions(now)
 	}
 }
 
-// leaveSuccessor drops the new session's connection. It ends the session too, unless Succeed was proposed.
-func (o *Owner) leaveSuccessor(now Time, failed bool) {
+// dropSuccessor drops the new session's connection. It ends the session too, unless Succeed was proposed.
+func (o *Owner) dropSuccessor(now Time, failed bool) {
 	n := &o.next
-	o.do(Drop{Conn: n.id, End: !n.asked && n.sid != ""})
-	if n.asked && n.to != o.Shard {
-		o.do(PassOn{Shard: n.to}) // if Succeed commits, that shard resumes the session
+	o.emit(Drop{Conn: n.id, End: !n.proposed && n.sid != ""})
+	if n.proposed && n.to != o.Shard {
+		o.emit(PassOn{Shard: n.to}) // if Succeed commits, that shard resumes the session
 	}
-	o.forgetSuccessor(now, failed)
+	o.resetSuccessor(now, failed)
 }
 
-// forgetSuccessor resets the successor. It backs off after failures, since each costs a session start.
-func (o *Owner) forgetSuccessor(now Time, failed bool) {
+// resetSuccessor resets the successor. It backs off after failures, since each costs a session start.
+func (o *Owner) resetSuccessor(now Time, failed bool) {
 	failures, wait := 0, Time(0)
 	if failed {
 		failures = o.next.failures + 1
@@ -114,8 +118,8 @@ func (o *Owner) forgetSuccessor(now Time, failed bool) {
 	o.next = successor{failures: failures, retryAt: now + wait}
 }
 
-// forSuccessor takes an input that is about the successor's connection.
-func (o *Owner) forSuccessor(now Time, in Input) bool {
+// stepSuccessor takes an input that is about the successor's connection.
+func (o *Owner) stepSuccessor(now Time, in Input) bool {
 	n := &o.next
 	if n.phase == Idle {
 		return false
@@ -140,18 +144,18 @@ func (o *Owner) forSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
-		o.leaveSuccessor(now, true)
+		o.dropSuccessor(now, true)
 	case ReconnectAsked:
 		if in.Conn != n.id {
 			return false
 		}
-		o.leaveSuccessor(now, true)
+		o.dropSuccessor(now, true)
 	case Closed:
 		if in.Conn != n.id {
 			return false
 		}
-		again := n.to != o.Shard && o.doWithout(in, &n.conn)
-		o.forgetSuccessor(now, true)
+		again := n.to != o.Shard && o.withholdIntents(in, &n.conn)
+		o.resetSuccessor(now, true)
 		if in.Verdict == discord.VerdictFatal && !again {
 			n.retryAt = now + refusedWait
 		}
@@ -169,7 +173,7 @@ func (o *Owner) forSuccessor(now Time, in Input) bool {
 func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n := &o.next
 	if n.phase != Identifying || in.SID == "" {
-		o.leaveSuccessor(now, true)
+		o.dropSuccessor(now, true)
 		return
 	}
 	n.phase, n.sid, n.url, n.prev, n.since, n.at = Live, in.SID, in.URL, in.S, now, in.At
@@ -196,32 +200,32 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 	ev := bufEvent{Event: in.Event, prev: n.prev, at: in.At}
 	n.prev, n.at = in.Event.S, in.At
 	if n.overlap != nil {
-		n.enter(now, &ev.Event)
+		n.recordNew(now, &ev.Event)
 	}
 	n.buf = append(n.buf, ev)
 	n.bytes += ev.size()
 	if n.bytes > maxSuccessor {
-		o.leaveSuccessor(now, true)
+		o.dropSuccessor(now, true)
 	}
 }
 
-// enter compares an event of the new session.
-func (n *successor) enter(now Time, e *fsm.Event) {
+// recordNew compares an event of the new session.
+func (n *successor) recordNew(now Time, e *fsm.Event) {
 	switch {
-	case n.greets(e):
+	case n.takeInitialGuild(e):
 		n.overlap.Loading(now, n.loading())
-		// The caches have the guild already, so keep only a stub that holds its place in the sequence.
+		// The caches have the guild already, so keep only a stub that holds its position in the sequence.
 		e.Raw, e.Slices = []byte(`{"id":"`+e.Guild.String()+`"}`), nil
-		n.overlap.Own(e.S, e.Print())
-	case brings(n.intents, e) && !brings(n.had, e):
+		n.overlap.Own(e.S, e.Fingerprint())
+	case intentsCover(n.intents, e) && !intentsCover(n.oldIntents, e):
 		n.overlap.Extra(e.S)
 	default:
-		n.overlap.New(now, e.S, e.Print())
+		n.overlap.New(now, e.S, e.Fingerprint())
 	}
 }
 
-// greets reports whether an event delivers a guild that READY named, or reports it as unavailable.
-func (n *successor) greets(e *fsm.Event) bool {
+// takeInitialGuild reports whether an event delivers a guild that READY named, or reports it as unavailable.
+func (n *successor) takeInitialGuild(e *fsm.Event) bool {
 	if !n.awaited[e.Guild] || e.Type != discord.EventGuildCreate && e.Type != discord.EventGuildDelete {
 		return false
 	}
@@ -232,31 +236,32 @@ func (n *successor) greets(e *fsm.Event) bool {
 	return e.Type == discord.EventGuildCreate || away
 }
 
-// compare enters an event of the old session, which is shard from's, into the comparison.
-func (n *successor) compare(now Time, from fsm.ShardKey, e *fsm.Event) {
-	if n.overlap == nil || answers(e.Type) || !n.has(e.RoutedBy(from)) || brings(n.had, e) && !brings(n.intents, e) {
+// recordOld enters an event of the old session, which is shard from's, into the comparison.
+func (n *successor) recordOld(now Time, from fsm.ShardKey, e *fsm.Event) {
+	if n.overlap == nil || isReply(e.Type) || !n.hasGuild(e.RoutedBy(from)) ||
+		intentsCover(n.oldIntents, e) && !intentsCover(n.intents, e) {
 		return
 	}
 	if n.awaited[e.Guild] && n.loading() {
-		n.overlap.Again(now) // the guild is available, and the new session doesn't get its events yet
+		n.overlap.Restart(now) // the guild is available, and the new session doesn't get its events yet
 	}
-	n.overlap.Old(now, e.S, e.Print())
+	n.overlap.Old(now, e.S, e.Fingerprint())
 }
 
 // Successor returns the phase of the successor's connection.
 func (o *Owner) Successor() Phase { return o.next.phase }
 
-func brings(intents uint64, e *fsm.Event) bool {
+func intentsCover(intents uint64, e *fsm.Event) bool {
 	return discord.Intents(intents).Brings(e.Type, e.Guild != 0)
 }
 
-// has reports whether a guild is one of the new session's.
-func (n *successor) has(guild discord.Snowflake) bool {
+// hasGuild reports whether a guild is one of the new session's.
+func (n *successor) hasGuild(guild discord.Snowflake) bool {
 	return discord.ShardOf(guild, int(n.to.Layout)) == int(n.to.Index)
 }
 
-// answers reports whether events of a type reply to a request, and so reach one session only.
-func answers(event string) bool {
+// isReply reports whether events of a type reply to a request, and so reach one session only.
+func isReply(event string) bool {
 	switch event {
 	case discord.EventResumed, discord.EventGuildMembersChunk, discord.EventRateLimited, discord.EventSoundboardSounds:
 		return true
@@ -264,59 +269,60 @@ func answers(event string) bool {
 	return false
 }
 
-// follow updates the comparison, and drops the new session's events that are known to be applied.
-func (o *Owner) follow(now Time) {
+// compareSessions updates the comparison, and drops the new session's events that are known to be applied.
+func (o *Owner) compareSessions(now Time) {
 	n := &o.next
 	if n.overlap == nil {
 		return
 	}
 	n.wake = now + compareEvery
-	o.hold(now)
-	o.listen(now)
-	if n.to != o.Shard && now >= max(n.overlap.Sure(), n.prepared+o.Timing.Prepare/2) {
+	o.restartIfDisconnected(now)
+	o.probeSessions(now)
+	if n.to != o.Shard && now >= max(n.overlap.ComparableFrom(), n.prepared+o.Timing.Prepare/2) {
 		n.prepared = now
-		o.do(Prepare{Shard: n.to})
+		o.emit(Prepare{Shard: n.to})
 	}
 	n.overlap.Committed(o.committed())
-	n.forget(n.overlap.Settled())
-	if o.ended() {
-		o.takeOver(now)
+	n.discardThrough(n.overlap.Settled())
+	if o.sessionEnded() {
+		o.proposeSucceed(now)
 	}
 }
 
-// hold restarts the comparison as long as the old session has no connection.
-func (o *Owner) hold(now Time) {
+// restartIfDisconnected restarts the comparison as long as the old session has no connection.
+func (o *Owner) restartIfDisconnected(now Time) {
 	n := &o.next
-	if n.apart = o.conn.phase != Live && !o.ended(); n.apart {
-		n.overlap.Again(now)
+	n.oldDisconnected = o.conn.phase != Live && !o.sessionEnded()
+	if n.oldDisconnected {
+		n.overlap.Restart(now)
 	}
 }
 
-// listen asks both connections for a catch-up at intervals, and passes the answers to the comparison.
-func (o *Owner) listen(now Time) {
+// probeSessions asks both connections for a catch-up at intervals, and passes the answers to the comparison.
+func (o *Owner) probeSessions(now Time) {
 	n := &o.next
-	e := &n.echo
+	e := &n.probe
 	switch {
-	case o.ended():
+	case o.sessionEnded():
 		e.old = 0 // nothing more comes
 	case e.old != 0 && e.old != o.conn.id:
 		e.asked, e.old = 0, 0 // that connection is gone
 	}
-	if e.asked > 0 && o.echoed(now) {
-		n.overlap.Heard(e.asked)
+	if e.asked > 0 && o.bothCaughtUp(now) {
+		n.overlap.CaughtUp(e.asked)
 		e.asked = 0
 	}
-	if e.asked > 0 || n.apart || now < max(e.next, n.overlap.Sure()) {
+	if e.asked > 0 || n.oldDisconnected || now < max(e.next, n.overlap.ComparableFrom()) {
 		return
 	}
 	e.wait = max(o.Timing.Apart, e.wait*3/2)
 	e.asked, e.next, e.old = now, now+e.wait, o.conn.id
-	o.echoed(now)
+	o.bothCaughtUp(now)
 }
 
-// echoed reports whether both connections have caught up, and asks those that haven't.
-func (o *Owner) echoed(now Time) bool {
-	e := &o.next.echo
+// bothCaughtUp reports whether both connections have caught up, and asks those that haven't.
+func (o *Owner) bothCaughtUp(now Time) bool {
+	e := &o.next.probe
 	next := o.caughtUp(&o.next.conn, e.asked, now)
 	if e.old != 0 && o.conn.phase == Live && o.caughtUp(&o.conn, e.asked, now) {
 		e.old = 0
@@ -324,11 +330,11 @@ func (o *Owner) echoed(now Time) bool {
 	return next && e.old == 0
 }
 
-// ended reports whether Discord has ended the session that is on record.
-func (o *Owner) ended() bool { return o.lostSID != "" && o.view.SID == o.lostSID }
+// sessionEnded reports whether Discord has ended the session that is on record.
+func (o *Owner) sessionEnded() bool { return o.lostSID != "" && o.view.SID == o.lostSID }
 
-// forget lets go of the events up to a number.
-func (n *successor) forget(s int64) {
+// discardThrough lets go of the events up to a number.
+func (n *successor) discardThrough(s int64) {
 	i := 0
 	for ; i < len(n.buf) && n.buf[i].S <= s; i++ {
 		n.bytes -= n.buf[i].size()
@@ -351,10 +357,11 @@ func (o *Owner) committed() int64 {
 	return o.lostAt
 }
 
-// takeOver proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
-func (o *Owner) takeOver(now Time) {
+// proposeSucceed proposes Succeed when nothing is in flight and the sessions agree, or Timing.Agree has passed.
+func (o *Owner) proposeSucceed(now Time) {
 	n := &o.next
-	if n.overlap == nil || n.phase != Live || o.flight != nil || now < n.look || !o.ended() && (o.conn.phase != Live || o.conn.sid != o.view.SID) {
+	if n.overlap == nil || n.phase != Live || o.inflight != nil || now < n.compareAt ||
+		!o.sessionEnded() && (o.conn.phase != Live || o.conn.sid != o.view.SID) {
 		return
 	}
 	n.overlap.Committed(o.committed())
@@ -363,45 +370,46 @@ func (o *Owner) takeOver(now Time) {
 	}
 	sure := n.overlap.Ready(now)
 	if !sure && now < n.since+o.Timing.Agree {
-		n.look = now + compareEvery
+		n.compareAt = now + compareEvery
 		return
 	}
 	cut := n.overlap.Cut(now)
-	n.forget(cut.From)
-	n.overlap, n.awaited, n.asked = nil, nil, true
-	o.flight = o.propose(&fsm.Succeed{
+	n.discardThrough(cut.From)
+	n.overlap, n.awaited, n.proposed = nil, nil, true
+	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
 		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.at, Unsure: !sure, Owed: fsm.Owing(cut.Owed),
 	})
 }
 
-// succeeded takes the definite answer to Succeed.
-func (o *Owner) succeeded(now Time, f *flight, r fsm.Result) {
+// handleSucceedResult takes the definite answer to Succeed.
+func (o *Owner) handleSucceedResult(now Time, f *proposal, r fsm.Result) {
 	switch r.Code {
 	case fsm.OK, fsm.Old:
-		f.again(now + o.Timing.Ask) // unless the applied state shows it before
-		o.flight = f
+		f.scheduleRetry(now + o.Timing.Ask) // unless the applied state shows it before
+		o.inflight = f
 	case fsm.Gap, fsm.Refused:
-		o.next.asked = false // Succeed was refused, so the session may be ended
+		o.next.proposed = false // Succeed was refused, so the session may be ended
 		if o.next.phase != Idle {
-			o.leaveSuccessor(now, true)
+			o.dropSuccessor(now, true)
 		}
 	}
 }
 
-// inherit makes the successor's connection the shard's, once Succeed is applied. The old session's
+// promoteSuccessor makes the successor's connection the shard's, once Succeed is applied. The old session's
 // uncommitted events are dropped, since the new session has them too.
-func (o *Owner) inherit(now Time) {
+func (o *Owner) promoteSuccessor(now Time) {
 	n := &o.next
-	if !n.asked || n.phase != Live || o.view.SID != n.sid || !o.Mine() || o.view.Epoch != n.epoch || o.view.Generation != n.gen {
+	if !n.proposed || n.phase != Live || o.view.SID != n.sid || !o.Mine() ||
+		o.view.Epoch != n.epoch || o.view.Generation != n.gen {
 		return
 	}
 	if o.conn.phase != Idle {
-		o.do(Drop{Conn: o.conn.id, End: true})
+		o.emit(Drop{Conn: o.conn.id, End: true})
 	}
-	o.do(Inherit{Conn: n.id})
-	o.conn, o.buf, o.bufBytes, o.flight = n.conn, n.buf, n.bytes, nil
-	o.conn.since, o.due, o.failures, o.refusals = now, 0, 0, refusals{}
+	o.emit(Inherit{Conn: n.id})
+	o.conn, o.buf, o.bufBytes, o.inflight = n.conn, n.buf, n.bytes, nil
+	o.conn.since, o.due, o.failures, o.resumeFailures = now, 0, 0, resumeFailures{}
 	o.withheld &^= o.conn.intents
 	o.next = successor{}
 	o.trim(o.view.C)
@@ -412,7 +420,7 @@ func (o *Owner) successorAt() (at Time, waits bool) {
 	n := &o.next
 	switch {
 	case n.phase == Idle:
-		return n.retryAt, o.wanted()
+		return n.retryAt, o.successorWanted()
 	case n.phase == Hello && len(o.asks) > 0:
 		return o.asks[len(o.asks)-1].at + o.Timing.Ask, true
 	case n.phase == Identifying:

@@ -28,7 +28,7 @@ func identifyingBench(t *testing.T) *ownerBench {
 func successorBench(t *testing.T) *ownerBench {
 	t.Helper()
 	b := identifyingBench(t)
-	b.want(b.step(ReadyRead{Conn: b.next(), SID: "new", URL: "wss://new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)}), "Clear")
+	b.want(b.step(ReadyRead{Conn: b.next(), SID: "new", URL: "wss://new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)}), "ReleasePermit")
 	b.apply(func(v *View) { v.HasPermit = false })
 	b.greet(2, `{"id":"7","members":[]}`)
 	return b
@@ -66,14 +66,14 @@ func (b *ownerBench) pass(d Time) (did string) {
 // alone; what comes twice isn't proposed as two.
 func TestSuccessorTakesOver(t *testing.T) {
 	b := successorBench(t)
-	b.o.next.look = b.now + time.Hour // or it would be over before anything happens
+	b.o.next.compareAt = b.now + time.Hour // or it would be over before anything happens
 	b.pass(9 * time.Second)
 	b.want(b.say(b.conn(), 12, 1), "Events(11..12)")
 	b.want(b.say(b.conn(), 13, 2), "")
 	b.want(b.commit(12), "Events(12..13)")
 	b.want(b.say(b.next(), 3, 1), "")
 	b.commit(13)
-	b.o.next.look = 0
+	b.o.next.compareAt = 0
 	b.step(Tick{})
 	p, ok := b.last().Cmd.(*fsm.Succeed)
 	if !ok || p.SID != "new" || p.After != 1 || p.C != 13 || p.S != 3 || p.Unsure || len(p.Owed) != 1 {
@@ -128,11 +128,11 @@ func TestSuccessorWaitsForItsGuilds(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			b := identifyingBench(t)
-			b.o.next.intents, b.o.next.had = uint64(x.intents), uint64(x.intents)
+			b.o.next.intents, b.o.next.oldIntents = uint64(x.intents), uint64(x.intents)
 			began := b.now
 			b.step(ReadyRead{Conn: b.next(), SID: "new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)})
 			b.apply(func(v *View) { v.HasPermit = false })
-			for !b.o.next.asked && b.now < began+time.Minute {
+			for !b.o.next.proposed && b.now < began+time.Minute {
 				if b.now-began == 14*time.Second && x.comes {
 					b.greet(2, `{"id":"7","members":[]}`)
 				}
@@ -239,14 +239,14 @@ func TestWhatIsOwedIsSettled(t *testing.T) {
 // TestSuccessorComparesEntitlements: both sessions of shard 0 bring those of any guild, and they count once.
 func TestSuccessorComparesEntitlements(t *testing.T) {
 	b := successorBench(t)
-	b.o.next.look = b.now + time.Hour
+	b.o.next.compareAt = b.now + time.Hour
 	b.pass(9 * time.Second)
 	e := fsm.Event{S: 12, Type: discord.EventEntitlementCreate, Guild: 1 << 22, Raw: []byte(`{"id":"5"}`)}
 	b.o.next.to = fsm.ShardKey{Layout: 2 * ownerShard.Layout} // the guild isn't the new shard's
-	b.o.next.compare(b.now, fsm.ShardKey{Layout: ownerShard.Layout}, &e)
+	b.o.next.recordOld(b.now, fsm.ShardKey{Layout: ownerShard.Layout}, &e)
 	b.o.next.overlap.Committed(12)
 	e.S = 3
-	b.o.next.enter(b.now, &e)
+	b.o.next.recordNew(b.now, &e)
 	if cut := b.o.next.overlap.Cut(b.now); cut.From != 3 {
 		t.Errorf("the new session brings it once more: %+v", cut)
 	}

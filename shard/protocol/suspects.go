@@ -2,14 +2,14 @@ package protocol
 
 import "slices"
 
-// fewSuspects scales the threshold in suspicious: each time the blamed entries grow by this factor, it takes one more
+// fewSuspects scales the threshold in isSuspect: each time the blamed entries grow by this factor, it takes one more
 // death to suspect an entry.
 const fewSuspects = 16
 
-// suspicious reports whether an entry has outlived so many runners that it must run alone. If nodes die for another
+// isSuspect reports whether an entry has outlived so many runners that it must run alone. If nodes die for another
 // reason, such as being killed repeatedly, many entries qualify. Running each alone would be slow, and more entries
 // would become suspects meanwhile. So the threshold rises with their number.
-func (l *Lanes) suspicious(j *job) bool {
+func (l *Lanes) isSuspect(j *job) bool {
 	from := l.AloneFrom
 	for n := l.blamed; n > fewSuspects; n /= fewSuspects {
 		from++
@@ -23,13 +23,14 @@ func (l *Lanes) harmless(j *job) bool {
 	return l.Harmless != nil && !slices.ContainsFunc(e.Handlers, func(h string) bool { return !l.Harmless(e.Bot, h) })
 }
 
-// blame updates the count of this node's entries that may have crashed earlier runners.
-func (l *Lanes) blame(j *job) {
-	now := j.turns != nil && j.entry.Runner == l.Self && j.entry.Deaths >= l.AloneFrom && !l.harmless(j)
+// updateBlamed updates the count of this node's entries that may have crashed earlier runners.
+func (l *Lanes) updateBlamed(j *job) {
+	now := j.runs != nil && j.entry.Runner == l.Self && j.entry.Deaths >= l.AloneFrom && !l.harmless(j)
 	if now == j.blamed {
 		return
 	}
-	if j.blamed = now; now {
+	j.blamed = now
+	if now {
 		l.blamed++
 	} else {
 		l.blamed--

@@ -26,7 +26,7 @@ type Timing struct {
 	// Answer bounds how long Discord may take to answer RESUME.
 	Answer time.Duration
 	// Ready is how long a connection waits for READY while its heartbeats are answered. In an outage READY is late,
-	// and another IDENTIFY would cost one of the day's session starts and the place in the queue.
+	// and another IDENTIFY would cost one of the day's session starts and the position in the queue.
 	Ready time.Duration
 	// Late is how long the owner waits for READY before it reports it as late.
 	Late time.Duration

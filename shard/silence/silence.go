@@ -1,4 +1,4 @@
-// Package silence finds shards that get no events of a kind though others still get them.
+// Package silence (not public API) finds shards that get no events of a kind though others still get them.
 //
 // Discord may stop sending a session one kind of events, such as interactions, while it still sends all others. The
 // connection is healthy and nothing fails: only a comparison with other shards shows that something is missing.
@@ -14,14 +14,16 @@ import (
 )
 
 const (
-	// Patience is for how many minutes a shard may lack a kind of events.
-	Patience = 10
-	// past is how many minutes before the silence are examined, and often is how many of them must have had an event.
-	past, often = 60, 54
-	// wide is roughly how many guilds the events must have come from. A single guild may go quiet at any time.
-	wide = 16
-	// still is how many of the last Patience minutes need an event for a shard to count as still getting a kind.
-	still = 8
+	// MaxSilence is for how many minutes a shard may lack a kind of events.
+	MaxSilence = 10
+	// historyMinutes is how many minutes before the silence are examined, and steadyMinutes is how many of them must
+	// have had an event.
+	historyMinutes, steadyMinutes = 60, 54
+	// minGuilds is roughly how many guilds the events must have come from. A single guild may go quiet at any time.
+	minGuilds = 16
+	// activeMinutes is how many of the last MaxSilence minutes need an event for a shard to count as still getting a
+	// kind.
+	activeMinutes = 8
 )
 
 // Shard names a shard of a bot. Only shards of the same layout are compared.
@@ -31,12 +33,12 @@ type Shard struct {
 	Index  uint32
 }
 
-// Watch knows in which minutes each shard had which kinds of events. One goroutine at a time
+// Detector knows in which minutes each shard had which kinds of events. One goroutine at a time
 // uses it.
-type Watch struct{ shards map[Shard]*Kinds }
+type Detector struct{ shards map[Shard]*Kinds }
 
-// New returns a watch that has heard nothing.
-func New() *Watch { return &Watch{shards: make(map[Shard]*Kinds)} }
+// New returns a detector that has recorded nothing.
+func New() *Detector { return &Detector{shards: make(map[Shard]*Kinds)} }
 
 // Kinds are the kinds of events that one shard has had.
 type Kinds struct {
@@ -57,7 +59,7 @@ type record struct {
 }
 
 // Of returns the kinds of a shard.
-func (w *Watch) Of(s Shard) *Kinds {
+func (w *Detector) Of(s Shard) *Kinds {
 	k := w.shards[s]
 	if k == nil {
 		k = &Kinds{kinds: make(map[string]*record)}
@@ -66,8 +68,8 @@ func (w *Watch) Of(s Shard) *Kinds {
 	return k
 }
 
-// Hear records an event. Events without a guild are ignored, since only one shard gets them.
-func (k *Kinds) Hear(minute int64, session uint64, kind string, guild uint64) {
+// Record records an event. Events without a guild are ignored, since only one shard gets them.
+func (k *Kinds) Record(minute int64, session uint64, kind string, guild uint64) {
 	if guild == 0 {
 		return
 	}
@@ -79,10 +81,10 @@ func (k *Kinds) Hear(minute int64, session uint64, kind string, guild uint64) {
 		}
 		k.newest, k.name = r, kind
 	}
-	k.newest.hear(minute, session, guild)
+	k.newest.add(minute, session, guild)
 }
 
-func (r *record) hear(minute int64, session, guild uint64) {
+func (r *record) add(minute int64, session, guild uint64) {
 	minute = max(minute, r.last) // the clock may be set back
 	if hours := minute/60 - r.last/60; hours > 0 {
 		r.guilds[1], r.guilds[0] = r.guilds[0], 0
@@ -100,40 +102,42 @@ func (r *record) hear(minute int64, session, guild uint64) {
 
 // steady reports whether events of the kind came regularly, and from many guilds, up to the newest.
 func (r *record) steady() bool {
-	return bits.OnesCount64(r.minutes&(1<<past-1)) >= often && bits.OnesCount64(r.guilds[0]|r.guilds[1]) >= wide
+	return bits.OnesCount64(r.minutes&(1<<historyMinutes-1)) >= steadyMinutes &&
+		bits.OnesCount64(r.guilds[0]|r.guilds[1]) >= minGuilds
 }
 
-// comes reports whether events of the kind still come.
-func (r *record) comes(now int64) bool {
+// active reports whether events of the kind still come.
+func (r *record) active(now int64) bool {
 	lately := r.minutes << uint(max(now-r.last, 0)) >> 1 // the present minute isn't over
-	return bits.OnesCount64(lately&(1<<Patience-1)) >= still
+	return bits.OnesCount64(lately&(1<<MaxSilence-1)) >= activeMinutes
 }
 
-// Lack is a kind of events that a shard doesn't get.
-type Lack struct {
+// MissingKind is a kind of events that a shard doesn't get.
+type MissingKind struct {
 	Kind string
-	// Anew means that the shard has begun another session since its last event of the kind.
-	Anew bool
+	// NewSession means that the shard has begun another session since its last event of the kind.
+	NewSession bool
 }
 
-// Lacks returns the kinds that a shard has stopped getting while most other shards that used to get them still do.
+// Missing returns the kinds that a shard has stopped getting while most other shards that used to get them still do.
 // since is the minute in which the shard connected. A finding stays until an event arrives or another session begins,
 // since at night the other shards may get none either.
-func (w *Watch) Lacks(now int64, s Shard, since int64, session uint64) (out []Lack) {
+func (w *Detector) Missing(now int64, s Shard, since int64, session uint64) (out []MissingKind) {
 	for kind, r := range w.Of(s).kinds {
-		if r.found != session+1 && now-max(r.last, since) > max(Patience, r.usual) && r.steady() && w.othersGet(now, s, kind) {
+		if r.found != session+1 && now-max(r.last, since) > max(MaxSilence, r.usual) && r.steady() &&
+			w.othersGet(now, s, kind) {
 			r.found = session + 1
 		}
 		if r.found == session+1 {
-			out = append(out, Lack{Kind: kind, Anew: r.session != session})
+			out = append(out, MissingKind{Kind: kind, NewSession: r.session != session})
 		}
 	}
-	slices.SortFunc(out, func(a, b Lack) int { return cmp.Compare(a.Kind, b.Kind) })
+	slices.SortFunc(out, func(a, b MissingKind) int { return cmp.Compare(a.Kind, b.Kind) })
 	return out
 }
 
 // othersGet reports whether most of the other shards that used to get a kind still get it.
-func (w *Watch) othersGet(now int64, but Shard, kind string) bool {
+func (w *Detector) othersGet(now int64, but Shard, kind string) bool {
 	get, used := 0, 0
 	for s, k := range w.shards {
 		r := k.kinds[kind]
@@ -141,7 +145,7 @@ func (w *Watch) othersGet(now int64, but Shard, kind string) bool {
 			continue
 		}
 		used++
-		if r.comes(now) {
+		if r.active(now) {
 			get++
 		}
 	}
@@ -149,7 +153,7 @@ func (w *Watch) othersGet(now int64, but Shard, kind string) bool {
 }
 
 // Keep forgets a bot's shards except those of the given layout.
-func (w *Watch) Keep(bot string, layout uint32) {
+func (w *Detector) Keep(bot string, layout uint32) {
 	for s := range w.shards {
 		if s.Bot == bot && s.Layout != layout {
 			delete(w.shards, s)

@@ -9,12 +9,12 @@ import (
 
 // world is some shards of a bot, and how many events a minute each gets of a kind.
 type world struct {
-	w      *Watch
+	w      *Detector
 	rng    *rand.Rand
 	now    int64
 	guilds int
 	since  []int64
-	found  []Lack // of any shard, so far
+	found  []MissingKind // of any shard, so far
 }
 
 func newWorld(shards, guilds int) *world {
@@ -28,13 +28,13 @@ func (x *world) run(minutes int, rate func(shard int, minute int64) float64) {
 	for range minutes {
 		for i := range x.since {
 			for range x.poisson(rate(i, x.now)) {
-				x.w.Of(at(i)).Hear(x.now, 1, "INTERACTION_CREATE", uint64(1+x.rng.IntN(x.guilds)))
+				x.w.Of(at(i)).Record(x.now, 1, "INTERACTION_CREATE", uint64(1+x.rng.IntN(x.guilds)))
 			}
-			x.w.Of(at(i)).Hear(x.now, 1, "TYPING_START", 7)
+			x.w.Of(at(i)).Record(x.now, 1, "TYPING_START", 7)
 		}
 		x.now++
 		for i := range x.since {
-			x.found = append(x.found, x.w.Lacks(x.now, at(i), x.since[i], 1)...)
+			x.found = append(x.found, x.w.Missing(x.now, at(i), x.since[i], 1)...)
 		}
 	}
 }
@@ -58,19 +58,19 @@ func TestLacks(t *testing.T) {
 			return 5
 		}
 		x.run(100, func(int, int64) float64 { return 5 })
-		x.run(Patience-1, stops)
+		x.run(MaxSilence-1, stops)
 		if len(x.found) > 0 {
 			t.Fatalf("%d shards: %v is missed at once", shards, x.found)
 		}
 		x.run(1, stops)
-		if !slices.Equal(x.found, []Lack{{Kind: "INTERACTION_CREATE"}}) {
+		if !slices.Equal(x.found, []MissingKind{{Kind: "INTERACTION_CREATE"}}) {
 			t.Fatalf("%d shards: %v", shards, x.found)
 		}
 		x.run(100, func(int, int64) float64 { return 0 }) // the others sleep
 		if len(x.found) != 101 {
 			t.Errorf("%d shards: it isn't missed any more, though it hasn't come", shards)
 		}
-		if l := x.w.Lacks(x.now, at(0), x.now, 2); len(l) > 0 {
+		if l := x.w.Missing(x.now, at(0), x.now, 2); len(l) > 0 {
 			t.Errorf("%d shards: a new session has it at once: %v", shards, l)
 		}
 		x.run(1, func(int, int64) float64 { return 5 })
@@ -85,8 +85,8 @@ func TestNewSessionLacksIt(t *testing.T) {
 	x := newWorld(3, 200)
 	x.run(100, func(int, int64) float64 { return 5 })
 	began := x.now
-	x.run(Patience+1, func(i int, _ int64) float64 { return float64(5 * min(i, 1)) })
-	if l := x.w.Lacks(x.now, at(0), began, 2); !slices.Equal(l, []Lack{{Kind: "INTERACTION_CREATE", Anew: true}}) {
+	x.run(MaxSilence+1, func(i int, _ int64) float64 { return float64(5 * min(i, 1)) })
+	if l := x.w.Missing(x.now, at(0), began, 2); !slices.Equal(l, []MissingKind{{Kind: "INTERACTION_CREATE", NewSession: true}}) {
 		t.Error(l)
 	}
 }
@@ -140,7 +140,7 @@ func TestLacksWhileAway(t *testing.T) {
 	x := newWorld(2, 200)
 	x.run(100, func(int, int64) float64 { return 5 })
 	x.since[0] = x.now + 49
-	x.run(49+Patience, func(i int, _ int64) float64 { return float64(5 * i) })
+	x.run(49+MaxSilence, func(i int, _ int64) float64 { return float64(5 * i) })
 	if len(x.found) > 0 {
 		t.Error("it is missed as soon as the shard is back")
 	}
@@ -153,8 +153,8 @@ func TestLacksWhileAway(t *testing.T) {
 // TestKeep: a bot that has grown begins anew.
 func TestKeep(t *testing.T) {
 	w := New()
-	w.Of(at(0)).Hear(1, 1, "X", 1)
-	w.Of(Shard{Bot: "c", Layout: 1}).Hear(1, 1, "X", 1)
+	w.Of(at(0)).Record(1, 1, "X", 1)
+	w.Of(Shard{Bot: "c", Layout: 1}).Record(1, 1, "X", 1)
 	w.Keep("b", 18)
 	if len(w.shards) != 1 {
 		t.Error(w.shards)

@@ -1,4 +1,4 @@
-// Package succession compares two gateway sessions that are told of the same guilds.
+// Package succession (not public API) compares two gateway sessions that are told of the same guilds.
 //
 // Discord numbers each session's events apart. They carry the same payloads, in each
 // guild's order, and either session may be some seconds behind the other. Overlap says
@@ -20,23 +20,23 @@ type Time = time.Duration
 // without a pause of span. No session lags by more than span. So when a burst is over, both
 // sessions have brought all of it, and a burst that begins later begins for both.
 type Overlap struct {
-	span   Time
-	sure   Time // bursts that began before may have begun before the new session did
-	heard  Time // both sessions are read up to what Discord had sent by then
-	bursts map[uint64]*burst
-	recent []moment // when events were read, the oldest first
-	old    []note   // the old session's events that are read and not committed yet
-	new    []note   // the new session's events, from the first that isn't known to be applied
-	last   int64    // the number read last from the new session
-	read   int64    // the highest number read from the old one
-	lacks  bool     // the old session lacked an event that the new one had
-	awaits bool     // the new session hasn't got all of its guilds yet
-	ended  bool     // the old session brings nothing more
+	span           Time
+	comparableFrom Time // bursts that began before may have begun before the new session did
+	caughtUpTo     Time // both sessions are read up to what Discord had sent by then
+	bursts         map[uint64]*burst
+	recent         []moment // when events were read, the oldest first
+	old            []event  // the old session's events that are read and not committed yet
+	new            []event  // the new session's events, from the first that isn't known to be applied
+	last           int64    // the number read last from the new session
+	read           int64    // the highest number read from the old one
+	lacks          bool     // the old session lacked an event that the new one had
+	awaits         bool     // the new session hasn't got all of its guilds yet
+	ended          bool     // the old session brings nothing more
 }
 
 // burst counts equal events.
 type burst struct {
-	print       uint64
+	fingerprint uint64
 	first, last Time
 	old, new    int  // how many each session has brought
 	done        int  // how many of the old session's are committed
@@ -48,23 +48,23 @@ type moment struct {
 	b  *burst
 }
 
-// note is an event of a session.
-type note struct {
+// event is an event of a session.
+type event struct {
 	s, prev int64
 	at      Time
 	b       *burst // nil for what only the new session brings
-	n       int    // its place in the burst
-	own     uint64 // the print of an event that only starts the new session, else 0
+	n       int    // its index in the burst
+	own     uint64 // the fingerprint of an event that only starts the new session, else 0
 }
 
 // New starts a comparison; s is the new session's first sequence, and span the largest lag between two
 // sessions. Call it before IDENTIFY, so that it sees the old session's copy of every event of the new one.
 func New(now, span Time, s int64) *Overlap {
-	return &Overlap{span: span, sure: now + span, heard: now, bursts: make(map[uint64]*burst), last: s}
+	return &Overlap{span: span, comparableFrom: now + span, caughtUpTo: now, bursts: make(map[uint64]*burst), last: s}
 }
 
 // Begun reports the new session's READY and its sequence.
-func (o *Overlap) Begun(now Time, s int64) { o.sure, o.last = now+o.span, s }
+func (o *Overlap) Begun(now Time, s int64) { o.comparableFrom, o.last = now+o.span, s }
 
 // guildPause is for how many spans Discord may pause between two guilds of a new session. A guild that hasn't come by
 // then counts as unavailable.
@@ -74,38 +74,38 @@ const guildPause = 3
 // gets no events of a guild before the guild itself, so the comparison begins anew.
 func (o *Overlap) Loading(now Time, more bool) {
 	o.awaits = more
-	o.Again(now)
+	o.Restart(now)
 }
 
-// Again restarts the comparison, because one of the sessions may be missing events for now.
-func (o *Overlap) Again(now Time) {
+// Restart restarts the comparison, because one of the sessions may be missing events for now.
+func (o *Overlap) Restart(now Time) {
 	if o.ended {
 		return // the old session is over, so every further event is new
 	}
-	o.sure = now + o.span
+	o.comparableFrom = now + o.span
 	if o.awaits {
-		o.sure = now + guildPause*o.span
+		o.comparableFrom = now + guildPause*o.span
 	}
 	if !o.lacks {
 		return
 	}
 	o.lacks = false
 	for _, b := range o.bursts {
-		if b.last+o.span <= o.heard { // the old session may bring it yet
+		if b.last+o.span <= o.caughtUpTo { // the old session may bring it yet
 			o.touch(now, b)
 		}
 	}
 }
 
-// Heard reports that both sessions are read up to what Discord had sent by a time. Only this ends
+// CaughtUp reports that both sessions are read up to what Discord had sent by a time. Only this ends
 // a burst. The clock can't, since a connection or its reader may stall.
-func (o *Overlap) Heard(at Time) {
-	o.heard = max(o.heard, at)
+func (o *Overlap) CaughtUp(at Time) {
+	o.caughtUpTo = max(o.caughtUpTo, at)
 	o.advance()
 }
 
-// Sure returns the time that Heard must reach before the sessions can agree.
-func (o *Overlap) Sure() Time { return o.sure }
+// ComparableFrom returns the time that CaughtUp must reach before the sessions can agree.
+func (o *Overlap) ComparableFrom() Time { return o.comparableFrom }
 
 // End reports that the old session is over, and that its events after s will never be committed.
 // It returns whether the new session has run long enough to continue without a gap.
@@ -114,7 +114,7 @@ func (o *Overlap) End(s int64) bool {
 		o.old[len(o.old)-1].b.old--
 		o.old = o.old[:len(o.old)-1]
 	}
-	o.ended = o.heard >= o.sure
+	o.ended = o.caughtUpTo >= o.comparableFrom
 	return o.ended
 }
 
@@ -127,7 +127,7 @@ func (o *Overlap) Old(now Time, s int64, mark uint64) {
 	}
 	o.read = s
 	b.old++
-	o.old = append(o.old, note{s: s, at: now, b: b})
+	o.old = append(o.old, event{s: s, at: now, b: b})
 }
 
 // Committed says that the old session's events up to a number are applied.
@@ -143,16 +143,16 @@ func (o *Overlap) Committed(s int64) {
 func (o *Overlap) New(now Time, s int64, mark uint64) {
 	b := o.burst(now, mark)
 	b.new++
-	o.note(note{s: s, at: now, b: b, n: b.new})
+	o.appendNew(event{s: s, at: now, b: b, n: b.new})
 }
 
 // Own takes an event that belongs to the new session itself, as the guilds that it begins with.
-func (o *Overlap) Own(s int64, mark uint64) { o.note(note{s: s, own: mark}) }
+func (o *Overlap) Own(s int64, mark uint64) { o.appendNew(event{s: s, own: mark}) }
 
 // Extra takes an event of a kind that the old session isn't told.
-func (o *Overlap) Extra(s int64) { o.note(note{s: s}) }
+func (o *Overlap) Extra(s int64) { o.appendNew(event{s: s}) }
 
-func (o *Overlap) note(e note) {
+func (o *Overlap) appendNew(e event) {
 	e.prev, o.last = o.last, e.s
 	o.new = append(o.new, e)
 }
@@ -161,7 +161,7 @@ func (o *Overlap) note(e note) {
 func (o *Overlap) burst(now Time, mark uint64) *burst {
 	b := o.bursts[mark]
 	if b == nil {
-		b = &burst{print: mark, first: now}
+		b = &burst{fingerprint: mark, first: now}
 		o.bursts[mark] = b
 	}
 	o.touch(now, b)
@@ -176,39 +176,39 @@ func (o *Overlap) touch(now Time, b *burst) {
 // advance ends the bursts that have had no event for a span.
 func (o *Overlap) advance() {
 	n := 0
-	for ; n < len(o.recent) && o.recent[n].at+o.span <= o.heard; n++ {
+	for ; n < len(o.recent) && o.recent[n].at+o.span <= o.caughtUpTo; n++ {
 		if m := o.recent[n]; m.b.last == m.at && !m.b.over {
-			o.quiet(m.b)
+			o.endBurst(m.b)
 		}
 	}
 	o.recent = o.recent[n:]
 }
 
-func (o *Overlap) quiet(b *burst) {
-	sure := b.first >= o.sure
+func (o *Overlap) endBurst(b *burst) {
+	sure := b.first >= o.comparableFrom
 	switch {
 	case b.done < b.old:
-		o.touch(o.heard, b) // there is no leader to commit it
+		o.touch(o.caughtUpTo, b) // there is no leader to commit it
 		return
 	case b.new > b.old: // it comes from the new one
-		b.first, o.lacks = max(b.first, o.sure), true
+		b.first, o.lacks = max(b.first, o.comparableFrom), true
 		return
 	case sure && b.old > b.new:
 		// The new session lacks an event, or is further behind than it may be.
-		o.Again(o.heard)
+		o.Restart(o.caughtUpTo)
 	}
 	b.over = true
-	delete(o.bursts, b.print)
+	delete(o.bursts, b.fingerprint)
 }
 
 // Ready reports whether the new session may take over: each event that one session has delivered
 // has arrived on the other, or is certain to.
 func (o *Overlap) Ready(now Time) bool {
-	if o.heard < o.sure || len(o.old) > 0 && o.old[0].at+o.span/2 <= now {
+	if o.caughtUpTo < o.comparableFrom || len(o.old) > 0 && o.old[0].at+o.span/2 <= now {
 		return false
 	}
 	for _, b := range o.bursts {
-		if b.first < o.sure {
+		if b.first < o.comparableFrom {
 			return false
 		}
 	}
@@ -216,8 +216,8 @@ func (o *Overlap) Ready(now Time) bool {
 }
 
 // applied reports whether an event of the new session has been applied as one of the old.
-func (o *Overlap) applied(e *note) bool {
-	return e.b == nil || e.b.over || e.b.first >= o.sure && e.n <= e.b.done
+func (o *Overlap) applied(e *event) bool {
+	return e.b == nil || e.b.over || e.b.first >= o.comparableFrom && e.n <= e.b.done
 }
 
 // Settled returns the new session's sequence up to which all events are applied, and can be dropped.
@@ -237,7 +237,7 @@ func (o *Overlap) Settled() int64 {
 type Cut struct {
 	// From is the number of the new session after which its events count.
 	From int64
-	// Owed are the prints of events after From that have been applied already, with how
+	// Owed are the fingerprints of events after From that have been applied already, with how
 	// often each will come.
 	Owed map[uint64]uint32
 }
@@ -249,13 +249,13 @@ func (o *Overlap) Cut(now Time) Cut {
 	begun := false
 	for i := range o.new {
 		e := &o.new[i]
-		applied := o.applied(e) || e.b.first < o.sure && (e.n <= e.b.done || e.at+o.span <= now)
+		applied := o.applied(e) || e.b.first < o.comparableFrom && (e.n <= e.b.done || e.at+o.span <= now)
 		switch {
 		case !applied && !begun:
 			begun, c.From = true, e.prev
 		case !begun || !applied:
 		case e.b != nil:
-			c.Owed[e.b.print]++
+			c.Owed[e.b.fingerprint]++
 		case e.own != 0:
 			c.Owed[e.own]++
 		}

@@ -132,7 +132,7 @@ func TestOverlap(t *testing.T) {
 				w.o.New(w.now, e.s, e.print)
 			}
 			if w.o != nil {
-				w.o.Heard(w.now)
+				w.o.CaughtUp(w.now)
 			}
 			if over > 0 || w.o == nil {
 				continue
@@ -188,15 +188,15 @@ func late(t *rapid.T, name string) func() Time {
 // however long ago that was.
 func TestOverlapWaitsForCommits(t *testing.T) {
 	o := New(0, span, 0)
-	o.Heard(2 * span)
+	o.CaughtUp(2 * span)
 	o.Old(2*span, 1, 7)
 	o.New(2*span, 1, 7)
-	o.Heard(9 * span)
+	o.CaughtUp(9 * span)
 	if o.Settled() != 0 || o.Ready(9*span) {
 		t.Error("an event that isn't committed counts as applied")
 	}
 	o.Committed(1)
-	o.Heard(11 * span)
+	o.CaughtUp(11 * span)
 	if o.Settled() != 1 || !o.Ready(11*span) {
 		t.Error("one that is committed doesn't")
 	}
@@ -209,12 +209,12 @@ func TestOverlapAfterTheOldSession(t *testing.T) {
 	if o.End(0) {
 		t.Error("it goes on at once")
 	}
-	o.Heard(span)
+	o.CaughtUp(span)
 	if !o.End(0) {
 		t.Error("it doesn't go on after a span")
 	}
 	o.New(span, 1, 7)
-	o.Heard(3 * span)
+	o.CaughtUp(3 * span)
 	if c := o.Cut(3 * span); c.From != 0 || len(c.Owed) != 0 || !o.Ready(3*span) {
 		t.Errorf("%+v", c)
 	}
@@ -225,12 +225,12 @@ func TestOverlapAfterTheOldSession(t *testing.T) {
 func TestOverlapWhenAConnectionBreaks(t *testing.T) {
 	o := New(0, span, 0)
 	o.Begun(0, 0)
-	o.Heard(span)
+	o.CaughtUp(span)
 	o.Old(span, 4, 7)
 	o.New(span, 1, 7)
-	o.Again(span) // the old session has no connection
+	o.Restart(span) // the old session has no connection
 	o.Committed(4)
-	o.Heard(3 * span)
+	o.CaughtUp(3 * span)
 	if !o.Ready(3*span) || o.Settled() != 1 {
 		t.Error("it would be applied twice")
 	}
@@ -239,13 +239,13 @@ func TestOverlapWhenAConnectionBreaks(t *testing.T) {
 // TestOverlapOfALateEvent: what is read of the old session again, since it wasn't committed, counts once.
 func TestOverlapOfALateEvent(t *testing.T) {
 	o := New(0, span, 0)
-	o.Heard(span)
+	o.CaughtUp(span)
 	o.Old(span, 4, 7)
 	o.Old(span, 4, 7)
 	o.New(span, 1, 7)
 	o.New(span, 2, 7) // another one, which the old session lacks
 	o.Committed(4)
-	o.Heard(3 * span)
+	o.CaughtUp(3 * span)
 	if c := o.Cut(3 * span); c.From != 1 || len(c.Owed) != 0 {
 		t.Errorf("%+v", c)
 	}
@@ -257,7 +257,7 @@ func TestOverlapWithASilentSession(t *testing.T) {
 	o := New(0, span, 0)
 	o.Begun(span/2, 1)
 	o.New(span/2, 2, 7)
-	o.Heard(3 * span)
+	o.CaughtUp(3 * span)
 	if c := o.Cut(3 * span); !o.Ready(3*span) || c.From != 1 {
 		t.Errorf("it is lost: %+v", c)
 	}

@@ -31,7 +31,9 @@ func pingOptions() sim.Options {
 func arrival(ctx context.Context, t *table, bin string) error {
 	o := pingOptions()
 	o.Latency, o.Shards, o.MaxConcurrency, o.Presences = -1, 2, 2, crowd // Discord names those who are online
-	return compare(ctx, t, stock(bin, "ping"), libraries, o, func(c *cluster, t column) error { return c.arrival(ctx, t) })
+	return compare(ctx, t, stock(bin, "ping"), libraries, o, func(c *cluster, t column) error {
+		return c.arrival(ctx, t)
+	})
 }
 
 func (c *cluster) arrival(ctx context.Context, t column) error {

@@ -17,7 +17,8 @@ var botBinary, stockBinary string
 // benchBot is the program of test/bench/bot with a number of further handlers.
 func benchBot(handlers int, work string) program {
 	return program{
-		bin: botBinary, pkg: "./test/bench/bot", env: []string{"BENCH_HANDLERS=" + strconv.Itoa(handlers), "BENCH_WORK=" + work},
+		bin: botBinary, pkg: "./test/bench/bot",
+		env: []string{"BENCH_HANDLERS=" + strconv.Itoa(handlers), "BENCH_WORK=" + work},
 	}
 }
 
@@ -70,14 +71,16 @@ func kv(ctx context.Context, t *table, events int) error {
 		if err != nil {
 			return err
 		}
-		t.add(fmt.Sprintf("store writes/s from handlers of %d guilds, 100 bytes, one an event", guilds), "", "%.0f", write.rate())
+		t.add(fmt.Sprintf("store writes/s from handlers of %d guilds, 100 bytes, one an event", guilds), "", "%.0f",
+			write.rate())
 		t.add("CPU an event with a write, three nodes together", "", "%.1f us", write.each())
 	}
 	read, err := spend(ctx, benchBot(1, "read"), manyGuilds, events/10)
 	if err != nil {
 		return err
 	}
-	t.add(fmt.Sprintf("store reads/s from handlers of %d guilds, 100 an event", manyGuilds), "", "%.0f", readsEach*read.rate())
+	t.add(fmt.Sprintf("store reads/s from handlers of %d guilds, 100 an event", manyGuilds), "", "%.0f",
+		readsEach*read.rate())
 	t.add("CPU a read with its check at the commit, three nodes together", "", "%.2f us", read.each()/readsEach)
 	return nil
 }
@@ -105,6 +108,7 @@ func memory(ctx context.Context, t *table, bin string, members int) error {
 	if err := s.measure(ctx, t, bin); err != nil {
 		return err
 	}
-	t.of("twilight (published)", "").add(s.String()+residentMemory, "", "%d to %d MB of cache", members*twilightLeast/1e6, members*twilightMost/1e6)
+	t.of("twilight (published)", "").add(s.String()+residentMemory, "", "%d to %d MB of cache",
+		members*twilightLeast/1e6, members*twilightMost/1e6)
 	return s.peers(ctx, t)
 }

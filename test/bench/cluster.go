@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // cluster is real nodes, or one process of a library's bot, and a simulator in this process.
@@ -51,9 +51,6 @@ var (
 	// setting is a KEY=VALUE of the bot's configuration, or "".
 	setting string
 )
-
-// ports are those of all nodes on loopback.
-var ports testproc.Ports
 
 // stock is the stock binary with one of its built-in bots.
 func stock(bin, builtin string) program {
@@ -91,7 +88,8 @@ func newCluster(ctx context.Context, p program, o sim.Options) (*cluster, error)
 }
 
 func (c *cluster) start(ctx context.Context, what program) (err error) {
-	if c.bin = what.bin; c.bin == "" {
+	c.bin = what.bin
+	if c.bin == "" {
 		if c.bin, err = build(ctx, ".", what.pkg); err != nil {
 			return err
 		}

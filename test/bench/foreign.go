@@ -16,7 +16,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // library is another library. Its bot answers "!ping X" and commands: discordjs.mjs, or that of the client tests.
@@ -103,7 +103,9 @@ func (c *cluster) heard(shards int) bool {
 // beside measures one unreplicated process of each library: a shared machine's
 // figures change from hour to hour, but not so much the ratio of two of the same
 // minutes.
-func beside(ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
+func beside(
+	ctx context.Context, t *table, list []library, o sim.Options, measure func(c *cluster, t column) error,
+) error {
 	for _, l := range list {
 		if !named(peers, string(l)) {
 			continue
@@ -126,7 +128,9 @@ func beside(ctx context.Context, t *table, list []library, o sim.Options, measur
 }
 
 // compare measures a cluster of botnode, and then each library.
-func compare(ctx context.Context, t *table, p program, list []library, o sim.Options, measure func(c *cluster, t column) error) error {
+func compare(
+	ctx context.Context, t *table, p program, list []library, o sim.Options, measure func(c *cluster, t column) error,
+) error {
 	c, err := newCluster(ctx, p, o)
 	if err != nil {
 		return err

@@ -58,7 +58,8 @@ func (s size) peers(ctx context.Context, t *table) error {
 		}
 		took, p := time.Since(c.begun), c.nodes[0]
 		t.add(s.String()+startTime, "", "%.1f s", took.Seconds())
-		t.add(s.String()+residentMemory, "", "%.0f MB, at most %.0f", float64(p.settled(ctx))/1e6, float64(p.peak())/1e6)
+		t.add(s.String()+residentMemory, "", "%.0f MB, at most %.0f",
+			float64(p.settled(ctx))/1e6, float64(p.peak())/1e6)
 		return nil
 	})
 }
@@ -72,7 +73,8 @@ const (
 // world is a Discord with these guilds.
 func (s size) world() sim.Options {
 	return sim.Options{
-		Guilds: s.guilds, Members: s.members, Channels: s.channels, VoiceChannels: -1, Presences: 1, Shards: s.shards, MaxConcurrency: s.shards,
+		Guilds: s.guilds, Members: s.members, Channels: s.channels, VoiceChannels: -1, Presences: 1, Shards: s.shards,
+		MaxConcurrency:    s.shards,
 		MaxGuildsPerShard: s.guilds, KeepSent: 1, GlobalLimit: -1,
 	}
 }
@@ -97,7 +99,8 @@ func (s size) measure(ctx context.Context, t *table, bin string) error {
 	if got, want := node.members(), s.guilds*s.members; got < want-want/100 {
 		return fmt.Errorf("%d members are cached, want %d", got, want)
 	}
-	t.add(what+residentMemory, s.memory, "%.0f MB, at most %.0f", float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
+	t.add(what+residentMemory, s.memory, "%.0f MB, at most %.0f",
+		float64(node.settled(ctx))/1e6, float64(node.peak())/1e6)
 	for _, path := range []string{"/v1/status", "/metrics"} {
 		t.of(ours, "").add(what+"GET "+path, s.answer, "%.1f ms", float64(node.answers(path).Microseconds())/1000)
 	}

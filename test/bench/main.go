@@ -4,7 +4,7 @@
 // root: it builds the programs, and runs real nodes against the simulator. Other libraries are measured beside them, as
 // one process each that nothing replicates: discord.js where Node.js is, discordgo and disgo.
 //
-//	go run ./test/bench               # the table with which docs/benchmarks.md begins
+//	go run ./test/bench               # the first three sections of docs/benchmarks.md
 //	go run ./test/bench -only rates -sides three,discord.js -rates 200,2000 -bot OLD,NEW -profile DIR
 //
 // Figures of a shared machine are noisy: compare ratios of one run.

@@ -7,7 +7,8 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 // The hosts of a cluster whose nodes are apart.
@@ -36,8 +37,8 @@ func newNetwork(o *sim.Options) (*netlab.Lab, error) {
 func (c *cluster) place(p *proc) error {
 	if c.net == nil {
 		var errHTTP, errAddr error
-		p.http, errHTTP = ports.Addr()
-		p.addr, errAddr = ports.Addr()
+		p.http, errHTTP = freeport.Addr()
+		p.addr, errAddr = freeport.Addr()
 		return errors.Join(errHTTP, errAddr)
 	}
 	host := c.net.Host(len(c.nodes))

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // proc is the process of a node, or of a library's bot.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/freeport"
 )
 
 const (
@@ -39,13 +40,14 @@ type way struct {
 // environment the address to listen on (BIND_IP, PORT) and the address of the API
 // (TARGET). All in turns, so that what the machine does else meets all alike.
 func proxyREST(ctx context.Context, t *table, bin, beside string) error {
-	addr, err := ports.Addr()
+	addr, err := freeport.Addr()
 	if err != nil {
 		return err
 	}
 	p := stock(bin, "none")
 	p.nodes, p.args = 1, append(p.args, "--proxy-addr", addr)
-	c, err := newCluster(ctx, p, sim.Options{Latency: -1, Channels: 20, NoRouteLimits: true, GlobalLimit: -1, Switches: sim.Switches{NoEcho: true}})
+	c, err := newCluster(ctx, p, sim.Options{Latency: -1, Channels: 20, NoRouteLimits: true, GlobalLimit: -1,
+		Switches: sim.Switches{NoEcho: true}})
 	if err != nil {
 		return err
 	}
@@ -97,7 +99,8 @@ func proxyREST(ctx context.Context, t *table, bin, beside string) error {
 
 // clientKey makes a key for the proxy.
 func (c *cluster) clientKey() (string, error) {
-	res, err := http.Post("http://"+c.nodes[0].http+"/v1/client-keys", "application/json", strings.NewReader(`{"name":"bench"}`))
+	res, err := http.Post("http://"+c.nodes[0].http+"/v1/client-keys", "application/json",
+		strings.NewReader(`{"name":"bench"}`))
 	if err != nil {
 		return "", err
 	}
@@ -111,7 +114,7 @@ func (c *cluster) clientKey() (string, error) {
 
 // startBeside starts another proxy and waits until it answers.
 func startBeside(ctx context.Context, program string, c *cluster) (w *way, stop func(), err error) {
-	addr, err := ports.Addr()
+	addr, err := freeport.Addr()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -128,7 +131,9 @@ func startBeside(ctx context.Context, program string, c *cluster) (w *way, stop 
 	}
 	w = &way{name: "the proxy beside", base: "http://" + addr, auth: "Bot " + c.sim.Token(), pid: cmd.Process.Pid}
 	client := &http.Client{Timeout: 2 * time.Second}
-	err = c.until(ctx, 20*time.Second, func() bool { return w.ask(ctx, client, http.MethodGet, "/users/@me", "") == nil })
+	err = c.until(ctx, 20*time.Second, func() bool {
+		return w.ask(ctx, client, http.MethodGet, "/users/@me", "") == nil
+	})
 	if err != nil {
 		stop()
 		return nil, nil, fmt.Errorf("%s doesn't answer: %w", program, err)
@@ -151,7 +156,8 @@ func (w *way) measure(ctx context.Context, kind string, channels []string) error
 			for n := i; time.Now().Before(end) && failed.Load() == nil; n += proxyClients {
 				path, body := "/channels/"+channels[n%len(channels)], ""
 				if kind == http.MethodPost {
-					path, body = path+"/messages", `{"content":"a message of an ordinary length, as bots send them all day long"}`
+					path, body = path+"/messages", `{"content":"a message of an ordinary length, `+
+						`as bots send them all day long"}`
 				}
 				if err := w.ask(ctx, client, kind, path, body); err != nil {
 					failed.Store(&err)

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 // What cheap machines in one region have.

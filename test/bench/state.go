@@ -40,7 +40,8 @@ func fill(members int) *state {
 	node := fsm.NodeRef{ID: "joe", Inc: 1}
 	s.apply(&fsm.Up{Node: node}, &fsm.Configure{Bot: "default", Config: []byte("{}")},
 		&fsm.Layout{Bot: "default", Total: 1}, &fsm.Grant{Bot: "default", Shard: s.key, To: node})
-	s.apply(&fsm.Ready{Bot: "default", Shard: s.key, Epoch: 1, SID: "s", S: 1, Raw: []byte(`{"user":{"id":"1"},"guilds":[]}`)})
+	s.apply(&fsm.Ready{Bot: "default", Shard: s.key, Epoch: 1, SID: "s",
+		S: 1, Raw: []byte(`{"user":{"id":"1"},"guilds":[]}`)})
 	s.seq = 1
 	users := members / 5
 	for g := 0; s.count < members; g++ {
@@ -56,7 +57,8 @@ func fill(members int) *state {
 func (s *state) guildCreate(g, n, users int) fsm.Event {
 	guild := discord.Snowflake(id(0, g))
 	s.guilds = append(s.guilds, guild)
-	out := fmt.Appendf(nil, `{"id":"%d","name":"guild %d","member_count":%d,"roles":[],"channels":[],"members":[`, guild, g, n)
+	out := fmt.Appendf(nil, `{"id":"%d","name":"guild %d","member_count":%d,"roles":[],"channels":[],"members":[`,
+		guild, g, n)
 	r := rand.New(rand.NewPCG(uint64(g), 1))
 	start := r.IntN(users)
 	for i := range n {
@@ -75,9 +77,13 @@ func (s *state) guildCreate(g, n, users int) fsm.Event {
 
 // appendMember appends a member of about 541 bytes, the mean of real ones.
 func appendMember(out []byte, user int) []byte {
-	out = fmt.Appendf(out, `{"user":{"username":"user_name_%06d","public_flags":0,"primary_guild":null,"id":"%d","global_name":"User %d","display_name_styles":null,"discriminator":"0","collectibles":null,"bot":false,"avatar_decoration_data":null,"avatar":"%016x%016x"},`,
+	out = fmt.Appendf(out, `{"user":{"username":"user_name_%06d","public_flags":0,"primary_guild":null,"id":"%d",`+
+		`"global_name":"User %d","display_name_styles":null,"discriminator":"0","collectibles":null,"bot":false,`+
+		`"avatar_decoration_data":null,"avatar":"%016x%016x"},`,
 		user, id(1, user), user, user*7919, user*104729)
-	return fmt.Appendf(out, `"roles":["%d","%d"],"premium_since":null,"pending":false,"nick":null,"mute":false,"joined_at":"2024-%02d-01T10:00:00.%06d+00:00","flags":0,"deaf":false,"communication_disabled_until":null,"banner":null,"avatar":null}`,
+	return fmt.Appendf(out, `"roles":["%d","%d"],"premium_since":null,"pending":false,"nick":null,"mute":false,`+
+		`"joined_at":"2024-%02d-01T10:00:00.%06d+00:00","flags":0,"deaf":false,`+
+		`"communication_disabled_until":null,"banner":null,"avatar":null}`,
 		id(2, user%5000), id(2, user%4999), 1+user%12, user%1_000_000)
 }
 
@@ -131,9 +137,11 @@ func caches(t *table, members int) error {
 			}
 		}
 		took := time.Since(begun)
-		t.add("member reads, one goroutine", "", "%.2f M/s (%.0f ns), %d of %d found", float64(reads)/took.Seconds()/1e6,
+		t.add("member reads, one goroutine", "", "%.2f M/s (%.0f ns), %d of %d found",
+			float64(reads)/took.Seconds()/1e6,
 			float64(took.Nanoseconds())/reads, found, reads)
-		t.add(fmt.Sprintf("fold over a guild of 10 in %d members", s.count), "<= 10 us", "%.2f us", fold(c, s.guilds[0]))
+		t.add(fmt.Sprintf("fold over a guild of 10 in %d members", s.count), "<= 10 us", "%.2f us",
+			fold(c, s.guilds[0]))
 	})
 	return nil
 }
@@ -179,14 +187,18 @@ func snapshots(t *table, members int) error {
 		if err != nil {
 			return err
 		}
-		took, captures, stalls, size = append(took, r.took), append(captures, r.capture), append(stalls, r.stall), r.size
+		took, captures, stalls = append(took, r.took), append(captures, r.capture), append(stalls, r.stall)
+		size = r.size
 		control = append(control, s.busy(r.took, &applied))
 	}
-	t.add(fmt.Sprintf("snapshot at %d members", s.count), "", "median of %d: %.2f s, %.0f MB, beside %d applied events in all",
+	t.add(fmt.Sprintf("snapshot at %d members", s.count), "",
+		"median of %d: %.2f s, %.0f MB, beside %d applied events in all",
 		snapshotRounds, median(took).Seconds(), float64(size)/1e6, applied)
 	t.add("capture (applies stand still)", "", "median %.2f ms", ms(median(captures)))
-	t.add("longest apply during a snapshot", "<= 10 ms", "median %.2f ms, worst %.2f ms", ms(median(stalls)), ms(slices.Max(stalls)))
-	t.add("the same beside a loop that only counts", "", "median %.2f ms, worst %.2f ms", ms(median(control)), ms(slices.Max(control)))
+	t.add("longest apply during a snapshot", "<= 10 ms", "median %.2f ms, worst %.2f ms",
+		ms(median(stalls)), ms(slices.Max(stalls)))
+	t.add("the same beside a loop that only counts", "", "median %.2f ms, worst %.2f ms",
+		ms(median(control)), ms(slices.Max(control)))
 
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err

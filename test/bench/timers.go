@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -42,7 +42,8 @@ func timers(ctx context.Context, t *table) error {
 	if err := c.pings(ctx, t.of(ours, ", ten thousand timers in one of the ten seconds")); err != nil {
 		return err
 	}
-	if err := c.until(ctx, time.Minute, func() bool { return c.timers() == 0 && c.status(node).Bots[0].Unacked == 0 }); err != nil {
+	allFired := func() bool { return c.timers() == 0 && c.status(node).Bots[0].Unacked == 0 }
+	if err := c.until(ctx, time.Minute, allFired); err != nil {
 		return fmt.Errorf("timers that haven't run: %w", err)
 	}
 	late, err := c.lateness(node)
@@ -54,8 +55,10 @@ func timers(ctx context.Context, t *table) error {
 	if err := c.setTimers(ctx, manyTimers, 100*time.Hour); err != nil {
 		return err
 	}
-	t.add("a million timers far ahead: resident memory of a node", "", "%.0f MB; %.0f MB without", float64(node.settled(ctx))/1e6, float64(memory)/1e6)
-	t.add("a million timers far ahead: a snapshot", "", "%.1f MB; %.1f MB without", float64(node.snapshot())/1e6, float64(size)/1e6)
+	t.add("a million timers far ahead: resident memory of a node", "", "%.0f MB; %.0f MB without",
+		float64(node.settled(ctx))/1e6, float64(memory)/1e6)
+	t.add("a million timers far ahead: a snapshot", "", "%.1f MB; %.1f MB without",
+		float64(node.snapshot())/1e6, float64(size)/1e6)
 	return c.pings(ctx, t.of(ours, ", a million timers far ahead"))
 }
 
@@ -95,7 +98,7 @@ func (c *cluster) timers() int {
 
 // lateness describes how late the functions began, as they have counted it in the store.
 func (c *cluster) lateness(p *proc) (string, error) {
-	var keys []admin.KVItem
+	var keys []api.KVItem
 	c.get(p, "/v1/kv?prefix=late/&limit=10000", &keys)
 	var all []int
 	for _, k := range keys {

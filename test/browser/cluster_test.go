@@ -211,11 +211,15 @@ func (c *cluster) users(what string, body map[string]any) {
 	_ = res.Body.Close()
 }
 
+// nextPort only rises, so that two nodes that haven't started yet never get the same port.
+var nextPort = 20_000 + rand.IntN(10_000)
+
 // freeAddr returns an address below the ports of outgoing connections, so that it stays free while its node is down.
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	for range 1000 {
-		ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 20_000+rand.IntN(12_000)))
+		nextPort++
+		ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", nextPort))
 		if err == nil {
 			_ = ln.Close()
 			return ln.Addr().String()

@@ -32,7 +32,7 @@ func TestLeaderDies(t *testing.T) {
 	b.see(`[data-kind="died"]`)
 	b.see(`[data-kind="takeover"] em`)
 	took := b.text(`[data-kind="takeover"]`)
-	if !strings.Contains(took, "of "+leader.id) || !strings.Contains(took, "ms") && !strings.Contains(took, " s") {
+	if !strings.Contains(took, "from "+leader.id) || !strings.Contains(took, "ms") && !strings.Contains(took, " s") {
 		t.Errorf("the timeline says %q", took)
 	}
 	t.Logf("the timeline says %q", strings.ReplaceAll(took, "\n", " "))
@@ -48,7 +48,7 @@ func TestLeaderDies(t *testing.T) {
 	}
 	b.click(`nav a[href="#bot"]`)
 	b.see(`[data-chart=events] .mark.takeover`)
-	b.says(`[data-mark=takeover]`, "of "+leader.id)
+	b.says(`[data-mark=takeover]`, "from "+leader.id)
 	b.look("bot")
 }
 
@@ -86,7 +86,7 @@ func TestAlone(t *testing.T) {
 	b.see(`[data-via="joe"]`)
 	c.kill(c.nodes[0])
 	b.see(`[data-lost]`)
-	b.says(`title`, "⚠ joe is silent")
+	b.says(`title`, "⚠ joe is unreachable")
 	c.launch(c.nodes[0])
 	b.until(`document.querySelector('[data-lost]') === null && document.querySelector('[data-health=lost]') === null`)
 }
@@ -140,7 +140,7 @@ func TestTimers(t *testing.T) {
 	}
 	b.shoot("timers", 1200, 900, "light")
 	b.click(`[data-timer="5/7"] button`)
-	b.until(`document.getElementById('said').textContent.includes('runs a program with the function lottery')`)
+	b.until(`document.getElementById('said').textContent.includes('timer function lottery is not registered')`)
 	b.click(`[data-timer="5/7"] button:last-child`)
 	b.click(`dialog button.main`)
 	b.until(`document.querySelectorAll('[data-timer]').length === 1`)

@@ -14,8 +14,8 @@ func TestNoMajority(t *testing.T) {
 	b.until(`document.querySelectorAll('.node .cell.ready').length === 3`)
 	c.kill(c.nodes[1])
 	c.kill(c.nodes[2])
-	b.until(`document.querySelector('.problems li')?.textContent.startsWith('no majority') === true &&
-		!document.querySelector('main').textContent.includes('go to the others')`)
+	b.until(`document.querySelector('.problems li')?.textContent.startsWith('no quorum') === true &&
+		!document.querySelector('main').textContent.includes('moving to other nodes')`)
 	if got := b.text(`.problems`); !strings.Contains(got, "botnode recover") || strings.Contains(got, "node remove") {
 		t.Errorf("the problems: %q", got)
 	}

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/disklab"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/disklab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var (

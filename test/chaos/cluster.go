@@ -15,12 +15,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/disklab"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/disklab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // names are the nodes'.
@@ -46,7 +47,7 @@ type node struct {
 	disk      *disklab.Disk // nil if it is the machine's
 	http      string
 	args      []string
-	client    *admin.Client
+	client    *api.Client
 	transport *http.Transport
 
 	// hold is locked by the fault that has the node's process in its hands.
@@ -85,9 +86,8 @@ func (c *cluster) simHost() int { return len(c.nodes) }
 // newCluster starts Discord and the nodes.
 func newCluster(ctx context.Context, r *run, net *netlab.Lab, o sim.Options) (*cluster, error) {
 	c := &cluster{r: r, net: net, dir: r.dir}
-	var ports testproc.Ports
 	for i := range r.o.nodes {
-		n, err := c.newNode(i, &ports)
+		n, err := c.newNode(i)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +111,7 @@ func newCluster(ctx context.Context, r *run, net *netlab.Lab, o sim.Options) (*c
 	return c, nil
 }
 
-func (c *cluster) newNode(i int, ports *testproc.Ports) (n *node, err error) {
+func (c *cluster) newNode(i int) (n *node, err error) {
 	n = &node{id: names[i], i: i, dir: filepath.Join(c.dir, names[i])}
 	n.logs, n.clock = n.dir+".log", n.dir+".clock"
 	if c.r.o.disks {
@@ -125,11 +125,11 @@ func (c *cluster) newNode(i int, ports *testproc.Ports) (n *node, err error) {
 		n.addr, n.http = net.JoinHostPort(h.Addr.String(), "7101"), "127.0.0.1:7201"
 		n.transport.DialContext = h.DialContext
 	} else {
-		if n.addr, err = ports.Addr(); err == nil {
-			n.http, err = ports.Addr()
+		if n.addr, err = freeport.Addr(); err == nil {
+			n.http, err = freeport.Addr()
 		}
 	}
-	n.client = &admin.Client{BaseURL: "http://" + n.http, HTTP: &http.Client{Transport: n.transport}}
+	n.client = &api.Client{BaseURL: "http://" + n.http, HTTP: &http.Client{Transport: n.transport}}
 	return n, err
 }
 
@@ -163,7 +163,7 @@ func (c *cluster) form(ctx context.Context) error {
 		if i > 0 {
 			continue
 		}
-		var t admin.JoinToken
+		var t api.JoinToken
 		err := until(ctx, 10*time.Second, func() (err error) { // a founder isn't ready at once
 			t, err = n.client.CreateJoinToken(ctx, 24*time.Hour)
 			return err
@@ -334,7 +334,7 @@ func (n *node) pid() int {
 }
 
 // status asks a node for all that it knows.
-func (n *node) status(ctx context.Context) (admin.Status, error) {
+func (n *node) status(ctx context.Context) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return n.client.Status(ctx, true)

@@ -3,10 +3,10 @@
 //
 // A seed is a schedule of faults: which kind, when, for how long, whom. They hit
 // processes (kill -9, SIGSTOP, SIGTERM, all at once), disks (that hang, err, are
-// full, or lose with the power what was not synced; see internal/disklab), Discord (connections that
+// full, or lose with the power what was not synced; see internal/testkit/disklab), Discord (connections that
 // end, sessions that are refused, errors, silence, events that come twice), and
 // the network between the nodes (cuts of both directions or one, between two or
-// around one, flapping, slow and lossy links; see internal/netlab). Meanwhile users
+// around one, flapping, slow and lossy links; see internal/testkit/netlab). Meanwhile users
 // write to test/integration/tallybot, and clients write to the key-value store
 // at all nodes. The third node keeps its log in bbolt, the others in a WAL.
 //

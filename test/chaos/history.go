@@ -13,7 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 const (
@@ -79,8 +80,8 @@ func (h *history) ask(ctx context.Context, o *op, n *node) bool {
 	o.call = time.Since(h.r.started)
 	switch o.verb {
 	case get:
-		var it admin.KVItem
-		if it, err = n.client.KV(ctx, o.key, admin.Linearizable); err == nil {
+		var it api.KVItem
+		if it, err = n.client.KV(ctx, o.key, api.Linearizable); err == nil {
 			o.found, o.gotValue, o.gotVersion = true, string(it.Value), it.Version
 		}
 	case put:
@@ -98,13 +99,13 @@ var nothing = []string{"no_quorum", "not_ready"}
 
 // learn makes out of an error what the client knows.
 func (*history) learn(o *op, err error) bool {
-	answer, answered := errors.AsType[*admin.APIError](err)
+	answer, answered := errors.AsType[*errs.APIError](err)
 	switch {
 	case err == nil:
 	case o.verb == get && answered && answer.Code == "not_found": // not unknown_bot: a node that has just started
 	case answered && answer.Status == http.StatusPreconditionFailed:
 		o.conflict = true
-	case errors.Is(err, admin.ErrUnreachable), answered && slices.Contains(nothing, answer.Code):
+	case errors.Is(err, errs.ErrUnreachable), answered && slices.Contains(nothing, answer.Code):
 		return false
 	default:
 		o.unknown = true

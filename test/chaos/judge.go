@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/test/tally"
 )
 
@@ -127,13 +128,13 @@ func (r *run) revive(ctx context.Context) error {
 			return err
 		}
 		for _, d := range dead {
-			if err := n.client.DeadLetter(ctx, d.Pos, true); errors.Is(err, admin.ErrNotFound) {
+			if err := n.client.DeadLetter(ctx, d.Pos, true); errors.Is(err, errs.ErrNotFound) {
 				continue // this node is behind
 			} else if err != nil {
 				return err
 			}
 			r.result.blamed++
-			if !strings.Contains(d.Error, "while it ran alone") {
+			if !strings.Contains(d.Error, "even when it ran alone") {
 				r.violate("given up: %+v", d)
 			}
 		}
@@ -145,7 +146,7 @@ func (r *run) revive(ctx context.Context) error {
 // are compared as always.
 func (r *run) sameEverywhere(ctx context.Context) {
 	err := until(ctx, 20*time.Second, func() error {
-		var first admin.Digest
+		var first api.Digest
 		for i, n := range r.cluster.nodes {
 			d, err := n.client.Digest(ctx)
 			if err != nil {
@@ -173,7 +174,7 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 		r.violate("%s: %v", n.id, err)
 		return
 	}
-	items = slices.DeleteFunc(items, func(it admin.KVItem) bool {
+	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
 		judgedElsewhere := []string{historyPrefix, clockPrefix, "botnode/timer/distant/", ballastKey}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)
@@ -193,7 +194,8 @@ func (r *run) sessions() {
 		if x.Result == "ok" {
 			continue
 		}
-		if refused++; renewed == 0 {
+		refused++
+		if renewed == 0 {
 			r.violate("a RESUME was refused: %+v", x)
 		}
 	}
@@ -201,13 +203,16 @@ func (r *run) sessions() {
 	// A node may die between a new session's first event and its entry in the log:
 	// the next one begins yet another.
 	over := refused + len(r.books.endings())
-	if most := r.o.shards + over; renewed == 0 && len(ids) != r.o.shards || renewed > 0 && len(ids) > most+len(r.records) {
+	most := r.o.shards + over
+	if renewed == 0 && len(ids) != r.o.shards || renewed > 0 && len(ids) > most+len(r.records) {
 		r.violate("%d IDENTIFYs for %d shards and %d sessions that Discord ended: %+v", len(ids), r.o.shards, over, ids)
 	}
 	lost := map[string]bool{}
 	for _, o := range r.books.orphans(l) {
-		if lost[o.sid] = true; !r.troubled(o.begun) {
-			r.violate("a session of shard %d was begun at %.1fs and forgotten, with no trouble there: %+v", o.shard, r.since(o.begun), o)
+		lost[o.sid] = true
+		if !r.troubled(o.begun) {
+			r.violate("a session of shard %d was begun at %.1fs and forgotten, with no trouble there: %+v",
+				o.shard, r.since(o.begun), o)
 		}
 	}
 	live := r.cluster.sim.LiveSessions()
@@ -233,7 +238,8 @@ func (r *run) gaps(ctx context.Context) {
 			continue
 		}
 		if g := st.Bots[0].Gaps; g > 0 && !renewed && !skips || g == 0 && r.result.withheld > 0 {
-			r.violate("%s has recorded %d gaps: %d messages were withheld, sessions refused: %v, numbers skip: %v", n.id, g, r.result.withheld, renewed, skips)
+			r.violate("%s has recorded %d gaps: %d messages were withheld, sessions refused: %v, numbers skip: %v",
+				n.id, g, r.result.withheld, renewed, skips)
 		}
 	}
 }
@@ -310,11 +316,14 @@ func (res *result) String() string {
 	for _, g := range []string{"kill", "stop", "term", "op", "disk", "dc", "rest", "net", "clock"} {
 		fmt.Fprintf(&groups, " %s %d,", g, res.faults[g])
 	}
-	return fmt.Sprintf("seed %d, %v:%s %d left out; %d messages, %d withheld by Discord, answers hidden by their nonce %d, retried dead letters %d; "+
-		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; %d requests to the store, %d of unknown outcome; "+
+	return fmt.Sprintf("seed %d, %v:%s %d left out; %d messages, %d withheld by Discord, "+
+		"answers hidden by their nonce %d, retried dead letters %d; "+
+		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
+		"%d requests to the store, %d of unknown outcome; "+
 		"%d packets lost; silent with a majority for %v at most; healed in %v; the machine stalled for %v; "+
 		"%d violations",
-		res.seed, res.length, groups.String(), res.skipped, res.messages, res.withheld, res.hidden, res.blamed, res.identifies, res.resumes,
+		res.seed, res.length, groups.String(), res.skipped, res.messages, res.withheld, res.hidden, res.blamed,
+		res.identifies, res.resumes,
 		res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), res.stall.Round(time.Millisecond),
 		len(res.violations))

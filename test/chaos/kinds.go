@@ -37,8 +37,14 @@ var kinds = []kind{
 	{name: "stop-leader", weight: 4, least: 2 * second, most: 20 * second, begin: stop(leader)},
 	{name: "stop-follower", weight: 3, least: 2 * second, most: 20 * second, begin: stop(follower)},
 	{name: "stop-owner", weight: 3, least: 2 * second, most: 20 * second, begin: stop(owner)},
-	{name: "stop-permit-leader", weight: 2, least: 2 * second, most: 20 * second, renews: true, begin: stopPermit(true)},
-	{name: "stop-permit-owner", weight: 2, least: 2 * second, most: 20 * second, renews: true, begin: stopPermit(false)},
+	{
+		name: "stop-permit-leader", weight: 2, least: 2 * second, most: 20 * second, renews: true,
+		begin: stopPermit(true),
+	},
+	{
+		name: "stop-permit-owner", weight: 2, least: 2 * second, most: 20 * second, renews: true,
+		begin: stopPermit(false),
+	},
 	{name: "term-any", weight: 3, most: 2 * second, begin: term},
 	{name: "term-rolling", weight: 1, begin: rolling},
 
@@ -56,7 +62,7 @@ var kinds = []kind{
 	{name: "clock-all", weight: 1, least: second, most: 3 * second, clock: true, begin: jumpAll},
 
 	{name: "disk-hang", weight: 3, least: second / 10, most: 8 * second, disk: true, begin: hangs},
-	{name: "disk-error", weight: 3, most: 3 * second, disk: true, begin: errs},
+	{name: "disk-error", weight: 3, most: 3 * second, disk: true, begin: diskErrors},
 	{name: "disk-full", weight: 2, least: second, most: 10 * second, disk: true, begin: fills},
 	{name: "disk-power", weight: 3, most: 2 * second, disk: true, begin: blackout},
 

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 // ballastKey is the key whose writes make the log long.

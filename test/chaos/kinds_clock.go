@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // clocksJump says that the bot can shift its own clock on this system.
@@ -78,7 +78,7 @@ func (r *run) keepsTime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	found := map[string]admin.KVItem{}
+	found := map[string]api.KVItem{}
 	for _, it := range items {
 		found[it.Key] = it
 	}

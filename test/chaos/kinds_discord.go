@@ -40,7 +40,8 @@ func discord(name string) func(*run, fault) (string, func(), error) {
 			x.Status, x.After, x.Count = 500+rng.IntN(4), rng.IntN(2) == 0, 1+rng.IntN(30)
 			x.Bucket = "messages.create"
 		case "rest_429":
-			x.Scope, x.Bucket, x.Count = []string{"user", "shared", "global"}[rng.IntN(3)], "messages.create", 1+rng.IntN(5)
+			x.Scope, x.Bucket = []string{"user", "shared", "global"}[rng.IntN(3)], "messages.create"
+			x.Count = 1 + rng.IntN(5)
 		case "delay", "rest_delay":
 			x.MS = 20 + rng.IntN(300)
 			end = func() { r.inject(sim.Fault{Kind: name}) }

@@ -70,9 +70,9 @@ func (r *run) revived(n *node) {
 	r.cluster.start(n)
 }
 
-// errs has a node's disk fail for good: the node must end itself. It is started
+// diskErrors has a node's disk fail for good: the node must end itself. It is started
 // again with what it had synced.
-func errs(r *run, f fault) (string, func(), error) {
+func diskErrors(r *run, f fault) (string, func(), error) {
 	n, err := chooser(diskVictim).held(r, f)
 	if err != nil {
 		return "", nil, err

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 var severed = netlab.Link{Cut: true}
@@ -62,9 +62,11 @@ func oneWay(out bool) func(*run, fault) (string, func(), error) {
 			return "", nil, err
 		}
 		if out {
-			return n.id + " is not heard", r.cluster.net.Break(netlab.Fault{From: []int{n.i}, To: r.others(n), Link: severed}), nil
+			cut := netlab.Fault{From: []int{n.i}, To: r.others(n), Link: severed}
+			return n.id + " is not heard", r.cluster.net.Break(cut), nil
 		}
-		return n.id + " is deaf", r.cluster.net.Break(netlab.Fault{From: r.others(n), To: []int{n.i}, Link: severed}), nil
+		cut := netlab.Fault{From: r.others(n), To: []int{n.i}, Link: severed}
+		return n.id + " is deaf", r.cluster.net.Break(cut), nil
 	}
 }
 
@@ -119,8 +121,9 @@ func wait(done <-chan struct{}, d time.Duration) bool {
 func slow(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	l := netlab.Link{
-		Delay: time.Duration(1+rng.IntN(40)) * time.Millisecond, Jitter: time.Duration(1+rng.IntN(20)) * time.Millisecond,
-		Loss: float64(rng.IntN(6)) / 100,
+		Delay:  time.Duration(1+rng.IntN(40)) * time.Millisecond,
+		Jitter: time.Duration(1+rng.IntN(20)) * time.Millisecond,
+		Loss:   float64(rng.IntN(6)) / 100,
 	}
 	all := r.others(nil)
 	return fmt.Sprintf("all links: %+v", l), r.cluster.net.Break(netlab.Fault{From: all, To: all, Link: l}), nil
@@ -134,8 +137,9 @@ func slowOne(r *run, f fault) (string, func(), error) {
 		return "", nil, err
 	}
 	l := netlab.Link{
-		Delay: time.Duration(50+rng.IntN(350)) * time.Millisecond, Jitter: time.Duration(1+rng.IntN(200)) * time.Millisecond,
-		Loss: float64(rng.IntN(20)) / 100, Rate: 64<<10 + rng.IntN(1<<20),
+		Delay:  time.Duration(50+rng.IntN(350)) * time.Millisecond,
+		Jitter: time.Duration(1+rng.IntN(200)) * time.Millisecond,
+		Loss:   float64(rng.IntN(20)) / 100, Rate: 64<<10 + rng.IntN(1<<20),
 	}
 	return fmt.Sprintf("%s: %+v", n.id, l), r.around([]int{n.i}, r.others(n), l), nil
 }

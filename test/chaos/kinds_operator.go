@@ -57,7 +57,9 @@ func drain(r *run, f fault) (string, func(), error) {
 	}
 	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.id, true) })
 	return who.id + " is drained", func() {
-		r.insist(who.id+" stays drained", func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.id, false) })
+		r.insist(who.id+" stays drained", func(ctx context.Context, n *node) error {
+			return n.client.Drain(ctx, who.id, false)
+		})
 	}, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 const (

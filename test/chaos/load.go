@@ -71,7 +71,8 @@ func killEvery(seed uint64, period, length time.Duration) (out []fault) {
 	victims := []string{"kill-leader", "kill-owner", "kill-follower"}
 	for at := period; at+period/2 <= length; at += period {
 		down := time.Duration(rng.Int64N(int64(period / 4)))
-		out = append(out, fault{n: len(out) + 1, kind: kindOf(victims[len(out)%len(victims)]), at: at, length: down, seed: rng.Uint64()})
+		out = append(out, fault{n: len(out) + 1, kind: kindOf(victims[len(out)%len(victims)]), at: at, length: down,
+			seed: rng.Uint64()})
 	}
 	return out
 }
@@ -100,6 +101,8 @@ func (fl *flood) figures() string {
 		return strconv.Itoa(fl.n) + " messages counted, none answered"
 	}
 	ms := func(i int) int64 { return d[i].Milliseconds() }
-	return fmt.Sprintf("%d messages counted, the last said after %v (%.0f/s); %d others answered: p50 %d ms, p99 %d ms, p99.9 %d ms, most %d ms after they were said",
-		fl.n, fl.took.Round(time.Millisecond), float64(fl.n)/fl.took.Seconds(), len(d), ms(len(d)/2), ms(len(d)*99/100), ms(len(d)*999/1000), ms(len(d)-1))
+	return fmt.Sprintf("%d messages counted, the last said after %v (%.0f/s); %d others answered: p50 %d ms, "+
+		"p99 %d ms, p99.9 %d ms, most %d ms after they were said",
+		fl.n, fl.took.Round(time.Millisecond), float64(fl.n)/fl.took.Seconds(), len(d), ms(len(d)/2),
+		ms(len(d)*99/100), ms(len(d)*999/1000), ms(len(d)-1))
 }

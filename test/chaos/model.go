@@ -168,7 +168,8 @@ func operations(ops []op) []porcupine.Operation {
 			back = math.MaxInt64
 		}
 		if !o.unknown || o.verb != get {
-			out = append(out, porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.call), Output: nil, Return: back})
+			out = append(out, porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.call), Output: nil,
+				Return: back})
 		}
 	}
 	return out

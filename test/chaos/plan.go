@@ -55,7 +55,8 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 		}
 		out, last = append(out, f), f
 		end = max(end, f.at+f.length)
-		if at = end + between(200*time.Millisecond, 1500*time.Millisecond); rng.IntN(10) < overlap {
+		at = end + between(200*time.Millisecond, 1500*time.Millisecond)
+		if rng.IntN(10) < overlap {
 			at = between(last.at+100*time.Millisecond, end)
 		}
 	}
@@ -64,7 +65,8 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 func pick(rng *rand.Rand, kinds []*kind, total int) *kind {
 	n := rng.IntN(total)
 	for _, k := range kinds {
-		if n -= k.weight; n < 0 {
+		n -= k.weight
+		if n < 0 {
 			return k
 		}
 	}
@@ -77,7 +79,9 @@ func chosen(o options) []*kind {
 	var out []*kind
 	for i := range kinds {
 		k := &kinds[i]
-		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool { return strings.HasPrefix(k.name, n) })
+		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool {
+			return strings.HasPrefix(k.name, n)
+		})
 		if wanted && (o.network || !k.network) && (o.disks || !k.disk) && (clocksJump || !k.clock) &&
 			o.nodes >= k.nodes {
 			out = append(out, k)

@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // options say how the cluster is tried.
@@ -248,7 +248,7 @@ func (r *run) healthy(ctx context.Context) error {
 
 var errNotWell = errors.New("not well")
 
-func served(st admin.Status, o options) error {
+func served(st api.Status, o options) error {
 	if st.Health != "ok" || st.Leader == nil || st.Stale || len(st.Nodes) != o.nodes || len(st.Shards) != o.shards {
 		return fmt.Errorf("%w: health %q, leader %v, stale %v, %d nodes, %d shards, %v", errNotWell,
 			st.Health, st.Leader, st.Stale, len(st.Nodes), len(st.Shards), st.Problems)

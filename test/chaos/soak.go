@@ -77,7 +77,8 @@ func (n *node) use(ctx context.Context) (u use, err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	return u, n.metrics(ctx, map[string]*float64{"go_goroutines": &u.goroutines, "go_memstats_heap_inuse_bytes": &u.heap})
+	return u, n.metrics(ctx, map[string]*float64{"go_goroutines": &u.goroutines,
+		"go_memstats_heap_inuse_bytes": &u.heap})
 }
 
 // metrics reads some of /metrics.
@@ -126,7 +127,8 @@ func (s *soak) judge() {
 			s.r.o.logf("SOAK %s: %s, least of each eighth: %.0f", id, x.what, low)
 			early, late := min(low[2], low[3]), min(low[6], low[7])
 			if late > early*x.times+x.beside && (!x.long || s.r.o.length >= full) {
-				s.r.violate("%s: %s grow: at least %.0f in the second quarter, %.0f in the last", id, x.what, early, late)
+				s.r.violate("%s: %s grow: at least %.0f in the second quarter, %.0f in the last",
+					id, x.what, early, late)
 			}
 		}
 	}

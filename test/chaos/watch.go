@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 const (
@@ -23,10 +23,10 @@ type seen struct {
 
 	mu      sync.Mutex // guards what follows
 	digests map[uint64]told
-	owners  map[place]told
-	leaders map[string]string // by the node that says so
-	shards  map[int]place     // the newest that was heard of
-	seqs    map[string]int64  // committed, by session
+	owners  map[shardEpoch]told
+	leaders map[string]string  // by the node that says so
+	shards  map[int]shardEpoch // the newest that was heard of
+	seqs    map[string]int64   // committed, by session
 	// compared counts the indexes at which several nodes told a digest.
 	compared int
 	answers  int
@@ -38,14 +38,17 @@ type told struct {
 	agreed   bool
 }
 
-// place is a shard in an epoch.
-type place struct {
+// shardEpoch is a shard in an epoch.
+type shardEpoch struct {
 	shard int
 	epoch uint64
 }
 
 func newSeen(r *run) *seen {
-	return &seen{r: r, digests: map[uint64]told{}, owners: map[place]told{}, leaders: map[string]string{}, shards: map[int]place{}, seqs: map[string]int64{}}
+	return &seen{
+		r: r, digests: map[uint64]told{}, owners: map[shardEpoch]told{}, leaders: map[string]string{},
+		shards: map[int]shardEpoch{}, seqs: map[string]int64{},
+	}
 }
 
 // watchers are the functions that ask.
@@ -100,7 +103,7 @@ func (s *seen) askStatus(ctx context.Context, n *node) {
 }
 
 // digest compares a digest with what others told of the same index.
-func (s *seen) digest(by string, d admin.Digest) error {
+func (s *seen) digest(by string, d api.Digest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answers++
@@ -109,7 +112,8 @@ func (s *seen) digest(by string, d admin.Digest) error {
 	case !known:
 		s.digests[d.AppliedIndex] = told{by: by, what: d.Digest}
 	case first.what != d.Digest:
-		return fmt.Errorf("digests differ at index %d: %s has %s, %s has %s", d.AppliedIndex, first.by, first.what, by, d.Digest)
+		return fmt.Errorf("digests differ at index %d: %s has %s, %s has %s",
+			d.AppliedIndex, first.by, first.what, by, d.Digest)
 	case first.by != by && !first.agreed:
 		first.agreed = true
 		s.digests[d.AppliedIndex] = first
@@ -120,14 +124,14 @@ func (s *seen) digest(by string, d admin.Digest) error {
 
 // owned compares a shard's owner with what others told of the same epoch. An
 // owner that is down is none: that is no other.
-func (s *seen) owned(by string, sh admin.Shard) error {
+func (s *seen) owned(by string, sh api.Shard) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seqs[sh.SessionID] = max(s.seqs[sh.SessionID], sh.Seq)
 	if sh.Owner == "" {
 		return nil
 	}
-	at := place{sh.ID, sh.Epoch}
+	at := shardEpoch{sh.ID, sh.Epoch}
 	first, known := s.owners[at]
 	if !known {
 		s.owners[at] = told{by: by, what: sh.Owner}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -23,7 +23,7 @@ func TestDigestsThatContradict(t *testing.T) {
 		{"mike", 2, "b", true}, {"joe", 2, "c", false},
 		{"joe", 3, "d", true}, {"joe", 3, "e", false}, // a node that contradicts itself
 	} {
-		if err := s.digest(tt.by, admin.Digest{AppliedIndex: tt.index, Digest: tt.what}); (err == nil) != tt.ok {
+		if err := s.digest(tt.by, api.Digest{AppliedIndex: tt.index, Digest: tt.what}); (err == nil) != tt.ok {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
@@ -36,15 +36,15 @@ func TestOwnersThatContradict(t *testing.T) {
 	s := newSeen(nil)
 	for _, tt := range []struct {
 		by    string
-		shard admin.Shard
+		shard api.Shard
 		ok    bool
 	}{
-		{"joe", admin.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true},
-		{"mike", admin.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true},
-		{"mike", admin.Shard{ID: 1, Epoch: 1}, true}, // the owner is down
-		{"mike", admin.Shard{ID: 1, Epoch: 2, Owner: "mike"}, true},
-		{"joe", admin.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true}, // it is behind
-		{"joe", admin.Shard{ID: 1, Epoch: 2, Owner: "joe"}, false},
+		{"joe", api.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true},
+		{"mike", api.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true},
+		{"mike", api.Shard{ID: 1, Epoch: 1}, true}, // the owner is down
+		{"mike", api.Shard{ID: 1, Epoch: 2, Owner: "mike"}, true},
+		{"joe", api.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true}, // it is behind
+		{"joe", api.Shard{ID: 1, Epoch: 2, Owner: "joe"}, false},
 	} {
 		if err := s.owned(tt.by, tt.shard); (err == nil) != tt.ok {
 			t.Errorf("%+v: %v", tt, err)

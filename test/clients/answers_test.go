@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestAnswersAtTheSimulator lets discord.py judge the simulator's callbacks, refusals and mentions. Its newer

@@ -13,9 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // upstream is the number of the bot's shards at Discord: one for each node.
@@ -36,7 +37,7 @@ type cluster struct {
 // node is one node: its addresses and directory outlive its processes.
 type node struct {
 	id, cluster, http, proxy string
-	admin                    admin.Client
+	admin                    api.Client
 	proc                     *testproc.Proc
 }
 
@@ -60,7 +61,7 @@ func trio(t *testing.T, public bool) *cluster {
 		n := &node{id: id}
 		for _, addr := range []*string{&n.cluster, &n.http, &n.proxy} {
 			var err error
-			if *addr, err = programs.ports.Addr(); err != nil {
+			if *addr, err = freeport.Addr(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -145,9 +146,9 @@ func (c *cluster) kill(n *node) {
 }
 
 // status is what the first node that answers says of the cluster.
-func (c *cluster) status() admin.Status {
+func (c *cluster) status() api.Status {
 	c.t.Helper()
-	var st admin.Status
+	var st api.Status
 	c.poll("a node tells the status", 10*time.Second, func() (err error) {
 		for _, n := range c.nodes {
 			if st, err = n.admin.Status(c.t.Context(), true); err == nil && st.Leader != nil {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/discord/sim/simctl"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // discordsim starts the simulator with Discord's own limits: 200 channels are

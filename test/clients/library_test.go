@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // module is the path that the modules of the Go libraries have in common.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var full = flag.Bool("full", false, "1,000 pings and several kills of each kind, in place of a short form")
@@ -23,8 +23,7 @@ const root = "../.."
 
 // programs are what the tests run, each made once.
 var programs = struct {
-	dir   string
-	ports testproc.Ports
+	dir string
 
 	mu   sync.Mutex // guards made
 	made map[string]func(context.Context) error

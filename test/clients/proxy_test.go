@@ -78,7 +78,7 @@ func TestAtTheProxy(t *testing.T) {
 		c.round(b, crew, "kill -9 of the node that the clients are connected to", size(400, 200), func() {
 			c.kill(c.front())
 		})
-		c.commands(crew) // at another node, without a key: docs/operations.md
+		c.commands(crew) // at another node, without a key: docs/proxy.md
 		c.settled()
 		c.leadNot(c.front())
 		c.round(b, crew, "kill -9 of the leader", size(400, 200), func() { c.kill(c.leader()) })

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // recipe is a program that documentation shows, under a heading.
@@ -28,7 +28,7 @@ var recipes = []recipe{
 	{"docs/proxy-libraries.md", "disgo", "disgo"},
 	{"docs/proxy-libraries.md", "oceanic.js", "oceanicjs"},
 	{"docs/proxy-libraries.md", "discord.py", "discordpy"},
-	{"README.md", "Other libraries, through the proxy", "discordjs"},
+	{"README.md", "Use another library", "discordjs"},
 }
 
 // fence matches a block of code with its language.
@@ -118,7 +118,7 @@ func TestRecipes(t *testing.T) {
 		})
 	}
 	t.Run("Voice", func(t *testing.T) {
-		p := c.serve(t, "docs/proxy.md", "Voice", "discordjs")
+		p := c.serve(t, "docs/proxy-libraries.md", "Voice", "discordjs")
 		c.poll("both events of voice", 20*time.Second, func() error {
 			if !p.Logged("VOICE_STATE_UPDATE") || !p.Logged("VOICE_SERVER_UPDATE") {
 				return errNotYet

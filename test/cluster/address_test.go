@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node"
@@ -38,7 +38,7 @@ func TestAnotherDiscord(t *testing.T) {
 	defer func() { kill(t, n) }()
 	differs := func() bool {
 		st, err := n.Status(ctx)
-		return err == nil && slices.ContainsFunc(st.Problems, func(p admin.Problem) bool {
+		return err == nil && slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
 			return p.Code == "config_differs" && strings.Contains(p.Message, one.APIURL()) && strings.Contains(p.Message, two.APIURL()) &&
 				strings.Contains(p.Hint, "`botnode config set discord_api="+two.APIURL()+"`")
 		})

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/metrics"
 	"github.com/botnode/botnode/node"
 )
 
@@ -135,7 +135,7 @@ func TestHandlerThatCameTooLateIsNotRepeated(t *testing.T) {
 		runs.Add(1)
 		return answerWith(c, e, "hello")
 	})
-	skips := &skipCounter{Meter: admin.NewMeter()}
+	skips := &skipCounter{Meter: metrics.NewMeter()}
 	n := startBot(t, s, b, "joe", t.TempDir(), zaptest.NewLogger(t), node.Options{Bootstrap: true, Metrics: skips})
 	defer kill(t, n)
 	waitGuilds(t, ctx, n, s)
@@ -152,7 +152,7 @@ func TestHandlerThatCameTooLateIsNotRepeated(t *testing.T) {
 
 // skipCounter counts the interactions that were skipped.
 type skipCounter struct {
-	*admin.Meter
+	*metrics.Meter
 	n atomic.Int64
 }
 

@@ -69,7 +69,7 @@ func TestWhatDisgoCannotRead(t *testing.T) {
 		})
 		return left == 0
 	})
-	if len(dead) != 1 || !strings.Contains(dead[0].Err, `CHANNEL_CREATE as gateway.EventChannelCreate: it doesn't know what is in the field "type"`) {
+	if len(dead) != 1 || !strings.Contains(dead[0].Err, `CHANNEL_CREATE as gateway.EventChannelCreate: unsupported value in field "type"`) {
 		t.Errorf("dead letters: %+v", dead)
 	}
 	for code, want := range map[string]int{"handler_failed": 1, "interaction_unreadable": 1} {

@@ -128,10 +128,10 @@ func TestRetriesGoOnBehindADeferral(t *testing.T) {
 func TestMisplacedAnswersNameTheirCause(t *testing.T) {
 	t.Parallel()
 	scenes := map[string]scene{
-		"update": {false, []act{updating("u")}, []string{"there is no message to update (private)"}},
+		"update": {false, []act{updating("u")}, []string{"no message to update (private)"}},
 		"edit": {
 			false, []act{announcing("a"), editing("e")},
-			[]string{"there is no answer to edit or follow up yet (private)"},
+			[]string{"there is no response to edit or follow up yet (private)"},
 		},
 	}
 	tb := startScenes(t, scenes, func(b *botnode.Bot) {

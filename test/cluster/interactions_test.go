@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/metrics"
 	"github.com/botnode/botnode/node"
 )
 
@@ -79,8 +79,8 @@ func TestInteractionsAreRouted(t *testing.T) {
 		{"modal", sim.Interact{Type: 5, Data: d{"custom_id": "form/3", "components": []any{
 			d{"type": 18, "id": 1, "component": d{"type": 4, "id": 2, "custom_id": "name", "value": "ann"}},
 		}}}, "form 3 ann"},
-		{"unknown command", sim.Interact{Name: "gone"}, "This command isn't known"},
-		{"unknown component", sim.Interact{Type: 3, Data: d{"custom_id": "old/1", "component_type": 2}}, "The bot doesn't know this any more"},
+		{"unknown command", sim.Interact{Name: "gone"}, "This command isn't available"},
+		{"unknown component", sim.Interact{Type: 3, Data: d{"custom_id": "old/1", "component_type": 2}}, "This is no longer available"},
 		{"autocomplete", sim.Interact{Type: 4, Data: d{"id": "1", "name": "greet", "type": 1, "options": []any{
 			d{"name": "who", "type": 3, "value": "an", "focused": true},
 		}}}, ""},
@@ -251,7 +251,7 @@ func TestInteractionsSurviveTheLeader(t *testing.T) {
 		b.Command(dgo.SlashCommandCreate{Name: "ping", Description: "Answers"}, func(i *botnode.Interaction) error { return i.Reply("pong") })
 		return b
 	}
-	skips := &skipCounter{Meter: admin.NewMeter()}
+	skips := &skipCounter{Meter: metrics.NewMeter()}
 	nodes := map[string]*node.Node{}
 	defer func() {
 		for _, n := range nodes {

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -69,7 +69,7 @@ func TestDisconnectTellsWhatIsUndone(t *testing.T) {
 		}
 	}()
 	waitUp(t, ctx, nodes["mike"], "robert")
-	sh, err := nodes["mike"].Admin().Sessions.ConnectShard(ctx, "default", 0, admin.ConnectRequest{Of: 1, To: "robert"})
+	sh, err := nodes["mike"].Admin().Sessions.ConnectShard(ctx, "default", 0, api.ConnectRequest{Of: 1, To: "robert"})
 	if err != nil || sh.State != "ready" || sh.Owner != "robert" {
 		t.Fatalf("%+v, %v", sh, err)
 	}
@@ -94,7 +94,7 @@ func TestDisconnectTellsWhatIsUndone(t *testing.T) {
 	if err != nil || st.Shards[0].State != "manual" || st.Shards[0].Owner != "" || starts.Load() != 2 {
 		t.Fatalf("%+v after %d starts, %v", st.Shards, starts.Load(), err)
 	}
-	sh, err = nodes["joe"].Admin().Sessions.ConnectShard(ctx, "default", 0, admin.ConnectRequest{Of: 1, Resume: &again})
+	sh, err = nodes["joe"].Admin().Sessions.ConnectShard(ctx, "default", 0, api.ConnectRequest{Of: 1, Resume: &again})
 	if err != nil || sh.State != "ready" || s.Ledger().Summary().Identifies != 1 {
 		t.Fatalf("%+v, %v; %d IDENTIFYs", sh, err, s.Ledger().Summary().Identifies)
 	}

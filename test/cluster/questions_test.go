@@ -60,9 +60,9 @@ func TestQuestionsOutliveNodes(t *testing.T) {
 	}
 	tb.SayAs(other, 0, "7").ExpectNone()
 	tb.SayAs(asked, 0, "2").Expect("2 tea?")
-	tb.ClickAs(other, "sure/yes").Expect("The bot doesn't know this any more. Use the command again.")
+	tb.ClickAs(other, "sure/yes").Expect("This is no longer available. Run the command again.")
 	tb.ClickAs(asked, "sure/yes").Expect("Here is 2 tea.")
-	tb.ClickAs(asked, "sure/yes").Expect("The bot doesn't know this any more. Use the command again.")
+	tb.ClickAs(asked, "sure/yes").Expect("This is no longer available. Run the command again.")
 	tb.SayAs(asked, 0, "3").ExpectNone()
 
 	tb.Command("order", nil).Expect("How many?")
@@ -170,7 +170,7 @@ func TestClicksOnQuestionsOfOthers(t *testing.T) {
 		tb.SayAs(user, 0, "2").Expect("2 tea?")
 	}
 	tb.Settle()
-	tb.ClickAs(users[0], "sure/yes").Expect("The bot doesn't know this any more. Use the command again.") // the newest message asks the other one
+	tb.ClickAs(users[0], "sure/yes").Expect("This is no longer available. Run the command again.") // the newest message asks the other one
 	tb.ClickAs(users[1], "sure/yes").Expect("Here is 2 tea.")
 	if n := tb.KV("orders"); n != "1" {
 		t.Errorf("%s orders, want 1", n)

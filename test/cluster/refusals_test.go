@@ -15,7 +15,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
@@ -140,7 +140,7 @@ func TestDeletedLogChannelIsNoProblem(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var st admin.Status
+	var st api.Status
 	waitUntil(t, "all are given up", func() bool {
 		st, _ = n.Status(t.Context())
 		return len(st.Bots) == 1 && st.Bots[0].Refused > messages && st.Bots[0].Unacked == 0
@@ -195,7 +195,7 @@ func TestPausedChannelIsAskedWhenPermissionsChange(t *testing.T) {
 		_, err := s.Say(sim.Say{User: s.Members(guild)[0], Channel: chat, Content: log.String()})
 		must(err)
 		waitUntil(t, "the new message is logged", func() bool { return len(s.History(log)) == 1 })
-		_, err = n.Command(t.Context(), &fsm.Dead{Bot: "default", Pos: letters[0].Entry.Pos, Retry: true})
+		_, err = n.Command(t.Context(), &fsm.ResolveDeadLetter{Bot: "default", Pos: letters[0].Entry.Pos, Retry: true})
 		must(err)
 		waitUntil(t, "the old one is logged", func() bool { return len(s.History(log)) == 2 })
 	}

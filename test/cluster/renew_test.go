@@ -12,10 +12,11 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/node"
 )
 
@@ -44,7 +45,7 @@ func TestRenewShard(t *testing.T) {
 		}
 	}()
 	waitUp(t, ctx, n, "joe")
-	first, err := n.Admin().Sessions.ConnectShard(ctx, "default", 0, admin.ConnectRequest{Of: 1})
+	first, err := n.Admin().Sessions.ConnectShard(ctx, "default", 0, api.ConnectRequest{Of: 1})
 	if err != nil || first.State != "ready" {
 		t.Fatalf("%+v, %v", first, err)
 	}
@@ -86,8 +87,8 @@ func TestRenewShard(t *testing.T) {
 	})
 	refused := func(what, cure string) {
 		t.Helper()
-		if _, err := n.Admin().Sessions.RenewShard(ctx, "default", 0); !errors.Is(err, admin.ErrRefused) || !strings.Contains(admin.Hint(err), cure) {
-			t.Errorf("%s: %v (%s)", what, err, admin.Hint(err))
+		if _, err := n.Admin().Sessions.RenewShard(ctx, "default", 0); !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), cure) {
+			t.Errorf("%s: %v (%s)", what, err, errs.Hint(err))
 		}
 	}
 	left := 0

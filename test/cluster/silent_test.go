@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -51,12 +51,12 @@ func (m *minutes) applied() (all bool) {
 	return all
 }
 
-func (m *minutes) missing() (p admin.Problem) {
+func (m *minutes) missing() (p api.Problem) {
 	st, err := m.n.Status(m.ctx)
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if i := slices.IndexFunc(st.Problems, func(p admin.Problem) bool { return p.Code == "events_missing" }); i >= 0 {
+	if i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == "events_missing" }); i >= 0 {
 		p = st.Problems[i]
 	}
 	return p
@@ -87,7 +87,7 @@ func TestSilentKind(t *testing.T) {
 		t.Errorf("after five minutes: %s", p.Message)
 	}
 	m.pass(7)
-	var p admin.Problem
+	var p api.Problem
 	until(t, ctx, "the status names the shard", func() bool { p = m.missing(); return p.Code != "" })
 	if !strings.Contains(p.Message, "shard 1 ") || !strings.Contains(p.Message, "MESSAGE_CREATE") || !strings.Contains(p.Hint, "`botnode shard renew 1`") {
 		t.Errorf("%+v", p)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/node"
 )
 
@@ -22,13 +23,13 @@ func TestOperatorsRunTimers(t *testing.T) {
 	n := startBot(t, s, b, "joe", t.TempDir(), zaptest.NewLogger(t), node.Options{Bootstrap: true})
 	defer func() { kill(t, n) }()
 	waitReady(t, ctx, n)
-	api, err := admin.NewServer(admin.ServerOptions{Addr: "127.0.0.1:0", Backend: n.Admin()})
+	server, err := admin.NewServer(admin.ServerOptions{Addr: "127.0.0.1:0", Backend: n.Admin()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	api.Start()
-	defer func() { _ = api.Stop(context.WithoutCancel(ctx)) }()
-	client := &admin.Client{BaseURL: api.Addr()}
+	server.Start()
+	defer func() { _ = server.Stop(context.WithoutCancel(ctx)) }()
+	client := &api.Client{BaseURL: server.Addr()}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -14,15 +14,15 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/metrics"
 	"github.com/botnode/botnode/node"
 )
 
 // commandCounter counts the turns of commands.
 type commandCounter struct {
-	*admin.Meter
+	*metrics.Meter
 	mu    sync.Mutex // guards turns
 	turns map[string]int
 }
@@ -83,16 +83,16 @@ func TestFailedCommandsAreNamedAndOver(t *testing.T) {
 	sub := func(name string) sim.Interact {
 		return sim.Interact{Name: "shop", Options: []map[string]any{{"name": name, "type": 1, "options": []any{}}}}
 	}
-	meter := &commandCounter{Meter: admin.NewMeter(), turns: make(map[string]int)}
+	meter := &commandCounter{Meter: metrics.NewMeter(), turns: make(map[string]int)}
 	dir := t.TempDir()
 	n := startBot(t, s, clumsyBot(), "joe", dir, zap.New(core), node.Options{Bootstrap: true, Metrics: meter})
 	waitGuilds(t, ctx, n, s)
 	run(sub("look"))
-	until(t, ctx, "the log tells of the missing answer", func() bool { return said("interaction_unanswered", "shop/look", "without an answer") })
+	until(t, ctx, "the log tells of the missing answer", func() bool { return said("interaction_unanswered", "shop/look", "without responding") })
 	run(sub("buy"))
 	run(sim.Interact{Type: 3, Data: map[string]any{"custom_id": "item/7", "component_type": 2}})
 	for _, name := range []string{"shop/buy", "component item/{id}"} {
-		until(t, ctx, name+" is given up", func() bool { return said("handler_failed", name, "its interaction is over") })
+		until(t, ctx, name+" is given up", func() bool { return said("handler_failed", name, "dropping the interaction") })
 		if got := meter.count(name + " failed"); got != 5 {
 			t.Errorf("%s has failed %d times in the metrics", name, got)
 		}

@@ -15,12 +15,12 @@ import (
 	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/interactions"
+	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -107,29 +107,34 @@ func TestWhyNamesTheCause(t *testing.T) {
 		staging{"a panic", "panicked", "/panic panicked: no such luck", runs("panic")},
 		staging{"a timeout", "too_slow", "/hang timed out", runs("hang")},
 		staging{"a last timeout", "too_slow", "handler hang timed out", tells("?hang")},
-		staging{"a check", "rejected", "/owner turned the user down", runs("owner")},
+		staging{"a check", "rejected", "/owner rejected the user's request", runs("owner")},
 		staging{"no such command", "no_command", "no handler for /gone", runs("gone")},
 		staging{"a limit", "rate_limited", "rate limit", tells("!limit")},
 		staging{"a kick", "not_in_guild", "the bot isn't in", in(guilds[2], func(a asker) {
 			b.answered(a)
 			b.kick(a.guild)
 		})},
-		staging{"a gap", "gap", "shard 1 had a gap", in(b.guildsOf(1)[0], func(a asker) {
+		staging{"a gap", "gap", "shard 1 may have lost events during an interruption (gap)", in(b.guildsOf(1)[0], func(a asker) {
 			b.answered(a)
 			b.must(b.sim.Inject(sim.Fault{Kind: "expire", Shard: new(1)}))
 			b.tell(a, "!ping")
 			b.must(b.sim.Inject(sim.Fault{Kind: "cut", Shard: new(1)}))
 		})},
 	)
+	until(t, b.ctx, "a hidden channel is named for a user who isn't cached", func() bool {
+		why := b.ask("joe", api.WhyQuery{User: 12345, Guild: guilds[1]})
+		hidden := func(v api.Verdict) bool { return v.Cause == "channel_hidden" }
+		return hidden(why.Verdict) || slices.ContainsFunc(why.Findings, hidden)
+	})
 	b.checkRefs(guilds[0])
 }
 
 // checkRefs finds stories by a link, an error id and a dead letter's position, the last also without their node.
 func (b *whyBed) checkRefs(guild sim.ID) {
-	wants := func(id, ref, cause string) (why admin.Why) {
+	wants := func(id, ref, cause string) (why api.Why) {
 		b.Helper()
 		until(b.T, b.ctx, ref+" is explained as "+cause, func() bool {
-			why = b.ask(id, admin.WhyQuery{Ref: ref})
+			why = b.ask(id, api.WhyQuery{Ref: ref})
 			return len(why.Stories) == 1 && why.Verdict.Cause == cause
 		})
 		return why
@@ -153,10 +158,15 @@ func (b *whyBed) checkRefs(guild sim.ID) {
 		letter = wants("joe", letter.Ref, "failed").Stories[0]
 		return letter.Steps[0].Node != "" && letter.Steps[len(letter.Steps)-1].Kind == "dead_letter"
 	})
+	for _, s := range letter.Steps {
+		if dead := letter.Steps[len(letter.Steps)-1]; dead.AtMS < s.AtMS+int64(s.TookMS) {
+			b.Errorf("the dead letter is dated %d, before the end of %+v", dead.AtMS, s)
+		}
+	}
 	reader := letter.Steps[0].Node
 	b.lab.Kill(reader)
 	why := wants(b.lab.Living()[0], letter.Ref, "failed")
-	if !slices.ContainsFunc(why.Missing, func(s string) bool { return strings.HasPrefix(s, "what "+reader+" has") }) {
+	if !slices.ContainsFunc(why.Missing, func(s string) bool { return strings.HasPrefix(s, "the records of "+reader+" are") }) {
 		b.Errorf("%s is dead, but missing is %q", reader, why.Missing)
 	}
 }

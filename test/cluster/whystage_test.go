@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -93,7 +93,7 @@ func (b *whyBed) answered(a asker) {
 	b.Helper()
 	b.tell(a, "!ping")
 	until(b.T, b.ctx, "the ping is answered", func() bool {
-		return slices.ContainsFunc(b.ask(b.lab.Living()[0], a.query()).Stories, func(s admin.Story) bool {
+		return slices.ContainsFunc(b.ask(b.lab.Living()[0], a.query()).Stories, func(s api.Story) bool {
 			return s.Verdict.Cause == "answered"
 		})
 	})
@@ -112,9 +112,9 @@ func (b *whyBed) kick(guild sim.ID) {
 	}
 }
 
-func (a asker) query() admin.WhyQuery { return admin.WhyQuery{User: discord.Snowflake(a.user)} }
+func (a asker) query() api.WhyQuery { return api.WhyQuery{User: discord.Snowflake(a.user)} }
 
-func (b *whyBed) ask(id string, q admin.WhyQuery) admin.Why {
+func (b *whyBed) ask(id string, q api.WhyQuery) api.Why {
 	b.Helper()
 	why, err := b.lab.Node(id).Admin().Explainer.Why(b.ctx, "default", q)
 	b.must(err)
@@ -172,7 +172,7 @@ func (b *whyBed) names(id string, a asker, c staging) bool {
 			said = why.Verdict.Cause
 			b.Logf("%s at %s: %s: %s", c.name, id, said, why.Verdict.Message)
 		}
-		verdicts := []admin.Verdict{why.Verdict}
+		verdicts := []api.Verdict{why.Verdict}
 		if v := why.Verdict; v.Cause == "outage" && v.Possible && v.AtMS != 0 { // a real one, besides what was staged
 			verdicts = why.Findings
 			for _, s := range why.Stories {

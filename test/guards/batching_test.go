@@ -6,8 +6,8 @@ func batchingGuards() []guard {
 		{
 			name: "batching/interaction", protects: "An interaction doesn't wait for other events.",
 			file: "shard/protocol/owner_delay.go",
-			cut:  "case delay <= 0, e.Type == discord.EventInteractionCreate, answers(e.Type):",
-			with: "case delay <= 0, answers(e.Type):",
+			cut:  "case delay <= 0, e.Type == discord.EventInteractionCreate, isReply(e.Type):",
+			with: "case delay <= 0, isReply(e.Type):",
 			test: "TestOwnerLetsEventsWait",
 		},
 		{

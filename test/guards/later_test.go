@@ -6,7 +6,7 @@ func laterGuards() []guard {
 		{
 			name: "later/taken-back", protects: "A timer that was replaced or cancelled doesn't run, though it has fired.",
 			file: "fsm/timers.go",
-			cut:  "b.withdraw(s, e)\n",
+			cut:  "b.cancelFired(s, e)\n",
 			with: "_ = e\n",
 			test: "TestRewrittenTimers", cheap: true,
 		},
@@ -41,14 +41,14 @@ func laterGuards() []guard {
 		{
 			name: "later/announced-update", protects: "An announcement tells the result of an Update that is stored.",
 			file: "announce.go",
-			cut:  "c.kv.turn.KeepUpdates()",
-			with: "_ = c.kv.turn",
+			cut:  "c.kv.txn.DependOnUpdates()",
+			with: "_ = c.kv.txn",
 			pkg:  "test/cluster", test: "TestAnnouncedUpdatesAreThoseStored",
 		},
 		{
 			name:     "later/unshown-question",
 			protects: "A message doesn't answer a question that Discord is about to refuse.",
-			file:     "unshown.go",
+			file:     "questionsend.go",
 			cut:      "if !sending {",
 			with:     "if !sending || question != \"\" {",
 			pkg:      "test/cluster", test: "TestRefusedQuestionEndsUnanswered",

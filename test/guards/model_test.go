@@ -18,7 +18,7 @@ func modelGuards() []guard {
 		{
 			name: "model/owed", protects: "What one session has brought isn't applied when another one brings it.",
 			file: "fsm/events.go",
-			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.takeOwed(e)",
 			with: "!b.superseded(s, sh, e)",
 		},
 		{
@@ -42,19 +42,19 @@ func modelGuards() []guard {
 		{
 			name: "model/done", protects: "Only the node that runs an entry acknowledges it.",
 			file: "fsm/done.go",
-			cut:  "if e.Runner != c.Runner {\n\t\treturn Result{Code: Fenced, Epoch: sh.Epoch, Msg: \"another node runs this entry now\"}",
+			cut:  "if e.Runner != c.Runner {\n\t\treturn Result{Code: Fenced, Epoch: sh.Epoch, Msg: \"another node has taken over this event\"}",
 			with: "if false {\n\t\treturn Result{}",
 		},
 		{
 			name: "model/reads", protects: "A handler's writes don't count if what it read has changed.",
 			file: "fsm/done.go",
-			cut:  "if key, ok := b.current(c.Reads); !ok {",
-			with: "if key, ok := b.current(c.Reads); !ok && key == \"\" {",
+			cut:  "if key, ok := b.readsCurrent(c.Reads); !ok {",
+			with: `if key, ok := b.readsCurrent(c.Reads); !ok && key == "" {`,
 		},
 		{
 			name: "model/generation", protects: "What was proposed before a restore has no effect after it.",
 			file: "fsm/machine.go",
-			cut:  "if c.generation != s.Generation && !timeless(c.cmd) {",
+			cut:  "if c.generation != s.Generation && !ignoresGeneration(c.cmd) {",
 			with: "if false {",
 		},
 		{

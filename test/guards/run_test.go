@@ -21,7 +21,7 @@ const testTimeout = 2 * time.Minute
 
 // built is the tests of some packages, with switches for guards.
 type built struct {
-	dir    string
+	dirs   map[string]string // of a package: the folder of its test binary
 	guards []guard
 	bases  sync.Map // of a package: func() string, what its tests print with all guards in place
 }
@@ -30,21 +30,31 @@ type built struct {
 // go command reads the changed files in place of those of the tree.
 func buildTests(t *testing.T, guards []guard) (*built, error) {
 	t.Helper()
-	b := &built{dir: t.TempDir(), guards: guards}
+	b := &built{dirs: map[string]string{}, guards: guards}
 	overlay, err := writeOverlay(t.TempDir(), guards)
 	if err != nil {
 		return nil, err
 	}
-	pkgs := map[string]bool{}
+	// A binary is named after its package's last element, so node/cluster and test/cluster need a build each.
+	parent, sameName, builds := t.TempDir(), map[string]int{}, map[string][]string{}
 	for i := range guards {
-		pkgs["./"+guards[i].testPkg()] = true
+		pkg := guards[i].testPkg()
+		if b.dirs[pkg] != "" {
+			continue
+		}
+		sameName[filepath.Base(pkg)]++
+		dir := fmt.Sprintf("%s/%d/", parent, sameName[filepath.Base(pkg)])
+		b.dirs[pkg] = dir
+		builds[dir] = append(builds[dir], "./"+pkg)
 	}
-	// Unoptimised code is there in half the time.
-	args := []string{"test", "-c", "-vet=off", "-gcflags=-N -l", "-ldflags=-w", "-overlay", overlay, "-o", b.dir + string(filepath.Separator)}
-	cmd := exec.CommandContext(t.Context(), "go", append(args, slices.Sorted(maps.Keys(pkgs))...)...)
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go test -c: %w\n%s", err, tail(string(out)))
+	for dir, pkgs := range builds {
+		// Unoptimised code is there in half the time.
+		args := []string{"test", "-c", "-vet=off", "-gcflags=-N -l", "-ldflags=-w", "-overlay", overlay, "-o", dir}
+		cmd := exec.CommandContext(t.Context(), "go", append(args, pkgs...)...)
+		cmd.Dir = root
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("go test -c: %w\n%s", err, tail(string(out)))
+		}
 	}
 	return b, nil
 }
@@ -92,7 +102,8 @@ func (b *built) run(t *testing.T, pkg, tests, out string) (said string, err erro
 	if pkg == "." {
 		name = "botnode" // as the module's path has it
 	}
-	cmd := exec.CommandContext(t.Context(), filepath.Join(b.dir, name+".test"), "-test.v", "-test.timeout", testTimeout.String(), "-test.run", tests)
+	binary := filepath.Join(b.dirs[pkg], name+".test")
+	cmd := exec.CommandContext(t.Context(), binary, "-test.v", "-test.timeout", testTimeout.String(), "-test.run", tests)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), switchVar+"="+out)
 	all, err := cmd.CombinedOutput()
 	return string(all), err

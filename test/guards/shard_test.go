@@ -14,8 +14,8 @@ func shardGuards() []guard {
 		{
 			name: "limits/event", protects: "An event that no log takes doesn't hold up its shard.",
 			file: "shard/protocol/owner_io.go",
-			cut:  "case in.TooLarge && o.passOver():",
-			with: "case in.TooLarge && o.flight == nil:",
+			cut:  "case in.TooLarge && o.skipOversized():",
+			with: "case in.TooLarge && o.inflight == nil:",
 			test: "TestOwnerPassesOverWhatIsTooLarge",
 		},
 		{
@@ -27,7 +27,7 @@ func shardGuards() []guard {
 		},
 		{
 			name: "fencing/leader-term", protects: "What one leader decides isn't carried into the log by its next term.",
-			file: "node/log.go",
+			file: "node/proposer.go",
 			cut:  "if leads, ok := r.Established(); !ok || leads != term {",
 			with: "if _, ok := r.Established(); !ok {",
 			test: "TestDecisionsStayInTheirTerm",
@@ -49,8 +49,8 @@ func shardGuards() []guard {
 		{
 			name: "stranded/outage", protects: "Where no node reaches Discord, shards stay where they are.",
 			file: "shard/protocol/leader_stranded.go",
-			cut:  "l.avoided, l.detours = make(map[string]bool), false",
-			with: "l.avoided, l.detours = make(map[string]bool), true",
+			cut:  "l.avoided, l.canRescue = make(map[string]bool), false",
+			with: "l.avoided, l.canRescue = make(map[string]bool), true",
 			test: "TestLeaderLeavesShardsInAnOutage",
 		},
 		{
@@ -77,15 +77,15 @@ func shardGuards() []guard {
 		{
 			name: "freshness/rest", protects: "No write of any kind goes to Discord while no leader answers the node.",
 			file: "node/bots/rest.go",
-			cut:  "if !b.of.o.Node.Fresh() {",
-			with: "if b.of == nil {",
+			cut:  "if !b.bots.o.Node.Fresh() {",
+			with: "if b.bots == nil {",
 			test: "TestNoWritesWithoutALeader",
 		},
 		{
 			name: "freshness/speak", protects: "A node that no leader answers writes no RESUME and no IDENTIFY.",
 			file: "shard/protocol/owner_hello.go",
-			cut:  "if !o.Mine() || o.conn.epoch != o.view.Epoch || !o.fresh(now) || o.resting() {",
-			with: "if !o.Mine() || o.conn.epoch != o.view.Epoch || o.resting() {",
+			cut:  "if !o.Mine() || o.conn.epoch != o.view.Epoch || !o.fresh(now) || o.identifyPaused() {",
+			with: "if !o.Mine() || o.conn.epoch != o.view.Epoch || o.identifyPaused() {",
 			test: "TestOwnerIsQuietUnlessFresh",
 		},
 		{
@@ -153,7 +153,7 @@ func shardGuards() []guard {
 		},
 		{
 			name: "close-codes/drop", protects: "A shard that moves, or whose node stops, leaves its session alive at Discord.",
-			file: "shard/link.go",
+			file: "shard/connection.go",
 			cut:  "\tdefault:\n\t\tc.Drop()\n\t}\n}",
 			with: "\tdefault:\n\t\tc.CloseSession()\n\t}\n}",
 			test: "TestDroppedConnectionsKeepTheirSession",
@@ -161,15 +161,15 @@ func shardGuards() []guard {
 		{
 			name: "succession/begin", protects: "What happened just before a new session began is not taken for something that it lacks.",
 			file: "shard/succession/overlap.go",
-			cut:  "\t\tif b.first < o.sure {",
+			cut:  "\t\tif b.first < o.comparableFrom {",
 			with: "\t\tif b.first < 0 {",
 			test: "TestOverlap",
 		},
 		{
 			name: "succession/silence", protects: "A connection that stands still is not taken for a guild in which nothing happens.",
 			file: "shard/succession/overlap.go",
-			cut:  "o.recent[n].at+o.span <= o.heard",
-			with: "o.recent[n].at+o.span/4 <= o.heard",
+			cut:  "o.recent[n].at+o.span <= o.caughtUpTo",
+			with: "o.recent[n].at+o.span/4 <= o.caughtUpTo",
 			test: "TestOverlap",
 		},
 		{
@@ -204,22 +204,22 @@ func shardGuards() []guard {
 		{
 			name: "succession/doubt", protects: "A session that may be the shard's by now is not ended.",
 			file: "shard/protocol/successor.go",
-			cut:  "End: !n.asked && n.sid != \"\"",
-			with: "End: n.sid != \"\"",
+			cut:  `End: !n.proposed && n.sid != ""`,
+			with: `End: n.sid != ""`,
 			test: "TestSuccessorInDoubtIsNotEnded",
 		},
 		{
 			name: "silence/others", protects: "A bot that sleeps at night isn't taken for one that Discord has stopped telling of something.",
 			file: "shard/silence/silence.go",
-			cut:  " && w.othersGet(now, s, kind)",
+			cut:  " &&\n\t\t\tw.othersGet(now, s, kind)",
 			with: "",
 			test: "TestLacksNothing",
 		},
 		{
 			name: "silence/steady", protects: "No session start is spent on a kind of events that is rare.",
 			file: "shard/silence/silence.go",
-			cut:  "max(Patience, r.usual) && r.steady()",
-			with: "max(Patience, r.usual)",
+			cut:  "max(MaxSilence, r.usual) && r.steady()",
+			with: "max(MaxSilence, r.usual)",
 			test: "TestLacksNothing",
 		},
 	}

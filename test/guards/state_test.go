@@ -14,8 +14,8 @@ func stateGuards() []guard {
 		{
 			name: "fencing/events-epoch", protects: "What a fenced owner has read from its socket isn't applied.",
 			file: "fsm/events.go",
-			cut:  "if !sh.inForce(c.Epoch) || !sh.has(s, c.SID, c.Session) {",
-			with: "if !sh.has(s, c.SID, c.Session) {",
+			cut:  "if !sh.inForce(c.Epoch) || !sh.hasSession(s, c.SID, c.Session) {",
+			with: "if !sh.hasSession(s, c.SID, c.Session) {",
 			test: "TestGuards/events/of_a_fenced_owner",
 		},
 		{
@@ -28,8 +28,8 @@ func stateGuards() []guard {
 		{
 			name: "permits/held", protects: "Two shards of one identify key never have a permit at a time.",
 			file: "fsm/permits.go",
-			cut:  "case last.Held:\n\t\treturn refused(\"the identify key is taken\")",
-			with: "case last.Held && last.Shard != c.Shard:\n\t\treturn refused(\"the identify key is taken\")",
+			cut:  "case last.Held:\n\t\treturn refused(\"the shard can't log in (IDENTIFY) yet: it must wait its turn under Discord's login rate limit\")",
+			with: "case last.Held && last.Shard != c.Shard:\n\t\treturn refused(\"the shard can't log in (IDENTIFY) yet: it must wait its turn under Discord's login rate limit\")",
 			test: "TestGuards/permit/permit_of_a_taken_key",
 		},
 		{
@@ -41,23 +41,23 @@ func stateGuards() []guard {
 		},
 		{
 			name: "rules/older-joiner", protects: "No node becomes a member that would stop at the rules in force.",
-			file: "node/admit/admit.go",
-			cut:  "if knows(req) < rules {\n\t\treturn refuseOlder(req, rules), nil",
-			with: "if knows(req) < 1 {\n\t\treturn refuseOlder(req, rules), nil",
-			pkg:  "node", test: "TestOlderJoinerIsRefused",
+			file: "node/cluster/admit.go",
+			cut:  "if joinerRules(req) < rules {\n\t\treturn refuseOlder(req, rules), nil",
+			with: "if joinerRules(req) < 1 {\n\t\treturn refuseOlder(req, rules), nil",
+			test: "TestOlderJoinerIsRefused",
 		},
 		{
 			name: "succession/owed", protects: "What one session has brought has no second effect when another one brings it.",
 			file: "fsm/events.go",
-			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.takeOwed(e)",
 			with: "!b.superseded(s, sh, e)",
 			test: "TestOwedEventsHaveNoEffect",
 		},
 		{
 			name: "succession/gone", protects: "A guild that a new shard has taken over counts there alone.",
 			file: "fsm/events.go",
-			cut:  "!b.superseded(s, sh, e) && !sh.repays(e)",
-			with: "!sh.repays(e)",
+			cut:  "!b.superseded(s, sh, e) && !sh.takeOwed(e)",
+			with: "!sh.takeOwed(e)",
 			test: "TestBotGrows",
 		},
 	}

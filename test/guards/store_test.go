@@ -21,7 +21,7 @@ func storeGuards() []guard {
 		{
 			name: "store/hang", protects: "A node whose disk hangs ends, so that another leads.",
 			file: "consensus/guard.go",
-			cut:  "_ = g.fail(op, fmt.Errorf(\"%w: in flight for more than %v\", errStuck, g.limit))",
+			cut:  "_ = g.fail(op, fmt.Errorf(\"%w: not finished after %v\", errStuck, g.limit))",
 			with: "_ = errStuck",
 			test: "TestStalledDiskEndsTheLeader",
 		},
@@ -147,8 +147,8 @@ func restoreGuards() []guard {
 		{
 			name: "restore/recover", protects: "No node starts on a directory whose recovery was cut off.",
 			file: "node/backup/recover.go",
-			cut:  "if p, err = readPast(dir); err == nil && p.begun() && !p.Done {",
-			with: "if p, err = readPast(dir); err == nil && !p.begun() && p.Done {",
+			cut:  "if p, err = readRecovery(dir); err == nil && p.begun() && !p.Done {",
+			with: "if p, err = readRecovery(dir); err == nil && !p.begun() && p.Done {",
 			pkg:  "node", test: "TestRecoveryIsCutOffAnywhere/in_clear",
 		},
 		{

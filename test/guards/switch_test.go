@@ -45,6 +45,7 @@ type edit struct {
 func switches(guards []guard) (map[string]string, error) {
 	edits := map[string][]edit{}
 	text := map[string]string{}
+	var errs []error
 	for i := range guards {
 		g := &guards[i]
 		if _, ok := text[g.file]; !ok {
@@ -56,9 +57,12 @@ func switches(guards []guard) (map[string]string, error) {
 		}
 		e, err := g.switched(text[g.file])
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", g.name, err)
+			errs = append(errs, fmt.Errorf("%s: %w", g.name, err))
 		}
 		edits[g.file] = append(edits[g.file], e)
+	}
+	if len(errs) > 0 {
+		return nil, errors.Join(errs...)
 	}
 	for file, all := range edits {
 		slices.SortStableFunc(all, func(a, b edit) int { return cmp.Compare(b.at, a.at) })

@@ -5,7 +5,7 @@ func workerGuards() []guard {
 	return []guard{
 		{
 			name: "workers/past", protects: "A new copy gets the guilds as they were at its position.",
-			file: "proxy/consumer/identify.go",
+			file: "worker/controller/identify.go",
 			cut:  "past, ok = s.Past(b, pos)",
 			with: "past, ok = s.Past(b, b.LastPos)",
 			pkg:  "proxy",
@@ -27,7 +27,7 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/fence", protects: "A copy's requests wait while its node is cut off.",
-			file: "proxy/consumer/requests.go",
+			file: "worker/controller/requests.go",
 			cut:  "if !c.supervisor.fresh() {",
 			with: "if c.supervisor == nil {",
 			pkg:  "proxy",
@@ -35,7 +35,7 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/nonce", protects: "A library's random nonce is replaced by the event's.",
-			file: "proxy/consumer/requests.go",
+			file: "worker/controller/requests.go",
 			cut:  "ReplaceNonces: true",
 			with: "ReplaceNonces: false",
 			pkg:  "proxy",

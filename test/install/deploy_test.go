@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/metrics"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -97,7 +97,7 @@ var label = regexp.MustCompile(`([a-z_]+)\s*(?:=~|!~|!=|=)\s*"`)
 // TestQueries checks that the dashboard and the alerts ask for metrics, and for labels of them, that
 // there are.
 func TestQueries(t *testing.T) {
-	known := metrics()
+	known := metricLabels()
 	for _, name := range []string{"botnode.rules.yml", "dashboard.json"} {
 		text, err := os.ReadFile(filepath.Join(root, "deploy/prometheus", name))
 		if err != nil {
@@ -121,10 +121,10 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// metrics are the labels of each name that a node has at /metrics.
-func metrics() map[string][]string {
+// metricLabels are the labels of each name that a node has at /metrics.
+func metricLabels() map[string][]string {
 	known := make(map[string][]string)
-	own, libraries := admin.Metrics()
+	own, libraries := metrics.List()
 	for _, m := range slices.Concat(own, libraries) {
 		names := []string{m.Name}
 		if m.Type == "histogram" {

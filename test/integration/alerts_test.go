@@ -23,7 +23,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 const rulesFile = "../../deploy/prometheus/botnode.rules.yml"
@@ -51,7 +52,7 @@ rule_files: [rules.yml]
 scrape_configs: [{job_name: botnode, static_configs: [{targets: [`+strings.Join(targets, ", ")+`]}]}]
 `)
 	w := &watcher{c: c}
-	w.addr, err = programs.ports.Addr()
+	w.addr, err = freeport.Addr()
 	must(c.t, err)
 	p, err := testproc.Start(testproc.Options{Path: path, Log: filepath.Join(c.dir, "prometheus.log"), Args: []string{
 		"--config.file=" + config, "--storage.tsdb.path=" + filepath.Join(c.dir, "prometheus"), "--web.listen-address=" + w.addr,
@@ -183,11 +184,11 @@ func TestAlerts(t *testing.T) {
 	}
 	c := newCluster(t, simOptions(3))
 	c.bin = program(t, "./test/integration/testbot")
-	nowhere, err := programs.ports.Addr()
+	nowhere, err := freeport.Addr()
 	must(t, err)
 	c.env = []string{"AWS_ACCESS_KEY_ID=key", "AWS_SECRET_ACCESS_KEY=secret"}
 	c.Trio("--backup-dir", filepath.Join(c.dir, "backups"), "--backup-every", "2s", "--backup-s3", "http://"+nowhere+"/backups")
-	proxy, err := programs.ports.Addr()
+	proxy, err := freeport.Addr()
 	must(t, err)
 	cert, key := c.shortLived()
 	stranger := c.New("stranger", "--bootstrap", "--proxy-addr", proxy, "--proxy-tls-cert", cert, "--proxy-tls-key", key)

@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // request sends a request to a node's API and decodes the answer into out.
@@ -68,7 +68,7 @@ func (c *cluster) WaitServing(id string) {
 }
 
 // Status is what a node says of the cluster.
-func (c *cluster) Status(id string) (st admin.Status, err error) {
+func (c *cluster) Status(id string) (st api.Status, err error) {
 	err = c.request(http.MethodGet, id, "/v1/status?shards=all", nil, &st)
 	return st, err
 }
@@ -87,9 +87,9 @@ func (c *cluster) metrics(id string) string {
 }
 
 // status is the status of the first node that answers.
-func (c *cluster) status() admin.Status {
+func (c *cluster) status() api.Status {
 	c.t.Helper()
-	var st admin.Status
+	var st api.Status
 	c.poll("a node tells the status", 10*time.Second, func() (err error) {
 		for _, id := range c.alive() {
 			if st, err = c.Status(id); err == nil && st.Leader != nil {
@@ -102,7 +102,7 @@ func (c *cluster) status() admin.Status {
 }
 
 // bot is the status of the only bot. A node that has just started may know of none.
-func (c *cluster) bot() (b admin.Bot) {
+func (c *cluster) bot() (b api.Bot) {
 	c.t.Helper()
 	c.poll("a node tells of the bot", 10*time.Second, func() error {
 		bots := c.status().Bots
@@ -182,7 +182,7 @@ func (c *cluster) WaitOwned(shard int, id string) {
 // ready, and no node has two more shards than another.
 func (c *cluster) WaitReady() {
 	c.t.Helper()
-	c.waitAll("the cluster is ready", func(st admin.Status) error {
+	c.waitAll("the cluster is ready", func(st api.Status) error {
 		if err := c.served(st); err != nil {
 			return err
 		}
@@ -200,7 +200,7 @@ func (c *cluster) WaitServed() {
 // by id.
 func (c *cluster) WaitPlaced(want map[string]int) {
 	c.t.Helper()
-	c.waitAll(fmt.Sprintf("the shards are placed as %v", want), func(st admin.Status) error {
+	c.waitAll(fmt.Sprintf("the shards are placed as %v", want), func(st api.Status) error {
 		if err := c.served(st); err != nil {
 			return err
 		}
@@ -214,7 +214,7 @@ func (c *cluster) WaitPlaced(want map[string]int) {
 
 // waitAll waits until a condition holds by the word of every live node. It asks them less
 // often than poll would: to answer is work for them.
-func (c *cluster) waitAll(what string, cond func(admin.Status) error) {
+func (c *cluster) waitAll(what string, cond func(api.Status) error) {
 	c.t.Helper()
 	testproc.Poll(c.t, what, patience, 50*time.Millisecond, func() error {
 		for _, id := range c.alive() {
@@ -230,7 +230,7 @@ func (c *cluster) waitAll(what string, cond func(admin.Status) error) {
 	})
 }
 
-func (c *cluster) served(st admin.Status) error {
+func (c *cluster) served(st api.Status) error {
 	if st.Leader == nil || st.Stale || len(st.Shards) == 0 {
 		return yes(false, "leader %v, stale %v, %d shards", st.Leader, st.Stale, len(st.Shards))
 	}
@@ -253,7 +253,7 @@ func (c *cluster) served(st admin.Status) error {
 }
 
 // even returns nil if no node has two more shards than another.
-func even(st admin.Status) error {
+func even(st api.Status) error {
 	least, most := len(st.Shards), 0
 	for _, n := range st.Nodes {
 		if n.Alive && !n.Draining {
@@ -279,7 +279,7 @@ func (c *cluster) SameDigests() {
 	c.poll("equal digests", 15*time.Second, func() error {
 		byIndex := map[uint64]map[string]string{}
 		for _, id := range c.alive() {
-			var d admin.Digest
+			var d api.Digest
 			if err := c.request(http.MethodGet, id, "/v1/digest", nil, &d); err != nil {
 				return err
 			}

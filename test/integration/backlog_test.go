@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -68,7 +68,7 @@ func TestBacklogHasABound(t *testing.T) {
 	c.pollKey("numbers", int64(form.messages)*int64(form.messages-1)/2, true)
 	t.Logf("FIGURE backlog: handled %v after the handlers worked again", time.Since(start))
 	c.within(form, "everything is handled")
-	c.waitAll("nothing is left", func(st admin.Status) error {
+	c.waitAll("nothing is left", func(st api.Status) error {
 		b := st.Bots[0]
 		return yes(b.Unacked == 0 && b.DeadLetters == 0 && b.Gaps == 0 && !b.Backlog.Paused, "%+v", b)
 	})
@@ -125,7 +125,7 @@ func stuckBots(t *testing.T, bound int, env ...string) (c *cluster, open string)
 }
 
 // full is nil if a status says that the backlog is full, and of which handler.
-func full(st admin.Status) error {
+func full(st api.Status) error {
 	for _, p := range st.Problems {
 		if p.Code == "backlog_full" && strings.Contains(p.Message, "handler save") && st.Health != "ok" {
 			return nil
@@ -161,7 +161,7 @@ func (c *cluster) restartAll() {
 func (c *cluster) pollKey(key string, want int64, exactly bool) {
 	c.t.Helper()
 	c.poll(key, 10*time.Minute, func() error {
-		var item admin.KVItem
+		var item api.KVItem
 		if err := c.request(http.MethodGet, "joe", "/v1/kv/"+key, nil, &item); err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ func TestRestoreUnderLoad(t *testing.T) {
 	at, file := c.follower(), filepath.Join(c.dir, "state.backup")
 	c.OK(at, "snapshot", "save", file)
 	shown := c.OK(at, "snapshot", "inspect", file)
-	for _, words := range []string{"generation", "encryption", "none", "3 shards, 12 guilds, 1 key", "every checksum holds"} {
+	for _, words := range []string{"generation", "encryption", "none", "3 shards, 12 guilds, 1 key", "all checksums are valid"} {
 		if !strings.Contains(shown, words) {
 			t.Errorf("no %q in:\n%s", words, shown)
 		}
@@ -185,7 +185,7 @@ func TestBackupsAreSaved(t *testing.T) {
 	files := saved()
 	newest := files[len(files)-1]
 	at := c.alive()[0]
-	if shown := c.OK(at, "snapshot", "inspect", newest); !strings.Contains(shown, "every checksum holds") {
+	if shown := c.OK(at, "snapshot", "inspect", newest); !strings.Contains(shown, "all checksums are valid") {
 		t.Error(shown)
 	}
 	if len(files) > 4 { // one too many for a moment

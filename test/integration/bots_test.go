@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -102,10 +102,10 @@ func (c *cluster) apart(id string) {
 	c.OK(id, "--bot", "one", "kv", "put", "greeting", "of one")
 	c.OK(id, "--bot", "two", "kv", "put", "greeting", "of two")
 	for _, bot := range []string{"one", "two"} {
-		if got := c.OK(id, "--bot", bot, "kv", "get", "greeting"); got != "of "+bot+"\n" {
+		if got := c.OK(id, "--bot", bot, "kv", "get", "greeting", "--linearizable"); got != "of "+bot+"\n" {
 			c.t.Errorf("%s: %q", bot, got)
 		}
-		var stats []admin.CacheStats
+		var stats []api.CacheStats
 		if err := c.request(http.MethodGet, id, "/v1/cache/stats?bot="+bot, nil, &stats); err != nil {
 			c.t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -142,7 +142,7 @@ func (b *busyGuild) requests() int { return len(b.sim.Ledger().Requests()) }
 // countedTo expects the counter of greetings at n.
 func (b *busyGuild) countedTo(t *testing.T, n int) {
 	t.Helper()
-	var item admin.KVItem
+	var item api.KVItem
 	b.poll("the counter", 10*time.Second, func() error {
 		if err := b.request(http.MethodGet, "joe", "/v1/kv/greetings", nil, &item); err != nil {
 			return err

@@ -19,7 +19,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // cluster is a simulated Discord and the nodes that were started against it.
@@ -136,7 +137,7 @@ func (c *cluster) New(id string, args ...string) *member {
 	n.log = n.dir + ".log"
 	for _, addr := range []*string{&n.cluster, &n.http} {
 		var err error
-		if *addr, err = programs.ports.Addr(); err != nil {
+		if *addr, err = freeport.Addr(); err != nil {
 			c.t.Fatal(err)
 		}
 	}

@@ -66,7 +66,7 @@ func TestComposeFile(t *testing.T) {
 	c.WaitExit("robert", 20*time.Second)
 	c.Restart("robert")
 	c.poll("robert waits for a command", 10*time.Second, func() error {
-		return yes(c.nodes["robert"].proc.Logged("waiting to join a cluster or to be joined"), "it doesn't")
+		return yes(c.nodes["robert"].proc.Logged("waiting to join a cluster, or for another node to join this one"), "it doesn't")
 	})
 	c.Join("robert", "joe")
 	c.Term("robert")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 )
 
@@ -27,9 +27,9 @@ func (c *cluster) file(name, text string) string {
 }
 
 // cacheOf is a node's statistics of one kind of cached objects.
-func (c *cluster) cacheOf(id, kind string) admin.CacheStats {
+func (c *cluster) cacheOf(id, kind string) api.CacheStats {
 	c.t.Helper()
-	var all []admin.CacheStats
+	var all []api.CacheStats
 	if err := c.request(http.MethodGet, id, "/v1/cache/stats", nil, &all); err != nil {
 		c.t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func (c *cluster) cacheOf(id, kind string) admin.CacheStats {
 		}
 	}
 	c.t.Fatalf("no kind %s in %+v", kind, all)
-	return admin.CacheStats{}
+	return api.CacheStats{}
 }
 
 // TestConfigurationChangesWhileTheBotRuns applies files to a cluster of three
@@ -56,7 +56,7 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 
 	// What can't change is refused as a whole.
 	bad := c.file("shards.yaml", "bots: {default: {shards: 4, max_attempts: 9}}\n")
-	c.refused(id, 1, []string{"shards: 0-2/3 are in force", "botnode reshard --to N"}, "config", "apply", bad)
+	c.refused(id, 1, []string{"shards: can't change this setting from 0-2/3", "botnode reshard --to N"}, "config", "apply", bad)
 	c.refused(id, 2, []string{`did you mean "max_attempts"`}, "config", "apply", c.file("typo.yaml", "bots: {default: {max_atempts: 9}}\n"))
 	if out := c.OK(id, "config", "show"); strings.Contains(out, "max_attempts: 9") || !strings.Contains(out, "# revision 1") {
 		t.Errorf("a refused file has changed something: %s", out)
@@ -186,7 +186,7 @@ func TestConfigIsComparedAndSet(t *testing.T) {
 	c := newCluster(t, simOptions(1))
 	c.Start("joe", "--bootstrap")
 	c.WaitReady()
-	var first admin.BotConfig
+	var first api.BotConfig
 	if err := c.request(http.MethodGet, "joe", "/v1/config", nil, &first); err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func TestConfigIsComparedAndSet(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return c.request(http.MethodPut, "joe", "/v1/config", admin.BotConfig{Revision: rev, Config: raw}, nil)
+		return c.request(http.MethodPut, "joe", "/v1/config", api.BotConfig{Revision: rev, Config: raw}, nil)
 	}
 	if err := put(`{"max_attempts":7}`, first.Revision); err != nil {
 		t.Fatal(err)
@@ -223,7 +223,7 @@ func TestConfigIsComparedAndSet(t *testing.T) {
 			t.Errorf("%s: %v", what, tt.err)
 		}
 	}
-	var now admin.BotConfig
+	var now api.BotConfig
 	if err := c.request(http.MethodGet, "joe", "/v1/config", nil, &now); err != nil || now.Revision != first.Revision+1 || !strings.Contains(string(now.Config), `"max_attempts":7`) {
 		t.Errorf("%+v, %v", now, err)
 	}

@@ -50,7 +50,7 @@ func TestDamagedDirectory(t *testing.T) {
 		do   func(dir string)
 		says string
 	}{
-		{"a byte of the last append", func(dir string) { flip(t, newestLog(t, dir), 20, 1) }, "had been written up to"},
+		{"a byte of the last append", func(dir string) { flip(t, newestLog(t, dir), 20, 1) }, "missing at the end"},
 		// Between two entries there may be up to 38 bytes that nothing depends on, such as the time of an entry.
 		{"bytes in the middle of the log", func(dir string) { flip(t, newestLog(t, dir), 0, 48) }, "log"},
 		{"the log is cut off", func(dir string) { must(t, os.Truncate(newestLog(t, dir), 4<<10)) }, "log"},
@@ -61,7 +61,7 @@ func TestDamagedDirectory(t *testing.T) {
 			for _, name := range []string{"wal", "snapshots", "vote.json", "extent"} {
 				must(t, os.RemoveAll(filepath.Join(dir, name)))
 			}
-		}, "its log is gone"},
+		}, "its Raft log is missing"},
 	}
 	for i, d := range damages {
 		victim := c.alive()[i%3]
@@ -74,7 +74,7 @@ func TestDamagedDirectory(t *testing.T) {
 		n := c.nodes[victim]
 		d.do(n.dir)
 		code, log := c.exits(n)
-		c.wants(d.what, code, 2, log, `"data_damaged"`, d.says, "move the directory aside")
+		c.wants(d.what, code, 2, log, `"data_damaged"`, d.says, "move the data directory aside")
 		c.answers(pingRate / 4)
 		must(t, os.Rename(n.dir, fmt.Sprintf("%s.damaged%d", n.dir, i)))
 		c.Restart(victim)

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/disklab"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/disklab"
 )
 
 // logFile is the size of a file of the log, which is allocated whole: as long
@@ -91,7 +91,7 @@ func TestDiskIsFull(t *testing.T) {
 		}
 		c.poll("the status says so before the node ends", 5*time.Second, func() error {
 			st := c.status()
-			return yes(slices.ContainsFunc(st.Problems, func(p admin.Problem) bool { return p.Code == "disk_low" }), "%+v", st.Problems)
+			return yes(slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "disk_low" }), "%+v", st.Problems)
 		})
 		c.outgrow("joe", "mike")
 		code = c.WaitExit("joe", 10*time.Second)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -33,14 +33,14 @@ func (c *cluster) replace(id, bin string) {
 }
 
 // problem returns the problem with a code in a node's status, or the zero value.
-func (c *cluster) problem(id, code string) admin.Problem {
+func (c *cluster) problem(id, code string) api.Problem {
 	c.t.Helper()
 	st, err := c.Status(id)
 	must(c.t, err)
-	if i := slices.IndexFunc(st.Problems, func(p admin.Problem) bool { return p.Code == code }); i >= 0 {
+	if i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == code }); i >= 0 {
 		return st.Problems[i]
 	}
-	return admin.Problem{}
+	return api.Problem{}
 }
 
 // rulesAreHeld asserts that every node says so. A new leader raises the rules before it does anything else,
@@ -126,7 +126,7 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.Join("mike", "joe")
 	c.Join("robert", "joe")
 	c.WaitReady()
-	c.refused("mike", 1, []string{"knows rules 6 only", "upgrade all nodes"}, "upgrade", "finalize")
+	c.refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade", "finalize")
 	c.replace("robert", present)
 	c.rulesAreHeld()
 	if st := c.status(); st.Health != "ok" {

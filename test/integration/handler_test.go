@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -109,7 +109,7 @@ func TestHandlerPanicsAndFails(t *testing.T) {
 // counted asserts that the replicated counter has counted every ping once.
 func (c *cluster) counted() {
 	c.t.Helper()
-	var item admin.KVItem
+	var item api.KVItem
 	want := strconv.Itoa(c.brief().Sent)
 	c.poll("the counter", 10*time.Second, func() error {
 		if err := c.request(http.MethodGet, c.alive()[0], "/v1/kv/pings", nil, &item); err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // busy is the stall above which a round's silences are the machine's fault.

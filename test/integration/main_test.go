@@ -13,15 +13,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var roundsFlag = flag.Int("rounds", 0, "rounds of each repeated scenario; 0 is BOTNODE_ROUNDS, else 1")
 
 // programs builds what the tests run, each program once.
 var programs = struct {
-	dir   string
-	ports testproc.Ports
+	dir string
 
 	mu    sync.Mutex // guards paths
 	paths map[string]string

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // Beside starts no node yet of another cluster of the same bot, at the same
@@ -73,14 +73,14 @@ func (c *cluster) WaitMembers() {
 }
 
 // shard is a shard as the cluster sees it.
-func (c *cluster) shard(i int) admin.Shard {
+func (c *cluster) shard(i int) api.Shard {
 	c.t.Helper()
 	for _, s := range c.status().Shards {
 		if s.ID == i {
 			return s
 		}
 	}
-	return admin.Shard{State: "unknown"}
+	return api.Shard{State: "unknown"}
 }
 
 // WaitShard waits until a shard is in a state.
@@ -111,7 +111,7 @@ func (c *cluster) figure(what string, r round) {
 }
 
 // TestShardMovesToAnotherCluster carries both shards of a bot, with their guilds,
-// from one cluster to another under load, by the commands of docs/operations.md.
+// from one cluster to another under load, by the commands of docs/advanced.md.
 func TestShardMovesToAnotherCluster(t *testing.T) {
 	parallel(t)
 	a := newCluster(t, simOptions(2))
@@ -167,7 +167,7 @@ func TestShardMovesToAnotherCluster(t *testing.T) {
 	b.noSessionInLogs(files[0])
 
 	// What the first cluster still has is older than what the second one has.
-	a.refused("joe", 1, []string{"is of shard 0, not of 1"}, "shard", "connect", "1", "--resume", files[0])
+	a.refused("joe", 1, []string{"is for shard 0, not 1"}, "shard", "connect", "1", "--resume", files[0])
 	back := filepath.Join(a.dir, "back.json")
 	r = a.Load(roundPings, func() {
 		b.OK("anna", "shard", "disconnect", "0", "--with-state", "--out", back)
@@ -188,7 +188,7 @@ func TestShardMovesToAnotherCluster(t *testing.T) {
 // noSessionInLogs asserts that no node has logged a session id.
 func (c *cluster) noSessionInLogs(file string) {
 	c.t.Helper()
-	var info admin.Resume
+	var info api.Resume
 	f, err := os.Open(file)
 	must(c.t, err)
 	defer func() { _ = f.Close() }()
@@ -344,14 +344,14 @@ func TestManualShardMovesAndNodesLeave(t *testing.T) {
 	c.SameDigests()
 }
 
-// TestManualCommandsOfTheDocs runs the commands of docs/operations.md about
+// TestManualCommandsOfTheDocs runs the commands of docs/advanced.md about
 // shards by hand exactly as they are printed there: only the addresses are those
 // of the test.
 func TestManualCommandsOfTheDocs(t *testing.T) {
 	parallel(t)
-	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "operations.md"))
+	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "advanced.md"))
 	must(t, err)
-	_, section, found := strings.Cut(string(doc), "\n## Connect shards by hand")
+	_, section, found := strings.Cut(string(doc), "\n## Connect shards manually")
 	section, _, ended := strings.Cut(section, "\n## ")
 	var commands []string
 	for line := range strings.Lines(section) {

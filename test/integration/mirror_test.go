@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // startMirror starts the example that mirrors events into a file. It reads from

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // exits starts a node that is expected to end by itself, and returns its exit
@@ -93,7 +94,7 @@ func TestJoinsThatMustFail(t *testing.T) {
 	c := newCluster(t, simOptions(1))
 	joe := c.Start("joe", "--bootstrap")
 	mike := c.Start("mike")
-	dead, err := programs.ports.Addr()
+	dead, err := freeport.Addr()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,6 +167,8 @@ func TestCommandsThatAreRefused(t *testing.T) {
 	c.refused("mike", 1, []string{"nobody"}, "node", "remove", "nobody")
 	c.refused("mike", 2, nil, "shard", "mvoe")
 	c.OK("mike", "kv", "put", "color", "blue")
+	// A write returns once it is committed, which may be before a follower has applied it.
+	c.OK("mike", "kv", "get", "color", "--linearizable")
 
 	c.Kill9("joe")
 	c.Kill9("robert")

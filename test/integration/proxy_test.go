@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/freeport"
 )
 
 // proxied is a cluster whose nodes have proxies, and a client's key.
@@ -27,7 +28,7 @@ func withProxies(t *testing.T) *proxied {
 	t.Helper()
 	c := &proxied{cluster: newCluster(t, simOptions(3)), addrs: make(map[string]string)}
 	for _, id := range []string{"joe", "mike", "robert"} {
-		addr, err := programs.ports.Addr()
+		addr, err := freeport.Addr()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // recover runs `botnode recover` on a node's directory.
@@ -44,20 +44,20 @@ func TestRecoverFromALostMajority(t *testing.T) {
 	flip(t, newestLog(t, damaged), 20, 1)
 	c.nodes["robert"].dir, damaged = damaged, c.nodes["robert"].dir
 	code, said = c.recover("robert", "--dry-run")
-	c.wants("a damaged directory", code, 2, said, "had been written up to", "another node")
+	c.wants("a damaged directory", code, 2, said, "missing at the end", "another surviving node")
 	c.nodes["robert"].dir = damaged
 
 	code, said = c.recover("mike", "--dry-run")
-	c.wants("dry run", code, 0, said, "cluster", old+" of joe, mike, robert", "last entry", "term", "20 keys", "3 shards", "is lost")
+	c.wants("dry run", code, 0, said, "cluster", old+" of joe, mike, robert", "last entry", "term", "20 keys", "3 shards", "are lost")
 	code, said = c.recover("mike")
 	c.wants("without a confirmation", code, 2, said, "confirmation")
 	code, said = c.recover("mike", "--yes")
-	c.wants("recover", code, 0, said, "node mike is cluster", "generation 2")
+	c.wants("recover", code, 0, said, "node mike as cluster", "generation 2")
 	code, said = c.recover("mike", "--yes")
-	c.wants("again", code, 1, said, "has been recovered already", old, "start the node")
+	c.wants("again", code, 1, said, "has been recovered already", old, "start this node")
 
 	c.Restart("mike")
-	c.waitAll("mike serves alone", func(st admin.Status) error {
+	c.waitAll("mike serves alone", func(st api.Status) error {
 		ready := 0
 		for _, s := range st.Shards {
 			if s.State == "ready" && s.Owner == "mike" {
@@ -76,7 +76,7 @@ func TestRecoverFromALostMajority(t *testing.T) {
 	c.WaitServing("robert")
 	c.poll("robert is told what to do", 20*time.Second, func() error {
 		log := c.nodes["robert"].proc.Log()
-		return yes(strings.Contains(log, `"other_cluster"`) && strings.Contains(log, "start it with an empty --data-dir"), "nothing yet")
+		return yes(strings.Contains(log, `"other_cluster"`) && strings.Contains(log, "start the node with an empty --data-dir"), "nothing yet")
 	})
 	if st, err := c.Status("robert"); err != nil || st.Leader != nil {
 		t.Errorf("robert alone: %+v, %v", st.Leader, err)

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
 )
@@ -78,7 +78,7 @@ func TestGuildsRefuse(t *testing.T) {
 			r.served = append(r.served, g)
 		}
 	}
-	r.waitAll("all are healthy", func(st admin.Status) error { return yes(st.Health == "ok", "%+v", st.Problems) })
+	r.waitAll("all are healthy", func(st api.Status) error { return yes(st.Health == "ok", "%+v", st.Problems) })
 	stopWatching := r.watchHealth()
 	defer stopWatching()
 
@@ -196,7 +196,7 @@ func (r *refusalRun) healthy(id string) bool {
 		return true
 	}
 	r.t.Logf("%s: %s says %q (error %v): %+v", time.Now().Format(clock), id, st.Health, err, st.Problems)
-	byGuild := func(p admin.Problem) bool { return slices.Contains(guildProblems, p.Code) }
+	byGuild := func(p api.Problem) bool { return slices.Contains(guildProblems, p.Code) }
 	if r.whole || slices.ContainsFunc(st.Problems, byGuild) {
 		r.t.Fail()
 	}

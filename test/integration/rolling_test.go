@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // Targets of a restart of all nodes, one after the other.
@@ -82,7 +82,7 @@ func TestNewVersionIsRolledOut(t *testing.T) {
 // ping once, whatever version of the program has.
 func (c *cluster) countedByGuild() {
 	c.t.Helper()
-	client := &admin.Client{BaseURL: "http://" + c.nodes["joe"].http}
+	client := &api.Client{BaseURL: "http://" + c.nodes["joe"].http}
 	items, err := client.KVList(c.t.Context(), "pings/")
 	must(c.t, err)
 	sum := 0

@@ -17,7 +17,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 const (
@@ -36,7 +37,7 @@ func (c *cluster) storage(bucket string) (addr string, client *minio.Client) {
 	args := []string{"server", "-dir=" + c.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3", "-s3.config=" + config, "-s3.iam=false", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64"}
 	for _, part := range []string{"master", "volume", "filer", "s3"} {
 		for _, port := range []string{".port", ".port.grpc"} {
-			a, err := programs.ports.Addr()
+			a, err := freeport.Addr()
 			must(c.t, err)
 			args = append(args, "-"+part+port+"="+a[strings.LastIndexByte(a, ':')+1:])
 			if part+port == "s3.port" {

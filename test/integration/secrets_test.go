@@ -23,8 +23,10 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/freeport"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/test/datadir"
 	"github.com/botnode/botnode/trust"
@@ -55,6 +57,7 @@ func traces(text []byte, secrets map[string][]byte) (found []string) {
 
 // TestTracesAreFound shows that what the audit looks with can see.
 func TestTracesAreFound(t *testing.T) {
+	t.Parallel()
 	secret := []byte("a secret \x00\xff of some length")
 	for form, b := range forms(secret) {
 		if got := traces(append([]byte("before"), append(b, "after"...)...), map[string][]byte{"it": secret}); len(got) == 0 {
@@ -74,7 +77,7 @@ func TestNoSecretShows(t *testing.T) {
 	secrets := map[string][]byte{"the bot's token": []byte(c.token), "the end of the bot's token": []byte(c.token[strings.LastIndexByte(c.token, '.')+1:])}
 	addrs := make(map[string]string)
 	join := c.Secure(func(id string) []string {
-		addr, err := programs.ports.Addr()
+		addr, err := freeport.Addr()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,12 +111,12 @@ func TestNoSecretShows(t *testing.T) {
 	keysOf(t, c, secrets)
 	c.OK("robert", "tls", "rotate")
 	c.poll("the rotation is done", 20*time.Second, func() error {
-		var s admin.TLS
+		var s api.TLS
 		err := c.request(http.MethodGet, "joe", "/v1/tls", nil, &s)
 		return yes(err == nil && s.Epoch == 2 && s.Next == 0, "%+v, %v", s, err)
 	})
 	c.poll("the bot's token is sealed anew", 20*time.Second, func() error {
-		var s admin.BotToken
+		var s api.BotToken
 		err := c.request(http.MethodGet, "joe", "/v1/bot-token", nil, &s)
 		return yes(err == nil && s.Epoch == 2, "%+v, %v", s, err)
 	})
@@ -235,7 +238,7 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 			t.Fatalf("%s: %d files, %v", id, files, err)
 		}
 		look(id+"'s directory", all, "")
-		look(id+"'s log", []byte(n.proc.Log()), "the bot's sealed token is in use")
+		look(id+"'s log", []byte(n.proc.Log()), "using the bot token stored in the cluster")
 		argv, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", n.proc.PID()))
 		if err != nil {
 			t.Skip("no /proc here")

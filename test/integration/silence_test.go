@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 )
 
 // silenceWithin is how far a reported silence may be from the ledger's: a frozen node is timed to 0.1 s, the start of
@@ -31,7 +31,7 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 		c.Stop(frozen)
 		c.poll("it has lost its shard", patience, func() error {
 			st, err := c.Status(leader)
-			owns := slices.ContainsFunc(st.Shards, func(s admin.Shard) bool { return s.Owner == frozen })
+			owns := slices.ContainsFunc(st.Shards, func(s api.Shard) bool { return s.Owner == frozen })
 			return errors.Join(err, yes(!owns, "it still has it"))
 		})
 		c.Cont(frozen)
@@ -60,8 +60,8 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 		}
 		moved()
 	})
-	down := c.happened(c.Leader(), "the outage", func(h admin.Happening) bool {
-		return h.Kind == admin.HappenedDown && h.AtMS > killed.UnixMilli()
+	down := c.happened(c.Leader(), "the outage", func(h api.Happening) bool {
+		return h.Kind == api.HappenedDown && h.AtMS > killed.UnixMilli()
 	})
 	from, to := time.UnixMilli(down.SinceMS), time.UnixMilli(down.AtMS)
 	if from.Sub(killed).Abs() > silenceWithin || to.Sub(killed) < 3*time.Second ||
@@ -75,7 +75,7 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 func (c *cluster) checkSilence(what, victim string, fail func(moved func())) round {
 	c.t.Helper()
 	shard := c.ShardOf(victim)
-	var got admin.Shard
+	var got api.Shard
 	var metrics string
 	var began, failed time.Time
 	had := c.While(func() {
@@ -84,7 +84,7 @@ func (c *cluster) checkSilence(what, victim string, fail func(moved func())) rou
 			failed = time.Now()
 			c.poll("the shard has failed over", patience, func() error {
 				shards := c.status().Shards
-				i := slices.IndexFunc(shards, func(s admin.Shard) bool {
+				i := slices.IndexFunc(shards, func(s api.Shard) bool {
 					last := s.LastTakeover
 					return s.ID == shard && last != nil && last.Kind == "failover" && last.At.After(began)
 				})
@@ -106,8 +106,8 @@ func (c *cluster) checkSilence(what, victim string, fail func(moved func())) rou
 	if least := last.At.Sub(failed) - had.stall - 10*time.Millisecond; gap < least {
 		c.t.Errorf("%s: the status says %v, and the shard went live over %v after the fault", what, gap, least)
 	}
-	h := c.happened(got.Owner, "the take-over", func(h admin.Happening) bool {
-		return h.Kind == admin.HappenedTakeover && slices.Contains(h.Shards, shard) && h.AtMS >= began.UnixMilli()
+	h := c.happened(got.Owner, "the take-over", func(h api.Happening) bool {
+		return h.Kind == api.HappenedTakeover && slices.Contains(h.Shards, shard) && h.AtMS >= began.UnixMilli()
 	})
 	if h.SilenceMS < last.GapMS-1 || len(h.Shards) == 1 && h.SilenceMS > last.GapMS+1 {
 		c.t.Errorf("%s: the timeline says %v ms, and the status %v", what, h.SilenceMS, last.GapMS)
@@ -120,10 +120,10 @@ func (c *cluster) checkSilence(what, victim string, fail func(moved func())) rou
 }
 
 // happened waits until a node's timeline has a happening, and returns the newest such.
-func (c *cluster) happened(id, what string, is func(admin.Happening) bool) (found admin.Happening) {
+func (c *cluster) happened(id, what string, is func(api.Happening) bool) (found api.Happening) {
 	c.t.Helper()
 	c.poll("the timeline has "+what, 20*time.Second, func() error {
-		var v admin.Overview
+		var v api.Overview
 		if err := c.request(http.MethodGet, id, "/v1/overview", nil, &v); err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/test/tally"
 )
 
@@ -164,7 +164,7 @@ func (c *cluster) unacked(blamed map[uint64]bool) (left int, err error) {
 			return 0, err
 		}
 		for _, d := range dead {
-			if !strings.Contains(d.Error, "while it ran alone") {
+			if !strings.Contains(d.Error, "even when it ran alone") {
 				c.t.Fatalf("given up: %+v", d)
 			}
 			blamed[d.Pos] = true
@@ -177,15 +177,17 @@ func (c *cluster) unacked(blamed map[uint64]bool) (left int, err error) {
 }
 
 // client is a client of a node's own API, and so of its own state.
-func (c *cluster) client(id string) *admin.Client {
-	return &admin.Client{BaseURL: "http://" + c.nodes[id].http}
+func (c *cluster) client(id string) *api.Client {
+	return &api.Client{BaseURL: "http://" + c.nodes[id].http}
 }
 
 // TestCountersAreExactUnderKills has handlers of many guilds add to shared
 // counters, update a shared value and race for keys, fail beside others that
 // don't, and end their process after an effect, while nodes are killed. What the
-// store holds in the end must be what was said, on every node, to the last unit. It has
-// the machine to itself: an entry whose runner is killed in each of its turns is given up.
+// store holds in the end must be what was said, on every node, to the last unit.
+//
+// It needs a quiet machine. The 40 Updates a second commit one at a time, so they queue up if a commit takes over
+// 25 ms, and an entry that waits through four kills becomes a dead letter.
 func TestCountersAreExactUnderKills(t *testing.T) {
 	messages := 2000 // of which each is two Adds, and every fifth an Update
 	if long() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/freeport"
 )
 
 // second returns another cluster, without a node yet, that is started for the same Discord.
@@ -77,13 +78,13 @@ func TestTrialRestore(t *testing.T) {
 	c.OK("joe", "tls", "backup-key", "--out", key)
 
 	trial := c.second()
-	addr, err := programs.ports.Addr()
+	addr, err := freeport.Addr()
 	must(t, err)
 	proxy.cluster, proxy.addrs["trial"] = trial, addr
 	n := trial.eager("trial", "--hold-bots", "--backup-dir", saved, "--backup-every", "1s", "--proxy-addr", addr)
 	restore := []string{"snapshot", "restore", "--key-file", key, "--keep-sessions", file}
-	trial.refused("trial", 2, []string{"still answers at " + joe.cluster, "confirmation"}, restore...)
-	trial.refused("trial", 0, []string{"still answers at " + joe.cluster, "held", "botnode release"},
+	trial.refused("trial", 2, []string{"is still running at " + joe.cluster, "confirmation"}, restore...)
+	trial.refused("trial", 0, []string{"is still running at " + joe.cluster, "held", "botnode release"},
 		append(restore, "--yes")...)
 	c.Kill9("joe") // whatever Discord sees from now on comes from the trial
 	trial.wants("kv list", 0, 0, trial.OK("trial", "kv", "list"), "a")
@@ -96,7 +97,7 @@ func TestTrialRestore(t *testing.T) {
 		})
 	}
 	proxyAnswers(http.StatusBadGateway)
-	trial.refused("trial", 1, []string{"held"}, "wait", "--for", "ready", "--timeout", "1s")
+	trial.refused("trial", 1, []string{"on hold"}, "wait", "--for", "ready", "--timeout", "1s")
 	trial.Kill9("trial")
 	n.args = n.args[2:] // the hold is in the state: it needs no flag
 	trial.Restart("trial")
@@ -115,7 +116,7 @@ func TestTrialRestore(t *testing.T) {
 		files, err := os.ReadDir(saved)
 		return yes(len(files) > 0, "%v", err)
 	})
-	trial.wants("a second release", 0, 0, trial.OK("trial", "release"), "aren't held")
+	trial.wants("a second release", 0, 0, trial.OK("trial", "release"), "aren't on hold")
 }
 
 // TestBackupOfAnotherDiscordIsHeld: a cluster that was started for another Discord doesn't connect to the
@@ -129,10 +130,11 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 	production.WaitReady()
 	c.WaitReady()
 	c.OK("anna", "snapshot", "save", file)
-	c.refused("anna", 1, []string{"needs rules 7"}, "snapshot", "restore", "--yes", "--hold", file)
+	c.refused("anna", 1, []string{"needs a newer data format: rules version 7"},
+		"snapshot", "restore", "--yes", "--hold", file)
 	production.Start("mike")
 	production.Join("mike", "joe")
-	production.refused("mike", 0, []string{"held", c.sim.APIURL(), "still answers"}, "snapshot", "restore",
+	production.refused("mike", 0, []string{"held", c.sim.APIURL(), "is still running"}, "snapshot", "restore",
 		"--yes", file)
 	production.staysQuiet(production.nodes["joe"])
 	production.refused("joe", 1, []string{"held"}, "shard", "connect", "0")
@@ -147,7 +149,7 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 
 	// Rules 6 can't hold bots, so such a restore is refused, unless they are to run.
 	c.OK("anna", "config", "set", "discord_api="+production.sim.APIURL())
-	c.refused("anna", 1, []string{"rules 6 can't hold", "--hold=false"}, "snapshot", "restore", "--yes", file)
+	c.refused("anna", 1, []string{"(rules version 6) doesn't support that", "--hold=false"}, "snapshot", "restore", "--yes", file)
 	c.OK("anna", "snapshot", "restore", "--yes", "--hold=false", "--keep-sessions", file)
 	c.WaitServed()
 }
@@ -158,9 +160,9 @@ func TestHoldBotsAtTheStart(t *testing.T) {
 	c := newCluster(t, fewGuilds(1))
 	c.token = ""
 	for words, args := range map[string][]string{
-		"needs --bootstrap":     {"--hold-bots"},
-		"needs rules 7":         {"--hold-bots", "--bootstrap", "--hold-rules", "6"},
-		"can hold rules 6 to 7": {"--hold-rules", "5"},
+		"needs --bootstrap":       {"--hold-bots"},
+		"needs rules version 7":   {"--hold-bots", "--bootstrap", "--hold-rules", "6"},
+		"must be between 6 and 7": {"--hold-rules", "5"},
 	} {
 		code, log := c.exits(c.New("wrong", args...))
 		c.wants(strings.Join(args, " "), code, 2, log, words)

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // firstBuild is the commit from which on versions are to work together.
@@ -74,7 +74,7 @@ func buildOlder(t *testing.T, rev string) string {
 // version that doesn't tell.
 func (c *cluster) rulesAt(id string) uint64 {
 	c.t.Helper()
-	client := &admin.Client{BaseURL: "http://" + c.nodes[id].http}
+	client := &api.Client{BaseURL: "http://" + c.nodes[id].http}
 	st, err := client.Status(c.t.Context(), false)
 	must(c.t, err)
 	return st.Rules
@@ -159,7 +159,7 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 // refusesAsOlder reports whether an older program's log says why it can't use a directory. It stops at node.json if the
 // directory is encrypted by now, and else at the rules in the log.
 func refusesAsOlder(log string) bool {
-	return strings.Contains(log, "of a newer version") && strings.Contains(log, "encrypted_under") ||
+	return strings.Contains(log, "a newer version") && strings.Contains(log, "encrypted_under") ||
 		strings.Contains(log, "runs an older version than the cluster")
 }
 

@@ -15,7 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // walk runs the commands of docs/multi-node.md. They are run as they are
@@ -61,6 +62,21 @@ func parts(t *testing.T, path string) (all []part) {
 	return all
 }
 
+// loopbackStarts returns the three start commands of docs/cluster.md, changed as the walkthrough says.
+func loopbackStarts(t *testing.T, flags string) (starts []string) {
+	t.Helper()
+	change := strings.NewReplacer("botnode ", "./mybot ", "--builtin ping", flags)
+	for _, command := range parts(t, filepath.Join("..", "..", "docs", "cluster.md"))[0].commands {
+		if strings.HasPrefix(command, "botnode start ") {
+			starts = append(starts, change.Replace(strings.Join(strings.Fields(command), " ")))
+		}
+	}
+	if len(starts) != 3 {
+		t.Fatalf("want three start commands, got %q", starts)
+	}
+	return starts
+}
+
 var (
 	pageAddr = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 	startsID = regexp.MustCompile(`^\./mybot start --id (\S+) --data-dir (\S+) --cluster-addr (\S+) --http-addr (\S+)`)
@@ -70,7 +86,7 @@ var (
 func (w *walk) here(command string) string {
 	return pageAddr.ReplaceAllStringFunc(command, func(addr string) string {
 		if w.addrs[addr] == "" {
-			free, err := programs.ports.Addr()
+			free, err := freeport.Addr()
 			must(w.t, err)
 			w.addrs[addr] = free
 		}
@@ -203,69 +219,69 @@ func (w *walk) settled() {
 // judges say, for each section of the page, whether what it tells is so.
 func (w *walk) judges() map[string]func() {
 	return map[string]func(){
-		"A bot that says why it runs here": func() {},
-		"Start joe, robert and mike": func() {
+		"Build the example bot": func() {},
+		"Start the nodes": func() {
 			w.waitsFor("joe", "mike")
 			if s := w.brief(); s.Identifies > 0 {
 				w.t.Errorf("%d IDENTIFYs before all nodes are there", s.Identifies)
 			}
 		},
-		"Mike completes it": func() {
+		"Join the third node": func() {
 			w.onJoe()
 			w.told(`normal from ""`)
 		},
-		"Joe dies": func() {
+		"Kill a node": func() {
 			w.WaitExit("joe", 5*time.Second)
 			w.WaitServed()
 			w.cameBy("failover", "joe")
 			w.told(`failover from "joe"`)
 		},
-		"Who is told, and how": func() {
+		"Inspect the failover": func() {
 			w.has(`failover from "joe"`, true)
 			w.has(`takeover +failover from joe, \d+ ms`, true)
 			w.counted("failover")
 		},
-		"Joe comes back": func() {
+		"Fail back": func() {
 			w.onJoe()
 			w.cameBy("takeover", "mike", "robert")
 			w.told("takeover from")
 		},
-		"Take it over by hand": func() {
+		"Move the bot manually": func() {
 			w.has(`0/2 +robert \(pinned\)`, true)
 			w.has(`1/2 +robert \(pinned\)`, true)
 			w.told(`takeover from "joe"`)
 		},
-		"Let it go": func() {
+		"Unpin the bot": func() {
 			w.has(`owner +mike\s+pinned to +mike`, true)
 			w.onJoe()
 		},
-		"Restart a node": func() {
+		"Stop a node gracefully": func() {
 			w.ended(w.cluster, "joe")
 			w.WaitServed()
 			w.told(`handoff from "joe"`)
 		},
-		"After the restart": func() {
+		"Start it again": func() {
 			w.has(`handoff from "joe"`, true)
 			w.onJoe()
 		},
-		"Disconnect a shard, and connect it elsewhere": func() {
+		"Disconnect and reconnect a shard": func() {
 			w.has(`"session_id"`, true)
-			w.has(`shard 0 of 2 is ready at mike`, true)
+			w.has(`shard 0 of 2 is ready on mike`, true)
 			w.has(`owner +mike\s+pinned to +mike`, true)
 		},
-		"Take a shard to another cluster": func() {
+		"Move a shard to another cluster": func() {
 			w.beside.WaitShard(1, "ready")
 			if s := w.shard(1); s.State != "manual" || s.Owner != "" {
 				w.t.Errorf("shard 1 is %s at %q in the cluster that gave it away", s.State, s.Owner)
 			}
 			w.has(`guilds +on +4 `, true)
 		},
-		"And back": func() {
+		"Move the shard back": func() {
 			w.ended(w.beside, "anna")
 			w.WaitServed()
 		},
-		"Empty a node": func() { w.has(`\d/2 +joe`, false) },
-		"Leave": func() {
+		"Drain a node": func() { w.has(`\d/2 +joe`, false) },
+		"Remove a node": func() {
 			w.ended(w.cluster, "robert")
 			w.WaitServed()
 			if n := len(w.status().Nodes); n != 2 {
@@ -283,6 +299,8 @@ func TestWalkOfTheDocs(t *testing.T) {
 	w := &walk{cluster: c, beside: c.Beside("beside"), dir: filepath.Join(c.dir, "walk"), addrs: map[string]string{}}
 	must(t, os.Mkdir(w.dir, 0o755))
 	judges, sections := w.judges(), parts(t, filepath.Join("..", "..", "docs", "multi-node.md"))
+	start := &sections[1] // its first line holds the flags
+	start.commands = append(loopbackStarts(t, start.commands[0]), start.commands[1:]...)
 	step := func(p part) {
 		t.Helper()
 		begun := time.Now()

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // pod is what the tests want to know of one.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // site is an operator's folder, with a Kubernetes and a simulated Discord beside it.
@@ -84,7 +84,7 @@ func (s *site) settle() {
 // leader returns the leader's pod.
 func (s *site) leader() string {
 	s.t.Helper()
-	var status admin.Status
+	var status api.Status
 	must(s.t, json.Unmarshal([]byte(s.run("kubectl exec botnode-0 -- /botnode status --json")), &status))
 	if status.Leader == nil {
 		s.t.Fatal("there is no leader")

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -20,7 +20,7 @@ func TestTimersWhileTheBotGrows(t *testing.T) {
 	say(t, l, "set 0 %d %d 15", timers, l.Now().Add(500*time.Millisecond).UnixMilli())
 	owner, err := l.Owner(0)
 	must(t, err)
-	_, err = l.Node(owner).Admin().Sessions.Reshard(ctx, "default", admin.ReshardRequest{To: 2})
+	_, err = l.Node(owner).Admin().Sessions.Reshard(ctx, "default", api.ReshardRequest{To: 2})
 	must(t, err)
 	for grown := false; !grown; {
 		changed := l.Node(owner).Changed()
@@ -51,7 +51,7 @@ func TestTimersOfABackup(t *testing.T) {
 	l.Skip(time.Hour)
 	must(t, l.WaitSettled(ctx))
 	judge(t, l, timers)
-	_, err := backups.RestoreSnapshot(ctx, &file, admin.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
+	_, err := backups.RestoreSnapshot(ctx, &file, api.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
 	judge(t, l, timers)

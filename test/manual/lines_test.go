@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "what the lines' order and the faults follow from; 0 for any")
@@ -149,7 +149,7 @@ func (s *site) begin() {
 		_, err := s.status(first)
 		return err
 	})
-	for _, line := range []string{"botnode init", "botnode bot-token set --file token", "botnode join-token create --out join-token", "botnode admin-token create ops --right admin --out ops-token"} {
+	for _, line := range []string{"botnode init", "botnode bot-token set --file token", "botnode join-token create --out join-token", "botnode admin-token create ops --rights admin --out ops-token"} {
 		first.must(line)
 	}
 	for _, a := range s.all {
@@ -198,7 +198,7 @@ func TestEveryLineOfOneMachine(t *testing.T) {
 	}
 	s.here = func(_ *machine, line string) string { return line }
 	s.connect = func(shard int) {
-		if st, err := s.status(s.beside); err == nil && slices.ContainsFunc(st.Shards, func(x admin.Shard) bool { return x.ID == shard && x.State != "manual" }) {
+		if st, err := s.status(s.beside); err == nil && slices.ContainsFunc(st.Shards, func(x api.Shard) bool { return x.ID == shard && x.State != "manual" }) {
 			first.run(fmt.Sprintf("botnode shard disconnect %d --with-state --http http://127.0.0.1:7204 | botnode shard connect %[1]d --resume -", shard))
 			return
 		}

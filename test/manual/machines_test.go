@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // machine is a host with a home directory, which is its disk, and one node.

@@ -25,7 +25,6 @@ const trial = "it is a cluster of its own; TestTrialRestore of test/integration 
 
 // notHere are the lines that the tests of this package don't run, and why.
 var notHere = map[string]string{
-	"botnode (root package)          an author's API: Bot, On, Command, Context, KV, Cache, Main. Below it, in internal: drafts": "it is a drawing of the packages",
 	"botnode reshard --to 8": "it takes minutes; test/integration gives a bot more shards",
 	"botnode demo":           "it is a cluster of its own, which package cli/demo tests",
 	"botnode worker restart": "it needs a worker; test/workers runs it",
@@ -35,9 +34,9 @@ var notHere = map[string]string{
 
 	"botnode start --bootstrap --hold-bots --id trial --data-dir trial --cluster-addr 127.0.0.1:7109 " +
 		"--http-addr 127.0.0.1:7209": trial,
-	"botnode snapshot restore --yes state.backup --http http://127.0.0.1:7209": trial,
-	"botnode status --http http://127.0.0.1:7209":                              trial,
-	"botnode kv list --http http://127.0.0.1:7209":                             trial,
+	"botnode backup restore --yes state.backup --http http://127.0.0.1:7209": trial,
+	"botnode status --http http://127.0.0.1:7209":                            trial,
+	"botnode kv list --http http://127.0.0.1:7209":                           trial,
 
 	"BOTNODE_TOKEN=... go run . start --bootstrap": "it builds a program of the reader's own",
 }

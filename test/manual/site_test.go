@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/certfile/certtest"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/certtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // site is a cluster on whose machines the lines of the pages are run.
@@ -38,9 +38,9 @@ var (
 	startsNode = regexp.MustCompile(`^(\./)?(botnode|mybot) start `)
 	endless    = regexp.MustCompile(` (status --watch|events -f|wait --for|dev)\b`)
 	// loses are the lines that take events away, as their pages say: they are run when none is under way.
-	loses = regexp.MustCompile(` (shard renew|snapshot restore) `)
+	loses = regexp.MustCompile(` (shard renew|backup restore) `)
 	// unready are the words of those who lack a file, or a person who says yes.
-	unready = regexp.MustCompile(`(?i)no such file|not done without a confirmation|the token is empty|printed: EOF|is in use|key that isn't at hand|is no node's`)
+	unready = regexp.MustCompile(`(?i)no such file|confirmation is required|the token is empty|disconnect.: EOF|is in use|decryption key is not available|not a node's data directory`)
 	missing = regexp.MustCompile(`(?i)(?:open|stat|cat:) (\S+): no such file`)
 )
 
@@ -64,7 +64,7 @@ func (s *site) typeIn(a *machine, line string) {
 	}
 	out := s.once(a, line)
 	if m := missing.FindStringSubmatch(out); m != nil {
-		makes := regexp.MustCompile(`(> |--out |snapshot save )` + regexp.QuoteMeta(filepath.Base(m[1])) + `\b`)
+		makes := regexp.MustCompile(`(> |--out |backup save |snapshot save )` + regexp.QuoteMeta(filepath.Base(m[1])) + `\b`)
 		if i := slices.IndexFunc(s.lines, makes.MatchString); i >= 0 && !makes.MatchString(line) {
 			s.once(a, s.lines[i])
 			s.once(a, line)
@@ -141,11 +141,11 @@ func (s *site) startAgain(a *machine) {
 }
 
 // status is what a machine's node says of its cluster.
-func (s *site) status(a *machine) (admin.Status, error) {
+func (s *site) status(a *machine) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Second)
 	defer cancel()
 	t := &http.Transport{DialContext: a.host.DialContext, DisableKeepAlives: true}
-	c := &admin.Client{BaseURL: "http://" + a.http, HTTP: &http.Client{Transport: t}, Token: s.opsToken()}
+	c := &api.Client{BaseURL: "http://" + a.http, HTTP: &http.Client{Transport: t}, Token: s.opsToken()}
 	return c.Status(ctx, true)
 }
 
@@ -197,9 +197,9 @@ func (s *site) settle() {
 }
 
 // removed reports whether a node is told that an operator has removed it.
-func removed(id string, problems []admin.Problem) bool {
-	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
-		return p.Code == "removed" || strings.Contains(p.Message, "believe "+id+": node "+id+" was removed")
+func removed(id string, problems []api.Problem) bool {
+	return slices.ContainsFunc(problems, func(p api.Problem) bool {
+		return p.Code == "removed" || strings.Contains(p.Message, "trust the certificate of "+id+": node "+id+" was removed")
 	})
 }
 
@@ -253,7 +253,7 @@ func (s *site) keepsSecrets() {
 }
 
 // whole says what is missing, and does what a line has to undo.
-func (s *site) whole(a *machine, st *admin.Status) error {
+func (s *site) whole(a *machine, st *api.Status) error {
 	ready := 0
 	for _, n := range st.Nodes {
 		if n.Draining {

@@ -100,8 +100,8 @@ func (c *client) begun(sid string, seq int64, gen uint64, at int) {
 	c.mark = mark{sid, seq, at}
 }
 
-// anew is op 9: the session is over, and the client knows.
-func (c *client) anew() {
+// invalidated is op 9: the session is over, and the client knows.
+func (c *client) invalidated() {
 	c.s.stats.Anew++
 	c.sid, c.mark = "", mark{}
 	c.drop()
@@ -114,7 +114,8 @@ func (c *client) beats(x *clientConn) {
 		if c.conn != x {
 			return
 		}
-		if x.missed++; x.missed > 2 {
+		x.missed++
+		if x.missed > 2 {
 			c.drop()
 			return
 		}
@@ -136,7 +137,8 @@ func (s *Sim) cutClients() {
 	c := s.clients[s.rng.IntN(len(s.clients))]
 	if x := c.conn; x != nil && x.live {
 		if s.chance(0.1) {
-			x.n.propose(&fsm.CloseClient{Bot: botName, SID: x.sid, Attach: x.attach}, x.n.generation(), func(fsm.Result, bool) {})
+			x.n.propose(&fsm.CloseClient{Bot: botName, SID: x.sid, Attach: x.attach},
+				x.n.generation(), func(fsm.Result, bool) {})
 			c.sid = ""
 		}
 		c.drop()
@@ -159,7 +161,8 @@ func (s *Sim) rekey() {
 // makes sure of it.
 func (s *Sim) putKey(rights fsm.Rights) {
 	if n := s.someone(); n != nil && n.applied > 0 {
-		n.propose(&fsm.PutClientKey{Bot: botName, Key: fsm.ClientKey{Name: clientKey, Rights: rights, At: 1}}, n.generation(), func(fsm.Result, bool) {})
+		n.propose(&fsm.PutClientKey{Bot: botName, Key: fsm.ClientKey{Name: clientKey, Rights: rights, At: 1}},
+			n.generation(), func(fsm.Result, bool) {})
 	}
 	if !s.faults {
 		s.after(time.Second, func() { s.putKey(fsm.RightEvents | fsm.RightREST) })

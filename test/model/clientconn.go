@@ -53,8 +53,8 @@ func (x *clientConn) toClient(fn func()) {
 	}})
 }
 
-// away is op 7, or an end that says as little: the session may be resumed.
-func (x *clientConn) away() {
+// askReconnect is op 7, or an end that says as little: the session may be resumed.
+func (x *clientConn) askReconnect() {
 	x.live = false
 	x.toClient(x.c.drop)
 }
@@ -62,7 +62,7 @@ func (x *clientConn) away() {
 // invalid is op 9 false.
 func (x *clientConn) invalid() {
 	x.live = false
-	x.toClient(x.c.anew)
+	x.toClient(x.c.invalidated)
 }
 
 // awaitLog goes on once the node has applied the log up to an index, as whoever
@@ -72,7 +72,7 @@ func (x *clientConn) awaitLog(index, tries int, then func()) {
 	case x.n.applied >= index:
 		then()
 	case tries == 0:
-		x.away()
+		x.askReconnect()
 	default:
 		x.n.s.on(x.n, 5*time.Millisecond, func() { x.awaitLog(index, tries-1, then) })
 	}
@@ -83,16 +83,18 @@ func (x *clientConn) identify() {
 	n, c := x.n, x.c
 	c.s.sids++
 	cs := fsm.ClientSession{
-		SID: fmt.Sprintf("client-%d", c.s.sids), Key: clientKey, Shard: uint32(c.i), Shards: uint32(c.n), Intents: uint64(c.intents),
+		SID: fmt.Sprintf("client-%d", c.s.sids), Key: clientKey, Shard: uint32(c.i),
+		Shards: uint32(c.n), Intents: uint64(c.intents),
 		Node: n.ref, Conn: x.number, Until: n.wall() + clientLife.Milliseconds(),
 	}
 	var early uint64
 	var gaps uint64
 	n.view(func(_ *fsm.State, b *fsm.Bot) { early, gaps = b.LastPos, b.OpenMark() })
 	index := n.applied
-	n.propose(&fsm.OpenClient{Bot: botName, Session: cs, Room: 4, Gaps: gaps}, n.generation(), func(r fsm.Result, unknown bool) {
+	open := &fsm.OpenClient{Bot: botName, Session: cs, Room: 4, Gaps: gaps}
+	n.propose(open, n.generation(), func(r fsm.Result, unknown bool) {
 		if unknown || r.Code != fsm.OK {
-			x.away()
+			x.askReconnect()
 			return
 		}
 		x.sid, x.attach = cs.SID, r.Version
@@ -121,7 +123,7 @@ func (x *clientConn) beginsWith(last uint64, then func()) {
 	cmd := &fsm.BeginClient{Bot: botName, SID: x.sid, Attach: x.attach, Number: beginSize, Pos: max(last, cs.First)}
 	n.propose(cmd, n.generation(), func(r fsm.Result, unknown bool) {
 		if unknown || r.Code != fsm.OK {
-			x.away()
+			x.askReconnect()
 			return
 		}
 		x.awaitLog(len(x.c.s.raft.log), 400, then)
@@ -138,7 +140,7 @@ func (x *clientConn) begin(last uint64, index int) {
 		}
 	})
 	if !ok {
-		x.away()
+		x.askReconnect()
 		return
 	}
 	c, o := x.c, x.c.s.oracle
@@ -163,7 +165,9 @@ func (x *clientConn) take(cs *fsm.ClientSession, gen uint64) {
 // resume attaches a session to this connection.
 func (x *clientConn) resume(sid string, seq int64, tries int) {
 	n := x.n
-	cmd := &fsm.AttachClient{Bot: botName, SID: sid, Conn: x.number, Node: n.ref, Until: n.wall() + clientLife.Milliseconds()}
+	cmd := &fsm.AttachClient{
+		Bot: botName, SID: sid, Conn: x.number, Node: n.ref, Until: n.wall() + clientLife.Milliseconds(),
+	}
 	n.view(func(_ *fsm.State, b *fsm.Bot) {
 		if cs, ok := b.ClientSession(sid); ok {
 			cmd.Attach = cs.Attach
@@ -176,7 +180,7 @@ func (x *clientConn) resume(sid string, seq int64, tries int) {
 		case !unknown && r.Code == fsm.Conflict && tries < 5:
 			n.s.on(n, 5*time.Millisecond, func() { x.resume(sid, seq, tries+1) })
 		case unknown || r.Code != fsm.OK:
-			x.away()
+			x.askReconnect()
 		default:
 			x.sid, x.attach = sid, r.Version
 			x.awaitLog(len(n.s.raft.log), 400, func() { x.resumed(seq) })
@@ -186,7 +190,7 @@ func (x *clientConn) resume(sid string, seq int64, tries int) {
 
 // resumed goes on after a number, if nothing of what follows is gone.
 func (x *clientConn) resumed(seq int64) {
-	place := fsm.ResumeLost
+	result := fsm.ResumeLost
 	x.n.view(func(s *fsm.State, b *fsm.Bot) {
 		cs, ok := b.ClientSession(x.sid)
 		if !ok {
@@ -195,17 +199,18 @@ func (x *clientConn) resumed(seq int64) {
 		x.take(&cs, s.Generation)
 		x.replay, x.upTo, x.lastS = true, b.LastPos, seq
 		if x.counts {
-			place = x.resumedCounted(b, &cs)
+			result = x.resumedCounted(b, &cs)
 			return
 		}
 		if x.n.s.knobs.Unconfirmed {
 			cs.Seq = 0
 		}
-		if x.next, place = b.ResumeClient(&cs, seq); place == fsm.ResumeLost && x.n.s.knobs.NoFloor && seq >= x.first {
-			x.next, place = uint64(x.base+seq)+1, fsm.ResumeGoesOn
+		x.next, result = b.ResumeClient(&cs, seq)
+		if result == fsm.ResumeLost && x.n.s.knobs.NoFloor && seq >= x.first {
+			x.next, result = uint64(x.base+seq)+1, fsm.ResumeOK
 		}
 	})
-	if place != fsm.ResumeGoesOn {
+	if result != fsm.ResumeOK {
 		x.invalid()
 		return
 	}
@@ -215,21 +220,21 @@ func (x *clientConn) resumed(seq int64) {
 	x.pump()
 }
 
-// resumedCounted finds the place of the number that the client has.
-func (x *clientConn) resumedCounted(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumePlace {
-	at, place := b.ResumeCounted(cs, x.lastS)
+// resumedCounted finds the position of the number that the client has.
+func (x *clientConn) resumedCounted(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumeResult {
+	at, result := b.ResumeCounted(cs, x.lastS)
 	lost := false
 	if !x.n.s.knobs.Unconfirmed {
 		at, lost = b.StepBack(at, x.lastS, int(b.LastPos), x.passes)
 	}
 	x.next, x.count = at.Pos+1, at.Number
 	if lost {
-		place = fsm.ResumeLost
+		result = fsm.ResumeLost
 	}
-	if place == fsm.ResumeLost && x.lastS >= x.first && x.n.s.knobs.NoFloor {
-		place = fsm.ResumeGoesOn
+	if result == fsm.ResumeLost && x.lastS >= x.first && x.n.s.knobs.NoFloor {
+		result = fsm.ResumeOK
 	}
-	return place
+	return result
 }
 
 // pumpClients sends a node's clients what has come.
@@ -258,7 +263,7 @@ func (x *clientConn) pump() {
 			x.invalid()
 			return
 		case cs.Attach != x.attach:
-			x.away()
+			x.askReconnect()
 			return
 		}
 		if x.replay && x.next > x.upTo {
@@ -275,7 +280,8 @@ func (x *clientConn) pump() {
 		}
 		sent := 0
 		for e := range b.RetainedFrom(x.next) {
-			if more = sent == clientPage || x.replay && e.Pos > x.upTo; more {
+			more = sent == clientPage || x.replay && e.Pos > x.upTo
+			if more {
 				break
 			}
 			x.next = e.Pos + 1
@@ -301,7 +307,8 @@ func (s *Sim) slowness() Time {
 // passes reports whether the session gets an event.
 func (x *clientConn) passes(e *fsm.Entry) bool {
 	c := x.c
-	return e.Type != discord.EventReady && e.Type != discord.EventResumed && e.Type != fsm.EventTick && e.Type != fsm.EventTimer &&
+	return e.Type != discord.EventReady && e.Type != discord.EventResumed &&
+		e.Type != fsm.EventTick && e.Type != fsm.EventTimer &&
 		discord.ShardOf(e.Guild, c.n) == c.i && c.intents.Brings(e.Type, e.Guild != 0)
 }
 
@@ -314,7 +321,8 @@ func (x *clientConn) send(e *fsm.Entry) {
 	s := int64(e.Pos) - x.base
 	if x.counts {
 		x.count++
-		if s = x.count; s <= x.lastS {
+		s = x.count
+		if s <= x.lastS {
 			return
 		}
 	}
@@ -335,7 +343,7 @@ func (x *clientConn) heartbeat(seq int64) {
 		return
 	}
 	if !n.serves() {
-		x.away()
+		x.askReconnect()
 		return
 	}
 	x.toClient(func() { x.missed = 0 })

@@ -52,7 +52,7 @@ const rulesOpenOnce = 3
 
 // judgeOpen: a late repeat of an OpenClient doesn't open a session again that is over (I10). One that ended under older
 // rules may be, and the client that resumes it is sent other events under its numbers; nothing is asked of it then.
-func (o *oracle) judgeOpen(c *fsm.OpenClient, pre sight) {
+func (o *oracle) judgeOpen(c *fsm.OpenClient, pre observation) {
 	if pre.open {
 		return // a repeat of what holds
 	}
@@ -83,8 +83,8 @@ func (o *oracle) noteEnded(gen uint64) {
 	})
 }
 
-// spoilt reports whether the client's session was opened again after its end.
-func (c *client) spoilt() bool {
+// reopened reports whether the client's session was opened again after its end.
+func (c *client) reopened() bool {
 	was := c.s.oracle.opened[clientKeyed{c.gen, c.sid}]
 	return was != nil && was.again
 }
@@ -108,7 +108,7 @@ func (c *client) wants(e *commit) bool {
 	return false
 }
 
-// due returns the place of the next thing that a client has to be told of, before
+// due returns the position of the next thing that a client has to be told of, before
 // the end; a gap of a shard that may have its guilds is one.
 func (c *client) due(end int) (at int, e *commit) {
 	list := c.s.oracle.commits[c.gen]
@@ -127,8 +127,8 @@ func (c *client) got(e *fsm.Entry, seq int64) {
 	}
 	at, want := c.due(1 << 62)
 	switch {
-	case c.spoilt():
-		at = c.placeOf(e, at)
+	case c.reopened():
+		at = c.positionOf(e, at)
 	case want == nil:
 		c.s.fail("I10", "%s is sent event %d of %s, and is due none", c, e.S, e.SID)
 	case want.gap:
@@ -140,9 +140,11 @@ func (c *client) got(e *fsm.Entry, seq int64) {
 	c.s.stats.Sent++
 }
 
-// placeOf returns where an event is among what is committed, or a place if it is not there.
-func (c *client) placeOf(e *fsm.Entry, or int) int {
-	at := slices.IndexFunc(c.s.oracle.commits[c.gen], func(have commit) bool { return !have.gap && have.sid == sessionOf(e) && have.s == e.S })
+// positionOf returns where an event is among what is committed, or a position if it is not there.
+func (c *client) positionOf(e *fsm.Entry, or int) int {
+	at := slices.IndexFunc(c.s.oracle.commits[c.gen], func(have commit) bool {
+		return !have.gap && have.sid == sessionOf(e) && have.s == e.S
+	})
 	if at < 0 {
 		return or
 	}
@@ -157,7 +159,7 @@ func (c *client) hasResumed(seq int64, index int, gen uint64) {
 		return
 	}
 	switch _, want := c.due(c.s.oracle.committed(index)); {
-	case c.spoilt():
+	case c.reopened():
 		c.at = c.s.oracle.committed(index)
 	case want != nil:
 		c.s.fail("I10", "%s has resumed %s up to %d without %+v", c, c.sid, seq, *want)

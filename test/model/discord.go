@@ -143,7 +143,8 @@ func (c *dconn) beat() {
 			return
 		}
 		if c.black || !c.up {
-			if c.beats++; c.beats >= 2 {
+			c.beats++
+			if c.beats >= 2 {
 				c.gone = true
 				c.d.s.after(c.d.s.between(0, time.Second), c.release)
 				c.n.input(c.k, protocol.Closed{Conn: c.id, Verdict: discord.VerdictResume})
@@ -225,7 +226,8 @@ func (d *discordSim) ready(c *dconn, k int) {
 	d.s.tracef("discord: %s of shard %v is ready on %s/%d", x.id, d.s.key(k), c.n.ref, c.id)
 	c.toClient(protocol.ReadyRead{Conn: c.id, SID: x.id, URL: "wss://" + x.id, S: 1, At: 1, Raw: raw})
 	for _, g := range guilds {
-		d.extend(x, fsm.Event{Type: discord.EventGuildCreate, Guild: g, Lane: g, Raw: []byte(`{"id":"` + g.String() + `"}`)}, 0)
+		raw := []byte(`{"id":"` + g.String() + `"}`)
+		d.extend(x, fsm.Event{Type: discord.EventGuildCreate, Guild: g, Lane: g, Raw: raw}, 0)
 	}
 }
 
@@ -256,11 +258,11 @@ func (c *dconn) dispatch(e *sent) {
 	c.toClient(protocol.EventRead{Conn: c.id, At: 1, Event: e.Event})
 }
 
-// happen makes something happen in a shard's guilds; every session that lives
+// generateEvent makes something happen in a shard's guilds; every session that lives
 // reports it, under a number of its own.
-func (d *discordSim) happen(k int) {
+func (d *discordSim) generateEvent(k int) {
 	d.worlds++
-	one := d.place(k)
+	one := d.pickGuild(k)
 	channel := one + discord.Snowflake(d.worlds%2)
 	raw := fmt.Appendf(nil, `{"id":"%d","guild_id":"%s","channel_id":"%s"}`, d.worlds, one, channel)
 	e := fsm.Event{Type: discord.EventMessageCreate, Guild: one, Lane: channel, Raw: raw}
@@ -272,11 +274,12 @@ func (d *discordSim) happen(k int) {
 	}
 	if d.s.knobs.Rules && d.s.chance(0.2) {
 		e.Type = discord.EventInteractionCreate
-		e.Raw = fmt.Appendf(nil, `{"id":"%d","application_id":"7","guild_id":"%s","token":"token-%d"}`, d.worlds, one, d.worlds)
+		e.Raw = fmt.Appendf(nil, `{"id":"%d","application_id":"7","guild_id":"%s","token":"token-%d"}`,
+			d.worlds, one, d.worlds)
 	}
 	for _, x := range d.all {
 		if d.s.has(x.k, one) && d.alive(x) {
-			d.tell(x, e, d.worlds)
+			d.deliver(x, e, d.worlds)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (s *Sim) start() {
 		s.after(0, s.retry)
 	}
 	for range s.knobs.Faults {
-		s.after(s.between(100*time.Millisecond, s.knobs.Chaos), s.strike)
+		s.after(s.between(100*time.Millisecond, s.knobs.Chaos), s.injectFault)
 	}
 	for range s.knobs.Intents {
 		s.after(s.between(100*time.Millisecond, s.knobs.Chaos), s.reconfigure)
@@ -58,9 +58,13 @@ func (s *Sim) firstCommands() []proposal {
 		&fsm.Init{ClusterID: "model"},
 		&fsm.Configure{Bot: botName, Config: s.modelConfig(0)},
 		&fsm.Layout{Bot: botName, Total: total, To: total - 1},
-		&fsm.Budget{Bot: botName, Budget: fsm.IdentifyBudget{Remaining: 1, Limit: 1, MaxConcurrency: s.knobs.Concurrency}},
+		&fsm.Budget{
+			Bot: botName, Budget: fsm.IdentifyBudget{Remaining: 1, Limit: 1, MaxConcurrency: s.knobs.Concurrency},
+		},
 		&fsm.Interests{Bot: botName, List: s.interests()},
-		&fsm.PutClientKey{Bot: botName, Key: fsm.ClientKey{Name: clientKey, Rights: fsm.RightEvents | fsm.RightREST, At: 1}},
+		&fsm.PutClientKey{
+			Bot: botName, Key: fsm.ClientKey{Name: clientKey, Rights: fsm.RightEvents | fsm.RightREST, At: 1},
+		},
 		&fsm.Rules{N: s.firstRules()},
 	} {
 		out = append(out, proposal{command: command{bytes: fsm.Encode(1, c), gen: 1, cmd: c}})
@@ -98,12 +102,12 @@ func (s *Sim) worldLoop(k int) {
 	if !s.faults {
 		return
 	}
-	s.discord.happen(k)
+	s.discord.generateEvent(k)
 	s.after(s.between(time.Millisecond, 2*s.knobs.EventEvery), func() { s.worldLoop(k) })
 }
 
-// strike lets one fault happen.
-func (s *Sim) strike() {
+// injectFault lets one fault happen.
+func (s *Sim) injectFault() {
 	if !s.faults {
 		return
 	}
@@ -211,7 +215,10 @@ func (s *Sim) Move(k int, to string) {
 			rev = b.PinRev
 		}
 	})
-	pin := &fsm.Pin{Bot: botName, Rev: rev, To: to, Why: fsm.WhyHandoff, Layout: uint32(s.knobs.Shards), Shards: []uint32{uint32(k)}}
+	pin := &fsm.Pin{
+		Bot: botName, Rev: rev, To: to, Why: fsm.WhyHandoff,
+		Layout: uint32(s.knobs.Shards), Shards: []uint32{uint32(k)},
+	}
 	leader.propose(pin, leader.generation(), func(r fsm.Result, unknown bool) {
 		if !unknown && r.Code == fsm.OK {
 			s.stats.Moves++
@@ -248,7 +255,8 @@ func (s *Sim) reconfigure() {
 // modelConfig is the bot's configuration with these intents.
 func (s *Sim) modelConfig(intents uint64) []byte {
 	return fmt.Appendf(nil,
-		`{"max_attempts":6,"identify_reserve":0,"retain_bytes":4000,"placement":%q,"failback":%t,"failback_after_ms":300,"intents":%d}`,
+		`{"max_attempts":6,"identify_reserve":0,"retain_bytes":4000,"placement":%q,`+
+			`"failback":%t,"failback_after_ms":300,"intents":%d}`,
 		s.knobs.Placement, s.knobs.Failback, intents)
 }
 
@@ -286,8 +294,8 @@ func (s *Sim) discordFault() {
 	}
 }
 
-// calm ends all faults.
-func (s *Sim) calm() {
+// healAll ends all faults.
+func (s *Sim) healAll() {
 	s.tracef("---- all is quiet from here on ----")
 	s.faults = false
 	s.discord.outage = 0
@@ -303,7 +311,7 @@ func (s *Sim) calm() {
 		n.leaving = false
 	}
 	for k := range s.knobs.Shards {
-		s.discord.happen(k)
+		s.discord.generateEvent(k)
 	}
 	s.reconnect()
 	if s.knobs.Rules && len(s.clients) > 0 {

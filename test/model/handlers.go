@@ -9,9 +9,9 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// run is a turn that is under way, as the dispatcher of package shard has it.
+// run is a protocol.Run that is under way, as the dispatcher of package shard has it.
 type run struct {
-	turn      *protocol.Turn
+	run       *protocol.Run
 	cancelled bool
 	gen       uint64 // in which the entry was read
 	tries     int
@@ -40,8 +40,8 @@ func handlersOf(version uint64) (list []fsm.Interest) {
 // has reports whether this process's program has a handler.
 func (n *node) has(handler string) bool { return handler != "odd" || n.ref.Inc%2 == 1 }
 
-func (n *node) cancel(turns []*protocol.Turn) {
-	for _, t := range turns {
+func (n *node) cancel(runs []*protocol.Run) {
+	for _, t := range runs {
 		if x := n.runs[t]; x != nil {
 			x.cancelled = true
 		}
@@ -62,7 +62,7 @@ func (n *node) dispatch() {
 		n.acknowledge(f.Shard, f.Pos, gen, f)
 	}
 	for _, t := range start {
-		x := &run{turn: t, gen: gen}
+		x := &run{run: t, gen: gen}
 		n.runs[t] = x
 		n.s.oracle.started(n, x)
 		n.handle(x)
@@ -72,9 +72,9 @@ func (n *node) dispatch() {
 	}
 }
 
-// handle runs the turn's handler.
+// handle runs the run's handler.
 func (n *node) handle(x *run) {
-	t := x.turn
+	t := x.run
 	if !n.has(t.Handler) {
 		n.fail(x, "no such handler", 1)
 		return
@@ -91,25 +91,25 @@ func (n *node) handle(x *run) {
 	}
 	takes := n.s.between(time.Millisecond, limit)
 	if n.s.fault(n.s.knobs.FailRate) {
-		takes += n.s.knobs.Aside
+		takes += n.s.knobs.SlowAfter
 	}
 	n.s.on(n, takes, func() {
 		switch {
 		case n.s.fault(n.s.knobs.FailRate / 2):
 			n.abandon(x)
 		case x.cancelled:
-			n.over(x, (*protocol.Lanes).Again)
+			n.reportRun(x, (*protocol.Lanes).Interrupted)
 		case n.s.fault(n.s.knobs.FailRate):
 			n.fail(x, "failed", 0)
 		case n.s.fault(n.s.knobs.FailRate):
 			n.s.oracle.excuse(n, x)
-			n.over(x, func(l *protocol.Lanes, t *protocol.Turn) { l.Postponed(t, n.local()+100*time.Millisecond) })
+			n.reportRun(x, func(l *protocol.Lanes, t *protocol.Run) { l.Postponed(t, n.local()+100*time.Millisecond) })
 		default:
 			done := &fsm.Done{Bot: botName, Shard: t.Entry.Shard, Pos: t.Entry.Pos, Handler: t.Handler, Runner: n.ref}
 			if !useKV {
 				n.acknowledge(t.Entry.Shard, t.Entry.Pos, x.gen, done)
-				n.s.oracle.plain(n, x)
-				n.over(x, n.passed)
+				n.s.oracle.notePlainAck(n, x)
+				n.reportRun(x, n.passed)
 				return
 			}
 			done.Reads = []fsm.KVRead{read}
@@ -121,24 +121,24 @@ func (n *node) handle(x *run) {
 
 // abandon gives up a handler that returns much later.
 func (n *node) abandon(x *run) {
-	x.turn.Hangs = true
+	x.run.Hangs = true
 	n.fail(x, "hangs", 0)
 	n.s.on(n, n.s.between(time.Millisecond, 3*time.Second), func() {
-		n.lanes.Returned(x.turn)
+		n.lanes.Returned(x.run)
 		n.dispatch()
 	})
 }
 
-// passed ends a turn whose acknowledgement is on its way.
-func (n *node) passed(l *protocol.Lanes, t *protocol.Turn) {
+// passed ends a run whose acknowledgement is on its way.
+func (n *node) passed(l *protocol.Lanes, t *protocol.Run) {
 	if n.s.knobs.Again {
-		l.Again(t)
+		l.Interrupted(t)
 		return
 	}
 	l.Passed(t)
 }
 
-// fail ends a turn whose handler has failed.
+// fail ends a run whose handler has failed.
 func (n *node) fail(x *run, why string, limit uint32) {
 	most := limit
 	n.view(func(_ *fsm.State, b *fsm.Bot) {
@@ -146,8 +146,9 @@ func (n *node) fail(x *run, why string, limit uint32) {
 			most = uint32(b.Config.MaxAttempts)
 		}
 	})
-	n.over(x, func(l *protocol.Lanes, t *protocol.Turn) {
-		l.Failed(t, fsm.HandlerError{Handler: t.Handler, Err: why, Limit: limit}, most > 0 && t.Attempt >= most, n.local()+100*time.Millisecond)
+	n.reportRun(x, func(l *protocol.Lanes, t *protocol.Run) {
+		l.Failed(t, fsm.HandlerError{Handler: t.Handler, Err: why, Limit: limit},
+			most > 0 && t.Attempt >= most, n.local()+100*time.Millisecond)
 	})
 }
 
@@ -169,18 +170,18 @@ func (n *node) commitDone(x *run, done *fsm.Done) {
 		case unknown && !x.cancelled:
 			n.s.on(n, n.s.timing.Retry, func() { n.commitDone(x, done) })
 		case x.cancelled:
-			n.over(x, (*protocol.Lanes).Again)
+			n.reportRun(x, (*protocol.Lanes).Interrupted)
 		case r.Code == fsm.OK || r.Code == fsm.Old:
-			n.over(x, func(l *protocol.Lanes, t *protocol.Turn) { l.Settled(t, false) })
+			n.reportRun(x, func(l *protocol.Lanes, t *protocol.Run) { l.Settled(t, false) })
 		case r.Code == fsm.Conflict && x.tries < 20:
 			x.tries++
 			n.s.stats.Conflicts++
 			n.handle(x)
 		case r.Code == fsm.Conflict:
 			n.s.oracle.excuse(n, x)
-			n.over(x, func(l *protocol.Lanes, t *protocol.Turn) { l.Postponed(t, n.local()+100*time.Millisecond) })
+			n.reportRun(x, func(l *protocol.Lanes, t *protocol.Run) { l.Postponed(t, n.local()+100*time.Millisecond) })
 		default:
-			n.over(x, func(l *protocol.Lanes, t *protocol.Turn) { l.Settled(t, true) })
+			n.reportRun(x, func(l *protocol.Lanes, t *protocol.Run) { l.Settled(t, true) })
 		}
 	})
 }
@@ -202,10 +203,10 @@ func (n *node) acknowledge(k fsm.ShardKey, pos, gen uint64, cmd fsm.Command) {
 	})
 }
 
-// over tells the lanes what a turn came to.
-func (n *node) over(x *run, tell func(*protocol.Lanes, *protocol.Turn)) {
-	delete(n.runs, x.turn)
+// reportRun tells the lanes what a run came to.
+func (n *node) reportRun(x *run, tell func(*protocol.Lanes, *protocol.Run)) {
+	delete(n.runs, x.run)
 	n.s.oracle.ended(n, x)
-	tell(n.lanes, x.turn)
+	tell(n.lanes, x.run)
 	n.dispatch()
 }

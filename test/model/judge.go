@@ -14,7 +14,7 @@ import (
 
 // judgeDone: an acknowledgement counts once, is the runner's, and its writes
 // follow from what was read (I3).
-func (o *oracle) judgeDone(d *fsm.Done, pre sight) {
+func (o *oracle) judgeDone(d *fsm.Done, pre observation) {
 	if pre.entry == nil || pre.entry.Runner != d.Runner || !slices.Contains(pre.entry.Handlers, d.Handler) {
 		o.s.fail("I3", "a Done of %s for %s took effect on entry %d, which is another's", d.Runner, d.Handler, d.Pos)
 		return
@@ -35,8 +35,8 @@ func (o *oracle) judgeDone(d *fsm.Done, pre sight) {
 	}
 }
 
-// shadow checks what no single command accounts for.
-func (o *oracle) shadow(c fsm.Command, gen uint64) {
+// judgeSideEffects checks what no single command accounts for.
+func (o *oracle) judgeSideEffects(c fsm.Command, gen uint64) {
 	o.m.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(botName)
 		if b == nil {
@@ -133,36 +133,38 @@ func (o *oracle) identified(key int, after Time, late bool) {
 }
 
 func startOf(x *run, by fsm.NodeRef) startKey {
-	t := x.turn
+	t := x.run
 	return startKey{x.gen, t.Entry.Pos, t.Handler, t.Entry.Retries, t.Attempt, by}
 }
 
 // started judges the start of a handler (I5, I7).
 func (o *oracle) started(n *node, x *run) {
-	e, t := x.turn.Entry, x.turn
+	e, t := x.run.Entry, x.run
 	o.s.stats.Starts++
 	o.s.tracef("%s starts %s of entry %d, attempt %d", n.ref, t.Handler, e.Pos, t.Attempt)
 	if o.s.now >= n.lease {
 		o.s.fail("I7", "%s starts entry %d, but has not been fresh for %v", n.ref, e.Pos, o.s.now-n.lease)
 	}
 	key := startOf(x, n.ref)
-	if o.starts[key]++; o.starts[key] > 1 && !o.excused[key] {
+	o.starts[key]++
+	if o.starts[key] > 1 && !o.excused[key] {
 		o.s.fail("I5", "%s starts %s of entry %d twice in attempt %d", n.ref, t.Handler, e.Pos, t.Attempt)
 	}
 	o.began[startKey{generation: x.gen, pos: e.Pos, handler: t.Handler, runner: n.ref}] = true
-	o.turn(n, x)
+	o.judgeRun(n, x)
 	o.judgeOrder(n, x)
 	if at, ok := o.moved[e.Pos]; ok && at < n.knows && key.generation == o.m.generation() {
 		o.m.View(func(_ uint64, s *fsm.State) {
 			if now, ok := s.Bot(botName).Entry(e.Shard, e.Pos); ok && now.Runner != n.ref && !o.s.knobs.Stale {
-				o.s.fail("I7", "%s was told that it is fresh after entry %d went to %s, and starts it", n.ref, e.Pos, now.Runner)
+				o.s.fail("I7", "%s was told that it is fresh after entry %d went to %s, and starts it",
+					n.ref, e.Pos, now.Runner)
 			}
 		})
 	}
 }
 
 func (o *oracle) ackOf(n *node, x *run) ackKey {
-	return o.ackOfEntry(n, x.gen, x.turn.Entry, x.turn.Handler)
+	return o.ackOfEntry(n, x.gen, x.run.Entry, x.run.Handler)
 }
 
 func (o *oracle) ackOfEntry(n *node, gen uint64, e *fsm.Entry, handler string) ackKey {
@@ -176,17 +178,18 @@ func (o *oracle) ackOfEntry(n *node, gen uint64, e *fsm.Entry, handler string) a
 	return ackKey{gen, e.Pos, handler, o.anew[tryKey{gen, e.Pos, e.Retries}], moves, n.ref}
 }
 
-// plain notes an acknowledgement that can't be refused for what was read.
-func (o *oracle) plain(n *node, x *run) { o.acked[o.ackOf(n, x)] = true }
+// notePlainAck notes an acknowledgement that can't be refused for what was read.
+func (o *oracle) notePlainAck(n *node, x *run) { o.acked[o.ackOf(n, x)] = true }
 
-// turn: a handler that is done isn't run again by the process that did it (I5).
-func (o *oracle) turn(n *node, x *run) {
+// judgeRun: a handler that is done isn't run again by the process that did it (I5).
+func (o *oracle) judgeRun(n *node, x *run) {
 	if o.acked[o.ackOf(n, x)] {
-		o.s.fail("I5", "%s runs handler %s of entry %d again, which it has acknowledged", n.ref, x.turn.Handler, x.turn.Entry.Pos)
+		o.s.fail("I5", "%s runs handler %s of entry %d again, which it has acknowledged",
+			n.ref, x.run.Handler, x.run.Entry.Pos)
 	}
 }
 
-// excuse allows a turn to begin again: it was postponed, or met a conflict too often.
+// excuse allows a run to begin again: it was postponed, or met a conflict too often.
 func (o *oracle) excuse(n *node, x *run) { o.excused[startOf(x, n.ref)] = true }
 
 // converged reports whether nothing is left to do (I9).
@@ -288,8 +291,8 @@ func (s *Sim) misplaced(st *fsm.State, b *fsm.Bot, sh *fsm.Shard) string {
 	return ""
 }
 
-// finale judges the end of a history.
-func (s *Sim) finale() {
+// judgeEnd judges the end of a history.
+func (s *Sim) judgeEnd() {
 	s.run(s.now + 500*time.Millisecond)
 	o := s.oracle
 	if s.failure != nil {

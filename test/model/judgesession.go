@@ -7,7 +7,7 @@ import (
 
 // judgeReidentify: a session ends on purpose only for other intents, and one
 // shard at a time.
-func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre sight) {
+func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre observation) {
 	o.s.stats.Renewed++
 	o.m.View(func(_ uint64, st *fsm.State) {
 		b, planned := st.Bot(botName), 0
@@ -17,20 +17,22 @@ func (o *oracle) judgeReidentify(c *fsm.Reidentify, pre sight) {
 			}
 		}
 		if planned != 1 || pre.sh.Intents == b.Config.Intents || pre.sh.SID != c.SID {
-			o.s.fail("I7", "session %s of %v was ended on purpose: %d are, intents %d of %d", c.SID, c.Shard, planned, pre.sh.Intents, b.Config.Intents)
+			o.s.fail("I7", "session %s of %v was ended on purpose: %d are, intents %d of %d",
+				c.SID, c.Shard, planned, pre.sh.Intents, b.Config.Intents)
 		}
 	})
 }
 
 // judgeReady: I7 and the beginning of I1.
-func (o *oracle) judgeReady(r *fsm.Ready, pre, post sight) {
+func (o *oracle) judgeReady(r *fsm.Ready, pre, post observation) {
 	if pre.sh.Sessions > 0 && post.gaps != pre.gaps+1 {
 		o.s.fail("I7", "%s replaced a session of %v without a gap record", r.SID, r.Shard)
 	}
 	o.m.View(func(_ uint64, st *fsm.State) {
 		b := st.Bot(botName)
 		if g := b.Gaps; pre.sh.Planned && g[len(g)-1].Kind != "planned" {
-			o.s.fail("I7", "%s follows a session that was ended on purpose, and its gap record says %s", r.SID, g[len(g)-1].Kind)
+			o.s.fail("I7", "%s follows a session that was ended on purpose, and its gap record says %s",
+				r.SID, g[len(g)-1].Kind)
 		}
 	})
 	if pre.sh.Sessions > 0 {
@@ -48,7 +50,7 @@ func (o *oracle) judgeReady(r *fsm.Ready, pre, post sight) {
 
 // judgeEvents: the applied events are the session's stream, without a hole or
 // a repeat; what Discord withheld has a gap record (I1).
-func (o *oracle) judgeEvents(ev *fsm.Events, pre, post sight) {
+func (o *oracle) judgeEvents(ev *fsm.Events, pre, post observation) {
 	x := o.s.discord.sessions[ev.SID]
 	if x == nil || o.s.key(x.k) != ev.Shard {
 		o.s.fail("I1", "events of session %s", ev.SID)
@@ -69,7 +71,8 @@ func (o *oracle) judgeEvents(ev *fsm.Events, pre, post sight) {
 				at++
 			}
 		default:
-			o.s.fail("I1", "event %d of %s was applied after %d: a hole without a gap record", number, ev.SID, x.stream[at-1].S)
+			o.s.fail("I1", "event %d of %s was applied after %d: a hole without a gap record",
+				number, ev.SID, x.stream[at-1].S)
 		}
 		excuse = false
 		if o.s.failure != nil || at >= len(x.stream) {
@@ -101,7 +104,7 @@ func unhandled(event string) bool {
 // batch returns the numbers of a batch's events that were applied: those that
 // handlers want are in the journal, of the others c tells. It notes what clients
 // are to be sent.
-func (o *oracle) batch(ev *fsm.Events, pre, post sight) (applied []effect) {
+func (o *oracle) batch(ev *fsm.Events, pre, post observation) (applied []effect) {
 	added := o.changes.Added
 	for _, e := range ev.Evs {
 		in, owed := e.S > pre.sh.C && e.S <= post.sh.C, false

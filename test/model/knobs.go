@@ -32,8 +32,8 @@ type Knobs struct {
 	EventEvery Time // between two events of a shard
 	Delay      Time // for which an event waits for others
 	Run        Time // of a handler, at most
-	Aside      Time // for which a handler holds up others, at most
-	Places     int  // of a handler
+	SlowAfter  Time // for which a handler holds up others, at most
+	Slots      int  // of a handler
 	Order      protocol.Order
 	Retries    bool // an operator retries dead letters
 	FailRate   float64
@@ -128,9 +128,10 @@ func drawKnobs(s *Sim) Knobs {
 	k.Slow = Time(pick(2, 2, 300)) * time.Millisecond
 	k.Store, k.Ticks, k.Rules = s.chance(0.2), s.chance(0.2), s.chance(0.2)
 	k.RulesAt = s.between(0, k.Chaos)
-	k.Aside = Time(pick(5, 100, 1000)) * time.Millisecond
-	k.Places = int(pick(1, 4, 4))
-	k.Order = []protocol.Order{protocol.OrderUsual, protocol.OrderUsual, protocol.OrderGuild, protocol.OrderChannel}[s.rng.IntN(4)]
+	k.SlowAfter = Time(pick(5, 100, 1000)) * time.Millisecond
+	k.Slots = int(pick(1, 4, 4))
+	orders := []protocol.Order{protocol.OrderUsual, protocol.OrderUsual, protocol.OrderGuild, protocol.OrderChannel}
+	k.Order = orders[s.rng.IntN(4)]
 	k.Retries = s.chance(0.3)
 	k.Curt = s.chance(0.3)
 	k.Slack = pick(0, 0.5)

@@ -26,7 +26,7 @@ func (n *node) establish(term uint64) {
 func (n *node) watchLinks() {
 	for _, m := range n.s.nodes {
 		if n.s.raft.reach(m) {
-			n.lead.Lives(m.ref)
+			n.lead.Alive(m.ref)
 		} else {
 			n.lead.Unreachable(m.ref)
 		}
@@ -74,11 +74,11 @@ func (n *node) carryOutPlan(actions []protocol.LeaderAction) {
 			n.proposeAsLeader(a.Cmd, a.Generation, nil)
 		case protocol.Announce:
 			n.s.tracef("%s announces %v epoch %d to %s", n.ref, a.Shard, a.Epoch, a.To)
-			n.tell(n.s.node(a.To.ID), func(to *node) {
+			n.deliver(n.s.node(a.To.ID), func(to *node) {
 				to.input(to.s.index(a.Shard), protocol.Announced{Epoch: a.Epoch})
 			})
 		case protocol.TryAgain:
-			n.tell(n.s.node(a.To.ID), func(to *node) {
+			n.deliver(n.s.node(a.To.ID), func(to *node) {
 				to.input(to.s.index(a.Shard), protocol.TriedAgain{Epoch: a.Epoch})
 			})
 		case protocol.ReadBudget:
@@ -90,7 +90,10 @@ func (n *node) carryOutPlan(actions []protocol.LeaderAction) {
 // proposeAsLeader proposes a decision of this node's rules: to its own log and
 // nowhere else, since a successor has other grounds to decide on.
 func (n *node) proposeAsLeader(cmd fsm.Command, gen uint64, answer func(fsm.Result)) {
-	p := command{bytes: fsm.Encode(gen, cmd), gen: gen, cmd: cmd, by: n.ref, term: n.leadTerm, decided: n.s.now, age: n.s.raft.restored[n.applied]}
+	p := command{
+		bytes: fsm.Encode(gen, cmd), gen: gen, cmd: cmd, by: n.ref, term: n.leadTerm,
+		decided: n.s.now, age: n.s.raft.restored[n.applied],
+	}
 	if n.s.knobs.Forward {
 		n.s.after(n.s.between(0, 2*time.Second), func() {
 			if to := n.s.raft.leader; to != nil {

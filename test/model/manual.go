@@ -39,7 +39,8 @@ func (s *Sim) retry() {
 	})
 	if len(dead) > 0 {
 		pos := dead[s.rng.IntN(len(dead))].Entry.Pos
-		n.propose(&fsm.Dead{Bot: botName, Pos: pos, Retry: true}, n.generation(), func(fsm.Result, bool) {})
+		n.propose(&fsm.ResolveDeadLetter{Bot: botName, Pos: pos, Retry: true},
+			n.generation(), func(fsm.Result, bool) {})
 	}
 }
 
@@ -104,7 +105,7 @@ func (s *Sim) reconnect() {
 
 // judgeParked: nobody owns a shard that is disconnected, and its session stays
 // as it is until the Connect (I4).
-func (o *oracle) judgeParked(c fsm.Command, pre, post sight) {
+func (o *oracle) judgeParked(c fsm.Command, pre, post observation) {
 	if post.sh.Parked && !post.sh.Owner.None() {
 		o.s.fail("I4", "%T made %s the owner of %v, which an operator has disconnected", c, post.sh.Owner, post.sh.Key)
 	}
@@ -118,7 +119,7 @@ func (o *oracle) judgeParked(c fsm.Command, pre, post sight) {
 
 // judgeConnect: what another cluster has handled counts as handled; whoever is in
 // the middle of a handler keeps his entries (I1, I5).
-func (o *oracle) judgeConnect(c *fsm.Connect, pre, post sight) {
+func (o *oracle) judgeConnect(c *fsm.Connect, pre, post observation) {
 	if post.sh.Epoch == pre.sh.Epoch {
 		return // a repeat
 	}

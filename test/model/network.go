@@ -16,8 +16,8 @@ func (s *Sim) delay() Time {
 	return d
 }
 
-// tell delivers a message to another node, or loses it.
-func (n *node) tell(to *node, f func(to *node)) {
+// deliver delivers a message to another node, or loses it.
+func (n *node) deliver(to *node, f func(to *node)) {
 	switch {
 	case to == nil:
 	case to == n:
@@ -45,7 +45,9 @@ func (c *call) end(r fsm.Result, unknown bool) {
 // with its result or with the news that nothing is known.
 func (n *node) propose(cmd fsm.Command, gen uint64, back func(r fsm.Result, unknown bool)) {
 	c := &call{answer: back}
-	p := command{bytes: fsm.Encode(gen, cmd), gen: gen, cmd: cmd, by: n.ref, decided: n.s.now, age: n.s.raft.restored[n.applied]}
+	p := command{
+		bytes: fsm.Encode(gen, cmd), gen: gen, cmd: cmd, by: n.ref, decided: n.s.now, age: n.s.raft.restored[n.applied],
+	}
 	n.s.on(n, n.s.between(150*time.Millisecond, 500*time.Millisecond), func() { c.end(fsm.Result{}, true) })
 	n.send(p, c, n.s.fault(n.s.knobs.Loss), n.s.delay())
 	if n.s.fault(n.s.knobs.Dup) {
@@ -140,9 +142,9 @@ func (n *node) pingLoop() {
 
 func (n *node) ping() {
 	sent, sentTrue, ref, leaving := n.local(), n.s.now, n.ref, n.leaving
-	n.tell(n.believes, func(to *node) {
+	n.deliver(n.believes, func(to *node) {
 		to.verified(ref, leaving, func(at Time, term uint64, index int) {
-			to.tell(n, func(*node) {
+			to.deliver(n, func(*node) {
 				if n.ref == ref {
 					n.refreshed(answer{sent, sentTrue, at, term, index})
 				}

@@ -31,7 +31,7 @@ type node struct {
 
 	owners []*ownerBox
 	lanes  *protocol.Lanes
-	runs   map[*protocol.Turn]*run
+	runs   map[*protocol.Run]*run
 	jobs   uint64
 
 	believes *node // whom it takes for the leader
@@ -54,7 +54,7 @@ type node struct {
 	using bool   // it writes under the lock
 }
 
-// ownerBox is an Owner with what its runner would keep.
+// ownerBox is an Owner with what its owner loop would keep.
 type ownerBox struct {
 	k      int
 	o      *protocol.Owner
@@ -86,9 +86,9 @@ func (n *node) boot() {
 	n.believes, n.lead, n.leaving = n.s.raft.leader, nil, false
 	n.applying, n.planning, n.registering = false, false, false
 	n.skew, n.using, n.fence = n.s.between(0, time.Second), false, 0
-	n.runs = make(map[*protocol.Turn]*run)
+	n.runs = make(map[*protocol.Run]*run)
 	n.lanes = protocol.NewLanes(n.ref)
-	n.lanes.Aside, n.lanes.Places = n.s.knobs.Aside, n.s.knobs.Places
+	n.lanes.SlowAfter, n.lanes.Slots = n.s.knobs.SlowAfter, n.s.knobs.Slots
 	n.lanes.Order = func(*fsm.Entry, string) protocol.Order { return n.s.knobs.Order }
 	n.owners = nil
 	for k := range n.s.keys() {
@@ -286,7 +286,8 @@ func (n *node) register() {
 		up()
 		return
 	}
-	n.propose(&fsm.Program{Node: n.ref, Bots: []fsm.BotProgram{{Bot: botName, Handlers: handlersOf(n.ref.Inc)}}}, gen, func(r fsm.Result, unknown bool) {
+	bots := []fsm.BotHandlers{{Bot: botName, Handlers: handlersOf(n.ref.Inc)}}
+	n.propose(&fsm.RegisterHandlers{Node: n.ref, Bots: bots}, gen, func(r fsm.Result, unknown bool) {
 		if unknown || r.Code != fsm.OK {
 			again()
 			return

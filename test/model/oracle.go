@@ -12,7 +12,7 @@ import (
 // what it sees by the invariants of the design.
 type oracle struct {
 	s *Sim
-	*book
+	*expectedState
 	m        *oracleMachine
 	index    uint64
 	changes  fsm.Changes
@@ -28,7 +28,7 @@ type oracle struct {
 	failed              map[tryKey][]uint32 // the attempts that a failure led to
 	anew                map[tryKey]uint32   // the retry since which an entry has been pending
 	excused             map[startKey]bool
-	spells              map[spellKey]spell
+	spells              map[lastRunKey]lastRun
 	began               map[startKey]bool // in whatever attempt
 	moved               map[uint64]Time   // when the log gave an entry another runner
 	renewed             Time              // of the last restore
@@ -45,9 +45,9 @@ type oracle struct {
 	withheld   map[uint64]bool // happenings that a replay left out
 }
 
-// book is what follows from the prefix of the log that is in force. A restore
+// expectedState is what follows from the prefix of the log that is in force. A restore
 // turns it back.
-type book struct {
+type expectedState struct {
 	progress map[string]int // events of a session that were applied
 	world    map[uint64]string
 	done     map[doneKey]bool
@@ -90,7 +90,7 @@ type tryKey struct {
 type backup struct {
 	index int
 	bytes []byte
-	book  *book
+	book  *expectedState
 }
 
 // oracleMachine adds what the oracle often asks.
@@ -103,9 +103,11 @@ func (m *oracleMachine) generation() (g uint64) {
 
 func newOracle(s *Sim) *oracle {
 	o := &oracle{
-		s: s, book: newBook(), digests: make(map[int]fsm.Digest), wrote: make(map[uint32]Time),
+		s: s, expectedState: newExpectedState(), digests: make(map[int]fsm.Digest), wrote: make(map[uint32]Time),
 		late: make(map[uint32]bool),
-		peak: make(map[string]int64), starts: make(map[startKey]int), acked: make(map[ackKey]bool), failed: make(map[tryKey][]uint32), anew: make(map[tryKey]uint32), excused: make(map[startKey]bool), spells: make(map[spellKey]spell), began: make(map[startKey]bool),
+		peak: make(map[string]int64), starts: make(map[startKey]int), acked: make(map[ackKey]bool),
+		failed: make(map[tryKey][]uint32), anew: make(map[tryKey]uint32), excused: make(map[startKey]bool),
+		spells: make(map[lastRunKey]lastRun), began: make(map[startKey]bool),
 		moved: make(map[uint64]Time), commits: make(map[uint64][]commit), epochs: make(map[epochKey]uint64),
 	}
 	o.opened, o.unsure = make(map[clientKeyed]*opening), make(map[string]bool)
@@ -117,17 +119,18 @@ func newOracle(s *Sim) *oracle {
 	return o
 }
 
-func newBook() *book {
-	return &book{
+func newExpectedState() *expectedState {
+	return &expectedState{
 		progress: make(map[string]int), world: make(map[uint64]string),
 		done: make(map[doneKey]bool), counter: make(map[string]int),
 		writes: make(map[uint64]judged), ticks: make(map[int64]bool),
 	}
 }
 
-func (b *book) clone() *book {
-	return &book{
-		maps.Clone(b.progress), maps.Clone(b.world), maps.Clone(b.done), maps.Clone(b.counter), maps.Clone(b.writes), maps.Clone(b.ticks),
+func (b *expectedState) clone() *expectedState {
+	return &expectedState{
+		maps.Clone(b.progress), maps.Clone(b.world), maps.Clone(b.done),
+		maps.Clone(b.counter), maps.Clone(b.writes), maps.Clone(b.ticks),
 	}
 }
 
@@ -142,8 +145,8 @@ func (o *oracle) Applied(_ uint64, c fsm.Changes) { o.changes = c }
 // Restored implements fsm.Observer.
 func (o *oracle) Restored(uint64) {}
 
-// sight is what the oracle compares before and after a command.
-type sight struct {
+// observation is what the oracle compares before and after a command.
+type observation struct {
 	gen   uint64
 	gaps  uint64
 	sh    fsm.Shard
@@ -153,7 +156,7 @@ type sight struct {
 	open  bool // the session of an OpenClient
 }
 
-func (o *oracle) look(c fsm.Command) (v sight) {
+func (o *oracle) observe(c fsm.Command) (v observation) {
 	k, pos, shardly := subject(c)
 	o.m.View(func(_ uint64, s *fsm.State) {
 		v.gen = s.Generation
@@ -223,22 +226,24 @@ func subject(c fsm.Command) (k fsm.ShardKey, pos uint64, ok bool) {
 
 // apply applies one committed command and judges it.
 func (o *oracle) apply(c command) fsm.Result {
-	pre := o.look(c.cmd)
+	pre := o.observe(c.cmd)
 	before := o.runners(c.cmd)
 	store, stores := o.storedBy(c.cmd)
 	o.index++
 	o.s.stats.Commands++
 	o.changes = fsm.Changes{}
 	res := o.m.Apply(o.index, fsm.EncodeBatch([][]byte{c.bytes})).([]fsm.Result)[0]
-	post := o.look(c.cmd)
+	post := o.observe(c.cmd)
 	if stores {
 		o.judgeStore(c, res, store)
 	}
 	if o.s.tracing {
-		o.s.tracef("log: %s by %s gen %d: %v c=%d epoch=%d %s", describe(c.cmd), c.by, c.gen, res.Code, res.C, res.Epoch, res.Msg)
+		o.s.tracef("log: %s by %s gen %d: %v c=%d epoch=%d %s",
+			describe(c.cmd), c.by, c.gen, res.Code, res.C, res.Epoch, res.Msg)
 	}
 	if res.Code != fsm.OK {
-		if pre.sh.Epoch != post.sh.Epoch || pre.sh.C != post.sh.C || pre.sh.SID != post.sh.SID || len(o.changes.Altered) > 0 {
+		if pre.sh.Epoch != post.sh.Epoch || pre.sh.C != post.sh.C ||
+			pre.sh.SID != post.sh.SID || len(o.changes.Altered) > 0 {
 			o.s.fail("I4", "%T was answered %v and changed the state", c.cmd, res.Code)
 		}
 		return res
@@ -246,11 +251,11 @@ func (o *oracle) apply(c command) fsm.Result {
 	o.judge(c, pre, post)
 	o.judgeAttempts(c.cmd, pre.sh.Owner, before)
 	o.noteEnded(post.gen)
-	o.shadow(c.cmd, post.gen)
+	o.judgeSideEffects(c.cmd, post.gen)
 	return res
 }
 
-func (o *oracle) judge(c command, pre, post sight) {
+func (o *oracle) judge(c command, pre, post observation) {
 	s := o.s
 	if c.gen != pre.gen && c.cmd.Kind() != fsm.KindRenew && c.cmd.Kind() != fsm.KindInit {
 		s.fail("I4", "%T of generation %d took effect in generation %d", c.cmd, c.gen, pre.gen)
@@ -286,7 +291,7 @@ func (o *oracle) judge(c command, pre, post sight) {
 		o.permits++
 	case *fsm.Done:
 		o.judgeDone(cmd, pre)
-	case *fsm.Dead:
+	case *fsm.ResolveDeadLetter:
 		for _, e := range o.changes.Altered { // other handlers want it still
 			now, before := tryKey{post.gen, e.Pos, e.Retries}, tryKey{post.gen, e.Pos, e.Retries - 1}
 			o.failed[now], o.anew[now] = o.failed[before], o.anew[before]
@@ -306,7 +311,7 @@ func (o *oracle) judge(c command, pre, post sight) {
 }
 
 // judgeAuthority: only the owner of the epoch in force changes a session (I4).
-func (o *oracle) judgeAuthority(c command, epoch uint64, pre sight) {
+func (o *oracle) judgeAuthority(c command, epoch uint64, pre observation) {
 	if epoch != pre.sh.Epoch || pre.sh.Owner != c.by && !pre.sh.Owner.None() {
 		o.s.fail("I4", "%T of %s under epoch %d took effect; %s owns %v under epoch %d",
 			c.cmd, c.by, epoch, pre.sh.Owner, pre.sh.Key, pre.sh.Epoch)
@@ -315,7 +320,7 @@ func (o *oracle) judgeAuthority(c command, epoch uint64, pre sight) {
 
 // judgeGrant: an owner that is alive loses its shard to another node only by a
 // planned move, or when it can't be fresh any more (I4, I5).
-func (o *oracle) judgeGrant(c command, g *fsm.Grant, pre, post sight) {
+func (o *oracle) judgeGrant(c command, g *fsm.Grant, pre, post observation) {
 	if post.sh.Epoch == pre.sh.Epoch {
 		return // a repeat
 	}
@@ -373,7 +378,7 @@ func (o *oracle) restored(b *backup, renewed []byte) {
 	if err := o.m.Restore(bytes.NewReader(renewed)); err != nil {
 		o.s.fail("I8", "a backup can't be restored: %v", err)
 	}
-	o.book = b.book.clone()
+	o.expectedState = b.book.clone()
 	o.frontier, o.renewed = 0, o.s.now
 	o.moved = make(map[uint64]Time)
 	// A process that starts from a snapshot must not get one of before.

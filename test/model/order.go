@@ -7,33 +7,33 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// spellKey is a handler of an entry at one process.
-type spellKey struct {
+// lastRunKey is a handler of an entry at one process.
+type lastRunKey struct {
 	generation, pos uint64
 	handler         string
 	runner          fsm.NodeRef
 }
 
-// spell is the newest turn of a handler at an entry.
-type spell struct {
+// lastRun is the newest run of a handler at an entry.
+type lastRun struct {
 	began Time
 	runs  bool
 	ended bool // once at least: if it is left, it has stepped aside
 }
 
-func (o *oracle) spellOf(n *node, gen, pos uint64, handler string) spellKey {
-	return spellKey{gen, pos, handler, n.ref}
+func (o *oracle) lastRunOf(n *node, gen, pos uint64, handler string) lastRunKey {
+	return lastRunKey{gen, pos, handler, n.ref}
 }
 
-// ended notes the end of a turn, however it came.
+// ended notes the end of a run, however it came.
 func (o *oracle) ended(n *node, x *run) {
-	key := o.spellOf(n, x.gen, x.turn.Entry.Pos, x.turn.Handler)
-	o.spells[key] = spell{began: o.spells[key].began, ended: true}
+	key := o.lastRunOf(n, x.gen, x.run.Entry.Pos, x.run.Handler)
+	o.spells[key] = lastRun{began: o.spells[key].began, ended: true}
 }
 
 // judgeOrder: messages of one channel begin one after the other (I12).
 func (o *oracle) judgeOrder(n *node, x *run) {
-	e := x.turn.Entry
+	e := x.run.Entry
 	if strings.HasPrefix(e.Type, "MESSAGE_") && x.gen == n.generation() {
 		n.view(func(_ *fsm.State, b *fsm.Bot) {
 			for p := range b.PendingEntries() {
@@ -42,20 +42,21 @@ func (o *oracle) judgeOrder(n *node, x *run) {
 				}
 				for _, h := range p.Handlers {
 					if why := o.holds(n, x, p, h); why != "" {
-						o.s.fail("I12", "%s starts %s of entry %d while %s of entry %d of its channel %s", n.ref, x.turn.Handler, e.Pos, h, p.Pos, why)
+						o.s.fail("I12", "%s starts %s of entry %d while %s of entry %d of its channel %s",
+							n.ref, x.run.Handler, e.Pos, h, p.Pos, why)
 					}
 				}
 			}
 		})
 	}
-	key := o.spellOf(n, x.gen, e.Pos, x.turn.Handler)
-	o.spells[key] = spell{began: o.s.now, runs: true, ended: o.spells[key].ended}
+	key := o.lastRunOf(n, x.gen, e.Pos, x.run.Handler)
+	o.spells[key] = lastRun{began: o.s.now, runs: true, ended: o.spells[key].ended}
 }
 
-// holds says why a turn has to wait for a handler of an entry.
+// holds says why a run has to wait for a handler of an entry.
 func (o *oracle) holds(n *node, x *run, p *fsm.Entry, handler string) (why string) {
-	t := x.turn
-	before, began := o.spells[o.spellOf(n, x.gen, p.Pos, handler)]
+	t := x.run
+	before, began := o.spells[o.lastRunOf(n, x.gen, p.Pos, handler)]
 	switch {
 	case o.s.knobs.Order != protocol.OrderUsual:
 		switch {
@@ -66,11 +67,11 @@ func (o *oracle) holds(n *node, x *run, p *fsm.Entry, handler string) (why strin
 		}
 	case p.Pos >= t.Entry.Pos || handler != t.Handler || p.Runner != n.ref || p.Attempts+p.Retries > 0:
 		// Others wait for it, too, but not if the handler has ever been slow.
-	case o.spells[o.spellOf(n, x.gen, t.Entry.Pos, handler)].ended:
+	case o.spells[o.lastRunOf(n, x.gen, t.Entry.Pos, handler)].ended:
 		// It is tried again.
 	case !began:
 		return "hasn't begun"
-	case !before.ended && o.s.now-before.began < o.s.knobs.Aside:
+	case !before.ended && o.s.now-before.began < o.s.knobs.SlowAfter:
 		return "is under way"
 	}
 	return ""

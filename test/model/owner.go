@@ -20,9 +20,12 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 			return
 		}
 		v = protocol.View{
-			Generation: s.Generation, Epoch: sh.Epoch, Owner: sh.Owner, SID: sh.SID, URL: sh.URL, C: sh.C, Sessions: sh.Sessions, Session: s.SessionNumber(&sh),
-			Key: protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)), ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
-			Successor: b.Successor(sh.Key), Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
+			Generation: s.Generation, Epoch: sh.Epoch, Owner: sh.Owner, SID: sh.SID, URL: sh.URL,
+			C: sh.C, Sessions: sh.Sessions, Session: s.SessionNumber(&sh),
+			Key:       protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)),
+			ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
+			Successor: b.Successor(sh.Key), Announced: b.SuccessionRev,
+			Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
 			Delay: n.s.knobs.Delay,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
@@ -59,7 +62,8 @@ func (n *node) tickLater(b *ownerBox) {
 	if !ok {
 		return
 	}
-	if at -= n.offset; b.tickAt > n.s.now && b.tickAt <= at {
+	at -= n.offset
+	if b.tickAt > n.s.now && b.tickAt <= at {
 		return
 	}
 	b.tickAt = at
@@ -131,14 +135,14 @@ func (n *node) perform(b *ownerBox, a protocol.Action, decided Time) {
 	case protocol.Propose:
 		n.proposeFor(b, a)
 	case protocol.AskPermit:
-		n.tell(n.believes, func(to *node) {
+		n.deliver(n.believes, func(to *node) {
 			if to.lead != nil {
 				to.lead.AskedPermit(to.local(), botName, a.Key, n.s.key(b.k), a.Epoch, a.Ask)
 				to.planSoon(0)
 			}
 		})
 	case protocol.Prepared:
-		n.tell(n.believes, func(to *node) {
+		n.deliver(n.believes, func(to *node) {
 			if to.lead != nil {
 				to.lead.Prepared(botName, n.s.key(b.k), a.Epoch)
 				to.planSoon(0)
@@ -146,14 +150,14 @@ func (n *node) perform(b *ownerBox, a protocol.Action, decided Time) {
 		})
 	case protocol.Late, protocol.Contested: // a line in the log
 	case protocol.Stranded:
-		n.tell(n.believes, func(to *node) {
+		n.deliver(n.believes, func(to *node) {
 			if to.lead != nil {
 				to.lead.Stranded(to.local(), n.ref, botName, n.s.key(b.k), a.Epoch)
 				to.planSoon(0)
 			}
 		})
 	case protocol.Released:
-		n.tell(n.s.node(a.To.ID), func(to *node) { to.input(b.k, protocol.HandedOver{Epoch: a.Epoch}) })
+		n.deliver(n.s.node(a.To.ID), func(to *node) { to.input(b.k, protocol.HandedOver{Epoch: a.Epoch}) })
 	default:
 		panic(fmt.Sprintf("action %T", a))
 	}

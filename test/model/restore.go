@@ -93,14 +93,15 @@ func (o *oracle) judgeRenewed(m *fsm.Machine, before []fsm.Shard, keep bool) {
 
 // judgeAge: what was decided on a state of before a restore changes nothing after
 // it, and epochs never fall within a generation (I4).
-func (o *oracle) judgeAge(c command, post sight) {
+func (o *oracle) judgeAge(c command, post observation) {
 	if _, renew := c.cmd.(*fsm.Renew); !renew && !c.by.None() && c.age < o.s.raft.restores() {
 		o.s.fail("I4", "%T, decided before a restore, took effect after it", c.cmd)
 	}
 	if post.known {
 		key := epochKey{post.gen, post.sh.Key}
 		if post.sh.Epoch < o.epochs[key] {
-			o.s.fail("I4", "epoch %d of %v in generation %d, after %d", post.sh.Epoch, post.sh.Key, post.gen, o.epochs[key])
+			o.s.fail("I4", "epoch %d of %v in generation %d, after %d",
+				post.sh.Epoch, post.sh.Key, post.gen, o.epochs[key])
 		}
 		o.epochs[key] = post.sh.Epoch
 	}

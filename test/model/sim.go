@@ -51,9 +51,9 @@ type Stats struct {
 	Anew, Resumed, Sent, Guarded, Locks, Ticks                     int // of clients, writes and schedules
 	KillsWhileWaiting                                              int // of owners whose events waited
 	Parks                                                          int // shards that an operator disconnected
-	Rescues                                                        int // moves of shards whose owner didn't reach Discord
+	Rescues                                                        int // moves of stranded shards
 	Renewed                                                        int // sessions that were ended for other intents
-	Succeeded, Unsure                                              int // sessions that took over from others, and those that hadn't agreed
+	Succeeded, Unsure                                              int // successions, and those without agreement
 	End                                                            Time
 }
 
@@ -130,7 +130,7 @@ func Run(o Options) (*Violation, Stats) {
 	}
 	s.run(s.knobs.Chaos)
 	if s.failure == nil {
-		s.calm()
+		s.healAll()
 		deadline := s.now + s.knobs.Quiet
 		for s.failure == nil && !s.converged() {
 			if s.now >= deadline {
@@ -141,7 +141,7 @@ func Run(o Options) (*Violation, Stats) {
 		}
 	}
 	if s.failure == nil {
-		s.finale()
+		s.judgeEnd()
 	}
 	s.stats.End = s.now
 	return s.failure, s.stats

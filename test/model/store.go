@@ -55,7 +55,8 @@ func (n *node) work() {
 		n.propose(&fsm.Lock{Bot: botName, Name: lockName, Node: n.ref}, n.generation(), func(fsm.Result, bool) {})
 	}
 	// Beside the lock: a plain addition, and a write on condition.
-	n.write(&fsm.KVWrite{Bot: botName, ID: n.s.rng.Uint64() | 1, Change: fsm.KVChange{Key: "sum", Add: 1}}, n.generation(), 3, nil)
+	n.write(&fsm.KVWrite{Bot: botName, ID: n.s.rng.Uint64() | 1, Change: fsm.KVChange{Key: "sum", Add: 1}},
+		n.generation(), 3, nil)
 	n.write(&fsm.KVWrite{
 		Bot: botName, ID: n.s.rng.Uint64() | 1, Conditional: true, IfVersion: item.Version,
 		Change: fsm.KVChange{Key: "outside", Value: []byte(n.ref.String()), Delete: n.s.chance(0.3)},
@@ -75,8 +76,9 @@ func (n *node) useLock(fence uint64, writes int) {
 	}
 	n.s.on(n, n.s.between(0, 100*time.Millisecond), func() {
 		w := &fsm.KVWrite{
-			Bot: botName, ID: n.s.rng.Uint64() | 1, Change: fsm.KVChange{Key: "guarded", Value: []byte(strconv.FormatUint(fence, 10))},
-			Lock: lockName, Fence: fence,
+			Bot: botName, ID: n.s.rng.Uint64() | 1,
+			Change: fsm.KVChange{Key: "guarded", Value: []byte(strconv.FormatUint(fence, 10))},
+			Lock:   lockName, Fence: fence,
 		}
 		n.write(w, n.generation(), 5, func() { n.useLock(fence, writes-1) })
 	})

@@ -89,9 +89,11 @@ func (o *oracle) judgeWrite(w *fsm.KVWrite, res fsm.Result, pre, post stored) {
 	case res.Code != fsm.OK:
 		o.s.fail("I11", "write %d to %s was answered %v and took effect", w.ID, w.Change.Key, res.Code)
 	case w.Conditional && pre.item.Version != w.IfVersion:
-		o.s.fail("I11", "write %d to %s took effect on version %d, and was made of %d", w.ID, w.Change.Key, pre.item.Version, w.IfVersion)
+		o.s.fail("I11", "write %d to %s took effect on version %d, and was made of %d",
+			w.ID, w.Change.Key, pre.item.Version, w.IfVersion)
 	case w.Lock != "" && (!pre.held || pre.lock.Fence != w.Fence):
-		o.s.fail("I11", "a write under fence %d took effect; the lock is held: %v, with fence %d", w.Fence, pre.held, pre.lock.Fence)
+		o.s.fail("I11", "a write under fence %d took effect; the lock is held: %v, with fence %d",
+			w.Fence, pre.held, pre.lock.Fence)
 	}
 	if w.Lock != "" {
 		if w.Fence < o.wroteFence {

@@ -16,8 +16,8 @@ func (d *discordSim) lateness() Time {
 	return d.s.between(0, d.s.knobs.Late)
 }
 
-// tell has a session hear of a happening, in order, sooner or later.
-func (d *discordSim) tell(x *session, e fsm.Event, world uint64) {
+// deliver has a session hear of a happening, in order, sooner or later.
+func (d *discordSim) deliver(x *session, e fsm.Event, world uint64) {
 	if x.late == 0 {
 		d.extend(x, e, world)
 		return
@@ -55,7 +55,7 @@ func (s *Sim) Succeed(k int) {
 
 // judgeSucceed: a session takes over where nothing is lost: what it had brought up to there
 // has been applied, and so has all that it will never bring.
-func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post sight) {
+func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post observation) {
 	x, old := o.s.discord.sessions[c.SID], o.s.discord.sessions[pre.sh.SID]
 	o.s.stats.Succeeded++
 	if c.Unsure {
@@ -76,7 +76,8 @@ func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post sight) {
 	}
 	for _, e := range x.stream[:at] {
 		if _, applied := o.world[e.world]; e.world > 0 && !applied && !o.withheld[e.world] {
-			o.s.fail("I1", "happening %d is lost: %s brought it as %d, and takes over after %d", e.world, c.SID, e.S, c.S)
+			o.s.fail("I1", "happening %d is lost: %s brought it as %d, and takes over after %d",
+				e.world, c.SID, e.S, c.S)
 		}
 	}
 	if old == nil {
@@ -93,8 +94,8 @@ func (o *oracle) judgeSucceed(c *fsm.Succeed, pre, post sight) {
 	}
 }
 
-// place returns a guild of a shard in which something happens.
-func (d *discordSim) place(k int) discord.Snowflake {
+// pickGuild returns a guild of a shard in which something happens.
+func (d *discordSim) pickGuild(k int) discord.Snowflake {
 	all := d.guilds(k)
 	if d.where == nil {
 		d.where = make(map[uint64]discord.Snowflake)
@@ -134,7 +135,8 @@ func (s *Sim) Double() {
 				begun = b != nil
 				return
 			}
-			n.propose(&fsm.Succession{Bot: botName, Rev: b.SuccessionRev, Total: total, On: true}, st.Generation, func(fsm.Result, bool) {})
+			n.propose(&fsm.Succession{Bot: botName, Rev: b.SuccessionRev, Total: total, On: true},
+				st.Generation, func(fsm.Result, bool) {})
 		})
 	}
 	if !begun {
@@ -185,7 +187,7 @@ func (o *oracle) known(sid string, s int64) bool {
 }
 
 // judgeOwed: only what has been applied is left out.
-func (o *oracle) judgeOwed(sid string, w uint64, pre sight) {
+func (o *oracle) judgeOwed(sid string, w uint64, pre observation) {
 	if _, applied := o.world[w]; w > 0 && !applied && !o.unsure[sid] {
 		o.s.fail("I1", "happening %d is lost: %s brought it, and owed %d", w, sid, pre.sh.Owes)
 	}

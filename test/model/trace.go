@@ -21,7 +21,8 @@ func describe(c fsm.Command) string {
 		for _, e := range c.Evs {
 			numbers = append(numbers, fmt.Sprintf("%d:%s", e.S, e.Type))
 		}
-		return fmt.Sprintf("Events %v epoch %d %s after %d jump=%v %v", c.Shard, c.Epoch, c.SID, c.Prev, c.Jump, numbers)
+		return fmt.Sprintf("Events %v epoch %d %s after %d jump=%v %v",
+			c.Shard, c.Epoch, c.SID, c.Prev, c.Jump, numbers)
 	case *fsm.Ready:
 		return fmt.Sprintf("Ready %v epoch %d %s s=%d", c.Shard, c.Epoch, c.SID, c.S)
 	case *fsm.Done:

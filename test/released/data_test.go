@@ -131,7 +131,7 @@ func directoryOpens(t *testing.T, folder string) {
 			}
 			n, ctx := start(t, dir, kind)
 			holds(t, n, true)
-			err := pause.Asking(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) })
+			err := pause.Poll(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) })
 			if err != nil || inClear() {
 				t.Errorf("a message is still in clear: %v", err)
 			}

@@ -2,18 +2,18 @@ package released
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/botnode/botnode"
 )
 
-var release = flag.String("release", "", "write the lists of this `commit`, which is checked out and is being released")
+var (
+	release  = flag.String("release", "", "write the lists of this `commit`, which is checked out and is being released")
+	checkout = flag.String("checkout", "../..", "the `folder` whose Go API is read")
+)
 
 // releases are the commits that are released, and the folders of testdata.
 var releases = []string{"30611ae", "9f61f41f"}
@@ -26,14 +26,19 @@ func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 	}
 }
 
+// record writes a file of the commit that is being released.
+func record(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join("testdata", *release, name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // check compares what there is with a list of each release.
 func check(t *testing.T, name string, have []string) {
 	t.Helper()
 	if *release != "" {
-		list := []byte(strings.Join(have, "\n") + "\n")
-		if err := os.WriteFile(filepath.Join("testdata", *release, name), list, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		record(t, name, strings.Join(have, "\n")+"\n")
 	}
 	eachRelease(t, func(t *testing.T, folder string) { hasAll(t, filepath.Join(folder, name), have) })
 }
@@ -50,22 +55,10 @@ func hasAll(t *testing.T, path string, have []string) {
 		t.Errorf("%s has %d lines", path, len(released))
 	}
 	for _, line := range released {
-		if strings.HasPrefix(line, ": const Version ") { // the one value that has to change
-			line = fmt.Sprintf(": const Version untyped string = %q", botnode.Version)
-		}
 		if !slices.Contains(have, line) {
 			t.Errorf("released, and gone or changed: %s", line)
 		}
 	}
-}
-
-// TestExportedNamesStay: a program that was written against the release compiles.
-func TestExportedNamesStay(t *testing.T) {
-	have, err := exported(t.Context(), module, module+"/botnodetest", module+"/disgobot", module+"/discord", module+"/admin")
-	if err != nil {
-		t.Fatal(err)
-	}
-	check(t, "api.txt", have)
 }
 
 // row is a line of a table of docs/reference.md; code is what its cells name.

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -94,7 +94,7 @@ func Sum(m map[string]int) (n int) {
 }
 
 // Store compares the keys of a node with what they must be, but for botnode's own.
-func (w *Want) Store(items []admin.KVItem) error {
+func (w *Want) Store(items []api.KVItem) error {
 	got := map[string]string{}
 	for _, it := range items {
 		if strings.HasPrefix(it.Key, "botnode/") {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -27,9 +27,9 @@ func asked() (*Want, map[string]string, []sim.Posted) {
 	return w, keys, posted
 }
 
-func items(keys map[string]string) (out []admin.KVItem) {
+func items(keys map[string]string) (out []api.KVItem) {
 	for k, v := range keys {
-		out = append(out, admin.KVItem{Key: k, Value: json.RawMessage(v)})
+		out = append(out, api.KVItem{Key: k, Value: json.RawMessage(v)})
 	}
 	return out
 }

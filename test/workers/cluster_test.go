@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // setup says what the nodes of a cluster run.
@@ -43,7 +43,7 @@ type node struct {
 	id, addr, proxy string
 	host            int
 	args            []string
-	admin           *admin.Client
+	admin           *api.Client
 	proc            *testproc.Proc
 }
 
@@ -73,15 +73,15 @@ func (c *cluster) newNode(i int, id string) *node {
 	if c.setup.oneHost {
 		n.host = 0
 	}
-	host, api := c.net.Host(n.host), fmt.Sprintf("127.0.0.1:%d", 7201+i)
+	host, httpAddr := c.net.Host(n.host), fmt.Sprintf("127.0.0.1:%d", 7201+i)
 	n.addr = fmt.Sprintf("%s:%d", host.Addr, 7101+i)
 	transport := &http.Transport{DialContext: host.DialContext}
 	c.t.Cleanup(transport.CloseIdleConnections)
 	client := &http.Client{Transport: transport, Timeout: 5 * time.Second}
-	n.admin = &admin.Client{BaseURL: "http://" + api, HTTP: client}
+	n.admin = &api.Client{BaseURL: "http://" + httpAddr, HTTP: client}
 
 	n.args = append([]string{
-		"start", "--id", id, "--data-dir", c.path(id), "--cluster-addr", n.addr, "--http-addr", api, "--cluster-tls",
+		"start", "--id", id, "--data-dir", c.path(id), "--cluster-addr", n.addr, "--http-addr", httpAddr, "--cluster-tls",
 		"--config", c.path("botnode.yaml"),
 	}, c.setup.flags...)
 	if c.setup.standby {
@@ -159,7 +159,7 @@ func (c *cluster) ok(args ...string) string {
 	return output
 }
 
-func (c *cluster) status(n *node) (admin.Status, error) {
+func (c *cluster) status(n *node) (api.Status, error) {
 	c.t.Helper()
 	if !n.proc.Alive() {
 		c.t.Fatalf("%s has ended by itself:\n%s", n.id, n.proc.Log())
@@ -183,9 +183,9 @@ func (c *cluster) well() error {
 		if err != nil {
 			return err
 		}
-		troubled := slices.ContainsFunc(st.Problems, func(p admin.Problem) bool { return p.Code != "worker_crashing" })
-		active := slices.ContainsFunc(st.Bots, func(b admin.Bot) bool {
-			return b.Worker != nil && b.Worker.State == admin.WorkerActive
+		troubled := slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code != "worker_crashing" })
+		active := slices.ContainsFunc(st.Bots, func(b api.Bot) bool {
+			return b.Worker != nil && b.Worker.State == api.WorkerActive
 		})
 		if troubled || !active || st.Stale || st.Quorum.Have != len(c.nodes) {
 			return fmt.Errorf("%s: active %t, quorum %+v, problems %+v", n.id, active, st.Quorum, st.Problems)
@@ -219,7 +219,7 @@ func (c *cluster) serving() {
 }
 
 // worker returns what the first node says of the worker.
-func (c *cluster) worker() (admin.Worker, error) {
+func (c *cluster) worker() (api.Worker, error) {
 	return c.nodes[0].admin.Worker().Status(c.t.Context())
 }
 
@@ -228,7 +228,7 @@ func (c *cluster) awaitStandby() {
 	c.t.Helper()
 	c.until("a standby is ready", func() error {
 		w, err := c.worker()
-		ready := slices.ContainsFunc(w.Copies, func(c admin.WorkerCopy) bool { return c.Standby && c.State == "ready" })
+		ready := slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Standby && c.State == "ready" })
 		if err == nil && c.setup.standby && !ready {
 			return fmt.Errorf("the copies are %+v", w.Copies)
 		}

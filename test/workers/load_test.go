@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // repeat calls step at a rate until the function that it returns is called. Steps that are late are made up for.

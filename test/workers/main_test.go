@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var times = flag.Int("times", 1, "how often each stop is made; above 1, bounds of time are asserted too")

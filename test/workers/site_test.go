@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/netlab"
-	"github.com/botnode/botnode/internal/testproc"
+	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 const (

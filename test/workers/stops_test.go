@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/netlab"
+	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 
 var only = flag.String("stops", "", "the kinds of stop that are made, with commas between them; default all")

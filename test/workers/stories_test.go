@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/tracing/tracingtest"
+	"github.com/botnode/botnode/internal/testkit/tracingtest"
 )
 
 // TestStoriesAndSpans: `botnode why` and a collector learn what a listener has done with each event.
@@ -28,7 +28,7 @@ func TestStoriesAndSpans(t *testing.T) {
 			{"!echo 1", send, "answered"},
 			{"!later", send, "answered"},
 			{"!throw", "Error: on purpose", "on purpose"},
-			{"!crash", "its process ended", "dead letter"},
+			{"!crash", "the worker's process ended", "dead letter"},
 		} {
 			said, err := c.say(sim.Say{Channel: s.channels[0], Content: tc.content})
 			must(t, err)

@@ -52,7 +52,8 @@ func (r *release) archive(t target, stage string) error {
 // times and modes of files here.
 func tarEntry(t *tar.Writer, at time.Time) entry {
 	return func(name string, mode fs.FileMode, size int64) (io.Writer, error) {
-		return t, t.WriteHeader(&tar.Header{Name: name, Mode: int64(mode), Size: size, ModTime: at, Format: tar.FormatUSTAR})
+		return t, t.WriteHeader(&tar.Header{Name: name, Mode: int64(mode), Size: size, ModTime: at,
+			Format: tar.FormatUSTAR})
 	}
 }
 

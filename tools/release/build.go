@@ -33,7 +33,8 @@ func output(env []string, name string, args ...string) (string, error) {
 // show, too: a tag that says something else is a mistake.
 func source(work string) (version string, at time.Time, err error) {
 	host := filepath.Join(work, "host")
-	if _, err := output([]string{"CGO_ENABLED=0"}, "go", "build", "-o", host+string(filepath.Separator), "./cmd/botnode"); err != nil {
+	if _, err := output([]string{"CGO_ENABLED=0"}, "go", "build", "-o",
+		host+string(filepath.Separator), "./cmd/botnode"); err != nil {
 		return "", at, err
 	}
 	program := filepath.Join(host, "botnode")
@@ -84,7 +85,8 @@ func build(t target, stage string) error {
 	for _, p := range programs {
 		args = append(args, "./cmd/"+p)
 	}
-	_, err := output([]string{"CGO_ENABLED=0", "GOOS=" + t.os, "GOARCH=" + t.arch, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS="}, "go", args...)
+	_, err := output([]string{"CGO_ENABLED=0", "GOOS=" + t.os, "GOARCH=" + t.arch, "GOAMD64=v1", "GOARM64=v8.0",
+		"GOFLAGS="}, "go", args...)
 	return err
 }
 

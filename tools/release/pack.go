@@ -11,7 +11,9 @@ import (
 // pack makes the deb or the rpm of an architecture.
 func (r *release) pack(format, arch, stage string) error {
 	values := map[string]string{"VERSION": r.version, "ARCH": arch, "STAGE": stage}
-	config, err := nfpm.ParseFileWithEnvMapping("deploy/package/nfpm.yaml", func(name string) string { return values[name] })
+	config, err := nfpm.ParseFileWithEnvMapping("deploy/package/nfpm.yaml", func(name string) string {
+		return values[name]
+	})
 	if err != nil {
 		return err
 	}

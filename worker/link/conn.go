@@ -68,12 +68,12 @@ func Open(conn net.Conn, host, path, key string) (*Conn, error) {
 func Accept(w http.ResponseWriter, r *http.Request) (*Conn, error) {
 	if !strings.EqualFold(r.Header.Get("Upgrade"), Protocol) {
 		w.Header().Set("Upgrade", Protocol)
-		http.Error(w, "this path is for botnode's supervisor and add-ons", http.StatusUpgradeRequired)
-		return nil, errors.New("link: the request asks for no upgrade")
+		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusUpgradeRequired)
+		return nil, errors.New("link: not an HTTP upgrade request")
 	}
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		http.Error(w, "a link needs HTTP/1.1", http.StatusHTTPVersionNotSupported)
+		http.Error(w, "this endpoint requires HTTP/1.1", http.StatusHTTPVersionNotSupported)
 		return nil, err
 	}
 	const answer = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"

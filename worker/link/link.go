@@ -1,5 +1,6 @@
-// Package link has the messages between a node, a supervisor and an add-on, and the connection that carries them: an
-// HTTP request to the proxy's port, upgraded to lines of JSON. docs/design/workers.md says when each is sent.
+// Package link (not public API) has the messages between a node, a supervisor and an add-on, and the connection that
+// carries them: an HTTP request to the proxy's port, upgraded to lines of JSON. docs/design/workers.md says when each
+// is sent.
 package link
 
 // The paths of the two kinds of link.

@@ -4,7 +4,7 @@
 // Refused is an error response of the API.
 export class Refused extends Error {
   constructor(status, e) {
-    super(e?.message ?? `the node answers ${status}`)
+    super(e?.message ?? `the node responded with HTTP ${status}`)
     Object.assign(this, { status, code: e?.code, hint: e?.hint })
   }
 }

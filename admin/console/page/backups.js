@@ -9,7 +9,7 @@ export function backups(status) {
   const nodes = status.nodes.flatMap((n) => (n.backups ? [{ id: n.id, ...n.backups }] : []))
   const title = h('h2', {}, 'Backups')
   if (nodes.length === 0) {
-    return [title, empty('No running node saves any. Start each with ', h('code', {}, '--backup-dir DIR'), '.')]
+    return [title, empty('No running node saves backups. Start each with ', h('code', {}, '--backup-dir DIR'), '.')]
   }
   const newest = nodes.reduce((a, b) => ((b.last_ms ?? 0) > (a.last_ms ?? 0) ? b : a))
   const last = newest.last_ms

@@ -9,7 +9,7 @@ import { timers } from './timers.js'
 
 function handlers(list, b) {
   if (list.length === 0 && b.worker) {
-    return h('p', { class: 'empty' }, 'The bot\'s listeners run in its worker, which the first view shows.')
+    return h('p', { class: 'empty' }, 'The bot\'s listeners run in its worker: see the Now tab.')
   }
   if (list.length === 0) {
     return h('p', { class: 'empty' }, `No handler ran in the last ${span()}. Write to the bot in a channel that it can see, or run one of its commands.`)
@@ -26,8 +26,8 @@ function limits(b, a) {
   const limited = Object.entries(a?.limited ?? {})
   return h('dl', { class: 'limits' },
     row('Session starts left today', b.identify.limit ? `${number(b.identify.remaining)} of ${number(b.identify.limit)}` : 'not known yet', b.identify.remaining * 10 < b.identify.limit),
-    row('Requests that wait for a limit', number(a?.waiting ?? 0)),
-    row('Answers 429', limited.length ? limited.map(([scope, n]) => `${number(n)} (${scope})`).join(', ') : 'none', limited.length > 0),
+    row('Requests waiting for a rate limit', number(a?.waiting ?? 0)),
+    row('429 responses', limited.length ? limited.map(([scope, n]) => `${number(n)} (${scope})`).join(', ') : 'none', limited.length > 0),
     row('Invalid requests in ten minutes', `${number(b.rest_invalid)} of 10,000`, b.rest_invalid > 5000))
 }
 

@@ -8,12 +8,12 @@ import { address } from './route.js'
 import { stories } from './story.js'
 /** @import { Page } from './types.js' */
 
-const none = 'Only commands and schedules have their events here. Find those of other handlers by guild or user.'
+const none = 'Events are listed only for commands and schedules. For other handlers, search by guild or user.'
 
 /** @type {Page} */
 export function commandPage(overview, bot, draw) {
   const { name } = address().params
-  if (!name) return empty('The address names no command.')
+  if (!name) return empty('The URL specifies no command.')
   return [
     heading('Command or handler', name, spanChoice()),
     loaded(readSeries(overview, draw, { bot, handler: name }), (series) => charts(series, ['runs', 'times'])),

@@ -47,7 +47,7 @@ function facts(guild, status) {
 /** @param {Guild} guild */
 function permissions({ lacks, channels, unknown }) {
   if (unknown) return empty(`Unknown: ${unknown}`)
-  if (lacks.length + channels.length === 0) return empty('None. The bot may answer in each channel.')
+  if (lacks.length + channels.length === 0) return empty('None. The bot can reply in every channel.')
   const items = channels.map((c) => h('li', { key: c.id }, channelLink(c.id, c.name), `: ${c.lacks.join(', ')}`))
   const rest = items.slice(listedChannels)
   return h('div', { class: 'lacks', 'data-lacks': true },
@@ -69,7 +69,7 @@ function timers({ timers: list, timer_count: count, timers_partial: partial }) {
 /** @type {Page} */
 export function guildPage(overview, bot, draw) {
   const { id } = address().params
-  if (!id) return empty('The address names no guild.')
+  if (!id) return empty('The URL specifies no guild.')
   const answer = read(overview, draw, path`/guilds/${id}`, { bot })
   return [
     heading('Guild', answer.value?.name || id, answer.value?.name && h('code', { class: 'facts' }, id)),
@@ -78,7 +78,7 @@ export function guildPage(overview, bot, draw) {
       h('section', {},
         h('div', {}, loaded(answer, (guild) => [
           facts(guild, overview.status),
-          h('h2', {}, 'Permissions that the bot lacks'), permissions(guild),
+          h('h2', {}, 'Missing permissions'), permissions(guild),
           h('h2', {}, 'Timers'), timers(guild),
         ])),
         h('h2', {}, 'Refusals and dead letters'),

@@ -10,9 +10,9 @@ const tabs = { now: 'Now', bot: 'Bot', search: 'Events', errors: 'Errors', store
 
 /** @type {Record<string, string>} */
 const rights = {
-  read: 'You may look, but not change anything',
-  operator: 'You may run the cluster, but not manage its secrets',
-  admin: 'You may do everything',
+  read: 'Your token has read-only access',
+  operator: 'Your token can operate the cluster, but not manage its secrets',
+  admin: 'Your token has full access',
 }
 
 /**
@@ -20,7 +20,7 @@ const rights = {
  * @param {boolean} lost
  */
 function health(status, lost) {
-  if (lost) return `${status.id} is silent`
+  if (lost) return `${status.id} is unreachable`
   if (status.health === 'down') return 'The cluster is down'
   return status.health === 'ok' ? 'All is well' : plural(status.problems.length, 'problem')
 }

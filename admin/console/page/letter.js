@@ -47,7 +47,7 @@ const item = (letter, names) => h('li', { key: letter.pos, 'data-letter': letter
 /** @type {Page} */
 export function groupPage(overview, bot, draw) {
   const { group, guild, cursor } = address().params
-  if (!group) return empty('The address names no group of dead letters.')
+  if (!group) return empty('The URL specifies no group of dead letters.')
   const filter = { bot, group, guild }
   const answer = readList(overview, draw, '/dead-letters', { ...filter, cursor, limit: pageSize })
   const [summary] = readGroups(overview, draw, filter).value?.filter((g) => g.id === group) ?? []
@@ -59,9 +59,9 @@ export function groupPage(overview, bot, draw) {
     h('section', { key: 'letters' },
       summary && h('div', { key: 'cause', class: 'cause' },
         h('pre', { title: summary.cause }, firstLine(summary.latest.error)),
-        h('p', { class: 'facts' }, 'given up by ', handlersOf(summary.latest))),
+        h('p', { class: 'facts' }, 'failed in ', handlersOf(summary.latest))),
       loaded(answer, (list) => [
-        list.length === 0 && empty('None are left here. ', link('errors', {}, 'Show all groups')),
+        list.length === 0 && empty('No dead letters are left here. ', link('errors', {}, 'Show all groups')),
         h('ul', { key: 'list', class: 'letters' }, list.map((letter) => item(letter, names))),
         pager('cursor', answer.next),
       ])),
@@ -88,21 +88,21 @@ function payload(text) {
 const details = (letter, text, names) => [
   h('div', { class: 'cause' }, h('pre', {}, letter.error)),
   h('dl', { class: 'facts-list' },
-    row('Given up by', handlersOf(letter)),
+    row('Failed in', handlersOf(letter)),
     row('Attempts', number(letter.attempts)),
     row('Event', [`${letter.type} on shard ${letter.shard}, `, time(letter.at_ms)]),
     origin(letter, names) && row('From', origin(letter, names)),
     row('Group', link('letters', { group: letter.group }, 'Dead letters with this cause'))),
-  letter.refused && empty('A guild or a user caused this, so it is dropped after a while.'),
+  letter.refused && empty('This dead letter was caused by a guild or user, so it is dropped within three days.'),
   letter.payload === undefined
-    ? empty('Its payload is shown to tokens with the right operator.')
+    ? empty('Viewing the payload requires the operator right.')
     : h('details', {}, h('summary', {}, 'Payload'), h('pre', {}, payload(text))),
 ]
 
 /** @type {Page} */
 export function letterPage(overview, bot, draw) {
   const { pos } = address().params
-  if (!/^\d+$/.test(pos)) return empty('The address names no dead letter.')
+  if (!/^\d+$/.test(pos)) return empty('The URL specifies no dead letter.')
   const answer = readOne(overview, draw, `/dead-letters/${pos}`, { bot })
   const gone = answer.status === 404
   const names = readNames(overview, bot, draw, answer.value ? [answer.value] : [])

@@ -81,15 +81,15 @@ export async function post(url) {
 async function all(verb, filter, what) {
   const [name, doing, did, detail] = verb === 'drop'
     ? ['Drop', 'Dropping', 'Dropped', 'The events are deleted. This can\'t be undone.']
-    : ['Retry', 'Retrying', 'Retried', 'Each event is given to its handler again. Those that fail again come back.']
+    : ['Retry', 'Retrying', 'Retried', 'Each event is retried. If it fails again, it returns to this list.']
   if (!await ask(`${name} ${what}?`, detail, `${name} all`)) return
   say(`${doing} ${what} …`)
   const counts = await post(`/dead-letters/${verb}${query(filter)}`)
   if (!counts) return
   say([
     `${did} ${plural(counts.done, 'event')}.`,
-    counts.shared && `${number(counts.shared)} stay, since other handlers gave them up too.`,
-    counts.of_worker && `${number(counts.of_worker)} are a worker's, and can only be dropped.`,
+    counts.shared && `${number(counts.shared)} kept, because they also failed in other handlers.`,
+    counts.of_worker && `${number(counts.of_worker)} belong to a worker and can only be dropped.`,
   ].filter(Boolean).join(' '))
 }
 
@@ -144,8 +144,8 @@ export function letterGroups(overview, draw, filter) {
   const { cursor } = address().params
   const answer = readGroups(overview, draw, { ...filter, cursor, limit: pageSize })
   const none = filter.handler
-    ? ['None under this name. Those of commands are under ', link('errors', {}, 'Errors'), '.']
-    : 'None. An event at which a handler keeps failing is kept here, to be retried once the handler is fixed.'
+    ? ['None for this handler. Dead letters of commands are listed under ', link('errors', {}, 'Errors'), '.']
+    : 'None. An event whose handler keeps failing is kept here, to be retried once the handler is fixed.'
   return loaded(answer, (groups) => [
     groups.length === 0 && empty(cursor ? 'No more.' : none),
     h('ul', { class: 'groups' }, groups.map((group) => letterGroup(group, filter))),

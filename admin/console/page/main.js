@@ -9,7 +9,7 @@ import { guildPage } from './guild.js'
 import { showHeader } from './header.js'
 import { groupPage, letterPage } from './letter.js'
 import { command, now } from './now.js'
-import { came, doors, find, go } from './next.js'
+import { came, peers, find, go } from './next.js'
 import { empty } from './parts.js'
 import { address } from './route.js'
 import { searchPage, storyPage } from './search.js'
@@ -46,7 +46,7 @@ function content() {
   const name = selected()?.name
   if (name || view() === 'now') return pages[view()][0](seen, name, draw)
   const asked = address().params.bot
-  return empty(asked ? `This cluster has no bot "${asked}".` : 'No bot runs here yet. The first view says what the cluster waits for.')
+  return empty(asked ? `This cluster has no bot "${asked}".` : 'No bot runs here yet. The Now tab shows what the cluster is waiting for.')
 }
 
 function draw() {
@@ -55,7 +55,7 @@ function draw() {
   const back = seen.status.nodes.some((n) => n.id === from && n.alive)
   show(main,
     lost && silence(),
-    from && !back && h('p', { key: 'from', class: 'note', 'data-from': from }, h('b', {}, from), ' doesn\'t answer any more. This is ', h('b', {}, seen.status.id), '. ',
+    from && !back && h('p', { key: 'from', class: 'note', 'data-from': from }, h('b', {}, from), ' stopped responding. You are now on ', h('b', {}, seen.status.id), '. ',
       h('button', { onclick: () => ((from = ''), draw()) }, 'OK')),
     h('div', { key: view(), class: `view ${lost ? 'old' : ''}` }, content()))
   performance.getEntriesByName('shown').length || requestAnimationFrame(() => performance.mark('shown'))
@@ -69,12 +69,12 @@ function navigated(e) {
 
 // silence says where to look while no node answers.
 function silence() {
-  const list = doors(seen.status)
+  const list = peers(seen.status)
   return h('section', { key: 'lost', class: 'problems down', 'data-lost': true },
-    h('h2', {}, `${seen.status.id} doesn't answer since ${clock(lost.at)}`),
+    h('h2', {}, `${seen.status.id} has been unreachable since ${clock(lost.at)}`),
     !lost.searched ? h('p', {}, 'Looking for another node …')
-      : list.length === 0 ? h('p', {}, 'It is the only node. What you see is what it last said. Start it again: this page goes on by itself.')
-        : [h('p', {}, 'This browser reaches no other node either. What you see is what it last said. Try them yourself:'),
+      : list.length === 0 ? h('p', {}, 'It is the only node. This is the last known state. Restart the node, and this page will reconnect.')
+        : [h('p', {}, 'This browser can\'t reach the other nodes either. This is the last known state. Try them yourself:'),
           h('ul', {}, list.map((d) => h('li', { key: d.id }, h('a', { href: d.url }, d.id), ' ', command(`botnode status --http ${d.url}`))))])
 }
 
@@ -82,10 +82,10 @@ function silence() {
 async function search() {
   lost = { at: Date.now(), searched: false }
   draw()
-  const door = await find(doors(seen.status))
+  const peer = await find(peers(seen.status))
   if (!lost) return // it has answered meanwhile
-  if (door) {
-    go(door, seen.status.id)
+  if (peer) {
+    go(peer, seen.status.id)
     return
   }
   lost.searched = true
@@ -104,7 +104,7 @@ async function poll(answer) {
     if (e.status === 401 || e.status === 403) return login(e)
     if (e.status) say(e.message, true)
     else if (seen && !lost) await search()
-    else if (!seen) show(main, h('p', { class: 'empty' }, 'The node doesn\'t answer. Trying again …'))
+    else if (!seen) show(main, h('p', { class: 'empty' }, 'The node isn\'t responding. Retrying …'))
   }
   clearTimeout(timer) // of a poll that a change of visibility began meanwhile
   timer = setTimeout(poll, document.hidden ? everyHidden : every, null)
@@ -125,10 +125,10 @@ function login(why) {
   }
   show(main, h('form', { key: 'login', class: 'login', onsubmit },
     h('h2', {}, 'Log in'),
-    h('p', {}, 'This cluster wants an admin token. ', why.code === 'forbidden' && why.message),
+    h('p', {}, 'This cluster requires an admin token. ', why.code === 'forbidden' && why.message),
     h('input', { name: 'token', type: 'password', autocomplete: 'current-password', 'aria-label': 'Admin token', placeholder: 'Admin token', required: true, autofocus: true }),
     h('button', { class: 'main' }, 'Log in'),
-    h('p', { class: 'empty' }, 'Whoever has one with the right admin can make others:'), command('botnode admin-token create NAME --right read')))
+    h('p', { class: 'empty' }, 'Anyone with the admin right can create a token:'), command('botnode admin-token create NAME --right read')))
   main.querySelector('input').focus()
 }
 

@@ -4,8 +4,8 @@ import { session } from './api.js'
 import { address, here } from './route.js'
 
 // The worker may probe other nodes, which the page's own policy forbids. It is loaded now, while the node is alive.
-const policy = window.trustedTypes?.createPolicy('doors', { createScriptURL: (url) => (url === '/console/doors.js' ? url : '') })
-const url = '/console/doors.js'
+const policy = window.trustedTypes?.createPolicy('probe', { createScriptURL: (url) => (url === '/console/probe.js' ? url : '') })
+const url = '/console/probe.js'
 const worker = new Worker(policy ? policy.createScriptURL(url) : url)
 
 const loopback = (host) => host === 'localhost' || host === '[::1]' || host.startsWith('127.')
@@ -16,8 +16,8 @@ function split(addr) {
   return [addr.slice(0, at), addr.slice(at + 1)]
 }
 
-// doors lists where the other nodes' consoles are, those of living nodes first.
-export function doors(st) {
+// peers lists where the other nodes' consoles are, those of living nodes first.
+export function peers(st) {
   return st.nodes.filter((n) => n.id !== st.id && n.http_addr)
     .sort((a, b) => b.alive - a.alive)
     .map((n) => {
@@ -30,7 +30,7 @@ export function doors(st) {
     })
 }
 
-// find returns the first door at which a node responds, or null.
+// find returns the first peer that responds, or null.
 export function find(list) {
   return new Promise((answer) => {
     worker.onmessage = (e) => answer(e.data)
@@ -40,8 +40,8 @@ export function find(list) {
 }
 
 // go opens the console of another node, at the same page and with the same login.
-export function go(door, from) {
-  location.replace(`${door.url}/${here({ from, pass: session.pass })}`)
+export function go(peer, from) {
+  location.replace(`${peer.url}/${here({ from, pass: session.pass })}`)
 }
 
 // came returns the parameters that another node's page put in the URL, and removes them.

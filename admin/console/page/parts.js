@@ -57,8 +57,12 @@ export const link = (page, params, text) => h('a', { href: href(page, params) },
 /** @type {Linker} */
 export const guildLink = (id, name) => link('guild', { id }, name || `guild ${id}`)
 
+/** Discord's name for every channel that the bot can't see. */
+const hiddenName = '___hidden___'
+
 /** @type {Linker} */
-export const channelLink = (id, name) => link('search', { channel: id }, name ? `#${name}` : `channel ${id}`)
+export const channelLink = (id, name) =>
+  link('search', { channel: id }, name && name !== hiddenName ? `#${name}` : `channel ${id}`)
 
 /** @type {Linker} */
 export const userLink = (id, name) => link('search', { user: id }, name ? `@${name}` : `user ${id}`)

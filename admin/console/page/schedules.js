@@ -26,4 +26,4 @@ const schedule = (s) => h('li', { key: s.name, 'data-schedule': s.name },
 
 /** @type {Page} */
 export const schedules = (overview, bot, draw) => loaded(read(overview, draw, '/schedules', { bot }), (list) =>
-  (list.length > 0 ? h('ul', { class: 'schedules' }, list.map(schedule)) : empty('The program has none.')))
+  (list.length > 0 ? h('ul', { class: 'schedules' }, list.map(schedule)) : empty('The bot has no schedules.')))

@@ -43,7 +43,7 @@ function byName(overview, bot, draw) {
       h('ul', { class: 'matches' },
         commands.map((x) => result('Command', commandLink(x.name))),
         found.matches.map((m) => result(kinds[m.kind], [links[m.kind](m.id, m.name), guildOf(m)], m.id))),
-      found.partial ? empty('There may be more. Type more of the name.')
+      found.partial ? empty('There may be more matches. Type more of the name.')
         : commands.length + found.matches.length === 0 && empty(none),
     ])),
   ]
@@ -78,5 +78,5 @@ export function searchPage(overview, bot, draw) {
 /** @type {Page} */
 export function storyPage(overview, bot, draw) {
   const { ref } = address().params
-  return ref ? [heading('Event', ref), oneStory(overview, draw, { bot, ref })] : empty('The address names no event.')
+  return ref ? [heading('Event', ref), oneStory(overview, draw, { bot, ref })] : empty('The URL specifies no event.')
 }

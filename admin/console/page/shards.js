@@ -26,7 +26,7 @@ export function cells(list, st) {
 
 export const legend = () =>
   h('p', { class: 'legend' },
-    [['ready', 'ready'], ['way', 'connects, moves or waits'], ['none', 'no node serves it, or Discord refuses it'], ['manual', 'disconnected by hand']]
+    [['ready', 'ready'], ['way', 'connecting, moving or waiting'], ['none', 'not served by any node, or rejected by Discord'], ['manual', 'disconnected by hand']]
       .map(([k, text]) => h('span', {}, h('i', { class: `cell ${k}` }), text)))
 
 function detail(s, st) {
@@ -36,25 +36,27 @@ function detail(s, st) {
   const box = dialog(
     h('h2', {}, `Shard ${s.id} of ${s.total}`),
     h('dl', {},
-      row('State', s.paused ? `${s.state}, but not read: too much waits for handlers` : s.state),
+      row('State', s.paused ? `${s.state}, but paused: the handler backlog is full` : s.state),
       row('Node', s.owner || 'none'), s.pin && row('Pinned to', s.pin),
       row('Guilds', number(s.guilds)), row('Heartbeat', s.latency_ms ? ms(s.latency_ms) : '–'),
-      row('Events that wait', number(s.unacked)), row('Last sequence', number(s.seq)),
+      row('Pending events', number(s.unacked)), row('Last sequence', number(s.seq)),
       s.next_try_ms > 0 && row('Next try in', ms(s.next_try_ms)),
-      t && row('Came here', `${full(Date.parse(t.at))}, ${t.from ? `from ${t.from}, ` : ''}silent for ${ms(t.gap_ms)}`)),
+      t && row('Last takeover', `${full(Date.parse(t.at))}, ${t.from ? `from ${t.from}, ` : ''}silent for ${ms(t.gap_ms)}`)),
     may('operator') && st.leader && s.state !== 'manual' && h('p', { class: 'buttons' },
       others.map((n) => h('button', {
         onclick: () => (box.close(), act('POST', path`/shards/${s.id}/move` + at, { to: n.id }, `Shard ${s.id} is on ${n.id}`)),
       }, `Move to ${n.id}`)),
       s.pin && h('button', {
-        onclick: () => (box.close(), act('POST', path`/shards/${s.id}/move` + at, { release: true }, `The cluster places shard ${s.id} again`)),
+        onclick: () => (box.close(), act('POST', path`/shards/${s.id}/move` + at, { release: true }, `Shard ${s.id} is unpinned`)),
       }, 'Unpin'),
       h('button', { onclick: () => renew(s, at) }, 'New session')))
 }
 
 async function renew(s, at) {
-  const loss = s.state === 'ready' ? 'The old session goes on until the new one has taken over.' : 'What Discord has sent since the shard lost its connection is lost to the bot.'
-  if (await ask(`Begin a new session for shard ${s.id}?`, `It costs one of the day's session starts. ${loss}`, 'Begin')) {
+  const loss = s.state === 'ready' ? 'The old session keeps running until the new one has taken over.'
+    : 'Events that Discord sent since the shard disconnected will be lost.'
+  if (await ask(`Start a new session for shard ${s.id}?`,
+    `This uses one of Discord's daily session starts. ${loss}`, 'Start')) {
     act('POST', path`/shards/${s.id}/renew` + at, null, `Shard ${s.id} has a new session`)
   }
 }

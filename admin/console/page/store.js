@@ -69,8 +69,8 @@ export function store(v, bot, draw) {
     keys.error && h('p', { key: 'error', class: 'bad' }, keys.error),
     h('ul', { key: 'keys', class: 'keys' }, keys.value?.list.map(entry)),
     keys.value?.list.length === 0 && (search.prefix
-      ? h('p', { class: 'empty' }, 'No key begins so.')
+      ? h('p', { class: 'empty' }, 'No key has this prefix.')
       : h('p', { class: 'empty' }, 'No keys yet. Handlers write them, and so does ', command('botnode kv put greeting hello'))),
-    waiting > 0 && h('p', { class: 'empty' }, `${plural(waiting, 'timer')}: in the view `, h('a', { href: href('bot') }, 'Bot')),
+    waiting > 0 && h('p', { class: 'empty' }, `${plural(waiting, 'timer')}: see the tab `, h('a', { href: href('bot') }, 'Bot')),
     keys.value?.next && h('button', { key: 'more', onclick: more }, 'More'))
 }

@@ -145,7 +145,7 @@ function answer(why) {
   return [
     why.verdict.message !== why.stories[0]?.verdict.message && verdict(why.verdict),
     h('ol', { key: 'stories', class: 'stories' }, why.stories.map((s, i) => story(s, why.names, i === 0))),
-    findings.length > 0 && [h('h3', {}, 'Why other events may not have come'), findings.map(verdict)],
+    findings.length > 0 && [h('h3', {}, 'Why other events may be missing'), findings.map(verdict)],
     why.missing.map((text) => h('p', { class: 'missing' }, capital(text))),
   ]
 }

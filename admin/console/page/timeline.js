@@ -5,8 +5,9 @@ import { origin } from './parts.js'
 import { clock, day, full, ms, shards } from './text.js'
 
 const gaps = {
-  session: 'got a new session; events in between are lost', planned: 'got a new session, as planned', jump: 'missed events: Discord withheld them',
-  elsewhere: 'was with another cluster meanwhile', state: 'got a session without the guilds it had',
+  session: 'got a new session; events in between are lost', planned: 'got a new session, as planned',
+  jump: 'missed events that Discord skipped',
+  elsewhere: 'ran in another cluster in between', state: 'resumed a session without its cached guilds',
 }
 
 const name = (text) => h('b', {}, text)
@@ -16,11 +17,11 @@ const sentences = {
   started: (x) => [name(x.node), ' started', x.version && `, version ${x.version}`],
   deployed: (x) => ['a new version of the worker runs on ', name(x.node)],
   died: (x) => [name(x.node), ' died'],
-  stopped: (x) => [name(x.node), ' stopped in order'],
-  leader: (x) => [name(x.node), ' leads'],
+  stopped: (x) => [name(x.node), ' shut down cleanly'],
+  leader: (x) => [name(x.node), ' became leader'],
   down: (x) => ['the cluster was down from ', name(day(x.since_ms) === day(x.at_ms) ? clock(x.since_ms) : full(x.since_ms)), ' to ', name(clock(x.at_ms))],
   placed: (x) => [name(x.node), ` has ${shards(x.shards)}`],
-  takeover: (x) => [name(x.node), x.from === x.node ? ` has ${shards(x.shards)} again` : [` took over ${shards(x.shards)} of `, name(x.from)]],
+  takeover: (x) => [name(x.node), x.from === x.node ? ` has ${shards(x.shards)} again` : [` took over ${shards(x.shards)} from `, name(x.from)]],
   moved: (x) => [`${shards(x.shards)} moved to `, name(x.node), x.from && [' from ', name(x.from)]],
   gap: (x) => [x.message ?? `${shards(x.shards)} ${gaps[x.code] ?? x.code}`],
   warning: (x) => [name(x.node), `: ${x.message}`, x.times > 1 && ` (${x.times} times)`],
@@ -40,7 +41,7 @@ const ofHandler = (x) => x.kind === 'warning' && x.handler
 
 export function timeline(list) {
   const shown = list.filter((x) => !ofHandler(x) && !(x.kind === 'warning' && x.code === 'node_dead')).slice(0, 120)
-  if (shown.length === 0) return h('p', { class: 'empty' }, 'Nothing yet. Deaths, take-overs and moves appear here as they happen.')
+  if (shown.length === 0) return h('p', { class: 'empty' }, 'Nothing yet. Node failures, takeovers and shard moves appear here as they happen.')
   let today = day(Date.now())
   return h('ol', { class: 'timeline' }, shown.map((x) => {
     const d = day(x.at_ms)

@@ -21,7 +21,7 @@ async function act(method, to, done) {
 const run = (t) => act('POST', path`/timers/${t.function}/${t.key}/run?bot=${t.bot}`, `${t.function} runs`)
 
 async function cancel(t) {
-  if (await ask(`Cancel this timer of ${t.function}?`, 'It doesn\'t run. This can\'t be taken back.', 'Cancel the timer')) {
+  if (await ask(`Cancel this timer of ${t.function}?`, 'It won\'t run. This can\'t be undone.', 'Cancel the timer')) {
     act('DELETE', path`/timers/${t.function}/${t.key}?bot=${t.bot}`, 'Cancelled')
   }
 }
@@ -31,14 +31,14 @@ export function timer(t) {
   const seconds = (t.due_ms - Date.now()) / 1000
   const value = t.source
   return h('li', { key: `${t.function}/${t.key}`, 'data-timer': t.key },
-    h('p', {}, h('time', { title: full(t.due_ms) }, seconds < 0 ? `due for ${since(-seconds)}` : `in ${since(seconds)}`), h('b', {}, t.function), ' ', h('bdi', {}, t.key),
+    h('p', {}, h('time', { title: full(t.due_ms) }, seconds < 0 ? `overdue by ${since(-seconds)}` : `in ${since(seconds)}`), h('b', {}, t.function), ' ', h('bdi', {}, t.key),
       t.guild_id && [', ', guildLink(t.guild_id)]),
     value && value !== 'null' && h('pre', {}, value.length > 2000 ? value.slice(0, 2000) + '…' : value),
     may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => run(t) }, 'Run now'), h('button', { onclick: () => cancel(t) }, 'Cancel')))
 }
 
 export function timers(v, b, draw) {
-  if (b.timers.waiting === 0) return h('p', { class: 'empty' }, 'None. What a handler wants done later waits here for its time.')
+  if (b.timers.waiting === 0) return h('p', { class: 'empty' }, 'None. Timers that handlers set appear here until they fire.')
   const { value: list = [], error } = next(v, draw, b.name)
   return [
     error && h('p', { key: 'error', class: 'bad' }, error),

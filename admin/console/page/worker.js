@@ -6,18 +6,18 @@ import { row } from './parts.js'
 import { ms, number } from './text.js'
 
 async function restart(w) {
-  const detail = 'Its command runs again, and the new copy takes over when it is ready. No event is lost.'
+  const detail = 'A new worker process starts, and takes over when it is ready. No event is lost.'
   if (!await ask('Restart the worker?', detail, 'Restart')) return
   try {
     await request('POST', path`/worker/restart?bot=${w.bot}`)
-    say('A new copy is asked for')
+    say('Restart requested')
   } catch (e) {
     say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
   }
 }
 
 const count = (name, n) => n > 0 && row(name, number(n), true)
-const copy = (c) => row(c.standby ? 'Standby' : 'Copy', `${c.crashed ? 'crashed' : c.state} at ${c.where}`, c.crashed)
+const copy = (c) => row(c.standby ? 'Standby' : 'Process', `${c.crashed ? 'crashed' : c.state} at ${c.where}`, c.crashed)
 
 export function worker(w) {
   const others = w.copies.filter((c) => c.state !== 'offered' && c.state !== 'active')

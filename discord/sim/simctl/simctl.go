@@ -1,4 +1,4 @@
-// Package simctl is the client of a simulator's control API, for tests and demonstrations that run
+// Package simctl (not public API) is the client of a simulator's control API, for tests and demonstrations that run
 // cmd/discordsim as a separate process. Its operations and types are those of package sim.
 package simctl
 
@@ -18,7 +18,7 @@ import (
 )
 
 // ErrRefused is returned when the simulator refuses a request; the text says why.
-var ErrRefused = errors.New("simctl: refused")
+var ErrRefused = errors.New("simctl: request failed")
 
 // Client drives one simulator.
 type Client struct {

@@ -3,6 +3,7 @@ package simctl_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,7 +31,8 @@ func TestControl(t *testing.T) {
 	if r, err := c.Say(ctx, sim.Say{Content: "hi"}, 0); err != nil || r.ID == 0 || r.Delivered != 0 {
 		t.Errorf("say %+v: %v", r, err)
 	}
-	if _, err := c.Say(ctx, sim.Say{Content: "hi"}, 10*time.Millisecond); !errors.Is(err, simctl.ErrRefused) {
+	_, err = c.Say(ctx, sim.Say{Content: "hi"}, 10*time.Millisecond)
+	if !errors.Is(err, simctl.ErrRefused) || !strings.Contains(err.Error(), "sent with id ") {
 		t.Errorf("an answer from nobody: %v", err)
 	}
 	id, err := c.AddGuild(ctx, 7)

@@ -85,7 +85,8 @@ func send(b *botnode.Bot, id string, l load) (out outcome) {
 		<-tick.C
 		out.Offered++
 		wg.Go(func() {
-			err := one(b, l.Channels[i%len(l.Channels)], fmt.Sprintf("load %s %d", id, i), time.Duration(l.Patience)*time.Second)
+			err := one(b, l.Channels[i%len(l.Channels)], fmt.Sprintf("load %s %d", id, i),
+				time.Duration(l.Patience)*time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

@@ -63,7 +63,8 @@ func within(command []string) (err error) {
 func apart() *syscall.SysProcAttr {
 	users := []syscall.SysProcIDMap{{Size: 1<<32 - 2}}
 	return &syscall.SysProcAttr{
-		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWIPC,
+		Cloneflags: syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET |
+			syscall.CLONE_NEWIPC,
 		UidMappings: users, GidMappings: users, GidMappingsEnableSetgroups: true,
 		Pdeathsig: syscall.SIGKILL,
 	}

@@ -44,7 +44,7 @@ comes_back_with_the_engine() {
 stays_out_after_leaving() {
 	docker exec botnode-joe-1 /botnode wait --for nodes=3
 	docker exec botnode-robert-1 /botnode leave || true # the container may end before the command
-	until docker logs botnode-robert-1 2>&1 | grep 'stays out until'; do sleep 1; done
+	until docker logs botnode-robert-1 2>&1 | grep 'rejoin until'; do sleep 1; done
 	docker exec botnode-robert-1 /botnode join joe:7101
 	docker exec botnode-joe-1 /botnode wait --for nodes=3
 }

@@ -67,7 +67,7 @@ function hookLibrary(library) {
   });
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
   if (lacks) {
-    link.say(`${name} lacks ${lacks}, so events that are in progress at a stop are lost: install the newest 14.x`);
+    link.say(`${name} lacks ${lacks}, so events in progress are lost when the worker stops: install the latest 14.x`);
     return;
   }
   hookListeners(library);

@@ -38,7 +38,7 @@ function say(text) {
  * @param {string} why
  */
 function end(why) {
-  say(`${why}, so this process ends`);
+  say(`${why}; exiting`);
   if (isMainThread) process.exit(1);
   process.kill(process.pid, 'SIGKILL'); // exit would end this thread alone
 }
@@ -55,11 +55,11 @@ function send(message) {
 function connect(opened) {
   const headers = { Authorization: `Bot ${key}`, Connection: 'Upgrade', Upgrade: 'botnode' };
   const request = http.get(`${url}/botnode/addon`, { headers, agent: new http.Agent() });
-  request.on('error', (error) => end(`the node can't be reached (${error.message})`));
+  request.on('error', (error) => end(`can't connect to the node (${error.message})`));
   request.on('response', (response) => {
     response.resume();
     if (response.statusCode === 503) setTimeout(connect, RETRY_MS, opened);
-    else end(`the node has refused the link with status ${response.statusCode}`);
+    else end(`the node rejected the connection with status ${response.statusCode}`);
   });
   request.on('upgrade', (_, upgraded, head) => {
     upgraded.unshift(head);
@@ -93,7 +93,7 @@ function serve(link, welcomed) {
   });
   link.on('end', () => link.destroy());
   link.on('close', () => {
-    const why = 'the link to the node has ended';
+    const why = 'connection to the node closed';
     if (left) setTimeout(end, GRACE_MS, why).unref();
     else end(why);
   });

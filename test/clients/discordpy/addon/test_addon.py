@@ -221,7 +221,7 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         await self.prints("blocked")
         self.node.link.close()
         self.assertEqual(await soon(self.exit), 1)
-        self.assertIn("the link to the node has ended", self.stderr())
+        self.assertIn("connection to the node closed", self.stderr())
 
     async def test_closing_finishes_only_the_event_that_closes(self):
         await self.start()

@@ -145,7 +145,7 @@ def _within(event: Event, calls: list[Callable[[], None]]) -> None:
             call()
     except Exception as error:
         # Raised, it would end this copy, and then every copy that catches up.
-        warn(f"the library failed on an event:\n{traceback.format_exc().rstrip()}")
+        warn(f"the Discord library failed to process an event:\n{traceback.format_exc().rstrip()}")
         count_failure(error)
     finally:
         current.reset(token)

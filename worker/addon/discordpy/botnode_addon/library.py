@@ -58,7 +58,7 @@ def hook(package: Any) -> None:
     name = f"{_title(package)} {find(package, '__version__')}"
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
-        fail(f"aiohttp {aiohttp.__version__} can't be pointed at the node: use version 3, or a newer botnode")
+        fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
     lacks = _lacking(package)
     link = Link(os.environ["BOTNODE_WORKER_URL"], os.environ.get("BOTNODE_WORKER_KEY", ""), name, lacks)
     redirect = Redirect(link, aiohttp)
@@ -66,8 +66,8 @@ def hook(package: Any) -> None:
         around(package.Client, "login")(redirect.login)
     if lacks:
         warn(
-            f"{name} lacks {lacks}, so an event counts as finished once it is read, and a stop may lose those in "
-            "progress: use another version of the library, or a newer botnode"
+            f"{name} lacks {lacks}, so events are acknowledged on receipt, and those in progress may be lost "
+            "when the worker stops: use another version of the library, or upgrade botnode"
         )
         return
     Sigterm(link)

@@ -69,9 +69,9 @@ class Link:
                 conn.sendall(_line("hello", self._hello))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
-                    raise ConnectionError("the node sent no welcome")
+                    raise ConnectionError("the node didn't complete the handshake")
             except (OSError, ValueError) as error:
-                fail(f"can't open the link to the node, whose log may say why: {error}")
+                fail(f"can't connect to the node (check its log): {error}")
             conn.settimeout(None)
             self.standby = welcome.get("standby", False)
             self.event_timeout = welcome.get("timeout_ms", 0) / 1000
@@ -107,7 +107,7 @@ class Link:
             lines.close()
             conn.close()
             if not status.startswith("503") or time.monotonic() > deadline:
-                raise ConnectionError(f"the node answered {status or 'nothing'}")
+                raise ConnectionError(f"unexpected response from the node: {status or 'empty'}")
             time.sleep(RETRY_PAUSE)
 
     def _read(self, lines: socket.SocketIO) -> None:
@@ -119,7 +119,7 @@ class Link:
             pass  # a broken link ends like a closed one
         if self.stopping:
             time.sleep(STOP_TIMEOUT)
-        fail("the link to the node has ended, so this process ends")
+        fail("connection to the node closed; exiting")
 
 
 def _line(op: str, fields: dict[str, Any]) -> bytes:

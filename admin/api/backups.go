@@ -1,0 +1,74 @@
+package api
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// SaveSnapshot writes a backup of the node's applied state to w.
+func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) (int64, error) {
+	return c.download(ctx, call{method: http.MethodGet, path: "/v1/snapshot"}, w)
+}
+
+// RestoreOptions say how a backup is restored.
+type RestoreOptions struct {
+	// ClusterID, if set, must be the id of the cluster that is restored into.
+	ClusterID string
+	// KeepSessions makes the shards resume the sessions in the backup.
+	KeepSessions bool
+	// Hold says whether the restored bots are held until ReleaseBots. If it is nil, they are held when
+	// the backup is of another Discord address or another bot, or the node has --hold-bots. A cluster
+	// that is held stays so.
+	Hold *bool
+}
+
+// RestoreResult is the answer to POST /v1/restore.
+type RestoreResult struct {
+	Generation   uint64    `json:"generation"`   // the new generation
+	ClusterID    string    `json:"cluster_id"`   // this cluster's id, which a restore keeps
+	FromCluster  string    `json:"from_cluster"` // id of the cluster that made the backup
+	BackupIndex  uint64    `json:"backup_index"`
+	Created      time.Time `json:"created"` // when the backup was made
+	SessionsKept bool      `json:"sessions_kept"`
+	// Held says why the bots are held; "" if they run.
+	Held string `json:"held,omitempty"`
+	// OriginAddr is where FromCluster still answers; "" if it doesn't, or if it is this cluster.
+	OriginAddr string `json:"origin_addr,omitempty"`
+}
+
+// RestoreSnapshot uploads a backup of size bytes, which replaces the state of the whole cluster.
+func (c *Client) RestoreSnapshot(
+	ctx context.Context, from io.Reader, size int64, o RestoreOptions,
+) (out RestoreResult, err error) {
+	q := url.Values{"keep_sessions": {strconv.FormatBool(o.KeepSessions)}}
+	if o.ClusterID != "" {
+		q.Set("cluster", o.ClusterID)
+	}
+	if o.Hold != nil {
+		q.Set("hold", strconv.FormatBool(*o.Hold))
+	}
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/restore", query: q, stream: from, size: size}, &out)
+}
+
+// Origin is the cluster that saved a backup, as the backup's header names it. It is the body of
+// POST /v1/restore/origin.
+type Origin struct {
+	Cluster string   `json:"cluster"`
+	Addrs   []string `json:"addrs"` // the cluster addresses of its nodes
+	TLS     bool     `json:"tls"`   // its nodes use TLS
+}
+
+// OriginFound is the answer to POST /v1/restore/origin.
+type OriginFound struct {
+	// Addr is where a node of that cluster answers; "" if none does, or if it is this cluster.
+	Addr string `json:"addr"`
+}
+
+// FindOrigin asks whether the cluster that saved a backup still answers. It changes nothing.
+func (c *Client) FindOrigin(ctx context.Context, o Origin) (out OriginFound, err error) {
+	return out, c.post(ctx, "/restore/origin", o, &out)
+}

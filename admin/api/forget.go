@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+)
+
+// ForgetRequest is the body of POST /v1/forget. It names either a user or a guild.
+type ForgetRequest struct {
+	User  discord.Snowflake `json:"user,omitempty"`
+	Guild discord.Snowflake `json:"guild,omitempty"`
+}
+
+// Forgotten is the answer to POST /v1/forget.
+type Forgotten struct {
+	// Events, DeadLetters and Messages count what was erased, or lost a quote, in all bots.
+	Events      uint64 `json:"events"`
+	DeadLetters uint64 `json:"dead_letters"`
+	Messages    uint64 `json:"messages"`
+	// Nodes says how far each node is with its stories, its log and its snapshots.
+	Nodes []ForgetNode `json:"nodes"`
+	// Remains lists what the cluster still has, or can't reach.
+	Remains []Remainder `json:"remains"`
+}
+
+// The states of a ForgetNode.
+const (
+	ForgetDone    = "done"
+	ForgetWorking = "working" // it wasn't done when the wait ended, and goes on
+	ForgetDown    = "down"    // it does its part when it is back
+)
+
+// ForgetNode is one node's part in forgetting.
+type ForgetNode struct {
+	ID    string `json:"id"`
+	State string `json:"state"`
+}
+
+// Remainder is something that forgetting has left.
+type Remainder struct {
+	// Kind is pending_events, members, guild, store, nodes, quotes, backups or logs.
+	Kind string `json:"kind"`
+	Bot  string `json:"bot,omitempty"`
+	// Count is 0 where the cluster can't know it.
+	Count   int    `json:"count,omitempty"`
+	Message string `json:"message"`
+}
+
+// ForgetWait is how long POST /v1/forget waits for the nodes at most.
+const ForgetWait = 5 * time.Minute
+
+// Forget erases what the cluster keeps of a user or a guild, in all bots. It waits for the nodes that are up, for at
+// most ForgetWait.
+func (c *Client) Forget(ctx context.Context, of ForgetRequest) (out Forgotten, err error) {
+	return out, c.post(ctx, "/forget", of, &out)
+}

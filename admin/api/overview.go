@@ -1,0 +1,117 @@
+package api
+
+import "context"
+
+// Overview is the answer to GET /v1/overview: all that the console shows at once.
+type Overview struct {
+	AtMS     int64       `json:"at_ms"`
+	Status   Status      `json:"status"` // with all shards
+	Activity []Activity  `json:"activity"`
+	Timeline []Happening `json:"timeline"` // the newest first
+}
+
+// Activity is what the nodes recently did for a bot.
+type Activity struct {
+	Bot string `json:"bot"`
+	// Events counts the events from Discord in each of the last 60 seconds, oldest first. Likewise,
+	// Answers counts the handlers' successful runs, and Failures the failed ones.
+	Events   []uint32 `json:"events"`
+	Answers  []uint32 `json:"answers"`
+	Failures []uint32 `json:"failures"`
+	// Handlers are the handlers and commands of the last five minutes, the busiest first.
+	Handlers []HandlerActivity `json:"handlers"`
+	// Waiting counts the requests to Discord that are waiting for a rate limit.
+	Waiting int64 `json:"waiting"`
+	// Limited counts the 429 responses since the nodes started, by the scope of the limit.
+	Limited map[string]int64 `json:"limited"`
+}
+
+// HandlerActivity is what a handler or a command did in the last five minutes.
+type HandlerActivity struct {
+	Name   string `json:"name"`
+	Count  uint64 `json:"count"`
+	Failed uint64 `json:"failed"` // included in Count
+	// P50MS and P95MS are percentiles of the time from an event to the end of its run, accurate to about 10%.
+	P50MS float64 `json:"p50_ms"`
+	P95MS float64 `json:"p95_ms"`
+}
+
+// The kinds of happenings.
+const (
+	HappenedStart    = "started"  // a node's process began
+	HappenedDeath    = "died"     // the process ended without notice
+	HappenedStop     = "stopped"  // the process shut down cleanly
+	HappenedLeader   = "leader"   // a node leads
+	HappenedPlaced   = "placed"   // shards without an owner got one
+	HappenedTakeover = "takeover" // shards of a dead node got another owner
+	HappenedMove     = "moved"    // shards moved as planned
+	HappenedDeploy   = "deployed" // a restart of a worker that was asked for has succeeded
+	HappenedDown     = "down"     // no node had a leader, from SinceMS to AtMS
+	HappenedGap      = "gap"      // events may be lost; Code says why
+	HappenedWarning  = "warning"  // a line of a node's log, with its code
+)
+
+// Happening is an item of the cluster's timeline. Fields that don't apply to its kind are omitted.
+type Happening struct {
+	ID   string `json:"id"` // the same on every node
+	AtMS int64  `json:"at_ms"`
+	Kind string `json:"kind"`
+	Node string `json:"node,omitempty"` // the affected node, or the shards' new owner
+	From string `json:"from,omitempty"` // the shards' previous owner
+	Bot  string `json:"bot,omitempty"`
+	// Shards are the shards that changed owner within a few seconds of each other. SilenceMS is the
+	// longest Takeover.GapMS among them, or how long the cluster was down.
+	Shards    []int   `json:"shards,omitempty"`
+	SilenceMS float64 `json:"silence_ms,omitempty"`
+	SinceMS   int64   `json:"since_ms,omitempty"` // when the cluster went down
+	Version   string  `json:"version,omitempty"`  // version of the program that started
+	Code      string  `json:"code,omitempty"`
+	Message   string  `json:"message,omitempty"`
+	Handler   string  `json:"handler,omitempty"` // handler or command
+	Error     string  `json:"error,omitempty"`
+	Stack     string  `json:"stack,omitempty"`
+	Times     int     `json:"times,omitempty"` // occurrences of a warning; AtMS is the latest
+	// Guild, Channel, User and Pos are those of the event at which a warning occurred last, as far as it has them.
+	Guild   string `json:"guild_id,omitempty"`
+	Channel string `json:"channel_id,omitempty"`
+	User    string `json:"user_id,omitempty"`
+	Pos     uint64 `json:"pos,omitempty"`
+}
+
+// Series is the answer to GET /v1/series: what all nodes did for a bot, or for one of its handlers.
+type Series struct {
+	StepMS int64   `json:"step_ms"`
+	Points []Point `json:"points"` // one for each step, the oldest first; the last is still counting
+	// Marks are the starts of another version, the worker's deploys, the take-overs and the outages in that time, the
+	// oldest first.
+	Marks []Happening `json:"marks"`
+	// Handlers sums up each handler and command over that time, the busiest first.
+	Handlers []HandlerActivity `json:"handlers"`
+}
+
+// Point holds the counts of one step of a series. A handler's series has no events and no requests.
+type Point struct {
+	AtMS     int64   `json:"at_ms"` // when the step began
+	Events   uint64  `json:"events"`
+	Runs     uint64  `json:"runs"`
+	Failures uint64  `json:"failures"` // included in Runs
+	P50MS    float64 `json:"p50_ms"`   // as in HandlerActivity
+	P95MS    float64 `json:"p95_ms"`
+	Requests uint64  `json:"requests"`
+	Limited  uint64  `json:"limited"` // responses with the status 429
+}
+
+// ErrorGroup is an item of GET /v1/errors: the timeline's warnings that have the same cause.
+type ErrorGroup struct {
+	ID string `json:"id"`
+	// Cause is the error's first line, with placeholders for its ids and numbers.
+	Cause  string    `json:"cause"`
+	Count  int       `json:"count"`
+	Nodes  []string  `json:"nodes"`
+	Latest Happening `json:"latest"`
+}
+
+// Overview returns what the console shows.
+func (c *Client) Overview(ctx context.Context) (out Overview, err error) {
+	return out, c.get(ctx, "/overview", nil, &out)
+}

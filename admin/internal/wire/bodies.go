@@ -1,0 +1,41 @@
+package wire
+
+// AdminTokenRequest is the body that asks for a token.
+type AdminTokenRequest struct {
+	Name       string `json:"name"`
+	Right      string `json:"right"`
+	TTLSeconds int64  `json:"ttl_s,omitempty"` // 0 for a token that doesn't expire
+}
+
+// AddBotRequest is the body of POST /v1/bots.
+type AddBotRequest struct {
+	Name string `json:"name"`
+}
+
+// BotTokenRequest is the body of POST /v1/bot-token.
+type BotTokenRequest struct {
+	Token string `json:"token"`
+}
+
+// ClientKeyRequest is the body that asks for a key.
+type ClientKeyRequest struct {
+	Name   string   `json:"name"`
+	Rights []string `json:"rights,omitempty"`
+}
+
+// JoinTokenRequest is the body of POST /v1/join-tokens.
+type JoinTokenRequest struct {
+	TTLSeconds int64 `json:"ttl_s"`
+}
+
+// BackupKey is the answer to GET /v1/tls/backup-key.
+type BackupKey struct {
+	Key string `json:"key"`
+}
+
+// Target is the body of the commands that name a node. Release names no node: it lets the cluster
+// place the shards again.
+type Target struct {
+	To      string `json:"to"`
+	Release bool   `json:"release,omitempty"`
+}

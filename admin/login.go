@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/trust"
+)
+
+// The console logs in with an admin token. The browser keeps the token in an encrypted cookie, so
+// neither the page nor a reader of the browser's files learns it. Each request is checked against
+// the token itself, so revoking the token takes effect at once.
+
+// How long a login lasts, and how long a page may take to go to another node.
+const (
+	loginTTL = 7 * 24 * time.Hour
+	passTTL  = 2 * time.Minute
+)
+
+// The purposes that a token is sealed for: a pass can't be used as a cookie.
+const (
+	inCookie = "cookie"
+	inPass   = "pass"
+)
+
+// Sealer encrypts with a key that all nodes share. ok is false while there is no key, or if the box
+// wasn't sealed for the given purpose.
+type Sealer interface {
+	Seal(purpose string, plain []byte) (box []byte, ok bool)
+	Unseal(purpose string, box []byte) (plain []byte, ok bool)
+}
+
+// login is the content of a sealed cookie or pass.
+type login struct {
+	Token string `json:"token"`
+	Until int64  `json:"until"` // Unix seconds
+}
+
+// logins manages the console's logins.
+type logins struct {
+	auth   *authenticator
+	sealer Sealer       // may be nil
+	secret trust.Secret // encrypts where there is no sealer
+}
+
+// seal encrypts a token. own allows falling back to this node's private key.
+func (l *logins) seal(purpose, token string, life time.Duration, own bool) string {
+	plain, _ := json.Marshal(login{token, time.Now().Add(life).Unix()}) // plain fields
+	if l.sealer != nil {
+		if box, ok := l.sealer.Seal(purpose, plain); ok {
+			return base64.RawURLEncoding.EncodeToString(box)
+		}
+	}
+	if !own {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(l.secret.Seal("login", purpose, plain))
+}
+
+// unseal returns the token that seal encrypted, or "" if text is invalid or has expired.
+func (l *logins) unseal(purpose, text string) string {
+	box, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil {
+		return ""
+	}
+	plain, ok := []byte(nil), false
+	if l.sealer != nil {
+		plain, ok = l.sealer.Unseal(purpose, box)
+	}
+	if !ok {
+		if plain, err = l.secret.Unseal("login", purpose, box); err != nil {
+			return ""
+		}
+	}
+	var in login
+	if json.Unmarshal(plain, &in) != nil || time.Now().Unix() >= in.Until {
+		return ""
+	}
+	return in.Token
+}
+
+// cookieName differs for the nodes of one machine: browsers don't tell ports apart.
+func cookieName(r *http.Request) string {
+	_, port, _ := net.SplitHostPort(r.Host)
+	return "botnode_" + port
+}
+
+// byCookie turns the console's login cookie into an Authorization header.
+func (l *logins) byCookie(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c, err := r.Cookie(cookieName(r))
+		if err != nil || r.Header.Get("Authorization") != "" || !strings.HasPrefix(r.URL.Path, "/v1/") ||
+			crossOrigin(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		if token := l.unseal(inCookie, c.Value); token != "" {
+			r = r.Clone(r.Context())
+			r.Header.Set("Authorization", "Bearer "+token)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// tokenOf returns the token that a request carries.
+func tokenOf(r *http.Request) string {
+	_, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.TrimSpace(token)
+}
+
+func (l *logins) get(q *request) error {
+	right, _ := q.Context().Value(rightKey{}).(fsm.AdminRight)
+	out := api.Session{Right: right.String()}
+	if token := tokenOf(q.Request); token != "" {
+		out.Token, out.Pass = true, l.seal(inPass, token, passTTL, false)
+	}
+	return q.json(out)
+}
+
+// login takes a token, or the pass of another node, and sets the cookie.
+func (l *logins) login(q *request) error {
+	var b struct {
+		Token string `json:"token"`
+		Pass  string `json:"pass"`
+	}
+	if err := q.body(&b); err != nil {
+		return err
+	}
+	if b.Pass != "" {
+		b.Token = l.unseal(inPass, b.Pass)
+	}
+	if b.Token == "" {
+		return errs.WithHint(errs.ErrUnauthorized, "log in with an admin token")
+	}
+	r := q.Clone(q.Context())
+	r.Header.Set("Authorization", "Bearer "+b.Token)
+	right, byToken, err := l.auth.rightOf(r)
+	if err != nil {
+		return err
+	}
+	if byToken {
+		setCookie(q, l.seal(inCookie, b.Token, loginTTL, true), int(loginTTL.Seconds()))
+	}
+	return q.json(api.Session{Right: right.String(), Token: byToken})
+}
+
+func (l *logins) logout(q *request) error {
+	setCookie(q, "", -1)
+	return q.done(nil)
+}
+
+func setCookie(q *request, value string, age int) {
+	http.SetCookie(q.w, &http.Cookie{
+		Name: cookieName(q.Request), Value: value, Path: "/v1/", MaxAge: age,
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: q.TLS != nil,
+	})
+}

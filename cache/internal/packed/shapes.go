@@ -1,0 +1,108 @@
+package packed
+
+import (
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	maxShapes = 1 << 15
+	// maxShape bounds a shape: longer ones are rarely seen again.
+	maxShape = 4 << 10
+)
+
+// shape is a text without its values.
+type shape struct {
+	// name is the literal, the offsets of the values (two bytes of offset and one of kind), and the length of the
+	// offsets in two bytes. Snapshots contain names.
+	name  string
+	parts []part
+}
+
+// part is a literal piece of a shape, and the kind of the value that follows it (0 in the last part).
+type part struct {
+	text  string
+	value byte
+}
+
+// whole is shape 0: the entire text is one value.
+var whole = shape{parts: []part{{value: other}}}
+
+// shapes holds the shapes that were seen twice. list only grows, and is read without the lock.
+var shapes struct {
+	sync.Mutex // guards all, but for reads of list
+	of         map[string]uint64
+	list       atomic.Pointer[[]shape]
+	once       [1 << 13]uint64 // hashes of shape names seen once; a collision overwrites
+}
+
+var seed = maphash.MakeSeed()
+
+// shapeOf is the inverse of numberOf.
+func shapeOf(n uint64) *shape {
+	if n == 0 {
+		return &whole
+	}
+	return &(*shapes.list.Load())[n-1]
+}
+
+// numberOf returns the number of the shape that has a valid name, or 0 if it gets none.
+func numberOf(name []byte) uint64 {
+	s := &shapes
+	s.Lock()
+	defer s.Unlock()
+	if n, ok := s.of[string(name)]; ok {
+		return n
+	}
+	if len(s.of) == maxShapes || !seenAgain(name) {
+		return 0
+	}
+	var list []shape
+	if s.of == nil {
+		s.of = make(map[string]uint64)
+	} else {
+		list = *s.list.Load()
+	}
+	added, _ := parseShape(string(name))
+	list = append(list, added)
+	s.list.Store(&list)
+	s.of[added.name] = uint64(len(list))
+	return uint64(len(list))
+}
+
+// seenAgain records the name of a new shape, and reports whether it was recorded before. A shape
+// used by only one text costs more than it saves. The lock is held.
+func seenAgain(name []byte) bool {
+	sum := maphash.Bytes(seed, name)
+	slot := &shapes.once[sum%uint64(len(shapes.once))]
+	again := *slot == sum
+	*slot = sum
+	return again
+}
+
+// parseShape splits a name's literal at its offsets. It reports false for an invalid name.
+func parseShape(name string) (s shape, ok bool) {
+	end := len(name) - 2
+	if end < 0 {
+		return s, false
+	}
+	size := uint16At(name[end:])
+	if size%3 != 0 || size > end || size >= maxShape || end-size >= maxShape {
+		return s, false
+	}
+	literal, from := name[:end-size], 0
+	s = shape{name: name, parts: make([]part, 0, size/3+1)}
+	for offsets := name[end-size : end]; offsets != ""; offsets = offsets[3:] {
+		to, kind := uint16At(offsets), offsets[2]
+		if to < from || to > len(literal) || kind < id || kind > other {
+			return s, false
+		}
+		s.parts = append(s.parts, part{literal[from:to], kind})
+		from = to
+	}
+	s.parts = append(s.parts, part{text: literal[from:]})
+	return s, true
+}
+
+func uint16At(s string) int { return int(s[0]) | int(s[1])<<8 }

@@ -1,0 +1,220 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/node/backup"
+)
+
+// backupCommands save and restore the state of a cluster.
+type backupCommands struct{ *caller }
+
+func (a backupCommands) command() *cobra.Command {
+	save := &cobra.Command{
+		Use: "save FILE", Short: "Write a backup of the replicated state to a file", Args: exactly("FILE"),
+		Long: "Write a backup of the replicated state to a file. It contains the bot's data from Discord, " +
+			"its key-value store, sessions and configuration, but not its Discord token. " +
+			"The file is encrypted only if the cluster uses TLS. " +
+			"Otherwise, anyone who has the file can read the Discord messages in it.",
+	}
+	force := forceFlag(save)
+	asJSON := save.Flags().Bool("json", false, "print JSON")
+	a.remote(save, 0, func(ctx context.Context, c *api.Client, args []string) error {
+		h, n, err := saveBackup(ctx, c, args[0], *force)
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			return a.printJSON(backupFile{Header: h, Format: backupfile.Format, SizeBytes: n})
+		}
+		a.printf("%s: %s, index %d\n", args[0], bytesText(uint64(n)), h.Index)
+		return nil
+	})
+	name, aliases := "backup", []string{"snapshot"}
+	if a.backupTaken {
+		name, aliases = "snapshot", nil
+	}
+	return group(name, "Save, inspect and restore backups", aliases, save, a.inspect(), a.restore())
+}
+
+// saveBackup writes a backup to path, which never holds a partial one.
+func saveBackup(
+	ctx context.Context, c *api.Client, path string, force bool,
+) (h backupfile.Header, n int64, err error) {
+	err = writeFile(path, force, func(f *os.File) error {
+		if n, err = c.SaveSnapshot(ctx, f); err == nil {
+			h, err = verifyChecksums(f) // only the file's checksums show that the download is complete
+		}
+		return err
+	})
+	return h, n, err
+}
+
+// verifyChecksums checks the checksums of a backup.
+func verifyChecksums(f io.ReadSeeker) (h backupfile.Header, err error) {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return h, err
+	}
+	r, err := backupfile.NewReader(f, nil)
+	if err != nil {
+		return h, err
+	}
+	return r.Header, r.Verify()
+}
+
+// fileError reports a bad file as a usage error, since a retry won't help.
+func fileError(path string, err error) error { return &usageError{fmt.Errorf("%s: %w", path, err)} }
+
+// freshSessions says why a bot is silent for a while after a restore.
+const freshSessions = "the shards wait 7 s and then log in to Discord, " +
+	"which allows one login every 5 s per rate limit bucket. Run `botnode status --watch` to see the progress"
+
+func (a backupCommands) restore() *cobra.Command {
+	c := &cobra.Command{
+		Use: "restore FILE", Short: "Replace the whole cluster's state with a backup", Args: exactly("FILE"),
+		Long: "Replace the whole cluster's state with a backup of this or another cluster. " +
+			"The file is verified before anything changes. All changes since the backup, and all work in flight, " +
+			"are lost.\n\n" +
+			"All shards are reassigned to the nodes. They start new Discord sessions, unless --keep-sessions is set. " +
+			"The cluster keeps its ID and members. A restore requires quorum; if quorum is lost, " +
+			"see `botnode recover`.",
+		Example: "  botnode backup restore state.backup\n  botnode backup restore --yes state.backup",
+	}
+	keep := c.Flags().Bool("keep-sessions", false,
+		"resume the backup's gateway sessions, so that Discord replays the missed events that it still has; "+
+			"works only if the backup is at most a few minutes old")
+	hold := c.Flags().Bool("hold", false,
+		"keep the bots stopped after the restore, until you run botnode release; --hold=false starts them (default: "+
+			"hold if the backup is for another bot or Discord API address)")
+	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
+	keyFile := c.Flags().String("key-file", "", keyFileUsage+"; needed for a backup of another cluster")
+	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
+		f, err := os.Open(args[0])
+		if err != nil {
+			return &usageError{err}
+		}
+		defer func() { _ = f.Close() }()
+		h, err := verifyChecksums(f)
+		if err != nil {
+			return fileError(args[0], err)
+		}
+		if *keyFile != "" {
+			opened, err := decryptToTemp(f, *keyFile)
+			if err != nil {
+				return fileError(args[0], err)
+			}
+			defer func() { _ = opened.Close() }()
+			f = opened.File
+		}
+		size, err := f.Seek(0, io.SeekEnd)
+		if err == nil {
+			_, err = f.Seek(0, io.SeekStart)
+		}
+		if err != nil {
+			return err
+		}
+		st, err := client.Status(ctx, false)
+		if err != nil {
+			return err
+		}
+		if st.ClusterID == "" {
+			return errs.WithHint(errs.ErrNotInCluster, "create a cluster first with `botnode start --bootstrap`")
+		}
+		o := api.RestoreOptions{ClusterID: st.ClusterID, KeepSessions: *keep}
+		if c.Flags().Changed("hold") {
+			o.Hold = hold
+		}
+		if *hold && st.Rules < fsm.RulesHoldBots { // an older node would ignore the parameter
+			err := fmt.Errorf("%w: --hold needs a newer data format: rules version %d, but the cluster uses %d",
+				errs.ErrRefused, fsm.RulesHoldBots, st.Rules)
+			return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
+		}
+		if !*yes {
+			a.header(h, size)
+			found, _ := client.FindOrigin(ctx, backup.OriginOf(h)) // an older node can't tell
+			a.warnOfOrigin(h.Cluster, found.Addr,
+				"stop that cluster first, or restore with --hold to keep the bots stopped")
+			prompt := fmt.Sprintf("\nThis replaces the state of cluster %s (%s) with the backup above.",
+				st.ClusterID, plural.Of(len(st.Nodes), "node"))
+			if err := a.confirm(prompt, st.ClusterID); err != nil {
+				return err
+			}
+		}
+		begun := time.Now()
+		res, err := client.RestoreSnapshot(ctx, f, size, o)
+		if err != nil {
+			return err
+		}
+		a.printRestored(res, time.Since(begun))
+		return nil
+	})
+}
+
+// decryptToTemp decrypts a backup into a temporary file that disappears when closed. So another cluster's
+// key is never sent to this cluster.
+func decryptToTemp(f io.ReadSeeker, keyFile string) (_ *disk.Scratch, err error) {
+	unseal, err := readBackupKeys(keyFile)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	r, err := backupfile.NewReader(f, unseal)
+	if err != nil {
+		return nil, err
+	}
+	out, err := disk.NewScratch("", "botnode-restore-*")
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			_ = out.Close()
+		}
+	}()
+	w, err := backupfile.NewWriter(out, r.Header, backupfile.Seal{})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := io.Copy(w, r); err != nil {
+		return nil, err
+	}
+	return out, w.Close()
+}
+
+// confirm asks the user to type word. It fails without a terminal, where --yes is required.
+func (a *caller) confirm(what, word string) error {
+	unconfirmed := errs.WithHint(usagef("confirmation is required"), "pass --yes, or run the command in a terminal")
+	in, ok := a.stdin.(*os.File)
+	if !ok || !isTerminal(in) {
+		return unconfirmed
+	}
+	a.printf("%s\nType %s to continue: ", what, word)
+	line, err := bufio.NewReader(in).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if line == "" {
+		return unconfirmed // no user: /dev/null looks like a terminal
+	}
+	if strings.TrimSpace(line) != word {
+		return fmt.Errorf("%w: not confirmed; nothing was changed", errs.ErrRefused)
+	}
+	return nil
+}

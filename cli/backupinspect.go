@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/node/backup"
+)
+
+// backupFile is the output of `backup save --json`.
+type backupFile struct {
+	backupfile.Header
+	Format    int   `json:"format"`
+	SizeBytes int64 `json:"size_bytes"`
+}
+
+// backupReport is the output of `backup inspect`.
+type backupReport struct {
+	backupFile
+	// StateVerified is false for an encrypted backup without its key. Bots is empty then.
+	StateVerified bool        `json:"state_verified"`
+	Bots          []botReport `json:"bots"`
+}
+
+// botReport counts what a backup holds of one bot.
+type botReport struct {
+	Name        string `json:"name"`
+	Shards      int    `json:"shards"`
+	Guilds      int    `json:"guilds"`
+	Keys        int    `json:"keys"`
+	Unacked     int    `json:"unacked"`
+	DeadLetters int    `json:"dead_letters"`
+	LastPos     uint64 `json:"last_pos"`
+}
+
+func (a backupCommands) inspect() *cobra.Command {
+	c := &cobra.Command{
+		Use: "inspect FILE", Short: "Verify a backup and summarize its contents", Args: exactly("FILE"),
+		SuggestFor: []string{"verify", "check"},
+		Long: "Verify a whole backup and summarize its contents. Exits with 2 if the file is corrupt or not a " +
+			"backup. For an encrypted backup without its key, only the checksums are verified and the header is shown.",
+	}
+	keyFile := c.Flags().String("key-file", "", keyFileUsage)
+	asJSON := c.Flags().Bool("json", false, "print JSON")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		unseal, err := readBackupKeys(*keyFile)
+		if err != nil {
+			return err
+		}
+		r, err := inspectBackup(args[0], unseal)
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			err = a.printJSON(r)
+		} else {
+			a.printReport(r)
+		}
+		if !r.StateVerified {
+			a.warnf(
+				"the backup is encrypted: its checksums are valid, but inspecting its contents requires --key-file\n")
+		}
+		return err
+	}
+	return c
+}
+
+// inspectBackup verifies a file. If it is encrypted and unseal is nil, only its checksums are verified.
+func inspectBackup(path string, unseal backupfile.Unseal) (*backupReport, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	stat, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	r := &backupReport{backupFile: backupFile{Format: backupfile.Format, SizeBytes: stat.Size()}, Bots: []botReport{}}
+	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
+	switch {
+	case err == nil:
+		r.Header, r.StateVerified = b.Header, true
+		for _, name := range b.State.BotNames() {
+			r.Bots = append(r.Bots, reportBot(name, b.State.Bot(name)))
+		}
+	case errors.Is(err, backupfile.ErrSealed) && unseal == nil:
+		r.Header, err = verifyChecksums(f)
+	}
+	if err != nil {
+		return nil, fileError(path, err)
+	}
+	return r, nil
+}
+
+func reportBot(name string, bot *fsm.Bot) botReport {
+	r := botReport{
+		Name: name, Shards: len(bot.Shards()), Keys: bot.KeyCount(), DeadLetters: bot.DeadCount(), LastPos: bot.LastPos,
+	}
+	r.Unacked, _ = bot.Pending()
+	for range bot.Cache().Guilds() {
+		r.Guilds++
+	}
+	return r
+}
+
+func (a backupCommands) printReport(r *backupReport) {
+	a.header(r.Header, r.SizeBytes)
+	if !r.StateVerified {
+		return
+	}
+	t := newTable(a.style, "bot", ">shards", ">guilds", ">keys", ">unacked", ">dead letters", ">last position")
+	for _, b := range r.Bots {
+		t.add(b.Name, b.Shards, b.Guilds, b.Keys, b.Unacked, b.DeadLetters, b.LastPos)
+	}
+	a.printf("\n%s\nall checksums are valid, and the state matches the digest in the header\n", t)
+}
+
+func (a backupCommands) header(h backupfile.Header, size int64) {
+	age := durationText(time.Since(h.Created).Truncate(time.Second))
+	a.printFields([][2]any{
+		{"cluster", orDash(h.Cluster)},
+		{"created", h.Created.Local().Format(time.DateTime) + " (" + age + " ago)"},
+		{"by", h.Node + ", botnode " + orDash(h.Version)},
+		{"index", fmt.Sprint(h.Index)}, {"term", fmt.Sprint(h.Term)}, {"generation", fmt.Sprint(h.Generation)},
+		{"digest", h.Digest}, {"format", fmt.Sprint(backupfile.Format)}, {"encryption", h.Encryption},
+		{"size", bytesText(uint64(size))},
+		{"contents", countsText(h.Counts)},
+	})
+}
+
+func countsText(c backupfile.Counts) string {
+	return strings.Join([]string{
+		plural.Of(c.Bots, "bot"), plural.Of(c.Shards, "shard"), plural.Of(c.Guilds, "guild"),
+		plural.Of(c.Keys, "key"), plural.Of(c.Unacked, "unacked event"), plural.Of(c.DeadLetters, "dead letter"),
+	}, ", ")
+}

@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
+
+// bulkConcurrency is how many commands of a bulk operation are in flight at a time. Each needs an entry of
+// the log, and concurrent commands share one.
+const bulkConcurrency = 32
+
+// sendAll sends a command for each item, up to most at a time, and returns how many had an effect. It stops at the
+// first error, and undoes nothing.
+func sendAll[T any](
+	ctx context.Context, most int, items []T, send func(context.Context, T) (bool, error),
+) (int, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var done, next atomic.Int64
+	var wg sync.WaitGroup
+	for range min(most, len(items)) {
+		wg.Go(func() {
+			for i := next.Add(1); i <= int64(len(items)) && ctx.Err() == nil; i = next.Add(1) {
+				once, cancel := context.WithTimeout(ctx, commandTimeout)
+				did, err := send(once, items[i-1])
+				cancel()
+				if err != nil {
+					stop(err)
+				} else if did {
+					done.Add(1)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return int(done.Load()), context.Cause(ctx)
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/internal/suggest"
+)
+
+// markUsageErrors turns cobra's argument errors into usage errors for c and its subcommands, including an
+// author's commands and cobra's own.
+func markUsageErrors(c *cobra.Command) {
+	if args := c.Args; args != nil {
+		c.Args = func(cmd *cobra.Command, given []string) error {
+			if err := args(cmd, given); err != nil {
+				return &usageError{err}
+			}
+			return nil
+		}
+	}
+	if c.HasSubCommands() && !c.Runnable() {
+		c.RunE = func(cmd *cobra.Command, given []string) error {
+			if len(given) == 0 {
+				return cmd.Help()
+			}
+			return unknownCommandError(cmd, given[0])
+		}
+		c.Args = cobra.ArbitraryArgs
+	}
+	for _, sub := range c.Commands() {
+		markUsageErrors(sub)
+	}
+}
+
+// unknownCommandError returns the error for an unknown command.
+func unknownCommandError(cmd *cobra.Command, word string) error {
+	if near := suggestCommand(cmd, word); near != "" {
+		return usagef("unknown command %q for %q: did you mean %q?", word, cmd.CommandPath(), near)
+	}
+	return usagef("unknown command %q for %q", word, cmd.CommandPath())
+}
+
+// suggestCommand returns the command that a mistyped one may stand for, or "".
+func suggestCommand(cmd *cobra.Command, word string) string {
+	near := cmd.SuggestionsFor(word)
+	if len(near) > 0 {
+		return cmp.Or(suggest.Closest(word, near), near[0])
+	}
+	var aliases []string
+	for _, sub := range cmd.Commands() {
+		aliases = append(aliases, sub.Aliases...)
+	}
+	return suggest.Closest(word, aliases)
+}
+
+// flagError returns the error for a flag that can't be parsed. It never echoes the value of an
+// unknown flag, which may be a token.
+func flagError(cmd *cobra.Command, err error) error {
+	missing, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return &usageError{err}
+	}
+	name, dashes := missing.GetSpecifiedName(), "--"
+	if group := missing.GetSpecifiedShortnames(); group != "" { // -id for --id
+		name, dashes = group, "-"
+	}
+	name, _, _ = strings.Cut(name, "=")
+	if strings.HasSuffix(name, "token") {
+		return usagef("unknown flag: %s%s: a token on the command line is visible to other users%s",
+			dashes, name, tokenAdvice(cmd, name))
+	}
+	var known []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
+	if near := suggest.Closest(name, known); near != "" {
+		return usagef("unknown flag: %s%s: did you mean --%s?", dashes, name, near)
+	}
+	return usagef("unknown flag: %s%s", dashes, name)
+}
+
+// tokenAdvice explains the safe way to pass a token that was given as a flag's value.
+func tokenAdvice(cmd *cobra.Command, name string) string {
+	for _, flag := range []string{name + "-file", "token-file", "join-token-file", "file"} {
+		if cmd.Flags().Lookup(flag) != nil {
+			return fmt.Sprintf(": put it in a file and use --%s", flag)
+		}
+	}
+	return ": for the admin token, set BOTNODE_ADMIN_TOKEN or BOTNODE_ADMIN_TOKEN_FILE"
+}

@@ -1,0 +1,65 @@
+package consensus
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// maxEntries is the most entries that raft puts into one message. A follower syncs once per message, so large
+	// messages shorten its catch-up, during which the cluster waits if the majority needs that follower.
+	maxEntries = 256
+	// maxPortion and minPortion are the range of a follower's bound, in bytes.
+	maxPortion = 1 << 20
+	minPortion = 64 << 10
+)
+
+// appendLimits bounds the bytes of one message to a follower, since it must arrive within a timeout; raft bounds only
+// the number of entries. A failed message sets the bound to half its size; each delivered message doubles the bound.
+type appendLimits struct {
+	mu sync.Mutex
+	// bytes is the bound of each follower; a follower that isn't listed has maxPortion.
+	bytes map[raft.ServerID]int
+}
+
+func newAppendLimits() *appendLimits { return &appendLimits{bytes: make(map[raft.ServerID]int)} }
+
+// truncate shortens a message to the follower's bound, but not below one entry. Raft sends the rest next.
+func (p *appendLimits) truncate(id raft.ServerID, req *raft.AppendEntriesRequest) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	left, known := p.bytes[id]
+	if !known {
+		left = maxPortion
+	}
+	for i, e := range req.Entries {
+		left -= int(logCost(e))
+		if left < 0 && i > 0 {
+			req.Entries = req.Entries[:i]
+			return
+		}
+	}
+}
+
+// sent adjusts the follower's bound to the outcome of a message.
+func (p *appendLimits) sent(id raft.ServerID, req *raft.AppendEntriesRequest, err error) {
+	if len(req.Entries) < 2 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now, known := p.bytes[id]
+	switch {
+	case err != nil:
+		size := 0
+		for _, e := range req.Entries {
+			size += int(logCost(e))
+		}
+		p.bytes[id] = max(size/2, minPortion)
+	case known && 2*now < maxPortion:
+		p.bytes[id] = 2 * now
+	case known:
+		delete(p.bytes, id)
+	}
+}

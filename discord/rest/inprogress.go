@@ -1,0 +1,62 @@
+package rest
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// inProgress lets one request of a name be in progress at a time, so that a repeat waits for the first one's answer.
+type inProgress struct {
+	mu    sync.Mutex               // guards ended
+	ended map[string]chan struct{} // closed when the request of that name has ended
+}
+
+// enter waits until no request of that name is in progress. The caller's is, until it calls release.
+func (u *inProgress) enter(ctx context.Context, name string) (release func(), err error) {
+	own := make(chan struct{})
+	for {
+		other := u.claim(name, own)
+		if other == nil {
+			return func() { u.release(name) }, nil
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// claim takes a free name and returns nil, or returns the channel of the request that has it.
+func (u *inProgress) claim(name string, own chan struct{}) (other chan struct{}) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	other = u.ended[name]
+	if other == nil {
+		u.ended[name] = own
+	}
+	return other
+}
+
+// Finish waits until the requests that create something and are in progress now have their answers stored, or ctx
+// has ended.
+func (t *RoundTripper) Finish(ctx context.Context) {
+	t.underway.mu.Lock()
+	all := slices.Collect(maps.Values(t.underway.ended))
+	t.underway.mu.Unlock()
+	for _, ended := range all {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (u *inProgress) release(name string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	close(u.ended[name])
+	delete(u.ended, name)
+}

@@ -1,0 +1,249 @@
+package fsm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Trust is the replicated record of the nodes' certificates and their shared secret. It holds keys
+// only in sealed form; the secret that opens them is on the nodes' own disks. It is empty in a
+// cluster without TLS.
+type Trust struct {
+	// Rev counts its changes.
+	Rev uint64
+	// Epoch is that of the secret and of the authority in use; 0 without TLS.
+	Epoch uint64
+	// Next is the epoch that a rotation brings, or 0. It comes into use once every member holds its
+	// secret. The previous epoch is dropped once every member has a certificate from the new
+	// authority.
+	Next uint64
+	// Authorities are the trusted authorities, by epoch.
+	Authorities []Authority
+	// Secret is Next's secret, sealed under the previous one; empty without a rotation.
+	Secret SealedSecret
+	// Enrolments counts the admissions so far.
+	Enrolments uint64
+	members    map[string]Member
+	tokens     map[string]JoinToken
+}
+
+// Authority signs nodes' certificates.
+type Authority struct {
+	Epoch uint64
+	Cert  []byte // X.509, DER
+	Key   []byte // sealed under the secret of Epoch
+}
+
+// SealedSecret is a version of the cluster's secret, sealed under the previous version.
+type SealedSecret struct {
+	Epoch, Under uint64
+	Box          []byte
+}
+
+// Member is a node that has a certificate.
+type Member struct {
+	Enrolment uint64 // the number of its admission, which its certificates carry
+	Holds     uint64 // the newest epoch whose secret it holds and whose authority it trusts
+	Cert      uint64 // the epoch of the authority that signed its certificate
+	NotAfter  int64  // expiry of its certificate, Unix seconds
+}
+
+// JoinToken lets a machine get a certificate. The state has only its hash.
+type JoinToken struct {
+	ID      string
+	Hash    [32]byte // SHA-256 of its secret
+	Expires int64    // Unix milliseconds, compared with the serving node's clock
+	Used    uint64   // how many nodes were admitted with it
+}
+
+// The limits of what the cluster trusts.
+const (
+	MaxJoinTokens = 100
+	maxMembers    = 1000
+)
+
+func newTrust() Trust {
+	return Trust{members: make(map[string]Member), tokens: make(map[string]JoinToken)}
+}
+
+// Trust returns what the cluster agrees on about certificates and secrets. Its
+// slices are never changed in place.
+func (s *State) Trust() *Trust { return &s.trust }
+
+// Member returns what is known of a node's certificate.
+func (t *Trust) Member(id string) (Member, bool) {
+	m, ok := t.members[id]
+	return m, ok
+}
+
+// Members returns the ids of the nodes that have a certificate, sorted.
+func (t *Trust) Members() []string { return sortedNames(t.members) }
+
+// JoinTokens returns the join tokens by id.
+func (t *Trust) JoinTokens() []JoinToken { return sortedValues(t.tokens) }
+
+// JoinToken returns the join token of an id.
+func (t *Trust) JoinToken(id string) (JoinToken, bool) {
+	k, ok := t.tokens[id]
+	return k, ok
+}
+
+// Revoked reports whether the certificates of a node's enrolment are revoked: the node was removed,
+// or its id was admitted again. An enrolment that this state doesn't know yet is accepted: this
+// node may lag, and need that peer to catch up.
+func (t *Trust) Revoked(id string, enrolment uint64) bool {
+	return enrolment <= t.Enrolments && t.members[id].Enrolment != enrolment
+}
+
+// Authority returns the authority in use; zero without TLS.
+func (t *Trust) Authority() Authority {
+	for _, a := range t.Authorities {
+		if a.Epoch == t.Epoch {
+			return a
+		}
+	}
+	return Authority{}
+}
+
+// drop revokes all certificates of a node. It reports whether there were any.
+func (t *Trust) drop(id string) bool {
+	if _, ok := t.members[id]; !ok {
+		return false
+	}
+	delete(t.members, id)
+	t.changed()
+	return true
+}
+
+// keep revokes all join tokens, and the certificates of all members but those in ids.
+func (t *Trust) keep(ids []string) {
+	if t.Rev == 0 {
+		return
+	}
+	for _, id := range t.Members() {
+		if !slices.Contains(ids, id) {
+			t.drop(id)
+		}
+	}
+	clear(t.tokens)
+	t.changed()
+}
+
+// changed is called after every change. It raises Rev and advances a rotation as far as the members
+// allow.
+func (t *Trust) changed() {
+	t.Rev++
+	if t.Next == 0 {
+		return
+	}
+	holds, certs := t.Next, t.Next
+	for _, m := range t.members {
+		holds, certs = min(holds, m.Holds), min(certs, m.Cert)
+	}
+	if holds == t.Next {
+		t.Epoch = t.Next
+	}
+	if t.Epoch == t.Next && certs == t.Next {
+		t.Authorities = slices.DeleteFunc(slices.Clone(t.Authorities), func(a Authority) bool {
+			return a.Epoch < t.Next
+		})
+		t.Secret, t.Next = SealedSecret{}, 0
+	}
+}
+
+// Transplant adapts s, a backup's state, to the cluster whose current state is now. It takes the
+// certificates, secrets and tokens from now, and so drops what another cluster's secret has sealed.
+// Positions and versions continue above those of both states, so that no number that a client holds
+// is reused.
+func (s *State) Transplant(now *State) {
+	for _, b := range s.botsAndRemoved() {
+		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
+			b.LastPos, b.kv.rev = max(b.LastPos, had.LastPos), max(b.kv.rev, had.kv.rev)
+		}
+	}
+	s.trust, s.agreed = now.trust, now.agreed
+	s.Rules = max(s.Rules, now.Rules) // all nodes know those
+	s.trust.members, s.trust.tokens = maps.Clone(now.trust.members), maps.Clone(now.trust.tokens)
+	s.adminTokens, s.botTokens = now.adminTokens.clone(), now.botTokens.clone()
+}
+
+// Standing holds the revisions of what Transplant takes from the current state. It shows whether a
+// key was replaced or a token revoked between a Transplant and the restore.
+type Standing struct{ Generation, Rules, Trust, AdminTokens, BotTokens uint64 }
+
+// Standing returns the state's current revisions.
+func (s *State) Standing() Standing {
+	st := Standing{Generation: s.Generation, Rules: s.Rules, Trust: s.trust.Rev, AdminTokens: s.adminTokens.Rev}
+	for _, t := range s.botTokens.byBot {
+		st.BotTokens += t.Rev
+	}
+	return st
+}
+
+func (t *Trust) encode(w *writer) {
+	w.uint(t.Rev)
+	w.uint(t.Epoch)
+	w.uint(t.Next)
+	w.uint(uint64(len(t.Authorities)))
+	for _, a := range t.Authorities {
+		a.encode(w)
+	}
+	t.Secret.encode(w)
+	w.uint(t.Enrolments)
+	w.uint(uint64(len(t.members)))
+	for _, id := range sortedNames(t.members) {
+		m := t.members[id]
+		w.string(id)
+		w.uint(m.Enrolment)
+		w.uint(m.Holds)
+		w.uint(m.Cert)
+		w.int(m.NotAfter)
+	}
+	w.uint(uint64(len(t.tokens)))
+	for _, id := range sortedNames(t.tokens) {
+		k := t.tokens[id]
+		k.encode(w)
+		w.uint(k.Used)
+	}
+}
+
+func (t *Trust) decode(r *reader) {
+	t.Rev, t.Epoch, t.Next = r.uint(), r.uint(), r.uint()
+	for range r.count(3) {
+		var a Authority
+		a.decode(r)
+		t.Authorities = append(t.Authorities, a)
+	}
+	t.Secret.decode(r)
+	t.Enrolments = r.uint()
+	for range r.count(5) {
+		id := r.string()
+		t.members[id] = Member{Enrolment: r.uint(), Holds: r.uint(), Cert: r.uint(), NotAfter: r.int()}
+	}
+	for range r.count(35) {
+		var k JoinToken
+		k.decode(r)
+		k.Used = r.uint()
+		t.tokens[k.ID] = k
+	}
+}
+
+func (a *Authority) encode(w *writer) { w.uint(a.Epoch); w.bytes(a.Cert); w.bytes(a.Key) }
+func (a *Authority) decode(r *reader) { a.Epoch, a.Cert, a.Key = r.uint(), r.bytes(), r.bytes() }
+
+func (s *SealedSecret) encode(w *writer) { w.uint(s.Epoch); w.uint(s.Under); w.bytes(s.Box) }
+func (s *SealedSecret) decode(r *reader) { s.Epoch, s.Under, s.Box = r.uint(), r.uint(), r.bytes() }
+
+// encode leaves Used out, since a command can't set it.
+func (k *JoinToken) encode(w *writer) {
+	w.string(k.ID)
+	w.bytes(k.Hash[:])
+	w.int(k.Expires)
+}
+
+func (k *JoinToken) decode(r *reader) {
+	k.ID = r.string()
+	r.hash(&k.Hash)
+	k.Expires = r.int()
+}

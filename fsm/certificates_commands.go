@@ -1,0 +1,258 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+)
+
+// noTLS refuses what needs certificates in a cluster that has none.
+var noTLS = refused("TLS between nodes is not enabled in this cluster")
+
+// InitCA records a new cluster's authority and its founder.
+//
+// Guard: the cluster has no authority yet.
+type InitCA struct {
+	Node      string
+	Authority Authority
+	NotAfter  int64 // expiry of the founder's certificate, Unix seconds
+}
+
+// Kind implements Command.
+func (*InitCA) Kind() Kind { return KindInitCA }
+
+func (c *InitCA) encode(w *writer) { w.string(c.Node); c.Authority.encode(w); w.int(c.NotAfter) }
+func (c *InitCA) decode(r *reader) {
+	c.Node = r.string()
+	c.Authority.decode(r)
+	c.NotAfter = r.int()
+}
+
+func (c *InitCA) apply(s *State) Result {
+	t := &s.trust
+	switch {
+	case t.Epoch != 0:
+		return Result{Code: Old}
+	case c.Node == "" || c.Authority.Epoch == 0 || len(c.Authority.Cert) == 0:
+		return refused("initializing cluster TLS requires a node id and a CA certificate")
+	}
+	t.Epoch, t.Authorities, t.Enrolments = c.Authority.Epoch, []Authority{c.Authority}, 1
+	t.members[c.Node] = Member{Enrolment: 1, Holds: t.Epoch, Cert: t.Epoch, NotAfter: c.NotAfter}
+	t.changed()
+	return Result{}
+}
+
+// PutJoinToken makes a join token known, and forgets those that have expired.
+//
+// Guard: Rev is Trust.Rev, so that a late repeat can't bring back a revoked token.
+type PutJoinToken struct {
+	Rev   uint64
+	Token JoinToken
+	Now   int64 // by the proposer's clock, Unix milliseconds
+}
+
+// Kind implements Command.
+func (*PutJoinToken) Kind() Kind { return KindPutJoinToken }
+
+func (c *PutJoinToken) encode(w *writer) { w.uint(c.Rev); c.Token.encode(w); w.int(c.Now) }
+func (c *PutJoinToken) decode(r *reader) {
+	c.Rev = r.uint()
+	c.Token.decode(r)
+	c.Now = r.int()
+}
+
+func (c *PutJoinToken) apply(s *State) Result {
+	t := &s.trust
+	had, known := t.tokens[c.Token.ID]
+	switch {
+	case t.Epoch == 0:
+		return noTLS
+	case known && had.Hash == c.Token.Hash:
+		return Result{Code: Old}
+	case c.Rev != t.Rev || known:
+		return Result{
+			Code: Conflict, Version: t.Rev, Msg: "certificates or join tokens were modified concurrently; try again",
+		}
+	case c.Token.ID == "":
+		return refused("join token id is required")
+	}
+	maps.DeleteFunc(t.tokens, func(_ string, k JoinToken) bool { return k.Expires <= c.Now })
+	if len(t.tokens) >= MaxJoinTokens {
+		return refused("limit of 100 unexpired join tokens reached; revoke some")
+	}
+	c.Token.Used = 0
+	t.tokens[c.Token.ID] = c.Token
+	t.changed()
+	return Result{}
+}
+
+// DropJoinToken revokes a join token. Nodes that were admitted with it stay.
+type DropJoinToken struct{ ID string }
+
+// Kind implements Command.
+func (*DropJoinToken) Kind() Kind { return KindDropJoinToken }
+
+func (c *DropJoinToken) encode(w *writer) { w.string(c.ID) }
+func (c *DropJoinToken) decode(r *reader) { c.ID = r.string() }
+
+func (c *DropJoinToken) apply(s *State) Result {
+	t := &s.trust
+	if _, ok := t.tokens[c.ID]; !ok {
+		return Result{Code: Old, Msg: "join token not found"}
+	}
+	delete(t.tokens, c.ID)
+	t.changed()
+	return Result{}
+}
+
+// Enrol admits a node, which makes its certificate valid. The signing node proposes it, and hands
+// out the certificate once it has taken effect.
+//
+// Guard: the join token is known and hasn't expired by the signer's clock; no process of that id is
+// up; the authority is in force; and the enrolment is the next one. Certificates of an earlier node
+// with that id are revoked.
+type Enrol struct {
+	Token     string // the id of the join token
+	Node      string
+	Enrolment uint64 // as the certificate says
+	Holds     uint64 // the newest epoch whose secret goes with the certificate
+	Cert      uint64 // the epoch of its authority
+	NotAfter  int64  // Unix seconds
+	Now       int64  // by the signer's clock, Unix milliseconds
+}
+
+// Kind implements Command.
+func (*Enrol) Kind() Kind { return KindEnrol }
+
+func (c *Enrol) encode(w *writer) {
+	w.string(c.Token)
+	w.string(c.Node)
+	w.uint(c.Enrolment)
+	w.uint(c.Holds)
+	w.uint(c.Cert)
+	w.int(c.NotAfter)
+	w.int(c.Now)
+}
+
+func (c *Enrol) decode(r *reader) {
+	c.Token, c.Node, c.Enrolment, c.Holds, c.Cert = r.string(), r.string(), r.uint(), r.uint(), r.uint()
+	c.NotAfter, c.Now = r.int(), r.int()
+}
+
+func (c *Enrol) apply(s *State) Result {
+	t := &s.trust
+	token, known := t.tokens[c.Token]
+	had, member := t.members[c.Node]
+	switch {
+	case t.Epoch == 0:
+		return noTLS
+	case member && had.Enrolment == c.Enrolment:
+		return Result{Code: Old}
+	case !known || token.Expires <= c.Now:
+		return refused("the join token has expired or was revoked")
+	case s.nodes[c.Node] != nil && s.nodes[c.Node].Up:
+		return refused("a node with that id is already running")
+	case c.Node == "":
+		return refused("node id is required")
+	case c.Enrolment != t.Enrolments+1 || c.Cert != t.Epoch:
+		return Result{
+			Code: Conflict, Version: t.Rev, Msg: "certificates or join tokens were modified concurrently; try again",
+		}
+	case !member && len(t.members) >= maxMembers:
+		return refused("too many nodes have certificates; remove nodes that no longer exist")
+	}
+	t.Enrolments = c.Enrolment
+	t.members[c.Node] = Member{Enrolment: c.Enrolment, Holds: c.Holds, Cert: c.Cert, NotAfter: c.NotAfter}
+	token.Used++
+	t.tokens[c.Token] = token
+	t.changed()
+	return Result{}
+}
+
+// ReportKeys reports what a node has on its disk: the secrets and authorities up to an
+// epoch, and a certificate.
+//
+// Guard: the node is a member by that enrolment. Epochs don't fall.
+type ReportKeys struct {
+	Node      string
+	Enrolment uint64
+	Holds     uint64
+	Cert      uint64
+	NotAfter  int64 // Unix seconds
+}
+
+// Kind implements Command.
+func (*ReportKeys) Kind() Kind { return KindReportKeys }
+
+func (c *ReportKeys) encode(w *writer) {
+	w.string(c.Node)
+	w.uint(c.Enrolment)
+	w.uint(c.Holds)
+	w.uint(c.Cert)
+	w.int(c.NotAfter)
+}
+
+func (c *ReportKeys) decode(r *reader) {
+	c.Node, c.Enrolment, c.Holds, c.Cert, c.NotAfter = r.string(), r.uint(), r.uint(), r.uint(), r.int()
+}
+
+func (c *ReportKeys) apply(s *State) Result {
+	t := &s.trust
+	m, ok := t.members[c.Node]
+	newest := max(t.Epoch, t.Next)
+	next := Member{
+		Enrolment: m.Enrolment, Holds: max(m.Holds, c.Holds), Cert: max(m.Cert, c.Cert),
+		NotAfter: max(m.NotAfter, c.NotAfter),
+	}
+	switch {
+	case !ok || m.Enrolment != c.Enrolment:
+		return refused("the node's certificate is unknown or revoked")
+	case c.Holds > newest || c.Cert > newest:
+		return refused("the node reported a version of the cluster's encryption keys that doesn't exist yet")
+	case next == m:
+		return Result{Code: Old}
+	}
+	t.members[c.Node] = next
+	t.changed()
+	return Result{}
+}
+
+// Rotate begins the replacement of the cluster's secret and of its authority.
+//
+// Guard: Rev is Trust.Rev, and no rotation is in progress.
+type Rotate struct {
+	Rev       uint64
+	Authority Authority
+	Secret    SealedSecret
+}
+
+// Kind implements Command.
+func (*Rotate) Kind() Kind { return KindRotate }
+
+func (c *Rotate) encode(w *writer) { w.uint(c.Rev); c.Authority.encode(w); c.Secret.encode(w) }
+func (c *Rotate) decode(r *reader) {
+	c.Rev = r.uint()
+	c.Authority.decode(r)
+	c.Secret.decode(r)
+}
+
+func (c *Rotate) apply(s *State) Result {
+	t := &s.trust
+	switch {
+	case t.Epoch == 0:
+		return noTLS
+	case t.Next != 0 && t.Next == c.Authority.Epoch && string(t.Secret.Box) == string(c.Secret.Box):
+		return Result{Code: Old}
+	case c.Rev != t.Rev:
+		return Result{
+			Code: Conflict, Version: t.Rev, Msg: "certificates or join tokens were modified concurrently; try again",
+		}
+	case t.Next != 0:
+		return refused("a key rotation is already in progress; see `botnode tls status`")
+	case c.Authority.Epoch != t.Epoch+1 || c.Secret.Epoch != t.Epoch+1 || c.Secret.Under != t.Epoch:
+		return refused("invalid key rotation: the new key version must be the current version plus 1")
+	}
+	t.Next, t.Secret = c.Authority.Epoch, c.Secret
+	t.Authorities = append(slices.Clip(t.Authorities), c.Authority)
+	t.changed()
+	return Result{}
+}

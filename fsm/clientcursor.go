@@ -1,0 +1,165 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// Counting is fixed when a client's session is opened, so that each node counts the
+// same events for it. Whether an event passes the session's filter depends only on
+// this, on the session's shard and intents, and on the event.
+type Counting struct {
+	// Rules are those in force when the session was opened, or 0 if it isn't counted. A later
+	// version with a different filter has to keep filtering this session by these rules.
+	Rules  uint64
+	Self   discord.Snowflake // the bot's own user
+	Teller uint32            // the bot's shard from which USER_UPDATE is taken
+}
+
+// Counted reports whether the session's numbers go up by one with each event.
+func (c *Counting) Counted() bool { return c.Rules > 0 }
+
+// counting returns the Counting for a session that is opened now.
+func (b *Bot) counting(s *State) Counting {
+	if !s.hasRules(rulesCounted) {
+		return Counting{}
+	}
+	self := discord.Snowflake(jsonscan.ID(jsonscan.Get(b.cache.Self(), "id")))
+	return Counting{Rules: s.Rules, Self: self, Teller: b.Teller()}
+}
+
+// Teller returns the bot's first shard that is connected here. Shard 0 may belong to another
+// cluster, or be parked.
+func (b *Bot) Teller() uint32 {
+	if sh := b.firstShard(); sh != nil {
+		return sh.Key.Index
+	}
+	return 0
+}
+
+// BeginClient records a counted session's initial events: Number events, made from the caches as of
+// the position Pos. The client is sent nothing before it commits.
+//
+// Guard: Attach is the session's newest connection. A session that has begun is left unchanged.
+type BeginClient struct {
+	Bot    string
+	SID    string
+	Attach uint64
+	Number int64
+	Pos    uint64
+}
+
+// Kind implements Command.
+func (*BeginClient) Kind() Kind { return KindBeginClient }
+
+func (c *BeginClient) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.SID)
+	w.uint(c.Attach)
+	w.int(c.Number)
+	w.uint(c.Pos)
+}
+
+func (c *BeginClient) decode(r *reader) {
+	c.Bot, c.SID, c.Attach, c.Number, c.Pos = r.string(), r.string(), r.uint(), r.int(), r.uint()
+}
+
+func (c *BeginClient) apply(s *State) Result {
+	b, cs, res := s.clientSession(c.Bot, c.SID)
+	switch {
+	case cs == nil:
+		return res
+	case cs.Attach != c.Attach:
+		return Result{Code: Old, Version: cs.Attach}
+	case cs.Seq > 0:
+		return Result{Version: cs.Attach}
+	case !cs.Counted(), c.Number <= 0, c.Pos < cs.First, c.Pos > b.LastPos:
+		return refused("the proxy session has no initial event, or an invalid start position")
+	}
+	next := *cs
+	next.First, next.Base = c.Pos, int64(c.Pos)-c.Number
+	next.Seq, next.Through = c.Number, int64(c.Pos)
+	b.clients.sessions[c.SID] = &next
+	return Result{Version: next.Attach}
+}
+
+// ClientCursor is a point in a counted session: its events up to the position Pos have the numbers
+// up to Number.
+type ClientCursor struct {
+	Number int64
+	Pos    uint64
+}
+
+// ResumeCounted says whether a counted session can resume after the number s, and returns the
+// newest cursor that the cluster knows. From there StepBack finds a lower number. Counting forward
+// finds a higher one, unless the client has made it up.
+func (b *Bot) ResumeCounted(cs *ClientSession, s int64) (ClientCursor, ResumeResult) {
+	at := ClientCursor{Number: cs.Seq, Pos: uint64(cs.Through)}
+	switch {
+	case s < 0 || s > at.Number+int64(b.LastPos-at.Pos):
+		return at, ResumeBadSeq
+	case at.Number == 0 || s < int64(cs.First)-cs.Base || s >= at.Number && !b.HasFrom(at.Pos+1):
+		return at, ResumeLost
+	}
+	return at, ResumeOK
+}
+
+// StepBack walks back from a cursor toward the number s, and looks at no more than most entries.
+// lost means that the journal has dropped what follows s.
+func (b *Bot) StepBack(at ClientCursor, s int64, most int, passes func(*Entry) bool) (to ClientCursor, lost bool) {
+	for ; at.Number > s && most > 0; most-- {
+		e, ok := b.journal.retained.Get(at.Pos)
+		if !ok {
+			return at, true
+		}
+		at.Pos--
+		if passes(e) {
+			at.Number--
+		}
+	}
+	return at, false
+}
+
+// countedSessions returns the ids of the counted sessions of a bot's clients, sorted.
+func (c *clients) countedSessions() []string {
+	return slices.DeleteFunc(sortedNames(c.sessions), func(sid string) bool { return !c.sessions[sid].Counted() })
+}
+
+func (s *State) anyCounted() bool {
+	for _, b := range s.bots {
+		for _, cs := range b.clients.sessions {
+			if cs.Counted() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (s *State) encodeCounting(w *writer) {
+	for _, name := range s.BotNames() {
+		b := s.bots[name]
+		for _, sid := range b.countedSessions() {
+			c := b.clients.sessions[sid].Counting
+			w.string(name)
+			w.string(sid)
+			w.uint(c.Rules)
+			w.uint(uint64(c.Self))
+			w.uint(uint64(c.Teller))
+		}
+	}
+}
+
+func (s *State) decodeCounting(r *reader) {
+	for len(r.b) > 0 && r.err == nil {
+		_, cs, _ := s.clientSession(r.string(), r.string())
+		c := Counting{Rules: r.uint(), Self: snowflake(r), Teller: r.uint32()}
+		if cs == nil || cs.Counted() || !c.Counted() {
+			r.fail("unknown or duplicate proxy session")
+			return
+		}
+		cs.Counting = c
+	}
+}

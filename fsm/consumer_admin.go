@@ -1,0 +1,53 @@
+package fsm
+
+// RestartConsumer asks for new copies of a consumer. The result's Version is the one to wait for: it has succeeded
+// when the consumer's Started reaches it, and failed when Failed does.
+//
+// Guard: Version is one above the consumer's; a repeat has no effect.
+type RestartConsumer struct {
+	ConsumerRef
+	Version uint64
+}
+
+// Kind implements Command.
+func (*RestartConsumer) Kind() Kind { return KindRestartConsumer }
+
+func (c *RestartConsumer) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.Version)
+}
+
+func (c *RestartConsumer) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.Version = r.uint()
+}
+
+func (c *RestartConsumer) apply(s *State) Result {
+	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
+		if c.Version == consumer.Version+1 {
+			consumer.Version++
+		}
+		return Result{Version: min(c.Version, consumer.Version)}
+	})
+}
+
+// DropConsumer removes a consumer, and with it the events that wait for it.
+//
+// Guard: it has no copy and no offer. So a late repeat doesn't remove one that is in use again.
+type DropConsumer struct{ ConsumerRef }
+
+// Kind implements Command.
+func (*DropConsumer) Kind() Kind { return KindDropConsumer }
+
+func (c *DropConsumer) apply(s *State) Result {
+	return c.change(s, func(b *Bot, consumer *Consumer) Result {
+		if len(consumer.Copies) > 0 {
+			return Result{
+				Code: Conflict,
+				Msg:  consumer.Copies[0].Where + " is still running the worker, or is waiting to start it",
+			}
+		}
+		delete(b.consumers.byName, c.Consumer)
+		return Result{}
+	})
+}

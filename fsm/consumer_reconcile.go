@@ -1,0 +1,192 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// reconcileConsumers starts, promotes and stops the copies of all consumers, after a change of nodes or placements.
+func (s *State) reconcileConsumers() {
+	for _, b := range s.bots {
+		for _, c := range b.consumers.byName {
+			c.reconcile(s, b)
+		}
+	}
+}
+
+// reconciler decides about the copies of one consumer.
+type reconciler struct {
+	*Consumer
+	s         *State
+	b         *Bot
+	placement Placement
+}
+
+// reconcile starts, promotes and stops copies until one is active that needs no replacement.
+func (c *Consumer) reconcile(s *State, b *Bot) {
+	placement, _ := ParsePlacement(b.Config.Placement) // one that can't be read spreads
+	x := reconciler{c, s, b, placement}
+	x.stopNeedless()
+	if active := c.in(CopyActive); active == nil || x.leaves(active) || x.outdated(active) {
+		x.replace(active)
+		x.stopNeedless()
+	}
+	if active := c.in(CopyActive); active != nil && active.WantsStandby && c.find(x.waits) == nil {
+		x.start(x.bestOffer(active, true), true)
+	}
+	var intents uint64
+	for _, cp := range c.Copies {
+		if cp.State < CopyStopping {
+			intents |= cp.Intents
+		}
+	}
+	c.Intents = cmp.Or(intents, c.Intents)
+}
+
+// waits reports whether a copy has been started and not promoted.
+func (reconciler) waits(cp *Copy) bool { return cp.State == CopyStarting || cp.State == CopyReady }
+
+// leaves reports whether a copy can't stay where it is.
+func (x reconciler) leaves(cp *Copy) bool {
+	n := x.s.node(cp.Node)
+	return cp.Leaving || n == nil || n.Draining
+}
+
+// outdated reports whether the active copy is to be replaced, by a newer version or on a node that is preferred.
+func (x reconciler) outdated(active *Copy) bool {
+	if active.Version < x.Version {
+		return true
+	}
+	if !x.b.Config.Failback && active.Placement == x.b.Config.Placement {
+		return false
+	}
+	return nil != x.find(func(cp *Copy) bool {
+		return cp.State < CopyActive && !cp.Standby && !x.leaves(cp) && x.group(cp) < x.group(active)
+	})
+}
+
+func (x reconciler) group(cp *Copy) int { return x.placement.Group(cp.Node.ID) }
+
+// stopNeedless stops the waiting copies that will never be promoted.
+func (x reconciler) stopNeedless() {
+	active := x.in(CopyActive)
+	settled := active != nil && !x.leaves(active) && !x.outdated(active)
+	for i := range x.Copies {
+		cp := &x.Copies[i]
+		old := cp.Version < x.Version
+		switch {
+		case !x.waits(cp):
+		case x.leaves(cp),
+			!cp.Standby && (old || settled),
+			cp.Standby && settled && (old || !active.WantsStandby || cp.Supervisor == active.Supervisor):
+			cp.State = CopyStopping
+		}
+	}
+}
+
+// replace takes the next step towards a new active copy. active may be nil.
+func (x reconciler) replace(active *Copy) {
+	urgent := active == nil || x.leaves(active)
+	// A standby has run for a while, so it isn't the new version, and its node was chosen by other rules.
+	fits := func(cp *Copy) bool { return x.waits(cp) && (urgent || !cp.Standby) }
+	if next := x.find(func(cp *Copy) bool { return fits(cp) && cp.State == CopyReady }); next != nil {
+		x.drain(active)
+		x.promote(next)
+		return
+	}
+	if x.find(fits) != nil {
+		return
+	}
+	offer := x.bestOffer(active, false)
+	switch {
+	case offer == nil:
+		if active != nil && active.Leaving {
+			x.drain(active)
+		}
+	case nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
+		x.drain(active)
+	default:
+		x.start(offer, false)
+	}
+}
+
+// drain gives the active copy, if there is one, its cut.
+func (x reconciler) drain(active *Copy) {
+	if active != nil {
+		active.State, active.Cut = CopyDraining, x.b.LastPos
+	}
+}
+
+// promote makes a copy the active one, and moves it to the end of the list, where Owner expects it.
+func (x reconciler) promote(cp *Copy) {
+	next := *cp
+	next.State = CopyActive
+	x.Started, x.Supervisor = max(x.Started, next.Version), next.Supervisor
+	x.remove(func(o *Copy) bool { return o.ID == next.ID })
+	x.Copies = append(x.Copies, next)
+}
+
+// start accepts an offer, which may be nil.
+func (x reconciler) start(offer *Copy, standby bool) {
+	if offer != nil {
+		offer.State, offer.Standby = CopyStarting, standby
+		offer.Version, offer.Placement = x.Version, x.b.Config.Placement
+	}
+}
+
+// bestOffer returns the offer to start beside the active copy, or nil. active may be nil, except for a standby.
+func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
+	var offers []*Copy
+	for i := range x.Copies {
+		cp := &x.Copies[i]
+		fits := !standby || cp.Supervisor != active.Supervisor && !cp.Exclusive
+		if fits && cp.State == CopyOffered && !x.leaves(cp) {
+			offers = append(offers, cp)
+		}
+	}
+	if len(offers) == 0 {
+		return nil
+	}
+	last := func(is bool) int {
+		if is {
+			return 1
+		}
+		return 0
+	}
+	return slices.MinFunc(offers, func(a, b *Copy) int {
+		return cmp.Or(
+			last(standby && a.Node == active.Node)-last(standby && b.Node == active.Node),
+			x.group(a)-x.group(b),
+			last(a.Supervisor != x.Supervisor)-last(b.Supervisor != x.Supervisor), // its files are there
+			cmp.Compare(a.Node.ID, b.Node.ID),
+		)
+	})
+}
+
+// dropCopies removes the copies of a process that is gone. The caller settles the consumers.
+func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
+	for _, c := range b.consumers.byName {
+		for i := range c.Copies {
+			if cp := &c.Copies[i]; gone(cp.Node) && cp.State > CopyOffered && cp.State < CopyStopping {
+				c.crash(cp, why)
+			}
+		}
+		c.remove(func(cp *Copy) bool { return gone(cp.Node) })
+	}
+}
+
+// crash records that a copy ends unplanned. If it was a new version, the restart is called off.
+func (c *Consumer) crash(cp *Copy, why string) {
+	cp.Crashed = true
+	c.Crashes++
+	c.Why = cp.Where + ": " + why
+	if cp.Standby || cp.State >= CopyActive {
+		return
+	}
+	c.Failed = max(c.Failed, cp.Version)
+	for i := range c.Copies {
+		if other := &c.Copies[i]; other.State > CopyOffered {
+			other.Version = max(other.Version, cp.Version)
+		}
+	}
+}

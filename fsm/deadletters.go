@@ -1,0 +1,82 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// ResolveDeadLetter drops a dead letter or, with Retry, puts it back into the journal at its old position. A
+// letter from an earlier layout goes to the bot's first connected shard.
+//
+// Guard: the letter is there. A repeat finds nothing left to do.
+type ResolveDeadLetter struct {
+	Bot   string
+	Pos   uint64
+	Retry bool
+}
+
+// Kind implements Command.
+func (*ResolveDeadLetter) Kind() Kind { return KindResolveDeadLetter }
+
+func (c *ResolveDeadLetter) encode(w *writer) { w.string(c.Bot); w.uint(c.Pos); w.bool(c.Retry) }
+func (c *ResolveDeadLetter) decode(r *reader) {
+	c.Bot = r.string()
+	c.Pos = r.uint()
+	c.Retry = r.bool()
+}
+
+// isPending reports whether an entry is still pending at the shard. A retried letter's handlers then join it.
+func (sh *Shard) isPending(pos uint64) bool {
+	if sh == nil {
+		return false
+	}
+	_, pending := sh.pending.Get(pos)
+	return pending
+}
+
+func (c *ResolveDeadLetter) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	j := &b.journal
+	d, ok := j.dead.Get(c.Pos)
+	if !ok {
+		return Result{Code: Old}
+	}
+	if c.Retry && slices.ContainsFunc(d.Entry.Handlers, isConsumerHandler) {
+		return refused("can't retry a worker's dead letter (failed event), " +
+			"because the worker would receive it out of order; drop it instead")
+	}
+	if c.Retry {
+		sh := b.shards[d.Entry.Shard]
+		if s.hasRules(rulesOtherShards) && d.Entry.Shard.Layout != b.Layout && !sh.isPending(d.Entry.Pos) {
+			sh = b.firstShard()
+			if sh == nil {
+				return noneConnected
+			}
+		}
+		if sh == nil {
+			return noShard
+		}
+		e := *d.Entry
+		e.Shard = sh.Key
+		e.Attempts, e.Deaths, e.Alone, e.Runner, e.Why = 0, 0, false, sh.Owner, sh.Why
+		e.Retries++ // so that a late Fail from before the retry has no effect
+		if p, ok := sh.pending.Get(e.Pos); ok {
+			// Other handlers want the entry still, and may be running.
+			e = *p
+			e.Handlers = union(p.Handlers, d.Entry.Handlers)
+			e.Retries++
+			j.replace(s, sh, p, &e)
+		} else {
+			j.addPending(sh, &e)
+			s.changes.readd(&e)
+		}
+	}
+	j.removeDeadLetter(d)
+	b.releaseAnswers(c.Pos)
+	return Result{}
+}
+
+func isConsumerHandler(name string) bool { return strings.HasPrefix(name, ConsumerHandler) }

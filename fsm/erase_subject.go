@@ -1,0 +1,145 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
+)
+
+// Subject is whose data is erased: a user's or a guild's. The other field is 0.
+type Subject struct{ User, Guild discord.Snowflake }
+
+// blankPayload is the Raw of a blanked entry.
+const blankPayload = `{"forgotten":true}`
+
+// Blanked reports whether the event's data was erased. Its position, type and guild are as they were, so that the
+// proxy's sessions count it as before.
+func (e *Entry) Blanked() bool { return string(e.Raw) == blankPayload }
+
+// maxQuoteDepth bounds the search for messages inside a payload. Discord's deepest is the message to which a resolved
+// message of an interaction replies, at depth 5.
+const maxQuoteDepth = 8
+
+// matcher finds what is to be erased. It matches a Subject, or else what is older than before.
+type matcher struct {
+	Subject
+	before int64        // Unix milliseconds
+	cache  *cache.Cache // tells the bot's own user, and the guild of a channel
+}
+
+// matchesEntry reports whether a whole event is to go.
+func (m *matcher) matchesEntry(e *Entry) bool {
+	switch {
+	case m.Guild != 0:
+		return e.Guild == m.Guild
+	case m.User == 0:
+		return e.At < m.before
+	case e.Type == discord.EventMessageUpdate && m.matchesMessage(e.Before): // the update may lack the author
+		return true
+	}
+	return m.mayHave(e.Raw) && origin.Of(e.Type, e.Raw).User == m.User
+}
+
+func idIn(obj []byte, key string) discord.Snowflake {
+	return discord.Snowflake(jsonscan.ID(jsonscan.Get(obj, key)))
+}
+
+// mayHave is a quick test that rules out most payloads.
+func (m *matcher) mayHave(d []byte) bool {
+	return m.User == 0 || bytes.Contains(d, []byte(m.User.String()))
+}
+
+// matchesMessage reports whether an object is a message that is to go.
+func (m *matcher) matchesMessage(obj []byte) bool {
+	author := jsonscan.Get(obj, "author")
+	switch {
+	case author == nil || jsonscan.Get(obj, "channel_id") == nil: // an embed has an author, too
+		return false
+	case m.User != 0:
+		return idIn(author, "id") == m.User
+	case m.Guild != 0:
+		guild, _ := m.cache.ChannelGuild(idIn(obj, "channel_id")) // REST's messages name no guild
+		return guild == m.Guild || idIn(obj, "guild_id") == m.Guild
+	}
+	return idIn(obj, "id").Time().UnixMilli() < m.before
+}
+
+// blankMessages returns a JSON value in which the messages that are to go are emptied.
+func (m *matcher) blankMessages(val []byte, depth int) []byte {
+	if depth > maxQuoteDepth || !m.mayHave(val) || !bytes.Contains(val, []byte(`"author"`)) {
+		return val
+	}
+	if m.matchesMessage(val) {
+		return emptyMessage(val)
+	}
+	var parts [][]byte
+	changed := false
+	add := func(name, part []byte) bool {
+		edited := m.blankMessages(part, depth+1)
+		changed = changed || !bytes.Equal(edited, part)
+		parts = append(parts, slices.Concat(name, edited))
+		return true
+	}
+	brackets := []byte("[]")
+	if val[0] == '[' {
+		_ = jsonscan.Elements(val, func(part []byte) bool { return add(nil, part) })
+	} else {
+		brackets = []byte("{}")
+		_ = jsonscan.Fields(val, func(key, part []byte) bool {
+			name, _ := json.Marshal(string(key)) // a string always marshals
+			return add(append(name, ':'), part)
+		})
+	}
+	if !changed {
+		return val
+	}
+	return slices.Concat(brackets[:1], bytes.Join(parts, []byte(",")), brackets[1:])
+}
+
+// emptyMessage returns a message without its content and author. It has the fields that libraries require.
+func emptyMessage(message []byte) []byte {
+	const empty = `{"author":{"id":"0","username":"","discriminator":"0000","avatar":null},"content":"",` +
+		`"embeds":[],"attachments":[],"mentions":[],"mention_roles":[],"mention_everyone":false,` +
+		`"tts":false,"pinned":false,"edited_timestamp":null}`
+	return jsonscan.Merge(nil, []byte(empty), message, func(key []byte) bool {
+		return !slices.Contains([]string{"id", "channel_id", "guild_id", "type", "timestamp"}, string(key))
+	})
+}
+
+// keepsPayload reports whether an event's data stays although it is the subject's.
+func (m *matcher) keepsPayload(e *Entry) bool {
+	switch e.Type {
+	case discord.EventGuildDelete: // it has only the id, and a client that resumes must learn of it
+		return true
+	case discord.EventGuildMemberUpdate, discord.EventThreadMembersUpdate:
+		// Whether a session counts these depends on their naming the bot itself.
+		return bytes.Contains(e.Raw, []byte(idIn(m.cache.Self(), "id").String()))
+	}
+	return false
+}
+
+// erase returns a copy of an entry without what is to go, or nil if it has nothing of that.
+func (m *matcher) erase(e *Entry) *Entry {
+	next := *e
+	switch {
+	case m.matchesEntry(e):
+		next.Before = nil
+		if !m.keepsPayload(e) {
+			next.Raw = []byte(blankPayload)
+		}
+	case m.User != 0:
+		next.Raw, next.Before = m.blankMessages(e.Raw, 0), m.blankMessages(e.Before, 0)
+	case m.Guild == 0:
+		// The cache had the old message for some time already. What Discord quotes is as new as the event.
+		next.Before = m.blankMessages(e.Before, 0)
+	}
+	if bytes.Equal(next.Raw, e.Raw) && bytes.Equal(next.Before, e.Before) {
+		return nil
+	}
+	return &next
+}

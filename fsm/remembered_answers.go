@@ -1,0 +1,228 @@
+package fsm
+
+import "slices"
+
+// Answer is Discord's answer to a request that created something. A repeat of the request gets it, and isn't sent.
+type Answer struct {
+	// Name identifies the request, and is the same for each repeat. A message's name is its nonce.
+	Name string
+	// Status is the HTTP status; 0 while it isn't known whether a message was created.
+	Status int
+	Body   []byte
+	// Object names what was created, like a path that deletes it; "" if nothing can.
+	Object string
+	// Request is a hash of the request's body; 0 if it isn't known.
+	Request uint64
+	// Deleted means that the object is gone. The answer then has no body.
+	Deleted bool
+}
+
+// storedAnswer is an Answer that stays until its event is done, or else until it expires.
+type storedAnswer struct {
+	Answer
+	pos     uint64 // the event's position; 0 for none
+	expires int64  // Unix milliseconds; 0 if it has an event
+}
+
+const (
+	// AnswerLife is how long an answer without an event is kept, in milliseconds.
+	AnswerLife = 15 * 60 * 1000
+	// MaxExpiringAnswers bounds the bytes of those answers. Above it the first to expire are dropped early.
+	MaxExpiringAnswers = 16 << 20
+	// answerOverhead is what an answer counts besides its body.
+	answerOverhead = 300
+)
+
+// answerStore holds the answers that a bot remembers. All fields but byName are derived from it.
+type answerStore struct {
+	byName   tree[string, storedAnswer]
+	byEvent  map[uint64]names
+	byObject map[string]names
+	expiry   dueIndex
+	expiring int64 // bytes of the answers in expiry
+	digest   Digest
+}
+
+// names is a set of answers.
+type names map[string]struct{}
+
+func newAnswerStore() answerStore {
+	return answerStore{
+		byName: newTree[string, storedAnswer](), expiry: newDueIndex(),
+		byEvent: make(map[uint64]names), byObject: make(map[string]names),
+	}
+}
+
+func addName[K comparable](index map[K]names, key K, name string) {
+	if index[key] == nil {
+		index[key] = make(names)
+	}
+	index[key][name] = struct{}{}
+}
+
+func dropName[K comparable](index map[K]names, key K, name string) {
+	delete(index[key], name)
+	if len(index[key]) == 0 {
+		delete(index, key)
+	}
+}
+
+// put adds an answer, or replaces that of its name.
+func (m *answerStore) put(a storedAnswer) {
+	m.drop(a.Name)
+	m.byName.Set(a.Name, a)
+	m.digest.add(a.digest())
+	if a.Object != "" {
+		addName(m.byObject, a.Object, a.Name)
+	}
+	if a.pos != 0 {
+		addName(m.byEvent, a.pos, a.Name)
+		return
+	}
+	m.expiry.Set(due{a.expires, a.Name})
+	m.expiring += a.weight()
+}
+
+// drop removes an answer, if it is there.
+func (m *answerStore) drop(name string) {
+	a, had := m.byName.Delete(name)
+	if !had {
+		return
+	}
+	m.digest.sub(a.digest())
+	dropName(m.byObject, a.Object, name)
+	if a.pos != 0 {
+		dropName(m.byEvent, a.pos, name)
+		return
+	}
+	m.expiry.Delete(due{a.expires, name})
+	m.expiring -= a.weight()
+}
+
+// merge adds what is new in a to the answer of its name. An answer goes from unknown to known to deleted, and from
+// expiring to having an event, but never back. So repeats do no harm, in any order.
+func (m *answerStore) merge(a storedAnswer) {
+	had, there := m.byName.Get(a.Name)
+	if there && (had.pos != 0 || a.pos == 0) {
+		a.pos, a.expires = had.pos, had.expires
+	}
+	if had.Request != 0 {
+		a.Request = had.Request
+	}
+	if had.Status != 0 {
+		a.Status, a.Body = had.Status, had.Body
+	} else {
+		a.Body = slices.Clone(a.Body)
+	}
+	if had.Object != "" {
+		a.Object = had.Object
+	}
+	a.Deleted = a.Deleted || had.Deleted
+	if a.Deleted {
+		a.Body, a.Object = nil, ""
+	}
+	m.put(a)
+}
+
+// markDeleted records that an object is gone.
+func (m *answerStore) markDeleted(object string) {
+	for _, name := range sortedNames(m.byObject[object]) {
+		m.merge(storedAnswer{Answer: Answer{Name: name, Deleted: true}})
+	}
+}
+
+// expire drops the answers whose time is over, and those above the bound. It runs as part of other commands, so it
+// costs no entry of the log.
+func (m *answerStore) expire(now int64) {
+	for range MaxExpire {
+		first, ok := m.expiry.Min()
+		if !ok || first.at > now && m.expiring <= MaxExpiringAnswers {
+			return
+		}
+		m.drop(first.key)
+	}
+}
+
+// releaseAnswers drops the answers of an event that is neither pending nor a dead letter any more.
+func (b *Bot) releaseAnswers(pos uint64) {
+	if len(b.answers.byEvent[pos]) == 0 || b.Unfinished(pos) {
+		return
+	}
+	for name := range b.answers.byEvent[pos] {
+		b.answers.drop(name)
+	}
+}
+
+// Unfinished reports whether the event at a position is pending, a dead letter, or waits for a consumer.
+func (b *Bot) Unfinished(pos uint64) bool {
+	for _, sh := range b.shards {
+		if sh.isPending(pos) {
+			return true
+		}
+	}
+	_, dead := b.journal.dead.Get(pos)
+	return dead || b.consumers.unfinished(pos)
+}
+
+// Answer returns the answer to the request of that name, unless it has expired by now, in Unix milliseconds. Its
+// body is immutable.
+func (b *Bot) Answer(name string, now int64) (Answer, bool) {
+	a, ok := b.answers.byName.Get(name)
+	if !ok || a.pos == 0 && a.expires <= b.answersClock(now) {
+		return Answer{}, false
+	}
+	return a.Answer, true
+}
+
+// HasAnswerFor reports whether an answer tells of an object that isn't known to be deleted.
+func (b *Bot) HasAnswerFor(object string) bool { return len(b.answers.byObject[object]) > 0 }
+
+func (a *storedAnswer) weight() int64 { return int64(len(a.Body) + answerOverhead) }
+
+func (a *storedAnswer) digest() Digest {
+	w := writer{b: make([]byte, 0, len(a.Body)+128)}
+	w.byte('a')
+	a.encode(&w)
+	return w.hash()
+}
+
+func (a *storedAnswer) encode(w *writer) {
+	a.Answer.encode(w)
+	w.uint(a.pos)
+	w.int(a.expires)
+}
+
+func (a *Answer) encode(w *writer) {
+	w.string(a.Name)
+	w.int(int64(a.Status))
+	w.bytes(a.Body)
+	w.string(a.Object)
+	w.uint(a.Request)
+	w.bool(a.Deleted)
+}
+
+func decodeAnswer(r *reader) Answer {
+	return Answer{
+		Name: r.string(), Status: int(r.int()), Body: r.bytes(), Object: r.string(), Request: r.uint(),
+		Deleted: r.bool(),
+	}
+}
+
+// encodeItem writes the answer for a snapshot, as an item of the store that has no key. An older version then reads on
+// until it meets the rules, and says that it is too old. A section of its own would look like damage there.
+func (a *storedAnswer) encodeItem(w *writer, bot string) {
+	var value writer
+	a.encode(&value)
+	w.string(bot)
+	w.string("")
+	w.uint(0)
+	w.bytes(value.b)
+	w.int(0)
+}
+
+// loadAnswer restores an answer from the value of such an item.
+func (b *Bot) loadAnswer(value []byte) error {
+	r := &reader{b: value}
+	b.answers.put(storedAnswer{Answer: decodeAnswer(r), pos: r.uint(), expires: r.int()})
+	return r.end()
+}

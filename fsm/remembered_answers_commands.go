@@ -1,0 +1,102 @@
+package fsm
+
+import (
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// RememberAnswers records Discord's answers, and then that an object was deleted.
+//
+// Guard: none, since an answer is true whichever node got it. The answers of an event that is done are ignored.
+type RememberAnswers struct {
+	Bot string
+	// Pos is the event whose handler made the requests. With 0 the answers are kept for AnswerLife from Now.
+	Pos     uint64
+	Now     int64 // Unix milliseconds
+	Answers []Answer
+	// Deleted is an Answer's Object, or "".
+	Deleted string
+}
+
+// Kind implements Command.
+func (*RememberAnswers) Kind() Kind { return KindRememberAnswers }
+
+func (c *RememberAnswers) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Pos)
+	w.int(c.Now)
+	w.uint(uint64(len(c.Answers)))
+	for i := range c.Answers {
+		c.Answers[i].encode(w)
+	}
+	w.string(c.Deleted)
+}
+
+func (c *RememberAnswers) decode(r *reader) {
+	c.Bot, c.Pos, c.Now = r.string(), r.uint(), r.int()
+	for range r.count(6) {
+		c.Answers = append(c.Answers, decodeAnswer(r))
+	}
+	c.Deleted = r.string()
+}
+
+func (c *RememberAnswers) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	wanted := c.Pos == 0 || b.Unfinished(c.Pos)
+	for _, a := range c.Answers {
+		if _, live := b.Answer(a.Name, c.Now); !live {
+			b.answers.drop(a.Name)
+		}
+		switch {
+		case c.Pos == 0:
+			b.answers.merge(storedAnswer{Answer: a, expires: c.Now + AnswerLife})
+		case wanted:
+			b.answers.merge(storedAnswer{Answer: a, pos: c.Pos})
+		}
+	}
+	b.answers.markDeleted(c.Deleted)
+	b.answers.expire(b.answersClock(c.Now))
+	return Result{}
+}
+
+const (
+	// statusOK is that of Discord's answer to Create Message.
+	statusOK = 200
+	// nonceLength is that of the nonces that botnode makes. Those of users are shorter.
+	nonceLength = 24
+	// ownMessageLife is how long the bot's own messages are kept, in milliseconds. It is longer than Discord keeps a
+	// nonce, and shorter than AnswerLife: when many messages fill the bound, they are dropped before other answers.
+	ownMessageLife = 10 * 60 * 1000
+)
+
+// rememberFromEvent takes from an event what it tells about requests: that a message with a nonce was created, or that
+// an object is gone.
+func (b *Bot) rememberFromEvent(e *Event, at int64) {
+	switch e.Type {
+	case discord.EventMessageCreate:
+		b.rememberOwnMessage(e.Raw, at)
+	case discord.EventChannelDelete, discord.EventThreadDelete:
+		b.answers.markDeleted("/channels/" + jsonscan.String(jsonscan.Get(e.Raw, "id")))
+	case discord.EventGuildRoleDelete:
+		role := jsonscan.String(jsonscan.Get(e.Raw, "role_id"))
+		b.answers.markDeleted("/guilds/" + e.Guild.String() + "/roles/" + role)
+	}
+}
+
+// rememberOwnMessage keeps a message of the bot itself as the answer to the request with its nonce.
+func (b *Bot) rememberOwnMessage(message []byte, at int64) {
+	nonce := jsonscan.Get(message, "nonce")
+	if len(nonce) != nonceLength+len(`""`) {
+		return
+	}
+	author := jsonscan.ID(jsonscan.Get(jsonscan.Get(message, "author"), "id"))
+	if author == 0 || author != jsonscan.ID(jsonscan.Get(b.cache.Self(), "id")) {
+		return
+	}
+	b.answers.merge(storedAnswer{
+		Answer: Answer{Name: jsonscan.String(nonce), Status: statusOK, Body: message}, expires: at + ownMessageLife,
+	})
+}

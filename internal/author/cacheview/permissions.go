@@ -1,0 +1,129 @@
+package cacheview
+
+import (
+	"slices"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// The rules in this file are those of Discord's topics/permissions.mdx.
+
+const (
+	// allPermissions includes SET_VOICE_CHANNEL_STATUS, for which disgo has no constant.
+	allPermissions = dgo.PermissionsAll | setVoiceStatus
+	setVoiceStatus = dgo.Permissions(1 << 48)
+
+	keptInTimeout = dgo.PermissionViewChannel | dgo.PermissionReadMessageHistory
+	needSending   = dgo.PermissionSendMessages | dgo.PermissionMentionEveryone | dgo.PermissionSendTTSMessages |
+		dgo.PermissionAttachFiles | dgo.PermissionEmbedLinks
+	needConnecting = dgo.PermissionManageChannels | dgo.PermissionManageRoles | dgo.PermissionSpeak |
+		dgo.PermissionStream | dgo.PermissionMuteMembers | dgo.PermissionDeafenMembers | dgo.PermissionMoveMembers |
+		dgo.PermissionUseVAD | dgo.PermissionPrioritySpeaker | dgo.PermissionRequestToSpeak |
+		dgo.PermissionUseSoundboard | dgo.PermissionUseExternalSounds | setVoiceStatus
+
+	obfuscatedFlag = 1 << 17
+)
+
+// Permissions returns what a member may do in a channel or thread, or in its guild if channel is 0.
+func Permissions(c *cache.Cache, m *dgo.Member, channel discord.Snowflake, now time.Time) (dgo.Permissions, error) {
+	r, err := rankOf(c, m)
+	if err != nil {
+		return 0, err
+	}
+	var raw []byte
+	var thread bool
+	if channel != 0 {
+		if raw, thread, err = governing(c, discord.Snowflake(m.GuildID), channel); err != nil {
+			return 0, err
+		}
+	}
+	if r.owner || r.granted.Has(dgo.PermissionAdministrator) {
+		return allPermissions, nil
+	}
+	p := overwritten(r.granted, m, jsonscan.Get(raw, "permission_overwrites"))
+	if until := m.CommunicationDisabledUntil; until != nil && until.After(now) {
+		p &= keptInTimeout
+	}
+	if channel == 0 {
+		return p, nil
+	}
+	if number(raw, "flags")&obfuscatedFlag != 0 { // its overwrites are placeholders
+		if jsonscan.ID(jsonscan.Get(c.Self(), "id")) == uint64(m.User.ID) {
+			return 0, nil
+		}
+		return 0, missing(c, cache.Channels, "permission overwrites of hidden channel", channel)
+	}
+	return implied(p, dgo.ChannelType(number(raw, "type")), thread), nil
+}
+
+// governing returns the channel whose overwrites apply in a channel or a thread.
+func governing(c *cache.Cache, guild, channel discord.Snowflake) (raw []byte, thread bool, err error) {
+	raw, thread = c.Object(cache.Threads, cache.Ref{Group: guild, ID: channel})
+	if thread {
+		channel = discord.Snowflake(jsonscan.ID(jsonscan.Get(raw, "parent_id")))
+	}
+	raw, ok := c.Object(cache.Channels, cache.Ref{Group: guild, ID: channel})
+	if !ok {
+		return nil, false, missing(c, cache.Channels, "channel", channel)
+	}
+	return raw, thread, nil
+}
+
+// overwritten applies the overwrite of @everyone, then those of the member's roles together, then the member's own.
+func overwritten(p dgo.Permissions, m *dgo.Member, overwrites []byte) dgo.Permissions {
+	var everyone, roles, own struct{ allow, deny dgo.Permissions }
+	_ = jsonscan.Elements(overwrites, func(o []byte) bool {
+		id, to := idOf(o), &roles
+		switch {
+		case id == m.GuildID:
+			to = &everyone
+		case id == m.User.ID:
+			to = &own
+		case !slices.Contains(m.RoleIDs, id):
+			return true
+		}
+		to.allow |= bits(o, "allow")
+		to.deny |= bits(o, "deny")
+		return true
+	})
+	p = p&^everyone.deny | everyone.allow
+	p = p&^roles.deny | roles.allow
+	p = p&^own.deny | own.allow
+	return p &^ dgo.PermissionAdministrator // only a role can grant it
+}
+
+// implied takes away the permissions that are useless without another one.
+func implied(p dgo.Permissions, kind dgo.ChannelType, thread bool) dgo.Permissions {
+	if !p.Has(dgo.PermissionViewChannel) {
+		return 0
+	}
+	if thread {
+		p &^= dgo.PermissionSendMessages
+		if p.Has(dgo.PermissionSendMessagesInThreads) {
+			p |= dgo.PermissionSendMessages
+		}
+	}
+	if !p.Has(dgo.PermissionSendMessages) {
+		p &^= needSending
+	}
+	voice := kind == dgo.ChannelTypeGuildVoice || kind == dgo.ChannelTypeGuildStageVoice
+	if voice && !p.Has(dgo.PermissionConnect) {
+		p &^= needConnecting
+	}
+	return p
+}
+
+// bits reads a field that is a set of permissions. Like an id, it is a decimal number in a string.
+func bits(obj []byte, field string) dgo.Permissions {
+	return dgo.Permissions(jsonscan.ID(jsonscan.Get(obj, field))) //nolint:gosec // a set of bits
+}
+
+func number(obj []byte, field string) int64 {
+	n, _ := jsonscan.Int(jsonscan.Get(obj, field))
+	return n
+}

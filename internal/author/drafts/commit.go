@@ -1,0 +1,127 @@
+package drafts
+
+import (
+	"context"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard"
+)
+
+// maxRecomputes bounds how often a transaction's updates are recomputed before its handler runs again.
+const maxRecomputes = 100
+
+// settle waits until the transactions that must commit before t have done so, and returns what t commits. It returns
+// false if the handler has to run again.
+func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
+	stop := t.startDelayTimer(ctx)
+	defer stop()
+	for tries := 0; ; {
+		changed := t.d.changed()
+		out, first, ok := t.prepareCommit()
+		switch {
+		case ok:
+			return out, true
+		case first != nil:
+			if err := t.d.await(ctx, first, changed); err != nil {
+				t.withdraw()
+				return shard.Outcome{Err: err}, true
+			}
+		case tries == maxRecomputes || !t.recompute():
+			stop() // rerun has a timer of its own
+			return t.rerun(ctx)
+		default:
+			tries++
+		}
+	}
+}
+
+// rerun is the Settle function of a transaction whose handler has to run again.
+func (t *Txn) rerun(ctx context.Context) (shard.Outcome, bool) {
+	defer t.startDelayTimer(ctx)()
+	t.withdraw()
+	if err := t.d.awaitRerun(ctx, t); err != nil {
+		return shard.Outcome{Err: err}, true
+	}
+	return shard.Outcome{}, false
+}
+
+// prepareCommit returns the outcome to commit, or a transaction that has to commit first. It returns neither if the
+// transaction's reads are stale.
+func (t *Txn) prepareCommit() (out shard.Outcome, first *Txn, ok bool) {
+	d := t.d
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.dropApplied()
+	for key := range t.queues {
+		d.sync(key)
+	}
+	if !t.queued && !d.enqueue(t) {
+		return out, nil, false
+	}
+	first = d.blocker(t)
+	if first != nil {
+		return out, first, false
+	}
+	out = shard.Outcome{Again: t.afterConflict, End: t.end}
+	from := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
+	d.state(func(b *fsm.Bot) {
+		out.Ranges, ok = t.rangeChecksums(b, from), d.unchanged(b, t, func(string) bool { return false })
+		for _, key := range t.keys() {
+			was, depends := t.readOf(key)
+			if !depends {
+				continue
+			}
+			it, version := itemOf(b, key)
+			ok = ok && d.same(was, it)
+			out.Reads = append(out.Reads, fsm.KVRead{Key: key, Version: version})
+		}
+	})
+	if !ok {
+		d.drop(t)
+		return shard.Outcome{}, nil, false
+	}
+	for _, prefix := range t.deletedPrefixes {
+		out.Writes = append(out.Writes, fsm.KVChange{Key: prefix, DeletePrefix: true})
+	}
+	for _, key := range t.order {
+		out.Writes = append(out.Writes, t.writes[key])
+	}
+	t.committing = true
+	return out, nil, true
+}
+
+// afterConflict rebuilds the outcome after a conflict at the commit.
+func (t *Txn) afterConflict() (shard.Outcome, bool) {
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	if !t.readsValid() {
+		return shard.Outcome{Settle: t.rerun, End: t.end}, true
+	}
+	return t.outcome(), true
+}
+
+// recompute recomputes the writes from the current values, by rerunning the functions of the handler's updates. It
+// returns false if the handler's own reads are stale, so that the handler has to run again.
+func (t *Txn) recompute() (ok bool) {
+	defer func() {
+		if recover() != nil {
+			ok = false // the handler's rerun will panic again, where the dispatcher reports it
+		}
+	}()
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	t.d.drop(t)
+	if !t.readsValid() || len(t.updateReads) > 0 && len(t.ranges) > 0 {
+		return false
+	}
+	if len(t.updateReads) == 0 {
+		return true // no updates to recompute, and the reads are valid again
+	}
+	t.writeSet = writeSet{}
+	for _, op := range t.log {
+		if err := t.apply(op); err != nil {
+			return false
+		}
+	}
+	return true
+}

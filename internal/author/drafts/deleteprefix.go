@@ -1,0 +1,77 @@
+package drafts
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// deletesPrefixOf reports whether the handler has deleted a prefix of a key.
+func (v *writeSet) deletesPrefixOf(key string) bool {
+	return slices.ContainsFunc(v.deletedPrefixes, func(prefix string) bool { return fsm.PrefixDeletes(prefix, key) })
+}
+
+// written returns the net effect of the handler's writes on a key, if they have one.
+func (v *writeSet) written(key string) (fsm.KVChange, bool) {
+	w, written := v.writes[key]
+	if !written && v.deletesPrefixOf(key) {
+		return fsm.KVChange{Key: key, Delete: true}, true
+	}
+	return w, written
+}
+
+// deletePrefix deletes a prefix in the write set, and passes that on to the transactions behind. It reads nothing.
+func (t *Txn) deletePrefix(prefix string) {
+	if t.d.ensureQueued(t) {
+		t.d.moveToBack(t)
+	}
+	t.deletedPrefixes = append(t.deletedPrefixes, prefix)
+	for key := range t.writes {
+		if fsm.PrefixDeletes(prefix, key) {
+			t.writes[key] = fsm.KVChange{Key: key, Delete: true}
+		}
+	}
+	t.d.joinRanges(t)
+	t.d.refreshAll(t)
+}
+
+// trackKey reports whether a key that t lists has a queue, and creates one if another transaction has deleted the
+// key's prefix. Otherwise a list and a deletion wouldn't see each other, since neither names its keys.
+func (d *Drafts) trackKey(t *Txn, key string) bool {
+	d.dropAppliedDeletes(key)
+	deletes := func(o *Txn) bool { return o != t && o.deletesPrefixOf(key) }
+	if d.queues[key] == nil && slices.ContainsFunc(d.rangeTxns, deletes) {
+		d.newKeyQueue(key)
+	}
+	return d.queues[key] != nil
+}
+
+// trackListed is trackKey for all keys that t has listed.
+func (d *Drafts) trackListed(t *Txn) {
+	if !slices.ContainsFunc(d.rangeTxns, func(o *Txn) bool { return len(o.deletedPrefixes) > 0 }) {
+		return
+	}
+	for _, s := range t.ranges {
+		for key := range s.shown {
+			d.trackKey(t, key)
+		}
+	}
+}
+
+// dropAppliedDeletes removes the transactions that have deleted a prefix of a key, once this node has applied that.
+// They would hide what has been written since.
+func (d *Drafts) dropAppliedDeletes(key string) {
+	var applied []*Txn
+	for _, t := range d.rangeTxns {
+		if t.committing && t.deletesPrefixOf(key) {
+			d.state(func(b *fsm.Bot) {
+				if t.applied(b) {
+					applied = append(applied, t)
+				}
+			})
+		}
+	}
+	for _, t := range applied {
+		d.drop(t)
+	}
+}

@@ -1,0 +1,255 @@
+// Package drafts lets a node's handlers use the keys of a bot's store concurrently. Each run of a handler is an
+// optimistic transaction ([Txn]). The package runs the handlers, keeps their reads and writes until they are
+// committed, and predicts the order of the commits. It decides nothing: the log does. docs/design/store.md gives the
+// reasons.
+package drafts
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// blockLimit is how long a running handler may hold up the commits of the handlers behind it.
+const blockLimit = 5 * time.Second
+
+// Drafts are the uncommitted reads and writes of this node's handlers in a bot's store, in their planned commit
+// order. Each handler reads what those before it wrote, so any number of handlers can increment one key while their
+// requests to Discord are in flight.
+//
+// The order is only a forecast: the log knows nothing of drafts, and checks each commit by the versions that it read.
+// A transaction whose reads prove stale leaves the order, along with all transactions that built on it.
+type Drafts struct {
+	state      func(f func(*fsm.Bot)) // shows the state of this node
+	changed    func() <-chan struct{} // closed at the next change of the state
+	rules      func() uint64          // the rules in force
+	now        func() time.Time
+	wall       func() time.Time // the clock by which keys expire
+	blockLimit time.Duration    // blockLimit, except in tests
+
+	mu     sync.Mutex // guards what follows, and every Txn
+	last   uint64     // the last position.seq assigned
+	queues map[string]*keyQueue
+	index  keySet              // the keys of queues
+	locks  map[string]*keyLock // locks in use
+	ended  []*Txn              // committed, and perhaps not applied here yet
+	reruns reruns
+	// rangeTxns are the transactions that have listed or deleted ranges. They join every new queue whose key is in
+	// one.
+	rangeTxns []*Txn
+}
+
+// New returns the drafts of a node. state shows the bot's state on that node, changed returns a channel that is
+// closed at the state's next change, rules returns the rules in force, and wall is the clock by which keys expire.
+func New(
+	state func(func(*fsm.Bot)), changed func() <-chan struct{}, rules func() uint64, wall func() time.Time,
+) *Drafts {
+	return &Drafts{
+		state: state, changed: changed, rules: rules, now: time.Now, wall: wall, blockLimit: blockLimit,
+		queues: make(map[string]*keyQueue), index: newKeySet(), locks: make(map[string]*keyLock), reruns: newReruns(),
+	}
+}
+
+// enqueue puts a transaction behind all others, if its reads are still valid there.
+func (d *Drafts) enqueue(t *Txn) bool {
+	keys := t.keys()
+	for _, key := range keys {
+		d.sync(key)
+	}
+	for _, key := range keys {
+		if was, depends := t.readOf(key); depends && !d.same(was, d.tail(key)) {
+			return false
+		}
+	}
+	if !d.rangesValid(t) {
+		return false
+	}
+	d.last++
+	t.position = position{
+		queued: true, seq: d.last, since: d.now(), left: make(chan struct{}), queues: make(map[string]struct{}),
+	}
+	for _, key := range keys {
+		d.join(t, key)
+	}
+	d.joinRanges(t)
+	return true
+}
+
+// join puts a queued transaction into a key's queue.
+func (d *Drafts) join(t *Txn, key string) {
+	q := d.queues[key]
+	if q == nil && t.queued {
+		q = d.newKeyQueue(key)
+	}
+	if _, in := t.queues[key]; in || !t.queued {
+		return
+	}
+	t.queues[key] = struct{}{}
+	passed := d.overtaken(t, q)
+	q.items = append(q.items, queueItem{txn: t})
+	if passed {
+		q.sort()
+		d.refresh(key)
+		return
+	}
+	i := len(q.items) - 1
+	q.items[i].after = t.effect(key, q.before(i))
+}
+
+// newKeyQueue creates a key's queue, starting with the transactions whose ranges cover the key.
+func (d *Drafts) newKeyQueue(key string) *keyQueue {
+	q := new(keyQueue)
+	q.base, q.version = d.committed(key)
+	for _, t := range d.rangeTxns {
+		if t.rangeReadOf(key) != nil || t.deletesPrefixOf(key) {
+			t.queues[key] = struct{}{}
+			q.items = append(q.items, queueItem{txn: t})
+		}
+	}
+	q.sort()
+	for i := range q.items {
+		q.items[i].after = q.items[i].txn.effect(key, q.before(i))
+	}
+	d.queues[key] = q
+	d.index.Insert(key)
+	return q
+}
+
+// overtaken reports whether a queue has transactions whose position is behind that of t.
+func (d *Drafts) overtaken(t *Txn, q *keyQueue) bool {
+	return t.seq < d.last && slices.ContainsFunc(q.items, func(s queueItem) bool { return s.txn.rank() > t.seq })
+}
+
+// access prepares a key's queue for a transaction that is about to use the key. The transaction goes to the end of the
+// queue, unless others have built on it.
+func (d *Drafts) access(t *Txn, key string) {
+	d.sync(key)
+	if !d.ensureQueued(t) {
+		return
+	}
+	if q := d.queues[key]; q != nil && d.overtaken(t, q) && !d.moveToBack(t) {
+		return
+	}
+	d.join(t, key)
+}
+
+// ensureQueued reports whether a transaction is queued. A transaction that first uses the store after its first
+// request is enqueued now, since a conflict can no longer be resolved by a cheap rerun without requests.
+func (d *Drafts) ensureQueued(t *Txn) bool {
+	return t.queued || t.running && t.sent && t.empty() && d.enqueue(t)
+}
+
+// moveToBack moves a transaction behind all others, unless some have built on it. It reports whether the transaction
+// is queued.
+func (d *Drafts) moveToBack(t *Txn) bool {
+	if !t.queued || t.seq == d.last || d.hasDependents(t) {
+		return t.queued
+	}
+	since := t.since
+	d.drop(t)
+	if !d.enqueue(t) {
+		return false
+	}
+	t.since = since
+	return true
+}
+
+// observe returns an item as a handler sees it now.
+func (d *Drafts) observe(it item) observed { return observed{item: it, live: it.live(d.wall())} }
+
+// peek is like baseItem, but doesn't add the transaction to the key's queue unless its position requires that.
+func (d *Drafts) peek(t *Txn, key string) item {
+	d.sync(key)
+	q := d.queues[key]
+	if q != nil && d.ensureQueued(t) && (q.index(t) >= 0 || d.overtaken(t, q) && d.hasDependents(t)) {
+		return d.baseItem(t, key)
+	}
+	return d.tail(key)
+}
+
+// baseItem returns what a key holds for a transaction, without its own writes.
+func (d *Drafts) baseItem(t *Txn, key string) item {
+	d.access(t, key)
+	if q := d.queues[key]; t.queued && q != nil {
+		return q.before(q.index(t))
+	}
+	return d.tail(key)
+}
+
+// propagate passes a transaction's write on to the transactions behind it.
+func (d *Drafts) propagate(t *Txn, key string) {
+	if !t.queued {
+		return
+	}
+	q := d.queues[key]
+	if i := len(q.items) - 1; q.items[i].txn == t {
+		q.items[i].after = t.effect(key, q.before(i))
+		return
+	}
+	d.refresh(key)
+}
+
+// readByLater reports whether a transaction behind t has read a key.
+func (d *Drafts) readByLater(t *Txn, key string) bool {
+	if !t.queued {
+		return false
+	}
+	q := d.queues[key]
+	return slices.ContainsFunc(q.items[q.index(t)+1:], func(s queueItem) bool {
+		_, saw := s.txn.readOf(key)
+		return saw
+	})
+}
+
+// hasDependents reports whether a transaction has to commit before another one.
+func (d *Drafts) hasDependents(t *Txn) bool {
+	for key := range t.queues {
+		q := d.queues[key]
+		for _, s := range q.items[q.index(t)+1:] {
+			if conflicting(t, s.txn, key) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// blocker returns a transaction that has to commit before t, nil for none.
+func (d *Drafts) blocker(t *Txn) *Txn {
+	for key := range t.queues {
+		q := d.queues[key]
+		for _, s := range slices.Backward(q.items[:q.index(t)]) {
+			if conflicting(s.txn, t, key) {
+				return s.txn
+			}
+		}
+	}
+	return nil
+}
+
+// drop takes a transaction out of the order, along with the transactions that built on it.
+func (d *Drafts) drop(t *Txn) { d.refresh(d.remove(t)...) }
+
+// remove takes a transaction out of its queues, and returns the keys whose queues need a refresh.
+func (d *Drafts) remove(t *Txn) (keys []string) {
+	if !t.queued {
+		return nil
+	}
+	t.queued = false
+	close(t.left)
+	d.rangeTxns = slices.DeleteFunc(d.rangeTxns, func(other *Txn) bool { return other == t })
+	for key := range t.queues {
+		q := d.queues[key]
+		i := q.index(t)
+		q.items = slices.Delete(q.items, i, i+1)
+		if len(q.items) == 0 {
+			delete(d.queues, key)
+			d.index.Delete(key)
+		} else if _, wrote := t.written(key); wrote {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}

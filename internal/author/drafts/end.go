@@ -1,0 +1,78 @@
+package drafts
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// end removes a transaction whose outcome is known. A committed transaction stays until this node has applied it,
+// since the state doesn't show its writes before that.
+func (d *Drafts) end(t *Txn, committed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if committed {
+		d.release(t)
+	}
+	if committed && t.queued {
+		t.committed = true
+		close(t.left) // waiters now wait for the state to change instead
+		t.left = make(chan struct{})
+		d.ended = append(d.ended, t)
+		d.dropApplied()
+		return
+	}
+	d.drop(t)
+}
+
+// dropApplied removes the transactions that this node has applied.
+func (d *Drafts) dropApplied() {
+	if len(d.ended) == 0 {
+		return
+	}
+	var applied []*Txn
+	d.state(func(b *fsm.Bot) {
+		d.ended = slices.DeleteFunc(d.ended, func(t *Txn) bool {
+			done := !t.queued || t.applied(b)
+			if done {
+				applied = append(applied, t)
+			}
+			return done
+		})
+	})
+	for _, t := range applied {
+		d.drop(t)
+	}
+}
+
+// await waits until t leaves the order or commits, or, once it has committed, until the state changes. It evicts t if
+// its handler has blocked others for too long.
+func (d *Drafts) await(ctx context.Context, t *Txn, changed <-chan struct{}) error {
+	d.mu.Lock()
+	left := t.left
+	if !t.committed {
+		changed = nil // changes of the state don't concern an uncommitted transaction
+	}
+	var limit <-chan time.Time
+	if t.running {
+		timer := time.NewTimer(t.since.Add(t.blockLimit()).Sub(d.now()))
+		defer timer.Stop()
+		limit = timer.C
+	}
+	d.mu.Unlock()
+	select {
+	case <-left:
+	case <-changed:
+	case <-limit:
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if t.running && t.left == left {
+			d.drop(t)
+		}
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+package drafts
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// keyQueue holds the transactions that use a key, in commit order.
+type keyQueue struct {
+	version uint64 // version of base, the committed item
+	base    item
+	items   []queueItem
+}
+
+type queueItem struct {
+	txn   *Txn
+	after item // what the key holds once transaction is committed
+}
+
+// sort orders a queue's transactions by rank.
+func (q *keyQueue) sort() {
+	slices.SortStableFunc(q.items, func(a, b queueItem) int { return cmp.Compare(a.txn.rank(), b.txn.rank()) })
+}
+
+func (q *keyQueue) before(i int) item {
+	if i == 0 {
+		return q.base
+	}
+	return q.items[i-1].after
+}
+
+func (q *keyQueue) index(t *Txn) int {
+	return slices.IndexFunc(q.items, func(s queueItem) bool { return s.txn == t })
+}
+
+// committed returns what a key holds in the state.
+func (d *Drafts) committed(key string) (it item, version uint64) {
+	d.state(func(b *fsm.Bot) { it, version = itemOf(b, key) })
+	return it, version
+}
+
+// sync reconciles a key's queue with the state, and evicts handlers that have blocked the queue for too long.
+func (d *Drafts) sync(key string) {
+	d.dropAppliedDeletes(key)
+	for q := d.queues[key]; q != nil; q = d.queues[key] {
+		first := q.items[0].txn
+		if first.running && d.now().Sub(first.since) > first.blockLimit() {
+			d.drop(first)
+			continue
+		}
+		if _, version := d.committed(key); version != q.version {
+			d.refresh(key)
+		}
+		return
+	}
+}
+
+// tail returns what a key holds once all of its queue are committed.
+func (d *Drafts) tail(key string) item {
+	if q := d.queues[key]; q != nil {
+		return q.items[len(q.items)-1].after
+	}
+	if slices.ContainsFunc(d.rangeTxns, func(t *Txn) bool { return t.deletesPrefixOf(key) }) {
+		return item{}
+	}
+	it, _ := d.committed(key)
+	return it
+}
+
+// refresh replays the keys' queues from the committed state, and evicts transactions whose reads are stale.
+func (d *Drafts) refresh(keys ...string) {
+	for len(keys) > 0 {
+		q := d.queues[keys[0]]
+		if q != nil {
+			for _, t := range d.replay(q, keys[0]) {
+				keys = append(keys, d.remove(t)...)
+			}
+		}
+		keys = keys[1:]
+	}
+}
+
+// refreshAll refreshes all queues of a transaction, if it is queued.
+func (d *Drafts) refreshAll(t *Txn) {
+	if t.queued {
+		d.refresh(slices.Sorted(maps.Keys(t.queues))...)
+	}
+}
+
+// replay recomputes a key's value after each transaction of its queue. It returns the transactions that must leave the
+// queue.
+func (d *Drafts) replay(q *keyQueue, key string) (out []*Txn) {
+	d.state(func(b *fsm.Bot) {
+		q.base, q.version = itemOf(b, key)
+		holds := q.base
+		for i := range q.items {
+			t := q.items[i].txn
+			was, depends := t.readOf(key)
+			if t.committing && t.applied(b) || depends && !d.same(was, holds) {
+				out = append(out, t)
+				continue
+			}
+			holds = t.effect(key, holds)
+			q.items[i].after = holds
+		}
+	})
+	return out
+}
+
+// same reports whether a handler that was shown was would get the same answer from is.
+func (d *Drafts) same(was observed, is item) bool {
+	if was.exists == is.exists && was.expires == is.expires && bytes.Equal(was.value, is.value) {
+		return true
+	}
+	live := is.live(d.wall())
+	return live == was.live && (!live || bytes.Equal(was.value, is.value))
+}

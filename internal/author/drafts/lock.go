@@ -1,0 +1,92 @@
+package drafts
+
+import "time"
+
+// lockTimeout is how long a transaction waits for a key's lock. Then it proceeds without it, and waits for no other
+// lock: the holder runs the author's code, which may take any time and hold many keys.
+const lockTimeout = 100 * time.Millisecond
+
+// keyLock lets one transaction at a time compute a key's new value. If many did so concurrently, each would find again
+// and again that another was quicker.
+type keyLock struct {
+	held  chan struct{} // has one token while the lock is held
+	users int           // the holder and the waiters
+	since time.Time     // when the holder acquired it
+}
+
+// lockKey acquires a key's lock, or gives up after lockTimeout. It reports whether this call acquired it. The drafts
+// are unlocked while it waits.
+func (t *Txn) lockKey(key string) bool {
+	if _, inside := t.locks[key]; inside {
+		return false
+	}
+	l := t.d.locks[key]
+	if l == nil {
+		l = &keyLock{held: make(chan struct{}, 1)}
+		t.d.locks[key] = l
+	}
+	l.users++
+	if !t.acquire(l) {
+		if t.d.locks[key] == l && t.d.now().Sub(l.since) >= lockTimeout {
+			delete(t.d.locks, key) // the holder may hang, so later transactions get a new lock
+		}
+		t.d.unrefLock(key, l)
+		return false
+	}
+	put(&t.locks, key, l)
+	l.since = t.d.now()
+	return true
+}
+
+func (t *Txn) acquire(l *keyLock) (passed bool) {
+	select {
+	case l.held <- struct{}{}:
+		return true
+	default:
+	}
+	if t.lockTimedOut {
+		return false
+	}
+	t.unlocked(func() {
+		timer := time.NewTimer(lockTimeout)
+		defer timer.Stop()
+		select {
+		case l.held <- struct{}{}:
+			passed = true
+		case <-timer.C:
+		}
+	})
+	t.lockTimedOut = !passed
+	return passed
+}
+
+// unlockKeys releases the locks of keys.
+func (t *Txn) unlockKeys(keys ...string) {
+	for _, key := range keys {
+		if l := t.locks[key]; l != nil {
+			delete(t.locks, key)
+			<-l.held
+			t.d.unrefLock(key, l)
+		}
+	}
+}
+
+// unlockAll releases all locks: the transaction's writes are visible to others now, or never will be.
+func (t *Txn) unlockAll() {
+	for key := range t.locks {
+		t.unlockKeys(key)
+	}
+}
+
+// markStale marks the transaction's run as stale.
+func (t *Txn) markStale() {
+	t.stale = true
+	t.unlockAll()
+}
+
+func (d *Drafts) unrefLock(key string, l *keyLock) {
+	l.users--
+	if l.users == 0 && d.locks[key] == l {
+		delete(d.locks, key)
+	}
+}

@@ -1,0 +1,121 @@
+package drafts
+
+import (
+	"context"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// reruns tracks handlers that must rerun although their requests went out. The first rerun is concurrent. Handlers
+// that conflict even then use the same keys across several requests and undo each other's runs, so they run one at a
+// time. The drafts' mutex guards it.
+type reruns struct {
+	conflicts map[txnID]conflictRecord
+	owners    map[string]txnID // the transaction that holds each key, among those that run one at a time
+	freed     chan struct{}    // closed and replaced when keys are free again
+}
+
+// txnID identifies a handler and an event, across all runs.
+type txnID struct {
+	shard   fsm.ShardKey
+	pos     uint64
+	handler string
+}
+
+type conflictRecord struct {
+	runs  int       // number of discarded runs
+	until time.Time // expiry of this record: by then the handler may run elsewhere, or hang
+
+	wasted time.Duration // the longest of those runs
+}
+
+func newReruns() reruns {
+	return reruns{conflicts: make(map[txnID]conflictRecord), owners: make(map[string]txnID), freed: make(chan struct{})}
+}
+
+func (r *runState) id() txnID { return txnID{r.entry.Shard, r.entry.Pos, r.handler} }
+
+// awaitRerun records a discarded run, and waits until the transaction's handler may run again.
+func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
+	d.mu.Lock()
+	runs := d.reruns.conflicts[t.id()].runs + 1
+	d.reruns.conflicts[t.id()] = conflictRecord{
+		runs: runs, until: d.now().Add(d.blockLimit), wasted: max(t.wasted, t.took),
+	}
+	d.mu.Unlock()
+	for {
+		d.mu.Lock()
+		wait, freed := d.claimKeys(t), d.reruns.freed
+		d.mu.Unlock()
+		if wait <= 0 {
+			return nil
+		}
+		timer := time.NewTimer(wait)
+		select {
+		case <-freed:
+		case <-timer.C:
+		case <-ctx.Done():
+			timer.Stop()
+			return context.Cause(ctx)
+		}
+		timer.Stop()
+	}
+}
+
+// wasted returns the longest of a transaction's discarded runs.
+func (d *Drafts) wasted(id txnID) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.reruns.conflicts[id].wasted
+}
+
+// claimKeys takes a transaction's keys for its next run, all or none, if it has to run alone. If another transaction
+// holds one of them, claim returns the longest time to wait.
+func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {
+	q, now, id := &d.reruns, d.now(), t.id()
+	mine := q.conflicts[id]
+	if mine.runs < 2 {
+		return 0
+	}
+	keys := t.keys()
+	for _, key := range keys {
+		if other, held := q.owners[key]; held && other != id {
+			wait = max(wait, q.conflicts[other].until.Sub(now))
+		}
+	}
+	if wait > 0 {
+		return wait
+	}
+	mine.until = now.Add(d.blockLimit)
+	q.conflicts[id] = mine
+	for _, key := range keys {
+		q.owners[key] = id
+	}
+	return 0
+}
+
+// release forgets a finished transaction's conflicts, and frees its keys.
+func (d *Drafts) release(t *Txn) {
+	q, now := &d.reruns, d.now()
+	if len(q.conflicts) == 0 {
+		return
+	}
+	delete(q.conflicts, t.id())
+	for id, l := range q.conflicts {
+		if now.After(l.until) {
+			delete(q.conflicts, id)
+		}
+	}
+	freed := false
+	for key, id := range q.owners {
+		if _, lost := q.conflicts[id]; !lost {
+			delete(q.owners, key)
+			freed = true
+		}
+	}
+	if freed {
+		close(q.freed)
+		q.freed = make(chan struct{})
+	}
+}

@@ -1,0 +1,162 @@
+package drafts
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// position is a transaction's position in the planned commit order.
+type position struct {
+	queued     bool
+	committing bool // its commit is in flight
+	committed  bool
+	seq        uint64
+	since      time.Time
+	left       chan struct{}       // closed when the transaction leaves, or is committed
+	queues     map[string]struct{} // the keys whose queues it is in
+}
+
+// rank is the sort key of queues. A committing transaction can no longer wait for others, so it comes first.
+func (p *position) rank() uint64 {
+	if p.committing {
+		return 0
+	}
+	return p.seq
+}
+
+// runState is the state of one run of a handler.
+type runState struct {
+	entry      *fsm.Entry // the entry being handled
+	handler    string
+	running    bool // the handler hasn't returned
+	sent       bool // a request to Discord has gone out
+	stale      bool // the run must be repeated; its requests are rejected
+	allowStale bool // after allowStaleAfter reruns, requests go out even if reads are stale
+	yields     bool // until it sends a request, it reruns itself rather than make others rerun
+
+	begun   time.Time
+	took    time.Duration // set when the handler returns
+	wasted  time.Duration // the longest of the handler's discarded runs at this entry
+	onDelay *delayHook    // see OnDelay
+}
+
+// applied reports whether the state shows the handler as finished with its entry.
+func (r *runState) applied(b *fsm.Bot) bool {
+	if r.entry == nil {
+		return false
+	}
+	e, pending := b.Entry(r.entry.Shard, r.entry.Pos)
+	return !pending || !slices.Contains(e.Handlers, r.handler)
+}
+
+// readOf returns the value of a key that the transaction depends on, if it depends on the key.
+func (t *Txn) readOf(key string) (was observed, depends bool) {
+	was, depends = t.reads[key]
+	if depends { // an older read decides
+		return was, true
+	}
+	was, depends = t.updateReads[key]
+	if depends {
+		return was, true
+	}
+	if s := t.rangeReadOf(key); s != nil {
+		return s.shown[key], true // absent, if the listing didn't show it
+	}
+	return observed{}, false
+}
+
+// keys lists what the transaction has read and written.
+func (t *Txn) keys() []string {
+	all := make(map[string]struct{}, len(t.reads)+len(t.writes))
+	for key := range t.reads {
+		all[key] = struct{}{}
+	}
+	for key := range t.updateReads {
+		all[key] = struct{}{}
+	}
+	for key := range t.writes {
+		all[key] = struct{}{}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// conflicting reports whether it matters which of two transactions commits first.
+func conflicting(a, b *Txn, key string) bool {
+	x, wrote := a.written(key)
+	y, wroteToo := b.written(key)
+	_, read := a.readOf(key)
+	_, readToo := b.readOf(key)
+	if x.Add != 0 && y.Add != 0 && !read && !readToo {
+		return false
+	}
+	return wrote && wroteToo || wrote && readToo || read && wroteToo
+}
+
+// readsValid reports whether the handler's reads and listings would still be valid if the transaction were enqueued
+// now. It ignores what updates have read.
+func (t *Txn) readsValid() bool {
+	for key, was := range t.reads {
+		t.d.sync(key)
+		if !t.d.same(was, t.d.tail(key)) {
+			return false
+		}
+	}
+	return t.d.rangesValid(t)
+}
+
+// usedKeys is keys for callers that don't hold the drafts' mutex. A goroutine that the handler left behind may still be
+// in an update.
+func (t *Txn) usedKeys() []string {
+	t.d.mu.Lock()
+	defer t.d.mu.Unlock()
+	return t.keys()
+}
+
+// empty reports whether the transaction has nothing to commit but its acknowledgement.
+func (t *Txn) empty() bool {
+	return len(t.reads)+len(t.updateReads)+len(t.ranges)+len(t.writes)+len(t.deletedPrefixes) == 0
+}
+
+// Txn is the transaction of one run of a handler: what it has read from the store, and the writes to commit. It is not
+// safe for concurrent use.
+type Txn struct {
+	// OnCommit, if set before the handler runs, is called when an outcome with reads or writes has committed.
+	OnCommit func()
+
+	d *Drafts
+	runState
+	position
+
+	reads        map[string]observed // what the commit depends on
+	ranges       []*rangeRead
+	rev          uint64              // the version of the store at the first listing
+	log          []writeOp           // the handler's writes, in order
+	locks        map[string]*keyLock // the locks that it holds
+	lockTimedOut bool                // if so, it waits for no other lock
+	writeSet
+}
+
+// writeSet is the net effect of a handler's writes.
+type writeSet struct {
+	writes      map[string]fsm.KVChange
+	order       []string            // keys in the order of their first write
+	updateReads map[string]observed // the values that updates were computed from
+	// deletedPrefixes commit before writes, which has only what holds after them.
+	deletedPrefixes []string
+}
+
+func newTxn(d *Drafts, r runState) *Txn {
+	r.running, r.begun = true, d.now()
+	return &Txn{d: d, runState: r}
+}
+
+// put sets a key of a map that is made on first use: most handlers never use the store.
+func put[V any](m *map[string]V, key string, v V) {
+	if *m == nil {
+		*m = make(map[string]V)
+	}
+	(*m)[key] = v
+}

@@ -1,0 +1,86 @@
+package restclient
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"net/http"
+	"strings"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	disgorest "github.com/disgoorg/disgo/rest"
+
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// isCallback reports whether a request is the first answer to an interaction.
+func (t *runTransport) isCallback(req *http.Request) bool {
+	path := strings.TrimPrefix(req.URL.EscapedPath(), t.basePath)
+	return req.Method == http.MethodPost && rest.ParseRoute(req.Method, path).Callback()
+}
+
+// answer turns Discord's rejection of a second answer into success, unless the first came from this run too: a handler
+// that answers twice gets the error. It also records that an interaction has expired.
+func (t *runTransport) answer(req *http.Request, res *http.Response) (*http.Response, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if res.StatusCode/100 == 4 {
+		body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
+		_ = res.Body.Close()
+		if err != nil {
+			return nil, err
+		}
+		res.Body = io.NopCloser(bytes.NewReader(body))
+		switch code, _ := jsonscan.Int(jsonscan.Get(body, "code")); {
+		case code == rest.CodeUnknownInteraction:
+			t.run.late.Store(true)
+		case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:
+			t.run.answeredBefore.Store(true)
+			res.StatusCode, res.Status = http.StatusOK, "200 OK"
+			res.Body = io.NopCloser(strings.NewReader("{}"))
+			res.ContentLength = int64(len("{}"))
+		}
+	}
+	if res.Header.Get(rest.HeaderReplayed) != "" {
+		t.run.answeredBefore.Store(true)
+	}
+	if res.StatusCode/100 == 2 {
+		if t.answered == nil {
+			t.answered = make(map[string]bool)
+		}
+		t.answered[req.URL.Path] = true
+		t.run.answered.Store(true)
+	}
+	return res, nil
+}
+
+// Answer returns the type of the answer that the run has given an interaction, 0 for none.
+func (c *RunClient) Answer() dgo.InteractionResponseType {
+	if !c.Answered() {
+		return 0
+	}
+	return cmp.Or(dgo.InteractionResponseType(c.answer.Load()), dgo.InteractionResponseTypeCreateMessage)
+}
+
+// noteAnswer records what a successful request means for Answer. An answer with files has no type here: it is a
+// message.
+func (c *RunClient) noteAnswer(endpoint *disgorest.Endpoint, body any) {
+	if endpoint == disgorest.CreateFollowupMessage { // it takes the place of a deferred answer
+		c.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
+	}
+	if answer, ok := body.(dgo.InteractionResponse); ok {
+		c.MarkAnswered(answer.Type)
+	}
+}
+
+// MarkAnswered records that the interaction has an answer of this type, however it got it.
+func (c *RunClient) MarkAnswered(answer dgo.InteractionResponseType) {
+	c.answer.Store(int32(answer))
+	c.answered.Store(true)
+	deferred := answer == dgo.InteractionResponseTypeDeferredCreateMessage ||
+		answer == dgo.InteractionResponseTypeDeferredUpdateMessage
+	if deferred && c.OnDeferred != nil {
+		c.OnDeferred()
+	}
+}

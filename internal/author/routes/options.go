@@ -1,0 +1,148 @@
+package routes
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/snowflake/v2"
+)
+
+// CheckOptions returns an error if a slash command's options aren't those that the table defines for it. Discord has
+// checked them against the definition that it has, which may be that of another version of the program.
+// Ranges and choices are compared only if values is set.
+func (t *Table[F]) CheckOptions(i dgo.Interaction, values bool) error {
+	command, ok := i.(dgo.ApplicationCommandInteraction)
+	if !ok {
+		return nil
+	}
+	given, ok := command.Data.(dgo.SlashCommandInteractionData)
+	if !ok {
+		return nil
+	}
+	defined, ok := t.optionsOf(given)
+	if !ok {
+		return nil
+	}
+	for name := range given.Options {
+		if !slices.ContainsFunc(defined, func(o dgo.ApplicationCommandOption) bool { return o.OptionName() == name }) {
+			return fmt.Errorf("unknown option %q", name)
+		}
+	}
+	for _, def := range defined {
+		if err := checkOption(def, given, values); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// optionsOf returns the options that are defined for a command or subcommand.
+func (t *Table[F]) optionsOf(given dgo.SlashCommandInteractionData) ([]dgo.ApplicationCommandOption, bool) {
+	for _, def := range t.Defined {
+		slash, ok := def.(dgo.SlashCommandCreate)
+		if !ok || slash.Name != given.CommandName() {
+			continue
+		}
+		if given.SubCommandName == nil {
+			return slash.Options, true
+		}
+		for _, sub := range subcommands(slash, given.SubCommandGroupName) {
+			if sub.Name == *given.SubCommandName {
+				return sub.Options, true
+			}
+		}
+	}
+	return nil, false
+}
+
+// subcommands returns the subcommands of a group, or those outside of groups if it is nil.
+func subcommands(def dgo.SlashCommandCreate, group *string) (out []dgo.ApplicationCommandOptionSubCommand) {
+	for _, o := range def.Options {
+		switch o := o.(type) {
+		case dgo.ApplicationCommandOptionSubCommand:
+			if group == nil {
+				out = append(out, o)
+			}
+		case dgo.ApplicationCommandOptionSubCommandGroup:
+			if group != nil && o.Name == *group {
+				return o.Options
+			}
+		}
+	}
+	return out
+}
+
+// checkOption compares what was given for an option with its definition.
+func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData, values bool) error {
+	var limits struct { // disgo's interface of options has none of these
+		Required bool
+		Choices  []struct{ Value any }
+		Min      *float64 `json:"min_value"`
+		Max      *float64 `json:"max_value"`
+	}
+	raw, err := def.MarshalJSON()
+	if err = cmp.Or(err, json.Unmarshal(raw, &limits)); err != nil {
+		return err
+	}
+	o, has := given.Options[def.OptionName()]
+	switch {
+	case !has && limits.Required:
+		return fmt.Errorf("required option %q is missing", def.OptionName())
+	case !has:
+		return nil
+	case !fits(o, def.Type(), given.Resolved):
+		return fmt.Errorf("option %q has Discord option type %d, expected %d", o.Name, o.Type, def.Type())
+	}
+	var value any
+	if !values || json.Unmarshal(o.Value, &value) != nil || value == nil {
+		return nil
+	}
+	if len(limits.Choices) > 0 && !slices.Contains(limits.Choices, struct{ Value any }{value}) {
+		return fmt.Errorf("value of option %q is not one of its choices", o.Name)
+	}
+	if n, ok := value.(float64); ok && (limits.Min != nil && n < *limits.Min || limits.Max != nil && n > *limits.Max) {
+		return fmt.Errorf("value of option %q is out of range", o.Name)
+	}
+	return nil
+}
+
+// fits reports whether an option can be read as the type that is defined: 7 is a number too, and a user's id a
+// mentionable's. A user that Discord has resolved is no role, though.
+func fits(o dgo.SlashCommandOption, want dgo.ApplicationCommandOptionType, resolved dgo.ResolvedData) bool {
+	if o.Type == want {
+		return true
+	}
+	switch want {
+	case dgo.ApplicationCommandOptionTypeString, dgo.ApplicationCommandOptionTypeBool:
+		return false
+	case dgo.ApplicationCommandOptionTypeInt:
+		return json.Unmarshal(o.Value, new(int64)) == nil
+	case dgo.ApplicationCommandOptionTypeFloat:
+		return json.Unmarshal(o.Value, new(float64)) == nil
+	}
+	var text string
+	if json.Unmarshal(o.Value, &text) != nil {
+		return false
+	}
+	id, err := snowflake.Parse(text)
+	return err == nil && !resolvedAsOther(id, want, resolved)
+}
+
+// resolvedAsOther reports whether an id is known to be of another kind than want.
+func resolvedAsOther(id snowflake.ID, want dgo.ApplicationCommandOptionType, r dgo.ResolvedData) bool {
+	_, user := r.Users[id]
+	_, role := r.Roles[id]
+	_, channel := r.Channels[id]
+	_, attachment := r.Attachments[id]
+	is := map[dgo.ApplicationCommandOptionType]bool{
+		dgo.ApplicationCommandOptionTypeUser:        user,
+		dgo.ApplicationCommandOptionTypeRole:        role,
+		dgo.ApplicationCommandOptionTypeMentionable: user || role,
+		dgo.ApplicationCommandOptionTypeChannel:     channel,
+		dgo.ApplicationCommandOptionTypeAttachment:  attachment,
+	}
+	return !is[want] && (user || role || channel || attachment)
+}

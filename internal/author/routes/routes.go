@@ -1,0 +1,157 @@
+// Package routes finds the function that a program has registered for an interaction. As elsewhere
+// in botnode, an invalid registration panics.
+package routes
+
+import (
+	"fmt"
+	"slices"
+
+	dgo "github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
+)
+
+// Table has the functions of a program's commands, components and modals, which are of type F.
+type Table[F any] struct {
+	// Defined has the commands in the order of their registration.
+	Defined []dgo.ApplicationCommandCreate
+
+	commands     map[string]F // by type and path: "1 config/set"
+	autocomplete map[string]F // by path
+	components   []pattern[F]
+	modals       []pattern[F]
+}
+
+// Route is what was found for an interaction.
+type Route[F any] struct {
+	Do   F
+	Name string            // registered name, prefixed with the kind unless it is a command
+	Vars map[string]string // values of the pattern's variables in the custom id
+}
+
+// New returns a table without functions.
+func New[F any]() *Table[F] {
+	return &Table[F]{commands: make(map[string]F), autocomplete: make(map[string]F)}
+}
+
+// Define adds a command.
+func (t *Table[F]) Define(def dgo.ApplicationCommandCreate) {
+	for _, other := range t.Defined {
+		if other.CommandName() == def.CommandName() && other.Type() == def.Type() {
+			panic(fmt.Errorf("botnode: duplicate command name %q", def.CommandName()))
+		}
+	}
+	t.Defined = append(t.Defined, def)
+}
+
+// Command registers the function of a command, by its path.
+func (t *Table[F]) Command(kind dgo.ApplicationCommandType, path string, f F) {
+	key := commandKey(kind, path)
+	if _, taken := t.commands[key]; taken {
+		panic(fmt.Errorf("botnode: command %q already has a handler", path))
+	}
+	t.commands[key] = f
+}
+
+// commandKey tells commands of one name and different types apart.
+func commandKey(t dgo.ApplicationCommandType, path string) string {
+	return fmt.Sprintf("%d %s", t, path)
+}
+
+// Subcommand registers the function of a subcommand, by its path.
+func (t *Table[F]) Subcommand(path string, f F) {
+	if !slices.Contains(t.paths(), path) {
+		panic(fmt.Errorf("botnode: no registered command has the subcommand %q", path))
+	}
+	t.Command(dgo.ApplicationCommandTypeSlash, path, f)
+}
+
+// Autocomplete registers the function that completes the options of a slash command.
+func (t *Table[F]) Autocomplete(path string, f F) {
+	if !slices.Contains(t.paths(), path) {
+		panic(fmt.Errorf("botnode: no registered command or subcommand is named %q", path))
+	}
+	if _, taken := t.autocomplete[path]; taken {
+		panic(fmt.Errorf("botnode: command %q already has an autocomplete handler", path))
+	}
+	t.autocomplete[path] = f
+}
+
+// Component registers the function of the components whose custom id matches a pattern.
+func (t *Table[F]) Component(pattern string, f F) {
+	t.components = addPattern(t.components, pattern, f)
+}
+
+// Modal registers the function of the modals whose custom id matches a pattern.
+func (t *Table[F]) Modal(pattern string, f F) { t.modals = addPattern(t.modals, pattern, f) }
+
+// paths lists the paths of the slash commands that are defined: what a user can
+// run, not the commands that hold subcommands.
+func (t *Table[F]) paths() []string {
+	var out []string
+	for _, def := range t.Defined {
+		slash, ok := def.(dgo.SlashCommandCreate)
+		if !ok {
+			continue
+		}
+		n := len(out)
+		for _, o := range slash.Options {
+			switch o := o.(type) {
+			case dgo.ApplicationCommandOptionSubCommand:
+				out = append(out, slash.Name+"/"+o.Name)
+			case dgo.ApplicationCommandOptionSubCommandGroup:
+				for _, sub := range o.Options {
+					out = append(out, slash.Name+"/"+o.Name+"/"+sub.Name)
+				}
+			}
+		}
+		if len(out) == n {
+			out = append(out, slash.Name)
+		}
+	}
+	return out
+}
+
+// Slash returns the function of a slash command or subcommand by its path, or the zero value.
+func (t *Table[F]) Slash(path string) F {
+	return t.commands[commandKey(dgo.ApplicationCommandTypeSlash, path)]
+}
+
+// Find returns what is registered for an interaction, given Discord's JSON. It decodes nothing else, since the
+// dispatcher asks several times for each interaction.
+func (t *Table[F]) Find(interaction []byte) (r Route[F], found bool) {
+	data := jsonscan.Get(interaction, "data")
+	switch typeOf[dgo.InteractionType](interaction) {
+	case dgo.InteractionTypeApplicationCommand:
+		r.Name = origin.CommandPath(data)
+		r.Do, found = t.commands[commandKey(typeOf[dgo.ApplicationCommandType](data), r.Name)]
+	case dgo.InteractionTypeAutocomplete:
+		path := origin.CommandPath(data)
+		r.Name = "autocomplete " + path
+		r.Do, found = t.autocomplete[path]
+	case dgo.InteractionTypeComponent:
+		return match(t.components, "component ", jsonscan.String(jsonscan.Get(data, "custom_id")))
+	case dgo.InteractionTypeModalSubmit:
+		return match(t.modals, "modal ", jsonscan.String(jsonscan.Get(data, "custom_id")))
+	}
+	if !found {
+		r.Name = ""
+	}
+	return r, found
+}
+
+func typeOf[T ~int](object []byte) T {
+	n, _ := jsonscan.Int(jsonscan.Get(object, "type"))
+	return T(n)
+}
+
+// match returns the route of the pattern that a custom id matches.
+func match[F any](patterns []pattern[F], kind, id string) (r Route[F], found bool) {
+	for _, p := range patterns {
+		if vars, ok := p.match(id); ok {
+			return Route[F]{Do: p.f, Name: kind + p.text, Vars: vars}, true
+		}
+	}
+	return r, false
+}

@@ -1,0 +1,80 @@
+package settings
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/goccy/go-yaml/ast"
+
+	"github.com/botnode/botnode/internal/userinput"
+)
+
+// secretName matches the names of settings that hold a secret, but not author or keyword.
+var secretName = regexp.MustCompile(
+	`(?i)token|secret|passw|passphrase|credential|webhook|authorization|keys?($|[^a-z])|` +
+		`(^|[^a-z])(auth|dsn|pass|pwd)($|[^a-z])`)
+
+// Values are the texts of a program's own settings. botnode doesn't know what they mean.
+type Values struct {
+	// Secrets are those that a name marks as such, and the passwords in URLs.
+	Secrets []string
+	// Others may be secrets, too. Numbers and durations aren't among them.
+	Others []string
+}
+
+// AddFile adds the values of a section app, however deep they are.
+func (v *Values) AddFile(app []*ast.MappingValueNode) { v.addNode(userinput.Mapping(app), false) }
+
+// AddEnviron adds the values of the variables with the settings' prefix.
+func (v *Values) AddEnviron(environ []string) {
+	for _, pair := range environ {
+		name, text, _ := strings.Cut(pair, "=")
+		if !strings.HasPrefix(name, prefix) {
+			continue
+		}
+		v.add(text, secretName.MatchString(name))
+		if strings.Contains(text, ",") { // it may be a list
+			for item := range strings.SplitSeq(text, ",") {
+				v.add(item, secretName.MatchString(name))
+			}
+		}
+	}
+}
+
+func (v *Values) addNode(n ast.Node, secret bool) {
+	switch n := n.(type) {
+	case *ast.MappingNode:
+		for _, pair := range n.Values {
+			v.addNode(pair.Value, secret || secretName.MatchString(userinput.Key(pair)))
+		}
+	case *ast.SequenceNode:
+		for _, item := range n.Values {
+			v.addNode(item, secret)
+		}
+	case *ast.TagNode:
+		v.add(n.Start.Value, secret) // in a text field, a lone tag is the text
+		v.addNode(n.Value, secret)
+	case ast.ScalarNode:
+		v.add(n.GetToken().Value, secret)
+	}
+}
+
+// number matches ids and amounts.
+var number = regexp.MustCompile(`^[-+\d.]*$`)
+
+func (v *Values) add(text string, secret bool) {
+	if u, err := url.Parse(strings.TrimSpace(text)); err == nil {
+		if password, ok := u.User.Password(); ok {
+			_, escaped, _ := strings.Cut(u.User.String(), ":")
+			v.Secrets = append(v.Secrets, password, escaped)
+		}
+	}
+	_, err := userinput.Duration(text)
+	switch {
+	case secret:
+		v.Secrets = append(v.Secrets, text)
+	case err != nil && !number.MatchString(text):
+		v.Others = append(v.Others, text)
+	}
+}

@@ -1,0 +1,151 @@
+// Package stored decodes JSON that another version of the program may have written.
+package stored
+
+import (
+	"bytes"
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Decode is json.Unmarshal, but refuses what looks like a renamed field: an object has a value for which its struct
+// has no field, and lacks a field that the struct has. Fields that were only added, or only removed, are accepted.
+// Its errors name fields and types, never values.
+func Decode[T any](raw []byte) (v T, err error) {
+	strict := json.NewDecoder(bytes.NewReader(raw))
+	strict.DisallowUnknownFields()
+	if strict.Decode(&v) == nil {
+		return v, nil
+	}
+	v = *new(T)
+	err = json.Unmarshal(raw, &v)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Struct != "" {
+		return v, fmt.Errorf("can't decode the value as %T: field %s is not of type %v", v, wrong.Field, wrong.Type)
+	}
+	var plain any
+	if err != nil || json.Unmarshal(raw, &plain) != nil {
+		return v, fmt.Errorf("can't decode the value as %T", v)
+	}
+	if lost, unset := renamed(plain, reflect.TypeFor[T]()); lost != "" {
+		return v, fmt.Errorf("can't decode the value as %T: "+
+			"it has unknown field %q and lacks %q (was the field renamed?)",
+			v, lost, unset)
+	}
+	return v, nil
+}
+
+// renamed finds an object with a value that t has no field for, and a field of t that this object lacks.
+func renamed(value any, t reflect.Type) (lost, unset string) {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if p := reflect.PointerTo(t); p.Implements(unmarshaler) || p.Implements(marshaler) {
+		return "", "" // its fields say nothing about its JSON
+	}
+	var parts []any
+	switch value := value.(type) {
+	case map[string]any:
+		if t.Kind() == reflect.Struct {
+			return renamedField(value, fieldsOf(t))
+		}
+		parts = slices.Collect(maps.Values(value))
+	case []any:
+		parts = value
+	}
+	if k := t.Kind(); k != reflect.Map && k != reflect.Slice && k != reflect.Array {
+		return "", ""
+	}
+	for _, part := range parts {
+		lost, unset = renamed(part, t.Elem())
+		if lost != "" {
+			break
+		}
+	}
+	return lost, unset
+}
+
+var (
+	unmarshaler = reflect.TypeFor[json.Unmarshaler]()
+	marshaler   = reflect.TypeFor[json.Marshaler]()
+)
+
+// renamedField is renamed for a struct.
+func renamedField(object map[string]any, fields []field) (lost, unset string) {
+	set := make([]bool, len(fields))
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+		if i < 0 {
+			i = slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })
+		}
+		if i < 0 {
+			if object[name] != nil && !reflect.ValueOf(object[name]).IsZero() {
+				lost = name
+			}
+			continue
+		}
+		set[i] = true
+		if lost, unset := renamed(object[name], fields[i].typ); lost != "" {
+			return lost, unset
+		}
+	}
+	if i := slices.Index(set, false); i >= 0 && lost != "" {
+		return lost, fields[i].name
+	}
+	return "", ""
+}
+
+// field is a field of a struct under its name in JSON.
+type field struct {
+	name string
+	typ  reflect.Type
+}
+
+// fieldsOf lists the fields that encoding/json fills, including those of embedded structs that aren't shadowed.
+func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
+	var embedded []field
+	for f := range t.Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		switch {
+		case f.Tag.Get("json") == "-":
+		case f.Anonymous && name == "" && inner.Kind() == reflect.Struct:
+			if !slices.Contains(outer, inner) { // a struct may embed a pointer to itself
+				embedded = append(embedded, fieldsOf(inner, append(outer, t)...)...)
+			}
+		case f.IsExported():
+			out = append(out, field{cmp.Or(name, f.Name), f.Type})
+		}
+	}
+	for _, f := range embedded {
+		if !slices.ContainsFunc(out, func(own field) bool { return own.name == f.name }) {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// CheckType returns an error for a struct of which JSON would keep nothing, and for pointers, slices and maps of one.
+func CheckType(t reflect.Type) error {
+	for t.Name() == "" && slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind()) {
+		t = t.Elem()
+	}
+	p := reflect.PointerTo(t)
+	if t.Kind() != reflect.Struct || t.NumField() == 0 || p.Implements(marshaler) || p.Implements(textMarshaler) {
+		return nil
+	}
+	if slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+		return nil
+	}
+	return fmt.Errorf("%v has no exported fields, so nothing would be stored: capitalize the field names", t)
+}
+
+var textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()

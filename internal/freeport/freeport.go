@@ -1,0 +1,64 @@
+// Package freeport finds loopback ports for nodes that are killed and started again, in the demo and in tests.
+package freeport
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"runtime"
+	"strconv"
+	"sync"
+)
+
+// The range lies below the one for outgoing connections: a port must stay free while its node is down.
+const first, last = 20_000, 32_000
+
+var (
+	mu sync.Mutex
+	// taken keeps each port's reservation, if any, from being collected and closed.
+	taken = make(map[int]net.Listener)
+)
+
+// Addr returns a loopback address that is free for TCP and UDP, and that it hasn't returned before.
+func Addr() (string, error) {
+	mu.Lock()
+	defer mu.Unlock()
+	for range 1000 {
+		port := first + rand.IntN(last-first)
+		if _, ok := taken[port]; ok {
+			continue
+		}
+		reservation, ok := reserve(port)
+		if !ok {
+			continue
+		}
+		taken[port] = reservation
+		if addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port)); isFree(addr) {
+			return addr, nil
+		}
+	}
+	return "", fmt.Errorf("no free port on 127.0.0.1 between %d and %d", first, last)
+}
+
+// reserve keeps Addr in other processes from returning a port while its node is down. The reservation is an abstract
+// socket, which ends with the process and accepts nothing. Only Linux has those.
+func reserve(port int) (net.Listener, bool) {
+	if runtime.GOOS != "linux" {
+		return nil, true
+	}
+	l, err := net.Listen("unix", "@botnode-port-"+strconv.Itoa(port))
+	return l, err == nil
+}
+
+func isFree(addr string) bool {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = l.Close() }()
+	p, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return false
+	}
+	return p.Close() == nil
+}

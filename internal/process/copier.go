@@ -1,0 +1,75 @@
+package process
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/status"
+)
+
+const (
+	// copyStall is how long an upload may make no progress.
+	copyStall = 2 * time.Minute
+	// copyGrace is how long a stopping node waits for the storage to drop an unfinished upload.
+	copyGrace = 500 * time.Millisecond
+)
+
+// copier runs the upload of a node's backups to --backup-s3.
+type copier struct {
+	*offsite.Copier
+	ctx     context.Context
+	cancel  context.CancelFunc // aborts an upload in flight; the next leader then copies a backup
+	running sync.WaitGroup
+}
+
+// openCopier makes the backup copier, and returns metrics that notify it of new backups. Only the leader makes
+// backups, so only its copier is notified.
+func (p *Process) openCopier() node.Metrics {
+	p.meter.CopiesBackups()
+	backups := p.o.Node.Backup
+	c := &copier{Copier: offsite.New(offsite.Options{
+		Target: *p.o.Offsite, Dir: backups.Dir, Keep: backups.Keep,
+		Retry: min(time.Minute, backups.Every), Stall: copyStall, Log: p.o.Node.Logger,
+		Cluster: func() string { return p.node.ClusterID() },
+		Copied:  func() { p.meter.BackupCopied(nil) },
+		Tried: func(err error) {
+			if err != nil {
+				p.meter.BackupCopied(err)
+			}
+			p.node.Tell("", status.CopyProblem(p.o.Node.ID, p.o.Offsite.String(), err))
+		},
+	})}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	p.cleanups.Add("backup copier", c.stop)
+	p.copier = c
+	return backupMetrics{p.meter, c.Copier}
+}
+
+func (c *copier) start() {
+	c.running.Go(func() { pause.Abandon(c.ctx, copyGrace, c.Run) })
+}
+
+func (c *copier) stop() error {
+	c.cancel()
+	c.running.Wait()
+	return nil
+}
+
+// backupMetrics also wakes the copier after each successful backup.
+type backupMetrics struct {
+	*metrics.Meter
+	copier *offsite.Copier
+}
+
+// Backup implements node.Metrics.
+func (m backupMetrics) Backup(last time.Time, bytes int64, err error) {
+	m.Meter.Backup(last, bytes, err)
+	if err == nil {
+		m.copier.Wake()
+	}
+}

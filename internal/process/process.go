@@ -1,0 +1,211 @@
+// Package process wires a node to what runs beside it: the admin API, the metrics, the proxy, the worker's supervisor
+// and the backup copier. `botnode start`, `botnode dev` and node/lab all start their nodes here.
+//
+// A process stops in this order:
+//
+//  1. Drain: the workers are handed over. They need the proxy and a working node to finish their events.
+//  2. Stop: the node hands its shards and its leadership over. The proxy sends its clients away meanwhile, and still
+//     answers their last requests.
+//  3. The proxy closes, while the node can still act for it. Then the node ends.
+//  4. The admin API closes last, so that it answers throughout.
+//
+// Flags, signals and exit codes belong to package cli.
+package process
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/cleanup"
+	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/proxy"
+	"github.com/botnode/botnode/worker"
+)
+
+// remoteTimeout bounds the hand-over of the workers that `botnode run` runs through this node.
+const remoteTimeout = worker.DefaultStartTimeout + worker.DefaultDrainTimeout
+
+// Options configure a Process. With Node alone it serves nothing but the cluster's own port.
+type Options struct {
+	// Node needs a Logger.
+	Node node.Options
+	// Prepare, if set, may change the data directory and the node's options. It runs once the ports are bound, so
+	// that a second start of a running node fails before it.
+	Prepare func(*node.Options) error
+
+	// Admin serves the admin API and the console.
+	Admin Endpoint
+	// AdminToken gives all rights at Admin; "" for none.
+	AdminToken string
+	// Metrics has the node collect metrics, which Admin serves.
+	Metrics bool
+	// MetricsAddr is a further address that serves only the metrics; "" for none. It needs Admin.
+	MetricsAddr string
+
+	// Proxy serves the proxy's clients. The caller has checked that its address may be exposed.
+	Proxy Endpoint
+	// ProxyURL is the address that clients use, if it isn't Proxy's own.
+	ProxyURL string
+	// Worker is the node's worker; nil for none.
+	Worker *worker.Options
+	// Offsite is where backups are copied to; nil for nowhere. It implies Metrics.
+	Offsite *offsite.Target
+}
+
+// Process is a node with its servers. Drain and Hurry may be called at any time after Start.
+type Process struct {
+	o    Options
+	node *node.Node
+
+	adminPort, proxyPort port
+	adminServers         []*admin.Server
+	meter                *metrics.Meter // nil without Options.Metrics
+	metrics              http.Handler   // nil without Options.Metrics
+	proxyOptions         proxy.Options
+	proxy                *proxy.Server      // nil before Start, and without listeners
+	supervisor           *worker.Supervisor // nil without a worker
+	copier               *copier            // nil without Options.Offsite
+
+	cleanups                cleanup.Stack // of everything but the node
+	closeWorker, closeProxy func()        // run their cleanups early
+	aborting                atomic.Bool   // the proxy is to break its connections
+
+	hurrying context.Context // ends with Hurry
+	hurry    context.CancelFunc
+}
+
+// New binds the ports and opens the data directory. Nothing runs until Start. If it fails, it has released all that
+// it acquired.
+func New(o Options) (*Process, error) {
+	p := &Process{o: o, closeWorker: func() {}, closeProxy: func() {}}
+	p.hurrying, p.hurry = context.WithCancel(context.Background())
+	for _, open := range []func() error{p.openPorts, p.openNode, p.openAdmin, p.openProxy, p.openWorker} {
+		if err := open(); err != nil {
+			return nil, errors.Join(err, p.Kill())
+		}
+	}
+	return p, nil
+}
+
+// openNode makes the node, and gives it to the bots' programs.
+func (p *Process) openNode() (err error) {
+	o := p.o.Node
+	if p.o.Prepare != nil {
+		if err := p.o.Prepare(&o); err != nil {
+			return err
+		}
+	}
+	if p.adminPort.listener != nil {
+		o.HTTPAddr = p.AdminAddr()
+	}
+	if p.o.Metrics || p.o.Offsite != nil {
+		p.meter = metrics.NewMeter()
+		o.Metrics = p.meter
+	}
+	if p.o.Offsite != nil {
+		o.Metrics = p.openCopier()
+	}
+	if p.node, err = node.New(o); err != nil {
+		return err
+	}
+	for _, bot := range o.Bots {
+		if attach := bot.Attach; attach != nil {
+			attach(p.node)
+		}
+	}
+	return nil
+}
+
+// Start starts the node, and then its servers. After an error the caller calls Stop or Kill.
+func (p *Process) Start() error {
+	if err := p.node.Start(); err != nil {
+		return err
+	}
+	if err := p.startProxy(); err != nil {
+		return err
+	}
+	if p.supervisor != nil {
+		p.supervisor.Start()
+	}
+	for _, s := range p.adminServers {
+		s.Start()
+	}
+	if p.copier != nil {
+		p.copier.start()
+	}
+	return nil
+}
+
+// Node returns the process's node.
+func (p *Process) Node() *node.Node { return p.node }
+
+// AdminAddr returns the address of the admin API, "" for none.
+func (p *Process) AdminAddr() string { return p.adminPort.addr() }
+
+// ProxyAddr returns the address at which the proxy serves clients, "" for none.
+func (p *Process) ProxyAddr() string { return p.proxyPort.addr() }
+
+// Metrics returns the handler of /metrics, nil for none.
+func (p *Process) Metrics() http.Handler { return p.metrics }
+
+// Drain hands over the node's own worker, and those that run elsewhere through its proxy. The workers' timeouts
+// bound it.
+func (p *Process) Drain() {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if p.supervisor != nil {
+		wg.Go(p.supervisor.Leave)
+	}
+	if p.proxy != nil {
+		ctx, cancel := context.WithTimeout(p.hurrying, remoteTimeout)
+		defer cancel()
+		p.proxy.HandOver(ctx)
+	}
+}
+
+// Hurry makes Drain wait for no successors.
+func (p *Process) Hurry() {
+	p.hurry()
+	if p.supervisor != nil {
+		p.supervisor.Hurry()
+	}
+}
+
+// Stop ends the process gracefully. A worker that wasn't drained is killed. ctx bounds the node's hand-over.
+func (p *Process) Stop(ctx context.Context) error {
+	if p.copier != nil {
+		p.copier.cancel() // its cleanup waits for it: the hand-over must not wait for a storage
+	}
+	p.hurry()
+	p.closeWorker()
+	err := p.node.StopWith(ctx, p.closeProxy)
+	return errors.Join(err, p.CloseServers())
+}
+
+// CloseServers ends everything but the node. The proxy sends its clients to other nodes.
+func (p *Process) CloseServers() error {
+	p.hurry()
+	return p.cleanups.Run()
+}
+
+// AbortServers is CloseServers as a crash would do it: the proxy's connections break without notice.
+func (p *Process) AbortServers() error {
+	p.aborting.Store(true)
+	p.closeProxy()
+	return p.CloseServers()
+}
+
+// Kill ends the process without any hand-over.
+func (p *Process) Kill() error {
+	err := p.AbortServers()
+	if p.node == nil {
+		return err
+	}
+	return errors.Join(err, p.node.Kill())
+}

@@ -1,0 +1,71 @@
+package process
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net"
+
+	"github.com/botnode/botnode/proxy"
+	"github.com/botnode/botnode/worker"
+)
+
+// openProxy prepares the proxy. It serves as soon as it is made, so only startProxy makes it.
+func (p *Process) openProxy() error {
+	p.proxyOptions = proxy.Options{
+		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
+		Backend: p.node, Stories: p.node.Recorder(), Logger: p.o.Node.Logger.Named("proxy"),
+	}
+	if p.meter != nil {
+		p.proxyOptions.Metrics = p.meter
+	}
+	if p.o.Worker != nil {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return fmt.Errorf("can't bind a loopback port for the worker: %w", err)
+		}
+		p.addListener("worker", ln)
+		p.proxyOptions.Local, p.proxyOptions.LocalSecret = ln, rand.Text()
+	}
+	p.closeProxy = p.cleanups.Add("proxy", func() error {
+		if p.proxy == nil {
+			return nil
+		}
+		if p.aborting.Load() {
+			p.proxy.Abort()
+			return nil
+		}
+		return p.proxy.Close()
+	})
+	return nil
+}
+
+func (p *Process) startProxy() (err error) {
+	o := p.proxyOptions
+	if o.Listener == nil && o.Local == nil {
+		return nil
+	}
+	if p.proxy, err = proxy.New(o); err != nil {
+		return err
+	}
+	p.node.SetWorkers(p.Drain)
+	if o.Listener != nil {
+		p.node.ServesProxy(p.ProxyAddr(), p.proxy.Clients)
+	}
+	return nil
+}
+
+// openWorker makes the supervisor, which is a client of the proxy's loopback port.
+func (p *Process) openWorker() (err error) {
+	if p.o.Worker == nil {
+		return nil
+	}
+	o := *p.o.Worker
+	o.Nodes = []worker.Node{{Addr: p.proxyOptions.Local.Addr().String()}}
+	o.Key = p.proxyOptions.LocalSecret
+	o.Logger = p.node.Logger().Named("worker")
+	if p.supervisor, err = worker.New(o); err != nil {
+		return err
+	}
+	p.closeWorker = p.cleanups.Add("worker", p.supervisor.Close)
+	return nil
+}

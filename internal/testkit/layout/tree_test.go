@@ -1,0 +1,68 @@
+package layout
+
+import (
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// testkit has what only tests import.
+const testkit = "internal/testkit"
+
+// publicAPI is what authors import.
+var publicAPI = []string{".", "admin", "admin/api", "botnodesql", "botnodetest", "discord", "disgobot"}
+
+// nodeParts are the packages below node. Prefer a file in one of them to another package.
+var nodeParts = []string{
+	"backup", "bots", "clock", "cluster", "forget", "intents", "keys", "lab", "peers", "report", "shardops", "status",
+	"why",
+}
+
+// isHelper is true for the packages of internal that know nothing of nodes, shards or the replicated state.
+func isHelper(pkg string) bool {
+	others := []string{"internal/author", "internal/metrics", "internal/process", testkit}
+	return under(pkg, "internal") && !inAny(pkg, others)
+}
+
+// TestPackagesSayIfTheyAreNotAPI checks the first line of each package that another module can import.
+func TestPackagesSayIfTheyAreNotAPI(t *testing.T) {
+	for _, f := range sources(t) {
+		internal := slices.Contains(strings.Split(f.pkg, "/"), "internal")
+		if !f.doc || internal || under(f.pkg, "cmd") || inAny(f.pkg, unranked) {
+			continue
+		}
+		mark := "Package " + path.Base(f.pkg) + " (not public API) "
+		if has, want := strings.Contains(f.text, mark), !slices.Contains(publicAPI, f.pkg); has != want {
+			t.Errorf("%s has %q: %v, want %v", f.path, mark, has, want)
+		}
+	}
+}
+
+func TestPartsOfNode(t *testing.T) {
+	var parts []string
+	for _, pkg := range slices.Sorted(maps.Keys(byPackage(sources(t)))) {
+		if part, ok := strings.CutPrefix(pkg, "node/"); ok {
+			parts = append(parts, part)
+		}
+	}
+	if !slices.Equal(parts, nodeParts) {
+		t.Errorf("node has the packages %v, want %v", parts, nodeParts)
+	}
+}
+
+// TestProcessIsWiredOnce: only internal/process makes a node and its servers.
+func TestProcessIsWiredOnce(t *testing.T) {
+	constructor := regexp.MustCompile(`\b(node\.New|proxy\.New|admin\.NewServer|offsite\.New)\(`)
+	callers := map[string]bool{}
+	for _, f := range sources(t) {
+		if constructor.MatchString(f.text) && !inAny(f.pkg, unranked) {
+			callers[f.pkg] = true
+		}
+	}
+	if got := slices.Sorted(maps.Keys(callers)); !slices.Equal(got, []string{"internal/process"}) {
+		t.Errorf("nodes or servers are made in %v", got)
+	}
+}

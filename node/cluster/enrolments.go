@@ -1,0 +1,92 @@
+package cluster
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/replica"
+)
+
+// enrolGrace is how long a machine with a new certificate has to become a member. A join asks for
+// admission at once, and times out sooner.
+const enrolGrace = 10 * time.Minute
+
+// enrolCheck is how often a leader looks for such machines.
+const enrolCheck = time.Second
+
+// enrolment identifies one grant of a certificate.
+type enrolment struct {
+	id     string
+	number uint64
+}
+
+// followEnrolments forgets machines that got a certificate and were never admitted, while this node leads:
+// a rotation waits for every certificate holder.
+func (l *Leader) followEnrolments(ctx context.Context, term uint64) {
+	if !l.o.Keys.Enabled() {
+		return
+	}
+	since := make(map[enrolment]time.Time)
+	pause.Every(ctx, enrolCheck, func(now time.Time) {
+		for _, e := range overdue(since, l.unusedEnrolments(), now, time.Duration(l.grace.Load())) {
+			l.revokeEnrolment(ctx, term, e)
+		}
+	})
+}
+
+// overdue returns the unused enrolments that have lasted for grace or longer. since holds when each was first
+// seen.
+func overdue(since map[enrolment]time.Time, unused []enrolment, now time.Time, grace time.Duration) (out []enrolment) {
+	maps.DeleteFunc(since, func(e enrolment, _ time.Time) bool { return !slices.Contains(unused, e) })
+	for _, e := range unused {
+		if _, seen := since[e]; !seen {
+			since[e] = now
+		}
+		if now.Sub(since[e]) >= grace {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// unusedEnrolments are the holders of certificates that are in no configuration.
+func (l *Leader) unusedEnrolments() (out []enrolment) {
+	servers := l.o.Raft.Servers()
+	l.o.State.View(func(s *fsm.State) {
+		for _, id := range s.Trust().Members() {
+			if !slices.ContainsFunc(servers, func(s consensus.Server) bool { return s.ID == id }) {
+				m, _ := s.Trust().Member(id)
+				out = append(out, enrolment{id, m.Enrolment})
+			}
+		}
+	})
+	return out
+}
+
+// revokeEnrolment revokes an unused certificate. joinMu blocks admissions meanwhile, and the entry is
+// proposed in this term only, so no later leader can have admitted the machine before the entry.
+func (l *Leader) revokeEnrolment(ctx context.Context, term uint64, e enrolment) {
+	if !l.member.joinMu.TryLock() {
+		return // a join is in progress; retry at the next tick
+	}
+	defer l.member.joinMu.Unlock()
+	if !slices.Contains(l.unusedEnrolments(), e) {
+		return
+	}
+	var cmd []byte
+	l.o.State.View(func(s *fsm.State) { cmd = fsm.Encode(s.Generation, &fsm.Forget{ID: e.id}) })
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
+	defer cancel()
+	if _, err := l.o.ProposeInTerm(term, cmd)(ctx); err != nil {
+		return // retried by this leader or the next
+	}
+	l.o.Log.Warn("revoked the certificate of a node that never finished joining",
+		zap.String("code", "enrolment_forgotten"), zap.String("joiner", e.id), zap.Uint64("enrolment", e.number))
+}

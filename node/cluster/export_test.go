@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/node/peers"
+)
+
+// ForgetEnrolmentsAfter sets how long a node with a certificate has to be admitted.
+func (m *Member) ForgetEnrolmentsAfter(grace time.Duration) { m.leader.grace.Store(int64(grace)) }
+
+// AskToJoin asks the node at addr to decide on a joiner that knows some rules, and to admit it unless prepare is set.
+func (m *Member) AskToJoin(ctx context.Context, addr, joiner string, rules uint64, prepare bool) error {
+	req := peers.Request{Kind: "join", ID: joiner, Addr: "127.0.0.1:1", Incarnation: 1, Rules: rules, Prepare: prepare}
+	_, err := m.o.Peers.Ask(ctx, addr, req)
+	return err
+}
+
+// Claimed gives this node a claim that was made with a bot's token. It spells the wire format out, and so pins it.
+func (m *Member) Claimed(cluster, token string) {
+	id, mac := m.o.Self.ID, hmac.New(sha256.New, []byte(token))
+	mac.Write([]byte(strings.Join([]string{"botnode claim", cluster, m.o.ClusterID.Get(), id, "", "true"}, "\x00")))
+	c := map[string]any{"cluster": cluster, "member": id, "quorum": true, "proofs": [][]byte{mac.Sum(nil)}}
+	b, _ := json.Marshal(c) // plain fields
+	m.HandleClaim(b)
+}

@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/node/peers"
+	"github.com/botnode/botnode/replica"
+)
+
+// Nodes carries out operators' commands on the cluster's nodes. Any member takes them, and asks the leader.
+type Nodes struct {
+	o      *Options
+	member *Member
+}
+
+var _ admin.Nodes = (*Nodes)(nil)
+
+// Drain implements admin.Nodes, as do the methods that follow.
+func (n *Nodes) Drain(ctx context.Context, id string, on bool) error {
+	if err := n.o.Peers.CheckMember(id); err != nil {
+		return err
+	}
+	_, err := n.o.State.Command(ctx, &fsm.Drain{ID: id, On: on})
+	return err
+}
+
+// RemoveNode removes a node. If that is this node, it leaves.
+func (n *Nodes) RemoveNode(ctx context.Context, id string, force bool) error {
+	if id == n.o.Raft.ID() {
+		return n.member.Leave(ctx)
+	}
+	if err := n.o.Peers.CheckMember(id); err != nil {
+		return err
+	}
+	if !force && n.responds(ctx, id) {
+		err := fmt.Errorf("%w: node %s is still up; if removed, it would keep running without a cluster",
+			errs.ErrRefused, id)
+		return errs.WithHint(err,
+			"run `botnode leave` on that node to hand over its shards first, or use --force to remove it anyway")
+	}
+	return n.askLeader(ctx, peers.Request{Kind: "remove", ID: id})
+}
+
+// responds reports whether a node's process answers.
+func (n *Nodes) responds(ctx context.Context, id string) bool {
+	addr, ok := n.o.Peers.Reach(id)
+	if !ok {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := n.o.Peers.AskReport(ctx, addr)
+	return err == nil
+}
+
+// SetVoter promotes or demotes a node.
+func (n *Nodes) SetVoter(ctx context.Context, id string, voter bool) error {
+	if err := n.o.Peers.CheckMember(id); err != nil {
+		return err
+	}
+	kind := "demote"
+	if voter {
+		kind = "promote"
+	}
+	return n.askLeader(ctx, peers.Request{Kind: kind, ID: id})
+}
+
+// TransferLeadership has another node lead.
+func (n *Nodes) TransferLeadership(ctx context.Context, to string) error {
+	if to != "" {
+		if err := n.o.Peers.CheckMember(to); err != nil {
+			return err
+		}
+		if n.o.Raft.Leader().ID == to {
+			return nil
+		}
+	}
+	return n.askLeader(ctx, peers.Request{Kind: "transfer", ID: to})
+}
+
+func (n *Nodes) askLeader(ctx context.Context, req peers.Request) error {
+	if !n.o.State.Member() {
+		return errs.ErrNotInCluster
+	}
+	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
+	defer cancel()
+	if err := n.o.State.AwaitLeader(ctx); err != nil {
+		return err
+	}
+	_, err := n.o.Peers.AskLeader(ctx, req)
+	if err != nil && !errors.Is(err, errs.ErrRefused) && !errors.Is(err, errs.ErrNotReady) {
+		return fmt.Errorf("%w: %w", errs.ErrNoQuorum, err)
+	}
+	return err
+}

@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/membership"
+	"github.com/botnode/botnode/node/peers"
+)
+
+// rulesCheck is how often a leader checks whether all nodes know newer rules.
+const rulesCheck = time.Second
+
+// holdTag carries a node's Options.HoldRules in gossip. The replicated state can't carry it: the
+// previous version has to read that.
+const holdTag = "hold_rules"
+
+// HoldTags returns the tags by which a node tells every leader the rules that it holds; 0 for none.
+func HoldTags(rules uint64) map[string]string {
+	if rules == 0 {
+		return nil
+	}
+	return map[string]string{holdTag: strconv.FormatUint(rules, 10)}
+}
+
+// followRules raises the rules in force once every node knows newer ones, while
+// this node leads.
+func (l *Leader) followRules(ctx context.Context) {
+	pause.Every(ctx, rulesCheck, func(time.Time) { l.raiseRules(ctx) })
+}
+
+// raiseRules brings into force the newest rules that every node of the cluster knows and none holds
+// back. Dead nodes count, too: they may come back with their old version.
+func (l *Leader) raiseRules(ctx context.Context) {
+	// The rules must not rise between the check of a joiner's rules and its admission.
+	l.member.rulesMu.Lock()
+	defer l.member.rulesMu.Unlock()
+	if known, all := l.KnownRules(); all {
+		_ = l.activateRules(ctx, min(known, l.RulesLimit())) // the next check tries again
+	}
+}
+
+// activateRules raises the rules, unless those or newer ones are in force. Member.rulesMu is held.
+func (l *Leader) activateRules(ctx context.Context, rules uint64) error {
+	inForce := uint64(0)
+	l.o.State.View(func(s *fsm.State) { inForce = s.Rules })
+	if rules <= inForce {
+		return nil
+	}
+	res, err := l.o.State.Propose(ctx, &fsm.Rules{N: rules})
+	if err != nil {
+		return err
+	}
+	if res.Code != fsm.OK {
+		return fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
+	}
+	l.o.Log.Info("upgraded the cluster's data format (rules version), now that all nodes support the new one",
+		zap.Uint64("rules", rules), zap.Uint64("before", inForce))
+	return nil
+}
+
+// finalize brings the rules of this version into force, although nodes hold them back. Only the
+// leader may call it.
+func (l *Leader) finalize(ctx context.Context) error {
+	l.member.rulesMu.Lock()
+	defer l.member.rulesMu.Unlock()
+	if err := l.checkUpgraded(); err != nil {
+		return err
+	}
+	return l.activateRules(ctx, fsm.KnownRules)
+}
+
+// checkUpgraded returns an error unless all nodes are up and know the rules of this version.
+func (l *Leader) checkUpgraded() error {
+	switch known, all := l.KnownRules(); {
+	case !all:
+		err := fmt.Errorf("%w: a node is down and may not support rules version %d (the new data format)",
+			errs.ErrRefused, fsm.KnownRules)
+		return errs.WithHint(err, "start or remove the nodes that are down")
+	case known < fsm.KnownRules:
+		err := fmt.Errorf("%w: a node is too old: it supports only data format (rules version) %d, not %d",
+			errs.ErrRefused, known, fsm.KnownRules)
+		return errs.WithHint(err, "upgrade all nodes first: `botnode node list` shows their versions")
+	}
+	return nil
+}
+
+// KnownRules returns the newest rules that all nodes know, and false while a node is down.
+func (l *Leader) KnownRules() (uint64, bool) {
+	lowest := uint64(fsm.KnownRules)
+	for _, s := range l.o.Raft.Servers() {
+		if s.ID == l.o.Self.ID {
+			continue
+		}
+		m, ok := l.o.Gossip.Lookup(s.ID)
+		if !ok || m.Status != membership.Alive {
+			return 0, false
+		}
+		lowest = min(lowest, uint64(m.Rules))
+	}
+	return lowest, true
+}
+
+// Holds returns the rules that nodes of the cluster hold, by node.
+func (l *Leader) Holds() map[string]uint64 {
+	holds := make(map[string]uint64)
+	for _, s := range l.o.Raft.Servers() {
+		m, _ := l.o.Gossip.Lookup(s.ID)
+		if rules, err := strconv.ParseUint(m.Tags[holdTag], 10, 64); err == nil && s.ID != l.o.Self.ID {
+			holds[s.ID] = rules
+		}
+	}
+	if l.o.HoldRules > 0 {
+		holds[l.o.Self.ID] = l.o.HoldRules
+	}
+	return holds
+}
+
+// RulesLimit returns the newest rules that may come into force without an operator's command.
+func (l *Leader) RulesLimit() uint64 {
+	limit := uint64(fsm.KnownRules)
+	for _, rules := range l.Holds() {
+		limit = min(limit, rules)
+	}
+	return limit
+}
+
+// Finalize implements admin.Upgrades: it asks the leader, whichever node that is, to activate this version's rules.
+func (l *Leader) Finalize(ctx context.Context) (api.Finalized, error) {
+	var out api.Finalized
+	if err := l.o.State.AwaitLeader(ctx); err != nil {
+		return out, err
+	}
+	l.o.State.View(func(s *fsm.State) { out.Before, out.Rules = s.Rules, fsm.KnownRules })
+	if out.Before == out.Rules {
+		return out, nil
+	}
+	// A leader of an older version doesn't know the request, and couldn't say what is missing.
+	if err := l.checkUpgraded(); err != nil {
+		return out, err
+	}
+	if _, err := l.o.Peers.AskLeader(ctx, peers.Request{Kind: "finalize"}); err != nil {
+		return out, err
+	}
+	return out, l.o.State.Await(ctx, func(s *fsm.State) bool { return s.Rules >= out.Rules })
+}
+
+// answerFinalize serves the request of Finalize at the leader, where no joiner can be admitted meanwhile.
+func (l *Leader) answerFinalize(ctx context.Context, _ peers.Request) (peers.Answer, error) {
+	if _, leads := l.established(); !leads {
+		return peers.Answer{Refused: "the leader has changed", Hint: "try again", Retryable: true}, nil
+	}
+	return peers.Answer{}, l.finalize(ctx)
+}

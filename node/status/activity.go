@@ -1,0 +1,181 @@
+package status
+
+import (
+	"math"
+	"time"
+
+	"github.com/botnode/botnode/shard"
+)
+
+// Limits of the handlers' statistics, which cover the last minutes. The program chooses the handlers'
+// names; maxHandlers keeps a mistake there from using up memory.
+const (
+	activitySeconds = 60 // seconds
+	handlerMinutes  = 5
+	maxHandlers     = 500
+)
+
+// botCounters holds a node's counters for one bot.
+type botCounters struct {
+	totals                   Totals
+	events, answers, failure secondRing
+	handlers                 map[string]*handlerStats
+	// workerVersion is that of the last active copy, once hasWorker is set.
+	workerVersion uint64
+	hasWorker     bool
+}
+
+// secondRing is a ring of counts, one for each recent second.
+type secondRing struct {
+	at    int64 // the newest second that is counted, as Unix time
+	count [activitySeconds + 2]uint32
+}
+
+// add counts n in a second.
+func (s *secondRing) add(now int64, n uint32) {
+	s.forward(now)
+	s.count[now%int64(len(s.count))] += n
+}
+
+// forward advances the ring to now, clearing expired seconds.
+func (s *secondRing) forward(now int64) {
+	for at := max(s.at+1, now-activitySeconds-1); at <= now; at++ {
+		s.count[at%int64(len(s.count))] = 0
+	}
+	s.at = max(s.at, now)
+}
+
+// list returns the last window of counts, oldest first. It omits the current and the previous second,
+// which may be incomplete.
+func (s *secondRing) list(now int64) []uint32 {
+	s.forward(now)
+	out := make([]uint32, activitySeconds)
+	for i := range out {
+		out[i] = s.count[(now-1-activitySeconds+int64(i))%int64(len(s.count))]
+	}
+	return out
+}
+
+// handlerStats holds a handler's runs in the last minutes.
+type handlerStats [handlerMinutes]runStats
+
+// runStats sums up a handler's runs in one or more minutes.
+type runStats struct {
+	Minute        int64 `json:"-"`
+	Count, Failed uint64
+	// Took is a histogram of the time from the event to the run's end: Took[i] counts the runs that
+	// took more than step^(i-1) and at most step^i milliseconds.
+	Took [60]uint32
+}
+
+// bucketRatio is the ratio between neighboring buckets. It makes a quantile accurate to a tenth.
+const bucketRatio = 1.2
+
+func (t *runStats) add(failed bool, age time.Duration) {
+	t.Count++
+	if failed {
+		t.Failed++
+	}
+	i := int(math.Ceil(math.Log(max(float64(age)/1e6, 1)) / math.Log(bucketRatio)))
+	t.Took[min(i, len(t.Took)-1)]++
+}
+
+func (t *runStats) merge(o *runStats) {
+	t.Count += o.Count
+	t.Failed += o.Failed
+	for i, n := range o.Took {
+		t.Took[i] += n
+	}
+}
+
+// quantile returns the time within which the given fraction of the runs ended, in milliseconds.
+func (t *runStats) quantile(part float64) float64 {
+	left := part * float64(t.Count)
+	for i, n := range t.Took {
+		left -= float64(n)
+		if left <= 0 && n > 0 {
+			return math.Pow(bucketRatio, float64(i)-0.5)
+		}
+	}
+	return 0
+}
+
+func (r *Recorder) bot(name string) *botCounters {
+	b := r.bots[name]
+	if b == nil {
+		b = &botCounters{handlers: make(map[string]*handlerStats)}
+		r.bots[name] = b
+	}
+	return b
+}
+
+// Totals are what a process has counted for a bot so far.
+type Totals struct {
+	Events   uint64 // read from Discord
+	Requests uint64
+	Limited  uint64 // responses with the status 429
+}
+
+// Count records a bot's totals. It is called each second.
+func (r *Recorder) Count(name string, now Totals) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.bot(name)
+	// A total falls when a shard leaves, or when the API's address changes.
+	rise := func(n, before uint64) uint64 { return n - min(before, n) }
+	more := Totals{
+		rise(now.Events, b.totals.Events), rise(now.Requests, b.totals.Requests), rise(now.Limited, b.totals.Limited),
+	}
+	b.totals = now
+	if more == (Totals{}) {
+		return
+	}
+	second := time.Now().Unix() - 1 // in which it happened
+	b.events.add(second, uint32(more.Events))
+	r.Series.count(name, second, func(p *Period) {
+		p.Events += more.Events
+		p.Requests += more.Requests
+		p.Limited += more.Limited
+	})
+}
+
+// RunEnded implements shard.Observer: it counts a run of a handler.
+func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
+	failed := result != shard.ResultOK
+	if failed && result != shard.ResultFailed && result != shard.ResultPanicked && result != shard.ResultTimedOut {
+		return // the run will be run again, or what stopped it is no fault of the bot's
+	}
+	now := time.Now().Unix()
+	r.Series.count(name, now, func(p *Period) { p.addRun(handled, failed, age) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.bot(name)
+	if failed {
+		b.failure.add(now, 1)
+	} else {
+		b.answers.add(now, 1)
+	}
+	h := b.handlers[handled]
+	if h == nil {
+		if len(b.handlers) == maxHandlers {
+			return
+		}
+		h = new(handlerStats)
+		b.handlers[handled] = h
+	}
+	t := &h[now/60%handlerMinutes]
+	if t.Minute != now/60 {
+		*t = runStats{Minute: now / 60}
+	}
+	t.add(failed, age)
+}
+
+// recent sums the runs of the last minutes.
+func (h *handlerStats) recent(now int64) (sum runStats) {
+	for i := range h {
+		if h[i].Minute > now/60-handlerMinutes {
+			sum.merge(&h[i])
+		}
+	}
+	return sum
+}

@@ -1,0 +1,33 @@
+package status
+
+import "github.com/botnode/botnode/admin/api"
+
+// withoutErrorUpTo returns a happening without what may quote or name a user, unless it is later than a time.
+// 0 stands for no time.
+func withoutErrorUpTo(h api.Happening, ms int64) api.Happening {
+	if ms != 0 && h.AtMS <= ms {
+		h.Error, h.Stack = "", ""
+		h.Guild, h.Channel, h.User = "", "", ""
+	}
+	return h
+}
+
+// ForgetErrors drops the errors and stacks of the warnings up to a time, also of those that are logged late.
+func (r *Recorder) ForgetErrors(ms int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forgotten = ms
+	for i, n := range r.warnings.list {
+		r.warnings.list[i].Happening = withoutErrorUpTo(n.Happening, ms)
+	}
+}
+
+// ForgetErrors drops the errors and stacks of the happenings up to a time, also of those that a node reports later.
+func (t *Timeline) ForgetErrors(ms int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.forgotten = ms
+	for id, h := range t.all {
+		t.all[id] = withoutErrorUpTo(h, ms)
+	}
+}

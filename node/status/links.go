@@ -1,0 +1,52 @@
+package status
+
+import (
+	"maps"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// span is a stretch of time. A zero from means that its start is unknown, and a zero to that it lasts.
+type span struct{ from, to time.Time }
+
+const (
+	// grantLag is how long before a Grant its old owner may have answered again: the leader had decided by then.
+	grantLag = time.Second
+	// startLag is how long after an outage a shard's Grant may come, while the leader waits for more nodes.
+	startLag = 2 * time.Minute
+	// keepSilent is how long a process's silence is remembered once its node runs another process.
+	keepSilent = time.Hour
+)
+
+// LinkDown notes since when the link to a process has been down.
+func (r *Recorder) LinkDown(process fsm.NodeRef, since time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.silent[process] = span{from: since}
+}
+
+// LinkUp notes that the link to a process is up.
+func (r *Recorder) LinkUp(process fsm.NodeRef) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.silent[process] = span{from: r.silent[process].from, to: time.Now()}
+	maps.DeleteFunc(r.silent, func(p fsm.NodeRef, s span) bool {
+		return p.ID == process.ID && p.Inc < process.Inc-1 && time.Since(s.from) > keepSilent
+	})
+}
+
+// SilentSince implements shard.Observer. A process that this one never had a link to has ended before this one began.
+// If that was in an outage, its shards have been silent since the outage began.
+func (r *Recorder) SilentSince(process fsm.NodeRef, at time.Time) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, linked := r.silent[process]
+	switch {
+	case linked && (s.to.IsZero() || at.Sub(s.to) < grantLag):
+		return s.from
+	case !linked && at.Sub(r.outage.to) < startLag:
+		return r.outage.from
+	}
+	return time.Time{}
+}

@@ -1,0 +1,94 @@
+package why
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// environment is what is known of a bot and its cluster, apart from single events. Verdicts and findings are pure
+// functions of it and of the facts.
+type environment struct {
+	now   time.Time
+	names names
+
+	leaderless bool            // no leader has answered this node lately
+	held       string          // why no bot may run, or ""
+	outages    []api.Happening // the newest first
+	bot        api.Bot
+	gaps       []fsm.GapRecord // the oldest first
+	intents    discord.Intents
+	// listens says that a handler or the worker wants messages.
+	listens bool
+	// writable has the channels of failed requests in which the bot may write now.
+	writable map[discord.Snowflake]bool
+
+	// The following are limited to where the query's events would have come from.
+
+	shards      []api.Shard
+	left        []discord.Snowflake // guilds that the bot isn't in
+	unavailable []discord.Snowflake
+	hidden      []discord.Snowflake // channels that the bot can't see
+	// hiddenIsAsked says that hidden is the channel of the query, not just one in a guild of the user.
+	hiddenIsAsked bool
+}
+
+func (env *environment) age(t time.Time) string { return formatDuration(env.now.Sub(t)) }
+
+func (env *environment) due(t time.Time) string {
+	if t.After(env.now) {
+		return "due in " + formatDuration(t.Sub(env.now))
+	}
+	return "overdue by " + env.age(t)
+}
+
+// noticeableOutage is how much of an event's time an outage must have taken to be named as the reason for a delay.
+const noticeableOutage = time.Second
+
+// downBetween returns the length of an outage that took a noticeable part of a time.
+func (env *environment) downBetween(from, to time.Time) (time.Duration, bool) {
+	for _, o := range env.outages {
+		shared := min(o.AtMS, to.UnixMilli()) - max(o.SinceMS, from.UnixMilli())
+		inside := o.SinceMS <= from.UnixMilli() && from.UnixMilli() <= o.AtMS
+		if shared >= noticeableOutage.Milliseconds() || inside && lengthOf(o) >= noticeableOutage {
+			return lengthOf(o), true
+		}
+	}
+	return 0, false
+}
+
+func lengthOf(o api.Happening) time.Duration {
+	return time.Duration(o.AtMS-o.SinceMS) * time.Millisecond
+}
+
+const hintOutage = "the web console's timeline shows which nodes were down"
+
+func (env *environment) noLeader() (api.Verdict, bool) {
+	return outage.suspect("`botnode status` shows which nodes are missing",
+		"this node has no leader: the cluster is down, or the node is cut off from it"), env.leaderless
+}
+
+func (env *environment) botsHeld() (api.Verdict, bool) {
+	return held.suspect("`botnode release`", "the bots are held offline: %s", env.held), env.held != ""
+}
+
+func (env *environment) noWorker() (api.Verdict, bool) {
+	worker := env.bot.Worker
+	if worker == nil || worker.State != api.WorkerDown && worker.State != api.WorkerStarting {
+		return api.Verdict{}, false
+	}
+	// Worker.Why isn't quoted: it has output about other events.
+	return workerDown.suspect("`botnode worker status` shows the worker's processes and its last crash",
+		"the bot has no active worker"), true
+}
+
+func (env *environment) hintIntent(lacks discord.Intents) string {
+	hint := fmt.Sprintf("`botnode config set intents=%s`", (env.intents | lacks).Setting(0))
+	if lacks&discord.IntentsPrivileged != 0 {
+		return "enable the intent in Discord's developer portal, then " + hint
+	}
+	return hint
+}

@@ -1,0 +1,125 @@
+package why
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/story"
+)
+
+const (
+	// defaultSince is how far a search looks back unless it names one event.
+	defaultSince = 24 * time.Hour
+	// minSnowflake is below all of Discord's ids, and above all positions in a journal.
+	minSnowflake = 1 << 40
+	// skew is what the clocks of Discord and of the nodes may differ by.
+	skew = time.Minute
+	// maxRef bounds the bytes of a ref and of a command.
+	maxRef = 512
+)
+
+var (
+	linkPattern = regexp.MustCompile(
+		`^<?(?:https?://)?(?:\w+\.)?discord(?:app)?\.com/channels/(\d+|@me)/(\d+)(?:/(\d+))?/?(?:[?#][^>]*)?>?$`)
+	errorIDPattern = regexp.MustCompile("^`?((\\d+)-[0-9a-f]{4})`?$")
+)
+
+// query is a query with its ref resolved.
+type query struct {
+	story.Query
+	// errorID is that which the event must have, or "".
+	errorID string
+	// id is of a kind that the ref doesn't tell.
+	id discord.Snowflake
+}
+
+func parse(bot string, q api.WhyQuery, now time.Time) (query, error) {
+	out := query{Query: story.Query{Bot: bot, Guild: q.Guild, Channel: q.Channel, User: q.User, Name: q.Command}}
+	if len(q.Ref) > maxRef || len(q.Command) > maxRef {
+		return out, fmt.Errorf("%w: `ref` and `command` must be at most %d bytes each", errs.ErrBadRequest, maxRef)
+	}
+	if ref := strings.TrimSpace(q.Ref); ref != "" && !out.resolve(ref) {
+		return out, errs.WithHint(
+			fmt.Errorf("%w: invalid ref %q: expected a link, error id, event position or Discord id",
+				errs.ErrBadRequest, ref),
+			"a link looks like https://discord.com/channels/GUILD/CHANNEL/MESSAGE, and an error id like 1234-9f3a")
+	}
+	switch {
+	case q.Since > 0:
+		out.Since = now.Add(-q.Since)
+	case out.Message != 0:
+		out.Since = out.Message.Time().Add(-skew)
+	case out.Pos == 0:
+		out.Since = now.Add(-defaultSince)
+	}
+	return out, nil
+}
+
+// resolve narrows the query to what a ref names. It reports whether the ref is valid.
+func (q *query) resolve(ref string) bool {
+	if m := linkPattern.FindStringSubmatch(ref); m != nil {
+		guild, channel, message := number(m[1]), number(m[2]), number(m[3])
+		q.Guild, q.Channel, q.Message = cmp.Or(guild, q.Guild), channel, message
+		return channel != 0 && (guild != 0 || m[1] == "@me") && (message != 0 || m[3] == "")
+	}
+	if m := errorIDPattern.FindStringSubmatch(ref); m != nil {
+		q.errorID, q.Pos = m[1], uint64(number(m[2]))
+		return q.Pos != 0
+	}
+	n := number(ref)
+	if n < minSnowflake {
+		q.Pos = uint64(n)
+	} else {
+		q.id = n
+	}
+	return n != 0
+}
+
+// number returns 0 for what isn't a number.
+func number(text string) discord.Snowflake {
+	n, err := discord.ParseSnowflake(text)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+// interpretations returns the searches that the query may mean, the likeliest first.
+func (q *query) interpretations(c *cache.Cache) []story.Query {
+	first := q.Query
+	if q.id == 0 {
+		// A command is typed as "/tag create" and recorded as "tag/create". Other names may have blanks.
+		path := first
+		path.Name = strings.Join(strings.Fields(strings.TrimPrefix(q.Name, "/")), "/")
+		if path.Name == q.Name {
+			return []story.Query{first}
+		}
+		return []story.Query{path, first}
+	}
+	guild, channel, user, message := first, first, first, first
+	guild.Guild, channel.Channel, user.User, message.Message = q.id, q.id, q.id, q.id
+	if _, in := c.Home(q.id); in {
+		return []story.Query{guild}
+	}
+	if _, ok := c.ChannelGuild(q.id); ok {
+		return []story.Query{channel}
+	}
+	if _, ok := c.User(q.id); ok {
+		return []story.Query{user}
+	}
+	return []story.Query{user, message, channel, guild}
+}
+
+// excludes reports whether an event has the position of the query's error id, but is another one. That happens after
+// a restore, and with the id of another cluster.
+func (q *query) excludes(f *facts) bool {
+	return q.errorID != "" && interactions.ErrorID(f.Pos, uint64(f.Message)) != q.errorID
+}

@@ -1,0 +1,73 @@
+package shard
+
+import (
+	"sync"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// ackBatch collects the acknowledgements of runs without reads or writes while the run queue has more runs. The
+// handlers of an entry then share one command, which every node has to decode and apply.
+type ackBatch struct {
+	mu    sync.Mutex // guards what follows
+	acks  []entryAck
+	index map[*fsm.Entry]int // in acks
+}
+
+// entryAck names the handlers that have finished an entry.
+type entryAck struct {
+	entry      *fsm.Entry
+	generation uint64
+	handlers   []string
+}
+
+func (p *ackBatch) add(t *protocol.Run, generation uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i, ok := p.index[t.Entry]
+	if !ok || p.acks[i].generation != generation {
+		if p.index == nil {
+			p.index = make(map[*fsm.Entry]int)
+		}
+		i = len(p.acks)
+		p.index[t.Entry] = i
+		p.acks = append(p.acks, entryAck{t.Entry, generation, make([]string, 0, len(t.Entry.Handlers))})
+	}
+	p.acks[i].handlers = append(p.acks[i].handlers, t.Handler)
+}
+
+func (p *ackBatch) take() []entryAck {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	acks := p.acks
+	p.acks = nil
+	clear(p.index)
+	return acks
+}
+
+// proposeAcks proposes what passed has collected.
+func (d *dispatcher) proposeAcks() {
+	acks := d.acks.take()
+	if len(acks) == 0 {
+		return
+	}
+	var together, awaited bool
+	d.m.o.Machine.View(func(_ uint64, s *fsm.State) { together = s.Rules >= fsm.RulesDoneTogether })
+	for _, a := range acks {
+		e := a.entry
+		key := protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}
+		for rest := a.handlers; len(rest) > 0; {
+			done := &fsm.Done{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: rest[0], Runner: d.m.o.Self}
+			rest = rest[1:]
+			if together {
+				done.Also, rest = rest, nil
+			}
+			d.acknowledgeLater(key, a.generation, done)
+		}
+		awaited = awaited || d.m.ackAwaited(e)
+	}
+	if awaited {
+		d.m.flushDeferred()
+	}
+}

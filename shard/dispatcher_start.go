@@ -1,0 +1,68 @@
+package shard
+
+import (
+	"runtime"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// startAtOnce is how many timers' runs begin before the goroutines that are ready get the processors.
+const startAtOnce = 8
+
+// start finds executors for runs. An interaction gets one of its own, and a timer for which nobody waits is left to
+// startTimers. Other events go through the run queue.
+func (d *dispatcher) start(runs []*execution) {
+	events := runs[:0]
+	for _, x := range runs {
+		e := x.run.Entry
+		if n := len(events); n > 0 && events[n-1].run.Entry == e {
+			events[n-1].sibling = x
+			x.urgent = events[n-1].urgent
+		} else {
+			x.urgent = d.m.urgent(e)
+		}
+		switch {
+		case e.Type == fsm.EventTimer && !e.Alone && !x.run.Promoted && !x.urgent:
+			x.queued.Store(true)
+			d.timers.push(x)
+		case e.Type == fsm.EventTimer, e.Type == discord.EventInteractionCreate:
+			d.execute(x)
+		default:
+			events = append(events, x)
+		}
+	}
+	d.queue.add(events)
+}
+
+// startTimers begins the runs of timers as fast as the processors have time for them. Thousands may be due at one
+// moment. If all were ready to run at once, each step of a person's event, and of Raft, would wait behind them.
+func (d *dispatcher) startTimers() {
+	for {
+		select {
+		case <-d.m.ctx.Done():
+			return
+		case <-d.timers.wake:
+		}
+		for i, x := range d.timers.take() {
+			if i%startAtOnce == startAtOnce-1 {
+				runtime.Gosched()
+			}
+			d.startQueued(x)
+		}
+	}
+}
+
+// startQueued begins a run that start has left for later, unless that has happened. It gives the run back if this
+// node may no longer run it.
+func (d *dispatcher) startQueued(x *execution) {
+	switch {
+	case !x.queued.Swap(false):
+	case x.gate() == nil:
+		d.execute(x)
+	default:
+		x.cancel(nil)
+		x.report(func(l *protocol.Lanes, _ protocol.Time) { l.Interrupted(x.run) })
+	}
+}

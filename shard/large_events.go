@@ -1,0 +1,60 @@
+package shard
+
+import (
+	"errors"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// errPartsLost means that a late part of another command has replaced this command's committed parts. As after any
+// error, the owner proposes the command again.
+var errPartsLost = errors.New("replication of a large event was interrupted by another write")
+
+// submit proposes one of the owner's commands. A large event is split into parts, so that other shards' commands can
+// pass in between.
+func (ol *ownerLoop) submit(p protocol.Propose, done func(fsm.Result, error)) {
+	encoded := fsm.Encode(p.Generation, p.Cmd)
+	if sharer, ok := ol.m.o.Proposer.(batchingProposer); ok && p.Shared {
+		sharer.SubmitShared(encoded, decoding(done))
+		return
+	}
+	events, split := p.Cmd.(*fsm.Events)
+	split = split && len(encoded) >= fsm.PartsFrom && len(encoded) <= fsm.MaxCommand
+	if split {
+		ol.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindPart) })
+	}
+	if !split {
+		ol.m.submit(encoded, done)
+		return
+	}
+	ol.wg.Go(func() { done(ol.commitParts(p.Generation, events, encoded)) })
+}
+
+// commitParts commits one part after the other, and returns the command's outcome.
+func (ol *ownerLoop) commitParts(generation uint64, events *fsm.Events, encoded []byte) (res fsm.Result, err error) {
+	for part := range fsm.Parts(events, encoded) {
+		res, err = ol.m.submitAndWait(fsm.Encode(generation, part))
+		if err == nil && res.Code == fsm.Conflict {
+			err = errPartsLost
+		}
+		if err != nil || res.Code != fsm.OK && res.Code != fsm.Old || res.C >= part.Last {
+			break
+		}
+	}
+	return res, err
+}
+
+// logTooLarge logs a command that is too large for the replicated log.
+func (ol *ownerLoop) logTooLarge(cmd fsm.Command, err error) {
+	what := zap.Skip()
+	if c, ok := cmd.(*fsm.Events); ok {
+		e := &c.Evs[0]
+		what = zap.Dict("event", zap.String("type", e.Type), zap.Stringer("guild", e.Guild),
+			zap.Int64("seq", e.S), zap.Int("bytes", len(e.Raw)))
+	}
+	ol.log.Error("payload from Discord is too large for the Raft log",
+		zap.String("code", "event_too_large"), what, zap.Error(err))
+}

@@ -1,0 +1,47 @@
+package shard
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/pause"
+)
+
+// planTimedWork plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
+// expired keys and client sessions. Its arguments are those of Options.Reached. It reports whether a timer or a
+// schedule is due before the next beat. The lock is held.
+func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
+	if wall.IsZero() {
+		return false
+	}
+	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		for _, name := range s.BotNames() {
+			b := s.Bot(name)
+			if at, ok := b.NextExpiry(); ok && at <= wall.UnixMilli() {
+				// One command removes only some of many keys, so each step needs its own name.
+				step := fmt.Sprintf("expire %s %d %d", name, at, b.KVLen())
+				l.leader.Propose(l.m.now(), s, step, &fsm.Expire{Bot: name, Now: wall.UnixMilli()})
+			}
+			if at, ok := b.NextClientExpiry(); ok && at <= wall.UnixMilli() {
+				step := fmt.Sprintf("expire clients %s %d", name, at)
+				l.leader.Propose(l.m.now(), s, step, &fsm.ExpireClients{Bot: name, Now: wall.UnixMilli()})
+			}
+			l.leader.Fire(l.m.now(), wall, s, b)
+			for _, next := range s.TimerFunctions(b) {
+				dueSoon = dueSoon || next.Known && next.Due <= wall.Add(pause.Beat).UnixMilli()
+			}
+			if bot := l.m.bots[name]; bot != nil && b.Serves() {
+				for _, sched := range bot.Schedules {
+					if sure {
+						l.leader.Rewind(l.m.now(), wall, s, b, sched)
+					}
+					l.leader.Tick(l.m.now(), wall, s, b, sched)
+					_, due := sched.Due(wall, wall.Add(pause.Beat))
+					dueSoon = dueSoon || due
+				}
+			}
+		}
+	})
+	return dueSoon
+}

@@ -1,0 +1,119 @@
+package shard
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+const (
+	// maxUrgentWaits is how many urgent requests of one run may wait at a time. More are a crowd of their own.
+	maxUrgentWaits = 20
+	// unmarkAfter is how long a suspect waits for a limit before the log is told that it doesn't run alone.
+	unmarkAfter = 10 * time.Millisecond
+	// maxExcusedDeaths is how many runners may die while a suspect waits. Another of its goroutines may be the cause.
+	maxExcusedDeaths = 10
+)
+
+// limitWaits keeps account of a run's requests that wait for Discord's limits. It is safe for concurrent use.
+type limitWaits struct {
+	ctx       *deadlineContext
+	aloneMark *aloneMark // nil unless the run began alone
+
+	mu      sync.Mutex // guards what follows
+	urgent  bool
+	waiting []*func() // for each request, the function that makes it urgent
+}
+
+// BeginWait implements rest.Waits.
+func (w *limitWaits) BeginWait(hurry func()) (urgent bool, end func()) {
+	w.ctx.pause()
+	waited := w.aloneMark.wait()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waiting = append(w.waiting, &hurry)
+	return w.urgent && len(w.waiting) <= maxUrgentWaits, func() {
+		w.mu.Lock()
+		w.waiting = slices.DeleteFunc(w.waiting, func(f *func()) bool { return f == &hurry })
+		w.mu.Unlock()
+		waited()
+		w.ctx.resume()
+	}
+}
+
+// promote makes the run urgent, and the requests that wait already.
+func (w *limitWaits) promote() {
+	w.mu.Lock()
+	first := slices.Clone(w.waiting[:min(len(w.waiting), maxUrgentWaits)])
+	w.urgent = true
+	w.mu.Unlock()
+	for _, f := range first {
+		(*f)()
+	}
+}
+
+// promote makes the execution urgent, since a person waits behind it.
+func (x *execution) promote() {
+	x.promoted.Store(true)
+	if inv := x.current.Load(); inv != nil {
+		inv.waits.promote()
+	}
+}
+
+// aloneMark keeps the mark of an entry that runs alone off while its run waits for a limit. A marked entry is given up
+// if its runner dies, and a run that waits can't be the cause of that.
+type aloneMark struct {
+	x *execution
+
+	mu       sync.Mutex // guards what follows, and is held during a commit to keep the commits in order
+	unmarked bool
+	attempts uint32 // the entry's, after the last unmarking; this node may not have applied that yet
+}
+
+// wait begins a wait, and returns the function that ends it. It accepts a nil receiver.
+func (s *aloneMark) wait() (end func()) {
+	if s == nil || s.x.run.Entry.Deaths > maxExcusedDeaths {
+		return func() {}
+	}
+	unmarked := make(chan struct{})
+	timer := time.AfterFunc(unmarkAfter, func() {
+		defer close(unmarked)
+		s.set(false)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-unmarked
+		}
+		s.set(true)
+	}
+}
+
+// set records in the log whether the entry runs alone. If that fails, the entry is found after one more death, or
+// is blamed as before.
+func (s *aloneMark) set(alone bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.x
+	if s.unmarked != alone || x.ended.Load() || x.ctx.Err() != nil {
+		return
+	}
+	e := x.run.Entry
+	x.d.m.o.Machine.View(func(_ uint64, state *fsm.State) {
+		if b := state.Bot(e.Bot); b != nil {
+			if now, ok := b.Entry(e.Shard, e.Pos); ok {
+				e = now
+			}
+		}
+	})
+	s.attempts = max(s.attempts, e.Attempts)
+	res, err := x.commit(&fsm.Fail{
+		Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Runner: x.d.m.o.Self, Attempts: s.attempts, Retries: e.Retries,
+		Alone: alone,
+	})
+	s.unmarked = !alone
+	if s.unmarked && err == nil && res.Code == fsm.OK {
+		s.attempts++
+	}
+}

@@ -1,0 +1,136 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/gateway"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard/protocol"
+)
+
+// ErrTooLarge is wrapped in a Proposer's error if the command is too large for the log.
+var ErrTooLarge = errors.New("too large for the Raft log")
+
+// Proposer brings commands to the leader.
+type Proposer interface {
+	// Submit blocks while too much is queued. done is called once. ErrTooLarge means that the log has not accepted
+	// the command and never will; any other error means that the outcome is unknown.
+	Submit(cmd []byte, done func(res []byte, err error))
+	// Lead proposes to this node's own log only, and only while it leads in term: a leader's decisions must not be
+	// carried out by its successor. Commands are appended in the order of the calls; wait returns the outcome.
+	Lead(term uint64, cmd []byte) (wait func(ctx context.Context) ([]byte, error))
+}
+
+// Cluster is what the package needs of consensus and of the other nodes.
+type Cluster interface {
+	// Leader returns the id of the leader that this node knows.
+	Leader() (id string, known bool)
+	// Verify returns nil if this node still led in a term after the call began.
+	Verify(ctx context.Context, term uint64) error
+	// Term returns this node's term. Sent with a request, it is the node's word that it has voted in no later one.
+	Term() uint64
+	// Vouched reports whether a node's word proves that this node led in the term then, so that Verify is needless.
+	Vouched(id string, term uint64) bool
+	// Vouch reports whether this node may rely on the answer to a request with that term.
+	Vouch(term uint64) bool
+	// Lag returns, on the leader, how long a node takes to get a committed entry.
+	Lag(id string) time.Duration
+	// Call sends a message to HandleMessage of a node.
+	Call(ctx context.Context, id string, msg []byte) ([]byte, error)
+}
+
+// GatewayInfo is Discord's answer to Get Gateway Bot (events/gateway.mdx).
+type GatewayInfo struct {
+	URL            string
+	Shards         int
+	Remaining      int
+	Limit          int
+	MaxConcurrency int
+	ResetAfter     time.Duration // time until Remaining is reset to Limit
+}
+
+// BotOptions are what a node knows of a bot besides its replicated state.
+type BotOptions struct {
+	Name string
+	// Token returns the bot's current token, or "" while there is none.
+	Token func() string
+	// GatewayURL returns the general address of Discord's gateway.
+	GatewayURL func(ctx context.Context) (string, error)
+	// Warm, if set, is called when a gateway dial begins, so that a handler's first request finds an open connection
+	// to the API.
+	Warm func(ctx context.Context)
+	// Info asks Discord for the bot's gateway and its session start limit. An error wraps ErrBadResponse if Discord was
+	// reached.
+	Info func(ctx context.Context) (GatewayInfo, error)
+	// Denied, if set, asks Discord which privileged intents the bot's application may not have.
+	Denied func(ctx context.Context) (discord.Intents, error)
+	// Compression of gateway connections.
+	Compression gateway.Compression
+	// Dial replaces the TCP dial of gateway connections if it is set.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Handlers run journal entries; nil if the program has none.
+	Handlers Handlers
+	// Schedules lists the handlers that run at set times.
+	Schedules []protocol.Schedule
+	// OnLive is called when a shard that was granted to this node goes live, and OnGone when this node no longer owns
+	// it. They must not block, and may be nil.
+	OnLive func(fsm.ShardKey, Takeover)
+	OnGone func(fsm.ShardKey)
+}
+
+// Options configure a Manager.
+type Options struct {
+	Self     fsm.NodeRef
+	Machine  *fsm.Machine
+	Proposer Proposer
+	Cluster  Cluster
+	Timing   protocol.Timing
+	Bots     []*BotOptions
+	// SyncNodes must be up before this node, as leader, starts the bots in a cluster where none of them runs. It
+	// waits at most SyncTimeout.
+	SyncNodes   []string
+	SyncTimeout time.Duration
+	// DelayIdentify is protocol.Leader's. May be nil.
+	DelayIdentify func(*fsm.Bot) bool
+	// Wall is the clock by which events get their age; nil means time.Now.
+	Wall func() time.Time
+	// Clock is the bots' clock, which tests advance; nil means Wall.
+	Clock func() time.Time
+	// Reached returns the time up to which timers fire, schedules run and keys expire, or the zero time if that isn't
+	// known. sure says that the true time isn't later either. Nil means Clock.
+	Reached func() (t time.Time, sure bool)
+	// Slots bounds the concurrent runs of one handler. Default 1,024.
+	Slots int
+	// HandlerTimeout bounds one handler. Default 30 s.
+	HandlerTimeout time.Duration
+	// MaxBacklog bounds the bytes that the bots' pending events and dead letters may take in memory. Above it nothing
+	// is read from Discord. 0 means no bound.
+	MaxBacklog int64
+	// RenewSilent makes a shard begin a new session if it stops getting a kind of events that other shards still get.
+	RenewSilent bool
+	// RequireIntents keeps a shard from going on without an intent that Discord has taken away.
+	RequireIntents bool
+	// OnFull is called when a bot's backlog has been full for a while. It must not block, and may be nil.
+	OnFull func()
+	// Metrics may be nil.
+	Metrics Metrics
+	// Hide removes secrets from the errors and panics of handlers. May be nil.
+	Hide func(string) string
+	// Observer may be nil.
+	Observer Observer
+	// Stories, if set, gets the records of arrivals and runs, until Stop returns.
+	Stories story.Recorder
+	// StoryText adds the texts of messages to them.
+	StoryText bool
+	Logger    *zap.Logger
+}
+
+// Schedule is the name under which the first release had the elements of node.Program.Schedules.
+type Schedule = protocol.Schedule

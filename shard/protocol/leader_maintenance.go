@@ -1,0 +1,72 @@
+package protocol
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// Fire fires the timers that are due, if some shard's owner has their function.
+func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
+	for function, next := range s.TimerFunctions(b) {
+		if next.Due > wall.UnixMilli() || !next.Known || l.backlogAbove(s, b, noTicksAbove) {
+			continue
+		}
+		// One command fires only some of many timers, so each step needs its own key.
+		step := fmt.Sprintf("fire %s/%s %d %d", b.Name, function, next.Due, next.Waiting)
+		l.propose(now, s, step, &fsm.Fire{Bot: b.Name, Function: function, Now: wall.UnixMilli()})
+	}
+}
+
+// planLocks frees the locks of silent processes. A dead process loses its locks with its Down.
+func (l *Leader) planLocks(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	b.Locks(func(name string, lock fsm.LockState) {
+		n, ok := live[lock.Holder.ID]
+		if (!ok || n.ref != lock.Holder) && now > l.unheardAfter(lock.Holder) {
+			l.propose(now, s, "unlock "+b.Name+"/"+name, &fsm.Unlock{Bot: b.Name, Name: name, Fence: lock.Fence})
+		}
+	})
+}
+
+// planCopies removes the copies of consumers at nodes that are silent, so that others run their events.
+func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	for _, name := range b.ConsumerNames() {
+		c, _ := b.Consumer(name)
+		// Offers go first, or the removal of a running copy would start one of them.
+		slices.SortStableFunc(c.Copies, func(x, y fsm.Copy) int { return cmp.Compare(x.State, y.State) })
+		for _, cp := range c.Copies {
+			if n, ok := live[cp.Node.ID]; ok && n.ref == cp.Node || now <= l.unheardAfter(cp.Node) {
+				continue
+			}
+			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
+				ConsumerRef: fsm.ConsumerRef{Bot: b.Name, Consumer: name}, ID: cp.ID, State: fsm.CopyGone,
+				Why: "the worker's node stopped responding",
+			})
+		}
+	}
+}
+
+// sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
+const sweepObjects = 400
+
+// planSweep proposes the next step of an incremental sweep of a bot's caches.
+func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
+	if b.Sweeping() {
+		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{
+			Bot: b.Name, Step: b.Sweeps, Most: sweepObjects,
+		})
+	}
+}
+
+// planErasures sweeps held bots for as long as an erasure needs it: an operator forgets again after a restore.
+func (l *Leader) planErasures(now Time, s *fsm.State) {
+	if s.Scanned() == s.LastErasure() {
+		return
+	}
+	for _, name := range s.BotNames() {
+		l.planSweep(now, s, s.Bot(name))
+	}
+}

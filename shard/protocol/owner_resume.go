@@ -1,0 +1,62 @@
+package protocol
+
+// resumeFailures counts a session's failed RESUMEs since its last successful one. It counts within one epoch, since
+// failures from before another node had the shard are stale. Discord doesn't always say that a session is over: it
+// may close the connection at each RESUME, or never answer.
+type resumeFailures struct {
+	sid     string
+	epoch   uint64
+	since   Time // time of the first failed RESUME
+	own     int  // failures at the session's own address, which may itself be gone
+	general int
+}
+
+// maxResumeFailures is how many failures at each address it takes to give up a session.
+const maxResumeFailures = 2
+
+// recordResumeFailure records that the current connection ended or timed out (silent) with its RESUME unanswered. It
+// reports whether the session counts as lost: both addresses have been tried, and a transient failure at Discord has
+// had time to pass.
+func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
+	c, r := &o.conn, &o.resumeFailures
+	if c.phase != Resuming {
+		return false
+	}
+	r.resetUnless(c.sid, c.epoch)
+	if r.since == 0 {
+		r.since = c.since
+	}
+	says := 1
+	if silent { // one timeout of half a minute is enough; try the other address next
+		says, o.failures = maxResumeFailures, max(o.failures, 1)
+	}
+	if c.general {
+		r.general += says
+	} else {
+		r.own += says
+	}
+	return r.general >= maxResumeFailures && (r.own >= maxResumeFailures || o.view.URL == "") &&
+		now >= r.since+o.Timing.Forgotten
+}
+
+// resetUnless resets the count if the session or epoch has changed.
+func (r *resumeFailures) resetUnless(sid string, epoch uint64) {
+	if r.sid != sid || r.epoch != epoch {
+		*r = resumeFailures{sid: sid, epoch: epoch}
+	}
+}
+
+// recordDialFailure records a failed dial. Only the session's own address counts, since it may be gone forever. The
+// general address has to be reachable before the session can be given up.
+func (o *Owner) recordDialFailure() {
+	if o.conn.phase == Dialing && !o.conn.general {
+		o.resumeFailures.resetUnless(o.view.SID, o.conn.epoch)
+		o.resumeFailures.own++
+	}
+}
+
+// abandonSession gives up a session that Discord neither resumes nor ends.
+func (o *Owner) abandonSession() {
+	o.sessionLost()
+	o.failures = 0 // the connections were good
+}

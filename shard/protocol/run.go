@@ -1,0 +1,213 @@
+package protocol
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// Run is one execution of one handler for a journal entry.
+type Run struct {
+	Entry   *fsm.Entry // as of the start of the run
+	Handler string
+	// Attempt counts the handler's attempts at the entry from 1, including those that died with their process.
+	Attempt uint32
+	// Excused is how many of the earlier attempts were no failures: the entry has moved to another runner, or has
+	// stopped running alone. They don't count toward the handler's limit.
+	Excused uint32
+	// Promoted says that a person waits for a run behind this one.
+	Promoted bool
+	// Repeat says that an earlier run of the handler may have had an effect.
+	Repeat bool
+	// Hangs is set on a run that was given up although its handler hasn't returned.
+	Hangs bool
+
+	pending *pendingRun
+	pool    *slotPool // where it has its slot
+}
+
+// phase is what this node knows of a handler that an entry still names.
+type phase uint8
+
+const (
+	// waiting: it may begin when its lane, its time and its handler's slots allow.
+	waiting phase = iota
+	// running: it is running on this node.
+	running
+	// passed: over, with an acknowledgement in flight that depends on no reads and so can't conflict. The lane goes
+	// on before the commit.
+	passed
+	// decided: over, and the log has its outcome. The lane waits until this node has applied that, so that the next
+	// handler reads what this one wrote.
+	decided
+	// failed: over, and a Fail has to be applied before it may begin again.
+	failed
+)
+
+// pendingRun is a handler that an entry still names. Each of its attempts is a Run.
+type pendingRun struct {
+	job     *job
+	handler string
+	phase   phase
+	run     *Run // while it runs
+
+	lane          *lane // the lane that waits for it; nil once it has stepped aside
+	aside         *lane // the common lane that it stepped aside from
+	blockingSince Time  // when its lane began to wait for it, or 0
+	startedAt     Time  // when it began; 0 if it isn't running or has run for SlowAfter
+
+	notBefore     Time
+	attempts      uint32 // finished attempts
+	excused       uint32 // those of them that were no failures
+	promoted      bool   // an urgent run waits behind it
+	everStarted   bool   // it has begun at least once on this node
+	runnerChanged bool   // its entry's runner has changed since it began
+	queued        bool   // listed as ready, or waiting for a slot
+	gone          bool   // the entry no longer names the handler
+
+	failure      *fsm.HandlerError // the failure to record in the log
+	lastAttempt  bool              // that was the last attempt
+	failProposed bool              // a Fail with the failure is in flight
+}
+
+// job is an entry that handlers still want.
+type job struct {
+	entry        *fsm.Entry
+	runs         []*pendingRun
+	spare        []pendingRun // preallocated runs
+	excused      uint32       // the entry's attempts that are known to be no failures
+	failInFlight bool         // a Fail for this entry is in flight
+	failQueued   bool         // listed in Lanes.failQueue
+	clearAlone   bool         // the next Fail must record that it no longer runs alone
+	suspect      bool         // listed among the suspects
+	blamed       bool         // counted by Lanes.updateBlamed
+}
+
+// newJob returns the job of an entry, without runs. Most entries have one handler:
+// its run is allocated with the job.
+func newJob(e *fsm.Entry) *job {
+	if n := len(e.Handlers); n != 1 {
+		return &job{entry: e, runs: make([]*pendingRun, 0, n), spare: make([]pendingRun, n)}
+	}
+	one := new(struct {
+		job
+		first [1]pendingRun
+		runs  [1]*pendingRun
+	})
+	one.entry, one.job.runs, one.spare = e, one.runs[:0], one.first[:]
+	return &one.job
+}
+
+// addRun adds the run of a handler.
+func (j *job) addRun(handler string) *pendingRun {
+	if len(j.spare) == 0 {
+		j.spare = make([]pendingRun, 1)
+	}
+	t := &j.spare[0]
+	j.spare = j.spare[1:]
+	t.job, t.handler = j, handler
+	j.runs = append(j.runs, t)
+	return t
+}
+
+func (j *job) compare(o *job) int {
+	return cmp.Or(cmp.Compare(j.entry.Bot, o.entry.Bot), cmp.Compare(j.entry.Pos, o.entry.Pos))
+}
+
+// updateExcused updates excused after a change of the entry. The log counts a move to another runner as an attempt, and
+// also the end of running alone.
+func (j *job) updateExcused(was *fsm.Entry) {
+	e := j.entry
+	if e.Attempts > was.Attempts && (e.Runner != was.Runner || was.Alone) {
+		j.excused++
+	}
+	j.excused = min(max(j.excused, e.Deaths), e.Attempts)
+}
+
+func (j *job) find(handler string) *pendingRun {
+	for _, t := range j.runs {
+		if t.handler == handler {
+			return t
+		}
+	}
+	return nil
+}
+
+// needsFail reports whether the log needs a run's failure. The log keeps only the highest attempt count among the
+// entry's handlers, and gives up on handlers that have had their last attempt.
+func (t *pendingRun) needsFail() bool {
+	return t.failure != nil && (t.lastAttempt || t.attempts > t.job.entry.Attempts)
+}
+
+// active reports whether a run is about to begin, is running, or has an outcome that this node hasn't applied yet.
+func (t *pendingRun) active() bool { return t.queued || t.phase == running || t.phase == decided }
+
+// resetAttempts discards the outcomes of earlier attempts, for example when another node was the runner in between:
+// commands in flight may have been refused.
+func (t *pendingRun) resetAttempts() {
+	if t.phase != running {
+		t.phase = waiting
+	}
+	if t.lane != nil {
+		t.lane.past = 0
+	}
+	t.attempts, t.excused, t.notBefore = t.job.entry.Attempts, t.job.excused, 0
+	t.failure, t.lastAttempt, t.failProposed = nil, false, false
+}
+
+// slotPool bounds the concurrent runs of one handler.
+type slotPool struct {
+	limit int
+	used  int
+	queue []*pendingRun // waiting runs, in the order in which they became ready
+	full  bool          // listed in Lanes.fullPools
+	// reserve has further slots, for urgent runs that find these taken. It may be nil.
+	reserve *slotPool
+}
+
+type slotKey struct {
+	bot, handler string
+	interactions bool
+}
+
+// shift removes and returns the first element of a list, and clears its slot for the garbage collector.
+func shift[T any](list *[]T) T {
+	var none T
+	first := (*list)[0]
+	(*list)[0] = none
+	if len(*list) == 1 {
+		*list = (*list)[:0] // reuse the capacity
+	} else {
+		*list = (*list)[1:]
+	}
+	return first
+}
+
+// delayHeap is a heap of runs that wait for a time, earliest first.
+type delayHeap []delay
+
+type delay struct {
+	t   *pendingRun
+	at  Time
+	seq uint64 // keeps the order of equal times
+}
+
+func (d delayHeap) Len() int { return len(d) }
+func (d delayHeap) Less(i, j int) bool {
+	return d[i].at < d[j].at || d[i].at == d[j].at && d[i].seq < d[j].seq
+}
+func (d delayHeap) Swap(i, j int) { d[i], d[j] = d[j], d[i] }
+
+// Push implements heap.Interface.
+func (d *delayHeap) Push(x any) { *d = append(*d, x.(delay)) }
+
+// Pop implements heap.Interface.
+func (d *delayHeap) Pop() any {
+	last := (*d)[len(*d)-1]
+	*d = slices.Delete(*d, len(*d)-1, len(*d))
+	return last
+}
+
+var _ heap.Interface = (*delayHeap)(nil)

@@ -1,0 +1,172 @@
+package released
+
+import (
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/exp/apidiff"
+)
+
+const module = "github.com/botnode/botnode"
+
+// authorPackages are released whole, by the first release that has them.
+var authorPackages = []string{"", "/admin", "/admin/api", "/botnodesql", "/botnodetest", "/discord", "/disgobot"}
+
+// exceptions are the incompatible changes that docs/upgrade.md names.
+var exceptions = []string{
+	"Admin_Shard: old is comparable, new is not",
+	"Botnode_Context: old is comparable, new is not",
+}
+
+// isPromised is false for changes to what no release has promised to keep: the version's value, and that the options
+// of admin's server can be compared (9f61f41f has a function among them).
+func isPromised(change string) bool {
+	return !strings.HasPrefix(change, "Botnode_Version: value changed") &&
+		change != "Admin_ServerOptions: old is comparable, new is not"
+}
+
+// compiled returns an importer of the checkout's packages, and the paths of those that others can import.
+func compiled(t *testing.T) (_ types.Importer, public []string) {
+	t.Helper()
+	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}")
+	list.Dir, list.Stderr = *checkout, t.Output()
+	for _, dir := range authorPackages {
+		if _, err := os.Stat(*checkout + dir); err == nil {
+			list.Args = append(list.Args, module+dir)
+		}
+	}
+	out, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), "=")
+		files[path] = file
+		if strings.HasPrefix(path, module) && !strings.Contains(path, "/internal/") {
+			public = append(public, path)
+		}
+	}
+	open := func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }
+	return importer.ForCompiler(token.NewFileSet(), "gc", open), public
+}
+
+func exportedBy(p *types.Package) (all []types.Object) {
+	for _, name := range p.Scope().Names() {
+		if token.IsExported(name) {
+			all = append(all, p.Scope().Lookup(name))
+		}
+	}
+	return all
+}
+
+// isReleased reports whether a release promises an object, and with it the types that its signatures name.
+func isReleased(o types.Object) bool {
+	dir := strings.TrimPrefix(o.Pkg().Path(), module)
+	return slices.Contains(authorPackages, dir) || dir == "/discord/rest" && o.Name() == "WithNonceKey"
+}
+
+func typeCheck(t *testing.T, imp types.Importer, path, source string) *types.Package {
+	t.Helper()
+	fset := token.NewFileSet()
+	f, err := parser.ParseFile(fset, path, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := (&types.Config{Importer: imp, IgnoreFuncBodies: true}).Check(path, fset, []*ast.File{f}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// incompatible compares two results of flatten.
+func incompatible(t *testing.T, imp types.Importer, before, after string) (changes []string) {
+	t.Helper()
+	for _, c := range apidiff.Changes(typeCheck(t, imp, "api", before), typeCheck(t, imp, "api", after)).Changes {
+		if !c.Compatible {
+			changes = append(changes, c.Message)
+		}
+	}
+	return changes
+}
+
+// TestGoAPIIsCompatible: a program that was written against a release compiles.
+func TestGoAPIIsCompatible(t *testing.T) {
+	imp, paths := compiled(t)
+	var all []types.Object
+	for _, path := range paths {
+		p, err := imp.Import(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, exportedBy(p)...)
+	}
+	if *release != "" {
+		promised := slices.DeleteFunc(all, func(o types.Object) bool { return !isReleased(o) })
+		record(t, "api.txt", flatten(module, promised, 1))
+		return
+	}
+	today := flatten(module, all, math.MaxInt)
+	seen := map[string]bool{}
+	eachRelease(t, func(t *testing.T, folder string) {
+		released, err := os.ReadFile(filepath.Join(folder, "api.txt"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, change := range incompatible(t, imp, string(released), today) {
+			seen[change] = true
+			if isPromised(change) && !slices.Contains(exceptions, change) {
+				t.Error(change)
+			}
+		}
+	})
+	for _, change := range exceptions {
+		if !seen[change] {
+			t.Errorf("apidiff doesn't report the known change %q", change)
+		}
+	}
+}
+
+type onePackage struct{ p *types.Package }
+
+func (o onePackage) Import(string) (*types.Package, error) { return o.p, nil }
+
+// TestIncompatibleChangesAreFound shows that flattening hides no change from apidiff. Each side is the source of an
+// author's package, and after "|" that of a package b which it imports.
+func TestIncompatibleChangesAreFound(t *testing.T) {
+	flat := func(sources string, depth int) string {
+		a, b, _ := strings.Cut(sources, "|")
+		imp := onePackage{typeCheck(t, nil, "m/b", "package b;"+b)}
+		return flatten("m", exportedBy(typeCheck(t, imp, "m/a", `package a; import "m/b";`+a)), depth)
+	}
+	for _, tt := range []struct{ before, after, want string }{
+		{"type T struct{ X int }", "type T struct{ X, Y int }", ""},
+		{"type T struct{ X int }", "type T = b.U | type U struct{ X int }", ""},
+		{"type T struct{ X int }", "type T = b.U | type U struct{ X uint }", "changed from int to uint"},
+		{"type T struct{ x int }", "type T struct{ x []int }", "old is comparable"},
+		{"type T struct{ X int `json:\"x\"` }", "type T struct{ X int `json:\"y\"` }", "value changed"},
+		{"type T struct{ e }; type e struct{ X int }", "type T struct{ e }; type e struct{}", "removed"},
+		{"type T int; func (T) M() {}", "type T int; func (*T) M() {}", "removed"},
+		{"type I interface{ M() }", "type I interface{ M(); N() }", "added"},
+		{"func F(b.U) {} | type U struct{ X int }", "func F(b.U) {} | type U struct{}", "removed"},
+		{"func F[T any](T) {}", "func F[T any](T, ...int) {}", "changed from"},
+		{"const C = 0.5", "const C = 0.25", "value changed"},
+	} {
+		got := strings.Join(incompatible(t, nil, flat(tt.before, 1), flat(tt.after, math.MaxInt)), "\n")
+		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
+			t.Errorf("%s -> %s: got %q, want %q", tt.before, tt.after, got, tt.want)
+		}
+	}
+}

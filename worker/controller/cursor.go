@@ -1,0 +1,389 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/story"
+)
+
+const (
+	// pageSize is how many entries are read in one view.
+	pageSize = 256
+	// maxOpen bounds a copy's open events, and so the size of its reports.
+	maxOpen = 2000
+	// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
+	staleAfter = 2800 * time.Millisecond
+	// An event is young for a second. After that it may be waiting for a limit or a reply, and others go ahead.
+	youngFor = time.Second
+	// maxYoung bounds the young events while a backlog runs, so that a crash has few suspects.
+	maxYoung = 64
+)
+
+// cursor is a copy's position in the journal. Copy.mu guards it.
+type cursor struct {
+	origin    *origin // nil until a shard has identified, and again once the copy follows the journal
+	keyPrefix string
+	plain     bool // it has no add-on that reports on events
+	following bool // all shards are ready
+	active    bool // the shards have been told that the copy serves
+
+	read     uint64   // the last position that it was given or has passed
+	answers  uint64   // the same for Discord's answers to requests for members, which don't wait for other events
+	open     []*event // by position
+	running  int      // how many of them
+	takeover uint64   // the journal's last position when the copy began to serve
+
+	caughtUp bool   // it has reached the journal's end once
+	barrier  uint64 // the ping that follows what it needs to be ready; 0 until it is sent
+	pings    uint64
+	last     bool // it is draining, and reads no further
+
+	young []*event // the running events that began last, the oldest first
+}
+
+// event is an open event of a copy.
+type event struct {
+	*fsm.Entry
+	stream  *Stream
+	running bool // else it is held
+	begun   time.Time
+	suspect bool // it runs alone while it is young
+	ping    uint64
+	requests
+}
+
+// requests is what a running event's requests have in common.
+type requests struct {
+	attempt   *rest.Attempt // nil until the first one
+	again     bool          // another copy may have run the event
+	answered  bool          // an interaction whose first answer may have reached Discord, from any copy
+	callbacks int           // first answers of this run that are on their way or have succeeded
+	refused   bool          // a request was refused since the copy stops, so the event is left to the next one
+}
+
+// view is what one step sees of the state.
+type view struct {
+	consumer fsm.Consumer
+	last     uint64
+	from     uint64 // the cursor's read when the view was taken
+	entries  []*fsm.Entry
+	lost     bool // the journal has dropped what follows from
+	answers  []*fsm.Entry
+	answered uint64 // the position up to which answers were looked for; 0 if they weren't
+}
+
+func (v *view) hasActive() bool {
+	_, ok := v.consumer.Active()
+	return ok
+}
+
+func (c *Copy) readState() (v view) {
+	c.mu.Lock()
+	begun, following, answers := c.keyPrefix != "", c.following, c.answers
+	v.from = c.read
+	room := pageSize
+	if c.last || c.full() {
+		room = 0
+	}
+	c.mu.Unlock()
+	c.host.o.Backend.View(func(s *fsm.State) {
+		b := s.Bot(c.ref.Bot)
+		if b == nil {
+			return
+		}
+		v.consumer, _ = b.Consumer(c.ref.Consumer)
+		v.last = b.LastPos
+		if !begun {
+			return
+		}
+		v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
+		for e := range b.RetainedFrom(answers + 1) {
+			if ForRequester(e.Type) {
+				v.answers = append(v.answers, e)
+			}
+		}
+		for e := range b.RetainedFrom(v.from + 1) {
+			if !following || len(v.entries) == room {
+				break
+			}
+			v.entries = append(v.entries, e)
+		}
+	})
+	return v
+}
+
+// ForRequester reports whether an event is the answer to a request for members.
+func ForRequester(event string) bool {
+	return event == discord.EventGuildMembersChunk || event == discord.EventRateLimited
+}
+
+// full reports whether the copy has to finish events, or to read its connections, before it gets more.
+func (c *Copy) full() bool {
+	for _, s := range c.streams {
+		if len(s.queue) >= pageSize {
+			return true
+		}
+	}
+	return len(c.open) >= maxOpen
+}
+
+// follow gives the copy what a view has for it. It reports whether there is more to read.
+func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
+	c.answers = max(c.answers, v.answered)
+	for _, e := range v.answers {
+		for _, s := range c.streams {
+			s.push(Item{Entry: e})
+		}
+	}
+	switch {
+	case v.lost && !c.last:
+		c.halt(end{
+			why: "the worker fell so far behind that the cluster no longer stores its next event", blameless: true,
+		})
+		return false
+	case !c.following:
+		return c.startFollowing()
+	case me.State == fsm.CopyStarting && !v.hasActive():
+		return false // it is about to be promoted, and then needn't hold anything
+	case me.Serves() && !c.active:
+		c.active = true
+		for _, s := range c.streams {
+			s.order(orders{Active: true})
+		}
+	}
+	blocked := c.settleHeld(v)
+	for _, e := range v.entries {
+		blocked = blocked || !c.take(v, me, e)
+		if blocked {
+			break
+		}
+	}
+	if c.read > v.from && me.Serves() {
+		c.dirty.raise()
+	}
+	if c.read == v.last && !c.caughtUp {
+		c.caughtUp = true
+		c.dirty.raise()
+	}
+	if me.State == fsm.CopyDraining && !c.last {
+		c.last = true
+		c.urgent.raise()
+	}
+	c.askReceipts()
+	return !blocked && len(v.entries) == pageSize
+}
+
+// startFollowing begins with the events once all shards are ready: libraries drop or reorder those that come earlier.
+func (c *Copy) startFollowing() bool {
+	// The first connection has its origin a moment before it has its stream, and until then shards is 0.
+	if c.origin == nil || len(c.streams) < max(c.shards, 1) {
+		return false
+	}
+	for _, s := range c.streams {
+		if !s.ready && (!c.plain || time.Since(s.since) < c.host.o.Warmup) {
+			return false
+		}
+	}
+	for _, e := range c.origin.history {
+		if s := c.streamOf(e); s != nil {
+			s.push(Item{Entry: e, Tag: muted})
+		}
+	}
+	c.following, c.origin = true, nil
+	return true
+}
+
+// streamOf returns the connection that gets an event, or nil.
+func (c *Copy) streamOf(e *fsm.Entry) *Stream {
+	if s := c.streams[discord.ShardOf(e.Guild, c.shards)]; s != nil && s.passes(e) {
+		return s
+	}
+	return nil
+}
+
+// settleHeld drops the held events that another copy has finished, and runs those that have become this copy's. It
+// reports whether one of these has to wait.
+func (c *Copy) settleHeld(v *view) (blocked bool) {
+	if c.running == len(c.open) {
+		return false
+	}
+	given := map[*Stream]orders{}
+	c.open = slices.DeleteFunc(c.open, func(e *event) (drop bool) {
+		if e.running {
+			return false
+		}
+		o := given[e.stream]
+		mine := !blocked && v.consumer.Owner(e.Pos) == c.id
+		drop = v.consumer.Finished(e.Pos) || mine && c.skipStale(v, e.Entry)
+		switch {
+		case drop:
+			o.Drop = append(o.Drop, e.Pos)
+		case !mine:
+			return false
+		case c.begin(v, e):
+			o.Run = append(o.Run, e.Pos)
+		default:
+			blocked = true
+			return false
+		}
+		given[e.stream] = o
+		return drop
+	})
+	for s, o := range given {
+		s.order(o)
+	}
+	return blocked
+}
+
+// take passes the next entry on. It reports false if the entry has to wait.
+func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
+	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.Cut || c.overtakes(v, entry.Pos) {
+		return false
+	}
+	e := &event{Entry: entry, stream: c.streamOf(entry)}
+	mine := v.consumer.Owner(e.Pos) == c.id
+	switch {
+	case e.stream == nil:
+	case v.consumer.Finished(e.Pos):
+		if !c.plain && e.Type != discord.EventInteractionCreate && !e.Blanked() {
+			c.send(e, muted)
+		}
+	case mine && c.skipStale(v, entry):
+	case mine && c.begin(v, e):
+		c.send(e, c.tag(e.Pos, "run"))
+		c.open = append(c.open, e)
+	case mine, c.plain:
+		return false
+	default:
+		c.send(e, c.tag(e.Pos, "hold"))
+		c.open = append(c.open, e)
+	}
+	c.read = e.Pos
+	return true
+}
+
+// overtakes reports whether an event would run before an earlier one that a draining copy may not have begun.
+func (c *Copy) overtakes(v *view, pos uint64) bool {
+	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
+		return cp.ID != c.id && cp.State == fsm.CopyDraining && pos > cp.Cut && cp.Cut > v.consumer.Read
+	})
+}
+
+// muted is the tag of a finished event.
+var muted = []byte(`{"mode":"mute"}`)
+
+func (c *Copy) tag(pos uint64, mode string) []byte {
+	return fmt.Appendf(nil, `{"pos":%d,"key":"%s-%d","mode":%q}`, pos, c.keyPrefix, pos, mode)
+}
+
+// send queues an event for its connection.
+func (c *Copy) send(e *event, tag []byte) {
+	// After a new session Discord sends the guilds again. Libraries take them only for guilds that are unavailable.
+	if e.Type == discord.EventGuildCreate && string(jsonscan.Get(e.Raw, "unavailable")) == "false" {
+		raw := fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, e.Guild)
+		e.stream.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: muted})
+	}
+	e.stream.push(Item{Entry: e.Entry, Tag: tag})
+}
+
+// skipStale reports whether an event is an interaction that is too old for a first answer, and counts it.
+func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
+	if e.Type != discord.EventInteractionCreate {
+		return false
+	}
+	was, _ := v.consumer.Opened(e.Pos)
+	limit := staleAfter.Milliseconds()
+	if was.Answered {
+		limit = fsm.InteractionLife
+	}
+	if c.host.o.Backend.Wall().UnixMilli()-e.At < limit {
+		return false
+	}
+	c.counters.Stale++
+	reason := story.TooOld
+	if c.supervisor != nil && e.Pos <= c.takeover {
+		reason = story.WorkerDown
+	}
+	c.runs.tooOld(e, reason)
+	c.dirty.raise()
+	return true
+}
+
+// begin marks an event as running. It reports false if the event has to wait for young ones.
+func (c *Copy) begin(v *view, e *event) bool {
+	was, _ := v.consumer.Opened(e.Pos)
+	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Pos <= c.takeover
+	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung {
+		return false
+	}
+	e.running, e.begun, e.suspect, e.ping = true, time.Now(), suspect, c.pings+1
+	e.answered, e.again = was.Answered, again
+	c.running++
+	c.runs.begin(e.Entry, was.Deaths)
+	if again || suspect {
+		c.young = append(c.young, e)
+	}
+	return true
+}
+
+// runsAlone reports whether a suspect is young. It forgets the events that aren't any more.
+func (c *Copy) runsAlone() bool {
+	c.young = slices.DeleteFunc(c.young, func(e *event) bool { return !e.running || time.Since(e.begun) >= youngFor })
+	return len(c.young) > 0 && c.young[0].suspect
+}
+
+// find returns the index of a running event in open.
+func (c *Copy) find(pos uint64) (i int, ok bool) {
+	i, ok = slices.BinarySearchFunc(c.open, pos, func(e *event, pos uint64) int { return cmp.Compare(e.Pos, pos) })
+	return i, ok && c.open[i].running
+}
+
+// done finishes a running event. If timeout isn't 0, the add-on may have closed it after that time.
+func (c *Copy) done(pos uint64, timeout time.Duration) {
+	i, ok := c.find(pos)
+	if !ok || c.open[i].refused {
+		return
+	}
+	e := c.open[i]
+	if e.attempt != nil {
+		e.attempt.Discard()
+	}
+	e.running = false
+	c.running--
+	c.runs.done(pos, timeout)
+	c.open = slices.Delete(c.open, i, i+1)
+}
+
+// askReceipts sends a ping after the events of a copy without an add-on, and after what a starting copy must have read.
+func (c *Copy) askReceipts() {
+	// A hung predecessor finishes nothing, so its successor can't reach the journal's end.
+	barrier := c.state == fsm.CopyStarting && c.barrier == 0 && (c.caughtUp || len(c.open) >= maxOpen)
+	unasked := c.plain && len(c.open) > 0 && c.open[len(c.open)-1].ping > c.pings
+	if !barrier && !unasked {
+		return
+	}
+	c.pings++
+	if barrier {
+		c.barrier = c.pings
+	}
+	for _, s := range c.streams {
+		s.push(Item{Ping: c.pings})
+	}
+}
+
+// hasCaughtUp reports whether the program has started, and its library has read what came before the barrier.
+func (c *Copy) hasCaughtUp() bool {
+	for _, s := range c.streams {
+		if s.busy || s.pong < c.barrier {
+			return false
+		}
+	}
+	return c.barrier > 0
+}

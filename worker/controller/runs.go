@@ -1,0 +1,193 @@
+package controller
+
+import (
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/bundle"
+	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard"
+)
+
+const (
+	// slowAfter is when a run is recorded though it hasn't ended, and how often again if it has changed.
+	slowAfter = time.Second
+	// maxError bounds the bytes of a listener's error. The add-ons send less.
+	maxError = 2000
+)
+
+// runs records the stories of the events that a copy runs. Its methods are safe for concurrent use, may be called under
+// Copy.mu, and accept a nil receiver, which records nothing.
+type runs struct {
+	recorder   story.Recorder
+	handler    string
+	generation uint64
+
+	mu       sync.Mutex      // guards what follows, and the runs
+	running  map[uint64]*run // by position
+	subjects subjects
+	looked   time.Time // when recordSlow last did its work
+}
+
+// run is an event from its delivery until the copy reports it as finished.
+type run struct {
+	story.Run
+	event    story.Event
+	requests story.Requests
+	recorded bool // it is on record as it is now
+}
+
+// newRuns returns nil if the host records no stories.
+func (h *Host) newRuns(ref fsm.ConsumerRef) *runs {
+	if h.o.Stories == nil {
+		return nil
+	}
+	r := &runs{recorder: h.o.Stories, handler: fsm.ConsumerHandler + ref.Consumer, running: map[uint64]*run{}}
+	h.o.Backend.View(func(s *fsm.State) { r.generation = s.Generation }) // a restore ends all copies
+	return r
+}
+
+// tooOld records that the copy doesn't get an interaction, which can't be answered any more.
+func (r *runs) tooOld(e *fsm.Entry, reason story.Reason) {
+	if r == nil {
+		return
+	}
+	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: reason}}}
+	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})
+}
+
+// begin starts the run of an event that was running in so many crashes.
+func (r *runs) begin(e *fsm.Entry, deaths uint32) {
+	if r == nil {
+		return
+	}
+	x := &run{event: shard.StoryEvent(e, r.generation)}
+	x.Handler, x.Attempt, x.Began = r.handler, int(deaths)+1, time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running[e.Pos] = x
+	r.subjects.add(e, x.event.Message)
+}
+
+// fail notes the first error of an event's listeners. The node doesn't know the program's secrets, only their shapes.
+func (r *runs) fail(pos uint64, text string) {
+	if r == nil {
+		return
+	}
+	hidden := bundle.Redact([]byte(text), nil)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if x := r.running[pos]; x != nil && x.Err == "" {
+		x.Err, x.recorded = string(hidden[:min(len(hidden), maxError)]), false
+	}
+}
+
+// done records a finished event. If timeout isn't 0, one that took as long has timed out.
+func (r *runs) done(pos uint64, timeout time.Duration) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	x := r.running[pos]
+	if x == nil {
+		return
+	}
+	end := story.Done
+	switch {
+	case x.Err != "":
+		end = story.Failed
+	case timeout > 0 && time.Since(x.Began) >= timeout:
+		end = story.TimedOut
+	}
+	x.Final = end != story.Done // a worker's events aren't retried
+	r.record(x, end, time.Now())
+}
+
+// stop records the events that were unfinished when the copy stopped. suspects are those that its crash counts against.
+func (r *runs) stop(at time.Time, why string, suspects []uint64) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for pos, x := range r.running {
+		if x.Err != "" {
+			x.Err += "; "
+		}
+		x.Err += "the worker's process ended: " + withoutOutput(why)
+		end := story.Stopped
+		if x.Attempt > fsm.AloneAfter && slices.Contains(suspects, pos) {
+			end, x.Final = story.DeadLetter, true
+		}
+		r.record(x, end, at)
+	}
+}
+
+// exitWithOutput matches how a process has ended, and the last lines of its stderr that the supervisor has added.
+var exitWithOutput = regexp.MustCompile(`(?s)^(exit status \w+|signal: [^:]+): .*`)
+
+// withoutOutput keeps a process's last lines out of an event's story: they may be about other events and other users.
+func withoutOutput(why string) string {
+	return exitWithOutput.ReplaceAllString(why,
+		"$1 (for the worker's last output, see `botnode worker status` or the log)")
+}
+
+// recordSlow records the runs that take long. It is cheap to call often.
+func (r *runs) recordSlow() {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	if now.Sub(r.looked) < slowAfter {
+		return
+	}
+	r.looked = now
+	for _, x := range r.running {
+		if !x.recorded && now.Sub(x.Began) >= slowAfter {
+			r.record(x, story.Running, now)
+		}
+	}
+}
+
+// record records a run as it is at a time. The lock is held.
+func (r *runs) record(x *run, end story.End, at time.Time) {
+	out := x.Run
+	out.End, out.Took = end, at.Sub(x.Began)
+	waits := x.requests.CopyTo(&out)
+	if end == story.Running {
+		out.WaitsFor, x.recorded = waits, true
+	} else {
+		delete(r.running, x.event.Pos)
+		// A request that is still under way is recorded as late, when it ends.
+		out.Requests = slices.DeleteFunc(out.Requests, func(q story.Request) bool {
+			return q.Status == 0 && q.Err == ""
+		})
+	}
+	r.recorder.Record(&story.Record{Event: x.event, Runs: []story.Run{out}})
+}
+
+// observe adds a request to an event's run. It reports false if the event isn't running.
+func (r *runs) observe(pos uint64, request story.Request, waits story.Wait) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	x := r.running[pos]
+	if x != nil {
+		x.requests.Observe(request, waits)
+		x.recorded = false
+	}
+	return x != nil
+}
+
+// late records a request for an event whose run has ended.
+func (r *runs) late(e *fsm.Entry, request story.Request) {
+	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{{
+		Handler: r.handler, Began: request.Began, Took: request.Took, End: story.Late,
+		Requests: []story.Request{request},
+	}}})
+}
