@@ -28,16 +28,15 @@ TIMING := $(TIMING)|ThatOwnsAShardIsKilled|TestLeaderIsKilledFarFromDiscord|Test
 TIMING := $(TIMING)|TestLeaderIsTerminatedAndComesBack|TestLeaderIsStoppedAndGoesOn|TestShardIsMoved|TestTakeoverStays
 TIMING := $(TIMING)|TestPreferredNodeDiesAndGetsTheBotBack|TestRollingRestart|TestNewVersionIsRolledOut
 TIMING := $(TIMING)|TestClusterKeepsDiscordsLimits|TestPeopleGoBeforeACrowd
-TIMING := $(TIMING)|TestCountersAreExactUnderKills|TestWalkOfTheDocs
+TIMING := $(TIMING)|TestCountersAreExactUnderKills|TestWalkOfTheDocs|TestBotGetsMoreShards
 
 # The slowest packages start first, so that none of them runs alone at the end.
 SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./test/model
 
-# The two halves run at once. What both need is compiled first, or each would compile it.
-# Compilers yield to the tests, which have timeouts. `make lint` vets.
+# The two halves take turns: beside compilers, nodes get so little CPU that they lose their leader.
+# Compilers yield to the packages' tests, which have timeouts. `make lint` vets.
 test:
-	go build . ./discord/sim
-	@$(MAKE) --no-print-directory -k -j2 test-processes test-packages
+	@$(MAKE) --no-print-directory -k -j1 test-packages test-processes
 
 test-processes:
 	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
@@ -51,7 +50,7 @@ test-packages:
 		$(SLOW) $$(go list ./... | grep -v '/test/integration$$')
 
 test-timing:
-	go test -vet=off -count=1 -timeout 14m -p 1 -run '$(TIMING)' ./test/integration ./test/chaos
+	go test -vet=off -count=1 -timeout 19m -p 1 -run '$(TIMING)' ./test/integration ./test/chaos
 
 test-race:
 	tools/race $(CORE)

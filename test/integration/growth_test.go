@@ -13,9 +13,9 @@ import (
 
 // TestBotGetsMoreShards: two shards become four, and then eight, sixteen in the long form, while
 // the leader and another owner are killed. Discord tells the sessions what happens up to 3 s
-// apart. Each ping is answered once, and the caches are as Discord's truth.
+// apart. Each ping is answered once, and the caches are as Discord's truth. It needs a quiet machine:
+// a node that waits a second for the CPU loses its shards, and its handlers rightly run again.
 func TestBotGetsMoreShards(t *testing.T) {
-	beside(t) // it takes two minutes, so it doesn't wait for a place
 	for n := range few(t) {
 		t.Run(strconv.Itoa(n+1), func(t *testing.T) { growUnderLoad(t, int64(n+1)) })
 	}

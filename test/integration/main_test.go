@@ -90,20 +90,12 @@ var running = make(chan struct{}, atOnce)
 // call it, and is listed as TIMING in the Makefile.
 func parallel(t *testing.T) {
 	t.Helper()
-	if beside(t) {
-		running <- struct{}{}
-		t.Cleanup(func() { <-running }) // the last of all: the processes are gone by then
+	if long() {
+		return // its figures are published, so each test has the machine to itself
 	}
-}
-
-// beside runs a test in parallel without a place, and reports whether it does. In the long form, whose figures are
-// published, each test has the machine to itself.
-func beside(t *testing.T) bool {
-	t.Helper()
-	if !long() {
-		t.Parallel()
-	}
-	return !long()
+	t.Parallel()
+	running <- struct{}{}
+	t.Cleanup(func() { <-running }) // the last of all: the processes are gone by then
 }
 
 // long reports whether the long form is asked for.

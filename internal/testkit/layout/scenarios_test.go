@@ -12,11 +12,11 @@ var (
 	timingLine   = regexp.MustCompile(`(?m)^TIMING := (?:\$\(TIMING\)\|)?(.+)$`)
 	testFunction = regexp.MustCompile(`(?ms)^func (Test\w+)\(t \*testing\.T\) \{$(.*?)^\}`)
 	// notSerial matches a test that runs in parallel, or only under a make target of its own.
-	notSerial = regexp.MustCompile(`\b(parallel\(t\)|beside\(t\)|t\.Parallel\(\)|t\.Skip\()`)
+	notSerial = regexp.MustCompile(`\b(parallel\(t\)|t\.Parallel\(\)|t\.Skip\()`)
 )
 
 // TestSerialScenariosAreListedAsTiming checks that a scenario which needs a quiet machine gets one. Leaving out
-// parallel(t) isn't enough, since `make test` compiles and tests the other packages at the same time.
+// parallel(t) isn't enough, since `go test ./...` compiles and tests the other packages at the same time.
 func TestSerialScenariosAreListedAsTiming(t *testing.T) {
 	makefile, err := os.ReadFile("../../../Makefile")
 	if err != nil {
