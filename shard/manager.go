@@ -231,7 +231,7 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			Generation: s.Generation, Epoch: sh.Epoch, Owner: sh.Owner, SID: sh.SID, URL: sh.URL,
 			C: sh.C, Sessions: sh.Sessions, Session: s.SessionNumber(&sh),
 			Why: sh.Why, From: sh.From, Key: protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)),
-			ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
+			ConfigRev: b.ConfigRev, Intents: b.Config.Intents, API: b.Config.API,
 			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key),
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
 			NoSuccessors: !s.Allows(fsm.KindSuccession), Audience: s.Audience(b, &sh),

@@ -27,6 +27,7 @@ type View struct {
 	Permit     fsm.PermitHolder
 	HasPermit  bool   // a permit for Key is outstanding
 	ConfigRev  uint64 // revision of the bot's configuration
+	API        string // the configured API, which names the general address
 	Intents    uint64 // configured intents
 	Backlog    int64  // bytes waiting for the bot's handlers
 	Bound      int64  // limit of Backlog; 0 for none
@@ -69,6 +70,7 @@ type conn struct {
 	epoch    uint64 // epoch of the Grant it serves; above the view's while it is only prepared
 	gen      uint64
 	general  bool   // dialled at Discord's general address
+	api      string // View.API when it was dialled
 	bound    bool   // RESUME or IDENTIFY was written
 	sid      string // "" before READY
 	prev     int64  // the last s read, or the seq sent in RESUME
@@ -251,8 +253,8 @@ func (o *Owner) fence(now Time) {
 		o.drop() // the announced move did not come
 	case !c.bound && o.view.Epoch == c.epoch && !o.Mine():
 		o.drop() // the Grant went to another node, or this node was declared dead
-	case !c.bound && !c.general && o.view.SID == "":
-		o.drop() // the session ended before the RESUME, and an IDENTIFY must go to the general address
+	case !c.bound && o.view.SID == "" && (!c.general || c.api != o.view.API):
+		o.drop() // an IDENTIFY must go to the general address of the API that is configured now
 	case c.readying && o.view.SID != c.sid && o.view.Sessions > c.after,
 		c.bound && !c.readying && c.phase != Identifying && o.view.SID != c.sid && o.lostSID != c.sid:
 		// A command ended the session, perhaps applied together with its READY, or the READY never counted. Discord
@@ -339,7 +341,9 @@ func (o *Owner) decideIdle(now Time) {
 	if o.view.SID == "" || o.failures > 1 && o.failures%2 == 0 {
 		url = "" // after a failure, every other attempt goes to the general address
 	}
-	o.conn = conn{id: o.connSeq, phase: Dialing, epoch: epoch, gen: o.view.Generation, general: url == ""}
+	o.conn = conn{
+		id: o.connSeq, phase: Dialing, epoch: epoch, gen: o.view.Generation, general: url == "", api: o.view.API,
+	}
 	o.emit(Dial{Conn: o.conn.id, URL: url})
 }
 

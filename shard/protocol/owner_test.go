@@ -569,3 +569,34 @@ func TestOwnerIdentifiesOnlyAtTheGeneralAddress(t *testing.T) {
 	b.want(b.apply(func(v *View) { v.SID = "" }), "Drop Dial()")
 	b.permitted()
 }
+
+// TestNewSessionsFollowTheAPI changes the API while a connection for a new session is on its way to IDENTIFY.
+func TestNewSessionsFollowTheAPI(t *testing.T) {
+	for name, tt := range map[string]struct{ successor, hello bool }{
+		"first session, dialling": {},
+		"first session, at HELLO": {hello: true},
+		"successor, dialling":     {successor: true},
+		"successor, at HELLO":     {successor: true, hello: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newOwnerBench(t)
+			id := b.conn
+			if tt.successor {
+				b.live()
+				b.read(11)
+				b.apply(func(v *View) { v.C = 11 })
+				b.view.Successor, id = ownerShard, b.next
+			} else {
+				b.view.SID = ""
+			}
+			b.want(b.apply(nil), "Dial()")
+			if tt.hello {
+				b.want(b.step(Connected{Conn: id()}), "AskPermit")
+			}
+			b.want(b.apply(func(v *View) { v.ConfigRev++ }), "")
+			b.want(b.apply(func(v *View) { v.API = "new" }), "Drop Dial()")
+			b.now += b.o.Timing.Ask
+			b.want(b.step(Connected{Conn: id()}), "AskPermit")
+		})
+	}
+}

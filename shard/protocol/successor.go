@@ -63,7 +63,7 @@ func (o *Owner) successorIsGapless() bool { return o.next.gapless }
 // planSuccessor brings the successor in line with the applied state.
 func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
-	if n.phase != Idle && (!n.proposed && (!o.successorWanted() || n.to != o.view.Successor) ||
+	if n.phase != Idle && (!n.proposed && (!o.successorWanted() || n.to != o.view.Successor || n.api != o.view.API) ||
 		n.epoch != o.view.Epoch || n.gen != o.view.Generation ||
 		n.proposed && o.inflight == nil ||
 		o.sessionEnded() && !n.gapless && !n.proposed) {
@@ -76,7 +76,10 @@ func (o *Owner) planSuccessor(now Time) {
 	case Idle:
 		if o.successorWanted() && o.conn.phase == Live && !o.conn.readying && o.fresh(now) && now >= n.retryAt {
 			o.connSeq++
-			n.conn = conn{id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation, general: true}
+			n.conn = conn{
+				id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation,
+				general: true, api: o.view.API,
+			}
 			n.to = o.view.Successor
 			o.emit(Dial{Conn: n.id, Next: true})
 		}

@@ -23,7 +23,7 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 			Generation: s.Generation, Epoch: sh.Epoch, Owner: sh.Owner, SID: sh.SID, URL: sh.URL,
 			C: sh.C, Sessions: sh.Sessions, Session: s.SessionNumber(&sh),
 			Key:       protocol.IdentifyKey(b, protocol.WantedShard(b, &sh)),
-			ConfigRev: b.ConfigRev, Intents: b.Config.Intents,
+			ConfigRev: b.ConfigRev, Intents: b.Config.Intents, API: b.Config.API,
 			Successor: b.Successor(sh.Key), Announced: b.SuccessionRev,
 			Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
 			Delay: n.s.knobs.Delay,
