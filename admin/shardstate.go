@@ -106,9 +106,8 @@ func (r sessionRoutes) importState(q *request) error {
 		return err
 	}
 	if of < 1 || of > fsm.MaxShards || uint64(index) >= of {
-		return fmt.Errorf("%w: parameter \"of\" must be the bot's shard count: 1 to %d, "+
-			"and greater than the shard number %d",
-			errs.ErrBadRequest, fsm.MaxShards, index)
+		return fmt.Errorf("%w: invalid shard count %d in parameter \"of\": it must be above shard %d, and at most %d",
+			errs.ErrBadRequest, of, index, fsm.MaxShards)
 	}
 	evs, err := readState(http.MaxBytesReader(q.w, q.rawBody, maxState), index, int(of))
 	if err != nil {

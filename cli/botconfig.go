@@ -59,7 +59,8 @@ var botKeyTable = []botKey{
 		"move shards back to their preferred node once it has stayed up for failback_after",
 		set: setFailback, effect: effectImmediate},
 	{name: "failback_after", set: setFailbackAfter, effect: effectImmediate,
-		usage: "how long a preferred node must stay up before shards move back to it (default 10s)"},
+		usage: "how long a preferred node must stay up before shards move back to it (default 10s); " +
+			"doubles if it keeps failing"},
 	{name: "retain_bytes",
 		usage: "total size of the recent events kept for clients of the event stream, in bytes or with a unit, " +
 			"such as 64MiB",
@@ -89,7 +90,7 @@ var botKeyTable = []botKey{
 		effect: "immediately, for new events"},
 	{name: "presence", usage: "the bot's status and activities, as a Discord presence object", decode: decodePresence,
 		effect: "immediately, in existing sessions"},
-	{name: "caches", usage: "policy for each cache: on, off, or {max: N, max_bytes: N, filter: \"...\"}; " +
+	{name: "caches", usage: "what each cache keeps: on, off, or {max: N, max_bytes: N, filter: \"...\"}; " +
 		"for example {members: {max: 100000, filter: \"user.bot == false\"}}",
 		decode: decodeCaches,
 		effect: "immediately for new objects, and gradually for cached ones (see `botnode cache stats`)"},

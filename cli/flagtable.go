@@ -71,7 +71,7 @@ var seedFlags = []flagDef{
 	{scope: scopeSeed, name: "failback", def: false,
 		usage: "after a failover, move shards back to their preferred node once it has stayed up for --failback-after"},
 	{scope: scopeSeed, name: "failback-after", value: "DURATION", def: "10s",
-		usage: "how long a preferred node must stay up before shards move back to it"},
+		usage: "how long a preferred node must stay up before shards move back to it; doubles if it keeps failing"},
 	{scope: scopeSeed, name: "discord-api", value: "URL", def: "https://discord.com/api/v10",
 		usage: "base URL of Discord's REST API"},
 }

@@ -93,7 +93,7 @@ type Server struct {
 // New starts a server.
 func New(o Options) (*Server, error) {
 	if o.Listener == nil && o.Local == nil || o.Backend == nil {
-		return nil, errors.New("proxy: Options.Listener and Options.Backend are required")
+		return nil, errors.New("proxy: Options needs a Backend, and a Listener or Local")
 	}
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
