@@ -60,6 +60,7 @@ func (s *site) typeIn(a *machine, line string) {
 	}
 	if strings.HasPrefix(line, "mv ") { // of the directory of a node that refuses to start
 		a.kill()
+		s.installCertificate(a)
 		defer a.start()
 	}
 	out := s.once(a, line)
@@ -117,12 +118,18 @@ func (s *site) once(a *machine, line string) string {
 	return out
 }
 
+// installCertificate gives a new or wiped machine the certificate that its start line may name.
+func (s *site) installCertificate(a *machine) {
+	s.t.Helper()
+	if _, err := os.Stat(filepath.Join(a.home, "cert.pem")); err != nil {
+		certtest.Write(s.t, a.home, "joe", 1)
+	}
+}
+
 // startAgain runs a line that starts a node a second time, beside the node if that runs.
 func (s *site) startAgain(a *machine) {
 	s.t.Helper()
-	if _, err := os.Stat(filepath.Join(a.home, "cert.pem")); err != nil {
-		certtest.Write(s.t, a.home, "joe", 1) // as whoever sets machines up does
-	}
+	s.installCertificate(a)
 	line := s.starts[a][s.r.IntN(len(s.starts[a]))]
 	if a.node == nil || !a.node.Alive() {
 		a.line = line
@@ -178,6 +185,7 @@ func (s *site) settle() {
 				err = fmt.Errorf("%s has lost its disk", a.id)
 			case removed(a.id, st.Problems):
 				a.loseDisk() // as the problem says
+				s.installCertificate(a)
 				a.start()
 				err = fmt.Errorf("%s was removed", a.id)
 			case st.ClusterID != s.id:
