@@ -12,6 +12,9 @@
 // are refused with the kernel's error values. So the code that detects kill -9 of a process also
 // detects a death in memory.
 //
-// The package has no losses, delays or partitions, and no names: addresses are
-// IP:port, and all hosts share one address space, as processes on one machine do.
+// Hosts are on numbered machines, between which Net.Break cuts, delays or narrows either direction. A cut is silent,
+// like a dead switch: datagrams are lost, and streams and dials wait until it heals. Acknowledgements aren't
+// simulated, so a stream's other direction goes on.
+//
+// There are no names: addresses are IP:port, and all hosts share one address space.
 package memnet

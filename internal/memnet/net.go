@@ -8,6 +8,9 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // firstPort is the start of the range of automatically assigned ports.
@@ -19,17 +22,35 @@ type Net struct {
 	next    uint16
 	streams map[netip.AddrPort]*listener
 	packets map[netip.AddrPort]*packetConn
+	hosts   map[*Host]struct{} // those that live
+	// machines remembers where an address was last bound: a dial to a dead host is refused only if it gets there.
+	machines map[netip.AddrPort]int
+	faults   Faults
+	routes   map[[2]int]*route // by sender and receiver
 }
 
 // New returns an empty network.
 func New() *Net {
 	return &Net{
 		next: firstPort, streams: make(map[netip.AddrPort]*listener), packets: make(map[netip.AddrPort]*packetConn),
+		hosts: make(map[*Host]struct{}), machines: make(map[netip.AddrPort]int), routes: make(map[[2]int]*route),
 	}
 }
 
-// Host returns a new host of the network.
-func (n *Net) Host() *Host { return &Host{net: n, open: make(map[closer]struct{})} }
+// Outside is the machine of the hosts that are on no other.
+const Outside = -1
+
+// Host returns a new host on the machine Outside.
+func (n *Net) Host() *Host { return n.HostOn(Outside) }
+
+// HostOn returns a new host on the machine that faults know by this number.
+func (n *Net) HostOn(machine int) *Host {
+	h := &Host{net: n, machine: machine, open: make(map[closer]struct{})}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hosts[h] = struct{}{}
+	return h
+}
 
 // closer is a listener or connection of a host. shut is called without the network's lock.
 type closer interface{ shut() }
@@ -37,9 +58,10 @@ type closer interface{ shut() }
 // Host owns the sockets of one simulated process. Its methods have the signatures of package net's
 // dialer and listeners.
 type Host struct {
-	net  *Net
-	dead bool
-	open map[closer]struct{}
+	net     *Net
+	machine int
+	dead    bool
+	open    map[closer]struct{}
 }
 
 // Listen listens for streams; port 0 picks a free one.
@@ -91,6 +113,7 @@ func (h *Host) bind(network, addr string, taken func(netip.AddrPort) bool) (neti
 			at = p
 		}
 	}
+	h.net.machines[at] = h.machine
 	return at, nil
 }
 
@@ -103,7 +126,7 @@ func (n *Net) port() uint16 {
 	return n.next
 }
 
-// DialContext opens a stream to a listener of any host, or fails at once. It never blocks.
+// DialContext opens a stream to a listener of any host. It takes a round trip, and waits while that is cut.
 func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, opError("dial", network, nil, err)
@@ -112,9 +135,12 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	if err != nil {
 		return nil, opError("dial", network, nil, fmt.Errorf("the in-memory network can't resolve host names: %w", err))
 	}
+	remote := net.TCPAddrFromAddrPort(to)
+	if err := h.handshake(ctx, to); err != nil {
+		return nil, opError("dial", network, remote, err)
+	}
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	remote := net.TCPAddrFromAddrPort(to)
 	if h.dead {
 		return nil, opError("dial", network, remote, net.ErrClosed)
 	}
@@ -133,6 +159,33 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return near, nil
 }
 
+// synAgain is when Linux first repeats a SYN that got no answer.
+const synAgain = time.Second
+
+// handshake waits until a SYN has reached the machine of an address, and its answer has come back.
+func (h *Host) handshake(ctx context.Context, to netip.AddrPort) error {
+	for {
+		h.net.mu.Lock()
+		peer, known := h.net.machines[to]
+		trip := h.net.faults.Link(h.machine, peer).and(h.net.faults.Link(peer, h.machine))
+		dead := h.dead
+		h.net.mu.Unlock()
+		if !known || dead || trip == (Link{}) {
+			return nil
+		}
+		wait := trip.Delay
+		if trip.Cut {
+			wait = synAgain
+		}
+		if pause.For(ctx, wait) != nil {
+			return ctx.Err()
+		}
+		if !trip.Cut {
+			return nil
+		}
+	}
+}
+
 // Kill closes everything that the host has open, and makes later listens and dials fail. Once it
 // returns, the host's program can't reach any peer.
 func (h *Host) Kill() {
@@ -140,6 +193,7 @@ func (h *Host) Kill() {
 	h.dead = true
 	open := h.open
 	h.open = nil
+	delete(h.net.hosts, h)
 	for c := range open {
 		h.net.unbind(c)
 	}

@@ -57,14 +57,23 @@ func (c *packetConn) WriteTo(p []byte, addr net.Addr) (int, error) {
 	if err != nil {
 		return 0, opError("write", "udp", addr, err)
 	}
-	c.host.net.mu.Lock()
-	dead, peer := c.host.dead, c.host.net.packets[to]
-	c.host.net.mu.Unlock()
+	n := c.host.net
+	n.mu.Lock()
+	dead, peer, way := c.host.dead, n.packets[to], n.route(c.host.machine, n.machines[to])
+	n.mu.Unlock()
 	if dead || c.isClosed() {
 		return 0, opError("write", "udp", addr, net.ErrClosed)
 	}
-	if peer != nil {
-		peer.deliver(datagram{c.at, slices.Clone(p)})
+	if peer == nil || way.cut() {
+		return len(p), nil
+	}
+	d := datagram{c.at, slices.Clone(p)}
+	switch due, lost := way.send(len(p)); {
+	case lost:
+	case due.IsZero():
+		peer.deliver(d)
+	default:
+		time.AfterFunc(time.Until(due), func() { peer.deliver(d) })
 	}
 	return len(p), nil
 }

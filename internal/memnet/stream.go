@@ -17,18 +17,64 @@ const window = 256 << 10
 
 // pipe is one direction of a stream.
 type pipe struct {
-	mu     sync.Mutex // guards what follows
-	change sync.Cond
-	buf    []byte // buf[head:] is unread
-	head   int
-	ended  bool // the writer will write no more
-	gone   bool // the reader is closed
-	read   limit
-	write  limit
+	way, back *route
+
+	mu      sync.Mutex // guards what follows
+	change  sync.Cond
+	buf     []byte // buf[head:] is unread
+	head    int
+	flight  []segment // the end of buf, which hasn't arrived yet
+	flying  int       // the bytes of flight
+	ended   bool      // the writer will write no more
+	gone    bool      // the reader is closed
+	read    limit
+	write   limit
+	arrival limit // of flight[0]
 }
 
-func newPipe() *pipe {
-	p := &pipe{}
+// segment is a write on its way. One without bytes is the end of the stream.
+type segment struct {
+	size int
+	due  time.Time
+}
+
+// retransmit is Linux's shortest wait before it repeats a lost segment.
+const retransmit = 200 * time.Millisecond
+
+// maxSegment splits a large write, so that a thin line delivers it piece by piece.
+const maxSegment = 64 << 10
+
+// send puts the last bytes of the buffer on their way. The pipe's lock is held.
+func (p *pipe) send(size int) {
+	due, lost := p.way.send(size)
+	if lost {
+		due = due.Add(retransmit)
+	}
+	if !due.IsZero() || len(p.flight) > 0 {
+		p.flight = append(p.flight, segment{size, due})
+		p.flying += size
+	}
+	p.change.Broadcast()
+}
+
+// receive takes the segments that have arrived out of flight. The pipe's lock is held.
+func (p *pipe) receive() {
+	for len(p.flight) > 0 && !p.way.cut() {
+		next := p.flight[0]
+		if time.Now().Before(next.due) {
+			if !p.arrival.at.Equal(next.due) {
+				p.set(&p.arrival, next.due)
+			}
+			if time.Now().Before(next.due) { // else set has started no timer
+				return
+			}
+		}
+		p.flight, p.flying = p.flight[1:], p.flying-next.size
+	}
+}
+
+func newPipe(way, back *route) *pipe {
+	p := &pipe{way: way, back: back}
 	p.change.L = &p.mu
 	return p
 }
@@ -65,20 +111,21 @@ func (p *pipe) take(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for {
-		switch {
+		p.receive()
+		switch arrived := len(p.buf) - p.flying; {
 		case p.gone:
 			return 0, net.ErrClosed
 		case p.read.passed():
 			return 0, os.ErrDeadlineExceeded
-		case p.head < len(p.buf):
-			n := copy(b, p.buf[p.head:])
+		case p.head < arrived:
+			n := copy(b, p.buf[p.head:arrived])
 			p.head += n
 			if p.head == len(p.buf) {
 				p.buf, p.head = p.buf[:0], 0
 			}
 			p.change.Broadcast()
 			return n, nil
-		case p.ended:
+		case p.ended && len(p.flight) == 0:
 			return 0, io.EOF
 		case len(b) == 0:
 			return 0, nil
@@ -95,7 +142,7 @@ func (p *pipe) put(b []byte) (n int, err error) {
 		switch {
 		case p.ended:
 			return n, net.ErrClosed
-		case p.gone:
+		case p.gone && !p.way.cut() && !p.back.cut(): // the reset has to get through
 			return n, os.NewSyscallError("write", syscall.EPIPE)
 		case p.write.passed():
 			return n, os.ErrDeadlineExceeded
@@ -104,10 +151,10 @@ func (p *pipe) put(b []byte) (n int, err error) {
 		}
 		if room := window - (len(p.buf) - p.head); room > 0 {
 			p.compact()
-			k := min(room, len(b))
+			k := min(room, len(b), maxSegment)
 			p.buf = append(p.buf, b[:k]...)
 			n, b = n+k, b[k:]
-			p.change.Broadcast()
+			p.send(k)
 			continue
 		}
 		p.change.Wait()
@@ -126,8 +173,10 @@ func (p *pipe) compact() {
 func (p *pipe) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ended = true
-	p.change.Broadcast()
+	if !p.ended {
+		p.ended = true
+		p.send(0)
+	}
 }
 
 // abandon ends the pipe from its reader's side.
@@ -135,7 +184,8 @@ func (p *pipe) abandon() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gone, p.buf, p.head = true, nil, 0
-	p.change.Broadcast()
+	p.flight, p.flying = nil, 0
+	p.set(&p.arrival, time.Time{})
 }
 
 // conn is one end of a stream.
@@ -147,9 +197,10 @@ type conn struct {
 
 var _ net.Conn = (*conn)(nil)
 
-// pair makes a stream between two hosts.
+// pair makes a stream between two hosts. The network's lock is held.
 func pair(a *Host, from netip.AddrPort, b *Host, to netip.AddrPort) (near, far *conn) {
-	there, back := newPipe(), newPipe()
+	ab, ba := a.net.route(a.machine, b.machine), a.net.route(b.machine, a.machine)
+	there, back := newPipe(ab, ba), newPipe(ba, ab)
 	near = &conn{host: a, local: from, remote: to, in: back, out: there}
 	far = &conn{host: b, local: to, remote: from, in: there, out: back}
 	return near, far

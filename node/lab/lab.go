@@ -54,7 +54,7 @@ type Options struct {
 	Fatal   func(id string, err error)
 	Version string
 	// ExcuseStalls stops an interaction's three seconds while the process gets no processor or the cluster doesn't
-	// serve. The time that a handler takes still counts.
+	// serve. The time that a handler takes still counts. It also gives Raft longer timeouts than production's.
 	ExcuseStalls bool
 }
 
@@ -75,9 +75,9 @@ type Lab struct {
 	nodes map[string]*machine
 }
 
-// patient are Raft's timeouts in a lab. Its nodes share one process, often on a busy machine, so they
-// all stall together without any having failed. Detecting a death needs no timeout: the closed sockets
-// confirm it.
+// patient are Raft's timeouts with Options.ExcuseStalls. A lab's nodes share one process, often on a busy
+// machine, so they all stall together without any having failed. Detecting a death needs no timeout: the closed
+// sockets confirm it.
 var patient = consensus.Timeouts{
 	Heartbeat: 1500 * time.Millisecond, Election: 1500 * time.Millisecond, Lease: 1200 * time.Millisecond,
 	Commit: 50 * time.Millisecond,
@@ -85,6 +85,7 @@ var patient = consensus.Timeouts{
 
 // machine is the part of a node that outlives its processes: a disk and an address.
 type machine struct {
+	number int // in the network
 	addr   string
 	memory *node.Memory // nil with Options.Dir
 	proc   *incarnation // nil while the node is down
@@ -133,6 +134,9 @@ func New(o Options) (*Lab, error) {
 // Discord returns the simulated Discord.
 func (l *Lab) Discord() *sim.Server { return l.discord }
 
+// Net returns the network. A node's machine has the number of its place in Nodes; Discord's is memnet.Outside.
+func (l *Lab) Net() *memnet.Net { return l.net }
+
 // Add starts a new node. The first founds the cluster; later ones join it and are voters when Add
 // returns.
 func (l *Lab) Add(ctx context.Context, id string) error {
@@ -146,6 +150,7 @@ func (l *Lab) Add(ctx context.Context, id string) error {
 		l.mu.Unlock()
 		return fmt.Errorf("node %q already exists", id)
 	}
+	m.number = len(l.order)
 	l.nodes[id] = m
 	l.order = append(l.order, id)
 	l.mu.Unlock()
@@ -196,7 +201,7 @@ func (l *Lab) TryJoin(ctx context.Context, id, token string) error {
 // Outside starts a process on a fresh disk that belongs to no cluster, and isn't
 // among the lab's nodes. It runs until end is called.
 func (l *Lab) Outside(id string) (_ *node.Node, end func(), _ error) {
-	m := &machine{memory: node.NewMemory()}
+	m := &machine{number: memnet.Outside, memory: node.NewMemory()}
 	n, err := l.start(id, m, false)
 	if err != nil {
 		return nil, nil, err
@@ -218,7 +223,7 @@ func (l *Lab) peer() string {
 
 // start starts a process of a node.
 func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
-	proc := &incarnation{host: l.net.Host(), gone: make(chan struct{})}
+	proc := &incarnation{host: l.net.HostOn(m.number), gone: make(chan struct{})}
 	p := l.o.Program(id)
 	proc.want, proc.schedules = p.Interests, p.Schedules
 	proc.opens, proc.finishes = p.Open != nil, p.Finish != nil
@@ -226,7 +231,6 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	seed.API, seed.Intents, seed.Caches = l.discord.APIURL(), uint64(p.Intents), p.Caches
 	o := node.Options{
 		ID: id, ClusterAddr: m.addr, Bootstrap: bootstrap, Version: l.o.Version, Memory: m.memory, Network: proc.host,
-		Timeouts:   patient,
 		ClusterTLS: l.o.TLS, Clock: l.Now, Excused: l.o.Discord.Excused,
 		Logger: untilOver(l.o.Logger(id), &proc.over), Fatal: func(err error) {
 			if !proc.over.Load() {
@@ -237,6 +241,9 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 		Bots: []*node.Bot{{
 			Name: l.o.Bot, Token: l.discord.Token(), Seed: seed, Program: p,
 		}},
+	}
+	if l.o.ExcuseStalls {
+		o.Timeouts = patient
 	}
 	if o.ClusterAddr == "" {
 		o.ClusterAddr = "127.0.0.1:0"

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/internal/memnet"
 )
 
 // ErrUnavailable is returned by New if the machine can't create the network: not Linux, not root,
@@ -31,15 +34,7 @@ type Lab struct {
 	wg    sync.WaitGroup
 
 	mu     sync.Mutex // guards what follows
-	faults map[int]Fault
-	next   int
-}
-
-// Fault applies Link to the packets from the hosts in From to those in To. Simultaneous faults add
-// up.
-type Fault struct {
-	From, To []int
-	Link     Link
+	faults memnet.Faults
 }
 
 // New creates a network with that many hosts. With the same seed and traffic, the same packets are
@@ -48,7 +43,7 @@ func New(hosts int, seed uint64) (*Lab, error) {
 	if hosts < 1 || hosts > maxHosts {
 		return nil, fmt.Errorf("netlab: %d hosts", hosts)
 	}
-	l := &Lab{done: make(chan struct{}), faults: map[int]Fault{}}
+	l := &Lab{done: make(chan struct{})}
 	for i := range hosts {
 		h, err := newHost(i)
 		if err != nil {
@@ -87,35 +82,20 @@ func (l *Lab) Host(i int) *Host { return l.hosts[i] }
 func (l *Lab) Break(f Fault) (heal func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.next++
-	id := l.next
-	l.faults[id] = f
+	l.faults = append(l.faults, &f)
 	l.applyLocked()
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		delete(l.faults, id)
+		l.faults = slices.DeleteFunc(l.faults, func(x *Fault) bool { return x == &f })
 		l.applyLocked()
 	}
 }
 
 func (l *Lab) applyLocked() {
-	links := make([][]Link, len(l.hosts))
-	for i := range links {
-		links[i] = make([]Link, len(l.hosts))
-	}
-	for _, f := range l.faults {
-		for _, from := range f.From {
-			for _, to := range f.To {
-				if from != to {
-					links[from][to] = links[from][to].and(f.Link)
-				}
-			}
-		}
-	}
 	for from, row := range l.pipes {
 		for to, p := range row {
-			p.set(links[from][to])
+			p.set(l.faults.Link(from, to))
 		}
 	}
 }

@@ -4,32 +4,15 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/internal/memnet"
 )
 
-// Link is what happens to the packets of one direction between two hosts. The
-// zero value delivers all of them at once.
-type Link struct {
-	// Cut delivers nothing.
-	Cut bool
-	// Delay delays each packet, and Jitter is the maximum of an added random delay. Packets stay in
-	// order.
-	Delay, Jitter time.Duration
-	// Loss is the share of packets that are lost, 0 to 1.
-	Loss float64
-	// Rate is the bandwidth in bytes per second; 0 is unlimited.
-	Rate int
-}
-
-// and returns the link with the faults of both.
-func (l Link) and(o Link) Link {
-	l.Cut = l.Cut || o.Cut
-	l.Delay, l.Jitter = l.Delay+o.Delay, l.Jitter+o.Jitter
-	l.Loss = 1 - (1-l.Loss)*(1-o.Loss)
-	if o.Rate > 0 && (l.Rate == 0 || o.Rate < l.Rate) {
-		l.Rate = o.Rate
-	}
-	return l
-}
+// The faults are those of the network in memory. A host here is a machine there.
+type (
+	Link  = memnet.Link
+	Fault = memnet.Fault
+)
 
 // queued bounds the delayed packets of one direction; further ones are dropped, as by a router's
 // queue.
@@ -95,18 +78,8 @@ func (p *pipe) judge(size int, now time.Time) (due time.Time, ok bool) {
 		p.lost++
 		return due, false
 	}
-	due = now.Add(l.Delay)
-	if l.Jitter > 0 {
-		due = due.Add(time.Duration(p.rng.Int64N(int64(l.Jitter))))
-	}
-	if due.Before(p.last) {
-		due = p.last
-	}
-	if l.Rate > 0 {
-		due = due.Add(time.Duration(size) * time.Second / time.Duration(l.Rate))
-	}
-	p.last = due
-	return due, true
+	p.last = l.Due(size, now, p.last, p.rng)
+	return p.last, true
 }
 
 // run delivers what is held back, until done is closed.

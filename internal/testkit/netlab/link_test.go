@@ -6,13 +6,6 @@ import (
 	"time"
 )
 
-func TestLinkOfTwoFaults(t *testing.T) {
-	got := Link{Delay: time.Second, Loss: 0.5, Rate: 100}.and(Link{Cut: true, Jitter: time.Second, Loss: 0.5, Rate: 10})
-	if want := (Link{Cut: true, Delay: time.Second, Jitter: time.Second, Loss: 0.75, Rate: 10}); got != want {
-		t.Errorf("%+v, want %+v", got, want)
-	}
-}
-
 // piped is a pipe and what came out of it.
 func piped(t *testing.T) (*pipe, *[]time.Duration) {
 	t.Helper()

@@ -1,0 +1,66 @@
+// Package wait polls a test's conditions, on the wall clock or on a virtual one.
+package wait
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+// Patience bounds the waits that say nothing about speed. Only a failure uses it up.
+const Patience = time.Minute
+
+// The pause between two tries is a tenth of the time waited so far, within these bounds.
+const (
+	leastPause = time.Millisecond
+	mostPause  = 50 * time.Millisecond
+)
+
+// ErrNotYet is a condition's error that has nothing more to say.
+var ErrNotYet = errors.New("not yet")
+
+// Until waits until ok returns true, and ends the test after Patience.
+func Until(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	For(t, what, func() error {
+		if ok() {
+			return nil
+		}
+		return ErrNotYet
+	})
+}
+
+// For waits until cond returns nil, and ends the test with its last error after Patience.
+func For(t testing.TB, what string, cond func() error) {
+	t.Helper()
+	Within(t, what, Patience, cond)
+}
+
+// Within is For with a limit of its own.
+func Within(t testing.TB, what string, limit time.Duration, cond func() error) {
+	t.Helper()
+	if err := Try(limit, cond); err != nil {
+		t.Fatalf("%s: not within %v: %v", what, limit, err)
+	}
+}
+
+// Try is Within for a caller that goes on after a failure: it returns cond's last error.
+func Try(limit time.Duration, cond func() error) error {
+	for begun := time.Now(); ; {
+		err := cond()
+		waited := time.Since(begun)
+		if err == nil || waited >= limit {
+			return err
+		}
+		time.Sleep(min(max(waited/10, leastPause), mostPause, limit-waited))
+	}
+}
+
+// That is a condition's result: nil if ok, else an error with the text.
+func That(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}
