@@ -4,7 +4,6 @@ package wait
 import (
 	"errors"
 	"fmt"
-	"testing"
 	"time"
 )
 
@@ -20,8 +19,14 @@ const (
 // ErrNotYet is a condition's error that has nothing more to say.
 var ErrNotYet = errors.New("not yet")
 
+// T is a test, or one run of a property.
+type T interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
 // Until waits until ok returns true, and ends the test after Patience.
-func Until(t testing.TB, what string, ok func() bool) {
+func Until(t T, what string, ok func() bool) {
 	t.Helper()
 	For(t, what, func() error {
 		if ok() {
@@ -32,13 +37,13 @@ func Until(t testing.TB, what string, ok func() bool) {
 }
 
 // For waits until cond returns nil, and ends the test with its last error after Patience.
-func For(t testing.TB, what string, cond func() error) {
+func For(t T, what string, cond func() error) {
 	t.Helper()
 	Within(t, what, Patience, cond)
 }
 
 // Within is For with a limit of its own.
-func Within(t testing.TB, what string, limit time.Duration, cond func() error) {
+func Within(t T, what string, limit time.Duration, cond func() error) {
 	t.Helper()
 	if err := Try(limit, cond); err != nil {
 		t.Fatalf("%s: not within %v: %v", what, limit, err)
