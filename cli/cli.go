@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -58,6 +59,8 @@ type Options struct {
 	Builtins map[string]func() Program
 	// Extra are additional commands.
 	Extra []*cobra.Command
+	// Host is nil outside of tests.
+	Host Host
 }
 
 // usageError is a mistake in what was typed or configured: a restart won't
@@ -126,6 +129,10 @@ func newApp(o Options) *app {
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
 	}
 	a.start = &starter{printer: p, o: o, env: o.LookupEnv, signals: notify}
+	if o.Host != nil {
+		a.http = &http.Client{Transport: o.Host}
+		a.start.signals = func() (<-chan os.Signal, func()) { return o.Host.Signals(), func() {} }
+	}
 	a.root = a.command()
 	a.named = nameIn(a.root)
 	a.renameInHelp(a.root)

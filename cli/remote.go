@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,7 @@ type caller struct {
 	env     environ
 	environ func() []string
 	flags   func() *pflag.FlagSet // the global flags
+	http    *http.Client          // nil for the default
 }
 
 // client speaks to the node that --http names.
@@ -35,7 +37,7 @@ func (a *caller) client() (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &api.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token}
+	c := &api.Client{BaseURL: text(fs, "http"), Bot: text(fs, "bot"), Token: token, HTTP: a.http}
 	if ca := text(fs, "http-ca"); ca != "" {
 		if c.HTTP, err = clientWithCA(ca); err != nil {
 			return nil, err

@@ -74,7 +74,10 @@ func (a *starter) command() *cobra.Command {
 			"Each flag can also be set in the environment (--data-dir is BOTNODE_DATA_DIR) or in the --config file " +
 			"(data_dir). Flags override the environment, which overrides the file.",
 		RunE: func(cmd *cobra.Command, command []string) error {
-			dumps := crash.Abort() // before any secret is read
+			var dumps error
+			if a.o.Host == nil {
+				dumps = crash.Abort() // before any secret is read
+			}
 			cfg, err := a.config(cmd.Flags())
 			if err != nil {
 				return err
@@ -110,17 +113,21 @@ type running struct {
 	log     *zap.Logger
 	process *process.Process
 	fatal   chan error
+	host    Host // nil outside of tests
 }
 
 func (a *starter) start(ctx context.Context, c *startConfig) error {
 	signals, stopSignals := a.signals()
 	defer stopSignals()
-	r := &running{log: a.logger(c), fatal: make(chan error, 1)}
+	r := &running{log: a.logger(c), fatal: make(chan error, 1), host: a.o.Host}
 	c.logNotes(r.log)
-	heap := backup.LimitHeap()
-	tuning, stopTuning := context.WithCancel(ctx)
-	defer stopTuning()
-	go gctune.Tune(tuning)
+	var heap int64
+	if r.host == nil {
+		heap = backup.LimitHeap()
+		tuning, stopTuning := context.WithCancel(ctx)
+		defer stopTuning()
+		go gctune.Tune(tuning)
+	}
 	if err := r.unlessFatal(func() error { return r.begin(c) }); err != nil {
 		return classify(explainDataDir(r.log, err))
 	}
@@ -132,7 +139,11 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 
 // begin opens everything and starts the node.
 func (r *running) begin(c *startConfig) (err error) {
-	if r.process, err = process.New(r.processOptions(c)); err != nil {
+	newProcess := process.New
+	if r.host != nil {
+		newProcess = r.host.NewProcess
+	}
+	if r.process, err = newProcess(r.processOptions(c)); err != nil {
 		return err
 	}
 	c.self.metrics = r.process.Metrics()
@@ -169,6 +180,9 @@ func (r *running) processOptions(c *startConfig) process.Options {
 // unlessFatal runs f, but stops waiting for it after a fatal error. The goroutine that reports the
 // error blocks until the process ends (see die), and that may be f's.
 func (r *running) unlessFatal(f func() error) error {
+	if r.host != nil {
+		return f()
+	}
 	done := make(chan error, 1)
 	go func() { done <- f() }()
 	select {
@@ -201,7 +215,9 @@ func (r *running) die(err error) {
 	case r.fatal <- err:
 	default:
 	}
-	select {}
+	if r.host == nil {
+		select {}
+	}
 }
 
 // wait runs the node until it is told to stop, has left, or can't go on.

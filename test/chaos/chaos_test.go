@@ -113,7 +113,7 @@ var built = sync.OnceValue(func() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	_, err = testproc.Build(ctx, root, "./test/integration/tallybot", bins,
+	_, err = testproc.Build(ctx, root, "./test/testbot", bins,
 		"-tags=clockshift", "-ldflags=-w -checklinkname=0")
 	return err
 })

@@ -231,7 +231,7 @@ func (c *cluster) byID(id string) *node {
 func (c *cluster) start(n *node) {
 	o := testproc.Options{
 		Path: c.r.o.bin, Args: n.args, Log: n.logs,
-		Env: []string{"BOTNODE_TOKEN=" + c.sim.Token(), "TALLYBOT_CLOCK=" + n.clock},
+		Env: []string{"BOTNODE_TOKEN=" + c.sim.Token(), "TESTBOT=tally", "TALLYBOT_CLOCK=" + n.clock},
 	}
 	if h := c.host(n.i); h != nil {
 		o.Enter = h.Enter

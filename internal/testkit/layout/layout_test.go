@@ -26,7 +26,7 @@ var ranks = map[string]int{
 	"discord": 0, "internal": 0, "admin/internal": 0,
 	"cache": 1, "transport": 1, "membership": 1, "trust": 1, "admin/api": 1,
 	"fsm": 2, "discord/gateway": 2, "discord/rest": 2, "consensus/store": 2,
-	"internal/author/cacheview": 2, "internal/metrics": 2,
+	"internal/author/cacheview": 2, "internal/metrics": 2, "internal/testkit/rafttest": 2,
 	"consensus": 3,
 	"replica":   5,
 	"shard":     6, "worker": 6, "consensus/forward": 6, "internal/testkit/memlog": 6,
@@ -38,7 +38,8 @@ var ranks = map[string]int{
 	"cli":              11,
 	".":                12,
 	"botnodetest":      13, "disgobot": 13, "botnodesql": 13,
-	"cmd": 14,
+	"internal/testkit/labtest": 11,
+	"cmd":                      14, "internal/testkit/simbot": 14, "internal/testkit/testbot": 13, "internal/testkit/testcluster": 14,
 }
 
 // unranked may import anything: tests over the whole, and tools beside it.

@@ -1,4 +1,4 @@
-package main
+package testbot
 
 import (
 	"strconv"
@@ -7,8 +7,8 @@ import (
 	"github.com/botnode/botnode"
 )
 
-// clockFile names the variable with the path of a file that says by how many seconds this process's wall clock is off.
-const clockFile = "TALLYBOT_CLOCK"
+// ClockFile names the variable with the path of a file that says by how many seconds this process's wall clock is off.
+const ClockFile = "TALLYBOT_CLOCK"
 
 // distant is a time that no test reaches by a right clock.
 const distant = 30 * 24 * time.Hour

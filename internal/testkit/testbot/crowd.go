@@ -1,9 +1,7 @@
-// Command crowdbot is a bot that sets many timers for one moment, and answers people meanwhile.
-package main
+package testbot
 
 import (
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -15,13 +13,14 @@ import (
 	"github.com/botnode/botnode"
 )
 
-func main() {
+// Crowd sets many timers for one moment, and answers people meanwhile.
+var Crowd = Bot{"crowd", func(p *Process) *botnode.Bot {
 	var opts []botnode.Option
-	if timeout, err := time.ParseDuration(os.Getenv("CROWDBOT_TIMEOUT")); err == nil {
+	if timeout, err := time.ParseDuration(p.Getenv("CROWDBOT_TIMEOUT")); err == nil {
 		opts = append(opts, botnode.Timeout(timeout))
 	}
 	b := botnode.New()
-	botnode.On(b, "talk", talk)
+	botnode.On(b, "talk", talkInCrowd)
 	botnode.OnTimer(b, "send", func(c *botnode.Context, channel snowflake.ID) error {
 		return c.SendIn(channel, reminder(c))
 	}, opts...)
@@ -29,15 +28,15 @@ func main() {
 		return c.AnnounceIn(channel, dgo.MessageCreate{Content: reminder(c)})
 	})
 	b.Command(dgo.SlashCommandCreate{Name: "work", Description: "Sends two messages, then answers"}, work)
-	botnode.Main(b)
-}
+	return b
+}}
 
 // reminder is the text of a timer, which shows whether its function has run before.
 func reminder(c *botnode.Context) string {
 	return fmt.Sprintf("reminder, replayed %v", c.Replayed())
 }
 
-func talk(c *botnode.Context, e gateway.EventMessageCreate) error {
+func talkInCrowd(c *botnode.Context, e gateway.EventMessageCreate) error {
 	word, rest, _ := strings.Cut(e.Content, " ")
 	switch word {
 	case "!reply":

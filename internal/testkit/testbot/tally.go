@@ -1,17 +1,9 @@
-// Command tallybot is a bot that counts the same messages in every way that the
-// replicated store has, fails on command, and ends its process between an
-// effect and its acknowledgement.
-//
-// A message is "!tally N WORDS": each word is what is to be done with it beside
-// what all are counted by.
-package main
+package testbot
 
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,8 +15,8 @@ import (
 // fails is how often the stubborn handler fails at a message.
 const fails = 2
 
-// died is the exit code of a process that was asked to end.
-const died = 7
+// Died is the exit code of a process that was asked to end.
+const Died = 7
 
 // tally is the value that all guilds' handlers change.
 type tally struct {
@@ -50,7 +42,10 @@ func (m message) after(prefix string) (string, bool) {
 	return "", false
 }
 
-func main() {
+// Tally counts the same messages in every way that the replicated store has, fails on command, and ends its process
+// between an effect and its acknowledgement. A message is "!tally N WORDS": each word asks for something beside the
+// counting. With TALLYBOT_CLOCK it also has what a wrong clock would damage.
+var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	b := botnode.New()
 	// A handler that loses a race for its keys, or finds no leader for a write of
 	// its own, is not poison here: nothing here is meant to become a dead letter.
@@ -67,14 +62,13 @@ func main() {
 	on("count", "", count)
 	on("calm", "pair", calm)
 	on("stubborn", "pair", stubborn)
-	on("mortal", "die", func(c *botnode.Context, m message) error { return mortal(b, c, m) })
+	on("mortal", "die", func(c *botnode.Context, m message) error { return mortal(p, b, c, m) })
 	botnode.OnRaw(b, "chatter", "MESSAGE_CREATE", chatter, botnode.Filter(ordinary), patience)
-	if path := os.Getenv(clockFile); path != "" {
-		shiftClock(path)
+	if p.Getenv(ClockFile) != "" {
 		keepTime(b, patience)
 	}
-	botnode.Main(b)
-}
+	return b
+}}
 
 func told(raw []byte) bool { return bytes.Contains(raw, []byte(`"content":"!tally `)) }
 
@@ -168,8 +162,6 @@ func calm(c *botnode.Context, m message) error {
 	return answer(c, "calm", m)
 }
 
-var errAsked = errors.New("asked to fail")
-
 // stubborn fails some times, after it has written: that must leave no trace.
 func stubborn(c *botnode.Context, m message) error {
 	if err := c.KV().Add("stubborn", 1); err != nil {
@@ -186,7 +178,7 @@ func stubborn(c *botnode.Context, m message) error {
 
 // mortal ends its process after its message was sent, once a message: that it
 // did is written apart from the acknowledgement, which therefore is not made.
-func mortal(b *botnode.Bot, c *botnode.Context, m message) error {
+func mortal(p *Process, b *botnode.Bot, c *botnode.Context, m message) error {
 	if err := c.KV().Add("mortal", 1); err != nil {
 		return err
 	}
@@ -198,7 +190,7 @@ func mortal(b *botnode.Bot, c *botnode.Context, m message) error {
 		return err
 	}
 	if first {
-		os.Exit(died) //nolint:revive // the handler that ends its process is what this program is for
+		p.Exit(Died)
 	}
 	return nil
 }

@@ -1,0 +1,19 @@
+package cli
+
+import (
+	"net/http"
+	"os"
+
+	"github.com/botnode/botnode/internal/process"
+)
+
+// Host takes the place of the operating system's process, so that a test can run several command lines side by side
+// on a virtual clock. With a Host, `start` leaves the Go runtime's settings alone, and a fatal error blocks nobody.
+type Host interface {
+	// RoundTripper carries the requests to a node's admin API.
+	http.RoundTripper
+	// Signals delivers the signals that end a node.
+	Signals() <-chan os.Signal
+	// NewProcess is process.New on the host's network. What `start` leaves running, the host has to kill.
+	NewProcess(process.Options) (*process.Process, error)
+}

@@ -1,0 +1,336 @@
+//go:build unix
+
+package testcluster
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// Cluster is a simulated Discord and the nodes that were started against it. Its verbs end the test at the first thing
+// that can't be done. The fields below Nodes apply to what is started after they are set.
+type Cluster struct {
+	T      testing.TB
+	System System
+	Sim    *sim.Server
+	Dir    string
+	Nodes  map[string]*Node
+
+	// Program is that of new nodes.
+	Program Program
+	// Env is added to the environment of every node.
+	Env []string
+	// Token is the bot's, and Admin the one that requests and commands show.
+	Token, Admin string
+	// Config is the nodes' configuration file, which then says where Discord is; "" for flags.
+	Config string
+	// API is where the nodes find Discord's API; "" for the simulator's own address.
+	API string
+	// PingRate is the load of Load and While, in pings a second.
+	PingRate int
+
+	machines *int // how many are taken, also by clusters beside this one
+}
+
+// Program is what a node runs. The zero value is the stock binary.
+type Program struct {
+	Bot testbot.Bot
+	// Path, on Real, is a binary in place of the test's own.
+	Path string
+}
+
+// Node is one node: its addresses and its directory outlive its processes.
+type Node struct {
+	ID, Addr, HTTP, Dir, LogFile string
+	Machine                      int
+	Program                      Program
+	// Args follow the flags that every node has.
+	Args, Env []string
+	// Proc is the last process.
+	Proc Process
+}
+
+// Options are a Discord that limits nothing. A guild's messages are answered one after the other, ten a second at
+// Discord's pace, so the guilds are many.
+func Options(shards int) sim.Options {
+	return sim.Options{
+		Shards: shards, MaxConcurrency: shards, Guilds: 40 * shards, ReplayBuffer: 3000,
+		GlobalLimit: -1, NoRouteLimits: true, CommandLimit: -1, OneToken: true,
+	}
+}
+
+// FewGuilds is for tests that count the guilds, four a shard. That is too few for the load at Discord's pace, so
+// requests take no time.
+func FewGuilds(shards int) sim.Options {
+	o := Options(shards)
+	o.Guilds, o.Latency = 4*shards, -1
+	return o
+}
+
+// New starts a simulated Discord and no node yet.
+func New(t testing.TB, s System, o sim.Options) *Cluster {
+	t.Helper()
+	c := &Cluster{T: t, System: s, machines: new(int), PingRate: 100}
+	c.Sim = c.NewDiscord(o)
+	c.Token = c.Sim.Token()
+	return c.Beside()
+}
+
+// Beside returns another cluster without nodes, on the same Discord.
+func (c *Cluster) Beside() *Cluster {
+	c.T.Helper()
+	other := &Cluster{
+		T: c.T, System: c.System, Sim: c.Sim, Token: c.Token, PingRate: c.PingRate, machines: c.machines,
+		Nodes: map[string]*Node{}, Dir: simtest.Dir(c.T),
+	}
+	c.T.Cleanup(other.close)
+	return other
+}
+
+// NewDiscord starts a simulated Discord that ends with the test.
+func (c *Cluster) NewDiscord(o sim.Options) *sim.Server {
+	c.T.Helper()
+	o.Listener = c.Listen()
+	s := sim.New(o)
+	c.Must(s.Start())
+	c.T.Cleanup(s.Close)
+	return s
+}
+
+// Listen listens on Discord's machine.
+func (c *Cluster) Listen() net.Listener {
+	c.T.Helper()
+	ln, err := c.System.Listen(Discord)
+	c.Must(err)
+	return ln
+}
+
+// Must ends the test at an error.
+func (c *Cluster) Must(err error) {
+	c.T.Helper()
+	if err != nil {
+		c.T.Fatal(err)
+	}
+}
+
+// close ends every process. If the test has failed it shows the end of each log, and keeps the whole where
+// BOTNODE_LOGS says.
+func (c *Cluster) close() {
+	for _, id := range c.IDs() {
+		if p := c.Nodes[id].Proc; p != nil {
+			p.Close()
+		}
+	}
+	if !c.T.Failed() {
+		return
+	}
+	c.T.Logf("ledger: %+v", c.Summary())
+	for _, id := range c.IDs() {
+		log, _ := os.ReadFile(c.Nodes[id].LogFile)
+		lines := strings.Split(strings.TrimSpace(string(log)), "\n")
+		c.T.Logf("the end of %s's log:\n%s", id, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+		if dir := os.Getenv("BOTNODE_LOGS"); dir != "" {
+			dir = filepath.Join(dir, c.T.Name())
+			_ = os.MkdirAll(dir, 0o700)
+			_ = os.WriteFile(filepath.Join(dir, id+".log"), log, 0o600)
+		}
+	}
+}
+
+// File writes a file into the cluster's directory, and returns its path.
+func (c *Cluster) File(name, text string) string {
+	c.T.Helper()
+	path := filepath.Join(c.Dir, name)
+	c.Must(os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+// New names a node on a machine of its own, without starting it.
+func (c *Cluster) New(id string, args ...string) *Node {
+	c.T.Helper()
+	*c.machines++
+	n := &Node{ID: id, Dir: filepath.Join(c.Dir, id), Machine: *c.machines, Program: c.Program, Args: args}
+	n.LogFile, n.Addr, n.HTTP = n.Dir+".log", c.Addr(n, true), c.Addr(n, false)
+	c.Nodes[id] = n
+	return n
+}
+
+// Addr returns an unused address of a node's machine, which other machines reach if it is public.
+func (c *Cluster) Addr(n *Node, public bool) string {
+	c.T.Helper()
+	addr, err := c.System.Addr(n.Machine, public)
+	c.Must(err)
+	return addr
+}
+
+// Spawn starts a process of a node and returns it. Unlike the verbs, it may be called from any goroutine.
+func (c *Cluster) Spawn(n *Node) (Process, error) {
+	args := []string{
+		"start", "--id", n.ID, "--data-dir", n.Dir, "--cluster-addr", n.Addr, "--http-addr", n.HTTP,
+		"--log-format", "json",
+	}
+	if c.Config == "" {
+		args = append(args, "--discord-api", cmp.Or(c.API, c.Sim.APIURL()))
+	} else {
+		args = append(args, "--config", c.Config)
+	}
+	return c.System.Start(n.Machine, n.Program.Bot, testproc.Options{
+		Path: n.Program.Path, Args: append(args, n.Args...), Log: n.LogFile,
+		Env: slices.Concat([]string{"BOTNODE_TOKEN=" + c.Token}, c.Env, n.Env),
+	})
+}
+
+// Launch starts a node's process and returns at once.
+func (c *Cluster) Launch(n *Node) {
+	c.T.Helper()
+	var err error
+	n.Proc, err = c.Spawn(n)
+	c.Must(err)
+}
+
+// Start starts a new node and waits until it serves. The stock binary runs its ping bot.
+func (c *Cluster) Start(id string, args ...string) *Node {
+	c.T.Helper()
+	c.StartAll([]string{id}, args...)
+	return c.Nodes[id]
+}
+
+// StartAll is Start for several nodes at once.
+func (c *Cluster) StartAll(ids []string, args ...string) {
+	c.T.Helper()
+	if c.Program.Bot.Name == "" {
+		args = append([]string{"--builtin", "ping"}, args...)
+	}
+	for _, id := range ids {
+		c.Launch(c.New(id, slices.Clone(args)...))
+	}
+	for _, id := range ids {
+		c.WaitServing(id)
+	}
+}
+
+// Trio starts joe, mike and robert, joins them as the guide says, and waits until all shards are served.
+func (c *Cluster) Trio(args ...string) {
+	c.T.Helper()
+	c.StartAll([]string{"joe", "mike", "robert"}, args...)
+	c.Join("mike", "joe")
+	c.Join("robert", "joe")
+	c.WaitServed()
+}
+
+// Three is Trio, and waits until the shards are spread evenly.
+func (c *Cluster) Three(args ...string) {
+	c.T.Helper()
+	c.Trio(args...)
+	c.WaitReady()
+}
+
+// Join runs `botnode join` on a node.
+func (c *Cluster) Join(id, peer string) {
+	c.T.Helper()
+	c.OK(id, "join", c.Nodes[peer].Addr)
+}
+
+// Restart starts a node again, and waits until it serves.
+func (c *Cluster) Restart(id string) {
+	c.T.Helper()
+	c.Launch(c.Nodes[id])
+	c.WaitServing(id)
+}
+
+// Kill9 kills a node's process as kill -9 does.
+func (c *Cluster) Kill9(id string) {
+	c.T.Helper()
+	c.Must(c.Nodes[id].Proc.Kill())
+}
+
+// Signal sends a signal to a node's process.
+func (c *Cluster) Signal(id string, sig syscall.Signal) {
+	c.T.Helper()
+	c.Must(c.Nodes[id].Proc.Signal(sig))
+}
+
+// Term ends a node with SIGTERM, and asserts the exit code 0.
+func (c *Cluster) Term(id string) {
+	c.T.Helper()
+	c.Signal(id, syscall.SIGTERM)
+	if code := c.WaitExit(id); code != 0 {
+		c.T.Errorf("SIGTERM of %s: exit code %d", id, code)
+	}
+}
+
+// WaitExit waits until a node's process has ended, and returns its exit code.
+func (c *Cluster) WaitExit(id string) int {
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(c.T.Context(), wait.Patience)
+	defer cancel()
+	code, err := c.Nodes[id].Proc.Wait(ctx)
+	if err != nil {
+		c.T.Fatalf("%s: %v", id, err)
+	}
+	return code
+}
+
+// Unplug cuts a node's machine off from all others and from Discord, and returns a function that plugs it in again.
+func (c *Cluster) Unplug(id string) (heal func()) {
+	self, all := []int{c.Nodes[id].Machine}, []int{Discord}
+	for _, n := range c.Nodes {
+		all = append(all, n.Machine)
+	}
+	out := c.System.Break(memnet.Fault{From: self, To: all, Link: memnet.Link{Cut: true}})
+	in := c.System.Break(memnet.Fault{From: all, To: self, Link: memnet.Link{Cut: true}})
+	return func() {
+		out()
+		in()
+	}
+}
+
+// IDs returns all nodes, sorted.
+func (c *Cluster) IDs() []string { return slices.Sorted(maps.Keys(c.Nodes)) }
+
+// Alive returns the nodes whose processes run, sorted.
+func (c *Cluster) Alive() []string {
+	return slices.DeleteFunc(c.IDs(), func(id string) bool {
+		p := c.Nodes[id].Proc
+		return p == nil || !p.Alive()
+	})
+}
+
+// Logged counts the lines with a code in the logs of all nodes.
+func (c *Cluster) Logged(code string) (n int) {
+	for _, node := range c.Nodes {
+		n += strings.Count(node.Proc.Log(), `"code":"`+code+`"`)
+	}
+	return n
+}
+
+// HTTP returns a client on a node's machine.
+func (c *Cluster) HTTP(n *Node) *http.Client {
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
+		return c.System.Dial(ctx, n.Machine, addr)
+	}
+	return &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}, Timeout: wait.Patience}
+}
+
+// Client is a client of a node's own API, and so of its own state.
+func (c *Cluster) Client(id string) *api.Client {
+	n := c.Nodes[id]
+	return &api.Client{BaseURL: "http://" + n.HTTP, Token: c.Admin, HTTP: c.HTTP(n)}
+}
