@@ -120,6 +120,11 @@ func count(c *botnode.Context, m message) error {
 			return err
 		}
 	}
+	if m.has("mark") { // tells which messages a restore has kept
+		if err := kv.Put("mark/"+strconv.Itoa(m.n), []byte("1")); err != nil {
+			return err
+		}
+	}
 	if m.has("update") {
 		_, err := botnode.Update(kv, "tally", func(t *tally) error {
 			if t.ByGuild == nil {
