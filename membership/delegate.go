@@ -155,8 +155,8 @@ func (m *Membership) answers(x Meta) bool {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, time.Second)
 	defer cancel()
-	id, incarnation, err := m.o.Probe(ctx, x.ClusterAddr)
-	return err == nil && id == x.ID && incarnation == x.Incarnation
+	id, incarnation, _ := m.o.Probe(ctx, x.ClusterAddr) // one that is refused lives, too
+	return id == x.ID && incarnation == x.Incarnation
 }
 
 func (m *Membership) gone(id string, incarnation uint64) {

@@ -27,8 +27,8 @@ type Options struct {
 	Dial    func(addr string, timeout time.Duration) (net.Conn, error)
 	// Lookup resolves a host name; nil uses the system's resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-	// Probe returns the process that answers at addr. It distinguishes a restart from two processes with one id;
-	// without it, conflicts aren't detected.
+	// Probe returns the process that answers at addr, if any, also beside an error. It distinguishes a restart from
+	// two processes with one id; without it, conflicts aren't detected.
 	Probe func(ctx context.Context, addr string) (id string, incarnation uint64, err error)
 	// OnConflict is called once for each pair of live processes with one id, on
 	// a goroutine that Close waits for.

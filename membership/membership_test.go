@@ -3,11 +3,16 @@ package membership
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/transport"
 )
 
@@ -19,15 +24,12 @@ type testNode struct {
 	conflicts chan Conflict
 }
 
-func startNode(t *testing.T, id string, incarnation uint64, bind string) *testNode {
+// startNode starts a node with production's timers. Its gossip is encrypted if there are keys.
+func startNode(t *testing.T, on *memnet.Net, id string, incarnation uint64, keys ...[]byte) *testNode {
 	t.Helper()
-	return startWith(t, id, incarnation, bind)
-}
-
-// startWith starts a node whose gossip is encrypted if there are keys.
-func startWith(t *testing.T, id string, incarnation uint64, bind string, keys ...[]byte) *testNode {
-	t.Helper()
-	tr, err := transport.Listen(transport.Options{Bind: bind, ID: id, Incarnation: incarnation})
+	tr, err := transport.Listen(transport.Options{
+		Bind: "127.0.0.1:0", ID: id, Incarnation: incarnation, Network: on.Host(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,10 +42,8 @@ func startWith(t *testing.T, id string, incarnation uint64, bind string, keys ..
 			p, err := tr.Probe(ctx, addr)
 			return p.ID, p.Incarnation, err
 		},
-		OnConflict:     func(c Conflict) { n.conflicts <- c },
-		ProbeInterval:  120 * time.Millisecond,
-		RejoinInterval: 200 * time.Millisecond,
-		Encrypt:        keys != nil,
+		OnConflict: func(c Conflict) { n.conflicts <- c },
+		Encrypt:    keys != nil,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -66,10 +66,10 @@ func (n *testNode) kill() {
 	_ = n.t.Close()
 }
 
-// until waits for a condition on n's view, woken by its changes.
+// until waits for a condition on n's view. Unlike wait.Until it looks only when Changed says so.
 func (n *testNode) until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	timeout := time.After(10 * time.Second)
+	timeout := time.After(wait.Patience)
 	for !ok() {
 		select {
 		case <-n.Changed():
@@ -86,9 +86,9 @@ func (n *testNode) sees(id string, s Status) func() bool {
 	}
 }
 
-func cluster3(t *testing.T) (a, b, c *testNode) {
+func cluster3(t *testing.T, on *memnet.Net) (a, b, c *testNode) {
 	t.Helper()
-	a, b, c = startNode(t, "a", 1, "127.0.0.1:0"), startNode(t, "b", 1, "127.0.0.1:0"), startNode(t, "c", 1, "127.0.0.1:0")
+	a, b, c = startNode(t, on, "a", 1), startNode(t, on, "b", 1), startNode(t, on, "c", 1)
 	for _, n := range []*testNode{b, c} {
 		if got, err := n.Join([]string{a.t.Addr()}); got != 1 || err != nil {
 			t.Fatalf("join: %d, %v", got, err)
@@ -103,108 +103,137 @@ func cluster3(t *testing.T) (a, b, c *testNode) {
 }
 
 func TestMetaTravels(t *testing.T) {
-	a, b, c := cluster3(t)
-	meta := b.Self()
-	meta.Flags |= Draining
-	meta.Tags = map[string]string{"zone": "x"}
-	if err := b.Update(meta, 5*time.Second); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*testNode{a, c} {
-		n.until(t, "b draining", func() bool { m, _ := n.Lookup("b"); return m.Flags.Has(Draining) && m.Tags["zone"] == "x" })
-	}
-	meta.ID = "other"
-	if err := b.Update(meta, time.Second); !errors.Is(err, ErrFixedMeta) {
-		t.Errorf("got %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a, b, c := cluster3(t, memnet.New())
+		meta := b.Self()
+		meta.Flags |= Draining
+		meta.Tags = map[string]string{"zone": "x"}
+		if err := b.Update(meta, 5*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*testNode{a, c} {
+			n.until(t, "b draining", func() bool {
+				m, _ := n.Lookup("b")
+				return m.Flags.Has(Draining) && m.Tags["zone"] == "x"
+			})
+		}
+		meta.ID = "other"
+		if err := b.Update(meta, time.Second); !errors.Is(err, ErrFixedMeta) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 func TestDeathAndRestartElsewhere(t *testing.T) {
-	a, b, c := cluster3(t)
-	c.kill()
-	began := time.Now()
-	for _, n := range []*testNode{a, b} {
-		n.until(t, "c dead", n.sees("c", Dead))
-	}
-	t.Logf("dead after %v with a probe interval of 60ms", time.Since(began))
-	if a.Forget("b") {
-		t.Error("forgot a living member")
-	}
-	again := startNode(t, "c", 2, "127.0.0.1:0")
-	if _, err := again.Join([]string{b.t.Addr()}); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*testNode{a, b} {
-		n.until(t, "c at its new address", func() bool {
-			m, _ := n.Lookup("c")
-			return m.Status == Alive && m.ClusterAddr == again.t.Addr()
-		})
-	}
+	simtest.Run(t, func(t *testing.T) {
+		on := memnet.New()
+		a, b, c := cluster3(t, on)
+		c.kill()
+		began := time.Now()
+		for _, n := range []*testNode{a, b} {
+			n.until(t, "c dead", n.sees("c", Dead))
+		}
+		// At most three intervals until its turn, one for the probe, and two of suspicion.
+		if took := time.Since(began); took > 6*a.o.ProbeInterval {
+			t.Errorf("dead after %v", took)
+		}
+		if a.Forget("b") {
+			t.Error("forgot a living member")
+		}
+		again := startNode(t, on, "c", 2)
+		if _, err := again.Join([]string{b.t.Addr()}); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*testNode{a, b} {
+			n.until(t, "c at its new address", func() bool {
+				m, _ := n.Lookup("c")
+				return m.Status == Alive && m.ClusterAddr == again.t.Addr()
+			})
+		}
+	})
 }
 
 func TestRestartBeforeAnyoneNoticed(t *testing.T) {
-	a, b, c := cluster3(t)
-	c.kill()
-	again := startNode(t, "c", 2, "127.0.0.1:0")
-	if _, err := again.Join([]string{a.t.Addr()}); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*testNode{a, b} {
-		n.until(t, "c at its new address", func() bool {
-			m, _ := n.Lookup("c")
-			return m.Status == Alive && m.Incarnation == 2 && m.ClusterAddr == again.t.Addr()
-		})
-	}
-	select {
-	case x := <-a.conflicts:
-		t.Errorf("a restart was called a conflict: %+v", x)
-	default:
-	}
+	simtest.Run(t, func(t *testing.T) {
+		on := memnet.New()
+		a, b, c := cluster3(t, on)
+		c.kill()
+		again := startNode(t, on, "c", 2)
+		if _, err := again.Join([]string{a.t.Addr()}); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*testNode{a, b} {
+			n.until(t, "c at its new address", func() bool {
+				m, _ := n.Lookup("c")
+				return m.Status == Alive && m.Incarnation == 2 && m.ClusterAddr == again.t.Addr()
+			})
+		}
+		select {
+		case x := <-a.conflicts:
+			t.Errorf("a restart was called a conflict: %+v", x)
+		default:
+		}
+	})
 }
 
 func TestLeaveIsNotDeath(t *testing.T) {
-	a, b, c := cluster3(t)
-	if err := c.Leave(5 * time.Second); err != nil {
-		t.Fatal(err)
-	}
-	c.kill()
-	for _, n := range []*testNode{a, b} {
-		n.until(t, "c left", n.sees("c", Left))
-	}
-	if !a.Forget("c") {
-		t.Error("a didn't forget c")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a, b, c := cluster3(t, memnet.New())
+		if err := c.Leave(5 * time.Second); err != nil {
+			t.Fatal(err)
+		}
+		c.kill()
+		for _, n := range []*testNode{a, b} {
+			n.until(t, "c left", n.sees("c", Left))
+		}
+		if !a.Forget("c") {
+			t.Error("a didn't forget c")
+		}
+	})
 }
 
+// TestTwoLiveNodesWithOneID: while the newer one is connected, the transport refuses the older one.
 func TestTwoLiveNodesWithOneID(t *testing.T) {
-	a, _, c := cluster3(t)
-	twin := startNode(t, "c", 2, "127.0.0.1:0")
-	if _, err := twin.Join([]string{a.t.Addr()}); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case x := <-a.conflicts:
-		if x.ID != "c" || x.Older.ClusterAddr != c.t.Addr() || x.Newer.ClusterAddr != twin.t.Addr() {
-			t.Errorf("got %+v", x)
-		}
-	case <-time.After(10 * time.Second):
-		t.Error("no conflict reported")
+	for _, connected := range []bool{false, true} {
+		simtest.Sub(t, fmt.Sprint("connected=", connected), func(t *testing.T) {
+			on := memnet.New()
+			a, _, c := cluster3(t, on)
+			twin := startNode(t, on, "c", 2)
+			synctest.Wait()
+			if connected {
+				a.t.Watch(twin.t.Addr(), "c")
+				synctest.Wait()
+			}
+			if _, err := twin.Join([]string{a.t.Addr()}); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if len(a.conflicts) == 0 {
+				t.Fatal("no conflict reported")
+			}
+			x := <-a.conflicts
+			if x.ID != "c" || x.Older.ClusterAddr != c.t.Addr() || x.Newer.ClusterAddr != twin.t.Addr() {
+				t.Errorf("got %+v", x)
+			}
+		})
 	}
 }
 
 func TestUseBeforeStartAndAfterClose(t *testing.T) {
-	n := startNode(t, "a", 1, "127.0.0.1:0")
-	n.kill()
-	if _, err := n.Join([]string{n.t.Addr()}); !errors.Is(err, ErrNotStarted) {
-		t.Errorf("join: %v", err)
-	}
-	if err := n.Leave(time.Second); !errors.Is(err, ErrNotStarted) {
-		t.Errorf("leave: %v", err)
-	}
-	if err := n.Start(); !errors.Is(err, ErrNotStarted) {
-		t.Errorf("start: %v", err)
-	}
-	if err := n.Close(); err != nil {
-		t.Errorf("close again: %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		n := startNode(t, memnet.New(), "a", 1)
+		n.kill()
+		if _, err := n.Join([]string{n.t.Addr()}); !errors.Is(err, ErrNotStarted) {
+			t.Errorf("join: %v", err)
+		}
+		if err := n.Leave(time.Second); !errors.Is(err, ErrNotStarted) {
+			t.Errorf("leave: %v", err)
+		}
+		if err := n.Start(); !errors.Is(err, ErrNotStarted) {
+			t.Errorf("start: %v", err)
+		}
+		if err := n.Close(); err != nil {
+			t.Errorf("close again: %v", err)
+		}
+	})
 }

@@ -139,7 +139,7 @@ func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 	// A peer that answered our dial is alive, so it replaces an older incarnation, but never a newer one.
 	release, known, v := t.peers.admit(p, true)
 	if v == stale {
-		return nil, &RefusedError{Reason: ErrStaleIncarnation, Addr: addr,
+		return nil, &RefusedError{Reason: ErrStaleIncarnation, Addr: addr, stale: p,
 			Message: fmt.Sprintf("node %q has restarted and now runs at %s (start #%d); "+
 				"this connection reached its old process (start #%d)",
 				p.ID, known.Addr, known.Incarnation, p.Incarnation)}
@@ -147,9 +147,13 @@ func (t *Transport) checkAnswer(h header, addr, proven string) (func(), error) {
 	return release, nil
 }
 
-// Probe connects to addr, learns who answers, and hangs up.
+// Probe connects to addr, learns who answers, and hangs up. A process whose successor is connected is returned
+// along with ErrStaleIncarnation: it lives all the same.
 func (t *Transport) Probe(ctx context.Context, addr string) (Peer, error) {
 	c, err := t.dial(ctx, addr, kindRPC)
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
+		return refused.stale, err
+	}
 	if err != nil {
 		return Peer{}, err
 	}

@@ -51,6 +51,8 @@ type RefusedError struct {
 	Reason  error  // one of the sentinels above
 	Addr    string // the address that was dialled, or that dialled us
 	Message string // the refusing side's explanation
+	// stale is the process that answered a dial, if this node refused it for being connected to a newer one.
+	stale Peer
 }
 
 // Error implements error.
