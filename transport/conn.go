@@ -45,7 +45,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 // waits reports whether the last write is at least d old and still unanswered.
 func (c *Conn) waits(d time.Duration) bool {
 	at := c.asked.Load()
-	return at > 0 && time.Since(began)-time.Duration(at) >= d
+	return at != 0 && time.Since(began)-time.Duration(at) >= d
 }
 
 // Peer returns who is at the other end.

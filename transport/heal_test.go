@@ -8,19 +8,20 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/memnet"
 )
 
 // blackhole is a network that can swallow what is sent. A connection that has lost
 // something doesn't work again when the network does: the kernel would send again
 // later than any test waits.
 type blackhole struct {
-	kernel
+	Network
 	mu    sync.Mutex
 	cut   bool
 	conns []*swallowed
-	// dialled has a token for each attempt, if it is set.
-	dialled chan struct{}
 }
 
 // swallowed is a connection of a blackhole.
@@ -35,15 +36,11 @@ func (b *blackhole) DialContext(ctx context.Context, network, addr string) (net.
 	b.mu.Lock()
 	cut := b.cut
 	b.mu.Unlock()
-	select {
-	case b.dialled <- struct{}{}:
-	default:
-	}
 	if cut {
 		<-ctx.Done() // its SYN is lost
 		return nil, ctx.Err()
 	}
-	c, err := b.kernel.DialContext(ctx, network, addr)
+	c, err := b.Network.DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -79,82 +76,64 @@ func (s *swallowed) Write(p []byte) (int, error) {
 // A network that works again is noticed while the connection that it had cut still
 // waits, and streams on which an answer is awaited end, but for idle ones.
 func TestHealedNetworkEndsWhatWaits(t *testing.T) {
-	t.Parallel()
-	timing := quick
-	timing.cut = time.Hour
-	hole := new(blackhole)
-	events := make(chan LinkEvent, 100)
-	w := listen(t, "w", func(o *Options) {
-		o.Network = hole
-		o.OnLink = func(e LinkEvent) { events <- e }
-	})
-	w.timing = timing
-	w.Start()
-	p := node(t, "peer", incarnation(7))
-	stream := func() net.Conn {
-		c, err := w.RaftLayer().Dial(p.Addr(), time.Second)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T, n *network) {
+		timing := defaultTiming
+		timing.cut = time.Hour
+		hole := &blackhole{Network: n.Host()}
+		w, events := n.watcher(func(o *Options) { o.Network = hole }, timing)
+		p := n.node("peer", incarnation(7))
+		stream := func() net.Conn {
+			c, err := w.RaftLayer().Dial(p.Addr(), time.Second)
+			must(t, err)
+			t.Cleanup(func() { _ = c.Close() })
+			far, err := p.RaftLayer().Accept()
+			must(t, err)
+			go func() { _, _ = io.Copy(far, far) }() // until its other end is closed
+			return c
 		}
-		t.Cleanup(func() { _ = c.Close() })
-		far, err := p.RaftLayer().Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		go func() { _, _ = io.Copy(far, far) }() // until its other end is closed
-		return c
-	}
-	p.RaftLayer() // before anybody dials it
-	idle, stuck := stream(), stream()
-	say := func(c net.Conn) error {
-		if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+		p.RaftLayer() // before anybody dials it
+		idle, stuck := stream(), stream()
+		say := func(c net.Conn) error {
+			if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+				return err
+			}
+			if _, err := c.Write([]byte("x")); err != nil {
+				return err
+			}
+			_, err := c.Read(make([]byte, 1))
 			return err
 		}
-		if _, err := c.Write([]byte("x")); err != nil {
-			return err
-		}
-		_, err := c.Read(make([]byte, 1))
-		return err
-	}
-	if err := errors.Join(say(idle), say(stuck)); err != nil {
-		t.Fatal(err)
-	}
-	w.Watch(p.Addr(), "peer")
-	await(t, events, Up, 7)
+		must(t, errors.Join(say(idle), say(stuck)))
+		w.Watch(p.Addr(), "peer")
+		await(t, events, Up, 7)
 
-	hole.set(true)
-	ended := make(chan error, 1)
-	go func() { ended <- say(stuck) }()
-	await(t, events, Lost, 7)
-	hole.set(false)
-	await(t, events, Up, 7)
-	select {
-	case err := <-ended:
-		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		hole.set(true)
+		ended := make(chan error, 1)
+		go func() { ended <- say(stuck) }()
+		await(t, events, Lost, 7)
+		hole.set(false)
+		await(t, events, Up, 7)
+		synctest.Wait()
+		if len(ended) == 0 {
+			t.Error("what waited still does")
+		} else if err := <-ended; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("what waited ended with %v", err)
 		}
-	case <-time.After(5 * time.Second):
-		t.Error("what waited still does")
-	}
-	if err := say(idle); err != nil {
-		t.Errorf("the idle stream: %v", err)
-	}
+		if err := say(idle); err != nil {
+			t.Errorf("the idle stream: %v", err)
+		}
+	})
 }
 
 // A lost packet doesn't hold up a connection until the kernel sends it again.
 func TestDialAsksAgain(t *testing.T) {
-	t.Parallel()
-	hole := &blackhole{cut: true, dialled: make(chan struct{}, 100)}
-	w := node(t, "w", func(o *Options) { o.Network = hole })
-	p := node(t, "peer", nil)
-	healed := make(chan struct{})
-	go func() {
-		defer close(healed)
-		<-hole.dialled
-		hole.set(false) // the first attempt is lost for good
-	}()
-	if _, err := w.Probe(testContext(t), p.Addr()); err != nil {
-		t.Error(err)
-	}
-	<-healed
+	simulate(t, func(t *testing.T, n *network) {
+		w := n.node("w", nil)
+		p := n.node("peer", func(o *Options) { o.Network = n.HostOn(1) })
+		begun := time.Now()
+		time.AfterFunc(time.Millisecond, n.Partition([]int{memnet.Outside}, []int{1}))
+		if _, err := w.Probe(testContext(t), p.Addr()); err != nil || time.Since(begun) != hedgeEvery {
+			t.Errorf("after %v: %v", time.Since(begun), err)
+		}
+	})
 }

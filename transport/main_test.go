@@ -4,15 +4,18 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // The test binary re-executes itself as a peer process when peerEnv is set.
@@ -25,24 +28,58 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// node starts a transport on loopback and closes it with the test.
-func node(t *testing.T, id string, change func(*Options)) *Transport {
+// network is where a test's nodes listen: in memory, or with a nil Net on the kernel's loopback.
+type network struct {
+	*memnet.Net
+	t *testing.T
+}
+
+// simulate runs a test on the virtual clock and a network in memory.
+func simulate(t *testing.T, test func(*testing.T, *network)) {
 	t.Helper()
-	tr := listen(t, id, change)
+	simtest.Run(t, func(t *testing.T) { test(t, &network{memnet.New(), t}) })
+}
+
+// dial opens a stream that has said nothing yet.
+func (n *network) dial(addr string) net.Conn {
+	n.t.Helper()
+	c, err := n.Host().DialContext(n.t.Context(), "tcp", addr)
+	must(n.t, err)
+	n.t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// listener returns a port that is no node's.
+func (n *network) listener() net.Listener {
+	n.t.Helper()
+	l, err := n.Host().Listen("tcp", "127.0.0.1:0")
+	must(n.t, err)
+	n.t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// node starts a transport and closes it with the test.
+func (n *network) node(id string, change func(*Options)) *Transport {
+	n.t.Helper()
+	tr := n.listen(id, change)
 	tr.Start()
 	return tr
 }
 
-func listen(t *testing.T, id string, change func(*Options)) *Transport {
+func (n *network) listen(id string, change func(*Options)) *Transport {
+	t := n.t
 	t.Helper()
-	o := Options{Bind: testproc.FreeAddr(t), ID: id, Incarnation: 1, ClusterID: func() string { return "c1" }}
+	o := Options{Bind: "127.0.0.1:0", ID: id, Incarnation: 1, ClusterID: func() string { return "c1" }}
+	if n.Net != nil {
+		o.Network = n.Host()
+	} else {
+		o.Bind = testproc.FreeAddr(t)
+	}
 	if change != nil {
 		change(&o)
 	}
 	tr, err := Listen(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if err := tr.Close(); err != nil {
 			t.Error(err)
@@ -51,14 +88,21 @@ func listen(t *testing.T, id string, change func(*Options)) *Transport {
 	return tr
 }
 
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func incarnation(n uint64) func(*Options) {
 	return func(o *Options) { o.Incarnation = n }
 }
 
-// ctx ends with the test or after a time that only a hung test reaches.
+// testContext ends with the test or after a time that only a hung test reaches.
 func testContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }

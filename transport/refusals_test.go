@@ -2,7 +2,6 @@ package transport
 
 import (
 	"errors"
-	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,46 +75,44 @@ func TestRefusalsAreBounded(t *testing.T) {
 // TestRefusedIsLoggedOnce: a node of another cluster knocks again at once. Its log and that of whoever refuses it have a line
 // each, and it can say why the other is not to be spoken to.
 func TestRefusedIsLoggedOnce(t *testing.T) {
-	t.Parallel()
-	core, logs := observer.New(zapcore.WarnLevel)
-	a := node(t, "a", cluster("c1"))
-	b := node(t, "b", func(o *Options) {
-		o.ClusterID, o.Logger = func() string { return "c2" }, zap.New(core)
-	})
-	for range 5 {
-		if _, err := a.Probe(testContext(t), b.Addr()); !errors.Is(err, ErrWrongCluster) {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T, n *network) {
+		core, logs := observer.New(zapcore.WarnLevel)
+		a := n.node("a", cluster("c1"))
+		b := n.node("b", func(o *Options) {
+			o.ClusterID, o.Logger = func() string { return "c2" }, zap.New(core)
+		})
+		for range 5 {
+			if _, err := a.Probe(testContext(t), b.Addr()); !errors.Is(err, ErrWrongCluster) {
+				t.Fatal(err)
+			}
 		}
-	}
-	// A refusal is logged after it is sent. Close waits for the goroutines that do both.
-	if err := b.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if n := logs.FilterMessage("cluster connection refused").Len(); n != 1 {
-		t.Errorf("%d lines: %v", n, logs.All())
-	}
-	if err := a.Refusal(b.Addr()); !errors.Is(err, ErrWrongCluster) {
-		t.Errorf("why they don't speak: %v", err)
-	}
-	if err := b.Refusal(a.Addr()); err != nil {
-		t.Errorf("b, which hasn't dialled: %v", err)
-	}
+		// A refusal is logged after it is sent. Close waits for the goroutines that do both.
+		must(t, b.Close())
+		if lines := logs.FilterMessage("cluster connection refused").Len(); lines != 1 {
+			t.Errorf("%d lines: %v", lines, logs.All())
+		}
+		if err := a.Refusal(b.Addr()); !errors.Is(err, ErrWrongCluster) {
+			t.Errorf("why they don't speak: %v", err)
+		}
+		if err := b.Refusal(a.Addr()); err != nil {
+			t.Errorf("b, which hasn't dialled: %v", err)
+		}
+	})
 }
 
 // TestRefusalHasOnlyItsReason: a caller without TLS isn't told who refuses it.
 func TestRefusalHasOnlyItsReason(t *testing.T) {
-	b := node(t, "robert", with(newAuthority(t).node(t, "robert")))
-	c, err := net.Dial("tcp", b.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = c.Close() }()
-	if _, err := c.Write(header{version: protocolVersion, kind: kindRPC, id: "a"}.append(nil)); err != nil {
-		t.Fatal(err)
-	}
-	h, err := readHeader(c)
-	want := header{version: protocolVersion, kind: answerRefused, note: h.note}
-	if err != nil || h != want || !strings.Contains(h.note, "doesn't use TLS") || strings.Contains(h.note, "robert") {
-		t.Errorf("%+v, %v", h, err)
-	}
+	simulate(t, func(t *testing.T, n *network) {
+		b := n.node("robert", with(newAuthority(t).node(t, "robert")))
+		c := n.dial(b.Addr())
+		if _, err := c.Write(header{version: protocolVersion, kind: kindRPC, id: "a"}.append(nil)); err != nil {
+			t.Fatal(err)
+		}
+		h, err := readHeader(c)
+		want := header{version: protocolVersion, kind: answerRefused, note: h.note}
+		if err != nil || h != want || !strings.Contains(h.note, "doesn't use TLS") ||
+			strings.Contains(h.note, "robert") {
+			t.Errorf("%+v, %v", h, err)
+		}
+	})
 }

@@ -11,148 +11,156 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 const mEcho, mOrdered, mStuck, mFail Method = 1, 2, 3, 4
 
 func TestCallReachesHandlerWithIdentity(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	b.Handle(mEcho, echo)
-	got, err := a.Call(testContext(t), b.Addr(), mEcho, []byte("hi"))
-	if err != nil || string(got) != "a#1:hi" {
-		t.Fatalf("got %q, %v", got, err)
-	}
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		b.Handle(mEcho, echo)
+		got, err := a.Call(testContext(t), b.Addr(), mEcho, []byte("hi"))
+		if err != nil || string(got) != "a#1:hi" {
+			t.Fatalf("got %q, %v", got, err)
+		}
+	})
 }
 
 func TestCallToSelf(t *testing.T) {
-	a := node(t, "a", nil)
-	a.Handle(mEcho, echo)
-	got, err := a.Call(testContext(t), a.Addr(), mEcho, nil)
-	if err != nil || string(got) != "a#1:" {
-		t.Fatalf("got %q, %v", got, err)
-	}
+	simulate(t, func(t *testing.T, n *network) {
+		a := n.node("a", nil)
+		a.Handle(mEcho, echo)
+		got, err := a.Call(testContext(t), a.Addr(), mEcho, nil)
+		if err != nil || string(got) != "a#1:" {
+			t.Fatalf("got %q, %v", got, err)
+		}
+	})
 }
 
 func TestManyCallsShareOneConnection(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	b.Handle(mEcho, func(_ context.Context, _ Peer, req []byte) ([]byte, error) { return req, nil })
-	ctx := testContext(t)
-	var wg sync.WaitGroup
-	for i := range 200 {
-		wg.Go(func() {
-			req := bytes.Repeat([]byte{byte(i)}, i*500)
-			got, err := a.Call(ctx, b.Addr(), mEcho, req)
-			if err != nil || !bytes.Equal(got, req) {
-				t.Errorf("call %d: %d bytes back, %v", i, len(got), err)
-			}
-		})
-	}
-	wg.Wait()
-	if n := b.inbound.Load(); n != 1 {
-		t.Errorf("%d connections, want 1", n)
-	}
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		b.Handle(mEcho, func(_ context.Context, _ Peer, req []byte) ([]byte, error) { return req, nil })
+		ctx := testContext(t)
+		var wg sync.WaitGroup
+		for i := range 200 {
+			wg.Go(func() {
+				req := bytes.Repeat([]byte{byte(i)}, i*500)
+				got, err := a.Call(ctx, b.Addr(), mEcho, req)
+				if err != nil || !bytes.Equal(got, req) {
+					t.Errorf("call %d: %d bytes back, %v", i, len(got), err)
+				}
+			})
+		}
+		wg.Wait()
+		if got := b.inbound.Load(); got != 1 {
+			t.Errorf("%d connections, want 1", got)
+		}
+	})
 }
 
 func TestBeginKeepsOrder(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	var next uint32
-	b.HandleOrdered(mOrdered, func(_ Peer, req []byte, reply func([]byte, error)) {
-		if got := binary.BigEndian.Uint32(req); got != next {
-			t.Errorf("request %d came as number %d", got, next)
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		var next uint32
+		b.HandleOrdered(mOrdered, func(_ Peer, req []byte, reply func([]byte, error)) {
+			if got := binary.BigEndian.Uint32(req); got != next {
+				t.Errorf("request %d came as number %d", got, next)
+			}
+			next++
+			go reply(req, nil) // from another goroutine, in any order
+		})
+		ctx := testContext(t)
+		pending := make([]*Pending, 500)
+		for i := range pending {
+			var err error
+			pending[i], err = a.Begin(ctx, b.Addr(), mOrdered, binary.BigEndian.AppendUint32(nil, uint32(i)))
+			must(t, err)
 		}
-		next++
-		go reply(req, nil) // from another goroutine, in any order
+		for i, p := range pending {
+			got, err := p.Wait(ctx)
+			if err != nil || binary.BigEndian.Uint32(got) != uint32(i) {
+				t.Fatalf("answer %d: %x, %v", i, got, err)
+			}
+		}
 	})
-	ctx := testContext(t)
-	pending := make([]*Pending, 500)
-	for i := range pending {
-		var err error
-		if pending[i], err = a.Begin(ctx, b.Addr(), mOrdered, binary.BigEndian.AppendUint32(nil, uint32(i))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i, p := range pending {
-		got, err := p.Wait(ctx)
-		if err != nil || binary.BigEndian.Uint32(got) != uint32(i) {
-			t.Fatalf("answer %d: %x, %v", i, got, err)
-		}
-	}
 }
 
 func TestRemoteErrors(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	b.Handle(mFail, func(_ context.Context, _ Peer, req []byte) ([]byte, error) {
-		switch string(req) {
-		case "coded":
-			return nil, &RemoteError{Code: "not_leader", Message: "ask c"}
-		case "huge":
-			return make([]byte, MaxMessage+1), nil
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		b.Handle(mFail, func(_ context.Context, _ Peer, req []byte) ([]byte, error) {
+			switch string(req) {
+			case "coded":
+				return nil, &RemoteError{Code: "not_leader", Message: "ask c"}
+			case "huge":
+				return make([]byte, MaxMessage+1), nil
+			}
+			return nil, errors.New("plain")
+		})
+		for _, tt := range []struct {
+			m              Method
+			req, code, msg string
+		}{
+			{mFail, "coded", "not_leader", "ask c"},
+			{mFail, "plain", CodeFailed, "plain"},
+			{mFail, "huge", CodeTooLarge, "exceeds"},
+			{99, "", CodeUnknownMethod, "unknown RPC method"},
+		} {
+			_, err := a.Call(testContext(t), b.Addr(), tt.m, []byte(tt.req))
+			var re *RemoteError
+			if !errors.As(err, &re) || re.Code != tt.code || !strings.Contains(re.Message, tt.msg) {
+				t.Errorf("%q: got %v", tt.req, err)
+			}
 		}
-		return nil, errors.New("plain")
 	})
-	for _, tt := range []struct {
-		m              Method
-		req, code, msg string
-	}{
-		{mFail, "coded", "not_leader", "ask c"},
-		{mFail, "plain", CodeFailed, "plain"},
-		{mFail, "huge", CodeTooLarge, "exceeds"},
-		{99, "", CodeUnknownMethod, "unknown RPC method"},
-	} {
-		_, err := a.Call(testContext(t), b.Addr(), tt.m, []byte(tt.req))
-		var re *RemoteError
-		if !errors.As(err, &re) || re.Code != tt.code || !strings.Contains(re.Message, tt.msg) {
-			t.Errorf("%q: got %v", tt.req, err)
-		}
-	}
 }
 
 func TestCallErrorsTellWhatWasSent(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	entered := make(chan context.Context, 2)
-	b.Handle(mStuck, func(ctx context.Context, _ Peer, _ []byte) ([]byte, error) {
-		entered <- ctx
-		<-ctx.Done()
-		return nil, ctx.Err()
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		entered := make(chan context.Context, 2)
+		b.Handle(mStuck, func(ctx context.Context, _ Peer, _ []byte) ([]byte, error) {
+			entered <- ctx
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		gone := n.listener()
+		_ = gone.Close()
+		if _, err := a.Call(testContext(t), gone.Addr().String(), mStuck, nil); !errors.Is(err, ErrUnreachable) {
+			t.Errorf("nobody listens: %v", err)
+		}
+		if _, err := a.Call(testContext(t), b.Addr(), mStuck, make([]byte, MaxMessage+1)); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("oversize: %v", err)
+		}
+
+		ctx, cancel := context.WithCancel(testContext(t))
+		p, err := a.Begin(ctx, b.Addr(), mStuck, nil)
+		must(t, err)
+		<-entered
+		cancel()
+		if _, err := p.Wait(ctx); !errors.Is(err, ErrUnknownOutcome) || !errors.Is(err, context.Canceled) {
+			t.Errorf("caller gave up: %v", err)
+		}
+
+		p, err = a.Begin(testContext(t), b.Addr(), mStuck, nil)
+		must(t, err)
+		<-entered
+		if err := b.Close(); err != nil {
+			t.Error(err)
+		}
+		if _, err := p.Wait(testContext(t)); !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("peer died: %v", err)
+		}
+		if _, err := a.Call(testContext(t), b.Addr(), mStuck, nil); !errors.Is(err, ErrUnreachable) {
+			t.Errorf("peer is dead: %v", err)
+		}
+		_ = a.Close()
+		_, err = a.Call(testContext(t), b.Addr(), mStuck, nil)
+		if !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrClosed) {
+			t.Errorf("closed: %v", err)
+		}
 	})
-	if _, err := a.Call(testContext(t), testproc.FreeAddr(t), mStuck, nil); !errors.Is(err, ErrUnreachable) {
-		t.Errorf("nobody listens: %v", err)
-	}
-	if _, err := a.Call(testContext(t), b.Addr(), mStuck, make([]byte, MaxMessage+1)); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("oversize: %v", err)
-	}
-
-	ctx, cancel := context.WithCancel(testContext(t))
-	p, err := a.Begin(ctx, b.Addr(), mStuck, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-entered
-	cancel()
-	if _, err := p.Wait(ctx); !errors.Is(err, ErrUnknownOutcome) || !errors.Is(err, context.Canceled) {
-		t.Errorf("caller gave up: %v", err)
-	}
-
-	p, err = a.Begin(testContext(t), b.Addr(), mStuck, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-entered
-	if err := b.Close(); err != nil {
-		t.Error(err)
-	}
-	if _, err := p.Wait(testContext(t)); !errors.Is(err, ErrUnknownOutcome) {
-		t.Errorf("peer died: %v", err)
-	}
-	if _, err := a.Call(testContext(t), b.Addr(), mStuck, nil); !errors.Is(err, ErrUnreachable) {
-		t.Errorf("peer is dead: %v", err)
-	}
-	_ = a.Close()
-	if _, err := a.Call(testContext(t), b.Addr(), mStuck, nil); !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrClosed) {
-		t.Errorf("closed: %v", err)
-	}
 }
 
 // TestUnsentRequestsAreUnreachable fills a connection that nobody reads: what
@@ -163,16 +171,12 @@ func TestUnsentRequestsAreUnreachable(t *testing.T) {
 	done := make(chan struct{})
 	go func() { defer close(done); _ = c.w.run() }()
 	first, err := c.begin(t.Context(), mEcho, []byte("taken"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if _, err := io.ReadFull(far, make([]byte, 1)); err != nil { // the writer has it
 		t.Fatal(err)
 	}
 	second, err := c.begin(t.Context(), mEcho, []byte("never taken"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	_ = far.Close()
 	<-done
 	c.end(io.EOF)
@@ -188,19 +192,21 @@ func TestUnsentRequestsAreUnreachable(t *testing.T) {
 }
 
 func TestHandlerContextCarriesPatience(t *testing.T) {
-	a, b := node(t, "a", nil), node(t, "b", nil)
-	b.Handle(mEcho, func(ctx context.Context, _ Peer, _ []byte) ([]byte, error) {
-		d, ok := ctx.Deadline()
-		if !ok || time.Until(d) > 5*time.Second {
-			return nil, errors.New("no deadline")
+	simulate(t, func(t *testing.T, n *network) {
+		a, b := n.node("a", nil), n.node("b", nil)
+		b.Handle(mEcho, func(ctx context.Context, _ Peer, _ []byte) ([]byte, error) {
+			d, ok := ctx.Deadline()
+			if !ok || time.Until(d) != 5*time.Second {
+				return nil, errors.New("no deadline")
+			}
+			return nil, nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if _, err := a.Call(ctx, b.Addr(), mEcho, nil); err != nil {
+			t.Error(err)
 		}
-		return nil, nil
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if _, err := a.Call(ctx, b.Addr(), mEcho, nil); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestWriterHoldsRequestsBack(t *testing.T) {
@@ -263,9 +269,7 @@ func benchPair(b *testing.B) (x, y *Transport) {
 	pair := make([]*Transport, 2)
 	for i, id := range []string{"x", "y"} {
 		tr, err := Listen(Options{Bind: "127.0.0.1:0", ID: id, Incarnation: 1})
-		if err != nil {
-			b.Fatal(err)
-		}
+		must(b, err)
 		tr.Start()
 		b.Cleanup(func() { _ = tr.Close() })
 		pair[i] = tr

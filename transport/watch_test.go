@@ -3,18 +3,21 @@ package transport
 import (
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // watcher is a node "w" whose link events can be awaited.
-func watcher(t *testing.T, timing linkTiming) (*Transport, <-chan LinkEvent) {
-	t.Helper()
-	events := make(chan LinkEvent, 100)
-	tr := listen(t, "w", func(o *Options) { o.OnLink = func(e LinkEvent) { events <- e } })
-	tr.timing = timing
+func (n *network) watcher(change func(*Options), timing linkTiming) (*Transport, <-chan LinkEvent) {
+	n.t.Helper()
+	events := make(chan LinkEvent, 1000)
+	tr := n.listen("w", change)
+	tr.opts.OnLink, tr.timing = func(e LinkEvent) { events <- e }, timing
 	tr.Start()
 	return tr, events
 }
 
+// await returns the next event, which must be the given one.
 func await(t *testing.T, events <-chan LinkEvent, s LinkState, inc uint64) LinkEvent {
 	t.Helper()
 	select {
@@ -23,7 +26,7 @@ func await(t *testing.T, events <-chan LinkEvent, s LinkState, inc uint64) LinkE
 			t.Fatalf("got %v of #%d (%v), want %v of #%d", e.State, e.Peer.Incarnation, e.Err, s, inc)
 		}
 		return e
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Patience):
 		t.Fatalf("no event, want %v of #%d", s, inc)
 		return LinkEvent{}
 	}
@@ -38,7 +41,13 @@ func none(t *testing.T, events <-chan LinkEvent, d time.Duration) {
 	}
 }
 
-var quick = linkTiming{
-	ping: 20 * time.Millisecond, silence: 60 * time.Millisecond, cut: 300 * time.Millisecond,
-	backoffMin: 5 * time.Millisecond, backoffMax: 20 * time.Millisecond,
+// atOnce is await for an event that needs no timer.
+func atOnce(t *testing.T, events <-chan LinkEvent, s LinkState, inc uint64) LinkEvent {
+	t.Helper()
+	begun := time.Now()
+	e := await(t, events, s, inc)
+	if took := time.Since(begun); took > 0 {
+		t.Errorf("%v of #%d after %v", s, inc, took)
+	}
+	return e
 }
