@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // TestDamagedDatabase flips bits of a database, and cuts it off. The library, left to itself, would end the process or hang
@@ -18,28 +20,20 @@ import (
 func TestDamagedDatabase(t *testing.T) {
 	t.Parallel()
 	const last = 400
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s := openTest(t, dir, Bolt)
 	for i := uint64(1); i <= last; i++ { // some on many pages, many on one
 		e := &raft.Log{Index: i, Term: 1, Data: []byte(strings.Repeat("x", int(i*i%97*i%9000)))}
-		if err := s.Log.StoreLog(e); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Log.StoreLog(e))
 	}
-	if err := errors.Join(s.Log.DeleteRange(1, 20), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(s.Log.DeleteRange(1, 20), s.Close()))
 	path := filepath.Join(dir, boltFile)
 	good, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	refused, served := 0, 0
 	try := func(what string, b []byte) {
 		t.Helper()
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, b, 0o600))
 		s, err := Open(Options{Dir: dir})
 		if err != nil {
 			if refused++; !errors.Is(err, ErrDamaged) {

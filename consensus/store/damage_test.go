@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // TestEntriesKeepTheirSum flips each bit of an entry of the log, and changes what is
@@ -50,23 +52,19 @@ func TestEntriesKeepTheirSum(t *testing.T) {
 // new one.
 func TestVoteIsMissed(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s, err := openVote(dir, false)
 	if err == nil {
 		err = s.SetUint64([]byte("CurrentTerm"), 4)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if s, err = openVote(dir, true); err != nil {
 		t.Fatal(err)
 	}
 	if term, err := s.GetUint64([]byte("CurrentTerm")); term != 4 {
 		t.Errorf("term %d, %v", term, err)
 	}
-	if err := os.Remove(filepath.Join(dir, voteFile)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(dir, voteFile)))
 	_, err = openVote(dir, true)
 	if d, ok := errors.AsType[*DamageError](err); !ok || d.Part != PartVote {
 		t.Errorf("without its vote: %v", err)
@@ -77,33 +75,25 @@ func TestVoteIsMissed(t *testing.T) {
 // state, and none of the index that it reaches.
 func TestSnapshotWithAnotherIndexIsLeftOut(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s, err := openSnapshots(Options{Dir: dir, Logger: zap.NewNop(), Libraries: hclog.NewNullLogger()}, new(encryption))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	sink, err := s.Create(raft.SnapshotVersionMax, 41, 1, raft.Configuration{}, 0, nil)
 	if err == nil {
 		err = sink.Close()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if list, err := s.List(); err != nil || len(list) != 1 || list[0].Index != 41 {
 		t.Fatalf("%v, %v", list, err)
 	}
 	path := filepath.Join(dir, "snapshots", sink.ID(), "meta.json")
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	other := bytes.Replace(b, []byte(`"Index":41`), []byte(`"Index":43`), 1)
 	if bytes.Equal(other, b) {
 		t.Fatalf("no index in %s", b)
 	}
-	if err := os.WriteFile(path, other, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, other, 0o600))
 	if list, err := s.List(); err != nil || len(list) != 0 {
 		t.Errorf("a snapshot of another index is there: %v, %v", list, err)
 	}

@@ -1,23 +1,20 @@
 package store
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // openKeyed opens a directory with small files and its own key.
@@ -25,27 +22,27 @@ func openKeyed(t *testing.T, dir string, kind Kind, encrypt bool) *Store {
 	t.Helper()
 	key, err := datakey.Open(dir, "", nil)
 	must(t, err)
-	s, err := Open(Options{Dir: dir, Log: kind, SegmentBytes: 16 << 10, Key: key, Encrypt: encrypt})
+	s, err := Open(Options{Dir: dir, Log: kind, SegmentBytes: testSegment, Key: key, Encrypt: encrypt})
 	must(t, err)
 	return s
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // snapshot writes a snapshot, and returns its id.
 func snapshot(t *testing.T, s *Store, index uint64, state []byte) string {
 	t.Helper()
+	id, err := writeSnapshot(s, index, state)
+	must(t, err)
+	return id
+}
+
+func writeSnapshot(s *Store, index uint64, state []byte) (id string, err error) {
 	_, trans := raft.NewInmemTransport("")
 	sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, trans)
-	must(t, err)
+	if err != nil {
+		return "", err
+	}
 	_, err = sink.Write(state)
-	must(t, errors.Join(err, sink.Close(), sink.Close())) // raft closes twice
-	return sink.ID()
+	return sink.ID(), errors.Join(err, sink.Close(), sink.Close()) // raft closes twice
 }
 
 // shows reports whether any file of a directory has a text.
@@ -65,7 +62,7 @@ func TestEncryptedLog(t *testing.T) {
 	const from, to = entriesPerKey - 2, entriesPerKey + 2
 	for _, kind := range Kinds {
 		for _, encrypt := range []bool{false, true} {
-			dir := t.TempDir()
+			dir := simtest.Dir(t)
 			s, given := openKeyed(t, dir, kind, encrypt), entries(from, to)
 			snapshot(t, s, from-1, nil)
 			must(t, errors.Join(s.Log.StoreLogs(given), s.Close()))
@@ -95,7 +92,7 @@ func TestEncryptedLog(t *testing.T) {
 // TestEncryptedSnapshot: raft announces a snapshot's size to a follower, which refuses any other number of bytes.
 func TestEncryptedSnapshot(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s := openKeyed(t, dir, WAL, true)
 	for i, size := range []int{0, 1, 64<<10 - 1, 64 << 10, 64<<10 + 1, 128 << 10} {
 		state := bytes.Repeat([]byte("state "), size/6+1)[:size]
@@ -115,7 +112,7 @@ func TestPurgeLeavesNoBytes(t *testing.T) {
 	t.Parallel()
 	for _, kind := range Kinds {
 		for _, cut := range []uint64{150, 200} {
-			dir := t.TempDir()
+			dir := simtest.Dir(t)
 			s := openKeyed(t, dir, kind, false)
 			must(t, s.Log.StoreLogs(entries(1, 200)))
 			snapshot(t, s, 100, []byte("old state"))
@@ -138,7 +135,7 @@ func TestPurgeLeavesNoBytes(t *testing.T) {
 // TestPurgeRefusesASnapshotInClear: one whose transfer began before encryption may end after it.
 func TestPurgeRefusesASnapshotInClear(t *testing.T) {
 	t.Parallel()
-	s := openKeyed(t, t.TempDir(), WAL, false)
+	s := openKeyed(t, simtest.Dir(t), WAL, false)
 	snapshot(t, s, 2, []byte("received"))
 	s.Encrypt()
 	snapshot(t, s, 1, []byte("taken"))
@@ -152,7 +149,7 @@ func TestPurgeRefusesASnapshotInClear(t *testing.T) {
 func TestPurgeWhileInUse(t *testing.T) {
 	t.Parallel()
 	for _, kind := range Kinds {
-		s := openKeyed(t, t.TempDir(), kind, true)
+		s := openKeyed(t, simtest.Dir(t), kind, true)
 		s.Follow(func() uint64 { return 5 })
 		must(t, s.Log.StoreLogs(entries(1, 10)))
 		snapshot(t, s, 2, nil)
@@ -175,7 +172,7 @@ func TestPurgeWhileInUse(t *testing.T) {
 // TestOnlyOpenAddsAChecksum: List may meet a snapshot that is being removed, and a new file would keep its folder.
 func TestOnlyOpenAddsAChecksum(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s := openKeyed(t, dir, WAL, false)
 	sum := filepath.Join(dir, snapshotDir, snapshot(t, s, 1, nil), sumFile)
 	must(t, os.Remove(sum))
@@ -189,26 +186,20 @@ func TestOnlyOpenAddsAChecksum(t *testing.T) {
 	must(t, err)
 }
 
-// encryptVar tells a child process which directory to encrypt.
-const encryptVar = "BOTNODE_TEST_ENCRYPT"
-
 // encryptAll does to a directory of entries up to 400 what a node does to one of an earlier version.
-func encryptAll(t *testing.T, dir string) {
-	t.Helper()
-	s := openKeyed(t, dir, "", true)
-	holds(t, s.Log, 301, 400)
-	snapshot(t, s, max(300, s.Snapshots.Reach()+1), []byte("state"))
-	must(t, errors.Join(s.Purge(), s.Close()))
-}
-
-// TestEncryptInAChild is the child of TestEncryptionIsKilled.
-func TestEncryptInAChild(t *testing.T) {
-	dir := os.Getenv(encryptVar)
-	if dir == "" {
-		t.Skip("it is run by TestEncryptionIsKilled")
+func encryptAll(dir string) error {
+	key, err := datakey.Open(dir, "", nil)
+	if err != nil {
+		return err
 	}
-	fmt.Println("begun")
-	encryptAll(t, dir)
+	s, err := Open(Options{Dir: dir, SegmentBytes: testSegment, Key: key, Encrypt: true})
+	if err != nil {
+		return err
+	}
+	if _, err = writeSnapshot(s, max(300, s.Snapshots.Reach()+1), []byte("state")); err == nil {
+		err = s.Purge()
+	}
+	return errors.Join(err, s.Close())
 }
 
 // TestEncryptionIsKilled kills processes while they encrypt a directory. The next one has all entries, and finishes.
@@ -220,22 +211,16 @@ func TestEncryptionIsKilled(t *testing.T) {
 	}
 	takes := time.Millisecond
 	for i := range kills {
-		dir := t.TempDir()
+		dir := simtest.Dir(t)
 		s := openKeyed(t, dir, Kinds[i%2], false)
 		snapshot(t, s, 300, []byte("entry of a snapshot"))
 		must(t, errors.Join(s.Log.StoreLogs(entries(1, 400)), s.Log.DeleteRange(1, 300), s.Close()))
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestEncryptInAChild$")
-		cmd.Env = append(os.Environ(), encryptVar+"="+dir)
-		out, err := cmd.StdoutPipe()
-		must(t, errors.Join(err, cmd.Start()))
-		if line, err := bufio.NewReader(out).ReadString('\n'); !strings.HasPrefix(line, "begun") {
-			t.Errorf("the child says %q, %v", line, err)
-		}
-		<-time.After(rand.N(takes))
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed, or had ended
+		killAtWork(t, "encrypt", dir, takes)
+		s = openKeyed(t, dir, "", true)
+		holds(t, s.Log, 301, 400)
+		must(t, s.Close())
 		begun := time.Now()
-		encryptAll(t, dir)
+		must(t, encryptAll(dir))
 		takes = time.Since(begun)
 		if shows(t, dir, "entry ") {
 			t.Errorf("kill %d: text is left", i)

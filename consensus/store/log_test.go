@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // modelLog is a log and what it has to hold.
@@ -210,7 +212,7 @@ func (m *modelLog) check(t *rapid.T) {
 func TestLogHoldsWhatItShould(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		m := &modelLog{dir: t.TempDir(), kind: rapid.SampledFrom(Kinds).Draw(rt, "store"), want: map[uint64]string{}}
+		m := &modelLog{dir: simtest.Dir(t), kind: rapid.SampledFrom(Kinds).Draw(rt, "store"), want: map[uint64]string{}}
 		m.open(rt, m.dir+"/log")
 		defer func() { _ = m.log.Close() }()
 		pick := func(what string) uint64 { return rapid.Uint64Range(m.first, m.last).Draw(rt, what) }

@@ -1,16 +1,14 @@
 package store
 
 import (
-	"bufio"
 	"errors"
 	"math"
-	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // lastMoved is the end of the log that is moved in tests.
@@ -36,11 +34,9 @@ func (l *checkedLog) copyTo(k Kind) error {
 // movable makes a directory with a log in a store.
 func movable(t *testing.T, kind Kind) (dir string) {
 	t.Helper()
-	dir = t.TempDir()
+	dir = simtest.Dir(t)
 	s := openTest(t, dir, kind)
-	if err := errors.Join(s.Log.StoreLogs(entries(1, lastMoved)), s.Vote.SetUint64([]byte("CurrentTerm"), 7), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(s.Log.StoreLogs(entries(1, lastMoved)), s.Vote.SetUint64([]byte("CurrentTerm"), 7), s.Close()))
 	return dir
 }
 
@@ -69,13 +65,13 @@ func whole(t *testing.T, dir string, kind Kind) {
 func TestMoveIsCutOffAnywhere(t *testing.T) {
 	t.Parallel()
 	for _, from := range Kinds {
+		both := movable(t, from)
+		s := openTest(t, both, "")
+		must(t, errors.Join(s.log.copyTo(from.other()), s.Close()))
 		for ended := range 6 {
 			for _, next := range []Kind{from, from.other(), ""} {
-				dir := movable(t, from)
-				s := openTest(t, dir, "")
-				if err := errors.Join(s.log.copyTo(from.other()), s.Close()); err != nil {
-					t.Fatal(err)
-				}
+				dir := simtest.Dir(t)
+				must(t, os.CopyFS(dir, os.DirFS(both)))
 				log, copied := filepath.Join(dir, fileOf(from)), filepath.Join(dir, fileOf(from.other()))
 				var err error
 				if ended == 0 { // in the middle of the copy
@@ -98,30 +94,13 @@ func TestMoveIsCutOffAnywhere(t *testing.T) {
 				if ended >= 5 {
 					err = errors.Join(err, os.RemoveAll(log+leftSuffix))
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
 				whole(t, dir, next)
 				if t.Failed() {
 					t.Fatalf("from %s, after step %d, then %q", from, ended, next)
 				}
 			}
 		}
-	}
-}
-
-// moveVar tells a child process which directory to open, and in which store.
-const moveVar = "BOTNODE_TEST_MOVE"
-
-// TestMoveInAChild is the child of TestMoveIsKilled.
-func TestMoveInAChild(t *testing.T) {
-	kind, dir, told := strings.Cut(os.Getenv(moveVar), ":")
-	if !told {
-		t.Skip("it is run by TestMoveIsKilled")
-	}
-	_, _ = os.Stdout.WriteString("begun\n")
-	if err := openTest(t, dir, Kind(kind)).Close(); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -138,21 +117,7 @@ func TestMoveIsKilled(t *testing.T) {
 	}
 	for range kills {
 		is, _ := kindOf(dir)
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMoveInAChild$")
-		cmd.Env = append(os.Environ(), moveVar+"="+string(is.other())+":"+dir)
-		out, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if line, err := bufio.NewReader(out).ReadString('\n'); line != "begun\n" {
-			t.Errorf("the child says %q, %v", line, err)
-		}
-		<-time.After(rand.N(takes))
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed, or had ended
+		killAtWork(t, string(is.other()), dir, takes)
 		whole(t, dir, "")
 		if now, _ := kindOf(dir); now != is {
 			moved++

@@ -10,16 +10,25 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
+
+const testSegment = 16 << 10
 
 // openTest opens a directory with small files.
 func openTest(t *testing.T, dir string, kind Kind) *Store {
 	t.Helper()
-	s, err := Open(Options{Dir: dir, Log: kind, SegmentBytes: 16 << 10})
+	s, err := Open(Options{Dir: dir, Log: kind, SegmentBytes: testSegment})
+	must(t, err)
+	return s
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s
 }
 
 // entries returns some entries of the log.
@@ -50,16 +59,12 @@ func holds(t *testing.T, l raft.LogStore, from, to uint64) {
 func TestStoresOpenAgainInOneProcess(t *testing.T) {
 	t.Parallel()
 	for _, kind := range Kinds {
-		dir := t.TempDir()
+		dir := simtest.Dir(t)
 		for last := range uint64(3) {
 			s := openTest(t, dir, kind)
-			if err := s.Log.StoreLogs(entries(last+1, last+1)); err != nil {
-				t.Fatal(err)
-			}
+			must(t, s.Log.StoreLogs(entries(last+1, last+1)))
 			holds(t, s.Log, 1, last+1)
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			must(t, s.Close())
 		}
 	}
 }
@@ -68,7 +73,7 @@ func TestStoresOpenAgainInOneProcess(t *testing.T) {
 // and each is as large as the state.
 func TestUnfinishedSnapshotsAreRemoved(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	files := func(begin bool) (n int) {
 		t.Helper()
 		s := openTest(t, dir, WAL)
@@ -77,27 +82,19 @@ func TestUnfinishedSnapshotsAreRemoved(t *testing.T) {
 				break
 			}
 			sink, err := s.Snapshots.Create(raft.SnapshotVersionMax, uint64(10+i), 1, raft.Configuration{}, 1, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if _, err = sink.Write([]byte("state")); err == nil && end {
 				err = sink.Close()
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 		}
 		list, err := s.Snapshots.List()
 		if err != nil || len(list) != 1 || list[0].Index != 10 {
 			t.Errorf("%d snapshots: %v", len(list), err)
 		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Close())
 		found, err := os.ReadDir(filepath.Join(dir, "snapshots"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return len(found)
 	}
 	if n := files(true); n != 2 {
@@ -112,43 +109,29 @@ func TestUnfinishedSnapshotsAreRemoved(t *testing.T) {
 // it is full, and how many of its entries count.
 func TestFileWithoutAnIndexOpens(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	s := openTest(t, dir, WAL)
-	if err := s.Log.StoreLogs(entries(1, 10)); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Log.StoreLogs(entries(1, 10)))
+	must(t, s.Close())
 	list := &walList{dir: filepath.Join(dir, walDir)}
 	state, err := list.Load(list.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	file := &state.Segments[0]
 	file.SealTime, file.MaxIndex = time.Now(), 7
 	state.Segments = append(state.Segments, types.SegmentInfo{
 		ID: state.NextSegmentID, BaseIndex: 8, MinIndex: 8, SizeLimit: file.SizeLimit, Codec: file.Codec, CreateTime: time.Now(),
 	})
 	state.NextSegmentID++
-	if err := list.CommitState(state); err != nil {
-		t.Fatal(err)
-	}
+	must(t, list.CommitState(state))
 	record, err := openExtent(dir, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(record.deleting(1, 8, 10, 0), record.file.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, errors.Join(record.deleting(1, 8, 10, 0), record.file.Close()))
 	s = openTest(t, dir, WAL)
 	holds(t, s.Log, 1, 7)
 	if err := s.Log.GetLog(8, &raft.Log{}); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("an entry that was taken back: %v", err)
 	}
-	if err := errors.Join(s.Log.StoreLogs(entries(8, 12)), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(s.Log.StoreLogs(entries(8, 12)), s.Close()))
 	s = openTest(t, dir, WAL)
 	holds(t, s.Log, 1, 12)
 	if err := s.Close(); err != nil {

@@ -48,9 +48,7 @@ func TestFilesOfAnotherUserAreNotDamaged(t *testing.T) {
 	if err == nil {
 		err = errors.Join(sink.Close(), s.Log.StoreLogs(entries(1, 9)), s.Close())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var files []string
 	for _, pattern := range []string{"wal/*.wal", "wal/files.json", "vote.json", "extent", "snapshots/*/meta.json", "snapshots/*/state.bin"} {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -65,14 +63,11 @@ func TestFilesOfAnotherUserAreNotDamaged(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { return os.Chown(path, another, another) }); err != nil {
-			t.Fatal(err)
-		}
+		give := func(path string, _ fs.DirEntry, _ error) error { return os.Chown(path, another, another) }
+		must(t, filepath.WalkDir(dir, give))
 	}
 	for _, path := range files {
-		if err := errors.Join(os.Chmod(path, 0), os.Chown(path, os.Getuid(), os.Getgid())); err != nil {
-			t.Fatal(err)
-		}
+		must(t, errors.Join(os.Chmod(path, 0), os.Chown(path, os.Getuid(), os.Getgid())))
 		asAnother(t, func() {
 			st, err := Open(Options{Dir: dir})
 			if st != nil {
@@ -82,13 +77,9 @@ func TestFilesOfAnotherUserAreNotDamaged(t *testing.T) {
 				t.Errorf("%s: %v", path, err)
 			}
 		})
-		if err := os.Chmod(path, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Chmod(path, 0o600))
 		if os.Getuid() == 0 {
-			if err := os.Chown(path, another, another); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.Chown(path, another, another))
 		}
 	}
 	s = openTest(t, dir, WAL)

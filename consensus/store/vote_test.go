@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // crashing reopens the vote's file after each of raft's writes, as a process would that had crashed there.
@@ -28,10 +30,8 @@ func (c crashing) SetUint64(key []byte, value uint64) error {
 // TestVoteIsOneWrite lets raft itself vote, so it also notices if a new version of raft stores votes differently.
 func TestVoteIsOneWrite(t *testing.T) {
 	t.Parallel()
-	v, err := openVote(t.TempDir(), false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	v, err := openVote(simtest.Dir(t), false)
+	must(t, err)
 	candidates := map[uint64]string{0: "", 1: "joe", 2: "mike"}
 	stable := crashing{v, func(reopened *vote, err error) {
 		term, missing := reopened.GetUint64([]byte("LastVoteTerm"))
@@ -47,9 +47,7 @@ func TestVoteIsOneWrite(t *testing.T) {
 	_, others := raft.NewInmemTransportWithTimeout("", time.Minute)
 	others.Connect(addr, voter)
 	r, err := raft.NewRaft(conf, new(raft.MockFSM), raft.NewInmemStore(), stable, raft.NewInmemSnapshotStore(), voter)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer func() { _ = r.Shutdown().Error() }()
 	for term := uint64(1); term <= 2; term++ {
 		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte(candidates[term])}

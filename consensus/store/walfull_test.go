@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // fullDisk has no room for new files of the log once it is full. What the library then leaves is an empty one.
@@ -35,12 +37,10 @@ func (d *fullDisk) Create(dir, name string, size uint64) (types.WritableFile, er
 func TestFullDiskIsNamed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ list, left bool }{{false, false}, {false, true}, {true, false}} {
-		dir, disk := t.TempDir(), &fullDisk{VFS: walFS()}
+		dir, disk := simtest.Dir(t), &fullDisk{VFS: walFS()}
 		open := func() *walLog {
 			l, err := openWALOn(disk, dir, 4<<10, hclog.NewNullLogger())
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			return l
 		}
 		l := open()
@@ -68,13 +68,9 @@ func TestFullDiskIsNamed(t *testing.T) {
 		disk.full.Store(false)
 		if c.left { // as versions did that didn't take it away
 			state, err := l.list.Load(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			newest := state.Segments[len(state.Segments)-1]
-			if err := os.WriteFile(filepath.Join(dir, segment.FileName(newest)), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(filepath.Join(dir, segment.FileName(newest)), nil, 0o600))
 		}
 		l = open()
 		if last, err := l.LastIndex(); err != nil || last != next-1 {
