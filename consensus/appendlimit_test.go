@@ -3,52 +3,36 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
-
-// countedLog counts writes, each of which is a sync on a disk.
-type countedLog struct {
-	raft.LogStore
-	writes atomic.Int64
-}
-
-func (l *countedLog) StoreLogs(logs []*raft.Log) error {
-	l.writes.Add(1)
-	return l.LogStore.StoreLogs(logs)
-}
 
 // TestFollowerCatchesUpWithFewSyncs: a follower that was away is not sent a handful of entries at a time. If another
 // node goes in that moment, the cluster commits nothing before the follower has all that it missed.
 func TestFollowerCatchesUpWithFewSyncs(t *testing.T) {
-	t.Parallel()
-	stores := map[string]*countedLog{}
-	c := newCluster(t, 3, func(o *Options) {
-		o.Timeouts = Safe()
-		o.wrapLog = func(inner raft.LogStore) raft.LogStore {
-			stores[o.ID] = &countedLog{LogStore: inner}
-			return stores[o.ID]
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		l, away := c.Leader(), c.Follower()
+		c.Partition(away)
+		const missed = 3000
+		var last *Future
+		for i := range missed {
+			last = l.Propose(fmt.Appendf(nil, "e%d 1", i))
 		}
+		if _, _, err := last.Result(); err != nil {
+			t.Fatal(err)
+		}
+		before := away.disk.calls.Load()
+		c.Heal(away)
+		c.WaitApplied(l.CommitIndex())
+		if n := away.disk.calls.Load() - before; n > 2*missed/maxEntries {
+			t.Errorf("%d writes for %d entries", n, missed)
+		}
+		c.EnsureSame()
 	})
-	l, away := c.Leader(), c.follower()
-	c.Partition(away)
-	const missed = 3000
-	var last *Future
-	for i := range missed {
-		last = l.Propose(fmt.Appendf(nil, "e%d 1", i))
-	}
-	if _, _, err := last.Result(); err != nil {
-		t.Fatal(err)
-	}
-	before := stores[away.id].writes.Load()
-	c.Heal(away)
-	c.WaitApplied(l.CommitIndex())
-	if n := stores[away.id].writes.Load() - before; n > 2*missed/maxEntries {
-		t.Errorf("%d writes for %d entries", n, missed)
-	}
-	c.EnsureSame()
 }
 
 // TestPortions: a message is bounded by its bytes, holds at least one entry, and follows what the line carries.

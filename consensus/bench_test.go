@@ -113,13 +113,11 @@ func BenchmarkFollowerLearns(b *testing.B) {
 	for _, commit := range []time.Duration{2 * time.Millisecond, 10 * time.Millisecond, 50 * time.Millisecond} {
 		b.Run(commit.String(), func(b *testing.B) {
 			c := benchCluster(b, "", commit)
-			l, n := c.Leader(), c.follower()
+			l, n := c.Leader(), c.Follower()
 			var took []time.Duration
 			for b.Loop() {
 				index, _, err := l.Propose([]byte("id x")).Result()
-				if err != nil {
-					b.Fatal(err)
-				}
+				must(b, err)
 				start := time.Now()
 				for {
 					applied, raised := n.fsm.applied.next()
@@ -154,8 +152,6 @@ func BenchmarkIdle(b *testing.B) {
 func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

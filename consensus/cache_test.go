@@ -50,12 +50,6 @@ func TestCacheIsTransparent(t *testing.T) {
 	})
 }
 
-func must(t *rapid.T, errs ...error) {
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func compareStores(t *rapid.T, want, got raft.LogStore, upTo uint64) {
 	for i := uint64(1); i <= upTo; i++ {
 		var a, b raft.Log
@@ -115,16 +109,12 @@ func TestLargeEntryStaysCachedBehindSmallOnes(t *testing.T) {
 func TestSizesAreReadAtTheStart(t *testing.T) {
 	t.Parallel()
 	inner := raft.NewInmemStore()
-	if err := inner.StoreLogs(entries(5, 20)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, inner.StoreLogs(entries(5, 20)))
 	due := 0
 	s := newLogSizes(inner, 8*logOverhead, 0, func() { due++ })
 	var l raft.Log
 	for _, i := range append([]uint64{20}, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20) { // raft reads the last one first
-		if err := s.GetLog(i, &l); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.GetLog(i, &l))
 	}
 	s.opened(nil)
 	if due != 1 {

@@ -1,45 +1,42 @@
 package consensus
 
 import (
-	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // TestCloseAnswersWhatIsCommitted: a state machine that takes longer than Close waits for proposals at all has what is
 // committed before raft stops. Raft would forget the futures, and a goroutine would wait for each.
 func TestCloseAnswersWhatIsCommitted(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil)
-	n := c.Leader()
-	n.toy.mu.Lock()
-	var futures []*Future
-	for i := range 10 { // one by one, or raft takes them together
-		before := n.raft.CommitIndex()
-		futures = append(futures, n.Propose(fmt.Appendf(nil, "%d x", i)))
-		for n.raft.CommitIndex() == before {
-			time.Sleep(waitPoll)
+	simtest.Run(t, func(t *testing.T) {
+		resume := make(chan struct{})
+		c := newCluster(t, 1, func(o *Options) { o.Machine = hangingMachine{o.Machine, resume} })
+		n := c.Leader()
+		var futures []*Future
+		for range 10 {
+			futures = append(futures, n.Propose([]byte("hang")))
+			synctest.Wait() // or raft takes them together
 		}
-	}
-	closed := make(chan error, 1)
-	go func() { closed <- n.Close() }()
-	<-n.ctx.Done()
-	for range 50 {
+		closed := make(chan error, 1)
+		go func() { closed <- n.Close() }()
+		<-n.ctx.Done()
+		time.Sleep(abandonTimeout - waitPoll)
 		if n.raft.State() == raft.Shutdown {
 			t.Error("raft stops before its entries are applied")
-			break
 		}
-		time.Sleep(waitPoll)
-	}
-	n.toy.mu.Unlock()
-	for i, f := range futures {
-		if _, _, err := f.Wait(t.Context()); err != nil {
-			t.Errorf("proposal %d: %v", i, err)
+		close(resume)
+		for i, f := range futures {
+			if _, _, err := f.Wait(t.Context()); err != nil {
+				t.Errorf("proposal %d: %v", i, err)
+			}
 		}
-	}
-	if err := <-closed; err != nil {
-		t.Error(err)
-	}
+		if err := <-closed; err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -11,17 +11,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/testkit/cutnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // usedDir makes the directory of a cluster's only node, with a snapshot, a log that reaches below it and entries above it,
 // and returns what was applied.
 func usedDir(t *testing.T, kind store.Kind) (dir string, applied []string) {
 	t.Helper()
-	at := t.TempDir()
+	at := simtest.Dir(t)
 	c := newCluster(t, 1, func(o *Options) {
 		onDisk(at, nil)(o)
 		o.LogStore, o.segment, o.TrailingBytes = kind, 8<<10, 1
@@ -29,43 +29,33 @@ func usedDir(t *testing.T, kind store.Kind) (dir string, applied []string) {
 	l := c.Leader()
 	for i := range 60 {
 		if i == 30 {
-			if err := l.Snapshot(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			must(t, l.Snapshot(t.Context()))
 		}
 		c.propose(l, fmt.Sprintf("e%d-%s v", i, strings.Repeat("x", 37*i%700))) // all of it is in the id, and so compared
 	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, l.Close())
 	return l.opts.Dir, l.toy.read().Applied
 }
 
 // tryDir opens a directory, has the node lead, and returns what it then has.
 func tryDir(t *testing.T, dir string) (applied []string, err error) {
 	t.Helper()
-	ln, err := cutnet.New().Listen("n1", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := newCluster(t, 0, nil).Listen("n1", "127.0.0.1:0")
 	toy, fatal := newToy(), make(chan error, 1)
 	r, err := Open(Options{
-		ID: "n1", Addr: ln.Addr().String(), Layer: ln, Machine: toy, Timeouts: quick(),
+		ID: "n1", Addr: port.Addr(), Layer: port.RaftLayer(), Machine: toy, Timeouts: Fast(),
 		Dir: dir, segment: 8 << 10, Fatal: func(err error) { fatal <- err },
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
-		if _, ok := r.Established(); ok {
-			return toy.read().Applied, nil
-		}
-		select {
-		case err := <-fatal:
-			return nil, err
-		case <-time.After(time.Millisecond):
-		}
+	synctest.Wait()
+	if _, ok := r.Established(); ok {
+		return toy.read().Applied, nil
+	}
+	if len(fatal) > 0 {
+		return nil, <-fatal
 	}
 	return nil, errors.New("it doesn't lead, and doesn't say why")
 }
@@ -83,9 +73,7 @@ func filesOf(t *testing.T, dir string) (names []string, used map[string]int) {
 		names, used[rel] = append(names, rel), len(bytes.TrimRight(b, "\x00"))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	slices.Sort(names)
 	return names, used
 }
@@ -93,12 +81,8 @@ func filesOf(t *testing.T, dir string) (names []string, used map[string]int) {
 // TestDamageIsNeverServed flips bytes of every file of a directory, cuts each off at many places, and removes each. The
 // node has all that it had answered for, or says that its directory is damaged.
 func TestDamageIsNeverServed(t *testing.T) {
-	t.Parallel()
 	for _, kind := range store.Kinds {
-		t.Run(string(kind), func(t *testing.T) {
-			t.Parallel()
-			harmAll(t, kind)
-		})
+		simtest.Sub(t, string(kind), func(t *testing.T) { harmAll(t, kind) })
 	}
 }
 
@@ -111,13 +95,9 @@ func harmAll(t *testing.T, kind store.Kind) {
 	refused, served := map[string]int{}, map[string]int{}
 	try := func(what, name string, harm func(path string) error) {
 		t.Helper()
-		at := filepath.Join(t.TempDir(), "n1")
-		if err := os.CopyFS(at, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
-		if err := harm(filepath.Join(at, name)); err != nil {
-			t.Fatal(err)
-		}
+		at := dir + ".harmed"
+		must(t, os.CopyFS(at, os.DirFS(dir)))
+		must(t, harm(filepath.Join(at, name)))
 		switch got, err := tryDir(t, at); {
 		case err == nil && slices.Equal(got, want):
 			served[name]++
@@ -161,140 +141,121 @@ func harmAll(t *testing.T, kind store.Kind) {
 // TestLastAppendIsMissed: the end of the log that was written last is flipped, which by itself looks like an append
 // that a crash cut off.
 func TestLastAppendIsMissed(t *testing.T) {
-	t.Parallel()
-	dir, _ := usedDir(t, store.WAL)
-	names, used := filesOf(t, filepath.Join(dir, "wal"))
-	newest := names[len(names)-2] // by index; the last name is the list's
-	path := filepath.Join(dir, "wal", newest)
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b[used[newest]-20] ^= 1
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	_, err = tryDir(t, dir)
-	d, ok := errors.AsType[*store.DamageError](err)
-	if !ok || d.Part != store.PartLog || !strings.Contains(err.Error(), "missing at the end") {
-		t.Errorf("%v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		dir, _ := usedDir(t, store.WAL)
+		names, used := filesOf(t, filepath.Join(dir, "wal"))
+		newest := names[len(names)-2] // by index; the last name is the list's
+		path := filepath.Join(dir, "wal", newest)
+		b, err := os.ReadFile(path)
+		must(t, err)
+		b[used[newest]-20] ^= 1
+		must(t, os.WriteFile(path, b, 0o600))
+		_, err = tryDir(t, dir)
+		d, ok := errors.AsType[*store.DamageError](err)
+		if !ok || d.Part != store.PartLog || !strings.Contains(err.Error(), "missing at the end") {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // TestPowerGoesAfterDamage: the record of how far the log had been written is one of long ago, as after a power cut. That
 // a frame in the middle of the newest file is damaged shows by what was appended after it.
 func TestPowerGoesAfterDamage(t *testing.T) {
-	t.Parallel()
-	dir, _ := usedDir(t, store.WAL)
-	names, used := filesOf(t, filepath.Join(dir, "wal"))
-	newest := names[len(names)-2]
-	path := filepath.Join(dir, "wal", newest)
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if used[newest] < 2000 {
-		t.Fatalf("the newest file has only %d bytes", used[newest])
-	}
-	b[32] = 7 // the type of the first frame
-	old := make([]byte, 2*512)
-	if err := errors.Join(os.WriteFile(path, b, 0o600), os.WriteFile(filepath.Join(dir, "extent"), old, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := tryDir(t, dir); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "damaged in the middle") {
-		t.Errorf("%v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		dir, _ := usedDir(t, store.WAL)
+		names, used := filesOf(t, filepath.Join(dir, "wal"))
+		newest := names[len(names)-2]
+		path := filepath.Join(dir, "wal", newest)
+		b, err := os.ReadFile(path)
+		must(t, err)
+		if used[newest] < 2000 {
+			t.Fatalf("the newest file has only %d bytes", used[newest])
+		}
+		b[32] = 7 // the type of the first frame
+		old := make([]byte, 2*512)
+		must(t, errors.Join(os.WriteFile(path, b, 0o600), os.WriteFile(filepath.Join(dir, "extent"), old, 0o600)))
+		_, err = tryDir(t, dir)
+		if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "damaged in the middle") {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // TestSnapshotAndEntryBelowItAreDamaged: of two snapshots the newest is damaged, and the older one would do if an entry
 // between them weren't damaged as well. Nothing looks at that entry before raft does, which panics; start and recovery
 // say what is wrong.
 func TestSnapshotAndEntryBelowItAreDamaged(t *testing.T) {
-	t.Parallel()
-	at := t.TempDir()
-	c := newCluster(t, 1, onDisk(at, nil))
-	l := c.Leader()
-	for _, id := range []string{"first", "damaged", "last"} {
-		c.propose(l, id+" v")
-		if id == "damaged" {
-			continue
+	simtest.Run(t, func(t *testing.T) {
+		at := simtest.Dir(t)
+		c := newCluster(t, 1, onDisk(at, nil))
+		l := c.Leader()
+		for _, id := range []string{"first", "damaged", "last"} {
+			c.propose(l, id+" v")
+			if id == "damaged" {
+				continue
+			}
+			must(t, l.Snapshot(t.Context()))
 		}
-		if err := l.Snapshot(t.Context()); err != nil {
-			t.Fatal(err)
+		must(t, l.Close())
+		harm := func(pattern, text string) {
+			t.Helper()
+			files, err := filepath.Glob(filepath.Join(l.opts.Dir, pattern))
+			must(t, err)
+			path := slices.Max(files)
+			b, err := os.ReadFile(path)
+			must(t, err)
+			i := bytes.Index(b, []byte(text))
+			if i < 0 {
+				t.Fatalf("%s has no %q", path, text)
+			}
+			b[i] ^= 1
+			must(t, os.WriteFile(path, b, 0o600))
 		}
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	harm := func(pattern, text string) {
-		t.Helper()
-		files, err := filepath.Glob(filepath.Join(l.opts.Dir, pattern))
-		if err != nil {
-			t.Fatal(err)
+		harm("snapshots/*/state.bin", "last")
+		if got, err := tryDir(t, l.opts.Dir); err != nil || len(got) != 3 {
+			t.Fatalf("with the snapshot damaged alone: %v, %v", got, err)
 		}
-		path := slices.Max(files)
-		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
+		harm("wal/*.wal", "damaged v")
+		_, err := tryDir(t, l.opts.Dir)
+		d, ok := errors.AsType[*store.DamageError](err)
+		if !ok || d.Part != store.PartLog || !errors.Is(err, store.ErrBelowDamagedSnapshot) {
+			t.Errorf("start: %v", err)
 		}
-		i := bytes.Index(b, []byte(text))
-		if i < 0 {
-			t.Fatalf("%s has no %q", path, text)
+		f, err := OpenOffline(Options{ID: "n1", Dir: l.opts.Dir})
+		must(t, err)
+		_, err = f.Replay(newToy())
+		if !errors.Is(err, store.ErrDamaged) || !errors.Is(err, store.ErrBelowDamagedSnapshot) {
+			t.Errorf("recovery: %v", err)
 		}
-		b[i] ^= 1
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
+		if err := f.Close(); err != nil {
+			t.Error(err)
 		}
-	}
-	harm("snapshots/*/state.bin", "last")
-	if got, err := tryDir(t, l.opts.Dir); err != nil || len(got) != 3 {
-		t.Fatalf("with the snapshot damaged alone: %v, %v", got, err)
-	}
-	harm("wal/*.wal", "damaged v")
-	_, err := tryDir(t, l.opts.Dir)
-	if d, ok := errors.AsType[*store.DamageError](err); !ok || d.Part != store.PartLog || !errors.Is(err, store.ErrBelowDamagedSnapshot) {
-		t.Errorf("start: %v", err)
-	}
-	f, err := OpenOffline(Options{ID: "n1", Dir: l.opts.Dir})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.Replay(newToy()); !errors.Is(err, store.ErrDamaged) || !errors.Is(err, store.ErrBelowDamagedSnapshot) {
-		t.Errorf("recovery: %v", err)
-	}
-	if err := f.Close(); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // TestNobodyElseReadsTheState: the directory may be older than the node, and open.
 func TestNobodyElseReadsTheState(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for _, open := range []string{"n1", filepath.Join("n1", "snapshots")} {
-		if err := os.Mkdir(filepath.Join(dir, open), 0o755); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		dir := simtest.Dir(t)
+		for _, open := range []string{"n1", filepath.Join("n1", "snapshots")} {
+			must(t, os.Mkdir(filepath.Join(dir, open), 0o755))
 		}
-	}
-	c := newCluster(t, 1, onDisk(dir, nil))
-	c.propose(c.Leader(), "a 1")
-	if err := c.Leader().Snapshot(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	err := filepath.WalkDir(filepath.Join(dir, "n1"), func(path string, d os.DirEntry, err error) error {
-		if err != nil || filepath.Base(path) == "n1" {
+		c := newCluster(t, 1, onDisk(dir, nil))
+		c.commit("a 1")
+		must(t, c.Leader().Snapshot(t.Context()))
+		err := filepath.WalkDir(filepath.Join(dir, "n1"), func(path string, d os.DirEntry, err error) error {
+			if err != nil || filepath.Base(path) == "n1" {
+				return err
+			}
+			info, err := d.Info()
+			if err == nil && info.Mode().Perm()&0o077 != 0 {
+				t.Errorf("%s is %v", path, info.Mode())
+			}
+			if d.IsDir() {
+				return filepath.SkipDir // nobody gets below it
+			}
 			return err
-		}
-		info, err := d.Info()
-		if err == nil && info.Mode().Perm()&0o077 != 0 {
-			t.Errorf("%s is %v", path, info.Mode())
-		}
-		if d.IsDir() {
-			return filepath.SkipDir // nobody gets below it
-		}
-		return err
+		})
+		must(t, err)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -234,9 +234,9 @@ func (e *elector) step(graceOver bool) {
 		if graceOver {
 			e.campaign(leader)
 		} else if e.grace == nil {
-			e.grace = time.After(e.r.opts.drain + noticeSkew)
+			e.grace = time.After(drainMost + noticeSkew)
 		}
-	case wait:
+	case abstain:
 		e.grace = nil
 	}
 }
@@ -257,7 +257,7 @@ func (e *elector) noteLeaderLost(leader Leader) {
 	e.r.wg.Go(func() {
 		select {
 		case <-drained:
-		case <-time.After(e.r.opts.drain):
+		case <-time.After(drainMost):
 			// An append may be waiting for the disk. Until it ends, this node can neither vote nor stand. Don't wait
 			// if the leader is only silent: raft counts the append's end as contact, which would restart the silence.
 			if died && !e.r.wire.flush() {

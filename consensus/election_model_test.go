@@ -87,7 +87,7 @@ func (m *electionModel) step(n *modelVoter, graceOver bool) {
 				}
 			})
 		}
-	case wait:
+	case abstain:
 		n.held = false
 	}
 }

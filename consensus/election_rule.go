@@ -49,8 +49,8 @@ type view struct {
 type verdict int
 
 const (
-	// wait: do nothing; more reports may come.
-	wait verdict = iota
+	// abstain: do nothing; more reports may come.
+	abstain verdict = iota
 	// fire: stand for election now.
 	fire
 	// hold: this node would win, but a voter that may be alive has not reported yet. Stand after a grace period.
@@ -60,11 +60,11 @@ const (
 // decide says whether the node of v should stand for election.
 func decide(v view) verdict {
 	if v.Leader == "" || v.Leader == v.Self || !v.Follower || v.Term <= v.Fired {
-		return wait
+		return abstain
 	}
 	own, lost := v.lost(v.Self)
 	if !lost {
-		return wait
+		return abstain
 	}
 	count, isVoter, complete := 0, false, true
 	for _, id := range v.Voters {
@@ -72,7 +72,7 @@ func decide(v view) verdict {
 		r, ok := v.lost(id)
 		switch {
 		case ok && r.above(own):
-			return wait
+			return abstain
 		case ok:
 			count++
 		case id != v.Leader && !v.Down[id]:
@@ -81,7 +81,7 @@ func decide(v view) verdict {
 	}
 	switch {
 	case !isVoter || count < len(v.Voters)/2+1:
-		return wait
+		return abstain
 	case complete:
 		return fire
 	default:

@@ -29,19 +29,19 @@ func TestDecide(t *testing.T) {
 		want verdict
 	}{
 		{"both of three lost it, longer log", viewOf("a", three, rep("a", 7, 9), rep("b", 7, 8)), fire},
-		{"both of three lost it, shorter log", viewOf("b", three, rep("a", 7, 9), rep("b", 7, 8)), wait},
-		{"a newer term beats a longer log", viewOf("a", three, rep("a", 6, 99), rep("b", 7, 1)), wait},
+		{"both of three lost it, shorter log", viewOf("b", three, rep("a", 7, 9), rep("b", 7, 8)), abstain},
+		{"a newer term beats a longer log", viewOf("a", three, rep("a", 6, 99), rep("b", 7, 1)), abstain},
 		{"equal logs: the higher id", viewOf("b", three, rep("a", 7, 9), rep("b", 7, 9)), fire},
-		{"alone of three", viewOf("a", three, rep("a", 7, 9)), wait},
-		{"only the other lost it", viewOf("a", three, rep("b", 7, 9)), wait},
+		{"alone of three", viewOf("a", three, rep("a", 7, 9)), abstain},
+		{"only the other lost it", viewOf("a", three, rep("b", 7, 9)), abstain},
 		{"three of five: a fourth may come", viewOf("c", five, rep("a", 7, 9), rep("b", 7, 9), rep("c", 7, 9)), hold},
 		{"four of five", viewOf("d", five, rep("a", 7, 9), rep("b", 7, 9), rep("c", 7, 9), rep("d", 7, 9)), fire},
-		{"two of five", viewOf("b", five, rep("a", 7, 9), rep("b", 7, 9)), wait},
-		{"two voters have no quorum without the leader", viewOf("a", []string{"L", "a"}, rep("a", 7, 9)), wait},
-		{"a non-voter", viewOf("x", three, rep("x", 7, 9), rep("a", 7, 8), rep("b", 7, 8)), wait},
-		{"a report of a non-voter counts nothing", viewOf("a", three, rep("a", 7, 9), rep("x", 7, 8)), wait},
-		{"reports of an older term", viewOf("a", three, rep("a", 7, 9), report{Leader: "L", Term: 6, Voter: "b"}), wait},
-		{"reports of another leader", viewOf("a", three, rep("a", 7, 9), report{Leader: "M", Term: 7, Voter: "b"}), wait},
+		{"two of five", viewOf("b", five, rep("a", 7, 9), rep("b", 7, 9)), abstain},
+		{"two voters have no quorum without the leader", viewOf("a", []string{"L", "a"}, rep("a", 7, 9)), abstain},
+		{"a non-voter", viewOf("x", three, rep("x", 7, 9), rep("a", 7, 8), rep("b", 7, 8)), abstain},
+		{"a report of a non-voter counts nothing", viewOf("a", three, rep("a", 7, 9), rep("x", 7, 8)), abstain},
+		{"an older term", viewOf("a", three, rep("a", 7, 9), report{Leader: "L", Term: 6, Voter: "b"}), abstain},
+		{"another leader", viewOf("a", three, rep("a", 7, 9), report{Leader: "M", Term: 7, Voter: "b"}), abstain},
 	}
 	for _, tc := range cases {
 		if got := decide(tc.v); got != tc.want {
@@ -64,8 +64,8 @@ func TestDecide(t *testing.T) {
 	} {
 		v := good
 		spoil(&v)
-		if got := decide(v); got != wait {
-			t.Errorf("%s: %d, want wait", name, got)
+		if got := decide(v); got != abstain {
+			t.Errorf("%s: %d, want abstain", name, got)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestAtMostOneFires(t *testing.T) {
 			v := viewOf(id, voters)
 			v.Reports = reports
 			v.Follower = id != "L"
-			if d := decide(v); d != wait {
+			if d := decide(v); d != abstain {
 				fired[id] = d
 			}
 		}

@@ -17,9 +17,7 @@ func TestFutureEndsWhenRaftNeverAnswers(t *testing.T) {
 	if err == nil {
 		err = r.Shutdown().Error()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	stop := make(chan struct{})
 	close(stop)
 	for range 40 { // raft picks at random between its queue and an error

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // faultyLog is a log store that fails on request.
@@ -42,6 +43,15 @@ func (f *faultyLog) StoreLogs(logs []*raft.Log) error {
 		logs = logs[:len(logs)-1]
 	}
 	return f.Memory.StoreLogs(logs)
+}
+
+// hangs makes the writes wait until the returned function is called.
+func (f *faultyLog) hangs() (release func()) {
+	hang := make(chan struct{})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.hang = hang
+	return sync.OnceFunc(func() { close(hang) })
 }
 
 func (f *faultyLog) GetLog(i uint64, l *raft.Log) error {
@@ -167,44 +177,25 @@ func (brokenStable) GetUint64([]byte) (uint64, error) { return 0, errors.New("no
 
 // TestStalledDiskEndsTheLeader: heartbeats alone would keep a leader with a hung disk in office.
 func TestStalledDiskEndsTheLeader(t *testing.T) {
-	t.Parallel()
-	faults := map[string]*faultyLog{}
-	fatal := make(chan string, 3)
-	c := newCluster(t, 3, func(o *Options) {
-		o.StoreTimeout = 200 * time.Millisecond
-		o.wrapLog = func(inner raft.LogStore) raft.LogStore {
-			faults[o.ID] = &faultyLog{Memory: inner.(*store.Memory)}
-			return faults[o.ID]
+	simtest.Run(t, func(t *testing.T) {
+		fatal := make(chan error, 3)
+		c := newCluster(t, 3, func(o *Options) { o.Fatal = func(err error) { fatal <- err } })
+		l := c.Leader()
+		release := l.disk.hangs()
+		defer release()
+		start := time.Now()
+		stuck := l.Propose([]byte("a 1"))
+		if err := receive(t, fatal); !errors.Is(err, errStuck) || time.Since(start) != l.Raft.opts.StoreTimeout {
+			t.Errorf("after %v: %v", time.Since(start), err)
 		}
-		o.Fatal = func(err error) {
-			if errors.Is(err, errStuck) {
-				fatal <- o.ID
-			}
+		c.Kill(l, true) // what the caller does, by ending the process
+		c.commit("a 1")
+		c.EnsureSame()
+		release()
+		if _, _, err := stuck.Result(); !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("the stuck proposal: %v", err)
 		}
 	})
-	l := c.Leader()
-	hang := make(chan struct{})
-	f := faults[l.id]
-	f.mu.Lock()
-	f.hang = hang
-	f.mu.Unlock()
-	stuck := l.Propose([]byte("a 1"))
-	select {
-	case id := <-fatal:
-		if id != l.id {
-			t.Errorf("%s failed, not the leader %s", id, l.id)
-		}
-	case <-time.After(patience):
-		t.Fatal("Fatal was not called")
-	}
-	c.Kill(l, true) // what the caller does, by ending the process
-	next := c.Leader()
-	c.propose(next, "a 1")
-	c.EnsureSame()
-	close(hang)
-	if _, _, err := stuck.Result(); !errors.Is(err, ErrUnknownOutcome) {
-		t.Errorf("the stuck proposal: %v", err)
-	}
 }
 
 // A process that was stopped finds its timer due at once, however long it was away: that is one step of ten.

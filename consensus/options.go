@@ -176,8 +176,6 @@ type Options struct {
 	leastLog int64
 	// segment is the size of a log file, or 0 for the store's default.
 	segment int
-	// drain replaces drainMost in tests, for slow machines.
-	drain time.Duration
 }
 
 var errOptions = errors.New("invalid options")
@@ -206,7 +204,6 @@ func (o Options) withDefaults() Options {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 4<<20)
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
-	o.drain = cmp.Or(o.drain, drainMost)
 	if o.Paced == nil {
 		o.Paced = func() bool { return true }
 	}

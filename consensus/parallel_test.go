@@ -2,56 +2,43 @@ package consensus
 
 import (
 	"errors"
+	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
-
-// hangs makes the writes wait until the returned function is called.
-func (f *faultyLog) hangs() (release func()) {
-	hang := make(chan struct{})
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.hang = hang
-	return func() { close(hang) }
-}
 
 // TestLeaderSyncsBesideItsFollowers: the others store an entry while the leader's disk works, and nothing commits
 // before that is done. With one voter the leader's disk alone decides.
 func TestLeaderSyncsBesideItsFollowers(t *testing.T) {
-	t.Parallel()
 	for _, voters := range []int{1, 3} {
-		faults := map[string]*faultyLog{}
-		c := newCluster(t, voters, func(o *Options) {
-			o.Timeouts, o.StoreTimeout = slow(), time.Hour
-			o.wrapLog = func(inner raft.LogStore) raft.LogStore {
-				faults[o.ID] = &faultyLog{Memory: inner.(*store.Memory)}
-				return faults[o.ID]
+		simtest.Sub(t, fmt.Sprint(voters, " voters"), func(t *testing.T) {
+			c := newCluster(t, voters, nil)
+			l := c.Leader()
+			index := c.commit("a 1") + 1
+			release := l.disk.hangs()
+			proposal := l.Propose([]byte("a 2"))
+			synctest.Wait()
+			for _, n := range c.Others(l) {
+				if n.LastIndex() < index {
+					t.Errorf("%s waits for the leader's sync", n.id)
+				}
+			}
+			select {
+			case <-proposal.Done():
+				t.Error("the proposal has ended before the leader's sync")
+			case <-time.After(time.Second):
+			}
+			release()
+			if _, _, err := proposal.Result(); err != nil {
+				t.Error(err)
 			}
 		})
-		c.commit("a 1")
-		l := c.Leader()
-		index, disk := l.LastIndex()+1, faults[l.id]
-		release, writes := disk.hangs(), disk.calls.Load()
-		proposal := l.Propose([]byte("a 2"))
-		c.eventually("the leader writes", func() bool { return disk.calls.Load() > writes })
-		for _, n := range c.live() {
-			if n != l {
-				c.eventually("a follower has the entry", func() bool { return n.LastIndex() >= index })
-			}
-		}
-		select {
-		case <-proposal.Done():
-			t.Errorf("%d voters: the proposal has ended before the leader's sync", voters)
-		case <-time.After(100 * time.Millisecond):
-		}
-		release()
-		if _, _, err := proposal.Result(); err != nil {
-			t.Errorf("%d voters: %v", voters, err)
-		}
 	}
 }
 

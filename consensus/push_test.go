@@ -6,20 +6,23 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // TestFollowersLearnAtOnce: with a commit timeout of minutes only the push tells the followers.
 func TestFollowersLearnAtOnce(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(o *Options) { o.Timeouts.Commit = 10 * time.Minute })
-	l := c.Leader()
-	for i := range 200 {
-		index := c.propose(l, fmt.Sprintf("e%d x", i))
-		if i%10 == 0 {
-			c.WaitApplied(index)
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(o *Options) { o.Timeouts.Commit = 10 * time.Minute })
+		l := c.Leader()
+		for i := range 200 {
+			index := c.propose(l, fmt.Sprintf("e%d x", i))
+			if i%10 == 0 {
+				c.WaitApplied(index)
+			}
 		}
-	}
-	c.EnsureSame()
+		c.EnsureSame()
+	})
 }
 
 func TestPushStaysWithinWhatIsAcknowledged(t *testing.T) {

@@ -10,50 +10,50 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestSnapshotThatFailedStaysDue: the log behind one that came to nothing, as on a full disk, isn't taken for covered.
 // Else each failure would let as much again come to the log before another is tried.
 func TestSnapshotThatFailedStaysDue(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	c := newCluster(t, 1, func(o *Options) {
-		o.leastLog = 8 << 10
-		onDisk(dir, nil)(o)
+	simtest.Run(t, func(t *testing.T) {
+		dir := simtest.Dir(t)
+		c := newCluster(t, 1, func(o *Options) {
+			o.leastLog = 8 << 10
+			onDisk(dir, nil)(o)
+		})
+		l := c.Leader()
+		c.propose(l, "a "+strings.Repeat("a", 7<<10))
+		at := filepath.Join(l.opts.Dir, "snapshots")
+		must(t, errors.Join(os.Rename(at, at+".aside"), os.WriteFile(at, nil, 0o600)))
+		if err := l.Snapshot(t.Context()); err == nil {
+			t.Fatal("a snapshot without a place")
+		}
+		must(t, errors.Join(os.Remove(at), os.Rename(at+".aside", at)))
+		c.propose(l, "b "+strings.Repeat("b", 2<<10))
+		wait.Until(t, "a snapshot", func() bool { return l.snapshotIndex() > 0 })
 	})
-	l := c.Leader()
-	c.propose(l, "a "+strings.Repeat("a", 7<<10))
-	at := filepath.Join(l.opts.Dir, "snapshots")
-	if err := errors.Join(os.Rename(at, at+".aside"), os.WriteFile(at, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Snapshot(t.Context()); err == nil {
-		t.Fatal("a snapshot without a place")
-	}
-	if err := errors.Join(os.Remove(at), os.Rename(at+".aside", at)); err != nil {
-		t.Fatal(err)
-	}
-	c.propose(l, "b "+strings.Repeat("b", 2<<10))
-	c.eventually("a snapshot", func() bool { return l.snapshotIndex() > 0 })
 }
 
 // A few bytes of log can take long to apply, and no further entry may come after them.
 func TestSnapshotIsDueByEffort(t *testing.T) {
-	t.Parallel()
-	var effort atomic.Int64
-	c := newCluster(t, 1, func(o *Options) { o.Effort = effort.Load })
-	l := c.Leader()
-	for round := range 2 {
-		effort.Add(int64(mostEffort - 1))
-		c.propose(l, fmt.Sprintf("light%d x", round))
-		if l.snapshots.isSlow() {
-			t.Fatal("a snapshot is due too early")
+	simtest.Run(t, func(t *testing.T) {
+		var effort atomic.Int64
+		c := newCluster(t, 1, func(o *Options) { o.Effort = effort.Load })
+		l := c.Leader()
+		for round := range 2 {
+			effort.Add(int64(mostEffort - 1))
+			c.propose(l, fmt.Sprintf("light%d x", round))
+			if l.snapshots.isSlow() {
+				t.Fatal("a snapshot is due too early")
+			}
+			before := l.snapshotIndex()
+			effort.Add(1)
+			c.propose(l, fmt.Sprintf("heavy%d x", round))
+			wait.Until(t, "a snapshot", func() bool { return l.snapshotIndex() > before && !l.snapshots.isSlow() })
 		}
-		before := l.snapshotIndex()
-		effort.Add(1)
-		c.propose(l, fmt.Sprintf("heavy%d x", round))
-		c.eventually("a snapshot", func() bool { return l.snapshotIndex() > before && !l.snapshots.isSlow() })
-	}
+	})
 }
 
 // pausing is a machine that calls a function before each capture.
@@ -69,58 +69,55 @@ func (m pausing) Capture() (Snapshot, error) {
 
 // Raft has no sentinel for this refusal, so behindMembers knows its words.
 func TestSnapshotBehindAChangeOfMembersIsRecognized(t *testing.T) {
-	t.Parallel()
-	capturing, committed := make(chan struct{}), make(chan struct{})
-	c := newCluster(t, 1, func(o *Options) {
-		o.Machine = pausing{o.Machine, func() { close(capturing); <-committed }}
+	simtest.Run(t, func(t *testing.T) {
+		capturing, committed := make(chan struct{}), make(chan struct{})
+		c := newCluster(t, 1, func(o *Options) {
+			o.Machine = pausing{o.Machine, func() { close(capturing); <-committed }}
+		})
+		l := c.Leader()
+		last := c.propose(l, "a x")
+		result := make(chan error, 1)
+		go func() { result <- l.Snapshot(t.Context()) }()
+		<-capturing
+		l.raft.AddNonvoter("new", "127.0.0.1:1", 0, 0)
+		wait.Until(t, "the change is committed", func() bool { return l.CommitIndex() > last })
+		close(committed)
+		if err := <-result; !behindMembers(err) {
+			t.Errorf("the snapshot's error is %v", err)
+		}
 	})
-	l := c.Leader()
-	last := c.propose(l, "a x")
-	result := make(chan error, 1)
-	go func() { result <- l.Snapshot(t.Context()) }()
-	<-capturing
-	l.raft.AddNonvoter("new", "127.0.0.1:1", 0, 0)
-	c.eventually("the change is committed", func() bool { return l.CommitIndex() > last })
-	close(committed)
-	if err := <-result; !behindMembers(err) {
-		t.Errorf("the snapshot's error is %v", err)
-	}
 }
 
 // TestLogOfANodeThatStartsOften is compacted as well: what trails a snapshot is counted in bytes, and a process knows the
 // sizes of those entries alone that came while it ran, or since the last snapshot before.
 func TestLogOfANodeThatStartsOften(t *testing.T) {
-	t.Parallel()
-	const segment, runs = 64 << 10, 16
-	dir := t.TempDir()
-	c := newCluster(t, 1, func(o *Options) {
-		onDisk(dir, nil)(o)
-		o.segment, o.TrailingBytes = segment, 2*segment
+	simtest.Run(t, func(t *testing.T) {
+		const segment, runs = 64 << 10, 16
+		dir := simtest.Dir(t)
+		c := newCluster(t, 1, func(o *Options) {
+			onDisk(dir, nil)(o)
+			o.segment, o.TrailingBytes = segment, 2*segment
+		})
+		most := 0
+		for run := range runs {
+			l := c.Leader()
+			for i := range 16 {
+				c.propose(l, fmt.Sprintf("e%d-%d %s", run, i, strings.Repeat("x", segment/16)))
+			}
+			must(t, l.Snapshot(t.Context()))
+			files, err := filepath.Glob(filepath.Join(l.opts.Dir, "wal", "*.wal"))
+			must(t, err)
+			most = max(most, len(files))
+			c.Close(l)
+			c.Start(l.id)
+		}
+		if most > 6 {
+			t.Errorf("%d files of the log, want two that trail the snapshot and what was begun", most)
+		}
+		if most < 3 {
+			t.Errorf("%d files: two should trail the snapshot", most)
+		}
 	})
-	most := 0
-	for run := range runs {
-		l := c.Leader()
-		for i := range 16 {
-			c.propose(l, fmt.Sprintf("e%d-%d %s", run, i, strings.Repeat("x", segment/16)))
-		}
-		if err := l.Snapshot(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		files, err := filepath.Glob(filepath.Join(l.opts.Dir, "wal", "*.wal"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		most = max(most, len(files))
-		c.Kill(l, false)
-		c.close(l)
-		c.start(l.id)
-	}
-	if most > 6 {
-		t.Errorf("%d files of the log, want two that trail the snapshot and what was begun", most)
-	}
-	if most < 3 {
-		t.Errorf("%d files: two should trail the snapshot", most)
-	}
 }
 
 // TestEntriesTakenBackLeaveFewFiles: each time that entries are taken back, the log begins a new file. Where leaders
@@ -128,28 +125,20 @@ func TestLogOfANodeThatStartsOften(t *testing.T) {
 func TestEntriesTakenBackLeaveFewFiles(t *testing.T) {
 	t.Parallel()
 	const segment, changes = 16 << 10, 200
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	disk, err := store.Open(store.Options{Dir: dir, SegmentBytes: segment})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer func() { _ = disk.Close() }()
 	due := false
 	s := newLogSizes(disk.Log, 4*segment, disk.Waste(), func() { due = true })
 	s.opened(nil)
 	first, next, most := uint64(1), uint64(1), 0
 	for range changes {
-		if err := s.StoreLogs(entries(next, next+2)); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.DeleteRange(next+1, next+2); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.StoreLogs(entries(next, next+2)))
+		must(t, s.DeleteRange(next+1, next+2))
 		next++
 		files, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		most = max(most, len(files))
 		if !due {
 			continue
@@ -157,9 +146,7 @@ func TestEntriesTakenBackLeaveFewFiles(t *testing.T) {
 		due = false
 		s.snapshotted()
 		if keep := s.trailing(2 * segment); keep < next-first {
-			if err := s.DeleteRange(first, next-1-keep); err != nil {
-				t.Fatal(err)
-			}
+			must(t, s.DeleteRange(first, next-1-keep))
 			first = next - keep
 		}
 	}

@@ -7,27 +7,34 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestStalledLeaderStepsDown: the leader's line loses large packets, as with a wrong MTU. Its heartbeats arrive and its
 // entries don't, so raft alone would keep it in place.
 func TestStalledLeaderStepsDown(t *testing.T) {
-	t.Parallel()
-	var lossy atomic.Value // the node whose large packets are lost
-	c := newCluster(t, 3, func(o *Options) {
-		id := o.ID
-		o.StallTimeout = time.Second
-		o.Layer = &line{StreamLayer: o.Layer, drops: func(n int) bool { return n > 1000 && lossy.Load() == id }}
+	simtest.Run(t, func(t *testing.T) {
+		var lossy atomic.Value // the node whose large packets are lost
+		c := newCluster(t, 3, func(o *Options) {
+			id := o.ID
+			o.Layer = &line{StreamLayer: o.Layer, drops: func(n int) bool { return n > 1000 && lossy.Load() == id }}
+		})
+		l := c.Leader()
+		lossy.Store(l.id)
+		large := "large " + strings.Repeat("x", 2000)
+		start := time.Now()
+		lost := l.Propose([]byte(large))
+		wait.Until(t, "another leader", func() bool { return c.Leader() != l })
+		if took := time.Since(start); took > l.Raft.opts.StallTimeout+time.Second {
+			t.Errorf("it has led for %v", took)
+		}
+		if _, _, err := lost.Result(); !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("the stalled proposal: %v", err)
+		}
+		c.commit(large)
 	})
-	l := c.Leader()
-	lossy.Store(l.id)
-	large := "large " + strings.Repeat("x", 2000)
-	lost := l.Propose([]byte(large))
-	c.eventually("another leader", func() bool { return c.Leader() != l })
-	if _, _, err := lost.Result(); !errors.Is(err, ErrUnknownOutcome) {
-		t.Errorf("the stalled proposal: %v", err)
-	}
-	c.commit(large)
 }
 
 // TestFailedLargeRequestExcusesNoStall: requests that are written for long and never answered are no progress.
@@ -69,26 +76,20 @@ func (m hangingMachine) Apply(index uint64, entry []byte) any {
 // TestStalledSoleVoterEnds: a leader that needs no other node never loses its lease. If its state machine hangs, only
 // a new process helps. While it has nothing to do, it isn't stalled.
 func TestStalledSoleVoterEnds(t *testing.T) {
-	t.Parallel()
-	const stall = 200 * time.Millisecond
-	resume, ended := make(chan struct{}), make(chan error, 1)
-	defer close(resume)
-	c := newCluster(t, 1, func(o *Options) {
-		o.StallTimeout, o.Machine = stall, hangingMachine{o.Machine, resume}
-		o.Fatal = func(err error) { ended <- err }
-	})
-	select {
-	case err := <-ended:
-		t.Fatalf("an idle leader ended: %v", err)
-	case <-time.After((fatalStalls + 1) * stall):
-	}
-	c.Leader().Propose([]byte("hang"))
-	select {
-	case err := <-ended:
-		if !errors.Is(err, ErrStalled) {
+	simtest.Run(t, func(t *testing.T) {
+		resume, ended := make(chan struct{}), make(chan error, 1)
+		defer close(resume)
+		c := newCluster(t, 1, func(o *Options) {
+			o.Machine = hangingMachine{o.Machine, resume}
+			o.Fatal = func(err error) { ended <- err }
+		})
+		time.Sleep((fatalStalls + 1) * c.Leader().Raft.opts.StallTimeout)
+		if len(ended) > 0 {
+			t.Fatalf("an idle leader ended: %v", <-ended)
+		}
+		c.Leader().Propose([]byte("hang"))
+		if err := receive(t, ended); !errors.Is(err, ErrStalled) {
 			t.Errorf("it ended with %v", err)
 		}
-	case <-time.After(patience):
-		t.Error("it still leads")
-	}
+	})
 }

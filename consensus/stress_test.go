@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 var (
@@ -25,10 +26,8 @@ var (
 // TestPurgeUnderStress purges random nodes among proposals, partitions and restarts. The seed selects the size of the
 // cluster, the stores and the steps, but not how they interleave.
 func TestPurgeUnderStress(t *testing.T) {
-	t.Parallel()
 	for seed := *stressFrom; seed < *stressFrom+*stressSeeds; seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newStress(t, seed)
 			for range *stressSteps {
 				s.load()
@@ -76,11 +75,10 @@ func newStress(t *testing.T, seed uint64) *stress {
 	t.Helper()
 	s := &stress{rand: rand.New(rand.NewPCG(seed, 0))}
 	s.ids = []string{"n1", "n2", "n3", "n4", "n5"}[:3+2*(seed%2)]
-	dir, key := t.TempDir(), datakey.New()
+	dir, key := simtest.Dir(t), datakey.New()
 	s.cluster = newCluster(t, len(s.ids), func(o *Options) {
 		o.Memory, o.Dir, o.segment, o.Key, o.Encrypt = nil, dir, 64<<10, key, true
 		o.LogStore = store.Kinds[s.rand.IntN(len(store.Kinds))]
-		o.StoreTimeout, o.StallTimeout = 6*patience, 6*patience
 		o.Machine = comparedMachine{o.Machine.(*toyMachine), s}
 	})
 	t.Cleanup(s.purges.Wait)
@@ -90,7 +88,7 @@ func newStress(t *testing.T, seed uint64) *stress {
 // leaders returns the running nodes that think they lead, also those that are cut off.
 func (s *stress) leaders() (out []*testNode) {
 	for _, id := range s.ids {
-		if n := s.node(id); !s.isDead(n) && n.IsLeader() {
+		if n := s.Node(id); !s.Dead(n) && n.IsLeader() {
 			out = append(out, n)
 		}
 	}
@@ -115,13 +113,13 @@ func (s *stress) load() {
 }
 
 func (s *stress) step() {
-	n := s.node(s.ids[s.rand.IntN(len(s.ids))])
+	n := s.Node(s.ids[s.rand.IntN(len(s.ids))])
 	switch dice := s.rand.IntN(10); {
 	case dice < 5:
 		s.purges.Go(func() {
 			ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
 			defer cancel()
-			if !s.isDead(n) {
+			if !s.Dead(n) {
 				s.t.Logf("purge %s: %v", n.id, n.Purge(ctx)) // it may be overtaken, or lack a leader
 			}
 		})
@@ -154,13 +152,13 @@ func (s *stress) bringBack() {
 	if len(s.away) == 0 {
 		return
 	}
-	n := s.node(s.away[0])
+	n := s.Node(s.away[0])
 	s.away = s.away[1:]
 	s.t.Log("back", n.id)
 	s.Heal(n)
-	if s.isDead(n) {
-		s.close(n)
-		s.start(n.id)
+	if s.Dead(n) {
+		s.Close(n)
+		s.Start(n.id)
 	}
 }
 
@@ -170,8 +168,7 @@ func (s *stress) converge() {
 		s.bringBack()
 	}
 	s.purges.Wait()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 6*patience)
-	defer cancel()
+	ctx := s.Context()
 	var index uint64
 	err := pause.Poll(ctx, 5*time.Millisecond, func() bool {
 		for _, n := range s.leaders() {
@@ -185,7 +182,7 @@ func (s *stress) converge() {
 	if err != nil {
 		s.t.Fatalf("no leader commits: %v", err)
 	}
-	for _, n := range s.live() {
+	for _, n := range s.Live() {
 		if err := n.WaitApplied(ctx, index); err != nil {
 			s.t.Fatalf("%s has applied %d of %d: %v", n.id, n.AppliedIndex(), index, err)
 		}
@@ -194,11 +191,12 @@ func (s *stress) converge() {
 
 // check compares the nodes with each other, and with what the proposers were told.
 func (s *stress) check() {
-	for _, n := range s.live() {
-		s.close(n) // so that every proposal has its outcome
+	nodes := s.Live()
+	for _, n := range nodes {
+		s.Close(n) // so that every proposal has its outcome
 	}
-	want := s.node("n1").toy.read()
-	for _, n := range s.live() {
+	want := s.Node("n1").toy.read()
+	for _, n := range nodes {
 		if !slices.Equal(n.toy.read().Applied, want.Applied) {
 			s.t.Errorf("%s and n1 have applied different entries", n.id)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // snapshotsMeasured notes what became of snapshots.
@@ -25,58 +26,49 @@ func (s *snapshotsMeasured) SnapshotTaken(_ time.Duration, err error) {
 // TestSnapshotsAreMeasured: what the disk holds, and which snapshots failed. That there is
 // nothing new for one is no failure.
 func TestSnapshotsAreMeasured(t *testing.T) {
-	t.Parallel()
-	var measured snapshotsMeasured
-	begun, dir := time.Now().Add(-time.Second), t.TempDir()
-	c := emptyCluster(t, func(o *Options) {
-		onDisk(dir, nil)(o)
-		o.Metrics = &measured
-	})
-	l := c.start("n1")
-	if err := l.Snapshot(t.Context()); !errors.Is(err, ErrNothingToSnapshot) {
-		t.Errorf("a snapshot of nothing: %v", err)
-	}
-	if err := l.Bootstrap(); err != nil {
-		t.Fatal(err)
-	}
-	c.Leader()
-	usage := func() store.Usage {
-		u, err := store.UsageOf(l.opts.Dir)
-		if err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		var measured snapshotsMeasured
+		begun, dir := time.Now().Add(-time.Second), simtest.Dir(t)
+		c := newCluster(t, 0, func(o *Options) {
+			onDisk(dir, nil)(o)
+			o.Metrics = &measured
+		})
+		l := c.Start("n1")
+		if err := l.Snapshot(t.Context()); !errors.Is(err, ErrNothingToSnapshot) {
+			t.Errorf("a snapshot of nothing: %v", err)
 		}
-		return u
-	}
-	c.propose(l, "a "+strings.Repeat("a", 7<<10))
-	if u := usage(); u.LogBytes < 7<<10 || u.SnapshotBytes != 0 || !u.NewestSnapshot.IsZero() {
-		t.Errorf("before the first snapshot: %+v", u)
-	}
-	if err := l.Snapshot(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	first := usage()
-	if first.SnapshotBytes < 7<<10 || first.NewestSnapshot.Before(begun) {
-		t.Errorf("after it: %+v", first)
-	}
-	cut := filepath.Join(l.opts.Dir, "snapshots", "cut.tmp")
-	if err := errors.Join(os.Mkdir(cut, 0o700), os.WriteFile(filepath.Join(cut, "state.bin"), make([]byte, 1000), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if u := usage(); u.SnapshotBytes != first.SnapshotBytes+1000 || !u.NewestSnapshot.Equal(first.NewestSnapshot) {
-		t.Errorf("with a snapshot that was cut off: %+v, before %+v", u, first)
-	}
-	at := filepath.Dir(cut)
-	c.propose(l, "b b")
-	if err := errors.Join(os.Rename(at, at+".aside"), os.WriteFile(at, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Snapshot(t.Context()); err == nil {
-		t.Error("a snapshot without a place")
-	}
-	if !slices.Equal(measured.failed, []bool{false, true}) {
-		t.Errorf("failed: %v, want the second", measured.failed)
-	}
-	if _, err := store.UsageOf(filepath.Join(dir, "nowhere")); err == nil {
-		t.Error("no directory, and no error")
-	}
+		must(t, l.Bootstrap())
+		c.Leader()
+		usage := func() store.Usage {
+			u, err := store.UsageOf(l.opts.Dir)
+			must(t, err)
+			return u
+		}
+		c.propose(l, "a "+strings.Repeat("a", 7<<10))
+		if u := usage(); u.LogBytes < 7<<10 || u.SnapshotBytes != 0 || !u.NewestSnapshot.IsZero() {
+			t.Errorf("before the first snapshot: %+v", u)
+		}
+		must(t, l.Snapshot(t.Context()))
+		first := usage()
+		if first.SnapshotBytes < 7<<10 || first.NewestSnapshot.Before(begun) {
+			t.Errorf("after it: %+v", first)
+		}
+		cut := filepath.Join(l.opts.Dir, "snapshots", "cut.tmp")
+		must(t, os.Mkdir(cut, 0o700), os.WriteFile(filepath.Join(cut, "state.bin"), make([]byte, 1000), 0o600))
+		if u := usage(); u.SnapshotBytes != first.SnapshotBytes+1000 || !u.NewestSnapshot.Equal(first.NewestSnapshot) {
+			t.Errorf("with a snapshot that was cut off: %+v, before %+v", u, first)
+		}
+		at := filepath.Dir(cut)
+		c.propose(l, "b b")
+		must(t, errors.Join(os.Rename(at, at+".aside"), os.WriteFile(at, nil, 0o600)))
+		if err := l.Snapshot(t.Context()); err == nil {
+			t.Error("a snapshot without a place")
+		}
+		if !slices.Equal(measured.failed, []bool{false, true}) {
+			t.Errorf("failed: %v, want the second", measured.failed)
+		}
+		if _, err := store.UsageOf(filepath.Join(dir, "nowhere")); err == nil {
+			t.Error("no directory, and no error")
+		}
+	})
 }

@@ -1,84 +1,76 @@
 package consensus
 
 import (
-	"context"
 	"errors"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func TestWaitsForAnUnreachableFollower(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil)
-	l, n := c.Leader(), c.follower()
-	request := func(term uint64, heartbeat bool) <-chan error {
-		req := &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.id), Addr: []byte(l.addr)},
-			Term:      term,
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		l, n := c.Leader(), c.Follower()
+		request := func(term uint64, heartbeat bool) <-chan error {
+			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.id), Addr: []byte(l.addr)}
+			req := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
+			if !heartbeat {
+				req.PrevLogTerm, req.PrevLogEntry = l.lastEntry()
+			}
+			done := make(chan error, 1)
+			go func() {
+				var resp raft.AppendEntriesResponse
+				done <- l.wire.AppendEntries(raft.ServerID(n.id), raft.ServerAddress(n.addr), req, &resp)
+			}()
+			return done
 		}
-		if !heartbeat {
-			req.PrevLogTerm, req.PrevLogEntry = l.lastEntry()
+		c.Partition(n)
+		time.Sleep(Fast().Pace) // or the heartbeat is spared
+		l.wire.CloseStreams()
+		if err := receive(t, request(l.Term(), true)); !errors.Is(err, errDial) {
+			t.Errorf("a heartbeat: %v", err)
 		}
-		done := make(chan error, 1)
-		go func() {
-			var resp raft.AppendEntriesResponse
-			done <- l.wire.AppendEntries(raft.ServerID(n.id), raft.ServerAddress(n.addr), req, &resp)
-		}()
-		return done
-	}
-	c.Partition(n)
-	c.eventually("the heartbeat to fail", func() bool { return errors.Is(<-request(l.Term(), true), errDial) })
-	c.eventually("a request of an older term to be given up", func() bool { return errors.Is(<-request(l.Term()-1, false), errDial) })
-	waits := request(l.Term(), false)
-	select {
-	case err := <-waits:
-		t.Errorf("gave up on a member: %v", err)
-	case <-time.After(3 * unreachableWait):
-	}
-	c.Heal(n)
-	select {
-	case err := <-waits:
-		if err != nil {
-			t.Errorf("after healing: %v", err)
+		if err := receive(t, request(l.Term()-1, false)); !errors.Is(err, errDial) {
+			t.Errorf("a request of an older term: %v", err)
 		}
-	case <-time.After(patience):
-		t.Error("still waits after healing")
-	}
+		waits := request(l.Term(), false)
+		time.Sleep(3 * l.Raft.opts.RPCTimeout)
+		if len(waits) > 0 {
+			t.Fatalf("gave up on a member: %v", <-waits)
+		}
+		c.Heal(n)
+		must(t, receive(t, waits))
+	})
 }
 
 // TestElectionLooksBehindEndedConnections: a node that has led has idle connections to the others. Those to a process
 // that has died since must not cost it an election that the next process of that node would decide.
 func TestElectionLooksBehindEndedConnections(t *testing.T) {
-	c := newCluster(t, 3, func(o *Options) { o.Timeouts = slow() })
-	leads := func(id string) *testNode {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
-		if l := c.Leader(); l.id != id {
-			if err := l.TransferLeadership(ctx, id); err != nil {
-				t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		leads := func(id string) *testNode {
+			ctx := c.Context()
+			if l := c.Leader(); l.id != id {
+				must(t, l.TransferLeadership(ctx, id))
 			}
+			wait.Until(t, id+" to lead", func() bool { return c.Leader().id == id })
+			l := c.Leader()
+			c.WaitApplied(c.propose(l, "a 1"))
+			return l
 		}
-		c.eventually(id+" to lead", func() bool { return c.Leader().id == id })
-		l := c.Leader()
-		c.WaitApplied(c.propose(l, "a 1"))
-		return l
-	}
-	once := leads("n3") // the highest id stands, if the logs are equal
-	l := leads("n1")
-	c.Kill(c.node("n2"), false)
-	c.restart(c.node("n2"))
-	c.WaitApplied(c.propose(l, "b 2"))
-	start := time.Now()
-	c.Kill(l, true)
-	if next := c.Leader(); next != once || next.Term() != l.Term()+1 {
-		t.Errorf("%s leads in term %d after %s in %d: the first election failed", next.id, next.Term(), l.id, l.Term())
-	}
-	if took := time.Since(start); took > slow().Election/2 {
-		t.Errorf("the election waited for a timeout: %v", took)
-	}
+		once := leads("n3") // the highest id stands, if the logs are equal
+		l := leads("n1")
+		c.Restart(c.Node("n2"))
+		c.WaitApplied(c.propose(l, "b 2"))
+		if next := c.failOver(l); next != once {
+			t.Errorf("%s leads: the first election failed", next.id)
+		}
+	})
 }
 
 func TestAddressesPreferMembership(t *testing.T) {
@@ -102,27 +94,26 @@ func TestAddressesPreferMembership(t *testing.T) {
 // TestClosedNodeDialsNobody: a leader whose log hangs can't stop its raft, which goes on asking for connections. Were
 // they made, only to be ended at once, its peers would accept one each 10 ms in front of their candidate's.
 func TestClosedNodeDialsNobody(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 2, nil)
-	l, n := c.Leader(), c.follower()
-	knocks := &countingLayer{StreamLayer: l.opts.Layer}
-	raftsLayer := newLayer(knocks, nil)
-	dial := func() error {
-		conn, err := raftsLayer.Dial(raft.ServerAddress(n.addr), patience)
-		if err == nil {
-			err = conn.Close()
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 2, nil)
+		l, n := c.Leader(), c.Follower()
+		knocks := &countingLayer{StreamLayer: l.opts.Layer}
+		raftsLayer := newLayer(knocks, nil)
+		dial := func() error {
+			conn, err := raftsLayer.Dial(raft.ServerAddress(n.addr), time.Second)
+			if err == nil {
+				err = conn.Close()
+			}
+			return err
 		}
-		return err
-	}
-	if err := dial(); err != nil || knocks.dials != 1 {
-		t.Fatalf("open: %v, %d dials", err, knocks.dials)
-	}
-	if err := raftsLayer.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := dial(); !errors.Is(err, net.ErrClosed) || !errors.Is(err, errDial) || knocks.dials != 1 {
-		t.Errorf("closed: %v, %d dials", err, knocks.dials)
-	}
+		if err := dial(); err != nil || knocks.dials != 1 {
+			t.Fatalf("open: %v, %d dials", err, knocks.dials)
+		}
+		must(t, raftsLayer.Close())
+		if err := dial(); !errors.Is(err, net.ErrClosed) || !errors.Is(err, errDial) || knocks.dials != 1 {
+			t.Errorf("closed: %v, %d dials", err, knocks.dials)
+		}
+	})
 }
 
 // countingLayer counts the connections that are asked for.

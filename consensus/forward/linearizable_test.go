@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // registerOp is an operation on the toy register: a write of value, or a read.
@@ -34,11 +38,12 @@ var registerModel = porcupine.Model{
 // history records operations for porcupine.
 type history struct {
 	mu    sync.Mutex
-	start time.Time
+	clock atomic.Int64
 	ops   []porcupine.Operation
 }
 
-func (h *history) now() int64 { return int64(time.Since(h.start)) }
+// now orders calls and returns, of which many have the same time on the virtual clock.
+func (h *history) now() int64 { return h.clock.Add(1) }
 
 func (h *history) add(client int, op registerOp, call int64, out string, ret int64) {
 	h.mu.Lock()
@@ -49,40 +54,39 @@ func (h *history) add(client int, op registerOp, call int64, out string, ret int
 // TestLinearizable runs clients on three surviving nodes of five, which write through proposers and read at a
 // linearizable index, while two leaders are killed and one is cut off, and checks the history.
 func TestLinearizable(t *testing.T) {
-	t.Parallel()
-	c := emptyCluster(t).grow(5)
-	h := &history{start: time.Now()}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var wg sync.WaitGroup
-	clients := 0
-	for _, n := range c.live() {
-		p := c.proposer(n, nil)
-		for range 2 {
-			id := clients
-			clients++
-			wg.Go(func() { c.registerClient(ctx, h, id, n, p) })
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 5, 0)
+		c.Break(nil, nil, memnet.Link{Delay: time.Millisecond, Jitter: time.Millisecond})
+		h := new(history)
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer cancel()
+		clients := 0
+		for _, n := range c.Live() {
+			p := c.proposer(n, nil)
+			for range 2 {
+				id := clients
+				clients++
+				wg.Go(func() { c.registerClient(ctx, h, id, n, p) })
+			}
 		}
-	}
-	c.progress(h, 60)
-	c.kill(c.leader())
-	c.progress(h, 60)
-	cut := c.leader()
-	c.net.Cut(cut.ID())
-	c.leader()
-	c.progress(h, 30)
-	c.net.Heal(cut.ID())
-	c.kill(c.leader())
-	c.progress(h, 60)
-	cancel()
-	wg.Wait()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	res := porcupine.CheckOperationsTimeout(registerModel, h.ops, patience)
-	t.Logf("%d operations: %v", len(h.ops), res)
-	if res == porcupine.Illegal {
-		t.Error("the history is not linearizable")
-	}
+		c.progress(h, 60)
+		c.Kill(c.Leader(), true)
+		c.progress(h, 60)
+		cut := c.Leader()
+		c.Partition(cut)
+		c.Leader()
+		c.progress(h, 30)
+		c.Heal(cut)
+		c.Kill(c.Leader(), true)
+		c.progress(h, 60)
+		cancel()
+		wg.Wait()
+		if !porcupine.CheckOperations(registerModel, h.ops) {
+			t.Error("the history is not linearizable")
+		}
+	})
 }
 
 // progress waits for n more operations.
@@ -94,22 +98,13 @@ func (c *cluster) progress(h *history, n int) {
 		return len(h.ops)
 	}
 	want := count() + n
-	c.eventually("progress", func() bool { return count() >= want })
+	wait.Until(c.t, "progress", func() bool { return count() >= want })
 }
 
 // registerClient works until its node dies or ctx ends. A write whose outcome is unknown may take effect at any later
 // time, so it is recorded as never having returned.
 func (c *cluster) registerClient(ctx context.Context, h *history, id int, n *testNode, p *Proposer) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		select {
-		case <-n.down:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	for i := 0; ctx.Err() == nil; i++ {
+	for i := 0; pause.For(ctx, time.Millisecond) == nil && !c.Dead(n); i++ {
 		call := h.now()
 		if rand.IntN(3) == 0 {
 			op := registerOp{true, fmt.Sprintf("%d-%d", id, i)}
@@ -130,8 +125,6 @@ func (c *cluster) registerClient(ctx context.Context, h *history, id int, n *tes
 		if err == nil {
 			value, _ := n.state.read()
 			h.add(id, registerOp{}, call, value, h.now())
-		} else {
-			_ = pause.For(ctx, time.Millisecond)
 		}
 	}
 }

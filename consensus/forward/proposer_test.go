@@ -4,27 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/memnet"
-	"github.com/botnode/botnode/internal/testkit/cutnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func TestProposerKeepsOrder(t *testing.T) {
-	t.Parallel()
 	for _, where := range []string{"leader", "follower"} {
-		t.Run(where, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, where, func(t *testing.T) {
 			c := newCluster(t, 3, 0)
-			n := c.leader()
+			n := c.Leader()
 			if where == "follower" {
-				n = c.follower()
+				n = c.Follower()
 			}
 			p := c.proposer(n, func(o *Options) { o.MaxBatchBytes = 100 })
 			const total = 500
@@ -46,7 +42,7 @@ func TestProposerKeepsOrder(t *testing.T) {
 				})
 			}
 			wg.Wait()
-			c.same()
+			c.EnsureSame()
 			_, applied := n.state.read()
 			for i := range total {
 				if applied[i] != fmt.Sprintf("e%d", i) {
@@ -63,26 +59,11 @@ func TestProposerKeepsOrder(t *testing.T) {
 	}
 }
 
-// alone is the network of a node without others.
-type alone struct{ net.Listener }
-
-// Dial implements consensus.StreamLayer.
-func (alone) Dial(string, time.Duration) (net.Conn, error) { return nil, cutnet.ErrCut }
-
-// TestIdleProposerSendsAtOnce: the bubble's clock moves only while everybody waits for a
-// timer, so a proposal that needs none takes no time at all.
+// TestIdleProposerSendsAtOnce: a proposal that needs no timer takes no time on the virtual clock.
 func TestIdleProposerSendsAtOnce(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := emptyCluster(t)
-		c.listen = func(string) (consensus.StreamLayer, error) {
-			l, err := memnet.New().Host().Listen("tcp", "127.0.0.1:0")
-			return alone{l}, err
-		}
-		if err := c.start("n1").Bootstrap(); err != nil {
-			t.Fatal(err)
-		}
-		p := c.proposer(c.leader(), nil)
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 1, 0)
+		p := c.proposer(c.Leader(), nil)
 		for i := range 20 {
 			start := time.Now()
 			if _, err := p.Propose(t.Context(), fmt.Appendf(nil, "e%d v", i)); err != nil {
@@ -96,151 +77,150 @@ func TestIdleProposerSendsAtOnce(t *testing.T) {
 }
 
 func TestProposerSurvivesLeaderKills(t *testing.T) {
-	t.Parallel()
-	c := emptyCluster(t).grow(5)
-	first := c.leader()
-	n := c.follower()
-	p := c.proposer(n, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	var wg sync.WaitGroup
-	for w := range 4 {
-		wg.Go(func() {
-			for i := range 100 {
-				id := fmt.Sprintf("w%d-%d", w, i)
-				if res, err := p.Propose(ctx, []byte(id+" v")); err != nil || string(res) != "ok "+id {
-					t.Errorf("%s: %q, %v", id, res, err)
-					return
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 5, 0)
+		first := c.Leader()
+		n := c.Follower()
+		p := c.proposer(n, nil)
+		ctx := c.Context()
+		var wg sync.WaitGroup
+		for w := range 4 {
+			wg.Go(func() {
+				for i := range 100 {
+					id := fmt.Sprintf("w%d-%d", w, i)
+					if res, err := p.Propose(ctx, []byte(id+" v")); err != nil || string(res) != "ok "+id {
+						t.Errorf("%s: %q, %v", id, res, err)
+						return
+					}
 				}
-			}
-		})
-	}
-	c.eventually("progress", func() bool { _, applied := n.state.read(); return len(applied) > 40 })
-	c.kill(first)
-	if second := c.leader(); second != n {
-		c.eventually("more progress", func() bool { _, applied := n.state.read(); return len(applied) > 120 })
-		c.kill(second)
-	}
-	wg.Wait()
-	c.same()
-	_, applied := n.state.read()
-	next := map[string]int{}
-	for _, id := range applied { // each worker waits for its command, so its own stay in order
-		w, num, _ := strings.Cut(id, "-")
-		if num != fmt.Sprint(next[w]) {
-			t.Fatalf("%s applied out of order", id)
+			})
 		}
-		next[w]++
-	}
-	if len(applied) != 400 {
-		t.Errorf("%d commands applied, want 400", len(applied))
-	}
+		wait.Until(t, "progress", func() bool { _, applied := n.state.read(); return len(applied) > 40 })
+		c.Kill(first, true)
+		if second := c.Leader(); second != n {
+			wait.Until(t, "more progress", func() bool { _, applied := n.state.read(); return len(applied) > 120 })
+			c.Kill(second, true)
+		}
+		wg.Wait()
+		c.EnsureSame()
+		_, applied := n.state.read()
+		next := map[string]int{}
+		for _, id := range applied { // each worker waits for its command, so its own stay in order
+			w, num, _ := strings.Cut(id, "-")
+			if num != fmt.Sprint(next[w]) {
+				t.Fatalf("%s applied out of order", id)
+			}
+			next[w]++
+		}
+		if len(applied) != 400 {
+			t.Errorf("%d commands applied, want 400", len(applied))
+		}
+	})
 }
 
 func TestProposerErrors(t *testing.T) {
-	t.Parallel()
-	c := emptyCluster(t).grow(3)
-	n := c.leader()
-	p := c.proposer(n, func(o *Options) { o.HoldTimeout = 50 * time.Millisecond; o.QueueBytes = 100 })
-	c.net.Cut(n.ID())
-	outcome := make(chan error, 1)
-	p.Submit([]byte("a 1"), func(_ []byte, err error) { outcome <- err })
-	if err := <-outcome; !errors.Is(err, consensus.ErrUnknownOutcome) || consensus.NotAppended(err) {
-		t.Errorf("without a quorum: %v", err)
-	}
-	c.eventually("that no leader is known", func() bool { return !n.Leader().Known })
-	p.Submit([]byte("b 1"), func(_ []byte, err error) { outcome <- err })
-	if err := <-outcome; !errors.Is(err, consensus.ErrNoLeader) || !consensus.NotAppended(err) {
-		t.Errorf("without a leader: %v", err)
-	}
-	ride := func() error {
-		p.SubmitRider([]byte("r 1"), func(_ []byte, err error) { outcome <- err })
-		select {
-		case err := <-outcome:
-			return err
-		case <-time.After(patience):
-			return errors.New("no outcome")
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, 0)
+		n := c.Leader()
+		p := c.proposer(n, func(o *Options) { o.HoldTimeout = 50 * time.Millisecond; o.QueueBytes = 100 })
+		c.Partition(n)
+		outcome := make(chan error, 1)
+		p.Submit([]byte("a 1"), func(_ []byte, err error) { outcome <- err })
+		if err := <-outcome; !errors.Is(err, consensus.ErrUnknownOutcome) || consensus.NotAppended(err) {
+			t.Errorf("without a quorum: %v", err)
 		}
-	}
-	if err := ride(); !errors.Is(err, consensus.ErrNoLeader) {
-		t.Fatalf("a rider without a leader: %v", err)
-	}
-	c.net.Heal(n.ID())
-	c.leader()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if res, err := p.Propose(ctx, []byte("a 1")); err != nil || string(res) != "ok a" {
-		t.Errorf("after healing: %q, %v", res, err)
-	}
-	if err := p.Close(); err != nil {
-		t.Error(err)
-	}
-	p.Submit([]byte("c 1"), func(_ []byte, err error) { outcome <- err })
-	if err := <-outcome; !errors.Is(err, consensus.ErrClosed) {
-		t.Errorf("after Close: %v", err)
-	}
-	if _, err := p.Propose(ctx, []byte("c 1")); !errors.Is(err, consensus.ErrClosed) {
-		t.Errorf("propose after Close: %v", err)
-	}
-	if err := ride(); !errors.Is(err, consensus.ErrClosed) {
-		t.Errorf("a rider after Close: %v", err)
-	}
+		wait.Until(t, "that no leader is known", func() bool { return !n.Leader().Known })
+		p.Submit([]byte("b 1"), func(_ []byte, err error) { outcome <- err })
+		if err := <-outcome; !errors.Is(err, consensus.ErrNoLeader) || !consensus.NotAppended(err) {
+			t.Errorf("without a leader: %v", err)
+		}
+		ride := func() error {
+			p.SubmitRider([]byte("r 1"), func(_ []byte, err error) { outcome <- err })
+			return <-outcome
+		}
+		if err := ride(); !errors.Is(err, consensus.ErrNoLeader) {
+			t.Fatalf("a rider without a leader: %v", err)
+		}
+		c.Heal(n)
+		c.Leader()
+		ctx := c.Context()
+		if res, err := p.Propose(ctx, []byte("a 1")); err != nil || string(res) != "ok a" {
+			t.Errorf("after healing: %q, %v", res, err)
+		}
+		if err := p.Close(); err != nil {
+			t.Error(err)
+		}
+		p.Submit([]byte("c 1"), func(_ []byte, err error) { outcome <- err })
+		if err := <-outcome; !errors.Is(err, consensus.ErrClosed) {
+			t.Errorf("after Close: %v", err)
+		}
+		if _, err := p.Propose(ctx, []byte("c 1")); !errors.Is(err, consensus.ErrClosed) {
+			t.Errorf("propose after Close: %v", err)
+		}
+		if err := ride(); !errors.Is(err, consensus.ErrClosed) {
+			t.Errorf("a rider after Close: %v", err)
+		}
+	})
 }
 
 func TestProposerBackPressure(t *testing.T) {
-	t.Parallel()
-	c := emptyCluster(t)
-	n := c.start("n1") // not bootstrapped: no leader ever
-	p := c.proposer(n, func(o *Options) { o.QueueBytes = 10; o.HoldTimeout = time.Hour })
-	nop := func([]byte, error) {}
-	if err := p.SubmitContext(t.Context(), []byte("123456"), nop); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	if err := p.SubmitContext(ctx, []byte("123456"), nop); !errors.Is(err, consensus.ErrBusy) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("full queue: %v", err)
-	}
-	done := make(chan error, 1)
-	go p.Submit([]byte("123456"), func(_ []byte, err error) { done <- err })
-	if err := n.Bootstrap(); err != nil { // a leader drains the queue
-		t.Fatal(err)
-	}
-	if err := <-done; err != nil {
-		t.Errorf("blocked command: %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 0, 0)
+		n := c.Start("n1") // not bootstrapped: no leader ever
+		p := c.proposer(n, func(o *Options) { o.QueueBytes = 10; o.HoldTimeout = time.Hour })
+		nop := func([]byte, error) {}
+		if err := p.SubmitContext(t.Context(), []byte("123456"), nop); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		err := p.SubmitContext(ctx, []byte("123456"), nop)
+		if !errors.Is(err, consensus.ErrBusy) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("full queue: %v", err)
+		}
+		done := make(chan error, 1)
+		go p.Submit([]byte("123456"), func(_ []byte, err error) { done <- err })
+		if err := n.Bootstrap(); err != nil { // a leader drains the queue
+			t.Fatal(err)
+		}
+		if err := <-done; err != nil {
+			t.Errorf("blocked command: %v", err)
+		}
+	})
 }
 
 func TestProposerNeverStarted(t *testing.T) {
-	t.Parallel()
-	c := emptyCluster(t)
-	p := New(Options{Raft: c.start("n1").Raft})
-	called := false
-	p.Submit([]byte("a"), func(_ []byte, err error) { called = errors.Is(err, consensus.ErrClosed) })
-	_ = p.Close()
-	_ = p.Close()
-	if !called {
-		t.Error("done was not called with consensus.ErrClosed")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 0, 0)
+		p := New(Options{Raft: c.Start("n1").Raft})
+		called := false
+		p.Submit([]byte("a"), func(_ []byte, err error) { called = errors.Is(err, consensus.ErrClosed) })
+		_ = p.Close()
+		_ = p.Close()
+		if !called {
+			t.Error("done was not called with consensus.ErrClosed")
+		}
+	})
 }
 
 func TestFollowersReadLinearizably(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, 0)
-	n := c.follower()
-	p := c.proposer(n, nil)
-	at, _, err := c.leader().Propose(encode([][]byte{[]byte("a 1")})).Result()
-	if err != nil {
-		t.Fatal(err)
-	}
-	index, err := p.LinearizableIndex(t.Context())
-	if err != nil || index < at {
-		t.Fatalf("index %d, %v; want at least %d", index, err, at)
-	}
-	err = n.WaitApplied(t.Context(), index)
-	if value, _ := n.state.read(); err != nil || value != "1" {
-		t.Errorf("read %q, %v", value, err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, 0)
+		n := c.Follower()
+		p := c.proposer(n, nil)
+		at, _, err := c.Leader().Propose(encode([][]byte{[]byte("a 1")})).Result()
+		if err != nil {
+			t.Fatal(err)
+		}
+		index, err := p.LinearizableIndex(t.Context())
+		if err != nil || index < at {
+			t.Fatalf("index %d, %v; want at least %d", index, err, at)
+		}
+		err = n.WaitApplied(t.Context(), index)
+		if value, _ := n.state.read(); err != nil || value != "1" {
+			t.Errorf("read %q, %v", value, err)
+		}
+	})
 }
 
 func TestAcceptorHoldsBackAndRefuses(t *testing.T) {
