@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"runtime"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -19,12 +17,8 @@ import (
 
 // The population that docs/benchmarks-parts.md speaks of: 999,500 members in 10,000
 // guilds, one of 50,000, 499 of 500, 4,500 of 100, 5,000 of 50, drawn from
-// 200,000 users. BOTNODE_BENCH_SCALE divides it.
-func population() (guildOf []int, users int) {
-	scale := 1
-	if n, err := strconv.Atoi(os.Getenv("BOTNODE_BENCH_SCALE")); err == nil && n > 0 {
-		scale = n
-	}
+// 200,000 users. scale divides it.
+func population(scale int) (guildOf []int, users int) {
 	guildOf = append(guildOf, 50_000/scale)
 	for _, class := range []struct{ guilds, members int }{{499, 500}, {4500, 100}, {5000, 50}} {
 		for range class.guilds / scale {
@@ -82,8 +76,8 @@ type populated struct {
 	heap    uint64
 }
 
-func populate() *populated {
-	sizes, users := population()
+func populate(scale int) *populated {
+	sizes, users := population(scale)
 	p := &populated{c: New(DefaultPolicies())}
 	heap := liveHeap()
 	for g, n := range sizes {
@@ -119,21 +113,38 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// TestFigures prints figures of docs/benchmarks-parts.md. It is a measurement,
-// run by hand (BOTNODE_FIGURES=1 go test -run TestFigures -v ./cache).
+// message returns a MESSAGE_CREATE by a member of the population.
+func (p *populated) message(i int, m [2]discord.Snowflake) []byte {
+	return benchMessage(i, int((uint64(m[1])-benchID(1, 0))>>22), int((uint64(m[0])-benchID(0, 0))>>22))
+}
+
+// TestFigures bounds the figures that don't depend on speed, at a fiftieth of the population.
 func TestFigures(t *testing.T) {
-	if os.Getenv("BOTNODE_FIGURES") == "" {
-		t.Skip("a measurement that asserts no bound: set BOTNODE_FIGURES=1 to make it")
+	p := populate(50)
+	if each := int(p.heap) / p.count; each > 150 {
+		t.Errorf("%d bytes of heap a member", each)
 	}
-	p := populate()
+	seq := p.c.seq
+	for i, m := range p.members {
+		p.c.Apply(0, 1, "MESSAGE_CREATE", p.message(i, m))
+	}
+	if p.c.seq != seq {
+		t.Errorf("messages that repeat what is known cost %d writes", p.c.seq-seq)
+	}
+}
+
+// BenchmarkFigures prints figures of docs/benchmarks-parts.md. Run it with -v and -benchtime 1x.
+func BenchmarkFigures(b *testing.B) {
+	p := populate(1)
 	c := p.c
 	stats := c.Stats()
-	t.Logf("members %d, users %d, guilds %d; built from %d MB of events at %v a member", stats[Members].Count, stats[Users].Count, stats[Guilds].Count, p.json>>20, p.build/time.Duration(p.count))
-	raw := stats[Members].Bytes - overhead*int64(stats[Members].Count) + stats[Users].Bytes - overhead*int64(stats[Users].Count)
-	t.Logf("heap %d MB, %d B a member; of it raw JSON %d B a member", p.heap>>20, int(p.heap)/p.count, int(raw)/p.count)
+	b.Logf("members %d, users %d, guilds %d; built from %d MB of events at %v a member",
+		stats[Members].Count, stats[Users].Count, stats[Guilds].Count, p.json>>20, p.build/time.Duration(p.count))
+	raw := stats[Members].Bytes + stats[Users].Bytes - overhead*int64(stats[Members].Count+stats[Users].Count)
+	b.Logf("heap %d MB, %d B a member; raw JSON %d B a member", p.heap>>20, int(p.heap)/p.count, int(raw)/p.count)
 	start := time.Now()
 	runtime.GC()
-	t.Logf("forced GC %v", time.Since(start))
+	b.Logf("forced GC %v", time.Since(start))
 
 	r := rand.New(rand.NewPCG(1, 2))
 	measure := func(name string, n int, f func(i int)) {
@@ -141,7 +152,7 @@ func TestFigures(t *testing.T) {
 		for i := range n {
 			f(i)
 		}
-		t.Logf("%-44s %8v each, %v of CPU", name, time.Since(start)/time.Duration(n), (cpuTime()-cpu)/time.Duration(n))
+		b.Logf("%-44s %8v each, %v of CPU", name, time.Since(start)/time.Duration(n), (cpuTime()-cpu)/time.Duration(n))
 	}
 	random := func() [2]discord.Snowflake { return p.members[r.IntN(len(p.members))] }
 	measure("read a random member", 200_000, func(int) { m := random(); c.Member(m[0], m[1]) })
@@ -156,21 +167,14 @@ func TestFigures(t *testing.T) {
 	})
 	digest := time.Now()
 	c.Recompute()
-	t.Logf("digest from scratch %v", time.Since(digest))
+	b.Logf("digest from scratch %v", time.Since(digest))
 
-	message := func(i int, m [2]discord.Snowflake) []byte {
-		return benchMessage(i, int((uint64(m[1])-benchID(1, 0))>>22), int((uint64(m[0])-benchID(0, 0))>>22))
-	}
 	warm := make([][]byte, 2000)
 	for i := range warm {
-		warm[i] = message(i, random())
+		warm[i] = p.message(i, random())
 	}
-	seq := c.seq
 	for i := range warm {
 		c.Apply(0, 1, "MESSAGE_CREATE", warm[i])
-	}
-	if c.seq != seq {
-		t.Errorf("messages that repeat what is known cost %d writes", c.seq-seq)
 	}
 	measure("MESSAGE_CREATE, warm, random member", 100_000, func(i int) { c.Apply(0, 1, "MESSAGE_CREATE", warm[i%len(warm)]) })
 	measure("MESSAGE_CREATE, warm, one guild", 100_000, func(int) { c.Apply(0, 1, "MESSAGE_CREATE", warm[5]) })
@@ -182,7 +186,7 @@ func TestFigures(t *testing.T) {
 
 	captured := time.Now()
 	cp := c.Capture()
-	t.Logf("capture %v", time.Since(captured))
+	b.Logf("capture %v", time.Since(captured))
 	measure("GUILD_MEMBER_UPDATE after a capture", 50_000, update)
 	worst := time.Duration(0)
 	for i := range 20_000 {
@@ -190,50 +194,50 @@ func TestFigures(t *testing.T) {
 		update(i)
 		worst = max(worst, cpuTime()-cpu)
 	}
-	t.Logf("the longest of 20,000 updates: %v of CPU", worst)
-	sizes, users := population()
+	b.Logf("the longest of 20,000 updates: %v of CPU", worst)
+	sizes, users := population(1)
 	chunk, _ := benchGuild(0, min(1000, sizes[0]), users)
 	cpu := cpuTime()
 	c.Apply(0, 1, "GUILD_CREATE", bytes.Replace(chunk, []byte(`{"id":"`), []byte(`{"id":"7`), 1))
-	t.Logf("GUILD_CREATE of 1,000 members (%d KB): %v of CPU", len(chunk)>>10, cpuTime()-cpu)
+	b.Logf("GUILD_CREATE of 1,000 members (%d KB): %v of CPU", len(chunk)>>10, cpuTime()-cpu)
 	big, _ := benchGuild(0, sizes[0], users)
 	for _, name := range []string{"GUILD_CREATE of the largest guild again", "the same once more"} {
 		cpu := cpuTime()
 		c.Apply(0, 1, "GUILD_CREATE", big)
-		t.Logf("%s (%d MB): %v of CPU", name, len(big)>>20, cpuTime()-cpu)
+		b.Logf("%s (%d MB): %v of CPU", name, len(big)>>20, cpuTime()-cpu)
 	}
 	cpu = cpuTime()
 	c.Apply(0, 1, "GUILD_DELETE", fmt.Appendf(nil, `{"id":"%d"}`, benchID(0, 0)))
-	t.Logf("GUILD_DELETE of it: %v of CPU", cpuTime()-cpu)
+	b.Logf("GUILD_DELETE of it: %v of CPU", cpuTime()-cpu)
 	start = time.Now()
 	cpu = cpuTime()
 	n, err := cp.WriteTo(io.Discard)
 	if err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
-	t.Logf("snapshot of %d MB written in %v, %v of CPU", n>>20, time.Since(start), cpuTime()-cpu)
+	b.Logf("snapshot of %d MB written in %v, %v of CPU", n>>20, time.Since(start), cpuTime()-cpu)
 	snapshot := bytes.NewBuffer(make([]byte, 0, n))
 	if _, err := cp.WriteTo(snapshot); err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
 	cp.Release()
 	runtime.GC()
 	start, cpu = time.Now(), cpuTime()
 	if _, err := Read(snapshot, DefaultPolicies()); err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
-	t.Logf("snapshot read in %v, %v of CPU", time.Since(start), cpuTime()-cpu)
-	sweepFigures(t, c)
+	b.Logf("snapshot read in %v, %v of CPU", time.Since(start), cpuTime()-cpu)
+	sweepFigures(b, c)
 	runtime.KeepAlive(p)
 }
 
 // sweepFigures changes the members' policy in turn, as the leader's commands do:
 // each Sweep is what one log entry costs every node.
-func sweepFigures(t *testing.T, c *Cache) {
-	t.Helper()
+func sweepFigures(b *testing.B, c *Cache) {
+	b.Helper()
 	const step = 1000 // as package shard proposes it
 	n := c.Stats()[Members].Count
-	human := filter(t, `user.bot == false`)
+	human := filter(b, `user.bot == false`)
 	for _, change := range []struct {
 		what string
 		to   Policy
@@ -258,7 +262,7 @@ func sweepFigures(t *testing.T, c *Cache) {
 			worst, total = max(worst, took), total+took
 			steps++
 		}
-		t.Logf("members %s: %d -> %d; the change %v of CPU, then %d steps of %d objects: %v together, the longest %v",
+		b.Logf("members %s: %d -> %d; the change %v of CPU, then %d steps of %d objects: %v together, the longest %v",
 			change.what, before, c.Stats()[Members].Count, first, steps, step, total, worst)
 	}
 }
