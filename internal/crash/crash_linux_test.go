@@ -78,7 +78,7 @@ func TestCoreFileOnRequest(t *testing.T) {
 	t.Parallel()
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil || limit.Max == 0 {
-		t.Skip("core files can't be allowed here")
+		t.Skip("needs a hard limit for core files above 0: see ulimit -Hc")
 	}
 	if _, said := child(t, "CRASH=", "GOTRACEBACK=crash"); !strings.Contains(said, "core files true") {
 		t.Error(said)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // What is free shrinks while collections are cheap, and grows again at once when they aren't.
@@ -76,15 +78,17 @@ func TestTune(t *testing.T) {
 func TestFreeMemoryIsReturned(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(most))
-	burst := make([][]byte, 0, 256)
-	for range cap(burst) {
-		burst = append(burst, make([]byte, 1<<20))
-	}
-	clear(burst)
-	runtime.GC()
-	if _, free := heap(); free < 128<<20 {
-		t.Skipf("the runtime has returned all but %d MiB itself", free>>20)
-	}
+	// The runtime returns memory by itself, too, and may have begun before this goroutine looks.
+	wait.Until(t, "a burst's free memory", func() bool {
+		burst := make([][]byte, 0, 256)
+		for range cap(burst) {
+			burst = append(burst, make([]byte, 1<<20))
+		}
+		clear(burst)
+		runtime.GC()
+		_, free := heap()
+		return free >= 128<<20
+	})
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*period)
 		defer cancel()

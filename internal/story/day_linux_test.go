@@ -129,7 +129,7 @@ func measure(t *testing.T, what string, f func() int) time.Duration {
 
 func TestADay(t *testing.T) {
 	if !*day {
-		t.Skip("needs -day")
+		t.Skip("takes minutes and 2 GB of disk: run it with -day")
 	}
 	dir := Dir(t.TempDir())
 	o := optionsOf(dir)
