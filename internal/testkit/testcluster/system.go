@@ -9,6 +9,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -79,7 +80,25 @@ func Main(m *testing.M, bots ...testbot.Bot) int {
 }
 
 // Real runs processes on loopback, or with Net each machine in a network namespace.
-type Real struct{ Net *netlab.Lab }
+type Real struct {
+	Net *netlab.Lab
+	// Dir is the working directory of the processes whose options name none; "" for the test's.
+	Dir string
+}
+
+// InNamespaces returns Discord's machine and so many more, in a network that ends with the test.
+func InNamespaces(t testing.TB, machines int) Real {
+	t.Helper()
+	lab, err := netlab.New(machines+1, 1)
+	if errors.Is(err, netlab.ErrUnavailable) {
+		t.Skipf("it needs Linux, root and /dev/net/tun: %v", err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(lab.Close)
+	return Real{Net: lab}
+}
 
 // Start implements System.
 func (r Real) Start(machine int, bot testbot.Bot, o testproc.Options) (Process, error) {
@@ -99,9 +118,7 @@ func (r Real) Run(ctx context.Context, machine int, o testproc.Options) (testpro
 }
 
 func (r Real) on(machine int, o testproc.Options) testproc.Options {
-	if o.Path == "" {
-		o.Path = Self
-	}
+	o.Path, o.Dir = cmp.Or(o.Path, Self), cmp.Or(o.Dir, r.Dir)
 	if r.Net != nil {
 		o.Enter = r.Net.Host(machine).Enter
 	}

@@ -7,16 +7,16 @@ import (
 	"path/filepath"
 )
 
-// Build builds a package of the module into a folder and returns the program's
-// path. root is the module's folder, flags are those of go build. What only debuggers
-// read is left out, which links a program in two thirds of the time.
+// Build puts the program of a package into a folder that exists, and returns its path. root is the module's folder,
+// and flags are those of go build. It copies what `go run` would run: only that command keeps linked programs in the
+// build cache, and it leaves out what only debuggers read.
 func Build(ctx context.Context, root, pkg, dir string, flags ...string) (string, error) {
 	path := filepath.Join(dir, filepath.Base(pkg))
-	args := append([]string{"build", "-ldflags=-w", "-o", path}, flags...)
-	cmd := exec.CommandContext(ctx, "go", append(args, pkg)...)
+	args := append([]string{"run", "-exec", "cp -f"}, flags...)
+	cmd := exec.CommandContext(ctx, "go", append(args, pkg, path)...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("testproc: go build %s: %w\n%s", pkg, err, out)
+		return "", fmt.Errorf("testproc: building %s: %w\n%s", pkg, err, out)
 	}
 	return path, nil
 }
