@@ -85,33 +85,29 @@ func TestDoorKeepsNobodyOut(t *testing.T) {
 	}
 }
 
-// TestHalfOpenConnectionsMakeRoom: who doesn't identify is hung up on when others
-// come, and in any case after a while. It runs alone, since it must open all its connections in that while.
+// TestHalfOpenConnectionsMakeRoom: who doesn't identify is hung up on when others come, and in any case after a while.
 func TestHalfOpenConnectionsMakeRoom(t *testing.T) {
-	q := usualTimes
-	q.identify = 10 * time.Second // longer than it takes to open so many connections, one after the other
-	b := newBed(t, bedOptions{guilds: 1, times: q})
-	n := b.nodes[0]
-	good := n.dial("")
-	good.begun(bedIntents, "")
-	var open []*client
-	for range maxUnknownPerAddr {
-		open = append(open, n.dial(""))
-	}
-	late := n.dial("")
-	late.begun(bedIntents, "")
-	if _, err := open[0].read(); websocket.IsCloseError(err, 4009) || err == nil {
-		t.Errorf("the oldest: %v", err)
-	}
-	begun := time.Now()
-	open[1].send(discord.OpHeartbeat, "null")
-	if code, _ := open[1].closed(); code != 4009 {
-		t.Errorf("one that beats and doesn't identify: %d", code)
-	}
-	if d := time.Since(begun); d > q.identify+time.Second {
-		t.Errorf("it was there for %v", d)
-	}
-	b.say(guildID(0), "still here")
-	good.event(discord.EventMessageCreate)
-	late.event(discord.EventMessageCreate)
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		good := n.identified()
+		begun := time.Now()
+		var open []*client
+		for range maxUnknownPerAddr {
+			open = append(open, n.dial(""))
+		}
+		late := n.identified()
+		if _, err := open[0].read(); websocket.IsCloseError(err, 4009) || err == nil {
+			t.Errorf("the oldest: %v", err)
+		}
+		for _, c := range []*client{good, late, open[1]} {
+			c.beat()
+		}
+		open[1].wantClose(4009, "")
+		if d := time.Since(begun); d != helloPause+usualTimes.identify {
+			t.Errorf("it was there for %v", d)
+		}
+		b.say(guildID(0), "still here")
+		good.event(discord.EventMessageCreate)
+		late.event(discord.EventMessageCreate)
+	})
 }

@@ -1,9 +1,11 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -17,6 +19,9 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,6 +47,10 @@ type tb interface {
 // bed is a log and the nodes that apply it: what package proxy sees of a cluster.
 type bed struct {
 	t       tb
+	host    *memnet.Host
+	http    *http.Client
+	api     *fakeAPI // of onWorker
+	listen  func(network, addr string) (net.Listener, error)
 	mu      sync.Mutex // guards what follows, and the order of the log
 	log     [][]byte
 	nodes   []*bedNode
@@ -52,8 +61,7 @@ type bed struct {
 	key     string
 	shard   fsm.ShardKey // the bot's own first one, on which all events come
 	spoke   []spoken
-	intents uint64        // of the bot
-	heard   chan struct{} // closed and replaced when something is spoken
+	intents uint64 // of the bot
 	rules   uint64
 	at      int64 // when the next events are read
 }
@@ -95,20 +103,30 @@ type bedOptions struct {
 	times   times
 	config  string // more of the configuration's JSON
 	rules   uint64 // 0 is the newest
+	kernel  bool   // its sockets are real, for benchmarks
+}
+
+// onBed runs a test with a bed, on the virtual clock.
+func onBed(t *testing.T, o bedOptions, test func(*testing.T, *bed)) {
+	t.Helper()
+	simtest.Run(t, func(t *testing.T) { test(t, newBed(t, o)) })
 }
 
 func newBed(t tb, o bedOptions) *bed {
 	t.Helper()
-	if o.retain == 0 {
-		o.retain = 64 << 20
+	o.retain = cmp.Or(o.retain, 64<<20)
+	o.intents = cmp.Or(o.intents, discord.IntentsAll)
+	o.rules = cmp.Or(o.rules, fsm.KnownRules)
+	b := &bed{
+		t: t, rules: o.rules, intents: uint64(o.intents), others: make(map[int]int64), sid: "s1", epoch: 1,
+		shard: fsm.ShardKey{Layout: uint32(max(1, o.shards))},
 	}
-	if o.intents == 0 {
-		o.intents = discord.IntentsAll
+	b.host = memnet.New().Host()
+	b.http = &http.Client{Transport: &http.Transport{DialContext: b.host.DialContext, DisableKeepAlives: true}}
+	b.listen = b.host.Listen
+	if o.kernel {
+		b.listen = net.Listen
 	}
-	if o.rules == 0 {
-		o.rules = fsm.KnownRules
-	}
-	b := &bed{t: t, rules: o.rules, intents: uint64(o.intents), heard: make(chan struct{}), others: make(map[int]int64), sid: "s1", epoch: 1, shard: fsm.ShardKey{Layout: uint32(max(1, o.shards))}}
 	for i := range max(1, o.nodes) {
 		n := &bedNode{bed: b, machine: fsm.NewMachine(), self: fsm.NodeRef{ID: fmt.Sprint("node", i+1), Inc: 1}}
 		b.nodes = append(b.nodes, n)
@@ -127,11 +145,8 @@ func newBed(t tb, o bedOptions) *bed {
 	for i := range b.shard.Layout {
 		b.must(&fsm.Grant{Bot: bedBot, Shard: b.own(int(i)), To: b.nodes[0].self})
 	}
-	if o.begun == 0 {
-		o.begun = int(b.shard.Layout)
-	}
 	if !o.noReady {
-		for i := range o.begun {
+		for i := range cmp.Or(o.begun, int(b.shard.Layout)) {
 			b.ready(i)
 		}
 	}
@@ -139,18 +154,41 @@ func newBed(t tb, o bedOptions) *bed {
 		b.guild(guildID(i), o.members)
 	}
 	for _, n := range b.nodes {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		options := Options{Listener: ln, LocalSecret: bedSecret, Backend: n, times: o.times}
-		options.Stories = &n.stories
-		if n.server, err = New(options); err != nil {
-			t.Fatal(err)
-		}
+		n.server = b.serve(Options{
+			Listener: b.listener(), LocalSecret: bedSecret, Backend: n, Stories: &n.stories, times: o.times,
+		})
 	}
 	t.Cleanup(b.close)
 	return b
+}
+
+func (b *bed) listener() net.Listener {
+	ln, err := b.listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return ln
+}
+
+func (b *bed) serve(o Options) *Server {
+	s, err := New(o)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return s
+}
+
+// open opens a connection to a node's proxy and writes to it.
+func (n *bedNode) open(text string) net.Conn {
+	n.t.Helper()
+	c, err := n.host.DialContext(n.t.Context(), "tcp", n.server.Addr().String())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() { _ = c.Close() })
+	_ = c.SetDeadline(deadline())
+	_, _ = io.WriteString(c, text) // what comes of it is read
+	return c
 }
 
 // close ends the nodes' servers.
@@ -329,8 +367,6 @@ func (n *bedNode) Speak(_ context.Context, _ string, shard int, op discord.Opcod
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.spoke = append(n.spoke, spoken{shard, op, string(d)})
-	close(n.heard)
-	n.heard = make(chan struct{})
 	return nil
 }
 
@@ -344,20 +380,14 @@ func (n *bedNode) REST(string) (http.RoundTripper, string, error) {
 // spokenNext waits until the i-th payload was spoken.
 func (b *bed) spokenNext(i int) spoken {
 	b.t.Helper()
-	for {
+	wait.Until(b.t, "a payload for Discord", func() bool {
 		b.mu.Lock()
-		heard := b.heard
-		if len(b.spoke) > i {
-			defer b.mu.Unlock()
-			return b.spoke[i]
-		}
-		b.mu.Unlock()
-		select {
-		case <-heard:
-		case <-b.t.Context().Done():
-			b.t.Fatal("nothing was spoken")
-		}
-	}
+		defer b.mu.Unlock()
+		return len(b.spoke) > i
+	})
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.spoke[i]
 }
 
 // sessions returns the sessions of clients as a node has them.

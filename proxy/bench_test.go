@@ -135,7 +135,7 @@ func BenchmarkFanOut(b *testing.B) {
 
 func benchFanOut(b *testing.B, kind string, clients int) {
 	const batch, ahead, different = 64, 8, 1024
-	bed := newBed(b, bedOptions{guilds: 1, retain: 256 << 20})
+	bed := newBed(b, bedOptions{kernel: true, guilds: 1, retain: 256 << 20})
 	kind = bed.nodes[0].compression(kind)
 	var evs []fsm.Event
 	for i := range different {
@@ -206,7 +206,7 @@ func BenchmarkMemoryOfAClient(b *testing.B) {
 	for _, kind := range []string{"none", "zlib-stream", "zstd-stream", zstdBlocks} {
 		b.Run(kind, func(b *testing.B) {
 			for b.Loop() {
-				bed := newBed(b, bedOptions{guilds: 1})
+				bed := newBed(b, bedOptions{kernel: true, guilds: 1})
 				kind := bed.nodes[0].compression(kind)
 				before := inUse()
 				var all []*rawClient
@@ -251,7 +251,7 @@ func inUse() int64 {
 func BenchmarkBegin(b *testing.B) {
 	for _, kind := range []string{"none", "zlib-stream", "zstd-stream"} {
 		b.Run(kind, func(b *testing.B) {
-			bed := newBed(b, bedOptions{guilds: 2500, members: 49})
+			bed := newBed(b, bedOptions{kernel: true, guilds: 2500, members: 49})
 			n := bed.nodes[0]
 			size := 0
 			var held time.Duration
@@ -288,7 +288,7 @@ func BenchmarkBegin(b *testing.B) {
 // BenchmarkManySessions has the feed of a bot with 2,500 sessions on this node
 // take an event that none of them is sent. An operation is an event.
 func BenchmarkManySessions(b *testing.B) {
-	bed := newBed(b, bedOptions{guilds: 1})
+	bed := newBed(b, bedOptions{kernel: true, guilds: 1})
 	bed.must(&fsm.Interests{Bot: bedBot, List: []fsm.Interest{{Type: discord.EventTypingStart}}})
 	s := bed.nodes[0].server
 	f := s.follow(bedBot)

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -13,11 +15,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/controller"
 )
-
-// wait bounds every wait of these tests.
-const wait = 20 * time.Second
 
 // client is a gateway client: what a library is, without its comforts.
 type client struct {
@@ -50,9 +50,30 @@ func (n *bedNode) dial(query string) *client {
 	return c
 }
 
+// identified connects, and begins a session with the usual intents.
+func (n *bedNode) identified() *client {
+	n.t.Helper()
+	c := n.dial("")
+	c.begun(bedIntents, "")
+	return c
+}
+
+// resumed connects, and asks to go on after a number.
+func (n *bedNode) resumed(sid string, seq int64) *client {
+	n.t.Helper()
+	c := n.dial("")
+	c.resume(sid, seq)
+	return c
+}
+
+func (n *bedNode) upgrade(query string) (*websocket.Conn, *http.Response, error) {
+	dialer := websocket.Dialer{NetDialContext: n.host.DialContext}
+	return dialer.Dial("ws://"+n.server.Addr().String()+"/?"+query, nil)
+}
+
 func (n *bedNode) connect(query string) *client {
 	n.t.Helper()
-	ws, _, err := websocket.DefaultDialer.Dial("ws://"+n.server.Addr().String()+"/?"+query, nil)
+	ws, _, err := n.upgrade(query)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -101,7 +122,7 @@ func (c *client) inflated(kind string) *client {
 
 // read reads the next message.
 func (c *client) read() (m message, err error) {
-	_ = c.ws.SetReadDeadline(time.Now().Add(wait))
+	_ = c.ws.SetReadDeadline(deadline())
 	if c.dec != nil {
 		err = c.dec.Decode(&m)
 	} else {
@@ -153,6 +174,47 @@ func (c *client) event(event string) message {
 		c.t.Fatalf("want %s, got %d %s %.200s", event, m.Op, m.T, m.D)
 	}
 	return m
+}
+
+// wantOp reads the next message, which has an opcode.
+func (c *client) wantOp(op discord.Opcode) message {
+	c.t.Helper()
+	m := c.next()
+	if m.Op != op {
+		c.t.Fatalf("want op %d, got %d %s %.200s", op, m.Op, m.T, m.D)
+	}
+	return m
+}
+
+// wantInvalid reads the op 9 of a session that can't be resumed.
+func (c *client) wantInvalid() {
+	c.t.Helper()
+	if m := c.wantOp(discord.OpInvalidSession); string(m.D) != "false" {
+		c.t.Fatalf("op 9 with %s", m.D)
+	}
+}
+
+// wantText reads the next message, which is a MESSAGE_CREATE with a content.
+func (c *client) wantText(content string) {
+	c.t.Helper()
+	if m := c.event(discord.EventMessageCreate); m.content() != content {
+		c.t.Errorf("want %q, got %s", content, m.D)
+	}
+}
+
+// wantClose reads until the end, which has a code and a reason with a text in it.
+func (c *client) wantClose(code discord.CloseCode, says string) {
+	c.t.Helper()
+	if got, reason := c.closed(); got != int(code) || reason == "" || !strings.Contains(reason, says) {
+		c.t.Errorf("closed with %d %q, want %d %q", got, reason, code, says)
+	}
+}
+
+// beat sends a heartbeat, whose answer is the next message.
+func (c *client) beat() {
+	c.t.Helper()
+	c.send(discord.OpHeartbeat, "null")
+	c.wantOp(discord.OpHeartbeatACK)
 }
 
 // closed reads until the end, and returns the code that the server closed with.
@@ -265,14 +327,4 @@ func equal[T comparable](t tb, what string, got, want []T) {
 	}
 }
 
-// await polls a condition.
-func await(t tb, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(wait); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not in time", what)
-		}
-	}
-}
-
-func deadline() time.Time { return time.Now().Add(wait) }
+func deadline() time.Time { return time.Now().Add(wait.Patience) }

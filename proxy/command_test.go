@@ -7,65 +7,66 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // Commands go to the shard that has their guild, in order, and not beyond the
 // client's own shard.
 func TestCommandsGoToTheirShard(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 4, shards: 4})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, `,"shard":[0,2]`)
-	voice := fmt.Sprintf(`{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guildID(2))
-	c.send(discord.OpVoiceStateUpdate, voice)
-	c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d"}`, guildID(1))) // another client's
-	sounds := fmt.Sprintf(`{"guild_ids":["%d","%d","%d"]}`, guildID(0), guildID(1), guildID(2))
-	c.send(discord.OpRequestSoundboardSounds, sounds)
-	c.send(discord.OpRequestChannelInfo, fmt.Sprintf(`{"guild_id":"%d","fields":["status"]}`, guildID(0)))
-	for i, want := range []spoken{
-		{2, discord.OpVoiceStateUpdate, voice},
-		{0, discord.OpRequestSoundboardSounds, fmt.Sprintf(`{"guild_ids":["%d"]}`, guildID(0))},
-		{2, discord.OpRequestSoundboardSounds, fmt.Sprintf(`{"guild_ids":["%d"]}`, guildID(2))},
-		{0, discord.OpRequestChannelInfo, fmt.Sprintf(`{"guild_id":"%d","fields":["status"]}`, guildID(0))},
-	} {
-		if got := b.spokenNext(i); got != want {
-			t.Errorf("%d: %+v, want %+v", i, got, want)
+	onBed(t, bedOptions{guilds: 4, shards: 4}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		c.begun(bedIntents, `,"shard":[0,2]`)
+		voice := fmt.Sprintf(`{"guild_id":"%d","channel_id":null,"self_mute":false,"self_deaf":false}`, guildID(2))
+		c.send(discord.OpVoiceStateUpdate, voice)
+		c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d"}`, guildID(1))) // another client's
+		sounds := fmt.Sprintf(`{"guild_ids":["%d","%d","%d"]}`, guildID(0), guildID(1), guildID(2))
+		c.send(discord.OpRequestSoundboardSounds, sounds)
+		c.send(discord.OpRequestChannelInfo, fmt.Sprintf(`{"guild_id":"%d","fields":["status"]}`, guildID(0)))
+		for i, want := range []spoken{
+			{2, discord.OpVoiceStateUpdate, voice},
+			{0, discord.OpRequestSoundboardSounds, fmt.Sprintf(`{"guild_ids":["%d"]}`, guildID(0))},
+			{2, discord.OpRequestSoundboardSounds, fmt.Sprintf(`{"guild_ids":["%d"]}`, guildID(2))},
+			{0, discord.OpRequestChannelInfo, fmt.Sprintf(`{"guild_id":"%d","fields":["status"]}`, guildID(0))},
+		} {
+			if got := b.spokenNext(i); got != want {
+				t.Errorf("%d: %+v, want %+v", i, got, want)
+			}
 		}
-	}
+	})
 }
 
 // A presence is that of the bot's shard if the client has as many, else of all.
 func TestPresence(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1, shards: 2})
-	shown := func() (of [2]string, rev uint64) {
-		b.nodes[0].View(func(s *fsm.State) {
-			for i := range of {
-				raw, _ := s.Bot(bedBot).PresenceOf(uint32(i))
-				of[i] = string(raw)
-			}
-			rev = s.Bot(bedBot).PresenceRev()
-		})
-		return of, rev
-	}
-	p := func(name string) string {
-		return `{"since":null,"activities":[{"name":"` + name + `","type":0}],"status":"idle","afk":false}`
-	}
-	all, one := b.nodes[0].dial(""), b.nodes[0].dial("")
-	all.begun(0, `,"presence":`+p("a"))
-	await(t, "IDENTIFY's", func() bool { of, _ := shown(); return of == [2]string{p("a"), p("a")} })
-	one.begun(0, `,"shard":[1,2]`)
-	one.send(discord.OpPresenceUpdate, p("b"))
-	await(t, "one shard's", func() bool { of, _ := shown(); return of == [2]string{p("a"), p("b")} })
-	all.send(discord.OpPresenceUpdate, p("c"))
-	await(t, "of all", func() bool { of, _ := shown(); return of == [2]string{p("c"), p("c")} })
-	_, before := shown()
-	all.send(discord.OpPresenceUpdate, p("c"))
-	all.send(discord.OpPresenceUpdate, p("d"))
-	await(t, "the next", func() bool { of, _ := shown(); return strings.Contains(of[0], `"d"`) })
-	if _, rev := shown(); rev != before+1 {
-		t.Errorf("what was shown already was set again: %d changes", rev-before)
-	}
+	onBed(t, bedOptions{guilds: 1, shards: 2}, func(t *testing.T, b *bed) {
+		shown := func() (of [2]string, rev uint64) {
+			b.nodes[0].View(func(s *fsm.State) {
+				for i := range of {
+					raw, _ := s.Bot(bedBot).PresenceOf(uint32(i))
+					of[i] = string(raw)
+				}
+				rev = s.Bot(bedBot).PresenceRev()
+			})
+			return of, rev
+		}
+		p := func(name string) string {
+			return `{"since":null,"activities":[{"name":"` + name + `","type":0}],"status":"idle","afk":false}`
+		}
+		all, one := b.nodes[0].dial(""), b.nodes[0].dial("")
+		all.begun(0, `,"presence":`+p("a"))
+		wait.Until(t, "IDENTIFY's", func() bool { of, _ := shown(); return of == [2]string{p("a"), p("a")} })
+		one.begun(0, `,"shard":[1,2]`)
+		one.send(discord.OpPresenceUpdate, p("b"))
+		wait.Until(t, "one shard's", func() bool { of, _ := shown(); return of == [2]string{p("a"), p("b")} })
+		all.send(discord.OpPresenceUpdate, p("c"))
+		wait.Until(t, "of all", func() bool { of, _ := shown(); return of == [2]string{p("c"), p("c")} })
+		_, before := shown()
+		all.send(discord.OpPresenceUpdate, p("c"))
+		all.send(discord.OpPresenceUpdate, p("d"))
+		wait.Until(t, "the next", func() bool { of, _ := shown(); return strings.Contains(of[0], `"d"`) })
+		if _, rev := shown(); rev != before+1 {
+			t.Errorf("what was shown already was set again: %d changes", rev-before)
+		}
+	})
 }
 
 // What clients ask for reaches Discord in the proxy's own words, or not at all.
@@ -98,29 +99,25 @@ func TestInOurWords(t *testing.T) {
 
 // What Discord would end the bot's connection for ends the client's.
 func TestWhatDiscordRefusesIsNotPassedOn(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	for _, x := range []struct {
-		op   discord.Opcode
-		d    string
-		code discord.CloseCode
-	}{
-		{14, `{"guild_id":"%d","typing":true}`, discord.CloseUnknownOpcode},
-		{discord.OpRequestChannelInfo, `{"guild_id":"%d"}`, discord.CloseDecodeError},
-	} {
-		c := b.nodes[0].dial("")
-		c.begun(bedIntents, "")
-		c.send(x.op, fmt.Sprintf(x.d, guildID(0)))
-		if code, reason := c.closed(); code != int(x.code) {
-			t.Errorf("op %d: closed with %d %s", x.op, code, reason)
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		for _, x := range []struct {
+			op   discord.Opcode
+			d    string
+			code discord.CloseCode
+		}{
+			{14, `{"guild_id":"%d","typing":true}`, discord.CloseUnknownOpcode},
+			{discord.OpRequestChannelInfo, `{"guild_id":"%d"}`, discord.CloseDecodeError},
+		} {
+			c := b.nodes[0].identified()
+			c.send(x.op, fmt.Sprintf(x.d, guildID(0)))
+			c.wantClose(x.code, "")
 		}
-	}
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, "")
-	c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":null}`, guildID(0)))
-	if first := b.spokenNext(0); first.op != discord.OpVoiceStateUpdate {
-		t.Errorf("%+v was passed on", first)
-	}
+		c := b.nodes[0].identified()
+		c.send(discord.OpVoiceStateUpdate, fmt.Sprintf(`{"guild_id":"%d","channel_id":null}`, guildID(0)))
+		if first := b.spokenNext(0); first.op != discord.OpVoiceStateUpdate {
+			t.Errorf("%+v was passed on", first)
+		}
+	})
 }
 
 // A library's activity is shown, whatever its form.

@@ -3,6 +3,7 @@ package proxy
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,26 +11,23 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 const bedIntents = discord.IntentGuilds | discord.IntentGuildMessages | discord.IntentMessageContent
 
 func TestReadyAndGuilds(t *testing.T) {
 	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 5, members: 3})
 	for _, compress := range []string{"none", "zlib-stream", "zstd-stream"} {
-		t.Run(compress, func(t *testing.T) {
+		simtest.Sub(t, compress, func(t *testing.T) {
+			b := newBed(t, bedOptions{guilds: 5, members: 3})
 			c := b.nodes[0].connect("v=10&encoding=json&compress=" + compress)
 			if compress != "none" {
 				c.inflated(compress)
 			}
-			if m := c.next(); m.Op != discord.OpHello {
-				t.Fatalf("%+v", m)
-			}
-			c.send(discord.OpHeartbeat, "null")
-			if m := c.next(); m.Op != discord.OpHeartbeatACK {
-				t.Fatalf("a heartbeat before IDENTIFY: %+v", m)
-			}
+			c.wantOp(discord.OpHello)
+			c.beat()
 			c.identify(bedIntents|discord.IntentGuildMembers, `,"shard":[1,2]`)
 			r := c.isReady()
 			if r.V != 10 || r.User.ID != "99" || r.Application.Flags != 5 || fmt.Sprint(r.Shard) != "[1 2]" || len(r.Guilds) != 2 ||
@@ -61,128 +59,111 @@ func TestReadyAndGuilds(t *testing.T) {
 			if err := c.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(1000, ""), deadline()); err != nil {
 				t.Fatal(err)
 			}
-			await(t, "the session's end", func() bool { return len(b.nodes[0].sessions()) == 0 })
+			wait.Until(t, "the session's end", func() bool { return len(b.nodes[0].sessions()) == 0 })
 		})
 	}
 }
 
 func TestNothingButReadyWithoutIntents(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 2})
-	c := b.nodes[0].dial("")
-	if r := c.begun(0, ""); len(r.Guilds) != 2 || r.Shard != nil || c.seq != 1 {
-		t.Errorf("READY under %d: %+v", c.seq, r)
-	}
-	b.say(guildID(0), "no")
-	b.emit(discord.EventInteractionCreate, guildID(1), []byte(`{"id":"1"}`))
-	c.event(discord.EventInteractionCreate)
+	onBed(t, bedOptions{guilds: 2}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		if r := c.begun(0, ""); len(r.Guilds) != 2 || r.Shard != nil || c.seq != 1 {
+			t.Errorf("READY under %d: %+v", c.seq, r)
+		}
+		b.say(guildID(0), "no")
+		b.emit(discord.EventInteractionCreate, guildID(1), []byte(`{"id":"1"}`))
+		c.event(discord.EventInteractionCreate)
+	})
 }
 
 // Any node goes on with a session, even one that has not heard of it yet.
 func TestResumeOnAnotherNode(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{nodes: 2, guilds: 1})
-	first, second := b.nodes[0], b.nodes[1]
-	second.setLag(true)
-	c := first.dial("v=9")
-	if r := c.begun(bedIntents, ""); r.V != 9 {
-		t.Errorf("v %d", r.V)
-	}
-	b.say(guildID(0), "one")
-	c.event(discord.EventMessageCreate)
-	c.drop()
-	b.say(guildID(0), "two")
-	b.say(guildID(0), "three")
-	d := second.dial("")
-	d.resume(c.sid, c.seq)
-	equal(t, "replayed", d.replayed(), []string{"two", "three"})
-	if d.seq != c.seq+2 { // RESUMED repeats the last number
-		t.Errorf("RESUMED under %d after %d", d.seq, c.seq)
-	}
-	second.setLag(false)
-	b.say(guildID(0), "four")
-	if m := d.event(discord.EventMessageCreate); m.content() != "four" {
-		t.Errorf("%s", m.D)
-	}
-	// And back again while the first connection is still there: it is replaced.
-	e := first.dial("")
-	e.resume(c.sid, d.seq)
-	equal(t, "replayed", e.replayed(), nil)
-	if code, reason := d.closed(); code != 4000 {
-		t.Errorf("the connection before: %d %s", code, reason)
-	}
+	onBed(t, bedOptions{nodes: 2, guilds: 1}, func(t *testing.T, b *bed) {
+		first, second := b.nodes[0], b.nodes[1]
+		second.setLag(true)
+		c := first.dial("v=9")
+		if r := c.begun(bedIntents, ""); r.V != 9 {
+			t.Errorf("v %d", r.V)
+		}
+		b.say(guildID(0), "one")
+		c.event(discord.EventMessageCreate)
+		c.drop()
+		b.say(guildID(0), "two")
+		b.say(guildID(0), "three")
+		d := second.resumed(c.sid, c.seq)
+		equal(t, "replayed", d.replayed(), []string{"two", "three"})
+		if d.seq != c.seq+2 { // RESUMED repeats the last number
+			t.Errorf("RESUMED under %d after %d", d.seq, c.seq)
+		}
+		second.setLag(false)
+		b.say(guildID(0), "four")
+		d.wantText("four")
+		// And back again while the first connection is still there: it is replaced.
+		e := first.resumed(c.sid, d.seq)
+		equal(t, "replayed", e.replayed(), nil)
+		d.wantClose(4000, "")
+	})
 }
 
 func TestRefusals(t *testing.T) {
 	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1, intents: discord.IntentGuilds | discord.IntentGuildMessages})
-	n := b.nodes[0]
-	identify := func(format string, a ...any) string { return `{"op":2,"d":` + fmt.Sprintf(format, a...) + `}` }
+	o := bedOptions{guilds: 1, intents: discord.IntentGuilds | discord.IntentGuildMessages}
+	identify := func(d string) string { return `{"op":2,"d":` + d + `}` }
 	for name, tc := range map[string]struct {
 		send []string
-		want int
+		want discord.CloseCode
 		says string
 	}{
 		"a wrong token":           {[]string{identify(`{"token":"x.y.z","intents":0}`)}, 4004, "not a client key"},
 		"no token":                {[]string{identify(`{"intents":0}`)}, 4004, ""},
-		"a shard above":           {[]string{identify(`{"token":%q,"intents":0,"shard":[2,2]}`, b.key)}, 4010, ""},
-		"a shard of three":        {[]string{identify(`{"token":%q,"intents":0,"shard":[0,1,2]}`, b.key)}, 4010, ""},
-		"no intents":              {[]string{identify(`{"token":%q}`, b.key)}, 4013, ""},
-		"an intent too many":      {[]string{identify(`{"token":%q,"intents":128}`, b.key)}, 4013, "guild_voice_states"},
-		"a privileged intent":     {[]string{identify(`{"token":%q,"intents":33282}`, b.key)}, 4014, "guild_members,message_content"},
+		"a shard above":           {[]string{identify(`{"token":"%KEY%","intents":0,"shard":[2,2]}`)}, 4010, ""},
+		"a shard of three":        {[]string{identify(`{"token":"%KEY%","intents":0,"shard":[0,1,2]}`)}, 4010, ""},
+		"no intents":              {[]string{identify(`{"token":"%KEY%"}`)}, 4013, ""},
+		"an intent too many":      {[]string{identify(`{"token":"%KEY%","intents":128}`)}, 4013, "guild_voice_states"},
+		"a privileged intent":     {[]string{identify(`{"token":"%KEY%","intents":33282}`)}, 4014, "guild_members,message_content"},
 		"shapeless":               {[]string{identify(`[]`)}, 4002, ""},
 		"no JSON":                 {[]string{`{"op":2,`}, 4002, ""},
 		"no op":                   {[]string{`{}`}, 4002, ""},
 		"too long":                {[]string{`{"op":1,"d":"` + strings.Repeat("x", maxFrame) + `"}`}, 4002, ""},
 		"an unknown opcode":       {[]string{`{"op":99,"d":{}}`}, 4001, ""},
 		"a command before":        {[]string{`{"op":8,"d":{}}`}, 4003, ""},
-		"twice":                   {[]string{identify(`{"token":%q,"intents":0}`, b.key), identify(`{"token":%q,"intents":0}`, b.key)}, 4005, ""},
-		"too often":               {slicesRepeat(`{"op":1,"d":null}`, maxSends+1), 4008, ""},
-		"a RESUME ahead of all":   {[]string{`{"op":6,"d":{"token":"` + b.key + `","session_id":"%SID%","seq":100000}}`}, 4007, ""},
+		"twice":                   {[]string{identify(`{"token":"%KEY%","intents":0}`), identify(`{"token":"%KEY%","intents":0}`)}, 4005, ""},
+		"too often":               {slices.Repeat([]string{`{"op":1,"d":null}`}, maxSends+1), 4008, ""},
+		"a RESUME ahead of all":   {[]string{`{"op":6,"d":{"token":"%KEY%","session_id":"%SID%","seq":100000}}`}, 4007, ""},
 		"a RESUME of another key": {[]string{`{"op":6,"d":{"token":"nobody","session_id":"%SID%","seq":1}}`}, 4004, ""},
-		"a presence of no shape":  {[]string{identify(`{"token":%q,"intents":0}`, b.key), `{"op":3,"d":{"status":"gone"}}`}, 4002, "presence"},
+		"a presence of no shape":  {[]string{identify(`{"token":"%KEY%","intents":0}`), `{"op":3,"d":{"status":"gone"}}`}, 4002, "presence"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			o := n.dial("")
-			o.begun(0, "")
-			o.drop()
+		simtest.Sub(t, name, func(t *testing.T) {
+			n := newBed(t, o).nodes[0]
+			old := n.dial("")
+			old.begun(0, "")
+			old.drop()
 			c := n.dial("v=10")
 			for _, s := range tc.send {
-				c.raw(strings.ReplaceAll(s, "%SID%", o.sid))
+				c.raw(strings.NewReplacer("%SID%", old.sid, "%KEY%", n.key).Replace(s))
 			}
-			if code, reason := c.closed(); code != tc.want || !strings.Contains(reason, tc.says) {
-				t.Errorf("%d %q, want %d %q", code, reason, tc.want, tc.says)
-			}
+			c.wantClose(tc.want, tc.says)
 		})
 	}
-	for query, want := range map[string]int{"v=8": 4012, "v=x": 4012, "encoding=etf": 4002, "compress=lzma": 4002} {
-		if code, reason := n.connect(query).closed(); code != want || reason == "" {
-			t.Errorf("%s: %d %q, want %d", query, code, reason, want)
-		}
+	queries := map[string]discord.CloseCode{"v=8": 4012, "v=x": 4012, "encoding=etf": 4002, "compress=lzma": 4002}
+	for query, want := range queries {
+		simtest.Sub(t, query, func(t *testing.T) { newBed(t, o).nodes[0].connect(query).wantClose(want, "") })
 	}
-}
-
-func slicesRepeat(s string, n int) []string {
-	out := make([]string, n)
-	for i := range out {
-		out[i] = s
-	}
-	return out
 }
 
 // HELLO doesn't come in one piece with the answer to the upgrade, and who speaks before it
 // is heard.
 func TestHelloComesApart(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	begun := time.Now()
-	b.nodes[0].dial("")
-	if took := time.Since(begun); took < helloPause {
-		t.Errorf("HELLO came after %v", took)
-	}
-	c := b.nodes[0].connect("")
-	c.send(discord.OpHeartbeat, "null")
-	if hello, ack := c.next(), c.next(); hello.Op != discord.OpHello || ack.Op != discord.OpHeartbeatACK {
-		t.Errorf("%+v, %+v", hello, ack)
-	}
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		begun := time.Now()
+		b.nodes[0].dial("")
+		if took := time.Since(begun); took != helloPause {
+			t.Errorf("HELLO came after %v", took)
+		}
+		c := b.nodes[0].connect("")
+		c.send(discord.OpHeartbeat, "null")
+		if hello, ack := c.next(), c.next(); hello.Op != discord.OpHello || ack.Op != discord.OpHeartbeatACK {
+			t.Errorf("%+v, %+v", hello, ack)
+		}
+	})
 }

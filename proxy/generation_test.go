@@ -7,6 +7,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // snapshot takes a snapshot of a node's state, and goBack has all nodes take it
@@ -67,11 +69,9 @@ func (b *bed) renewed(keep bool) {
 func TestRestoreEndsSessions(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []bool{false, true} {
-		t.Run(fmt.Sprint("keep=", keep), func(t *testing.T) {
+		simtest.Sub(t, fmt.Sprint("keep=", keep), func(t *testing.T) {
 			b := newBed(t, bedOptions{nodes: 2, guilds: 1})
-			c, away := b.nodes[0].dial(""), b.nodes[0].dial("")
-			c.begun(bedIntents, "")
-			away.begun(bedIntents, "")
+			c, away := b.nodes[0].identified(), b.nodes[0].identified()
 			b.say(guildID(0), "before the snapshot")
 			snapshot := b.snapshot()
 			for i := range 5 {
@@ -87,21 +87,13 @@ func TestRestoreEndsSessions(t *testing.T) {
 			for i := range 20 { // past the positions of before
 				b.say(guildID(0), fmt.Sprint("after ", i))
 			}
-			if m := c.next(); m.Op != discord.OpInvalidSession || string(m.D) != "false" {
-				t.Fatalf("connected: %+v", m)
-			}
+			c.wantInvalid()
 			for _, n := range b.nodes {
-				d := n.dial("")
-				d.resume(away.sid, away.seq)
-				if m := d.next(); m.Op != discord.OpInvalidSession || string(m.D) != "false" {
-					t.Fatalf("at %s: %+v", n.self, m)
-				}
+				n.resumed(away.sid, away.seq).wantInvalid()
 			}
 			c.begun(bedIntents, "")
 			b.say(guildID(0), "new")
-			if m := c.event(discord.EventMessageCreate); m.content() != "new" {
-				t.Errorf("%s", m.D)
-			}
+			c.wantText("new")
 		})
 	}
 }
@@ -109,47 +101,44 @@ func TestRestoreEndsSessions(t *testing.T) {
 // TestRewindEndsSessions: between the restore and the new generation the sessions
 // of the snapshot are there, with positions that go back.
 func TestRewindEndsSessions(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, "")
-	snapshot := b.snapshot()
-	b.say(guildID(0), "lost")
-	c.event(discord.EventMessageCreate)
-	b.goBack(snapshot)
-	if m := c.next(); m.Op != discord.OpInvalidSession || string(m.D) != "false" {
-		t.Errorf("%+v", m)
-	}
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].identified()
+		snapshot := b.snapshot()
+		b.say(guildID(0), "lost")
+		c.event(discord.EventMessageCreate)
+		b.goBack(snapshot)
+		c.wantInvalid()
+	})
 }
 
 // TestFeedKnowsGenerations: whoever asks for a position of another generation is
 // sent nothing of this one, even before it was told.
 func TestFeedKnowsGenerations(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	b.nodes[0].dial("").begun(bedIntents, "") // has the journal take messages
-	f := b.nodes[0].server.follow(bedBot)
-	defer b.nodes[0].server.leave(f)
-	b.say(guildID(0), "one")
-	first := uint64(0)
-	await(t, "the event", func() bool {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if len(f.items) > 0 {
-			first = f.items[0].Pos
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		b.nodes[0].identified() // has the journal take messages
+		f := b.nodes[0].server.follow(bedBot)
+		defer b.nodes[0].server.leave(f)
+		b.say(guildID(0), "one")
+		first := uint64(0)
+		wait.Until(t, "the event", func() bool {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if len(f.items) > 0 {
+				first = f.items[0].Pos
+			}
+			return first != 0
+		})
+		for generation, want := range map[uint64]struct {
+			n    int
+			lost bool
+		}{0: {0, true}, 1: {1, false}, 2: {0, false}} {
+			if items, wake, lost := f.after(&follower{generation: generation}, first); len(items) != want.n || lost != want.lost || wake == nil {
+				t.Errorf("generation %d: %d items, lost: %t", generation, len(items), lost)
+			}
 		}
-		return first != 0
+		w := &follower{end: func(*ending) {}}
+		if items, _ := f.lagging(w, first); len(items) != 0 || w.ended.Load() == nil {
+			t.Errorf("read apart: %d items, %v", len(items), w.ended.Load())
+		}
 	})
-	for generation, want := range map[uint64]struct {
-		n    int
-		lost bool
-	}{0: {0, true}, 1: {1, false}, 2: {0, false}} {
-		if items, wake, lost := f.after(&follower{generation: generation}, first); len(items) != want.n || lost != want.lost || wake == nil {
-			t.Errorf("generation %d: %d items, lost: %t", generation, len(items), lost)
-		}
-	}
-	w := &follower{end: func(*ending) {}}
-	if items, _ := f.lagging(w, first); len(items) != 0 || w.ended.Load() == nil {
-		t.Errorf("read apart: %d items, %v", len(items), w.ended.Load())
-	}
 }

@@ -30,7 +30,7 @@ func (n *bedNode) answered(path string, header ...string) bool {
 	for i := 0; i+1 < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
-	res, err := http.DefaultClient.Do(req)
+	res, err := n.http.Do(req)
 	if err != nil {
 		n.t.Error(err)
 		return false
@@ -42,47 +42,40 @@ func (n *bedNode) answered(path string, header ...string) bool {
 	return res.StatusCode == http.StatusServiceUnavailable
 }
 
-// restKey gives the bed's bot a client that may send requests.
-func (b *bed) restKey() {
-	b.t.Helper()
-	_, hash := NewKey(bedSelf)
-	b.must(&fsm.PutClientKey{Bot: bedBot, Key: fsm.ClientKey{Name: "all", Hash: hash, Rights: fsm.RightEvents | fsm.RightREST, At: 1}})
-}
-
 // TestAnyNodeTakesAnAnswer: an interaction's token is all that an answer needs,
 // at whichever node and from whichever address it comes.
 func TestAnyNodeTakesAnAnswer(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{nodes: 2, guilds: 1})
-	const token = "aW50ZXJhY3Rpb246abc"
-	b.interact(1, token, time.Now())
-	n := b.nodes[1]
-	if n.answered("/interactions/1/" + token + "/callback") {
-		t.Error("no client of the bot may send requests")
-	}
-	b.restKey()
-	b.interact(2, "aW50ZXJhY3Rpb246old", time.Now().Add(-fsm.InteractionLife*time.Millisecond))
-	b.interact(3, "strange token/with%slash", time.Now())
-	for path, want := range map[string]bool{
-		"/interactions/1/" + token + "/callback":                     true,
-		"/webhooks/99/" + token:                                      true,
-		"/webhooks/99/" + token + "/messages/@original":              true,
-		"/interactions/3/strange%20token%2Fwith%25slash/callback":    false, // a slash in a segment is no path of the API
-		"/interactions/2/" + token + "/callback":                     false,
-		"/interactions/1/" + token + "x/callback":                    false,
-		"/interactions/x/" + token + "/callback":                     false,
-		"/webhooks/1/" + token:                                       false,
-		"/webhooks/99/an-ordinary-token":                             false,
-		"/interactions/2/aW50ZXJhY3Rpb246old/callback":               false,
-		"/interactions/1//callback":                                  false,
-		"/channels/1/" + token:                                       false,
-		"/interactions/1/" + strings.Repeat("x", 5000) + "/callback": false,
-	} {
-		if got := n.answered(path); got != want {
-			t.Errorf("%s: %t", path, got)
+	onBed(t, bedOptions{nodes: 2, guilds: 1}, func(t *testing.T, b *bed) {
+		const token = "aW50ZXJhY3Rpb246abc"
+		b.interact(1, token, time.Now())
+		n := b.nodes[1]
+		if n.answered("/interactions/1/" + token + "/callback") {
+			t.Error("no client of the bot may send requests")
 		}
-	}
-	if !n.answered("/interactions/1/"+token+"/callback", "Origin", "https://activity.example") {
-		t.Error("a web page that knows the token")
-	}
+		b.newKey("all", fsm.RightEvents|fsm.RightREST)
+		b.interact(2, "aW50ZXJhY3Rpb246old", time.Now().Add(-fsm.InteractionLife*time.Millisecond))
+		b.interact(3, "strange token/with%slash", time.Now())
+		for path, want := range map[string]bool{
+			"/interactions/1/" + token + "/callback":                     true,
+			"/webhooks/99/" + token:                                      true,
+			"/webhooks/99/" + token + "/messages/@original":              true,
+			"/interactions/3/strange%20token%2Fwith%25slash/callback":    false, // a slash in a segment is no path of the API
+			"/interactions/2/" + token + "/callback":                     false,
+			"/interactions/1/" + token + "x/callback":                    false,
+			"/interactions/x/" + token + "/callback":                     false,
+			"/webhooks/1/" + token:                                       false,
+			"/webhooks/99/an-ordinary-token":                             false,
+			"/interactions/2/aW50ZXJhY3Rpb246old/callback":               false,
+			"/interactions/1//callback":                                  false,
+			"/channels/1/" + token:                                       false,
+			"/interactions/1/" + strings.Repeat("x", 5000) + "/callback": false,
+		} {
+			if got := n.answered(path); got != want {
+				t.Errorf("%s: %t", path, got)
+			}
+		}
+		if !n.answered("/interactions/1/"+token+"/callback", "Origin", "https://activity.example") {
+			t.Error("a web page that knows the token")
+		}
+	})
 }

@@ -26,7 +26,7 @@ type followed struct {
 func TestEventsComeOnceAndInOrder(t *testing.T) {
 	t.Parallel()
 	lost, resumed := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	checkOnVirtualClock(t, func(t *rapid.T) {
 		b := newBed(t, bedOptions{nodes: 3, guilds: 4, retain: int64(rapid.IntRange(1500, 20_000).Draw(t, "retain")), rules: 4})
 		compress := rapid.SampledFrom([]string{"none", "zlib-stream", "zstd-stream"})
 		node := func() *bedNode { return b.nodes[rapid.IntRange(0, 2).Draw(t, "node")] }
@@ -96,8 +96,6 @@ func TestEventsComeOnceAndInOrder(t *testing.T) {
 			n.setLag(false)
 		}
 		f.take(t, b, len(f.due))
-		f.drop()
-		b.close()
 	})
 	if !t.Failed() && (lost == 0 || resumed == 0) {
 		t.Errorf("%d sessions went on, %d were lost: this test shows less than it should", resumed, lost)
@@ -161,4 +159,9 @@ func (b *bed) retains(sid string, seq int64) (yes bool) {
 		yes = ok && bot.HasFrom(uint64(cs.Base+seq)+1)
 	})
 	return yes
+}
+
+// checkOnVirtualClock checks a property, each run of it on a clock of its own.
+func checkOnVirtualClock(t *testing.T, property func(*rapid.T)) {
+	rapid.Check(t, func(t *rapid.T) { rapid.SyncTest(t, property) })
 }

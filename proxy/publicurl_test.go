@@ -26,19 +26,20 @@ func TestPublicURL(t *testing.T) {
 // TestGatewayURL: a client is sent to where it came, if it says that in a way
 // that is an address.
 func TestGatewayURL(t *testing.T) {
-	t.Parallel()
-	s := newBed(t, bedOptions{}).nodes[0].server
-	for host, want := range map[string]string{
-		"bots.example.org:7301": "ws://bots.example.org:7301", "[::1]:7301": "ws://[::1]:7301", "bots": "ws://bots",
-		"": "ws://" + s.Addr().String(), "a/b": "ws://" + s.Addr().String(), "u@h": "ws://" + s.Addr().String(), "a?b": "ws://" + s.Addr().String(),
-		`a"b`: "ws://" + s.Addr().String(), "a b": "ws://" + s.Addr().String(),
-	} {
-		if got := s.gatewayURL(&http.Request{Host: host}); got != want {
-			t.Errorf("%q: %s, want %s", host, got, want)
+	onBed(t, bedOptions{}, func(t *testing.T, b *bed) {
+		s := b.nodes[0].server
+		for host, want := range map[string]string{
+			"bots.example.org:7301": "ws://bots.example.org:7301", "[::1]:7301": "ws://[::1]:7301", "bots": "ws://bots",
+			"": "ws://" + s.Addr().String(), "a/b": "ws://" + s.Addr().String(), "u@h": "ws://" + s.Addr().String(), "a?b": "ws://" + s.Addr().String(),
+			`a"b`: "ws://" + s.Addr().String(), "a b": "ws://" + s.Addr().String(),
+		} {
+			if got := s.gatewayURL(&http.Request{Host: host}); got != want {
+				t.Errorf("%q: %s, want %s", host, got, want)
+			}
 		}
-	}
-	s.o.PublicURL = "wss://bots.example.org"
-	if got := s.gatewayURL(&http.Request{Host: "bots"}); got != s.o.PublicURL {
-		t.Errorf("with a public address: %s", got)
-	}
+		s.o.PublicURL = "wss://bots.example.org"
+		if got := s.gatewayURL(&http.Request{Host: "bots"}); got != s.o.PublicURL {
+			t.Errorf("with a public address: %s", got)
+		}
+	})
 }

@@ -3,13 +3,15 @@ package proxy
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // kind is a kind of event, and what a client gets it by, in the words of Discord's
@@ -142,13 +144,7 @@ func (b *bed) restart() {
 	for _, n := range b.nodes {
 		n.machine, n.applied = fsm.NewMachine(), 0
 		n.catchUp()
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		if n.server, err = New(Options{Listener: ln, Backend: n}); err != nil {
-			b.t.Fatal(err)
-		}
+		n.server = b.serve(Options{Listener: b.listener(), Backend: n})
 	}
 }
 
@@ -158,7 +154,7 @@ func (b *bed) restart() {
 func TestNumbersGoUpByOne(t *testing.T) {
 	t.Parallel()
 	resumed := 0
-	rapid.Check(t, func(t *rapid.T) {
+	checkOnVirtualClock(t, func(t *rapid.T) {
 		b := newBed(t, bedOptions{nodes: 3, guilds: 6, retain: int64(rapid.IntRange(2000, 50_000).Draw(t, "retain"))})
 		node := func() *bedNode { return b.nodes[rapid.IntRange(0, 2).Draw(t, "node")] }
 		r := &reader{t: t, shards: rapid.IntRange(1, 3).Draw(t, "shards"), client: node().dial("")}
@@ -197,8 +193,6 @@ func TestNumbersGoUpByOne(t *testing.T) {
 			}
 			b.nodes[1].setLag(false)
 		}
-		r.drop()
-		b.close()
 	})
 	if !t.Failed() && resumed == 0 {
 		t.Error("no session went on: this test shows nothing")
@@ -208,40 +202,39 @@ func TestNumbersGoUpByOne(t *testing.T) {
 // TestOlderSessionsKeepTheirNumbers: a session that was opened before the rules went up is
 // numbered by positions until it ends, and loses nothing.
 func TestOlderSessionsKeepTheirNumbers(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{nodes: 2, guilds: 2, rules: 4})
-	c := b.nodes[0].dial("")
-	sid := c.begun(bedIntents, `,"shard":[0,2]`).SID
-	last := c.seq
-	b.must(&fsm.Rules{N: fsm.KnownRules})
-	for i := range 3 {
-		b.say(guildID(1), "another shard's")
-		b.say(guildID(0), fmt.Sprint("message ", i))
-		if i == 1 {
-			c.drop()
-			c = b.nodes[1].dial("")
-			c.resume(sid, last+2)
-			equal(t, "replayed", c.replayed(), []string{"message 1"})
-			continue
+	onBed(t, bedOptions{nodes: 2, guilds: 2, rules: 4}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		sid := c.begun(bedIntents, `,"shard":[0,2]`).SID
+		last := c.seq
+		b.must(&fsm.Rules{N: fsm.KnownRules})
+		for i := range 3 {
+			b.say(guildID(1), "another shard's")
+			b.say(guildID(0), fmt.Sprint("message ", i))
+			if i == 1 {
+				c.drop()
+				c = b.nodes[1].resumed(sid, last+2)
+				equal(t, "replayed", c.replayed(), []string{"message 1"})
+				continue
+			}
+			if m := c.event(discord.EventMessageCreate); m.content() != fmt.Sprint("message ", i) || c.seq != last+2*int64(i+1) {
+				t.Errorf("%s has number %d, and the begin's last one was %d", m.content(), c.seq, last)
+			}
 		}
-		if m := c.event(discord.EventMessageCreate); m.content() != fmt.Sprint("message ", i) || c.seq != last+2*int64(i+1) {
-			t.Errorf("%s has number %d, and the begin's last one was %d", m.content(), c.seq, last)
-		}
-	}
-	d := b.nodes[1].dial("")
-	b.rules = fsm.KnownRules
-	d.begun(bedIntents, "")
-	b.say(guildID(1), "counted")
-	d.event(discord.EventMessageCreate)
+		d := b.nodes[1].dial("")
+		b.rules = fsm.KnownRules
+		d.begun(bedIntents, "")
+		b.say(guildID(1), "counted")
+		d.event(discord.EventMessageCreate)
+	})
 }
 
 // TestBusyJournalLosesNoSession: the journal moves on by more than it holds, and the client
 // has been sent all. Whoever resumes its session needs no more than what came last.
 func TestBusyJournalLosesNoSession(t *testing.T) {
 	t.Parallel()
-	b := newBed(t, bedOptions{nodes: 2, guilds: 2, retain: 50_000})
 	for name, guild := range map[string]int{"a busy session": 0, "a quiet one": 1} {
-		t.Run(name, func(t *testing.T) {
+		simtest.Sub(t, name, func(t *testing.T) {
+			b := newBed(t, bedOptions{nodes: 2, guilds: 2, retain: 50_000})
 			c := b.nodes[0].dial("")
 			c.begun(bedIntents, `,"shard":[0,2]`)
 			for i := range 1000 {
@@ -252,16 +245,15 @@ func TestBusyJournalLosesNoSession(t *testing.T) {
 				if i%50 == 49 { // a client that is there is told of, at the pace of the journal
 					var last uint64
 					b.nodes[0].View(func(st *fsm.State) { last = st.Bot(bedBot).LastPos })
-					await(t, "the session's place", func() bool {
+					wait.Within(t, "the session's place", time.Second, func() error {
 						cs, _ := b.nodes[0].session(c.sid)
-						return uint64(cs.Through)+50 > last
+						return wait.That(uint64(cs.Through)+50 > last, "it is at %d of %d", cs.Through, last)
 					})
 				}
 			}
 			c.drop()
 			b.say(guildID(0), "missed")
-			d := b.nodes[1].dial("")
-			d.resume(c.sid, c.seq)
+			d := b.nodes[1].resumed(c.sid, c.seq)
 			equal(t, "replayed", d.replayed(), []string{"missed"})
 		})
 	}
@@ -273,66 +265,47 @@ func (n *bedNode) session(sid string) (cs fsm.ClientSession, ok bool) {
 	return cs, ok
 }
 
-// TestPlaceOfAClientThatWent: what a client will need is all that came after it went.
-func TestPlaceOfAClientThatWent(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, "")
-	b.say(guildID(0), "read")
-	c.event(discord.EventMessageCreate)
-	c.drop()
-	await(t, "its position", func() bool {
-		cs, _ := b.nodes[0].session(c.sid)
-		return cs.Seq == c.seq
-	})
-}
-
 // TestInventedNumber: a number that no event has is refused, though the journal has gone on
 // by more than that, with what others get.
 func TestInventedNumber(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 2})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, `,"shard":[0,2]`)
-	c.drop()
-	for range 5 {
-		b.say(guildID(1), "another shard's")
-	}
-	d := b.nodes[0].dial("")
-	d.resume(c.sid, c.seq+2)
-	if code, reason := d.closed(); code != int(discord.CloseInvalidSeq) {
-		t.Errorf("%d %s", code, reason)
-	}
+	onBed(t, bedOptions{guilds: 2}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		c.begun(bedIntents, `,"shard":[0,2]`)
+		c.drop()
+		for range 5 {
+			b.say(guildID(1), "another shard's")
+		}
+		b.nodes[0].resumed(c.sid, c.seq+2).wantClose(discord.CloseInvalidSeq, "")
+	})
 }
 
 // TestResumeCountsBothWays: from the place that the cluster knows back to an older number,
 // and on to one that the client got after it.
 func TestResumeCountsBothWays(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{nodes: 2, guilds: 2})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, `,"shard":[0,2]`)
-	say := func(text string) {
-		b.say(guildID(1), "another shard's")
-		b.say(guildID(0), text)
-	}
-	for i := range 5 {
-		say(fmt.Sprint(i))
-		c.event(discord.EventMessageCreate)
-	}
-	c.drop()
-	await(t, "its position", func() bool {
-		cs, _ := b.nodes[0].session(c.sid)
-		return cs.Seq == c.seq
+	onBed(t, bedOptions{nodes: 2, guilds: 2}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		c.begun(bedIntents, `,"shard":[0,2]`)
+		say := func(text string) {
+			b.say(guildID(1), "another shard's")
+			b.say(guildID(0), text)
+		}
+		for i := range 5 {
+			say(fmt.Sprint(i))
+			c.event(discord.EventMessageCreate)
+		}
+		c.drop()
+		// What a client will need is all that came after it went.
+		wait.Until(t, "its position", func() bool {
+			cs, _ := b.nodes[0].session(c.sid)
+			return cs.Seq == c.seq
+		})
+		d := b.nodes[1].resumed(c.sid, c.seq-3)
+		equal(t, "after an older number", d.replayed(), []string{"2", "3", "4"})
+		say("5")
+		d.event(discord.EventMessageCreate)
+		e := b.nodes[0].dial("")
+		say("6")
+		e.resume(c.sid, d.seq)
+		equal(t, "after a newer one", e.replayed(), []string{"6"})
 	})
-	d := b.nodes[1].dial("")
-	d.resume(c.sid, c.seq-3)
-	equal(t, "after an older number", d.replayed(), []string{"2", "3", "4"})
-	say("5")
-	d.event(discord.EventMessageCreate)
-	e := b.nodes[0].dial("")
-	say("6")
-	e.resume(c.sid, d.seq)
-	equal(t, "after a newer one", e.replayed(), []string{"6"})
 }

@@ -5,49 +5,49 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
 // Where a session of older rules goes on, or why it doesn't.
 func TestResumeAt(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1, retain: 2000, rules: 4})
-	c := b.nodes[0].dial("")
-	c.begun(bedIntents, "")
-	begun := c.seq // of the last guild
-	for i := range 20 {
-		b.say(guildID(0), fmt.Sprint("message ", i))
-	}
-	b.nodes[0].View(func(st *fsm.State) {
-		bot := st.Bot(bedBot)
-		cs, _ := bot.ClientSession(c.sid)
-		last, first := int64(bot.LastPos)-cs.Base, int64(bot.RetainedFirst())-cs.Base
-		if first <= begun+1 || first >= last {
-			t.Fatalf("numbers %d to %d are retained, the session began with %d", first, last, begun)
+	onBed(t, bedOptions{guilds: 1, retain: 2000, rules: 4}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].identified()
+		begun := c.seq // of the last guild
+		for i := range 20 {
+			b.say(guildID(0), fmt.Sprint("message ", i))
 		}
-		for name, tc := range map[string]struct {
-			s, through, confirmed int64
-			next                  int64
-			verdict               fsm.ResumeResult
-		}{
-			"all was read":               {last, 0, 0, last + 1, fsm.ResumeOK},
-			"the oldest comes next":      {first - 1, 0, 0, first, fsm.ResumeOK},
-			"the one before it is gone":  {first - 2, 0, 0, 0, fsm.ResumeLost},
-			"what is gone was confirmed": {first - 2, first + 1, first - 2, first + 2, fsm.ResumeOK},
-			"what is there was, too":     {first, first + 1, first, first + 1, fsm.ResumeOK},
-			"not all of it was":          {first - 5, first - 3, first - 5, 0, fsm.ResumeLost},
-			"more was confirmed before":  {first - 3, first + 1, first - 2, 0, fsm.ResumeLost},
-			"in the middle of the begin": {1, 0, 0, 0, fsm.ResumeLost},
-			"confirmed in the middle":    {1, last, 1, 0, fsm.ResumeLost},
-			"below":                      {-1, 0, 0, 0, fsm.ResumeBadSeq},
-			"above":                      {last + 1, 0, 0, 0, fsm.ResumeBadSeq},
-		} {
-			cs.Seq, cs.Through = tc.confirmed, tc.through
-			next, verdict := bot.ResumeClient(&cs, tc.s)
-			if verdict != tc.verdict || verdict == fsm.ResumeOK && int64(next)-cs.Base != tc.next {
-				t.Errorf("%s: %d, %d", name, int64(next)-cs.Base, verdict)
+		b.nodes[0].View(func(st *fsm.State) {
+			bot := st.Bot(bedBot)
+			cs, _ := bot.ClientSession(c.sid)
+			last, first := int64(bot.LastPos)-cs.Base, int64(bot.RetainedFirst())-cs.Base
+			if first <= begun+1 || first >= last {
+				t.Fatalf("numbers %d to %d are retained, the session began with %d", first, last, begun)
 			}
-		}
+			for name, tc := range map[string]struct {
+				s, through, confirmed int64
+				next                  int64
+				verdict               fsm.ResumeResult
+			}{
+				"all was read":               {last, 0, 0, last + 1, fsm.ResumeOK},
+				"the oldest comes next":      {first - 1, 0, 0, first, fsm.ResumeOK},
+				"the one before it is gone":  {first - 2, 0, 0, 0, fsm.ResumeLost},
+				"what is gone was confirmed": {first - 2, first + 1, first - 2, first + 2, fsm.ResumeOK},
+				"what is there was, too":     {first, first + 1, first, first + 1, fsm.ResumeOK},
+				"not all of it was":          {first - 5, first - 3, first - 5, 0, fsm.ResumeLost},
+				"more was confirmed before":  {first - 3, first + 1, first - 2, 0, fsm.ResumeLost},
+				"in the middle of the begin": {1, 0, 0, 0, fsm.ResumeLost},
+				"confirmed in the middle":    {1, last, 1, 0, fsm.ResumeLost},
+				"below":                      {-1, 0, 0, 0, fsm.ResumeBadSeq},
+				"above":                      {last + 1, 0, 0, 0, fsm.ResumeBadSeq},
+			} {
+				cs.Seq, cs.Through = tc.confirmed, tc.through
+				next, verdict := bot.ResumeClient(&cs, tc.s)
+				if verdict != tc.verdict || verdict == fsm.ResumeOK && int64(next)-cs.Base != tc.next {
+					t.Errorf("%s: %d, %d", name, int64(next)-cs.Base, verdict)
+				}
+			}
+		})
 	})
 }
 
@@ -136,4 +136,25 @@ func TestSends(t *testing.T) {
 	if !s.allow(now.Add(sendWindow)) {
 		t.Error("the next minute")
 	}
+}
+
+// A client that goes on before what it has confirmed once, such as a process that
+// began again from a number on disk, is told that what is between is gone.
+func TestResumeBeforeWhatWasConfirmed(t *testing.T) {
+	onBed(t, bedOptions{guilds: 1, retain: 3000}, func(t *testing.T, b *bed) {
+		c := b.nodes[0].dial("")
+		r := c.begun(bedIntents, "")
+		early := c.seq
+		for i := range 10 {
+			b.say(guildID(0), fmt.Sprint("missed ", i))
+			c.event(discord.EventMessageCreate)
+		}
+		b.must(&fsm.TouchClient{Bot: bedBot, SID: r.SID, Attach: 1, Seq: c.seq, Until: 1 << 60})
+		c.drop()
+		for i := range 8 { // the journal lets go of a part of what follows early
+			b.say(guildID(0), fmt.Sprint("new ", i))
+		}
+		c = b.nodes[0].resumed(r.SID, early)
+		c.wantInvalid()
+	})
 }

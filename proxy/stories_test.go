@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -50,13 +51,12 @@ func (r *recorded) lines(id discord.Snowflake) (out []string) {
 	return out
 }
 
-// wantStory waits for as many lines as are wanted. On a slow machine any run may be recorded as running, too.
+// wantStory waits for as many lines as are wanted.
 func (b *bed) wantStory(id discord.Snowflake, want ...string) {
 	b.t.Helper()
 	var got []string
-	await(b.t, fmt.Sprint("the story ", want), func() bool {
+	wait.Until(b.t, fmt.Sprint("the story ", want), func() bool {
 		got = b.nodes[0].stories.lines(id)
-		got = slices.DeleteFunc(got, func(s string) bool { return strings.Contains(s, " running") })
 		return len(got) >= len(want)
 	})
 	if !slices.Equal(got, want) {
@@ -77,85 +77,80 @@ const (
 )
 
 func TestStoryOfAWorkersRun(t *testing.T) {
-	t.Parallel()
-	b, c, _ := workerBed(t, 1, link.Settings{EventTimeoutMS: 1})
-	b.write(1)
-	e := c.gets("run x")
-	c.wantAnswer(e, "POST", sendPath, `{}`, "200")
-	await(t, "the record of a slow run", func() bool {
-		return slices.Contains(b.nodes[0].stories.lines(1), "1 running | "+sent)
+	onWorker(t, 1, link.Settings{EventTimeoutMS: 1}, func(t *testing.T, b *bed, c *fakeCopy) {
+		b.write(1)
+		e := c.gets("run x")
+		c.wantAnswer(e, "POST", sendPath, `{}`, "200")
+		b.wantStory(1, "1 running | "+sent)
+		c.wantAnswer(e, "DELETE", sendPath+"/8", "", "200")
+		c.wantAnswer(e, "DELETE", sendPath+"/8", "", "404")
+		c.done(e)
+		const deletion = " | DELETE /channels/{id}/messages/{id} "
+		b.wantStory(1, "1 running | "+sent, "1 done | "+sent+deletion+"200 0"+deletion+"404 10008")
+
+		b.write(2)
+		e = c.gets("run x")
+		_ = c.addon.Send(link.Message{Op: link.OpError, Event: e.Botnode.Pos, Why: "Error: no postgres://me:secret@db"})
+		c.done(e)
+		b.wantStory(2, "1 failed | Error: no postgres://[hidden]db")
+
+		b.write(3)
+		e = c.gets("run x")
+		time.Sleep(time.Millisecond)
+		_ = c.addon.Send(link.Message{Op: link.OpDone, Events: []uint64{e.Botnode.Pos}, TimedOut: 1})
+		b.wantStory(3, "1 timed_out")
+
+		b.at -= 3000
+		b.command(4)
+		b.wantStory(4, "[{botnode: worker too_old}]")
+
+		_ = c.addon.Close()
+		wait.Until(t, "the crash", func() bool { return c.s.n.worker().Crashes > 0 })
+		b.command(5)
+		c.kill()
+		c.s.launch()
+		b.wantStory(5, "[{botnode: worker worker_down}]")
 	})
-	c.wantAnswer(e, "DELETE", sendPath+"/8", "", "200")
-	c.wantAnswer(e, "DELETE", sendPath+"/8", "", "404")
-	c.done(e)
-	const deletion = " | DELETE /channels/{id}/messages/{id} "
-	b.wantStory(1, "1 done | "+sent+deletion+"200 0"+deletion+"404 10008")
-
-	b.write(2)
-	e = c.gets("run x")
-	_ = c.addon.Send(link.Message{Op: link.OpError, Event: e.Botnode.Pos, Why: "Error: no postgres://me:secret@db"})
-	c.done(e)
-	b.wantStory(2, "1 failed | Error: no postgres://[hidden]db")
-
-	b.write(3)
-	e = c.gets("run x")
-	begun := time.Now()
-	await(t, "the timeout", func() bool { return time.Since(begun) > time.Millisecond })
-	_ = c.addon.Send(link.Message{Op: link.OpDone, Events: []uint64{e.Botnode.Pos}, TimedOut: 1})
-	b.wantStory(3, "1 timed_out")
-
-	b.at -= 3000
-	b.command(4)
-	b.wantStory(4, "[{botnode: worker too_old}]")
-
-	_ = c.addon.Close()
-	await(t, "the crash", func() bool { return c.s.n.worker().Crashes > 0 })
-	b.command(5)
-	c.kill()
-	c.s.launch()
-	b.wantStory(5, "[{botnode: worker worker_down}]")
 }
 
 // TestRequestsFindTheirEvents: one listener answers later events, and goes on after its own event has finished.
 func TestRequestsFindTheirEvents(t *testing.T) {
-	t.Parallel()
-	b, c, _ := workerBed(t, 1, link.Settings{})
-	b.at = time.Now().Add(time.Hour).UnixMilli() // never stale, however slow the test is
-	b.write(1)
-	b.write(2)
-	b.command(3)
-	first, second, third := c.gets("run x"), c.gets("run x"), c.gets("run INTERACTION_CREATE")
-	c.done(third)
-	b.wantStory(3, "1 done")
-	c.wantAnswer(first, "POST", sendPath, `{"message_reference":{"message_id":"2"}}`, "200")
-	c.wantAnswer(first, "POST", "/interactions/3/t/callback", `{"type":4}`, "200")
-	c.wantAnswer(second, "POST", sendPath, `{"message_reference":{"message_id":1}}`, "200")
-	c.done(first, second)
-	b.wantStory(1, "1 done")
-	b.wantStory(2, "1 done | "+sent+" | "+sent)
-	b.wantStory(3, "1 done", "0 late | POST /interactions/{id}/{token}/callback 200 0")
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+		b.write(1)
+		b.write(2)
+		b.command(3)
+		first, second, third := c.gets("run x"), c.gets("run x"), c.gets("run INTERACTION_CREATE")
+		c.done(third)
+		b.wantStory(3, "1 done")
+		c.wantAnswer(first, "POST", sendPath, `{"message_reference":{"message_id":"2"}}`, "200")
+		c.wantAnswer(first, "POST", "/interactions/3/t/callback", `{"type":4}`, "200")
+		c.wantAnswer(second, "POST", sendPath, `{"message_reference":{"message_id":1}}`, "200")
+		c.done(first, second)
+		b.wantStory(1, "1 done")
+		b.wantStory(2, "1 done | "+sent+" | "+sent)
+		b.wantStory(3, "1 done", "0 late | POST /interactions/{id}/{token}/callback 200 0")
 
-	c.late = true
-	c.wantAnswer(first, "POST", sendPath, `{}`, "200")
-	c.wantAnswer(tagged{}, "PUT", sendPath+"/1/reactions/x/@me", "", "200")
-	c.wantAnswer(tagged{}, "POST", sendPath, `{}`, "200") // for no event
-	b.wantStory(1, "1 done", "0 late | "+sent, "0 late | PUT /channels/{id}/messages/{id}/reactions/{emoji}/@me 200 0")
+		c.late = true
+		c.wantAnswer(first, "POST", sendPath, `{}`, "200")
+		c.wantAnswer(tagged{}, "PUT", sendPath+"/1/reactions/x/@me", "", "200")
+		c.wantAnswer(tagged{}, "POST", sendPath, `{}`, "200") // for no event
+		b.wantStory(1, "1 done", "0 late | "+sent, "0 late | PUT /channels/{id}/messages/{id}/reactions/{emoji}/@me 200 0")
+	})
 }
 
 func TestStoryOfAnEventThatKills(t *testing.T) {
-	t.Parallel()
-	b, c, _ := workerBed(t, 1, link.Settings{})
-	b.at = time.Now().Add(time.Hour).UnixMilli() // never stale, however slow the test is
-	b.command(5)
-	e := c.gets("run INTERACTION_CREATE")
-	for crashes := 1; ; crashes++ {
-		c.wantAnswer(e, "POST", "/interactions/5/t/callback", `{"type":4}`, "20")
-		if c = c.crash(); crashes == 3 {
-			break
+	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
+		b.command(5)
+		e := c.gets("run INTERACTION_CREATE")
+		for crashes := 1; ; crashes++ {
+			c.wantAnswer(e, "POST", "/interactions/5/t/callback", `{"type":4}`, "20")
+			if c = c.crash(); crashes == 3 {
+				break
+			}
+			e = c.gets("active", "run INTERACTION_CREATE")
 		}
-		e = c.gets("active", "run INTERACTION_CREATE")
-	}
-	// Discord has refused the repeated answers, which is no failure.
-	const tail = " | the worker's process ended: signal: killed | POST /interactions/{id}/{token}/callback "
-	b.wantStory(5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
+		// Discord has refused the repeated answers, which is no failure.
+		const tail = " | the worker's process ended: signal: killed | POST /interactions/{id}/{token}/callback "
+		b.wantStory(5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
+	})
 }

@@ -1,14 +1,15 @@
 package proxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"net"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -18,19 +19,11 @@ type fakeSupervisor struct {
 	conn  *link.Conn
 	heard chan link.Message // all but beats
 	busy  bool              // its programs don't finish their start
-
-	mu    sync.Mutex
-	fresh bool
+	fresh atomic.Bool       // as the last beat said
 }
 
 func (n *bedNode) openLink(path, key string) (*link.Conn, error) {
-	n.t.Helper()
-	conn, err := net.Dial("tcp", n.server.Addr().String())
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	n.t.Cleanup(func() { _ = conn.Close() })
-	return link.Open(conn, "127.0.0.1", path, key)
+	return link.Open(n.open(""), "127.0.0.1", path, key)
 }
 
 // greet opens a link, and returns the welcome.
@@ -42,7 +35,7 @@ func (n *bedNode) greet(path, key string, hello link.Message) (*link.Conn, link.
 	}
 	hello.Op = link.OpHello
 	_ = conn.Send(hello)
-	welcome, err := conn.Receive(wait)
+	welcome, err := conn.Receive(wait.Patience)
 	if err != nil || welcome.Op != link.OpWelcome {
 		n.t.Fatalf("instead of a welcome: %+v, %v", welcome, err)
 	}
@@ -53,9 +46,7 @@ func (n *bedNode) greet(path, key string, hello link.Message) (*link.Conn, link.
 func (n *bedNode) supervise(key string, settings link.Settings) *fakeSupervisor {
 	n.t.Helper()
 	settings.Name, settings.Supervisor = n.self.ID, uint64(n.self.ID[len(n.self.ID)-1])
-	if settings.DrainTimeoutMS == 0 {
-		settings.DrainTimeoutMS = time.Hour.Milliseconds()
-	}
+	settings.DrainTimeoutMS = cmp.Or(settings.DrainTimeoutMS, time.Hour.Milliseconds())
 	s := &fakeSupervisor{n: n, heard: make(chan link.Message, 100)}
 	s.conn, _ = n.greet(link.PathSupervisor, key, link.Message{Settings: &settings})
 	go func() { // it ends with the link
@@ -66,9 +57,7 @@ func (n *bedNode) supervise(key string, settings link.Settings) *fakeSupervisor 
 				continue
 			}
 			_ = s.conn.Send(link.Message{Op: link.OpBeat})
-			s.mu.Lock()
-			s.fresh = m.Fresh
-			s.mu.Unlock()
+			s.fresh.Store(m.Fresh)
 		}
 	}()
 	s.awaitOffer()
@@ -77,7 +66,7 @@ func (n *bedNode) supervise(key string, settings link.Settings) *fakeSupervisor 
 
 func (s *fakeSupervisor) awaitOffer() {
 	s.n.t.Helper()
-	await(s.n.t, "an offer", func() bool {
+	wait.Until(s.n.t, "an offer", func() bool {
 		for _, cp := range s.n.worker().Copies {
 			if cp.Node == s.n.self && cp.State == fsm.CopyOffered {
 				return true
@@ -87,27 +76,15 @@ func (s *fakeSupervisor) awaitOffer() {
 	})
 }
 
-func (s *fakeSupervisor) awaitBeat(fresh bool) {
-	s.n.t.Helper()
-	await(s.n.t, "a beat", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.fresh == fresh
-	})
-}
-
 func (s *fakeSupervisor) expect(op string) link.Message {
 	s.n.t.Helper()
 	select {
 	case m := <-s.heard:
-		if m.Op == link.OpStop && op == link.OpStart && m.Why != "" { // of a crash, on a slow machine
-			return s.expect(op)
-		}
 		if m.Op != op {
 			s.n.t.Fatalf("the supervisor is told %+v, want %s", m, op)
 		}
 		return m
-	case <-time.After(wait):
+	case <-time.After(wait.Patience):
 		s.n.t.Fatalf("the supervisor isn't told %s: %+v", op, s.n.worker())
 		return link.Message{}
 	}
@@ -221,7 +198,7 @@ func (c *fakeCopy) kill() {
 func (c *fakeCopy) crash() *fakeCopy {
 	c.t.Helper()
 	_ = c.addon.Close()
-	await(c.t, "the crash", func() bool {
+	wait.Until(c.t, "the crash", func() bool {
 		w := c.s.n.worker()
 		cp, _ := w.Copy(c.id)
 		return cp.State == fsm.CopyStopping

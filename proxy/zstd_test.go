@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // unpack decodes messages, each by itself as far as it goes, with one stream.
@@ -112,35 +113,35 @@ func TestBlocksOf(t *testing.T) {
 // TestZstdHistoriesAreBounded: the first clients have streams that look back, the
 // others are served without, and a place is free again when a client goes.
 func TestZstdHistoriesAreBounded(t *testing.T) {
-	t.Parallel()
-	b := newBed(t, bedOptions{guilds: 1})
-	n := b.nodes[0]
-	var all []*client
-	for range maxZstdHistories + 2 {
-		c := n.connect("compress=zstd-stream").inflated("zstd-stream")
-		c.next() // HELLO
-		c.begun(bedIntents, "")
-		all = append(all, c)
-	}
-	for range 3 {
-		b.say(guildID(0), strings.Repeat("aaaa abab abcd ", 50))
-	}
-	for i, c := range all {
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		var all []*client
+		for range maxZstdHistories + 2 {
+			c := n.connect("compress=zstd-stream").inflated("zstd-stream")
+			c.next() // HELLO
+			c.begun(bedIntents, "")
+			all = append(all, c)
+		}
 		for range 3 {
-			if m := c.event(discord.EventMessageCreate); len(m.content()) != 750 {
-				t.Errorf("client %d: %s", i, m.D)
+			b.say(guildID(0), strings.Repeat("aaaa abab abcd ", 50))
+		}
+		for i, c := range all {
+			for range 3 {
+				if m := c.event(discord.EventMessageCreate); len(m.content()) != 750 {
+					t.Errorf("client %d: %s", i, m.D)
+				}
 			}
 		}
-	}
-	if h := n.server.zstd.histories.Load(); h != maxZstdHistories {
-		t.Errorf("%d streams look back", h)
-	}
-	all[0].drop()
-	await(t, "a free place", func() bool { return n.server.zstd.histories.Load() < maxZstdHistories })
-	for _, c := range all {
-		c.drop()
-	}
-	await(t, "free places", func() bool { return n.server.zstd.histories.Load() == 0 })
+		if h := n.server.zstd.histories.Load(); h != maxZstdHistories {
+			t.Errorf("%d streams look back", h)
+		}
+		all[0].drop()
+		wait.Until(t, "a free place", func() bool { return n.server.zstd.histories.Load() < maxZstdHistories })
+		for _, c := range all {
+			c.drop()
+		}
+		wait.Until(t, "free places", func() bool { return n.server.zstd.histories.Load() == 0 })
+	})
 }
 
 // TestSeam: after it a block may use the offsets of a frame's begin by their place,

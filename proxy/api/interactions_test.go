@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/authlimit"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/proxy/clients"
 )
 
@@ -34,36 +35,34 @@ func (n *restNode) interact() {
 // TestAnswerOvertakesItsInteraction: a client answers what one node has told it at
 // another that hasn't heard of it yet.
 func TestAnswerOvertakesItsInteraction(t *testing.T) {
-	t.Parallel()
-	st := onHandler(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	answered := make(chan got)
-	go func() { answered <- st.do("POST", callback, `{"type":5}`, "Authorization", "-") }()
-	within(t, 5*time.Second, "the answer's coming", func() bool {
-		st.waits.mu.Lock()
-		defer st.waits.mu.Unlock()
-		return st.waits.all == 1
+	simtest.Run(t, func(t *testing.T) {
+		st := onHandler(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+		answered := make(chan got)
+		go func() { answered <- st.do("POST", callback, `{"type":5}`, "Authorization", "-") }()
+		time.Sleep(interactionWait - time.Millisecond)
+		st.interact()
+		if g := <-answered; g.status != http.StatusNoContent {
+			t.Errorf("refused: %d %s", g.status, g.text)
+		}
 	})
-	st.interact()
-	if g := <-answered; g.status != http.StatusNoContent {
-		t.Errorf("refused: %d %s", g.status, g.text)
-	}
 }
 
 // TestWrongTokensWaitWithinBounds: who makes tokens up can't have many requests
 // wait.
 func TestWrongTokensWaitWithinBounds(t *testing.T) {
-	t.Parallel()
-	st := onHandler(t, func(http.ResponseWriter, *http.Request) {})
-	for range maxInteractionWaitsOf {
-		if st.waits.take(clients.HashKey(authlimit.NetOf("127.0.0.1:1").String())) == nil {
-			t.Fatal("no place")
+	simtest.Run(t, func(t *testing.T) {
+		st := onHandler(t, func(http.ResponseWriter, *http.Request) {})
+		for range maxInteractionWaitsOf {
+			if st.waits.take(clients.HashKey(authlimit.NetOf("127.0.0.1:1").String())) == nil {
+				t.Fatal("no place")
+			}
 		}
-	}
-	begun := time.Now()
-	if g := st.do("POST", callback, `{"type":5}`, "Authorization", "-"); g.status != http.StatusUnauthorized {
-		t.Errorf("taken: %d", g.status)
-	}
-	if d := time.Since(begun); d > interactionWait/2 {
-		t.Errorf("one too many waits %v", d)
-	}
+		begun := time.Now()
+		if g := st.do("POST", callback, `{"type":5}`, "Authorization", "-"); g.status != http.StatusUnauthorized {
+			t.Errorf("taken: %d", g.status)
+		}
+		if d := time.Since(begun); d > 0 {
+			t.Errorf("one too many waits %v", d)
+		}
+	})
 }

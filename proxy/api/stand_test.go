@@ -6,14 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
@@ -21,6 +18,8 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/trust"
 )
@@ -34,6 +33,7 @@ const testToken = "MTI.real.do-not-show-me"
 // API.
 type restNode struct {
 	t    testing.TB
+	host *memnet.Host
 	m    *fsm.Machine
 	trip http.RoundTripper
 	api  string
@@ -107,18 +107,17 @@ type restStand struct {
 }
 
 // newNode returns a node whose bot speaks to an API.
-func newNode(t testing.TB, api string, o rest.Options) *restNode {
+func newNode(t testing.TB, host *memnet.Host, api string) *restNode {
 	t.Helper()
-	n := &restNode{t: t, m: fsm.NewMachine(), api: api}
-	o.BaseURL, o.Token = api, func() string { return testToken }
+	n := &restNode{t: t, host: host, m: fsm.NewMachine(), api: api}
+	o := rest.Options{
+		BaseURL: api, Token: func() string { return testToken }, Dial: host.DialContext, GlobalPerSecond: 1 << 20,
+	}
 	o.Gate = func(context.Context) error {
 		if err := n.gate.Load(); err != nil {
 			return *err
 		}
 		return nil
-	}
-	if o.GlobalPerSecond == 0 {
-		o.GlobalPerSecond = 1 << 20
 	}
 	trip, err := rest.New(o)
 	if err != nil {
@@ -142,19 +141,18 @@ func serve(t testing.TB, n *restNode) *restStand {
 	var wg sync.WaitGroup
 	wg.Go(keys.Run)
 	h := New(Options{Keys: keys, Backend: n, GatewayURL: func(*http.Request) string { return "ws://gateway" }, Logger: zap.NewNop()})
-	srv := httptest.NewServer(h)
-	client := srv.Client()
+	addr := simtest.Serve(t, n.host, h)
+	client := simtest.Client(t, n.host)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	t.Cleanup(func() {
 		h.CancelWaiting()
-		srv.Close()
 		cancel()
 		wg.Wait()
 	})
 	if n.web == "" {
 		n.web = n.key("default", "web", fsm.RightEvents|fsm.RightREST)
 	}
-	return &restStand{restNode: n, Handler: h, addr: srv.Listener.Addr().String(), url: srv.URL, http: client, key: n.web}
+	return &restStand{restNode: n, Handler: h, addr: addr, url: "http://" + addr, http: client, key: n.web}
 }
 
 // onSim returns a handler in front of a simulated Discord without limits, unless o
@@ -166,32 +164,21 @@ func onSim(t testing.TB, o sim.Options) (*restStand, *sim.Server) {
 		o.GlobalLimit = -1
 	}
 	o.NoRouteLimits = o.Limits == nil
+	host := memnet.New().Host()
+	o.Listener = simtest.Listen(t, host)
 	srv := sim.New(o)
 	if err := srv.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(srv.Close)
-	return serve(t, newNode(t, srv.APIURL(), rest.Options{})), srv
+	return serve(t, newNode(t, host, srv.APIURL())), srv
 }
 
 // onHandler returns one in front of a handler, whose API is below /api/v10.
 func onHandler(t testing.TB, h http.HandlerFunc) *restStand {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv := &http.Server{Handler: h} //nolint:gosec // a test's
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = srv.Serve(ln)
-	}()
-	t.Cleanup(func() {
-		_ = srv.Close()
-		<-done
-	})
-	return serve(t, newNode(t, "http://"+ln.Addr().String()+"/api/v10", rest.Options{}))
+	host := memnet.New().Host()
+	return serve(t, newNode(t, host, "http://"+simtest.Serve(t, host, h)+"/api/v10"))
 }
 
 // got is an answer.
@@ -264,14 +251,4 @@ func (st *restStand) send(req *http.Request) got {
 	g := got{status: res.StatusCode, header: res.Header, text: string(text), closed: res.Close}
 	_ = json.Unmarshal(text, &g.body) // an answer need not be an object
 	return g
-}
-
-// within polls a condition.
-func within(t testing.TB, d time.Duration, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(d); !cond(); <-time.After(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", d, what)
-		}
-	}
 }
