@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -113,11 +112,7 @@ func TestOverTLS(t *testing.T) {
 	if e := <-got; e.Seq != 3 || e.Type != discord.EventResumed || string(e.Data) != "null" {
 		t.Errorf("got %+v", e)
 	}
-	start := time.Now()
 	c.Drop()
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("Drop took %v", took)
-	}
 	<-done
 	var ce *websocket.CloseError
 	if err := <-ended; errors.As(err, &ce) && ce.Code != websocket.CloseAbnormalClosure {

@@ -18,6 +18,10 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // behind is a name that only the test's proxies can resolve. httptest's certificate has it.
@@ -95,7 +99,7 @@ func through(proxy *url.URL, server *httptest.Server) Options {
 	roots := x509.NewCertPool()
 	roots.AddCert(server.Certificate())
 	return Options{
-		Proxy: http.ProxyURL(proxy), TLS: &tls.Config{RootCAs: roots}, HandshakeTimeout: 20 * time.Second,
+		Proxy: http.ProxyURL(proxy), TLS: &tls.Config{RootCAs: roots}, HandshakeTimeout: wait.Patience,
 		NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if addr != proxy.Host {
 				return nil, fmt.Errorf("%s isn't the proxy", addr)
@@ -143,17 +147,16 @@ func TestProxiesServeTheGatewayAsTheyDoRequests(t *testing.T) {
 }
 
 func TestProxyThatIsSilent(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = ln.Close() }()
-	for _, scheme := range []string{"http", "https", "socks5h"} {
-		proxy := &url.URL{Scheme: scheme, Host: ln.Addr().String()}
-		o := Options{Proxy: http.ProxyURL(proxy), NetDial: dialTCP, HandshakeTimeout: 50 * time.Millisecond}
-		_, err := handshake(t.Context(), o, "wss://"+behind)
-		if !errors.Is(err, context.DeadlineExceeded) && !strings.HasSuffix(fmt.Sprint(err), "i/o timeout") {
-			t.Errorf("%s: %v", scheme, err)
+	simtest.Run(t, func(t *testing.T) {
+		host := memnet.New().Host()
+		ln := simtest.Listen(t, host)
+		for _, scheme := range []string{"http", "https", "socks5h"} {
+			proxy := &url.URL{Scheme: scheme, Host: ln.Addr().String()}
+			o := Options{Proxy: http.ProxyURL(proxy), NetDial: host.DialContext, HandshakeTimeout: 10 * time.Second}
+			_, err := handshake(t.Context(), o, "wss://"+behind)
+			if !errors.Is(err, context.DeadlineExceeded) && !strings.HasSuffix(fmt.Sprint(err), "i/o timeout") {
+				t.Errorf("%s: %v", scheme, err)
+			}
 		}
-	}
+	})
 }

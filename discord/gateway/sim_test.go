@@ -11,6 +11,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // stream is an owner that commits whatever it reads.
@@ -47,21 +49,35 @@ func (s *stream) next() (gateway.Dispatch, error) {
 	}
 }
 
+// simulator is a simulated Discord on a host in memory.
+type simulator struct {
+	*sim.Server
+	host *memnet.Host
+}
+
+func simulate(t *testing.T, o sim.Options) simulator {
+	t.Helper()
+	host := memnet.New().Host()
+	o.Listener, o.Latency = simtest.Listen(t, host), -1
+	srv := sim.New(o)
+	if err := srv.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(srv.Close)
+	return simulator{srv, host}
+}
+
 // TestAgainstTheSimulator identifies, is dropped in the middle of a stream, and
 // resumes; nothing may be missing or doubled.
 func TestAgainstTheSimulator(t *testing.T) {
 	for _, c := range []gateway.Compression{gateway.None, gateway.ZlibStream, gateway.ZstdStream} {
-		t.Run("compress="+c.String(), func(t *testing.T) {
-			srv := sim.New(sim.Options{Latency: -1, Guilds: 3, ReplayBuffer: -1})
-			if err := srv.Start(); err != nil {
-				t.Fatal(err)
-			}
-			defer srv.Close()
+		simtest.Sub(t, "compress="+c.String(), func(t *testing.T) {
+			srv := simulate(t, sim.Options{Guilds: 3, ReplayBuffer: -1})
 			const changes = 400
 			var sid, url string
 			last := int64(0)
 
-			first, end := connect(t, srv, srv.GatewayURL(), c)
+			first, end := connect(t, srv, srv.GatewayURL(), srv.Token(), c)
 			first.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: discord.IntentsAll})
 			for guilds := 0; guilds < 3; {
 				e := read(t, first.stream, &last)
@@ -81,7 +97,7 @@ func TestAgainstTheSimulator(t *testing.T) {
 			}
 			end()
 
-			second, end := connect(t, srv, url, c)
+			second, end := connect(t, srv, url, srv.Token(), c)
 			defer end()
 			second.conn.Resume(sid, last)
 			for read(t, second.stream, &last).Type != discord.EventResumed {
@@ -117,11 +133,11 @@ type connection struct {
 }
 
 // connect dials to HELLO. end drops the connection and waits until it has ended.
-func connect(t *testing.T, srv *sim.Server, url string, c gateway.Compression) (connection, func()) {
+func connect(t *testing.T, srv simulator, url, token string, c gateway.Compression) (connection, func()) {
 	t.Helper()
 	s := newStream()
 	conn, err := gateway.Dial(t.Context(), gateway.Options{
-		URL: url, Compression: c, Token: srv.Token(), Sink: s,
+		URL: url, Compression: c, Token: token, Sink: s, NetDial: srv.host.DialContext,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -143,22 +159,13 @@ func connect(t *testing.T, srv *sim.Server, url string, c gateway.Compression) (
 
 // TestTheSimulatorsVerdicts meets close codes and a wrong token for real.
 func TestTheSimulatorsVerdicts(t *testing.T) {
-	srv := sim.New(sim.Options{Latency: -1, OneToken: true})
-	if err := srv.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer srv.Close()
-	s := newStream()
-	conn, err := gateway.Dial(t.Context(), gateway.Options{URL: srv.GatewayURL(), Token: "wrong", Sink: s})
-	if err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan struct{})
-	go func() { defer close(done); conn.Run() }()
-	<-s.hello
-	conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: 1})
-	if c := <-s.closed; c.Code != discord.CloseAuthenticationFailed || c.Verdict != discord.VerdictFatal {
-		t.Errorf("closure %+v", c)
-	}
-	<-done
+	simtest.Run(t, func(t *testing.T) {
+		srv := simulate(t, sim.Options{OneToken: true})
+		wrong, end := connect(t, srv, srv.GatewayURL(), "wrong", gateway.None)
+		defer end()
+		wrong.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: 1})
+		if c := <-wrong.stream.closed; c.Code != discord.CloseAuthenticationFailed || c.Verdict != discord.VerdictFatal {
+			t.Errorf("closure %+v", c)
+		}
+	})
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // bucketHeaders are those of a bucket that has room.
@@ -83,26 +85,24 @@ func TestLimitedIsObeyedAndRepeated(t *testing.T) {
 		{name: "edge", after: "20", wait: 20 * time.Second, invalid: 1, other: true, interaction: true},
 		{name: "edge without a hint", wait: edgePause, invalid: 1, other: true, interaction: true},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				rt, s := scripted(t, Options{}, status(429, limitedBy(tt.scope, tt.after)))
-				start := time.Now()
-				var wg sync.WaitGroup
-				wg.Go(func() { _, _ = send(t.Context(), rt, "GET", "/channels/1/x", "") })
-				synctest.Wait()
-				if got := rt.Stats().Invalid; got != tt.invalid {
-					t.Errorf("%d invalid requests, want %d", got, tt.invalid)
-				}
-				checkWaits(t, rt, "/channels/2/x", tt.other)
-				checkWaits(t, rt, "/interactions/1/tok/callback", tt.interaction)
-				wg.Wait()
-				if got := time.Since(start); got < tt.wait || got > tt.wait+time.Second {
-					t.Errorf("took %s, want %s", got, tt.wait)
-				}
-				if len(s.at) < 2 || s.paths[0] != "/api/v10/channels/1/x" {
-					t.Errorf("sent %v", s.paths)
-				}
-			})
+		simtest.Sub(t, tt.name, func(t *testing.T) {
+			rt, s := scripted(t, Options{}, status(429, limitedBy(tt.scope, tt.after)))
+			start := time.Now()
+			var wg sync.WaitGroup
+			wg.Go(func() { _, _ = send(t.Context(), rt, "GET", "/channels/1/x", "") })
+			synctest.Wait()
+			if got := rt.Stats().Invalid; got != tt.invalid {
+				t.Errorf("%d invalid requests, want %d", got, tt.invalid)
+			}
+			checkWaits(t, rt, "/channels/2/x", tt.other)
+			checkWaits(t, rt, "/interactions/1/tok/callback", tt.interaction)
+			wg.Wait()
+			if got := time.Since(start); got < tt.wait || got > tt.wait+time.Second {
+				t.Errorf("took %s, want %s", got, tt.wait)
+			}
+			if len(s.at) < 2 || s.paths[0] != "/api/v10/channels/1/x" {
+				t.Errorf("sent %v", s.paths)
+			}
 		})
 	}
 }
@@ -257,18 +257,16 @@ func TestRetries(t *testing.T) {
 		{name: "safe POST cut", method: "POST", ctx: Safe, first: broken, tries: 2},
 		{name: "GET 404", method: "GET", first: status(404, nil), tries: 1},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				rt, s := scripted(t, Options{}, tt.first)
-				ctx := t.Context()
-				if tt.ctx != nil {
-					ctx = tt.ctx(ctx)
-				}
-				_, err := send(ctx, rt, tt.method, "/channels/1/x", `{"a":1}`)
-				if len(s.at) != tt.tries || tt.tries > 1 && err != nil {
-					t.Errorf("%d tries, want %d: %v", len(s.at), tt.tries, err)
-				}
-			})
+		simtest.Sub(t, tt.name, func(t *testing.T) {
+			rt, s := scripted(t, Options{}, tt.first)
+			ctx := t.Context()
+			if tt.ctx != nil {
+				ctx = tt.ctx(ctx)
+			}
+			_, err := send(ctx, rt, tt.method, "/channels/1/x", `{"a":1}`)
+			if len(s.at) != tt.tries || tt.tries > 1 && err != nil {
+				t.Errorf("%d tries, want %d: %v", len(s.at), tt.tries, err)
+			}
 		})
 	}
 }

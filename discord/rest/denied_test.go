@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // refusing returns n replies of 403 with one of Discord's codes.
@@ -107,22 +109,20 @@ func TestWhatAPauseCovers(t *testing.T) {
 		"another role": {refused: role, code: 50013, method: "POST", path: "/guilds/1/members/2/roles/4",
 			sent: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var permissions uint64
-				o := Options{Token: botToken, Permissions: func(string) uint64 { return permissions }}
-				rt, s := scripted(t, o, refusing(PauseAfter, c.code)...)
-				for range PauseAfter {
-					mustSend(t, rt, "POST", c.refused)
-				}
-				if c.changed {
-					permissions++
-				}
-				mustSend(t, rt, c.method, c.path)
-				if sent := len(s.at) > PauseAfter; sent != c.sent {
-					t.Errorf("sent: %v", sent)
-				}
-			})
+		simtest.Sub(t, name, func(t *testing.T) {
+			var permissions uint64
+			o := Options{Token: botToken, Permissions: func(string) uint64 { return permissions }}
+			rt, s := scripted(t, o, refusing(PauseAfter, c.code)...)
+			for range PauseAfter {
+				mustSend(t, rt, "POST", c.refused)
+			}
+			if c.changed {
+				permissions++
+			}
+			mustSend(t, rt, c.method, c.path)
+			if sent := len(s.at) > PauseAfter; sent != c.sent {
+				t.Errorf("sent: %v", sent)
+			}
 		})
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/botnode/botnode/internal/memnet"
 )
 
 const secret = "MTk4.Cl2FMQ.SECRET"
@@ -131,10 +133,9 @@ func TestBodyThatCannotBeRepeatedIsNot(t *testing.T) {
 }
 
 func TestErrorsHoldNoToken(t *testing.T) {
-	srv := httptest.NewServer(http.NotFoundHandler())
-	base := srv.URL
-	srv.Close() // connections are refused from now on
-	rt := newTest(t, Options{BaseURL: base, Token: func() string { return secret }, MaxRetries: -1})
+	const base = "http://127.0.0.1:1"
+	refuses := memnet.New().Host().DialContext
+	rt := newTest(t, Options{BaseURL: base, Token: func() string { return secret }, MaxRetries: -1, Dial: refuses})
 	req, err := http.NewRequestWithContext(t.Context(), "POST", base+"/webhooks/1/hooksecret", http.NoBody)
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // unhurried is the Waits of a run that nobody waits for, until hurry is called.
@@ -96,33 +98,31 @@ func TestBackgroundRequestsGetTheirShare(t *testing.T) {
 		"global limit": func(i int) string { return channel(i, "") },
 		"bucket":       func(int) string { return channel(1, "") },
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var mu sync.Mutex
-				var order []string
-				api := transportFunc(func(r *http.Request) (*http.Response, error) {
-					mu.Lock()
-					defer mu.Unlock()
-					order = append(order, r.URL.RawQuery)
-					return reply(r, 200, bucketHeaders("0")), nil
-				})
-				rt := newTest(t, Options{GlobalPerSecond: 1, Transport: slow(api)})
-				var wg sync.WaitGroup
-				for i := range 43 {
-					ctx, who := t.Context(), "?p"
-					if i >= 1 && i <= 3 {
-						ctx, who = new(unhurried).in(ctx), "?b"
-					}
-					wg.Go(func() { _, _ = send(ctx, rt, "GET", path(i)+who, "") })
-					time.Sleep(time.Microsecond)
-				}
-				wg.Wait()
-				for ten := range slices.Chunk(order[1:31], 10) { // the first request didn't wait
-					if strings.Count(strings.Join(ten, ""), "b") != 1 {
-						t.Fatalf("order: %v", order)
-					}
-				}
+		simtest.Sub(t, name, func(t *testing.T) {
+			var mu sync.Mutex
+			var order []string
+			api := transportFunc(func(r *http.Request) (*http.Response, error) {
+				mu.Lock()
+				defer mu.Unlock()
+				order = append(order, r.URL.RawQuery)
+				return reply(r, 200, bucketHeaders("0")), nil
 			})
+			rt := newTest(t, Options{GlobalPerSecond: 1, Transport: slow(api)})
+			var wg sync.WaitGroup
+			for i := range 43 {
+				ctx, who := t.Context(), "?p"
+				if i >= 1 && i <= 3 {
+					ctx, who = new(unhurried).in(ctx), "?b"
+				}
+				wg.Go(func() { _, _ = send(ctx, rt, "GET", path(i)+who, "") })
+				time.Sleep(time.Microsecond)
+			}
+			wg.Wait()
+			for ten := range slices.Chunk(order[1:31], 10) { // the first request didn't wait
+				if strings.Count(strings.Join(ten, ""), "b") != 1 {
+					t.Fatalf("order: %v", order)
+				}
+			}
 		})
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // mapMemory is a Memory of one node.
@@ -148,20 +150,18 @@ func TestWhenMessagesAreStored(t *testing.T) {
 		"a failed run":  {3, (*Attempt).Remember, 1},
 		"a run of 70 s": {70, (*Attempt).Discard, 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r, a := newRemembering(t), eventAttempt()
-				for range c.messages {
-					if _, err := r.post(t.Context(), a, "/channels/5/messages"); err != nil {
-						t.Fatal(err)
-					}
+		simtest.Sub(t, name, func(t *testing.T) {
+			r, a := newRemembering(t), eventAttempt()
+			for range c.messages {
+				if _, err := r.post(t.Context(), a, "/channels/5/messages"); err != nil {
+					t.Fatal(err)
 				}
-				c.end(a)
-				<-time.After(2 * holdFor)
-				if r.memory.writes != c.writes {
-					t.Errorf("%d writes, want %d", r.memory.writes, c.writes)
-				}
-			})
+			}
+			c.end(a)
+			<-time.After(2 * holdFor)
+			if r.memory.writes != c.writes {
+				t.Errorf("%d writes, want %d", r.memory.writes, c.writes)
+			}
 		})
 	}
 }

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 func slowMode(n int, seconds string) []func(*http.Request) (*http.Response, error) {
@@ -30,38 +31,30 @@ func TestSlowMode(t *testing.T) {
 	}
 	handler := func(t *testing.T) context.Context { return WithAttempt(t.Context(), NewAttempt(AttemptOptions{})) }
 
-	t.Run("a short one is waited for", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			rt, _ := scripted(t, Options{Token: botToken}, slowMode(1, "10")...)
-			post(handler(t), t, rt, http.StatusOK, LongestSlowMode)
-		})
+	simtest.Sub(t, "a short one is waited for", func(t *testing.T) {
+		rt, _ := scripted(t, Options{Token: botToken}, slowMode(1, "10")...)
+		post(handler(t), t, rt, http.StatusOK, LongestSlowMode)
 	})
-	t.Run("without pauses a long one is, too", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			rt, _ := scripted(t, Options{Token: botToken, NoPauses: true}, slowMode(1, "20")...)
-			post(handler(t), t, rt, http.StatusOK, 20*time.Second)
-		})
+	simtest.Sub(t, "without pauses a long one is, too", func(t *testing.T) {
+		rt, _ := scripted(t, Options{Token: botToken, NoPauses: true}, slowMode(1, "20")...)
+		post(handler(t), t, rt, http.StatusOK, 20*time.Second)
 	})
-	t.Run("a long one refuses handlers, and others wait", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			rt, s := scripted(t, Options{Token: botToken}, slowMode(PauseAfter+1, "20")...)
-			for range 3 * PauseAfter {
-				post(handler(t), t, rt, http.StatusTooManyRequests, 0)
-			}
-			if len(s.at) != PauseAfter {
-				t.Errorf("%d requests", len(s.at))
-			}
-			post(t.Context(), t, rt, http.StatusOK, 20*time.Second)
-		})
+	simtest.Sub(t, "a long one refuses handlers, and others wait", func(t *testing.T) {
+		rt, s := scripted(t, Options{Token: botToken}, slowMode(PauseAfter+1, "20")...)
+		for range 3 * PauseAfter {
+			post(handler(t), t, rt, http.StatusTooManyRequests, 0)
+		}
+		if len(s.at) != PauseAfter {
+			t.Errorf("%d requests", len(s.at))
+		}
+		post(t.Context(), t, rt, http.StatusOK, 20*time.Second)
 	})
-	t.Run("a pause ends when little of it is left", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			rt, _ := scripted(t, Options{Token: botToken}, append(slowMode(PauseAfter, "20"), slowMode(1, "1")...)...)
-			for range PauseAfter {
-				post(handler(t), t, rt, http.StatusTooManyRequests, 0)
-			}
-			<-time.After(FirstPause)
-			post(handler(t), t, rt, http.StatusOK, time.Second)
-		})
+	simtest.Sub(t, "a pause ends when little of it is left", func(t *testing.T) {
+		rt, _ := scripted(t, Options{Token: botToken}, append(slowMode(PauseAfter, "20"), slowMode(1, "1")...)...)
+		for range PauseAfter {
+			post(handler(t), t, rt, http.StatusTooManyRequests, 0)
+		}
+		<-time.After(FirstPause)
+		post(handler(t), t, rt, http.StatusOK, time.Second)
 	})
 }

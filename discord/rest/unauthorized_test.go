@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // selfIs answers 401 to everything but GET /users/@me, which has a status of its own,
@@ -33,20 +35,18 @@ func TestOneRouteRefusesAGoodToken(t *testing.T) {
 		{"a bad token", 401, true},
 		{"an answer that says nothing of the token", 404, false},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				asked := 0
-				rt := newTest(t, Options{Token: func() string { return "tok" }, Transport: selfIs(tt.self, &asked)})
-				if code, err := send(t.Context(), rt, "GET", "/oauth2/@me", ""); code != 401 || err != nil {
-					t.Fatalf("whoever asked got %d, %v", code, err)
-				}
-				if rt.TokenRefused() != tt.refused {
-					t.Errorf("the token counts as refused: %t", rt.TokenRefused())
-				}
-				if _, err := send(t.Context(), rt, "GET", "/channels/1", ""); errors.Is(err, ErrUnauthorized) != tt.refused {
-					t.Errorf("the next request: %v", err)
-				}
-			})
+		simtest.Sub(t, tt.name, func(t *testing.T) {
+			asked := 0
+			rt := newTest(t, Options{Token: func() string { return "tok" }, Transport: selfIs(tt.self, &asked)})
+			if code, err := send(t.Context(), rt, "GET", "/oauth2/@me", ""); code != 401 || err != nil {
+				t.Fatalf("whoever asked got %d, %v", code, err)
+			}
+			if rt.TokenRefused() != tt.refused {
+				t.Errorf("the token counts as refused: %t", rt.TokenRefused())
+			}
+			if _, err := send(t.Context(), rt, "GET", "/channels/1", ""); errors.Is(err, ErrUnauthorized) != tt.refused {
+				t.Errorf("the next request: %v", err)
+			}
 		})
 	}
 }

@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // place is a guild and what is in it, on a server that answers without a socket.
 type place struct {
-	*sim.Server
+	*server
 	t                                 *testing.T
 	guild, channel, thread            sim.ID
 	owner, moderator, member          sim.ID
@@ -27,12 +27,18 @@ type place struct {
 func newPlace(t *testing.T, o sim.Options) *place {
 	t.Helper()
 	o.Guilds, o.Members, o.Latency = 1, 6, -1
-	return placeOn(t, sim.New(free(o)))
+	return placeOn(t, offline(t, free(o)))
 }
 
-func placeOn(t *testing.T, srv *sim.Server) *place {
+// onPlace runs a test with a place, on the virtual clock.
+func onPlace(t *testing.T, test func(*testing.T, *place)) {
 	t.Helper()
-	p := &place{Server: srv, t: t, guild: srv.GuildIDs()[0]}
+	simtest.Run(t, func(t *testing.T) { test(t, newPlace(t, sim.Options{})) })
+}
+
+func placeOn(t *testing.T, srv *server) *place {
+	t.Helper()
+	p := &place{server: srv, t: t, guild: srv.GuildIDs()[0]}
 	p.channel = p.TextChannels(p.guild)[0]
 	users := p.Members(p.guild)
 	p.owner, p.moderator, p.member = users[0], users[1], users[3]
@@ -57,13 +63,6 @@ func object(t *testing.T, r []byte) (o m) {
 		t.Fatal(err)
 	}
 	return o
-}
-
-func (p *place) must(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
 }
 
 // fill replaces names such as $channel by their ids.
@@ -258,8 +257,7 @@ func (p *place) writes(user, channel sim.ID) bool {
 }
 
 func TestSlowMode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPlace(t, sim.Options{})
+	onPlace(t, func(t *testing.T, p *place) {
 		p.must(p.SetSlowMode(p.channel, 10*time.Second))
 		p.expect(inChannel, "ok")
 		want(t, "a member's first", p.writes(p.member, p.channel), true)
@@ -278,63 +276,67 @@ func TestSlowMode(t *testing.T) {
 }
 
 func TestMembersAreRefusedToo(t *testing.T) {
-	for _, all := range []bool{false, true} {
-		p := newPlace(t, sim.Options{AllRights: all})
-		p.expect(`PUT /applications/$bot/commands [
+	simtest.Run(t, func(t *testing.T) {
+		for _, all := range []bool{false, true} {
+			p := newPlace(t, sim.Options{AllRights: all})
+			p.expect(`PUT /applications/$bot/commands [
 			{"name":"ban","description":"x","default_member_permissions":"4","contexts":[0]},
 			{"name":"setup","description":"x","default_member_permissions":"0"},
 		{"name":"help","description":"x"}]`, "ok")
-		runs := func(in sim.Interact) bool {
-			_, err := p.Interact(in)
-			if !errors.Is(err, sim.ErrRefused) {
-				p.must(err)
+			runs := func(in sim.Interact) bool {
+				_, err := p.Interact(in)
+				if !errors.Is(err, sim.ErrRefused) {
+					p.must(err)
+				}
+				return err == nil
 			}
-			return err == nil
+			want(t, "a member's /ban", runs(sim.Interact{Name: "ban", User: p.member}), all)
+			want(t, "a moderator's /ban", runs(sim.Interact{Name: "ban", User: p.moderator}), true)
+			want(t, "a moderator's /setup", runs(sim.Interact{Name: "setup", User: p.moderator}), all)
+			want(t, "the owner's /setup", runs(sim.Interact{Name: "setup"}), true)
+			want(t, "/ban in DMs", runs(sim.Interact{Name: "ban", DM: true}), all)
+			want(t, "/help in DMs", runs(sim.Interact{Name: "help", DM: true}), true)
+			until := time.Now().Add(time.Hour).Format(time.RFC3339)
+			p.expect(`PATCH /guilds/$guild/members/$member {"communication_disabled_until":"`+until+`"}`, "ok")
+			want(t, "writing in a time-out", p.writes(p.member, p.channel), all)
 		}
-		want(t, "a member's /ban", runs(sim.Interact{Name: "ban", User: p.member}), all)
-		want(t, "a moderator's /ban", runs(sim.Interact{Name: "ban", User: p.moderator}), true)
-		want(t, "a moderator's /setup", runs(sim.Interact{Name: "setup", User: p.moderator}), all)
-		want(t, "the owner's /setup", runs(sim.Interact{Name: "setup"}), true)
-		want(t, "/ban in DMs", runs(sim.Interact{Name: "ban", DM: true}), all)
-		want(t, "/help in DMs", runs(sim.Interact{Name: "help", DM: true}), true)
-		until := time.Now().Add(time.Hour).Format(time.RFC3339)
-		p.expect(`PATCH /guilds/$guild/members/$member {"communication_disabled_until":"`+until+`"}`, "ok")
-		want(t, "writing in a time-out", p.writes(p.member, p.channel), all)
-	}
+	})
 }
 
 func TestChannelsThatTheBotCannotViewAreObfuscated(t *testing.T) {
-	p := placeOn(t, start(t, free(sim.Options{Guilds: 1, IdentifyWindow: time.Nanosecond})))
-	p.expect(`PATCH /channels/$channel {"topic":"secret"}`, "ok")
-	c := login(t, p.Server, all).guilds(1)
-	hidden := func(channel m) {
-		t.Helper()
-		want(t, "id", channel["id"], any(p.channel.String()))
-		want(t, "name", channel["name"], "___hidden___")
-		want(t, "topic", channel["topic"], nil)
-		want(t, "flags", channel["flags"], any(float64(1<<17)))
-		overwrites := fmt.Sprint(channel["permission_overwrites"])
-		want(t, "overwrites", overwrites, p.fill("[map[allow:0 deny:1024 id:$guild type:0]]"))
-	}
-	p.must(p.Deny(p.guild, p.channel, sim.ViewChannel))
-	hidden(object(t, c.event("CHANNEL_UPDATE").D))
-	guild := object(t, login(t, p.Server, all).event("GUILD_CREATE").D)
-	hidden(guild["channels"].([]any)[0].(m))
-	want(t, "threads", len(guild["threads"].([]any)), 0)
-	listed := p.expect("GET /guilds/$guild/channels", "ok")
-	want(t, "listed", strings.Contains(string(listed.raw), p.channel.String()), false)
+	simtest.Run(t, func(t *testing.T) {
+		p := placeOn(t, start(t, free(sim.Options{Guilds: 1, IdentifyWindow: time.Nanosecond})))
+		p.expect(`PATCH /channels/$channel {"topic":"secret"}`, "ok")
+		c := login(t, p.server, all).guilds(1)
+		hidden := func(channel m) {
+			t.Helper()
+			want(t, "id", channel["id"], any(p.channel.String()))
+			want(t, "name", channel["name"], "___hidden___")
+			want(t, "topic", channel["topic"], nil)
+			want(t, "flags", channel["flags"], any(float64(1<<17)))
+			overwrites := fmt.Sprint(channel["permission_overwrites"])
+			want(t, "overwrites", overwrites, p.fill("[map[allow:0 deny:1024 id:$guild type:0]]"))
+		}
+		p.must(p.Deny(p.guild, p.channel, sim.ViewChannel))
+		hidden(object(t, c.event("CHANNEL_UPDATE").D))
+		guild := object(t, login(t, p.server, all).event("GUILD_CREATE").D)
+		hidden(guild["channels"].([]any)[0].(m))
+		want(t, "threads", len(guild["threads"].([]any)), 0)
+		listed := p.expect("GET /guilds/$guild/channels", "ok")
+		want(t, "listed", strings.Contains(string(listed.raw), p.channel.String()), false)
 
-	said, err := p.Say(sim.Say{Content: "unseen"})
-	p.must(err)
-	want(t, "sessions that got a message", said.Delivered, 0)
-	x := p.interact(sim.Interact{Name: "x"})
-	in := object(t, c.event("INTERACTION_CREATE").D)
-	want(t, "the interaction's channel", in["channel"].(m)["topic"], "secret")
-	want(t, "app_permissions", in["app_permissions"], "0")
-	p.expect(x.callback(`{"type":4,"data":{"content":"x"}}`), "ok")
+		said, err := p.Say(sim.Say{Content: "unseen"})
+		p.must(err)
+		want(t, "sessions that got a message", said.Delivered, 0)
+		x := p.interact(sim.Interact{Name: "x"})
+		in := object(t, c.event("INTERACTION_CREATE").D)
+		want(t, "the interaction's channel", in["channel"].(m)["topic"], "secret")
+		want(t, "app_permissions", in["app_permissions"], "0")
+		p.expect(x.callback(`{"type":4,"data":{"content":"x"}}`), "ok")
 
-	p.must(p.Allow(sim.BotID, p.guild, sim.Administrator)) // no change of the channel itself
-	want(t, "topic", object(t, c.event("CHANNEL_UPDATE").D)["topic"], "secret")
+		p.must(p.Allow(sim.BotID, p.guild, sim.Administrator)) // no change of the channel itself
+		want(t, "topic", object(t, c.event("CHANNEL_UPDATE").D)["topic"], "secret")
+	})
 }
 
 func TestACategoryIsVisibleThroughItsChannels(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // shown is what an answer tells of its bucket.
@@ -59,24 +60,22 @@ func TestBuckets(t *testing.T) {
 		{"all at once", sim.Options{Limits: map[string]sim.Limit{"messages.create": fixed}}, allAtOnce},
 		{"all buckets", sim.Options{Switches: sim.Switches{FixedWindows: true}}, allAtOnce},
 	} {
-		t.Run(x.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				x.o.Latency = -1
-				srv, began := sim.New(x.o), time.Now()
-				for _, want := range x.want {
-					time.Sleep(want.at - time.Since(began)) // of the fake clock
-					if got := post(t, srv, began); got != want {
-						t.Errorf("%+v, want %+v", got, want)
-					}
+		simtest.Sub(t, x.name, func(t *testing.T) {
+			x.o.Latency = -1
+			srv, began := offline(t, x.o), time.Now()
+			for _, want := range x.want {
+				time.Sleep(want.at - time.Since(began)) // of the fake clock
+				if got := post(t, srv, began); got != want {
+					t.Errorf("%+v, want %+v", got, want)
 				}
-			})
+			}
 		})
 	}
 }
 
 // post sends a message and returns what the answer shows. X-RateLimit-Reset must
 // be X-RateLimit-Reset-After from now.
-func post(t *testing.T, srv *sim.Server, began time.Time) shown {
+func post(t *testing.T, srv *server, began time.Time) shown {
 	t.Helper()
 	w := direct(srv, "POST", room(srv)+"/messages", hi)
 	h := w.Header()
@@ -102,7 +101,7 @@ func post(t *testing.T, srv *sim.Server, began time.Time) shown {
 // A member's roles are still limited in a fixed window, as by Discord.
 func TestMemberRolesHaveAFixedWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		srv := sim.New(sim.Options{Latency: -1})
+		srv := offline(t, sim.Options{Latency: -1})
 		path := fmt.Sprintf("/guilds/%v/members/%v/roles/1", srv.GuildIDs()[0], sim.BotID)
 		first := direct(srv, "PUT", path, "").Header()
 		time.Sleep(time.Second)
@@ -117,7 +116,7 @@ func TestRetryAfterIsEnough(t *testing.T) {
 	for _, fixed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			lim := sim.Limit{Requests: 7, Window: time.Second, Fixed: fixed}
-			srv := sim.New(sim.Options{Latency: -1, GlobalLimit: -1, Limits: map[string]sim.Limit{"messages.create": lim}})
+			srv := offline(t, sim.Options{Latency: -1, GlobalLimit: -1, Limits: map[string]sim.Limit{"messages.create": lim}})
 			began, sent := time.Now(), 0
 			for range 100 {
 				got := post(t, srv, began)

@@ -47,98 +47,102 @@ const modal = `{"custom_id":"f","title":"t",` +
 	`"components":[{"type":18,"label":"l","component":{"type":4,"custom_id":"i"}}]}`
 
 func TestEachInteractionHasItsCallbackTypes(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	own := p.expect(inChannel, "ok").body["id"].(string)
-	data := map[int]string{4: `{"content":"x"}`, 7: `{"content":"x"}`, 8: `{"choices":[]}`, 9: modal}
-	submitted := func(opener asked) asked {
-		p.expect(opener.callback(`{"type":9,"data":`+modal+`}`), "ok")
-		return p.interact(sim.Interact{Type: 5, Data: m{"custom_id": "f"}})
-	}
-	command := func() asked { return p.interact(sim.Interact{Name: "x"}) }
-	for _, x := range []struct {
-		what, allowed string
-		ask           func() asked
-	}{
-		{"a command", "[4 5 9]", command},
-		{"a button", "[4 5 6 7 9]", func() asked { return p.click(own) }},
-		{"an autocomplete", "[8]", func() asked { return p.interact(sim.Interact{Type: 4, Name: "x"}) }},
-		{"a command's modal", "[4 5]", func() asked { return submitted(command()) }},
-		{"a button's modal", "[4 5 6 7]", func() asked { return submitted(p.click(own)) }},
-	} {
-		var allowed []int
-		for kind := 1; kind <= 9; kind++ {
-			body, has := data[kind]
-			if !has {
-				body = "null"
-			}
-			a := p.serve("/api/v10", x.ask().callback(fmt.Sprintf(`{"type":%d,"data":%s}`, kind, body)))
-			if a.status == 200 {
-				allowed = append(allowed, kind)
-				resource := a.body["resource"].(m)
-				want(t, "the response's type", resource["type"], any(float64(kind)))
-				want(t, "the response has a message", resource["message"] != nil, kind == 4 || kind == 7)
-			}
+	onPlace(t, func(t *testing.T, p *place) {
+		own := p.expect(inChannel, "ok").body["id"].(string)
+		data := map[int]string{4: `{"content":"x"}`, 7: `{"content":"x"}`, 8: `{"choices":[]}`, 9: modal}
+		submitted := func(opener asked) asked {
+			p.expect(opener.callback(`{"type":9,"data":`+modal+`}`), "ok")
+			return p.interact(sim.Interact{Type: 5, Data: m{"custom_id": "f"}})
 		}
-		want(t, x.what, fmt.Sprint(allowed), x.allowed)
-	}
+		command := func() asked { return p.interact(sim.Interact{Name: "x"}) }
+		for _, x := range []struct {
+			what, allowed string
+			ask           func() asked
+		}{
+			{"a command", "[4 5 9]", command},
+			{"a button", "[4 5 6 7 9]", func() asked { return p.click(own) }},
+			{"an autocomplete", "[8]", func() asked { return p.interact(sim.Interact{Type: 4, Name: "x"}) }},
+			{"a command's modal", "[4 5]", func() asked { return submitted(command()) }},
+			{"a button's modal", "[4 5 6 7]", func() asked { return submitted(p.click(own)) }},
+		} {
+			var allowed []int
+			for kind := 1; kind <= 9; kind++ {
+				body, has := data[kind]
+				if !has {
+					body = "null"
+				}
+				a := p.serve("/api/v10", x.ask().callback(fmt.Sprintf(`{"type":%d,"data":%s}`, kind, body)))
+				if a.status == 200 {
+					allowed = append(allowed, kind)
+					resource := a.body["resource"].(m)
+					want(t, "the response's type", resource["type"], any(float64(kind)))
+					want(t, "the response has a message", resource["message"] != nil, kind == 4 || kind == 7)
+				}
+			}
+			want(t, x.what, fmt.Sprint(allowed), x.allowed)
+		}
+	})
 }
 
 func TestUpdatesChangeTheComponentsMessage(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	own := p.expect(inChannel, "ok").body["id"].(string)
-	p.expect(p.click(own).callback(`{"type":7,"data":{"content":"now"}}`), "ok")
-	want(t, "after an update", p.shown(), "[now]")
+	onPlace(t, func(t *testing.T, p *place) {
+		own := p.expect(inChannel, "ok").body["id"].(string)
+		p.expect(p.click(own).callback(`{"type":7,"data":{"content":"now"}}`), "ok")
+		want(t, "after an update", p.shown(), "[now]")
 
-	x := p.click(own)
-	p.expect(x.callback(`{"type":6}`), "ok")
-	p.expect(x.original("PATCH", `{"content":"later"}`), "ok")
-	p.expect(x.followUp(`{"content":"more"}`), "ok")
-	want(t, "after a deferred update", p.shown(), "[later more]")
-	first, err := x.Answer(within(t))
-	p.must(err)
-	want(t, "the answer", fmt.Sprint(first.Content, first.Edited), "latertrue")
+		x := p.click(own)
+		p.expect(x.callback(`{"type":6}`), "ok")
+		p.expect(x.original("PATCH", `{"content":"later"}`), "ok")
+		p.expect(x.followUp(`{"content":"more"}`), "ok")
+		want(t, "after a deferred update", p.shown(), "[later more]")
+		first, err := x.Answer(within(t))
+		p.must(err)
+		want(t, "the answer", fmt.Sprint(first.Content, first.Edited), "latertrue")
 
-	p.expect(p.click(own).callback(`{"type":9,"data":`+modal+`}`), "ok")
-	x = p.interact(sim.Interact{Type: 5, Data: m{"custom_id": "f"}})
-	p.expect(x.callback(`{"type":7,"data":{"content":"filled"}}`), "ok")
-	want(t, "after a modal", p.shown(), "[filled more]")
+		p.expect(p.click(own).callback(`{"type":9,"data":`+modal+`}`), "ok")
+		x = p.interact(sim.Interact{Type: 5, Data: m{"custom_id": "f"}})
+		p.expect(x.callback(`{"type":7,"data":{"content":"filled"}}`), "ok")
+		want(t, "after a modal", p.shown(), "[filled more]")
+	})
 }
 
 func TestADeferralFixesOnlyWhetherItIsEphemeral(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	for _, c := range []struct{ deferred, edited, flags int }{{64, 0, 64}, {0, 64, 0}, {32768, 0, 0}} {
-		x := p.interact(sim.Interact{Name: "x"})
-		a := p.expect(x.callback(fmt.Sprintf(`{"type":5,"data":{"flags":%d}}`, c.deferred)), "ok")
-		want(t, "loading", a.body["interaction"].(m)["response_message_loading"], true)
-		want(t, "flags while loading", p.expect(x.original("GET", ""), "ok").body["flags"], any(float64(c.flags|128)))
-		p.expect(x.original("PATCH", `{"components":[`+display+`]}`), invalid)
-		p.expect(x.followUp(fmt.Sprintf(`{"content":"done","flags":%d}`, c.edited)), "ok")
-		answer, err := x.Answer(within(t))
-		p.must(err)
-		want(t, "flags", answer.Flags, c.flags)
-		want(t, "the answer's id", any(answer.ID.String()), a.body["interaction"].(m)["response_message_id"])
-	}
-	want(t, "shown", p.shown(), "[done done done]")
+	onPlace(t, func(t *testing.T, p *place) {
+		for _, c := range []struct{ deferred, edited, flags int }{{64, 0, 64}, {0, 64, 0}, {32768, 0, 0}} {
+			x := p.interact(sim.Interact{Name: "x"})
+			a := p.expect(x.callback(fmt.Sprintf(`{"type":5,"data":{"flags":%d}}`, c.deferred)), "ok")
+			want(t, "loading", a.body["interaction"].(m)["response_message_loading"], true)
+			want(t, "flags while loading", p.expect(x.original("GET", ""), "ok").body["flags"], any(float64(c.flags|128)))
+			p.expect(x.original("PATCH", `{"components":[`+display+`]}`), invalid)
+			p.expect(x.followUp(fmt.Sprintf(`{"content":"done","flags":%d}`, c.edited)), "ok")
+			answer, err := x.Answer(within(t))
+			p.must(err)
+			want(t, "flags", answer.Flags, c.flags)
+			want(t, "the answer's id", any(answer.ID.String()), a.body["interaction"].(m)["response_message_id"])
+		}
+		want(t, "shown", p.shown(), "[done done done]")
+	})
 }
 
 func TestModalsAndChoicesAreCheckedAndKept(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	choices := func(n int) string { return `{"choices":[` + times(n, `{"name":"#","value":#}`) + `]}` }
-	for _, c := range []struct {
-		in        sim.Interact
-		kind      int
-		bad, good string
-	}{
-		{sim.Interact{Type: 4, Name: "x"}, sim.CallbackChoices, choices(26), choices(25)},
-		{sim.Interact{Name: "x"}, sim.CallbackModal, `{"custom_id":"f","title":"t","components":[]}`, modal},
-	} {
-		x := p.interact(c.in)
-		p.expect(x.callback(fmt.Sprintf(`{"type":%d,"data":%s}`, c.kind, c.bad)), invalid)
-		p.expect(x.callback(fmt.Sprintf(`{"type":%d,"data":%s}`, c.kind, c.good)), "ok")
-		got, err := x.Callback(within(t))
-		p.must(err)
-		want(t, "type", got.Type, c.kind)
-		want(t, "data", string(got.Data), c.good)
-		p.expect(x.original("PATCH", `{"content":"x"}`), "404 10008")
-	}
+	onPlace(t, func(t *testing.T, p *place) {
+		choices := func(n int) string { return `{"choices":[` + times(n, `{"name":"#","value":#}`) + `]}` }
+		for _, c := range []struct {
+			in        sim.Interact
+			kind      int
+			bad, good string
+		}{
+			{sim.Interact{Type: 4, Name: "x"}, sim.CallbackChoices, choices(26), choices(25)},
+			{sim.Interact{Name: "x"}, sim.CallbackModal, `{"custom_id":"f","title":"t","components":[]}`, modal},
+		} {
+			x := p.interact(c.in)
+			p.expect(x.callback(fmt.Sprintf(`{"type":%d,"data":%s}`, c.kind, c.bad)), invalid)
+			p.expect(x.callback(fmt.Sprintf(`{"type":%d,"data":%s}`, c.kind, c.good)), "ok")
+			got, err := x.Callback(within(t))
+			p.must(err)
+			want(t, "type", got.Type, c.kind)
+			want(t, "data", string(got.Data), c.good)
+			p.expect(x.original("PATCH", `{"content":"x"}`), "404 10008")
+		}
+	})
 }

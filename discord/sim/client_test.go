@@ -2,11 +2,13 @@ package sim_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,14 +18,15 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // all is every intent that matters here.
 const all = 1<<17 - 1
-
-const patience = 5 * time.Second
 
 // frame is a message of the gateway.
 type frame struct {
@@ -36,6 +39,7 @@ type frame struct {
 // client is a raw gateway client. It knows no rule: tests do.
 type client struct {
 	t   testing.TB
+	srv *server
 	ws  *websocket.Conn
 	dec func([]byte) []byte
 	sid string
@@ -43,33 +47,71 @@ type client struct {
 	seq int64
 }
 
+// server is a simulator, and the way to it.
+type server struct {
+	*sim.Server
+	t       testing.TB
+	connect func(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// offline returns a server that answers without a socket.
+func offline(t testing.TB, o sim.Options) *server { return &server{Server: sim.New(o), t: t} }
+
+// hop is how long a packet takes, so that the virtual clock moves between two steps of a test.
+const hop = time.Millisecond
+
 // start starts a server, whose requests take no time unless the options say so:
 // most tests here are about what is answered, not when.
-func start(t *testing.T, o sim.Options) *sim.Server {
+func start(t *testing.T, o sim.Options) *server {
 	t.Helper()
-	if o.Latency == 0 {
-		o.Latency = -1
-	}
-	srv := sim.New(o)
-	if err := srv.Start(); err != nil {
-		t.Fatal(err)
-	}
+	network := memnet.New()
+	network.Break(memnet.Fault{From: []int{0, 1}, To: []int{0, 1}, Link: memnet.Link{Delay: hop}})
+	o.Listener, o.Latency = simtest.Listen(t, network.HostOn(0)), cmp.Or(o.Latency, -1)
+	return startAt(t, o, network.HostOn(1).DialContext)
+}
+
+func startAt(t testing.TB, o sim.Options, connect func(context.Context, string, string) (net.Conn, error)) *server {
+	t.Helper()
+	srv := &server{Server: sim.New(o), t: t, connect: connect}
+	srv.must(srv.Start())
 	t.Cleanup(srv.Close)
 	return srv
 }
 
-// dial connects and reads HELLO.
-func dial(t testing.TB, url, query string) *client {
+// onServer runs a test with a server, on the virtual clock.
+func onServer(t *testing.T, o sim.Options, test func(*testing.T, *server)) {
 	t.Helper()
-	c := &client{t: t}
-	ws, res, err := websocket.DefaultDialer.Dial(url+"/?v=10&encoding=json"+query, nil)
+	simtest.Run(t, func(t *testing.T) { test(t, start(t, o)) })
+}
+
+func (s *server) must(err error) {
+	s.t.Helper()
 	if err != nil {
-		t.Fatal(err)
+		s.t.Fatal(err)
 	}
-	_ = res.Body.Close()
-	c.ws = ws
-	t.Cleanup(func() { _ = ws.NetConn().Close() })
-	return c
+}
+
+func (s *server) inject(faults ...sim.Fault) {
+	s.t.Helper()
+	for _, f := range faults {
+		s.must(s.Inject(f))
+	}
+}
+
+// dial connects to a gateway.
+func (s *server) dial(url, query string) *client {
+	s.t.Helper()
+	dialer := websocket.Dialer{NetDialContext: s.connect}
+	ws, _, err := dialer.Dial(url+"/?v=10&encoding=json"+query, nil)
+	s.must(err)
+	s.t.Cleanup(func() { _ = ws.NetConn().Close() })
+	return &client{t: s.t, srv: s, ws: ws}
+}
+
+// greeted connects and reads HELLO.
+func (s *server) greeted() *client {
+	s.t.Helper()
+	return s.dial(s.GatewayURL(), "").hello()
 }
 
 func (c *client) hello() *client {
@@ -81,7 +123,7 @@ func (c *client) hello() *client {
 }
 
 func (c *client) read() (frame, error) {
-	_ = c.ws.SetReadDeadline(time.Now().Add(patience))
+	_ = c.ws.SetReadDeadline(time.Now().Add(wait.Patience))
 	kind, b, err := c.ws.ReadMessage()
 	if err != nil {
 		return frame{}, err
@@ -161,9 +203,9 @@ func identify(token string, intents int64, shard ...int) m {
 }
 
 // login connects, identifies and reads READY.
-func login(t *testing.T, srv *sim.Server, intents int64, shard ...int) *client {
+func login(t *testing.T, srv *server, intents int64, shard ...int) *client {
 	t.Helper()
-	c := dial(t, srv.GatewayURL(), "").hello()
+	c := srv.greeted()
 	c.send(2, identify(srv.Token(), intents, shard...))
 	c.ready()
 	return c
@@ -195,7 +237,7 @@ func (c *client) guilds(n int) *client {
 // again dials by the resume URL and sends RESUME.
 func (c *client) again(token string, seq int64) *client {
 	c.t.Helper()
-	n := dial(c.t, c.url, "").hello()
+	n := c.srv.dial(c.url, "").hello()
 	n.sid, n.url, n.seq = c.sid, c.url, seq
 	n.send(6, m{"token": token, "session_id": c.sid, "seq": seq})
 	return n
@@ -210,12 +252,12 @@ type answer struct {
 }
 
 // call makes a REST request as the bot.
-func call(t *testing.T, srv *sim.Server, method, path string, body any) answer {
+func call(t *testing.T, srv *server, method, path string, body any) answer {
 	t.Helper()
 	return callAs(t, srv, "Bot "+srv.Token(), method, path, body)
 }
 
-func callAs(t *testing.T, srv *sim.Server, auth, method, path string, body any) answer {
+func callAs(t *testing.T, srv *server, auth, method, path string, body any) answer {
 	t.Helper()
 	var in io.Reader
 	if body != nil {
@@ -225,37 +267,33 @@ func callAs(t *testing.T, srv *sim.Server, auth, method, path string, body any) 
 		}
 		in = bytes.NewReader(b)
 	}
-	req, err := http.NewRequestWithContext(context.WithoutCancel(t.Context()), method, srv.APIURL()+path, in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Authorization", auth)
-	return do(t, req)
+	return srv.do(method, srv.APIURL()+path, in, "Content-Type", "application/json", "Authorization", auth)
 }
 
-// hc keeps no connections: goleak would find their goroutines.
-var hc = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-
-func do(t *testing.T, req *http.Request) answer {
-	t.Helper()
-	res, err := hc.Do(req)
-	if err != nil {
-		t.Fatal(err)
+// send sends a request with headers, which are pairs of name and value.
+func (s *server) send(method, url string, body io.Reader, header ...string) (*http.Response, error) {
+	req, err := http.NewRequest(method, url, body)
+	s.must(err)
+	for i := 0; i < len(header); i += 2 {
+		req.Header.Set(header[i], header[i+1])
 	}
+	return (&http.Transport{DialContext: s.connect, DisableKeepAlives: true}).RoundTrip(req)
+}
+
+func (s *server) do(method, url string, body io.Reader, header ...string) answer {
+	s.t.Helper()
+	res, err := s.send(method, url, body, header...)
+	s.must(err)
 	defer func() { _ = res.Body.Close() }()
 	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.must(err)
 	a := answer{status: res.StatusCode, header: res.Header, raw: b}
 	_ = json.Unmarshal(b, &a.body)
 	return a
 }
 
 func within(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -279,19 +317,5 @@ func want[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s: %v, want %v", what, got, want)
-	}
-}
-
-// eventually polls a condition that no message announces.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for ctx := within(t); !cond(); {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("never: %s", what)
-		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // feeder is a stream that gets one message after the other. It doesn't embed its
@@ -95,9 +96,9 @@ func TestTransportCompression(t *testing.T) {
 			return d, nil
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simtest.Sub(t, name, func(t *testing.T) {
 			srv := start(t, sim.Options{Guilds: 2, Members: 300, PadMessages: 1100})
-			c := dial(t, srv.GatewayURL(), "&compress="+name)
+			c := srv.dial(srv.GatewayURL(), "&compress="+name)
 			plain, wire := 0, 0
 			dec := stream(t, open)
 			c.dec = func(b []byte) []byte {
@@ -118,44 +119,46 @@ func TestTransportCompression(t *testing.T) {
 			}
 		})
 	}
-	t.Run("unknown", func(t *testing.T) {
+	simtest.Sub(t, "unknown", func(t *testing.T) {
 		srv := start(t, sim.Options{})
-		want(t, "close code", dial(t, srv.GatewayURL(), "&compress=rar").closed(), 4002)
+		want(t, "close code", srv.dial(srv.GatewayURL(), "&compress=rar").closed(), 4002)
 	})
 }
 
 func TestPayloadCompression(t *testing.T) {
-	srv := start(t, sim.Options{Guilds: 1})
-	c := dial(t, srv.GatewayURL(), "").hello()
-	n := 0
-	c.dec = func(b []byte) []byte {
-		n++
-		r, err := zlib.NewReader(bytes.NewReader(b))
-		if err != nil {
-			t.Fatal(err)
+	onServer(t, sim.Options{Guilds: 1}, func(t *testing.T, srv *server) {
+		c := srv.greeted()
+		n := 0
+		c.dec = func(b []byte) []byte {
+			n++
+			r, err := zlib.NewReader(bytes.NewReader(b))
+			if err != nil {
+				t.Fatal(err)
+			}
+			p, err := io.ReadAll(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return p
 		}
-		p, err := io.ReadAll(r)
-		if err != nil {
-			t.Fatal(err)
+		d := identify(srv.Token(), all)
+		d["compress"] = true
+		c.send(2, d)
+		c.ready()
+		c.guilds(1)
+		if n == 0 {
+			t.Error("nothing was compressed")
 		}
-		return p
-	}
-	d := identify(srv.Token(), all)
-	d["compress"] = true
-	c.send(2, d)
-	c.ready()
-	c.guilds(1)
-	if n == 0 {
-		t.Error("nothing was compressed")
-	}
+	})
 }
 
 func TestPadding(t *testing.T) {
-	srv := start(t, sim.Options{Guilds: 1, PadMessages: 1100})
-	c := login(t, srv, all).guilds(1)
-	chat(t, srv, 0, 1)
-	n := len(c.event("MESSAGE_CREATE").D)
-	if n < 1000 || n > 1150 {
-		t.Errorf("%s of padded data", fmt.Sprint(n))
-	}
+	onServer(t, sim.Options{Guilds: 1, PadMessages: 1100}, func(t *testing.T, srv *server) {
+		c := login(t, srv, all).guilds(1)
+		chat(t, srv, 0, 1)
+		n := len(c.event("MESSAGE_CREATE").D)
+		if n < 1000 || n > 1150 {
+			t.Errorf("%s of padded data", fmt.Sprint(n))
+		}
+	})
 }

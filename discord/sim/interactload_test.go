@@ -12,7 +12,7 @@ import (
 )
 
 // callback answers an interaction that the ledger knows.
-func callback(srv *sim.Server, r sim.InteractionRecord, body string) *httptest.ResponseRecorder {
+func callback(srv *server, r sim.InteractionRecord, body string) *httptest.ResponseRecorder {
 	return direct(srv, "POST", fmt.Sprintf("/interactions/%v/aW50ZXJhY3Rpb246%v/callback", r.ID, r.ID), body)
 }
 
@@ -20,12 +20,10 @@ func callback(srv *sim.Server, r sim.InteractionRecord, body string) *httptest.R
 // interactions after 0 s, 1 s, 2 s and so on, but the last not at all.
 func TestInteractionLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		srv := sim.New(sim.Options{Latency: -1, Guilds: 3})
+		srv := offline(t, sim.Options{Latency: -1, Guilds: 3})
 		guild := srv.GuildIDs()[1]
 		load := sim.Load{Kind: "interaction", Rate: 1000, N: 6, Users: 3, Interact: &sim.Interact{Guild: guild, Name: "hello"}}
-		if err := srv.RunLoad(t.Context(), load); err != nil {
-			t.Fatal(err)
-		}
+		srv.must(srv.RunLoad(t.Context(), load))
 		users := map[sim.ID]int{}
 		list := srv.Ledger().Interactions()
 		for i, r := range list {
@@ -52,25 +50,25 @@ func TestInteractionLoad(t *testing.T) {
 }
 
 func TestClicksAsLoad(t *testing.T) {
-	srv := start(t, free(sim.Options{}))
-	c := login(t, srv, all).guilds(2)
-	click := &sim.Interact{Type: 3, Data: m{"custom_id": "vote", "component_type": 2}}
-	if err := srv.RunLoad(within(t), sim.Load{Kind: "interaction", Rate: 1000, N: 4, Interact: click}); err != nil {
-		t.Fatal(err)
-	}
-	guilds := map[sim.ID]int{}
-	for _, r := range srv.Ledger().Interactions() {
-		guilds[r.Guild]++
-		mustHave(t, string(c.event("INTERACTION_CREATE").D), `"custom_id":"vote"`)
-	}
-	want(t, "guilds", len(guilds), 2)
+	onServer(t, free(sim.Options{}), func(t *testing.T, srv *server) {
+		c := login(t, srv, all).guilds(2)
+		click := &sim.Interact{Type: 3, Data: m{"custom_id": "vote", "component_type": 2}}
+		srv.must(srv.RunLoad(within(t), sim.Load{Kind: "interaction", Rate: 1000, N: 4, Interact: click}))
+		guilds := map[sim.ID]int{}
+		for _, r := range srv.Ledger().Interactions() {
+			guilds[r.Guild]++
+			mustHave(t, string(c.event("INTERACTION_CREATE").D), `"custom_id":"vote"`)
+		}
+		want(t, "guilds", len(guilds), 2)
+	})
 }
 
 func TestImpossibleInteractionLoad(t *testing.T) {
-	srv := start(t, sim.Options{})
-	for _, in := range []sim.Interact{{}, {Name: "x", Guild: 7}, {Name: "x", Channel: 7}, {Name: "x", User: 7}} {
-		if err := srv.RunLoad(within(t), sim.Load{Kind: "interaction", Rate: 1, N: 1, Interact: &in}); !errors.Is(err, sim.ErrLoad) {
-			t.Errorf("%+v: %v", in, err)
+	onServer(t, sim.Options{}, func(t *testing.T, srv *server) {
+		for _, in := range []sim.Interact{{}, {Name: "x", Guild: 7}, {Name: "x", Channel: 7}, {Name: "x", User: 7}} {
+			if err := srv.RunLoad(within(t), sim.Load{Kind: "interaction", Rate: 1, N: 1, Interact: &in}); !errors.Is(err, sim.ErrLoad) {
+				t.Errorf("%+v: %v", in, err)
+			}
 		}
-	}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 func TestWhoIsPinged(t *testing.T) {
@@ -64,42 +65,44 @@ func TestARepeatAndAnEditPingNobody(t *testing.T) {
 }
 
 func TestUsersMentionEditReactAndWriteDMs(t *testing.T) {
-	const intents = 1 | 1<<9 | 1<<10 | 1<<12 // guilds, their messages and reactions, DMs; no message content
-	p := placeOn(t, start(t, free(sim.Options{Guilds: 1})))
-	c := login(t, p.Server, intents).guilds(1)
+	simtest.Run(t, func(t *testing.T) {
+		const intents = 1 | 1<<9 | 1<<10 | 1<<12 // guilds, their messages and reactions, DMs; no message content
+		p := placeOn(t, start(t, free(sim.Options{Guilds: 1})))
+		c := login(t, p.server, intents).guilds(1)
 
-	said, err := p.Say(sim.Say{User: p.member, Content: p.fill("<@$owner> <@$bot> <@&$role> @everyone")})
-	p.must(err)
-	e := object(t, c.event("MESSAGE_CREATE").D)
-	mustHave(t, e["content"].(string), "@everyone") // it mentions the bot
-	first := e["mentions"].([]any)[0].(m)
-	want(t, "mentioned", fmt.Sprint(first["id"], " ", first["member"] != nil), p.fill("$owner true"))
-	want(t, "others", fmt.Sprint(e["mention_roles"], e["mention_everyone"]), p.fill("[$role] true"))
-
-	_, err = p.Edit(sim.Edit{Channel: p.channel, Message: said.ID, Content: "nobody"})
-	p.must(err)
-	e = object(t, c.event("MESSAGE_UPDATE").D)
-	want(t, "edited", fmt.Sprintf("%q %v %v", e["content"], e["mentions"], e["edited_timestamp"] != nil), `"" [] true`)
-
-	for _, r := range []sim.Reaction{
-		{User: p.member}, {User: p.member}, {User: p.owner}, {User: p.owner, Remove: true},
-	} {
-		r.Channel, r.Message, r.Emoji = p.channel, p.theirs, "x"
-		_, err = p.React(r)
+		said, err := p.Say(sim.Say{User: p.member, Content: p.fill("<@$owner> <@$bot> <@&$role> @everyone")})
 		p.must(err)
-	}
-	e = object(t, c.event("MESSAGE_REACTION_ADD").D)
-	want(t, "who reacted", e["member"].(m)["user"].(m)["id"], any(p.member.String()))
-	p.expect("PUT /channels/$channel/messages/$theirs/reactions/x/@me", "ok")
-	mustHave(t, string(p.expect("GET /channels/$channel/messages/$theirs", "ok").raw), `"count":2`)
-	users := string(p.expect("GET /channels/$channel/messages/$theirs/reactions/x", "ok").raw)
-	want(t, "users", fmt.Sprint(strings.Count(users, "username"), strings.Contains(users, p.member.String())), "2 true")
+		e := object(t, c.event("MESSAGE_CREATE").D)
+		mustHave(t, e["content"].(string), "@everyone") // it mentions the bot
+		first := e["mentions"].([]any)[0].(m)
+		want(t, "mentioned", fmt.Sprint(first["id"], " ", first["member"] != nil), p.fill("$owner true"))
+		want(t, "others", fmt.Sprint(e["mention_roles"], e["mention_everyone"]), p.fill("[$role] true"))
 
-	said, err = p.Say(sim.Say{User: p.member, DM: true, Content: "private"})
-	p.must(err)
-	e = object(t, c.event("MESSAGE_CREATE").D)
-	got := fmt.Sprintf("%v %v %v", e["content"], e["guild_id"], e["author"].(m)["id"])
-	want(t, "a DM", got, p.fill("private <nil> $member"))
-	dm := p.expect(`POST /users/@me/channels {"recipient_id":"$member"}`, "ok")
-	want(t, "its channel", dm.body["id"], any(said.Channel.String()))
+		_, err = p.Edit(sim.Edit{Channel: p.channel, Message: said.ID, Content: "nobody"})
+		p.must(err)
+		e = object(t, c.event("MESSAGE_UPDATE").D)
+		want(t, "edited", fmt.Sprintf("%q %v %v", e["content"], e["mentions"], e["edited_timestamp"] != nil), `"" [] true`)
+
+		for _, r := range []sim.Reaction{
+			{User: p.member}, {User: p.member}, {User: p.owner}, {User: p.owner, Remove: true},
+		} {
+			r.Channel, r.Message, r.Emoji = p.channel, p.theirs, "x"
+			_, err = p.React(r)
+			p.must(err)
+		}
+		e = object(t, c.event("MESSAGE_REACTION_ADD").D)
+		want(t, "who reacted", e["member"].(m)["user"].(m)["id"], any(p.member.String()))
+		p.expect("PUT /channels/$channel/messages/$theirs/reactions/x/@me", "ok")
+		mustHave(t, string(p.expect("GET /channels/$channel/messages/$theirs", "ok").raw), `"count":2`)
+		users := string(p.expect("GET /channels/$channel/messages/$theirs/reactions/x", "ok").raw)
+		want(t, "users", fmt.Sprint(strings.Count(users, "username"), strings.Contains(users, p.member.String())), "2 true")
+
+		said, err = p.Say(sim.Say{User: p.member, DM: true, Content: "private"})
+		p.must(err)
+		e = object(t, c.event("MESSAGE_CREATE").D)
+		got := fmt.Sprintf("%v %v %v", e["content"], e["guild_id"], e["author"].(m)["id"])
+		want(t, "a DM", got, p.fill("private <nil> $member"))
+		dm := p.expect(`POST /users/@me/channels {"recipient_id":"$member"}`, "ok")
+		want(t, "its channel", dm.body["id"], any(said.Channel.String()))
+	})
 }

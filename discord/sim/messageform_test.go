@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 const (
@@ -29,80 +30,84 @@ func letters(n int) string { return strings.Repeat("é", n) }
 
 // Every route that creates or edits a message has the same rules.
 func TestMessagesAreCheckedOnEveryRoute(t *testing.T) {
-	const v2 = `"flags":32768,"content":null,"components":`
-	numbered := `{"type":2,"style":1,"custom_id":"#"}`
-	for fields, outcome := range map[string]string{
-		`"content":"` + letters(2000) + `"`:                                           "ok",
-		`"content":"` + letters(2001) + `"`:                                           invalid,
-		`"content":""`:                                                                "400 50006",
-		`"embeds":[{"title":"` + letters(257) + `"}]`:                                 invalid,
-		`"embeds":[` + times(11, `{"title":"x"}`) + `]`:                               invalid,
-		`"embeds":[` + times(2, `{"description":"`+letters(3000)+`"}`) + `]`:          "ok",
-		`"embeds":[` + times(2, `{"description":"`+letters(3001)+`"}`) + `]`:          invalid,
-		`"embeds":[{"fields":[` + times(26, `{"name":"a","value":"b"}`) + `]}]`:       invalid,
-		`"components":[{"type":1,"components":[` + times(5, numbered) + `]}]`:         "ok",
-		`"components":[{"type":1,"components":[` + times(6, numbered) + `]}]`:         invalid,
-		`"components":[` + times(6, `{"type":1,"components":[`+numbered+`]}`) + `]`:   invalid,
-		`"components":[` + times(2, row) + `]`:                                        invalid,
-		`"components":[{"type":1,"components":[{"type":3,"custom_id":"m"}]}]`:         invalid,
-		`"components":[` + display + `]`:                                              invalid,
-		`"flags":32768,"content":"x","components":[` + display + `]`:                  invalid,
-		v2 + `[` + times(40, display) + `]`:                                           "ok",
-		v2 + `[{"type":17,"components":[` + times(40, display) + `]}]`:                invalid,
-		v2 + `[` + times(2, `{"type":10,"content":"`+letters(2001)+`"}`) + `]`:        invalid,
-		v2 + `[{"type":9,"components":[` + display + `],"accessory":` + button + `}]`: "ok",
-		v2 + `[{"type":9,"components":[` + display + `]}]`:                            invalid,
-		`"content":"x","allowed_mentions":{"parse":["users"],"users":["5"]}`:          invalid,
-	} {
-		p, body := newPlace(t, sim.Options{}), "{"+fields+"}"
-		own := func() string { return p.expect(inChannel, "ok").body["id"].(string) }
-		p.expect("POST /channels/$channel/messages "+body, outcome)
-		p.expect("PATCH /channels/$channel/messages/"+own()+" "+body, outcome)
-		p.expect(p.interact(sim.Interact{Name: "x"}).callback(`{"type":4,"data":`+body+`}`), outcome)
-		p.expect(p.click(own()).callback(`{"type":7,"data":`+body+`}`), outcome)
-		for _, first := range []string{`{"type":5}`, `{"type":4,"data":{"content":"x"}}`} {
-			x := p.interact(sim.Interact{Name: "x"})
-			p.expect(x.callback(first), "ok")
-			p.expect(x.original("PATCH", body), outcome)
-			p.expect(x.followUp(body), outcome)
+	simtest.Run(t, func(t *testing.T) {
+		const v2 = `"flags":32768,"content":null,"components":`
+		numbered := `{"type":2,"style":1,"custom_id":"#"}`
+		for fields, outcome := range map[string]string{
+			`"content":"` + letters(2000) + `"`:                                           "ok",
+			`"content":"` + letters(2001) + `"`:                                           invalid,
+			`"content":""`:                                                                "400 50006",
+			`"embeds":[{"title":"` + letters(257) + `"}]`:                                 invalid,
+			`"embeds":[` + times(11, `{"title":"x"}`) + `]`:                               invalid,
+			`"embeds":[` + times(2, `{"description":"`+letters(3000)+`"}`) + `]`:          "ok",
+			`"embeds":[` + times(2, `{"description":"`+letters(3001)+`"}`) + `]`:          invalid,
+			`"embeds":[{"fields":[` + times(26, `{"name":"a","value":"b"}`) + `]}]`:       invalid,
+			`"components":[{"type":1,"components":[` + times(5, numbered) + `]}]`:         "ok",
+			`"components":[{"type":1,"components":[` + times(6, numbered) + `]}]`:         invalid,
+			`"components":[` + times(6, `{"type":1,"components":[`+numbered+`]}`) + `]`:   invalid,
+			`"components":[` + times(2, row) + `]`:                                        invalid,
+			`"components":[{"type":1,"components":[{"type":3,"custom_id":"m"}]}]`:         invalid,
+			`"components":[` + display + `]`:                                              invalid,
+			`"flags":32768,"content":"x","components":[` + display + `]`:                  invalid,
+			v2 + `[` + times(40, display) + `]`:                                           "ok",
+			v2 + `[{"type":17,"components":[` + times(40, display) + `]}]`:                invalid,
+			v2 + `[` + times(2, `{"type":10,"content":"`+letters(2001)+`"}`) + `]`:        invalid,
+			v2 + `[{"type":9,"components":[` + display + `],"accessory":` + button + `}]`: "ok",
+			v2 + `[{"type":9,"components":[` + display + `]}]`:                            invalid,
+			`"content":"x","allowed_mentions":{"parse":["users"],"users":["5"]}`:          invalid,
+		} {
+			p, body := newPlace(t, sim.Options{}), "{"+fields+"}"
+			own := func() string { return p.expect(inChannel, "ok").body["id"].(string) }
+			p.expect("POST /channels/$channel/messages "+body, outcome)
+			p.expect("PATCH /channels/$channel/messages/"+own()+" "+body, outcome)
+			p.expect(p.interact(sim.Interact{Name: "x"}).callback(`{"type":4,"data":`+body+`}`), outcome)
+			p.expect(p.click(own()).callback(`{"type":7,"data":`+body+`}`), outcome)
+			for _, first := range []string{`{"type":5}`, `{"type":4,"data":{"content":"x"}}`} {
+				x := p.interact(sim.Interact{Name: "x"})
+				p.expect(x.callback(first), "ok")
+				p.expect(x.original("PATCH", body), outcome)
+				p.expect(x.followUp(body), outcome)
+			}
 		}
-	}
+	})
 }
 
 func TestEditsKeepWhatCannotChange(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	edit := func(body string) string {
-		a := p.expect("POST /channels/$channel/messages "+body, "ok")
-		return "PATCH /channels/$channel/messages/" + a.body["id"].(string)
-	}
-	text := edit(`{"content":"x"}`)
-	p.expect(text+` {"flags":32768,"components":[`+display+`]}`, invalid) // the text is still there
-	p.expect(text+` {"poll":`+poll+`}`, "400 520003")
-	v2 := edit(`{"flags":32768,"components":[` + display + `]}`)
-	p.expect(v2+` {"flags":0,"content":"x"}`, invalid)
-	p.expect(v2+` {"components":[`+display+`,`+row+`]}`, "ok")
-	p.expect(edit(`{"poll":`+poll+`}`)+` {"content":"x"}`, "400 520003")
-	p.expect(`PATCH /channels/$channel/messages/$theirs {"content":"x"}`, "403 50005")
-	p.expect(`PATCH /channels/$channel/messages/$theirs {"flags":4}`, "ok")
+	onPlace(t, func(t *testing.T, p *place) {
+		edit := func(body string) string {
+			a := p.expect("POST /channels/$channel/messages "+body, "ok")
+			return "PATCH /channels/$channel/messages/" + a.body["id"].(string)
+		}
+		text := edit(`{"content":"x"}`)
+		p.expect(text+` {"flags":32768,"components":[`+display+`]}`, invalid) // the text is still there
+		p.expect(text+` {"poll":`+poll+`}`, "400 520003")
+		v2 := edit(`{"flags":32768,"components":[` + display + `]}`)
+		p.expect(v2+` {"flags":0,"content":"x"}`, invalid)
+		p.expect(v2+` {"components":[`+display+`,`+row+`]}`, "ok")
+		p.expect(edit(`{"poll":`+poll+`}`)+` {"content":"x"}`, "400 520003")
+		p.expect(`PATCH /channels/$channel/messages/$theirs {"content":"x"}`, "403 50005")
+		p.expect(`PATCH /channels/$channel/messages/$theirs {"flags":4}`, "ok")
+	})
 }
 
 func TestPollsAreChecked(t *testing.T) {
-	p := newPlace(t, sim.Options{})
-	for _, bad := range []string{
-		`{"question":{"text":"Tea?"}}`,
-		`{"question":{"text":"Tea?"},"answers":[{"text":"not in poll_media"}]}`,
-		`{"question":{"text":"Tea?"},"answers":[` + times(11, `{"poll_media":{"text":"#"}}`) + `]}`,
-		strings.Replace(poll, "Tea?", letters(301), 1),
-		strings.Replace(poll, "yes", letters(56), 1),
-		strings.Replace(poll, "{", `{"duration":769,`, 1),
-	} {
-		p.expect(`POST /channels/$channel/messages {"poll":`+bad+`}`, invalid)
-		x := p.interact(sim.Interact{Name: "x"})
-		p.expect(x.callback(`{"type":5}`), "ok")
-		p.expect(x.original("PATCH", `{"poll":`+bad+`}`), invalid)
-		a := p.expect(x.original("PATCH", `{"poll":`+poll+`}`), "ok")
-		mustHave(t, string(a.raw), `{"answer_id":2,"poll_media":{"text":"no"}}`)
-	}
+	onPlace(t, func(t *testing.T, p *place) {
+		for _, bad := range []string{
+			`{"question":{"text":"Tea?"}}`,
+			`{"question":{"text":"Tea?"},"answers":[{"text":"not in poll_media"}]}`,
+			`{"question":{"text":"Tea?"},"answers":[` + times(11, `{"poll_media":{"text":"#"}}`) + `]}`,
+			strings.Replace(poll, "Tea?", letters(301), 1),
+			strings.Replace(poll, "yes", letters(56), 1),
+			strings.Replace(poll, "{", `{"duration":769,`, 1),
+		} {
+			p.expect(`POST /channels/$channel/messages {"poll":`+bad+`}`, invalid)
+			x := p.interact(sim.Interact{Name: "x"})
+			p.expect(x.callback(`{"type":5}`), "ok")
+			p.expect(x.original("PATCH", `{"poll":`+bad+`}`), invalid)
+			a := p.expect(x.original("PATCH", `{"poll":`+poll+`}`), "ok")
+			mustHave(t, string(a.raw), `{"answer_id":2,"poll_media":{"text":"no"}}`)
+		}
+	})
 }
 
 // FuzzMessageBodies checks that no body panics a route, or leaves a message that isn't JSON.

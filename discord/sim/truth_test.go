@@ -114,66 +114,64 @@ func sameObject(t *testing.T, what string, got m, truth json.RawMessage) {
 // TestTruthIsWhatEventsTell makes random changes of every kind: a client that
 // knows only GUILD_CREATE and the events must end with the true state.
 func TestTruthIsWhatEventsTell(t *testing.T) {
-	srv := start(t, sim.Options{Guilds: 2, Members: 30, Seed: 7})
-	c := login(t, srv, all)
-	shadows := map[string]*shadow{}
-	step := func(f frame) {
-		var d m
-		if err := json.Unmarshal(f.D, &d); err != nil {
-			t.Fatal(err)
+	onServer(t, sim.Options{Guilds: 2, Members: 30, Seed: 7}, func(t *testing.T, srv *server) {
+		c := login(t, srv, all)
+		shadows := map[string]*shadow{}
+		step := func(f frame) {
+			var d m
+			if err := json.Unmarshal(f.D, &d); err != nil {
+				t.Fatal(err)
+			}
+			if f.T == "GUILD_CREATE" {
+				shadows[byID(d)] = newShadow(d)
+				return
+			}
+			id, _ := d["guild_id"].(string)
+			if f.T == "GUILD_UPDATE" {
+				id = byID(d)
+			}
+			shadows[id].apply(f.T, d)
 		}
-		if f.T == "GUILD_CREATE" {
-			shadows[byID(d)] = newShadow(d)
-			return
+		step(c.event("GUILD_CREATE"))
+		step(c.event("GUILD_CREATE"))
+		for range 20 {
+			srv.must(srv.Mutate("mixed", 50))
+			for last := srv.LiveSessions()[0].Seq; c.seq < last; {
+				step(c.next())
+			}
 		}
-		id, _ := d["guild_id"].(string)
-		if f.T == "GUILD_UPDATE" {
-			id = byID(d)
+		for _, id := range srv.GuildIDs() {
+			s := shadows[id.String()]
+			tr, _ := srv.Truth(id)
+			sameObject(t, "guild", s.guild, tr.Guild)
+			same(t, "channel", s.channels, tr.Channels)
+			same(t, "thread", s.threads, tr.Threads)
+			same(t, "role", s.roles, tr.Roles)
+			same(t, "emoji", s.emojis, tr.Emojis)
+			same(t, "member", s.members, tr.Members)
+			same(t, "voice state", s.voice, tr.VoiceStates)
+			same(t, "presence", s.present, tr.Presences)
+			want(t, "count", tr.MemberCount, len(tr.Members))
 		}
-		shadows[id].apply(f.T, d)
-	}
-	step(c.event("GUILD_CREATE"))
-	step(c.event("GUILD_CREATE"))
-	for range 20 {
-		if err := srv.Mutate("mixed", 50); err != nil {
-			t.Fatal(err)
-		}
-		for last := srv.LiveSessions()[0].Seq; c.seq < last; {
-			step(c.next())
-		}
-	}
-	for _, id := range srv.GuildIDs() {
-		s := shadows[id.String()]
-		tr, _ := srv.Truth(id)
-		sameObject(t, "guild", s.guild, tr.Guild)
-		same(t, "channel", s.channels, tr.Channels)
-		same(t, "thread", s.threads, tr.Threads)
-		same(t, "role", s.roles, tr.Roles)
-		same(t, "emoji", s.emojis, tr.Emojis)
-		same(t, "member", s.members, tr.Members)
-		same(t, "voice state", s.voice, tr.VoiceStates)
-		same(t, "presence", s.present, tr.Presences)
-		want(t, "count", tr.MemberCount, len(tr.Members))
-	}
+	})
 }
 
 // TestAuthorsAreTrue: the author and member of a message are those of the state,
 // also after they changed, since caches learn from them.
 func TestAuthorsAreTrue(t *testing.T) {
-	srv := start(t, sim.Options{Guilds: 1, Members: 2})
-	c := login(t, srv, all).guilds(1)
-	for range 3 {
-		if err := srv.Mutate("member", 1); err != nil {
-			t.Fatal(err)
+	onServer(t, sim.Options{Guilds: 1, Members: 2}, func(t *testing.T, srv *server) {
+		c := login(t, srv, all).guilds(1)
+		for range 3 {
+			srv.must(srv.Mutate("member", 1))
+			srv.Ping()
+			var d m
+			if err := json.Unmarshal(c.event("MESSAGE_CREATE").D, &d); err != nil {
+				t.Fatal(err)
+			}
+			member := d["member"].(m)
+			member["user"] = d["author"]
+			tr, _ := srv.Truth(srv.GuildIDs()[0])
+			sameObject(t, "author", member, tr.Members[sim.ParseID(byID(d["author"].(m)))])
 		}
-		srv.Ping()
-		var d m
-		if err := json.Unmarshal(c.event("MESSAGE_CREATE").D, &d); err != nil {
-			t.Fatal(err)
-		}
-		member := d["member"].(m)
-		member["user"] = d["author"]
-		tr, _ := srv.Truth(srv.GuildIDs()[0])
-		sameObject(t, "author", member, tr.Members[sim.ParseID(byID(d["author"].(m)))])
-	}
+	})
 }
