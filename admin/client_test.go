@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,13 +13,13 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 func TestKVRoundTrip(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	_, c := serveFake(t)
 	for _, key := range []string{"plain", "a/b", "a//b", "..", "../x", ".", "ü ?#%", "a b+c", "/lead", "trail/"} {
 		for _, value := range []string{`{"n":1}`, "\x00\xff binary", "text", ""} {
 			v, err := c.PutKV(t.Context(), key, []byte(value), nil)
@@ -48,9 +47,7 @@ func TestKVRoundTrip(t *testing.T) {
 		t.Errorf("list of a prefix: %+v, %v", some, err)
 	}
 	it, err := c.KV(t.Context(), "plain", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	old := it.Version - 1
 	if _, err := c.PutKV(t.Context(), "plain", []byte("x"), &old); !errors.Is(err, errs.ErrConflict) {
 		t.Errorf("put with an old version: %v", err)
@@ -89,13 +86,7 @@ func TestClientCalls(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", want, err)
 		}
-		f.mu.Lock()
-		found := false
-		for _, call := range f.calls {
-			found = found || call == want
-		}
-		f.mu.Unlock()
-		if !found {
+		if !slices.Contains(f.calls, want) {
 			t.Errorf("the backend was not asked: %s", want)
 		}
 	}
@@ -132,8 +123,7 @@ func TestClientCalls(t *testing.T) {
 
 func TestJoinShowsStages(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, c := serveFake(t)
 	var stages []string
 	add := func(s string) { stages = append(stages, s) }
 	res, err := c.Join(t.Context(), "a:1", "", add)
@@ -151,44 +141,39 @@ func TestJoinShowsStages(t *testing.T) {
 
 // TestWhatTheClientKnows tells apart what is certain after a failure.
 func TestWhatTheClientKnows(t *testing.T) {
-	t.Parallel()
-	dead := &api.Client{BaseURL: "http://" + testproc.FreeAddr(t)}
-	if _, err := dead.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) || errs.ExitCode(err) != errs.ExitUnknown || errs.Hint(err) == "" {
-		t.Errorf("nobody listens, read: %v", err)
-	}
-	if err := dead.Leave(t.Context()); !errors.Is(err, errs.ErrUnreachable) {
-		t.Errorf("nobody listens, command: %v", err)
-	}
-	cut := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
-	defer cut.Close()
-	broken := &api.Client{BaseURL: cut.URL, HTTP: cut.Client()}
-	if err := broken.Leave(t.Context()); !errors.Is(err, errs.ErrUnknownOutcome) || errs.ExitCode(err) != errs.ExitUnknown {
-		t.Errorf("cut off, command: %v", err)
-	}
-	if _, err := broken.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) {
-		t.Errorf("cut off, read: %v", err)
-	}
-	other := httptest.NewServer(http.NotFoundHandler())
-	defer other.Close()
-	if err := (&api.Client{BaseURL: other.URL, HTTP: other.Client()}).Leave(t.Context()); err == nil || errs.ExitCode(err) != errs.ExitFailed || !strings.Contains(errs.Hint(err), "--http") {
-		t.Errorf("another server: %v", err)
-	}
-	for _, base := range []string{"", "ftp://x", "http://", "http://a b"} {
-		if err := (&api.Client{BaseURL: base}).Leave(t.Context()); !errors.Is(err, errs.ErrBadRequest) {
-			t.Errorf("%q: %v", base, err)
+	simtest.Run(t, func(t *testing.T) {
+		host := memnet.New().Host()
+		at := func(addr string) *api.Client { return &api.Client{BaseURL: addr, HTTP: simtest.Client(t, host)} }
+		dead := at("127.0.0.1:1")
+		if _, err := dead.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) || errs.ExitCode(err) != errs.ExitUnknown || errs.Hint(err) == "" {
+			t.Errorf("nobody listens, read: %v", err)
 		}
-	}
-}
-
-func TestCommandOutcomeIsUnknownAfterATimeout(t *testing.T) {
-	t.Parallel()
-	release := make(chan struct{})
-	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
-	defer slow.Close()
-	defer close(release)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if err := (&api.Client{BaseURL: slow.URL, HTTP: slow.Client()}).Leave(ctx); !errors.Is(err, errs.ErrUnknownOutcome) {
-		t.Errorf("a timeout: %v", err)
-	}
+		if err := dead.Leave(t.Context()); !errors.Is(err, errs.ErrUnreachable) {
+			t.Errorf("nobody listens, command: %v", err)
+		}
+		cut := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+		broken := at(simtest.Serve(t, host, http.HandlerFunc(cut)))
+		if err := broken.Leave(t.Context()); !errors.Is(err, errs.ErrUnknownOutcome) || errs.ExitCode(err) != errs.ExitUnknown {
+			t.Errorf("cut off, command: %v", err)
+		}
+		if _, err := broken.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) {
+			t.Errorf("cut off, read: %v", err)
+		}
+		other := at(simtest.Serve(t, host, http.NotFoundHandler()))
+		err := other.Leave(t.Context())
+		if errs.ExitCode(err) != errs.ExitFailed || !strings.Contains(errs.Hint(err), "--http") {
+			t.Errorf("another server: %v", err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		silent := at(simtest.Listen(t, host).Addr().String())
+		if err := silent.Leave(ctx); !errors.Is(err, errs.ErrUnknownOutcome) {
+			t.Errorf("a timeout: %v", err)
+		}
+		for _, base := range []string{"", "ftp://x", "http://", "http://a b"} {
+			if err := (&api.Client{BaseURL: base}).Leave(t.Context()); !errors.Is(err, errs.ErrBadRequest) {
+				t.Errorf("%q: %v", base, err)
+			}
+		}
+	})
 }

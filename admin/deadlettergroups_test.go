@@ -9,12 +9,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -121,13 +121,11 @@ func TestRetryAllOutlastsItsClient(t *testing.T) {
 	giveUp(f, slices.Repeat([]string{"disk full"}, n)...)
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
-	left, all := make(chan struct{}), make(chan struct{})
+	left := make(chan struct{})
 	var retried atomic.Int32
 	log := watchedLog{f, func() { leave(); <-left }, func(c *fsm.ResolveDeadLetter) {
 		f.do(&fsm.Fail{Bot: c.Bot, Shard: testShard, Pos: c.Pos, Runner: testNode, Retries: 1, Failed: []fsm.HandlerError{{Handler: "save", Err: "again", Limit: 1}}})
-		if retried.Add(1) == n {
-			close(all)
-		}
+		retried.Add(1)
 	}}
 	b := f.backend()
 	b.Replica = replica.New(replica.Options{Machine: f.m, Log: log, ClusterID: func() string { return "c1" }, Fresh: func() bool { return true }})
@@ -136,11 +134,7 @@ func TestRetryAllOutlastsItsClient(t *testing.T) {
 		t.Fatalf("it has ended before any retry: %v", err)
 	}
 	close(left)
-	select {
-	case <-all:
-	case <-time.After(2 * time.Minute):
-		t.Fatalf("%d of %d letters were retried", retried.Load(), n)
-	}
+	wait.Until(t, "all retries", func() bool { return retried.Load() >= n })
 	groups, _ := answerOf[[]api.DeadLetterGroup](t, "GET", c.BaseURL+"/v1/dead-letters/groups")
 	if len(groups) != 1 || groups[0].Count != n || groups[0].Cause != "again" || retried.Load() != n {
 		t.Errorf("after %d retries: %+v", retried.Load(), groups)

@@ -63,9 +63,7 @@ func TestDeadLettersComeInPages(t *testing.T) {
 		count := 0
 		for from := uint64(0); ; {
 			page, next, err := c.DeadLetterPage(t.Context(), handler, from)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			count += len(page)
 			if from = next; next == 0 {
 				break

@@ -7,12 +7,12 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var errEnough = errors.New("enough")
@@ -27,7 +27,7 @@ func collect(t *testing.T, c *api.Client, q api.EventsQuery, n int) (got []strin
 		}
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	next, err := c.StreamEvents(ctx, q,
 		func(e api.Event) error { return add(fmt.Sprintf("%d %s %s", e.Pos, e.Type, e.Guild)) },
@@ -76,8 +76,7 @@ func TestEventsResume(t *testing.T) {
 
 func TestEventsFollow(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, c := serveFake(t)
 	done := make(chan []string, 1)
 	go func() {
 		got, _ := collect(t, c, api.EventsQuery{From: 2, Follow: true}, 3)
@@ -94,8 +93,7 @@ func TestEventsFollow(t *testing.T) {
 
 func TestEventsGapIsSaid(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, c := serveFake(t)
 	f.apply(&fsm.Configure{Bot: "default", Rev: 1, Config: []byte(`{"intents":513,"retain_bytes":1}`)})
 	for s := int64(3); s < 6; s++ {
 		f.event(s, "MESSAGE_CREATE", `{"id":"1","content":"`+strings.Repeat("x", 2000)+`"}`)

@@ -14,8 +14,7 @@ import (
 
 func TestManyKeysInOneRequest(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, c := serveFake(t)
 	items := make([]api.KVItem, api.MaxKVImport+1)
 	for i := range items {
 		items[i] = api.KVItem{Key: fmt.Sprintf("\xff%05d", i), ValueBase64: fmt.Appendf(nil, "[ %d ]", i),

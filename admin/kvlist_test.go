@@ -52,9 +52,7 @@ func TestEveryKeyIsListedOnce(t *testing.T) {
 		var got []string
 		for cursor := ""; ; {
 			items, next, err := c.KVPage(t.Context(), "", cursor, limit)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			for _, it := range items {
 				got = append(got, it.Key)
 				text, err := json.Marshal(it)
@@ -129,15 +127,11 @@ func TestKeysAreTakenAsTheyAre(t *testing.T) {
 		"%00": "\x00", "%FF": "\xff", "a%252Fb": "a%2Fb", "a+b": "a+b", "//": "//", "a%0Ab": "a\nb",
 	} {
 		req, err := http.NewRequest("PUT", base, strings.NewReader("1"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		// As a client writes it that doesn't clean paths.
 		req.URL.Opaque = "//" + req.URL.Host + "/v1/kv/" + path
 		res, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		_ = res.Body.Close()
 		if called := f.last(); res.StatusCode != 200 || called != "kv "+key {
 			t.Errorf("%s: %d, %q, want the key %q", path, res.StatusCode, called, key)

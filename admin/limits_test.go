@@ -1,59 +1,58 @@
 package admin
 
 import (
-	"bufio"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// TestSilentConnectionsMakeRoom: whoever connects and says nothing, or half of
-// something, keeps nobody out.
-func TestSilentConnectionsMakeRoom(t *testing.T) {
-	t.Parallel()
-	base := serve(t, ServerOptions{Backend: newFake(t).backend()})
-	var conns []net.Conn
-	for i := range 3 * maxSilent {
-		c, err := net.Dial("tcp", strings.TrimPrefix(base, "http://"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = c.Close() }()
-		if i%2 == 1 {
-			_, _ = io.WriteString(c, "GET /v1/status HTTP/1.1\r\nHost: x\r\nX-Half: ") // it may be closed already
-		}
-		conns = append(conns, c)
-	}
-	begun := time.Now()
-	if got := ask(t, "GET", base+"/v1/digest", ""); got.status != 200 || time.Since(begun) > 2*time.Second {
-		t.Errorf("another client: %d after %v", got.status, time.Since(begun))
-	}
-	// The first have made room: they are closed before their header's time is over.
-	for _, c := range conns[:maxSilent] {
-		_ = c.SetReadDeadline(begun.Add(headerTimeout / 2))
-		if _, err := io.ReadAll(c); err != nil && !strings.Contains(err.Error(), "reset") {
-			t.Fatalf("a silent connection stays: %v", err)
-		}
-	}
+// open connects to a server and writes to it, and returns when the server has done what takes no time.
+func open(t *testing.T, host *memnet.Host, s *Server, text string) net.Conn {
+	t.Helper()
+	c, err := host.DialContext(t.Context(), "tcp", s.Addr())
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	_ = c.SetDeadline(time.Now().Add(wait.Patience))
+	_, _ = io.WriteString(c, text) // what comes of it is read
+	synctest.Wait()
+	return c
 }
 
-// TestSlowHeaderEnds: a header that doesn't come to its end ends the connection.
-func TestSlowHeaderEnds(t *testing.T) {
-	t.Parallel()
-	base := serve(t, ServerOptions{Backend: newFake(t).backend()})
-	c, err := net.Dial("tcp", strings.TrimPrefix(base, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = c.Close() }()
-	_, _ = io.WriteString(c, "GET /v1/status HTTP/1.1\r\nHost: x\r\nX-Half: ") // what comes of it is read below
-	_ = c.SetReadDeadline(time.Now().Add(2 * headerTimeout))
-	if _, err := io.ReadAll(c); err != nil {
-		t.Errorf("it stays: %v", err)
-	}
+const halfHeader = "GET /v1/status HTTP/1.1\r\nHost: x\r\nX-Half: "
+
+// TestSilentConnectionsMakeRoom: whoever connects and says nothing, or half of something, keeps nobody out, and is
+// hung up on after a while in any case.
+func TestSilentConnectionsMakeRoom(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s, host := serveInMemory(t, ServerOptions{Backend: newFake(t).backend()})
+		begun := time.Now()
+		var conns []net.Conn
+		for i := range 3 * maxSilent {
+			conns = append(conns, open(t, host, s, strings.Repeat(halfHeader, i%2)))
+		}
+		other := open(t, host, s, "GET /v1/digest HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		if status, _ := testproc.Response(t, other); status != 200 || time.Since(begun) > 0 {
+			t.Errorf("another client: %d after %v", status, time.Since(begun))
+		}
+		for i, c := range conns {
+			want := headerTimeout
+			if i <= 2*maxSilent { // it has made room
+				want = 0
+			}
+			if _, err := io.ReadAll(c); err != nil || time.Since(begun) != want {
+				t.Fatalf("connection %d ends after %v, want %v: %v", i, time.Since(begun), want, err)
+			}
+		}
+	})
 }
 
 // TestBodiesAndHeadersAreBounded sends too much of each, and what nests too deep.
@@ -69,19 +68,11 @@ func TestBodiesAndHeadersAreBounded(t *testing.T) {
 			t.Errorf("%s: %d %.200s", what, got.status, got.body)
 		}
 	}
-	c, err := net.Dial("tcp", strings.TrimPrefix(base, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = c.Close() }()
-	go func() {
-		_, _ = io.WriteString(c, "GET /v1/status HTTP/1.1\r\nHost: x\r\nX: "+strings.Repeat("y", 2*maxHeader))
-	}() // it may be cut off
-	res, err := http.ReadResponse(bufio.NewReader(c), nil)
-	if err == nil {
-		_ = res.Body.Close()
-	}
-	if err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
-		t.Errorf("a header that is too large: %v %v", res, err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s, host := serveInMemory(t, ServerOptions{Backend: newFake(t).backend()})
+		status, _ := testproc.Response(t, open(t, host, s, halfHeader+strings.Repeat("y", 2*maxHeader)))
+		if status != http.StatusRequestHeaderFieldsTooLarge {
+			t.Errorf("a header that is too large: %d", status)
+		}
+	})
 }

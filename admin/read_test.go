@@ -108,9 +108,7 @@ func TestLongListsAreReadInSteps(t *testing.T) {
 	f := newFake(t)
 	f.event(3, "GUILD_CREATE", manyChannels(25))
 	s, err := NewServer(ServerOptions{Addr: "127.0.0.1:0", Backend: f.backend()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s.pageSize = 10
 	s.Start()
 	defer func() {
@@ -148,8 +146,7 @@ func manyChannels(n int) string {
 
 func TestSnapshotThatFails(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, client := serveFake(t)
 	f.fail(errs.ErrNotReady)
 	var b strings.Builder
 	if _, err := client.SaveSnapshot(t.Context(), &b); !errors.Is(err, errs.ErrNotReady) || b.Len() > 0 {

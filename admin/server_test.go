@@ -15,28 +15,42 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// serve starts a server over a backend and returns its address.
-func serve(t *testing.T, o ServerOptions) string {
+// start starts a server that ends with the test.
+func start(t *testing.T, o ServerOptions) *Server {
 	t.Helper()
 	o.Addr = "127.0.0.1:0"
 	s, err := NewServer(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s.Start()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		if err := s.Stop(ctx); err != nil {
-			t.Error(err)
-		}
+		must(t, s.Stop(ctx))
 		http.DefaultClient.CloseIdleConnections()
 	})
-	return "http://" + s.Addr()
+	return s
+}
+
+// serve is start for a test that needs only the address.
+func serve(t *testing.T, o ServerOptions) string { return "http://" + start(t, o).Addr() }
+
+// serveFake serves a new fake, and returns it with a client.
+func serveFake(t *testing.T) (*fake, *api.Client) {
+	f := newFake(t)
+	return f, &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+}
+
+// serveInMemory starts a server for a test on the virtual clock, and returns the host to dial from.
+func serveInMemory(t *testing.T, o ServerOptions) (*Server, *memnet.Host) {
+	host := memnet.New().Host()
+	o.Listener = simtest.Listen(t, host)
+	return start(t, o), host
 }
 
 // answer is a response that was read.
@@ -49,21 +63,16 @@ type answer struct {
 func ask(t *testing.T, method, url, body string, header ...string) answer {
 	t.Helper()
 	req, err := http.NewRequest(method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for i := 0; i+1 < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
+	req.Host = req.Header.Get("Host")
 	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return answer{res.StatusCode, res.Header, string(b)}
 }
 
@@ -289,8 +298,7 @@ func TestEveryRouteIsAsked(t *testing.T) {
 // TestErrors shows each error as the API writes it and as the client reads it.
 func TestErrors(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, client := serveFake(t)
 	codes := map[string]bool{}
 	for _, k := range errs.Kinds() {
 		if k.Code == "unreachable" || errors.Is(k.Err, context.Canceled) || errors.Is(k.Err, context.DeadlineExceeded) {
@@ -385,12 +393,7 @@ func TestBindRules(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	s, err := NewServer(ServerOptions{Addr: "127.0.0.1:0", Backend: f.backend()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = s.Stop(t.Context()) }()
-	_, err = NewServer(ServerOptions{Addr: s.Addr(), Backend: f.backend()})
+	_, err := NewServer(ServerOptions{Addr: start(t, ServerOptions{Backend: f.backend()}).Addr(), Backend: f.backend()})
 	if err == nil || !strings.Contains(err.Error(), "already in use") || !strings.Contains(errs.Hint(err), "--http-addr") {
 		t.Errorf("a port in use: %v (%s)", err, errs.Hint(err))
 	}
@@ -403,23 +406,13 @@ func TestNamesOfOthers(t *testing.T) {
 	for host, want := range map[string]int{"evil.example:7201": 401, "localhost:7201": 200, "127.0.0.1": 200, "[::1]:7201": 200} {
 		for _, o := range []ServerOptions{{}, {Insecure: true}, {Token: "t"}} {
 			o.Backend = newFake(t).backend()
-			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, serve(t, o)+"/v1/digest", nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			req.Host = host
-			req.Header.Set("Authorization", "Bearer t")
-			res, err := http.DefaultClient.Do(req)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_ = res.Body.Close()
+			got := ask(t, "GET", serve(t, o)+"/v1/digest", "", "Host", host, "Authorization", "Bearer t")
 			want := want
 			if o.Insecure || o.Token != "" {
 				want = 200
 			}
-			if res.StatusCode != want {
-				t.Errorf("%s, insecure %t, token %q: %d, want %d", host, o.Insecure, o.Token, res.StatusCode, want)
+			if got.status != want {
+				t.Errorf("%s, insecure %t, token %q: %d, want %d", host, o.Insecure, o.Token, got.status, want)
 			}
 		}
 	}
@@ -473,45 +466,26 @@ func TestBodyIsBounded(t *testing.T) {
 // TestStopCutsOff: a node that was told to stop has stopped in order, whatever
 // request it still had.
 func TestStopCutsOff(t *testing.T) {
-	t.Parallel()
-	begun := make(chan struct{})
-	s, err := NewServer(ServerOptions{
-		Addr: "127.0.0.1:0", Backend: newFake(t).backend(),
-		Metrics: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { close(begun); <-r.Context().Done() }),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
-	ended := make(chan error, 1)
-	go func() {
-		res, err := http.Get("http://" + s.Addr() + "/metrics")
-		if err == nil {
-			err = res.Body.Close()
+	simtest.Run(t, func(t *testing.T) {
+		hangs := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		s, host := serveInMemory(t, ServerOptions{Backend: newFake(t).backend(), Metrics: hangs})
+		c := open(t, host, s, "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.Stop(ctx); err != nil || ctx.Err() == nil {
+			t.Errorf("stopped with %v, and its context with %v", err, ctx.Err())
 		}
-		ended <- err
-	}()
-	<-begun
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	if err := s.Stop(ctx); err != nil {
-		t.Errorf("stopped with %v", err)
-	}
-	if err := <-ended; err == nil {
-		t.Error("the request ended without an error")
-	}
-	http.DefaultClient.CloseIdleConnections()
+		if answer, err := io.ReadAll(c); len(answer) > 0 || err != nil {
+			t.Errorf("the request ends with %q, %v", answer, err)
+		}
+	})
 }
 
 func TestStopEndsJoins(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.hold = make(chan struct{})
-	s, err := NewServer(ServerOptions{Addr: "127.0.0.1:0", Backend: f.backend()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Start()
+	s := start(t, ServerOptions{Backend: f.backend()})
 	ended := make(chan error, 1)
 	go func() {
 		_, err := (&api.Client{BaseURL: "http://" + s.Addr()}).Join(context.Background(), "a:1", "", nil)
@@ -527,5 +501,4 @@ func TestStopEndsJoins(t *testing.T) {
 	if err := <-ended; err == nil {
 		t.Error("the join ended without an error")
 	}
-	http.DefaultClient.CloseIdleConnections()
 }

@@ -20,8 +20,7 @@ const testResume = `{"schema":1,"bot":"default","shard":3,"total":4,"session_id"
 // as the client does.
 func TestStateOfADisconnectedShard(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, client := serveFake(t)
 	f.apply(&fsm.Disconnect{Bot: "default", Shard: testShard, Epoch: 1})
 	var out bytes.Buffer
 	if err := client.ExportShard(t.Context(), "0", &out); err != nil {
@@ -47,13 +46,10 @@ func TestStateOfADisconnectedShard(t *testing.T) {
 // A state that is larger than a piece is sent in pieces.
 func TestStateIsSentInPieces(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, client := serveFake(t)
 	left := 5
 	big, err := json.Marshal(map[string]string{"id": "5", "name": strings.Repeat("x", wire.ImportChunk*2/3)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	n, err := client.ImportShard(t.Context(), "0", 1, func() (api.StateLine, error) {
 		if left--; left < 0 {
 			return api.StateLine{}, io.EOF
@@ -72,8 +68,7 @@ func TestStateIsSentInPieces(t *testing.T) {
 
 func TestClientDisconnectsAndConnects(t *testing.T) {
 	t.Parallel()
-	f := newFake(t)
-	client := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
+	f, client := serveFake(t)
 	r, err := client.DisconnectShard(t.Context(), "3", 1500*time.Millisecond)
 	if err != nil || r.Seq != 7 || r.SessionID != "s" || f.last() != "disconnect default/3 within 1.5s" {
 		t.Fatalf("%+v, %v", r, err)
