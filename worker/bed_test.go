@@ -20,12 +20,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
 const (
-	patience = 30 * time.Second
 	// supervisorKey is what the supervisor shows, and copyKey what its copies get.
 	supervisorKey, copyKey = "key-of-the-supervisor", "key-of-the-copy"
 	// superviseVariable makes the test binary a supervisor for the node at that address.
@@ -90,7 +89,7 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	n.t.Cleanup(func() { _ = conn.Close() })
-	if hello, err := conn.Receive(patience); err == nil && conn.Send(link.Message{Op: link.OpWelcome}) == nil {
+	if hello, err := conn.Receive(wait.Patience); err == nil && conn.Send(link.Message{Op: link.OpWelcome}) == nil {
 		n.links <- &fakeLink{Conn: conn, t: n.t, hello: hello}
 	}
 }
@@ -136,8 +135,8 @@ func (l *fakeLink) keepBeating() {
 // link's end.
 func (l *fakeLink) expect(op string) link.Message {
 	l.t.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
-		m, err := l.Receive(patience)
+	for end := time.Now().Add(wait.Patience); time.Now().Before(end); {
+		m, err := l.Receive(wait.Patience)
 		switch {
 		case m.Op == op && !os.IsTimeout(err):
 			return m
@@ -204,7 +203,7 @@ func receive[T any](t *testing.T, what string, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(patience):
+	case <-time.After(wait.Patience):
 		t.Fatalf("waiting for %s", what)
 	}
 	return v
@@ -256,5 +255,5 @@ func assertAre(t *testing.T, pids, want string) {
 
 func become(t *testing.T, pids, want string) {
 	t.Helper()
-	testproc.Poll(t, want, patience, 10*time.Millisecond, func() error { return are(pids, want) })
+	wait.For(t, want, func() error { return are(pids, want) })
 }

@@ -56,7 +56,7 @@ func TestRuntimesLoadTheirAddons(t *testing.T) {
 	} {
 		t.Run(runtime, func(t *testing.T) {
 			if _, err := exec.LookPath(runtime); err != nil {
-				t.Skipf("%s isn't installed, so its add-on can't be loaded: %v", runtime, err)
+				t.Skipf("the add-on for %s needs that program in PATH: %v", runtime, err)
 			}
 			dir := filepath.Join(t.TempDir(), `my "bot's" \data`)
 			b := newBed(t, "", func(o *Options, _ *fakeNode) {

@@ -3,13 +3,17 @@
 package worker
 
 import (
+	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -29,12 +33,9 @@ func TestCopiesArePausedWithoutBeats(t *testing.T) {
 		o.times.pause, o.times.silent = 500*time.Millisecond, time.Millisecond
 	})
 	l := b.started()
-	testproc.Poll(t, "a line", patience, 10*time.Millisecond, func() error {
+	wait.Until(t, "a line", func() bool {
 		l.beat(true)
-		if len(b.lines) == 0 {
-			return errors.New("none yet")
-		}
-		return nil
+		return len(b.lines) > 0
 	})
 	pids := b.line()
 	become(t, pids, paused)
@@ -56,18 +57,16 @@ func TestCopiesEndWithTheirLink(t *testing.T) {
 	}
 }
 
-func TestASilentNodeLosesItsCopiesAlone(t *testing.T) {
+func TestANodeLosesItsCopiesAlone(t *testing.T) {
 	other := newFakeNode(t)
 	b := newBed(t, `echo $BOTNODE_WORKER_URL; `+family, func(o *Options, n *fakeNode) {
-		o.Nodes, o.times.silent = []Node{n.remote(), other.remote()}, usualTimes.silent
+		o.Nodes = []Node{n.remote(), other.remote()}
 	})
-	alive, silent := other.link(), b.node.link()
-	alive.keepBeating()
-	alive.start(1)
+	other.link().start(1)
 	url, kept := b.line(), b.line()
-	silent.start(1)
+	gone := b.started()
 	_, lost := b.line(), b.line()
-	silent.expect("")
+	_ = gone.Close()
 	become(t, lost, dead)
 	assertAre(t, kept, running)
 
@@ -80,9 +79,31 @@ func TestASilentNodeLosesItsCopiesAlone(t *testing.T) {
 	if body, _ := io.ReadAll(res.Body); string(body) != "node at "+other.addr || url == "http://"+other.addr {
 		t.Errorf("%s leads to %q", url, body)
 	}
-	if usualTimes.silent >= 2*time.Second {
-		t.Error("the manual promises two seconds")
-	}
+}
+
+// The link to another process lasts while beats come, and ends within the two seconds that the manual promises.
+func TestASilentNodeLosesItsLink(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		host, n := memnet.New().Host(), &fakeNode{t: t, links: make(chan *fakeLink, 64)}
+		n.addr = simtest.Serve(t, host, n)
+		dial := func(ctx context.Context) (net.Conn, error) { return host.DialContext(ctx, "tcp", n.addr) }
+		s, err := New(Options{Command: []string{"sh"}, Nodes: []Node{{Addr: n.addr, Dial: dial}}, Key: supervisorKey})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() })
+		s.linked.Go(s.nodes[0].run) // not Start, whose forwarder would wait for the kernel
+		l := n.link()
+		for range 10 {
+			time.Sleep(time.Second)
+			l.beat(true)
+		}
+		begun := time.Now()
+		l.expect("")
+		if took := time.Since(begun); took != usualTimes.silent || took >= 2*time.Second {
+			t.Errorf("it ends after %v", took)
+		}
+	})
 }
 
 func TestLeave(t *testing.T) {
@@ -139,12 +160,7 @@ func TestOnlyARefusalByAllNodesIsFinal(t *testing.T) {
 		n.refuse.Store(http.StatusUnauthorized)
 		o.Nodes = []Node{n.remote(), other.remote()}
 	})
-	testproc.Poll(t, "retries", patience, 10*time.Millisecond, func() error {
-		if b.node.asked.Load() < 3 || other.asked.Load() < 3 {
-			return errors.New("too few")
-		}
-		return nil
-	})
+	wait.Until(t, "retries", func() bool { return b.node.asked.Load() >= 3 && other.asked.Load() >= 3 })
 	if len(b.Refused()) > 0 {
 		t.Fatal("one node's refusal is final")
 	}
