@@ -30,6 +30,25 @@ func TestVerifyTakesNoOldAnswer(t *testing.T) {
 	})
 }
 
+// TestVerifyWaitsForASlowVoter: a non-voter's answer neither verifies a leader nor makes it spin, which would stop the
+// virtual clock.
+func TestVerifyWaitsForASlowVoter(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 2, nil)
+		l, voter := c.Leader(), c.Follower()
+		n := c.Start("n9")
+		must(t, l.AddNonvoter(c.Context(), n.id, n.addr))
+		time.Sleep(time.Second)
+		const delay = 20 * time.Millisecond
+		c.Break([]*testNode{voter}, nil, memnet.Link{Delay: delay})
+		begun := time.Now()
+		must(t, l.Verify(t.Context()))
+		if took := time.Since(begun); took < delay || took > 3*delay {
+			t.Errorf("verified after %v, with a voter that is %v away", took, delay)
+		}
+	})
+}
+
 // TestVerifyTermOfALeaderElectedAgain: who leads again has not led since.
 func TestVerifyTermOfALeaderElectedAgain(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {

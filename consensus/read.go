@@ -96,6 +96,9 @@ func (r *Raft) coversTail(index, applied uint64) bool {
 // verifyTimeout bounds one round. Raft itself answers at the latest when the leader's lease ends.
 const verifyTimeout = 3 * time.Second
 
+// verifyPause is the time between two tries of a round.
+const verifyPause = 100 * time.Microsecond
+
 // verifier batches calls of VerifyLeader. Callers that arrive while a round is in flight share the next round, since a
 // round that began before a call proves nothing about the time after it.
 type verifier struct {
@@ -185,5 +188,7 @@ func (v *verifier) confirmQuorum() error {
 		case <-limit.C:
 			return Unknown(context.DeadlineExceeded)
 		}
+		// Raft also counts a non-voter, whose heartbeat may take no time. Without a pause this loop would spin then.
+		time.Sleep(verifyPause)
 	}
 }
