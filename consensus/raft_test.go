@@ -298,6 +298,7 @@ func TestSnapshotRestoreAndTrailingLogs(t *testing.T) {
 		}
 		wait.Until(t, "a snapshot by bytes", func() bool { return l.snapshotIndex() > 0 })
 		wait.Until(t, "the log to be compacted", func() bool { f, _ := l.logs.FirstIndex(); return f > 10 })
+		time.Sleep(time.Millisecond) // a snapshot's name has its index and the millisecond
 		must(t, l.Snapshot(t.Context()))
 		first, _ := l.logs.FirstIndex()
 		if kept := l.LastIndex() - first + 1; kept < 7 || kept > 20 {
