@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/test/tally"
 )
@@ -39,10 +41,10 @@ type books struct {
 
 func newBooks(r *run) *books {
 	b := &books{r: r, guilds: make([][]sim.ID, r.o.shards), of: map[sim.ID]int{}}
-	for _, g := range r.cluster.sim.GuildIDs() {
+	for _, g := range r.cluster.Sim.GuildIDs() {
 		shard := int(uint64(g) >> 22 % uint64(r.o.shards))
 		b.guilds[shard] = append(b.guilds[shard], g)
-		for _, ch := range r.cluster.sim.TextChannels(g) {
+		for _, ch := range r.cluster.Sim.TextChannels(g) {
 			b.of[ch] = shard
 		}
 	}
@@ -65,11 +67,13 @@ func (b *books) write(ctx context.Context) {
 		}
 		m := said{n: n, shard: n % len(b.guilds), at: time.Now()}
 		g := b.guilds[m.shard][rng.IntN(len(b.guilds[m.shard]))]
-		channels := b.r.cluster.sim.TextChannels(g)
+		channels := b.r.cluster.Sim.TextChannels(g)
 		m.guild = g.String()
-		s, err := b.r.cluster.sim.Say(sim.Say{
-			Guild: g, Channel: channels[rng.IntN(len(channels))], Content: tally.New().Add(n, m.guild, false),
-		})
+		text := tally.New().Add(n, m.guild, false)
+		if !b.r.o.soak { // whose store must not grow
+			text += " mark"
+		}
+		s, err := b.r.cluster.Sim.Say(sim.Say{Guild: g, Channel: channels[rng.IntN(len(channels))], Content: text})
 		if err != nil {
 			b.r.violate("the simulator: %v", err)
 			return
@@ -85,7 +89,7 @@ func (b *books) write(ctx context.Context) {
 // code that leaves no RESUME to try. What is not committed is gone.
 func (b *books) end(shard int) {
 	at := ended{shard: shard, at: time.Now()}
-	for _, s := range b.r.cluster.sim.LiveSessions() {
+	for _, s := range b.r.cluster.Sim.LiveSessions() {
 		if int(s.Shard[0]) == shard {
 			at.session = s.ID
 		}
@@ -136,9 +140,37 @@ func (b *books) withheldBy(l *sim.Ledger) (out []withheld) {
 		out = append(out, withheld{e.shard, from, nextSession(ids, e.shard, e.at)})
 	}
 	for _, o := range b.orphans(l) {
-		out = append(out, withheld{shard: o.shard, from: o.begun, to: o.replaced})
+		out = append(out, withheld{shard: o.shard, from: o.lostFrom, to: o.replaced})
+	}
+	for _, x := range b.r.restorations() {
+		for shard := range b.guilds {
+			if !x.keep {
+				out = append(out, b.afterBackup(x, shard))
+			}
+		}
 	}
 	return out
+}
+
+// has reports whether a message was said in that time.
+func (w withheld) has(m said) bool {
+	return w.shard == m.shard && !m.at.Before(w.from) && !m.at.After(w.to)
+}
+
+// afterBackup is when a shard's messages may be missing from a restored state. Events are committed in order, so the
+// backup has all up to the newest that was answered before it.
+func (b *books) afterBackup(x *restoration, shard int) withheld {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	w := withheld{shard: shard, to: x.restored.to}
+	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
+		if n, ok := counted(p); ok && b.of[p.Channel] == shard && p.At.Before(x.saved.from) && n <= len(b.said) {
+			if at := b.said[n-1].at; at.After(w.from) {
+				w.from = at.Add(1)
+			}
+		}
+	}
+	return w
 }
 
 // saying is how long a message may take from its writer into the stream.
@@ -176,6 +208,9 @@ type orphan struct {
 	sid             string
 	shard           int
 	begun, replaced time.Time
+	// dropped says that a restore has forgotten it, which loses only what the backup lacks.
+	dropped  bool
+	lostFrom time.Time
 }
 
 func (b *books) orphans(l *sim.Ledger) (out []orphan) {
@@ -197,52 +232,84 @@ func (b *books) orphans(l *sim.Ledger) (out []orphan) {
 			return e.shard == shard && e.at.After(before.At) && e.at.Before(id.At)
 		})
 		if ok && !over && !refused[before.Session] {
-			out = append(out, orphan{before.Session, shard, before.At, id.At})
+			out = append(out, b.orphan(before, id))
 		}
 		newest[shard] = id
 	}
 	return out
 }
 
+func (b *books) orphan(old, next sim.Identify) orphan {
+	o := orphan{sid: old.Session, shard: int(old.Shard[0]), begun: old.At, replaced: next.At, lostFrom: old.At}
+	for _, x := range b.r.restorations() {
+		if o.begun.Before(x.restored.to) && o.replaced.After(x.restored.from) && !o.dropped {
+			from := b.afterBackup(x, o.shard).from
+			o.dropped = !x.keep || from.Before(o.begun)
+			if o.dropped && from.After(o.begun) {
+				o.lostFrom = from
+			}
+		}
+	}
+	return o
+}
+
+// markPrefix begins the key that the bot writes for each message that it counts.
+const markPrefix = "mark/"
+
 // split divides the messages into those that must have come to what they come to,
 // and those that Discord may have kept for itself: no session was there, or it
 // ended before it delivered them. Of the latter those that were answered count.
-func (b *books) split() (want *tally.Want, excused int) {
+// But if a restore may have undone one, it counts if the store has its mark.
+func (b *books) split(ctx context.Context) (want *tally.Want, excused, undone int, err error) {
 	answered := map[int]bool{}
-	for _, p := range b.r.cluster.sim.Ledger().Posted() {
+	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
 		if n, ok := counted(p); ok {
 			answered[n] = true
 		}
 	}
-	gone := b.withheldBy(b.r.cluster.sim.Ledger())
+	var restored []withheld
+	for _, x := range b.r.restorations() {
+		for shard := range b.guilds {
+			restored = append(restored, b.afterBackup(x, shard))
+		}
+	}
+	var marks []api.KVItem
+	if len(restored) > 0 {
+		marks, err = b.r.cluster.nodes[0].client.KVList(ctx, markPrefix)
+	}
+	gone := b.withheldBy(b.r.cluster.Sim.Ledger())
 	want = tally.New()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, m := range b.said {
-		lost := !m.delivered || slices.ContainsFunc(gone, func(w withheld) bool {
-			return w.shard == m.shard && !m.at.Before(w.from) && !m.at.After(w.to)
-		})
-		if lost && !answered[m.n] {
+		in, mark := func(w withheld) bool { return w.has(m) }, markPrefix+strconv.Itoa(m.n)
+		lost, undoable := !m.delivered || slices.ContainsFunc(gone, in), slices.ContainsFunc(restored, in)
+		switch {
+		case lost && undoable && !slices.ContainsFunc(marks, func(it api.KVItem) bool { return it.Key == mark }):
+			undone++
+			want.Undone(m.n)
+		case lost && !undoable && !answered[m.n]:
 			excused++
-			continue
+		default:
+			want.Add(m.n, m.guild, false)
 		}
-		want.Add(m.n, m.guild, false)
 	}
-	return want, excused
+	return want, excused, undone, err
 }
 
 var errMissing = errors.New("answers are missing")
 
 // allAnswered returns nil if nothing that must be answered is left.
-func (b *books) allAnswered() error {
-	want, _ := b.split()
-	for _, p := range b.r.cluster.sim.Ledger().Posted() {
+func (b *books) allAnswered(ctx context.Context) error {
+	want, _, _, err := b.split(ctx)
+	maps.DeleteFunc(want.Answers, func(_ string, must bool) bool { return !must })
+	for _, p := range b.r.cluster.Sim.Ledger().Posted() {
 		delete(want.Answers, p.Content)
 	}
 	if n := len(want.Answers); n > 0 {
 		return fmt.Errorf("%w: %d", errMissing, n)
 	}
-	return nil
+	return err
 }
 
 // silence is the longest time, of any shard, between two answers that lay in a

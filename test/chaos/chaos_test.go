@@ -3,10 +3,12 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,37 +19,33 @@ import (
 
 	"github.com/botnode/botnode/internal/testkit/disklab"
 	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 var (
-	seedFlag   = flag.Uint64("seed", 0, "the one seed to run; 0 is as many as -chaos.seeds says, from -chaos.first on")
-	firstFlag  = flag.Uint64("chaos.first", 1, "the first of the seeds")
-	seedsFlag  = flag.Int("chaos.seeds", 1, "how many seeds share the time")
-	timeFlag   = flag.Duration("chaos.time", 0, "how long faults happen in all (0: a short run)")
-	soakFlag   = flag.Duration("chaos.soak", 0, "how long TestSoak runs (0: not)")
-	loadFlag   = flag.Duration("chaos.load", 0, "how long TestLoad runs (0: a short run)")
-	floodFlag  = flag.Int("chaos.flood", 0, "messages a second of TestLoad's flood (0: 5,000, and 500 of a short run)")
-	nodesFlag  = flag.Int("chaos.nodes", 0, "3 or 5 nodes; 0 is 3, and 5 for every fourth seed of a long run")
-	rateFlag   = flag.Int("chaos.rate", 60, "messages a second")
-	kindsFlag  = flag.String("chaos.kinds", "", "beginnings of the names of the kinds of fault that are wanted, as in kill,net-slow")
-	netFlag    = flag.String("chaos.net", "auto", "lab: nodes in namespaces, with a network that breaks; loopback: without; auto: lab where it can be had")
-	diskFlag   = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: the lab's where it can be had, and in long runs")
-	listFlag   = flag.Bool("chaos.list", false, "print the schedules and run nothing")
-	logsFlag   = flag.String("chaos.logs", "", "folder for the logs of runs that fail (default: one in the system's temporary folder)")
-	overFlag   = flag.Int("chaos.overlap", 4, "how many of ten faults begin while another lasts; with 0 silences are those of one fault")
-	keepFlag   = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
-	shortTime  = 12 * time.Second
-	shortKinds = "kill,stop,net,rest,dc-c,dc-r"
+	seedFlag  = flag.Uint64("seed", 0, "the one seed to run; 0 is as many as -chaos.seeds says, from -chaos.first on")
+	firstFlag = flag.Uint64("chaos.first", 1, "the first of the seeds")
+	seedsFlag = flag.Int("chaos.seeds", 0, "how many seeds run (0: a few fixed ones)")
+	timeFlag  = flag.Duration("chaos.time", 0, "how long faults happen: in all in TestChaos, in each seed in TestSearch")
+	soakFlag  = flag.Duration("chaos.soak", 0, "how long TestSoak runs (0: not)")
+	loadFlag  = flag.Duration("chaos.load", 0, "how long TestLoad runs (0: a short run)")
+	floodFlag = flag.Int("chaos.flood", 0, "messages a second of TestLoad's flood (0: 5,000, and 500 of a short run)")
+	nodesFlag = flag.Int("chaos.nodes", 0, "3 or 5 nodes; 0 is 3, and 5 for every fourth seed")
+	rateFlag  = flag.Int("chaos.rate", 0, "messages a second (0: 60, and 6 on the virtual clock)")
+	kindsFlag = flag.String("chaos.kinds", "", "beginnings of the names of the kinds of fault that are wanted, as in kill,net-slow")
+	netFlag   = flag.String("chaos.net", "auto", "lab: nodes in namespaces, with a network that breaks; loopback: without; auto: lab where it can be had")
+	diskFlag  = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: the lab's where it can be had, and in long runs")
+	listFlag  = flag.Bool("chaos.list", false, "print the schedules and run nothing")
+	logsFlag  = flag.String("chaos.logs", "", "folder for the logs of runs that fail (default: one in the system's temporary folder)")
+	overFlag  = flag.Int("chaos.overlap", 4, "how many of ten faults begin while another lasts; with 0 silences are those of one fault")
+	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
+	againFlag = flag.String("chaos.again", "", "pairs of kinds in place of a schedule by chance, as in net-leader+net-owner")
+	gapFlag   = flag.Duration("chaos.gap", 3*time.Second, "the longest time between the two faults of a pair")
 )
 
-// bins is where the bot is built.
-var bins string
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(testproc.Main(m, "botnode-chaos", func(dir string) { bins = dir }))
-}
+func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
 
 // network reports whether nodes are to be on a network that breaks.
 func network(t *testing.T) bool {
@@ -87,150 +85,160 @@ func disks(t *testing.T, wanted bool) bool {
 	return false
 }
 
-func testOptions(t *testing.T, seed uint64, length time.Duration) options {
-	t.Helper()
+// virtualOptions are those of a run on the virtual clock.
+func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o := options{
-		seed: seed, length: length, nodes: *nodesFlag, shards: 3, rate: *rateFlag, kinds: *kindsFlag,
-		network: network(t), disks: disks(t, *timeFlag > 0), bin: filepath.Join(bins, "tallybot"), logf: t.Logf, dir: *logsFlag,
+		seed: seed, length: length, nodes: cmp.Or(*nodesFlag, 3), shards: 3, rate: cmp.Or(*rateFlag, 6),
+		kinds: *kindsFlag, virtual: true, network: true, logf: t.Logf,
 	}
-	if o.dir == "" {
-		o.dir = os.TempDir()
-	}
-	if o.nodes == 0 {
-		o.nodes = 3
-		if *timeFlag > 0 && seed%4 == 0 {
-			o.nodes = 5
-		}
+	if *nodesFlag == 0 && seed%4 == 0 {
+		o.nodes = 5
 	}
 	return o
 }
 
-// built builds the bot once.
-var built = sync.OnceValue(func() error {
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		return err
+// realOptions are those of a run of real processes in the long form.
+func realOptions(t *testing.T, seed uint64, length time.Duration) options {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long form: real processes for a quarter of a minute or more")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	defer cancel()
-	_, err = testproc.Build(ctx, root, "./test/testbot", bins,
+	o := virtualOptions(t, seed, length)
+	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
+	var err error
+	if o.bin, err = built(); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+// built builds the bot whose clock can jump, once.
+var built = sync.OnceValues(func() (string, error) {
+	return testproc.Build(context.Background(), "../..", "./test/testbot", filepath.Dir(testcluster.Self),
 		"-tags=clockshift", "-ldflags=-w -checklinkname=0")
-	return err
 })
 
-func buildBot(t *testing.T) {
-	t.Helper()
-	if err := built(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// try does one run of a schedule.
+// try does one run of a schedule, or prints it if that is all that is wanted.
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
-	r, err := begin(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
+	if *listFlag {
+		for _, f := range faults {
+			t.Log(f)
+		}
+		return &result{}
 	}
-	return judged(t, r, func() { r.execute(t.Context(), faults) })
+	r := begin(t, o)
+	r.execute(t.Context(), faults)
+	return verdict(t, r)
 }
 
-// judged does a run, ends it, and fails the test for each violation.
-func judged(t *testing.T, r *run, do func()) *result {
+// verdict ends a run, and fails the test if it has violations.
+func verdict(t *testing.T, r *run) *result {
 	t.Helper()
-	o := r.o
-	do()
-	r.close() // before its folder goes
+	r.cluster.stop()
+	r.result.violations = r.failures()
 	t.Logf("FIGURE %s", &r.result)
 	if n := len(r.result.violations); n > 0 {
-		t.Errorf("seed %d: %d violations; again: %s; logs in %s", o.seed, n, again(t, o), r.dir)
-		_ = os.WriteFile(filepath.Join(r.dir, "violations"), []byte(strings.Join(r.result.violations, "\n")), 0o600)
-		return &r.result
+		t.Errorf("seed %d: %d violations; again: %s", r.o.seed, n, again(t, r.o))
 	}
-	if *keepFlag {
-		t.Logf("logs in %s", r.dir)
-	} else {
-		_ = os.RemoveAll(r.dir)
+	if t.Failed() || *keepFlag {
+		dir, err := os.MkdirTemp(*logsFlag, fmt.Sprintf("seed-%d-", r.o.seed))
+		r.cluster.Must(err)
+		r.cluster.Must(r.cluster.keep(dir))
+		t.Logf("logs in %s", dir)
 	}
 	return &r.result
 }
 
 // again is the command that does a run once more.
 func again(t *testing.T, o options) string {
-	t.Helper()
 	name, _, _ := strings.Cut(t.Name(), "/")
-	length := map[string]string{"TestSoak": "chaos.soak", "TestLoad": "chaos.load"}[name]
-	if length == "" {
-		length = "chaos.time"
-	}
-	return fmt.Sprintf("go test ./test/chaos -run '%s' -seed %d -%s %v -chaos.nodes %d -chaos.rate %d -chaos.flood %d -chaos.kinds '%s' -chaos.overlap %d",
-		name, o.seed, length, o.length, o.nodes, o.rate, o.flood, o.kinds, *overFlag)
-}
-
-// TestChaos runs the seeds that are asked for.
-func TestChaos(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: real processes are left to the long form, which .ci/run takes")
-	}
-	seeds, length := []uint64{}, shortTime
-	for i := range *seedsFlag {
-		seeds = append(seeds, *firstFlag+uint64(i))
-	}
-	if *timeFlag > 0 {
-		length = *timeFlag / time.Duration(len(seeds))
-	}
-	if *seedFlag != 0 {
-		seeds = []uint64{*seedFlag}
-	}
-	if *timeFlag > 0 && *seedFlag != 0 {
-		length = *timeFlag
-	}
-	buildBot(t)
-	var all []*result
-	for _, seed := range seeds {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			o := testOptions(t, seed, length)
-			if *timeFlag == 0 && o.kinds == "" {
-				o.kinds = shortKinds
-			}
-			kinds := chosen(o)
-			if len(kinds) == 0 {
-				t.Fatalf("no kind of fault begins with one of %q here", o.kinds)
-			}
-			faults := plan(seed, length, kinds, *overFlag)
-			if !listed(t, faults) {
-				all = append(all, try(t, o, faults))
-			}
-		})
-	}
-	if len(all) > 0 {
-		total(t, all)
-	}
-}
-
-// listed prints a schedule if that is all that is wanted.
-func listed(t *testing.T, faults []fault) bool {
-	t.Helper()
-	if *listFlag {
-		for _, f := range faults {
-			t.Log(f)
+	length := cmp.Or(map[string]string{"TestSoak": "soak", "TestLoad": "load"}[name], "time")
+	command := fmt.Sprintf("go test ./test/chaos -v -run '%s$' -seed %d -chaos.%s %v -chaos.kinds '%s'",
+		name, o.seed, length, o.length, o.kinds)
+	for _, f := range []string{"nodes", "rate", "flood", "overlap", "again", "gap", "net", "disks"} {
+		if f := flag.Lookup("chaos." + f); f.Value.String() != f.DefValue {
+			command += fmt.Sprintf(" -%s %s", f.Name, f.Value)
 		}
 	}
-	return *listFlag
+	return command
 }
 
-// TestDisks has disks fail in every way there is, for a short time. It runs beside
-// TestUnplugged and TestJudgeFindsWhatIsPlanted, which leave most of the machine alone.
+// seeds are those that the flags ask for, or else the fixed ones.
+func seeds(fixed ...uint64) (out []uint64) {
+	if *seedFlag != 0 {
+		return []uint64{*seedFlag}
+	}
+	for i := range uint64(*seedsFlag) {
+		out = append(out, *firstFlag+i)
+	}
+	if out == nil {
+		return fixed
+	}
+	return out
+}
+
+// schedule is that of a run's seed.
+func schedule(t *testing.T, o options) []fault {
+	t.Helper()
+	if *againFlag != "" {
+		return pairs(o.seed, o.length, *gapFlag, *againFlag)
+	}
+	if len(chosen(o)) == 0 {
+		t.Fatalf("no kind of fault begins with one of %q here", o.kinds)
+	}
+	return plan(o.seed, o.length, chosen(o), *overFlag)
+}
+
+// TestSearch runs seeds on the virtual clock, on all cores.
+func TestSearch(t *testing.T) {
+	seeds := seeds(1, 2, 3, 4)
+	results := make([]*result, len(seeds))
+	t.Cleanup(func() {
+		sum := total(t, results)
+		if *seedFlag != 0 || *seedsFlag != 0 || *listFlag || *kindsFlag != "" || slices.Contains(results, nil) {
+			return
+		}
+		for _, action := range []string{"restore", "interrupt", "forget", "leave", "remove", "wipe"} {
+			if sum.actions[action] == 0 {
+				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)
+			}
+		}
+	})
+	for i, seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			simtest.Run(t, func(t *testing.T) {
+				o := virtualOptions(t, seed, cmp.Or(*timeFlag, 30*time.Second))
+				results[i] = try(t, o, schedule(t, o))
+			})
+		})
+	}
+}
+
+// TestChaos runs seeds on real processes.
+func TestChaos(t *testing.T) {
+	var results []*result
+	seeds := seeds(*firstFlag)
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			o := realOptions(t, seed, cmp.Or(*timeFlag/time.Duration(len(seeds)), 12*time.Second))
+			if *timeFlag == 0 && o.kinds == "" {
+				o.kinds = "kill,stop,net,rest,dc-c,dc-r"
+			}
+			results = append(results, try(t, o, schedule(t, o)))
+		})
+	}
+	total(t, results)
+}
+
+// TestDisks has disks fail in every way there is, for a short time.
 func TestDisks(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("-short: real processes are left to the long form, which .ci/run takes")
-	}
-	o := testOptions(t, max(*seedFlag, 1), 16*time.Second)
+	o := realOptions(t, max(*seedFlag, 1), 16*time.Second)
 	if o.disks = disks(t, true); !o.disks {
 		t.Skip("a disk that fails needs Linux, root, loop devices and mkfs.ext4")
 	}
-	buildBot(t)
 	o.network = false
 	var faults []fault
 	for i, name := range []string{"disk-error", "disk-hang", "disk-power", "disk-full"} {
@@ -241,10 +249,16 @@ func TestDisks(t *testing.T) {
 }
 
 // total prints the figures of all runs.
-func total(t *testing.T, all []*result) {
+func total(t *testing.T, all []*result) *result {
 	t.Helper()
-	sum := result{faults: map[string]int{}, silences: map[string][]time.Duration{}}
+	sum := result{faults: map[string]int{}, actions: map[string]int{}, silences: map[string][]time.Duration{}}
 	for _, res := range all {
+		if res == nil { // it didn't begin
+			continue
+		}
+		for action, n := range res.actions {
+			sum.actions[action] += n
+		}
 		sum.length += res.length
 		for g, n := range res.faults {
 			sum.faults[g] += n
@@ -255,52 +269,46 @@ func total(t *testing.T, all []*result) {
 		for _, x := range []struct{ to, from *int }{
 			{&sum.skipped, &res.skipped}, {&sum.messages, &res.messages}, {&sum.withheld, &res.withheld}, {&sum.hidden, &res.hidden},
 			{&sum.blamed, &res.blamed}, {&sum.identifies, &res.identifies}, {&sum.resumes, &res.resumes}, {&sum.digests, &res.digests},
+			{&sum.undone, &res.undone},
 			{&sum.compared, &res.compared}, {&sum.epochs, &res.epochs}, {&sum.ops, &res.ops}, {&sum.unknown, &res.unknown}, {&sum.packets, &res.packets},
 		} {
 			*x.to += *x.from
 		}
-		sum.heal, sum.stall = max(sum.heal, res.heal), max(sum.stall, res.stall)
-		sum.silent = max(sum.silent, res.silent)
+		sum.heal, sum.silent = max(sum.heal, res.heal), max(sum.silent, res.silent)
 		sum.violations = append(sum.violations, res.violations...)
 	}
 	t.Logf("TOTAL of %d runs: %s", len(all), &sum)
-	for _, k := range kinds {
-		if d := slices.Sorted(slices.Values(sum.silences[k.name])); len(d) > 0 {
-			ms := func(i int) int64 { return d[i].Milliseconds() }
-			t.Logf("SILENCE %-15s %3d times: p50 %d ms, p99 %d ms, max %d ms", k.name, len(d), ms(len(d)/2), ms(len(d)*99/100), ms(len(d)-1))
-		}
+	for _, name := range slices.Sorted(maps.Keys(sum.silences)) {
+		d := slices.Sorted(slices.Values(sum.silences[name]))
+		ms := func(percent int) int64 { return d[min(len(d)*percent/100, len(d)-1)].Milliseconds() }
+		t.Logf("SILENCE %-15s %3d times: p50 %d ms, p90 %d ms, p99 %d ms, max %d ms",
+			name, len(d), ms(50), ms(90), ms(99), ms(100))
 	}
+	return &sum
 }
 
 // TestSoak runs one seed for long, with all that ends no process, and asserts that
 // what the processes use doesn't grow.
 func TestSoak(t *testing.T) {
 	if *soakFlag == 0 {
-		t.Skip("an hour of faults: -chaos.soak says how long, as in make soak")
+		t.Skip("long form: an hour of faults, by make soak")
 	}
-	buildBot(t)
-	o := testOptions(t, max(*seedFlag, 1), *soakFlag)
+	o := realOptions(t, max(*seedFlag, 1), *soakFlag)
 	o.soak = true
 	if o.kinds == "" {
 		o.kinds = "stop,dc,rest,net"
 	}
-	if faults := plan(o.seed, o.length, chosen(o), *overFlag); !listed(t, faults) {
-		try(t, o, faults)
-	}
+	try(t, o, schedule(t, o))
 }
 
 // TestLoad has thousands of messages a second counted while a node is killed every
 // ten seconds, in turn the leader, an owner and a follower.
 func TestLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: real processes are left to the long form, which .ci/run takes")
-	}
-	buildBot(t)
 	length, every, rate := 9*time.Second, 3*time.Second, 500
 	if *loadFlag > 0 {
 		length, every, rate = *loadFlag, 10*time.Second, 5000
 	}
-	o := testOptions(t, max(*seedFlag, 1), length)
+	o := realOptions(t, max(*seedFlag, 1), length)
 	o.flood, o.network = rate, false
 	if *floodFlag > 0 {
 		o.flood = *floodFlag

@@ -46,7 +46,7 @@ func newHistory(r *run) *history { return &history{r: r} }
 func (h *history) client(ctx context.Context, id int) {
 	rng := rand.New(rand.NewPCG(h.r.o.seed, uint64(100+id)))
 	seen := map[string]uint64{}
-	for n := 1; wait(h.r.done, time.Duration(rng.Int64N(int64(2*clientPause)))); n++ {
+	for n := 1; sleep(h.r.done, between(rng, 0, h.r.o.every(2*clientPause))); n++ {
 		at := time.Since(h.r.started)
 		o := op{client: id, key: fmt.Sprintf("%s%d/%d", historyPrefix, at/window, rng.IntN(windowKeys)), verb: get}
 		if rng.IntN(2) == 0 {
@@ -122,7 +122,14 @@ func (h *history) judge() (ops, unknown int) {
 			unknown++
 		}
 	}
-	ok, done, why := check(h.ops, checkLimit)
+	var all []op // of all keys
+	at := func(verb verb, s span) op {
+		return op{client: clients, verb: verb, call: s.from.Sub(h.r.started), back: s.to.Sub(h.r.started)}
+	}
+	for _, x := range h.r.restorations() {
+		all = append(all, at(save, x.saved), at(load, x.restored))
+	}
+	ok, done, why := check(h.ops, all, checkLimit)
 	if !ok {
 		h.r.violate("%s", why)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/test/tally"
 )
 
@@ -27,9 +28,11 @@ type result struct {
 	seed       uint64
 	length     time.Duration
 	faults     map[string]int // by the group of the kind: kill, stop, ...
+	actions    map[string]int // of operators, that had their effect
 	skipped    int
 	messages   int
 	withheld   int // that Discord kept for itself
+	undone     int // that a restore took back
 	hidden     int // answers that only the nonce kept from being seen twice
 	blamed     int // entries whose fourth runner was killed, retried as an operator does
 	identifies int
@@ -41,7 +44,6 @@ type result struct {
 	unknown    int // of those, without a known outcome
 	packets    int // that the network lost
 	heal       time.Duration
-	stall      time.Duration
 	silent     time.Duration              // the longest silence of a shard while a majority could talk
 	silences   map[string][]time.Duration // by kind
 	violations []string
@@ -50,7 +52,7 @@ type result struct {
 // judge waits until the cluster is well again, and compares all that there is.
 func (r *run) judge(ctx context.Context) {
 	over := time.Now()
-	err := until(ctx, healLimit, func() error {
+	err := wait.Try(healLimit, func() error {
 		err := r.healthy(ctx)
 		if err != nil { // dead letters alone make a cluster unwell
 			err = errors.Join(err, r.revive(ctx))
@@ -62,21 +64,28 @@ func (r *run) judge(ctx context.Context) {
 	if err != nil {
 		r.violate("the cluster has not healed: %v", err)
 	}
-	if err := until(ctx, drainLimit, func() error { return r.drained(ctx) }); err != nil {
+	if err := wait.Try(drainLimit, func() error { return r.drained(ctx) }); err != nil {
 		r.violate("not everything is handled: %v", err)
 	}
-	if err := until(ctx, answerLimit, func() error { return r.keepsTime(ctx) }); err != nil {
+	limit := answerLimit
+	if r.o.untimed {
+		limit = wait.Patience
+	}
+	if err := wait.Try(limit, func() error { return r.keepsTime(ctx) }); err != nil {
 		r.violate("the time: %v", err)
 	}
 	r.rotated(ctx)
 	r.sameEverywhere(ctx)
-	want, excused := r.books.split()
-	res.messages, res.withheld = tally.Sum(want.Guilds)+excused, excused
+	want, excused, undone, err := r.books.split(ctx)
+	if err != nil {
+		r.violate("the marks of messages: %v", err)
+	}
+	res.messages, res.withheld, res.undone = tally.Sum(want.Guilds)+excused+undone, excused, undone
 	if r.flood != nil {
 		want.Chatter = r.flood.want()
 		r.o.logf("LOAD %s", r.flood.figures())
 	}
-	res.hidden, err = want.Ledger(r.cluster.sim.Ledger().Posted())
+	res.hidden, err = want.Ledger(r.cluster.Sim.Ledger().Posted())
 	if err != nil {
 		r.violate("answers: %v", err)
 	}
@@ -97,7 +106,7 @@ func (r *run) judge(ctx context.Context) {
 // drained returns nil if all messages have their answers and no node knows of an
 // entry without its Done.
 func (r *run) drained(ctx context.Context) error {
-	if err := r.books.allAnswered(); err != nil {
+	if err := r.books.allAnswered(ctx); err != nil {
 		return err
 	}
 	for _, n := range r.cluster.nodes {
@@ -112,7 +121,7 @@ func (r *run) drained(ctx context.Context) error {
 				}
 			}
 			if b.Unacked+b.DeadLetters > 0 {
-				return fmt.Errorf("%s: %d entries are left, %d given up", n.id, b.Unacked, b.DeadLetters)
+				return fmt.Errorf("%s: %d entries are left, %d given up", n.ID, b.Unacked, b.DeadLetters)
 			}
 		}
 	}
@@ -145,18 +154,18 @@ func (r *run) revive(ctx context.Context) error {
 // sameEverywhere waits until all nodes have applied the same entry: their digests
 // are compared as always.
 func (r *run) sameEverywhere(ctx context.Context) {
-	err := until(ctx, 20*time.Second, func() error {
+	err := wait.Try(20*time.Second, func() error {
 		var first api.Digest
 		for i, n := range r.cluster.nodes {
 			d, err := n.client.Digest(ctx)
 			if err != nil {
 				return err
 			}
-			if err := r.seen.digest(n.id, d); err != nil {
+			if err := r.seen.digest(n.ID, d); err != nil {
 				r.violate("%v", err)
 			}
 			if i > 0 && d.AppliedIndex != first.AppliedIndex {
-				return fmt.Errorf("%s is at index %d, another at %d", n.id, d.AppliedIndex, first.AppliedIndex)
+				return fmt.Errorf("%s is at index %d, another at %d", n.ID, d.AppliedIndex, first.AppliedIndex)
 			}
 			first = d
 		}
@@ -171,24 +180,24 @@ func (r *run) sameEverywhere(ctx context.Context) {
 func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items, err := n.client.KVList(ctx, "")
 	if err != nil {
-		r.violate("%s: %v", n.id, err)
+		r.violate("%s: %v", n.ID, err)
 		return
 	}
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
-		judgedElsewhere := []string{historyPrefix, clockPrefix, "botnode/timer/distant/", ballastKey}
+		judgedElsewhere := []string{historyPrefix, clockPrefix, markPrefix, "botnode/timer/distant/", ballastKey}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)
 		})
 	})
 	if err := want.Store(items); err != nil {
-		r.violate("%s: %v", n.id, err)
+		r.violate("%s: %v", n.ID, err)
 	}
 }
 
 // sessions judges what was begun and resumed: no session begins in place of one
 // that Discord has not ended, and no gap is recorded without a reason.
 func (r *run) sessions() {
-	l, renewed := r.cluster.sim.Ledger(), r.renewals()
+	l, renewed := r.cluster.Sim.Ledger(), r.renewals()
 	ids, refused := l.Identifies(), 0
 	for _, x := range l.Resumes() {
 		if x.Result == "ok" {
@@ -203,19 +212,19 @@ func (r *run) sessions() {
 	// A node may die between a new session's first event and its entry in the log:
 	// the next one begins yet another.
 	over := refused + len(r.books.endings())
-	most := r.o.shards + over
+	most := r.o.shards*(1+len(r.restorations())) + over
 	if renewed == 0 && len(ids) != r.o.shards || renewed > 0 && len(ids) > most+len(r.records) {
 		r.violate("%d IDENTIFYs for %d shards and %d sessions that Discord ended: %+v", len(ids), r.o.shards, over, ids)
 	}
 	lost := map[string]bool{}
 	for _, o := range r.books.orphans(l) {
 		lost[o.sid] = true
-		if !r.troubled(o.begun) {
+		if !o.dropped && !r.troubled(o.begun) {
 			r.violate("a session of shard %d was begun at %.1fs and forgotten, with no trouble there: %+v",
 				o.shard, r.since(o.begun), o)
 		}
 	}
-	live := r.cluster.sim.LiveSessions()
+	live := r.cluster.Sim.LiveSessions()
 	for _, s := range live {
 		if !s.Connected && !lost[s.ID] {
 			r.violate("the session of shard %d has no connection", s.Shard[0])
@@ -232,14 +241,14 @@ func (r *run) gaps(ctx context.Context) {
 	w := r.o.discordOptions().Switches
 	renewed, skips := r.renewals() > 0, w.SeqHoles > 0 || w.ResumedNotBuffered
 	for _, n := range r.cluster.nodes {
-		st, err := n.status(ctx)
+		st, err := n.client.Status(ctx, false)
 		if err != nil || len(st.Bots) != 1 {
-			r.violate("%s: %d bots, %v", n.id, len(st.Bots), err)
+			r.violate("%s: %d bots, %v", n.ID, len(st.Bots), err)
 			continue
 		}
 		if g := st.Bots[0].Gaps; g > 0 && !renewed && !skips || g == 0 && r.result.withheld > 0 {
 			r.violate("%s has recorded %d gaps: %d messages were withheld, sessions refused: %v, numbers skip: %v",
-				n.id, g, r.result.withheld, renewed, skips)
+				n.ID, g, r.result.withheld, renewed, skips)
 		}
 	}
 }
@@ -255,7 +264,7 @@ func (r *run) troubled(at time.Time) bool {
 	})
 }
 
-// renewals counts the faults that ended a session.
+// renewals counts the faults that ended a session, and the restores.
 func (r *run) renewals() (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -264,42 +273,44 @@ func (r *run) renewals() (n int) {
 			n++
 		}
 	}
-	return n
+	return n + len(r.restores)
 }
 
 // longSilence is worth a line: a take-over is over sooner.
 const longSilence = 5 * time.Second
 
 // silent are the groups after whose faults another node takes shards over.
-var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op"}
+var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op", "member"}
 
 // count writes down the rest of the figures.
 func (r *run) count() {
 	res := &r.result
 	res.seed, res.length = r.o.seed, r.o.length
 	res.faults, res.silences = map[string]int{}, map[string][]time.Duration{}
-	posted := r.cluster.sim.Ledger().Posted()
+	posted := r.cluster.Sim.Ledger().Posted()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, x := range r.records {
 		group, _, _ := strings.Cut(x.kind.name, "-")
 		res.faults[group]++
-		if slices.Contains(silent, group) && !x.kind.renews && r.alone(x) {
-			d := r.books.silence(posted, x.begun, x.end)
-			res.silences[x.kind.name] = append(res.silences[x.kind.name], d)
+		if x.again || slices.Contains(silent, group) && !x.kind.renews && r.alone(x) {
+			d, name := r.books.silence(posted, x.begun, x.end), x.kind.name
+			if x.again {
+				name += " again"
+			}
+			res.silences[name] = append(res.silences[name], d)
 			if d > longSilence {
 				r.o.logf("LONG SILENCE of %v around %s: %s", d.Round(time.Millisecond), x.fault, x.what)
 			}
 		}
 	}
-	res.skipped = r.skipped
+	res.skipped, res.actions = r.skipped, r.actions
 	r.seen.mu.Lock()
 	defer r.seen.mu.Unlock()
 	res.digests, res.compared, res.epochs = r.seen.answers, r.seen.compared, len(r.seen.owners)
-	if r.cluster.net != nil {
-		res.packets = r.cluster.net.Lost()
+	if r.net != nil {
+		res.packets = r.net.Lost()
 	}
-	res.stall = r.stalls()
 }
 
 // alone reports whether no other fault lasted while one did, nor ended shortly
@@ -312,19 +323,13 @@ func (r *run) alone(x record) bool {
 
 // String is the line of figures.
 func (res *result) String() string {
-	var groups strings.Builder
-	for _, g := range []string{"kill", "stop", "term", "op", "disk", "dc", "rest", "net", "clock"} {
-		fmt.Fprintf(&groups, " %s %d,", g, res.faults[g])
-	}
-	return fmt.Sprintf("seed %d, %v:%s %d left out; %d messages, %d withheld by Discord, "+
-		"answers hidden by their nonce %d, retried dead letters %d; "+
+	return fmt.Sprintf("seed %d, %v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
+		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
 		"%d requests to the store, %d of unknown outcome; "+
-		"%d packets lost; silent with a majority for %v at most; healed in %v; the machine stalled for %v; "+
-		"%d violations",
-		res.seed, res.length, groups.String(), res.skipped, res.messages, res.withheld, res.hidden, res.blamed,
-		res.identifies, res.resumes,
-		res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
-		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), res.stall.Round(time.Millisecond),
-		len(res.violations))
+		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
+		res.seed, res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
+		res.undone, res.hidden, res.blamed,
+		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
+		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))
 }

@@ -19,6 +19,7 @@ type kind struct {
 	network     bool // it needs a network that breaks
 	disk        bool // it needs disks that fail
 	clock       bool // it needs clocks that jump
+	pauses      bool // it needs processes that can be stopped
 	nodes       int  // it needs so many nodes
 	renews      bool // Discord ends a session
 	// begin does it, and returns what was done to whom and what undoes it. An
@@ -34,16 +35,16 @@ var kinds = []kind{
 	{name: "kill-follower", weight: 4, most: 3 * second, begin: kill(follower)},
 	{name: "kill-owner", weight: 5, most: 3 * second, begin: kill(owner)},
 	{name: "kill-all", weight: 2, most: 2 * second, begin: powerCut},
-	{name: "stop-leader", weight: 4, least: 2 * second, most: 20 * second, begin: stop(leader)},
-	{name: "stop-follower", weight: 3, least: 2 * second, most: 20 * second, begin: stop(follower)},
-	{name: "stop-owner", weight: 3, least: 2 * second, most: 20 * second, begin: stop(owner)},
+	{name: "stop-leader", weight: 4, least: 2 * second, most: 20 * second, pauses: true, begin: stop(leader)},
+	{name: "stop-follower", weight: 3, least: 2 * second, most: 20 * second, pauses: true, begin: stop(follower)},
+	{name: "stop-owner", weight: 3, least: 2 * second, most: 20 * second, pauses: true, begin: stop(owner)},
 	{
 		name: "stop-permit-leader", weight: 2, least: 2 * second, most: 20 * second, renews: true,
-		begin: stopPermit(true),
+		pauses: true, begin: stopPermit(true),
 	},
 	{
 		name: "stop-permit-owner", weight: 2, least: 2 * second, most: 20 * second, renews: true,
-		begin: stopPermit(false),
+		pauses: true, begin: stopPermit(false),
 	},
 	{name: "term-any", weight: 3, most: 2 * second, begin: term},
 	{name: "term-rolling", weight: 1, begin: rolling},
@@ -53,9 +54,16 @@ var kinds = []kind{
 	{name: "op-drain", weight: 2, most: 5 * second, begin: drain},
 	{name: "op-rotate", weight: 2, begin: rotate},
 	{name: "op-to-dead", weight: 1, least: 11 * second, most: 15 * second, begin: impossible(dead)},
-	{name: "op-to-paused", weight: 1, least: 11 * second, most: 15 * second, begin: impossible(paused)},
+	{name: "op-to-paused", weight: 1, least: 11 * second, most: 15 * second, pauses: true, begin: impossible(paused)},
 	{name: "op-to-lagging", weight: 1, least: 11 * second, most: 15 * second, network: true,
 		begin: impossible(lagging)},
+	{name: "op-forget", weight: 4, begin: forget},
+	{name: "op-restore", weight: 3, most: 5 * second, begin: restore(false)},
+	{name: "op-restore-cut", weight: 2, most: 5 * second, network: true, begin: restore(true)},
+
+	{name: "member-leave", weight: 2, most: 3 * second, begin: replace(leave)},
+	{name: "member-remove", weight: 2, most: 3 * second, begin: replace(remove)},
+	{name: "member-wipe", weight: 2, most: 3 * second, begin: replace(wipe)},
 
 	{name: "clock-leader", weight: 2, least: 2 * second, most: 25 * second, clock: true, begin: jump(leader)},
 	{name: "clock-owner", weight: 2, least: 2 * second, most: 25 * second, clock: true, begin: jump(owner)},
@@ -66,21 +74,21 @@ var kinds = []kind{
 	{name: "disk-full", weight: 2, least: second, most: 10 * second, disk: true, begin: fills},
 	{name: "disk-power", weight: 3, most: 2 * second, disk: true, begin: blackout},
 
-	{name: "dc-cut", weight: 2, begin: discord("cut")},
-	{name: "dc-close", weight: 3, begin: discord("close")},
-	{name: "dc-reconnect", weight: 2, begin: discord("reconnect")},
-	{name: "dc-reconnect-first", weight: 1, begin: discord("reconnect_first")},
-	{name: "dc-invalid", weight: 2, begin: discord("invalid")},
-	{name: "dc-garbage", weight: 1, begin: discord("garbage")},
-	{name: "dc-delay", weight: 2, least: second, most: 8 * second, begin: discord("delay")},
-	{name: "dc-silence", weight: 1, least: second, most: 8 * second, begin: discord("silence")},
-	{name: "dc-outage", weight: 2, least: second, most: 150 * second, begin: discord("outage")},
+	{name: "dc-cut", weight: 2, begin: atDiscord("cut")},
+	{name: "dc-close", weight: 3, begin: atDiscord("close")},
+	{name: "dc-reconnect", weight: 2, begin: atDiscord("reconnect")},
+	{name: "dc-reconnect-first", weight: 1, begin: atDiscord("reconnect_first")},
+	{name: "dc-invalid", weight: 2, begin: atDiscord("invalid")},
+	{name: "dc-garbage", weight: 1, begin: atDiscord("garbage")},
+	{name: "dc-delay", weight: 2, least: second, most: 8 * second, begin: atDiscord("delay")},
+	{name: "dc-silence", weight: 1, least: second, most: 8 * second, begin: atDiscord("silence")},
+	{name: "dc-outage", weight: 2, least: second, most: 150 * second, begin: atDiscord("outage")},
 	{name: "dc-new-session", weight: 2, renews: true, begin: newSession},
 	{name: "dc-close-anew", weight: 2, renews: true, begin: closeAnew},
-	{name: "rest-error", weight: 3, begin: discord("rest_error")},
-	{name: "rest-cut", weight: 2, begin: discord("rest_cut")},
-	{name: "rest-429", weight: 2, begin: discord("rest_429")},
-	{name: "rest-delay", weight: 2, least: second, most: 8 * second, begin: discord("rest_delay")},
+	{name: "rest-error", weight: 3, begin: atDiscord("rest_error")},
+	{name: "rest-cut", weight: 2, begin: atDiscord("rest_cut")},
+	{name: "rest-429", weight: 2, begin: atDiscord("rest_429")},
+	{name: "rest-delay", weight: 2, least: second, most: 8 * second, begin: atDiscord("rest_delay")},
 
 	{name: "net-leader", weight: 5, least: 2 * second, most: 15 * second, network: true, begin: isolate(leader)},
 	{name: "net-owner", weight: 4, least: 2 * second, most: 15 * second, network: true, begin: isolate(owner)},
@@ -110,7 +118,7 @@ func leader(r *run, _ *rand.Rand) (*node, error) {
 func follower(r *run, rng *rand.Rand) (*node, error) {
 	lead, others := r.seen.leader(), []*node{}
 	for _, n := range r.cluster.nodes {
-		if n.id != lead {
+		if n.ID != lead {
 			others = append(others, n)
 		}
 	}
@@ -130,6 +138,15 @@ func anyone(r *run, rng *rand.Rand) (*node, error) {
 	return r.cluster.nodes[rng.IntN(len(r.cluster.nodes))], nil
 }
 
+// oftenLeader is the leader every other time, if one is known.
+func (r *run) oftenLeader(rng *rand.Rand) *node {
+	n := r.cluster.nodes[rng.IntN(len(r.cluster.nodes))]
+	if lead := r.cluster.byID(r.seen.leader()); rng.IntN(2) == 0 && lead != nil {
+		return lead
+	}
+	return n
+}
+
 // held chooses a victim that no other fault has in its hands, and holds it until
 // the fault has ended.
 func (c chooser) held(r *run, f fault) (*node, error) {
@@ -138,7 +155,7 @@ func (c chooser) held(r *run, f fault) (*node, error) {
 		return nil, err
 	}
 	if !n.hold.TryLock() {
-		return nil, fmt.Errorf("%w: %s has trouble enough", errSkipped, n.id)
+		return nil, fmt.Errorf("%w: %s has trouble enough", errSkipped, n.ID)
 	}
 	return n, nil
 }
@@ -150,7 +167,7 @@ func kill(who chooser) func(*run, fault) (string, func(), error) {
 			return "", nil, err
 		}
 		r.cluster.kill(n)
-		return "kill -9 " + n.id, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
+		return "kill -9 " + n.ID, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
 	}
 }
 
@@ -192,7 +209,7 @@ func stop(who chooser) func(*run, fault) (string, func(), error) {
 			return "", nil, err
 		}
 		r.cluster.signal(n, syscall.SIGSTOP)
-		return "SIGSTOP " + n.id, func() { defer n.hold.Unlock(); r.cluster.signal(n, syscall.SIGCONT) }, nil
+		return "SIGSTOP " + n.ID, func() { defer n.hold.Unlock(); r.cluster.signal(n, syscall.SIGCONT) }, nil
 	}
 }
 
@@ -203,7 +220,7 @@ func term(r *run, f fault) (string, func(), error) {
 		return "", nil, err
 	}
 	r.cluster.term(n)
-	return "SIGTERM " + n.id, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
+	return "SIGTERM " + n.ID, func() { defer n.hold.Unlock(); r.cluster.start(n) }, nil
 }
 
 func rolling(r *run, _ fault) (string, func(), error) {

@@ -11,7 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // ballastKey is the key whose writes make the log long.
@@ -62,16 +63,16 @@ func thinLine(r *run, f fault) (string, func(), error) {
 	for _, n := range others {
 		r.cluster.kill(n)
 	}
-	heal := r.around([]int{far.i}, r.others(far), netlab.Link{Rate: 2_500_000})
+	heal := r.around([]int{far.Machine}, r.others(far), memnet.Link{Rate: 2_500_000})
 	r.cluster.start(far)
 	begun := time.Now()
 	// The limit is generous, since other faults may hold the catch-up back.
-	if err := until(context.Background(), 3*healLimit, func() error { return far.hasApplied(index) }); err != nil {
-		r.violate("%s has not caught up: %v", far.id, err)
+	if err := wait.Try(3*healLimit, func() error { return far.hasApplied(index) }); err != nil {
+		r.violate("%s has not caught up: %v", far.ID, err)
 	}
 	far.hold.Unlock()
 	what := fmt.Sprintf("%s got %d MB over a thin line in %.1fs, with %d others dead",
-		far.id, farBehind>>20, time.Since(begun).Seconds(), len(others))
+		far.ID, farBehind>>20, time.Since(begun).Seconds(), len(others))
 	return what, func() {
 		heal()
 		r.startAll(others, f, r.cluster.start)
@@ -103,7 +104,7 @@ func paused(r *run, victim, _ *node) (func(), error) {
 
 // lagging leaves the victim alive, with more of the log to get than its line carries during the fault.
 func lagging(r *run, victim, healthy *node) (func(), error) {
-	heal := r.around([]int{victim.i}, r.others(victim), netlab.Link{Rate: 300_000})
+	heal := r.around([]int{victim.Machine}, r.others(victim), memnet.Link{Rate: 300_000})
 	_, err := r.ballast(healthy, 8<<20)
 	return heal, err
 }
@@ -131,11 +132,11 @@ func impossible(how harm) func(*run, fault) (string, func(), error) {
 		ctx, cancel := context.WithTimeout(context.Background(), 8*second)
 		defer cancel()
 		answers := errors.Join(
-			asked.client.TransferLeadership(ctx, victim.id),
-			asked.client.TransferLeadership(ctx, victim.id),
-			asked.client.MoveShard(ctx, shard, victim.id),
+			asked.client.TransferLeadership(ctx, victim.ID),
+			asked.client.TransferLeadership(ctx, victim.ID),
+			asked.client.MoveShard(ctx, shard, victim.ID),
 		)
-		return fmt.Sprintf("the leadership twice, and shard %s, to %s: %q", shard, victim.id,
+		return fmt.Sprintf("the leadership twice, and shard %s, to %s: %q", shard, victim.ID,
 			fmt.Sprint(answers)), end, nil
 	}
 }

@@ -58,7 +58,7 @@ func (r *run) jumpClocks(held []*node, f fault) (string, func(), error) {
 	var ids []string
 	for _, n := range held {
 		r.cluster.shift(n, by)
-		ids = append(ids, n.id)
+		ids = append(ids, n.ID)
 	}
 	return fmt.Sprintf("the clocks of %v jump by %v", ids, by), func() {
 		defer r.clocks.Unlock()

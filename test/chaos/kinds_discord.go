@@ -21,8 +21,8 @@ var resumable = []int{4000, 4002, 4005, 4008}
 // somebody has cured the reason, so that they are no fault for a run like this.
 var ending = []int{4001, 4003, 4007, 4009}
 
-// discord injects a fault of the simulator, with details by chance.
-func discord(name string) func(*run, fault) (string, func(), error) {
+// atDiscord injects a fault of the simulator, with details by chance.
+func atDiscord(name string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		rng := f.rng()
 		x := sim.Fault{Kind: name, Count: 1 + rng.IntN(10), On: true, Resumable: true, MS: int(f.length.Milliseconds())}

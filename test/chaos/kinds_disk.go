@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 const (
@@ -20,13 +22,7 @@ const (
 	errorLimit = 30 * time.Second
 )
 
-// diskVictim is the leader every other time.
-func diskVictim(r *run, rng *rand.Rand) (*node, error) {
-	if rng.IntN(2) == 0 {
-		return leader(r, rng)
-	}
-	return anyone(r, rng)
-}
+func diskVictim(r *run, rng *rand.Rand) (*node, error) { return r.oftenLeader(rng), nil }
 
 // hangs freezes a node's disk.
 func hangs(r *run, f fault) (string, func(), error) {
@@ -40,7 +36,7 @@ func hangs(r *run, f fault) (string, func(), error) {
 	if err := n.disk.Freeze(); err != nil {
 		r.violate("%v", err)
 	}
-	return "the disk of " + n.id + " hangs", func() {
+	return "the disk of " + n.ID + " hangs", func() {
 		defer n.hold.Unlock()
 		if err := n.disk.Thaw(); err != nil {
 			r.violate("%v", err)
@@ -52,22 +48,25 @@ func hangs(r *run, f fault) (string, func(), error) {
 // revived waits until a node whose disk works again answers, or has ended, and
 // starts it in that case.
 func (r *run) revived(n *node) {
-	p := n.proc()
-	err := until(context.Background(), healLimit, func() error {
-		if !p.Alive() {
-			return nil
+	if r.answers(n) {
+		n.proc().ending.Store(false)
+	} else {
+		r.cluster.start(n)
+	}
+}
+
+// answers waits until a node answers or has ended, and reports which.
+func (r *run) answers(n *node) bool {
+	err := wait.Try(healLimit, func() error {
+		if _, err := n.status(context.Background()); n.proc().Alive() {
+			return err
 		}
-		_, err := n.status(context.Background())
-		return err
+		return nil
 	})
 	if err != nil {
-		r.violate("%s neither answers nor ends after its disk works again: %v", n.id, err)
+		r.violate("%s neither answers nor ends: %v", n.ID, err)
 	}
-	if p.Alive() {
-		n.spared()
-		return
-	}
-	r.cluster.start(n)
+	return n.proc().Alive()
 }
 
 // diskErrors has a node's disk fail for good: the node must end itself. It is started
@@ -85,12 +84,12 @@ func diskErrors(r *run, f fault) (string, func(), error) {
 	defer cancel()
 	switch code, err := p.Wait(ctx); {
 	case err != nil:
-		r.violate("%s goes on %v after its disk failed", n.id, errorLimit)
+		r.violate("%s goes on %v after its disk failed", n.ID, errorLimit)
 		p.Close()
 	case code == 0:
-		r.violate("%s ended with exit code 0 when its disk failed", n.id)
+		r.violate("%s ended with exit code 0 when its disk failed", n.ID)
 	}
-	return "the disk of " + n.id + " errs", func() {
+	return "the disk of " + n.ID + " errs", func() {
 		defer n.hold.Unlock()
 		r.replug(n)
 	}, nil
@@ -99,7 +98,7 @@ func diskErrors(r *run, f fault) (string, func(), error) {
 // replug starts a node whose disk had failed.
 func (r *run) replug(n *node) {
 	if err := n.disk.Replug(); err != nil {
-		r.violate("%s: %v", n.id, err)
+		r.violate("%s: %v", n.ID, err)
 	}
 	r.cluster.start(n)
 }
@@ -132,7 +131,7 @@ func fills(r *run, f fault) (string, func(), error) {
 	if err := n.disk.Fill(); err != nil {
 		r.violate("%v", err)
 	}
-	return "the disk of " + n.id + " is full", func() {
+	return "the disk of " + n.ID + " is full", func() {
 		defer n.hold.Unlock()
 		if err := n.disk.Free(); err != nil {
 			r.violate("%v", err)

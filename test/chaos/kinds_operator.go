@@ -5,8 +5,13 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // operate asks a node by chance for something, as an operator does who doesn't
@@ -28,8 +33,8 @@ func (r *run) operate(f fault, ask func(context.Context, *node) error) error {
 func move(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
 	shard, to := strconv.Itoa(rng.IntN(r.o.shards)), r.cluster.nodes[rng.IntN(len(r.cluster.nodes))]
-	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, to.id) })
-	return "shard " + shard + " is moved to " + to.id, func() { r.release(shard) }, err
+	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, to.ID) })
+	return "shard " + shard + " is moved to " + to.ID, func() { r.release(shard) }, err
 }
 
 // release takes a shard's pin away.
@@ -45,8 +50,8 @@ func transfer(r *run, f fault) (string, func(), error) {
 	if err != nil {
 		return "", nil, err
 	}
-	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.TransferLeadership(ctx, to.id) })
-	return "leadership is moved to " + to.id, func() {}, err
+	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.TransferLeadership(ctx, to.ID) })
+	return "leadership is moved to " + to.ID, func() {}, err
 }
 
 // drain takes all shards off a node.
@@ -55,10 +60,10 @@ func drain(r *run, f fault) (string, func(), error) {
 	if err != nil {
 		return "", nil, err
 	}
-	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.id, true) })
-	return who.id + " is drained", func() {
-		r.insist(who.id+" stays drained", func(ctx context.Context, n *node) error {
-			return n.client.Drain(ctx, who.id, false)
+	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.ID, true) })
+	return who.ID + " is drained", func() {
+		r.insist(who.ID+" stays drained", func(ctx context.Context, n *node) error {
+			return n.client.Drain(ctx, who.ID, false)
 		})
 	}, err
 }
@@ -69,10 +74,28 @@ func rotate(r *run, f fault) (string, func(), error) {
 	return "the cluster's keys are rotated", func() {}, err
 }
 
+// forget erases one of the users who write, for which each node purges its log. No message may be lost for that.
+func forget(r *run, f fault) (string, func(), error) {
+	guilds := r.cluster.Sim.GuildIDs()
+	user, err := r.cluster.Sim.GuildOwner(guilds[f.rng().IntN(len(guilds))])
+	if err != nil {
+		return "", nil, err
+	}
+	var answer api.Forgotten
+	r.insist("a user is not forgotten", func(ctx context.Context, n *node) (err error) {
+		answer, err = n.client.Forget(ctx, api.ForgetRequest{User: discord.Snowflake(user)})
+		return err
+	})
+	if slices.ContainsFunc(answer.Nodes, func(n api.ForgetNode) bool { return n.State == api.ForgetDone }) {
+		r.did("forget")
+	}
+	return fmt.Sprintf("a user is forgotten: %d events, nodes %v", answer.Events, answer.Nodes), func() {}, nil
+}
+
 // insist asks one node after the other until one does it.
 func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	i := 0
-	err := until(context.Background(), healLimit, func() error {
+	err := wait.Try(healLimit, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		i++
@@ -85,14 +108,14 @@ func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 
 // rotated waits until no node knows of a rotation that goes on.
 func (r *run) rotated(ctx context.Context) {
-	err := until(ctx, healLimit, func() error {
+	err := wait.Try(healLimit, func() error {
 		for _, n := range r.cluster.nodes {
 			t, err := n.client.TLS(ctx)
 			if err != nil {
 				return err
 			}
 			if t.Next != 0 {
-				return fmt.Errorf("%s: the keys of epoch %d are not everywhere: %+v", n.id, t.Next, t.Members)
+				return fmt.Errorf("%s: the keys of epoch %d are not everywhere: %+v", n.ID, t.Next, t.Members)
 			}
 		}
 		return nil

@@ -30,7 +30,7 @@ func stopPermit(leads bool) func(*run, fault) (string, func(), error) {
 		if n == nil || !n.hold.TryLock() {
 			return "", nil, fmt.Errorf("%w: nobody to stop, or %s has trouble enough", errSkipped, who)
 		}
-		l := r.cluster.sim.Ledger()
+		l := r.cluster.Sim.Ledger()
 		refused, begun := len(l.Resumes()), len(l.Identifies())
 		r.inject(sim.Fault{Kind: "refuse_resume", Count: 1})
 		r.inject(sim.Fault{Kind: "cut", Shard: &shard})
@@ -48,7 +48,7 @@ func stopPermit(leads bool) func(*run, fault) (string, func(), error) {
 		}
 		r.sleep(after)
 		r.cluster.signal(n, syscall.SIGSTOP)
-		return fmt.Sprintf("SIGSTOP %s %v %s of shard %d", n.id, after, step, shard), func() {
+		return fmt.Sprintf("SIGSTOP %s %v %s of shard %d", n.ID, after, step, shard), func() {
 			defer n.hold.Unlock()
 			r.cluster.signal(n, syscall.SIGCONT)
 		}, nil

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/memnet"
 )
 
 const (
@@ -16,6 +16,8 @@ const (
 	answerLimit = 10 * time.Second
 	// discordRest is how long a fault of Discord excuses silence after its end: reconnects and retries back off.
 	discordRest = 20 * time.Second
+	// restoreRest is how long no session may begin after a restore, since an earlier IDENTIFY could be in flight.
+	restoreRest = 7 * time.Second
 	// majorityEvery is how often the run checks whether there is such a majority.
 	majorityEvery = 20 * time.Millisecond
 )
@@ -26,7 +28,7 @@ type span struct{ from, to time.Time }
 // watchMajority notes the times without a majority, until the faults are over. It asks no node: the run knows what it
 // has broken.
 func (r *run) watchMajority() {
-	for last := time.Now(); wait(r.done, majorityEvery); last = time.Now() {
+	for last := time.Now(); sleep(r.done, majorityEvery); last = time.Now() {
 		if !r.majorityTalks() {
 			r.mu.Lock()
 			r.noMajority = append(r.noMajority, span{last, time.Now()})
@@ -43,10 +45,10 @@ func (r *run) majorityTalks() bool {
 	nodes := r.cluster.nodes
 	for set := range uint(1) << len(nodes) {
 		ok := bits.OnesCount(set) > len(nodes)/2
-		for _, a := range nodes {
-			for _, b := range nodes {
-				if set>>a.i&set>>b.i&1 == 1 {
-					ok = ok && !a.hold.Held() && (r.cluster.net == nil || usable(r.cluster.net.Link(a.i, b.i)))
+		for i, a := range nodes {
+			for k, b := range nodes {
+				if set>>i&set>>k&1 == 1 {
+					ok = ok && !a.faulty() && usable(r.cluster.System.Link(a.Machine, b.Machine))
 				}
 			}
 		}
@@ -57,8 +59,10 @@ func (r *run) majorityTalks() bool {
 	return false
 }
 
+func (n *node) faulty() bool { return n.hold.Held() || n.joining.Load() || !n.proc().Alive() }
+
 // usable reports whether a link is good enough for the default timeouts.
-func usable(l netlab.Link) bool {
+func usable(l memnet.Link) bool {
 	return !l.Cut && l.Delay+l.Jitter <= 60*time.Millisecond && l.Loss < 0.055
 }
 
@@ -71,9 +75,12 @@ func (r *run) liveness() {
 			excuses = append(excuses, span{x.begun, x.end.Add(discordRest)})
 		}
 	}
+	for _, x := range r.restores {
+		excuses = append(excuses, span{x.restored.from, x.restored.to.Add(restoreRest)})
+	}
 	r.mu.Unlock()
 	byShard := make([][]span, r.o.shards)
-	for _, p := range r.cluster.sim.Ledger().Posted() {
+	for _, p := range r.cluster.Sim.Ledger().Posted() {
 		if _, ok := counted(p); ok {
 			shard := r.books.of[p.Channel]
 			byShard[shard] = append(byShard[shard], span{p.At, p.At})
@@ -83,7 +90,7 @@ func (r *run) liveness() {
 		for _, gap := range uncovered(whole, slices.Concat(answers, excuses)) {
 			d := gap.to.Sub(gap.from)
 			r.result.silent = max(r.result.silent, d)
-			if d > answerLimit {
+			if d > answerLimit && !r.o.untimed {
 				r.violate("shard %d was silent from %.1fs to %.1fs, though a majority could talk",
 					shard, r.since(gap.from), r.since(gap.to))
 			}

@@ -7,49 +7,61 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // scenario runs one fault after the other, each for the least of its lengths.
-func scenario(t *testing.T, names ...string) {
+func scenario(t *testing.T, o options, names ...string) *result {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: real processes are left to the long form, which .ci/run takes")
-	}
-	o := testOptions(t, max(*seedFlag, 1), 0)
-	for _, name := range names {
-		if k := kindOf(name); k.network && !o.network || k.clock && !clocksJump {
-			t.Skipf("%s needs Linux: root for networks, and amd64 for clocks", name)
+	r := begin(t, o)
+	r.during(t.Context(), func(ctx context.Context) {
+		defer close(r.done)
+		for i, name := range names {
+			r.settle(healLimit)
+			_ = wait.Try(healLimit, func() error { // else the fault is left out
+				return wait.That(r.seen.leader() != "" && r.seen.owner(0) != "", "no leader or owner is known")
+			})
+			r.happen(ctx, fault{n: i + 1, kind: kindOf(name), length: kindOf(name).least, seed: o.seed - 1})
 		}
-	}
-	buildBot(t)
-	r, err := begin(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	res := judged(t, r, func() {
-		r.during(t.Context(), func(ctx context.Context) {
-			defer close(r.done)
-			for i, name := range names {
-				r.settle(healLimit)
-				_ = until(ctx, healLimit, func() error { _, err := leader(r, nil); return err }) // else it is skipped
-				r.happen(ctx, fault{n: i + 1, kind: kindOf(name), length: kindOf(name).least, seed: o.seed - 1})
-			}
-		})
 	})
+	res := verdict(t, r)
 	if res.skipped > 0 {
 		t.Errorf("%d of the faults could not be made", res.skipped)
 	}
+	return res
 }
 
-func TestBotGoesOnWhenOperatorsAskTheImpossible(t *testing.T) {
-	scenario(t, "op-to-dead", "op-to-paused", "op-to-lagging")
+func TestBotGoesOn(t *testing.T) {
+	for name, most := range map[string]time.Duration{
+		"op-to-dead": answerLimit, "op-to-lagging": answerLimit, "net-thin": answerLimit,
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			if res := scenario(t, virtualOptions(t, 1, 0), name); res.silent > most {
+				t.Errorf("a shard was silent for %v though a majority could talk, want %v at most", res.silent, most)
+			}
+		})
+	}
 }
 
-func TestBotGoesOnOverAThinLine(t *testing.T) { scenario(t, "net-thin") }
+// TestRealProcesses is the one run on a kernel that is always made. It asserts no speed.
+func TestRealProcesses(t *testing.T) {
+	t.Parallel()
+	o := options{seed: 1, nodes: 3, shards: 1, rate: 20, untimed: true, logf: t.Logf}
+	scenario(t, o, "kill-owner", "stop-owner", "term-any")
+}
+
+func TestBotGoesOnWhenOperatorsInsistOnAPausedNode(t *testing.T) {
+	scenario(t, realOptions(t, max(*seedFlag, 1), 0), "op-to-paused")
+}
 
 // With the first seed the clocks jump a year ahead.
 func TestBotGoesOnWhenClocksJump(t *testing.T) {
-	scenario(t, "clock-leader", "clock-owner", "clock-all")
+	if !clocksJump {
+		t.Skip("a process can shift its clock only on Linux and amd64")
+	}
+	scenario(t, realOptions(t, max(*seedFlag, 1), 0), "clock-leader", "clock-owner", "clock-all")
 }
 
 func TestUncovered(t *testing.T) {

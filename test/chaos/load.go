@@ -36,7 +36,7 @@ type flood struct {
 // is caught up with, so that their number is known from the beginning.
 func (fl *flood) begin() {
 	fl.n = fl.r.o.flood * int(fl.r.o.length/time.Second)
-	fl.running = fl.r.cluster.sim.StartLoad(sim.Load{Kind: "message", Rate: float64(fl.r.o.flood), N: fl.n})
+	fl.running = fl.r.cluster.Sim.StartLoad(sim.Load{Kind: "message", Rate: float64(fl.r.o.flood), N: fl.n})
 }
 
 // wait waits for the last message.
@@ -52,7 +52,7 @@ func (fl *flood) wait(ctx context.Context) {
 // want is what the messages come to. The simulator numbers them and goes through
 // the guilds in turn.
 func (fl *flood) want() map[string]tally.Chatter {
-	guilds := fl.r.cluster.sim.GuildIDs()
+	guilds := fl.r.cluster.Sim.GuildIDs()
 	out := map[string]tally.Chatter{}
 	for i := range fl.n {
 		g := guilds[i%len(guilds)].String()
@@ -96,7 +96,7 @@ func (b *books) answerTimes(posted []sim.Posted) (out []time.Duration) {
 
 // figures are what a load came to.
 func (fl *flood) figures() string {
-	d := fl.r.books.answerTimes(fl.r.cluster.sim.Ledger().Posted())
+	d := fl.r.books.answerTimes(fl.r.cluster.Sim.Ledger().Posted())
 	if len(d) == 0 {
 		return strconv.Itoa(fl.n) + " messages counted, none answered"
 	}

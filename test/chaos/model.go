@@ -18,6 +18,8 @@ const (
 	get verb = iota
 	put
 	del
+	save // a backup is saved
+	load // the last backup is restored
 )
 
 // op is a request about one key, and what the client learned of it.
@@ -39,7 +41,7 @@ type op struct {
 }
 
 func (o op) String() string {
-	what := []string{"get", "put " + o.value, "delete"}[o.verb]
+	what := []string{"get", "put " + o.value, "delete", "save", "restore"}[o.verb]
 	if o.conditional {
 		what += fmt.Sprintf(" if %d", o.match)
 	}
@@ -53,32 +55,26 @@ func (o op) String() string {
 	return fmt.Sprintf("client %d, %v to %v: %s %s: %s", o.client, o.call, o.back, what, o.key, res)
 }
 
-// cell is the state of one key. A version is sure if someone was told it.
-type cell struct {
+// content is what a key has. A version is sure if someone was told it, and else it is the least that it can be.
+type content struct {
 	exists  bool
 	value   string
 	version uint64
 	sure    bool
-	// floor is the highest version that was seen: versions only rise.
+}
+
+// cell is the state of one key.
+type cell struct {
+	content
+	saved content // in the last backup
+	// floor is the highest version that was seen: those of writes only rise.
 	floor uint64
 }
 
 // model is a key that is written and read one operation after the other. Versions
 // are the store's to choose; they rise.
 var model = porcupine.Model{
-	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
-		byKey := map[string][]porcupine.Operation{}
-		for _, o := range history {
-			key := o.Input.(op).key
-			byKey[key] = append(byKey[key], o)
-		}
-		var out [][]porcupine.Operation
-		for _, ops := range byKey {
-			out = append(out, ops)
-		}
-		return out
-	},
-	Init:              func() any { return cell{sure: true} },
+	Init:              func() any { return cell{content: content{sure: true}} },
 	Step:              func(state, input, _ any) (bool, any) { return step(state.(cell), input.(op)) },
 	DescribeOperation: func(input, _ any) string { return input.(op).String() },
 }
@@ -89,9 +85,15 @@ func step(c cell, o op) (bool, cell) {
 	case get:
 		return read(c, o)
 	case put:
-		return write(c, o, cell{exists: true, value: o.value})
+		return write(c, o, content{exists: true, value: o.value, version: c.floor + 1})
+	case del:
+		return write(c, o, content{sure: true}) // what isn't there has version 0
+	case save:
+		c.saved = c.content
+	case load:
+		c.content = c.saved
 	}
-	return write(c, o, cell{sure: true}) // what isn't there has version 0
+	return true, c
 }
 
 func read(c cell, o op) (bool, cell) {
@@ -101,17 +103,17 @@ func read(c cell, o op) (bool, cell) {
 	case o.found != c.exists, o.found && o.gotValue != c.value, c.sure && o.found && o.gotVersion != c.version:
 		return false, c
 	case o.found && !c.sure:
-		if o.gotVersion <= c.floor {
+		if o.gotVersion < c.version {
 			return false, c
 		}
-		c.version, c.sure, c.floor = o.gotVersion, true, o.gotVersion
+		c.version, c.sure, c.floor = o.gotVersion, true, max(c.floor, o.gotVersion)
 	}
 	return true, c
 }
 
-func write(c cell, o op, next cell) (bool, cell) {
+func write(c cell, o op, to content) (bool, cell) {
 	matches := !o.conditional || !c.sure || o.match == c.version
-	next.floor = c.floor
+	next := cell{to, c.saved, c.floor}
 	switch {
 	case o.unknown && (o.conditional && c.sure && !matches):
 		return true, c
@@ -133,8 +135,8 @@ const checkLimit = time.Minute
 
 // check reports whether a history is one of a store that does one thing at a time,
 // and shows a key's history for which it isn't. done is false if that took too
-// long to find out.
-func check(history []op, limit time.Duration) (ok, done bool, why string) {
+// long to find out. The operations of all happen to every key.
+func check(history, all []op, limit time.Duration) (ok, done bool, why string) {
 	byKey := map[string][]op{}
 	for _, o := range history {
 		byKey[o.key] = append(byKey[o.key], o)
@@ -142,6 +144,7 @@ func check(history []op, limit time.Duration) (ok, done bool, why string) {
 	done = true
 	deadline := time.Now().Add(limit)
 	for key, ops := range byKey {
+		ops = append(ops, all...)
 		switch porcupine.CheckOperationsTimeout(model, operations(ops), max(time.Millisecond, time.Until(deadline))) {
 		case porcupine.Illegal:
 			slices.SortFunc(ops, func(a, b op) int { return int(a.call - b.call) })

@@ -27,6 +27,10 @@ func conditional(o op, match uint64) op { o.conditional, o.match = true, match; 
 func TestCheckerFindsWhatIsPlanted(t *testing.T) {
 	unknown := op{verb: put, value: "2", unknown: true}
 	conflict := op{verb: put, value: "9", conflict: true}
+	restored := func(then ...op) []op {
+		before := []op{at(0, 1, wrote("1", 3)), at(2, 3, op{verb: save}), at(4, 5, wrote("2", 4))}
+		return append(append(before, at(6, 7, op{verb: load})), then...)
+	}
 	for name, tt := range map[string]struct {
 		ok  bool
 		ops []op
@@ -46,13 +50,17 @@ func TestCheckerFindsWhatIsPlanted(t *testing.T) {
 		"two that had the same condition":       {false, []op{at(0, 9, conditional(wrote("1", 3), 0)), at(0, 9, conditional(wrote("2", 4), 0))}},
 		"a conflict":                            {true, []op{at(0, 1, wrote("1", 3)), at(2, 3, conditional(conflict, 2))}},
 		"a conflict for nothing":                {false, []op{at(0, 1, wrote("1", 3)), at(2, 3, conditional(conflict, 3))}},
+		"a restore":                             {true, restored(at(8, 9, saw("1", 3)))},
+		"a restore that undoes too little":      {false, restored(at(8, 9, saw("2", 4)))},
+		"a restore that undoes too much":        {false, restored(at(8, 9, op{verb: get}))},
+		"a version again after a restore":       {false, restored(at(8, 9, wrote("3", 4)))},
 		"a deletion that is undone":             {false, []op{at(0, 1, wrote("1", 3)), at(2, 3, op{verb: del}), at(4, 5, saw("1", 3))}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for i := range tt.ops {
 				tt.ops[i].client = i
 			}
-			ok, done, why := check(tt.ops, 10*time.Second)
+			ok, done, why := check(tt.ops, nil, 10*time.Second)
 			if ok != tt.ok || !done || ok == strings.Contains(why, "linearizable") {
 				t.Errorf("%v, done %v, %s", ok, done, why)
 			}

@@ -17,6 +17,8 @@ type fault struct {
 	at, length time.Duration
 	// seed decides what the kind leaves open: the victim among equals, codes, rates.
 	seed uint64
+	// again marks the second of a pair, whose silence is measured.
+	again bool
 }
 
 func (f fault) String() string {
@@ -37,27 +39,21 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 		total += k.weight
 	}
 	rng := rand.New(rand.NewPCG(seed, 1))
-	between := func(low, high time.Duration) time.Duration {
-		if high <= low {
-			return low
-		}
-		return low + time.Duration(rng.Int64N(int64(high-low)))
-	}
 	var out []fault
 	end, last := time.Duration(0), fault{}
 	for at := calm; ; {
 		k := pick(rng, kinds, total)
 		// A short run has short faults, or it would have one.
 		most := max(k.least, min(k.most, length/4))
-		f := fault{n: len(out) + 1, kind: k, at: at, length: between(k.least, most), seed: rng.Uint64()}
+		f := fault{n: len(out) + 1, kind: k, at: at, length: between(rng, k.least, most), seed: rng.Uint64()}
 		if f.at+f.length+calm > length {
 			return out
 		}
 		out, last = append(out, f), f
 		end = max(end, f.at+f.length)
-		at = end + between(200*time.Millisecond, 1500*time.Millisecond)
+		at = end + between(rng, 200*time.Millisecond, 1500*time.Millisecond)
 		if rng.IntN(10) < overlap {
-			at = between(last.at+100*time.Millisecond, end)
+			at = between(rng, last.at+100*time.Millisecond, end)
 		}
 	}
 }
@@ -82,12 +78,41 @@ func chosen(o options) []*kind {
 		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool {
 			return strings.HasPrefix(k.name, n)
 		})
-		if wanted && (o.network || !k.network) && (o.disks || !k.disk) && (clocksJump || !k.clock) &&
-			o.nodes >= k.nodes {
+		if wanted && o.has(k) {
 			out = append(out, k)
 		}
 	}
 	return out
+}
+
+// has reports whether a run has what a kind needs.
+func (o options) has(k *kind) bool {
+	return (o.network || !k.network) && (o.disks || !k.disk) && (clocksJump && o.bin != "" || !k.clock) &&
+		(!o.virtual || !k.pauses) && o.nodes >= k.nodes
+}
+
+// pairs makes a schedule in which a fault comes up to gap after another has ended, when a cluster has no reserve left.
+// names is as in "net-leader+net-owner,kill-owner+kill-owner".
+func pairs(seed uint64, length, gap time.Duration, names string) (out []fault) {
+	rng, all := rand.New(rand.NewPCG(seed, 4)), strings.Split(names, ",")
+	for at := calm; ; {
+		a, b, _ := strings.Cut(all[len(out)/2%len(all)], "+")
+		first := fault{n: len(out) + 1, kind: kindOf(a), at: at, seed: rng.Uint64()}
+		first.length = between(rng, first.kind.least, first.kind.most)
+		at += first.length + between(rng, 200*time.Millisecond, gap)
+		then := fault{n: len(out) + 2, kind: kindOf(b), at: at, length: 5 * second, seed: rng.Uint64(), again: true}
+		if at += then.length + between(rng, 3*second, 6*second); at > length {
+			return out
+		}
+		out = append(out, first, then)
+	}
+}
+
+func between(rng *rand.Rand, low, high time.Duration) time.Duration {
+	if high <= low {
+		return low
+	}
+	return low + time.Duration(rng.Int64N(int64(high-low)))
 }
 
 // kindOf is the kind with a name.

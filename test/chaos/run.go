@@ -8,16 +8,17 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/netlab"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // options say how the cluster is tried.
@@ -28,14 +29,24 @@ type options struct {
 	rate          int    // messages a second, each of which is answered
 	flood         int    // more messages a second, which are only counted; 0 for none
 	kinds         string // beginnings of names, "" for all
-	network       bool   // in namespaces, with a network that breaks
+	virtual       bool   // on the virtual clock, and not as real processes
+	network       bool   // the network can break
 	disks         bool   // each node has a disk that fails
-	bin           string // tallybot
-	dir           string // where the run's folder is made
+	bin           string // a program of real processes whose clock can jump; "" for the test's own
+	untimed       bool   // the machine may be starved, so silences aren't judged
 	logf          func(format string, args ...any)
 	soak          bool
 	beat          time.Duration // Discord's interval of heartbeats; 5 s where zero
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
+}
+
+// every is the time between two of the run's own requests, given that for real processes. On the virtual clock they
+// are rarer, since they would take most of a seed's CPU.
+func (o options) every(d time.Duration) time.Duration {
+	if o.virtual {
+		return 10 * d
+	}
+	return d
 }
 
 // record is a fault that was done.
@@ -48,7 +59,7 @@ type record struct {
 // run is one run.
 type run struct {
 	o       options
-	dir     string
+	net     *netlab.Lab // nil without namespaces
 	cluster *cluster
 	books   *books
 	seen    *seen
@@ -57,13 +68,16 @@ type run struct {
 	flood   *flood
 	started time.Time
 	done    chan struct{} // closed when the faults are over
-	stalls  func() time.Duration
 	result  result
 	clocks  hold // held while a clock is wrong
+	members hold // held while a node is replaced, or may have to be
+	backups hold // held from a backup to its restore
 
 	mu         sync.Mutex // guards what follows
 	violations []string
 	records    []record
+	restores   []*restoration
+	actions    map[string]int
 	skipped    int
 	noMajority []span
 	ended      time.Time // when the users stopped writing
@@ -84,16 +98,33 @@ func (r *run) violate(format string, args ...any) {
 	}
 }
 
+// did counts an operator's action that has had its effect.
+func (r *run) did(action string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.actions[action]++
+}
+
 func (r *run) since(t time.Time) float64 { return t.Sub(r.started).Seconds() }
 
 func (r *run) inject(f sim.Fault) {
-	if err := r.cluster.sim.Inject(f); err != nil {
+	if err := r.cluster.Sim.Inject(f); err != nil {
 		r.violate("the simulator: %v", err)
 	}
 }
 
 // sleep waits, or until the faults are over.
-func (r *run) sleep(d time.Duration) { wait(r.done, d) }
+func (r *run) sleep(d time.Duration) { sleep(r.done, d) }
+
+// sleep waits, and returns false as soon as done is closed.
+func sleep(done <-chan struct{}, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-done:
+		return false
+	}
+}
 
 // discordOptions are a Discord whose undocumented ways are drawn by the seed, and
 // that limits nothing.
@@ -106,6 +137,9 @@ func (o options) discordOptions() sim.Options {
 		return 1 + rng.IntN(5)
 	}
 	guilds, replay, sent := 20*o.shards, 20_000, 1<<20
+	if o.virtual {
+		guilds = 4 * o.shards
+	}
 	if o.flood > 0 {
 		guilds, replay, sent = loadGuilds, loadReplay, 1 // what was sent is asked for where Discord ends a session
 	}
@@ -121,42 +155,33 @@ func (o options) discordOptions() sim.Options {
 }
 
 // begin makes a cluster and waits until it serves.
-func begin(ctx context.Context, o options) (r *run, err error) {
-	r = &run{o: o, started: time.Now(), done: make(chan struct{})}
-	if r.dir, err = os.MkdirTemp(o.dir, fmt.Sprintf("seed-%d-", o.seed)); err != nil {
-		return nil, err
-	}
-	var lab *netlab.Lab
-	if o.network {
-		if lab, err = netlab.New(o.nodes+1, o.seed); err != nil {
-			return nil, err
+func begin(t *testing.T, o options) *run {
+	t.Helper()
+	r := &run{o: o, started: time.Now(), done: make(chan struct{}), actions: map[string]int{}}
+	var system testcluster.System = testcluster.Real{}
+	if o.virtual {
+		system = testcluster.NewVirtual(t)
+	} else if o.network {
+		var err error
+		if r.net, err = netlab.New(o.nodes+1, o.seed); err != nil {
+			t.Fatal(err)
 		}
+		t.Cleanup(r.net.Close)
+		system = testcluster.Real{Net: r.net}
 	}
 	discord := o.discordOptions()
-	if r.cluster, err = newCluster(ctx, r, lab, discord); err != nil {
-		if lab != nil {
-			lab.Close()
-		}
-		return nil, err
+	r.cluster = &cluster{Cluster: testcluster.New(t, system, discord), r: r}
+	if !o.virtual && !o.untimed {
+		r.cluster.Dir = t.TempDir() // figures are those of a disk
 	}
+	t.Cleanup(r.cluster.close)
+	r.cluster.form()
 	r.books, r.seen, r.history = newBooks(r), newSeen(r), newHistory(r)
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, Discord %+v",
 		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, discord.Switches)
-	err = until(ctx, 40*time.Second, func() error { return errors.Join(r.healthy(ctx), r.keepsTime(ctx)) })
-	if err != nil {
-		r.close()
-		return nil, fmt.Errorf("the cluster did not begin: %w", err)
-	}
-	return r, nil
-}
-
-// close ends the run's processes. Its folder stays: it has the logs.
-func (r *run) close() {
-	r.cluster.close()
-	if r.cluster.net != nil {
-		r.cluster.net.Close()
-	}
-	r.result.violations = r.failures()
+	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
+	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
+	return r
 }
 
 // failures are the violations so far.
@@ -171,10 +196,10 @@ func (r *run) execute(ctx context.Context, faults []fault) {
 	r.during(ctx, func(ctx context.Context) {
 		var happening sync.WaitGroup
 		for _, f := range faults {
-			wait(ctx.Done(), time.Until(r.started.Add(f.at)))
+			sleep(ctx.Done(), time.Until(r.started.Add(f.at)))
 			happening.Go(func() { r.happen(ctx, f) })
 		}
-		wait(ctx.Done(), time.Until(r.started.Add(r.o.length)))
+		sleep(ctx.Done(), time.Until(r.started.Add(r.o.length)))
 		close(r.done)
 		happening.Wait()
 	})
@@ -184,7 +209,7 @@ func (r *run) execute(ctx context.Context, faults []fault) {
 // nodes are watched, and judges what came of it. trouble closes r.done when no more
 // is to be written.
 func (r *run) during(ctx context.Context, trouble func(context.Context)) {
-	r.started, r.stalls = time.Now(), testproc.WatchStalls()
+	r.started = time.Now()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg, load sync.WaitGroup
@@ -225,7 +250,7 @@ func (r *run) happen(ctx context.Context, f fault) {
 		return
 	}
 	r.o.logf("%7.1fs  %s: %s", r.since(begun), f, what)
-	wait(ctx.Done(), f.length)
+	sleep(ctx.Done(), f.length)
 	end()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -240,7 +265,7 @@ func (r *run) healthy(ctx context.Context) error {
 			err = served(st, r.o)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", n.id, err)
+			return fmt.Errorf("%s: %w", n.ID, err)
 		}
 	}
 	return nil
@@ -268,16 +293,12 @@ func served(st api.Status, o options) error {
 
 // settle waits until the cluster is well, but not beyond a limit or the end.
 func (r *run) settle(limit time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	go func() {
-		select {
-		case <-r.done:
-			cancel()
-		case <-ctx.Done():
+	end := time.Now().Add(limit)
+	for r.healthy(context.Background()) != nil && time.Now().Before(end) {
+		if !sleep(r.done, r.o.every(50*time.Millisecond)) {
+			return
 		}
-	}()
-	_ = until(ctx, limit, func() error { return r.healthy(ctx) })
+	}
 }
 
 // panics is what no log may have.
@@ -286,14 +307,10 @@ var panics = []string{"panic: ", "fatal error: ", "DATA RACE", `"level":"panic"`
 // logs looks for panics in all nodes' logs.
 func (r *run) logs() {
 	for _, n := range r.cluster.nodes {
-		b, err := os.ReadFile(n.logs)
-		if err != nil {
-			r.violate("%v", err)
-		}
-		for line := range strings.Lines(string(b)) {
+		for line := range strings.Lines(n.proc().Log()) {
 			for _, p := range panics {
 				if strings.Contains(line, p) {
-					r.violate("%s has in its log: %.300s", n.id, line)
+					r.violate("%s has in its log: %.300s", n.ID, line)
 				}
 			}
 		}

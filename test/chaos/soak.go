@@ -5,7 +5,6 @@ package chaos
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -20,7 +19,7 @@ const soakEvery = 5 * time.Second
 
 // use is what a process uses at one time.
 type use struct {
-	life                    int // of the node: another is another process
+	pid                     int
 	at                      time.Duration
 	goroutines, files, heap float64
 	resident                float64
@@ -37,7 +36,7 @@ type soak struct {
 // sample looks at all nodes again and again, until ctx ends.
 func (s *soak) sample(ctx context.Context) {
 	s.uses = map[string][]use{}
-	for wait(ctx.Done(), soakEvery) {
+	for sleep(ctx.Done(), soakEvery) {
 		for _, n := range s.r.cluster.nodes {
 			u, err := n.use(ctx)
 			if err != nil {
@@ -45,23 +44,16 @@ func (s *soak) sample(ctx context.Context) {
 			}
 			u.at = time.Since(s.r.started)
 			s.mu.Lock()
-			s.uses[n.id] = append(s.uses[n.id], u)
+			s.uses[n.ID] = append(s.uses[n.ID], u)
 			s.mu.Unlock()
 		}
 	}
 }
 
-var errGone = errors.New("the process is gone")
-
 // use asks the kernel and the node itself.
 func (n *node) use(ctx context.Context) (u use, err error) {
-	pid := n.pid()
-	if pid == 0 {
-		return u, errGone
-	}
-	n.mu.Lock()
-	u.life = n.lives
-	n.mu.Unlock()
+	pid := n.proc().PID()
+	u.pid = pid
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	if err != nil {
 		return u, err
@@ -137,10 +129,10 @@ func (s *soak) judge() {
 // lows are the least values of each eighth of the run, of the process that lived
 // last; 0 where it has none.
 func lows(uses []use, length time.Duration, of func(use) float64) (low [8]float64) {
-	life := uses[len(uses)-1].life
+	pid := uses[len(uses)-1].pid
 	for _, u := range uses {
 		i := min(int(u.at*8/length), 7)
-		if v := of(u); u.life == life && (low[i] == 0 || v < low[i]) {
+		if v := of(u); u.pid == pid && (low[i] == 0 || v < low[i]) {
 			low[i] = v
 		}
 	}

@@ -21,7 +21,7 @@ func TestSoakFindsGrowth(t *testing.T) {
 			if i < 8 {
 				return use{goroutines: 10}
 			}
-			return use{goroutines: 100, life: 1}
+			return use{goroutines: 100, pid: 1}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

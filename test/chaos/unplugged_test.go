@@ -12,14 +12,10 @@ import (
 // kernel finds out in 8 to 16 s, and the leader moves them after some six more.
 func TestUnplugged(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("-short: real processes are left to the long form, which .ci/run takes")
-	}
-	o := testOptions(t, max(*seedFlag, 1), 35*time.Second)
+	o := realOptions(t, max(*seedFlag, 1), 35*time.Second)
 	if !o.network {
 		t.Skip("a network that swallows packets needs Linux, root and /dev/net/tun")
 	}
-	buildBot(t)
 	o.disks, o.beat, o.rate = false, 41250*time.Millisecond, 20 // it lasts long, and few messages tell a silence of a second
 	cut := fault{n: 1, kind: kindOf("net-discord"), at: calm, length: 33 * time.Second, seed: o.seed}
 	silences := try(t, o, []fault{cut}).silences[cut.kind.name]

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -38,10 +39,10 @@ type told struct {
 	agreed   bool
 }
 
-// shardEpoch is a shard in an epoch.
+// shardEpoch is a shard in an epoch. A restore takes the epochs back, and begins a generation.
 type shardEpoch struct {
-	shard int
-	epoch uint64
+	shard             int
+	generation, epoch uint64
 }
 
 func newSeen(r *run) *seen {
@@ -56,10 +57,10 @@ func (s *seen) watchers() (out []func(context.Context)) {
 	for _, n := range s.r.cluster.nodes {
 		out = append(out,
 			func(ctx context.Context) {
-				s.every(ctx, digestEvery, func(ctx context.Context) { s.askDigest(ctx, n) })
+				s.every(ctx, s.r.o.every(digestEvery), func(ctx context.Context) { s.askDigest(ctx, n) })
 			},
 			func(ctx context.Context) {
-				s.every(ctx, statusEvery, func(ctx context.Context) { s.askStatus(ctx, n) })
+				s.every(ctx, min(s.r.o.every(statusEvery), second/2), func(ctx context.Context) { s.askStatus(ctx, n) })
 			})
 	}
 	return out
@@ -68,7 +69,7 @@ func (s *seen) watchers() (out []func(context.Context)) {
 // every calls f every so often until ctx ends. A node that is down doesn't answer,
 // and one that is stopped not in time.
 func (s *seen) every(ctx context.Context, period time.Duration, f func(context.Context)) {
-	for wait(ctx.Done(), period) {
+	for sleep(ctx.Done(), period) {
 		once, cancel := context.WithTimeout(ctx, time.Second)
 		f(once)
 		cancel()
@@ -77,7 +78,7 @@ func (s *seen) every(ctx context.Context, period time.Duration, f func(context.C
 
 func (s *seen) askDigest(ctx context.Context, n *node) {
 	if d, err := n.client.Digest(ctx); err == nil {
-		if err := s.digest(n.id, d); err != nil {
+		if err := s.digest(n.ID, d); err != nil {
 			s.r.violate("%v", err)
 		}
 	}
@@ -87,16 +88,17 @@ func (s *seen) askStatus(ctx context.Context, n *node) {
 	st, err := n.client.Status(ctx, true)
 	s.mu.Lock()
 	if err != nil || st.Leader == nil {
-		delete(s.leaders, n.id)
+		delete(s.leaders, n.ID)
 	} else {
-		s.leaders[n.id] = st.Leader.ID
+		s.leaders[n.ID] = st.Leader.ID
 	}
 	s.mu.Unlock()
-	if err != nil {
+	if err != nil || len(st.Bots) == 0 {
 		return
 	}
+	generation := st.Bots[0].LastPos >> 32 // each restore skips so many positions
 	for _, sh := range st.Shards {
-		if err := s.owned(n.id, sh); err != nil {
+		if err := s.owned(n.ID, generation, sh); err != nil {
 			s.r.violate("%v", err)
 		}
 	}
@@ -124,14 +126,14 @@ func (s *seen) digest(by string, d api.Digest) error {
 
 // owned compares a shard's owner with what others told of the same epoch. An
 // owner that is down is none: that is no other.
-func (s *seen) owned(by string, sh api.Shard) error {
+func (s *seen) owned(by string, generation uint64, sh api.Shard) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seqs[sh.SessionID] = max(s.seqs[sh.SessionID], sh.Seq)
 	if sh.Owner == "" {
 		return nil
 	}
-	at := shardEpoch{sh.ID, sh.Epoch}
+	at := shardEpoch{sh.ID, generation, sh.Epoch}
 	first, known := s.owners[at]
 	if !known {
 		s.owners[at] = told{by: by, what: sh.Owner}
@@ -139,7 +141,7 @@ func (s *seen) owned(by string, sh api.Shard) error {
 		return fmt.Errorf("shard %d has two owners in epoch %d: %s by the word of %s, %s by that of %s",
 			sh.ID, sh.Epoch, first.what, first.by, sh.Owner, by)
 	}
-	if newest, ok := s.shards[sh.ID]; !ok || newest.epoch < sh.Epoch {
+	if old := s.shards[sh.ID]; cmp.Or(cmp.Compare(generation, old.generation), cmp.Compare(sh.Epoch, old.epoch)) >= 0 {
 		s.shards[sh.ID] = at
 	}
 	return nil

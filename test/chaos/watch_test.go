@@ -46,12 +46,15 @@ func TestOwnersThatContradict(t *testing.T) {
 		{"joe", api.Shard{ID: 1, Epoch: 1, Owner: "joe"}, true}, // it is behind
 		{"joe", api.Shard{ID: 1, Epoch: 2, Owner: "joe"}, false},
 	} {
-		if err := s.owned(tt.by, tt.shard); (err == nil) != tt.ok {
+		if err := s.owned(tt.by, 0, tt.shard); (err == nil) != tt.ok {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
 	if got := s.owner(1); got != "mike" {
 		t.Errorf("the owner is %q", got)
+	}
+	if err := s.owned("joe", 1, api.Shard{ID: 1, Epoch: 1, Owner: "robert"}); err != nil || s.owner(1) != "robert" {
+		t.Errorf("after a restore the owner is %q: %v", s.owner(1), err)
 	}
 }
 
@@ -70,9 +73,9 @@ func TestSameSeedSameSchedule(t *testing.T) {
 	all := chosen(options{network: true, nodes: 5, disks: true})
 	text := func(seed uint64) string {
 		var b strings.Builder
-		for _, f := range plan(seed, shortTime*10, all, 4) {
+		for _, f := range plan(seed, 2*time.Minute, all, 4) {
 			b.WriteString(f.String())
-			if f.length > f.kind.most || f.length < f.kind.least || f.at+f.length > shortTime*10 {
+			if f.length > f.kind.most || f.length < f.kind.least || f.at+f.length > 2*time.Minute {
 				t.Errorf("out of bounds: %v", f)
 			}
 		}

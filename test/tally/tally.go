@@ -1,4 +1,4 @@
-// Package tally keeps the books of what is said to test/integration/tallybot:
+// Package tally keeps the books of what is said to testbot.Tally:
 // what each message asks for, and what the replicated store and Discord must
 // show for it in the end, to the last unit.
 //
@@ -33,7 +33,7 @@ type Want struct {
 	Deaths int
 	// Chatter is what is to be seen of ordinary messages, by guild.
 	Chatter map[string]Chatter
-	// Answers is each answer that must be seen once.
+	// Answers is each answer that must be seen once, or with false at most once.
 	Answers map[string]bool
 }
 
@@ -83,6 +83,15 @@ func (w *Want) Add(i int, guild string, deadly bool) string {
 		w.Answers["mortal "+n] = true
 	}
 	return strings.Join(words, " ")
+}
+
+// Undone notes that a restore has taken message i back. It comes to nothing, but may have been answered.
+func (w *Want) Undone(i int) {
+	one := New()
+	one.Add(i, "", false)
+	for a := range one.Answers {
+		w.Answers[a] = false
+	}
 }
 
 // Sum adds up counts.
@@ -223,13 +232,13 @@ func (w *Want) Ledger(posted []sim.Posted) (hidden int, err error) {
 		seen[p.Content]++
 	}
 	var lost, doubled, strange []string
-	for a := range w.Answers {
-		if seen[a] == 0 {
+	for a, must := range w.Answers {
+		if must && seen[a] == 0 {
 			lost = append(lost, a)
 		}
 	}
 	for a, n := range seen {
-		if !w.Answers[a] {
+		if _, asked := w.Answers[a]; !asked {
 			strange = append(strange, a)
 		} else if n > 1 {
 			doubled = append(doubled, a)

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -55,13 +56,18 @@ func TestStoreIsJudged(t *testing.T) {
 
 func TestLedgerIsJudged(t *testing.T) {
 	w, _, posted := asked()
+	w.Undone(10)
+	w.Undone(11)
+	posted = append(posted, sim.Posted{Content: "count 10"})
 	if hidden, err := w.Ledger(posted); err != nil || hidden != 1 {
 		t.Fatalf("%d hidden, %v", hidden, err)
 	}
+	posted = slices.Clip(posted)
 	for name, p := range map[string][]sim.Posted{
-		"lost":    posted[1:],
-		"doubled": append(posted, posted[0]),
-		"unasked": append(posted, sim.Posted{Content: "count 9"}),
+		"lost":               posted[1:],
+		"doubled":            append(posted, posted[0]),
+		"undone and doubled": append(posted, sim.Posted{Content: "count 10"}),
+		"unasked":            append(posted, sim.Posted{Content: "count 9"}),
 	} {
 		if _, err := w.Ledger(p); err == nil {
 			t.Errorf("%s: found right", name)

@@ -1,0 +1,85 @@
+//go:build unix
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// replace has a node go in some way, and join again with an empty directory. It is one at a time, since a majority of
+// empty directories is the end of a cluster.
+func replace(how func(*run, *node) string) func(*run, fault) (string, func(), error) {
+	return func(r *run, f fault) (string, func(), error) {
+		r.members.Lock()
+		n := r.oftenLeader(f.rng())
+		n.hold.Lock()
+		action := how(r, n)
+		r.did(action)
+		return action + " " + n.ID, func() {
+			defer r.members.Unlock()
+			r.rejoin(n)
+		}, nil
+	}
+}
+
+func wipe(r *run, n *node) string {
+	r.cluster.kill(n)
+	return "wipe"
+}
+
+func remove(r *run, n *node) string {
+	r.cluster.kill(n)
+	r.insist(n.ID+" can't be removed", func(ctx context.Context, at *node) error {
+		if err := at.client.RemoveNode(ctx, n.ID, false); !errors.Is(err, errs.ErrUnknownNode) {
+			return err
+		}
+		return nil // an earlier try has done it
+	})
+	return "remove"
+}
+
+// leave has a node leave. If other faults keep it from that for long, it is removed.
+func leave(r *run, n *node) string {
+	ctx, cancel := context.WithTimeout(context.Background(), healLimit)
+	defer cancel()
+	p := n.ending()
+	for p.Alive() && n.client.Leave(ctx) != nil {
+		if !sleep(ctx.Done(), second) {
+			return remove(r, n)
+		}
+	}
+	r.cluster.endsWell(n, "`botnode leave`")
+	return "leave"
+}
+
+// rejoin starts a node that is held with an empty directory, and waits for its vote. Other faults may hit it meanwhile.
+func (r *run) rejoin(n *node) {
+	n.joining.Store(true)
+	defer n.joining.Store(false)
+	invite := func() {
+		r.insist("no join token", func(ctx context.Context, at *node) error { return r.cluster.invite(ctx, n, at) })
+	}
+	invite()
+	old := n.Dir
+	n.Dir, n.Args = fmt.Sprint(old, "+"), r.cluster.joinArgs(n)
+	r.cluster.start(n)
+	_ = os.RemoveAll(old) // not before: a virtual process closes its files after its end
+	n.hold.Unlock()
+	err := wait.Try(3*healLimit, func() error { // generous, since other faults may hold it back
+		err := wait.Try(10*time.Second, n.votes)
+		if err != nil {
+			invite() // a rotation of the keys voids a token
+		}
+		return err
+	})
+	if err != nil {
+		r.violate("%s has not joined again: %v", n.ID, err)
+	}
+}

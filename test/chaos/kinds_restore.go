@@ -1,0 +1,170 @@
+//go:build unix
+
+package chaos
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// restoration is a backup, and the attempt to restore it.
+type restoration struct {
+	file bytes.Buffer
+	// The file has the state of some moment of saved, and that replaced the cluster's at some moment of restored.
+	saved, restored span
+	keep            bool // the sessions in the file are resumed
+	// witness is a key that is written after the backup. It is gone if, and only if, the restore has happened.
+	witness  string
+	happened bool
+}
+
+// restore saves a backup, and restores it at the fault's end. With interrupt the node that does it is cut off in the
+// middle. No member changes meanwhile, since that node may have to be replaced.
+func restore(interrupt bool) func(*run, fault) (string, func(), error) {
+	return func(r *run, f fault) (string, func(), error) {
+		r.backups.Lock()
+		rng := f.rng()
+		x := &restoration{witness: fmt.Sprint(historyPrefix, "witness/", f.n), keep: rng.IntN(2) == 0}
+		r.insist("no backup can be saved", x.save)
+		r.insist("no key can be written", func(ctx context.Context, n *node) error {
+			_, err := n.client.PutKV(ctx, x.witness, []byte("1"), nil)
+			return err
+		})
+		return "a backup is saved", func() {
+			defer r.backups.Unlock()
+			r.members.Lock()
+			defer r.members.Unlock()
+			r.restore(x, rng, interrupt)
+		}, nil
+	}
+}
+
+func (x *restoration) save(ctx context.Context, n *node) error {
+	x.saved.from = time.Now()
+	x.file.Reset()
+	if _, err := n.has(ctx, x.witness); err != nil { // after this read the node has all that was committed before
+		return err
+	}
+	_, err := n.client.SaveSnapshot(ctx, &x.file)
+	x.saved.to = time.Now()
+	return err
+}
+
+// has reports whether a key exists, by a linearizable read.
+func (n *node) has(ctx context.Context, key string) (bool, error) {
+	_, err := n.client.KV(ctx, key, api.Linearizable)
+	if errors.Is(err, errs.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// restore asks until a node doesn't refuse, and finds out what came of it.
+func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
+	var n *node
+	var answer error
+	err := wait.Try(healLimit, func() error {
+		n = r.oftenLeader(rng)
+		// The manual allows that only if no session has begun since the backup.
+		x.keep = x.keep && !slices.ContainsFunc(r.cluster.Sim.Ledger().Identifies(), func(id sim.Identify) bool {
+			return id.At.After(x.saved.from)
+		})
+		x.restored.from = time.Now()
+		n.restoring.Store(true)
+		if answer = r.upload(x, n, rng, interrupt); answer != nil && !errors.Is(answer, errs.ErrUnknownOutcome) {
+			n.restoring.Store(false)
+			return answer
+		}
+		return nil
+	})
+	if err != nil {
+		r.violate("no node restores a backup: %v", err)
+		return
+	}
+	x.restored.to = time.Now()
+	r.insist("no key can be read", func(ctx context.Context, n *node) error {
+		there, err := n.has(ctx, x.witness)
+		x.happened = !there
+		return err
+	})
+	r.o.logf("%7.1fs  %s was to restore, with sessions: %v; it says %v; it has happened: %v",
+		r.since(x.restored.from), n.ID, x.keep, answer, x.happened)
+	if answer != nil {
+		x.restored.to = time.Now()
+		r.replaceIfEnded(n)
+	} else if !x.happened {
+		r.violate("%s has restored a backup, but a later key is still there", n.ID)
+	}
+	n.restoring.Store(false)
+	if x.happened {
+		r.did("restore")
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.restores = append(r.restores, x)
+	}
+}
+
+// upload sends the backup to a node.
+func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) error {
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		file := bytes.NewReader(x.file.Bytes())
+		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), api.RestoreOptions{KeepSessions: x.keep})
+	}()
+	// A restore takes a few round trips, so a fault at a time by chance would hardly ever meet one.
+	for interrupt && sleep(done, time.Duration(rng.IntN(1000))*time.Microsecond) {
+		if _, missing := os.Stat(filepath.Join(n.Dir, "restoring.json")); missing == nil {
+			rest := r.others(n)
+			rng.Shuffle(len(rest), func(i, k int) { rest[i], rest[k] = rest[k], rest[i] })
+			with := rng.IntN(len(rest) / 2) // a minority stays with it
+			heal := r.around(append([]int{n.Machine}, rest[:with]...), rest[with:], severed)
+			time.AfterFunc(time.Duration(rng.IntN(5000))*time.Millisecond, heal)
+			r.did("interrupt")
+			break
+		}
+	}
+	<-done
+	return err
+}
+
+// leftRestoreUnfinished reports whether a process has ended because it doesn't know what came of its restore.
+func (n *node) leftRestoreUnfinished() bool {
+	return n.restoring.Load() && strings.Contains(n.lastLines(), consensus.ErrRestoreUnfinished.Error())
+}
+
+// replaceIfEnded does what the manual says of a node whose restore was interrupted, if it refuses to start.
+func (r *run) replaceIfEnded(n *node) {
+	n.hold.Lock()
+	time.Sleep(second) // its answer may come before its end
+	if !r.answers(n) {
+		r.cluster.start(n)
+	}
+	if r.answers(n) {
+		n.hold.Unlock()
+		return
+	}
+	r.rejoin(n)
+}
+
+// restorations are those that have happened.
+func (r *run) restorations() []*restoration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.restores)
+}
