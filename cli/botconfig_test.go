@@ -24,9 +24,7 @@ import (
 func parsed(t *testing.T, yml string) ast.Node {
 	t.Helper()
 	n, err := userinput.Parse([]byte(yml))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return n
 }
 
@@ -42,9 +40,7 @@ presences: {mode: on}
 channels: {filter: type == 0}
 messages: {mode: bounded, max_count: 5, max_bytes: 1000}
 `
-	if err := decodeCaches(&c, parsed(t, yml)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, decodeCaches(&c, parsed(t, yml)))
 	want := map[string]fsm.CachePolicy{
 		"members": {Mode: "bounded", MaxCount: 100000, Filter: "user.bot == false"}, "users": {Mode: "bounded", MaxBytes: 2 << 20},
 		"emojis": {Mode: "off"}, "roles": {Mode: "on"}, "stickers": {Mode: "off"}, "presences": {Mode: "on"},
@@ -147,17 +143,13 @@ func TestDefaultIntentsAreWhatHandlersNeed(t *testing.T) {
 func TestTokensOfSeveralBots(t *testing.T) {
 	dir := t.TempDir()
 	token := filepath.Join(dir, "token")
-	if err := os.WriteFile(token, []byte("from-file\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(token, []byte("from-file\n"), 0o600))
 	vars := map[string]string{
 		"BOTNODE_TOKEN": "shared", "BOTNODE_TOKEN_MUSIC_BOT_2": "music",
 		"BOTNODE_CONFIG": write(t, "bots:\n  music-bot.2: {}\n  mod: {token_file: "+token+"}\n"),
 	}
 	c, err := configOf(t, Options{}, vars)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	tokens := map[string]string{}
 	for _, b := range c.node.Bots {
 		tokens[b.Name] = b.Token

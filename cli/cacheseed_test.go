@@ -24,9 +24,7 @@ func TestProgramSeedsCaches(t *testing.T) {
 		p := Program{Program: node.Program{Caches: policies{"messages": asked}}}
 		env := map[string]string{"BOTNODE_TOKEN": "a", "BOTNODE_CONFIG": write(t, "bots: {default: "+section+"}\n")}
 		c, err := configOf(t, Options{Programs: []Program{p}}, env)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		seed := c.node.Bots[0].Seed
 		if !maps.Equal(seed.Caches, want) {
 			t.Errorf("%s: %v, want %v", section, seed.Caches, want)

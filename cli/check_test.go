@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // badValues has, for each key of the file, values that no node can run with.
@@ -49,7 +49,7 @@ var badBotValues = map[string][]string{
 
 // TestCheckRefusesWhatStartDoes gives both the same files.
 func TestCheckRefusesWhatStartDoes(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // ends a node that starts after all
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience) // ends a node that starts after all
 	defer cancel()
 	try := func(yml string) {
 		path := write(t, yml)
@@ -102,9 +102,7 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 func TestFlagsAsTyped(t *testing.T) {
 	vars := map[string]string{"DISCORD_TOKEN": secret, "BOTNODE_WEIGHT": "0070", "BOTNODE_CONFIG": write(t, "id: 0123\nbootstrap: yes\nmax_shards: 010\nbots: {default: {max_attempts: 010, failback: on, retain_bytes: 1_000}}\n")}
 	c, err := configOf(t, Options{}, vars, "--max-backlog", "0256", "--sync-nodes", "1.10,007")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	n, seed := c.node, c.node.Bots[0].Seed
 	if n.ID != "0123" || !n.Bootstrap || n.MaxShards != 10 || n.Weight != 70 || n.MaxBacklog != 256<<20 || !slices.Equal(n.SyncNodes, []string{"1.10", "007"}) {
 		t.Errorf("%+v", n)

@@ -67,9 +67,7 @@ func TestBackupsBesideTheData(t *testing.T) {
 	} {
 		vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": dir}
 		config, err := configOf(t, Options{}, vars, c.args...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		core, logs := observer.New(zap.WarnLevel)
 		config.logNotes(zap.New(core))
 		if got := logs.FilterField(zap.String("code", "backups_beside_data")).Len(); got != c.want {

@@ -175,17 +175,13 @@ func TestLimitsSayWhatIsSaid(t *testing.T) {
 	var code strings.Builder
 	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson", "internal/errs"} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for _, path := range files {
 			if name := filepath.Base(path); strings.HasSuffix(name, "_test.go") || name == "limits.go" {
 				continue
 			}
 			text, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			code.Write(text)
 		}
 	}
@@ -233,9 +229,7 @@ func CheckReference(t *testing.T, extra ...*cobra.Command) {
 	t.Helper()
 	path, want := filepath.Join("..", "docs", "reference.md"), reference(extra)
 	if *update {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(want), 0o644))
 	}
 	have, err := os.ReadFile(path)
 	if err != nil || string(have) != want {
@@ -306,7 +300,8 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && slices.Contains([]string{".git", "testdata", "node_modules", "tools", "test"}, d.Name()) {
+		noProduct := []string{".git", "testdata", "node_modules", "tools", "test", "testkit"}
+		if d.IsDir() && slices.Contains(noProduct, d.Name()) {
 			return fs.SkipDir
 		}
 		if d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
@@ -326,16 +321,12 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if len(want) < 40 {
 		t.Fatalf("only %d codes found", len(want))
 	}
 	text, err := os.ReadFile(filepath.Join("..", "docs", "errors.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	have := map[string]bool{}
 	for _, m := range documented.FindAllSubmatch(text, -1) {
 		have[string(m[1])] = true

@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 func TestDoctorJudges(t *testing.T) {
@@ -80,24 +78,19 @@ func TestDoctorTellsOfLogs(t *testing.T) {
 }
 
 func TestDoctorAsJSON(t *testing.T) {
-	serve := func(problems ...api.Problem) string {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			var answer any
-			if r.URL.Path == "/v1/status" {
-				answer = api.Status{Schema: 1, ID: "joe", Problems: problems}
-			}
-			_ = json.NewEncoder(w).Encode(answer)
-		}))
-		t.Cleanup(s.Close)
-		return s.URL
+	serve := func(problems ...api.Problem) http.Handler {
+		mux := http.NewServeMux()
+		mux.Handle("/", answering(nil))
+		mux.Handle("/v1/status", answering(api.Status{Schema: 1, ID: "joe", Problems: problems}))
+		return mux
 	}
-	for want, addr := range map[int]string{
+	for want, node := range map[int]http.Handler{
 		errs.ExitDone:    serve(),
 		errs.ExitFailed:  serve(api.Problem{Code: "node_down", Message: "mike is down", Hint: "start it"}),
-		errs.ExitUnknown: testproc.FreeAddr(t),
+		errs.ExitUnknown: nil,
 	} {
-		plain, _, _ := run(t, "", "doctor", "--http", addr)
-		code, out, _ := run(t, "", "doctor", "--json", "--http", addr)
+		plain, _, _ := runAgainst(t, node, "", "doctor")
+		code, out, _ := runAgainst(t, node, "", "doctor", "--json")
 		var r doctorReport
 		if err := json.Unmarshal([]byte(out), &r); err != nil || code != want || plain != want {
 			t.Fatalf("exit codes %d and %d, want %d; %v: %s", plain, code, want, err, out)

@@ -17,9 +17,7 @@ import (
 func TestUnitsAndPathsInEverySource(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
-	if err := os.WriteFile(filepath.Join(home, "token"), []byte("at-home"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(home, "token"), []byte("at-home"), 0o600))
 	const bot = "bots: {default: {token_file: ~/token, retain_bytes: 2 MiB, failback_after: 0.5d}}\n"
 	for source, c := range map[string]struct {
 		file string
@@ -32,9 +30,7 @@ func TestUnitsAndPathsInEverySource(t *testing.T) {
 		}},
 		"file": {file: "max_backlog: 1024 MiB\nbackup_every: 1d\nbackup_dir: ~/bk\n"},
 	} {
-		if err := os.WriteFile(filepath.Join(home, "bot.yaml"), []byte(c.file+bot), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(home, "bot.yaml"), []byte(c.file+bot), 0o600))
 		got, err := configOf(t, Options{}, c.vars, append(c.args, "--config=~/bot.yaml")...)
 		if err != nil {
 			t.Fatalf("%s: %v", source, err)
@@ -93,13 +89,9 @@ func logOf(c *startConfig) (lines []string) {
 // TestFolderCalledTildeStays: a node that has its state there must not start empty.
 func TestFolderCalledTildeStays(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := os.MkdirAll("~/data", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.MkdirAll("~/data", 0o700))
 	c, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": "~/data"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if want, _ := filepath.Abs("~/data"); c.node.DataDir != want || len(c.notes) != 1 {
 		t.Errorf("%s, notes %q", c.node.DataDir, c.notes)
 	}
@@ -117,9 +109,7 @@ func TestUnknownVariables(t *testing.T) {
 		}
 	}}
 	c, err := configOf(t, o, map[string]string{"BOTNODE_TOKEN": "t"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	const ignored = " is not a botnode setting and is ignored"
 	want := []string{
 		"BOTNODE_BACKUPDIR" + ignored + ": did you mean BOTNODE_BACKUP_DIR?", "BOTNODE_GREETING" + ignored,

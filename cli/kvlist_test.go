@@ -1,13 +1,10 @@
 package cli
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,7 +33,7 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPut {
 		b, _ := io.ReadAll(r.Body)
 		s.items[strings.TrimPrefix(r.URL.Path, "/v1/kv/")] = string(b) + r.URL.Query().Get("expires_ms")
-		_ = json.NewEncoder(w).Encode(api.KVItem{Version: 1})
+		reply(w, api.KVItem{Version: 1})
 		return
 	}
 	keys := slices.Sorted(maps.Keys(s.items))
@@ -48,37 +45,25 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !utf8.ValidString(it.Key) {
 		it.KeyBase64 = []byte(it.Key)
 	}
-	_ = json.NewEncoder(w).Encode([]api.KVItem{it})
-}
-
-func run(t *testing.T, stdin string, args ...string) (code int, out, errOut string) {
-	t.Helper()
-	var stdout, stderr bytes.Buffer
-	code = Run(context.Background(), Options{
-		Args: args, Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr, LookupEnv: func(string) (string, bool) { return "", false },
-	})
-	return code, stdout.String(), stderr.String()
+	reply(w, []api.KVItem{it})
 }
 
 // TestStoresAreCarried lists a store in pages as JSON, and imports that into another one.
 func TestStoresAreCarried(t *testing.T) {
 	from := &stored{items: map[string]string{"a\nb": "1", " lead": `{"n":[1,2]}`, "\xff": `"x"`, "..": "null"}}
 	to := &stored{items: map[string]string{}}
-	a, b := httptest.NewServer(from), httptest.NewServer(to)
-	defer a.Close()
-	defer b.Close()
-	code, list, errOut := run(t, "", "kv", "list", "--json", "--http", a.URL)
+	code, list, errOut := runAgainst(t, from, "", "kv", "list", "--json")
 	if code != 0 {
 		t.Fatalf("%d %s", code, errOut)
 	}
-	if code, out, errOut := run(t, list, "kv", "import", "-", "--http", b.URL); code != 0 || out != "written: 4 keys\n" {
+	if code, out, errOut := runAgainst(t, to, list, "kv", "import", "-"); code != 0 || out != "written: 4 keys\n" {
 		t.Fatalf("%d %s%s", code, out, errOut)
 	}
 	want := map[string]string{" lead": `{"n":[1,2]}`, "..": "null1", "a\nb": "12", "\xff": `"x"3`}
 	if !maps.Equal(to.items, want) {
 		t.Errorf("the copy has %q, want %q", to.items, want)
 	}
-	if _, out, _ := run(t, "", "kv", "list", "--http", a.URL); !strings.Contains(out, "\na\\nb ") || !strings.Contains(out, "\n\" lead\" ") || strings.Count(out, "\n") != 5 {
+	if _, out, _ := runAgainst(t, from, "", "kv", "list"); !strings.Contains(out, "\na\\nb ") || !strings.Contains(out, "\n\" lead\" ") || strings.Count(out, "\n") != 5 {
 		t.Errorf("as a table:\n%s", out)
 	}
 }

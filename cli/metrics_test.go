@@ -7,28 +7,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/metrics"
 	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // scrape reads the metrics at an address.
 func scrape(t *testing.T, url string) string {
 	t.Helper()
 	res, err := http.Get(url) //nolint:noctx // a test
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return string(b)
 }
 
@@ -38,22 +33,15 @@ var metricHelp = regexp.MustCompile(`(?m)^# HELP (botnode_\w+) `)
 // of `promtool check metrics` has nothing to say of those that aren't deprecated, and they have
 // what only the process knows: its certificates, its disk, its requests to Discord.
 func TestMetricsOfANode(t *testing.T) {
-	d := sim.New(sim.Options{Latency: -1, Token: secret})
-	if err := d.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
 	cert, key := certtest.Write(t, t.TempDir(), "localhost", 1)
 	addr := testproc.FreeAddr(t)
-	joe := startNode(t, d.APIURL(), "joe", t.TempDir(), "--bootstrap", "--cluster-tls", "--metrics-addr", addr,
+	joe := startNode(t, withToken, simulated(t), "joe", "--bootstrap", "--cluster-tls", "--metrics-addr", addr,
 		"--http-tls-cert", cert, "--http-tls-key", key, "--proxy-addr", "127.0.0.1:0", "--proxy-tls-cert", cert, "--proxy-tls-key", key)
 	text := ""
-	for end := time.Now().Add(20 * time.Second); !strings.Contains(text, `botnode_shard_ready{bot="default",shard="0"} 1`); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("no shard is ready: %s", text)
-		}
+	wait.For(t, "a ready shard", func() error {
 		text = scrape(t, "http://"+addr+"/metrics")
-	}
+		return wait.That(strings.Contains(text, `botnode_shard_ready{bot="default",shard="0"} 1`), "%s", text)
+	})
 	if strings.Contains(text, "botnode_snapshot_newest") {
 		t.Error("there is no snapshot yet")
 	}
@@ -80,6 +68,5 @@ func TestMetricsOfANode(t *testing.T) {
 	if err != nil || len(problems) > 0 {
 		t.Errorf("%v, %+v", err, problems)
 	}
-	close(joe.signals)
-	joe.exitCode()
+	joe.terminate()
 }

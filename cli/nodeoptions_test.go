@@ -13,12 +13,8 @@ import (
 func TestADirectoryKeepsItsNode(t *testing.T) {
 	dir := t.TempDir()
 	id, err := membership.OpenIdentity(dir, "the-name-of-then")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := id.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, id.Close())
 	if got, err := nodeID("", dir); got != "the-name-of-then" || err != nil {
 		t.Errorf("%q, %v", got, err)
 	}

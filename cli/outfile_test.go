@@ -17,9 +17,7 @@ import (
 // was there, and a command that fails leaves it as it was.
 func TestOutput(t *testing.T) {
 	a, path := newApp(Options{}), filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(path, []byte("old"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, []byte("old"), 0o644))
 	want := errors.New("the node is gone")
 	err := a.output(path, func(w io.Writer) error {
 		_, _ = fmt.Fprint(w, "half")
@@ -46,21 +44,15 @@ func TestBackupKeysStay(t *testing.T) {
 		key := trust.BackupKey{Epoch: epoch + 1}.Text()
 		for range 2 {
 			text, err := withKey(path, key)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(path, []byte(text+"\n"), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
+			must(t, os.WriteFile(path, []byte(text+"\n"), 0o600))
 		}
 		have += key + "\n"
 	}
 	if b, err := os.ReadFile(path); err != nil || string(b) != have || strings.Count(have, "\n") != 3 {
 		t.Errorf("%v, %q, want %q", err, b, have)
 	}
-	if err := os.WriteFile(path, []byte("something else"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, []byte("something else"), 0o600))
 	if _, err := withKey(path, "k"); err == nil {
 		t.Error("a file that has no keys is taken for one")
 	}
@@ -72,48 +64,16 @@ func TestKeysOfTwoClusters(t *testing.T) {
 	for i, size := range []int{0, 10, 300 << 10} {
 		var file bytes.Buffer
 		w, err := trust.NewWriter(&file, keys[i], []byte("header"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		text := bytes.Repeat([]byte{7}, size)
 		if _, err := w.Write(text); err != nil || w.Close() != nil {
 			t.Fatal(err)
 		}
 		r, err := unsealWithAny(keys)("id", &file, []byte("header"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, text) {
 			t.Errorf("key %d: %d bytes, %v", i, len(got), err)
 		}
-	}
-}
-
-// TestNoFileIsReplacedInSilence: a backup and a bundle need --force, and --out says what it has done.
-func TestNoFileIsReplacedInSilence(t *testing.T) {
-	t.Parallel()
-	_, joe := startReady(t, t.TempDir())
-	defer joe.terminate()
-	path := filepath.Join(t.TempDir(), "file")
-	replaces := func(command string) (code int, said string, replaced bool) {
-		if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		code, said = joe.run(append(strings.Fields(command), path)...)
-		b, err := os.ReadFile(path)
-		return code, said, err != nil || string(b) != "old"
-	}
-	for _, command := range []string{"snapshot save", "debug bundle --seconds 0"} {
-		if code, said, replaced := replaces(command); code != 1 || replaced || !strings.Contains(said, "--force") {
-			t.Errorf("%s: %d, replaced %t: %s", command, code, replaced, said)
-		}
-		if code, said, replaced := replaces(command + " --force"); code != 0 || !replaced {
-			t.Errorf("%s --force: %d, replaced %t: %s", command, code, replaced, said)
-		}
-	}
-	if code, said, replaced := replaces("config show --out"); code != 0 || !replaced ||
-		!strings.Contains(said, "replaced the existing") {
-		t.Errorf("--out: %d, replaced %t: %s", code, replaced, said)
 	}
 }
 

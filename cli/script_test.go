@@ -57,6 +57,16 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+// TestWaitGivesUp: at its timeout it says what is missing.
+func TestWaitGivesUp(t *testing.T) {
+	for what, want := range map[string]string{"nodes=3": "2 voters alive", "ready": "1 shard of bot default: resuming"} {
+		code, _, errOut := runAgainst(t, stub(), "", "wait", "--for", what, "--timeout", "10s")
+		if code != errs.ExitFailed || !strings.Contains(errOut, want) {
+			t.Errorf("%s: exit code %d: %s", what, code, errOut)
+		}
+	}
+}
+
 // exits runs a command line in this process and wants its exit code:
 // exits 3 botnode status.
 func exits(ts *testscript.TestScript, _ bool, args []string) {
@@ -112,11 +122,7 @@ func stub() http.Handler {
 		},
 	}
 	for pattern, v := range answers {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
-			enc := json.NewEncoder(w)
-			enc.SetEscapeHTML(false)
-			_ = enc.Encode(v)
-		})
+		mux.HandleFunc(pattern, answering(v))
 	}
 	mux.HandleFunc("PUT /v1/config", putConfig)
 	mux.HandleFunc("POST /v1/dead-letters/drop", func(w http.ResponseWriter, _ *http.Request) { // as an older node does
@@ -128,7 +134,7 @@ func stub() http.Handler {
 		if r.URL.Query().Get("from") == "10" {
 			letters = nil
 		}
-		_ = json.NewEncoder(w).Encode(letters)
+		reply(w, letters)
 	})
 	stubTimers(mux)
 	stubClientKeys(mux)
@@ -141,8 +147,7 @@ func stub() http.Handler {
 	}
 	for pattern, e := range refusals {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(e.Status)
-			_ = json.NewEncoder(w).Encode(map[string]any{"error": e})
+			refuse(w, e)
 		})
 	}
 	stubManual(mux)
@@ -173,11 +178,10 @@ func putConfig(w http.ResponseWriter, r *http.Request) {
 	case b.Config.MaxAttempts == 99:
 		e = &errs.APIError{Status: 412, Code: "conflict", Message: "conflict: the configuration has another revision"}
 	case b.Config.Shards != "4":
-		_ = json.NewEncoder(w).Encode(api.BotConfig{Bot: "default", Revision: 4})
+		reply(w, api.BotConfig{Bot: "default", Revision: 4})
 		return
 	}
-	w.WriteHeader(e.Status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"error": e})
+	refuse(w, e)
 }
 
 func testStatus() api.Status {

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -23,13 +21,10 @@ func TestRefusedRenewFails(t *testing.T) {
 		{api.Shard{Bot: "default", State: "ready"}, "bot_refused", 0},
 	} {
 		mux := http.NewServeMux()
-		mux.HandleFunc("POST /v1/shards/0/renew", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(tt.shard) })
-		mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
-			_ = json.NewEncoder(w).Encode(api.Status{Problems: []api.Problem{{Code: tt.code, Message: "discord refuses bot default", Hint: "switch it on"}}})
-		})
-		srv := httptest.NewServer(mux)
-		code, out, errOut := run(t, "", "shard", "renew", "0", "--http", srv.URL)
-		srv.Close()
+		mux.HandleFunc("POST /v1/shards/0/renew", answering(tt.shard))
+		problem := api.Problem{Code: tt.code, Message: "discord refuses bot default", Hint: "switch it on"}
+		mux.HandleFunc("GET /v1/status", answering(api.Status{Problems: []api.Problem{problem}}))
+		code, out, errOut := runAgainst(t, mux, "", "shard", "renew", "0")
 		if code != tt.exit || strings.Contains(errOut, "switch it on") != (tt.exit == 1) {
 			t.Errorf("%+v, %s: %d, %s%s", tt.shard, tt.code, code, out, errOut)
 		}

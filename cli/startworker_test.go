@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,56 +22,8 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// launch runs a command line that ends by a signal, with an environment that a worker can inherit.
-func launch(t *testing.T, vars map[string]string, args ...string) *startedNode {
-	p := &startedNode{t: t, log: &output{}, signals: make(chan os.Signal, 2), code: make(chan int, 1)}
-	environ := []string{"PATH=" + os.Getenv("PATH")}
-	for name, value := range vars {
-		environ = append(environ, name+"="+value)
-	}
-	a := newApp(Options{
-		Version: "v1", Args: args, Stderr: p.log, LookupEnv: env(vars), Environ: func() []string { return environ },
-	})
-	a.start.signals = func() (<-chan os.Signal, func()) { return p.signals, func() {} }
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		p.code <- a.exit(a.root.ExecuteContextC(t.Context()))
-	}()
-	t.Cleanup(func() { <-ended })
-	return p
-}
-
-// logs waits until the log has a text.
-func (p *startedNode) logs(text string) {
-	p.t.Helper()
-	testproc.Poll(p.t, text, time.Minute, 10*time.Millisecond, func() error {
-		if log := p.log.String(); !strings.Contains(log, text) {
-			return errors.New(log)
-		}
-		return nil
-	})
-}
-
-// startWith starts a simulated Discord and a cluster of one node, with a command.
-func startWith(t *testing.T, vars map[string]string, command ...string) (*sim.Server, *startedNode) {
-	discord := sim.New(sim.Options{Latency: -1, Token: secret})
-	if err := discord.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(discord.Close)
-	p := launch(t, vars, append([]string{
-		"start", "--bootstrap", "--id", "joe", "--data-dir", filepath.Join(t.TempDir(), "my data"),
-		"--cluster-addr", testproc.FreeAddr(t), "--http-addr", "127.0.0.1:0", "--discord-api", discord.APIURL(), "--",
-	}, command...)...)
-	p.logs(`"msg":"serving"`)
-	addrs := serving.FindStringSubmatch(p.log.String())
-	p.http, p.cluster = "http://"+addrs[1], addrs[2]
-	return discord, p
-}
-
 // finishes stops the process that runs testdata/bot.py while a listener runs. The answer has to come.
-func finishes(t *testing.T, discord *sim.Server, p *startedNode, stop func()) {
+func finishes(t *testing.T, discord *sim.Server, p *launched, stop func()) {
 	t.Helper()
 	channel := discord.TextChannels(discord.GuildIDs()[0])[0]
 	if _, err := discord.Say(sim.Say{Channel: channel, Content: "!slow"}); err != nil {
@@ -92,7 +43,8 @@ func finishes(t *testing.T, discord *sim.Server, p *startedNode, stop func()) {
 // The bot needs message_content, which no flag names.
 func TestStartWithAWorker(t *testing.T) {
 	t.Parallel()
-	discord, joe := startWith(t, map[string]string{"DISCORD_TOKEN": secret}, testproc.DiscordPy(t), "testdata/bot.py")
+	discord := simulated(t)
+	joe := startNode(t, withToken, discord, "joe", "--bootstrap", "--", testproc.DiscordPy(t), "testdata/bot.py")
 	joe.must("wait", "--for", "worker", "--timeout", "1m")
 	joe.must("wait", "--for", "ready", "--timeout", "1m")
 	finishes(t, discord, joe, joe.terminate)
@@ -100,8 +52,9 @@ func TestStartWithAWorker(t *testing.T) {
 
 func TestLeaveHandsTheWorkerOver(t *testing.T) {
 	t.Parallel()
-	discord, joe := startWith(t, map[string]string{"DISCORD_TOKEN": secret}, testproc.DiscordPy(t), "testdata/bot.py")
-	mike := startNode(t, discord.APIURL(), "mike", t.TempDir())
+	discord := simulated(t)
+	joe := startNode(t, withToken, discord, "joe", "--bootstrap", "--", testproc.DiscordPy(t), "testdata/bot.py")
+	mike := startNode(t, withToken, discord, "mike")
 	defer mike.terminate()
 	joe.must("wait", "--for", "worker", "--timeout", "1m")
 	mike.must("join", joe.cluster)
@@ -109,9 +62,7 @@ func TestLeaveHandsTheWorkerOver(t *testing.T) {
 	joe.must("wait", "--for", "ready", "--timeout", "1m")
 	finishes(t, discord, joe, func() {
 		joe.must("leave")
-		if code := joe.exitCode(); code != 0 {
-			t.Errorf("exit code %d: %s", code, joe.log)
-		}
+		joe.exits(0, "")
 	})
 }
 
@@ -123,7 +74,7 @@ func TestAWorkerGetsNoSecret(t *testing.T) {
 		"BOTNODE_TOKEN": secret, "MY_TOKEN": secret, "BOTNODE_ADMIN_TOKEN": admins, "COPY": admins,
 	}
 	const script = `env >"$0"; cat "$1"; echo written; exec sleep 300`
-	_, joe := startWith(t, vars, "sh", "-c", script, file, write(t, secret+"\n"))
+	joe := startNode(t, vars, simulated(t), "joe", "--bootstrap", "--", "sh", "-c", script, file, write(t, secret+"\n"))
 	joe.logs(`"msg":"written"`)
 	inherited, err := os.ReadFile(file)
 	if err != nil || !strings.Contains(string(inherited), "MY_TOKEN=") {
@@ -141,23 +92,23 @@ func TestRun(t *testing.T) {
 	t.Parallel()
 	python := testproc.DiscordPy(t)
 	cert, key := certtest.Write(t, t.TempDir(), "joe.example", 1)
-	discord, joe := startReady(t, t.TempDir(), "--intents", "default,message_content", "--proxy-addr", "127.0.0.1:0",
-		"--proxy-tls-cert", cert, "--proxy-tls-key", key, "--proxy-public-url", "wss://127.0.0.1:1")
+	discord := simulated(t)
+	joe := startNode(t, withToken, discord, "joe", "--bootstrap", "--intents", "default,message_content",
+		"--proxy-addr", "127.0.0.1:0", "--proxy-tls-cert", cert, "--proxy-tls-key", key,
+		"--proxy-public-url", "wss://127.0.0.1:1")
 	defer joe.terminate()
-	addr := proxyAt.FindStringSubmatch(joe.log.String())[1]
-	run := func(key string) *startedNode {
+	joe.must("wait", "--for", "ready", "--timeout", "1m")
+	addr := joe.serves("proxy")
+	run := func(key string) *launched {
 		vars := map[string]string{"BOTNODE_CLIENT_KEY": key, "BOTNODE_PROXY": addr, "BOTNODE_PROXY_CA": cert}
 		return launch(t, vars, "run", "--worker-name", "box", "--", python, "testdata/bot.py")
 	}
 	create := func(name, rights string) string {
 		return strings.Fields(joe.must("client-key", "create", name, "--rights", rights))[0]
 	}
-	weak := run(create("weak", "events,rest"))
-	if code := weak.exitCode(); code != errs.ExitUsage || !strings.Contains(weak.log.String(), "catchup") {
-		t.Errorf("without the right: exit code %d: %s", code, weak.log)
-	}
+	run(create("weak", "events,rest")).exits(errs.ExitUsage, "catchup")
 	box := run(create("bot", "events,rest,catchup"))
-	if code, out := joe.run("wait", "--for", "worker", "--timeout", "1m"); code != 0 {
+	if code, out := ask(t, nil, joe.http, "wait", "--for", "worker", "--timeout", "1m"); code != 0 {
 		t.Fatalf("%s\n%s", out, box.log)
 	}
 	if out := joe.must("worker", "status"); !strings.Contains(out, "box") {
@@ -183,10 +134,7 @@ func TestMistakesAboutWorkers(t *testing.T) {
 		"run --proxy 127.0.0.1:1 -- sh":               "client-key create",
 		"run --proxy 127.0.0.1:1 --proxy-ca no -- sh": "--proxy-ca",
 	} {
-		p := launch(t, vars, strings.Fields(line)...)
-		if code := p.exitCode(); code != errs.ExitUsage || !strings.Contains(p.log.String(), want) {
-			t.Errorf("%s: exit code %d: %s", line, code, p.log)
-		}
+		launch(t, vars, strings.Fields(line)...).exits(errs.ExitUsage, want)
 	}
 }
 

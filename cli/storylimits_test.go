@@ -21,9 +21,7 @@ func TestStoryLimits(t *testing.T) {
 		"--stories-size=2000000":            nil,
 	} {
 		fs := startFlags()
-		if err := fs.Parse(strings.Fields(args)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, fs.Parse(strings.Fields(args)))
 		got, err := storyLimits(fs)
 		flag, _, _ := strings.Cut(args, "=")
 		refused := err != nil && strings.HasPrefix(err.Error(), flag+" must")

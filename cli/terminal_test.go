@@ -61,9 +61,7 @@ func TestArraysInPagesAreArrays(t *testing.T) {
 		all := []object{}
 		for i, page := range pages {
 			all = append(all, page...)
-			if err := show(page, i == len(pages)-1); err != nil {
-				t.Fatal(err)
-			}
+			must(t, show(page, i == len(pages)-1))
 		}
 		if err := (&printer{out: &want}).printJSON(all); err != nil || got.String() != want.String() {
 			t.Errorf("%v: %s\nwant %s", pages, &got, &want)

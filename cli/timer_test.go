@@ -34,19 +34,18 @@ func stubTimers(mux *http.ServeMux) {
 			some = some[:1]
 			w.Header().Set("Botnode-Cursor", "more")
 		}
-		_ = json.NewEncoder(w).Encode(some)
+		reply(w, some)
 	})
-	mux.HandleFunc("GET /v1/timers/unban/a b", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(timers[0]) })
+	mux.HandleFunc("GET /v1/timers/unban/a b", answering(timers[0]))
 	mux.HandleFunc("GET /v1/kv", func(w http.ResponseWriter, r *http.Request) {
 		items := []api.KVItem{{Key: "botnode/timer/remind/7", Value: json.RawMessage(`{}`)}, {Key: "greeting", Value: json.RawMessage(`"hello"`), Version: 7}}
 		if r.URL.Query().Get("timers") == "false" {
 			items = items[1:]
 		}
-		_ = json.NewEncoder(w).Encode(items)
+		reply(w, items)
 	})
-	done := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"ok":true}`)) }
-	mux.HandleFunc("POST /v1/timers/unban/a b/run", done)
-	mux.HandleFunc("DELETE /v1/timers/unban/a b", done)
+	mux.HandleFunc("POST /v1/timers/unban/a b/run", acknowledging)
+	mux.HandleFunc("DELETE /v1/timers/unban/a b", acknowledging)
 }
 
 // TestStatusShowsTimers where there are some.

@@ -5,12 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -20,56 +21,49 @@ type workerBed struct {
 	*testing.T
 	ctx  context.Context
 	lab  *lab.Lab
+	host Host
 	addr string
 }
 
 var theWorker = fsm.ConsumerRef{Bot: DefaultBot, Consumer: fsm.WorkerConsumer}
 
-func newWorkerBed(t *testing.T, holdRules uint64) *workerBed {
+// onWorkerBed runs a test with a bed, on the virtual clock.
+func onWorkerBed(t *testing.T, holdRules uint64, test func(*workerBed)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(cancel)
-	b := &workerBed{T: t, ctx: ctx}
-	var err error
-	b.lab, err = lab.New(lab.Options{
-		Discord: sim.Options{Latency: -1},
-		Program: func(string) node.Program { return node.Program{Intents: discord.IntentsDefault} },
-		Tune:    func(_ string, o *node.Options) { o.HoldRules = holdRules },
-		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
+	simtest.Run(t, func(t *testing.T) {
+		b := &workerBed{T: t}
+		b.lab, b.ctx = labtest.Settled(t, lab.Options{
+			Discord: sim.Options{Latency: -1},
+			Program: func(string) node.Program { return node.Program{Intents: discord.IntentsDefault} },
+			Tune:    func(_ string, o *node.Options) { o.HoldRules = holdRules },
+		}, "joe")
+		host := b.lab.Net().Host()
+		o := admin.ServerOptions{Listener: simtest.Listen(t, host), Backend: b.lab.Node("joe").Admin()}
+		server, err := admin.NewServer(o)
+		b.must(err)
+		server.Start()
+		t.Cleanup(func() { b.must(server.Stop(context.Background())) })
+		b.host, b.addr = clientHost{client: simtest.Client(t, host)}, server.Addr()
+		test(b)
 	})
-	b.must(err)
-	t.Cleanup(func() { b.must(b.lab.Close()) })
-	b.must(b.lab.Add(ctx, "joe"))
-	b.must(b.lab.WaitSettled(ctx))
-	server, err := admin.NewServer(admin.ServerOptions{Addr: "127.0.0.1:0", Backend: b.lab.Node("joe").Admin()})
-	b.must(err)
-	server.Start()
-	t.Cleanup(func() { b.must(server.Stop(context.Background())) })
-	b.addr = server.Addr()
-	return b
 }
 
 func (b *workerBed) must(err error) {
 	b.Helper()
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b.T, err)
 }
 
 // run wants a command line to end with an exit code, and its output to match the patterns.
 func (b *workerBed) run(line string, want int, patterns ...string) {
 	b.Helper()
-	var out strings.Builder
-	code := Run(b.ctx, Options{
-		Args: append(strings.Fields(line), "--http", b.addr), Stdout: &out, Stderr: &out,
-		LookupEnv: func(string) (string, bool) { return "", false },
-	})
+	code, out, errOut := runOn(b.T, b.host, "", append(strings.Fields(line), "--http", b.addr)...)
+	out += errOut
 	if code != want {
-		b.Errorf("%s: exit code %d, want %d:\n%s", line, code, want, &out)
+		b.Errorf("%s: exit code %d, want %d:\n%s", line, code, want, out)
 	}
 	for _, p := range patterns {
-		if !regexp.MustCompile(p).MatchString(out.String()) {
-			b.Errorf("%s: no %q in:\n%s", line, p, &out)
+		if !regexp.MustCompile(p).MatchString(out) {
+			b.Errorf("%s: no %q in:\n%s", line, p, out)
 		}
 	}
 }
@@ -126,72 +120,72 @@ func (b *workerBed) during(act func(), line string, want int, patterns ...string
 
 // TestWorkerCommands follows a worker from its first start to its removal.
 func TestWorkerCommands(t *testing.T) {
-	t.Parallel()
-	b := newWorkerBed(t, 0)
-	for _, verb := range []string{"status", "restart", "remove"} {
-		b.run("worker "+verb, 1, "bot default has no worker", "-- COMMAND")
-	}
-	b.offer(1)
-	b.run("status --check", 1, "no active worker: a worker process is starting on joe")
-	b.ready(1)
-	b.run("wait --for worker", 0)
-	b.run("status --check", 0, `workers\n.*\n  default +active +joe +- +0 +0 +0 `)
-	b.run("worker remove", 1, "in use: joe is still running the worker")
+	onWorkerBed(t, 0, func(b *workerBed) {
+		for _, verb := range []string{"status", "restart", "remove"} {
+			b.run("worker "+verb, 1, "bot default has no worker", "-- COMMAND")
+		}
+		b.offer(1)
+		b.run("status --check", 1, "no active worker: a worker process is starting on joe")
+		b.ready(1)
+		b.run("wait --for worker", 0)
+		b.run("status --check", 0, `workers\n.*\n  default +active +joe +- +0 +0 +0 `)
+		b.run("worker remove", 1, "in use: joe is still running the worker")
 
-	b.offer(2)
-	b.run("worker status", 0, `\n1 +active +joe +joe\n\na new worker process can start on: joe\n`)
-	b.during(func() {
-		b.awaitStart(2)
-		b.end(2, fsm.CopyStopping, "its link has closed")
-		b.end(2, fsm.CopyGone, "exit status 1")
-	}, "worker restart", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
+		b.offer(2)
+		b.run("worker status", 0, `\n1 +active +joe +joe\n\na new worker process can start on: joe\n`)
+		b.during(func() {
+			b.awaitStart(2)
+			b.end(2, fsm.CopyStopping, "its link has closed")
+			b.end(2, fsm.CopyGone, "exit status 1")
+		}, "worker restart", 1, `\(on joe: exit status 1\); the old process keeps running on joe`)
 
-	b.offer(3)
-	b.during(func() { b.ready(3) }, "worker restart", 0, "the new worker process is active on joe")
-	b.run("worker status", 0, `\n1 +draining +joe`, `\n3 +active +joe`, "last crash: joe: exit status 1")
-	b.end(1, fsm.CopyGone, "")
-	b.run("worker restart --timeout 1s", 3)
+		b.offer(3)
+		b.during(func() { b.ready(3) }, "worker restart", 0, "the new worker process is active on joe")
+		b.run("worker status", 0, `\n1 +draining +joe`, `\n3 +active +joe`, "last crash: joe: exit status 1")
+		b.end(1, fsm.CopyGone, "")
+		b.run("worker restart --timeout 1s", 3)
 
-	b.end(3, fsm.CopyGone, "signal: killed")
-	b.lab.Discord().Ping()
-	b.must(b.lab.WaitSettled(b.ctx))
-	b.run("status --check", 1, "no active worker; 1 event waiting, .*joe: signal: killed")
-	b.run("worker status --json", 0, `"state": "down"`, `"unfinished": 1,`, `"crashes": 2,`)
-	b.run("worker restart", 1, "no node .* available to run the worker")
-	b.run("worker remove", 0, "the worker is removed")
-	b.run("status --check", 0)
+		b.end(3, fsm.CopyGone, "signal: killed")
+		b.lab.Discord().Ping()
+		b.must(b.lab.WaitSettled(b.ctx))
+		b.run("status --check", 1, "no active worker; 1 event waiting, .*joe: signal: killed")
+		b.run("worker status --json", 0, `"state": "down"`, `"unfinished": 1,`, `"crashes": 2,`)
+		b.run("worker restart", 1, "no node .* available to run the worker")
+		b.run("worker remove", 0, "the worker is removed")
+		b.run("status --check", 0)
+	})
 }
 
 func TestEventDelaySetting(t *testing.T) {
-	t.Parallel()
-	b := newWorkerBed(t, 0)
-	b.run("config set event_delay=0", 0)
-	b.run("config show", 0, "event_delay: off\n")
-	b.run("config set event_delay=200ms", 0, "200ms")
-	b.run("config set event-delay=1s", 2, `did you mean "event_delay"`)
-	b.run("config set event_delay=2s", 2, "from 1ms to 1s")
-	b.run("cache user 1 --linearizable", 1, "not found")
+	onWorkerBed(t, 0, func(b *workerBed) {
+		b.run("config set event_delay=0", 0)
+		b.run("config show", 0, "event_delay: off\n")
+		b.run("config set event_delay=200ms", 0, "200ms")
+		b.run("config set event-delay=1s", 2, `did you mean "event_delay"`)
+		b.run("config set event_delay=2s", 2, "from 1ms to 1s")
+		b.run("cache user 1 --linearizable", 1, "not found")
+	})
 }
 
 // TestCatchUpSettings are a bot's bounds, and a right that a key has only if it is asked for.
 func TestCatchUpSettings(t *testing.T) {
-	t.Parallel()
-	b := newWorkerBed(t, 0)
-	b.run("config set catch_up_bytes=1MiB catch_up_time=2d", 0)
-	b.run("config show", 0, "catch_up_bytes: 1048576\n", "catch_up_time: 48h")
-	b.run("config set catch_up_bytes=128", 2, "at least 64KiB")
-	b.run("client-key create plain", 0, `\(events,rest\)`)
-	b.run("client-key create more --rights events,rest,catchup", 0, `\(events,rest,catchup\)`)
+	onWorkerBed(t, 0, func(b *workerBed) {
+		b.run("config set catch_up_bytes=1MiB catch_up_time=2d", 0)
+		b.run("config show", 0, "catch_up_bytes: 1048576\n", "catch_up_time: 48h")
+		b.run("config set catch_up_bytes=128", 2, "at least 64KiB")
+		b.run("client-key create plain", 0, `\(events,rest\)`)
+		b.run("client-key create more --rights events,rest,catchup", 0, `\(events,rest,catchup\)`)
+	})
 }
 
 // TestWorkersNeedNewRules, and each command says so while they are held back.
 func TestWorkersNeedNewRules(t *testing.T) {
-	t.Parallel()
-	b := newWorkerBed(t, fsm.OldestHeldRules)
-	for _, line := range []string{
-		"worker status", "worker restart", "worker remove", "config set catch_up_time=1h",
-		"client-key create k --rights events,catchup",
-	} {
-		b.run(line, 1, `can't be used yet: .* older data format \(rules version 6\b`, "botnode upgrade finalize")
-	}
+	onWorkerBed(t, fsm.OldestHeldRules, func(b *workerBed) {
+		for _, line := range []string{
+			"worker status", "worker restart", "worker remove", "config set catch_up_time=1h",
+			"client-key create k --rights events,catchup",
+		} {
+			b.run(line, 1, `can't be used yet: .* older data format \(rules version 6\b`, "botnode upgrade finalize")
+		}
+	})
 }

@@ -6,25 +6,24 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestWorkerDemo runs the whole of it, with a discord.js that NODE_PATH names.
 func TestWorkerDemo(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it runs three nodes for some twenty seconds")
+		t.Skip("long form: a build, and three processes with discord.js for twenty seconds")
 	}
 	if installedModules(t.Context()) == "" {
-		t.Skip("it needs Node.js, and discord.js 14 in NODE_PATH")
+		t.Skip("it needs Node.js, and discord.js 14 in NODE_PATH: `make test-workers` installs that and runs it")
 	}
-	binary := filepath.Join(t.TempDir(), "botnode")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../cmd/botnode")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	binary, err := testproc.Build(t.Context(), "../..", "./cmd/botnode", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)

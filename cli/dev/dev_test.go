@@ -6,9 +6,7 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
@@ -16,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
@@ -53,7 +52,7 @@ func runScript(t *testing.T, input string) (stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	err := Run(t.Context(), Options{
-		Program: program, Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs, Timeout: 20 * time.Second,
+		Program: program, Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs, Timeout: wait.Patience,
 	})
 	refused := strings.HasPrefix(out.String(), "! ") || strings.Contains(out.String(), "\n! ")
 	if failed := refused || strings.Contains(errs.String(), "handler failed"); failed != errors.Is(err, errFailed) || !failed && err != nil {
@@ -127,13 +126,18 @@ func TestPromptAndInterrupt(t *testing.T) {
 	defer cancel()
 	in, typed := io.Pipe()
 	defer func() { _ = typed.Close() }()
-	var out watched
-	out.when = map[string]func(){
-		"#text-0> ": func() { go func() { _, _ = io.WriteString(typed, ":channel text-1\n") }() },
-		"#text-1> ": cancel,
-	}
-	err := Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: io.Discard, Prompt: true, Timeout: 20 * time.Second})
-	if err != nil {
+	var out output
+	ended := make(chan error, 1)
+	go func() {
+		ended <- Run(ctx, Options{
+			Program: program, Stdin: in, Stdout: &out, Stderr: io.Discard, Prompt: true, Timeout: wait.Patience,
+		})
+	}()
+	out.shows(t, "#text-0> $")
+	_, _ = io.WriteString(typed, ":channel text-1\n")
+	out.shows(t, "#text-1> $")
+	cancel()
+	if err := <-ended; err != nil {
 		t.Error(err)
 	}
 	if got := out.text.String(); !strings.Contains(got, "connected to a simulated Discord") || !strings.Contains(got, "console: http://127.0.0.1:") || !strings.Contains(got, "enable Server Members Intent, Presence Intent and Message Content Intent on") || !strings.HasSuffix(got, "#text-0> #text-1> ") {
@@ -144,25 +148,8 @@ func TestPromptAndInterrupt(t *testing.T) {
 // TestNewApplication: what Discord would refuse is told before anything is typed.
 func TestNewApplication(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second, NewApplication: true})
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: wait.Patience, NewApplication: true})
 	if err == nil || !strings.Contains(err.Error(), "message_content for handler counter") || !strings.Contains(errs.Hint(err), "Message Content Intent") {
 		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}
-}
-
-// watched calls a function at the first write of a text.
-type watched struct {
-	mu   sync.Mutex
-	text strings.Builder
-	when map[string]func()
-}
-
-func (w *watched) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f := w.when[string(p)]; f != nil {
-		delete(w.when, string(p))
-		f()
-	}
-	return w.text.Write(p)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/proxy"
 )
 
@@ -30,21 +31,20 @@ func (o *output) Write(p []byte) (int, error) {
 	return o.text.Write(p)
 }
 
-// await waits until the output matches, and returns the submatches.
-func (o *output) await(t *testing.T, pattern string) []string {
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+// shows waits until the output matches, and returns the submatches.
+func (o *output) shows(t *testing.T, pattern string) (match []string) {
 	t.Helper()
-	re := regexp.MustCompile(pattern)
-	for end := time.Now().Add(20 * time.Second); ; <-time.After(5 * time.Millisecond) {
-		o.mu.Lock()
-		text := o.text.String()
-		o.mu.Unlock()
-		if m := re.FindStringSubmatch(text); m != nil {
-			return m
-		}
-		if time.Now().After(end) {
-			t.Fatalf("no %s in:\n%s", pattern, text)
-		}
-	}
+	wait.For(t, pattern, func() error {
+		match = regexp.MustCompile(pattern).FindStringSubmatch(o.String())
+		return wait.That(match != nil, "%s", o)
+	})
+	return match
 }
 
 // foreign is a bot without a library.
@@ -77,7 +77,7 @@ func (f *foreign) event(kind string) (d struct {
 	Content string
 }) {
 	f.t.Helper()
-	_ = f.ws.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = f.ws.SetReadDeadline(time.Now().Add(wait.Patience))
 	for {
 		var m struct {
 			T string
@@ -99,7 +99,7 @@ func (f *foreign) event(kind string) (d struct {
 // good-bye when a process is killed.
 func (f *foreign) broken() {
 	f.t.Helper()
-	_ = f.ws.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = f.ws.SetReadDeadline(time.Now().Add(wait.Patience))
 	for {
 		var m struct{ Op int }
 		err := f.ws.ReadJSON(&m)
@@ -149,10 +149,10 @@ func TestForeignBot(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Timeout: 20 * time.Second, Proxy: "127.0.0.1:0"})
+		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Timeout: wait.Patience, Proxy: "127.0.0.1:0"})
 	}()
 	channel := ""
-	f := &foreign{t: t, url: out.await(t, `PROXY=(\S+)`)[1], key: out.await(t, `KEY=(\S+)`)[1]}
+	f := &foreign{t: t, url: out.shows(t, `PROXY=(\S+)`)[1], key: out.shows(t, `KEY=(\S+)`)[1]}
 	for _, text := range []string{"one", "two"} {
 		f.connect()
 		_, _ = io.WriteString(typed, "hello "+text+"\n")
@@ -162,16 +162,16 @@ func TestForeignBot(t *testing.T) {
 		}
 		channel = m.Channel
 		f.say(channel, "I heard "+text)
-		out.await(t, "bot: I heard "+text+"\n")
+		out.shows(t, "bot: I heard "+text+"\n")
 		if text == "one" {
 			_, _ = io.WriteString(typed, ":restart\n:kv seen/MESSAGE\n")
 			f.broken()
-			out.await(t, "seen/MESSAGE_CREATE")
+			out.shows(t, "seen/MESSAGE_CREATE")
 		}
 	}
 	_ = typed.Close()
 	f.say(channel, "still here")
-	out.await(t, "bot: still here\n")
+	out.shows(t, "bot: still here\n")
 	select {
 	case err := <-ended:
 		t.Errorf("the end of the input ended it: %v", err)
@@ -186,7 +186,7 @@ func TestForeignBot(t *testing.T) {
 // TestForeignBotsAreOfThisMachine: everybody knows the key.
 func TestForeignBotsAreOfThisMachine(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second, Proxy: "0.0.0.0:0"})
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: wait.Patience, Proxy: "0.0.0.0:0"})
 	if err == nil || !strings.Contains(err.Error(), proxy.ErrInsecureBind.Error()) {
 		t.Errorf("%v", err)
 	}
