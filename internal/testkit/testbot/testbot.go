@@ -36,7 +36,7 @@ func Main(more ...Bot) {
 	if name == "" {
 		botnode.Main(nil)
 	}
-	all := slices.Concat(more, []Bot{Talk, Tally, Crowd})
+	all := slices.Concat(more, []Bot{Talk, Tally, Crowd, Stuck})
 	i := slices.IndexFunc(all, func(b Bot) bool { return b.Name == name })
 	if i < 0 {
 		panic(fmt.Sprintf("unknown %s=%q", Variable, name))

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
@@ -33,7 +34,7 @@ type Cluster struct {
 	Dir    string
 	Nodes  map[string]*Node
 
-	// Program is that of new nodes.
+	// Program is that of new nodes, and its Path that of the commands.
 	Program Program
 	// Env is added to the environment of every node.
 	Env []string
@@ -43,6 +44,8 @@ type Cluster struct {
 	Config string
 	// API is where the nodes find Discord's API; "" for the simulator's own address.
 	API string
+	// Proxies gives new nodes a proxy.
+	Proxies bool
 	// PingRate is the load of Load and While, in pings a second.
 	PingRate int
 
@@ -59,6 +62,7 @@ type Program struct {
 // Node is one node: its addresses and its directory outlive its processes.
 type Node struct {
 	ID, Addr, HTTP, Dir, LogFile string
+	Proxy                        string // "" for none
 	Machine                      int
 	Program                      Program
 	// Args follow the flags that every node has.
@@ -168,6 +172,9 @@ func (c *Cluster) New(id string, args ...string) *Node {
 	*c.machines++
 	n := &Node{ID: id, Dir: filepath.Join(c.Dir, id), Machine: *c.machines, Program: c.Program, Args: args}
 	n.LogFile, n.Addr, n.HTTP = n.Dir+".log", c.Addr(n, true), c.Addr(n, false)
+	if c.Proxies {
+		n.Proxy = c.Addr(n, false)
+	}
 	c.Nodes[id] = n
 	return n
 }
@@ -185,6 +192,9 @@ func (c *Cluster) Spawn(n *Node) (Process, error) {
 	args := []string{
 		"start", "--id", n.ID, "--data-dir", n.Dir, "--cluster-addr", n.Addr, "--http-addr", n.HTTP,
 		"--log-format", "json",
+	}
+	if n.Proxy != "" {
+		args = append(args, "--proxy-addr", n.Proxy)
 	}
 	if c.Config == "" {
 		args = append(args, "--discord-api", cmp.Or(c.API, c.Sim.APIURL()))
@@ -255,6 +265,21 @@ func (c *Cluster) Restart(id string) {
 	c.WaitServing(id)
 }
 
+// RestartAll kills all nodes, and starts them again after a time.
+func (c *Cluster) RestartAll(down time.Duration) {
+	c.T.Helper()
+	for _, id := range c.Alive() {
+		c.Kill9(id)
+	}
+	time.Sleep(down)
+	for _, n := range c.Nodes {
+		c.Launch(n)
+	}
+	for id := range c.Nodes {
+		c.WaitServing(id)
+	}
+}
+
 // Kill9 kills a node's process as kill -9 does.
 func (c *Cluster) Kill9(id string) {
 	c.T.Helper()
@@ -276,7 +301,7 @@ func (c *Cluster) Term(id string) {
 	}
 }
 
-// WaitExit waits until a node's process has ended, and returns its exit code.
+// WaitExit waits until a node's process has ended and has closed its files, and returns its exit code.
 func (c *Cluster) WaitExit(id string) int {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), wait.Patience)

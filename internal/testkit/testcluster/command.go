@@ -18,11 +18,18 @@ import (
 // CLI runs a client command on a node's machine, against that node. It may be called from any goroutine.
 func (c *Cluster) CLI(id string, args ...string) testproc.Result {
 	c.T.Helper()
+	return c.Pipe("", id, args...)
+}
+
+// Pipe is CLI with a standard input.
+func (c *Cluster) Pipe(input, id string, args ...string) testproc.Result {
+	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), 2*wait.Patience) // commands give up after one
 	defer cancel()
 	n := c.Nodes[id]
 	res, err := c.System.Run(ctx, n.Machine, testproc.Options{
-		Args: args, Env: []string{"BOTNODE_HTTP=http://" + n.HTTP, "BOTNODE_ADMIN_TOKEN=" + c.Admin},
+		Path: c.Program.Path, Args: args, Stdin: input,
+		Env: []string{"BOTNODE_HTTP=http://" + n.HTTP, "BOTNODE_ADMIN_TOKEN=" + c.Admin},
 	})
 	if err != nil {
 		c.T.Errorf("botnode %s at %s: %v", strings.Join(args, " "), id, err)

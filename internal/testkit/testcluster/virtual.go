@@ -100,7 +100,7 @@ func commandLine(o testproc.Options) cli.Options {
 		env[name] = value
 	}
 	return cli.Options{
-		Args: o.Args, Version: "test", Environ: func() []string { return o.Env },
+		Args: o.Args, Stdin: strings.NewReader(o.Stdin), Version: "test", Environ: func() []string { return o.Env },
 		LookupEnv: func(name string) (string, bool) {
 			value, ok := env[name]
 			return value, ok

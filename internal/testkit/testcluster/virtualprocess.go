@@ -132,7 +132,7 @@ func (p *virtualProcess) Signal(sig syscall.Signal) error {
 // Wait implements Process.
 func (p *virtualProcess) Wait(ctx context.Context) (int, error) {
 	select {
-	case <-p.Done():
+	case <-p.released:
 		return p.code, nil
 	case <-ctx.Done():
 		return 0, fmt.Errorf("the process runs on: %w", context.Cause(ctx))

@@ -31,6 +31,8 @@ type Options struct {
 	Enter func() error
 	// Log is the file that standard output and error are appended to.
 	Log string
+	// Stdin is the standard input of Run.
+	Stdin string
 }
 
 // Proc is a running process, or one that has ended.
@@ -175,6 +177,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(ctx, o.Path, o.Args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = o.Dir, &out, &errs
+	if o.Stdin != "" {
+		cmd.Stdin = strings.NewReader(o.Stdin)
+	}
 	cmd.Env = append(baseEnv(), o.Env...)
 	ended := make(chan error)
 	go func() { ended <- runEntered(cmd, o.Enter) }()

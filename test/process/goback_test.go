@@ -1,0 +1,152 @@
+//go:build unix
+
+package process
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// The release that needs held rules to be gone back to, and its rules.
+const (
+	heldRelease = "9f61f41f"
+	heldRules   = 6
+)
+
+// replace stops a node and starts it with another program, as docs/upgrade.md says.
+func (c *cluster) replace(id, bin string) {
+	c.T.Helper()
+	c.Term(id)
+	c.Nodes[id].Program.Path = bin
+	c.Restart(id)
+	c.WaitReady()
+}
+
+// rulesAreHeld asserts that every node says so. A new leader raises the rules before it does anything else,
+// so a transfer shows that none does.
+func (c *cluster) rulesAreHeld() {
+	c.T.Helper()
+	c.OK("joe", "leader", "transfer", "--to", c.Follower())
+	c.WaitReady()
+	for _, id := range c.Alive() {
+		st, err := c.StatusAt(id)
+		c.Must(err)
+		if st.Rules != heldRules || !st.RulesHeld || !strings.Contains(c.Problem(id, "rules_held").Hint, "finalize") {
+			c.T.Errorf("%s: rules %d, held: %v, problems %+v", id, st.Rules, st.RulesHeld, st.Problems)
+		}
+	}
+}
+
+// waitSnapshots waits until every node has a snapshot on its disk.
+func (c *cluster) waitSnapshots() {
+	c.T.Helper()
+	for id, n := range c.Nodes {
+		wait.For(c.T, "a snapshot of "+id, func() error {
+			files, err := os.ReadDir(filepath.Join(n.Dir, "snapshots"))
+			return wait.That(len(files) > 0, "%v", err)
+		})
+	}
+}
+
+// TestGoBackWhileRulesAreHeld upgrades a cluster of a release under load, has the present program
+// write all that it stores, and goes back under load. No ping is lost or doubled, the two programs agree on
+// the digest, and the released one restores the present one's backup.
+func TestGoBackWhileRulesAreHeld(t *testing.T) {
+	t.Parallel()
+	for release, rules := range map[string]uint64{heldRelease: heldRules, "b27c8bef": 7} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			goBack(t, older(t, release), rules)
+		})
+	}
+}
+
+func goBack(t *testing.T, old string, rules uint64) {
+	c := newCluster(t, testcluster.Options(3))
+	file := filepath.Join(c.Dir, "held.backup")
+	c.Program.Path, c.Env = old, []string{fmt.Sprint("BOTNODE_HOLD_RULES=", rules)}
+	c.Secure()
+	c.Program.Path = present
+	up := c.While(func() {
+		for _, id := range c.Alive() {
+			c.replace(id, present)
+		}
+		if rules < fsm.KnownRules {
+			c.rulesAreHeld()
+		}
+		c.OK("joe", "kv", "put", "a", "1")
+		c.OK("joe", "config", "set", "max_attempts=7")
+		c.OK("joe", "client-key", "create", "web")
+		c.OK("joe", "tls", "rotate") // each node writes a snapshot under the new secret
+		c.waitSnapshots()
+		c.OK("mike", "snapshot", "save", file)
+		c.OK("joe", "kv", "put", "a", "2") // the log goes on above the snapshots
+	})
+	c.Program.Path = old
+	down := c.While(func() { c.replace("robert", old) })
+	c.SameDigests()
+	c.While(func() {
+		c.replace("mike", old)
+		c.replace("joe", old)
+	})
+	c.Intact()
+	c.KeyIs("a", "2")
+	t.Logf("longest silence: %s on the way up, %s on the way back", up.Worst, down.Worst)
+
+	c.OK("joe", "snapshot", "restore", "--yes", file)
+	c.KeyIs("a", "1")
+	c.SameDigests()
+}
+
+// TestNoWayBackAfterFinalize: a new cluster with held rules admits an older release. Its rules rise by the
+// command, once all nodes are upgraded, and then that release refuses the directory and a new backup.
+func TestNoWayBackAfterFinalize(t *testing.T) {
+	t.Parallel()
+	old := older(t, heldRelease)
+	c := newCluster(t, testcluster.Options(1))
+	before, after := filepath.Join(c.Dir, "before.backup"), filepath.Join(c.Dir, "after.backup")
+	c.Start("joe", "--bootstrap", "--hold-rules", "6") // one node's setting is enough
+	c.Start("mike")
+	c.startAs(old, "robert")
+	c.Join("mike", "joe")
+	c.Join("robert", "joe")
+	c.WaitReady()
+	c.Refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade", "finalize")
+	c.replace("robert", present)
+	c.rulesAreHeld()
+	if st := c.Status(); st.Health != "ok" {
+		t.Errorf("health %s: %+v", st.Health, st.Problems)
+	}
+	c.OK("joe", "snapshot", "save", before)
+
+	c.While(func() { c.OK(c.Follower(), "upgrade", "finalize") })
+	c.Unharmed()
+	wait.For(t, "the setting is reported as outdated", func() error {
+		return wait.That(strings.Contains(c.Problem("mike", "rules_not_held").Message, "joe"), "%+v", c.Status().Problems)
+	})
+	if st, _ := c.StatusAt("mike"); st.Rules != fsm.KnownRules || st.RulesHeld {
+		t.Errorf("rules %d, held: %v", st.Rules, st.RulesHeld)
+	}
+	c.Wants("a second finalize", 0, 0, c.OK("mike", "upgrade", "finalize"), "already")
+	c.OK("mike", "snapshot", "save", after)
+
+	c.Term("robert")
+	c.Program.Path, c.Nodes["robert"].Program.Path = old, old
+	if code, log := c.Exits(c.Nodes["robert"]); code == 0 || !refusesAsOlder(log) {
+		t.Errorf("that release on the directory: exit code %d: %s", code, log)
+	}
+	c.OK("joe", "snapshot", "inspect", before)
+	c.Refused("joe", 2, []string{"older version"}, "snapshot", "inspect", after)
+
+	c.Program.Path = present
+	c.Start("anna", "--bootstrap", "--hold-rules", "6")
+	c.OK("anna", "wait", "--for", "nodes=1")
+	c.Refused("anna", 1, []string{"--hold-rules", "finalize"}, "snapshot", "restore", "--yes", after)
+}

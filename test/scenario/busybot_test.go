@@ -1,0 +1,44 @@
+//go:build unix
+
+package scenario
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+)
+
+// busyBot has commands that answer at once and one that takes long, beside the misdeeds of testbot.Talk.
+var busyBot = testbot.Bot{Name: "busy", New: func(p *testbot.Process) *botnode.Bot {
+	b := testbot.Talk.New(p)
+	b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Be greeted"}, func(i *botnode.Interaction) error {
+		n, err := i.KV().Increment("greetings", 1)
+		if err != nil {
+			return err
+		}
+		return i.Reply(fmt.Sprintf("hello, greeting number %d", n))
+	})
+	b.Command(discord.SlashCommandCreate{Name: "quick", Description: "An answer"}, func(i *botnode.Interaction) error {
+		return i.Reply("done")
+	})
+	b.Command(discord.SlashCommandCreate{Name: "slow", Description: "An answer after six seconds"}, slow)
+	return b
+}}
+
+func slow(i *botnode.Interaction) error {
+	if err := i.Defer(false); err != nil {
+		return err
+	}
+	select {
+	case <-time.After(6 * time.Second):
+	case <-i.Done():
+		return i.Err()
+	}
+	content := "done"
+	_, err := i.Edit(discord.MessageUpdate{Content: &content})
+	return err
+}

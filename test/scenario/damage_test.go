@@ -1,0 +1,131 @@
+//go:build unix
+
+package scenario
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// flip flips a bit of each of so many bytes of a file, of the part that isn't zero: in the middle of
+// it, or so far before its end.
+func flip(t *testing.T, path string, fromEnd, n int) {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	must(t, err)
+	used := len(bytes.TrimRight(b, "\x00"))
+	at := used / 2
+	if fromEnd > 0 {
+		at = used - fromEnd
+	}
+	for i := range n {
+		b[at+i] ^= 1
+	}
+	must(t, os.WriteFile(path, b, 0o600))
+}
+
+// newestLog is the newest file of a node's log.
+func newestLog(t *testing.T, dir string) string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
+	must(t, err)
+	return slices.Max(files)
+}
+
+// TestDamagedDirectory damages the directory of a node that was killed under load,
+// in one way after the other: it says so and refuses to start, the cluster goes on,
+// and the node is back with an empty directory under its id.
+func TestDamagedDirectory(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Three()
+		c.OK("joe", "kv", "put", "a", "1")
+		damages := []struct {
+			what string
+			do   func(dir string)
+			says string
+		}{
+			{"a byte of the last append", func(dir string) { flip(t, newestLog(t, dir), 20, 1) }, "missing at the end"},
+			// Between two entries there may be up to 38 bytes that nothing depends on, such as the time of an entry.
+			{"bytes in the middle of the log", func(dir string) { flip(t, newestLog(t, dir), 0, 48) }, "log"},
+			{"the log is cut off", func(dir string) { must(t, os.Truncate(newestLog(t, dir), 4<<10)) }, "log"},
+			{"the vote", func(dir string) { flip(t, filepath.Join(dir, "vote.json"), 40, 1) }, "vote"},
+			{"no vote", func(dir string) { must(t, os.Remove(filepath.Join(dir, "vote.json"))) }, "vote"},
+			{"the identity", func(dir string) { flip(t, filepath.Join(dir, "node.json"), 60, 1) }, "node.json"},
+			{"no log at all", func(dir string) {
+				for _, name := range []string{"wal", "snapshots", "vote.json", "extent"} {
+					must(t, os.RemoveAll(filepath.Join(dir, name)))
+				}
+			}, "its Raft log is missing"},
+		}
+		for i, d := range damages {
+			victim := c.Alive()[i%3]
+			if i == 0 {
+				c.Load(time.Second, func() {})
+				c.Emptied() // an append in flight would count as torn, and its damage be ignored
+				c.Kill9(victim)
+			} else {
+				c.Load(time.Second, func() { c.Kill9(victim) })
+			}
+			c.WaitExit(victim)
+			n := c.Nodes[victim]
+			d.do(n.Dir)
+			code, log := c.Exits(n)
+			c.Wants(d.what, code, 2, log, `"data_damaged"`, d.says, "move the data directory aside")
+			c.Answers(c.PingRate / 4)
+			must(t, os.Rename(n.Dir, fmt.Sprintf("%s.damaged%d", n.Dir, i)))
+			c.Restart(victim)
+			c.Join(victim, c.Other(victim))
+			c.WaitReady()
+		}
+		c.KeyIs("a", "1")
+		c.Intact()
+	})
+}
+
+// TestWipedVoterHasNoVote: a voter whose disk was lost starts under its id with
+// nothing. While another voter is down, it must not make a majority with the third
+// before it has joined anew: it may have voted, and have stored what was committed.
+func TestWipedVoterHasNoVote(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Three()
+		c.OK("joe", "kv", "put", "a", "1")
+		leader := c.Leader()
+		wiped := c.Other(leader)
+		other := c.Other(leader, wiped)
+		c.Kill9(wiped)
+		c.WaitExit(wiped)
+		must(t, os.RemoveAll(c.Nodes[wiped].Dir))
+		c.Kill9(leader) // now other alone is no majority
+		c.Restart(wiped)
+		if res := c.CLI(other, "kv", "put", "b", "1"); res.Code != 3 {
+			t.Errorf("a write without a majority: exit code %d, %s%s", res.Code, res.Stdout, res.Stderr)
+		}
+		if st, err := c.StatusAt(other); err != nil || st.Leader != nil {
+			t.Errorf("%+v leads with the vote of a disk that is gone: %+v, %v", st.Leader, st.Quorum, err)
+		}
+		res := c.CLI(wiped, "join", "--wait", "0", c.Nodes[other].Addr)
+		if res.Code == 0 {
+			t.Error("it joined a cluster without a majority")
+		}
+		c.Restart(leader)
+		wait.For(t, "it joins", func() error {
+			res := c.CLI(wiped, "join", c.Nodes[leader].Addr)
+			return wait.That(res.Code == 0, "%s%s", res.Stdout, res.Stderr)
+		})
+		c.WaitReady()
+		c.KeyIs("a", "1")
+		c.KeyIs("b", "")
+		c.Answers(c.PingRate)
+		c.SameDigests()
+	})
+}

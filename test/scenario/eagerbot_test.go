@@ -1,0 +1,53 @@
+//go:build unix
+
+package scenario
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/disgoorg/disgo/discord"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+)
+
+// eagerBot does at once all that a program can do without an event, and logs each deed as "eager: WHAT".
+var eagerBot = testbot.Bot{Name: "eager", New: func(p *testbot.Process) *botnode.Bot {
+	did := func(what string) error {
+		_, err := fmt.Fprintln(p.Stderr, "eager:", what)
+		return err
+	}
+	b := botnode.New()
+	b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Be greeted"}, func(*botnode.Interaction) error {
+		return nil
+	})
+	b.OnStart(func(*botnode.Task, botnode.Start) error { return did("hook") })
+	b.LeaderOnly("job", func(*botnode.Task) error { return did("job") })
+	botnode.OnTimer(b, "later", func(*botnode.Context, string) error { return did("timer") })
+	b.Every("often", time.Second, func(c *botnode.Context) error {
+		if err := c.After("later", 1500*time.Millisecond, ""); err != nil { // so every backup has a timer
+			return err
+		}
+		return did("schedule")
+	})
+	botnode.OnRaw(b, "stuck", "MESSAGE_CREATE", func(c *botnode.Context) error {
+		if err := did("handler"); err != nil {
+			return err
+		}
+		<-c.Done() // so its event is still unhandled in a backup
+		return c.Err()
+	})
+	go func() {
+		for pause.For(p, 100*time.Millisecond) == nil {
+			if api, err := b.REST(); err == nil {
+				if _, err := api.GetGateway(); err == nil {
+					_ = did("request")
+					return
+				}
+			}
+		}
+	}()
+	return b
+}}

@@ -1,0 +1,136 @@
+//go:build unix
+
+package scenario
+
+import (
+	"encoding/pem"
+	"flag"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// The longest silences of a shard. They include the time between two of its pings, 30 ms of batching, and the 50 ms
+// that Discord takes for a request.
+const (
+	killMost = 100 * time.Millisecond
+	moveMost = 100 * time.Millisecond
+)
+
+// kill runs rounds in each of which a victim is killed under load and started again. before, unless it is nil, runs
+// right before the kill.
+func (c *cluster) kill(what string, most time.Duration, victim func() string, before func(id string)) {
+	c.T.Helper()
+	c.Three()
+	var all []testcluster.Round
+	var after []time.Duration
+	for range rounds() {
+		id := victim()
+		c.ShardOf(id) // it has one
+		var killed time.Time
+		all = append(all, c.Load(3*time.Second, func() {
+			if before != nil {
+				before(id)
+			}
+			killed = time.Now()
+			c.Kill9(id)
+		}))
+		after = append(after, c.Measure(killed).Worst)
+		c.Restart(id)
+		c.WaitReady()
+	}
+	c.Intact()
+	c.report(what, most, all...)
+	c.T.Logf("FIGURE %s: from the kill on: %s", what, spread(after))
+}
+
+func TestLeaderThatOwnsAShardIsKilled(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.kill("kill -9 of the leader, owner of a shard", killMost, c.Leader, nil)
+	})
+}
+
+func TestFollowerThatOwnsAShardIsKilled(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.kill("kill -9 of a follower, owner of a shard", killMost, c.Follower, nil)
+	})
+}
+
+var tripFlag = flag.Duration("trip", 50*time.Millisecond, "round trip to a Discord that is far away")
+
+// TestLeaderIsKilledFarFromDiscord is for the machines that aren't next door to it. The bot has one
+// shard, so the node that takes over has spoken neither to the gateway nor to the API.
+func TestLeaderIsKilledFarFromDiscord(t *testing.T) {
+	server, roots := httptest.NewTLSServer(nil), filepath.Join(t.TempDir(), "discord.pem")
+	server.Close()
+	certificate := &pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}
+	must(t, os.WriteFile(roots, pem.EncodeToMemory(certificate), 0o600))
+	must(t, os.Setenv("SSL_CERT_FILE", roots)) // no other test here uses the system's authorities
+	if runtime.GOOS == "darwin" {
+		t.Skip("macOS takes no authority from SSL_CERT_FILE")
+	}
+	run(t, func(t *testing.T) {
+		o := testcluster.Options(1)
+		o.RoundTrip, o.Latency, o.TLS = *tripFlag, -1, server.TLS
+		c := newCluster(t, o)
+		c.Env = []string{"SSL_CERT_FILE=" + roots}
+		what := fmt.Sprintf("kill -9 of the leader, owner of the shard, Discord %v away", o.RoundTrip)
+		c.kill(what, killMost+5*o.RoundTrip, func() string {
+			c.Lead(c.OwnerOf(0))
+			return c.OwnerOf(0)
+		}, nil)
+	})
+}
+
+// TestOwnerIsKilledWhileItsShardResumes cuts a shard's connection and holds
+// Discord's frames back, so that the owner dies between its RESUME and RESUMED.
+func TestOwnerIsKilledWhileItsShardResumes(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		const what = "kill -9 of an owner while its shard resumes, Discord holding frames back for 100 ms"
+		c.kill(what, killMost+200*time.Millisecond, c.Leader, func(id string) {
+			shard, ledger := c.ShardOf(id), c.Sim.Ledger()
+			seen := len(ledger.Resumes())
+			c.Inject(sim.Fault{Kind: "delay", MS: 100})
+			c.Inject(sim.Fault{Kind: "cut", Shard: &shard})
+			wait.Until(t, "RESUME", func() bool { return len(ledger.Resumes()) > seen })
+			c.Inject(sim.Fault{Kind: "clear"})
+		})
+	})
+}
+
+// TestLeaderIsUnpluggedAndComesBack cuts the leader, owner of a shard, off for six seconds. No peer sees its
+// connections end, so only timeouts tell.
+func TestLeaderIsUnpluggedAndComesBack(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.Options(3))
+		c.Three()
+		r := c.While(func() {
+			defer c.silence(c.Leader())()
+			time.Sleep(6 * time.Second)
+		})
+		c.WaitReady()
+		c.Intact()
+		c.report("a leader that is silent for 6 s", 1200*time.Millisecond, r)
+	})
+}
+
+// silence unplugs a node, or pauses it if it is a real process on loopback. It returns a function that ends that.
+func (c *cluster) silence(id string) (end func()) {
+	if !*processesFlag {
+		return c.Unplug(id)
+	}
+	c.Signal(id, syscall.SIGSTOP)
+	return func() { c.Signal(id, syscall.SIGCONT) }
+}
