@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
 
@@ -16,23 +18,20 @@ func botNames(n *node.Node) (names []string) {
 // died: without a quorum it can't know what there is, and doesn't claim to. It can
 // once the other is back.
 func TestANodeThatHasJustStartedIsBehind(t *testing.T) {
-	t.Parallel()
-	l, ctx := secureLab(t, 2)
-	n := l.Node("node1")
-	if !n.CaughtUp() || len(botNames(n)) != 1 {
-		t.Errorf("a node of a cluster that runs: %v, %q", n.CaughtUp(), botNames(n))
-	}
-	l.Kill("node1")
-	l.Kill("node2")
-	if err := l.Restart(ctx, "node1"); err != nil {
-		t.Fatal(err)
-	}
-	n = l.Node("node1")
-	if n.CaughtUp() {
-		t.Error("alone it claims to know what the cluster has")
-	}
-	if err := l.Restart(ctx, "node2"); err != nil {
-		t.Fatal(err)
-	}
-	until(ctx, t, "both know", func() bool { return n.CaughtUp() && l.Node("node2").CaughtUp() && len(botNames(n)) == 1 })
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 2, nil)
+		n := l.Node("node1")
+		if !n.CaughtUp() || len(botNames(n)) != 1 {
+			t.Errorf("a node of a cluster that runs: %v, %q", n.CaughtUp(), botNames(n))
+		}
+		l.Kill("node1")
+		l.Kill("node2")
+		must(t, l.Restart(ctx, "node1"))
+		n = l.Node("node1")
+		if n.CaughtUp() {
+			t.Error("alone it claims to know what the cluster has")
+		}
+		must(t, l.Restart(ctx, "node2"))
+		wait.Until(t, "both know", func() bool { return n.CaughtUp() && l.Node("node2").CaughtUp() && len(botNames(n)) == 1 })
+	})
 }

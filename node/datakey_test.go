@@ -18,6 +18,8 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/lab"
@@ -37,7 +39,7 @@ func writeMessages(ctx context.Context, t *testing.T, l *lab.Lab) {
 	}
 	must(t, l.PutKV(ctx, "text", []byte(written)))
 	for _, id := range l.Living() {
-		until(ctx, t, "the messages at "+id, func() (ok bool) {
+		wait.Until(t, "the messages at "+id, func() (ok bool) {
 			l.Node(id).View(func(s *fsm.State) { _, ok = s.Bot("default").KVGet("text") })
 			return ok
 		})
@@ -68,7 +70,7 @@ func hidden(t *testing.T, dir string) int {
 // TestNewClusterWritesNothingInClear: a founder and a joiner without TLS encrypt from their first entry on.
 func TestNewClusterWritesNothingInClear(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	stores := map[string]store.Kind{"joe": store.WAL, "mike": store.Bolt}
 	l, ctx := tuned(t, dir, func(id string, o *node.Options) { o.LogStore = stores[id] }, "joe")
 	writeMessages(ctx, t, l)
@@ -86,7 +88,7 @@ func TestNewClusterWritesNothingInClear(t *testing.T) {
 // TestEncryptionBeginsWithItsRules: while older rules are held the search finds everything, afterwards nothing.
 func TestEncryptionBeginsWithItsRules(t *testing.T) {
 	t.Parallel()
-	dir, hold := t.TempDir(), uint64(fsm.OldestHeldRules)
+	dir, hold := simtest.Dir(t), uint64(fsm.OldestHeldRules)
 	joe := filepath.Join(dir, "joe")
 	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.HoldRules = hold }, "joe")
 	writeMessages(ctx, t, l)
@@ -111,7 +113,7 @@ func TestEncryptionBeginsWithItsRules(t *testing.T) {
 	}
 	hold = 0
 	must(t, l.Restart(ctx, "joe"))
-	until(ctx, t, "the end of the encryption", func() bool {
+	wait.Until(t, "the end of the encryption", func() bool {
 		text := identityOf(t, joe)
 		return strings.Contains(text, "encrypted") && !strings.Contains(text, "clear_left")
 	})
@@ -125,7 +127,7 @@ func TestEncryptionBeginsWithItsRules(t *testing.T) {
 // TestOutsideKey: a node that has been given a key needs it from then on, to start and to be recovered.
 func TestOutsideKey(t *testing.T) {
 	t.Parallel()
-	dir, right := t.TempDir(), datakey.Outside{datakey.New()}
+	dir, right := simtest.Dir(t), datakey.Outside{datakey.New()}
 	joe := filepath.Join(dir, "joe")
 	var given datakey.Outside
 	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.OutsideKeys = given }, "joe")

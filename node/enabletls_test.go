@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/trust"
@@ -16,12 +19,10 @@ import (
 // adds two nodes. With a crash, the process that has made the keys ends before it proposes anything,
 // and the next one isn't asked for TLS.
 func TestOneNodeGetsTLSAndGrows(t *testing.T) {
-	t.Parallel()
 	for name, crash := range map[string]bool{"at once": false, "after a crash": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, name, func(t *testing.T) {
 			grow := false
-			l, ctx := secureLabOf(t, 1, func(id string, o *node.Options) {
+			l, ctx := secureLab(t, 1, func(id string, o *node.Options) {
 				o.ClusterTLS = grow
 				if !grow || id != "node1" {
 					return
@@ -38,22 +39,22 @@ func TestOneNodeGetsTLSAndGrows(t *testing.T) {
 					o.ClusterTLS = false
 				}
 			})
-			put(ctx, t, l, "in a snapshot")
+			labtest.Put(ctx, t, l, "in a snapshot")
 			must(t, l.Node("node1").TakeSnapshot(ctx))
-			put(ctx, t, l, "in the log")
+			labtest.Put(ctx, t, l, "in the log")
 			before, sessions := l.Node("node1").Addr(), len(l.Discord().Ledger().Sessions())
 			l.Kill("node1")
 			grow = true
 			must(t, l.Restart(ctx, "node1"))
 			one := l.Node("node1")
-			until(ctx, t, "the charter", rotated(one, 1))
+			wait.Until(t, "the charter", labtest.Rotated(one, 1))
 			must(t, l.Add(ctx, "node2"))
 			must(t, l.Add(ctx, "node3"))
-			until(ctx, t, "the new address is known", func() bool {
+			wait.Until(t, "the new address is known", func() bool {
 				return slices.Contains(l.Node("node3").ConfiguredAddrs(), one.Addr()) && one.Addr() != before
 			})
 			must(t, one.Keys().RotateTLS(ctx))
-			until(ctx, t, "a rotation", rotated(one, 2))
+			wait.Until(t, "a rotation", labtest.Rotated(one, 2))
 			l.Kill("node1")
 			must(t, l.WaitSettled(ctx))
 			must(t, l.View(func(b *fsm.Bot) {
@@ -70,7 +71,6 @@ func TestOneNodeGetsTLSAndGrows(t *testing.T) {
 
 // TestWhoGetsNoTLSLater: each refusal leaves the directory as it was, so the node starts as before.
 func TestWhoGetsNoTLSLater(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		nodes int
@@ -80,10 +80,9 @@ func TestWhoGetsNoTLSLater(t *testing.T) {
 		{"not asked for", 1, func(o *node.Options) { o.JoinToken = "of another cluster" }, "--cluster-tls"},
 		{"one of two", 2, func(o *node.Options) { o.ClusterTLS = true }, "botnode leave"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, c.name, func(t *testing.T) {
 			asked := false
-			l, ctx := secureLabOf(t, c.nodes, func(_ string, o *node.Options) {
+			l, ctx := secureLab(t, c.nodes, func(_ string, o *node.Options) {
 				if o.ClusterTLS = false; asked {
 					c.ask(o)
 				}
@@ -106,34 +105,36 @@ func TestWhoGetsNoTLSLater(t *testing.T) {
 // TestLostKeysAreNotMadeAnew: the only node of a cluster with TLS is started with --cluster-tls, and
 // without its trust.json. New keys would open neither the bot's token nor the backups.
 func TestLostKeysAreNotMadeAnew(t *testing.T) {
-	t.Parallel()
-	for snapshot, want := range map[bool]error{false: keys.ErrGone, true: trust.ErrNoKey} {
-		lost := false
-		l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) {
-			if lost {
-				o.Memory.LoseKeys()
+	simtest.Run(t, func(t *testing.T) {
+		for snapshot, want := range map[bool]error{false: keys.ErrGone, true: trust.ErrNoKey} {
+			lost := false
+			l, ctx := secureLab(t, 1, func(_ string, o *node.Options) {
+				if lost {
+					o.Memory.LoseKeys()
+				}
+			})
+			if snapshot {
+				must(t, l.Node("node1").TakeSnapshot(ctx))
 			}
-		})
-		if snapshot {
-			must(t, l.Node("node1").TakeSnapshot(ctx))
+			l.Kill("node1")
+			lost = true
+			if err := l.Restart(ctx, "node1"); !errors.Is(err, want) {
+				t.Errorf("snapshot=%v: %v", snapshot, err)
+			}
 		}
-		l.Kill("node1")
-		lost = true
-		if err := l.Restart(ctx, "node1"); !errors.Is(err, want) {
-			t.Errorf("snapshot=%v: %v", snapshot, err)
-		}
-	}
+	})
 }
 
 func TestCertificateFollowsTheAddress(t *testing.T) {
-	t.Parallel()
-	addr := "127.0.0.1:7201"
-	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) { o.HTTPAddr = addr })
-	l.Kill("node1")
-	addr = "joe.example:7201" // the lab serves no admin API
-	must(t, l.Restart(ctx, "node1"))
-	until(ctx, t, "the certificate names the host", func() bool {
-		own, err := l.Node("node1").Keys().Certificate()
-		return err == nil && own.Leaf.VerifyHostname("joe.example") == nil
+	simtest.Run(t, func(t *testing.T) {
+		addr := "127.0.0.1:7201"
+		l, ctx := secureLab(t, 1, func(_ string, o *node.Options) { o.HTTPAddr = addr })
+		l.Kill("node1")
+		addr = "joe.example:7201" // the lab serves no admin API
+		must(t, l.Restart(ctx, "node1"))
+		wait.Until(t, "the certificate names the host", func() bool {
+			own, err := l.Node("node1").Keys().Certificate()
+			return err == nil && own.Leaf.VerifyHostname("joe.example") == nil
+		})
 	})
 }

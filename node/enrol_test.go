@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/trust"
@@ -18,66 +21,65 @@ import (
 // with one token, at two nodes: what the first ones got is void, so each must
 // have another number.
 func TestNoTwoMachinesShareAnEnrolment(t *testing.T) {
-	t.Parallel()
-	l, ctx := secureLab(t, 2)
-	token := joinToken(ctx, t, l.Node("node1"), time.Minute).Token
-	var mu sync.Mutex
-	got := make(map[uint64]int)
-	var asking sync.WaitGroup
-	for i := range 12 {
-		asking.Go(func() {
-			e, err := l.Node(name(i%2)).Enrol(ctx, token, "twin", fmt.Sprint("10.0.0.", i, ":1"))
-			mu.Lock()
-			defer mu.Unlock()
-			if got[e]++; err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	asking.Wait()
-	for e, n := range got {
-		if n > 1 {
-			t.Errorf("%d machines have certificates by enrolment %d", n, e)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 2, nil)
+		token := labtest.JoinToken(ctx, t, l.Node("node1"), time.Minute).Token
+		var mu sync.Mutex
+		got := make(map[uint64]int)
+		var asking sync.WaitGroup
+		for i := range 12 {
+			asking.Go(func() {
+				e, err := l.Node(name(i%2)).Enrol(ctx, token, "twin", fmt.Sprint("10.0.0.", i, ":1"))
+				mu.Lock()
+				defer mu.Unlock()
+				if got[e]++; err != nil {
+					t.Error(err)
+				}
+			})
 		}
-	}
+		asking.Wait()
+		for e, n := range got {
+			if n > 1 {
+				t.Errorf("%d machines have certificates by enrolment %d", n, e)
+			}
+		}
+	})
 }
 
 // TestAMachineThatWouldNotBeLetInShutsNobodyOut asks under the id of a voter that
 // is down, from another address: its certificate stays good.
 func TestAMachineThatWouldNotBeLetInShutsNobodyOut(t *testing.T) {
-	t.Parallel()
-	l, ctx := secureLab(t, 3)
-	token := joinToken(ctx, t, l.Node("node1"), time.Minute).Token
-	l.Kill("node3")
-	until(ctx, t, "the refusal", func() bool {
-		err := l.TryJoin(ctx, "node3", token)
-		return err != nil && strings.Contains(err.Error(), "belongs to a voter at")
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 3, nil)
+		token := labtest.JoinToken(ctx, t, l.Node("node1"), time.Minute).Token
+		l.Kill("node3")
+		wait.Until(t, "the refusal", func() bool {
+			err := l.TryJoin(ctx, "node3", token)
+			return err != nil && strings.Contains(err.Error(), "belongs to a voter at")
+		})
+		if err := l.Restart(ctx, "node3"); err != nil {
+			t.Error(err)
+		}
 	})
-	if err := l.Restart(ctx, "node3"); err != nil {
-		t.Error(err)
-	}
 }
 
 // TestANodeWithoutItsKeysDoesNotSpeakPlainly loses the keys of a node on
 // loopback, where TLS isn't the default, with and without a snapshot: it ends as
 // soon as it sees that its cluster has TLS.
 func TestANodeWithoutItsKeysDoesNotSpeakPlainly(t *testing.T) {
-	t.Parallel()
 	for _, snapshot := range []bool{false, true} {
-		t.Run(fmt.Sprintf("snapshot=%v", snapshot), func(t *testing.T) {
+		simtest.Sub(t, fmt.Sprintf("snapshot=%v", snapshot), func(t *testing.T) {
 			lost, fatal := false, make(chan error, 1)
-			l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) {
+			l, ctx := secureLab(t, 1, func(_ string, o *node.Options) {
 				if lost {
 					o.ClusterTLS = false
 					o.Memory.LoseKeys()
 					o.Fatal = func(err error) { fatal <- err }
 				}
 			})
-			put(ctx, t, l, "a")
+			labtest.Put(ctx, t, l, "a")
 			if snapshot {
-				if err := l.Node("node1").TakeSnapshot(ctx); err != nil {
-					t.Fatal(err)
-				}
+				must(t, l.Node("node1").TakeSnapshot(ctx))
 			}
 			l.Kill("node1")
 			lost = true
@@ -102,21 +104,16 @@ func TestANodeWithoutItsKeysDoesNotSpeakPlainly(t *testing.T) {
 // TestAQuietClusterOutlivesItsSecrets rotates more often than a node keeps
 // secrets, after the last snapshot that its log would ask for.
 func TestAQuietClusterOutlivesItsSecrets(t *testing.T) {
-	t.Parallel()
-	l, ctx := secureLab(t, 1)
-	put(ctx, t, l, "a")
-	if err := l.Node("node1").TakeSnapshot(ctx); err != nil {
-		t.Fatal(err)
-	}
-	for epoch := uint64(2); epoch <= 19; epoch++ {
-		if err := l.Node("node1").Keys().RotateTLS(ctx); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 1, nil)
+		labtest.Put(ctx, t, l, "a")
+		must(t, l.Node("node1").TakeSnapshot(ctx))
+		for epoch := uint64(2); epoch <= 19; epoch++ {
+			must(t, l.Node("node1").Keys().RotateTLS(ctx))
+			wait.Until(t, fmt.Sprint("epoch ", epoch), labtest.Rotated(l.Node("node1"), epoch))
 		}
-		until(ctx, t, fmt.Sprint("epoch ", epoch), rotated(l.Node("node1"), epoch))
-	}
-	l.Kill("node1")
-	if err := l.Restart(ctx, "node1"); err != nil {
-		t.Fatal(err)
-	}
-	put(ctx, t, l, "b")
+		l.Kill("node1")
+		must(t, l.Restart(ctx, "node1"))
+		labtest.Put(ctx, t, l, "b")
+	})
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/proxy"
@@ -18,18 +21,11 @@ import (
 // withWorker starts a node of a new bot with the default intents.
 func withWorker(t *testing.T, hasWorker bool) (*lab.Lab, context.Context) {
 	t.Helper()
-	l, err := lab.New(lab.Options{
+	l, ctx := labtest.New(t, lab.Options{
 		Discord: sim.Options{Latency: -1, IdentifyWindow: time.Nanosecond},
-		Program: func(string) node.Program { return node.Program{Intents: discord.IntentsDefault} },
 		Tune:    func(_ string, o *node.Options) { o.Bots[0].HasWorker = hasWorker },
-		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(cancel)
-	must(t, l.Add(ctx, "joe"))
-	until(ctx, t, "the bot has its shard", func() bool { return len(shards(ctx, t, l)) > 0 })
+	}, "joe")
+	wait.Until(t, "the bot has its shard", func() bool { return len(shards(ctx, t, l)) > 0 })
 	return l, ctx
 }
 
@@ -42,69 +38,72 @@ func configOf(t *testing.T, l *lab.Lab) (c fsm.Config, rev uint64) {
 
 // TestFirstSessionHasTheWorkersIntents, so that one IDENTIFY does; asking again changes nothing.
 func TestFirstSessionHasTheWorkersIntents(t *testing.T) {
-	t.Parallel()
-	const want = discord.IntentGuilds | discord.IntentGuildPresences
-	l, ctx := withWorker(t, true)
-	must(t, l.Node("joe").FollowIntents(ctx, "default", want))
-	live, identifies := l.Discord().LiveSessions(), l.Discord().Ledger().Identifies()
-	if len(identifies) != 1 || len(live) != 1 || discord.Intents(live[0].Intents) != discord.IntentsDefault|want {
-		t.Errorf("%d IDENTIFYs, sessions %+v", len(identifies), live)
-	}
-	config, rev := configOf(t, l)
-	if config.Caches["presences"].Mode != "bounded" {
-		t.Errorf("presences aren't cached: %+v", config.Caches)
-	}
-	must(t, l.Node("joe").FollowIntents(ctx, "default", want))
-	must(t, l.Node("joe").FollowIntents(ctx, "default", discord.IntentGuilds))
-	if _, now := configOf(t, l); now != rev {
-		t.Errorf("revision %d after %d", now, rev)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		const want = discord.IntentGuilds | discord.IntentGuildPresences
+		l, ctx := withWorker(t, true)
+		must(t, l.Node("joe").FollowIntents(ctx, "default", want))
+		live, identifies := l.Discord().LiveSessions(), l.Discord().Ledger().Identifies()
+		if len(identifies) != 1 || len(live) != 1 || discord.Intents(live[0].Intents) != discord.IntentsDefault|want {
+			t.Errorf("%d IDENTIFYs, sessions %+v", len(identifies), live)
+		}
+		config, rev := configOf(t, l)
+		if config.Caches["presences"].Mode != "bounded" {
+			t.Errorf("presences aren't cached: %+v", config.Caches)
+		}
+		must(t, l.Node("joe").FollowIntents(ctx, "default", want))
+		must(t, l.Node("joe").FollowIntents(ctx, "default", discord.IntentGuilds))
+		if _, now := configOf(t, l); now != rev {
+			t.Errorf("revision %d after %d", now, rev)
+		}
+	})
 }
 
 // TestIntentsFollowTheWorker of a running bot, without a gap, and only once the portal allows them.
 func TestIntentsFollowTheWorker(t *testing.T) {
-	t.Parallel()
-	const members = discord.IntentGuildMembers
-	l, ctx := withWorker(t, false)
-	must(t, l.WaitSettled(ctx))
-	l.Discord().DisallowIntents(int64(members))
-	err := l.Node("joe").FollowIntents(ctx, "default", members|discord.IntentMessageContent)
-	if !errors.Is(err, proxy.ErrIntentRefused) ||
-		!strings.Contains(err.Error(), "guild_members: enable Server Members Intent on") {
-		t.Fatalf("with the switch off: %v", err)
-	}
-	if _, rev := configOf(t, l); rev != 1 || len(l.Discord().Ledger().Identifies()) != 1 {
-		t.Errorf("a refusal has changed the configuration (revision %d), or cost a session start", rev)
-	}
-
-	l.Discord().DisallowIntents(0)
-	must(t, l.Node("joe").FollowIntents(ctx, "default", members))
-	must(t, l.View(func(b *fsm.Bot) {
-		if has := discord.Intents(b.Shards()[0].Intents); has != discord.IntentsDefault|members || b.GapCount != 0 {
-			t.Errorf("intents %v, %d gaps", has, b.GapCount)
+	simtest.Run(t, func(t *testing.T) {
+		const members = discord.IntentGuildMembers
+		l, ctx := withWorker(t, false)
+		must(t, l.WaitSettled(ctx))
+		l.Discord().DisallowIntents(int64(members))
+		err := l.Node("joe").FollowIntents(ctx, "default", members|discord.IntentMessageContent)
+		if !errors.Is(err, proxy.ErrIntentRefused) ||
+			!strings.Contains(err.Error(), "guild_members: enable Server Members Intent on") {
+			t.Fatalf("with the switch off: %v", err)
 		}
-	}))
+		if _, rev := configOf(t, l); rev != 1 || len(l.Discord().Ledger().Identifies()) != 1 {
+			t.Errorf("a refusal has changed the configuration (revision %d), or cost a session start", rev)
+		}
+
+		l.Discord().DisallowIntents(0)
+		must(t, l.Node("joe").FollowIntents(ctx, "default", members))
+		must(t, l.View(func(b *fsm.Bot) {
+			if has := discord.Intents(b.Shards()[0].Intents); has != discord.IntentsDefault|members || b.GapCount != 0 {
+				t.Errorf("intents %v, %d gaps", has, b.GapCount)
+			}
+		}))
+	})
 }
 
 // TestGatewayRefusesTheWorkersIntents although the application's flags allow them: the configuration is as before,
 // the old session serves, and the next copy costs no session start.
 func TestGatewayRefusesTheWorkersIntents(t *testing.T) {
-	t.Parallel()
-	const members = discord.IntentGuildMembers
-	l, ctx := withWorker(t, false)
-	must(t, l.WaitSettled(ctx))
-	before := shards(ctx, t, l)[0].SessionID
-	l.Discord().DisallowIntents(int64(members))
-	l.Node("joe").AllowAllIntents("default")
-	for range 2 {
-		if err := l.Node("joe").FollowIntents(ctx, "default", members); !errors.Is(err, proxy.ErrIntentRefused) {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		const members = discord.IntentGuildMembers
+		l, ctx := withWorker(t, false)
+		must(t, l.WaitSettled(ctx))
+		before := shards(ctx, t, l)[0].SessionID
+		l.Discord().DisallowIntents(int64(members))
+		l.Node("joe").AllowAllIntents("default")
+		for range 2 {
+			if err := l.Node("joe").FollowIntents(ctx, "default", members); !errors.Is(err, proxy.ErrIntentRefused) {
+				t.Fatal(err)
+			}
 		}
-	}
-	if config, rev := configOf(t, l); discord.Intents(config.Intents) != discord.IntentsDefault || rev != 3 {
-		t.Errorf("intents %v at revision %d", discord.Intents(config.Intents), rev)
-	}
-	if sh := shards(ctx, t, l)[0]; sh.SessionID != before || sh.State != "ready" || sh.Succeeding {
-		t.Errorf("%+v", sh)
-	}
+		if config, rev := configOf(t, l); discord.Intents(config.Intents) != discord.IntentsDefault || rev != 3 {
+			t.Errorf("intents %v at revision %d", discord.Intents(config.Intents), rev)
+		}
+		if sh := shards(ctx, t, l)[0]; sh.SessionID != before || sh.State != "ready" || sh.Succeeding {
+			t.Errorf("%+v", sh)
+		}
+	})
 }

@@ -30,8 +30,10 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/logtail"
 	"github.com/botnode/botnode/internal/origin"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/lab"
@@ -61,12 +63,11 @@ type archive struct {
 
 func newArchive(t *testing.T, nodes int) *archive {
 	t.Helper()
-	a, tails := &archive{t: t, dir: t.TempDir()}, make(map[string]*logtail.Tail)
+	a, tails := &archive{t: t, dir: simtest.Dir(t)}, make(map[string]*logtail.Tail)
 	for i := range nodes {
 		tails[name(i)] = logtail.New(1 << 20)
 	}
-	var err error
-	a.Lab, err = lab.New(lab.Options{
+	a.Lab, a.ctx = labtest.Settled(t, lab.Options{
 		Dir:     a.dir,
 		Discord: sim.Options{Latency: -1, Guilds: 1, Members: 5, GlobalLimit: -1, NoRouteLimits: true},
 		Program: func(string) node.Program {
@@ -91,19 +92,7 @@ func newArchive(t *testing.T, nodes int) *archive {
 				return []bundle.File{{Name: "log.txt", Data: tails[id].Text()}}, nil
 			}
 		},
-		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	a.ctx = ctx
-	t.Cleanup(func() {
-		cancel()
-		must(t, a.Close())
-	})
-	for i := range nodes {
-		must(t, a.Add(ctx, name(i)))
-	}
-	must(t, a.WaitSettled(ctx))
+	}, labtest.Names(nodes)...)
 	a.await("node1", "the newest rules", func(s *fsm.State) bool { return s.Rules == fsm.KnownRules })
 	return a
 }
@@ -124,23 +113,15 @@ func (a *archive) say(m sim.Say) *sim.Said {
 	return said
 }
 
-// served returns what a node tells, by source. It asks again if a starved cluster doesn't answer.
-func (a *archive) served(id string) (out map[string][]byte) {
+// served returns what a node tells, by source.
+func (a *archive) served(id string) map[string][]byte {
 	a.t.Helper()
-	api := apiOf(a.t, a.Node(id))
-	must(a.t, pause.Try(a.ctx, 100*time.Millisecond, func() (err error) {
-		out, err = a.ask(a.Node(id), api)
-		return err
-	}))
-	return out
-}
-
-func (a *archive) ask(n *node.Node, client *api.Client) (map[string][]byte, error) {
+	n, client := a.Node(id), apiOf(a.t, a.Node(id))
 	out := make(map[string][]byte)
-	var errs error
 	keep := func(source string, v any, err error) {
 		text, bad := json.Marshal(v)
-		out[source], errs = append(out[source], text...), errors.Join(errs, err, bad)
+		must(a.t, errors.Join(err, bad))
+		out[source] = append(out[source], text...)
 	}
 	_, err := client.StreamEvents(a.ctx, api.EventsQuery{}, func(e api.Event) error {
 		keep("events", e, nil)
@@ -162,13 +143,11 @@ func (a *archive) ask(n *node.Node, client *api.Client) (map[string][]byte, erro
 	})
 	var backup, debug bytes.Buffer
 	_, err = client.SaveSnapshot(a.ctx, &backup)
-	if err := errors.Join(errs, err, n.DebugBundle(a.ctx, &debug, 0)); err != nil {
-		return nil, err
-	}
+	must(a.t, errors.Join(err, n.DebugBundle(a.ctx, &debug, 0)))
 	payload, err := backupfile.NewReader(&backup, nil)
 	must(a.t, err)
 	out["backup"], out["bundle"] = unpackSnapshot(a.t, payload), unzip(a.t, debug.Bytes())
-	return out, nil
+	return out
 }
 
 func unzip(t *testing.T, file []byte) []byte {
@@ -223,68 +202,66 @@ func (a *archive) expect(id string, sources map[string][]byte, text string, in .
 
 // TestForgetAUser: nothing that the user wrote is served or kept afterwards, also by a node that was down.
 func TestForgetAUser(t *testing.T) {
-	t.Parallel()
-	a := newArchive(t, 3)
-	members := a.Discord().Members(a.Discord().GuildIDs()[0])
-	ann, bob := members[0], members[1]
-	first := a.say(sim.Say{User: ann, Content: "ann-wrote this"})
-	a.say(sim.Say{User: bob, Content: "bob-wrote a reply", ReplyTo: first.ID})
-	a.say(sim.Say{User: ann, Content: "ann-wrote what fails"})
-	a.say(sim.Say{User: ann, Content: "ann-wrote in private", DM: true})
-	deleted := a.say(sim.Say{User: ann, Content: "ann-wrote and deleted"})
-	must(t, a.Discord().DeleteMessage(deleted.Channel, deleted.ID))
-	must(t, a.WaitSettled(a.ctx))
-	three := a.Node("node3")
-	must(t, three.Sync(a.ctx))
-	must(t, three.TakeSnapshot(a.ctx))
-	for user, text := range map[sim.ID]string{ann: "ann-wrote", bob: "bob-wrote"} { // node3 may own no shard
-		three.Recorder().Record(&story.Record{Event: story.Event{
-			Bot: "default", Seq: int64(user), At: time.Now(), User: discord.Snowflake(user), Text: text,
-		}})
-	}
-	until(a.ctx, t, "all eight sources have the text", func() bool {
-		before := a.served("node3")
-		maps.DeleteFunc(before, func(_ string, data []byte) bool { return !bytes.Contains(data, []byte("ann-wrote")) })
-		return len(before) == 8
-	})
-	must(t, a.Stop(a.ctx, "node3"))
-	a.expect("node3", a.kept("node3"), "ann-wrote", "disk")
-	must(t, a.WaitSettled(a.ctx))
-
-	var res api.Forgotten
-	client := apiOf(t, a.Node("node1"))
-	until(a.ctx, t, "a report", func() bool { // a starved cluster may lose its leader, or take a node for down
-		var err error
-		res, err = client.Forget(a.ctx, api.ForgetRequest{User: discord.Snowflake(ann)})
-		return err == nil && res.Nodes[1].State == api.ForgetDone && res.Nodes[2].State == api.ForgetDown
-	})
-	var kinds []string
-	for _, r := range res.Remains {
-		kinds = append(kinds, r.Kind)
-	}
-	if want := []string{"members", "nodes", "quotes", "backups", "logs"}; !slices.Equal(kinds, want) {
-		t.Errorf("what remains: %+v", res.Remains)
-	}
-	must(t, a.Restart(a.ctx, "node3"))
-	for _, id := range a.Nodes() {
-		a.await(id, "the id is forgotten", func(s *fsm.State) bool {
-			named := slices.ContainsFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.User != 0 })
-			return s.LastErasure() > 0 && !named
+	simtest.Run(t, func(t *testing.T) {
+		a := newArchive(t, 3)
+		members := a.Discord().Members(a.Discord().GuildIDs()[0])
+		ann, bob := members[0], members[1]
+		first := a.say(sim.Say{User: ann, Content: "ann-wrote this"})
+		a.say(sim.Say{User: bob, Content: "bob-wrote a reply", ReplyTo: first.ID})
+		a.say(sim.Say{User: ann, Content: "ann-wrote what fails"})
+		a.say(sim.Say{User: ann, Content: "ann-wrote in private", DM: true})
+		deleted := a.say(sim.Say{User: ann, Content: "ann-wrote and deleted"})
+		must(t, a.Discord().DeleteMessage(deleted.Channel, deleted.ID))
+		must(t, a.WaitSettled(a.ctx))
+		three := a.Node("node3")
+		must(t, three.Sync(a.ctx))
+		must(t, three.TakeSnapshot(a.ctx))
+		for user, text := range map[sim.ID]string{ann: "ann-wrote", bob: "bob-wrote"} { // node3 may own no shard
+			three.Recorder().Record(&story.Record{Event: story.Event{
+				Bot: "default", Seq: int64(user), At: time.Now(), User: discord.Snowflake(user), Text: text,
+			}})
+		}
+		wait.Until(t, "all eight sources have the text", func() bool {
+			before := a.served("node3")
+			maps.DeleteFunc(before, func(_ string, data []byte) bool { return !bytes.Contains(data, []byte("ann-wrote")) })
+			return len(before) == 8
 		})
-	}
-	for _, id := range a.Nodes() {
-		after := a.served(id)
-		a.expect(id, after, "ann-wrote")
-		a.expect(id, after, "bob-wrote", "events", "cache", "backup")
-	}
-	a.expect("node3", a.served("node3"), "bob-wrote", "stories")
-	until(a.ctx, t, "equal digests at one index", a.sameState)
-	must(t, a.Close())
-	for _, id := range a.Nodes() {
-		kept := a.kept(id)
-		a.expect(id, kept, "ann-wrote")
-		a.expect(id, kept, "bob-wrote", "disk")
-	}
+		must(t, a.Stop(a.ctx, "node3"))
+		a.expect("node3", a.kept("node3"), "ann-wrote", "disk")
+		must(t, a.WaitSettled(a.ctx))
+
+		res, err := apiOf(t, a.Node("node1")).Forget(a.ctx, api.ForgetRequest{User: discord.Snowflake(ann)})
+		if err != nil || res.Nodes[1].State != api.ForgetDone || res.Nodes[2].State != api.ForgetDown {
+			t.Fatalf("%+v, %v", res, err)
+		}
+		var kinds []string
+		for _, r := range res.Remains {
+			kinds = append(kinds, r.Kind)
+		}
+		if want := []string{"members", "nodes", "quotes", "backups", "logs"}; !slices.Equal(kinds, want) {
+			t.Errorf("what remains: %+v", res.Remains)
+		}
+		must(t, a.Restart(a.ctx, "node3"))
+		for _, id := range a.Nodes() {
+			a.await(id, "the id is forgotten", func(s *fsm.State) bool {
+				named := slices.ContainsFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.User != 0 })
+				return s.LastErasure() > 0 && !named
+			})
+		}
+		for _, id := range a.Nodes() {
+			after := a.served(id)
+			a.expect(id, after, "ann-wrote")
+			a.expect(id, after, "bob-wrote", "events", "cache", "backup")
+		}
+		a.expect("node3", a.served("node3"), "bob-wrote", "stories")
+		wait.Until(t, "equal digests at one index", a.sameState)
+		must(t, a.Close())
+		for _, id := range a.Nodes() {
+			kept := a.kept(id)
+			a.expect(id, kept, "ann-wrote")
+			a.expect(id, kept, "bob-wrote", "disk")
+		}
+	})
 }
 
 // sameState reports whether all nodes are at one index. They must have one digest then.
@@ -301,79 +278,68 @@ func (a *archive) sameState() bool {
 
 // TestOldEventsExpire: in a quiet cluster, first from the state and then from the disk.
 func TestOldEventsExpire(t *testing.T) {
-	t.Parallel()
-	const day = 24 * time.Hour
-	a := newArchive(t, 1)
-	a.say(sim.Say{Content: "old-text"})
-	a.say(sim.Say{Content: "it fails"})
-	logged, logs := observer.New(zap.WarnLevel)
-	n := a.Node("node1")
-	// expire runs a survey at a later time, and returns how many scans there have been in all.
-	expire := func(later time.Duration, sure bool) (scans uint64) {
-		e := forget.Eraser{ID: "node1", State: n.Replica, Log: zap.New(logged)}
-		e.Reached = func() (time.Time, bool) { return time.Now().Add(later), sure }
-		e.Expire(a.ctx)
-		must(t, n.Sync(a.ctx))
-		a.await("node1", "the scan's end", func(s *fsm.State) bool {
-			scans = s.Bot("default").ScansEnded
-			return !s.Bot("default").Expiring()
-		})
-		return scans
-	}
-	if expire(27*day, true) != 0 || expire(365*day, false) != 0 {
-		t.Fatal("an expiry before anything is due, or by a clock that has just jumped")
-	}
-	a.expect("node1", a.served("node1"), "old-text", "events", "cache", "backup")
-	until(a.ctx, t, "an expiry", func() bool { return expire(28*day+time.Minute, true) > 0 })
-	until(a.ctx, t, "no expiry once nothing is left", func() bool { // a starved node may resume, which is an event
-		scans := expire(0, true)
-		return expire(29*day, true) == scans
-	})
-	after := a.served("node1")
-	delete(after, "stories") // they have their own bound
-	delete(after, "why")
-	a.expect("node1", after, "old-text")
-	lines := logs.FilterField(zap.String("code", "dead_letters_expired")).FilterField(zap.Int("count", 1))
-	if bytes.Contains(after["dead letters"], []byte("fails")) || lines.Len() == 0 {
-		t.Errorf("dead letters: %s; log: %v", after["dead letters"], logs.All())
-	}
+	simtest.Run(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		a := newArchive(t, 1)
+		a.say(sim.Say{Content: "old-text"})
+		a.say(sim.Say{Content: "it fails"})
+		logged, logs := observer.New(zap.WarnLevel)
+		n := a.Node("node1")
+		// expire runs a survey at a later time, and returns how many scans there have been in all.
+		expire := func(later time.Duration, sure bool) (scans uint64) {
+			e := forget.Eraser{ID: "node1", State: n.Replica, Log: zap.New(logged)}
+			e.Reached = func() (time.Time, bool) { return time.Now().Add(later), sure }
+			e.Expire(a.ctx)
+			must(t, n.Sync(a.ctx))
+			a.await("node1", "the scan's end", func(s *fsm.State) bool {
+				scans = s.Bot("default").ScansEnded
+				return !s.Bot("default").Expiring()
+			})
+			return scans
+		}
+		if expire(27*day, true) != 0 || expire(365*day, false) != 0 {
+			t.Fatal("an expiry before anything is due, or by a clock that has just jumped")
+		}
+		a.expect("node1", a.served("node1"), "old-text", "events", "cache", "backup")
+		if scans := expire(28*day+time.Minute, true); scans == 0 || expire(29*day, true) != scans {
+			t.Errorf("%d scans when events are due, or another once nothing is left", scans)
+		}
+		after := a.served("node1")
+		delete(after, "stories") // they have their own bound
+		delete(after, "why")
+		a.expect("node1", after, "old-text")
+		lines := logs.FilterField(zap.String("code", "dead_letters_expired")).FilterField(zap.Int("count", 1))
+		if bytes.Contains(after["dead letters"], []byte("fails")) || lines.Len() == 0 {
+			t.Errorf("dead letters: %s; log: %v", after["dead letters"], logs.All())
+		}
 
-	must(t, a.Stop(a.ctx, "node1"))
-	a.expect("node1", a.kept("node1"), "old-text", "disk")
-	mark, yesterday := filepath.Join(a.dir, "node1", forget.PurgedFile), time.Now().Add(-day)
-	must(t, os.Chtimes(mark, yesterday, yesterday))
-	must(t, a.Restart(a.ctx, "node1"))
-	until(a.ctx, t, "a purge", func() bool {
-		info, err := os.Stat(mark)
-		return err == nil && time.Since(info.ModTime()) < day/2
+		must(t, a.Stop(a.ctx, "node1"))
+		a.expect("node1", a.kept("node1"), "old-text", "disk")
+		mark, yesterday := filepath.Join(a.dir, "node1", forget.PurgedFile), time.Now().Add(-day)
+		must(t, os.Chtimes(mark, yesterday, yesterday))
+		must(t, a.Restart(a.ctx, "node1"))
+		wait.Until(t, "a purge", func() bool {
+			info, err := os.Stat(mark)
+			return err == nil && time.Since(info.ModTime()) < day/2
+		})
+		must(t, a.Stop(a.ctx, "node1"))
+		a.expect("node1", a.kept("node1"), "old-text")
 	})
-	must(t, a.Stop(a.ctx, "node1"))
-	a.expect("node1", a.kept("node1"), "old-text")
 }
 
 // TestForgetWhileHeld: an operator forgets again after a restore, before the bots run.
 func TestForgetWhileHeld(t *testing.T) {
-	t.Parallel()
-	l, err := lab.New(lab.Options{
-		Program: func(string) node.Program { return node.Program{} },
-		Tune:    func(_ string, o *node.Options) { o.HoldBots = true },
-		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(func() {
-		cancel()
-		must(t, l.Close())
-	})
-	must(t, l.Add(ctx, "joe"))
-	n := l.Node("joe")
-	must(t, n.Await(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" && s.BotCount() > 0 }))
-	client := apiOf(t, n)
-	if _, err := client.Forget(ctx, api.ForgetRequest{User: 1, Guild: 2}); !errors.Is(err, errs.ErrBadRequest) {
-		t.Errorf("both a user and a guild: %v", err)
-	}
-	until(ctx, t, "the node is done", func() bool {
-		res, err := client.Forget(ctx, api.ForgetRequest{Guild: 2})
-		return err == nil && res.Nodes[0].State == api.ForgetDone
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := labtest.New(t, lab.Options{Tune: func(_ string, o *node.Options) { o.HoldBots = true }}, "joe")
+		n := l.Node("joe")
+		must(t, n.Await(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" && s.BotCount() > 0 }))
+		client := apiOf(t, n)
+		if _, err := client.Forget(ctx, api.ForgetRequest{User: 1, Guild: 2}); !errors.Is(err, errs.ErrBadRequest) {
+			t.Errorf("both a user and a guild: %v", err)
+		}
+		wait.Until(t, "the node is done", func() bool {
+			res, err := client.Forget(ctx, api.ForgetRequest{Guild: 2})
+			return err == nil && res.Nodes[0].State == api.ForgetDone
+		})
 	})
 }

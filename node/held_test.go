@@ -8,32 +8,35 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
 
 // TestHoldBotsOnAUsedDirectory: the node warns that nothing is held, and a restore holds unless told not to.
 func TestHoldBotsOnAUsedDirectory(t *testing.T) {
-	t.Parallel()
-	core, logs := observer.New(zap.WarnLevel)
-	hold := false
-	l, ctx := secureLabOf(t, 1, func(_ string, o *node.Options) { o.HoldBots, o.Logger = hold, zap.New(core) })
-	warned := func() bool { return logs.FilterField(zap.String("code", "bots_not_held")).Len() > 0 }
-	if warned() {
-		t.Error("a warning without the flag")
-	}
-	l.Kill("node1")
-	hold = true
-	must(t, l.Restart(ctx, "node1"))
-	until(ctx, t, "the warning", warned)
-	must(t, l.WaitSettled(ctx))
-	backups := l.Node("node1").Admin().Backups
-	var file bytes.Buffer
-	must(t, backups.SaveSnapshot(ctx, &file))
-	for _, asked := range []*bool{new(bool), nil} {
-		res, err := backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{Hold: asked})
-		must(t, err)
-		if (res.Held != "") != (asked == nil) {
-			t.Errorf("--hold=false %v: held %q", asked != nil, res.Held)
+	simtest.Run(t, func(t *testing.T) {
+		core, logs := observer.New(zap.WarnLevel)
+		hold := false
+		l, ctx := secureLab(t, 1, func(_ string, o *node.Options) { o.HoldBots, o.Logger = hold, zap.New(core) })
+		warned := func() bool { return logs.FilterField(zap.String("code", "bots_not_held")).Len() > 0 }
+		if warned() {
+			t.Error("a warning without the flag")
 		}
-	}
+		l.Kill("node1")
+		hold = true
+		must(t, l.Restart(ctx, "node1"))
+		wait.Until(t, "the warning", warned)
+		must(t, l.WaitSettled(ctx))
+		backups := l.Node("node1").Admin().Backups
+		var file bytes.Buffer
+		must(t, backups.SaveSnapshot(ctx, &file))
+		for _, asked := range []*bool{new(bool), nil} {
+			res, err := backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{Hold: asked})
+			must(t, err)
+			if (res.Held != "") != (asked == nil) {
+				t.Errorf("--hold=false %v: held %q", asked != nil, res.Held)
+			}
+		}
+	})
 }

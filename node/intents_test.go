@@ -13,7 +13,10 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/logtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -23,29 +26,21 @@ import (
 func greeter(t *testing.T, log *logtest.Sink, discordIs sim.Options, event string, intents ...discord.Intents) (*lab.Lab, context.Context) {
 	t.Helper()
 	discordIs.Latency, discordIs.IdentifyWindow = -1, time.Nanosecond
-	l, err := lab.New(lab.Options{
+	return labtest.New(t, lab.Options{
 		Discord: discordIs, Logger: log.Logger,
 		Program: func(string) node.Program {
 			asks := intents[0]
 			intents = intents[min(1, len(intents)-1):]
 			return node.Program{Intents: asks, Handlers: keeper{}, Interests: []fsm.Interest{{Type: event, Handlers: []string{"greet"}}}}
 		},
-		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
-	must(t, l.Add(ctx, "joe"))
-	return l, ctx
+	}, "joe")
 }
 
 // problem waits until the status has a problem with these words in it.
 func problem(ctx context.Context, t *testing.T, l *lab.Lab, code string, words ...string) {
 	t.Helper()
-	until(ctx, t, code+" "+strings.Join(words, " and "), func() bool {
-		st, err := l.Node("joe").Status(ctx)
-		must(t, err)
+	wait.Until(t, code+" "+strings.Join(words, " and "), func() bool {
+		st := statusOf(ctx, t, l.Node("joe"))
 		return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
 			return p.Code == code && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(p.Message+"; "+p.Hint, w) })
 		})
@@ -54,102 +49,105 @@ func problem(ctx context.Context, t *testing.T, l *lab.Lab, code string, words .
 
 // TestDeafHandlersAreTold of in the status, and in the log of each node that has them.
 func TestDeafHandlersAreTold(t *testing.T) {
-	log := logtest.New(t)
-	l, ctx := greeter(t, log, sim.Options{}, discord.EventGuildMemberAdd, discord.IntentsDefault)
-	problem(ctx, t, l, "missing_intents", "GUILD_MEMBER_ADD (handler greet)", "Server Members Intent", "`botnode config set intents=default,guild_members`")
-	must(t, l.Add(ctx, "mike"))
-	told := func() (nodes []any) {
-		for _, line := range log.Since(0) {
-			if line["code"] == "missing_intents" {
-				nodes = append(nodes, line["node"])
+	simtest.Run(t, func(t *testing.T) {
+		log := logtest.New(t)
+		l, ctx := greeter(t, log, sim.Options{}, discord.EventGuildMemberAdd, discord.IntentsDefault)
+		problem(ctx, t, l, "missing_intents", "GUILD_MEMBER_ADD (handler greet)", "Server Members Intent", "`botnode config set intents=default,guild_members`")
+		must(t, l.Add(ctx, "mike"))
+		told := func() (nodes []any) {
+			for _, line := range log.Since(0) {
+				if line["code"] == "missing_intents" {
+					nodes = append(nodes, line["node"])
+				}
 			}
+			return nodes
 		}
-		return nodes
-	}
-	until(ctx, t, "both have said so", func() bool { return len(told()) >= 2 })
-	if nodes := told(); len(nodes) != 2 || nodes[0] == nodes[1] {
-		t.Errorf("told by %v", nodes)
-	}
+		wait.Until(t, "both have said so", func() bool { return len(told()) >= 2 })
+		if nodes := told(); len(nodes) != 2 || nodes[0] == nodes[1] {
+			t.Errorf("told by %v", nodes)
+		}
+	})
 }
 
 // TestNewerProgramAsksForMore than its cluster has: the configuration holds, and the status and the
 // log say what applies the difference. The same program with fewer is only mentioned.
 func TestNewerProgramAsksForMore(t *testing.T) {
-	log := logtest.New(t)
-	const content = discord.IntentMessageContent
-	l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault, discord.IntentsDefault|content, discord.IntentGuildMessages)
-	lines := func(key, part string) (n int) {
-		for _, line := range log.Since(0) {
-			if text, _ := line[key].(string); strings.Contains(text, part) {
-				n++
+	simtest.Run(t, func(t *testing.T) {
+		log := logtest.New(t)
+		const content = discord.IntentMessageContent
+		l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault, discord.IntentsDefault|content, discord.IntentGuildMessages)
+		lines := func(key, part string) (n int) {
+			for _, line := range log.Since(0) {
+				if text, _ := line[key].(string); strings.Contains(text, part) {
+					n++
+				}
 			}
+			return n
 		}
-		return n
-	}
-	again := func() {
-		l.Kill("joe")
-		must(t, l.Restart(ctx, "joe"))
-	}
-	must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
-	again()
-	problem(ctx, t, l, "intents_differ", "message_content", "Message Content Intent", "`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
-	until(ctx, t, "the log has it, too", func() bool { return lines("code", "intents_differ") == 1 })
-	if st, err := l.Node("joe").Status(ctx); err != nil || slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "missing_intents" }) {
-		t.Errorf("%+v, %v", st.Problems, err)
-	}
-	again()
-	until(ctx, t, "what is spare is mentioned", func() bool { return lines("intents", "guild_invites") == 1 })
-	if n := lines("code", "intents_differ"); n != 1 {
-		t.Errorf("%d differences", n)
-	}
+		again := func() {
+			l.Kill("joe")
+			must(t, l.Restart(ctx, "joe"))
+		}
+		must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
+		again()
+		problem(ctx, t, l, "intents_differ", "message_content", "Message Content Intent", "`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
+		wait.Until(t, "the log has it, too", func() bool { return lines("code", "intents_differ") == 1 })
+		if st, err := l.Node("joe").Status(ctx); err != nil || slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "missing_intents" }) {
+			t.Errorf("%+v, %v", st.Problems, err)
+		}
+		again()
+		wait.Until(t, "what is spare is mentioned", func() bool { return lines("intents", "guild_invites") == 1 })
+		if n := lines("code", "intents_differ"); n != 1 {
+			t.Errorf("%d differences", n)
+		}
+	})
 }
 
 // TestIntentsAreSwitchedOn in Discord's portal: what the status names gets the bot on, all of its
 // shards with one command, and later the sessions that Discord had refused beside the present ones.
 func TestIntentsAreSwitchedOn(t *testing.T) {
-	t.Parallel()
-	const content, members = discord.IntentMessageContent, discord.IntentGuildMembers
-	log := logtest.New(t)
-	l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2, NewApplication: true}, discord.EventMessageCreate, discord.IntentsDefault|content)
-	renew := func(shard int) {
-		t.Helper()
-		if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", shard); err != nil || sh.State != "ready" {
-			t.Fatalf("%+v, %v", sh, err)
+	simtest.Run(t, func(t *testing.T) {
+		const content, members = discord.IntentMessageContent, discord.IntentGuildMembers
+		log := logtest.New(t)
+		l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2, NewApplication: true}, discord.EventMessageCreate, discord.IntentsDefault|content)
+		renew := func(shard int) {
+			t.Helper()
+			if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", shard); err != nil || sh.State != "ready" {
+				t.Fatalf("%+v, %v", sh, err)
+			}
 		}
-	}
-	problem(ctx, t, l, "bot_refused", "message_content for handler greet", "Message Content Intent", "`botnode shard renew 0`", "`botnode config set intents=default,-message_content`")
-	until(ctx, t, "both shards are refused", func() bool { return len(l.Discord().Ledger().Identifies()) == 2 })
-	until(ctx, t, "the log says what the status does", func() bool {
-		return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
-			return line["code"] == "bot_refused" && strings.Contains(fmt.Sprint(line["problem"]), "handler greet") && strings.Contains(fmt.Sprint(line["hint"]), "Message Content Intent")
+		problem(ctx, t, l, "bot_refused", "message_content for handler greet", "Message Content Intent", "`botnode shard renew 0`", "`botnode config set intents=default,-message_content`")
+		wait.Until(t, "both shards are refused", func() bool { return len(l.Discord().Ledger().Identifies()) == 2 })
+		wait.Until(t, "the log says what the status does", func() bool {
+			return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
+				return line["code"] == "bot_refused" && strings.Contains(fmt.Sprint(line["problem"]), "handler greet") && strings.Contains(fmt.Sprint(line["hint"]), "Message Content Intent")
+			})
 		})
-	})
-	begun := time.Now()
-	if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0); err != nil || sh.State != "refused" || time.Since(begun) > 10*time.Second {
-		t.Errorf("with the switch still off: %+v, %v after %v", sh, err, time.Since(begun))
-	}
-	if st, err := l.Node("joe").Status(ctx); err != nil || st.Health != "down" {
-		t.Errorf("nobody gets an answer, and the cluster is %s, %v", st.Health, err)
-	}
-	l.Discord().DisallowIntents(int64(members))
-	renew(0)
-	must(t, l.WaitSettled(ctx))
+		begun := time.Now()
+		if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0); err != nil || sh.State != "refused" || time.Since(begun) > 5*time.Second {
+			t.Errorf("with the switch still off: %+v, %v after %v", sh, err, time.Since(begun))
+		}
+		if st, err := l.Node("joe").Status(ctx); err != nil || st.Health != "down" {
+			t.Errorf("nobody gets an answer, and the cluster is %s, %v", st.Health, err)
+		}
+		l.Discord().DisallowIntents(int64(members))
+		renew(0)
+		must(t, l.WaitSettled(ctx))
 
-	configure(ctx, t, l, func(c *fsm.Config) { c.Intents |= uint64(members) })
-	problem(ctx, t, l, "successor_refused", "guild_members", "Server Members Intent", "`botnode config set intents=default,message_content`")
-	l.Discord().DisallowIntents(0)
-	refused := slices.IndexFunc(shards(ctx, t, l), func(sh api.Shard) bool { return sh.Succeeding })
-	renew(refused)
-	if s := l.Discord().LiveSessions(); !slices.ContainsFunc(s, func(s sim.SessionState) bool { return s.Intents&int64(members) != 0 }) {
-		t.Errorf("sessions %+v", s)
-	}
+		configure(ctx, t, l, func(c *fsm.Config) { c.Intents |= uint64(members) })
+		problem(ctx, t, l, "successor_refused", "guild_members", "Server Members Intent", "`botnode config set intents=default,message_content`")
+		l.Discord().DisallowIntents(0)
+		refused := slices.IndexFunc(shards(ctx, t, l), func(sh api.Shard) bool { return sh.Succeeding })
+		renew(refused)
+		if s := l.Discord().LiveSessions(); !slices.ContainsFunc(s, func(s sim.SessionState) bool { return s.Intents&int64(members) != 0 }) {
+			t.Errorf("sessions %+v", s)
+		}
+	})
 }
 
 func shards(ctx context.Context, t *testing.T, l *lab.Lab) []api.Shard {
 	t.Helper()
-	st, err := l.Node("joe").Status(ctx)
-	must(t, err)
-	return st.Shards
+	return statusOf(ctx, t, l.Node("joe")).Shards
 }
 
 // configure changes the bot's configuration, as an operator does.

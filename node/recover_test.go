@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/trust"
@@ -32,21 +33,20 @@ func (s *steps) Err() error {
 // TestRecoveryIsCutOffAnywhere ends a recovery after each of its steps: no node
 // starts on what is left, and the next run completes it, once.
 func TestRecoveryIsCutOffAnywhere(t *testing.T) {
-	t.Parallel()
 	for name, tls := range map[string]bool{"in clear": false, "under TLS": true} {
-		t.Run(name, func(t *testing.T) { cutOffAnywhere(t, tls) })
+		simtest.Sub(t, name, func(t *testing.T) { cutOffAnywhere(t, tls) })
 	}
 }
 
 func cutOffAnywhere(t *testing.T, tls bool) {
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
 	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.ClusterTLS = tls }, "joe", "mike", "robert")
 	must(t, l.PutKV(ctx, "a", []byte("1")))
 	agree(t, ctx, l)
 	must(t, l.Close())
 	read := func(at string) (*backup.Recovery, error) { return backup.OpenRecovery(at, nil, zap.NewNop()) }
 	for cut, more := 0, true; more; cut++ {
-		at := filepath.Join(t.TempDir(), "joe")
+		at := filepath.Join(simtest.Dir(t), "joe")
 		must(t, os.CopyFS(at, os.DirFS(filepath.Join(dir, "joe"))))
 		r, err := read(at)
 		must(t, err)

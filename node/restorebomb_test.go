@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/klauspost/compress/s2"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node/backup"
 )
 
@@ -57,25 +57,25 @@ func bomb(t *testing.T, file []byte, key string, times int) []byte {
 // TestBombIsRefused: a file of some megabytes that unpacks to many gigabytes takes a node
 // neither its memory nor its time; what it refuses changes nothing.
 func TestBombIsRefused(t *testing.T) {
-	l, ctx := cluster(t, "joe")
-	must(t, l.PutKV(ctx, "bomb", bytes.Repeat([]byte("thirty-two bytes that come again"), 8<<10))) // a single byte unpacks more slowly
-	file := save(t, ctx, l.Node("joe"))
-	bad := bomb(t, file, "bomb", 64<<10)
-	t.Logf("%d KiB that unpack to 16 GiB", len(bad)>>10)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := cluster(t, "joe")
+		must(t, l.PutKV(ctx, "bomb", bytes.Repeat([]byte("thirty-two bytes that come again"), 8<<10))) // a single byte unpacks more slowly
+		file := save(t, ctx, l.Node("joe"))
+		bad := bomb(t, file, "bomb", 64<<10)
+		t.Logf("%d KiB that unpack to 16 GiB", len(bad)>>10)
 
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20)) // as GOMEMLIMIT does
-	begun := time.Now()
-	_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(bad), api.RestoreOptions{})
-	if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || errs.Hint(err) == "" {
-		t.Errorf("%v (%s)", err, errs.Hint(err))
-	}
-	t.Logf("refused after %v: %v", time.Since(begun).Round(time.Millisecond), err)
-	if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, errs.ErrRefused) {
-		t.Errorf("inspected: %v", err)
-	}
-	if got := value(t, l, "bomb"); len(got) != 256<<10 {
-		t.Errorf("%d bytes are left", len(got))
-	}
-	_, err = l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
-	must(t, err)
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20)) // as GOMEMLIMIT does
+		_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(bad), api.RestoreOptions{})
+		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || errs.Hint(err) == "" {
+			t.Errorf("%v (%s)", err, errs.Hint(err))
+		}
+		if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, errs.ErrRefused) {
+			t.Errorf("inspected: %v", err)
+		}
+		if got := value(t, l, "bomb"); len(got) != 256<<10 {
+			t.Errorf("%d bytes are left", len(got))
+		}
+		_, err = l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+		must(t, err)
+	})
 }

@@ -17,6 +17,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -77,67 +80,68 @@ func watchIndexes(ctx context.Context, l *lab.Lab) (end func() []string) {
 // TestRestoreUndoesNoRevocation: what is committed about keys and tokens while a
 // restore is being prepared stays so, and the restore isn't done.
 func TestRestoreUndoesNoRevocation(t *testing.T) {
-	t.Parallel()
-	var meanwhile func() error // done between a look at the cluster's state and its replacement
-	l, ctx := tuned(t, "", func(_ string, o *node.Options) {
-		o.ClusterTLS = true
-		o.Logger = o.Logger.WithOptions(zap.Hooks(func(e zapcore.Entry) error {
-			if e.Message != "restoring a backup" || meanwhile == nil {
+	simtest.Run(t, func(t *testing.T) {
+		var meanwhile func() error // done between a look at the cluster's state and its replacement
+		l, ctx := tuned(t, "", func(_ string, o *node.Options) {
+			o.ClusterTLS = true
+			o.Logger = o.Logger.WithOptions(zap.Hooks(func(e zapcore.Entry) error {
+				if e.Message != "restoring a backup" || meanwhile == nil {
+					return nil
+				}
+				change := meanwhile
+				meanwhile = nil
+				return change()
+			}))
+		}, "joe", "mike", "robert")
+		_, n := labtest.Leader(ctx, t, l)
+		client := apiOf(t, n)
+		for _, name := range []string{"first", "ops"} {
+			k, err := client.CreateAdminToken(ctx, name, fsm.AdminAll, 0)
+			must(t, err)
+			client.Token = cmp.Or(client.Token, k.Token)
+		}
+		file := save(t, ctx, n)
+		for what, change := range map[string]func() error{
+			"a token is revoked": func() error { return client.RevokeAdminToken(ctx, "ops") },
+			"keys are rotated":   func() error { return n.Keys().RotateTLS(ctx) },
+		} {
+			var changed error
+			meanwhile = func() error {
+				changed = change()
 				return nil
 			}
-			change := meanwhile
-			meanwhile = nil
-			return change()
-		}))
-	}, "joe", "mike", "robert")
-	id, err := l.WaitLeader(ctx)
-	must(t, err)
-	n := l.Node(id)
-	client := apiOf(t, n)
-	for _, name := range []string{"first", "ops"} {
-		k, err := client.CreateAdminToken(ctx, name, fsm.AdminAll, 0)
+			_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+			must(t, changed)
+			if !errors.Is(err, errs.ErrNotReady) || look(n).generation != 1 {
+				t.Errorf("%s: %v, generation %d", what, err, look(n).generation)
+			}
+		}
+		var err error
+		wait.Until(t, "the rotation is over", func() bool {
+			_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+			return !errors.Is(err, errs.ErrNotReady)
+		})
 		must(t, err)
-		client.Token = cmp.Or(client.Token, k.Token)
-	}
-	file := save(t, ctx, n)
-	for what, change := range map[string]func() error{
-		"a token is revoked": func() error { return client.RevokeAdminToken(ctx, "ops") },
-		"keys are rotated":   func() error { return n.Keys().RotateTLS(ctx) },
-	} {
-		var changed error
-		meanwhile = func() error {
-			changed = change()
-			return nil
+		if got := look(n).generation; got != 2 {
+			t.Errorf("generation %d", got)
 		}
-		_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
-		must(t, changed)
-		if !errors.Is(err, errs.ErrNotReady) || look(n).generation != 1 {
-			t.Errorf("%s: %v, generation %d", what, err, look(n).generation)
+		if got, err := client.AdminTokens(ctx); err != nil || len(got) != 1 || got[0].Name != "first" {
+			t.Errorf("the revoked token is back: %+v, %v", got, err)
 		}
-	}
-	for errors.Is(err, errs.ErrNotReady) || look(n).generation == 1 { // the rotation goes on for a moment
-		must(t, ctx.Err())
-		_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
-	}
-	must(t, err)
-	if got, err := client.AdminTokens(ctx); err != nil || len(got) != 1 || got[0].Name != "first" {
-		t.Errorf("the revoked token is back: %+v, %v", got, err)
-	}
-	must(t, l.WaitSettled(ctx))
-	agree(t, ctx, l)
+		must(t, l.WaitSettled(ctx))
+		agree(t, ctx, l)
+	})
 }
 
 // TestStopWaitsForARestore stops the leader in the middle of one, and starts it again.
 func TestStopWaitsForARestore(t *testing.T) {
 	t.Parallel()
-	l, ctx := tuned(t, t.TempDir(), nil, "joe", "mike", "robert")
+	l, ctx := tuned(t, simtest.Dir(t), nil, "joe", "mike", "robert")
 	must(t, l.PutKV(ctx, "a", []byte("1")))
-	id, err := l.WaitLeader(ctx)
-	must(t, err)
-	n := l.Node(id)
+	id, n := labtest.Leader(ctx, t, l)
 	file := save(t, ctx, n)
 	stopped := make(chan error, 1)
-	_, err = n.Admin().Backups.RestoreSnapshot(ctx, io.MultiReader(bytes.NewReader(file), &atEnd{func() {
+	_, err := n.Admin().Backups.RestoreSnapshot(ctx, io.MultiReader(bytes.NewReader(file), &atEnd{func() {
 		go func() { stopped <- l.Stop(ctx, id) }()
 		time.Sleep(20 * time.Millisecond)
 	}}), api.RestoreOptions{})

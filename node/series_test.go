@@ -8,6 +8,9 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/crontab"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/lab"
@@ -27,9 +30,9 @@ func TestWhatTheConsoleShowsOfACluster(t *testing.T) {
 	t.Parallel()
 	leapDay, err := crontab.Parse("0 8 29 2 *")
 	must(t, err)
-	backups := t.TempDir()
-	l, err := lab.New(lab.Options{
-		Discord: sim.Options{Latency: -1}, Dir: t.TempDir(),
+	backups := simtest.Dir(t)
+	l, ctx := labtest.Settled(t, lab.Options{
+		Discord: sim.Options{Latency: -1}, Dir: simtest.Dir(t),
 		Program: func(string) node.Program {
 			return node.Program{
 				Handlers: succeeding{}, Interests: []fsm.Interest{{Type: fsm.EventTick, Handlers: []string{"leap"}}},
@@ -41,15 +44,8 @@ func TestWhatTheConsoleShowsOfACluster(t *testing.T) {
 				o.ClusterName, o.Backup = "staging", backup.Schedule{Dir: backups, Every: time.Hour}
 			}
 		},
-		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	must(t, l.Add(ctx, "joe"))
-	must(t, l.WaitSettled(ctx))
-	until(ctx, t, "the schedule has begun", func() (begun bool) {
+	}, "joe")
+	wait.Until(t, "the schedule has begun", func() (begun bool) {
 		must(t, l.View(func(b *fsm.Bot) { _, begun = b.LastTick("leap") }))
 		return begun
 	})
@@ -65,14 +61,14 @@ func TestWhatTheConsoleShowsOfACluster(t *testing.T) {
 		}
 	}
 	must(t, l.RunSchedule(ctx, "leap"))
-	until(ctx, t, "the run is counted", counted("joe"))
+	wait.Until(t, "the run is counted", counted("joe"))
 	must(t, l.Stop(ctx, "joe"))
 	must(t, l.Restart(ctx, "joe"))
-	until(ctx, t, "the count is back after a restart", counted("joe"))
+	wait.Until(t, "the count is back after a restart", counted("joe"))
 
 	must(t, l.Add(ctx, "mike"))
-	until(ctx, t, "another node has the count", counted("mike"))
-	until(ctx, t, "another node tells the name, the bot and the backups", func() bool {
+	wait.Until(t, "another node has the count", counted("mike"))
+	wait.Until(t, "another node tells the name, the bot and the backups", func() bool {
 		st, err := l.Node("mike").Status(ctx)
 		return err == nil && st.ClusterName == "staging" && len(st.Bots) == 1 && st.Bots[0].UserName != "" &&
 			len(st.Nodes) == 2 && st.Nodes[0].Backups != nil && st.Nodes[1].Backups == nil

@@ -10,6 +10,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -17,56 +19,49 @@ import (
 // switched returns a cluster of the node joe, whose bot asks for message content.
 func switched(t *testing.T, tune func(*node.Options)) (*lab.Lab, context.Context) {
 	t.Helper()
-	l, err := lab.New(lab.Options{
+	return labtest.Settled(t, lab.Options{
 		Discord: sim.Options{Latency: -1, IdentifyWindow: time.Nanosecond, NoRouteLimits: true},
 		Program: func(string) node.Program {
 			return node.Program{Intents: discord.IntentsDefault | discord.IntentMessageContent}
 		},
-		Tune:  func(_ string, o *node.Options) { tune(o) },
-		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
-	})
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
-	must(t, l.Add(ctx, "joe"))
-	must(t, l.WaitSettled(ctx))
-	return l, ctx
+		Tune: func(_ string, o *node.Options) { tune(o) },
+	}, "joe")
 }
 
 func TestRequiredIntentStopsTheBot(t *testing.T) {
-	t.Parallel()
-	l, ctx := switched(t, func(o *node.Options) { o.RequireIntents = true })
-	l.Discord().DisallowIntents(int64(discord.IntentMessageContent))
-	must(t, l.Discord().Inject(sim.Fault{Kind: "close", Code: int(discord.CloseSessionTimedOut)}))
-	problem(ctx, t, l, "bot_refused", "message_content")
-	st, err := l.Node("joe").Status(ctx)
-	must(t, err)
-	if n := st.Bots[0].ShardsByState["refused"]; n != 1 {
-		t.Errorf("shards: %v", st.Bots[0].ShardsByState)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := switched(t, func(o *node.Options) { o.RequireIntents = true })
+		l.Discord().DisallowIntents(int64(discord.IntentMessageContent))
+		must(t, l.Discord().Inject(sim.Fault{Kind: "close", Code: int(discord.CloseSessionTimedOut)}))
+		problem(ctx, t, l, "bot_refused", "message_content")
+		st := statusOf(ctx, t, l.Node("joe"))
+		if n := st.Bots[0].ShardsByState["refused"]; n != 1 {
+			t.Errorf("shards: %v", st.Bots[0].ShardsByState)
+		}
+	})
 }
 
 func TestRoutesAreNotPausedIfToldSo(t *testing.T) {
-	t.Parallel()
-	l, ctx := switched(t, func(o *node.Options) { o.NoRoutePauses = true })
-	trip, api, err := l.Node("joe").REST("default")
-	must(t, err)
-	const n = 4 * rest.PauseAfter
-	for range n {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, api+"/channels/404", nil)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := switched(t, func(o *node.Options) { o.NoRoutePauses = true })
+		trip, api, err := l.Node("joe").REST("default")
 		must(t, err)
-		res, err := trip.RoundTrip(req)
-		must(t, err)
-		must(t, res.Body.Close())
-	}
-	sent := 0
-	for _, r := range l.Discord().Ledger().Requests() {
-		if strings.HasSuffix(r.Path, "/channels/404") && r.Code == 10003 {
-			sent++
+		const n = 4 * rest.PauseAfter
+		for range n {
+			req, err := http.NewRequestWithContext(ctx, http.MethodGet, api+"/channels/404", nil)
+			must(t, err)
+			res, err := trip.RoundTrip(req)
+			must(t, err)
+			must(t, res.Body.Close())
 		}
-	}
-	if sent != n {
-		t.Errorf("Discord has refused %d of %d requests", sent, n)
-	}
+		sent := 0
+		for _, r := range l.Discord().Ledger().Requests() {
+			if strings.HasSuffix(r.Path, "/channels/404") && r.Code == 10003 {
+				sent++
+			}
+		}
+		if sent != n {
+			t.Errorf("Discord has refused %d of %d requests", sent, n)
+		}
+	})
 }

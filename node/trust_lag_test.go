@@ -3,6 +3,10 @@ package node_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestAStateOfBeforeTheRotationTakesNoKeysBack starts each node again from a
@@ -10,27 +14,24 @@ import (
 // needs the other nodes, its state is that of before: it must go on by the keys
 // on its disk, or nobody would ever speak to it again.
 func TestAStateOfBeforeTheRotationTakesNoKeysBack(t *testing.T) {
-	t.Parallel()
-	l, ctx := secureLab(t, 3)
-	put(ctx, t, l, "a")
-	for _, id := range l.Living() {
-		if err := l.Node(id).TakeSnapshot(ctx); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for epoch := uint64(2); epoch <= 3; epoch++ {
-		if err := l.Node("node1").Keys().RotateTLS(ctx); err != nil {
-			t.Fatal(err)
-		}
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := secureLab(t, 3, nil)
+		labtest.Put(ctx, t, l, "a")
 		for _, id := range l.Living() {
-			until(ctx, t, fmt.Sprintf("%s at epoch %d", id, epoch), rotated(l.Node(id), epoch))
+			must(t, l.Node(id).TakeSnapshot(ctx))
 		}
-	}
-	for i := range 3 {
-		l.Kill(name(i))
-		if err := l.Restart(ctx, name(i)); err != nil {
-			t.Fatalf("%s: %v", name(i), err)
+		for epoch := uint64(2); epoch <= 3; epoch++ {
+			must(t, l.Node("node1").Keys().RotateTLS(ctx))
+			for _, id := range l.Living() {
+				wait.Until(t, fmt.Sprintf("%s at epoch %d", id, epoch), labtest.Rotated(l.Node(id), epoch))
+			}
 		}
-		put(ctx, t, l, name(i))
-	}
+		for i := range 3 {
+			l.Kill(name(i))
+			if err := l.Restart(ctx, name(i)); err != nil {
+				t.Fatalf("%s: %v", name(i), err)
+			}
+			labtest.Put(ctx, t, l, name(i))
+		}
+	})
 }

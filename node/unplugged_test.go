@@ -11,6 +11,8 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/transport"
@@ -69,77 +71,78 @@ func pluggable(t *testing.T) (*lab.Lab, context.Context, map[string]*plug) {
 // TestUnpluggedOwnerLosesItsShards: a node that reaches its cluster and not Discord
 // hands its shards on, with their sessions.
 func TestUnpluggedOwnerLosesItsShards(t *testing.T) {
-	t.Parallel()
-	l, ctx, plugs := pluggable(t)
-	say(t, ctx, l, "before")
-	sessions := len(l.Discord().Ledger().Identifies())
-	id, err := l.Owner(0)
-	must(t, err)
-	plugs[id].pull()
-	began := time.Now()
-	until(ctx, t, "its shards are with others", func() bool {
-		one, err1 := l.Owner(0)
-		two, err2 := l.Owner(1)
-		return errors.Join(err1, err2) == nil && one != id && two != id
-	})
-	took := time.Since(began)
-	must(t, l.WaitSettled(ctx))
-	say(t, ctx, l, "after")
-	if n := len(l.Discord().Ledger().Identifies()); n != sessions {
-		t.Errorf("%d sessions were begun for it", n-sessions)
-	}
-	if took < 4*time.Second || took > 20*time.Second {
-		t.Errorf("moved after %v, a node says so after 5 s", took)
-	}
-	until(ctx, t, "the status shows the failover", func() bool {
-		st, err := l.Node(id).Status(ctx)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx, plugs := pluggable(t)
+		say(t, ctx, l, "before")
+		sessions := len(l.Discord().Ledger().Identifies())
+		id, err := l.Owner(0)
 		must(t, err)
-		last := st.Shards[0].LastTakeover
-		if last == nil || last.From != id {
-			return false
+		plugs[id].pull()
+		began := time.Now()
+		wait.Until(t, "its shards are with others", func() bool {
+			one, err1 := l.Owner(0)
+			two, err2 := l.Owner(1)
+			return errors.Join(err1, err2) == nil && one != id && two != id
+		})
+		took := time.Since(began)
+		must(t, l.WaitSettled(ctx))
+		say(t, ctx, l, "after")
+		if n := len(l.Discord().Ledger().Identifies()); n != sessions {
+			t.Errorf("%d sessions were begun for it", n-sessions)
 		}
-		if gap, had := time.Duration(last.GapMS*1e6), last.At.Sub(began); (gap - had).Abs() > time.Second {
-			t.Errorf("the status says that the shard was silent for %v, and it was for %v", gap, had)
+		if took < 5*time.Second || took > 8*time.Second {
+			t.Errorf("moved after %v, a node says so after 5 s", took)
 		}
-		return true
+		wait.Until(t, "the status shows the failover", func() bool {
+			st := statusOf(ctx, t, l.Node(id))
+			last := st.Shards[0].LastTakeover
+			if last == nil || last.From != id {
+				return false
+			}
+			if gap, had := time.Duration(last.GapMS*1e6), last.At.Sub(began); (gap - had).Abs() > 10*time.Millisecond {
+				t.Errorf("the status says that the shard was silent for %v, and it was for %v", gap, had)
+			}
+			return true
+		})
 	})
 }
 
 // TestUnpluggedLeaderLetsOthersIdentify: a new leader that doesn't reach Discord
 // reads the session start limit by way of another node.
 func TestUnpluggedLeaderLetsOthersIdentify(t *testing.T) {
-	t.Parallel()
-	l, ctx, plugs := pluggable(t)
-	owners := make(map[string]bool)
-	for k := range 2 {
-		id, err := l.Owner(k)
-		must(t, err)
-		owners[id] = true
-	}
-	var idle string
-	for _, id := range l.Living() {
-		if !owners[id] {
-			idle = id
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx, plugs := pluggable(t)
+		owners := make(map[string]bool)
+		for k := range 2 {
+			id, err := l.Owner(k)
+			must(t, err)
+			owners[id] = true
 		}
-	}
-	if idle == "" {
-		t.Fatalf("two shards are with %v", owners)
-	}
-	plugs[idle].pull()
-	if leader, err := l.WaitLeader(ctx); err != nil || leader != idle {
-		must(t, errors.Join(err, l.Node(leader).Admin().Nodes.TransferLeadership(ctx, idle)))
-	}
-	sessions := len(l.Discord().Ledger().Identifies())
-	must(t, l.Discord().Inject(sim.Fault{Kind: "invalid"}))
-	until(ctx, t, "the shards identify", func() bool { return len(l.Discord().Ledger().Identifies()) >= sessions+2 })
-	must(t, l.WaitSettled(ctx))
-	must(t, l.View(func(b *fsm.Bot) {
-		if b.Budget.Limit == 0 {
-			t.Error("the session start limit is not known")
+		var idle string
+		for _, id := range l.Living() {
+			if !owners[id] {
+				idle = id
+			}
 		}
-	}))
-	say(t, ctx, l, "after")
-	if id, err := l.WaitLeader(ctx); err != nil || id != idle {
-		t.Errorf("%s leads, which was to be %s: %v", id, idle, err)
-	}
+		if idle == "" {
+			t.Fatalf("two shards are with %v", owners)
+		}
+		plugs[idle].pull()
+		if leader, err := l.WaitLeader(ctx); err != nil || leader != idle {
+			must(t, errors.Join(err, l.Node(leader).Admin().Nodes.TransferLeadership(ctx, idle)))
+		}
+		sessions := len(l.Discord().Ledger().Identifies())
+		must(t, l.Discord().Inject(sim.Fault{Kind: "invalid"}))
+		wait.Until(t, "the shards identify", func() bool { return len(l.Discord().Ledger().Identifies()) >= sessions+2 })
+		must(t, l.WaitSettled(ctx))
+		must(t, l.View(func(b *fsm.Bot) {
+			if b.Budget.Limit == 0 {
+				t.Error("the session start limit is not known")
+			}
+		}))
+		say(t, ctx, l, "after")
+		if id, err := l.WaitLeader(ctx); err != nil || id != idle {
+			t.Errorf("%s leads, which was to be %s: %v", id, idle, err)
+		}
+	})
 }

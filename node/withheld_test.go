@@ -1,34 +1,30 @@
 package node_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/logtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestIntentIsTakenAway: the bot goes on with the others, says which handlers lack what, and gets the intent back.
 func TestIntentIsTakenAway(t *testing.T) {
-	t.Parallel()
 	const content, members = discord.IntentMessageContent, discord.IntentGuildMembers
 	const all = discord.IntentsDefault | content | members
 	for name, end := range map[string]sim.Fault{
 		"connections are closed": {Kind: "close", Code: int(discord.CloseDisallowedIntents)},
 		"at the next session":    {Kind: "close", Code: int(discord.CloseSessionTimedOut)},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, name, func(t *testing.T) {
 			log := logtest.New(t)
-			l, _ := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2}, discord.EventMessageCreate, all)
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // two sessions are replaced in turn
-			defer cancel()
+			l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2}, discord.EventMessageCreate, all)
 			having := func(intents discord.Intents) (n int) {
 				for _, s := range l.Discord().LiveSessions() {
 					if discord.Intents(s.Intents) == intents {
@@ -40,16 +36,16 @@ func TestIntentIsTakenAway(t *testing.T) {
 			must(t, l.WaitSettled(ctx))
 			l.Discord().DisallowIntents(int64(content))
 			must(t, l.Discord().Inject(end))
-			until(ctx, t, "both shards go on with the other intents", func() bool { return having(all&^content) == 2 })
+			wait.Until(t, "both shards go on with the other intents", func() bool { return having(all&^content) == 2 })
 			problem(ctx, t, l, "intents_withheld", "message_content for handler greet", "Message Content Intent",
 				"`botnode config set intents=default,guild_members,-message_content`")
-			until(ctx, t, "the log says what the status does", func() bool {
+			wait.Until(t, "the log says what the status does", func() bool {
 				return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
 					return line["code"] == "intents_withheld" &&
 						strings.Contains(fmt.Sprint(line["problem"]), "handler greet")
 				})
 			})
-			until(ctx, t, "a successor has asked in vain", func() bool {
+			wait.Until(t, "a successor has asked in vain", func() bool {
 				st, err := l.Node("joe").Status(ctx)
 				return err == nil && st.Bots[0].RefusedSession != "" && st.Bots[0].ShardsByState["ready"] == 2
 			})
@@ -57,7 +53,7 @@ func TestIntentIsTakenAway(t *testing.T) {
 			l.Discord().DisallowIntents(0)
 			_, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0)
 			must(t, err)
-			until(ctx, t, "the intent is back", func() bool {
+			wait.Until(t, "the intent is back", func() bool {
 				st, err := l.Node("joe").Status(ctx)
 				return err == nil && having(all) == 2 &&
 					!slices.ContainsFunc(st.Problems, func(p api.Problem) bool {

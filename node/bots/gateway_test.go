@@ -3,22 +3,22 @@ package bots
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/memlog"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // apiWithGateway starts an API that names a gateway, and returns a bot's configuration for it.
-func apiWithGateway(t *testing.T, gateway string, beforeAnswer func()) []byte {
+func apiWithGateway(t *testing.T, host *memnet.Host, gateway string, beforeAnswer func()) []byte {
 	t.Helper()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	addr := simtest.Serve(t, host, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		beforeAnswer()
 		_, _ = fmt.Fprintf(w, `{"url":%q,"shards":1}`, gateway)
 	}))
-	t.Cleanup(s.Close)
-	return fmt.Appendf(nil, `{"api":%q}`, s.URL)
+	return fmt.Appendf(nil, `{"api":"http://%s"}`, addr)
 }
 
 // TestGatewayFollowsTheAPI checks that a new session never connects to the previous API's gateway.
@@ -29,8 +29,8 @@ func TestGatewayFollowsTheAPI(t *testing.T) {
 		"changed after Get Gateway Bot":  {info: true},
 		"changed during Get Gateway Bot": {info: true, inFlight: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			a, _ := bare(t, Spec{Name: "b", Token: "token"})
+		simtest.Sub(t, name, func(t *testing.T) {
+			a, n := bare(t, Spec{Name: "b", Token: "token"})
 			a.o.State = memlog.Replica(t)
 			b := a.Bot("b")
 			configure := func(rev uint64, config []byte) {
@@ -39,8 +39,8 @@ func TestGatewayFollowsTheAPI(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			next := apiWithGateway(t, "ws://new", func() {})
-			configure(0, apiWithGateway(t, "ws://old", func() {
+			next := apiWithGateway(t, n.host, "ws://new", func() {})
+			configure(0, apiWithGateway(t, n.host, "ws://old", func() {
 				if tt.inFlight {
 					configure(1, next)
 					_, _, _ = b.client() // as any other request does

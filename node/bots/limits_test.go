@@ -11,6 +11,8 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
@@ -18,7 +20,10 @@ import (
 )
 
 // alone is a node that no leader answers.
-type alone struct{ linked map[fsm.NodeRef]bool }
+type alone struct {
+	linked map[fsm.NodeRef]bool
+	host   *memnet.Host
+}
 
 func (*alone) Fresh() bool                    { return false }
 func (*alone) Leader() consensus.Leader       { return consensus.Leader{} }
@@ -30,10 +35,10 @@ func (*alone) Call(context.Context, string, transport.Method, []byte) ([]byte, e
 
 // bare returns the bots of process 5 of node joe, which is alone.
 func bare(t *testing.T, specs ...Spec) (*Bots, *alone) {
-	n := &alone{linked: make(map[fsm.NodeRef]bool)}
+	n := &alone{linked: make(map[fsm.NodeRef]bool), host: memnet.New().Host()}
 	a := New(Options{
 		Self: fsm.NodeRef{ID: "joe", Inc: 5}, Bots: specs, State: replica.New(replica.Options{Machine: fsm.NewMachine()}),
-		Keys: new(keys.Keys), Node: n, Log: zap.NewNop(),
+		Keys: new(keys.Keys), Node: n, Log: zap.NewNop(), Dial: n.host.DialContext,
 	})
 	t.Cleanup(func() { _ = a.Close() })
 	return a, n
@@ -96,24 +101,26 @@ func TestOldLimitersEndTheLeadersCount(t *testing.T) {
 // TestNoWritesWithoutALeader: while no leader answers the node, whoever asks for a
 // write to Discord, a handler, the program or a client, is refused. It reads on.
 func TestNoWritesWithoutALeader(t *testing.T) {
-	a, _ := bare(t, Spec{Name: "default", Token: "t", Seed: fsm.Config{API: "http://127.0.0.1:1/api/v10"}})
-	trip, api, err := a.Bot("default").Client()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for method, refused := range map[string]bool{
-		http.MethodGet: false, http.MethodPost: true, http.MethodPut: true, http.MethodPatch: true, http.MethodDelete: true,
-	} {
-		req, err := http.NewRequestWithContext(t.Context(), method, api+"/channels/1", nil)
+	simtest.Run(t, func(t *testing.T) {
+		a, _ := bare(t, Spec{Name: "default", Token: "t", Seed: fsm.Config{API: "http://127.0.0.1:1/api/v10"}})
+		trip, api, err := a.Bot("default").Client()
 		if err != nil {
 			t.Fatal(err)
 		}
-		res, err := trip.RoundTrip(req)
-		if err == nil {
-			_ = res.Body.Close()
+		for method, refused := range map[string]bool{
+			http.MethodGet: false, http.MethodPost: true, http.MethodPut: true, http.MethodPatch: true, http.MethodDelete: true,
+		} {
+			req, err := http.NewRequestWithContext(t.Context(), method, api+"/channels/1", nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			res, err := trip.RoundTrip(req)
+			if err == nil {
+				_ = res.Body.Close()
+			}
+			if errors.Is(err, shard.ErrNotFresh) != refused {
+				t.Errorf("%s: %v", method, err)
+			}
 		}
-		if errors.Is(err, shard.ErrNotFresh) != refused {
-			t.Errorf("%s: %v", method, err)
-		}
-	}
+	})
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
 
@@ -16,32 +18,31 @@ import (
 func TestClusterKnowsItsID(t *testing.T) {
 	t.Parallel()
 	for range 20 {
-		l, ctx := tuned(t, t.TempDir(), nil, "joe")
-		until(ctx, t, "a leader", func() bool { _, _, ok := l.Leader(); return ok })
+		l, _ := tuned(t, simtest.Dir(t), nil, "joe")
+		wait.Until(t, "a leader", func() bool { _, _, ok := l.Leader(); return ok })
 		if got, want := replicatedID(l.Node("joe")), l.Node("joe").ClusterID(); got != want || want == "" {
 			t.Fatalf("the state says %q, the node %q", got, want)
 		}
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, l.Close())
 	}
 }
 
 // TestInitWaitsForTheBots: a script's next command may name a bot.
 func TestInitWaitsForTheBots(t *testing.T) {
-	t.Parallel()
-	l, ctx := tuned(t, "", nil, "mike")
-	for range 20 {
-		n, end, err := l.Outside("joe")
-		must(t, err)
-		_, err = n.Admin().Member.Init(ctx)
-		n.View(func(s *fsm.State) {
-			if err != nil || s.Bot("default") == nil {
-				t.Errorf("Init returned %v before the bot existed", err)
-			}
-		})
-		end()
-	}
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := tuned(t, "", nil, "mike")
+		for range 20 {
+			n, end, err := l.Outside("joe")
+			must(t, err)
+			_, err = n.Admin().Member.Init(ctx)
+			n.View(func(s *fsm.State) {
+				if err != nil || s.Bot("default") == nil {
+					t.Errorf("Init returned %v before the bot existed", err)
+				}
+			})
+			end()
+		}
+	})
 }
 
 // born is a state machine that notes the rules in force when its cluster got its id.
@@ -69,11 +70,11 @@ func (*born) Capture() (consensus.Snapshot, error) { return nil, io.ErrUnexpecte
 // again in a new cluster's first second.
 func TestClusterIsBornWithTheNewestRules(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	l, ctx := tuned(t, dir, nil, "joe", "mike")
+	dir := simtest.Dir(t)
+	l, _ := tuned(t, dir, nil, "joe", "mike")
 	for _, id := range l.Living() {
 		n := l.Node(id)
-		until(ctx, t, id+" has the id", func() bool { return replicatedID(n) != "" })
+		wait.Until(t, id+" has the id", func() bool { return replicatedID(n) != "" })
 		n.View(func(s *fsm.State) {
 			if s.Rules != fsm.KnownRules {
 				t.Errorf("%s has rules %d, want %d", id, s.Rules, fsm.KnownRules)

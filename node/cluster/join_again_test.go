@@ -8,14 +8,13 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 )
 
 func TestJoinAtAMember(t *testing.T) {
-	t.Parallel()
 	for _, tls := range []bool{false, true} {
-		t.Run(fmt.Sprint("tls=", tls), func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, fmt.Sprint("tls=", tls), func(t *testing.T) {
 			l, ctx := withTLS(t, 3, func(id string, o *node.Options) {
 				o.ClusterTLS, o.Bootstrap = tls, o.Bootstrap || id == "other"
 			})

@@ -6,55 +6,59 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestARemovedNodeIsTold: without TLS nobody refuses a node that was removed while it was
 // down, and its own log doesn't say so.
 func TestARemovedNodeIsTold(t *testing.T) {
-	t.Parallel()
-	l, ctx := tuned(t, "", nil, "joe", "mike", "robert", "anna")
-	l.Kill("anna")
-	until(ctx, t, "anna is removed", func() bool { return l.Node("joe").Admin().Nodes.RemoveNode(ctx, "anna", false) == nil })
-	anna := startAlone(ctx, l, "anna")
-	until(ctx, t, "anna knows", func() bool {
-		st, err := anna.Status(ctx)
-		must(t, err)
-		return slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" && strings.Contains(p.Hint, "join") })
-	})
-	l.Kill("mike") // a leader less, and members are not told that they were removed
-	must(t, l.WaitServing(ctx))
-	for _, id := range []string{"joe", "robert"} {
-		st, err := l.Node(id).Status(ctx)
-		must(t, err)
-		if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" }) {
-			t.Errorf("%s believes that it was removed: %v", id, st.Problems)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := tuned(t, "", nil, "joe", "mike", "robert", "anna")
+		l.Kill("anna")
+		wait.Until(t, "anna is removed", func() bool { return l.Node("joe").Admin().Nodes.RemoveNode(ctx, "anna", false) == nil })
+		anna := startAlone(ctx, l, "anna")
+		wait.Until(t, "anna knows", func() bool {
+			st, err := anna.Status(ctx)
+			must(t, err)
+			return slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" && strings.Contains(p.Hint, "join") })
+		})
+		l.Kill("mike") // a leader less, and members are not told that they were removed
+		must(t, l.WaitServing(ctx))
+		for _, id := range []string{"joe", "robert"} {
+			st, err := l.Node(id).Status(ctx)
+			must(t, err)
+			if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" }) {
+				t.Errorf("%s believes that it was removed: %v", id, st.Problems)
+			}
 		}
-	}
+	})
 }
 
 // TestWhoCatchesUpIsNotCounted: a node that has just started again says, and others say of
 // it, that it isn't one yet which an upgrade may rely on.
 func TestWhoCatchesUpIsNotCounted(t *testing.T) {
-	t.Parallel()
-	l, ctx := tuned(t, "", nil, "joe", "mike", "robert")
-	l.Kill("joe")
-	l.Kill("mike")
-	joe := startAlone(ctx, l, "joe") // two of three: a leader is soon there
-	counted := func(at string) (n int) {
-		st, err := l.Node(at).Status(ctx)
-		must(t, err)
-		for _, node := range st.Nodes {
-			if node.Alive && !node.CatchingUp && node.State != "unknown" {
-				n++
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := tuned(t, "", nil, "joe", "mike", "robert")
+		l.Kill("joe")
+		l.Kill("mike")
+		joe := startAlone(ctx, l, "joe") // two of three: a leader is soon there
+		counted := func(at string) (n int) {
+			st, err := l.Node(at).Status(ctx)
+			must(t, err)
+			for _, node := range st.Nodes {
+				if node.Alive && !node.CatchingUp && node.State != "unknown" {
+					n++
+				}
 			}
+			return n
 		}
-		return n
-	}
-	if !joe.Registered() && counted("joe") > 1 {
-		t.Error("joe counts himself before the cluster does")
-	}
-	until(ctx, t, "joe is counted", func() bool { return counted("robert") == 2 })
-	if !joe.Registered() {
-		t.Error("joe is counted before he is registered")
-	}
+		if !joe.Registered() && counted("joe") > 1 {
+			t.Error("joe counts himself before the cluster does")
+		}
+		wait.Until(t, "joe is counted", func() bool { return counted("robert") == 2 })
+		if !joe.Registered() {
+			t.Error("joe is counted before he is registered")
+		}
+	})
 }

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/metrics"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
 
@@ -39,67 +39,49 @@ func (r *reads) types(t *testing.T, l *Lab, user int) (guild sim.ID) {
 		"guild_id": guild, "channel_id": l.Discord().TextChannels(guild)[0], "user_id": fmt.Sprint(user),
 		"member": map[string]any{"roles": []string{}, "user": map[string]any{"id": fmt.Sprint(user)}},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	testproc.Poll(t, "the event is read", time.Minute, time.Millisecond, func() error {
-		if r.n.Load() == before {
-			return fmt.Errorf("%d events", before)
-		}
-		return nil
-	})
+	must(t, err)
+	wait.Until(t, "the event is read", func() bool { return r.n.Load() != before })
 	return guild
 }
 
 func TestLinearizableReadGetsWhatWaits(t *testing.T) {
-	var r reads
-	l, ctx := start(t, r.options(), 3)
-	for i, id := range l.Nodes() {
-		api, err := admin.NewServer(admin.ServerOptions{Addr: "127.0.0.1:0", Backend: l.Node(id).Admin()})
-		if err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		var r reads
+		l, ctx := start(t, r.options(), 3)
+		host := l.Net().Host()
+		web := simtest.Client(t, host)
+		for i, id := range l.Nodes() {
+			ln := simtest.Listen(t, host)
+			api, err := admin.NewServer(admin.ServerOptions{Listener: ln, Backend: l.Node(id).Admin()})
+			must(t, err)
+			api.Start()
+			defer func() { must(t, api.Stop(ctx)) }()
+			r.types(t, l, 700+i)
+			res, err := web.Get(fmt.Sprintf("http://%s/v1/cache/users/%d?consistency=linearizable", api.Addr(), 700+i))
+			must(t, err)
+			must(t, res.Body.Close())
+			if res.StatusCode != http.StatusOK {
+				t.Errorf("%s: %s", id, res.Status)
+			}
 		}
-		api.Start()
-		defer func() { _ = api.Stop(ctx) }()
-		// A starved node gives the owner up after a second. Without the flush every try fails.
-		status := 0
-		for user := 700 + 10*i; user < 703+10*i && status != http.StatusOK; user++ {
-			r.types(t, l, user)
-			status = get(t, fmt.Sprintf("http://%s/v1/cache/users/%d?consistency=linearizable", api.Addr(), user))
-		}
-		if status != http.StatusOK {
-			t.Errorf("%s: status %d", id, status)
-		}
-	}
-}
-
-func get(t *testing.T, url string) (status int) {
-	t.Helper()
-	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	req.Close = true
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = res.Body.Close()
-	return res.StatusCode
+	})
 }
 
 func TestDeathWhileEventsWait(t *testing.T) {
-	var r reads
-	l, ctx := start(t, r.options(), 3)
-	owner, _ := l.Owner(0)
-	guild := r.types(t, l, 700)
-	l.Kill(owner)
-	if err := l.WaitSettled(ctx); err != nil {
-		t.Fatal(err)
-	}
-	_ = l.View(func(b *fsm.Bot) {
-		if _, ok := b.Cache().Member(discord.Snowflake(guild), 700); !ok {
-			t.Error("the member who has typed isn't cached")
+	simtest.Run(t, func(t *testing.T) {
+		var r reads
+		l, ctx := start(t, r.options(), 3)
+		owner, _ := l.Owner(0)
+		guild := r.types(t, l, 700)
+		l.Kill(owner)
+		must(t, l.WaitSettled(ctx))
+		_ = l.View(func(b *fsm.Bot) {
+			if _, ok := b.Cache().Member(discord.Snowflake(guild), 700); !ok {
+				t.Error("the member who has typed isn't cached")
+			}
+		})
+		if got := say(t, ctx, l, "later"); !strings.Contains(got, "later") {
+			t.Errorf("the next message is %q", got)
 		}
 	})
-	if got := say(t, ctx, l, "later"); !strings.Contains(got, "later") {
-		t.Errorf("the next message is %q", got)
-	}
 }
