@@ -7,6 +7,8 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -26,49 +28,44 @@ func (stuck) Policy(string) HandlerPolicy { return HandlerPolicy{} }
 // TestFullBacklogKeepsItsSession: nothing is read, and yet a connection that ends is found
 // and resumed; a session that Discord ends has its successor only when there is room.
 func TestFullBacklogKeepsItsSession(t *testing.T) {
-	t.Parallel()
-	open := make(stuck)
-	m, p, d := connectedTo(t, sim.Options{
-		Latency: -1,
-		Guilds:  4, PadMessages: 1100, ReplayBuffer: -1, HeartbeatInterval: time.Second, HeartbeatTolerance: time.Minute,
-		IdentifyWindow: time.Millisecond,
-	}, open, 1<<20)
-	p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
-	pending := func() (n int) {
-		m.o.Machine.View(func(_ uint64, s *fsm.State) { n, _ = s.Bot("default").Pending() })
-		return n
-	}
-	status := func() Status { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}] }
-	const messages = 30_000
-	load := d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: messages})
-	eventually(t, "the backlog is full", func() bool { return status().Full })
-	if err := load.Wait(); err != nil {
-		t.Fatal(err)
-	}
-	if n := pending(); n > messages/10 {
-		t.Errorf("%d events are pending", n)
-	}
-
-	if err := d.Inject(sim.Fault{Kind: "cut"}); err != nil {
-		t.Fatal(err)
-	}
-	within(t, 30*time.Second, "the session is resumed", func() bool { return len(d.Ledger().Resumes()) > 0 && status().Phase == protocol.Live })
-
-	for _, kind := range []string{"expire", "cut"} {
-		if err := d.Inject(sim.Fault{Kind: kind}); err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		open := make(stuck)
+		m, p, d := connectedTo(t, sim.Options{
+			Latency: -1,
+			Guilds:  4, PadMessages: 1100, ReplayBuffer: -1, HeartbeatInterval: time.Second, HeartbeatTolerance: time.Minute,
+			IdentifyWindow: time.Millisecond,
+		}, open, 1<<20)
+		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
+		pending := func() (n int) {
+			m.o.Machine.View(func(_ uint64, s *fsm.State) { n, _ = s.Bot("default").Pending() })
+			return n
 		}
-	}
-	within(t, 30*time.Second, "the session's end is on record", func() bool { return session(m) == "" })
-	if n := len(d.Ledger().Identifies()); n != 1 || !status().Full {
-		t.Errorf("%d sessions were begun; full: %v", n, status().Full)
-	}
+		status := func() Status { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}] }
+		const messages = 30_000
+		load := d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: messages})
+		wait.Until(t, "the backlog is full", func() bool { return status().Full })
+		must(t, load.Wait())
+		if n := pending(); n > messages/10 {
+			t.Errorf("%d events are pending", n)
+		}
 
-	close(open)
-	within(t, 30*time.Second, "the next session", func() bool { return session(m) != "" && pending() == 0 && status().Phase == protocol.Live })
-	if n := len(d.Ledger().Identifies()); n != 2 {
-		t.Errorf("%d sessions were begun, want 2", n)
-	}
+		must(t, d.Inject(sim.Fault{Kind: "cut"}))
+		wait.Until(t, "the session is resumed", func() bool { return len(d.Ledger().Resumes()) > 0 && status().Phase == protocol.Live })
+
+		for _, kind := range []string{"expire", "cut"} {
+			must(t, d.Inject(sim.Fault{Kind: kind}))
+		}
+		wait.Until(t, "the session's end is on record", func() bool { return session(m) == "" })
+		if n := len(d.Ledger().Identifies()); n != 1 || !status().Full {
+			t.Errorf("%d sessions were begun; full: %v", n, status().Full)
+		}
+
+		close(open)
+		wait.Until(t, "the next session", func() bool { return session(m) != "" && pending() == 0 && status().Phase == protocol.Live })
+		if n := len(d.Ledger().Identifies()); n != 2 {
+			t.Errorf("%d sessions were begun, want 2", n)
+		}
+	})
 }
 
 // one lets one run at a time succeed.
@@ -88,26 +85,27 @@ func (one) Policy(string) HandlerPolicy { return HandlerPolicy{} }
 // TestFullBacklogIsLogged: the log says that nothing is read as soon as the status does, though
 // handlers that go on have made some room in the next moment.
 func TestFullBacklogIsLogged(t *testing.T) {
-	t.Parallel()
-	handlers := make(one)
-	m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
-	p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
-	full := func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Full }
-	d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: 5000})
-	eventually(t, "the backlog is full", full)
-	load := func() (bytes int64) {
-		m.o.Machine.View(func(_ uint64, s *fsm.State) { bytes = s.Bot("default").BacklogBytes() })
-		return bytes
-	}
-	// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be read.
-	for before := load(); before > 9<<20/10; before = load() {
-		handlers <- struct{}{}
-		eventually(t, "the run is acknowledged", func() bool { return load() != before })
-	}
-	if !full() {
-		t.Fatal("the shard is read again")
-	}
-	eventually(t, "the log says so", func() bool { return len(p.coded("backlog_full")) == 1 })
+	simtest.Run(t, func(t *testing.T) {
+		handlers := make(one)
+		m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
+		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
+		full := func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Full }
+		d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: 5000})
+		wait.Until(t, "the backlog is full", full)
+		load := func() (bytes int64) {
+			m.o.Machine.View(func(_ uint64, s *fsm.State) { bytes = s.Bot("default").BacklogBytes() })
+			return bytes
+		}
+		// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be read.
+		for before := load(); before > 9<<20/10; before = load() {
+			handlers <- struct{}{}
+			wait.Until(t, "the run is acknowledged", func() bool { return load() != before })
+		}
+		if !full() {
+			t.Fatal("the shard is read again")
+		}
+		wait.Until(t, "the log says so", func() bool { return len(p.coded("backlog_full")) == 1 })
+	})
 }
 
 func TestBacklogLevels(t *testing.T) {

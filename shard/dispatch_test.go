@@ -10,6 +10,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -62,6 +64,25 @@ func pending(m *fsm.Machine) (left, dead int) {
 	return left, dead
 }
 
+// awaitDone waits until no entry is pending.
+func awaitDone(t *testing.T, p *fakeProposer) {
+	t.Helper()
+	wait.Until(t, "all entries are done", func() bool {
+		left, _ := pending(p.machine)
+		return left == 0
+	})
+}
+
+// withoutDiscord returns a bot that can't reach Discord.
+func withoutDiscord(h Handlers) *BotOptions {
+	away := errors.New("discord is away")
+	return &BotOptions{
+		Name: "default", Handlers: h, Token: func() string { return "t" },
+		GatewayURL: func(context.Context) (string, error) { return "", away },
+		Info:       func(context.Context) (GatewayInfo, error) { return GatewayInfo{}, away },
+	}
+}
+
 // started returns a manager that runs the handler and is fresh.
 func started(t *testing.T, events int, h handlerFunc) (*Manager, *fakeProposer) {
 	t.Helper()
@@ -70,17 +91,10 @@ func started(t *testing.T, events int, h handlerFunc) (*Manager, *fakeProposer) 
 
 func startedWith(t *testing.T, events int, h handlerFunc, metrics Metrics) (*Manager, *fakeProposer) {
 	t.Helper()
-	away := errors.New("discord is away")
-	m, p := newTestManager(t, &BotOptions{
-		Name: "default", Handlers: h, Token: func() string { return "t" },
-		GatewayURL: func(context.Context) (string, error) { return "", away },
-		Info:       func(context.Context) (GatewayInfo, error) { return GatewayInfo{}, away },
-	})
+	m, p := newTestManager(t, withoutDiscord(h))
 	m.o.Metrics = metrics
 	journal(t, p, events)
-	m.Start()
-	t.Cleanup(m.Stop)
-	m.SetLeadership(1, true)
+	lead(t, m)
 	return m, p
 }
 
@@ -98,34 +112,36 @@ func fails(p *fakeProposer) (n int) {
 // A handler whose write was refused since this node had lost its leader has
 // not failed: the entry starts again, and its attempts don't count.
 func TestNotBeingFreshIsNoFailure(t *testing.T) {
-	t.Parallel()
-	var runs atomic.Int32
-	m, p := started(t, 1, func(Delivery) Outcome {
-		if runs.Add(1) <= 5 {
-			return Outcome{Err: fmt.Errorf("reply: %w", ErrNotFresh)}
+	simtest.Run(t, func(t *testing.T) {
+		var runs atomic.Int32
+		m, p := started(t, 1, func(Delivery) Outcome {
+			if runs.Add(1) <= 5 {
+				return Outcome{Err: fmt.Errorf("reply: %w", ErrNotFresh)}
+			}
+			return Outcome{}
+		})
+		awaitDone(t, p)
+		if _, dead := pending(m.o.Machine); dead > 0 || fails(p) > 0 || runs.Load() != 6 {
+			t.Errorf("%d runs, %d failures, %d dead letters; want 6, 0, 0", runs.Load(), fails(p), dead)
 		}
-		return Outcome{}
 	})
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	if _, dead := pending(m.o.Machine); dead > 0 || fails(p) > 0 || runs.Load() != 6 {
-		t.Errorf("%d runs, %d failures, %d dead letters; want 6, 0, 0", runs.Load(), fails(p), dead)
-	}
 }
 
 // Writes that the store refuses are the handler's failure: the entry becomes a
 // dead letter and its lane goes on.
 func TestRefusedWritesDontWedgeTheLane(t *testing.T) {
-	t.Parallel()
-	m, _ := started(t, 2, func(d Delivery) Outcome {
-		if d.Entry.S == 2 {
-			return Outcome{Writes: []fsm.KVChange{{Key: "", Delete: true}}}
+	simtest.Run(t, func(t *testing.T) {
+		m, p := started(t, 2, func(d Delivery) Outcome {
+			if d.Entry.S == 2 {
+				return Outcome{Writes: []fsm.KVChange{{Key: "", Delete: true}}}
+			}
+			return Outcome{}
+		})
+		awaitDone(t, p)
+		if _, dead := pending(m.o.Machine); dead != 1 {
+			t.Errorf("%d dead letters, want 1", dead)
 		}
-		return Outcome{}
 	})
-	eventually(t, "the lane went on", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	if _, dead := pending(m.o.Machine); dead != 1 {
-		t.Errorf("%d dead letters, want 1", dead)
-	}
 }
 
 // Changes that were reported before the lanes were rebuilt and are taken after
@@ -185,9 +201,8 @@ func TestRestoreKeepsWhatIsFinished(t *testing.T) {
 // A handler that fails again and again takes nothing with it: the others of the
 // entry run, once, and the entry is a dead letter for that one alone.
 func TestOthersRunWhenOneFails(t *testing.T) {
-	t.Parallel()
 	for name, write := range map[string]bool{"plain": false, "with writes": true} {
-		t.Run(name, func(t *testing.T) {
+		simtest.Sub(t, name, func(t *testing.T) {
 			var before, stubborn, after atomic.Int32
 			m, p := started(t, 0, func(d Delivery) Outcome {
 				var out Outcome
@@ -205,14 +220,8 @@ func TestOthersRunWhenOneFails(t *testing.T) {
 				}
 				return out
 			})
-			p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
-				{Type: discord.EventMessageCreate, Handlers: []string{"a", "stubborn", "z"}},
-			}}}})
-			p.do(&fsm.Events{
-				Bot: "default", Shard: testShard, Epoch: 1, SID: "s", Prev: 1,
-				Evs: []fsm.Event{{S: 2, Type: discord.EventMessageCreate, Lane: 7, Raw: []byte(`{}`)}},
-			})
-			eventually(t, "the entry is a dead letter", func() bool {
+			oneEntry(p, "a", "stubborn", "z")
+			wait.Until(t, "the entry is a dead letter", func() bool {
 				left, dead := pending(p.machine)
 				return left == 0 && dead == 1
 			})
@@ -230,19 +239,31 @@ func TestOthersRunWhenOneFails(t *testing.T) {
 
 // An entry for a handler that the program doesn't have is a dead letter at once.
 func TestHandlerThatIsGone(t *testing.T) {
-	t.Parallel()
-	var runs atomic.Int32
-	_, p := started(t, 1, func(Delivery) Outcome {
-		runs.Add(1)
-		return Outcome{Err: fmt.Errorf("%w: h", ErrNoHandler)}
+	simtest.Run(t, func(t *testing.T) {
+		var runs atomic.Int32
+		_, p := started(t, 1, func(Delivery) Outcome {
+			runs.Add(1)
+			return Outcome{Err: fmt.Errorf("%w: h", ErrNoHandler)}
+		})
+		wait.Until(t, "the entry is a dead letter", func() bool {
+			left, dead := pending(p.machine)
+			return left == 0 && dead == 1
+		})
+		if n := runs.Load(); n != 1 {
+			t.Errorf("it was tried %d times", n)
+		}
 	})
-	eventually(t, "the entry is a dead letter", func() bool {
-		left, dead := pending(p.machine)
-		return left == 0 && dead == 1
-	})
-	if n := runs.Load(); n != 1 {
-		t.Errorf("it was tried %d times", n)
+}
+
+// received returns the next value of a channel, which has to come within five seconds.
+func received[T any](t *testing.T, c <-chan T) (v T) {
+	t.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(5 * time.Second):
+		t.Fatal("nothing comes")
 	}
+	return v
 }
 
 // runMetrics collects what a manager measures of handlers.
@@ -256,62 +277,55 @@ func (m runMetrics) InteractionSkipped(string, string)                 { m.resul
 
 // Each run of a handler is measured once, by what became of it.
 func TestRunsAreMeasured(t *testing.T) {
-	t.Parallel()
-	plan := []func() Outcome{
-		func() Outcome { panic("no") },
-		func() Outcome { return Outcome{Err: errors.New("no")} },
-		func() Outcome { return Outcome{Err: fmt.Errorf("reply: %w", ErrNotFresh)} },
-		func() Outcome { return Outcome{} },
-	}
-	var runs atomic.Int32
-	measured := runMetrics{results: make(chan string, 10)}
-	startedWith(t, 1, func(Delivery) Outcome { return plan[min(int(runs.Add(1)), len(plan))-1]() }, measured)
-	for _, want := range []string{ResultPanicked, ResultFailed, ResultCancelled, ResultOK} {
-		select {
-		case got := <-measured.results:
-			if got != want {
+	simtest.Run(t, func(t *testing.T) {
+		plan := []func() Outcome{
+			func() Outcome { panic("no") },
+			func() Outcome { return Outcome{Err: errors.New("no")} },
+			func() Outcome { return Outcome{Err: fmt.Errorf("reply: %w", ErrNotFresh)} },
+			func() Outcome { return Outcome{} },
+		}
+		var runs atomic.Int32
+		measured := runMetrics{results: make(chan string, 10)}
+		startedWith(t, 1, func(Delivery) Outcome { return plan[min(int(runs.Add(1)), len(plan))-1]() }, measured)
+		for _, want := range []string{ResultPanicked, ResultFailed, ResultCancelled, ResultOK} {
+			if got := received(t, measured.results); got != want {
 				t.Errorf("measured %s, want %s", got, want)
 			}
-		case <-time.After(5 * time.Second):
-			t.Fatalf("nothing measured where %s was to be", want)
 		}
-	}
+	})
 }
 
 // An event that is skipped as too late is measured as that, and is done with.
 func TestLateRunsAreMeasured(t *testing.T) {
-	t.Parallel()
-	measured := runMetrics{results: make(chan string, 10)}
-	startedWith(t, 1, func(Delivery) Outcome { return Outcome{Late: true} }, measured)
-	for _, want := range []string{"skipped", ResultLate} {
-		select {
-		case got := <-measured.results:
-			if got != want {
+	simtest.Run(t, func(t *testing.T) {
+		measured := runMetrics{results: make(chan string, 10)}
+		startedWith(t, 1, func(Delivery) Outcome { return Outcome{Late: true} }, measured)
+		for _, want := range []string{"skipped", ResultLate} {
+			if got := received(t, measured.results); got != want {
 				t.Errorf("measured %s, want %s", got, want)
 			}
-		case <-time.After(5 * time.Second):
-			t.Fatalf("nothing measured where %s was to be", want)
 		}
-	}
+	})
 }
 
 // A handler that waits for a limit which Discord has named has not failed, however
 // often, and is tried when the wait is over.
 func TestKnownWaitIsNoFailure(t *testing.T) {
-	t.Parallel()
-	var runs atomic.Int32
-	var repeats atomic.Int32
-	m, p := started(t, 1, func(d Delivery) Outcome {
-		if d.Repeat {
-			repeats.Add(1)
+	simtest.Run(t, func(t *testing.T) {
+		var runs atomic.Int32
+		var repeats atomic.Int32
+		m, p := started(t, 1, func(d Delivery) Outcome {
+			if d.Repeat {
+				repeats.Add(1)
+			}
+			if runs.Add(1) <= 5 {
+				return Outcome{Err: errors.New("limited"), Postpone: time.Millisecond}
+			}
+			return Outcome{}
+		})
+		awaitDone(t, p)
+		if _, dead := pending(m.o.Machine); dead > 0 || fails(p) > 0 || runs.Load() != 6 || repeats.Load() != 5 {
+			t.Errorf("%d runs, %d told that they are repeats, %d failures, %d dead letters; want 6, 5, 0, 0", runs.Load(), repeats.Load(), fails(p), dead)
 		}
-		if runs.Add(1) <= 5 {
-			return Outcome{Err: errors.New("limited"), Postpone: time.Millisecond}
-		}
-		return Outcome{}
 	})
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	if _, dead := pending(m.o.Machine); dead > 0 || fails(p) > 0 || runs.Load() != 6 || repeats.Load() != 5 {
-		t.Errorf("%d runs, %d told that they are repeats, %d failures, %d dead letters; want 6, 5, 0, 0", runs.Load(), repeats.Load(), fails(p), dead)
-	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // oneEntry gives refJoe's program handlers, and an entry for them.
@@ -50,143 +52,148 @@ func (c *calls) get(handler string) int {
 // A handler that is done, and whose acknowledgement has no answer for longer than
 // any handler may take, is not given up: its lane would wait for ever.
 func TestSlowCommitIsNoHangingHandler(t *testing.T) {
-	t.Parallel()
-	var runs calls
-	m, p := started(t, 0, func(d Delivery) Outcome {
-		runs.add(d.Handler)
-		return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}}}
+	simtest.Run(t, func(t *testing.T) {
+		var runs calls
+		m, p := started(t, 0, func(d Delivery) Outcome {
+			runs.add(d.Handler)
+			return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}}}
+		})
+		m.disp.grace = time.Millisecond
+		var lost atomic.Int32
+		p.losing(func(c fsm.Command) bool {
+			_, done := c.(*fsm.Done)
+			return done && lost.Add(1) < 20
+		})
+		oneEntry(p, "quick")
+		awaitDone(t, p)
+		if n := runs.get("quick"); n != 1 || fails(p) > 0 {
+			t.Errorf("%d runs, %d failures", n, fails(p))
+		}
 	})
-	m.disp.grace = time.Millisecond
-	var lost atomic.Int32
-	p.losing(func(c fsm.Command) bool {
-		_, done := c.(*fsm.Done)
-		return done && lost.Add(1) < 20
-	})
-	oneEntry(p, "quick")
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	if n := runs.get("quick"); n != 1 || fails(p) > 0 {
-		t.Errorf("%d runs, %d failures", n, fails(p))
-	}
 }
 
 // A handler that doesn't return is given up, and the one before it, whose
 // acknowledgement is on its way still, doesn't run again.
 func TestHangingHandlerRepeatsNoOther(t *testing.T) {
-	t.Parallel()
-	var runs calls
-	hang := make(chan struct{})
-	m, p := started(t, 0, func(d Delivery) Outcome {
-		if runs.add(d.Handler) == 1 && d.Handler == "quick" {
-			<-hang
+	simtest.Run(t, func(t *testing.T) {
+		var runs calls
+		hang := make(chan struct{})
+		m, p := started(t, 0, func(d Delivery) Outcome {
+			if runs.add(d.Handler) == 1 && d.Handler == "quick" {
+				<-hang
+			}
+			return Outcome{}
+		})
+		t.Cleanup(func() { close(hang) })
+		m.disp.grace = time.Millisecond
+		var lost atomic.Int32
+		p.losing(func(c fsm.Command) bool {
+			d, done := c.(*fsm.Done)
+			return done && d.Handler == "a" && lost.Add(1) < 20
+		})
+		oneEntry(p, "a", "quick")
+		awaitDone(t, p)
+		if a, quick := runs.get("a"), runs.get("quick"); a != 1 || quick != 2 || fails(p) != 1 {
+			t.Errorf("runs: a %d, quick %d; %d failures", a, quick, fails(p))
 		}
-		return Outcome{}
 	})
-	t.Cleanup(func() { close(hang) })
-	m.disp.grace = time.Millisecond
-	var lost atomic.Int32
-	p.losing(func(c fsm.Command) bool {
-		d, done := c.(*fsm.Done)
-		return done && d.Handler == "a" && lost.Add(1) < 20
-	})
-	oneEntry(p, "a", "quick")
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	if a, quick := runs.get("a"), runs.get("quick"); a != 1 || quick != 2 || fails(p) != 1 {
-		t.Errorf("runs: a %d, quick %d; %d failures", a, quick, fails(p))
-	}
 }
 
 // An operator retries one handler's dead letter while another handler runs: that
 // one, which succeeds, doesn't run again.
 func TestRetryRepeatsNoOther(t *testing.T) {
-	t.Parallel()
-	var runs calls
-	begun, goOn := make(chan struct{}), make(chan struct{})
-	m, p := started(t, 0, func(d Delivery) Outcome {
-		n := runs.add(d.Handler)
-		switch {
-		case d.Handler == "a" && n == 1:
-			return Outcome{Err: ErrNoHandler}
-		case d.Handler == "z" && n == 1:
-			return Outcome{Err: errors.New("later")}
-		case d.Handler == "z" && n == 2:
-			close(begun)
-			<-goOn
+	simtest.Run(t, func(t *testing.T) {
+		var runs calls
+		begun, goOn := make(chan struct{}), make(chan struct{})
+		m, p := started(t, 0, func(d Delivery) Outcome {
+			n := runs.add(d.Handler)
+			switch {
+			case d.Handler == "a" && n == 1:
+				return Outcome{Err: ErrNoHandler}
+			case d.Handler == "z" && n == 1:
+				return Outcome{Err: errors.New("later")}
+			case d.Handler == "z" && n == 2:
+				close(begun)
+				<-goOn
+			}
+			return Outcome{}
+		})
+		var lost atomic.Int32
+		p.losing(func(c fsm.Command) bool {
+			d, done := c.(*fsm.Done)
+			return done && d.Handler == "z" && lost.Add(1) < 20
+		})
+		oneEntry(p, "a", "z")
+		<-begun
+		p.do(&fsm.ResolveDeadLetter{Bot: "default", Pos: 1, Retry: true})
+		close(goOn)
+		wait.Until(t, "the entry is done", func() bool { left, dead := pending(m.o.Machine); return left+dead == 0 })
+		if got := []int{runs.get("a"), runs.get("z")}; !slices.Equal(got, []int{2, 2}) {
+			t.Errorf("runs of a and z: %v", got)
 		}
-		return Outcome{}
 	})
-	var lost atomic.Int32
-	p.losing(func(c fsm.Command) bool {
-		d, done := c.(*fsm.Done)
-		return done && d.Handler == "z" && lost.Add(1) < 20
-	})
-	oneEntry(p, "a", "z")
-	<-begun
-	p.do(&fsm.ResolveDeadLetter{Bot: "default", Pos: 1, Retry: true})
-	close(goOn)
-	eventually(t, "the entry is done", func() bool { left, dead := pending(m.o.Machine); return left+dead == 0 })
-	if got := []int{runs.get("a"), runs.get("z")}; !slices.Equal(got, []int{2, 2}) {
-		t.Errorf("runs of a and z: %v", got)
-	}
 }
 
 // On a follower the log shows that a handler is done before the leader's answer
 // comes: its writes are committed all the same.
 func TestLateAnswerIsNoRefusal(t *testing.T) {
-	t.Parallel()
-	ended := make(chan bool, 1)
-	m, p := started(t, 0, func(Delivery) Outcome {
-		return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}}, End: func(ok bool) { ended <- ok }}
-	})
-	p.answering(func(c fsm.Command) {
-		if _, done := c.(*fsm.Done); done {
-			eventually(t, "it is applied", func() bool {
-				left, _ := m.Handling()
-				return left == 0
-			})
+	simtest.Run(t, func(t *testing.T) {
+		ended := make(chan bool, 1)
+		m, p := started(t, 0, func(Delivery) Outcome {
+			return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}}, End: func(ok bool) { ended <- ok }}
+		})
+		p.answering(func(c fsm.Command) {
+			if _, done := c.(*fsm.Done); done {
+				wait.Until(t, "it is applied", func() bool {
+					left, _ := m.Handling()
+					return left == 0
+				})
+			}
+		})
+		oneEntry(p, "h")
+		if !<-ended {
+			t.Error("committed writes are reported as refused")
 		}
 	})
-	oneEntry(p, "h")
-	if !<-ended {
-		t.Error("committed writes are reported as refused")
-	}
 }
 
 // TestFailuresDontFloodTheLog: a handler that fails at everything is told of at once, and
 // then once a minute, as are its dead letters, however long its errors are.
 func TestFailuresDontFloodTheLog(t *testing.T) {
-	t.Parallel()
-	const events, attempts = 50, 3
-	text := strings.Repeat("x", 1<<20)
-	m, p := started(t, events, func(d Delivery) Outcome {
-		if d.Attempt == attempts {
-			panic(text)
+	simtest.Run(t, func(t *testing.T) {
+		const events, attempts = 50, 3
+		text := strings.Repeat("x", 1<<20)
+		m, p := started(t, events, func(d Delivery) Outcome {
+			if d.Attempt == attempts {
+				panic(text)
+			}
+			return Outcome{Err: errors.New(text)}
+		})
+		wait.Until(t, "all are given up", func() bool { _, dead := pending(m.o.Machine); return dead == events })
+		check := func(when, code string, last bool, wantLines, wantTimes int) {
+			t.Helper()
+			lines, times := 0, 0
+			for _, e := range p.coded(code) {
+				f := e.ContextMap()
+				if isLast, _ := f["last"].(bool); isLast != last {
+					continue
+				}
+				n, _ := f["times"].(int64)
+				lines, times = lines+1, times+int(n)
+				if size := len(fmt.Sprint(f)); size > 20_000 {
+					t.Errorf("%s: a line of %d bytes", code, size)
+				}
+			}
+			if lines != wantLines || times != wantTimes {
+				t.Errorf("%s, %s (last: %t): %d lines about %d, want %d about %d", when, code, last, lines, times, wantLines, wantTimes)
+			}
 		}
-		return Outcome{Err: errors.New(text)}
+		check("at first", "handler_failed", false, 1, 1)
+		check("at first", "handler_failed", true, 1, 1)
+		check("at first", "handler_panicked", false, 1, 1)
+		m.Stop()
+		check("in the end", "handler_failed", false, 2, (attempts-1)*events)
+		check("in the end", "handler_failed", true, 2, events)
+		check("in the end", "handler_panicked", false, 2, events)
 	})
-	within(t, 30*time.Second, "all are given up", func() bool { _, dead := pending(m.o.Machine); return dead == events })
-	check := func(when, code string, last bool, wantLines, wantTimes int) {
-		t.Helper()
-		lines, times := 0, 0
-		for _, e := range p.coded(code) {
-			f := e.ContextMap()
-			if isLast, _ := f["last"].(bool); isLast != last {
-				continue
-			}
-			n, _ := f["times"].(int64)
-			lines, times = lines+1, times+int(n)
-			if size := len(fmt.Sprint(f)); size > 20_000 {
-				t.Errorf("%s: a line of %d bytes", code, size)
-			}
-		}
-		if lines != wantLines || times != wantTimes {
-			t.Errorf("%s, %s (last: %t): %d lines about %d, want %d about %d", when, code, last, lines, times, wantLines, wantTimes)
-		}
-	}
-	check("at first", "handler_failed", false, 1, 1)
-	check("at first", "handler_failed", true, 1, 1)
-	check("at first", "handler_panicked", false, 1, 1)
-	m.Stop()
-	check("in the end", "handler_failed", false, 2, (attempts-1)*events)
-	check("in the end", "handler_failed", true, 2, events)
-	check("in the end", "handler_panicked", false, 2, events)
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -27,25 +29,26 @@ func (c ahead) Call(context.Context, string, []byte) ([]byte, error) {
 // A node that was away is not fresh by the leader's answer alone: first it has
 // to apply what the leader had applied when it answered.
 func TestFreshOnlyWhenCaughtUp(t *testing.T) {
-	t.Parallel()
-	machine := fsm.NewMachine()
-	p := newFakeProposer(machine)
-	c := ahead{fakeCluster{leader: "mike"}, 3, make(chan struct{}, 100)}
-	m := NewManager(Options{Self: refJoe, Machine: machine, Proposer: p, Cluster: c})
-	p.do(&fsm.Up{Node: refJoe})
-	m.Start()
-	defer m.Stop()
-	<-c.asked
-	<-c.asked // the first question was answered and came to nothing
-	if m.Fresh() {
-		t.Fatal("fresh on a state that is behind the leader's")
-	}
-	p.do(&fsm.Up{Node: refMike})
-	p.do(&fsm.Up{Node: fsm.NodeRef{ID: "robert", Inc: 1}})
-	eventually(t, "fresh once caught up", m.Fresh)
-	// From now on answers keep it fresh, whatever the leader applies meanwhile.
-	until := m.freshUntil()
-	eventually(t, "fresh for longer", func() bool { return m.freshUntil() > until })
+	simtest.Run(t, func(t *testing.T) {
+		machine := fsm.NewMachine()
+		p := newFakeProposer(machine)
+		c := ahead{fakeCluster{leader: "mike"}, 3, make(chan struct{}, 100)}
+		m := NewManager(Options{Self: refJoe, Machine: machine, Proposer: p, Cluster: c})
+		p.do(&fsm.Up{Node: refJoe})
+		m.Start()
+		defer m.Stop()
+		<-c.asked
+		<-c.asked // the first question was answered and came to nothing
+		if m.Fresh() {
+			t.Fatal("fresh on a state that is behind the leader's")
+		}
+		p.do(&fsm.Up{Node: refMike})
+		p.do(&fsm.Up{Node: fsm.NodeRef{ID: "robert", Inc: 1}})
+		wait.Until(t, "fresh once caught up", m.Fresh)
+		// From now on answers keep it fresh, whatever the leader applies meanwhile.
+		until := m.freshUntil()
+		wait.Until(t, "fresh for longer", func() bool { return m.freshUntil() > until })
+	})
 }
 
 // slow is a cluster whose leader takes a while to answer.
@@ -56,8 +59,8 @@ type slow struct {
 }
 
 func (c slow) Call(context.Context, string, []byte) ([]byte, error) {
-	for *c.came = c.m.now(); c.m.now() < *c.came+5*c.m.o.Timing.Fresh/1000; { // a while
-	}
+	*c.came = c.m.now()
+	time.Sleep(c.m.o.Timing.Fresh / 2)
 	return binary.AppendUvarint(nil, 0), nil
 }
 
@@ -65,17 +68,18 @@ func (c slow) Call(context.Context, string, []byte) ([]byte, error) {
 // answer was on the way, and the next one takes what this node has as soon as it
 // can't be fresh by what was asked before.
 func TestFreshFromWhenItAsked(t *testing.T) {
-	t.Parallel()
-	m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: fakeCluster{}})
-	var came protocol.Time
-	m.o.Cluster = slow{fakeCluster{leader: "mike"}, m, &came}
-	m.renewFresh(t.Context())
-	if !m.Fresh() {
-		t.Fatal("not fresh")
-	}
-	if late := m.freshUntil() - (came + m.o.Timing.Fresh); late > 0 {
-		t.Errorf("fresh for %v after the question plus %v", late, m.o.Timing.Fresh)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: fakeCluster{}})
+		var came protocol.Time
+		m.o.Cluster = slow{fakeCluster{leader: "mike"}, m, &came}
+		m.renewFresh(t.Context())
+		if !m.Fresh() {
+			t.Fatal("not fresh")
+		}
+		if late := m.freshUntil() - (came + m.o.Timing.Fresh); late > 0 {
+			t.Errorf("fresh for %v after the question plus %v", late, m.o.Timing.Fresh)
+		}
+	})
 }
 
 // cutOff is a cluster whose leader reaches no majority.
@@ -88,19 +92,18 @@ func (cutOff) Verify(context.Context, uint64) error { return errNoMajority }
 // TestFreshTakesAVerifiedLeader: a node that leads as far as it knows keeps nobody
 // fresh, itself included, unless a majority says so.
 func TestFreshTakesAVerifiedLeader(t *testing.T) {
-	t.Parallel()
-	m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: cutOff{fakeCluster{leader: "joe"}}})
-	m.SetLeadership(1, true)
-	msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, errNoMajority) {
-		t.Errorf("it answers that it leads: %v", err)
-	}
-	if m.renewFresh(t.Context()); m.Fresh() {
-		t.Error("it is fresh by its own word")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: cutOff{fakeCluster{leader: "joe"}}})
+		m.SetLeadership(1, true)
+		msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
+		must(t, err)
+		if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, errNoMajority) {
+			t.Errorf("it answers that it leads: %v", err)
+		}
+		if m.renewFresh(t.Context()); m.Fresh() {
+			t.Error("it is fresh by its own word")
+		}
+	})
 }
 
 // vouching is a cluster whose leader reaches no majority but with the node that asks.
@@ -151,9 +154,7 @@ func TestFreshTakesTheTermOfTheRules(t *testing.T) {
 	m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: inTerm{fakeCluster{leader: "joe"}, 5}})
 	m.SetLeadership(3, true)
 	msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, ErrNotLeading) {
 		t.Errorf("an answer by the rules of a term that is over: %v", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -47,25 +49,26 @@ func TestGateOfAnExecution(t *testing.T) {
 
 // TestNoHandlerStartsWithoutALeader has an entry wait until a leader answers.
 func TestNoHandlerStartsWithoutALeader(t *testing.T) {
-	t.Parallel()
-	var runs atomic.Int32
-	m, p := newTestManager(t, &BotOptions{Name: "default", Handlers: handlerFunc(func(Delivery) Outcome {
-		runs.Add(1)
-		return Outcome{}
-	})})
-	journal(t, p, 1)
-	m.disp.handleInput(dispatchInput{restored: true})
-	letAct(m, false)
-	m.disp.startReady()
-	if _, running := m.disp.lanes.Len(); running != 0 || m.stats.Started.Load() != 0 {
-		t.Errorf("%d handlers run although no leader answers", running)
-	}
-	letAct(m, true)
-	m.disp.startReady()
-	if m.stats.Started.Load() != 1 {
-		t.Error("none starts although one answers")
-	}
-	eventually(t, "the handler has run", func() bool { return runs.Load() == 1 })
-	m.stop()
-	m.disp.wg.Wait()
+	simtest.Run(t, func(t *testing.T) {
+		var runs atomic.Int32
+		m, p := newTestManager(t, &BotOptions{Name: "default", Handlers: handlerFunc(func(Delivery) Outcome {
+			runs.Add(1)
+			return Outcome{}
+		})})
+		journal(t, p, 1)
+		m.disp.handleInput(dispatchInput{restored: true})
+		letAct(m, false)
+		m.disp.startReady()
+		if _, running := m.disp.lanes.Len(); running != 0 || m.stats.Started.Load() != 0 {
+			t.Errorf("%d handlers run although no leader answers", running)
+		}
+		letAct(m, true)
+		m.disp.startReady()
+		if m.stats.Started.Load() != 1 {
+			t.Error("none starts although one answers")
+		}
+		wait.Until(t, "the handler has run", func() bool { return runs.Load() == 1 })
+		m.stop()
+		m.disp.wg.Wait()
+	})
 }

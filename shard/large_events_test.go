@@ -3,38 +3,40 @@ package shard
 import (
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestLargeEventGoesInParts: it is handled once, though a part gets lost and another command's replaces
 // those that were committed.
 func TestLargeEventGoesInParts(t *testing.T) {
-	t.Parallel()
-	const members = 8000
-	handled := &recorder{seen: make(map[discord.Snowflake][]string)}
-	m, p, d := connectedTo(t, sim.Options{Latency: -1, Presences: members}, handled, 0)
-	p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
-	var sent atomic.Int32
-	p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindPart && sent.Add(1) == 2 })
-	p.answering(func(c fsm.Command) {
-		if part, ok := c.(*fsm.Part); ok && sent.Load() == 5 {
-			part.At, part.Sum = 0, fsm.Digest{}
-			p.do(part)
+	simtest.Run(t, func(t *testing.T) {
+		const members = 8000
+		handled := &recorder{seen: make(map[discord.Snowflake][]string)}
+		m, p, d := connectedTo(t, sim.Options{Latency: -1, Presences: members}, handled, 0)
+		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
+		var sent atomic.Int32
+		p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindPart && sent.Add(1) == 2 })
+		p.answering(func(c fsm.Command) {
+			if part, ok := c.(*fsm.Part); ok && sent.Load() == 5 {
+				part.At, part.Sum = 0, fsm.Digest{}
+				p.do(part)
+			}
+		})
+		guild := discord.Snowflake(d.AddGuild(members))
+		wait.Until(t, "the guild is handled", func() bool {
+			if len(handled.of(guild)) == 0 {
+				return false
+			}
+			left, _ := pending(m.o.Machine)
+			return left == 0
+		})
+		if n := len(handled.of(guild)); n != 1 || sent.Load() < 10 || gapsOf(m) > 0 {
+			t.Errorf("handled %d times, after %d parts and %d gaps", n, sent.Load(), gapsOf(m))
 		}
 	})
-	guild := discord.Snowflake(d.AddGuild(members))
-	within(t, time.Minute, "the guild is handled", func() bool {
-		if len(handled.of(guild)) == 0 {
-			return false
-		}
-		left, _ := pending(m.o.Machine)
-		return left == 0
-	})
-	if n := len(handled.of(guild)); n != 1 || sent.Load() < 10 || gapsOf(m) > 0 {
-		t.Errorf("handled %d times, after %d parts and %d gaps", n, sent.Load(), gapsOf(m))
-	}
 }

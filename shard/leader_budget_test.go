@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -65,21 +67,22 @@ func readBy(t *testing.T, own error, say map[string]func() ([]byte, error)) (inf
 // TestInfoOfAnotherNodeIsChecked: what names no gateway or no shards is not
 // taken, and what can't be read leaves nothing behind.
 func TestInfoOfAnotherNodeIsChecked(t *testing.T) {
-	t.Parallel()
-	cut := errors.New("no route")
-	for _, bad := range []string{``, `null`, `{}`, `[`, `{"URL":"wss://x"}`, `{"URL":"","Shards":3,"Limit":5}`, `{"Shards":7,"Limit":9,"URL":5}`, `{"URL":"x","Shards":-1}`} {
-		info, _, err := readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad)})
-		if !errors.Is(err, cut) || info != (GatewayInfo{}) {
-			t.Errorf("%s: %+v, %v", bad, info, err)
+	simtest.Run(t, func(t *testing.T) {
+		cut := errors.New("no route")
+		for _, bad := range []string{``, `null`, `{}`, `[`, `{"URL":"wss://x"}`, `{"URL":"","Shards":3,"Limit":5}`, `{"Shards":7,"Limit":9,"URL":5}`, `{"URL":"x","Shards":-1}`} {
+			info, _, err := readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad)})
+			if !errors.Is(err, cut) || info != (GatewayInfo{}) {
+				t.Errorf("%s: %+v, %v", bad, info, err)
+			}
+			info, _, err = readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad), "c": answering(`{"URL":"y","Shards":1}`)})
+			if err != nil || info != (GatewayInfo{URL: "y", Shards: 1}) {
+				t.Errorf("%s, then a good one: %+v, %v", bad, info, err)
+			}
 		}
-		info, _, err = readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad), "c": answering(`{"URL":"y","Shards":1}`)})
-		if err != nil || info != (GatewayInfo{URL: "y", Shards: 1}) {
-			t.Errorf("%s, then a good one: %+v, %v", bad, info, err)
+		if _, asked, err := readBy(t, answeredErr{}, map[string]func() ([]byte, error){"b": answering(goodInfo)}); err == nil || len(asked) > 0 {
+			t.Errorf("Discord has answered, and %v are asked: %v", asked, err)
 		}
-	}
-	if _, asked, err := readBy(t, answeredErr{}, map[string]func() ([]byte, error){"b": answering(goodInfo)}); err == nil || len(asked) > 0 {
-		t.Errorf("Discord has answered, and %v are asked: %v", asked, err)
-	}
+	})
 }
 
 type answeredErr struct{}
@@ -109,28 +112,29 @@ func TestInfoDoesNotWaitForNodesThatHang(t *testing.T) {
 // TestOneReadingAtATime: while Discord hangs, a leader doesn't ask it again and
 // again; the next leader's own reading waits for none of an earlier term.
 func TestOneReadingAtATime(t *testing.T) {
-	t.Parallel()
-	var reads atomic.Int32
-	release := make(chan struct{})
-	m, _ := newTestManager(t, &BotOptions{Name: "default", Info: func(context.Context) (GatewayInfo, error) {
-		reads.Add(1)
-		<-release
-		return GatewayInfo{}, answeredErr{}
-	}})
-	var wg sync.WaitGroup
-	first, second := &protocol.Leader{}, &protocol.Leader{}
-	wg.Go(func() { m.lead.readBudget(first, 1, "default") })
-	eventually(t, "the first reads", func() bool { return reads.Load() == 1 })
-	m.lead.readBudget(first, 1, "default") // returns
-	wg.Go(func() { m.lead.readBudget(second, 2, "default") })
-	eventually(t, "the second reads", func() bool { return reads.Load() == 2 })
-	close(release)
-	wg.Wait()
-	m.lead.readBudget(second, 2, "default")
-	if n := reads.Load(); n != 3 {
-		t.Errorf("%d readings, want 3", n)
-	}
-	m.Stop()
+	simtest.Run(t, func(t *testing.T) {
+		var reads atomic.Int32
+		release := make(chan struct{})
+		m, _ := newTestManager(t, &BotOptions{Name: "default", Info: func(context.Context) (GatewayInfo, error) {
+			reads.Add(1)
+			<-release
+			return GatewayInfo{}, answeredErr{}
+		}})
+		var wg sync.WaitGroup
+		first, second := &protocol.Leader{}, &protocol.Leader{}
+		wg.Go(func() { m.lead.readBudget(first, 1, "default") })
+		wait.Until(t, "the first reads", func() bool { return reads.Load() == 1 })
+		m.lead.readBudget(first, 1, "default") // returns
+		wg.Go(func() { m.lead.readBudget(second, 2, "default") })
+		wait.Until(t, "the second reads", func() bool { return reads.Load() == 2 })
+		close(release)
+		wg.Wait()
+		m.lead.readBudget(second, 2, "default")
+		if n := reads.Load(); n != 3 {
+			t.Errorf("%d readings, want 3", n)
+		}
+		m.Stop()
+	})
 }
 
 // TestInfoForALeader: a node reads for another one what it would read for itself.
@@ -141,9 +145,7 @@ func TestInfoForALeader(t *testing.T) {
 	defer m.Stop()
 	for bot, ok := range map[string]bool{"default": true, "nobody": false} {
 		msg, err := json.Marshal(message{Kind: msgInfo, Node: refMike, Bot: bot})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		var got GatewayInfo
 		answer, err := m.HandleMessage(t.Context(), "mike", msg)
 		if err == nil {

@@ -13,6 +13,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var (
@@ -39,6 +41,7 @@ func (fakeCluster) Call(context.Context, string, []byte) ([]byte, error) {
 type fakeProposer struct {
 	machine *fsm.Machine
 	held    chan struct{}
+	takes   time.Duration          // how long a decision of the leader takes to commit
 	begun   chan struct{}          // capacity 1: a decision waits
 	logs    *observer.ObservedLogs // warnings and errors of its manager
 
@@ -111,8 +114,16 @@ func (p *fakeProposer) Lead(_ uint64, cmd []byte) func(context.Context) ([]byte,
 		}
 		<-p.held
 	}
+	time.Sleep(p.takes)
 	res := p.apply(cmd, &p.led)
 	return func(context.Context) ([]byte, error) { return res, nil }
+}
+
+// lead starts a manager, and makes it the leader.
+func lead(t *testing.T, m *Manager) {
+	m.Start()
+	t.Cleanup(m.Stop)
+	m.SetLeadership(1, true)
 }
 
 func newTestManager(t *testing.T, bots ...*BotOptions) (*Manager, *fakeProposer) {
@@ -129,58 +140,40 @@ func newTestManager(t *testing.T, bots ...*BotOptions) (*Manager, *fakeProposer)
 	return m, p
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	within(t, 30*time.Second, what, ok) // says nothing of speed: only a failure uses it up
-}
-
-func within(t *testing.T, limit time.Duration, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.After(limit)
-	for !ok() {
-		select {
-		case <-deadline:
-			t.Fatalf("not in time: %s", what)
-		case <-time.After(time.Millisecond):
-		}
-	}
-}
-
 // A leader whose proposal waits for room still answers questions, takes
 // entries, deaths and the end of its term: the machine applies entries under
 // its lock, and nothing behind that may wait for a proposal.
 func TestWaitingProposalHoldsNothingUp(t *testing.T) {
-	t.Parallel()
-	m, p := newTestManager(t)
-	p.held = make(chan struct{})
-	m.Start()
-	defer m.Stop()
-	m.SetLeadership(1, true)
-	m.Killed(refMike) // Down is proposed, and waits
-	<-p.begun
-	done := make(chan error, 1)
-	go func() {
-		msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-		if err != nil {
+	simtest.Run(t, func(t *testing.T) {
+		m, p := newTestManager(t)
+		p.held = make(chan struct{})
+		lead(t, m)
+		m.Killed(refMike) // Down is proposed, and waits
+		<-p.begun
+		done := make(chan error, 1)
+		go func() {
+			msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
+			if err != nil {
+				done <- err
+				return
+			}
+			_, err = m.HandleMessage(context.Background(), "mike", msg)
+			m.Killed(fsm.NodeRef{ID: "robert", Inc: 1})
+			p.do(&fsm.Up{Node: fsm.NodeRef{ID: "robert", Inc: 2}})
+			m.SetLeadership(1, false)
 			done <- err
-			return
+		}()
+		select {
+		case err := <-done:
+			if err != nil {
+				t.Error(err)
+			}
+		case <-time.After(3 * time.Second):
+			t.Error("a waiting proposal of the leader holds everything up")
 		}
-		_, err = m.HandleMessage(context.Background(), "mike", msg)
-		m.Killed(fsm.NodeRef{ID: "robert", Inc: 1})
-		p.do(&fsm.Up{Node: fsm.NodeRef{ID: "robert", Inc: 2}})
-		m.SetLeadership(1, false)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(3 * time.Second):
-		t.Error("a waiting proposal of the leader holds everything up")
-	}
-	close(p.held)
-	eventually(t, "the death is in the log", func() bool { return !isUp(m, refMike) })
+		close(p.held)
+		wait.Until(t, "the death is in the log", func() bool { return !isUp(m, refMike) })
+	})
 }
 
 func isUp(m *Manager, ref fsm.NodeRef) (up bool) {
@@ -191,25 +184,24 @@ func isUp(m *Manager, ref fsm.NodeRef) (up bool) {
 // A death is remembered for the terms to come, and forgotten when the process
 // answers after all.
 func TestDeathsOutliveTermsUnlessTheDeadAnswer(t *testing.T) {
-	t.Parallel()
-	m, p := newTestManager(t)
-	robert := fsm.NodeRef{ID: "robert", Inc: 1}
-	p.do(&fsm.Up{Node: robert})
-	m.Killed(refMike)
-	m.Killed(robert)
-	m.Alive(robert)
-	m.Start()
-	defer m.Stop()
-	m.SetLeadership(1, true)
-	eventually(t, "the death is in the log", func() bool { return !isUp(m, refMike) })
-	if !isUp(m, robert) {
-		t.Error("a process that answers was recorded as dead")
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.submitted) > 0 {
-		t.Errorf("a decision of the leader went where a successor might carry it out: %T", p.submitted[0])
-	}
+	simtest.Run(t, func(t *testing.T) {
+		m, p := newTestManager(t)
+		robert := fsm.NodeRef{ID: "robert", Inc: 1}
+		p.do(&fsm.Up{Node: robert})
+		m.Killed(refMike)
+		m.Killed(robert)
+		m.Alive(robert)
+		lead(t, m)
+		wait.Until(t, "the death is in the log", func() bool { return !isUp(m, refMike) })
+		if !isUp(m, robert) {
+			t.Error("a process that answers was recorded as dead")
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if len(p.submitted) > 0 {
+			t.Errorf("a decision of the leader went where a successor might carry it out: %T", p.submitted[0])
+		}
+	})
 }
 
 // freshAnswer has a node ask m for freshness, and a manager of its own take
@@ -217,13 +209,9 @@ func TestDeathsOutliveTermsUnlessTheDeadAnswer(t *testing.T) {
 func freshAnswer(t *testing.T, m *Manager, ref fsm.NodeRef) (waiting []string) {
 	t.Helper()
 	msg, err := json.Marshal(message{Kind: msgFresh, Node: ref})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	answer, err := m.HandleMessage(context.Background(), ref.ID, msg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	asker, _ := newTestManager(t)
 	asker.recordLeaderReply(answer)
 	return asker.Waiting()
@@ -232,24 +220,23 @@ func freshAnswer(t *testing.T, m *Manager, ref fsm.NodeRef) (waiting []string) {
 // The leader alone decides when the bots start; what it waits for, every node
 // hears with the next answer.
 func TestEveryNodeHearsForWhomTheStartWaits(t *testing.T) {
-	t.Parallel()
-	m, p := newTestManager(t)
-	robert := fsm.NodeRef{ID: "robert", Inc: 1}
-	p.do(&fsm.Up{Node: robert})
-	m.o.SyncNodes, m.o.SyncTimeout = []string{"mike"}, time.Minute
-	m.Start()
-	defer m.Stop()
-	m.SetLeadership(1, true)
-	eventually(t, "the leader waits", func() bool { return slices.Equal(m.Waiting(), []string{"mike"}) })
-	if got := freshAnswer(t, m, robert); !slices.Equal(got, []string{"mike"}) {
-		t.Errorf("robert hears that the start waits for %v", got)
-	}
-	freshAnswer(t, m, refMike) // it lives
-	eventually(t, "the leader begins", func() bool { return len(m.Waiting()) == 0 })
-	if got := freshAnswer(t, m, robert); len(got) > 0 {
-		t.Errorf("robert hears that the start waits for %v", got)
-	}
-	eventually(t, "those who live are enlisted", func() bool { return enlisted(m, refMike) && enlisted(m, robert) })
+	simtest.Run(t, func(t *testing.T) {
+		m, p := newTestManager(t)
+		robert := fsm.NodeRef{ID: "robert", Inc: 1}
+		p.do(&fsm.Up{Node: robert})
+		m.o.SyncNodes, m.o.SyncTimeout = []string{"mike"}, time.Minute
+		lead(t, m)
+		wait.Until(t, "the leader waits", func() bool { return slices.Equal(m.Waiting(), []string{"mike"}) })
+		if got := freshAnswer(t, m, robert); !slices.Equal(got, []string{"mike"}) {
+			t.Errorf("robert hears that the start waits for %v", got)
+		}
+		freshAnswer(t, m, refMike) // it lives
+		wait.Until(t, "the leader begins", func() bool { return len(m.Waiting()) == 0 })
+		if got := freshAnswer(t, m, robert); len(got) > 0 {
+			t.Errorf("robert hears that the start waits for %v", got)
+		}
+		wait.Until(t, "those who live are enlisted", func() bool { return enlisted(m, refMike) && enlisted(m, robert) })
+	})
 }
 
 func enlisted(m *Manager, ref fsm.NodeRef) (yes bool) {

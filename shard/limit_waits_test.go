@@ -9,6 +9,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 func TestUrgentEntries(t *testing.T) {
@@ -67,38 +69,39 @@ func moveAway(p *fakeProposer, times uint64) {
 // A suspect isn't marked as running alone while it waits for a limit, and is marked again before its request is sent.
 // Neither that nor the moves before cost one of its three attempts.
 func TestWaitingSuspectIsNotBlamed(t *testing.T) {
-	t.Parallel()
-	var failures atomic.Int32
-	moved, granted, marked := make(chan struct{}), make(chan struct{}), make(chan bool, 1)
-	var alone func() bool
-	m, p := started(t, 1, func(d Delivery) Outcome {
-		if <-moved; !d.Entry.Alone {
-			return Outcome{Err: ErrNotFresh} // it began before the last move
-		}
-		if failures.Add(1) == 1 {
-			_, end := d.Waits.BeginWait(func() {})
-			<-granted
-			end()
-			marked <- alone()
-		}
-		return Outcome{Err: errors.New("failed")}
-	})
-	alone = func() (yes bool) {
-		m.o.Machine.View(func(_ uint64, s *fsm.State) {
-			e, ok := s.Bot("default").Entry(testShard, 1)
-			yes = ok && e.Alone
+	simtest.Run(t, func(t *testing.T) {
+		var failures atomic.Int32
+		moved, granted, marked := make(chan struct{}), make(chan struct{}), make(chan bool, 1)
+		var alone func() bool
+		m, p := started(t, 1, func(d Delivery) Outcome {
+			if <-moved; !d.Entry.Alone {
+				return Outcome{Err: ErrNotFresh} // it began before the last move
+			}
+			if failures.Add(1) == 1 {
+				_, end := d.Waits.BeginWait(func() {})
+				<-granted
+				end()
+				marked <- alone()
+			}
+			return Outcome{Err: errors.New("failed")}
 		})
-		return yes
-	}
-	moveAway(p, 2)
-	close(moved)
-	eventually(t, "it waits, and isn't marked", func() bool { return failures.Load() == 1 && !alone() })
-	close(granted)
-	if !<-marked {
-		t.Error("it goes on without the mark")
-	}
-	eventually(t, "it is given up", func() bool { _, dead := pending(m.o.Machine); return dead == 1 })
-	if failures.Load() != 3 {
-		t.Errorf("it was given up after %d failures, want 3", failures.Load())
-	}
+		alone = func() (yes bool) {
+			m.o.Machine.View(func(_ uint64, s *fsm.State) {
+				e, ok := s.Bot("default").Entry(testShard, 1)
+				yes = ok && e.Alone
+			})
+			return yes
+		}
+		moveAway(p, 2)
+		close(moved)
+		wait.Until(t, "it waits, and isn't marked", func() bool { return failures.Load() == 1 && !alone() })
+		close(granted)
+		if !<-marked {
+			t.Error("it goes on without the mark")
+		}
+		wait.Until(t, "it is given up", func() bool { _, dead := pending(m.o.Machine); return dead == 1 })
+		if failures.Load() != 3 {
+			t.Errorf("it was given up after %d failures, want 3", failures.Load())
+		}
+	})
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -18,9 +20,7 @@ func lockable(t *testing.T) (*Manager, *fakeProposer) {
 	t.Helper()
 	m, p := newTestManager(t)
 	p.do(&fsm.Configure{Bot: "default", Config: []byte(`{}`)})
-	m.Start()
-	t.Cleanup(m.Stop)
-	m.SetLeadership(1, true)
+	lead(t, m)
 	return m, p
 }
 
@@ -37,13 +37,8 @@ func lockWithin(t *testing.T, m *Manager, name string) *Held {
 
 func ended(t *testing.T, h *Held) error {
 	t.Helper()
-	select {
-	case <-h.Context().Done():
-		return context.Cause(h.Context())
-	case <-time.After(5 * time.Second):
-		t.Fatal("the lock is still held")
-		return nil
-	}
+	received(t, h.Context().Done())
+	return context.Cause(h.Context())
 }
 
 func holder(m *Manager, name string) (l fsm.LockState, held bool) {
@@ -52,47 +47,43 @@ func holder(m *Manager, name string) (l fsm.LockState, held bool) {
 }
 
 func TestLockGoesFromOneToTheNext(t *testing.T) {
-	t.Parallel()
-	m, _ := lockable(t)
-	first := lockWithin(t, m, "x")
-	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := m.Lock(short, "default", "x"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("a second holder: %v", err)
-	}
-	next := make(chan *Held, 1)
-	go func() {
-		h, err := m.Lock(t.Context(), "default", "x")
-		if err == nil {
-			next <- h
+	simtest.Run(t, func(t *testing.T) {
+		m, _ := lockable(t)
+		first := lockWithin(t, m, "x")
+		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := m.Lock(short, "default", "x"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("a second holder: %v", err)
 		}
-	}()
-	other := lockWithin(t, m, "y") // of another name, at the same time
-	first.Release()
-	first.Release()
-	if err := ended(t, first); !errors.Is(err, errReleased) {
-		t.Errorf("ended by %v", err)
-	}
-	select {
-	case h := <-next:
+		next := make(chan *Held, 1)
+		go func() {
+			h, err := m.Lock(t.Context(), "default", "x")
+			if err == nil {
+				next <- h
+			}
+		}()
+		other := lockWithin(t, m, "y") // of another name, at the same time
+		first.Release()
+		first.Release()
+		if err := ended(t, first); !errors.Is(err, errReleased) {
+			t.Errorf("ended by %v", err)
+		}
+		h := received(t, next)
 		if h.Fence <= first.Fence {
 			t.Errorf("fence %d after %d", h.Fence, first.Fence)
 		}
 		h.Release()
-	case <-time.After(5 * time.Second):
-		t.Fatal("the next one waits still")
-	}
-	eventually(t, "nobody holds x", func() bool { _, held := holder(m, "x"); return !held })
-	if other.Context().Err() != nil {
-		t.Errorf("y ended: %v", context.Cause(other.Context()))
-	}
+		wait.Until(t, "nobody holds x", func() bool { _, held := holder(m, "x"); return !held })
+		if other.Context().Err() != nil {
+			t.Errorf("y ended: %v", context.Cause(other.Context()))
+		}
+	})
 }
 
 // A holder learns that its lock is lost: by its declared death, and by its own
 // loss of contact, long before anybody else may hold the lock.
 func TestLockIsLost(t *testing.T) {
-	t.Parallel()
-	t.Run("declared dead", func(t *testing.T) {
+	simtest.Sub(t, "declared dead", func(t *testing.T) {
 		m, p := lockable(t)
 		h := lockWithin(t, m, "x")
 		p.do(&fsm.Down{Node: refJoe})
@@ -101,7 +92,7 @@ func TestLockIsLost(t *testing.T) {
 			t.Errorf("ended by %v", err)
 		}
 	})
-	t.Run("no leader answers", func(t *testing.T) {
+	simtest.Sub(t, "no leader answers", func(t *testing.T) {
 		m, _ := lockable(t)
 		h := lockWithin(t, m, "x")
 		m.SetLeadership(1, false)
@@ -109,7 +100,7 @@ func TestLockIsLost(t *testing.T) {
 		if err := ended(t, h); !errors.Is(err, ErrNotFresh) {
 			t.Errorf("ended by %v", err)
 		}
-		if took := time.Since(since); took > m.o.Timing.Fresh*5/4 {
+		if took := time.Since(since); took > m.o.Timing.Fresh {
 			t.Errorf("it took %v: another may have the lock by then", took)
 		}
 	})
@@ -132,17 +123,13 @@ func (p *stuckProposer) Submit(cmd []byte, done func([]byte, error)) {
 
 // A holder learns of its loss of contact also while the proposal for another lock is blocked, or refused.
 func TestLockIsLostWhileAProposalIsStuck(t *testing.T) {
-	t.Parallel()
 	for what, blocks := range map[string]bool{"the queue is full": true, "the proposer is closed": false} {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, what, func(t *testing.T) {
 			m, fake := newTestManager(t)
 			p := &stuckProposer{fakeProposer: fake}
 			m.o.Proposer = p
 			p.do(&fsm.Configure{Bot: "default", Config: []byte(`{}`)})
-			m.Start()
-			t.Cleanup(m.Stop)
-			m.SetLeadership(1, true)
+			lead(t, m)
 			h := lockWithin(t, m, "x")
 			var submitted atomic.Bool
 			p.stuck.Store(new(func() {
@@ -151,7 +138,7 @@ func TestLockIsLostWhileAProposalIsStuck(t *testing.T) {
 				}
 			}))
 			go func() { _, _ = m.Lock(t.Context(), "default", "y") }()
-			eventually(t, "the other lock is proposed", submitted.Load)
+			wait.Until(t, "the other lock is proposed", submitted.Load)
 			m.SetLeadership(1, false)
 			if err := ended(t, h); !errors.Is(err, ErrNotFresh) {
 				t.Errorf("ended by %v", err)
@@ -162,39 +149,42 @@ func TestLockIsLostWhileAProposalIsStuck(t *testing.T) {
 
 // A lock whose release is in flight isn't handed out: the release may commit while its holder works.
 func TestLockIsNotGivenWhileItIsReleased(t *testing.T) {
-	t.Parallel()
-	m, p := lockable(t)
-	var releases atomic.Int32
-	p.losing(func(c fsm.Command) bool {
-		_, release := c.(*fsm.Unlock)
-		return release && releases.Add(1) < 5
+	simtest.Run(t, func(t *testing.T) {
+		m, p := lockable(t)
+		var releases atomic.Int32
+		p.losing(func(c fsm.Command) bool {
+			_, release := c.(*fsm.Unlock)
+			return release && releases.Add(1) < 5
+		})
+		p.do(&fsm.Lock{Bot: "default", Name: "x", Node: refJoe})
+		stray, _ := holder(m, "x")
+		wait.Until(t, "its release is proposed", func() bool { return releases.Load() > 0 })
+		if h := lockWithin(t, m, "x"); h.Fence <= stray.Fence {
+			t.Errorf("fence %d is handed out while fence %d is being released", h.Fence, stray.Fence)
+		}
 	})
-	p.do(&fsm.Lock{Bot: "default", Name: "x", Node: refJoe})
-	stray, _ := holder(m, "x")
-	eventually(t, "its release is proposed", func() bool { return releases.Load() > 0 })
-	if h := lockWithin(t, m, "x"); h.Fence <= stray.Fence {
-		t.Errorf("fence %d is handed out while fence %d is being released", h.Fence, stray.Fence)
-	}
 }
 
 func TestLockWithTooLongAName(t *testing.T) {
-	t.Parallel()
-	m, _ := lockable(t)
-	lockWithin(t, m, strings.Repeat("x", fsm.MaxKey))
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if _, err := m.Lock(ctx, "default", strings.Repeat("x", fsm.MaxKey+1)); err == nil || !strings.Contains(err.Error(), "at most 512 bytes") {
-		t.Errorf("got %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		m, _ := lockable(t)
+		lockWithin(t, m, strings.Repeat("x", fsm.MaxKey))
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if _, err := m.Lock(ctx, "default", strings.Repeat("x", fsm.MaxKey+1)); err == nil || !strings.Contains(err.Error(), "at most 512 bytes") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // A lock that the state gives to this process, and that nobody here wants, is
 // given back: a proposal may have been repeated.
 func TestStrayLockIsGivenBack(t *testing.T) {
-	t.Parallel()
-	m, p := lockable(t)
-	p.do(&fsm.Lock{Bot: "default", Name: "stray", Node: refJoe})
-	eventually(t, "the stray lock is free", func() bool { _, held := holder(m, "stray"); return !held })
+	simtest.Run(t, func(t *testing.T) {
+		m, p := lockable(t)
+		p.do(&fsm.Lock{Bot: "default", Name: "stray", Node: refJoe})
+		wait.Until(t, "the stray lock is free", func() bool { _, held := holder(m, "stray"); return !held })
+	})
 }
 
 // Schedules make one entry a time, whatever was missed, and begin with their

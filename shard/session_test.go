@@ -11,7 +11,30 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
+
+// simulated starts a Discord that is a millisecond away, and returns a bot that connects to it.
+func simulated(t *testing.T, o sim.Options) (*sim.Server, *BotOptions) {
+	t.Helper()
+	network := memnet.New()
+	network.Break(memnet.Fault{From: []int{0}, To: []int{memnet.Outside}, Link: memnet.Link{Delay: time.Millisecond}})
+	o.Listener = simtest.Listen(t, network.Host())
+	d := sim.New(o)
+	must(t, d.Start())
+	t.Cleanup(d.Close)
+	url := func(context.Context) (string, error) { return d.GatewayURL(), nil }
+	return d, &BotOptions{Name: "default", Token: d.Token, GatewayURL: url, Dial: network.HostOn(0).DialContext}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // connected returns a manager whose only shard has a live session at a simulated
 // Discord.
@@ -23,24 +46,15 @@ func connected(t *testing.T) (*Manager, *fakeProposer, *sim.Server) {
 // connectedTo is connected with a Discord, handlers and a bound of the backlog.
 func connectedTo(t *testing.T, o sim.Options, h Handlers, maxBacklog int64) (*Manager, *fakeProposer, *sim.Server) {
 	t.Helper()
-	d := sim.New(o)
-	if err := d.Start(); err != nil {
-		t.Fatal(err)
+	d, bot := simulated(t, o)
+	bot.Handlers, bot.Info = h, func(context.Context) (GatewayInfo, error) {
+		return GatewayInfo{Shards: d.Recommended(), Remaining: 10, Limit: 10, MaxConcurrency: 1}, nil
 	}
-	t.Cleanup(d.Close)
-	m, p := newTestManager(t, &BotOptions{
-		Name: "default", Token: d.Token, GatewayURL: func(context.Context) (string, error) { return d.GatewayURL(), nil },
-		Info: func(context.Context) (GatewayInfo, error) {
-			return GatewayInfo{Shards: d.Recommended(), Remaining: 10, Limit: 10, MaxConcurrency: 1}, nil
-		},
-		Handlers: h,
-	})
-	m.o.MaxBacklog, m.o.Timing.Full, m.o.Timing.Forgotten = maxBacklog, 10*time.Millisecond, 100*time.Millisecond
+	m, p := newTestManager(t, bot)
+	m.o.MaxBacklog, p.takes = maxBacklog, time.Millisecond
+	// Sessions succeed each other under a load, which costs processor time for as long as that takes.
 	m.o.Timing.Apart, m.o.Timing.Identify = 300*time.Millisecond, 20*time.Millisecond
 	m.o.Timing.Grow = 100 * time.Millisecond
-	if o.ExpiredSilent {
-		m.o.Timing.Answer = 300 * time.Millisecond
-	}
 	intents := discord.IntentsDefault
 	if o.Presences > 0 { // a test of many people, who are cached in steps
 		intents = discord.IntentsAll
@@ -48,10 +62,8 @@ func connectedTo(t *testing.T, o sim.Options, h Handlers, maxBacklog int64) (*Ma
 	}
 	p.do(&fsm.Configure{Bot: "default", Config: fmt.Appendf(nil, `{"intents":%d}`, intents)})
 	p.do(&fsm.Layout{Bot: "default", Total: 1})
-	m.Start()
-	t.Cleanup(m.Stop)
-	m.SetLeadership(1, true)
-	eventually(t, "the session is in the state", func() bool { return session(m) != "" })
+	lead(t, m)
+	wait.Until(t, "the session is in the state", func() bool { return session(m) != "" })
 	return m, p, d
 }
 
@@ -83,18 +95,17 @@ func gone(d *sim.Server) bool {
 // TestDroppedConnectionsKeepTheirSession: the next owner resumes it, or this node
 // itself once it is started again.
 func TestDroppedConnectionsKeepTheirSession(t *testing.T) {
-	t.Parallel()
 	for what, end := range map[string]func(*Manager, *fakeProposer){
 		"a shard that moves": func(_ *Manager, p *fakeProposer) {
 			p.do(&fsm.Grant{Bot: "default", Shard: testShard, Epoch: 1, To: refMike, Adopt: true})
 		},
 		"a node that stops": func(m *Manager, _ *fakeProposer) { m.Stop() },
 	} {
-		t.Run(what, func(t *testing.T) {
+		simtest.Sub(t, what, func(t *testing.T) {
 			m, p, d := connected(t)
 			sid := session(m)
 			end(m, p)
-			eventually(t, "the connection is dropped", func() bool { return gone(d) })
+			wait.Until(t, "the connection is dropped", func() bool { return gone(d) })
 			if !lives(d, sid) {
 				t.Error("its session is over")
 			}
@@ -112,16 +123,14 @@ func TestForgottenSessionIsReplaced(t *testing.T) {
 		"1005": {sim.Switches{ExpiredCode: 1005}, 2}, "4000": {sim.Switches{ExpiredCode: 4000}, 2}, "4006": {sim.Switches{ExpiredCode: 4006}, 2},
 		"silence": {sim.Switches{ExpiredSilent: true}, 1},
 	} {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, what, func(t *testing.T) {
 			m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 1, IdentifyWindow: time.Millisecond, Switches: x.discord}, nil, 0)
 			old := session(m)
 			for _, kind := range []string{"expire", "cut"} {
-				if err := d.Inject(sim.Fault{Kind: kind}); err != nil {
-					t.Fatal(err)
-				}
+				must(t, d.Inject(sim.Fault{Kind: kind}))
 			}
-			within(t, 20*time.Second, "another session", func() bool { s := session(m); return s != "" && s != old })
+			time.Sleep(m.o.Timing.Forgotten)
+			wait.Until(t, "another session", func() bool { s := session(m); return s != "" && s != old })
 			via := map[bool]int{}
 			for _, r := range d.Ledger().Resumes() {
 				via[r.ViaResumeURL]++

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // fates records what outcomes were told of their writes, in order.
@@ -34,7 +36,6 @@ func (f *fates) get() []string {
 // What commits is what an outcome is settled to, and each outcome hears once what
 // became of its writes.
 func TestOutcomesAreSettledAndTold(t *testing.T) {
-	t.Parallel()
 	write := []fsm.KVChange{{Key: "k", Value: []byte("v")}}
 	stale := []fsm.KVRead{{Key: "k", Version: 1 << 40}}
 	settled := func(out Outcome, ok bool) func(context.Context) (Outcome, bool) {
@@ -69,13 +70,13 @@ func TestOutcomesAreSettledAndTold(t *testing.T) {
 			return Outcome{}
 		}, 2, []string{"a false"}},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simtest.Sub(t, name, func(t *testing.T) {
 			var runs calls
 			f := new(fates)
-			m, p := started(t, 0, func(d Delivery) Outcome { return tt.handle(f, runs.add(d.Handler)) })
+			_, p := started(t, 0, func(d Delivery) Outcome { return tt.handle(f, runs.add(d.Handler)) })
 			oneEntry(p, "h")
-			eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-			eventually(t, "all is told", func() bool { return len(f.get()) >= len(tt.want) })
+			awaitDone(t, p)
+			wait.Until(t, "all is told", func() bool { return len(f.get()) >= len(tt.want) })
 			if got := f.get(); !slices.Equal(got, tt.want) || runs.get("h") != tt.runs {
 				t.Errorf("%d runs, told %v; want %d, %v", runs.get("h"), got, tt.runs, tt.want)
 			}

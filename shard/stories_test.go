@@ -14,6 +14,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -45,7 +47,7 @@ func (r *recorded) all() []story.Record {
 // await returns the runs of a handler once one of them has an end.
 func (r *recorded) await(t *testing.T, handler string, end story.End) (runs []story.Run) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("a run of %s is %s", handler, end), func() bool {
+	wait.Until(t, fmt.Sprintf("a run of %s is %s", handler, end), func() bool {
 		runs = nil
 		for _, record := range r.all() {
 			runs = append(runs, record.Runs...)
@@ -75,12 +77,7 @@ func (storyBot) Policy(handler string) HandlerPolicy {
 // recording returns a manager that records, and isn't started. Its program has handlers of messages.
 func recording(t *testing.T, bot storyBot, handlers ...string) (*Manager, *fakeProposer, *recorded) {
 	t.Helper()
-	away := errors.New("discord is away")
-	m, p := newTestManager(t, &BotOptions{
-		Name: "default", Handlers: bot, Token: func() string { return "t" },
-		GatewayURL: func(context.Context) (string, error) { return "", away },
-		Info:       func(context.Context) (GatewayInfo, error) { return GatewayInfo{}, away },
-	})
+	m, p := newTestManager(t, withoutDiscord(bot))
 	r := new(recorded)
 	m.o.Stories = r
 	m.o.Hide = func(s string) string { return strings.ReplaceAll(s, "secret", "***") }
@@ -94,10 +91,8 @@ func recording(t *testing.T, bot storyBot, handlers ...string) (*Manager, *fakeP
 
 func startLeading(t *testing.T, m *Manager) {
 	t.Helper()
-	m.Start()
-	t.Cleanup(m.Stop)
-	m.SetLeadership(1, true)
-	eventually(t, "the node is fresh", m.Fresh)
+	lead(t, m)
+	wait.Until(t, "the node is fresh", m.Fresh)
 }
 
 // said returns the event of user 3's message in channel 2 of guild 1. Its id is its number.
@@ -176,20 +171,21 @@ func TestArrivalsTellOfTheirText(t *testing.T) {
 }
 
 func TestQuickRunsShareTheirArrivalsRecord(t *testing.T) {
-	t.Parallel()
-	m, p, r := recording(t, func(context.Context, Delivery) Outcome { return Outcome{} }, "a", "b")
-	m.stories.awake = true // so that only Stop flushes
-	startLeading(t, m)
-	commitEvents(p, said(2, "hi"))
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	m.Stop()
-	all := r.all()
-	if len(all) != 1 || all[0].Arrival == nil || len(endsOf(all[0].Runs)) != 2 {
-		t.Errorf("%+v", all)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		m, p, r := recording(t, func(context.Context, Delivery) Outcome { return Outcome{} }, "a", "b")
+		m.stories.awake = true // so that only Stop flushes
+		startLeading(t, m)
+		commitEvents(p, said(2, "hi"))
+		awaitDone(t, p)
+		m.Stop()
+		all := r.all()
+		if len(all) != 1 || all[0].Arrival == nil || len(endsOf(all[0].Runs)) != 2 {
+			t.Errorf("%+v", all)
+		}
+	})
 }
 
-// endsOf describes the runs that have ended. On a slow machine any may have been recorded before.
+// endsOf describes the runs that have ended.
 func endsOf(runs []story.Run) (ends []string) {
 	slices.SortStableFunc(runs, func(a, b story.Run) int { return a.Began.Compare(b.Began) })
 	for _, run := range runs {
@@ -201,157 +197,162 @@ func endsOf(runs []story.Run) (ends []string) {
 }
 
 func TestRunsSayHowTheyEnded(t *testing.T) {
-	t.Parallel()
-	var runs calls
-	long := strings.Repeat("x", maxErrorText)
-	outcomes := map[string]struct {
-		first func(Delivery) Outcome
-		ends  []string
-	}{
-		"fails": {func(Delivery) Outcome { return Outcome{Err: errors.New("a secret")} },
-			[]string{"1 failed false a ***", "2 done false"}},
-		"quotes": {func(Delivery) Outcome { return Outcome{Err: errors.New(`Post "/api/webhooks/9/aW50ZXI": EOF`)} },
-			[]string{`1 failed false Post "/api/webhooks/9/[hidden]": EOF`, "2 done false"}},
-		"final": {func(Delivery) Outcome { return Outcome{Err: fmt.Errorf("%w: %sy", ErrFinal, long)} },
-			[]string{"1 dead_letter true " + long + "..."}},
-		"panics": {func(Delivery) Outcome { panic("no") }, []string{"1 panicked false panic: no", "2 done false"}},
-		"conflicts": {func(Delivery) Outcome { return Outcome{Reads: []fsm.KVRead{{Key: "k", Version: 7}}} },
-			[]string{"1 conflict false", "1 done false"}},
-		"rejects": {func(d Delivery) Outcome { d.Notes.Reject("no secret"); return Outcome{} },
-			[]string{"1 rejected false no ***"}},
-		"limited": {func(Delivery) Outcome { return Outcome{Err: errors.New("later"), Postpone: time.Millisecond} },
-			[]string{"1 postponed false handler limited: later", "1 done false"}},
-		"stopped": {func(Delivery) Outcome { return Outcome{Err: ErrNotFresh} },
-			[]string{"1 stopped false handler stopped: " + ErrNotFresh.Error(), "1 done false"}},
-	}
-	var names []string
-	for name := range outcomes {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	m, p, r := recording(t, func(ctx context.Context, d Delivery) Outcome {
-		if span := ctx.Value(spanKey{}); span != d.Handler {
-			t.Errorf("%s has the span %v", d.Handler, span)
+	simtest.Run(t, func(t *testing.T) {
+		var runs calls
+		long := strings.Repeat("x", maxErrorText)
+		outcomes := map[string]struct {
+			first func(Delivery) Outcome
+			ends  []string
+		}{
+			"fails": {func(Delivery) Outcome { return Outcome{Err: errors.New("a secret")} },
+				[]string{"1 failed false a ***", "2 done false"}},
+			"quotes": {func(Delivery) Outcome { return Outcome{Err: errors.New(`Post "/api/webhooks/9/aW50ZXI": EOF`)} },
+				[]string{`1 failed false Post "/api/webhooks/9/[hidden]": EOF`, "2 done false"}},
+			"final": {func(Delivery) Outcome { return Outcome{Err: fmt.Errorf("%w: %sy", ErrFinal, long)} },
+				[]string{"1 dead_letter true " + long + "..."}},
+			"panics": {func(Delivery) Outcome { panic("no") }, []string{"1 panicked false panic: no", "2 done false"}},
+			"conflicts": {func(Delivery) Outcome { return Outcome{Reads: []fsm.KVRead{{Key: "k", Version: 7}}} },
+				[]string{"1 conflict false", "1 done false"}},
+			"rejects": {func(d Delivery) Outcome { d.Notes.Reject("no secret"); return Outcome{} },
+				[]string{"1 rejected false no ***"}},
+			"limited": {func(Delivery) Outcome { return Outcome{Err: errors.New("later"), Postpone: time.Millisecond} },
+				[]string{"1 postponed false handler limited: later", "1 done false"}},
+			"stopped": {func(Delivery) Outcome { return Outcome{Err: ErrNotFresh} },
+				[]string{"1 stopped false handler stopped: " + ErrNotFresh.Error(), "1 done false"}},
 		}
-		if runs.add(d.Handler) > 1 {
-			return Outcome{}
+		var names []string
+		for name := range outcomes {
+			names = append(names, name)
 		}
-		return outcomes[d.Handler].first(d)
-	}, names...)
-	startLeading(t, m)
-	commitEvents(p, said(2, "hi"))
-	eventually(t, "the entry is done", func() bool { left, _ := pending(m.o.Machine); return left == 0 })
-	for name, o := range outcomes {
-		last := story.End(strings.Fields(o.ends[len(o.ends)-1])[1])
-		eventually(t, "all runs of "+name, func() bool { return len(endsOf(r.await(t, name, last))) >= len(o.ends) })
-		got := r.await(t, name, last)
-		if ends := endsOf(got); !slices.Equal(ends, o.ends) || got[len(got)-1].Span != name {
-			t.Errorf("%s: got %q, want %q; span %v", name, ends, o.ends, got[len(got)-1].Span)
+		slices.Sort(names)
+		m, p, r := recording(t, func(ctx context.Context, d Delivery) Outcome {
+			if span := ctx.Value(spanKey{}); span != d.Handler {
+				t.Errorf("%s has the span %v", d.Handler, span)
+			}
+			if runs.add(d.Handler) > 1 {
+				return Outcome{}
+			}
+			return outcomes[d.Handler].first(d)
+		}, names...)
+		startLeading(t, m)
+		commitEvents(p, said(2, "hi"))
+		awaitDone(t, p)
+		for name, o := range outcomes {
+			last := story.End(strings.Fields(o.ends[len(o.ends)-1])[1])
+			wait.Until(t, "all runs of "+name, func() bool { return len(endsOf(r.await(t, name, last))) >= len(o.ends) })
+			got := r.await(t, name, last)
+			if ends := endsOf(got); !slices.Equal(ends, o.ends) || got[len(got)-1].Span != name {
+				t.Errorf("%s: got %q, want %q; span %v", name, ends, o.ends, got[len(got)-1].Span)
+			}
 		}
-	}
-	line := p.logs.FilterMessage("handler failed and won't be retried: the event is kept as a dead letter").All()[0].ContextMap()
-	if line["guild"] != "1" || line["channel"] != "2" || line["user"] != "3" {
-		t.Errorf("the dead letter's log line has %v", line)
-	}
+		line := p.logs.FilterMessage("handler failed and won't be retried: the event is kept as a dead letter").All()[0].ContextMap()
+		if line["guild"] != "1" || line["channel"] != "2" || line["user"] != "3" {
+			t.Errorf("the dead letter's log line has %v", line)
+		}
+	})
 }
 
 func TestAHangingRunIsRecordedOnce(t *testing.T) {
-	t.Parallel()
-	var runs calls
-	hang := make(chan struct{})
-	m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
-		if runs.add(d.Handler) == 1 {
-			<-hang
+	simtest.Run(t, func(t *testing.T) {
+		var runs calls
+		hang := make(chan struct{})
+		m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
+			if runs.add(d.Handler) == 1 {
+				<-hang
+			}
+			return Outcome{}
+		}, "hangs")
+		m.disp.grace = time.Millisecond
+		startLeading(t, m)
+		commitEvents(p, said(2, "hi"))
+		r.await(t, "hangs", story.TimedOut)
+		close(hang)
+		m.Stop()
+		ends := endsOf(r.await(t, "hangs", story.TimedOut))
+		if ends[0] != "1 timed_out false "+errDeadline.Error() || len(ends) > 1 && ends[1][0] != '2' {
+			t.Errorf("%q", ends)
 		}
-		return Outcome{}
-	}, "hangs")
-	m.disp.grace = time.Millisecond
-	startLeading(t, m)
-	commitEvents(p, said(2, "hi"))
-	r.await(t, "hangs", story.TimedOut)
-	close(hang)
-	m.Stop()
-	ends := endsOf(r.await(t, "hangs", story.TimedOut))
-	if ends[0] != "1 timed_out false "+errDeadline.Error() || len(ends) > 1 && ends[1][0] != '2' {
-		t.Errorf("%q", ends)
-	}
+	})
 }
 
 func TestATimerIsFollowedFromItsRun(t *testing.T) {
-	t.Parallel()
-	m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
-		if d.Handler == "later" {
-			return Outcome{}
+	simtest.Run(t, func(t *testing.T) {
+		m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
+			if d.Handler == "later" {
+				return Outcome{}
+			}
+			timer := fsm.KVChange{Key: fsm.TimerKey("later", "k"), Value: []byte(`{"by":"3"}`), Expires: -9}
+			return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}, timer}}
+		})
+		p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
+			{Type: fsm.EventTimer, Handlers: []string{"later"}}, {Type: discord.EventMessageCreate, Handlers: []string{"a"}},
+		}}}})
+		startLeading(t, m)
+		commitEvents(p, said(2, "hi"))
+		runs := r.await(t, "a", story.Done)
+		set, want := runs[len(runs)-1], []story.Timer{{Name: "later/k", Due: time.UnixMilli(9)}}
+		if set.Writes != 1 || !reflect.DeepEqual(set.Timers, want) {
+			t.Errorf("%+v", set)
 		}
-		timer := fsm.KVChange{Key: fsm.TimerKey("later", "k"), Value: []byte(`{"by":"3"}`), Expires: -9}
-		return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}, timer}}
+		r.await(t, "later", story.Done)
+		if !slices.ContainsFunc(r.all(), func(record story.Record) bool {
+			e := record.Event
+			return e.Name == want[0].Name && e.User == 3 && !e.At.Before(want[0].Due) && record.Arrival != nil
+		}) {
+			t.Errorf("the timer has no arrival: %+v", r.all())
+		}
 	})
-	p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
-		{Type: fsm.EventTimer, Handlers: []string{"later"}}, {Type: discord.EventMessageCreate, Handlers: []string{"a"}},
-	}}}})
-	startLeading(t, m)
-	commitEvents(p, said(2, "hi"))
-	runs := r.await(t, "a", story.Done)
-	set, want := runs[len(runs)-1], []story.Timer{{Name: "later/k", Due: time.UnixMilli(9)}}
-	if set.Writes != 1 || !reflect.DeepEqual(set.Timers, want) {
-		t.Errorf("%+v", set)
-	}
-	r.await(t, "later", story.Done)
-	if !slices.ContainsFunc(r.all(), func(record story.Record) bool {
-		e := record.Event
-		return e.Name == want[0].Name && e.User == 3 && !e.At.Before(want[0].Due) && record.Arrival != nil
-	}) {
-		t.Errorf("the timer has no arrival: %+v", r.all())
-	}
 }
 
 func TestWaitsAreRecordedWhileTheyLast(t *testing.T) {
-	t.Parallel()
-	release := make(chan struct{})
-	m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
-		if d.Handler == "crowded" {
-			d.Notes.Requests.Observe(story.Request{Began: time.Now()}, story.ForLimit)
-		}
-		<-release
-		return Outcome{}
-	}, "crowded", "ordered")
-	m.disp.lanes.Slots = 1
-	startLeading(t, m)
-	defer close(release)
-	commitEvents(p, said(2, "hi"), said(3, "hi"))
-	awaits := func(handler string, end story.End, waits story.Wait, behind bool) {
-		t.Helper()
-		eventually(t, fmt.Sprintf("%s is %s and waits for %q", handler, end, waits), func() bool {
-			return slices.ContainsFunc(r.await(t, handler, end), func(run story.Run) bool {
-				return run.End == end && run.WaitsFor == waits && (run.Behind > 0) == behind
+	simtest.Run(t, func(t *testing.T) {
+		release := make(chan struct{})
+		m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
+			if d.Handler == "crowded" {
+				d.Notes.Requests.Observe(story.Request{Began: time.Now()}, story.ForLimit)
+			}
+			<-release
+			return Outcome{}
+		}, "crowded", "ordered")
+		m.disp.lanes.Slots = 1
+		startLeading(t, m)
+		defer close(release)
+		commitEvents(p, said(2, "hi"), said(3, "hi"))
+		awaits := func(handler string, end story.End, waits story.Wait, behind bool) {
+			t.Helper()
+			wait.Until(t, fmt.Sprintf("%s is %s and waits for %q", handler, end, waits), func() bool {
+				return slices.ContainsFunc(r.await(t, handler, end), func(run story.Run) bool {
+					return run.End == end && run.WaitsFor == waits && (run.Behind > 0) == behind
+				})
 			})
-		})
-	}
-	awaits("crowded", story.Running, story.ForLimit, false)
-	awaits("crowded", story.Queued, story.ForPlace, false)
-	awaits("ordered", story.Running, "", false)
-	awaits("ordered", story.Queued, story.ForLane, true)
+		}
+		awaits("crowded", story.Running, story.ForLimit, false)
+		awaits("crowded", story.Queued, story.ForPlace, false)
+		awaits("ordered", story.Running, "", false)
+		awaits("ordered", story.Queued, story.ForLane, true)
+	})
 }
 
 func TestAnInteractionThatCameTooLate(t *testing.T) {
-	t.Parallel()
-	m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
-		if d.Handler == "slow" {
-			d.Notes.Requests.Observe(story.Request{Began: time.Now(), Status: 404}, "")
+	simtest.Run(t, func(t *testing.T) {
+		m, p, r := recording(t, func(_ context.Context, d Delivery) Outcome {
+			if d.Handler == "slow" {
+				d.Notes.Requests.Observe(story.Request{Began: time.Now(), Status: 404}, "")
+			}
+			return Outcome{Late: true}
+		}, "old", "slow")
+		startLeading(t, m)
+		commitEvents(p, said(2, "hi"))
+		r.await(t, "slow", story.Failed)
+		r.await(t, "old", story.Done)
+		var skipped []story.Skip
+		for _, record := range r.all() {
+			if record.Arrival != nil {
+				skipped = append(skipped, record.Arrival.Skipped...)
+			}
 		}
-		return Outcome{Late: true}
-	}, "old", "slow")
-	startLeading(t, m)
-	commitEvents(p, said(2, "hi"))
-	r.await(t, "slow", story.Failed)
-	r.await(t, "old", story.Done)
-	var skipped []story.Skip
-	for _, record := range r.all() {
-		if record.Arrival != nil {
-			skipped = append(skipped, record.Arrival.Skipped...)
+		if want := []story.Skip{{Handler: "old", Reason: story.TooOld}}; !slices.Equal(skipped, want) {
+			t.Errorf("got %v, want %v", skipped, want)
 		}
-	}
-	if want := []story.Skip{{Handler: "old", Reason: story.TooOld}}; !slices.Equal(skipped, want) {
-		t.Errorf("got %v, want %v", skipped, want)
-	}
+	})
 }

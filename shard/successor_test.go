@@ -10,6 +10,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // recorder notes what its handler gets, by guild.
@@ -42,48 +44,52 @@ var told = []string{
 // TestSessionIsSucceeded: sessions that are told of everything sooner or later take over from
 // each other under load. Each event of each guild is handled once, in its order.
 func TestSessionIsSucceeded(t *testing.T) {
-	t.Parallel()
-	w := busyWorld(t)
-	ids := []string{session(w.m)}
-	for rev := range uint64(4) {
-		w.p.do(&fsm.Succession{Bot: "default", Rev: rev, Total: 1, Shards: []uint32{0}, On: true})
-		within(t, 20*time.Second, "another session has taken over", func() bool { return session(w.m) != ids[len(ids)-1] })
-		ids = append(ids, session(w.m))
-	}
-	w.judge(1, 50)
+	simtest.Run(t, func(t *testing.T) {
+		w := busyWorld(t)
+		ids := []string{session(w.m)}
+		for rev := range uint64(4) {
+			w.p.do(&fsm.Succession{Bot: "default", Rev: rev, Total: 1, Shards: []uint32{0}, On: true})
+			wait.Until(t, "another session has taken over", func() bool { return session(w.m) != ids[len(ids)-1] })
+			ids = append(ids, session(w.m))
+		}
+		w.judge(1, 50)
+	})
 }
 
 // TestBotGrows: the same while the bot gets two shards, and then four.
 func TestBotGrows(t *testing.T) {
-	t.Parallel()
-	w := busyWorld(t)
-	for rev, total := range []uint32{2, 4} {
-		w.p.do(&fsm.Succession{Bot: "default", Rev: uint64(rev), Total: total, On: true})
-		within(t, time.Minute, "the bot has its new shards", func() (grown bool) {
-			w.m.o.Machine.View(func(_ uint64, s *fsm.State) { grown = s.Bot("default").Layout == total })
-			return grown
-		})
-	}
-	w.judge(4, 50)
+	simtest.Run(t, func(t *testing.T) {
+		w := busyWorld(t)
+		for rev, total := range []uint32{2, 4} {
+			w.p.do(&fsm.Succession{Bot: "default", Rev: uint64(rev), Total: total, On: true})
+			wait.Until(t, "the bot has its new shards", func() (grown bool) {
+				w.m.o.Machine.View(func(_ uint64, s *fsm.State) { grown = s.Bot("default").Layout == total })
+				return grown
+			})
+		}
+		w.judge(4, 50)
+	})
 }
 
 // TestBotGrowsByItself: a bot that gains guilds all the time gets shards for them, and no guild
 // misses an event or has one twice. Discord begins no session with more than 20 guilds.
 func TestBotGrowsByItself(t *testing.T) {
-	w := busyWorldOf(t, sim.Options{GuildsPerShard: 10, MaxGuildsPerShard: 20})
-	layout := uint32(1)
-	for len(w.d.GuildIDs()) < 35 {
-		guild, before := discord.Snowflake(w.d.AddGuild(4)), layout
-		within(t, 10*time.Second, "the new guild is served", func() bool { return len(w.handled.of(guild)) > 0 })
-		within(t, time.Minute, "no shard has more guilds than Discord allows", func() bool {
-			w.m.o.Machine.View(func(_ uint64, s *fsm.State) { layout = s.Bot("default").Layout })
-			return len(w.d.GuildIDs()) <= 15*int(layout)
-		})
-		if layout != before {
-			t.Logf("%d shards with %d guilds", layout, len(w.d.GuildIDs()))
+	simtest.Run(t, func(t *testing.T) {
+		w := busyWorldOf(t, sim.Options{GuildsPerShard: 10, MaxGuildsPerShard: 20})
+		layout := uint32(1)
+		for len(w.d.GuildIDs()) < 35 {
+			guild, before := discord.Snowflake(w.d.AddGuild(4)), layout
+			wait.Until(t, "the new guild is served", func() bool { return len(w.handled.of(guild)) > 0 })
+			wait.Until(t, "no shard has more guilds than Discord allows", func() bool {
+				w.m.o.Machine.View(func(_ uint64, s *fsm.State) { layout = s.Bot("default").Layout })
+				return len(w.d.GuildIDs()) <= 15*int(layout)
+			})
+			if layout != before {
+				t.Logf("%d shards with %d guilds", layout, len(w.d.GuildIDs()))
+			}
 		}
-	}
-	w.judge(4, 1)
+		w.judge(4, 1)
+	})
 }
 
 // busy is a bot under load whose sessions are told of everything sooner or later.
@@ -133,7 +139,7 @@ func (w *busy) judge(sessions, events int) {
 	if gaps := gapsOf(w.m); gaps != 0 {
 		w.t.Errorf("%d gaps", gaps)
 	}
-	eventually(w.t, "the old sessions are over", func() bool { return len(w.d.LiveSessions()) == sessions })
+	wait.Until(w.t, "the old sessions are over", func() bool { return len(w.d.LiveSessions()) == sessions })
 	for _, g := range w.d.GuildIDs() {
 		var want []string
 		for _, h := range w.d.Happened(g) {
@@ -142,7 +148,7 @@ func (w *busy) judge(sessions, events int) {
 			}
 		}
 		id := discord.Snowflake(g)
-		within(w.t, 10*time.Second, "all is handled", func() bool { return len(w.handled.of(id)) >= len(want) })
+		wait.Until(w.t, "all is handled", func() bool { return len(w.handled.of(id)) >= len(want) })
 		if got := w.log.of(id); len(want) < events || !slices.Equal(got, want) {
 			w.t.Errorf("guild %s: %d events happened, %d were applied, or in another order", id, len(want), len(got))
 		}
