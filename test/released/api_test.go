@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,18 +22,8 @@ const module = "github.com/botnode/botnode"
 // authorPackages are released whole, by the first release that has them.
 var authorPackages = []string{"", "/admin", "/admin/api", "/botnodesql", "/botnodetest", "/discord", "/disgobot"}
 
-// exceptions are the incompatible changes that docs/upgrade.md names.
-var exceptions = []string{
-	"Admin_Shard: old is comparable, new is not",
-	"Botnode_Context: old is comparable, new is not",
-}
-
-// isPromised is false for changes to what no release has promised to keep: the version's value, and that the options
-// of admin's server can be compared (9f61f41f has a function among them).
-func isPromised(change string) bool {
-	return !strings.HasPrefix(change, "Botnode_Version: value changed") &&
-		change != "Admin_ServerOptions: old is comparable, new is not"
-}
+// singleNames are released, though the rest of their packages isn't.
+var singleNames = []string{"/discord/rest.WithNonceKey", "/shard.Schedule"}
 
 // compiled returns an importer of the checkout's packages, and the paths of those that others can import.
 func compiled(t *testing.T) (_ types.Importer, public []string) {
@@ -47,9 +36,7 @@ func compiled(t *testing.T) (_ types.Importer, public []string) {
 		}
 	}
 	out, err := list.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	files := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), "=")
@@ -74,20 +61,16 @@ func exportedBy(p *types.Package) (all []types.Object) {
 // isReleased reports whether a release promises an object, and with it the types that its signatures name.
 func isReleased(o types.Object) bool {
 	dir := strings.TrimPrefix(o.Pkg().Path(), module)
-	return slices.Contains(authorPackages, dir) || dir == "/discord/rest" && o.Name() == "WithNonceKey"
+	return slices.Contains(authorPackages, dir) || slices.Contains(singleNames, dir+"."+o.Name())
 }
 
 func typeCheck(t *testing.T, imp types.Importer, path, source string) *types.Package {
 	t.Helper()
 	fset := token.NewFileSet()
 	f, err := parser.ParseFile(fset, path, source, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	p, err := (&types.Config{Importer: imp, IgnoreFuncBodies: true}).Check(path, fset, []*ast.File{f}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return p
 }
 
@@ -108,35 +91,20 @@ func TestGoAPIIsCompatible(t *testing.T) {
 	var all []types.Object
 	for _, path := range paths {
 		p, err := imp.Import(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		all = append(all, exportedBy(p)...)
 	}
-	if *release != "" {
-		promised := slices.DeleteFunc(all, func(o types.Object) bool { return !isReleased(o) })
-		record(t, "api.txt", flatten(module, promised, 1))
-		return
+	depth := math.MaxInt
+	if *release { // what is compared is then the new list, so that it is known to contain the old one
+		all, depth = slices.DeleteFunc(all, func(o types.Object) bool { return !isReleased(o) }), 1
 	}
-	today := flatten(module, all, math.MaxInt)
-	seen := map[string]bool{}
-	eachRelease(t, func(t *testing.T, folder string) {
-		released, err := os.ReadFile(filepath.Join(folder, "api.txt"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, change := range incompatible(t, imp, string(released), today) {
-			seen[change] = true
-			if isPromised(change) && !slices.Contains(exceptions, change) {
-				t.Error(change)
-			}
-		}
-	})
-	for _, change := range exceptions {
-		if !seen[change] {
-			t.Errorf("apidiff doesn't report the known change %q", change)
+	today := flatten(module, all, depth)
+	for _, change := range incompatible(t, imp, list(t, "api.txt"), today) {
+		if !strings.HasPrefix(change, "Botnode_Version: value changed") {
+			t.Error(change)
 		}
 	}
+	record(t, "api.txt", today)
 }
 
 type onePackage struct{ p *types.Package }

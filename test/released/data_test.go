@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,80 +19,99 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/process"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/test/datadir"
 )
 
-// unpack unpacks a release's data directory, of node joe, into a folder.
-func unpack(t *testing.T, folder, to string) {
+// isEarly is true for the releases that had neither workers nor encrypted directories.
+func isEarly(folder string) bool {
+	return slices.Contains([]string{"30611ae", "9f61f41f"}, filepath.Base(folder))
+}
+
+// eachRelease runs a test with the folder of each release. The clock shows a minute after its data were written, since
+// unfinished events wait only for a day.
+func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 	t.Helper()
-	f, err := os.Open(filepath.Join(folder, "released.tar.zst"))
-	if err != nil {
-		t.Fatal(err)
+	archives, err := filepath.Glob("testdata/*/released.tar.zst")
+	if err != nil || len(archives) < 3 {
+		t.Fatalf("the releases are %q: %v", archives, err)
 	}
-	defer func() { _ = f.Close() }()
-	z, err := zstd.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
+	for _, archive := range archives {
+		folder := filepath.Dir(archive)
+		simtest.Sub(t, filepath.Base(folder), func(t *testing.T) {
+			first, err := openArchive(t, folder).Next()
+			must(t, err)
+			time.Sleep(time.Until(first.ModTime.Add(time.Minute)))
+			test(t, folder)
+		})
 	}
-	defer z.Close()
-	for r := tar.NewReader(z); ; {
+}
+
+// openArchive opens a release's data directory, of node joe.
+func openArchive(t *testing.T, folder string) *tar.Reader {
+	t.Helper()
+	packed, err := os.ReadFile(filepath.Join(folder, "released.tar.zst"))
+	must(t, err)
+	z, err := zstd.NewReader(bytes.NewReader(packed), zstd.WithDecoderConcurrency(1))
+	must(t, err)
+	t.Cleanup(z.Close)
+	return tar.NewReader(z)
+}
+
+// unpack returns a new folder with a release's data directory in it.
+func unpack(t *testing.T, folder string) string {
+	t.Helper()
+	dir := simtest.Dir(t)
+	for r := openArchive(t, folder); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return
+			return dir
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		at := filepath.Join(to, filepath.FromSlash(h.Name)) //nolint:gosec // of this repository
+		must(t, err)
+		path := filepath.Join(dir, filepath.FromSlash(h.Name))
 		if h.FileInfo().IsDir() {
-			err = os.MkdirAll(at, 0o700)
-		} else {
-			err = write(at, r)
+			must(t, os.MkdirAll(path, 0o700))
+			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		must(t, err)
+		_, err = io.Copy(f, r)
+		must(t, errors.Join(err, f.Close()))
 	}
 }
 
-func write(path string, from io.Reader) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, from) //nolint:gosec // of this repository
-	return errors.Join(err, f.Close())
+// joe is a node of today's program with a proxy, in a network of its own.
+type joe struct {
+	*node.Node
+	host  *memnet.Host
+	proxy string
 }
 
-// start runs a node of today's program in a network of its own: on a directory of joe's in dir, or on a new one in memory.
-func start(t *testing.T, dir string, kind store.Kind) (*node.Node, context.Context) {
+// start starts joe on his directory in dir, or on a new one in memory.
+func start(t *testing.T, dir string, kind store.Kind) (joe, context.Context) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
-	l, err := lab.New(lab.Options{
+	var servers process.Options
+	l, ctx := labtest.New(t, lab.Options{
 		Dir: dir, Program: func(string) node.Program { return node.Program{} },
-		Tune:  func(_ string, o *node.Options) { o.LogStore = kind },
-		Fatal: func(id string, err error) { t.Errorf("%s: %v", id, err) },
+		Tune:    func(_ string, o *node.Options) { o.LogStore = kind },
+		Servers: func(string) process.Options { return servers },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := l.Add(ctx, "joe"); err != nil {
-		t.Fatal(err)
-	}
-	return l.Node("joe"), ctx
+	host := l.Net().Host()
+	var err error
+	servers.Proxy.Listener, err = host.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	must(t, l.Add(ctx, "joe"))
+	return joe{l.Node("joe"), host, l.Process("joe").ProxyAddr()}, ctx
 }
 
 // holds checks what write-data had the released program write. all is false for the backup, which was made half-way.
-func holds(t *testing.T, n *node.Node, all bool) {
+func holds(t *testing.T, n joe, all bool) {
 	t.Helper()
 	n.View(func(s *fsm.State) {
 		b := s.Bot("default")
@@ -117,26 +137,31 @@ func holds(t *testing.T, n *node.Node, all bool) {
 }
 
 // TestReleasedDirectoryOpens: a node starts on the directory of the released program, with its log in either store.
-// Soon nothing of it is in clear any more, and it still holds the same.
-func TestReleasedDirectoryOpens(t *testing.T) { eachRelease(t, directoryOpens) }
-
-func directoryOpens(t *testing.T, folder string) {
+// Soon nothing of it is in clear any more, and it still holds the same. A worker gets the events that the released
+// program's worker hadn't finished, those of the snapshot and those of the log.
+func TestReleasedDirectoryOpens(t *testing.T) {
 	for _, kind := range store.Kinds {
 		t.Run(string(kind), func(t *testing.T) {
-			dir := t.TempDir()
-			unpack(t, folder, dir)
-			inClear := func() bool { return bytes.Contains(datadir.Raw(t, dir), []byte("!ping again")) }
-			if !inClear() {
-				t.Fatal("the search finds no message in the released directory")
-			}
-			n, ctx := start(t, dir, kind)
-			holds(t, n, true)
-			err := pause.Poll(ctx, 20*time.Millisecond, func() bool { return encrypted(dir) })
-			if err != nil || inClear() {
-				t.Errorf("a message is still in clear: %v", err)
-			}
-			holds(t, n, true)
+			eachRelease(t, func(t *testing.T, folder string) { directoryOpens(t, folder, kind) })
 		})
+	}
+}
+
+func directoryOpens(t *testing.T, folder string, kind store.Kind) {
+	dir := unpack(t, folder)
+	inClear := func() bool { return bytes.Contains(datadir.Raw(t, dir), []byte("!ping again")) }
+	if has := inClear(); has != isEarly(folder) {
+		t.Fatalf("the released directory has a message in clear: %v", has)
+	}
+	n, _ := start(t, dir, kind)
+	holds(t, n, true)
+	wait.Until(t, "the directory is encrypted", func() bool { return encrypted(dir) })
+	if inClear() {
+		t.Error("a message is still in clear")
+	}
+	holds(t, n, true)
+	if !isEarly(folder) {
+		n.workerRuns(t, "!hang before 2", "!hang before 4", "!hang after 2", "!hang after 4")
 	}
 }
 
@@ -146,17 +171,27 @@ func encrypted(dir string) bool {
 	return bytes.Contains(b, []byte("encrypted_under")) && !bytes.Contains(b, []byte("clear_left"))
 }
 
-// TestReleasedBackupOpens: a backup of the released program is restored into a new cluster.
+// TestReleasedBackupOpens: a backup of the released program is restored into a new cluster. A restore runs no old
+// events, so the two that the worker hadn't finished are counted as lost.
 func TestReleasedBackupOpens(t *testing.T) { eachRelease(t, backupOpens) }
 
 func backupOpens(t *testing.T, folder string) {
 	file, err := os.ReadFile(filepath.Join(folder, "released.backup"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	n, ctx := start(t, "", "")
-	if _, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{Hold: new(false)})
+	must(t, err)
 	holds(t, n, false)
+	if isEarly(folder) {
+		return
+	}
+	n.View(func(s *fsm.State) {
+		b := s.Bot("default")
+		worker, _ := b.Consumer(fsm.WorkerConsumer)
+		hasGap := slices.ContainsFunc(b.Gaps, func(g fsm.GapRecord) bool { return g.Kind == fsm.GapConsumer })
+		if worker.Lost != 2 || !hasGap {
+			t.Errorf("the worker has lost %d events, want 2; the gaps are %+v", worker.Lost, b.Gaps)
+		}
+	})
+	n.workerRuns(t)
 }

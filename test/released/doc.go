@@ -1,10 +1,12 @@
-// Package released holds what authors and operators rely on. testdata has a folder for each
-// release, named after its commit. What is in its lists stays, and what comes later may be added.
-// api.txt declares its Go API, which apidiff compares with today's.
-// A data directory and a backup are beside them, which its program wrote and each later one opens.
+// Package released holds what authors and operators rely on. What is in the lists of testdata stays, and what comes
+// later may be added: api.txt declares the Go API, which apidiff compares with today's, and operators.txt has the
+// commands, flags, routes and metrics. They are those of the newest release, and contain the earlier ones.
 //
-// A new release is added in a checkout of its commit:
+// Each release also has a folder, named after its commit, with a data directory and a backup that its program wrote
+// and each later one opens.
+//
+// A new release is added in a checkout of its commit. The lists are replaced only by ones that contain them:
 //
 //	test/released/write-data COMMIT
-//	go test ./test/released -release COMMIT
+//	go test ./test/released -release
 package released

@@ -11,53 +11,33 @@ import (
 )
 
 var (
-	release  = flag.String("release", "", "write the lists of this `commit`, which is checked out and is being released")
-	checkout = flag.String("checkout", "../..", "the `folder` whose Go API is read")
+	release  = flag.Bool("release", false, "replace the lists by those of the checkout, unless these lack something")
+	checkout = flag.String("checkout", "../..", "the `folder` whose Go API and reference are read")
 )
 
-// releases are the commits that are released, and the folders of testdata.
-var releases = []string{"30611ae", "9f61f41f"}
-
-// eachRelease runs a test with the folder of each release.
-func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
+// list returns a list of the newest release, which contains those of all earlier ones.
+func list(t *testing.T, name string) string {
 	t.Helper()
-	for _, commit := range releases {
-		t.Run(commit, func(t *testing.T) { test(t, filepath.Join("testdata", commit)) })
+	b, err := os.ReadFile(filepath.Join("testdata", name))
+	must(t, err)
+	if lines := strings.Count(string(b), "\n"); lines < 50 {
+		t.Errorf("%s has %d lines", name, lines)
 	}
+	return string(b)
 }
 
-// record writes a file of the commit that is being released.
+// record replaces a list at a release, if the test has found the old list within the new one.
 func record(t *testing.T, name, text string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join("testdata", *release, name), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	if *release && !t.Failed() {
+		must(t, os.WriteFile(filepath.Join("testdata", name), []byte(text), 0o600))
 	}
 }
 
-// check compares what there is with a list of each release.
-func check(t *testing.T, name string, have []string) {
+func must(t *testing.T, err error) {
 	t.Helper()
-	if *release != "" {
-		record(t, name, strings.Join(have, "\n")+"\n")
-	}
-	eachRelease(t, func(t *testing.T, folder string) { hasAll(t, filepath.Join(folder, name), have) })
-}
-
-// hasAll asserts that each line of a list is still there.
-func hasAll(t *testing.T, path string, have []string) {
-	t.Helper()
-	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
-	}
-	released := strings.Split(strings.TrimSpace(string(b)), "\n")
-	if len(released) < 50 {
-		t.Errorf("%s has %d lines", path, len(released))
-	}
-	for _, line := range released {
-		if !slices.Contains(have, line) {
-			t.Errorf("released, and gone or changed: %s", line)
-		}
 	}
 }
 
@@ -86,10 +66,8 @@ func nameOf(text string) string {
 // TestWhatOperatorsUseStays: commands, flags, variables, keys, routes and metrics, as
 // docs/reference.md lists them, which is made from what the program has.
 func TestWhatOperatorsUseStays(t *testing.T) {
-	b, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	b, err := os.ReadFile(filepath.Join(*checkout, "docs", "reference.md"))
+	must(t, err)
 	var have []string
 	section := ""
 	for line := range strings.Lines(string(b)) {
@@ -110,5 +88,10 @@ func TestWhatOperatorsUseStays(t *testing.T) {
 		}
 	}
 	slices.Sort(have)
-	check(t, "operators.txt", slices.Compact(have))
+	for line := range strings.SplitSeq(strings.TrimSpace(list(t, "operators.txt")), "\n") {
+		if !slices.Contains(have, line) {
+			t.Errorf("released, and gone or changed: %s", line)
+		}
+	}
+	record(t, "operators.txt", strings.Join(slices.Compact(have), "\n")+"\n")
 }
