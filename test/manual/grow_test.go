@@ -14,7 +14,6 @@ const growPage = "grow.md"
 // TestGrowing takes README's one node to three machines by the lines of the page, in their order.
 func TestGrowing(t *testing.T) {
 	t.Parallel()
-	build(t)
 	page, err := os.ReadFile(filepath.Join("../../docs", growPage))
 	must(t, err)
 	steps := blocks(strings.ReplaceAll(string(page), "10.0.0.", "10.177.0."))
@@ -23,7 +22,7 @@ func TestGrowing(t *testing.T) {
 	}
 	m := newMachines(t, false)
 	first := m.all[0]
-	must(t, os.WriteFile(filepath.Join(first.home, "token"), []byte(m.sim.Token()), 0o600))
+	first.write("token", m.sim.Token())
 	first.env = append(first.env, "BOTNODE_TOKEN="+m.sim.Token())
 	first.line = "botnode start --bootstrap"
 	first.start()

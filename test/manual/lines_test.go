@@ -15,14 +15,17 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "what the lines' order and the faults follow from; 0 for any")
+var seedFlag = flag.Uint64("seed", 0, "what the lines' order and the faults follow from; 0 for any, or 1 with -short")
 
 func seeded(t *testing.T) *rand.Rand {
 	seed := *seedFlag
-	if seed == 0 {
+	if seed == 0 && testing.Short() {
+		seed = 1
+	} else if seed == 0 {
 		seed = uint64(time.Now().UnixNano()) % 1e6
 	}
 	t.Logf("-seed %d", seed)
@@ -58,7 +61,6 @@ func take(lines []string, what *regexp.Regexp) (have, others []string) {
 // TestEveryLine runs the lines of all pages on three machines, in any order.
 func TestEveryLine(t *testing.T) {
 	t.Parallel()
-	build(t)
 	m := newMachines(t, false)
 	s := &site{machines: m, r: seeded(t), lines: linesOf(t, false), starts: map[*machine][]string{}, secret: []string{m.sim.Token()}}
 	starts, _ := take(s.lines, startsNode)
@@ -114,7 +116,7 @@ func (s *site) loseMajority() {
 	recovers, _ := take(s.lines, regexp.MustCompile(` recover .*DIR( +#.*)?$`))
 	s.once(left, strings.Replace(recovers[0], " recover ", " recover --yes ", 1))
 	left.start()
-	testproc.Poll(s.t, "the recovered cluster has a leader", 20*time.Second, 50*time.Millisecond, func() error {
+	wait.For(s.t, "the recovered cluster has a leader", func() error {
 		st, err := s.status(left)
 		if err == nil && (st.Leader == nil || st.ClusterID == s.id) {
 			err = fmt.Errorf("cluster %s, leader %v", st.ClusterID, st.Leader)
@@ -142,13 +144,10 @@ func (s *site) begin() {
 	s.t.Helper()
 	first := s.all[0]
 	for _, a := range s.all {
-		must(s.t, os.WriteFile(filepath.Join(a.home, "token"), []byte(s.sim.Token()), 0o600))
+		a.write("token", s.sim.Token())
 		s.startAgain(a)
 	}
-	testproc.Poll(s.t, "the first node answers", 20*time.Second, 50*time.Millisecond, func() error {
-		_, err := s.status(first)
-		return err
-	})
+	first.awaitAPI()
 	for _, line := range []string{"botnode init", "botnode bot-token set --file token", "botnode join-token create --out join-token", "botnode admin-token create ops --rights admin --out ops-token"} {
 		first.must(line)
 	}
@@ -175,12 +174,11 @@ func (s *site) formed() {
 // cluster beside them.
 func TestEveryLineOfOneMachine(t *testing.T) {
 	t.Parallel()
-	build(t)
 	m := newMachines(t, true)
 	s := &site{machines: m, r: seeded(t), lines: linesOf(t, true), starts: map[*machine][]string{}, secret: []string{m.sim.Token()}}
 	first := m.all[0]
 	for _, name := range []string{"botnode", "mybot"} {
-		must(t, os.Symlink(filepath.Join(programs, "botnode"), filepath.Join(first.home, name)))
+		must(t, os.Symlink(testcluster.Self, filepath.Join(first.home, name)))
 	}
 	starts, _ := take(s.lines, startsNode)
 	anna := *first
@@ -211,16 +209,10 @@ func TestEveryLineOfOneMachine(t *testing.T) {
 	for _, a := range m.all {
 		s.startAgain(a)
 	}
-	testproc.Poll(t, "the nodes answer", 20*time.Second, 50*time.Millisecond, func() error {
-		for _, a := range m.all {
-			if _, err := s.status(a); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	first.awaitAPI()
 	for _, a := range m.all[1:] {
-		s.bring(a, first)
+		a.awaitAPI()
+		a.must("botnode join " + first.cluster)
 	}
 	s.formed()
 	s.starts[s.beside], _ = take(starts, regexp.MustCompile("--id anna "))

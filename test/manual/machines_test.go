@@ -4,8 +4,8 @@ package manual
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,10 +14,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
+
+// commandLimit outlasts a command, which gives up after a minute.
+const commandLimit = 2 * wait.Patience
 
 // machine is a host with a home directory, which is its disk, and one node.
 type machine struct {
@@ -46,25 +53,25 @@ type machines struct {
 // newMachines makes three machines with a node each, or one with three.
 func newMachines(t *testing.T, shared bool) *machines {
 	t.Helper()
-	net, err := netlab.New(4, 1)
-	if errors.Is(err, netlab.ErrUnavailable) {
-		t.Skip(err)
-	}
+	hosts := testcluster.InNamespaces(t, 3)
+	net, programs := hosts.Net, filepath.Dir(testcluster.Self)
+	// Discord has the last host, so that the others have the addresses of the pages.
+	l, err := hosts.Listen(3)
 	must(t, err)
-	t.Cleanup(net.Close)
-	discord := net.Host(3)
-	l, err := discord.Listen("tcp", discord.Addr.String()+":8080")
-	must(t, err)
-	m := &machines{t: t, sim: sim.New(sim.Options{Listener: l, Guilds: 8, Shards: 4, MaxConcurrency: 4, GlobalLimit: -1, NoRouteLimits: true})}
+	m := &machines{t: t, sim: sim.New(sim.Options{
+		Listener: l, Guilds: 8, Shards: 4, MaxConcurrency: 4, GlobalLimit: -1, NoRouteLimits: true,
+	})}
 	must(t, m.sim.Start())
 	t.Cleanup(m.sim.Close)
-	dir := t.TempDir()
+	dir := simtest.Dir(t)
+	must(t, os.Symlink(testcluster.Self, filepath.Join(dir, "mybot")))
 	for i, id := range []string{"joe", "mike", "robert"} {
 		a := &machine{
 			t: t, host: net.Host(i), id: id, home: filepath.Join(dir, id), log: filepath.Join(dir, id+".log"),
 			cluster: fmt.Sprintf("%s:7101", net.Host(i).Addr), http: "127.0.0.1:7201",
 			env: []string{
-				"PATH=" + programs + ":" + os.Getenv("PATH"), "BOTNODE_BUILTIN=ping", "BOTNODE_DISCORD_API=" + m.sim.APIURL(), "BOTNODE_ID=" + id,
+				"PATH=" + programs + ":" + dir + ":" + os.Getenv("PATH"), "BOTNODE_BUILTIN=ping",
+				"BOTNODE_DISCORD_API=" + m.sim.APIURL(), "BOTNODE_ID=" + id,
 			},
 		}
 		a.disk = a.home
@@ -90,7 +97,7 @@ func (m *machine) end() {
 // run runs a line in a shell, and returns what it has said and whether it went well.
 func (m *machine) run(line string) (string, bool) {
 	m.t.Helper()
-	out, code, ended := m.shell(line, 90*time.Second)
+	out, code, ended := m.shell(line, commandLimit)
 	if !ended {
 		m.t.Fatalf("%s: it doesn't end: %s", line, out)
 	}
@@ -154,7 +161,7 @@ func (m *machine) kill() {
 func (m *machine) stop() {
 	m.t.Helper()
 	must(m.t, m.node.Signal(syscall.SIGTERM))
-	ctx, cancel := context.WithTimeout(m.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), wait.Patience)
 	defer cancel()
 	if code, err := m.node.Wait(ctx); err != nil || code != 0 {
 		m.t.Errorf("after SIGTERM: exit code %d, %v", code, err)
@@ -175,7 +182,29 @@ func (m *machine) copyFile(name string, to *machine) {
 	m.t.Helper()
 	b, err := os.ReadFile(filepath.Join(m.home, name))
 	must(m.t, err)
-	must(m.t, os.WriteFile(filepath.Join(to.home, name), b, 0o600))
+	to.write(name, string(b))
+}
+
+// write writes a file into the home directory.
+func (m *machine) write(name, text string) {
+	m.t.Helper()
+	must(m.t, os.WriteFile(filepath.Join(m.home, name), []byte(text), 0o600))
+}
+
+// status is what the node says of its cluster to the holder of a token.
+func (m *machine) status(token string) (api.Status, error) {
+	t := &http.Transport{DialContext: m.host.DialContext, DisableKeepAlives: true}
+	c := &api.Client{BaseURL: "http://" + m.http, HTTP: &http.Client{Transport: t, Timeout: wait.Patience}, Token: token}
+	return c.Status(m.t.Context(), true)
+}
+
+// awaitAPI waits until the node of a cluster without admin tokens answers.
+func (m *machine) awaitAPI() {
+	m.t.Helper()
+	wait.For(m.t, m.id+" answers", func() error {
+		_, err := m.status("")
+		return err
+	})
 }
 
 // say says something that the bot answers, in any guild.
@@ -192,7 +221,7 @@ func (m *machines) say() *sim.Said {
 func (m *machines) ping() {
 	m.t.Helper()
 	said := m.say()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), wait.Patience)
 	defer cancel()
 	if _, err := said.Answer(ctx); err != nil {
 		m.t.Fatalf("message %d has no answer: %v", m.pings, err)
@@ -202,10 +231,15 @@ func (m *machines) ping() {
 // answeredOnce waits until all that was ever said has an answer, and no second one.
 func (m *machines) answeredOnce() {
 	m.t.Helper()
-	testproc.Poll(m.t, "every message has an answer", 30*time.Second, 50*time.Millisecond, func() error {
-		answers := m.answers()
+	wait.For(m.t, "every message has an answer", func() error {
+		answers := map[string]int{}
+		for _, p := range m.sim.Ledger().Posted() {
+			if !p.Deduped {
+				answers[p.Content]++
+			}
+		}
 		for i := 1; i <= m.pings; i++ {
-			if n := answers[fmt.Sprint(i)]; n > 1 {
+			if n := answers[fmt.Sprintf("pong %d.", i)]; n > 1 {
 				m.t.Fatalf("message %d has %d answers", i, n)
 			} else if n == 0 {
 				return fmt.Errorf("message %d of %d has none", i, m.pings)
@@ -213,22 +247,6 @@ func (m *machines) answeredOnce() {
 		}
 		return nil
 	})
-}
-
-// answers counts the answers to each message.
-func (m *machines) answers() map[string]int {
-	answers := make(map[string]int)
-	for _, g := range m.sim.GuildIDs() {
-		for _, channel := range m.sim.TextChannels(g) {
-			for _, raw := range m.sim.History(channel) {
-				if _, rest, ok := strings.Cut(string(raw), `"pong `); ok {
-					number, _, _ := strings.Cut(rest, ".")
-					answers[number]++
-				}
-			}
-		}
-	}
-	return answers
 }
 
 func must(t *testing.T, err error) {

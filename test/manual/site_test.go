@@ -3,10 +3,8 @@
 package manual
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,7 +15,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/certtest"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // site is a cluster on whose machines the lines of the pages are run.
@@ -88,7 +86,7 @@ func (s *site) runs(line string) bool {
 func (s *site) once(a *machine, line string) string {
 	s.t.Helper()
 	begun := time.Now()
-	limit := 75 * time.Second
+	limit := commandLimit
 	typed := s.here(a, line)
 	if endless.MatchString(line) {
 		limit, typed = time.Second, "exec "+typed
@@ -140,7 +138,7 @@ func (s *site) startAgain(a *machine) {
 	if _, err := s.status(a); err != nil {
 		return // it is on its way
 	}
-	out, code, ended := a.shell("exec "+line, 20*time.Second)
+	out, code, ended := a.shell("exec "+line, commandLimit)
 	s.t.Logf("%s, a second time: %s: %d: %.300s", a.id, line, code, out)
 	if (!ended || code == 0) && a.node.Alive() { // else it was stopping already
 		s.t.Errorf("%s: it runs beside the node: %d, %s", line, code, out)
@@ -148,13 +146,7 @@ func (s *site) startAgain(a *machine) {
 }
 
 // status is what a machine's node says of its cluster.
-func (s *site) status(a *machine) (api.Status, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Second)
-	defer cancel()
-	t := &http.Transport{DialContext: a.host.DialContext, DisableKeepAlives: true}
-	c := &api.Client{BaseURL: "http://" + a.http, HTTP: &http.Client{Transport: t}, Token: s.opsToken()}
-	return c.Status(ctx, true)
-}
+func (s *site) status(a *machine) (api.Status, error) { return a.status(s.opsToken()) }
 
 // opsToken is the operator's token, once there is one.
 func (s *site) opsToken() string {
@@ -170,7 +162,7 @@ func (s *site) opsToken() string {
 func (s *site) settle() {
 	s.t.Helper()
 	brought := map[*machine]time.Time{}
-	testproc.Poll(s.t, "the cluster is as it was", 40*time.Second, 100*time.Millisecond, func() (err error) {
+	wait.Within(s.t, "the cluster is as it was", 2*wait.Patience, func() (err error) {
 		for i, a := range s.all {
 			a.supervise()
 			s.handOut(a)
@@ -290,11 +282,8 @@ func (s *site) whole(a *machine, st *api.Status) error {
 
 // handOut gives a machine the operator's token, as whoever sets machines up does.
 func (s *site) handOut(a *machine) {
-	path := filepath.Join(a.home, "ops-token")
-	if token := s.opsToken(); token != "" {
-		if _, err := os.Stat(path); err != nil {
-			must(s.t, os.WriteFile(path, []byte(token+"\n"), 0o600))
-		}
+	if _, err := os.Stat(filepath.Join(a.home, "ops-token")); err != nil && s.opsToken() != "" {
+		a.write("ops-token", s.opsToken()+"\n")
 	}
 }
 
