@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
-	"time"
 
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // pod is what the tests want to know of one.
@@ -46,7 +45,7 @@ func (s *site) pods() map[string]pod {
 // them here is no reason for it.
 func (s *site) until(n int, what string, well func(pod) bool) {
 	s.t.Helper()
-	testproc.Poll(s.t, what, time.Minute, 200*time.Millisecond, func() error {
+	wait.For(s.t, what, func() error {
 		all := s.pods()
 		for name, p := range all {
 			for _, c := range p.Status.ContainerStatuses {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // site is an operator's folder, with a Kubernetes and a simulated Discord beside it.
@@ -30,7 +30,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Helper()
 	if os.Getenv("LAB_DIR") == "" { // whatever cluster kubectl knows otherwise, it isn't for tests
-		t.Skip("`make test-kubernetes` runs it")
+		t.Skip("it needs a Kubernetes of its own: `make test-kubernetes` starts one")
 	}
 	if f, err := os.OpenFile("/proc/sys/kernel/panic_on_oops", os.O_WRONLY, 0); err == nil { // nothing is written
 		_ = f.Close()
@@ -106,7 +106,7 @@ func (s *site) remove(name string) {
 func (s *site) answers(name, path string, status int) {
 	s.t.Helper()
 	url := fmt.Sprintf("http://%s:9101%s", s.pods()[name].Status.PodIP, path)
-	testproc.Poll(s.t, name+path, 20*time.Second, 100*time.Millisecond, func() error {
+	wait.Within(s.t, name+path, 20*time.Second, func() error {
 		res, err := http.Get(url)
 		if err != nil {
 			return err
