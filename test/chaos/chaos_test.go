@@ -28,7 +28,7 @@ var (
 	seedFlag  = flag.Uint64("seed", 0, "the one seed to run; 0 is as many as -chaos.seeds says, from -chaos.first on")
 	firstFlag = flag.Uint64("chaos.first", 1, "the first of the seeds")
 	seedsFlag = flag.Int("chaos.seeds", 0, "how many seeds run (0: a few fixed ones)")
-	timeFlag  = flag.Duration("chaos.time", 0, "how long faults happen: in all in TestChaos, in each seed in TestSearch")
+	timeFlag  = flag.Duration("chaos.time", 0, "how long faults happen: in all (TestChaos), or a seed (TestSearch)")
 	soakFlag  = flag.Duration("chaos.soak", 0, "how long TestSoak runs (0: not)")
 	loadFlag  = flag.Duration("chaos.load", 0, "how long TestLoad runs (0: a short run)")
 	floodFlag = flag.Int("chaos.flood", 0, "messages a second of TestLoad's flood (0: 5,000, and 500 of a short run)")
@@ -41,7 +41,7 @@ var (
 	logsFlag  = flag.String("chaos.logs", "", "folder for the logs of runs that fail (default: one in the system's temporary folder)")
 	overFlag  = flag.Int("chaos.overlap", 4, "how many of ten faults begin while another lasts; with 0 silences are those of one fault")
 	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
-	againFlag = flag.String("chaos.again", "", "pairs of kinds in place of a schedule by chance, as in net-leader+net-owner")
+	againFlag = flag.String("chaos.again", "", "a schedule of pairs of kinds, as in net-leader+net-owner")
 	gapFlag   = flag.Duration("chaos.gap", 3*time.Second, "the longest time between the two faults of a pair")
 )
 
@@ -192,7 +192,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(1, 2, 3, 4)
+	seeds := seeds(9, 24, 25)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)

@@ -57,7 +57,7 @@ func (h *history) client(ctx context.Context, id int) {
 			}
 			o.conditional, o.match = rng.IntN(2) == 0, seen[o.key]
 		}
-		if h.ask(ctx, &o, h.r.cluster.nodes[rng.IntN(len(h.r.cluster.nodes))]) {
+		if h.ask(ctx, &o, h.r.anyNode(rng)) {
 			h.mu.Lock()
 			h.ops = append(h.ops, o)
 			h.mu.Unlock()

@@ -5,6 +5,7 @@ package chaos
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -116,13 +117,12 @@ func leader(r *run, _ *rand.Rand) (*node, error) {
 }
 
 func follower(r *run, rng *rand.Rand) (*node, error) {
-	lead, others := r.seen.leader(), []*node{}
-	for _, n := range r.cluster.nodes {
-		if n.ID != lead {
-			others = append(others, n)
-		}
-	}
+	others := r.nodesBut(r.cluster.byID(r.seen.leader()))
 	return others[rng.IntN(len(others))], nil
+}
+
+func (r *run) nodesBut(n *node) []*node {
+	return slices.DeleteFunc(slices.Clone(r.cluster.nodes), func(x *node) bool { return x == n })
 }
 
 // owner is the owner of a shard by chance.
@@ -134,13 +134,13 @@ func owner(r *run, rng *rand.Rand) (*node, error) {
 	return nil, fmt.Errorf("%w: shard %d has no owner", errSkipped, shard)
 }
 
-func anyone(r *run, rng *rand.Rand) (*node, error) {
-	return r.cluster.nodes[rng.IntN(len(r.cluster.nodes))], nil
-}
+func anyone(r *run, rng *rand.Rand) (*node, error) { return r.anyNode(rng), nil }
+
+func (r *run) anyNode(rng *rand.Rand) *node { return r.cluster.nodes[rng.IntN(len(r.cluster.nodes))] }
 
 // oftenLeader is the leader every other time, if one is known.
 func (r *run) oftenLeader(rng *rand.Rand) *node {
-	n := r.cluster.nodes[rng.IntN(len(r.cluster.nodes))]
+	n := r.anyNode(rng)
 	if lead := r.cluster.byID(r.seen.leader()); rng.IntN(2) == 0 && lead != nil {
 		return lead
 	}

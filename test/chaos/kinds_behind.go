@@ -117,7 +117,7 @@ func impossible(how harm) func(*run, fault) (string, func(), error) {
 		if err != nil {
 			return "", nil, err
 		}
-		asked := r.cluster.nodes[r.others(victim)[f.seed%uint64(len(r.cluster.nodes)-1)]]
+		asked := r.nodesBut(victim)[f.seed%uint64(len(r.cluster.nodes)-1)]
 		undo, err := how(r, victim, asked)
 		shard := strconv.Itoa(f.rng().IntN(r.o.shards))
 		end := func() {

@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/internal/memnet"
@@ -14,10 +15,8 @@ var severed = memnet.Link{Cut: true}
 
 // others are the machines of all nodes but one.
 func (r *run) others(n *node) (out []int) {
-	for _, x := range r.cluster.nodes {
-		if x != n {
-			out = append(out, x.Machine)
-		}
+	for _, x := range r.nodesBut(n) {
+		out = append(out, x.Machine)
 	}
 	return out
 }
@@ -42,10 +41,7 @@ func isolate(who chooser) func(*run, fault) (string, func(), error) {
 
 // unplug cuts a node off everything.
 func unplug(r *run, f fault) (string, func(), error) {
-	n, err := anyone(r, f.rng())
-	if err != nil {
-		return "", nil, err
-	}
+	n := r.anyNode(f.rng())
 	return n.ID + " is unplugged", r.around([]int{n.Machine}, append(r.others(n), testcluster.Discord), severed), nil
 }
 
@@ -79,10 +75,7 @@ func pair(r *run, f fault) (string, func(), error) {
 // flap cuts a node off the others again and again.
 func flap(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
-	n, err := anyone(r, rng)
-	if err != nil {
-		return "", nil, err
-	}
+	n := r.anyNode(rng)
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -113,10 +106,7 @@ func slow(r *run, f fault) (string, func(), error) {
 // slowOne makes one node's links very slow.
 func slowOne(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
-	n, err := anyone(r, rng)
-	if err != nil {
-		return "", nil, err
-	}
+	n := r.anyNode(rng)
 	l := memnet.Link{
 		Delay:  time.Duration(50+rng.IntN(350)) * time.Millisecond,
 		Jitter: time.Duration(1+rng.IntN(200)) * time.Millisecond,
@@ -145,11 +135,6 @@ func split(r *run, f fault) (string, func(), error) {
 	if err != nil || a == b {
 		return "", nil, errSkipped
 	}
-	var rest []int
-	for _, i := range r.others(a) {
-		if i != b.Machine {
-			rest = append(rest, i)
-		}
-	}
+	rest := slices.DeleteFunc(r.others(a), func(machine int) bool { return machine == b.Machine })
 	return a.ID + " and " + b.ID + " are cut off the rest", r.around([]int{a.Machine, b.Machine}, rest, severed), nil
 }

@@ -17,10 +17,7 @@ import (
 // operate asks a node by chance for something, as an operator does who doesn't
 // know what state the cluster is in. A refusal is no failure.
 func (r *run) operate(f fault, ask func(context.Context, *node) error) error {
-	n, err := anyone(r, f.rng())
-	if err != nil {
-		return err
-	}
+	n := r.anyNode(f.rng())
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if err := ask(ctx, n); err != nil {
@@ -32,7 +29,7 @@ func (r *run) operate(f fault, ask func(context.Context, *node) error) error {
 // move moves a shard to a node, where it stays until the fault is over.
 func move(r *run, f fault) (string, func(), error) {
 	rng := f.rng()
-	shard, to := strconv.Itoa(rng.IntN(r.o.shards)), r.cluster.nodes[rng.IntN(len(r.cluster.nodes))]
+	shard, to := strconv.Itoa(rng.IntN(r.o.shards)), r.anyNode(rng)
 	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.MoveShard(ctx, shard, to.ID) })
 	return "shard " + shard + " is moved to " + to.ID, func() { r.release(shard) }, err
 }
@@ -56,11 +53,8 @@ func transfer(r *run, f fault) (string, func(), error) {
 
 // drain takes all shards off a node.
 func drain(r *run, f fault) (string, func(), error) {
-	who, err := anyone(r, f.rng())
-	if err != nil {
-		return "", nil, err
-	}
-	err = r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.ID, true) })
+	who := r.anyNode(f.rng())
+	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.ID, true) })
 	return who.ID + " is drained", func() {
 		r.insist(who.ID+" stays drained", func(ctx context.Context, n *node) error {
 			return n.client.Drain(ctx, who.ID, false)

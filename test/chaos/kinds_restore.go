@@ -124,8 +124,8 @@ func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) er
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		file := bytes.NewReader(x.file.Bytes())
-		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), api.RestoreOptions{KeepSessions: x.keep})
+		file, o := bytes.NewReader(x.file.Bytes()), api.RestoreOptions{KeepSessions: x.keep}
+		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), o)
 	}()
 	// A restore takes a few round trips, so a fault at a time by chance would hardly ever meet one.
 	for interrupt && sleep(done, time.Duration(rng.IntN(1000))*time.Microsecond) {

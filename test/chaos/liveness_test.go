@@ -35,10 +35,14 @@ func scenario(t *testing.T, o options, names ...string) *result {
 
 func TestBotGoesOn(t *testing.T) {
 	for name, most := range map[string]time.Duration{
-		"op-to-dead": answerLimit, "op-to-lagging": answerLimit, "net-thin": answerLimit,
+		"op-to-dead": second, "op-to-lagging": 4 * second, "net-thin": 2 * second,
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
-			if res := scenario(t, virtualOptions(t, 1, 0), name); res.silent > most {
+			o := virtualOptions(t, 1, 0)
+			if !testing.Short() {
+				o.rate = 60
+			}
+			if res := scenario(t, o, name); res.silent > most {
 				t.Errorf("a shard was silent for %v though a majority could talk, want %v at most", res.silent, most)
 			}
 		})
