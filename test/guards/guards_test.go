@@ -48,12 +48,15 @@ func table() []guard {
 
 // wanted returns the guards that the command line asks for: by name TestGuards takes
 // the whole table, or the areas that the rest of the pattern takes. As a part of a
-// run over all tests it has time for the cheap ones alone.
+// run over all tests it has time for the cheap ones alone. With -short only those of the store
+// are left: the others are in packages that take long to compile.
 func wanted(t *testing.T) []guard {
 	t.Helper()
 	run := flag.Lookup("test.run").Value.String()
 	if !strings.Contains(run, "TestGuards") {
-		return slices.DeleteFunc(table(), func(g guard) bool { return !g.cheap })
+		return slices.DeleteFunc(table(), func(g guard) bool {
+			return !g.cheap || testing.Short() && g.area() != "store"
+		})
 	}
 	_, rest, _ := strings.Cut(run, "/")
 	area, _, _ := strings.Cut(rest, "/")

@@ -13,11 +13,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// testTimeout is what a test binary gets; the guards' tests take seconds.
-const testTimeout = 2 * time.Minute
+// testTimeout is what a test binary gets. It outlasts the tests' own limits, so that they fail by an assertion.
+const testTimeout = 5 * wait.Patience
 
 // built is the tests of some packages, with switches for guards.
 type built struct {
@@ -48,8 +49,8 @@ func buildTests(t *testing.T, guards []guard) (*built, error) {
 		builds[dir] = append(builds[dir], "./"+pkg)
 	}
 	for dir, pkgs := range builds {
-		// Unoptimised code is there in half the time.
-		args := []string{"test", "-c", "-vet=off", "-gcflags=-N -l", "-ldflags=-w", "-overlay", overlay, "-o", dir}
+		// Any flag of the compiler would make it miss the build cache.
+		args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", dir}
 		cmd := exec.CommandContext(t.Context(), "go", append(args, pkgs...)...)
 		cmd.Dir = root
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -133,9 +134,6 @@ func (b *built) notices(t *testing.T, g *guard) (said string, err error) {
 	t.Helper()
 	pkg, passes := g.testPkg(), "--- PASS: "+g.test+" "
 	base := b.base(t, pkg)
-	if !strings.Contains(base, passes) {
-		base, _ = b.run(t, pkg, g.pattern(), "") // by itself: beside the others an election may be lost on a busy machine
-	}
 	if !strings.Contains(base, passes) {
 		return "", fmt.Errorf("with all guards in place %s of %s doesn't pass:\n%s", g.test, pkg, tail(base))
 	}
