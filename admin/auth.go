@@ -121,7 +121,7 @@ func (a *authenticator) rightAfterSync(r *http.Request, token string) (fsm.Admin
 	return a.tokens.right(token)
 }
 
-// syncTimeout bounds the wait for catching up when a token is unknown.
+// syncTimeout bounds the wait for catching up, where a request goes on without it.
 const syncTimeout = time.Second
 
 const hintToken = "set BOTNODE_ADMIN_TOKEN or BOTNODE_ADMIN_TOKEN_FILE to a token from `botnode admin-token create`, " +

@@ -23,6 +23,10 @@ type backupRoutes struct{ Backups }
 
 // save writes a backup.
 func (r backupRoutes) save(q *request) error {
+	// A follower may not have applied the last acknowledged write yet. Without a leader it still saves what it has.
+	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
+	defer cancel()
+	_ = q.state.Sync(ctx)
 	return r.SaveSnapshot(q.Context(), snapshotWriter{q})
 }
 
