@@ -1,8 +1,7 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: release release-check image test-deploy test-kubernetes test-install test-live build demo quick test test-processes test-packages test-timing test-race lint bench test-clients test-workers workers test-browser guards chaos load soak tickets refusals fuzz layout clean
-
-# The packages whose concurrency matters most; .ci/run races them too.
-CORE = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... ./shard/... ./proxy/...
+.PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
+.PHONY: test-browser guards chaos load soak tickets refusals fuzz
+.PHONY: release release-check image test-deploy test-kubernetes test-install test-live clean
 
 build:
 	go build -o bin/ ./cmd/...
@@ -10,53 +9,40 @@ build:
 demo: build
 	bin/botnode demo
 
-# What is pure, and what holds the repository's shape: a run of a minute while one works.
-quick:
-	go test -short ./internal/... ./cache/... ./fsm/... ./shard/protocol/... ./shard/succession/... ./test/released
-
 # Compilers and tests that collect garbage less often take a tenth less of the processors'
 # time. The nodes that are run as processes collect theirs as they do in production.
-test quick: export GOGC ?= 400
+test test-long test-race: export GOGC ?= 400
 
-# Most tests wait, and waking up is most of their cost. On Linux this lets the kernel merge
-# wake-ups that are within a millisecond.
-SLACK = { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null;
-
-# The tests whose assertions depend on the cluster's speed. They need a quiet machine.
-TIMING := TestBusyGuild|TestBurstInAChannel|TestGuildsAreServedWhileABotGrows|TestBotGoesOn|TestSilencesAreWhatUsersHad
-TIMING := $(TIMING)|ThatOwnsAShardIsKilled|TestLeaderIsKilledFarFromDiscord|TestOwnerIsKilledWhileItsShardResumes
-TIMING := $(TIMING)|TestLeaderIsTerminatedAndComesBack|TestLeaderIsStoppedAndGoesOn|TestShardIsMoved|TestTakeoverStays
-TIMING := $(TIMING)|TestPreferredNodeDiesAndGetsTheBotBack|TestRollingRestart|TestNewVersionIsRolledOut
-TIMING := $(TIMING)|TestClusterKeepsDiscordsLimits|TestPeopleGoBeforeACrowd
-TIMING := $(TIMING)|TestCountersAreExactUnderKills|TestWalkOfTheDocs|TestBotGetsMoreShards
+# gotestsum ends with the tests that were skipped, and why. `make lint` vets.
+TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
 
 # The slowest packages start first, so that none of them runs alone at the end.
-SLOW = ./test/chaos ./test/manual ./node ./test/cluster ./shard ./test/model
-
-# The two halves take turns: beside compilers, nodes get so little CPU that they lose their leader.
-# Compilers yield to the packages' tests, which have timeouts. `make lint` vets.
-test:
-	@$(MAKE) --no-print-directory -k -j1 test-packages test-processes
-
-test-processes:
-	$(SLACK) go test -vet=off -timeout 24m -parallel 100 -skip '$(TIMING)' ./test/integration
+PACKAGES = ./test/scenario ./test/process ./test/manual ./test/chaos ./node ./...
 
 # The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
 # minutes to compile.
 SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
 
-test-packages:
-	$(SLACK) go test $(SQLITE) -vet=off -timeout 24m -p 3 -parallel 4 -toolexec nice -skip '$(TIMING)' \
-		$(SLOW) $$(go list ./... | grep -v '/test/integration$$')
+test:
+	$(TEST) $(SQLITE) -short -timeout 20m -p 3 $(PACKAGES)
+	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
 
-test-timing:
-	go test -vet=off -count=1 -timeout 19m -p 1 -run '$(TIMING)' ./test/integration ./test/chaos
+# The same tests in their long forms: more seeds, longer loads, older versions.
+test-long:
+	$(TEST) $(SQLITE) -timeout 60m -p 2 $(PACKAGES)
 
+# The packages whose concurrency matters most. The race detector needs a C compiler.
 test-race:
-	tools/race $(CORE)
+	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m \
+		./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... \
+		./shard/... ./proxy/...
+
+# From older versions to this one and back, node by node under load. It builds them from git's history.
+test-upgrade:
+	$(TEST) ./test/process -run 'Upgrade|GoBack|NoWayBack'
 
 lint:
-	tools/lint
+	tools/tool golangci-lint run ./...
 	tools/lint-python
 	tools/lint-js
 
@@ -106,11 +92,11 @@ soak:
 
 # 500 tickets whose handler fails once, and a kill every two seconds.
 tickets:
-	go test ./test/integration -run TestTicketsAreCreatedOnce -v -timeout 30m -tickets 500
+	go test ./test/scenario -run TestTicketsAreCreatedOnce -v -timeout 30m -tickets 500
 
 # An hour of 200 guilds, of which a tenth refuses the bot.
 refusals:
-	go test ./test/integration -run TestGuildsRefuse -v -timeout 90m -refusals 1h
+	go test ./test/scenario -run TestGuildsRefuse -v -timeout 90m -refusals 1h
 
 fuzz:
 	tools/fuzz 30

@@ -21,11 +21,11 @@ var (
 	command = regexp.MustCompile(`^(\./)?(botnode|mybot|curl|export|kill|mv|rm)( |$)|^[A-Z_]+=\S+ *|^\(umask `)
 )
 
-const trial = "it is a cluster of its own; TestTrialRestore of test/integration runs it"
+const trial = "it is a cluster of its own; TestTrialRestore of test/scenario runs it"
 
 // notHere are the lines that the tests of this package don't run, and why.
 var notHere = map[string]string{
-	"botnode reshard --to 8": "it takes minutes; test/integration gives a bot more shards",
+	"botnode reshard --to 8": "it takes minutes; test/scenario gives a bot more shards",
 	"botnode demo":           "it is a cluster of its own, which package cli/demo tests",
 	"botnode worker restart": "it needs a worker; test/workers runs it",
 	"botnode worker remove":  "it needs a worker; TestWorkerCommands of package cli runs it",

@@ -18,13 +18,19 @@ const (
 	loadChannels = 40
 	// loadOffered is what is offered a second: twice what the channels take.
 	loadOffered = 80
-	// loadSeconds is how long messages are offered.
-	loadSeconds = 60
 	// loadPatience is how long a message may wait, in seconds.
 	loadPatience = 10
 	// loadWindow and loadLimit are the channels' limit.
 	loadWindow, loadLimit = 5, 5
 )
+
+// loadSeconds is how long messages are offered.
+func loadSeconds() int {
+	if testing.Short() {
+		return 10
+	}
+	return 60
+}
 
 // limited starts three nodes of loadBot in front of a Discord that limits, and
 // returns the channels that messages go to.
@@ -56,11 +62,11 @@ func limited(t *testing.T) (*cluster, []sim.ID) {
 func (c *cluster) offer(channels []sim.ID, midway func()) map[string]outcome {
 	c.T.Helper()
 	path := filepath.Join(c.Dir, "load")
-	c.Must(writeJSON(path, load{Channels: channels, Rate: loadOffered / 3, Seconds: loadSeconds, Patience: loadPatience}))
-	time.Sleep(loadSeconds * time.Second / 2)
+	c.Must(writeJSON(path, load{Channels: channels, Rate: loadOffered / 3, Seconds: loadSeconds(), Patience: loadPatience}))
+	time.Sleep(time.Duration(loadSeconds()) * time.Second / 2)
 	midway()
 	out := map[string]outcome{}
-	wait.Within(c.T, "the nodes' outcomes", time.Duration(loadSeconds+3*loadPatience)*time.Second, func() error {
+	wait.Within(c.T, "the nodes' outcomes", time.Duration(loadSeconds()+3*loadPatience)*time.Second, func() error {
 		for _, id := range c.Alive() {
 			var o outcome
 			if err := readJSON(path+"."+id, &o); err != nil {
@@ -101,14 +107,14 @@ func (c *cluster) judge(channels []sim.ID) judged {
 			first = r.At
 		}
 	}
-	end := first.Add(time.Duration(loadSeconds) * time.Second)
+	end := first.Add(time.Duration(loadSeconds()) * time.Second)
 	for _, p := range c.Sim.Ledger().Posted() {
 		j.posted[p.Content] = true
 		if p.At.Before(end) {
 			j.byChannel[p.Channel]++
 		}
 	}
-	j.allowed = len(channels) * loadLimit * loadSeconds / loadWindow
+	j.allowed = len(channels) * loadLimit * loadSeconds() / loadWindow
 	return j
 }
 
@@ -155,7 +161,7 @@ func TestClusterKeepsDiscordsLimits(t *testing.T) {
 		least, most, sum := j.spread(channels)
 		t.Logf("FIGURE limiter of three nodes, %d channels of %d per %d s, 50 a second in all, %d a second offered for %d s: %d requests, %d 429s (%.2f %%); "+
 			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; %d sent in all, %d lost",
-			loadChannels, loadLimit, loadWindow, loadOffered, loadSeconds, j.requests, j.limited, 100*float64(j.limited)/float64(j.requests),
+			loadChannels, loadLimit, loadWindow, loadOffered, loadSeconds(), j.requests, j.limited, 100*float64(j.limited)/float64(j.requests),
 			sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, lost)
 		if 1000*j.limited > j.requests || lost+quiet > 0 {
 			t.Errorf("%d 429s in %d requests, %d lost, %d not sent", j.limited, j.requests, lost, quiet)
@@ -179,7 +185,7 @@ func TestLimiterOutlivesANode(t *testing.T) {
 		least, most, sum := j.spread(channels)
 		t.Logf("FIGURE limiter, kill -9 of the leader amid %d s of that load: %d requests, %d 429s (%d global); "+
 			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; the living sent %d, %d not sent without a leader, %d lost",
-			loadSeconds, j.requests, j.limited, j.global, sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, quiet, lost)
+			loadSeconds(), j.requests, j.limited, j.global, sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, quiet, lost)
 		if j.limited > loadChannels || lost > 0 {
 			t.Errorf("%d 429s, more than one a channel, or %d lost", j.limited, lost)
 		}

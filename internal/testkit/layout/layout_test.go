@@ -196,7 +196,7 @@ func TestForbidden(t *testing.T) {
 		{"botnodetest", module, false},
 		{"botnodetest", module + "/node/lab", false},
 		{"node", module + "/test/model", true},
-		{"test/integration", module + "/node", false},
+		{"test/scenario", module + "/node", false},
 		{"node", module + "/internal/testkit/golden", true},
 		{"internal/x", module + "/internal/author/routes", true},
 		{"internal/x", module + "/discord/sim", true},

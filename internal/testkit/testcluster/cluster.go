@@ -142,6 +142,11 @@ func (c *Cluster) close() {
 			p.Close()
 		}
 	}
+	for _, n := range c.Nodes {
+		if n.Proc != nil {
+			_, _ = n.Proc.Wait(context.Background()) // until then it may write to its directory
+		}
+	}
 	if !c.T.Failed() {
 		return
 	}
