@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
@@ -39,7 +40,7 @@ func TestAllNodesComeBackElsewhere(t *testing.T) {
 			}
 			must(t, l.WaitServing(ctx))
 			wait.Until(t, "the configuration has the present addresses", func() bool {
-				st := statusOf(ctx, t, l.Node("joe"))
+				st := labtest.Status(ctx, t, l.Node("joe"))
 				for i, n := range st.Nodes {
 					if n.ClusterAddr != addr(i) || !n.Alive {
 						return false

@@ -44,6 +44,9 @@ func TestAdminTokensHoldOnEveryNode(t *testing.T) {
 		must(t, two.RevokeAdminToken(ctx, "ci"))
 		as := *one
 		as.Token = ci.Token
-		wait.Until(t, "it is revoked everywhere", func() bool { _, err := as.AdminTokens(ctx); return errors.Is(err, errs.ErrUnauthorized) })
+		wait.Until(t, "it is revoked everywhere", func() bool {
+			_, err := as.AdminTokens(ctx)
+			return errors.Is(err, errs.ErrUnauthorized)
+		})
 	})
 }

@@ -32,6 +32,8 @@ func TestANodeThatHasJustStartedIsBehind(t *testing.T) {
 			t.Error("alone it claims to know what the cluster has")
 		}
 		must(t, l.Restart(ctx, "node2"))
-		wait.Until(t, "both know", func() bool { return n.CaughtUp() && l.Node("node2").CaughtUp() && len(botNames(n)) == 1 })
+		wait.Until(t, "both know", func() bool {
+			return n.CaughtUp() && l.Node("node2").CaughtUp() && len(botNames(n)) == 1
+		})
 	})
 }

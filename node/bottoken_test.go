@@ -39,6 +39,7 @@ func TestSealedBotToken(t *testing.T) {
 				}
 			},
 		}, name(0))
+		refusals := func() int { return logs.FilterField(zap.String("code", "bot_refused")).Len() }
 		first := l.Discord().Token()
 		one := l.Node(name(0))
 		if s := one.Admin().Tokens.BotToken("default"); s.Sealed || s.Uses != "own" {
@@ -67,7 +68,7 @@ func TestSealedBotToken(t *testing.T) {
 		second := account + ".second-token.of-the-bot"
 		sessions := len(l.Discord().Ledger().Sessions())
 		l.Discord().ReplaceToken(second)
-		wait.Until(t, "Discord refuses the bot", func() bool { return logs.FilterField(zap.String("code", "bot_refused")).Len() >= 2 })
+		wait.Until(t, "Discord refuses the bot", func() bool { return refusals() >= 2 })
 		if err := two.Admin().Tokens.SetBotToken(ctx, "default", "abc 123"); !errors.Is(err, errs.ErrBadRequest) || strings.Contains(err.Error(), "123") {
 			t.Errorf("no token: %v", err)
 		}
@@ -82,15 +83,17 @@ func TestSealedBotToken(t *testing.T) {
 
 		// A new one that is set before Discord refuses the old one is tried without a word.
 		third := account + ".third-token.of-the-bot"
-		refused := logs.FilterField(zap.String("code", "bot_refused")).Len()
+		refused := refusals()
 		setToken(ctx, t, two, third)
 		wait.Until(t, "every node has it", func() bool {
 			return l.Node(name(1)).Admin().Tokens.BotToken("default").Revision == 3 && l.Node(name(2)).Admin().Tokens.BotToken("default").Revision == 3
 		})
 		resumes := len(l.Discord().Ledger().Resumes())
 		l.Discord().ReplaceToken(third)
-		wait.Until(t, "the shards resume with it", func() bool { return len(l.Discord().Ledger().Resumes()) >= resumes+2 && l.Settled() == nil })
-		if n := logs.FilterField(zap.String("code", "bot_refused")).Len(); n != refused {
+		wait.Until(t, "the shards resume with it", func() bool {
+			return len(l.Discord().Ledger().Resumes()) >= resumes+2 && l.Settled() == nil
+		})
+		if n := refusals(); n != refused {
 			t.Errorf("%d refusals, though there was another token to try", n-refused)
 		}
 
@@ -149,9 +152,7 @@ func TestBotTokenWithoutTLS(t *testing.T) {
 	if err := n.Admin().Tokens.SetBotToken(t.Context(), "default", "t"); !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "--cluster-tls") {
 		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}
-	if err := n.Kill(); err != nil {
-		t.Error(err)
-	}
+	must(t, n.Kill())
 	if _, err := node.New(node.Options{
 		ID: "joe", Memory: node.NewMemory(), ClusterAddr: "127.0.0.1:0", Bots: []*node.Bot{{Name: "default"}},
 	}); !errors.Is(err, node.ErrNoToken) {

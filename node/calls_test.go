@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
@@ -34,9 +33,7 @@ func TestGrowthTellsOfVoiceCalls(t *testing.T) {
 			t.Errorf("the plan names %d calls", plan.VoiceCalls)
 		}
 		layout(ctx, t, l, 2)
-		warnings := slices.DeleteFunc(slices.Clone(log.Since(0)), func(line map[string]any) bool {
-			return line["code"] != "voice_calls_end"
-		})
+		warnings := coded(log, "voice_calls_end")
 		if len(warnings) == 0 || warnings[0]["calls"] != 1.0 {
 			t.Errorf("the log has %v", warnings)
 		}

@@ -38,12 +38,7 @@ func writeMessages(ctx context.Context, t *testing.T, l *lab.Lab) {
 		must(t, l.WaitSettled(ctx))
 	}
 	must(t, l.PutKV(ctx, "text", []byte(written)))
-	for _, id := range l.Living() {
-		wait.Until(t, "the messages at "+id, func() (ok bool) {
-			l.Node(id).View(func(s *fsm.State) { _, ok = s.Bot("default").KVGet("text") })
-			return ok
-		})
-	}
+	agree(t, ctx, l)
 }
 
 // identityOf returns the text of a directory's node.json.
@@ -69,90 +64,89 @@ func hidden(t *testing.T, dir string) int {
 
 // TestNewClusterWritesNothingInClear: a founder and a joiner without TLS encrypt from their first entry on.
 func TestNewClusterWritesNothingInClear(t *testing.T) {
-	t.Parallel()
-	dir := simtest.Dir(t)
-	stores := map[string]store.Kind{"joe": store.WAL, "mike": store.Bolt}
-	l, ctx := tuned(t, dir, func(id string, o *node.Options) { o.LogStore = stores[id] }, "joe")
-	writeMessages(ctx, t, l)
-	must(t, l.Add(ctx, "mike"))
-	writeMessages(ctx, t, l)
-	must(t, l.Close())
-	for id := range stores {
-		at := filepath.Join(dir, id)
-		if hidden(t, at) > 0 || strings.Contains(identityOf(t, at), "clear_left") {
-			t.Errorf("%s had something to remove", id)
+	simtest.Run(t, func(t *testing.T) {
+		dir := simtest.Dir(t)
+		stores := map[string]store.Kind{"joe": store.WAL, "mike": store.Bolt}
+		l, ctx := tuned(t, dir, func(id string, o *node.Options) { o.LogStore = stores[id] }, "joe")
+		writeMessages(ctx, t, l)
+		must(t, l.Add(ctx, "mike"))
+		writeMessages(ctx, t, l)
+		must(t, l.Close())
+		for id := range stores {
+			at := filepath.Join(dir, id)
+			if hidden(t, at) > 0 || strings.Contains(identityOf(t, at), "clear_left") {
+				t.Errorf("%s had something to remove", id)
+			}
 		}
-	}
+	})
 }
 
 // TestEncryptionBeginsWithItsRules: while older rules are held the search finds everything, afterwards nothing.
 func TestEncryptionBeginsWithItsRules(t *testing.T) {
-	t.Parallel()
-	dir, hold := simtest.Dir(t), uint64(fsm.OldestHeldRules)
-	joe := filepath.Join(dir, "joe")
-	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.HoldRules = hold }, "joe")
-	writeMessages(ctx, t, l)
-	restoreOwn := func() { // which leaves a snapshot
+	simtest.Run(t, func(t *testing.T) {
+		dir, hold := simtest.Dir(t), uint64(fsm.OldestHeldRules)
+		joe := filepath.Join(dir, "joe")
+		l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.HoldRules = hold }, "joe")
+		writeMessages(ctx, t, l)
 		n := l.Node("joe")
-		file := bytes.NewReader(save(t, ctx, n))
-		_, err := n.Admin().Backups.RestoreSnapshot(ctx, file, api.RestoreOptions{KeepSessions: true})
+		_, err := restore(ctx, n, save(t, ctx, n), api.RestoreOptions{KeepSessions: true}) // which leaves a snapshot
 		must(t, err)
-	}
-	restoreOwn()
-	must(t, l.PutKV(ctx, "again", []byte(strings.Repeat(written, 5))))
-	must(t, l.Stop(ctx, "joe"))
-	raw := datadir.Raw(t, joe)
-	entries, snapshots := datadir.Decrypted(t, joe)
-	before := slices.Concat(entries, snapshots)
-	found, of := datadir.InClear(raw, before)
-	if found < of || len(snapshots) == 0 || !bytes.Contains(raw, []byte(written)) {
-		t.Fatalf("the search finds %d of %d entries and snapshots, or no text", found, of)
-	}
-	if strings.Contains(identityOf(t, joe), "encrypted") {
-		t.Error("node.json has a field that the previous version refuses")
-	}
-	hold = 0
-	must(t, l.Restart(ctx, "joe"))
-	wait.Until(t, "the end of the encryption", func() bool {
-		text := identityOf(t, joe)
-		return strings.Contains(text, "encrypted") && !strings.Contains(text, "clear_left")
+		must(t, l.PutKV(ctx, "again", []byte(strings.Repeat(written, 5))))
+		must(t, l.Stop(ctx, "joe"))
+		raw := datadir.Raw(t, joe)
+		entries, snapshots := datadir.Decrypted(t, joe)
+		before := slices.Concat(entries, snapshots)
+		found, of := datadir.InClear(raw, before)
+		if found < of || len(snapshots) == 0 || !bytes.Contains(raw, []byte(written)) {
+			t.Fatalf("the search finds %d of %d entries and snapshots, or no text", found, of)
+		}
+		if strings.Contains(identityOf(t, joe), "encrypted") {
+			t.Error("node.json has a field that the previous version refuses")
+		}
+		hold = 0
+		must(t, l.Restart(ctx, "joe"))
+		wait.Until(t, "the end of the encryption", func() bool {
+			text := identityOf(t, joe)
+			return strings.Contains(text, "encrypted") && !strings.Contains(text, "clear_left")
+		})
+		must(t, l.Close())
+		if found, _ := datadir.InClear(datadir.Raw(t, joe), before); found > 0 {
+			t.Errorf("%d older entries or snapshots are left", found)
+		}
+		hidden(t, joe)
 	})
-	must(t, l.Close())
-	if found, _ := datadir.InClear(datadir.Raw(t, joe), before); found > 0 {
-		t.Errorf("%d older entries or snapshots are left", found)
-	}
-	hidden(t, joe)
 }
 
 // TestOutsideKey: a node that has been given a key needs it from then on, to start and to be recovered.
 func TestOutsideKey(t *testing.T) {
-	t.Parallel()
-	dir, right := simtest.Dir(t), datakey.Outside{datakey.New()}
-	joe := filepath.Join(dir, "joe")
-	var given datakey.Outside
-	l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.OutsideKeys = given }, "joe")
-	must(t, l.PutKV(ctx, "a", []byte("1")))
-	must(t, l.Stop(ctx, "joe"))
-	given = right
-	must(t, l.Restart(ctx, "joe"))
-	if got := value(t, l, "a"); string(got) != "1" {
-		t.Errorf("the value is %q", got)
-	}
-	must(t, l.Close())
-	refused := func(keys datakey.Outside, want error) {
-		t.Helper()
-		before := datadir.Raw(t, joe)
-		_, start := node.New(node.Options{ID: "joe", DataDir: joe, ClusterAddr: "127.0.0.1:0", OutsideKeys: keys})
-		_, recovery := backup.OpenRecovery(joe, keys, zap.NewNop())
-		if !errors.Is(start, want) || !errors.Is(recovery, want) || !bytes.Equal(datadir.Raw(t, joe), before) {
-			t.Errorf("start: %v, recover: %v; want %v, and no change", start, recovery, want)
+	simtest.Run(t, func(t *testing.T) {
+		dir, right := simtest.Dir(t), datakey.Outside{datakey.New()}
+		joe := filepath.Join(dir, "joe")
+		var given datakey.Outside
+		l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.OutsideKeys = given }, "joe")
+		must(t, l.PutKV(ctx, "a", []byte("1")))
+		must(t, l.Stop(ctx, "joe"))
+		given = right
+		must(t, l.Restart(ctx, "joe"))
+		if got := stored(t, l, "a").Value; string(got) != "1" {
+			t.Errorf("the value is %q", got)
 		}
-	}
-	refused(nil, datakey.ErrNeeded)
-	refused(datakey.Outside{datakey.New()}, datakey.ErrWrong)
-	if r, err := backup.OpenRecovery(joe, right, zap.NewNop()); r == nil || r.Counts.Keys == 0 {
-		t.Errorf("recover doesn't read the state: %v", err) // it refuses a sole voter only after that
-	}
-	must(t, os.Remove(filepath.Join(joe, datakey.FileName)))
-	refused(right, datakey.ErrLost)
+		must(t, l.Close())
+		refused := func(keys datakey.Outside, want error) {
+			t.Helper()
+			before := datadir.Raw(t, joe)
+			_, start := node.New(node.Options{ID: "joe", DataDir: joe, ClusterAddr: "127.0.0.1:0", OutsideKeys: keys})
+			_, recovery := backup.OpenRecovery(joe, keys, zap.NewNop())
+			if !errors.Is(start, want) || !errors.Is(recovery, want) || !bytes.Equal(datadir.Raw(t, joe), before) {
+				t.Errorf("start: %v, recover: %v; want %v, and no change", start, recovery, want)
+			}
+		}
+		refused(nil, datakey.ErrNeeded)
+		refused(datakey.Outside{datakey.New()}, datakey.ErrWrong)
+		if r, err := backup.OpenRecovery(joe, right, zap.NewNop()); r == nil || r.Counts.Keys == 0 {
+			t.Errorf("recover doesn't read the state: %v", err) // it refuses a sole voter only after that
+		}
+		must(t, os.Remove(filepath.Join(joe, datakey.FileName)))
+		refused(right, datakey.ErrLost)
+	})
 }

@@ -57,9 +57,7 @@ func TestAMachineThatWouldNotBeLetInShutsNobodyOut(t *testing.T) {
 			err := l.TryJoin(ctx, "node3", token)
 			return err != nil && strings.Contains(err.Error(), "belongs to a voter at")
 		})
-		if err := l.Restart(ctx, "node3"); err != nil {
-			t.Error(err)
-		}
+		must(t, l.Restart(ctx, "node3"))
 	})
 }
 
@@ -112,8 +110,7 @@ func TestAQuietClusterOutlivesItsSecrets(t *testing.T) {
 			must(t, l.Node("node1").Keys().RotateTLS(ctx))
 			wait.Until(t, fmt.Sprint("epoch ", epoch), labtest.Rotated(l.Node("node1"), epoch))
 		}
-		l.Kill("node1")
-		must(t, l.Restart(ctx, "node1"))
+		restart(ctx, t, l, "node1")
 		labtest.Put(ctx, t, l, "b")
 	})
 }

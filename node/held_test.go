@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"bytes"
 	"testing"
 
 	"go.uber.org/zap"
@@ -28,11 +27,9 @@ func TestHoldBotsOnAUsedDirectory(t *testing.T) {
 		must(t, l.Restart(ctx, "node1"))
 		wait.Until(t, "the warning", warned)
 		must(t, l.WaitSettled(ctx))
-		backups := l.Node("node1").Admin().Backups
-		var file bytes.Buffer
-		must(t, backups.SaveSnapshot(ctx, &file))
+		file := save(t, ctx, l.Node("node1"))
 		for _, asked := range []*bool{new(bool), nil} {
-			res, err := backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{Hold: asked})
+			res, err := restore(ctx, l.Node("node1"), file, api.RestoreOptions{Hold: asked})
 			must(t, err)
 			if (res.Held != "") != (asked == nil) {
 				t.Errorf("--hold=false %v: held %q", asked != nil, res.Held)

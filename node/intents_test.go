@@ -36,35 +36,17 @@ func greeter(t *testing.T, log *logtest.Sink, discordIs sim.Options, event strin
 	}, "joe")
 }
 
-// problem waits until the status has a problem with these words in it.
-func problem(ctx context.Context, t *testing.T, l *lab.Lab, code string, words ...string) {
-	t.Helper()
-	wait.Until(t, code+" "+strings.Join(words, " and "), func() bool {
-		st := statusOf(ctx, t, l.Node("joe"))
-		return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
-			return p.Code == code && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(p.Message+"; "+p.Hint, w) })
-		})
-	})
-}
-
 // TestDeafHandlersAreTold of in the status, and in the log of each node that has them.
 func TestDeafHandlersAreTold(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		log := logtest.New(t)
 		l, ctx := greeter(t, log, sim.Options{}, discord.EventGuildMemberAdd, discord.IntentsDefault)
-		problem(ctx, t, l, "missing_intents", "GUILD_MEMBER_ADD (handler greet)", "Server Members Intent", "`botnode config set intents=default,guild_members`")
+		problem(ctx, t, l.Node("joe"), "missing_intents", "GUILD_MEMBER_ADD (handler greet)", "Server Members Intent",
+			"`botnode config set intents=default,guild_members`")
 		must(t, l.Add(ctx, "mike"))
-		told := func() (nodes []any) {
-			for _, line := range log.Since(0) {
-				if line["code"] == "missing_intents" {
-					nodes = append(nodes, line["node"])
-				}
-			}
-			return nodes
-		}
-		wait.Until(t, "both have said so", func() bool { return len(told()) >= 2 })
-		if nodes := told(); len(nodes) != 2 || nodes[0] == nodes[1] {
-			t.Errorf("told by %v", nodes)
+		wait.Until(t, "both have said so", func() bool { return len(coded(log, "missing_intents")) >= 2 })
+		if told := coded(log, "missing_intents"); len(told) != 2 || told[0]["node"] == told[1]["node"] {
+			t.Errorf("told: %v", told)
 		}
 	})
 }
@@ -76,28 +58,18 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 		log := logtest.New(t)
 		const content = discord.IntentMessageContent
 		l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault, discord.IntentsDefault|content, discord.IntentGuildMessages)
-		lines := func(key, part string) (n int) {
-			for _, line := range log.Since(0) {
-				if text, _ := line[key].(string); strings.Contains(text, part) {
-					n++
-				}
-			}
-			return n
-		}
-		again := func() {
-			l.Kill("joe")
-			must(t, l.Restart(ctx, "joe"))
-		}
 		must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
-		again()
-		problem(ctx, t, l, "intents_differ", "message_content", "Message Content Intent", "`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
-		wait.Until(t, "the log has it, too", func() bool { return lines("code", "intents_differ") == 1 })
-		if st, err := l.Node("joe").Status(ctx); err != nil || slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "missing_intents" }) {
-			t.Errorf("%+v, %v", st.Problems, err)
+		restart(ctx, t, l, "joe")
+		problem(ctx, t, l.Node("joe"), "intents_differ", "message_content", "Message Content Intent",
+			"`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
+		wait.Until(t, "the log has it, too", func() bool { return len(coded(log, "intents_differ")) == 1 })
+		if st := labtest.Status(ctx, t, l.Node("joe")); hasProblem(st, "missing_intents") {
+			t.Errorf("%+v", st.Problems)
 		}
-		again()
-		wait.Until(t, "what is spare is mentioned", func() bool { return lines("intents", "guild_invites") == 1 })
-		if n := lines("code", "intents_differ"); n != 1 {
+		restart(ctx, t, l, "joe")
+		other := func(l map[string]any) bool { return !strings.Contains(fmt.Sprint(l["intents"]), "guild_invites") }
+		wait.Until(t, "what is spare is said", func() bool { return len(slices.DeleteFunc(log.Since(0), other)) == 1 })
+		if n := len(coded(log, "intents_differ")); n != 1 {
 			t.Errorf("%d differences", n)
 		}
 	})
@@ -116,15 +88,18 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 				t.Fatalf("%+v, %v", sh, err)
 			}
 		}
-		problem(ctx, t, l, "bot_refused", "message_content for handler greet", "Message Content Intent", "`botnode shard renew 0`", "`botnode config set intents=default,-message_content`")
+		problem(ctx, t, l.Node("joe"), "bot_refused", "message_content for handler greet", "Message Content Intent",
+			"`botnode shard renew 0`", "`botnode config set intents=default,-message_content`")
 		wait.Until(t, "both shards are refused", func() bool { return len(l.Discord().Ledger().Identifies()) == 2 })
 		wait.Until(t, "the log says what the status does", func() bool {
-			return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
-				return line["code"] == "bot_refused" && strings.Contains(fmt.Sprint(line["problem"]), "handler greet") && strings.Contains(fmt.Sprint(line["hint"]), "Message Content Intent")
+			return slices.ContainsFunc(coded(log, "bot_refused"), func(line map[string]any) bool {
+				return strings.Contains(fmt.Sprint(line["problem"]), "handler greet") &&
+					strings.Contains(fmt.Sprint(line["hint"]), "Message Content Intent")
 			})
 		})
 		begun := time.Now()
-		if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0); err != nil || sh.State != "refused" || time.Since(begun) > 5*time.Second {
+		sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0)
+		if err != nil || sh.State != "refused" || time.Since(begun) > 5*time.Second {
 			t.Errorf("with the switch still off: %+v, %v after %v", sh, err, time.Since(begun))
 		}
 		if st, err := l.Node("joe").Status(ctx); err != nil || st.Health != "down" {
@@ -135,7 +110,8 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 		must(t, l.WaitSettled(ctx))
 
 		configure(ctx, t, l, func(c *fsm.Config) { c.Intents |= uint64(members) })
-		problem(ctx, t, l, "successor_refused", "guild_members", "Server Members Intent", "`botnode config set intents=default,message_content`")
+		problem(ctx, t, l.Node("joe"), "successor_refused", "guild_members", "Server Members Intent",
+			"`botnode config set intents=default,message_content`")
 		l.Discord().DisallowIntents(0)
 		refused := slices.IndexFunc(shards(ctx, t, l), func(sh api.Shard) bool { return sh.Succeeding })
 		renew(refused)
@@ -147,7 +123,7 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 
 func shards(ctx context.Context, t *testing.T, l *lab.Lab) []api.Shard {
 	t.Helper()
-	return statusOf(ctx, t, l.Node("joe")).Shards
+	return labtest.Status(ctx, t, l.Node("joe")).Shards
 }
 
 // configure changes the bot's configuration, as an operator does.

@@ -1,8 +1,11 @@
 package node_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -17,6 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/shard"
@@ -81,12 +85,38 @@ func loggingTo(core zapcore.Core) func(string) *zap.Logger {
 	return func(string) *zap.Logger { return zap.New(core) }
 }
 
-// statusOf returns a node's status.
-func statusOf(ctx context.Context, t *testing.T, n *node.Node) api.Status {
+// coded returns the lines of a log that have a code.
+func coded(log *logtest.Sink, code string) []map[string]any {
+	return slices.DeleteFunc(log.Since(0), func(line map[string]any) bool { return line["code"] != code })
+}
+
+// problem waits until a node's status has a problem with these words in it, and returns the status.
+func problem(ctx context.Context, t *testing.T, n *node.Node, code string, words ...string) (st api.Status) {
 	t.Helper()
-	st, err := n.Status(ctx)
-	must(t, err)
+	wait.For(t, code+" "+strings.Join(words, " and "), func() error {
+		st = labtest.Status(ctx, t, n)
+		return wait.That(hasProblem(st, code, words...), "%+v", st.Problems)
+	})
 	return st
+}
+
+func hasProblem(st api.Status, code string, words ...string) bool {
+	return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
+		lacks := func(w string) bool { return !strings.Contains(p.Message+"; "+p.Hint, w) }
+		return p.Code == code && !slices.ContainsFunc(words, lacks)
+	})
+}
+
+// restart kills a node and starts it again.
+func restart(ctx context.Context, t *testing.T, l *lab.Lab, id string) {
+	t.Helper()
+	l.Kill(id)
+	must(t, l.Restart(ctx, id))
+}
+
+// restore has a node restore a backup.
+func restore(ctx context.Context, n *node.Node, file []byte, o api.RestoreOptions) (api.RestoreResult, error) {
+	return n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), o)
 }
 
 // apiOf serves a node's admin API, and returns a client of it.

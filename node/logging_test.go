@@ -23,14 +23,7 @@ func TestQuietWithoutAMajority(t *testing.T) {
 			l.Kill(id)
 		}
 		before := len(s.Since(0))
-		said := func() (times int) {
-			for _, line := range s.Since(before) {
-				if line["code"] == "no_quorum" {
-					times++
-				}
-			}
-			return times
-		}
+		said := func() int { return len(coded(s, "no_quorum")) }
 		wait.Until(t, "the log says that there is no majority", func() bool { return said() > 0 })
 		settled := len(s.Since(0))
 		time.Sleep(5 * time.Second) // several elections that come to nothing

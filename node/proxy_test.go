@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -77,6 +76,17 @@ func (p *proxied) kill(id string) {
 	delete(p.servers, id)
 }
 
+// received returns the next value of a channel.
+func received[T any](p *proxied, what string, c <-chan T) (v T) {
+	p.t.Helper()
+	select {
+	case v = <-c:
+	case <-p.ctx.Done():
+		p.t.Fatalf("never: %s", what)
+	}
+	return v
+}
+
 // follower is the session of a client that uses this project's own gateway.
 type follower struct {
 	p        *proxied
@@ -112,26 +122,14 @@ func (p *proxied) dial(id string, c gateway.Compression) *follower {
 	f.conn = conn
 	go conn.Run()
 	p.t.Cleanup(conn.Drop)
-	select {
-	case <-f.hello:
-	case c := <-f.gone:
-		p.t.Fatalf("instead of HELLO: %+v", c)
-	case <-p.ctx.Done():
-		p.t.Fatal("no HELLO")
-	}
+	received(p, "HELLO", f.hello)
 	return f
 }
 
-func (f *follower) next() (e gateway.Dispatch) {
+func (f *follower) next() gateway.Dispatch {
 	f.p.t.Helper()
-	select {
-	case e = <-f.events:
-		f.seq = e.Seq
-	case c := <-f.gone:
-		f.p.t.Fatalf("the connection has ended: %+v", c)
-	case <-f.p.ctx.Done():
-		f.p.t.Fatal("no event came")
-	}
+	e := received(f.p, "an event", f.events)
+	f.seq = e.Seq
 	return e
 }
 
@@ -220,18 +218,10 @@ func TestClientsSurviveTheirNode(t *testing.T) {
 			p.kill(at)
 			want = append(want, p.numbered(said, 30)...)
 			said += 30
-		drain:
-			for { // what was on its way to the client counts as read
-				select {
-				case e := <-f.events:
-					if f.seq = e.Seq; e.Type == discord.EventMessageCreate {
-						got = append(got, jsonscan.String(jsonscan.Get(e.Data, "content")))
-					}
-				case <-f.gone:
-					if len(f.events) == 0 {
-						break drain
-					}
-					f.gone <- gateway.Closure{}
+			received(p, "the connection ends", f.gone)
+			for len(f.events) > 0 { // what was on its way to the client counts as read
+				if e := f.next(); e.Type == discord.EventMessageCreate {
+					got = append(got, jsonscan.String(jsonscan.Get(e.Data, "content")))
 				}
 			}
 			dead := at
@@ -261,13 +251,8 @@ func TestDrainSendsClientsAway(t *testing.T) {
 		f := p.dial("node2", gateway.None)
 		f.identify(clientIntents)
 		must(t, p.Node("node1").Admin().Nodes.Drain(p.ctx, "node2", true))
-		select {
-		case c := <-f.gone:
-			if c.Verdict != discord.VerdictResume {
-				t.Errorf("%+v", c)
-			}
-		case <-p.ctx.Done():
-			t.Fatal("it isn't sent away")
+		if c := received(p, "it is sent away", f.gone); c.Verdict != discord.VerdictResume {
+			t.Errorf("%+v", c)
 		}
 		want := p.numbered(0, 10)
 		g := p.dial("node3", gateway.None)
@@ -336,7 +321,7 @@ func TestClientsBeginAnewAfterARestore(t *testing.T) {
 		p.numbered(0, 3)
 		f.messages(3)
 		file := save(t, p.ctx, p.Node("node1"))
-		_, err := p.Node("node3").Admin().Backups.RestoreSnapshot(p.ctx, bytes.NewReader(file), api.RestoreOptions{KeepSessions: true})
+		_, err := restore(p.ctx, p.Node("node3"), file, api.RestoreOptions{KeepSessions: true})
 		must(t, err)
 		select {
 		case <-f.invalid:
@@ -348,15 +333,8 @@ func TestClientsBeginAnewAfterARestore(t *testing.T) {
 		wait.For(t, "the node is fresh", p.Node("node1").Serving)
 		again := p.dial("node1", gateway.None)
 		again.conn.Resume(f.sid, f.seq)
-		select {
-		case resumable := <-again.invalid:
-			if resumable {
-				t.Error("op 9 says that the session can be resumed")
-			}
-		case e := <-again.events:
-			t.Fatalf("a session of the generation before goes on: %s", e.Type)
-		case <-p.ctx.Done():
-			t.Fatal("no op 9")
+		if resumable := received(p, "op 9", again.invalid); resumable || len(again.events) > 0 {
+			t.Errorf("op 9 says resumable: %v, after %d events", resumable, len(again.events))
 		}
 		again = p.dial("node1", gateway.None)
 		again.identify(clientIntents)

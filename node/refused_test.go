@@ -25,9 +25,11 @@ func TestWrongToken(t *testing.T) {
 			Logger:  loggingTo(core),
 			Tune:    func(_ string, o *node.Options) { o.Bots[0].Token = "wrong" },
 		}, "joe")
-		problem(ctx, t, l, "bot_refused", "401", "BOTNODE_TOKEN")
+		problem(ctx, t, l.Node("joe"), "bot_refused", "401", "BOTNODE_TOKEN")
 		coded := func(code string) int { return logs.FilterField(zap.String("code", code)).Len() }
-		wait.Until(t, "it is tried again", func() bool { return logs.FilterMessage("failed to fetch the session start limit").Len() >= 2 })
+		wait.Until(t, "it is tried again", func() bool {
+			return logs.FilterMessage("failed to fetch the session start limit").Len() >= 2
+		})
 		wait.Until(t, "the log says so", func() bool { return coded("bot_refused") == 1 })
 		if n := coded("discord_unreachable"); n != 0 {
 			t.Errorf("%d lines say that Discord can't be reached", n)

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -35,20 +34,6 @@ func connections(l *lab.Lab, want int) func() bool {
 	return func() bool {
 		return len(slices.DeleteFunc(l.Discord().LiveSessions(), func(s sim.SessionState) bool { return !s.Connected })) == want
 	}
-}
-
-// problemOf waits until a node's status has a problem, and returns it with the status.
-func problemOf(ctx context.Context, t *testing.T, n *node.Node, code string) (p api.Problem, st api.Status) {
-	t.Helper()
-	wait.Until(t, code, func() bool {
-		st, _ = n.Status(ctx)
-		i := slices.IndexFunc(st.Problems, func(p api.Problem) bool { return p.Code == code })
-		if i >= 0 {
-			p = st.Problems[i]
-		}
-		return i >= 0
-	})
-	return p, st
 }
 
 // TestRemoveARunningBot removes a bot that all nodes have in their settings, one of them being down,
@@ -93,9 +78,9 @@ func TestRemoveARunningBot(t *testing.T) {
 		must(t, api.TransferLeadership(ctx, "node3"))
 		wait.Until(t, "it leads", func() bool { return three.Term() != 0 })
 		must(t, three.SetUp(ctx))
-		p, st := problemOf(ctx, t, three, "bot_removed")
-		if len(st.Bots) != 1 || !strings.Contains(p.Hint, "bot add music") || three.Admin().Tokens.BotToken("music").Sealed {
-			t.Errorf("%d bots; %+v", len(st.Bots), p)
+		st := problem(ctx, t, three, "bot_removed", "bot add music")
+		if len(st.Bots) != 1 || three.Admin().Tokens.BotToken("music").Sealed {
+			t.Errorf("%d bots; %+v", len(st.Bots), st.Problems)
 		}
 		wait.Until(t, "health", func() bool { st, _ := three.Status(ctx); return st.Health == "ok" })
 
@@ -127,9 +112,9 @@ func TestABotThatNoNodeRuns(t *testing.T) {
 		must(t, l.Restart(ctx, "node1"))
 		must(t, l.WaitSettled(ctx))
 		one := l.Node("node1")
-		p, st := problemOf(ctx, t, one, "bot_not_run")
-		if !strings.Contains(p.Hint, "botnode bot remove music") || st.Health != "degraded" {
-			t.Errorf("%s: %+v", st.Health, p)
+		st := problem(ctx, t, one, "bot_not_run", "botnode bot remove music")
+		if st.Health != "degraded" {
+			t.Errorf("%s: %+v", st.Health, st.Problems)
 		}
 		for _, p := range st.Problems {
 			if strings.Contains(p.Message, "music") && p.Code != "bot_not_run" {
@@ -172,21 +157,17 @@ func TestRemovedBotComesBackOnlyWithAToken(t *testing.T) {
 		client.Bot = "music"
 		must(t, client.SetBotToken(ctx, l.Discord().Token()))
 		sealed = true
-		l.Kill("node1")
-		must(t, l.Restart(ctx, "node1"))
+		restart(ctx, t, l, "node1")
 		must(t, l.WaitSettled(ctx))
 		one := l.Node("node1")
 		client = apiOf(t, one)
 		client.Bot = "music"
-		var file bytes.Buffer
-		must(t, one.Admin().Backups.SaveSnapshot(ctx, &file))
-		restore := func() error {
-			_, err := one.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{})
-			return err
-		}
+		file := save(t, ctx, one)
 		must(t, client.RemoveBot(ctx, "music"))
 		wait.Until(t, "the bot is off Discord", connections(l, 1))
-		for what, err := range map[string]error{"add": client.AddBot(ctx, "music"), "restore": restore()} {
+		added := client.AddBot(ctx, "music")
+		_, restored := restore(ctx, one, file, api.RestoreOptions{})
+		for what, err := range map[string]error{"add": added, "restore": restored} {
 			if !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "bot-token set --bot music") {
 				t.Fatalf("%s: %v", what, err)
 			}
@@ -194,7 +175,8 @@ func TestRemovedBotComesBackOnlyWithAToken(t *testing.T) {
 		must(t, client.SetBotToken(ctx, l.Discord().Token()))
 		must(t, client.DropBotToken(ctx))
 		must(t, client.SetBotToken(ctx, l.Discord().Token()))
-		must(t, restore())
+		_, err := restore(ctx, one, file, api.RestoreOptions{})
+		must(t, err)
 		wait.Until(t, "both bots are ready", func() bool {
 			st, _ := one.Status(ctx)
 			return len(st.Bots) == 2 && st.Bots[0].ShardsByState["ready"] == 1 && st.Bots[1].ShardsByState["ready"] == 1

@@ -34,18 +34,15 @@ func say(t *testing.T, ctx context.Context, l *lab.Lab, text string) {
 	_, err := l.Discord().Say(sim.Say{Content: text})
 	must(t, err)
 	must(t, l.WaitSettled(ctx))
-	if got := value(t, l, "last"); !bytes.Contains(got, []byte(text)) {
+	if got := stored(t, l, "last").Value; !bytes.Contains(got, []byte(text)) {
 		t.Errorf("the bot kept %s, want %q", got, text)
 	}
 }
 
-func value(t *testing.T, l *lab.Lab, key string) (v []byte) {
+func stored(t *testing.T, l *lab.Lab, key string) (item fsm.KVItem) {
 	t.Helper()
-	must(t, l.View(func(b *fsm.Bot) {
-		item, _ := b.KVGet(key)
-		v = item.Value
-	}))
-	return v
+	must(t, l.View(func(b *fsm.Bot) { item, _ = b.KVGet(key) }))
+	return item
 }
 
 func save(t *testing.T, ctx context.Context, n *node.Node) []byte {
@@ -107,7 +104,7 @@ func TestRestore(t *testing.T) {
 		must(t, l.PutKV(ctx, "a", []byte("2")))
 		must(t, l.PutKV(ctx, "b", []byte("1")))
 		say(t, ctx, l, "lost")
-		given, shown := version(t, l, "b"), lastPos(t, l)
+		given, shown := stored(t, l, "b").Version, lastPos(t, l)
 
 		// Proposals that take no time would stop the clock.
 		all := []int{0, 1, 2}
@@ -126,7 +123,7 @@ func TestRestore(t *testing.T) {
 				}
 			})
 		}
-		res, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{ClusterID: before.cluster})
+		res, err := restore(ctx, n, file, api.RestoreOptions{ClusterID: before.cluster})
 		must(t, err)
 		must(t, l.WaitSettled(ctx))
 		stop()
@@ -138,7 +135,7 @@ func TestRestore(t *testing.T) {
 		if got := look(n); res.Generation != before.generation+1 || got.generation != res.Generation || got.cluster != before.cluster || got.nodes != 3 {
 			t.Errorf("%+v, result %+v, want generation %d", got, res, before.generation+1)
 		}
-		if a, b := value(t, l, "a"), value(t, l, "b"); string(a) != "1" || b != nil {
+		if a, b := stored(t, l, "a").Value, stored(t, l, "b").Value; string(a) != "1" || b != nil {
 			t.Errorf("a=%q b=%q, want what the file has", a, b)
 		}
 		must(t, l.View(func(b *fsm.Bot) {
@@ -147,7 +144,7 @@ func TestRestore(t *testing.T) {
 			}
 		}))
 		late, err := n.ProposeRaw(ctx, fsm.Encode(before.generation, &fsm.KVWrite{Bot: "default", ID: 1, Change: fsm.KVChange{Key: "late", Value: []byte("x")}}))
-		if err != nil || late.Code != fsm.StaleGeneration || value(t, l, "late") != nil {
+		if err != nil || late.Code != fsm.StaleGeneration || stored(t, l, "late").Value != nil {
 			t.Errorf("a late proposal of the old generation: %+v, %v", late, err)
 		}
 		for _, id := range l.Living() {
@@ -165,7 +162,7 @@ func TestRestore(t *testing.T) {
 			}
 		}))
 		must(t, l.PutKV(ctx, "c", []byte("1")))
-		if v := version(t, l, "c"); v <= given {
+		if v := stored(t, l, "c").Version; v <= given {
 			t.Errorf("version %d was given before the restore, %d after it", given, v)
 		}
 
@@ -191,27 +188,26 @@ func TestRestoreOntoAnotherCluster(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		old, ctx := cluster(t, "joe", "mike")
 		must(t, old.PutKV(ctx, "a", []byte("1")))
-		file := save(t, ctx, old.Node("joe"))
 		for range 2 { // two generations in the old cluster, and a long log
-			_, err := old.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+			file := save(t, ctx, old.Node("joe"))
+			_, err := restore(ctx, old.Node("joe"), file, api.RestoreOptions{})
 			must(t, err)
 			must(t, old.WaitSettled(ctx))
-			file = save(t, ctx, old.Node("joe"))
 		}
 		for i := range 100 {
 			must(t, old.PutKV(ctx, fmt.Sprint("k", i), []byte("v")))
 		}
-		file = save(t, ctx, old.Node("joe"))
+		file := save(t, ctx, old.Node("joe"))
 
 		l, ctx := cluster(t, "anna", "bert", "carl")
 		fresh := look(l.Node("anna"))
-		res, err := l.Node("anna").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+		res, err := restore(ctx, l.Node("anna"), file, api.RestoreOptions{})
 		must(t, err)
 		must(t, l.WaitSettled(ctx))
 		if got := look(l.Node("bert")); got.cluster != fresh.cluster || got.nodes != 3 || got.generation != 4 || res.Generation != 4 {
 			t.Errorf("%+v, want cluster %s, 3 nodes, generation 4; %+v", got, fresh.cluster, res)
 		}
-		if a := value(t, l, "a"); string(a) != "1" {
+		if a := stored(t, l, "a").Value; string(a) != "1" {
 			t.Errorf("a=%q", a)
 		}
 		say(t, ctx, l, "hello")
@@ -238,7 +234,7 @@ func TestRestoreRefuses(t *testing.T) {
 			"another file":    {[]byte("hello"), api.RestoreOptions{}, errs.ErrBadRequest},
 			"another cluster": {file, api.RestoreOptions{ClusterID: "nope"}, errs.ErrRefused},
 		} {
-			if _, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(c.file), c.o); !errors.Is(err, c.want) {
+			if _, err := restore(ctx, n, c.file, c.o); !errors.Is(err, c.want) {
 				t.Errorf("%s: %v, want %v", what, err, c.want)
 			}
 		}
@@ -254,7 +250,7 @@ func TestRestoreKeepsSessions(t *testing.T) {
 		l, ctx := cluster(t, "joe", "mike", "robert")
 		file := save(t, ctx, l.Node("mike"))
 		say(t, ctx, l, "one")
-		_, err := l.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{KeepSessions: true})
+		_, err := restore(ctx, l.Node("mike"), file, api.RestoreOptions{KeepSessions: true})
 		must(t, err)
 		must(t, l.WaitSettled(ctx))
 		say(t, ctx, l, "two")
@@ -268,51 +264,52 @@ func TestRestoreKeepsSessions(t *testing.T) {
 // TestBackupsBySchedule: whoever leads saves, each name is a whole backup, and
 // nothing is removed but what is too much of the cluster's own.
 func TestBackupsBySchedule(t *testing.T) {
-	t.Parallel()
-	dir := simtest.Dir(t)
-	l, ctx := tuned(t, "", func(id string, o *node.Options) {
-		o.Backup = backup.Schedule{Dir: filepath.Join(dir, id), Every: time.Second, Keep: 2}
-	}, "joe", "mike", "robert")
-	own := func(id string) (files []string) {
-		all, err := filepath.Glob(filepath.Join(dir, id, "botnode-"+l.Node(l.Living()[0]).ClusterID()+"-*.backup"))
+	simtest.Run(t, func(t *testing.T) {
+		dir := simtest.Dir(t)
+		l, ctx := tuned(t, "", func(id string, o *node.Options) {
+			o.Backup = backup.Schedule{Dir: filepath.Join(dir, id), Every: time.Second, Keep: 2}
+		}, "joe", "mike", "robert")
+		own := func(id string) (files []string) {
+			all, err := filepath.Glob(filepath.Join(dir, id, "botnode-"+l.Node(l.Living()[0]).ClusterID()+"-*.backup"))
+			must(t, err)
+			return all
+		}
+		leader, err := l.WaitLeader(ctx)
 		must(t, err)
-		return all
-	}
-	leader, err := l.WaitLeader(ctx)
-	must(t, err)
-	wait.Until(t, "a backup", func() bool { return len(own(leader)) > 0 })
-	first := own(leader)[0]
-	cluster := l.Node(leader).ClusterID()
-	foreign := []string{"notes.backup", "botnode-other-1-20200101T000000Z.backup", "botnode-" + cluster + "-before-the-upgrade.backup"}
-	for _, name := range append(foreign, "botnode-"+cluster+"-1-20200101T000000Z.backup", "botnode-"+cluster+"-2-20200102T000000Z.backup") {
-		must(t, os.WriteFile(filepath.Join(dir, leader, name), []byte("x"), 0o600))
-	}
-	wait.Until(t, "the first is too much", func() bool {
-		_, err := os.Stat(first)
-		return errors.Is(err, os.ErrNotExist)
+		wait.Until(t, "a backup", func() bool { return len(own(leader)) > 0 })
+		first := own(leader)[0]
+		cluster := l.Node(leader).ClusterID()
+		foreign := []string{"notes.backup", "botnode-other-1-20200101T000000Z.backup", "botnode-" + cluster + "-before-the-upgrade.backup"}
+		for _, name := range append(foreign, "botnode-"+cluster+"-1-20200101T000000Z.backup", "botnode-"+cluster+"-2-20200102T000000Z.backup") {
+			must(t, os.WriteFile(filepath.Join(dir, leader, name), []byte("x"), 0o600))
+		}
+		wait.Until(t, "the first is too much", func() bool {
+			_, err := os.Stat(first)
+			return errors.Is(err, os.ErrNotExist)
+		})
+		// The index of the newest may be the same: nothing has to happen between two.
+		wait.Until(t, "two are left", func() bool { return len(own(leader)) == 2+1 }) // and the one by hand
+		for _, name := range foreign {
+			if _, err := os.Stat(filepath.Join(dir, leader, name)); err != nil {
+				t.Errorf("%s is gone: %v", name, err)
+			}
+		}
+		for _, path := range own(leader) {
+			if strings.Contains(path, "before-the-upgrade") {
+				continue
+			}
+			f, err := os.Open(path)
+			must(t, err)
+			if b, err := backup.Read(f, nil); err != nil || b.Header.Cluster != cluster || b.Header.Counts.Shards != 2 {
+				t.Errorf("%s: %v", path, err)
+			}
+			must(t, f.Close())
+		}
+		l.Kill(leader)
+		next, err := l.WaitLeader(ctx)
+		must(t, err)
+		wait.Until(t, "a backup by the next leader", func() bool { return len(own(next)) > 0 })
 	})
-	// The index of the newest may be the same: nothing has to happen between two.
-	wait.Until(t, "two are left", func() bool { return len(own(leader)) == 2+1 }) // and the one by hand
-	for _, name := range foreign {
-		if _, err := os.Stat(filepath.Join(dir, leader, name)); err != nil {
-			t.Errorf("%s is gone: %v", name, err)
-		}
-	}
-	for _, path := range own(leader) {
-		if strings.Contains(path, "before-the-upgrade") {
-			continue
-		}
-		f, err := os.Open(path)
-		must(t, err)
-		if b, err := backup.Read(f, nil); err != nil || b.Header.Cluster != cluster || b.Header.Counts.Shards != 2 {
-			t.Errorf("%s: %v", path, err)
-		}
-		must(t, f.Close())
-	}
-	l.Kill(leader)
-	next, err := l.WaitLeader(ctx)
-	must(t, err)
-	wait.Until(t, "a backup by the next leader", func() bool { return len(own(next)) > 0 })
 }
 
 // TestEncryptedBackups are restored by the cluster that made them, and by another
@@ -323,12 +320,11 @@ func TestEncryptedBackups(t *testing.T) {
 		a, ctx := tuned(t, "", secure, "joe")
 		b, _ := tuned(t, "", secure, "mike")
 		must(t, a.PutKV(ctx, "looked-for", []byte("1")))
-		var file bytes.Buffer
-		must(t, a.Node("joe").Admin().Backups.SaveSnapshot(ctx, &file))
-		if bytes.Contains(file.Bytes(), []byte("BNSNAP")) || !bytes.Contains(file.Bytes(), []byte("epoch 1")) {
+		file := save(t, ctx, a.Node("joe"))
+		if bytes.Contains(file, []byte("BNSNAP")) || !bytes.Contains(file, []byte("epoch 1")) {
 			t.Error("the backup is in clear, or doesn't say that it isn't")
 		}
-		_, err := b.Node("mike").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), api.RestoreOptions{})
+		_, err := restore(ctx, b.Node("mike"), file, api.RestoreOptions{})
 		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(errs.Hint(err), "--key-file") {
 			t.Errorf("another cluster's backup: %v (%s)", err, errs.Hint(err))
 		}
@@ -336,7 +332,8 @@ func TestEncryptedBackups(t *testing.T) {
 		must(t, err)
 		key, err := trust.ParseBackupKey(text)
 		must(t, err)
-		r, err := backupfile.NewReader(bytes.NewReader(file.Bytes()), backup.Unseal(func(epoch uint64) (trust.BackupKey, bool) { return key, epoch == key.Epoch }))
+		unseal := backup.Unseal(func(epoch uint64) (trust.BackupKey, bool) { return key, epoch == key.Epoch })
+		r, err := backupfile.NewReader(bytes.NewReader(file), unseal)
 		must(t, err)
 		var plain bytes.Buffer
 		w, err := backupfile.NewWriter(&plain, r.Header, backupfile.Seal{})
@@ -348,11 +345,11 @@ func TestEncryptedBackups(t *testing.T) {
 			l    *lab.Lab
 			id   string
 			file []byte
-		}{{b, "mike", plain.Bytes()}, {a, "joe", file.Bytes()}} {
+		}{{b, "mike", plain.Bytes()}, {a, "joe", file}} {
 			epoch := c.l.Node(c.id).Keys().TLS().Authorities[0].Fingerprint
-			_, err := c.l.Node(c.id).Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(c.file), api.RestoreOptions{})
+			_, err := restore(ctx, c.l.Node(c.id), c.file, api.RestoreOptions{})
 			must(t, err)
-			if got := value(t, c.l, "looked-for"); string(got) != "1" {
+			if got := stored(t, c.l, "looked-for").Value; string(got) != "1" {
 				t.Errorf("%s has %q", c.id, got)
 			}
 			if now := c.l.Node(c.id).Keys().TLS(); len(now.Members) != 1 || now.Members[0].ID != c.id || now.Authorities[0].Fingerprint != epoch {
@@ -371,7 +368,7 @@ func TestRestoreRightAfterTheJoins(t *testing.T) {
 		for _, secured := range []bool{false, true} {
 			o := keeperOptions(t, "", func(_ string, o *node.Options) { o.ClusterTLS = secured })
 			l, ctx := labtest.New(t, o, "anna", "bert")
-			if _, err := l.Node("bert").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{}); err != nil {
+			if _, err := restore(ctx, l.Node("bert"), file, api.RestoreOptions{}); err != nil {
 				t.Errorf("with TLS %v: %v", secured, err)
 			}
 		}

@@ -65,17 +65,17 @@ func TestBombIsRefused(t *testing.T) {
 		t.Logf("%d KiB that unpack to 16 GiB", len(bad)>>10)
 
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20)) // as GOMEMLIMIT does
-		_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(bad), api.RestoreOptions{})
+		_, err := restore(ctx, l.Node("joe"), bad, api.RestoreOptions{})
 		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || errs.Hint(err) == "" {
 			t.Errorf("%v (%s)", err, errs.Hint(err))
 		}
 		if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, errs.ErrRefused) {
 			t.Errorf("inspected: %v", err)
 		}
-		if got := value(t, l, "bomb"); len(got) != 256<<10 {
+		if got := stored(t, l, "bomb").Value; len(got) != 256<<10 {
 			t.Errorf("%d bytes are left", len(got))
 		}
-		_, err = l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+		_, err = restore(ctx, l.Node("joe"), file, api.RestoreOptions{})
 		must(t, err)
 	})
 }

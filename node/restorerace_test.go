@@ -24,15 +24,6 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-func version(t *testing.T, l *lab.Lab, key string) (v uint64) {
-	t.Helper()
-	must(t, l.View(func(b *fsm.Bot) {
-		item, _ := b.KVGet(key)
-		v = item.Version
-	}))
-	return v
-}
-
 func lastPos(t *testing.T, l *lab.Lab) (pos uint64) {
 	t.Helper()
 	must(t, l.View(func(b *fsm.Bot) { pos = b.LastPos }))
@@ -110,7 +101,7 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 				changed = change()
 				return nil
 			}
-			_, err := n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+			_, err := restore(ctx, n, file, api.RestoreOptions{})
 			must(t, changed)
 			if !errors.Is(err, errs.ErrNotReady) || look(n).generation != 1 {
 				t.Errorf("%s: %v, generation %d", what, err, look(n).generation)
@@ -118,7 +109,7 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 		}
 		var err error
 		wait.Until(t, "the rotation is over", func() bool {
-			_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{})
+			_, err = restore(ctx, n, file, api.RestoreOptions{})
 			return !errors.Is(err, errs.ErrNotReady)
 		})
 		must(t, err)
@@ -135,24 +126,25 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 
 // TestStopWaitsForARestore stops the leader in the middle of one, and starts it again.
 func TestStopWaitsForARestore(t *testing.T) {
-	t.Parallel()
-	l, ctx := tuned(t, simtest.Dir(t), nil, "joe", "mike", "robert")
-	must(t, l.PutKV(ctx, "a", []byte("1")))
-	id, n := labtest.Leader(ctx, t, l)
-	file := save(t, ctx, n)
-	stopped := make(chan error, 1)
-	_, err := n.Admin().Backups.RestoreSnapshot(ctx, io.MultiReader(bytes.NewReader(file), &atEnd{func() {
-		go func() { stopped <- l.Stop(ctx, id) }()
-		time.Sleep(20 * time.Millisecond)
-	}}), api.RestoreOptions{})
-	must(t, err)
-	must(t, <-stopped)
-	must(t, l.Restart(ctx, id))
-	must(t, l.WaitSettled(ctx))
-	if got := look(l.Node(id)); got.generation != 2 {
-		t.Errorf("generation %d", got.generation)
-	}
-	agree(t, ctx, l)
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := tuned(t, simtest.Dir(t), nil, "joe", "mike", "robert")
+		must(t, l.PutKV(ctx, "a", []byte("1")))
+		id, n := labtest.Leader(ctx, t, l)
+		file := save(t, ctx, n)
+		stopped := make(chan error, 1)
+		_, err := n.Admin().Backups.RestoreSnapshot(ctx, io.MultiReader(bytes.NewReader(file), &atEnd{func() {
+			go func() { stopped <- l.Stop(ctx, id) }()
+			time.Sleep(20 * time.Millisecond)
+		}}), api.RestoreOptions{})
+		must(t, err)
+		must(t, <-stopped)
+		must(t, l.Restart(ctx, id))
+		must(t, l.WaitSettled(ctx))
+		if got := look(l.Node(id)); got.generation != 2 {
+			t.Errorf("generation %d", got.generation)
+		}
+		agree(t, ctx, l)
+	})
 }
 
 // atEnd is an empty reader that calls f.

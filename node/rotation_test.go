@@ -49,9 +49,7 @@ func TestRotationsUnderDeaths(t *testing.T) {
 				if err := l.Restart(ctx, id); err != nil {
 					t.Fatalf("%s: %v", what, err)
 				}
-				for _, id := range l.Living() {
-					wait.Until(t, what+": the end at "+id, labtest.Rotated(l.Node(id), next))
-				}
+				awaitEpoch(t, l, next)
 				labtest.Put(ctx, t, l, what)
 				epoch = next
 			}
@@ -85,9 +83,7 @@ func TestARotationWithComersAndGoers(t *testing.T) {
 		})
 		labtest.Put(ctx, t, l, "a")
 		wait.Until(t, "the removal", func() bool { return n.Admin().Nodes.RemoveNode(ctx, "node3", true) == nil })
-		for _, id := range l.Living() {
-			wait.Until(t, "the end at "+id, labtest.Rotated(l.Node(id), 2))
-		}
+		awaitEpoch(t, l, 2)
 		if err := l.TryJoin(ctx, "node5", old); err == nil || !strings.Contains(err.Error(), "created before `botnode tls rotate`") {
 			t.Errorf("a token of before the rotation: %v", err)
 		}
@@ -100,7 +96,9 @@ func TestARotationWithComersAndGoers(t *testing.T) {
 			}
 		}
 		// Gossip takes a moment to find out that its process is dead.
-		wait.Until(t, "the removed node joins on an empty disk", func() bool { return l.TryJoin(ctx, "node3", made.Token) == nil })
+		wait.Until(t, "the removed node joins on an empty disk", func() bool {
+			return l.TryJoin(ctx, "node3", made.Token) == nil
+		})
 		labtest.Put(ctx, t, l, "b")
 	})
 }

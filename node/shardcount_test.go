@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"testing"
@@ -42,17 +41,18 @@ func TestTooManyGuilds(t *testing.T) {
 		ops := l.Node("joe").Admin().Sessions
 		invite(2)
 		begun := time.Now()
-		if sh, err := ops.RenewShard(ctx, "default", 0); err != nil || !sh.Succeeding || time.Since(begun) > 5*time.Second {
+		sh, err := ops.RenewShard(ctx, "default", 0)
+		if err != nil || !sh.Succeeding || time.Since(begun) > 5*time.Second {
 			t.Errorf("%+v, %v after %v", sh, err, time.Since(begun))
 		}
-		problem(ctx, t, l, "successor_refused", "4011", "`botnode reshard --to 2`")
-		_, err := ops.Reshard(ctx, "default", api.ReshardRequest{To: 2})
+		problem(ctx, t, l.Node("joe"), "successor_refused", "4011", "`botnode reshard --to 2`")
+		_, err = ops.Reshard(ctx, "default", api.ReshardRequest{To: 2})
 		must(t, err)
 		layout(ctx, t, l, 2)
 
 		invite(4)
 		must(t, l.Discord().Inject(sim.Fault{Kind: "invalid"}))
-		problem(ctx, t, l, "bot_refused", "4011", "`botnode config set shards=4`")
+		problem(ctx, t, l.Node("joe"), "bot_refused", "4011", "`botnode config set shards=4`")
 		configure(ctx, t, l, func(c *fsm.Config) { c.Shards = "4" })
 		layout(ctx, t, l, 4)
 		must(t, l.View(func(b *fsm.Bot) {
@@ -72,9 +72,9 @@ func TestRestoredNumberOfShards(t *testing.T) {
 		for range 2 {
 			l.Discord().AddGuild(3)
 		}
-		_, err := l.Node("joe").Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
+		_, err := restore(ctx, l.Node("joe"), file, api.RestoreOptions{ClusterID: l.Node("joe").ClusterID()})
 		must(t, err)
-		problem(ctx, t, l, "bot_refused", "4011", "`botnode config set shards=2`")
+		problem(ctx, t, l.Node("joe"), "bot_refused", "4011", "`botnode config set shards=2`")
 		configure(ctx, t, l, func(c *fsm.Config) { c.Shards = "2" })
 		layout(ctx, t, l, 2)
 	})

@@ -25,23 +25,18 @@ func TestANodeThatDiffersTakesItselfOut(t *testing.T) {
 		"follower": labtest.Follower, "leader": labtest.Leader,
 	} {
 		simtest.Sub(t, victim, func(t *testing.T) {
-			var mu sync.Mutex
-			fatal := make(map[string]error)
+			var fatal sync.Map // by node
 			l, ctx := labtest.Settled(t, lab.Options{
 				Discord: sim.Options{Latency: -1, GlobalLimit: -1, NoRouteLimits: true},
 				Tune:    func(_ string, o *node.Options) { o.HashEvery = 20 },
-				Fatal: func(id string, err error) {
-					mu.Lock()
-					defer mu.Unlock()
-					fatal[id] = err
-				},
+				Fatal:   func(id string, err error) { fatal.Store(id, err) },
 			}, labtest.Names(3)...)
 			bad, n := pick(ctx, t, l)
 			n.View(func(s *fsm.State) { s.Bot("default").GapCount++ }) // as a bit of its memory might flip
 			stopped := func() error {
-				mu.Lock()
-				defer mu.Unlock()
-				return fatal[bad]
+				v, _ := fatal.Load(bad)
+				err, _ := v.(error)
+				return err
 			}
 			writer := l.Node(l.Living()[0])
 			wait.Until(t, "it stops", func() bool {
@@ -53,11 +48,11 @@ func TestANodeThatDiffersTakesItselfOut(t *testing.T) {
 			}
 			l.Kill(bad) // as its process would
 			labtest.Put(ctx, t, l, "after")
-			mu.Lock()
-			if len(fatal) != 1 {
-				t.Errorf("others stopped, too: %v", fatal)
+			for id, err := range fatal.Range {
+				if id != bad {
+					t.Errorf("%s stopped, too: %v", id, err)
+				}
 			}
-			mu.Unlock()
 			if err := l.Restart(ctx, bad); !errors.Is(err, membership.ErrDiverged) {
 				t.Errorf("its directory was opened again: %v", err)
 			}
@@ -84,8 +79,7 @@ func TestHealthyNodesAreNeverDeclaredToDiffer(t *testing.T) {
 			}
 			id := l.Nodes()[i%3]
 			_ = l.Node(id).TakeSnapshot(ctx) // there may be nothing new
-			l.Kill(id)
-			must(t, l.Restart(ctx, id))
+			restart(ctx, t, l, id)
 			if i == 6 {
 				must(t, l.Add(ctx, "node4"))
 			}

@@ -29,7 +29,7 @@ func TestStatusWithoutAMajority(t *testing.T) {
 		}
 		var st api.Status
 		wait.Until(t, "the node has no leader", func() bool {
-			st = statusOf(ctx, t, l.Node(left))
+			st = labtest.Status(ctx, t, l.Node(left))
 			return st.Leader == nil && st.Stale
 		})
 		first := st.Problems[0]
@@ -48,8 +48,7 @@ func TestStatusWithoutAMajority(t *testing.T) {
 
 		must(t, l.Restart(ctx, gone[0]))
 		wait.Until(t, "the cure has worked", func() bool {
-			st = statusOf(ctx, t, l.Node(left))
-			return st.Bots[0].ShardsByState["ready"] == 2
+			return labtest.Status(ctx, t, l.Node(left)).Bots[0].ShardsByState["ready"] == 2
 		})
 	})
 }
@@ -63,7 +62,7 @@ func TestAVoterOnAThinLineIsNoReserve(t *testing.T) {
 		slow, other := labtest.Others(l, id)[0], labtest.Others(l, id)[1]
 		var st api.Status
 		look := func() api.Node {
-			st = statusOf(ctx, t, l.Node(other))
+			st = labtest.Status(ctx, t, l.Node(other))
 			return st.Nodes[slices.IndexFunc(st.Nodes, func(n api.Node) bool { return n.ID == slow })]
 		}
 		widen := l.Net().Break(memnet.Fault{
@@ -78,10 +77,7 @@ func TestAVoterOnAThinLineIsNoReserve(t *testing.T) {
 			must(t, err)
 		}
 		wait.Until(t, "the voter lags", func() bool { return look().Lagging })
-		told := slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
-			return p.Code == "node_behind" && strings.Contains(p.Message, slow+" is lagging")
-		})
-		if !told || st.Health == "ok" {
+		if !hasProblem(st, "node_behind", slow+" is lagging") || st.Health == "ok" {
 			t.Errorf("health %s, problems %+v", st.Health, st.Problems)
 		}
 		widen()
@@ -106,7 +102,7 @@ func TestFirstStatusHasTheRate(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		l, ctx := cluster(t, "joe")
 		must(t, l.Discord().RunLoad(ctx, sim.Load{Kind: "message", Rate: 20, N: 60}))
-		if got := statusOf(ctx, t, l.Node("joe")).Nodes[0].EventsPerS; got < 19 || got > 21 {
+		if got := labtest.Status(ctx, t, l.Node("joe")).Nodes[0].EventsPerS; got < 19 || got > 21 {
 			t.Errorf("%v events a second, of 20", got)
 		}
 	})

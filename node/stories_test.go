@@ -85,8 +85,7 @@ func TestStoriesOfAllNodes(t *testing.T) {
 		}
 
 		for _, off = range []bool{true, false} { // switching them off deletes them
-			l.Kill("node3")
-			must(t, l.Restart(ctx, "node3"))
+			restart(ctx, t, l, "node3")
 			f := searched(ctx, t, one, story.Query{})
 			expectRecorders(t, f, "node2", "node1")
 			if !hasGap(f, "node3", story.Off) || (l.Node("node3").Recorder() == nil) != off {

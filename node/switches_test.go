@@ -33,8 +33,8 @@ func TestRequiredIntentStopsTheBot(t *testing.T) {
 		l, ctx := switched(t, func(o *node.Options) { o.RequireIntents = true })
 		l.Discord().DisallowIntents(int64(discord.IntentMessageContent))
 		must(t, l.Discord().Inject(sim.Fault{Kind: "close", Code: int(discord.CloseSessionTimedOut)}))
-		problem(ctx, t, l, "bot_refused", "message_content")
-		st := statusOf(ctx, t, l.Node("joe"))
+		problem(ctx, t, l.Node("joe"), "bot_refused", "message_content")
+		st := labtest.Status(ctx, t, l.Node("joe"))
 		if n := st.Bots[0].ShardsByState["refused"]; n != 1 {
 			t.Errorf("shards: %v", st.Bots[0].ShardsByState)
 		}

@@ -30,7 +30,7 @@ func noise(n int) []byte {
 	return b
 }
 
-// hoard is shared by all turns: on a busy machine, fresh memory takes most of this test's time.
+// hoard is shared by all turns: fresh memory takes most of this test's time.
 var hoard = sync.OnceValue(func() []byte { return noise(80 * fsm.MaxValue) })
 
 // hoarder writes more at once than an entry takes.

@@ -1,12 +1,10 @@
 package node_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestAStateOfBeforeTheRotationTakesNoKeysBack starts each node again from a
@@ -22,9 +20,7 @@ func TestAStateOfBeforeTheRotationTakesNoKeysBack(t *testing.T) {
 		}
 		for epoch := uint64(2); epoch <= 3; epoch++ {
 			must(t, l.Node("node1").Keys().RotateTLS(ctx))
-			for _, id := range l.Living() {
-				wait.Until(t, fmt.Sprintf("%s at epoch %d", id, epoch), labtest.Rotated(l.Node(id), epoch))
-			}
+			awaitEpoch(t, l, epoch)
 		}
 		for i := range 3 {
 			l.Kill(name(i))

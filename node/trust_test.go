@@ -8,16 +8,23 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
-
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/lab"
 	"github.com/botnode/botnode/transport"
 )
+
+// awaitEpoch waits until all nodes that are up are through the rotation to an epoch.
+func awaitEpoch(t *testing.T, l *lab.Lab, epoch uint64) {
+	t.Helper()
+	for _, id := range l.Living() {
+		wait.Until(t, fmt.Sprintf("%s at epoch %d", id, epoch), labtest.Rotated(l.Node(id), epoch))
+	}
+}
 
 func TestClusterWithTLSSurvivesItsLeaderAndARotation(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
@@ -54,14 +61,11 @@ func TestClusterWithTLSSurvivesItsLeaderAndARotation(t *testing.T) {
 		}
 		labtest.Put(ctx, t, l, "c")
 		must(t, l.Restart(ctx, leader))
-		for _, id := range l.Living() {
-			wait.Until(t, id+" is through the rotation", labtest.Rotated(l.Node(id), 2))
-		}
+		awaitEpoch(t, l, 2)
 		labtest.Put(ctx, t, l, "d")
 		// Everything by the new keys alone, on every node: they dial each other anew.
 		for i := range 3 {
-			l.Kill(name(i))
-			must(t, l.Restart(ctx, name(i)))
+			restart(ctx, t, l, name(i))
 		}
 		labtest.Put(ctx, t, l, "e")
 		must(t, l.Add(ctx, "node4"))
@@ -75,9 +79,7 @@ func TestRotationsOneAfterTheOther(t *testing.T) {
 		l, ctx := secureLab(t, 2, nil)
 		for epoch := uint64(2); epoch <= 5; epoch++ {
 			must(t, l.Node(name(int(epoch)%2)).Keys().RotateTLS(ctx))
-			for _, id := range l.Living() {
-				wait.Until(t, fmt.Sprintf("%s at epoch %d", id, epoch), labtest.Rotated(l.Node(id), epoch))
-			}
+			awaitEpoch(t, l, epoch)
 			labtest.Put(ctx, t, l, fmt.Sprint(epoch))
 		}
 	})
@@ -130,8 +132,8 @@ func TestWhoMayJoin(t *testing.T) {
 // is still on its disk.
 func TestARemovedNodeIsShutOut(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		core, logs := observer.New(zap.InfoLevel)
-		l, ctx := secureLab(t, 3, func(_ string, o *node.Options) { o.Logger = zap.New(core) })
+		log := logtest.New(t)
+		l, ctx := secureLab(t, 3, func(id string, o *node.Options) { o.Logger = log.Logger(id) })
 		_, n := labtest.Leader(ctx, t, l)
 		gone, _ := labtest.Follower(ctx, t, l)
 		l.Kill(gone)
@@ -143,12 +145,7 @@ func TestARemovedNodeIsShutOut(t *testing.T) {
 		restarted := make(chan error, 1)
 		go func() { restarted <- l.Restart(counted, gone) }()
 		wait.Until(t, "the removed node is told why", func() bool {
-			for _, e := range logs.All() {
-				if err, _ := e.ContextMap()["error"].(string); strings.Contains(err, gone+" was removed from the cluster") {
-					return true
-				}
-			}
-			return false
+			return strings.Contains(fmt.Sprint(log.Since(0)), gone+" was removed from the cluster")
 		})
 		stop()
 		if err := <-restarted; err == nil {
@@ -169,9 +166,7 @@ func TestALiveNodeIsRemovedByForceAlone(t *testing.T) {
 		if err := n.Admin().Nodes.RemoveNode(ctx, victim, false); !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "is still up") {
 			t.Errorf("without force: %v", err)
 		}
-		if err := n.Admin().Nodes.RemoveNode(ctx, victim, true); err != nil {
-			t.Error(err)
-		}
+		must(t, n.Admin().Nodes.RemoveNode(ctx, victim, true))
 		wait.Until(t, "the removal", func() bool { return len(n.Keys().TLS().Members) == 2 })
 		l.Kill(victim)
 	})

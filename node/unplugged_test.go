@@ -5,12 +5,13 @@ import (
 	"errors"
 	"net"
 	"net/url"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
@@ -21,63 +22,44 @@ import (
 // plug is a node's network, which may lose Discord and keep the other nodes.
 type plug struct {
 	transport.Network
-	discord string // its address
-
-	mu     sync.Mutex
-	pulled bool
-	conns  []net.Conn // to Discord
+	discord string       // its address
+	line    *memnet.Host // has the connections to it
 }
-
-var errPulled = errors.New("the plug is pulled")
 
 func (p *plug) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	if addr != p.discord {
-		return p.Network.DialContext(ctx, network, addr)
+	if addr == p.discord {
+		return p.line.DialContext(ctx, network, addr)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.pulled {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: errPulled}
-	}
-	c, err := p.Network.DialContext(ctx, network, addr)
-	if err == nil {
-		p.conns = append(p.conns, c)
-	}
-	return c, err
+	return p.Network.DialContext(ctx, network, addr)
 }
 
-func (p *plug) pull() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.pulled = true
-	for _, c := range p.conns {
-		_ = c.Close()
-	}
-}
-
-// pluggable starts three nodes that can be cut off Discord.
-func pluggable(t *testing.T) (*lab.Lab, context.Context, map[string]*plug) {
+// pluggable starts three nodes. Killing a node's host cuts it off Discord: connections end, and dials fail at once.
+func pluggable(t *testing.T) (l *lab.Lab, ctx context.Context, lines map[string]*memnet.Host) {
 	t.Helper()
-	plugs := make(map[string]*plug)
-	l, ctx := tuned(t, "", func(id string, o *node.Options) {
+	lines = make(map[string]*memnet.Host)
+	l, ctx = labtest.New(t, keeperOptions(t, "", func(id string, o *node.Options) {
 		api, err := url.Parse(o.Bots[0].Seed.API)
 		must(t, err)
-		plugs[id] = &plug{Network: o.Network, discord: api.Host}
-		o.Network = plugs[id]
-	}, "joe", "mike", "robert")
-	return l, ctx, plugs
+		lines[id] = l.Net().Host()
+		o.Network = &plug{Network: o.Network, discord: api.Host, line: lines[id]}
+	}))
+	for _, id := range []string{"joe", "mike", "robert"} {
+		must(t, l.Add(ctx, id))
+	}
+	must(t, l.WaitSettled(ctx))
+	return l, ctx, lines
 }
 
 // TestUnpluggedOwnerLosesItsShards: a node that reaches its cluster and not Discord
 // hands its shards on, with their sessions.
 func TestUnpluggedOwnerLosesItsShards(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		l, ctx, plugs := pluggable(t)
+		l, ctx, lines := pluggable(t)
 		say(t, ctx, l, "before")
 		sessions := len(l.Discord().Ledger().Identifies())
 		id, err := l.Owner(0)
 		must(t, err)
-		plugs[id].pull()
+		lines[id].Kill()
 		began := time.Now()
 		wait.Until(t, "its shards are with others", func() bool {
 			one, err1 := l.Owner(0)
@@ -94,7 +76,7 @@ func TestUnpluggedOwnerLosesItsShards(t *testing.T) {
 			t.Errorf("moved after %v, a node says so after 5 s", took)
 		}
 		wait.Until(t, "the status shows the failover", func() bool {
-			st := statusOf(ctx, t, l.Node(id))
+			st := labtest.Status(ctx, t, l.Node(id))
 			last := st.Shards[0].LastTakeover
 			if last == nil || last.From != id {
 				return false
@@ -111,29 +93,18 @@ func TestUnpluggedOwnerLosesItsShards(t *testing.T) {
 // reads the session start limit by way of another node.
 func TestUnpluggedLeaderLetsOthersIdentify(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		l, ctx, plugs := pluggable(t)
-		owners := make(map[string]bool)
-		for k := range 2 {
-			id, err := l.Owner(k)
-			must(t, err)
-			owners[id] = true
-		}
-		var idle string
-		for _, id := range l.Living() {
-			if !owners[id] {
-				idle = id
-			}
-		}
-		if idle == "" {
-			t.Fatalf("two shards are with %v", owners)
-		}
-		plugs[idle].pull()
-		if leader, err := l.WaitLeader(ctx); err != nil || leader != idle {
-			must(t, errors.Join(err, l.Node(leader).Admin().Nodes.TransferLeadership(ctx, idle)))
+		l, ctx, lines := pluggable(t)
+		one, err1 := l.Owner(0)
+		two, err2 := l.Owner(1)
+		must(t, errors.Join(err1, err2))
+		idle := labtest.Others(l, one, two)[0]
+		lines[idle].Kill()
+		if id, leader := labtest.Leader(ctx, t, l); id != idle {
+			must(t, leader.Admin().Nodes.TransferLeadership(ctx, idle))
 		}
 		sessions := len(l.Discord().Ledger().Identifies())
 		must(t, l.Discord().Inject(sim.Fault{Kind: "invalid"}))
-		wait.Until(t, "the shards identify", func() bool { return len(l.Discord().Ledger().Identifies()) >= sessions+2 })
+		wait.Until(t, "they identify", func() bool { return len(l.Discord().Ledger().Identifies()) >= sessions+2 })
 		must(t, l.WaitSettled(ctx))
 		must(t, l.View(func(b *fsm.Bot) {
 			if b.Budget.Limit == 0 {

@@ -2,13 +2,12 @@ package node_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -37,13 +36,10 @@ func TestIntentIsTakenAway(t *testing.T) {
 			l.Discord().DisallowIntents(int64(content))
 			must(t, l.Discord().Inject(end))
 			wait.Until(t, "both shards go on with the other intents", func() bool { return having(all&^content) == 2 })
-			problem(ctx, t, l, "intents_withheld", "message_content for handler greet", "Message Content Intent",
-				"`botnode config set intents=default,guild_members,-message_content`")
+			problem(ctx, t, l.Node("joe"), "intents_withheld", "message_content for handler greet",
+				"Message Content Intent", "`botnode config set intents=default,guild_members,-message_content`")
 			wait.Until(t, "the log says what the status does", func() bool {
-				return slices.ContainsFunc(log.Since(0), func(line map[string]any) bool {
-					return line["code"] == "intents_withheld" &&
-						strings.Contains(fmt.Sprint(line["problem"]), "handler greet")
-				})
+				return strings.Contains(fmt.Sprint(coded(log, "intents_withheld")), "handler greet")
 			})
 			wait.Until(t, "a successor has asked in vain", func() bool {
 				st, err := l.Node("joe").Status(ctx)
@@ -54,11 +50,7 @@ func TestIntentIsTakenAway(t *testing.T) {
 			_, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", 0)
 			must(t, err)
 			wait.Until(t, "the intent is back", func() bool {
-				st, err := l.Node("joe").Status(ctx)
-				return err == nil && having(all) == 2 &&
-					!slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
-						return p.Code == "intents_withheld"
-					})
+				return having(all) == 2 && !hasProblem(labtest.Status(ctx, t, l.Node("joe")), "intents_withheld")
 			})
 		})
 	}

@@ -56,9 +56,12 @@ func TestStopCommitsWhatWasHandled(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		m, p := quietNode(t, 0)
 		lead(t, m)
-		wait.Until(t, "the shard is run", func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Mine })
+		wait.Until(t, "the shard is run", func() bool { return m.Status()[testRef].Mine })
 		oneEntry(p, "h")
-		wait.Until(t, "it is handled", func() bool { left, _ := pending(p.machine); return m.disp.deferredAcks.Load() == 1 || left == 0 })
+		wait.Until(t, "it is handled", func() bool {
+			left, _ := pending(p.machine)
+			return m.disp.deferredAcks.Load() == 1 || left == 0
+		})
 		m.Stop()
 		awaitDone(t, p)
 	})

@@ -12,45 +12,34 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// stuck are handlers that hang until they are let go.
-type stuck chan struct{}
-
-func (s stuck) Handle(ctx context.Context, _ Delivery) Outcome {
-	select {
-	case <-s:
-	case <-ctx.Done():
-	}
-	return Outcome{Err: ctx.Err()}
-}
-
-func (stuck) Policy(string) HandlerPolicy { return HandlerPolicy{} }
-
 // TestFullBacklogKeepsItsSession: nothing is read, and yet a connection that ends is found
 // and resumed; a session that Discord ends has its successor only when there is room.
 func TestFullBacklogKeepsItsSession(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		open := make(stuck)
+		open := make(one)
 		m, p, d := connectedTo(t, sim.Options{
 			Latency: -1,
 			Guilds:  4, PadMessages: 1100, ReplayBuffer: -1, HeartbeatInterval: time.Second, HeartbeatTolerance: time.Minute,
 			IdentifyWindow: time.Millisecond,
 		}, open, 1<<20)
 		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
-		pending := func() (n int) {
-			m.o.Machine.View(func(_ uint64, s *fsm.State) { n, _ = s.Bot("default").Pending() })
+		left := func() int {
+			n, _ := pending(p.machine)
 			return n
 		}
-		status := func() Status { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}] }
+		status := func() Status { return m.Status()[testRef] }
 		const messages = 30_000
 		load := d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: messages})
 		wait.Until(t, "the backlog is full", func() bool { return status().Full })
 		must(t, load.Wait())
-		if n := pending(); n > messages/10 {
+		if n := left(); n > messages/10 {
 			t.Errorf("%d events are pending", n)
 		}
 
 		must(t, d.Inject(sim.Fault{Kind: "cut"}))
-		wait.Until(t, "the session is resumed", func() bool { return len(d.Ledger().Resumes()) > 0 && status().Phase == protocol.Live })
+		wait.Until(t, "the session is resumed", func() bool {
+			return len(d.Ledger().Resumes()) > 0 && status().Phase == protocol.Live
+		})
 
 		for _, kind := range []string{"expire", "cut"} {
 			must(t, d.Inject(sim.Fault{Kind: kind}))
@@ -61,14 +50,16 @@ func TestFullBacklogKeepsItsSession(t *testing.T) {
 		}
 
 		close(open)
-		wait.Until(t, "the next session", func() bool { return session(m) != "" && pending() == 0 && status().Phase == protocol.Live })
+		wait.Until(t, "the next session", func() bool {
+			return session(m) != "" && left() == 0 && status().Phase == protocol.Live
+		})
 		if n := len(d.Ledger().Identifies()); n != 2 {
 			t.Errorf("%d sessions were begun, want 2", n)
 		}
 	})
 }
 
-// one lets one run at a time succeed.
+// one lets a run succeed for each value, and all once it is closed.
 type one chan struct{}
 
 func (o one) Handle(ctx context.Context, _ Delivery) Outcome {
@@ -89,7 +80,7 @@ func TestFullBacklogIsLogged(t *testing.T) {
 		handlers := make(one)
 		m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
 		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
-		full := func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Full }
+		full := func() bool { return m.Status()[testRef].Full }
 		d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: 5000})
 		wait.Until(t, "the backlog is full", full)
 		load := func() (bytes int64) {

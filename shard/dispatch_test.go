@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,7 +31,10 @@ func (handlerFunc) Policy(handler string) HandlerPolicy {
 	return HandlerPolicy{}
 }
 
-var testShard = fsm.ShardKey{Layout: 1}
+var (
+	testShard = fsm.ShardKey{Layout: 1}
+	testRef   = fsm.ShardRef{Bot: "default", Shard: testShard}
+)
 
 // journal gives refJoe a shard with a session, and n messages in one lane.
 func journal(t *testing.T, p *fakeProposer, n int) {
@@ -221,16 +225,14 @@ func TestOthersRunWhenOneFails(t *testing.T) {
 				return out
 			})
 			oneEntry(p, "a", "stubborn", "z")
-			wait.Until(t, "the entry is a dead letter", func() bool {
-				left, dead := pending(p.machine)
-				return left == 0 && dead == 1
-			})
+			awaitDone(t, p)
 			if a, b, c := before.Load(), stubborn.Load(), after.Load(); a != 1 || b != 5 || c != 1 {
 				t.Errorf("the handlers ran %d, %d and %d times", a, b, c)
 			}
 			m.o.Machine.View(func(_ uint64, s *fsm.State) {
-				if d := s.Bot("default").DeadLetters()[0]; len(d.Entry.Handlers) != 1 || d.Entry.Handlers[0] != "stubborn" {
-					t.Errorf("dead for %v", d.Entry.Handlers)
+				dead := s.Bot("default").DeadLetters()
+				if len(dead) != 1 || !slices.Equal(dead[0].Entry.Handlers, []string{"stubborn"}) {
+					t.Errorf("dead letters: %+v", dead)
 				}
 			})
 		})
@@ -245,12 +247,9 @@ func TestHandlerThatIsGone(t *testing.T) {
 			runs.Add(1)
 			return Outcome{Err: fmt.Errorf("%w: h", ErrNoHandler)}
 		})
-		wait.Until(t, "the entry is a dead letter", func() bool {
-			left, dead := pending(p.machine)
-			return left == 0 && dead == 1
-		})
-		if n := runs.Load(); n != 1 {
-			t.Errorf("it was tried %d times", n)
+		awaitDone(t, p)
+		if _, dead := pending(p.machine); dead != 1 || runs.Load() != 1 {
+			t.Errorf("%d dead letters after %d tries", dead, runs.Load())
 		}
 	})
 }

@@ -3,7 +3,6 @@ package shard
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"testing"
 	"time"
@@ -95,9 +94,7 @@ func TestFreshTakesAVerifiedLeader(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: cutOff{fakeCluster{leader: "joe"}}})
 		m.SetLeadership(1, true)
-		msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-		must(t, err)
-		if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, errNoMajority) {
+		if _, err := askFresh(t, m, refMike); !errors.Is(err, errNoMajority) {
 			t.Errorf("it answers that it leads: %v", err)
 		}
 		if m.renewFresh(t.Context()); m.Fresh() {
@@ -153,13 +150,11 @@ func TestFreshTakesTheTermOfTheRules(t *testing.T) {
 	t.Parallel()
 	m := NewManager(Options{Self: refJoe, Machine: fsm.NewMachine(), Cluster: inTerm{fakeCluster{leader: "joe"}, 5}})
 	m.SetLeadership(3, true)
-	msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-	must(t, err)
-	if _, err := m.HandleMessage(t.Context(), "mike", msg); !errors.Is(err, ErrNotLeading) {
+	if _, err := askFresh(t, m, refMike); !errors.Is(err, ErrNotLeading) {
 		t.Errorf("an answer by the rules of a term that is over: %v", err)
 	}
 	m.SetLeadership(5, true)
-	if _, err := m.HandleMessage(t.Context(), "mike", msg); err != nil {
+	if _, err := askFresh(t, m, refMike); err != nil {
 		t.Error(err)
 	}
 }

@@ -28,13 +28,8 @@ func TestLargeEventGoesInParts(t *testing.T) {
 			}
 		})
 		guild := discord.Snowflake(d.AddGuild(members))
-		wait.Until(t, "the guild is handled", func() bool {
-			if len(handled.of(guild)) == 0 {
-				return false
-			}
-			left, _ := pending(m.o.Machine)
-			return left == 0
-		})
+		wait.Until(t, "the guild is handled", func() bool { return len(handled.of(guild)) > 0 })
+		awaitDone(t, p)
 		if n := len(handled.of(guild)); n != 1 || sent.Load() < 10 || gapsOf(m) > 0 {
 			t.Errorf("handled %d times, after %d parts and %d gaps", n, sent.Load(), gapsOf(m))
 		}

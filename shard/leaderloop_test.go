@@ -152,12 +152,7 @@ func TestWaitingProposalHoldsNothingUp(t *testing.T) {
 		<-p.begun
 		done := make(chan error, 1)
 		go func() {
-			msg, err := json.Marshal(message{Kind: msgFresh, Node: refMike})
-			if err != nil {
-				done <- err
-				return
-			}
-			_, err = m.HandleMessage(context.Background(), "mike", msg)
+			_, err := askFresh(t, m, refMike)
 			m.Killed(fsm.NodeRef{ID: "robert", Inc: 1})
 			p.do(&fsm.Up{Node: fsm.NodeRef{ID: "robert", Inc: 2}})
 			m.SetLeadership(1, false)
@@ -204,13 +199,17 @@ func TestDeathsOutliveTermsUnlessTheDeadAnswer(t *testing.T) {
 	})
 }
 
+// askFresh has a node ask m for freshness.
+func askFresh(t *testing.T, m *Manager, ref fsm.NodeRef) ([]byte, error) {
+	msg, _ := json.Marshal(message{Kind: msgFresh, Node: ref}) // plain fields
+	return m.HandleMessage(t.Context(), ref.ID, msg)
+}
+
 // freshAnswer has a node ask m for freshness, and a manager of its own take
 // the answer.
 func freshAnswer(t *testing.T, m *Manager, ref fsm.NodeRef) (waiting []string) {
 	t.Helper()
-	msg, err := json.Marshal(message{Kind: msgFresh, Node: ref})
-	must(t, err)
-	answer, err := m.HandleMessage(context.Background(), ref.ID, msg)
+	answer, err := askFresh(t, m, ref)
 	must(t, err)
 	asker, _ := newTestManager(t)
 	asker.recordLeaderReply(answer)

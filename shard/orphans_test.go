@@ -22,7 +22,7 @@ func TestDeadLeadersShardIsDialledEarly(t *testing.T) {
 		m.Start()
 		defer m.Stop()
 		reaches := func(want protocol.Phase) {
-			wait.Until(t, want.String(), func() bool { return m.Status()[fsm.ShardRef{Bot: "default", Shard: testShard}].Phase == want })
+			wait.Until(t, want.String(), func() bool { return m.Status()[testRef].Phase == want })
 		}
 		m.Killed(refMike)
 		reaches(protocol.Hello)

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -28,8 +26,9 @@ func many(t *testing.T, shards int, identify time.Duration, o sim.Options, befor
 	}
 	bot.Info = func(context.Context) (GatewayInfo, error) {
 		starts := cmp.Or(o.SessionStarts, 1000)
-		left := starts - len(d.Ledger().Identifies())
-		return GatewayInfo{Shards: shards, Remaining: left, Limit: starts, MaxConcurrency: 1, ResetAfter: time.Hour}, nil
+		info := GatewayInfo{Shards: shards, Limit: starts, MaxConcurrency: 1, ResetAfter: time.Hour}
+		info.Remaining = starts - len(d.Ledger().Identifies())
+		return info, nil
 	}
 	m, p := newTestManager(t, bot)
 	m.o.Timing.Identify = identify
@@ -58,13 +57,12 @@ func TestIdentifiesKeepTheirDistance(t *testing.T) {
 func TestIdentifyIsWaitedFor(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		m, p, d := many(t, 1, 20*time.Millisecond, sim.Options{Guilds: 1}, sim.Fault{Kind: "no_ready", On: true})
-		ref := fsm.ShardRef{Bot: "default", Shard: testShard}
 		wait.Until(t, "IDENTIFY is written", func() bool { return len(d.Ledger().Identifies()) == 1 })
-		wait.Until(t, "heartbeats are answered", func() bool { return m.Status()[ref].Latency > 0 })
+		wait.Until(t, "heartbeats are answered", func() bool { return m.Status()[testRef].Latency > 0 })
 		time.Sleep(m.o.Timing.Late)
-		wait.Until(t, "the log says so", func() bool { return p.logs.FilterField(zap.String("code", "ready_late")).Len() > 0 })
+		wait.Until(t, "the log says so", func() bool { return len(p.coded("ready_late")) > 0 })
 		must(t, d.Inject(sim.Fault{Kind: "no_ready"}))
-		wait.Until(t, "the shard is live", func() bool { return m.Status()[ref].Phase == protocol.Live })
+		wait.Until(t, "the shard is live", func() bool { return m.Status()[testRef].Phase == protocol.Live })
 		if n := len(d.Ledger().Identifies()); n != 1 {
 			t.Errorf("%d IDENTIFYs", n)
 		}
@@ -75,9 +73,10 @@ func TestIdentifyIsWaitedFor(t *testing.T) {
 func TestRefusedIdentifiesGetRare(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		m, p, d := many(t, 1, time.Second, sim.Options{Guilds: 1}, sim.Fault{Kind: "refuse_identify", Count: 1000})
-		ref := fsm.ShardRef{Bot: "default", Shard: testShard}
-		wait.Until(t, "a wait is announced", func() bool { return p.logs.FilterField(zap.String("code", "identify_paused")).Len() > 0 })
-		wait.Until(t, "the status has it", func() bool { return time.Until(m.Status()[ref].NextTry) > 2*time.Second })
+		wait.Until(t, "a wait is announced", func() bool { return len(p.coded("identify_paused")) > 0 })
+		wait.Until(t, "the status has it", func() bool {
+			return time.Until(m.Status()[testRef].NextTry) > 2*time.Second
+		})
 		if n := len(d.Ledger().Identifies()); n > 4 {
 			t.Errorf("%d IDENTIFYs before", n)
 		}
@@ -90,7 +89,7 @@ func TestReserveIsLeft(t *testing.T) {
 		reserve := fsm.DefaultConfig().IdentifyReserve
 		m, _, d := many(t, 3, 50*time.Millisecond, sim.Options{SessionStarts: reserve + 4}, sim.Fault{Kind: "refuse_identify", Count: 1000})
 		ref := fsm.ShardRef{Bot: "default", Shard: fsm.ShardKey{Layout: 3}}
-		wait.Until(t, "the status has the next day", func() bool { return time.Until(m.Status()[ref].NextTry) > 50*time.Minute })
+		wait.Until(t, "the next day", func() bool { return time.Until(m.Status()[ref].NextTry) > 50*time.Minute })
 		if n := len(d.Ledger().Identifies()); n != 4 {
 			t.Errorf("%d IDENTIFYs of %d that are free", n, 4)
 		}

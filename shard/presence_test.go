@@ -46,7 +46,8 @@ func TestPresenceIsNotChangedTooOften(t *testing.T) {
 		}
 		set("invisible")
 		time.Sleep(presenceWindow + time.Second)
-		if shown, ignored := presences(d); ignored > 0 || len(shown) != presenceChanges+1 || shown[presenceChanges] != "invisible" {
+		shown, ignored := presences(d)
+		if ignored > 0 || len(shown) != presenceChanges+1 || shown[presenceChanges] != "invisible" {
 			t.Errorf("told %v, and %d were ignored", shown, ignored)
 		}
 	})

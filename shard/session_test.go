@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -69,7 +67,7 @@ func connectedTo(t *testing.T, o sim.Options, h Handlers, maxBacklog int64) (*Ma
 
 // session returns the id of the shard's session.
 func session(m *Manager) string {
-	v := m.view(fsm.ShardRef{Bot: "default", Shard: testShard})
+	v := m.view(testRef)
 	return v.SID
 }
 
@@ -138,7 +136,7 @@ func TestForgottenSessionIsReplaced(t *testing.T) {
 			if via[true] < x.each || via[false] < x.each {
 				t.Errorf("RESUMEs by address: %v", via)
 			}
-			if n := p.logs.FilterField(zap.String("code", "session_lost")).Len(); n != 1 {
+			if n := len(p.coded("session_lost")); n != 1 {
 				t.Errorf("session_lost is in the log %d times", n)
 			}
 			m.o.Machine.View(func(_ uint64, s *fsm.State) {

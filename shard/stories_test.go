@@ -239,7 +239,9 @@ func TestRunsSayHowTheyEnded(t *testing.T) {
 		awaitDone(t, p)
 		for name, o := range outcomes {
 			last := story.End(strings.Fields(o.ends[len(o.ends)-1])[1])
-			wait.Until(t, "all runs of "+name, func() bool { return len(endsOf(r.await(t, name, last))) >= len(o.ends) })
+			wait.Until(t, "all runs of "+name, func() bool {
+				return len(endsOf(r.await(t, name, last))) >= len(o.ends)
+			})
 			got := r.await(t, name, last)
 			if ends := endsOf(got); !slices.Equal(ends, o.ends) || got[len(got)-1].Span != name {
 				t.Errorf("%s: got %q, want %q; span %v", name, ends, o.ends, got[len(got)-1].Span)

@@ -19,7 +19,7 @@ func TestTakeoverCountsTheReplay(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 1}, nil, 0)
 		takeover := func() Takeover {
-			if last := m.ensureOwnerLoop(fsm.ShardRef{Bot: "default", Shard: testShard}).status.Load().Takeover; last != nil {
+			if last := m.ensureOwnerLoop(testRef).status.Load().Takeover; last != nil {
 				return *last
 			}
 			return Takeover{}

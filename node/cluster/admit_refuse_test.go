@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -45,8 +46,7 @@ func TestOlderJoinerIsRefused(t *testing.T) {
 				}
 			}
 		}
-		st, err := l.Node("joe").Status(ctx)
-		must(t, err)
+		st := labtest.Status(ctx, t, l.Node("joe"))
 		if len(st.Nodes) != 2 {
 			t.Errorf("the nodes: %+v", st.Nodes)
 		}
@@ -69,8 +69,7 @@ func TestStoppingNodeAdmitsNobody(t *testing.T) {
 				t.Errorf("%v (%s)", err, errs.Hint(err))
 			}
 		}
-		st, err := joe.Status(ctx)
-		must(t, err)
+		st := labtest.Status(ctx, t, joe)
 		if len(st.Nodes) != 1 {
 			t.Errorf("the nodes: %+v", st.Nodes)
 		}

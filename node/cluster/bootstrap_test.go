@@ -16,15 +16,16 @@ import (
 // TestClusterKnowsItsID from its first entry on: the leader that writes it knows the id
 // before it leads.
 func TestClusterKnowsItsID(t *testing.T) {
-	t.Parallel()
-	for range 20 {
-		l, _ := tuned(t, simtest.Dir(t), nil, "joe")
-		wait.Until(t, "a leader", func() bool { _, _, ok := l.Leader(); return ok })
-		if got, want := replicatedID(l.Node("joe")), l.Node("joe").ClusterID(); got != want || want == "" {
-			t.Fatalf("the state says %q, the node %q", got, want)
+	simtest.Run(t, func(t *testing.T) {
+		for range 20 {
+			l, _ := tuned(t, simtest.Dir(t), nil, "joe")
+			wait.Until(t, "a leader", func() bool { _, _, ok := l.Leader(); return ok })
+			if got, want := replicatedID(l.Node("joe")), l.Node("joe").ClusterID(); got != want || want == "" {
+				t.Fatalf("the state says %q, the node %q", got, want)
+			}
+			must(t, l.Close())
 		}
-		must(t, l.Close())
-	}
+	})
 }
 
 // TestInitWaitsForTheBots: a script's next command may name a bot.
@@ -69,30 +70,31 @@ func (*born) Capture() (consensus.Snapshot, error) { return nil, io.ErrUnexpecte
 // member can come between the two, and nothing that depends on the rules has to be tried
 // again in a new cluster's first second.
 func TestClusterIsBornWithTheNewestRules(t *testing.T) {
-	t.Parallel()
-	dir := simtest.Dir(t)
-	l, _ := tuned(t, dir, nil, "joe", "mike")
-	for _, id := range l.Living() {
-		n := l.Node(id)
-		wait.Until(t, id+" has the id", func() bool { return replicatedID(n) != "" })
-		n.View(func(s *fsm.State) {
-			if s.Rules != fsm.KnownRules {
-				t.Errorf("%s has rules %d, want %d", id, s.Rules, fsm.KnownRules)
-			}
-		})
-	}
-	must(t, l.Close())
-	key, err := datakey.Load(filepath.Join(dir, "joe"), "", nil)
-	must(t, err)
-	log, err := consensus.OpenOffline(consensus.Options{ID: "joe", Dir: filepath.Join(dir, "joe"), Key: key})
-	must(t, err)
-	b := &born{Machine: fsm.NewMachine()}
-	_, err = log.Replay(b)
-	must(t, err)
-	must(t, log.Close())
-	if b.rules != fsm.KnownRules {
-		t.Errorf("born with rules %d, want %d", b.rules, fsm.KnownRules)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		dir := simtest.Dir(t)
+		l, _ := tuned(t, dir, nil, "joe", "mike")
+		for _, id := range l.Living() {
+			n := l.Node(id)
+			wait.Until(t, id+" has the id", func() bool { return replicatedID(n) != "" })
+			n.View(func(s *fsm.State) {
+				if s.Rules != fsm.KnownRules {
+					t.Errorf("%s has rules %d, want %d", id, s.Rules, fsm.KnownRules)
+				}
+			})
+		}
+		must(t, l.Close())
+		key, err := datakey.Load(filepath.Join(dir, "joe"), "", nil)
+		must(t, err)
+		log, err := consensus.OpenOffline(consensus.Options{ID: "joe", Dir: filepath.Join(dir, "joe"), Key: key})
+		must(t, err)
+		b := &born{Machine: fsm.NewMachine()}
+		_, err = log.Replay(b)
+		must(t, err)
+		must(t, log.Close())
+		if b.rules != fsm.KnownRules {
+			t.Errorf("born with rules %d, want %d", b.rules, fsm.KnownRules)
+		}
+	})
 }
 
 // replicatedID returns the cluster's id as a node's state has it.

@@ -91,9 +91,7 @@ func TestLeavingWithoutAQuorum(t *testing.T) {
 		}, "shards may already have moved")
 		soonGivesUp(ctx, t, n, func() {}, "nothing was done")
 		must(t, l.Restart(ctx, other))
-		if err := l.WaitServing(ctx); err != nil {
-			t.Error(err)
-		}
+		must(t, l.WaitServing(ctx))
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -16,18 +17,18 @@ func TestARemovedNodeIsTold(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		l, ctx := tuned(t, "", nil, "joe", "mike", "robert", "anna")
 		l.Kill("anna")
-		wait.Until(t, "anna is removed", func() bool { return l.Node("joe").Admin().Nodes.RemoveNode(ctx, "anna", false) == nil })
+		wait.Until(t, "anna is removed", func() bool {
+			return l.Node("joe").Admin().Nodes.RemoveNode(ctx, "anna", false) == nil
+		})
 		anna := startAlone(ctx, l, "anna")
 		wait.Until(t, "anna knows", func() bool {
-			st, err := anna.Status(ctx)
-			must(t, err)
+			st := labtest.Status(ctx, t, anna)
 			return slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" && strings.Contains(p.Hint, "join") })
 		})
 		l.Kill("mike") // a leader less, and members are not told that they were removed
 		must(t, l.WaitServing(ctx))
 		for _, id := range []string{"joe", "robert"} {
-			st, err := l.Node(id).Status(ctx)
-			must(t, err)
+			st := labtest.Status(ctx, t, l.Node(id))
 			if slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" }) {
 				t.Errorf("%s believes that it was removed: %v", id, st.Problems)
 			}
@@ -44,8 +45,7 @@ func TestWhoCatchesUpIsNotCounted(t *testing.T) {
 		l.Kill("mike")
 		joe := startAlone(ctx, l, "joe") // two of three: a leader is soon there
 		counted := func(at string) (n int) {
-			st, err := l.Node(at).Status(ctx)
-			must(t, err)
+			st := labtest.Status(ctx, t, l.Node(at))
 			for _, node := range st.Nodes {
 				if node.Alive && !node.CatchingUp && node.State != "unknown" {
 					n++

@@ -83,6 +83,14 @@ func Follower(ctx context.Context, t testing.TB, l *lab.Lab) (string, *node.Node
 	return id, l.Node(id)
 }
 
+// Status returns a node's status.
+func Status(ctx context.Context, t testing.TB, n *node.Node) api.Status {
+	t.Helper()
+	st, err := n.Status(ctx)
+	must(t, err)
+	return st
+}
+
 // Put writes a key at one node and waits for it at all.
 func Put(ctx context.Context, t testing.TB, l *lab.Lab, key string) {
 	t.Helper()
