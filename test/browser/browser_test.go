@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // findBrowser returns the program of a browser, "" if there is none. BOTNODE_BROWSER names one.
@@ -55,8 +58,7 @@ func open(t *testing.T) *tab {
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatal(err)
 	}
-	b := &tab{t, ctx}
-	return b
+	return &tab{t, ctx}
 }
 
 // run does something in a tab within a bound, and returns what came of it.
@@ -85,16 +87,14 @@ func (b *tab) see(selector string) {
 // until waits until an expression is true. The page may go to another node meanwhile.
 func (b *tab) until(expression string) {
 	b.t.Helper()
-	for end := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+	err := wait.Try(wait.Patience, func() error {
 		ctx, cancel := context.WithTimeout(b.ctx, 5*time.Second)
+		defer cancel()
 		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression))
-		cancel()
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			b.t.Fatalf("never %s (%v); the page shows:\n%s", expression, err, eval[string](b, `document.body.innerText`))
-		}
+		return cmp.Or(err, wait.That(ok, "it is false"))
+	})
+	if err != nil {
+		b.t.Fatalf("never %s (%v); the page shows:\n%s", expression, err, eval[string](b, `document.body.innerText`))
 	}
 }
 

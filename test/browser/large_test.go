@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/discord/sim"
 )
 
 // What the console may cost with 256 shards and 100,000 guilds: time until a warm node's page
@@ -25,9 +27,11 @@ func TestLarge(t *testing.T) {
 		t.Skip("100,000 guilds take a minute and 2 GiB: set BOTNODE_LARGE=1")
 	}
 	b := open(t)
-	c := newCluster(t, []string{"joe"}, nil, "-shards", "256", "-max-concurrency", "256", "-guilds", "100000", "-members", "1", "-channels", "1",
-		"-voice-channels", "1", "-roles", "1", "-no-route-limits", "-global-limit", "-1")
-	url := c.nodes[0].url()
+	c := newCluster(t, sim.Options{
+		Shards: 256, MaxConcurrency: 256, Guilds: 100_000, Members: 1, Channels: 1, VoiceChannels: 1, Roles: 1,
+		NoRouteLimits: true, GlobalLimit: -1,
+	})
+	url := c.alone()
 	visit := func() time.Duration {
 		b.visit("about:blank")
 		b.visit(url)
@@ -49,9 +53,9 @@ func TestLarge(t *testing.T) {
 	var with, without float64
 	const rounds = 4
 	for range rounds {
-		with += spent(t, c.nodes[0].proc.Process.Pid, 10*time.Second) / rounds
+		with += spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second) / rounds
 		b.visit("about:blank")
-		without += spent(t, c.nodes[0].proc.Process.Pid, 10*time.Second) / rounds
+		without += spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second) / rounds
 		visit()
 	}
 	t.Logf("first view %v; the node uses %.2f %% of a core with the page and %.2f %% without", best, 100*with, 100*without)

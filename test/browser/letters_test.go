@@ -1,25 +1,32 @@
 package browser
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+)
 
 // TestDeadLetters: errors and dead letters are in groups by cause, with counts and pages. A letter has a page with its
 // story. Dropping asks first, and one request retries or drops a whole group.
 func TestDeadLetters(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	c := newClusterOf(t, testbot, []string{"joe"}, []string{"TESTBOT_SCHEDULE=1"})
-	url := c.nodes[0].url()
-	c.botnode("config", "set", "--http", url, "max_attempts=1")
+	c := newCluster(t, sim.Options{})
+	c.Program.Bot, c.Env = testbot.Talk, []string{"TESTBOT_SCHEDULE=1"}
+	url := c.alone()
+	c.OK("joe", "config", "set", "max_attempts=1")
 	for range 23 {
-		c.users("say", map[string]any{"content": "!fail"})
+		c.say("!fail")
 	}
-	c.users("say", map[string]any{"content": "!panic"})
+	c.say("!panic")
 	b.visit(url + "/#errors")
 	b.shows(`[data-group] .count`, "23", "1")
 	// A message replaces the one before, so all are collected.
 	eval[bool](b, `window.told = '', new MutationObserver(() => (told += said.textContent))
 		.observe(said, { childList: true }), true`)
 	b.says(`[data-error]`, "asked to fail")
-	b.says(`[data-error] details pre`, "main.talk")
+	b.says(`[data-error] details pre`, "(*talker).talk")
 	b.look("errors")
 
 	b.click(`[data-group] a[href^="#letters"]`)

@@ -3,17 +3,21 @@ package browser
 import (
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
 )
 
 // TestNoMajority: the page names the cause and a cure, and shows no shard as served. Once the majority is back, the
 // timeline says from when to when the cluster was down.
 func TestNoMajority(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	c := newCluster(t, three, nil, "-shards", "3", "-max-concurrency", "3")
-	b.visit(c.nodes[0].url())
+	c := newCluster(t, sim.Options{Shards: 3, MaxConcurrency: 3})
+	c.Three()
+	b.visit(c.url("joe"))
 	b.until(`document.querySelectorAll('.node .cell.ready').length === 3`)
-	c.kill(c.nodes[1])
-	c.kill(c.nodes[2])
+	c.Kill9("mike")
+	c.Kill9("robert")
 	b.until(`document.querySelector('.problems li')?.textContent.startsWith('no quorum') === true &&
 		!document.querySelector('main').textContent.includes('moving to other nodes')`)
 	if got := b.text(`.problems`); !strings.Contains(got, "botnode recover") || strings.Contains(got, "node remove") {
@@ -28,16 +32,17 @@ func TestNoMajority(t *testing.T) {
 	}
 	// An outage is on record only if it lasts until the node stops acting, a second after its last leader's answer.
 	b.until(`(window.lostAt ??= Date.now()) < Date.now() - 1500`)
-	c.launch(c.nodes[1])
+	c.Restart("mike")
 	b.until(`/down from \d+:\d+:\d+ to \d+:\d+:\d+/.test(document.querySelector('[data-kind=down]')?.textContent)`)
 	b.see(`[data-kind=down] em.bad`)
 }
 
 // TestLengthsOfTime are cut to their two largest units, so that a timer in 47 hours isn't "in 1 d".
 func TestLengthsOfTime(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	c := newCluster(t, []string{"joe"}, nil)
-	b.visit(c.nodes[0].url())
+	c := newCluster(t, sim.Options{})
+	b.visit(c.alone())
 	b.see(`[data-via="joe"]`)
 	eval[bool](b, `import('/console/text.js').then((text) => {
 		window.lengths = [47 * 3600, 86400 + 59, 7199, 59.9, 0].map(text.since).join()

@@ -3,23 +3,13 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
-)
 
-// load imports keys, given as JSON objects, at the first node.
-func (c *cluster) load(objects ...string) {
-	c.t.Helper()
-	file := filepath.Join(c.t.TempDir(), "kv.json")
-	if err := os.WriteFile(file, []byte("["+strings.Join(objects, ",")+"]"), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
-	c.botnode("kv", "import", file, "--http", c.nodes[0].url())
-}
+	"github.com/botnode/botnode/discord/sim"
+)
 
 // shows waits until the elements of a selector have exactly these texts.
 func (b *tab) shows(selector string, texts ...string) {
@@ -31,24 +21,25 @@ func (b *tab) shows(selector string, texts ...string) {
 
 // TestStoredBytes: values are shown as they are stored, and control characters are shown without acting.
 func TestStoredBytes(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	c := newCluster(t, []string{"joe"}, nil)
-	url := c.nodes[0].url()
+	c := newCluster(t, sim.Options{})
+	url := c.alone()
 	const id = `{"user":1586140739522265089}`
 	values := []string{id, `{"b":1.0,"2":[1e400,{"value":"},\"]\\"}],"b":"\u00e4"}`, "{ \"a\":\n 1 }", `"value"`,
 		"9007199254740993", "no JSON", ""}
 	for i, value := range values {
-		c.botnode("kv", "put", "--http", url, fmt.Sprint("a/", i), value)
+		c.OK("joe", "kv", "put", fmt.Sprint("a/", i), value)
 	}
-	c.botnode("kv", "put", "--http", url, "b/\u202egpj.exe", "pay \u202e001\u2066\x1b 👨‍👩‍👧")
+	c.OK("joe", "kv", "put", "b/\u202egpj.exe", "pay \u202e001\u2066\x1b 👨‍👩‍👧")
 	c.load(`{"key":"botnode/timer/remind/\u202ex","value":{"guild_id":"5","value":` + id +
 		`},"expires_ms":4000000000000}`)
 	b.visit(url + "/#store")
 	b.shows(`.keys pre`, append(values, `pay \u202e001\u2066\u001b 👨‍👩‍👧`)...)
 	b.shows(`.keys li:last-child b`, `b/\u202egpj.exe`)
 	b.click(`summary`)
-	b.shows(`.keys li:first-child p`, "28 B · version "+strings.Fields(c.botnode("kv", "list", "--prefix", "a/0",
-		"--http", url))[4])
+	version := strings.Fields(c.OK("joe", "kv", "list", "--prefix", "a/0"))[4]
+	b.shows(`.keys li:first-child p`, "28 B · version "+version)
 	b.shoot("bytes", 1000, 620, "light")
 	b.click(`main a[href="#bot"]`)
 	b.shows(`[data-timer] pre`, id)
@@ -58,9 +49,10 @@ func TestStoredBytes(t *testing.T) {
 
 // TestStoreIsCurrent: the view follows the store, and has its search and current values after a switch of views.
 func TestStoreIsCurrent(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	c := newCluster(t, []string{"joe"}, nil)
-	url := c.nodes[0].url()
+	c := newCluster(t, sim.Options{})
+	url := c.alone()
 	keys := []string{`{"key":"a","value":1}`,
 		`{"key":"botnode/timer/remind/x","value":{"value":1},"expires_ms":4000000000000}`}
 	for i := range 150 {
@@ -71,7 +63,7 @@ func TestStoreIsCurrent(t *testing.T) {
 	b.until(`document.querySelectorAll('.keys li').length === 100`)
 	b.click(`section > button`)
 	b.until(`document.querySelectorAll('.keys li').length === 151`)
-	c.botnode("kv", "put", "--http", url, "b/149", "later")
+	c.OK("joe", "kv", "put", "b/149", "later")
 	b.shows(`.keys li:last-child pre`, "later")
 
 	run(b, "a search", chromedp.SendKeys(chromedp.CSS(`main input`), "a"))

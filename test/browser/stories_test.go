@@ -3,13 +3,15 @@ package browser
 import (
 	"fmt"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
-)
 
-var testbot = []string{"testbot", "start"}
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+)
 
 // refreshUntil presses Refresh until the stories have an element.
 func (b *tab) refreshUntil(selector string) {
@@ -43,22 +45,25 @@ func (b *tab) linked(selector, param string) string {
 // TestFromANameToItsCause follows an operator from a guild's name to the permission that kept the bot from answering,
 // and on to the pages of a user, a story, a handler and a command.
 func TestFromANameToItsCause(t *testing.T) {
+	t.Parallel()
 	b := open(t)
-	env := []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + t.TempDir(), "BOTNODE_BACKUP_EVERY=5s"}
-	c := newClusterOf(t, testbot, []string{"joe"}, env)
-	b.visit(c.nodes[0].url())
+	c := newCluster(t, sim.Options{})
+	c.Program.Bot = testbot.Talk
+	c.Env = []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + c.Dir + "/backups", "BOTNODE_BACKUP_EVERY=5s"}
+	b.visit(c.alone())
 	b.says(`title`, "staging")
 	b.says(`.cluster`, "staging")
 	b.see(`[data-backups=saved]`)
 	b.look("now")
 
-	c.users("say", map[string]any{"content": "!ping"})
+	c.say("!ping")
 	b.click(`nav a[href="#search"]`)
 	b.refreshUntil(`[data-story] .verdict.ok`)
 	channel := b.linked(`[data-story] a[href*="channel="]`, "channel")
-	const sendMessages = 1 << 11
-	c.users("permissions", map[string]any{"where": channel, "deny": sendMessages})
-	c.users("say", map[string]any{"content": "!ping"})
+	id, err := strconv.ParseUint(channel, 10, 64)
+	c.Must(err)
+	c.Must(c.Sim.Deny(sim.BotID, sim.ID(id), sim.SendMessages))
+	c.say("!ping")
 	b.refreshUntil(`[data-story] .verdict.error`)
 	b.look("events")
 
@@ -80,7 +85,7 @@ func TestFromANameToItsCause(t *testing.T) {
 	b.refreshUntil(`[data-story] .verdict.ok`)
 	ref := b.linked(`[data-story]:has(.verdict.ok) a[href^="#story"]`, "ref")
 	b.visit("about:blank")
-	b.visit(c.nodes[0].url() + "/#story?ref=" + ref)
+	b.visit(c.url("joe") + "/#story?ref=" + ref)
 	for _, step := range []string{"arrived", "run", "request", "committed"} {
 		b.refreshUntil(`[data-step=` + step + `]`)
 	}
@@ -94,7 +99,8 @@ func TestFromANameToItsCause(t *testing.T) {
 	b.click(`.choice a[href$="span=day"]`)
 	b.says(`[data-chart=runs] .axis`, "24 h ago")
 
-	c.users("interact", map[string]any{"name": "hello"})
+	_, err = c.Sim.Interact(sim.Interact{Name: "hello"})
+	c.Must(err)
 	b.click(`nav a[href="#search"]`)
 	b.click(`.choice a[href="#search?show=failed"]`)
 	b.refreshUntil(`[data-story] a[href="#command?name=hello"]`)
