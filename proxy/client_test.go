@@ -16,7 +16,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/worker/controller"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // client is a gateway client: what a library is, without its comforts.
@@ -146,7 +146,7 @@ func (c *client) counts(m *message) {
 		return
 	case m.T == discord.EventReady:
 		want = 1
-	case m.T == discord.EventResumed, controller.ForRequester(m.T) && !c.catchesUp:
+	case m.T == discord.EventResumed, protocol.ForRequester(m.T) && !c.catchesUp:
 		want = c.seq
 	}
 	if *m.S != want {

@@ -12,7 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
-	"github.com/botnode/botnode/worker/controller"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // catchesUp reports whether a client is a copy of a consumer. It has no session in the state, and can't resume.
@@ -54,7 +54,7 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 		sess.userShard, b.application = bot.Teller(), bot.Application
 		sess.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(bot.Cache().Self(), "id")))
 	})
-	id := controller.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
+	id := protocol.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
 	if sess.stream, b.frozen, err = cp.Begin(ctx, id); err != nil {
 		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
 	}
@@ -87,7 +87,7 @@ func (c *conn) sendStream() <-chan struct{} {
 	return wake
 }
 
-func (c *conn) sendItem(it controller.Item) {
+func (c *conn) sendItem(it protocol.Item) {
 	if it.Entry == nil {
 		ping := strconv.AppendUint(nil, it.Ping, 10)
 		if c.ws.WriteControl(websocket.PingMessage, ping, time.Now().Add(writeTimeout)) != nil {
@@ -96,7 +96,7 @@ func (c *conn) sendItem(it controller.Item) {
 		return
 	}
 	d, _ := c.sess.content(it.Entry)
-	if controller.ForRequester(it.Type) {
+	if protocol.ForRequester(it.Type) {
 		var mine bool
 		d, mine = c.asked.answer(it.Type, d)
 		if !mine {

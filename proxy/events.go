@@ -2,7 +2,7 @@ package proxy
 
 import (
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/worker/controller"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // sendEvents sends a page of the session's pending events, and returns a channel to wait on.
@@ -59,7 +59,7 @@ func (c *conn) sendEvent(it *item) {
 	s := c.sess
 	event, b := it.Type, body{d: it.Raw, shared: &it.deflation}
 	switch {
-	case controller.ForRequester(it.Type):
+	case protocol.ForRequester(it.Type):
 		d, mine := c.asked.answer(it.Type, it.Raw)
 		if !mine {
 			return

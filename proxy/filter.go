@@ -32,7 +32,7 @@ func (f *filter) passes(e *fsm.Entry) bool {
 	case fsm.EventTick, fsm.EventTimer:
 		return false
 	case discord.EventGuildMembersChunk, discord.EventRateLimited:
-		return false // see controller.ForRequester
+		return false // see protocol.ForRequester
 	case discord.EventUserUpdate:
 		// USER_UPDATE has no guild, but every session needs it to update its copy of the bot's user. So each session
 		// gets exactly one, whether Discord sends it on one shard or on all (which is undocumented).

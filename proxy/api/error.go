@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // apiError is an error that the proxy itself answers with. It has the form of Discord's errors
@@ -120,10 +121,12 @@ func toAPIError(err error, repeatable bool) *apiError {
 		return errBotRefused
 	case errors.Is(err, rest.ErrWebhookGone):
 		return errWebhookGone
-	case errors.Is(err, ErrWorkerStopped):
-		return &apiError{status: http.StatusConflict, message: ErrWorkerStopped.Error(), own: "worker_stopped"}
-	case errors.Is(err, ErrStandby):
-		return &apiError{status: http.StatusForbidden, message: ErrStandby.Error(), code: 50001, own: "worker_standby"}
+	case errors.Is(err, protocol.ErrStopped):
+		return &apiError{status: http.StatusConflict, message: protocol.ErrStopped.Error(), own: "worker_stopped"}
+	case errors.Is(err, protocol.ErrStandby):
+		return &apiError{
+			status: http.StatusForbidden, message: protocol.ErrStandby.Error(), code: 50001, own: "worker_standby",
+		}
 	case errors.Is(err, rest.ErrClosed):
 		return errClosing
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

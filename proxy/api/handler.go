@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/worker/controller"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -216,7 +217,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	if name != "" {
 		ctx = rest.WithName(ctx, name)
 	}
-	res, err := h.roundTrip(WorkerRequest{
+	res, err := h.roundTrip(controller.Request{
 		Request: p.out.WithContext(ctx), Client: c.Client, Route: route, Event: r.Header.Get(link.HeaderEvent),
 		Named: name != "", Next: trip,
 	})

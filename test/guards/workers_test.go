@@ -27,8 +27,8 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/fence", protects: "A copy's requests wait while its node is cut off.",
-			file: "worker/controller/requests.go",
-			cut:  "if !c.supervisor.fresh() {",
+			file: "worker/protocol/requests.go",
+			cut:  "if !c.supervisor.fresh(at) {",
 			with: "if c.supervisor == nil {",
 			pkg:  "proxy",
 			test: "TestCutOffCopyDoesNothing",

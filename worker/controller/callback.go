@@ -29,12 +29,8 @@ const (
 // listener would end there. A listener that answers twice gets Discord's error.
 func (x *request) callback() (*http.Response, error) {
 	c, e := x.copy, x.event
-	c.mu.Lock()
-	first, answered := e.callbacks == 0, e.answered
-	e.callbacks++
-	e.answered = true
-	c.mu.Unlock()
-	c.dirty.raise()
+	var first, answered bool
+	c.host.input(func() { first, answered = e.BeginAnswer() })
 
 	ctx, cancel := context.WithTimeout(rest.Safe(context.WithoutCancel(x.Context())), callbackTimeout)
 	defer cancel()
@@ -54,9 +50,7 @@ func (x *request) callback() (*http.Response, error) {
 	case err == nil && first && (code == rest.CodeAcknowledged || code == rest.CodeUnknownInteraction && answered):
 		return success(res, x.callbackResponse(ctx)), nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e.callbacks--
+	c.host.locked(e.AnswerFailed)
 	if err != nil {
 		return nil, err
 	}

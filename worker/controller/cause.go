@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/internal/story"
-	"github.com/botnode/botnode/proxy/api"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -62,7 +61,7 @@ func (s *subjects) find(name string) (pos uint64) {
 
 // subjectOf returns the token of the interaction that a request answers, or the id of the message that it replies or
 // reacts to; "" for neither.
-func subjectOf(r api.WorkerRequest) string {
+func subjectOf(r Request) string {
 	segments := strings.Split(r.URL.Path, "/")
 	template := strings.Split(r.Route.Template, "/")
 	segments = segments[max(len(segments)-len(template), 0):] // without the API's own path
@@ -81,7 +80,7 @@ func subjectOf(r api.WorkerRequest) string {
 
 // causeOf returns the position of the event that has caused a request, or 0. The add-on names the event whose listener
 // makes it. But a listener may await a later message or a button, and answer that. So the later of the two counts.
-func (r *runs) causeOf(request api.WorkerRequest) uint64 {
+func (r *runs) causeOf(request Request) uint64 {
 	named, _ := strconv.ParseUint(strings.TrimSuffix(request.Event, link.Late), 10, 64) // 0 without an add-on
 	subject := subjectOf(request)
 	r.mu.Lock()
@@ -90,7 +89,7 @@ func (r *runs) causeOf(request api.WorkerRequest) uint64 {
 }
 
 // sendRecorded sends a request, and adds it to the story of its cause.
-func (c *Copy) sendRecorded(r api.WorkerRequest) (*http.Response, error) {
+func (c *Copy) sendRecorded(r Request) (*http.Response, error) {
 	if c.runs == nil {
 		return c.sendRequest(r)
 	}
@@ -146,7 +145,7 @@ func (o *observer) finish(method string, res *http.Response) {
 func (c *Copy) recent(pos uint64) (entry *fsm.Entry) {
 	oldest := c.host.o.Backend.Wall().Add(-lateFor).UnixMilli()
 	c.host.o.Backend.View(func(s *fsm.State) {
-		b := s.Bot(c.ref.Bot)
+		b := s.Bot(c.rules.Ref.Bot)
 		if b == nil {
 			return
 		}

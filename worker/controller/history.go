@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // Which messages a new copy is told of. By default discord.py caches the newest 1,000, and discord.js the newest 200
@@ -40,12 +41,12 @@ func (c *Copy) messageEvents(upTo uint64) (entries []*fsm.Entry) {
 	for next, more := uint64(0), true; more; {
 		more = false
 		c.host.o.Backend.View(func(s *fsm.State) {
-			b, n := s.Bot(c.ref.Bot), 0
+			b, n := s.Bot(c.rules.Ref.Bot), 0
 			if b == nil {
 				return
 			}
 			for e := range b.RetainedFrom(next) {
-				more = n == 16*pageSize
+				more = n == 16*protocol.PageSize
 				if more || e.Pos > upTo {
 					return
 				}

@@ -5,41 +5,23 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/proxy/clients"
-	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
-
-// Identify is what a gateway connection asks for.
-type Identify struct {
-	Shard, Shards int
-	Intents       discord.Intents
-	// Passes reports whether the connection gets an event.
-	Passes func(*fsm.Entry) bool
-}
-
-// origin is where a copy begins.
-type origin struct {
-	guilds  *cache.Cache
-	history []*fsm.Entry
-}
-
-// keyDrainTimeout is how long a replaced client has to confirm its events. Its machine may be dead.
-const keyDrainTimeout = 2 * time.Second
-
-var errStopping = errors.New("this worker process is being stopped")
 
 // Open returns a new copy for a client whose key has fsm.RightCatchUp. It replaces the shard's previous one.
 func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards int) (*Copy, error) {
 	if err := h.ready(); err != nil {
 		return nil, err
 	}
-	ref, id := fsm.ConsumerRef{Bot: client.Bot, Consumer: fsm.KeyConsumer(client.Name, shard, shards)}, h.newID()
+	var id uint64
+	h.locked(func() { id = h.rules.NewID() })
+	ref := fsm.ConsumerRef{Bot: client.Bot, Consumer: fsm.KeyConsumer(client.Name, shard, shards)}
 	self := h.o.Backend.Self()
 	res, err := h.commit(ctx, &fsm.Offer{ConsumerRef: ref, Running: true, Copy: fsm.Copy{
 		ID: id, Node: self, Supervisor: id, Where: self.ID,
@@ -48,138 +30,113 @@ func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards in
 		err = errors.New(res.Msg)
 	}
 	if err != nil {
-		h.forget(id)
+		h.input(func() { h.rules.Forget(id) })
 		return nil, err
 	}
-	c := newCopy(h, ref, id, link.Settings{DrainTimeoutMS: keyDrainTimeout.Milliseconds()})
-	if !c.start("") {
-		return nil, errClosed
+	h.input(func() { h.rules.StartClient(ref, id) })
+	if c := h.Copy(clients.Client{Copy: id}); c != nil {
+		return c, nil
 	}
-	return c, nil
-}
-
-// Contacted records that the program has come to this node.
-func (c *Copy) Contacted() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.contacted = true
+	return nil, errors.New("this node is shutting down")
 }
 
 // Begin takes a gateway connection. guilds is the cache as it was before the first event that the stream will have.
-func (c *Copy) Begin(ctx context.Context, id Identify) (s *Stream, guilds *cache.Cache, err error) {
+func (c *Copy) Begin(ctx context.Context, id protocol.Identify) (s *Stream, guilds *cache.Cache, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.serving, cancel)()
 	c.beginning.Lock()
 	defer c.beginning.Unlock()
-	c.mu.Lock()
-	first := c.keyPrefix == ""
-	if first {
-		c.plain = !c.hooked
-	}
-	plain := c.plain
-	c.mu.Unlock()
-	if plain && first {
-		err = c.takeOver(ctx)
+	var first, plain bool
+	c.host.input(func() { first, plain, err = c.rules.Identify() })
+	if err == nil {
+		err = c.awaitTurn(ctx)
 	}
 	if err == nil {
-		err = c.beginCursor(ctx, id.Intents, first)
+		err = c.beginCursor(ctx, id.Intents, first, plain)
 	}
 	if err == nil {
 		s, guilds, err = c.addStream(id)
 	}
-	if err != nil && c.supervisor == nil {
+	if err != nil && !c.supervised {
 		c.Fail(err.Error())
 	}
 	return s, guilds, err
 }
 
-// takeOver waits until no other copy runs events. A library without an add-on can't follow with its listeners muted.
-func (c *Copy) takeOver(ctx context.Context) error {
-	if c.standby {
-		c.Fail("a standby needs botnode's add-on, which didn't load in this worker or doesn't support its library; " +
-			"use discord.js 14 or discord.py 2, or remove --standby")
-		return errStopping
+// awaitTurn returns when the copy may begin.
+func (c *Copy) awaitTurn(ctx context.Context) error {
+	backend := c.host.o.Backend
+	for {
+		changed, may := backend.Changed(), false // first, so that no change is missed
+		c.host.locked(func() { backend.View(func(s *fsm.State) { may = c.rules.MayBegin(s) }) })
+		if may {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	c.mu.Lock()
-	c.propose(fsm.CopyReady)
-	c.mu.Unlock()
-	return c.host.await(ctx, func() bool {
-		consumer := c.host.consumer(c.ref)
-		me, _ := consumer.Copy(c.id)
-		other := func(cp fsm.Copy) bool { return cp.ID != c.id && cp.State == fsm.CopyDraining }
-		return me.Serves() && !slices.ContainsFunc(consumer.Copies, other)
-	})
 }
 
 // beginCursor commits the IDENTIFY. After the first one it makes the guilds at the copy's position.
-func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first bool) error {
-	backend := c.host.o.Backend
+func (c *Copy) beginCursor(ctx context.Context, intents discord.Intents, first, plain bool) error {
+	backend, ref := c.host.o.Backend, c.rules.Ref
 	res, err := c.host.commit(ctx, &fsm.BeginCopy{
-		ConsumerRef: c.ref, ID: c.id, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
+		ConsumerRef: ref, ID: c.rules.ID, Intents: uint64(intents), Now: backend.Wall().UnixMilli(),
 	})
 	switch {
 	case err != nil:
 		return err
 	case res.Code != fsm.OK:
-		return errStopping
+		return protocol.ErrStopped
 	case !first:
 		return nil
 	}
-	from := res.Version
-	past, ok := c.cacheAt(from)
+	o := protocol.Origin{From: res.Version, Last: res.Version}
+	past, ok := c.cacheAt(o.From)
 	if !ok {
 		c.Fail("the worker's pending events were dropped while it was starting")
-		return errStopping
+		return protocol.ErrStopped
 	}
-	o := &origin{guilds: past.Cache()}
-	if !c.plain {
-		o.history = c.history(o.guilds, from)
+	guilds, cluster := past.Cache(), ""
+	if !plain {
+		o.History = c.history(guilds, o.From)
 	}
-	cluster, last := "", from
 	backend.View(func(s *fsm.State) {
-		if b := s.Bot(c.ref.Bot); b != nil {
-			cluster, last = fmt.Sprint(s.ClusterID, " ", s.Generation), b.LastPos
+		if b := s.Bot(ref.Bot); b != nil {
+			cluster, o.Last = fmt.Sprint(s.ClusterID, " ", s.Generation), b.LastPos
 		}
 	})
-	sum := sha256.Sum256([]byte(cluster + " " + c.ref.Bot))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.origin, c.read, c.answers, c.keyPrefix = o, from, last, fmt.Sprintf("%x", sum[:4])
+	sum := sha256.Sum256([]byte(cluster + " " + ref.Bot))
+	o.KeyPrefix = fmt.Sprintf("%x", sum[:4])
+	c.host.input(func() {
+		c.guilds, c.from = guilds, o.From
+		c.rules.Begin(o)
+	})
 	return nil
 }
 
 // cacheAt returns what makes the cache at a position that the journal keeps for the copy.
 func (c *Copy) cacheAt(pos uint64) (past fsm.Past, ok bool) {
 	c.host.o.Backend.View(func(s *fsm.State) {
-		if b := s.Bot(c.ref.Bot); b != nil {
+		if b := s.Bot(c.rules.Ref.Bot); b != nil {
 			past, ok = s.Past(b, pos)
 		}
 	})
 	return past, ok
 }
 
-func (c *Copy) addStream(id Identify) (*Stream, *cache.Cache, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	shard, shards := id.Shard, id.Shards
-	if c.supervisor == nil { // each shard of a key is a consumer of its own
-		shard, shards = 0, 1
+func (c *Copy) addStream(id protocol.Identify) (s *Stream, guilds *cache.Cache, err error) {
+	c.host.input(func() {
+		guilds = c.guilds
+		s = &Stream{copy: c, wake: newSignal(), taken: c.from, past: guilds, pastPos: c.from}
+		s.rules, err = c.rules.AddStream(time.Since(c.host.epoch), s, id)
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	if c.following || len(c.streams) > 0 && shards != c.shards {
-		c.halt(end{why: "the worker logged in (IDENTIFY) twice; " +
-			"it must run only one Discord client, or one set of shards"})
-	}
-	if c.end != nil {
-		return nil, nil, errStopping
-	}
-	if old := c.streams[shard]; old != nil { // the library has given it up, and the node doesn't know yet
-		old.over = true
-		old.wake.raise()
-	}
-	s := &Stream{copy: c, shard: shard, passes: id.Passes, since: time.Now(), wake: newSignal(), taken: c.read}
-	s.past, s.pastPos = c.origin.guilds, c.read
-	c.streams[shard], c.shards = s, shards
-	c.wake.raise()
-	return s, c.origin.guilds, nil
+	return s, guilds, nil
 }

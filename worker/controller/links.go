@@ -1,21 +1,26 @@
 package controller
 
 import (
+	"context"
 	"crypto/subtle"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
-// helloTimeout is the time allowed for a link's first message.
-const helloTimeout = 10 * time.Second
-
-// supervisorRights are what a client key needs to run a worker.
-const supervisorRights = fsm.RightEvents | fsm.RightREST | fsm.RightCatchUp
+const (
+	// helloTimeout is the time allowed for a link's first message.
+	helloTimeout = 10 * time.Second
+	// silentAfter ends the link of a remote supervisor. The supervisor gives a node up sooner.
+	silentAfter = 3 * time.Second
+	// maxUnsent bounds the messages that wait for a link. Beats don't reach it before a write times out.
+	maxUnsent = 1024
+)
 
 // ServeSupervisor serves a supervisor's link until it ends. wrongKey delays the answer to a key that is unknown.
 func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey func()) {
@@ -27,22 +32,29 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	if !ok {
 		return
 	}
-	conn, hello, ok := acceptLink(w, r)
+	p, hello, ok := h.accept(w, r)
 	if !ok {
 		return
 	}
-	defer func() { _ = conn.Close() }()
-	if hello.Settings == nil {
+	defer p.close()
+	var s *protocol.Supervisor
+	if hello.Settings == nil || !h.enter(func() bool {
+		s = h.rules.Connect(p, protocol.Key{Bot: client.Bot, Hash: client.Hash}, *hello.Settings)
+		return s != nil
+	}) {
 		return
 	}
-	s := newSupervisorConn(h, conn, client, *hello.Settings)
-	if h.enter(func() { h.supervisors[s] = struct{}{} }) {
-		defer h.wg.Done()
-		s.run()
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.supervisors, s)
+	defer h.wg.Done()
+	var within time.Duration
+	if client.Bot != "" {
+		within = silentAfter
 	}
+	p.serve(within, func(m link.Message) {
+		if m.Op != link.OpBeat { // it only shows that the link lives
+			h.input(func() { s.Handle(m) })
+		}
+	})
+	h.input(s.Disconnected)
 }
 
 // admitSupervisor returns a supervisor's client, which is empty for the node's own. It answers a request that it
@@ -55,7 +67,7 @@ func (h *Host) admitSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	known := false
 	ok, err := h.o.Keys.CheckSynced(r.Context(), func() bool {
 		c, known = h.o.Keys.Lookup(shown)
-		return known && c.Rights&supervisorRights == supervisorRights
+		return known && c.Rights&protocol.SupervisorRights == protocol.SupervisorRights
 	})
 	switch {
 	case ok:
@@ -71,19 +83,6 @@ func (h *Host) admitSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	return c, ok
 }
 
-// acceptLink upgrades a request, and reads the hello.
-func acceptLink(w http.ResponseWriter, r *http.Request) (conn *link.Conn, hello link.Message, ok bool) {
-	conn, err := link.Accept(w, r)
-	if err != nil {
-		return nil, hello, false
-	}
-	if hello, err = conn.Receive(helloTimeout); err != nil || hello.Op != link.OpHello {
-		_ = conn.Close()
-		return nil, hello, false
-	}
-	return conn, hello, true
-}
-
 // ServeAddon serves the link of one process of a copy until it ends.
 func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	client, _ := h.o.Keys.Lookup(r.Header.Get("Authorization"))
@@ -92,90 +91,91 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the key doesn't belong to a worker running on this node", http.StatusUnauthorized)
 		return
 	}
-	conn, hello, ok := acceptLink(w, r)
+	p, hello, ok := h.accept(w, r)
 	if !ok {
 		return
 	}
-	defer func() { _ = conn.Close() }()
-	if !h.enter(func() {}) {
+	defer p.close()
+	if !h.enter(func() bool { return c.rules.AddLink(p, hello) }) {
 		return
 	}
 	defer h.wg.Done()
-	if !c.addLink(conn, hello) {
-		return
-	}
-	defer c.dropLink(conn)
-	err := conn.Send(link.Message{Op: link.OpWelcome, Standby: c.isStandby(), TimeoutMS: c.settings.EventTimeoutMS})
-	for err == nil {
-		var m link.Message
-		if m, err = conn.Receive(0); err == nil {
-			c.handleAddon(conn, m)
+	p.serve(0, func(m link.Message) {
+		if m.Op == link.OpError {
+			c.runs.fail(m.Event, m.Why)
+			return
 		}
+		h.input(func() { c.rules.Handle(p, m) })
+	})
+	h.input(func() { c.rules.DropLink(p) })
+}
+
+// enter gives the rules a link. If they take it, which they don't once the host is closed, it counts in wg.
+func (h *Host) enter(add func() bool) (ok bool) {
+	h.input(func() {
+		ok = add()
+		if ok {
+			h.wg.Add(1)
+		}
+	})
+	return ok
+}
+
+// peer is the other end of a link. Neither send nor close waits for it.
+type peer struct {
+	conn   *link.Conn
+	unsent chan link.Message
+	closed <-chan struct{}
+	close  context.CancelFunc
+}
+
+// accept upgrades a request, and reads the hello.
+func (h *Host) accept(w http.ResponseWriter, r *http.Request) (p *peer, hello link.Message, ok bool) {
+	conn, err := link.Accept(w, r)
+	if err != nil {
+		return nil, hello, false
+	}
+	if hello, err = conn.Receive(helloTimeout); err != nil || hello.Op != link.OpHello {
+		_ = conn.Close()
+		return nil, hello, false
+	}
+	ctx, cancel := context.WithCancel(h.ctx)
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	return &peer{conn: conn, unsent: make(chan link.Message, maxUnsent), closed: ctx.Done(), close: cancel}, hello, true
+}
+
+func (p *peer) send(m link.Message) {
+	select {
+	case p.unsent <- m:
+	default:
+		p.close()
 	}
 }
 
-// addLink reports false if the copy is over.
-func (c *Copy) addLink(conn *link.Conn, hello link.Message) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.end != nil {
-		return false
-	}
-	c.links[conn] = false
-	c.contacted = true
-	c.hooked = hello.Lacks == ""
-	return true
-}
-
-func (c *Copy) dropLink(conn *link.Conn) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.links, conn)
-	if c.following {
-		c.halt(end{why: "one of the worker's processes exited", vague: true})
+// serve reads and writes until the link ends, or has been silent for within, unless that is 0.
+func (p *peer) serve(within time.Duration, handle func(link.Message)) {
+	var writer sync.WaitGroup
+	writer.Go(p.write)
+	defer writer.Wait()
+	defer p.close()
+	for {
+		m, err := p.conn.Receive(within)
+		if err != nil {
+			return
+		}
+		handle(m)
 	}
 }
 
-// handleAddon takes a message of an add-on.
-func (c *Copy) handleAddon(conn *link.Conn, m link.Message) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch m.Op {
-	case link.OpReady:
-		for _, shard := range m.Shards {
-			if s := c.streams[shard]; s != nil {
-				s.ready, s.busy = true, m.Busy
+func (p *peer) write() {
+	for {
+		select {
+		case m := <-p.unsent:
+			if p.conn.Send(m) != nil {
+				p.close()
 			}
-		}
-	case link.OpDone:
-		c.counters.Thrown += m.Failed
-		c.counters.Late += m.Late
-		c.counters.TimedOut += m.TimedOut
-		var timeout time.Duration
-		if m.TimedOut > 0 {
-			timeout = time.Duration(c.settings.EventTimeoutMS) * time.Millisecond
-		}
-		for _, pos := range m.Events {
-			c.done(pos, timeout)
-		}
-		c.dirty.raise()
-	case link.OpError:
-		c.runs.fail(m.Event, m.Why)
-	case link.OpLeave:
-		c.links[conn], c.signaled = true, true
-		if c.released {
-			c.answerLeaves()
-		}
-	}
-	c.wake.raise()
-}
-
-// answerLeaves lets the processes that have had a SIGTERM act on it. The lock is held.
-func (c *Copy) answerLeaves() {
-	for conn, waits := range c.links {
-		if waits {
-			c.links[conn] = false
-			_ = conn.Send(link.Message{Op: link.OpLeft}) // if it fails, the process has ended
+		case <-p.closed:
+			return
 		}
 	}
 }

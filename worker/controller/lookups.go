@@ -1,35 +1,20 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
 )
 
-// botUser returns the bot's user id, or 0. Programs read it from their token, so a copy's key has it too.
-func (s *supervisorConn) botUser(ctx context.Context) (id discord.Snowflake) {
-	exists := false
-	s.host.o.Backend.View(func(st *fsm.State) {
-		if b := st.Bot(s.ref.Bot); b != nil {
-			id, exists = cmp.Or(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))), s.user), true
-		}
-	})
-	if id != 0 || !exists {
-		return id
-	}
-	trip, base, err := s.host.o.Backend.REST(s.ref.Bot)
+// fetchUser asks Discord for a bot's user id. It returns 0 if there is no answer.
+func (h *Host) fetchUser(ctx context.Context, bot string) discord.Snowflake {
+	trip, base, err := h.o.Backend.REST(bot)
 	if err != nil {
 		return 0
 	}
-	// A new bot has no session yet: it waits for the intents that the program asks for.
-	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
-	defer cancel()
 	var user struct{ ID discord.Snowflake }
 	_ = json.Unmarshal(get(ctx, trip, base+"/users/@me"), &user) // the node reports why Discord doesn't answer
 	return user.ID

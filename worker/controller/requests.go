@@ -10,26 +10,41 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/proxy/api"
+	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Send implements api.Workers.
-func (h *Host) Send(r api.WorkerRequest) (*http.Response, error) {
+// Request is a request that a copy has made with its key.
+type Request struct {
+	*http.Request // for Discord
+	Client        clients.Client
+	Route         rest.Route
+	// Event is the header that names the request's event.
+	Event string
+	// Named means that the request has an idempotency key.
+	Named bool
+	// Next sends it to Discord.
+	Next http.RoundTripper
+}
+
+// Send sends a copy's request, or refuses it with protocol.ErrStopped or protocol.ErrStandby.
+func (h *Host) Send(r Request) (*http.Response, error) {
 	c := h.Copy(r.Client)
 	if c == nil {
-		return nil, api.ErrWorkerStopped
+		return nil, protocol.ErrStopped
 	}
 	return c.sendRecorded(r)
 }
 
-func (c *Copy) sendRequest(r api.WorkerRequest) (*http.Response, error) {
+func (c *Copy) sendRequest(r Request) (*http.Response, error) {
 	pos, _ := strconv.ParseUint(r.Event, 10, 64) // a late request, or one without a number, belongs to no event
-	x := &request{WorkerRequest: r, copy: c}
-	if err := x.admit(pos); err != nil {
-		return nil, err
-	}
+	x := &request{Request: r, copy: c}
+	var err error
+	c.host.locked(func() { err = x.admit(pos) })
 	switch {
+	case err != nil:
+		return nil, err
 	case x.event == nil:
 		return x.send(r.Context())
 	case r.Route.Callback():
@@ -39,7 +54,7 @@ func (c *Copy) sendRequest(r api.WorkerRequest) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer context.AfterFunc(c.serving, cancel)()
 	res, err := x.send(ctx)
-	if err == nil && r.Method == http.MethodDelete && res.StatusCode == http.StatusNotFound && x.again {
+	if err == nil && r.Method == http.MethodDelete && res.StatusCode == http.StatusNotFound && x.event.Again {
 		return success(res, nil), nil
 	}
 	return res, err
@@ -47,54 +62,42 @@ func (c *Copy) sendRequest(r api.WorkerRequest) (*http.Response, error) {
 
 // request is a request of a copy.
 type request struct {
-	api.WorkerRequest
+	Request
 	copy    *Copy
-	event   *event // nil if it belongs to none that is running
+	event   *protocol.Event // nil if it belongs to none that is running
 	attempt *rest.Attempt
-	again   bool // see requests
 }
 
-// admit finds the request's event.
-func (x *request) admit(pos uint64) error {
-	c := x.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.contacted = true
-	i, ok := c.find(pos)
-	if !ok {
-		x.attempt = rest.NewAttempt(rest.AttemptOptions{Bot: c.ref.Bot, Gate: x.gate})
-		return nil
+// admit finds the request's event. The lock is held.
+func (x *request) admit(pos uint64) (err error) {
+	c, ref := x.copy, x.copy.rules.Ref
+	x.event, err = c.rules.Admit(pos)
+	e := x.event
+	if e == nil {
+		x.attempt = rest.NewAttempt(rest.AttemptOptions{Bot: ref.Bot, Gate: x.gate})
+		return err
 	}
-	e := c.open[i]
-	if c.end != nil {
-		e.refused = true
-		return api.ErrWorkerStopped
-	}
-	if e.attempt == nil {
-		e.attempt = rest.NewAttempt(rest.AttemptOptions{
-			Bot: c.ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + c.ref.Consumer,
+	if c.attempts[pos] == nil {
+		c.attempts[pos] = rest.NewAttempt(rest.AttemptOptions{
+			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + ref.Consumer,
 			Event: e.Pos, Gate: x.gate, ReplaceNonces: true,
 		})
 	}
-	x.event, x.attempt, x.again = e, e.attempt, e.again
+	x.attempt = c.attempts[pos]
 	return nil
 }
 
 // gate returns why the request must not write now, or nil.
-func (x *request) gate() error {
-	c := x.copy
-	if !c.supervisor.fresh() {
-		return shard.ErrNotFresh
+func (x *request) gate() (err error) {
+	h := x.copy.host
+	h.locked(func() {
+		at := h.moment()
+		h.o.Backend.View(func(s *fsm.State) { err = x.copy.rules.Gate(at, s, x.event, registersCommands(x.Route)) })
+	})
+	if errors.Is(err, protocol.ErrNotFresh) {
+		return shard.ErrNotFresh // as the bot's own gate says it
 	}
-	consumer := c.host.consumer(c.ref)
-	me, there := consumer.Copy(c.id)
-	switch {
-	case !there, me.Crashed, x.event != nil && c.serving.Err() != nil:
-		return api.ErrWorkerStopped
-	case me.Standby && !me.Serves() && c.isStandby() && !registersCommands(x.Route):
-		return api.ErrStandby
-	}
-	return nil
+	return err
 }
 
 // registersCommands is true for what bots do before they log in.
@@ -106,9 +109,7 @@ func registersCommands(r rest.Route) bool {
 func (x *request) send(ctx context.Context) (res *http.Response, err error) {
 	defer func() {
 		if err != nil && x.event != nil && x.copy.serving.Err() != nil {
-			x.copy.mu.Lock()
-			defer x.copy.mu.Unlock()
-			x.event.refused, err = true, api.ErrWorkerStopped
+			x.copy.host.locked(func() { err = x.event.Refuse() })
 		}
 	}()
 	if !x.Named { // a key of the program's own takes the place of the event's
@@ -122,7 +123,7 @@ func (x *request) send(ctx context.Context) (res *http.Response, err error) {
 		if !errors.Is(err, shard.ErrNotFresh) || req.GetBody == nil && req.Body != http.NoBody {
 			return res, err
 		}
-		if err := pause.For(ctx, retryAfter); err != nil {
+		if err := pause.For(ctx, protocol.RetryAfter); err != nil {
 			return nil, err
 		}
 		req = x.WithContext(ctx)
@@ -137,7 +138,7 @@ func (x *request) awaitGate(ctx context.Context) (err error) {
 	if x.Method == http.MethodGet || x.Method == http.MethodHead {
 		return nil
 	}
-	timeout := pause.Poll(ctx, retryAfter, func() bool {
+	timeout := pause.Poll(ctx, protocol.RetryAfter, func() bool {
 		err = x.gate()
 		return !errors.Is(err, shard.ErrNotFresh)
 	})

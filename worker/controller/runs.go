@@ -20,7 +20,7 @@ const (
 )
 
 // runs records the stories of the events that a copy runs. Its methods are safe for concurrent use, may be called under
-// Copy.mu, and accept a nil receiver, which records nothing.
+// Host.mu, and accept a nil receiver, which records nothing.
 type runs struct {
 	recorder   story.Recorder
 	handler    string
@@ -51,9 +51,13 @@ func (h *Host) newRuns(ref fsm.ConsumerRef) *runs {
 }
 
 // tooOld records that the copy doesn't get an interaction, which can't be answered any more.
-func (r *runs) tooOld(e *fsm.Entry, reason story.Reason) {
+func (r *runs) tooOld(e *fsm.Entry, workerDown bool) {
 	if r == nil {
 		return
+	}
+	reason := story.TooOld
+	if workerDown {
+		reason = story.WorkerDown
 	}
 	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: reason}}}
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})

@@ -8,7 +8,7 @@ func TestAStoryHasNoOutputOfOtherEvents(t *testing.T) {
 		"exit status 3: db down | Unknown interaction": "exit status 3" + pointer,
 		"signal: aborted (core dumped): Error: x":      "signal: aborted (core dumped)" + pointer,
 		"signal: killed": "signal: killed",
-		whyRemoved:       whyRemoved,
+		"the cluster no longer lists this worker process": "the cluster no longer lists this worker process",
 	} {
 		if got := withoutOutput(why); got != want {
 			t.Errorf("%q: %q", why, got)

@@ -1,37 +1,17 @@
 package controller
 
 import (
-	"encoding/json"
-	"slices"
-	"time"
-
 	"github.com/botnode/botnode/cache"
-	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Item is the next thing to write to a gateway connection: an event, or else a WebSocket ping.
-type Item struct {
-	*fsm.Entry
-	// Tag, unless it is nil, is the value of the field "botnode" in the event's d.
-	Tag []byte
-	// Ping is the number that Stream.Pong gets back.
-	Ping uint64
-}
-
-// Stream is what a copy has for one of its gateway connections. Its methods are safe for concurrent use.
+// Stream is a protocol.Stream that is safe for concurrent use, with the guilds at its position.
 type Stream struct {
-	copy   *Copy
-	shard  int
-	passes func(*fsm.Entry) bool
-	since  time.Time
-	wake   signal
+	copy *Copy
+	wake signal
 
-	// Guarded by Copy.mu.
-	queue []Item
-	ready bool
-	busy  bool // its program may still fail in its start
-	pong  uint64
-	over  bool
+	// Guarded by Host.mu.
+	rules *protocol.Stream
 	taken uint64 // the position of the last event that the connection has got
 	// past is the cache at pastPos, while the copy catches up.
 	past    *cache.Cache
@@ -39,118 +19,51 @@ type Stream struct {
 }
 
 // Take returns the items that wait, and a channel that tells of more. over means that the connection has to end.
-func (s *Stream) Take() (items []Item, wake <-chan struct{}, over bool) {
-	c := s.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(s.queue) >= pageSize {
-		c.wake.raise()
-	}
-	n := min(len(s.queue), pageSize)
-	items, s.queue = s.queue[:n:n], s.queue[n:]
-	for _, it := range items {
-		if it.Entry != nil && !ForRequester(it.Type) {
-			s.taken = max(s.taken, it.Pos)
+func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool) {
+	h := s.copy.host
+	h.locked(func() {
+		items, over = s.rules.Take()
+		for _, it := range items {
+			if it.Entry != nil && !protocol.ForRequester(it.Type) {
+				s.taken = max(s.taken, it.Pos)
+			}
 		}
+		if s.rules.CaughtUp() {
+			s.past, s.copy.guilds = nil, nil
+		}
+	})
+	if len(items) == protocol.PageSize {
+		h.wake.raise()
 	}
-	switch {
-	case len(s.queue) > 0:
-		s.wake.raise()
-	case c.caughtUp:
-		s.queue, s.past = nil, nil
-	default:
-		s.queue = nil
-	}
-	return items, s.wake, s.over
+	return items, s.wake, over
 }
 
 // Guilds returns the cache as of the last item taken, while the copy catches up; nil afterwards. Members from a later
 // cache would hide the changes that the library has yet to see.
-func (s *Stream) Guilds() *cache.Cache {
-	c := s.copy
-	c.mu.Lock()
-	guilds, stale, pos := s.past, s.pastPos != s.taken, s.taken
-	c.mu.Unlock()
+func (s *Stream) Guilds() (guilds *cache.Cache) {
+	var stale bool
+	var pos uint64
+	s.copy.host.locked(func() { guilds, stale, pos = s.past, s.pastPos != s.taken, s.taken })
 	if guilds == nil || !stale {
 		return guilds
 	}
-	past, ok := c.cacheAt(pos)
+	past, ok := s.copy.cacheAt(pos)
 	if !ok {
 		return nil
 	}
 	guilds = past.Cache()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s.past, s.pastPos = guilds, pos
+	s.copy.host.locked(func() { s.past, s.pastPos = guilds, pos })
 	return guilds
 }
 
 // Serves reports whether the copy has taken over, and else whether it waits as a standby.
 func (s *Stream) Serves() (serves, standby bool) {
-	c := s.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	serves = c.plain || !c.activeAt.IsZero()
-	return serves, c.standby && !serves
+	s.copy.host.locked(func() { serves, standby = s.copy.rules.Serves() })
+	return serves, standby
 }
 
 // Pong records that the client has read everything before a ping.
-func (s *Stream) Pong(ping uint64) {
-	c := s.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if ping > c.pings {
-		return
-	}
-	s.pong = max(s.pong, ping)
-	if c.plain {
-		for _, e := range slices.Clone(c.open) {
-			if e.stream == s && e.ping <= ping {
-				c.done(e.Pos, 0)
-			}
-		}
-		c.dirty.raise()
-	}
-	c.wake.raise()
-}
+func (s *Stream) Pong(ping uint64) { s.copy.host.input(func() { s.rules.Pong(ping) }) }
 
-// Close records that the connection has ended. Until a worker follows the journal, its library may try again.
-func (s *Stream) Close() {
-	c := s.copy
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.streams[s.shard] != s {
-		return
-	}
-	delete(c.streams, s.shard)
-	if c.following || c.supervisor == nil {
-		c.halt(end{why: "the worker's gateway connection closed", vague: true})
-	}
-}
-
-// push queues an item. The lock is held.
-func (s *Stream) push(it Item) {
-	if s.copy.plain {
-		it.Tag = nil
-	}
-	s.queue = append(s.queue, it)
-	s.wake.raise()
-}
-
-// eventOrders is the type of the dispatch that carries orders.
-const eventOrders = "BOTNODE"
-
-// orders tell an add-on what becomes of what it has held back.
-type orders struct {
-	Active bool     `json:"active,omitempty"`
-	Run    []uint64 `json:"run,omitempty"`
-	Drop   []uint64 `json:"drop,omitempty"`
-}
-
-// order queues orders for the add-on, if there is one. The lock is held.
-func (s *Stream) order(o orders) {
-	if !s.copy.plain {
-		raw, _ := json.Marshal(o) // plain values
-		s.push(Item{Entry: &fsm.Entry{Type: eventOrders, Raw: raw}})
-	}
-}
+// Close records that the connection has ended.
+func (s *Stream) Close() { s.copy.host.input(s.rules.Close) }

@@ -28,8 +28,9 @@ var ranks = map[string]int{
 	"fsm": 2, "discord/gateway": 2, "discord/rest": 2, "consensus/store": 2,
 	"internal/author/cacheview": 2, "internal/metrics": 2, "internal/testkit/rafttest": 2,
 	"consensus": 3,
-	"replica":   5,
-	"shard":     6, "worker": 6, "consensus/forward": 6, "internal/testkit/memlog": 6,
+	"replica":   4,
+	"shard":     5, "worker": 5, "consensus/forward": 5, "internal/testkit/memlog": 5, "proxy/clients": 5,
+	"worker/controller": 6,
 	"proxy": 7, "admin": 7, "internal/author/drafts": 7, "internal/author/refusal": 7, "internal/author/restclient": 7,
 	"internal/author/interactions": 7, "internal/author/chunks": 7, "internal/author/jobs": 7,
 	"node": 8, "internal/author/commands": 8,
@@ -55,6 +56,7 @@ var closed = map[string][]string{
 	"fsm":              {"cache", "discord", "internal"},
 	"discord/sim":      {"discord"},
 	"shard/protocol":   {"discord", "fsm", "internal", "shard/succession"},
+	"worker/protocol":  {"discord", "fsm", "internal/jsonscan", "worker/link"},
 	"shard/succession": {},
 	"shard/silence":    {},
 	"cmd/discordsim":   {"discord/sim"},
@@ -72,7 +74,7 @@ func forbidden(pkg, imported string) string {
 			}
 		}
 	}
-	if inAny(pkg, pureRules) && imported != "time" && inAny(imported, pure) {
+	if inAny(pkg, pureRules) && imported != "time" && (inAny(imported, pure) || under(imported, "sync")) {
 		return "rules take the time and what was heard, and return what is to be done"
 	}
 	if !under(imported, module) {
@@ -108,7 +110,7 @@ func forbidden(pkg, imported string) string {
 }
 
 // pureRules are pure, too, but for the durations that they count with.
-var pureRules = []string{"shard/protocol", "shard/succession", "shard/silence"}
+var pureRules = []string{"shard/protocol", "shard/succession", "shard/silence", "worker/protocol"}
 
 // isPure is true for the packages of the replicated state.
 func isPure(pkg string) bool { return under(pkg, "fsm") || under(pkg, "cache") }
@@ -125,9 +127,6 @@ func closedOf(pkg string) ([]string, bool) {
 
 // folder returns the ranked folder that a package belongs to.
 func folder(pkg string) string {
-	if under(pkg, "worker/controller") { // it runs inside the proxy
-		return "proxy"
-	}
 	for dir := pkg; dir != "."; dir = path.Dir(dir) {
 		if _, ok := ranks[dir]; ok {
 			return dir
@@ -187,6 +186,9 @@ func TestForbidden(t *testing.T) {
 		{"shard/protocol", module + "/shard", true},
 		{"shard/protocol", module + "/consensus", true},
 		{"shard", module + "/proxy", true},
+		{"worker/controller", module + "/proxy/api", true},
+		{"worker/protocol", module + "/worker/controller", true},
+		{"worker/protocol", "sync", true},
 		{"node", module + "/proxy", false},
 		{".", module + "/node", false},
 		{"node", module, true},

@@ -1,4 +1,4 @@
-package controller
+package protocol
 
 import (
 	"cmp"
@@ -7,15 +7,13 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/story"
 )
 
 const (
-	// pageSize is how many entries are read in one view.
-	pageSize = 256
+	// PageSize is how many entries a copy reads in one step, and how many items a connection takes at once.
+	PageSize = 256
 	// maxOpen bounds a copy's open events, and so the size of its reports.
 	maxOpen = 2000
 	// staleAfter is the age at which an interaction can't be answered any more. Discord allows three seconds.
@@ -26,17 +24,17 @@ const (
 	maxYoung = 64
 )
 
-// cursor is a copy's position in the journal. Copy.mu guards it.
+// cursor is a copy's position in the journal.
 type cursor struct {
-	origin    *origin // nil until a shard has identified, and again once the copy follows the journal
-	keyPrefix string
-	plain     bool // it has no add-on that reports on events
-	following bool // all shards are ready
-	active    bool // the shards have been told that the copy serves
+	keyPrefix string       // empty until a shard has identified
+	history   []*fsm.Entry // what it gets first, muted
+	plain     bool         // it has no add-on that reports on events
+	following bool         // all shards are ready
+	active    bool         // the shards have been told that the copy serves
 
 	read     uint64   // the last position that it was given or has passed
 	answers  uint64   // the same for Discord's answers to requests for members, which don't wait for other events
-	open     []*event // by position
+	open     []*Event // by position
 	running  int      // how many of them
 	takeover uint64   // the journal's last position when the copy began to serve
 
@@ -45,15 +43,15 @@ type cursor struct {
 	pings    uint64
 	last     bool // it is draining, and reads no further
 
-	young []*event // the running events that began last, the oldest first
+	young []*Event // the running events that began last, the oldest first
 }
 
-// event is an open event of a copy.
-type event struct {
+// Event is an open event of a copy.
+type Event struct {
 	*fsm.Entry
 	stream  *Stream
 	running bool // else it is held
-	begun   time.Time
+	begun   Time
 	suspect bool // it runs alone while it is young
 	ping    uint64
 	requests
@@ -61,16 +59,16 @@ type event struct {
 
 // requests is what a running event's requests have in common.
 type requests struct {
-	attempt   *rest.Attempt // nil until the first one
-	again     bool          // another copy may have run the event
-	answered  bool          // an interaction whose first answer may have reached Discord, from any copy
-	callbacks int           // first answers of this run that are on their way or have succeeded
-	refused   bool          // a request was refused since the copy stops, so the event is left to the next one
+	// Again means that another copy may have run the event.
+	Again     bool
+	answered  bool // an interaction whose first answer may have reached Discord, from any copy
+	callbacks int  // first answers of this run that are on their way or have succeeded
+	refused   bool // a request was refused since the copy stops, so the event is left to the next one
 }
 
 // view is what one step sees of the state.
 type view struct {
-	consumer fsm.Consumer
+	consumer *fsm.Consumer
 	last     uint64
 	from     uint64 // the cursor's read when the view was taken
 	entries  []*fsm.Entry
@@ -84,38 +82,31 @@ func (v *view) hasActive() bool {
 	return ok
 }
 
-func (c *Copy) readState() (v view) {
-	c.mu.Lock()
-	begun, following, answers := c.keyPrefix != "", c.following, c.answers
-	v.from = c.read
-	room := pageSize
-	if c.last || c.full() {
-		room = 0
+func (c *Copy) readState(state *fsm.State) (v view) {
+	v.consumer, v.from = consumerOf(state, c.Ref), c.read
+	b := state.Bot(c.Ref.Bot)
+	if b == nil {
+		return v
 	}
-	c.mu.Unlock()
-	c.host.o.Backend.View(func(s *fsm.State) {
-		b := s.Bot(c.ref.Bot)
-		if b == nil {
-			return
+	v.last = b.LastPos
+	if c.keyPrefix == "" {
+		return v
+	}
+	v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
+	for e := range b.RetainedFrom(c.answers + 1) {
+		if ForRequester(e.Type) {
+			v.answers = append(v.answers, e)
 		}
-		v.consumer, _ = b.Consumer(c.ref.Consumer)
-		v.last = b.LastPos
-		if !begun {
-			return
+	}
+	if !c.following || c.last || c.full() {
+		return v
+	}
+	for e := range b.RetainedFrom(v.from + 1) {
+		if len(v.entries) == PageSize {
+			break
 		}
-		v.answered, v.lost = v.last, !b.HasFrom(v.from+1)
-		for e := range b.RetainedFrom(answers + 1) {
-			if ForRequester(e.Type) {
-				v.answers = append(v.answers, e)
-			}
-		}
-		for e := range b.RetainedFrom(v.from + 1) {
-			if !following || len(v.entries) == room {
-				break
-			}
-			v.entries = append(v.entries, e)
-		}
-	})
+		v.entries = append(v.entries, e)
+	}
 	return v
 }
 
@@ -127,7 +118,7 @@ func ForRequester(event string) bool {
 // full reports whether the copy has to finish events, or to read its connections, before it gets more.
 func (c *Copy) full() bool {
 	for _, s := range c.streams {
-		if len(s.queue) >= pageSize {
+		if len(s.queue) >= PageSize {
 			return true
 		}
 	}
@@ -166,43 +157,41 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		}
 	}
 	if c.read > v.from && me.Serves() {
-		c.dirty.raise()
+		c.dirty = true
 	}
 	if c.read == v.last && !c.caughtUp {
-		c.caughtUp = true
-		c.dirty.raise()
+		c.caughtUp, c.dirty = true, true
 	}
 	if me.State == fsm.CopyDraining && !c.last {
-		c.last = true
-		c.urgent.raise()
+		c.last, c.urgent = true, true
 	}
 	c.askReceipts()
-	return !blocked && len(v.entries) == pageSize
+	return !blocked && len(v.entries) == PageSize
 }
 
 // startFollowing begins with the events once all shards are ready: libraries drop or reorder those that come earlier.
 func (c *Copy) startFollowing() bool {
-	// The first connection has its origin a moment before it has its stream, and until then shards is 0.
-	if c.origin == nil || len(c.streams) < max(c.shards, 1) {
+	// Until the first connection has its stream, shards is 0.
+	if len(c.streams) < max(c.shards, 1) {
 		return false
 	}
 	for _, s := range c.streams {
-		if !s.ready && (!c.plain || time.Since(s.since) < c.host.o.Warmup) {
+		if !s.ready && (!c.plain || c.host.at.Now-s.since < c.host.Warmup) {
 			return false
 		}
 	}
-	for _, e := range c.origin.history {
+	for _, e := range c.history {
 		if s := c.streamOf(e); s != nil {
 			s.push(Item{Entry: e, Tag: muted})
 		}
 	}
-	c.following, c.origin = true, nil
+	c.following, c.history = true, nil
 	return true
 }
 
 // streamOf returns the connection that gets an event, or nil.
 func (c *Copy) streamOf(e *fsm.Entry) *Stream {
-	if s := c.streams[discord.ShardOf(e.Guild, c.shards)]; s != nil && s.passes(e) {
+	if s := c.stream(discord.ShardOf(e.Guild, c.shards)); s != nil && s.passes(e) {
 		return s
 	}
 	return nil
@@ -215,12 +204,12 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 		return false
 	}
 	given := map[*Stream]orders{}
-	c.open = slices.DeleteFunc(c.open, func(e *event) (drop bool) {
+	c.open = slices.DeleteFunc(c.open, func(e *Event) (drop bool) {
 		if e.running {
 			return false
 		}
 		o := given[e.stream]
-		mine := !blocked && v.consumer.Owner(e.Pos) == c.id
+		mine := !blocked && v.consumer.Owner(e.Pos) == c.ID
 		drop = v.consumer.Finished(e.Pos) || mine && c.skipStale(v, e.Entry)
 		switch {
 		case drop:
@@ -236,8 +225,10 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 		given[e.stream] = o
 		return drop
 	})
-	for s, o := range given {
-		s.order(o)
+	for _, s := range c.streams {
+		if o, ok := given[s]; ok {
+			s.order(o)
+		}
 	}
 	return blocked
 }
@@ -247,8 +238,8 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.Cut || c.overtakes(v, entry.Pos) {
 		return false
 	}
-	e := &event{Entry: entry, stream: c.streamOf(entry)}
-	mine := v.consumer.Owner(e.Pos) == c.id
+	e := &Event{Entry: entry, stream: c.streamOf(entry)}
+	mine := v.consumer.Owner(e.Pos) == c.ID
 	switch {
 	case e.stream == nil:
 	case v.consumer.Finished(e.Pos):
@@ -272,7 +263,7 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 // overtakes reports whether an event would run before an earlier one that a draining copy may not have begun.
 func (c *Copy) overtakes(v *view, pos uint64) bool {
 	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
-		return cp.ID != c.id && cp.State == fsm.CopyDraining && pos > cp.Cut && cp.Cut > v.consumer.Read
+		return cp.ID != c.ID && cp.State == fsm.CopyDraining && pos > cp.Cut && cp.Cut > v.consumer.Read
 	})
 }
 
@@ -284,7 +275,7 @@ func (c *Copy) tag(pos uint64, mode string) []byte {
 }
 
 // send queues an event for its connection.
-func (c *Copy) send(e *event, tag []byte) {
+func (c *Copy) send(e *Event, tag []byte) {
 	// After a new session Discord sends the guilds again. Libraries take them only for guilds that are unavailable.
 	if e.Type == discord.EventGuildCreate && string(jsonscan.Get(e.Raw, "unavailable")) == "false" {
 		raw := fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, e.Guild)
@@ -303,30 +294,26 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 	if was.Answered {
 		limit = fsm.InteractionLife
 	}
-	if c.host.o.Backend.Wall().UnixMilli()-e.At < limit {
+	if c.host.at.Wall-e.At < limit {
 		return false
 	}
 	c.counters.Stale++
-	reason := story.TooOld
-	if c.supervisor != nil && e.Pos <= c.takeover {
-		reason = story.WorkerDown
-	}
-	c.runs.tooOld(e, reason)
-	c.dirty.raise()
+	c.host.emit(Skipped{Copy: c.ID, Entry: e, WorkerDown: c.supervisor != nil && e.Pos <= c.takeover})
+	c.dirty = true
 	return true
 }
 
 // begin marks an event as running. It reports false if the event has to wait for young ones.
-func (c *Copy) begin(v *view, e *event) bool {
+func (c *Copy) begin(v *view, e *Event) bool {
 	was, _ := v.consumer.Opened(e.Pos)
 	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Pos <= c.takeover
 	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung {
 		return false
 	}
-	e.running, e.begun, e.suspect, e.ping = true, time.Now(), suspect, c.pings+1
-	e.answered, e.again = was.Answered, again
+	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
+	e.answered, e.Again = was.Answered, again
 	c.running++
-	c.runs.begin(e.Entry, was.Deaths)
+	c.host.emit(Began{Copy: c.ID, Entry: e.Entry, Deaths: was.Deaths})
 	if again || suspect {
 		c.young = append(c.young, e)
 	}
@@ -335,13 +322,14 @@ func (c *Copy) begin(v *view, e *event) bool {
 
 // runsAlone reports whether a suspect is young. It forgets the events that aren't any more.
 func (c *Copy) runsAlone() bool {
-	c.young = slices.DeleteFunc(c.young, func(e *event) bool { return !e.running || time.Since(e.begun) >= youngFor })
+	now := c.host.at.Now
+	c.young = slices.DeleteFunc(c.young, func(e *Event) bool { return !e.running || now-e.begun >= youngFor })
 	return len(c.young) > 0 && c.young[0].suspect
 }
 
 // find returns the index of a running event in open.
 func (c *Copy) find(pos uint64) (i int, ok bool) {
-	i, ok = slices.BinarySearchFunc(c.open, pos, func(e *event, pos uint64) int { return cmp.Compare(e.Pos, pos) })
+	i, ok = slices.BinarySearchFunc(c.open, pos, func(e *Event, pos uint64) int { return cmp.Compare(e.Pos, pos) })
 	return i, ok && c.open[i].running
 }
 
@@ -351,13 +339,9 @@ func (c *Copy) done(pos uint64, timeout time.Duration) {
 	if !ok || c.open[i].refused {
 		return
 	}
-	e := c.open[i]
-	if e.attempt != nil {
-		e.attempt.Discard()
-	}
-	e.running = false
+	c.open[i].running = false
 	c.running--
-	c.runs.done(pos, timeout)
+	c.host.emit(Finished{Copy: c.ID, Pos: pos, Timeout: timeout})
 	c.open = slices.Delete(c.open, i, i+1)
 }
 

@@ -1,0 +1,113 @@
+package protocol
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A deploy replaces a running copy: an operator has asked for a restart (fsm.RestartConsumer), or the copy's
+// supervisor or node is stopping. The successor starts as in restart.go. Once it is ready, the replicated state
+// promotes it, and the old copy drains and stops.
+
+// checkStart proposes that the copy is ready, or stops one that takes too long.
+func (c *Copy) checkStart(v *view) {
+	limit := millis(c.settings.StartTimeoutMS)
+	switch {
+	case c.following && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
+		c.propose(fsm.CopyReady)
+	case c.following && c.state > fsm.CopyStarting, limit == 0, c.host.at.Now-c.started < limit:
+	case !c.contacted:
+		c.halt(end{why: fmt.Sprintf("the worker didn't connect to the node within %v. "+
+			"It was stopped, in case it was bypassing botnode and connecting to Discord directly. "+
+			"A worker must use discord.js 14 or discord.py 2, and must not overwrite NODE_OPTIONS or PYTHONPATH. "+
+			"Other libraries must connect to the URL in the environment variable %s", limit, link.EnvURL)})
+	default:
+		c.halt(end{why: fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
+			"check its output, or raise --worker-start-timeout", limit, len(c.streams), max(c.shards, 1))})
+	}
+}
+
+// checkStop drains a copy that is to end, and stops it when it has.
+func (c *Copy) checkStop(more bool) {
+	limit := millis(c.settings.DrainTimeoutMS)
+	switch asked := c.signaled || c.draining; {
+	case c.state == fsm.CopyDraining && (c.running == 0 && !more || c.host.at.Now-c.since >= limit):
+		c.halt(end{})
+	case asked && c.state == fsm.CopyActive:
+		c.propose(fsm.CopyDraining)
+	case asked && c.state < fsm.CopyActive:
+		c.halt(end{})
+	}
+}
+
+// leaveScope says what a supervisor leaves.
+type leaveScope uint8
+
+const (
+	nothing leaveScope = iota
+	thisNode
+	allNodes
+)
+
+// leave has the copies replaced, and tells the supervisor when they have ended.
+func (s *Supervisor) leave(consumer *fsm.Consumer) {
+	cmd := &fsm.Leave{ConsumerRef: s.ref, Supervisor: s.settings.Supervisor}
+	if s.leaves == 0 {
+		cmd.Node = s.host.Self
+	}
+	if s.left < scopeOf(cmd) {
+		if s.host.due(s.leaveAt) {
+			s.call = s.host.propose(cmd)
+		}
+		return
+	}
+	for _, c := range s.copies {
+		c.draining = s.leaves > 1
+	}
+	// If all nodes stop at once, the one with the active copy needs the others' votes until it has drained.
+	needed := !s.remote() && s.leaves < 2 && slices.ContainsFunc(consumer.Copies, func(cp fsm.Copy) bool {
+		return cp.Leaving && cp.Serves()
+	})
+	if len(s.copies) > 0 || s.offer != 0 || needed {
+		return
+	}
+	s.vacant = true
+	if s.leaves > 0 && !s.toldLeft {
+		s.toldLeft = true
+		s.send(link.Message{Op: link.OpLeft})
+	}
+}
+
+func (s *Supervisor) leaveEnded(cmd *fsm.Leave, committed bool) {
+	if !committed {
+		s.leaveAt = s.host.at.Now + RetryAfter
+		return
+	}
+	if s.offer != 0 && !s.offered { // its outcome is unknown
+		s.host.Forget(s.offer)
+		s.offer = 0
+	}
+	s.left = scopeOf(cmd)
+}
+
+func scopeOf(cmd *fsm.Leave) leaveScope {
+	if cmd.Node.None() {
+		return allNodes
+	}
+	return thisNode
+}
+
+// HandOver has the copies of remote supervisors replaced at other nodes. It reports whether they have ended.
+func (h *Host) HandOver() (done bool) {
+	done = true
+	for _, s := range h.supervisors {
+		if s.remote() {
+			s.evicted = true
+			done = done && s.vacant
+		}
+	}
+	return done
+}

@@ -1,0 +1,66 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// ackAfter is how long progress is collected. The report then goes with the next entry of the log.
+const ackAfter = 20 * time.Millisecond
+
+// reports is what a copy has yet to tell the cluster.
+type reports struct {
+	dirty  bool // its progress has changed
+	ackAt  Time // 0 unless progress is being collected
+	urgent bool // another copy waits for its progress
+	want   fsm.CopyState
+
+	lazyAck, urgentAck, update *Call
+}
+
+// reportProgress proposes the copy's progress, one report at a time.
+func (c *Copy) reportProgress() {
+	h := c.host
+	if c.lazyAck.pending() {
+		return
+	}
+	c.dirty, c.lazyAck = c.dirty || c.lazyAck.failed(), nil
+	if c.dirty && c.ackAt == 0 {
+		c.ackAt = h.at.Now + ackAfter
+	}
+	if c.dirty && h.due(c.ackAt) {
+		c.dirty, c.ackAt, c.lazyAck = false, 0, &Call{}
+		h.emit(Propose{Call: c.lazyAck, Cmd: c.ack(), Lazy: true})
+	}
+}
+
+// propose has the copy's state raised. Later steps see the outcome in the state.
+func (c *Copy) propose(state fsm.CopyState) {
+	if c.want < state && c.phase == serving {
+		c.host.cancel(c.update)
+		c.want, c.urgent = state, true
+		c.update = c.host.propose(&fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: state})
+	}
+}
+
+// reportUrgent proposes the progress that another copy waits for, after the state that it belongs to.
+func (c *Copy) reportUrgent() {
+	if !c.host.committed(c.update) || c.urgentAck.pending() {
+		return
+	}
+	c.dirty, c.urgentAck = c.dirty || c.urgentAck.failed(), nil
+	if c.urgent {
+		c.urgent, c.urgentAck = false, c.host.propose(c.ack())
+	}
+}
+
+// ack returns the copy's progress.
+func (c *Copy) ack() *fsm.Ack {
+	ack := &fsm.Ack{ConsumerRef: c.Ref, ID: c.ID, Counters: c.counters, CaughtUp: c.caughtUp, Last: c.last}
+	ack.Read = c.read
+	for _, e := range c.open {
+		ack.Open = append(ack.Open, fsm.OpenEvent{Pos: e.Pos, Answered: e.answered})
+	}
+	return ack
+}

@@ -1,0 +1,81 @@
+package protocol
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// A worker is restarted by way of an offer. Each supervisor keeps one copy offered, and the replicated state starts
+// an offered copy when the active one has crashed (stop.go reports that) or is to be replaced (deploy.go).
+
+const (
+	// After a copy has failed, the next offer waits for firstBackoff. The wait doubles up to lastBackoff.
+	firstBackoff = 250 * time.Millisecond
+	lastBackoff  = 30 * time.Second
+	// backoffMemory is the time without a failure after which the wait is the first again.
+	backoffMemory = 5 * time.Minute
+	// offerAgainAfter is the wait after an offer that couldn't be made.
+	offerAgainAfter = time.Second
+)
+
+// followOffer starts the offered copy when the state says so, and notices when the offer is taken away.
+func (s *Supervisor) followOffer(consumer *fsm.Consumer) {
+	cp, there := consumer.Copy(s.offer)
+	switch {
+	case there && cp.State == fsm.CopyOffered:
+		return
+	case there && cp.State < fsm.CopyStopping:
+		s.host.start(&Copy{Ref: s.ref, ID: cp.ID, Standby: cp.Standby, settings: s.settings, supervisor: s})
+	case there:
+		s.host.Forget(s.offer)
+	default:
+		s.host.Forget(s.offer)
+		if s.recovered || s.host.at.Now-s.notBefore > backoffMemory {
+			s.backoff = 0
+		}
+		s.backoff = min(max(2*s.backoff, firstBackoff), lastBackoff)
+		s.notBefore, s.recovered = s.host.at.Now+s.backoff, false
+	}
+	s.offer, s.offered = 0, false
+}
+
+// makeOffer needs the bot's user id. Programs read it from their token, so a copy's key has it too.
+func (s *Supervisor) makeOffer(state *fsm.State) {
+	h, b := s.host, state.Bot(s.ref.Bot)
+	if b == nil {
+		s.user, s.notBefore = 0, h.at.Now+offerAgainAfter
+		return
+	}
+	s.user = cmp.Or(discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id"))), s.user)
+	if s.user == 0 { // a new bot has no session yet: it waits for the intents that the program asks for
+		s.call = &Call{}
+		h.emit(FetchUser{s.call, s.ref.Bot})
+		return
+	}
+	if s.offer == 0 {
+		s.offer = h.NewID()
+	}
+	s.call = h.propose(&fsm.Offer{ConsumerRef: s.ref, Copy: fsm.Copy{
+		ID: s.offer, Node: h.Self, Supervisor: s.settings.Supervisor, Where: s.settings.Name,
+		WantsStandby: s.settings.Standby, Exclusive: s.settings.Exclusive,
+	}})
+}
+
+// withdraw ends the copies of a link that has ended. It first removes the offer, which their end would start.
+func (s *Supervisor) withdraw() {
+	if s.offer != 0 && s.call == nil {
+		s.call = s.host.propose(&fsm.UpdateCopy{ConsumerRef: s.ref, ID: s.offer, State: fsm.CopyGone})
+	}
+	if s.call.pending() {
+		return
+	}
+	s.host.Forget(s.offer) // so a failure is left to the sweep
+	for _, c := range s.copies {
+		c.ended("lost the connection to the botnode process that supervises the worker", false)
+	}
+	s.over = true
+}

@@ -1,0 +1,212 @@
+package protocol
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// phase is how far a copy is with its end. It only rises, and each is named for what the copy waits for.
+type phase uint8
+
+const (
+	serving      phase = iota // for a reason to stop
+	halted                    // for the next step
+	closingLinks              // for what a crashed copy's links still tell
+	remembering               // for the answers to its requests
+	acking                    // for its last progress to commit
+	stopping                  // for CopyStopping to commit, which passes its events on
+	exiting                   // for its processes to end
+	removing                  // for CopyGone to commit
+	idling                    // a replaced client, for the end of its successor
+	over
+)
+
+// end is why a copy stops.
+type end struct {
+	why     string // empty if it was planned
+	vague   bool   // the supervisor will know a better reason
+	removed bool   // the state has dropped the copy
+	// blameless means that neither the program nor an event is the cause.
+	blameless bool
+	suspects  []uint64 // the events that a crash counts against
+	failed    bool     // it had not run for long
+	ordered   bool     // the supervisor has been told to stop it
+}
+
+const whyRemoved = "the cluster no longer lists this worker process, usually because its node stopped responding"
+
+const (
+	// healthyAfter is how long a copy must have served for its crash not to count against its supervisor.
+	healthyAfter = 5 * time.Second
+	// linksWait is how long the links of a crashed copy are read on: they may still tell of finished events.
+	linksWait = 20 * time.Millisecond
+	// ownExitWait is how long a program that is ending by itself may do so before it gets botnode's SIGTERM. That
+	// would hide the exit status of `npm start`, or interrupt the handler of a SIGTERM from elsewhere.
+	ownExitWait = 2 * time.Second
+)
+
+// halt begins to stop the copy. The first reason counts.
+func (c *Copy) halt(e end) {
+	if c.phase != serving {
+		return
+	}
+	if c.supervisor == nil { // a client may come and go as it likes
+		e.why = ""
+	}
+	c.end, c.phase = e, halted
+	c.host.cancel(c.lazyAck, c.urgentAck, c.update)
+	c.host.emit(Halted{c.ID})
+}
+
+// Fail stops the copy for a reason that its operator has to know.
+func (c *Copy) Fail(why string) { c.halt(end{why: why}) }
+
+// ended records that no process of the copy is left. own means that the program itself may be the cause.
+func (c *Copy) ended(how string, own bool) {
+	if c.exit != "" {
+		return
+	}
+	if !c.contacted && own {
+		how += " (before the program connected to the node)"
+	}
+	c.halt(end{why: how, blameless: !own})
+	c.exit = how
+}
+
+// waits reports whether a copy that stops has to stay in its phase.
+func (c *Copy) waits(state *fsm.State) bool {
+	switch c.phase {
+	case closingLinks: // other processes of the copy may live on
+		return c.end.why != "" && len(c.links) > 0 && !c.host.due(c.since+linksWait)
+	case remembering:
+		return c.call.pending()
+	case acking, stopping, removing:
+		return !c.host.committed(c.call)
+	case exiting:
+		return c.endProcesses()
+	case idling:
+		// A replaced client stays connected, without events, while another one is active. If it were disconnected, it
+		// would identify again and replace the other.
+		_, other := consumerOf(state, c.Ref).Active()
+		return c.supervisor == nil && !c.end.removed && other && len(c.streams) > 0
+	}
+	return c.phase == over
+}
+
+// nextPhase begins the next phase of a copy that stops.
+func (c *Copy) nextPhase() {
+	h, e := c.host, &c.end
+	c.phase++
+	c.since, c.call = h.at.Now, nil
+	switch c.phase {
+	case closingLinks:
+		c.judgeEnd()
+	case remembering:
+		c.call = &Call{}
+		h.emit(Remember{c.call, c.ID})
+	case acking:
+		e.suspects = c.suspects()
+		if c.served {
+			c.call = h.propose(c.ack())
+		}
+	case stopping:
+		c.call = h.propose(&fsm.UpdateCopy{
+			ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyStopping, Why: e.why, Failed: e.failed, Suspects: e.suspects,
+		})
+	case exiting:
+		c.answerLeaves()
+	case removing:
+		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects})
+		gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
+		if e.vague {
+			gone.Why = c.exit
+		}
+		c.call = h.propose(gone)
+	case idling:
+		h.emit(Gone{Copy: c.ID, Why: c.why()})
+		h.Forget(c.ID)
+		if s := c.supervisor; s != nil {
+			s.copies = slices.DeleteFunc(s.copies, func(other *Copy) bool { return other == c })
+			h.again()
+		}
+	case over:
+		c.disconnect()
+	}
+}
+
+// judgeEnd decides whether the copy has failed, and kills one that the cluster has replaced.
+func (c *Copy) judgeEnd() {
+	e, s := &c.end, c.supervisor
+	if s == nil {
+		return
+	}
+	e.failed = e.why != "" && !e.blameless && (!c.served || c.host.at.Now-c.activeAt < healthyAfter)
+	s.recovered = s.recovered || c.served && !e.failed
+	if e.removed {
+		s.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: e.why})
+	}
+}
+
+// why returns the best reason for the copy's end; "" if it was planned.
+func (c *Copy) why() string {
+	if c.end.vague {
+		return cmp.Or(c.exit, c.end.why)
+	}
+	return c.end.why
+}
+
+// suspects returns the events that a crash counts against.
+func (c *Copy) suspects() (positions []uint64) {
+	if c.end.why == "" || c.end.blameless || c.plain {
+		return nil
+	}
+	if c.runsAlone() {
+		return []uint64{c.young[0].Pos}
+	}
+	for _, e := range c.open {
+		if e.running {
+			positions = append(positions, e.Pos)
+		}
+	}
+	return positions
+}
+
+// endProcesses has the supervisor end the copy. It reports whether a process is left.
+func (c *Copy) endProcesses() (left bool) {
+	if c.supervisor == nil || c.exit != "" {
+		return false
+	}
+	ending := c.signaled || c.end.vague
+	if !c.end.ordered && (!ending || c.host.due(c.since+ownExitWait)) {
+		c.end.ordered = true
+		c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.end.why})
+	}
+	return true
+}
+
+// abort leaves out what needs the cluster or the supervisor.
+func (c *Copy) abort() {
+	c.halt(end{blameless: true})
+	if c.phase < removing {
+		c.host.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: c.suspects()})
+	}
+	if c.phase < idling {
+		c.host.emit(Gone{Copy: c.ID, Why: c.why()})
+	}
+	c.phase = over
+	c.disconnect()
+}
+
+// disconnect closes what is left of the copy's connections.
+func (c *Copy) disconnect() {
+	for _, l := range c.links {
+		c.host.emit(Close{l.conn})
+	}
+	for _, s := range c.streams {
+		s.end()
+	}
+}
