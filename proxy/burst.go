@@ -13,6 +13,8 @@ import (
 // up from 1, except that the last event gets the number of the snapshot's journal position. So a client
 // that has that number has everything.
 type burst struct {
+	sid         string
+	last        int64 // the number of its last event
 	frozen      *cache.Cache
 	application []byte // the bot's application, as in READY
 	guilds      []discord.Snowflake
@@ -76,7 +78,7 @@ func (b *burst) size(s *session) int64 {
 func (b *burst) number(s *session) int64 {
 	s.lastS = int64(b.sent) + 1
 	if b.sent == len(b.guilds) {
-		s.lastS = s.seq(s.next - 1)
+		s.lastS = b.last
 	}
 	return s.lastS
 }
@@ -115,7 +117,7 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
 	complete := n <= mostInBurst && b.frozen.MembersComplete(guild)
 	// A copy also needs those that its predecessor has met: discord.js calls no listener for a member that it lacks.
-	met := s.stream != nil && fewMembers(b.frozen, guild)
+	met := catchesUp(s.client) && fewMembers(b.frozen, guild)
 	if !s.intents.Has(discord.IntentGuildMembers) || n > int64(threshold) && !complete && !met {
 		v.Members = cache.MembersInUse
 	}
@@ -158,7 +160,7 @@ func (c *conn) readyData() []byte {
 		Regions     []string        `json:"geo_ordered_rtc_regions"`
 		Trace       []string        `json:"_trace"`
 	}{
-		V: c.version, User: b.frozen.Self(), Guilds: []unavailable{}, SID: s.sid, Type: "normal", Resume: c.self,
+		V: c.version, User: b.frozen.Self(), Guilds: []unavailable{}, SID: b.sid, Type: "normal", Resume: c.self,
 		Application: b.application, Private: []struct{}{}, Relations: []struct{}{}, Presences: []struct{}{},
 		Requests: []struct{}{}, Regions: []string{}, Trace: []string{"botnode"},
 	}

@@ -179,8 +179,8 @@ func (c *conn) stop(e *ending) {
 
 // end ends the connection, or only its session.
 func (c *conn) end(e *ending) {
-	switch {
-	case c.over != nil, e.of != nil && (c.sess == nil || e.of != &c.sess.follower), e.settled && !c.established():
+	switch s := c.stored(); {
+	case c.over != nil, e.of != nil && (s == nil || e.of != &s.follower), e.settled && !c.established():
 	case e.retract:
 		c.forget()
 		c.payload(discord.OpInvalidSession, "false")
@@ -191,15 +191,16 @@ func (c *conn) end(e *ending) {
 
 // established reports whether the client has been sent READY or RESUMED.
 func (c *conn) established() bool {
-	return c.sess != nil && (c.phase == sending || c.phase == live && !c.sess.replay)
+	s := c.stored()
+	return c.sess != nil && (c.phase == sending || c.phase == live && (s == nil || !s.replay))
 }
 
 // forget detaches the session from the connection. The state keeps the session until it expires.
 func (c *conn) forget() {
 	c.phase, c.burst, c.asked, c.held, c.answers = waiting, nil, nil, nil, nil
-	if c.sess != nil && c.sess.stream == nil {
-		c.sess.feed.remove(&c.sess.follower)
-		c.s.leave(c.sess.feed)
+	if s := c.stored(); s != nil {
+		s.feed.remove(&s.follower)
+		c.s.leave(s.feed)
 		c.sess = nil
 		c.until.Reset(c.s.o.times.identify)
 	}
@@ -261,8 +262,8 @@ func (c *conn) beat(d []byte) {
 	if c.sess != nil {
 		c.allowKeyless(c.sess.client)
 	}
-	if c.sess != nil && c.sess.stream == nil {
-		c.s.touches.add(c.sess.touched(d, c.s.o.Backend.Wall()))
+	if s := c.stored(); s != nil {
+		c.s.touches.add(s.touched(d, c.s.o.Backend.Wall()))
 	}
 }
 
@@ -274,7 +275,7 @@ func (c *conn) advance() <-chan struct{} {
 		return always
 	case live:
 		more := c.sendMembers()
-		if wake := c.sendEvents(); !more {
+		if wake := c.sess.mode.send(c); !more {
 			return wake
 		}
 		return always

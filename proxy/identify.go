@@ -201,12 +201,15 @@ func (c *conn) openSession(ctx context.Context, sess *session, b *burst) *ending
 	if e := c.refusal(ctx, res, err); e != nil {
 		return e
 	}
-	sess.sid, sess.attach = cs.SID, res.Version
-	if !c.begin(sess, b) {
-		return dropped("failed to start the session; reconnect")
+	stored := c.begin(sess, cs.SID, res.Version, b)
+	if stored == nil {
+		return notStarted()
 	}
-	return c.beginCounted(ctx, sess, b)
+	b.list(sess)
+	return stored.numbers.begin(ctx, c, b)
 }
+
+func notStarted() *ending { return dropped("failed to start the session; reconnect") }
 
 // openTries bounds the proposals of a session. A proposal conflicts if the bot has a gap, or another
 // session ends, before it is applied.
@@ -242,48 +245,21 @@ func burstReserve(c *cache.Cache, f *filter) uint32 {
 // spareRoom is the least that room reserves.
 const spareRoom = 64
 
-// begin takes the snapshot for a session's burst. It reports false if the session is gone already, or has
-// more guilds than reserved numbers.
-func (c *conn) begin(sess *session, burst *burst) (ok bool) {
+// begin takes the snapshot for a session's burst. It returns nil if the session is gone already.
+func (c *conn) begin(sess *session, sid string, attach uint64, burst *burst) (stored *storedSession) {
 	c.viewState(sess.client.Bot, func(st *fsm.State, b *fsm.Bot) {
-		cs, found := b.ClientSession(sess.sid)
-		if !found {
-			return
+		if cs, found := b.ClientSession(sid); found {
+			stored = sess.store(&cs, attach, b, st.Generation)
+			stored.next = b.LastPos + 1
+			burst.sid, burst.frozen, burst.application = sid, b.Cache().Freeze(), b.Application
 		}
-		ok = true
-		sess.take(&cs, b, st.Generation)
-		sess.next = b.LastPos + 1
-		burst.frozen, burst.application = b.Cache().Freeze(), b.Application
 	})
-	if !ok {
-		return false
-	}
-	burst.list(sess)
-	return sess.counted || int64(len(burst.guilds)+1) <= sess.first
-}
-
-// take copies a session's numbering and filter settings from the state.
-func (s *session) take(cs *fsm.ClientSession, b *fsm.Bot, generation uint64) {
-	s.generation = generation
-	s.base, s.first = cs.Base, int64(cs.First)-cs.Base
-	s.counted = cs.Counted()
-	if s.counted {
-		s.self, s.userShard = cs.Self, cs.Teller
-		return
-	}
-	s.userShard = b.Teller()
-	s.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(b.Cache().Self(), "id")))
+	return stored
 }
 
 // start installs a session on the connection.
 func (c *conn) start(sess *session, b *burst, p phase) {
-	if sess.client.Copy != 0 {
-		c.self = c.direct
-	}
-	if sess.stream == nil {
-		c.followFeed(sess)
-	}
-	sess.touch = c.s.o.Backend.Wall()
+	sess.mode.start(c)
 	c.sess, c.burst, c.phase = sess, b, p
 	c.s.admission.markIdentified(c.slot)
 	held := c.held
@@ -291,17 +267,4 @@ func (c *conn) start(sess *session, b *burst, p phase) {
 	for _, f := range held {
 		c.handle(f)
 	}
-}
-
-// followFeed adds a session to its bot's feed.
-func (c *conn) followFeed(sess *session) {
-	sess.key, sess.end = sess.client.Hash, c.stop
-	sess.feed = c.s.follow(sess.client.Bot)
-	sess.feed.add(&sess.follower)
-	c.s.o.Backend.View(func(st *fsm.State) {
-		// Another connection may have taken the session meanwhile, and the feed checks only at the next change.
-		if e := sess.stopReason(st, sess.client.Bot); e != nil {
-			sess.finish(e)
-		}
-	})
 }

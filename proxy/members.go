@@ -147,7 +147,7 @@ func (c *conn) requestMembers(d []byte) {
 		_, in = b.Cache().Home(r.guild)
 	})
 	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer.
-	if told && canAnswer(frozen, &r) || !in && s.stream != nil {
+	if told && canAnswer(frozen, &r) || !in && catchesUp(s.client) {
 		found, missing := find(frozen, &r)
 		c.answers = append(c.answers, &memberAnswer{
 			memberRequest: r, found: found, missing: missing,
@@ -229,7 +229,7 @@ func (c *conn) sendMembers() (more bool) {
 	}
 	part := a.found[min(len(a.found), a.sent*chunkSize):min(len(a.found), (a.sent+1)*chunkSize)]
 	d := a.chunk(frozen, part, a.missing, a.sent, a.chunks)
-	if c.sess.stream != nil { // discord.js lets an event whose number isn't higher overtake others
+	if catchesUp(c.sess.client) { // discord.js lets an event whose number isn't higher overtake others
 		c.sess.lastS++
 	}
 	c.dispatch(discord.EventGuildMembersChunk, c.sess.lastS, &body{d: d})

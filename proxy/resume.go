@@ -87,7 +87,8 @@ func (c *conn) attach(ctx context.Context, client clients.Client, p *resumeData)
 
 // resumed returns an attached session, positioned where its client continues.
 func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*session, *ending) {
-	sess := &session{follower: follower{sid: p.SID, attach: attach}, client: client, replay: true, lastS: *p.Seq}
+	sess := &session{client: client, lastS: *p.Seq}
+	var stored *storedSession
 	outcome := fsm.ResumeLost
 	c.viewState(client.Bot, func(st *fsm.State, b *fsm.Bot) {
 		cs, ok := b.ClientSession(p.SID)
@@ -95,20 +96,14 @@ func (c *conn) resumed(client clients.Client, p *resumeData, attach uint64) (*se
 			return
 		}
 		sess.filter = filter{shard: int(cs.Shard), shards: int(cs.Shards), intents: discord.Intents(cs.Intents)}
-		sess.take(&cs, b, st.Generation)
-		sess.upTo = b.LastPos
-		if !sess.counted {
-			sess.next, outcome = b.ResumeClient(&cs, *p.Seq)
-			return
-		}
-		var at fsm.ClientCursor
-		at, outcome = b.ResumeCounted(&cs, *p.Seq)
-		sess.next, sess.count = at.Pos+1, at.Number
+		stored = sess.store(&cs, attach, b, st.Generation)
+		stored.replay, stored.upTo = true, b.LastPos
+		outcome = stored.numbers.resume(b, &cs)
 	})
 	switch {
 	case outcome == fsm.ResumeBadSeq:
 		return nil, badSeq()
-	case outcome == fsm.ResumeLost, sess.counted && !c.rewind(sess):
+	case outcome == fsm.ResumeLost, !stored.numbers.rewind(c):
 		return nil, invalid()
 	}
 	return sess, nil

@@ -55,6 +55,11 @@ func TestResumeAt(t *testing.T) {
 func TestTouched(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 0)
+	positional := func(lastS int64) *storedSession {
+		s := &storedSession{session: &session{lastS: lastS}, next: 101}
+		s.numbers = &positionalSession{storedSession: s, base: 5, first: 66}
+		return s
+	}
 	for name, tc := range map[string]struct {
 		d             string
 		want, through int64
@@ -66,7 +71,7 @@ func TestTouched(t *testing.T) {
 		"one that wasn't sent": {"96", 0, 0},
 		"below 0":              {"-4", 0, 0},
 	} {
-		s := &session{base: 5, first: 66, next: 101, lastS: 80}
+		s := positional(80)
 		got := s.touched([]byte(tc.d), now)
 		if got == nil || got.seq != tc.want || got.through != tc.through || got.until != now.Add(sessionLife).UnixMilli() {
 			t.Errorf("%s: %+v, want %d", name, got, tc.want)
@@ -75,11 +80,12 @@ func TestTouched(t *testing.T) {
 			t.Errorf("%s: not once in %v", name, touchEvery)
 		}
 	}
-	counted := &session{base: 5, first: 66, next: 101, lastS: 80, counter: counter{counted: true, count: 79}}
+	counted := positional(80)
+	counted.numbers = &countedSession{storedSession: counted, count: 79}
 	if got := counted.touched([]byte("70"), now); got.seq != 79 || got.through != 100 || got.until != now.Add(sessionLife).UnixMilli() {
 		t.Errorf("a counted session: %+v", got)
 	}
-	begun := &session{base: 5, first: 66, next: 101, lastS: 3}
+	begun := positional(3)
 	if got := begun.touched([]byte("3"), now); got.seq != 3 || got.through != 0 {
 		t.Errorf("in the middle of the begin: %+v", got)
 	}

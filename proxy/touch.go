@@ -71,16 +71,15 @@ func (s *Server) reportTouch(t *touch) {
 // endSession tells the cluster that the client has closed its session for good, or else reports the
 // session's position, so that a RESUME needs only the journal after it.
 func (c *conn) endSession(e *ending) {
+	s := c.stored()
 	switch {
-	case c.sess == nil, c.sess.stream != nil:
+	case s == nil:
 		return
 	case !e.quiet || !e.code.EndsSession():
-		if c.sess.counted {
-			c.s.touches.add(c.sess.position())
-		}
+		c.s.touches.add(s.numbers.position())
 		return
 	}
-	cmd := &fsm.CloseClient{Bot: c.sess.client.Bot, SID: c.sess.sid, Attach: c.sess.attach}
+	cmd := &fsm.CloseClient{Bot: s.client.Bot, SID: s.sid, Attach: s.attach}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), touchTimeout)
 	defer cancel()
 	// If this fails, the session expires later.

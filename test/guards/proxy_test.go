@@ -26,16 +26,16 @@ func proxyGuards() []guard {
 		},
 		{
 			name: "proxy/numbers-on", protects: "A client isn't sent again what it had before its node died.",
-			file: "proxy/sequence.go",
+			file: "proxy/session_counted.go",
 			cut:  "if s.count <= s.lastS {",
 			with: "if s.count < s.lastS {",
 			test: "TestResumeCountsBothWays",
 		},
 		{
 			name: "proxy/place", protects: "A busy journal leaves behind no session whose client is there.",
-			file: "proxy/sequence.go",
-			cut:  "if s.counted && s.passed >=",
-			with: "if !s.counted && s.passed >=",
+			file: "proxy/session_stored.go",
+			cut:  "if s.passed >=",
+			with: "if s.replay && s.passed >=",
 			test: "TestBusyJournalLosesNoSession/a_quiet_one",
 		},
 		{

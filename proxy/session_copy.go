@@ -12,8 +12,15 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
+	"github.com/botnode/botnode/worker/controller"
 	"github.com/botnode/botnode/worker/protocol"
 )
+
+// copySession is the session of a client that catches up. Its numbers count what is sent, from the burst on.
+type copySession struct {
+	*session
+	stream *controller.Stream
+}
 
 // catchesUp reports whether a client is a copy of a consumer. It has no session in the state, and can't resume.
 func catchesUp(c clients.Client) bool { return c.Copy != 0 || c.Rights.Has(fsm.RightCatchUp) }
@@ -55,21 +62,27 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 		sess.self = discord.Snowflake(jsonscan.ID(jsonscan.Get(bot.Cache().Self(), "id")))
 	})
 	id := protocol.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
-	if sess.stream, b.frozen, err = cp.Begin(ctx, id); err != nil {
+	stream, guilds, err := cp.Begin(ctx, id)
+	if err != nil {
 		return c.refusal(ctx, fsm.Result{Code: fsm.Conflict, Msg: err.Error()}, nil)
 	}
-	context.AfterFunc(c.ctx, sess.stream.Close)
-	c.stream.Store(sess.stream)
+	context.AfterFunc(c.ctx, stream.Close)
+	c.stream.Store(stream)
 	c.supervised.Store(sess.client.Copy != 0)
+	sess.mode, b.frozen = &copySession{session: sess, stream: stream}, guilds
 	b.list(sess)
-	// The numbers count what is sent, from the burst on.
-	sess.sid, sess.next, sess.base = newSID(), 1, -b.size(sess)
+	b.sid, b.last = newSID(), b.size(sess)
 	return nil
 }
 
-// sendStream sends what the copy has for this connection, and returns a channel to wait on.
-func (c *conn) sendStream() <-chan struct{} {
-	items, wake, over := c.sess.stream.Take()
+func (s *copySession) start(c *conn) {
+	if s.client.Copy != 0 {
+		c.self = c.direct
+	}
+}
+
+func (s *copySession) send(c *conn) <-chan struct{} {
+	items, wake, over := s.stream.Take()
 	if over {
 		c.end(dropped("this client was stopped, or another client has taken over its events"))
 		return always
@@ -80,14 +93,14 @@ func (c *conn) sendStream() <-chan struct{} {
 	if len(items) > 0 {
 		c.batch(func() {
 			for _, it := range items {
-				c.sendItem(it)
+				s.sendItem(c, it)
 			}
 		})
 	}
 	return wake
 }
 
-func (c *conn) sendItem(it protocol.Item) {
+func (s *copySession) sendItem(c *conn, it protocol.Item) {
 	if it.Entry == nil {
 		ping := strconv.AppendUint(nil, it.Ping, 10)
 		if c.ws.WriteControl(websocket.PingMessage, ping, time.Now().Add(writeTimeout)) != nil {
@@ -95,7 +108,7 @@ func (c *conn) sendItem(it protocol.Item) {
 		}
 		return
 	}
-	d, _ := c.sess.content(it.Entry)
+	d, _ := s.content(it.Entry)
 	if protocol.ForRequester(it.Type) {
 		var mine bool
 		d, mine = c.asked.answer(it.Type, d)
@@ -106,8 +119,8 @@ func (c *conn) sendItem(it protocol.Item) {
 	if it.Tag != nil {
 		d = jsonscan.Merge(nil, d, append(append([]byte(`{"botnode":`), it.Tag...), '}'), nil)
 	}
-	c.sess.lastS++
-	c.dispatch(it.Type, c.sess.lastS, &body{d: d})
+	s.lastS++
+	c.dispatch(it.Type, s.lastS, &body{d: d})
 }
 
 // updatePresence sets the presence. That of a copy waits until the copy has taken over: libraries identify with an

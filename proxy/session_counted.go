@@ -1,0 +1,63 @@
+package proxy
+
+import (
+	"context"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// countedSession numbers the events that pass its filter. The same events pass on every node, so they get the same
+// numbers.
+type countedSession struct {
+	*storedSession
+	count int64 // the number of the last event before next, whether it was sent or not
+}
+
+// begin commits the session's first position before the client is sent anything. A node that resumes the session
+// counts from there.
+func (s *countedSession) begin(ctx context.Context, c *conn, b *burst) *ending {
+	s.count = b.size(s.session)
+	b.last = s.count
+	cmd := &fsm.BeginClient{Bot: s.client.Bot, SID: s.sid, Attach: s.attach, Number: s.count, Pos: s.next - 1}
+	res, err := c.s.o.Backend.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+	return c.refusal(ctx, res, err)
+}
+
+func (s *countedSession) resume(b *fsm.Bot, cs *fsm.ClientSession) fsm.ResumeResult {
+	at, outcome := b.ResumeCounted(cs, s.lastS)
+	s.next, s.count = at.Pos+1, at.Number
+	return outcome
+}
+
+// rewind goes back from the newest position in the state to the client's number, if that is lower.
+func (s *countedSession) rewind(c *conn) bool {
+	at, lost := fsm.ClientCursor{Number: s.count, Pos: s.next - 1}, false
+	for at.Number > s.lastS && !lost {
+		lost = true
+		c.viewState(s.client.Bot, func(st *fsm.State, b *fsm.Bot) {
+			if st.Generation == s.generation {
+				at, lost = b.StepBack(at, s.lastS, feedPage, s.passes)
+			}
+		})
+	}
+	s.count, s.next = at.Number, at.Pos+1
+	return !lost
+}
+
+func (s *countedSession) replayed() bool { return s.count >= s.lastS }
+
+func (s *countedSession) number(uint64) bool {
+	s.count++
+	if s.count <= s.lastS {
+		return false
+	}
+	s.lastS = s.count
+	return true
+}
+
+// answered repeats the last number, since other nodes can't count such an answer.
+func (*countedSession) answered(uint64) {}
+
+func (s *countedSession) confirmed([]byte) *touch { return s.position() }
+
+func (s *countedSession) position() *touch { return s.touchAt(s.count, int64(s.next-1)) }

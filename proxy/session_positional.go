@@ -1,0 +1,60 @@
+package proxy
+
+import (
+	"context"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/jsonscan"
+)
+
+// positionalSession is a session from before rules 5. An event's number is its position less base, so numbers skip.
+type positionalSession struct {
+	*storedSession
+	base  int64
+	first int64 // a client with a lower number is still in the burst
+}
+
+// seq returns the sequence number of a position.
+func (s *positionalSession) seq(pos uint64) int64 { return int64(pos) - s.base }
+
+func (s *positionalSession) begin(_ context.Context, _ *conn, b *burst) *ending {
+	if int64(len(b.guilds)+1) > s.first { // it has more guilds than reserved numbers
+		return notStarted()
+	}
+	b.last = s.seq(s.next - 1)
+	return nil
+}
+
+func (s *positionalSession) resume(b *fsm.Bot, cs *fsm.ClientSession) (outcome fsm.ResumeResult) {
+	s.next, outcome = b.ResumeClient(cs, s.lastS)
+	return outcome
+}
+
+func (*positionalSession) rewind(*conn) bool { return true }
+
+func (s *positionalSession) replayed() bool {
+	s.lastS = max(s.lastS, s.seq(s.next-1))
+	return true
+}
+
+func (s *positionalSession) number(pos uint64) bool {
+	s.lastS = s.seq(pos)
+	return true
+}
+
+func (s *positionalSession) answered(pos uint64) { s.lastS = s.seq(pos) }
+
+// confirmed takes the client's word: one that has confirmed the last event sent to it has everything up to the last
+// position read.
+func (s *positionalSession) confirmed(d []byte) *touch {
+	n, ok := jsonscan.Int(d)
+	switch {
+	case !ok || n <= 0 || n > s.lastS || s.replay:
+		return s.touchAt(0, 0)
+	case n == s.lastS && n >= s.first:
+		return s.touchAt(n, s.seq(s.next-1))
+	}
+	return s.touchAt(n, 0)
+}
+
+func (*positionalSession) position() *touch { return nil }
