@@ -67,7 +67,9 @@ func (f *proposal) obsolete(o *Owner) bool {
 	case *fsm.Lost:
 		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.SID != o.view.SID
 	case *fsm.Succeed:
-		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.To != o.view.Successor
+		// After its commit the next successor may be announced at once. Then only the count of sessions shows it.
+		return f.gen != o.view.Generation || c.Epoch != o.view.Epoch || c.To != o.view.Successor ||
+			c.After != o.view.Sessions
 	}
 	return false
 }

@@ -97,6 +97,22 @@ func TestSuccessorTakesOver(t *testing.T) {
 	}
 }
 
+// TestAppliedSucceedIsNotRepeated: the new session loses its connection, and the next successor is announced before
+// the owner has applied Succeed. So it never sees that none is wanted.
+func TestAppliedSucceedIsNotRepeated(t *testing.T) {
+	b := successorBench(t)
+	b.pass(12 * time.Second)
+	if _, ok := b.last().Cmd.(*fsm.Succeed); !ok {
+		t.Fatalf("%T", b.last().Cmd)
+	}
+	b.answer(fsm.Result{C: 2})
+	b.step(Closed{Conn: b.next()})
+	b.apply(func(v *View) { v.SID, v.URL, v.C, v.Sessions = "new", "wss://new", 2, 2 })
+	if f := b.o.inflight; f != nil {
+		t.Errorf("no event is proposed while %T is in flight", f.cmd)
+	}
+}
+
 // TestSuccessorWaitsForWhatWasBefore: an event that was read when the new session began, and isn't
 // committed, is the old session's alone.
 func TestSuccessorWaitsForWhatWasBefore(t *testing.T) {
