@@ -56,5 +56,47 @@ func workerGuards() []guard {
 			with: "now = max(now, e.At)",
 			test: "TestAnswersOutlastAnAbsentWorker",
 		},
+		{
+			name: "workers/started", protects: "A program replaces a living one only when it has started.",
+			file: "worker/protocol/cursor.go",
+			cut:  "if s.busy || s.pong < c.barrier {",
+			with: "if s.pong < c.barrier {",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
+		{
+			name: "workers/held", protects: "A new copy doesn't run what the old one is running.",
+			file: "worker/protocol/cursor.go",
+			cut:  "mine := v.consumer.Owner(e.Pos) == c.ID",
+			with: "mine := me.Serves()",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
+		{
+			name: "workers/refused", protects: "An event whose request was refused is left to the next copy.",
+			file: "worker/protocol/cursor.go",
+			cut:  "if !ok || c.open[i].refused {",
+			with: "if !ok {",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
+		{
+			name: "workers/last-ack", protects: "What a stopped copy has finished doesn't run again.",
+			file: "worker/protocol/stop.go",
+			cut:  "c.call = h.propose(c.ack())",
+			with: "c.call = nil",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
+		{
+			name: "workers/exclusive", protects: "A copy is gone only when its processes have ended.",
+			file: "worker/protocol/stop.go",
+			cut:  "return c.endProcesses()",
+			with: "return c.endProcesses() && false",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
+		{
+			name: "workers/sweep", protects: "A copy that its node doesn't know is removed.",
+			file: "worker/protocol/host.go",
+			cut:  "!slices.Contains(h.known, cp.ID)",
+			with: "false",
+			pkg:  "test/model", test: "TestScenarios/workers",
+		},
 	}
 }

@@ -24,6 +24,9 @@ func (s *Sim) start() {
 		c.connectSoon()
 	}
 	s.cutClients()
+	if s.knobs.Worker {
+		s.startWorker()
+	}
 	if s.knobs.Rules {
 		s.after(s.between(0, 2*time.Second), s.rekey)
 	}

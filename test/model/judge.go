@@ -209,7 +209,7 @@ func (s *Sim) converged() bool {
 			return false
 		}
 	}
-	return true
+	return s.workers == nil || s.workers.unsettled() == ""
 }
 
 // unsettled says what a shard still waits for.
@@ -260,6 +260,9 @@ func (s *Sim) stuck() string {
 		if why := c.unserved(); why != "" {
 			fmt.Fprintf(&out, " %s;", why)
 		}
+	}
+	if s.workers != nil {
+		fmt.Fprintf(&out, " %s", s.workers.unsettled())
 	}
 	return out.String()
 }

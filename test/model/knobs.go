@@ -80,6 +80,10 @@ type Knobs struct {
 
 	Unplugged string // a node that never reaches Discord again, once it is unplugged
 
+	Worker             bool // each node has a supervisor of a worker
+	Standby, Exclusive bool // their settings
+	Remote             bool // they have a client key, as those in other processes
+
 	Await bool // a leader of a new run waits for node c, for a while
 }
 

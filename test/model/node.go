@@ -33,6 +33,7 @@ type node struct {
 	lanes  *protocol.Lanes
 	runs   map[*protocol.Run]*run
 	jobs   uint64
+	host   *workerHost // nil without a worker
 
 	believes *node // whom it takes for the leader
 	lead     *protocol.Leader
@@ -104,6 +105,9 @@ func (n *node) boot() {
 			return
 		}
 		n.applied = snap.index
+	}
+	if n.s.knobs.Worker {
+		n.host = newWorkerHost(n)
 	}
 	n.Restored(0)
 	n.s.tracef("%s starts, applied %d of %d", n.ref, n.applied, len(n.s.raft.log))
@@ -259,6 +263,9 @@ func (n *node) react() {
 	n.register()
 	n.dispatch()
 	n.pumpClients()
+	if n.host != nil {
+		n.host.stepIn(0)
+	}
 	if n.replan {
 		n.planSoon(0)
 	}

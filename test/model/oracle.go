@@ -241,6 +241,9 @@ func (o *oracle) apply(c command) fsm.Result {
 		o.s.tracef("log: %s by %s gen %d: %v c=%d epoch=%d %s",
 			describe(c.cmd), c.by, c.gen, res.Code, res.C, res.Epoch, res.Msg)
 	}
+	if w := o.s.workers; w != nil {
+		o.m.View(func(_ uint64, s *fsm.State) { w.judgeCommand(c, s) })
+	}
 	if res.Code != fsm.OK {
 		if pre.sh.Epoch != post.sh.Epoch || pre.sh.C != post.sh.C ||
 			pre.sh.SID != post.sh.SID || len(o.changes.Altered) > 0 {

@@ -54,6 +54,7 @@ type Stats struct {
 	Rescues                                                        int // moves of stranded shards
 	Renewed                                                        int // sessions that were ended for other intents
 	Succeeded, Unsure                                              int // successions, and those without agreement
+	Copies, Deploys                                                int // of a worker
 	End                                                            Time
 }
 
@@ -84,6 +85,8 @@ func (s *Stats) add(o Stats) {
 	s.Guarded += o.Guarded
 	s.Locks += o.Locks
 	s.Ticks += o.Ticks
+	s.Copies += o.Copies
+	s.Deploys += o.Deploys
 	s.End += o.End
 }
 
@@ -102,7 +105,8 @@ type Sim struct {
 	discord *discordSim
 	oracle  *oracle
 	clients []*client
-	sids    int // sessions that clients have opened
+	workers *workerJudge // nil without a worker
+	sids    int          // sessions that clients have opened
 
 	faults  bool // false once everything is quiet
 	stats   Stats
@@ -160,6 +164,9 @@ func newSim(o Options) *Sim {
 	s.raft = newRaft(s)
 	s.discord = newDiscord(s)
 	s.oracle = newOracle(s)
+	if s.knobs.Worker {
+		s.workers = newWorkerJudge(s)
+	}
 	for i := range s.knobs.Clients {
 		s.clients = append(s.clients, newClient(s, i))
 	}

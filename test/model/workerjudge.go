@@ -1,0 +1,161 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// workerJudge judges the worker's copies, by the invariants W1 to W6.
+type workerJudge struct {
+	s        *Sim
+	programs []*program
+	byID     map[uint64]*program
+
+	generation uint64
+	consumer   fsm.Consumer    // after the last command
+	removed    map[uint64]bool // the copies that the cluster has taken from their nodes
+	seen       uint64          // the last position
+	waiting    []uint64        // the unfinished events
+	runner     map[eventKey]*program
+	handled    map[eventKey]bool
+}
+
+type eventKey struct{ generation, pos uint64 }
+
+func newWorkerJudge(s *Sim) *workerJudge {
+	return &workerJudge{
+		s: s, byID: map[uint64]*program{}, removed: map[uint64]bool{},
+		runner: map[eventKey]*program{}, handled: map[eventKey]bool{},
+	}
+}
+
+// fenced reports whether the cluster has given a program up, which its node may not know yet.
+func (w *workerJudge) fenced(p *program) bool {
+	return w.removed[p.copy.ID] || p.generation != w.s.oracle.m.generation()
+}
+
+// judgeLaunch: an exclusive worker never has two programs (W1).
+func (w *workerJudge) judgeLaunch(p *program) {
+	w.s.stats.Copies++
+	w.programs = slices.DeleteFunc(w.programs, func(old *program) bool { return !old.lives() })
+	for _, old := range w.programs {
+		if w.s.knobs.Exclusive && p.lives() && !w.fenced(p) && !w.fenced(old) {
+			w.s.fail("W1", "copy %d starts while %d lives", p.copy.ID, old.copy.ID)
+		}
+	}
+	w.programs, w.byID[p.copy.ID] = append(w.programs, p), p
+	p.h.view(func(_ *fsm.State, b *fsm.Bot) {
+		consumer, _ := b.Consumer(fsm.WorkerConsumer)
+		active, _ := consumer.Active()
+		p.replaces = active.ID
+	})
+}
+
+// judgeRun: an event runs again only if its copy has stopped before it was finished (W2).
+func (w *workerJudge) judgeRun(id, pos uint64) {
+	p := w.byID[id]
+	if w.fenced(p) {
+		return
+	}
+	key := eventKey{p.generation, pos}
+	if old := w.runner[key]; old != nil && !w.fenced(old) && (!old.halted || old.finished[pos]) {
+		w.s.fail("W2", "copy %d runs event %d, which %d is running or has finished", id, pos, old.copy.ID)
+	}
+	w.runner[key] = p
+}
+
+// judgeRequest: no request leaves a node that isn't fresh (W3).
+func (w *workerJudge) judgeRequest(p *program, pos uint64) {
+	if w.s.now >= p.h.lease {
+		w.s.fail("W3", "copy %d writes to Discord, but %s isn't fresh", p.copy.ID, p.h.ref)
+	}
+	w.handled[eventKey{p.generation, pos}] = true
+}
+
+// judgeCommand judges the state after a command.
+func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
+	b, before := st.Bot(botName), w.consumer
+	if b == nil {
+		return
+	}
+	w.consumer, _ = b.Consumer(fsm.WorkerConsumer)
+	if st.Generation != w.generation || !before.Begun { // no event waits
+		w.seen, w.waiting = b.LastPos, nil
+	}
+	if st.Generation == w.generation {
+		w.judgeCopies(c, &before)
+		w.judgeFinished(b)
+	}
+	w.generation = st.Generation
+}
+
+// judgeCopies: one copy is active (W4), and only a program that has started replaces it (W5).
+func (w *workerJudge) judgeCopies(c command, before *fsm.Consumer) {
+	update, _ := c.cmd.(*fsm.UpdateCopy)
+	for _, cp := range before.Copies {
+		if _, there := w.consumer.Copy(cp.ID); !there && (update == nil || c.term != 0) {
+			w.removed[cp.ID] = true
+		}
+	}
+	active, _ := w.consumer.Active()
+	for _, cp := range w.consumer.Copies {
+		if cp.State == fsm.CopyActive && cp.ID != active.ID {
+			w.s.fail("W4", "copies %d and %d are active", active.ID, cp.ID)
+		}
+	}
+	old, _ := before.Active()
+	another := update != nil && update.ID != old.ID && update.State >= fsm.CopyStopping
+	if another && old.ID != 0 && active.ID != old.ID && !old.Leaving && !old.Exclusive {
+		w.s.fail("W5", "copy %d stops serving at the end of %d", old.ID, update.ID)
+	}
+	p := w.byID[active.ID]
+	if now, _ := w.consumer.Copy(old.ID); p == nil || p.replaces != old.ID || now.State != fsm.CopyDraining {
+		return
+	}
+	w.s.stats.Deploys++
+	if !p.ready && p.script != noAddon { // nothing tells when that has started
+		w.s.fail("W5", "copy %d, which %s, replaces %d before it is ready", active.ID, p.script, old.ID)
+	}
+}
+
+// judgeFinished: an event counts as finished only if it was handled, or is a dead letter (W6).
+func (w *workerJudge) judgeFinished(b *fsm.Bot) {
+	for e := range b.RetainedFrom(w.seen + 1) {
+		if isMessage(e) {
+			w.waiting = append(w.waiting, e.Pos)
+		}
+	}
+	w.seen = b.LastPos
+	w.waiting = slices.DeleteFunc(w.waiting, func(pos uint64) bool {
+		finished := w.consumer.Finished(pos)
+		dead := func(d *fsm.DeadLetter) bool { return d.Entry.Pos == pos }
+		if finished && !w.handled[eventKey{w.generation, pos}] && !slices.ContainsFunc(b.DeadLetters(), dead) {
+			w.s.fail("W6", "event %d is finished, but no program has handled it", pos)
+		}
+		return finished
+	})
+}
+
+// unsettled says what the worker still waits for. In the end one program serves, beside a standby at most (I9).
+func (w *workerJudge) unsettled() string {
+	c := &w.consumer
+	active, _ := c.Active()
+	for _, cp := range c.Copies {
+		p := w.byID[cp.ID]
+		settled := cp.State == fsm.CopyActive || cp.State == fsm.CopyReady && cp.Standby
+		if cp.State != fsm.CopyOffered && (!settled || p == nil || !p.lives()) {
+			return fmt.Sprintf("copy %d is %v", cp.ID, cp.State)
+		}
+	}
+	for _, p := range w.programs {
+		if cp, _ := c.Copy(p.copy.ID); p.lives() && cp.State == fsm.CopyOffered {
+			return fmt.Sprintf("the program of copy %d is left over", p.copy.ID)
+		}
+	}
+	if active.ID == 0 || len(w.waiting) > 0 || max(c.Started, c.Failed) < c.Version {
+		return fmt.Sprintf("events %v or a restart wait for the worker: %+v", w.waiting, *c)
+	}
+	return ""
+}

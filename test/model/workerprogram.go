@@ -1,0 +1,214 @@
+package model
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
+)
+
+// script is what a program does.
+type script string
+
+const (
+	quick       script = "is ready quickly"
+	slowStart   script = "starts slowly"
+	neverReady  script = "is never ready"
+	failsToInit script = "fails in its ready listener"
+	crashes     script = "crashes"
+	slowEvents  script = "takes longer than a drain"
+	stubborn    script = "ignores SIGTERM"
+	noAddon     script = "has no add-on"
+)
+
+// program stands for the processes of a copy, with their library and add-on.
+type program struct {
+	h          *workerHost
+	supervisor *supervisor
+	copy       *protocol.Copy
+	stream     *protocol.Stream
+	script     script
+	exited     bool
+
+	// For the judge.
+	generation uint64
+	replaces   uint64 // the copy that was active at its start
+	ready      bool
+	halted     bool
+	finished   map[uint64]bool // the events that it has reported before it was halted
+}
+
+func (h *workerHost) launch(a protocol.Start) {
+	s := h.s
+	p := &program{
+		h: h, supervisor: a.Supervisor.(*supervisor), copy: a.Copy, script: quick, generation: h.generation(),
+		finished: map[uint64]bool{},
+	}
+	if s.fault(0.7) {
+		p.script = []script{slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon}[s.rng.IntN(7)]
+	}
+	s.tracef("%s starts copy %d, which %s", h.ref, p.copy.ID, p.script)
+	p.exited = p.supervisor.closed
+	s.workers.judgeLaunch(p)
+	if p.script == crashes {
+		p.after(s.between(0, 2*time.Second), func() { p.exit("exit status 1") })
+	}
+	p.after(s.between(0, 50*time.Millisecond), func() {
+		if p.script == noAddon || p.copy.AddLink(p, link.Message{}) {
+			p.identify()
+		}
+	})
+}
+
+// lives is false for a program whose node's process has died, too.
+func (p *program) lives() bool { return !p.exited && p.h.alive && p.h.host == p.h }
+
+// after has the program do something later, unless it has exited. While it is paused it does nothing.
+func (p *program) after(d Time, f func()) {
+	p.h.s.on(p.h.node, d, func() {
+		switch {
+		case p.exited:
+		case p.supervisor.paused:
+			p.after(50*time.Millisecond, f)
+		default:
+			f()
+		}
+	})
+}
+
+func (p *program) send(m link.Message) {
+	if p.script != noAddon {
+		p.h.input(func() { p.copy.Handle(p, m) })
+	}
+}
+
+// identify does what worker/controller does at an IDENTIFY.
+func (p *program) identify() {
+	h, c := p.h, p.copy
+	_, _, err := c.Identify()
+	h.stepIn(0)
+	may := false
+	h.view(func(s *fsm.State, _ *fsm.Bot) { may = c.MayBegin(s) })
+	if !may {
+		p.after(protocol.RetryAfter, p.identify)
+	}
+	if !may || err != nil {
+		return
+	}
+	h.apply(&fsm.BeginCopy{ConsumerRef: workerRef, ID: c.ID, Now: 1}, func(r fsm.Result, ok bool) {
+		if !ok {
+			p.after(protocol.RetryAfter, p.identify)
+		}
+		if !ok || r.Code != fsm.OK || p.exited {
+			return
+		}
+		c.Begin(protocol.Origin{From: r.Version, Last: r.Version, KeyPrefix: "k"})
+		if p.stream, err = c.AddStream(h.local(), p, protocol.Identify{Shards: 1, Passes: isMessage}); err == nil {
+			p.getReady()
+		}
+	})
+}
+
+func isMessage(e *fsm.Entry) bool { return strings.HasPrefix(e.Type, "MESSAGE_") }
+
+func (p *program) getReady() {
+	if p.script == neverReady {
+		return
+	}
+	took := p.h.s.between(0, 50*time.Millisecond)
+	if p.script == slowStart || p.script == failsToInit {
+		took = p.h.s.between(0, startTimeout)
+	}
+	p.send(link.Message{Op: link.OpReady, Shards: []int{0}, Busy: true})
+	p.after(took, func() {
+		if p.script == failsToInit {
+			p.exit("exit status 1")
+			return
+		}
+		p.ready = true
+		p.send(link.Message{Op: link.OpReady, Shards: []int{0}})
+	})
+}
+
+func (p *program) read() {
+	items, _ := p.stream.Take()
+	p.h.stepIn(0)
+	for _, it := range items {
+		switch {
+		case it.Entry == nil:
+			p.h.input(func() { p.stream.Pong(it.Ping) })
+		case p.script == noAddon:
+			p.h.s.workers.handled[eventKey{p.generation, it.Pos}] = true
+		case bytes.HasSuffix(it.Tag, []byte(`"run"}`)):
+			p.run(it.Pos)
+		case it.Tag == nil:
+			var orders struct{ Run []uint64 }
+			_ = json.Unmarshal(it.Raw, &orders) // if it fails, the events stay unfinished
+			for _, pos := range orders.Run {
+				p.run(pos)
+			}
+		}
+	}
+}
+
+// run calls an event's listener, which makes one request.
+func (p *program) run(pos uint64) {
+	most := p.h.s.knobs.Run
+	if p.script == slowEvents {
+		most = 2 * drainTimeout
+	}
+	p.after(p.h.s.between(0, most), func() { p.request(pos) })
+}
+
+func (p *program) request(pos uint64) {
+	h := p.h
+	e, err := p.copy.Admit(pos)
+	if at := h.moment(); err == nil {
+		h.view(func(s *fsm.State, _ *fsm.Bot) { err = p.copy.Gate(at, s, e, false) })
+	}
+	switch {
+	case errors.Is(err, protocol.ErrNotFresh):
+		p.after(50*time.Millisecond, func() { p.request(pos) })
+		return
+	case err == nil:
+		h.s.workers.judgeRequest(p, pos)
+	case e != nil && p.halted:
+		_ = e.Refuse() // its error ends the listener
+	}
+	p.send(link.Message{Op: link.OpDone, Events: []uint64{pos}})
+}
+
+// stop is a SIGTERM, with a SIGKILL after it or at once.
+func (p *program) stop(kill bool) {
+	s, grace := p.h.s, killAfter
+	if kill {
+		grace = 0
+	}
+	s.on(p.h.node, grace, func() { p.exit("signal: killed") })
+	if p.script != stubborn {
+		p.after(s.between(0, 50*time.Millisecond), func() { p.exit("signal: terminated") })
+	}
+}
+
+// exit ends the program. The node hears of it in three ways, in any order.
+func (p *program) exit(why string) {
+	if p.exited {
+		return
+	}
+	h := p.h
+	p.exited = true
+	h.s.tracef("copy %d exits: %s", p.copy.ID, why)
+	soon := func(f func()) { h.s.on(h.node, h.s.between(0, 30*time.Millisecond), f) }
+	soon(func() { h.tell(p.supervisor, link.Message{Op: link.OpEnded, Copy: p.copy.ID, Why: why}) })
+	if p.script != noAddon {
+		soon(func() { h.input(func() { p.copy.DropLink(p) }) })
+	}
+	if p.stream != nil {
+		soon(func() { h.input(p.stream.Close) })
+	}
+}

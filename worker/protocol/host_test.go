@@ -1,0 +1,185 @@
+package protocol
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// rig is a host with one supervisor, whose calls all succeed at once.
+type rig struct {
+	*Host
+	m          *fsm.Machine
+	index      uint64
+	now        Time
+	supervisor *Supervisor
+	started    []*Copy
+	stops      []Time // when the supervisor was told to stop a copy
+	stopping   fsm.UpdateCopy
+}
+
+// newRig returns when the first copy has been started.
+func newRig() *rig {
+	r := &rig{Host: &Host{Self: fsm.NodeRef{ID: "a", Inc: 1}}, m: fsm.NewMachine()}
+	r.Rand = func() uint64 { return r.index }
+	r.apply(&fsm.Init{ClusterID: "test"})
+	r.apply(&fsm.Rules{N: fsm.KnownRules})
+	r.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
+	r.apply(&fsm.Up{Node: r.Self, Weight: 1})
+	r.supervisor = r.Connect(nil, Key{}, link.Settings{Supervisor: 1, StartTimeoutMS: 60_000, DrainTimeoutMS: 30_000})
+	r.run(0)
+	return r
+}
+
+func (r *rig) apply(cmd fsm.Command) fsm.Result {
+	r.index++
+	return r.m.Apply(r.index, fsm.EncodeBatch([][]byte{fsm.Encode(1, cmd)})).([]fsm.Result)[0]
+}
+
+// run takes the steps that are due within d.
+func (r *rig) run(d Time) {
+	end := r.now + d
+	for next := r.now; next <= end; {
+		r.now = next
+		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(Moment{Now: r.now, Contact: true}, s) })
+		for _, a := range r.Actions() {
+			r.carryOut(a)
+			next = r.now
+		}
+	}
+	r.now = end
+}
+
+func (r *rig) carryOut(action Action) {
+	switch a := action.(type) {
+	case Propose:
+		if u, ok := a.Cmd.(*fsm.UpdateCopy); ok && u.State == fsm.CopyStopping {
+			r.stopping = *u
+		}
+		a.End(r.apply(a.Cmd), true)
+	case FetchUser:
+		a.User = 7
+		a.End(fsm.Result{}, true)
+	case interface{ End(fsm.Result, bool) }:
+		a.End(fsm.Result{}, true)
+	case Start:
+		r.started = append(r.started, a.Copy)
+	case Send:
+		if a.Message.Op == link.OpStop {
+			r.stops = append(r.stops, r.now)
+		}
+	}
+}
+
+// identify takes the first copy as far as its cursor.
+func (r *rig) identify() *Copy {
+	c := r.started[0]
+	c.AddLink(nil, link.Message{})
+	r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID})
+	c.Begin(Origin{KeyPrefix: "k"})
+	r.run(0) // before it has a connection
+	return c
+}
+
+// serve makes the first copy active.
+func (r *rig) serve() *Copy {
+	c := r.identify()
+	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1}) // if it fails, the copy doesn't serve
+	c.Handle(nil, link.Message{Op: link.OpReady, Shards: []int{0}})
+	r.run(0)
+	return c
+}
+
+func (r *rig) exit(c *Copy) {
+	r.supervisor.Handle(link.Message{Op: link.OpEnded, Copy: c.ID, Why: "exit status 1"})
+}
+
+func TestEnds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		do     func(*rig)
+		why    string
+		failed bool
+		stops  []Time
+	}{
+		"no contact":     {func(*rig) {}, "the worker didn't connect", true, []Time{time.Minute}},
+		"not ready":      {func(r *rig) { r.identify() }, "the worker wasn't", true, []Time{time.Minute + linksWait}},
+		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
+		"an early crash": {func(r *rig) { r.exit(r.serve()) }, "exit status 1", true, nil},
+		"a late crash": {func(r *rig) {
+			c := r.serve()
+			r.run(healthyAfter)
+			r.exit(c)
+		}, "exit status 1", false, nil},
+		"one process exits": {func(r *rig) { r.serve().DropLink(nil) }, "one of the", true, []Time{ownExitWait}},
+		"the link ends": {func(r *rig) {
+			r.serve()
+			r.supervisor.Disconnected()
+		}, "lost the connection", false, nil},
+		"a SIGTERM": {
+			func(r *rig) { r.serve().Handle(nil, link.Message{Op: link.OpLeave}) }, "", false, []Time{ownExitWait},
+		},
+	} {
+		r := newRig()
+		tc.do(r)
+		for r.stopping.ID == 0 && r.now <= time.Minute {
+			r.run(time.Second)
+		}
+		r.run(ownExitWait)
+		got := r.stopping
+		if got.ID != r.started[0].ID || !strings.HasPrefix(got.Why, tc.why) || (got.Why == "") != (tc.why == "") ||
+			got.Failed != tc.failed || !slices.Equal(r.stops, tc.stops) {
+			t.Errorf("%s: %+v, stopped at %v", name, got, r.stops)
+		}
+	}
+}
+
+func TestBackoffDoubles(t *testing.T) {
+	r := newRig()
+	for i, ms := range []int64{250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000} {
+		r.exit(r.started[i])
+		r.run(millis(ms) - 1)
+		early := len(r.started)
+		r.run(1)
+		if early != i+1 || len(r.started) != i+2 {
+			t.Fatalf("%d copies just before a wait of %d ms is over, and %d then", early, ms, len(r.started))
+		}
+	}
+}
+
+func TestGate(t *testing.T) {
+	for name, tc := range map[string]struct {
+		at    Moment
+		state fsm.CopyState
+		want  error
+	}{
+		"fresh":      {at: Moment{Now: freshFor - 1, Contact: true}},
+		"suspended":  {at: Moment{Now: freshFor, Contact: true}, want: ErrNotFresh},
+		"no contact": {want: ErrNotFresh},
+		"stopping":   {at: Moment{Contact: true}, state: fsm.CopyStopping}, // for its last words
+		"removed":    {at: Moment{Contact: true}, state: fsm.CopyGone, want: ErrStopped},
+	} {
+		r := newRig()
+		c := r.serve()
+		r.apply(&fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: tc.state})
+		r.m.View(func(_ uint64, s *fsm.State) {
+			if err := c.Gate(tc.at, s, nil, false); !errors.Is(err, tc.want) {
+				t.Errorf("%s: %v, want %v", name, err, tc.want)
+			}
+		})
+	}
+}
+
+// A step may come between the two halves of an IDENTIFY, since its commit makes one due.
+func TestCopyWaitsForItsFirstStream(t *testing.T) {
+	if newRig().identify().following {
+		t.Error("the copy follows the journal without a connection")
+	}
+	if !newRig().serve().following {
+		t.Error("the copy doesn't follow, though its only shard is ready")
+	}
+}
