@@ -47,7 +47,7 @@ func (r *run) majorityTalks() bool {
 		ok := bits.OnesCount(set) > len(nodes)/2
 		for i, a := range nodes {
 			for k, b := range nodes {
-				if set>>i&set>>k&1 == 1 {
+				if (set>>i)&(set>>k)&1 == 1 {
 					ok = ok && !a.faulty() && usable(r.cluster.System.Link(a.Machine, b.Machine))
 				}
 			}

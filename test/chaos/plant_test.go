@@ -30,6 +30,7 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			r.cluster.nodes[1].proc().Close()
 			time.Sleep(second)
 			defer r.around(r.others(nil), []int{testcluster.Discord}, severed)()
+			defer r.around([]int{r.cluster.nodes[0].Machine}, r.others(nil), severed)() // a minority is no excuse
 			time.Sleep(answerLimit + second)
 		}, []string{"doubled [", "a RESUME was refused", "mike has ended by itself", "shard 1 was silent"}},
 		"a restore that undoes what was before its backup": {func(r *run) {
