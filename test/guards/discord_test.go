@@ -58,7 +58,7 @@ func discordGuards() []guard {
 			file: "internal/author/restclient/answer.go",
 			cut:  "case code == rest.CodeAcknowledged && !t.answered[req.URL.Path]:",
 			with: "case code == rest.CodeAcknowledged && t.answered[req.URL.Path]:",
-			pkg:  "test/cluster", test: "TestAnswerOfUnknownOutcomeIsRepeated",
+			pkg:  "test/scenario/author", test: "TestAnswerOfUnknownOutcomeIsRepeated",
 		},
 		{
 			name: "limiter/death", protects: "What a dead leader may have sent is unknown: its successor has one request of a bucket go first.",

@@ -22,28 +22,28 @@ func laterGuards() []guard {
 			file: "fsm/timers.go",
 			cut:  "if e := b.journal.fired[key]; e != nil && !there {",
 			with: "if e := b.journal.fired[key]; e != nil && there {",
-			pkg:  "test/cluster", test: "TestTakenBackWhileItRuns",
+			pkg:  "test/scenario/author", test: "TestTakenBackWhileItRuns",
 		},
 		{
 			name: "later/own-question", protects: "A bot's question isn't the answer to itself.",
 			file: "question.go",
 			cut:  "return !m.Author.Bot && (",
 			with: "return m.Author.ID != 0 && (",
-			pkg:  "test/cluster", test: "TestAnyoneMayAnswer",
+			pkg:  "test/scenario/author", test: "TestAnyoneMayAnswer",
 		},
 		{
 			name: "later/deferred", protects: "An announced answer is shown, though an earlier run of the handler has deferred it.",
 			file: "deliver.go",
 			cut:  "case c.answeredBefore():",
 			with: "case c.answeredBefore() && a.Edit:",
-			pkg:  "test/cluster", test: "TestAnnouncedAfterAnEarlierRunDeferred",
+			pkg:  "test/scenario/author", test: "TestAnnouncedAfterAnEarlierRunDeferred",
 		},
 		{
 			name: "later/announced-update", protects: "An announcement tells the result of an Update that is stored.",
 			file: "announce.go",
 			cut:  "c.kv.txn.DependOnUpdates()",
 			with: "_ = c.kv.txn",
-			pkg:  "test/cluster", test: "TestAnnouncedUpdatesAreThoseStored",
+			pkg:  "test/scenario/author", test: "TestAnnouncedUpdatesAreThoseStored",
 		},
 		{
 			name:     "later/unshown-question",
@@ -51,7 +51,7 @@ func laterGuards() []guard {
 			file:     "questionsend.go",
 			cut:      "if !sending {",
 			with:     "if !sending || question != \"\" {",
-			pkg:      "test/cluster", test: "TestRefusedQuestionEndsUnanswered",
+			pkg:      "test/scenario/author", test: "TestRefusedQuestionEndsUnanswered",
 		},
 	}
 }
