@@ -19,7 +19,9 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/testkit/labtest"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )
@@ -43,24 +45,16 @@ func startNoted(t *testing.T, register func(*noted, *Bot)) *noted {
 // startTuned is startNoted with other options of the node.
 func startTuned(t *testing.T, tune func(string, *node.Options), register func(*noted, *Bot)) *noted {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	t.Cleanup(cancel)
-	n := &noted{t: t, ctx: ctx, lines: make(map[string]bool)}
-	var err error
-	n.Lab, err = lab.New(lab.Options{
+	n := &noted{t: t, lines: make(map[string]bool)}
+	n.Lab, n.ctx = labtest.Settled(t, lab.Options{
 		Discord: sim.Options{Latency: -1, Guilds: 1, Members: 6, Shards: 1, IdentifyWindow: time.Millisecond},
-		Fatal:   func(id string, err error) { t.Errorf("%s: %v", id, err) },
 		Tune:    tune,
 		Program: func(string) node.Program {
 			n.bot = New()
 			register(n, n.bot)
 			return Program(n.bot).Program
 		},
-	})
-	n.must(err)
-	t.Cleanup(func() { n.must(n.Close()) })
-	n.must(n.Add(ctx, "joe"))
-	n.must(n.WaitSettled(ctx))
+	}, "joe")
 	return n
 }
 
@@ -88,9 +82,9 @@ func (n *noted) all() []string {
 func (n *noted) await(words ...any) {
 	n.t.Helper()
 	line := strings.TrimSpace(fmt.Sprintln(words...))
-	if pause.Until(n.ctx, func() bool { return slices.Contains(n.all(), line) }) != nil {
-		n.t.Fatalf("no handler noted %q, only %q", line, n.all())
-	}
+	wait.For(n.t, "a handler notes "+line, func() error {
+		return wait.That(slices.Contains(n.all(), line), "only %q", n.all())
+	})
 }
 
 func (n *noted) say(content string) *sim.Said {
@@ -103,99 +97,97 @@ func (n *noted) say(content string) *sim.Said {
 
 func (n *noted) cacheProblems() []api.Problem {
 	n.t.Helper()
-	var st api.Status
-	n.must(pause.Until(n.ctx, func() bool {
-		got, err := n.Node("joe").Status(n.ctx)
-		st = got
-		return err == nil && len(st.Bots) > 0
-	}))
+	st, err := n.Node("joe").Status(n.ctx)
+	n.must(err)
 	return slices.DeleteFunc(st.Problems, func(p api.Problem) bool { return p.Code != "caches_differ" })
 }
 
 // TestTimerHandle: a timer has the origin of its event, sets itself again, and is canceled by a handler or a Store.
 func TestTimerHandle(t *testing.T) {
-	t.Parallel()
-	var count TimerHandle[int]
-	n := startNoted(t, func(n *noted, b *Bot) {
-		count = NewTimer(b, "count", func(c *Context, left int) error {
-			_ = n.note("count", left, c.Origin())
-			switch {
-			case left < 0:
-				return errors.New("stays fired")
-			case left > 0:
-				return count.After(c, 0, left-1, TimerKey("counter"))
-			}
-			return nil
+	simtest.Run(t, func(t *testing.T) {
+		var count TimerHandle[int]
+		n := startNoted(t, func(n *noted, b *Bot) {
+			count = NewTimer(b, "count", func(c *Context, left int) error {
+				_ = n.note("count", left, c.Origin())
+				switch {
+				case left < 0:
+					return errors.New("stays fired")
+				case left > 0:
+					return count.After(c, 0, left-1, TimerKey("counter"))
+				}
+				return nil
+			})
+			On(b, "start", func(c *Context, e gateway.EventMessageCreate) error {
+				if e.Content == "start" {
+					return count.At(c, c.Now(), 2, TimerKey("counter"))
+				}
+				if was, err := count.Cancel(c, "later"); err != nil || !was {
+					return err
+				}
+				return count.After(c, 0, 0)
+			})
 		})
-		On(b, "start", func(c *Context, e gateway.EventMessageCreate) error {
-			if e.Content == "start" {
-				return count.At(c, c.Now(), 2, TimerKey("counter"))
+		guild := n.Discord().GuildIDs()[0]
+		said := n.say("start")
+		origin := Origin{snowflake.ID(guild), snowflake.ID(said.Channel), snowflake.ID(n.Discord().Members(guild)[0])}
+		n.await("count", 0, origin)
+
+		store := n.bot.Store(n.ctx)
+		cancel := func(key string, want bool) {
+			t.Helper()
+			if was, err := count.Cancel(store, key); was != want || err != nil {
+				t.Errorf("canceling %s: %v, %v; want %v", key, was, err, want)
 			}
-			if was, err := count.Cancel(c, "later"); err != nil || !was {
-				return err
-			}
-			return count.After(c, 0, 0)
+		}
+		n.must(count.After(store, time.Hour, 7, TimerKey("waiting")))
+		cancel("waiting", true)
+		cancel("waiting", false)
+		n.must(count.After(store, 0, -1, TimerKey("fired")))
+		n.await("count", -1, Origin{})
+		cancel("fired", true)
+		cancel("fired", false)
+
+		n.must(count.After(store, time.Hour, 7, TimerKey("later")))
+		n.say("cancel")
+		wait.Until(t, "no timer is left", func() bool {
+			left, err := store.Timers("count", "")
+			return err == nil && len(left) == 0
 		})
 	})
-	guild := n.Discord().GuildIDs()[0]
-	said := n.say("start")
-	origin := Origin{snowflake.ID(guild), snowflake.ID(said.Channel), snowflake.ID(n.Discord().Members(guild)[0])}
-	n.await("count", 0, origin)
-
-	store := n.bot.Store(n.ctx)
-	cancel := func(key string, want bool) {
-		t.Helper()
-		if was, err := count.Cancel(store, key); was != want || err != nil {
-			t.Errorf("canceling %s: %v, %v; want %v", key, was, err, want)
-		}
-	}
-	n.must(count.After(store, time.Hour, 7, TimerKey("waiting")))
-	cancel("waiting", true)
-	cancel("waiting", false)
-	n.must(count.After(store, 0, -1, TimerKey("fired")))
-	n.await("count", -1, Origin{})
-	cancel("fired", true)
-	cancel("fired", false)
-
-	n.must(count.After(store, time.Hour, 7, TimerKey("later")))
-	n.say("cancel")
-	n.must(pause.Until(n.ctx, func() bool {
-		left, err := store.Timers("count", "")
-		return err == nil && len(left) == 0
-	}))
 }
 
 func TestInvitationsAndRemovals(t *testing.T) {
-	t.Parallel()
-	n := startNoted(t, func(n *noted, b *Bot) {
-		On(b, "hello", func(c *Context, e gateway.EventGuildCreate) error {
-			return n.note("invited", e.ID, c.Invited())
+	simtest.Run(t, func(t *testing.T) {
+		n := startNoted(t, func(n *noted, b *Bot) {
+			On(b, "hello", func(c *Context, e gateway.EventGuildCreate) error {
+				return n.note("invited", e.ID, c.Invited())
+			})
+			On(b, "bye", func(_ *Context, e gateway.EventGuildDelete) error {
+				return n.note("removed", e.ID, !e.Unavailable)
+			})
 		})
-		On(b, "bye", func(_ *Context, e gateway.EventGuildDelete) error {
-			return n.note("removed", e.ID, !e.Unavailable)
-		})
+		d := n.Discord()
+		first, second := d.GuildIDs()[0], d.AddGuild(2)
+		n.await("invited", first, false)
+		n.await("invited", second, true)
+
+		n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second, On: true}))
+		n.await("removed", second, false)
+		n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second}))
+		n.await("invited", second, false)
+
+		n.Kill("joe")
+		n.must(d.Inject(sim.Fault{Kind: "expire"}))
+		third := d.AddGuild(2)
+		n.must(d.RemoveGuild(second))
+		n.must(n.Restart(n.ctx, "joe"))
+		n.await("invited", third, true)
+		n.await("removed", second, true)
+		n.must(n.WaitSettled(n.ctx))
+		if slices.Contains(n.all(), fmt.Sprint("invited ", first, " true")) {
+			t.Errorf("the first guild counts as an invitation: %q", n.all())
+		}
 	})
-	d := n.Discord()
-	first, second := d.GuildIDs()[0], d.AddGuild(2)
-	n.await("invited", first, false)
-	n.await("invited", second, true)
-
-	n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second, On: true}))
-	n.await("removed", second, false)
-	n.must(d.Inject(sim.Fault{Kind: "guild_outage", Guild: second}))
-	n.await("invited", second, false)
-
-	n.Kill("joe")
-	n.must(d.Inject(sim.Fault{Kind: "expire"}))
-	third := d.AddGuild(2)
-	n.must(d.RemoveGuild(second))
-	n.must(n.Restart(n.ctx, "joe"))
-	n.await("invited", third, true)
-	n.await("removed", second, true)
-	n.must(n.WaitSettled(n.ctx))
-	if slices.Contains(n.all(), fmt.Sprint("invited ", first, " true")) {
-		t.Errorf("the first guild counts as an invitation: %q", n.all())
-	}
 }
 
 func noteOldMessages(n *noted, b *Bot) {
@@ -211,46 +203,49 @@ func noteOldMessages(n *noted, b *Bot) {
 }
 
 func TestProgramAsksForTheMessageCache(t *testing.T) {
-	t.Parallel()
-	n := startNoted(t, func(n *noted, b *Bot) {
-		b.Caches = map[cache.Kind]int{cache.Messages: 3}
-		noteOldMessages(n, b)
+	simtest.Run(t, func(t *testing.T) {
+		n := startNoted(t, func(n *noted, b *Bot) {
+			b.Caches = map[cache.Kind]int{cache.Messages: 3}
+			noteOldMessages(n, b)
+		})
+		if !n.bot.intents().Has(discord.IntentMessageContent) || len(n.cacheProblems()) > 0 {
+			t.Errorf("intents %v, problems %v", n.bot.intents(), n.cacheProblems())
+		}
+		evicted, one, two, three := n.say("evicted"), n.say("one"), n.say("two"), n.say("three")
+		n.must(n.Discord().DeleteMessage(three.Channel, three.ID))
+		n.await("deleted three")
+		_, err := n.Emit(discord.EventMessageDeleteBulk, map[string]any{
+			"guild_id": n.Discord().GuildIDs()[0], "channel_id": one.Channel,
+			"ids": []sim.ID{two.ID, one.ID, evicted.ID},
+		})
+		n.must(err)
+		n.await("purged 2 one two")
 	})
-	if !n.bot.intents().Has(discord.IntentMessageContent) || len(n.cacheProblems()) > 0 {
-		t.Errorf("intents %v, problems %v", n.bot.intents(), n.cacheProblems())
-	}
-	evicted, one, two, three := n.say("evicted"), n.say("one"), n.say("two"), n.say("three")
-	n.must(n.Discord().DeleteMessage(three.Channel, three.ID))
-	n.await("deleted three")
-	_, err := n.Emit(discord.EventMessageDeleteBulk, map[string]any{
-		"guild_id": n.Discord().GuildIDs()[0], "channel_id": one.Channel, "ids": []sim.ID{two.ID, one.ID, evicted.ID},
-	})
-	n.must(err)
-	n.await("purged 2 one two")
 }
 
 // TestMessagesAreNotCachedUnasked: the status says so, also once a newer program asks for them.
 func TestMessagesAreNotCachedUnasked(t *testing.T) {
-	t.Parallel()
-	var caches map[cache.Kind]int
-	n := startNoted(t, func(n *noted, b *Bot) {
-		b.Caches = caches
-		noteOldMessages(n, b)
-	})
-	warns := func(message, hint string) {
-		t.Helper()
-		p := n.cacheProblems()
-		if len(p) != 1 || !strings.Contains(p[0].Message, message) || !strings.Contains(p[0].Hint, hint) {
-			t.Errorf("problems: %+v, want one with %q and %q", p, message, hint)
+	simtest.Run(t, func(t *testing.T) {
+		var caches map[cache.Kind]int
+		n := startNoted(t, func(n *noted, b *Bot) {
+			b.Caches = caches
+			noteOldMessages(n, b)
+		})
+		warns := func(message, hint string) {
+			t.Helper()
+			p := n.cacheProblems()
+			if len(p) != 1 || !strings.Contains(p[0].Message, message) || !strings.Contains(p[0].Hint, hint) {
+				t.Errorf("problems: %+v, want one with %q and %q", p, message, hint)
+			}
 		}
-	}
-	said := n.say("secret")
-	n.must(n.Discord().DeleteMessage(said.Channel, said.ID))
-	n.await("deleted an unknown message")
-	warns("handler deleted, purged", "Bot.Caches")
+		said := n.say("secret")
+		n.must(n.Discord().DeleteMessage(said.Channel, said.ID))
+		n.await("deleted an unknown message")
+		warns("handler deleted, purged", "Bot.Caches")
 
-	n.Kill("joe")
-	caches = map[cache.Kind]int{cache.Messages: 500}
-	n.must(n.Restart(n.ctx, "joe"))
-	warns("needs the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
+		n.Kill("joe")
+		caches = map[cache.Kind]int{cache.Messages: 500}
+		n.must(n.Restart(n.ctx, "joe"))
+		warns("needs the cache of messages", "`botnode config set 'caches.messages={max: 500}'`")
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // showcase is a bot that answers in each way that dev has to show.
@@ -108,22 +109,23 @@ cards = 1
 `
 
 func TestDevShowsWhatDiscordShows(t *testing.T) {
-	t.Parallel()
-	var input, want, out, errs bytes.Buffer
-	for line := range strings.Lines(promptDialogue) {
-		if typed, is := strings.CutPrefix(line, "> "); is {
-			input.WriteString(typed)
-		} else {
-			want.WriteString(line)
+	simtest.Run(t, func(t *testing.T) {
+		var input, want, out, errs bytes.Buffer
+		for line := range strings.Lines(promptDialogue) {
+			if typed, is := strings.CutPrefix(line, "> "); is {
+				input.WriteString(typed)
+			} else {
+				want.WriteString(line)
+			}
 		}
-	}
-	input.WriteString(":kv botnode/commands/\n")
-	o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Timeout: time.Minute}
-	if err := dev.Run(t.Context(), o); err == nil {
-		t.Error("refused lines don't fail the script")
-	}
-	got := regexp.MustCompile(`(?m)^\(request .*\n`).ReplaceAllString(out.String(), "")
-	if got, _, _ = strings.Cut(got, "botnode/commands/global = "); got != want.String() {
-		t.Errorf("got:\n%swant:\n%s%s", &out, &want, &errs)
-	}
+		input.WriteString(":kv botnode/commands/\n")
+		o := dev.Options{Program: showcase, Stdin: &input, Stdout: &out, Stderr: &errs, Timeout: time.Minute}
+		if err := dev.Run(t.Context(), o); err == nil {
+			t.Error("refused lines don't fail the script")
+		}
+		got := regexp.MustCompile(`(?m)^\(request .*\n`).ReplaceAllString(out.String(), "")
+		if got, _, _ = strings.Cut(got, "botnode/commands/global = "); got != want.String() {
+			t.Errorf("got:\n%swant:\n%s%s", &out, &want, &errs)
+		}
+	})
 }

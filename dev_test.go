@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 var errorID = regexp.MustCompile(`\d+-[0-9a-f]{4}`)
@@ -42,7 +43,6 @@ func reminder() cli.Program {
 // TestDevIsLikeDiscord: what a command gets is what Discord's client would give it, and a script
 // fails where something went wrong.
 func TestDevIsLikeDiscord(t *testing.T) {
-	t.Parallel()
 	const asked = "bot: green tea\n     [Later] :click later/1\n     [When? ...] :click when 1d|7d\n"
 	for name, tt := range map[string]struct {
 		input, want string
@@ -60,10 +60,12 @@ func TestDevIsLikeDiscord(t *testing.T) {
 		"another command": {"/remnd what=tea", "! unknown command /remnd: did you mean /remind?\n", true},
 		"a panic":         {"/break", "bot (ephemeral): Something went wrong. Error ID: `ID`\n", true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		simtest.Sub(t, name, func(t *testing.T) {
 			var out, errs bytes.Buffer
-			err := dev.Run(t.Context(), dev.Options{Program: reminder, Stdin: strings.NewReader(tt.input + "\n"), Stdout: &out, Stderr: &errs, Timeout: 20 * time.Second})
+			err := dev.Run(t.Context(), dev.Options{
+				Program: reminder, Stdin: strings.NewReader(tt.input + "\n"), Stdout: &out, Stderr: &errs,
+				Timeout: 20 * time.Second,
+			})
 			var shown strings.Builder
 			for line := range strings.Lines(out.String()) {
 				if !strings.HasPrefix(line, "(request ") {

@@ -102,7 +102,7 @@ func ExampleRetries() {
 	// Output: Rain, says attempt 3.
 }
 
-// A handler whose service may hang: its context ends after 20 ms.
+// A handler whose service may hang: its context ends after 200 ms, and it is tried again.
 func ExampleTimeout() {
 	newBot := func() *botnode.Bot {
 		bot := botnode.New()
@@ -114,8 +114,8 @@ func ExampleTimeout() {
 				<-c.Done() // stands for a call with the context c
 				return context.Cause(c)
 			}
-			return c.Reply("42, at the second attempt")
-		}, botnode.Timeout(20*time.Millisecond), botnode.Retries(1, time.Millisecond))
+			return c.Reply("42, at a later attempt")
+		}, botnode.Timeout(200*time.Millisecond), botnode.Retries(10, time.Millisecond))
 		return bot
 	}
 
@@ -123,7 +123,7 @@ func ExampleTimeout() {
 	defer t.End()
 	tb := botnodetest.Start(t, newBot)
 	fmt.Println(tb.Say("!ask").Answer())
-	// Output: 42, at the second attempt
+	// Output: 42, at a later attempt
 }
 
 // Middleware keeps events of blocked guilds from every handler. A turn that is

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
 	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/internal/testkit/simbot"
 )
 
 // onMessage handles what users write. Messages don't expire, as commands do on a machine that stalls.
@@ -29,11 +30,11 @@ func onMessage(bot *botnode.Bot, f func(c *botnode.Context, text string) error) 
 // start runs a bot with a database. setUp registers its handlers.
 func start(t *testing.T, d *database, nodes int, setUp func(*botnode.Bot, *botnodesql.DB)) *botnodetest.Cluster {
 	t.Helper()
-	return botnodetest.Start(t, func() *botnode.Bot {
+	return simbot.Start(t, func() *botnode.Bot {
 		bot := botnode.New()
 		setUp(bot, d.openIn(bot))
 		return bot
-	}, botnodetest.Nodes(nodes), botnodetest.Timeout(patience))
+	}, botnodetest.Nodes(nodes))
 }
 
 // The points at which the bot of ticketBot can die. A ticket's title is the point at which it does.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // patience bounds every wait.
@@ -48,14 +49,27 @@ func eachDatabase(t *testing.T, test func(*testing.T, *database)) {
 	t.Run("postgres", func(t *testing.T) { test(t, newDatabase(t, "postgres", server.newSchema(t))) })
 }
 
-func newDatabase(t *testing.T, driver, dsn string) *database {
+// simulated is eachDatabase on a virtual clock. The clock stands still during a query, so no transaction may wait
+// for another that waits for the clock.
+func simulated(t *testing.T, test func(*testing.T, *database)) {
+	eachDatabase(t, func(t *testing.T, d *database) {
+		simtest.Run(t, func(t *testing.T) { test(t, connect(t, d.driver, d.dsn)) })
+	})
+}
+
+func connect(t *testing.T, driver, dsn string) *database {
 	t.Helper()
 	pool, err := sql.Open(driver, dsn)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = pool.Close() })
-	d := &database{t: t, driver: driver, dsn: dsn, pool: pool}
+	return &database{t: t, driver: driver, dsn: dsn, pool: pool}
+}
+
+func newDatabase(t *testing.T, driver, dsn string) *database {
+	t.Helper()
+	d := connect(t, driver, dsn)
 	d.exec(`CREATE TABLE tickets (number BIGINT NOT NULL, title TEXT NOT NULL)`)
 	return d
 }

@@ -15,7 +15,7 @@ import (
 
 // At each point the node that runs the handler is killed. The first one is also the leader.
 func TestNodeDiesAtEachPoint(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		reached := make(chan chan struct{}, 1) // has what lets the first run at a point end
 		var points sync.Map
 		tb := start(t, d, 3, func(bot *botnode.Bot, db *botnodesql.DB) {
@@ -26,7 +26,7 @@ func TestNodeDiesAtEachPoint(t *testing.T) {
 				killed := make(chan struct{})
 				reached <- killed
 				select {
-				case <-killed: // also ends a run on a node that has got the shard meanwhile
+				case <-killed:
 				case <-ctx.Done():
 				}
 				return errors.New("killed")

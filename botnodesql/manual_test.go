@@ -62,7 +62,7 @@ func register(bot *botnode.Bot) {
 }
 
 func TestTableOfTheManualWorks(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		d.exec(manualBlocks(t, "sql"))
 		d.exec(`SELECT 1 FROM botnode_once`)
 		db, _ := opened(t, d)

@@ -44,7 +44,7 @@ func opened(t *testing.T, d *database) (db *botnodesql.DB, tb *botnodetest.Clust
 }
 
 // Two nodes run one event at once, beginning without the table of keys. The first transaction stays open until the
-// other node is in its own.
+// other node is in its own. That one waits inside the database, so the test needs the wall clock.
 func TestTwoNodesRunOneEvent(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, d *database) {
 		a, _ := opened(t, d)
@@ -82,7 +82,7 @@ func TestTwoNodesRunOneEvent(t *testing.T) {
 }
 
 func TestOnceByEventAndName(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		db, _ := opened(t, d)
 		const title = `it's "ü" $1 ?`
 		for _, step := range []struct {
@@ -104,7 +104,7 @@ func TestOnceByEventAndName(t *testing.T) {
 }
 
 func TestFailedOnceStoresNothing(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		db, _ := opened(t, d)
 		try := func(end func(*sql.Tx) (any, error)) (err error) {
 			defer func() {
@@ -142,7 +142,7 @@ func TestFailedOnceStoresNothing(t *testing.T) {
 }
 
 func TestOldKeysAreDeleted(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		db, tb := opened(t, d)
 		write := func(prefix string, n int) {
 			for i := range n {
@@ -169,7 +169,7 @@ func TestOldKeysAreDeleted(t *testing.T) {
 
 // Each run of `dev` or of a test has events of its own, though they are the same messages to the same database.
 func TestAnotherClusterHasOtherKeys(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		for _, want := range []string{"1:once/x", "2:once/x"} {
 			tb := start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) { ticketBot(bot, db, nil) })
 			tb.Say("once/x").Expect(want)

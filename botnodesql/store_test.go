@@ -64,7 +64,7 @@ func (f *fiveAtOnce) run(t *testing.T, tb *botnodetest.Cluster) string {
 
 // This is the mistake that the package is for: the key keeps the first run's number, and the store the last one's.
 func TestKeyAloneStoresTheFirstRunsNumber(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		d.exec(`CREATE TABLE keyed (id TEXT PRIMARY KEY, number BIGINT)`)
 		var five fiveAtOnce
 		five.run(t, start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
@@ -81,7 +81,7 @@ func TestKeyAloneStoresTheFirstRunsNumber(t *testing.T) {
 }
 
 func TestAfterCommitStoresWhatUsersAreTold(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		var five fiveAtOnce
 		d.wantTickets(five.run(t, start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
 			save := botnodesql.AfterCommit(db, "save", insert)
@@ -91,7 +91,7 @@ func TestAfterCommitStoresWhatUsersAreTold(t *testing.T) {
 }
 
 func TestOnceRefusesValuesFromTheStore(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		tb := start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
 			onMessage(bot, func(c *botnode.Context, use string) (err error) {
 				switch use {
@@ -131,7 +131,7 @@ func wantDeadLetters(t *testing.T, tb *botnodetest.Cluster, want ...string) {
 // The first transaction fails until all handlers have committed, and the later ones wait for it. A handler that
 // fails has none.
 func TestAfterCommitKeepsTheOrder(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, d *database) {
+	simulated(t, func(t *testing.T, d *database) {
 		var up atomic.Bool
 		tb := start(t, d, 1, func(bot *botnode.Bot, db *botnodesql.DB) {
 			bot.Order = botnode.ByGuild // the guild's messages must not wait for the database

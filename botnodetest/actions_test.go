@@ -9,8 +9,9 @@ import (
 	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/internal/testkit/faket"
+	"github.com/botnode/botnode/internal/testkit/simbot"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // quiz has choices, a duration, translations and a modal for each user, and greets a guild.
@@ -51,56 +52,60 @@ func quiz() *botnode.Bot {
 }
 
 func TestOptionsTakeLabelsDurationsAndTranslations(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, quiz, patient)
-	tb.Command("quiz add", map[string]any{"right": "A", "time": 90 * time.Minute}).Expect("0 1h30m0s")
-	tb.Command("quiz add", map[string]any{"right": 1, "time": time.Hour + 5*time.Second}).Expect("1 1h0m5s")
-	german := tb.Member(0).WithLocale("de")
-	german.Command("raten neu", map[string]any{"richtig": "Andere", "time": 48 * time.Hour}).Expect("1 48h0m0s")
-	german.Command("quiz add", map[string]any{"right": "Other", "time": "10s"}).Expect("1 10s")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, quiz)
+		tb.Command("quiz add", map[string]any{"right": "A", "time": 90 * time.Minute}).Expect("0 1h30m0s")
+		tb.Command("quiz add", map[string]any{"right": 1, "time": time.Hour + 5*time.Second}).Expect("1 1h0m5s")
+		german := tb.Member(0).WithLocale("de")
+		german.Command("raten neu", map[string]any{"richtig": "Andere", "time": 48 * time.Hour}).Expect("1 48h0m0s")
+		german.Command("quiz add", map[string]any{"right": "Other", "time": "10s"}).Expect("1 10s")
+	})
 }
 
 func TestSubmitFindsTheUsersModalByTitle(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, quiz, patient)
-	ada, bob := tb.Member(0), tb.Member(0)
-	ada.Command("form", nil)
-	bob.Command("form", nil)
-	ada.Submit("Sign up", map[string]string{"name": "Ada"}).Expect("form/" + ada.Name + " Ada red")
-	bob.Submit("form/unopened", map[string]string{"team": "blue"}).Expect("form/unopened  blue")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, quiz)
+		ada, bob := tb.Member(0), tb.Member(0)
+		ada.Command("form", nil)
+		bob.Command("form", nil)
+		ada.Submit("Sign up", map[string]string{"name": "Ada"}).Expect("form/" + ada.Name + " Ada red")
+		bob.Submit("form/unopened", map[string]string{"team": "blue"}).Expect("form/unopened  blue")
+	})
 }
 
 func TestStepsThatDiscordWouldRefuseFail(t *testing.T) {
-	t.Parallel()
-	failure(t, func(ft *faket.T) {
-		tb := botnodetest.Start(ft, quiz, patient)
-		tb.Command("form", nil).ExpectModal("Sign up")
-		submit := func(id, text string) func() {
-			return func() { tb.Submit("Sign up", map[string]string{id: text}) }
-		}
-		failEach(t, ft, map[string]func(){
-			`no input "age"; its inputs are ["name" "team" "note"]`: submit("age", "7"),
-			`requires input "name"`:                                 submit("note", "hello"),
-			"with a length of at most 5, got length 6":              submit("name", "Adaada"),
-			`one of ["A" "Other"], got "Andere"`: func() {
-				tb.Command("quiz add", map[string]any{"right": "Andere"})
-			},
-			"with RemoveBot first": func() { tb.InviteBot(tb.Guilds()[0]) },
-			"from Cluster.Guilds":  func() { tb.RemoveBot(tb.Bot().ID) },
+	simtest.Run(t, func(t *testing.T) {
+		failure(t, func(ft *faket.T) {
+			tb := simbot.Start(ft, quiz)
+			tb.Command("form", nil).ExpectModal("Sign up")
+			submit := func(id, text string) func() {
+				return func() { tb.Submit("Sign up", map[string]string{id: text}) }
+			}
+			failEach(t, ft, map[string]func(){
+				`no input "age"; its inputs are ["name" "team" "note"]`: submit("age", "7"),
+				`requires input "name"`:                                 submit("note", "hello"),
+				"with a length of at most 5, got length 6":              submit("name", "Adaada"),
+				`one of ["A" "Other"], got "Andere"`: func() {
+					tb.Command("quiz add", map[string]any{"right": "Andere"})
+				},
+				"with RemoveBot first": func() { tb.InviteBot(tb.Guilds()[0]) },
+				"from Cluster.Guilds":  func() { tb.RemoveBot(tb.Bot().ID) },
+			})
 		})
 	})
 }
 
 func TestTheBotIsRemovedAndInvited(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, quiz, patient)
-	guild := tb.Guilds()[0]
-	tb.RemoveBot(guild)
-	if in := tb.KV("in"); in != "no" {
-		t.Errorf("after the removal: %q", in)
-	}
-	tb.InviteBot(guild)
-	if in := tb.KV("in"); in != "yes" {
-		t.Errorf("after the invitation: %q", in)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, quiz)
+		guild := tb.Guilds()[0]
+		tb.RemoveBot(guild)
+		if in := tb.KV("in"); in != "no" {
+			t.Errorf("after the removal: %q", in)
+		}
+		tb.InviteBot(guild)
+		if in := tb.KV("in"); in != "yes" {
+			t.Errorf("after the invitation: %q", in)
+		}
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
@@ -16,9 +15,9 @@ import (
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/simbot"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
-
-var patient = botnodetest.Timeout(time.Minute)
 
 // courier has commands that make one request about an id, and answer with Discord's code, 0 for success.
 func courier() *botnode.Bot {
@@ -90,73 +89,77 @@ func courier() *botnode.Bot {
 func about(id botnodetest.ID) map[string]any { return map[string]any{"id": id.String()} }
 
 func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, courier, patient)
-	guild := tb.Guilds()[0]
-	channels, users := tb.Channels(guild), tb.Members(guild)
-	tb.Command("me", nil).Expect("may ban: false")
-	tb.Command("ban", about(users[1])).Expect("0")
-	tb.Command("post", about(channels[1])).Expect("0")
-	tb.Deny(channels[1], dgo.PermissionMentionEveryone)
-	tb.Command("post", about(channels[1])).Expect("0")
-	if got := tb.Pinged(); !slices.Equal(got, []string{"@here"}) {
-		t.Errorf("pinged: %q, want one @here", got)
-	}
-	tb.Deny(channels[2], dgo.PermissionSendMessages)
-	tb.Command("post", about(channels[2])).Expect("50013")
-	tb.DeleteChannel(channels[3])
-	tb.Command("post", about(channels[3])).Expect("10003")
-	tb.User(users[2]).CloseDMs()
-	tb.Command("dm", about(users[2])).Expect("50007")
-	mod := tb.Member(dgo.PermissionBanMembers).Above(tb.Bot())
-	mod.Command("me", nil).Expect("may ban: true")
-	tb.Command("ban", about(mod.ID)).Expect("50013")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, courier)
+		guild := tb.Guilds()[0]
+		channels, users := tb.Channels(guild), tb.Members(guild)
+		tb.Command("me", nil).Expect("may ban: false")
+		tb.Command("ban", about(users[1])).Expect("0")
+		tb.Command("post", about(channels[1])).Expect("0")
+		tb.Deny(channels[1], dgo.PermissionMentionEveryone)
+		tb.Command("post", about(channels[1])).Expect("0")
+		if got := tb.Pinged(); !slices.Equal(got, []string{"@here"}) {
+			t.Errorf("pinged: %q, want one @here", got)
+		}
+		tb.Deny(channels[2], dgo.PermissionSendMessages)
+		tb.Command("post", about(channels[2])).Expect("50013")
+		tb.DeleteChannel(channels[3])
+		tb.Command("post", about(channels[3])).Expect("10003")
+		tb.User(users[2]).CloseDMs()
+		tb.Command("dm", about(users[2])).Expect("50007")
+		mod := tb.Member(dgo.PermissionBanMembers).Above(tb.Bot())
+		mod.Command("me", nil).Expect("may ban: true")
+		tb.Command("ban", about(mod.ID)).Expect("50013")
+	})
 }
 
 func TestPermissionsBringAnOwnerAndAModerator(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, courier, patient, botnodetest.Permissions(0))
-	guild := tb.Guilds()[0]
-	users := tb.Members(guild)
-	for i, may := range []bool{true, true, false} {
-		tb.CommandAs(users[i], 0, "me", nil).Expect(fmt.Sprint("may ban: ", may))
-	}
-	tb.Command("ban", about(users[2])).Expect("50013")
-	tb.Allow(guild, dgo.PermissionBanMembers)
-	tb.Command("ban", about(users[2])).Expect("0")
-	tb.Command("ban", about(users[1])).Expect("50013")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, courier, botnodetest.Permissions(0))
+		guild := tb.Guilds()[0]
+		users := tb.Members(guild)
+		for i, may := range []bool{true, true, false} {
+			tb.CommandAs(users[i], 0, "me", nil).Expect(fmt.Sprint("may ban: ", may))
+		}
+		tb.Command("ban", about(users[2])).Expect("50013")
+		tb.Allow(guild, dgo.PermissionBanMembers)
+		tb.Command("ban", about(users[2])).Expect("0")
+		tb.Command("ban", about(users[1])).Expect("50013")
+	})
 }
 
 func TestDirectMessagesEditsAndCallbacks(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, courier, patient)
-	user := tb.Member(0).InDM()
-	user.Say("psst").Expect("in a guild: false")
-	user.Command("me", nil).Expect("no member")
-	tb.Edit(tb.Say("old").Expect("in a guild: true"), "new").Expect("now new")
-	if got := tb.Command("later", nil).Expect("done").Callback(); got.Type != sim.CallbackDeferred {
-		t.Errorf("the first answer has type %d", got.Type)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, courier)
+		user := tb.Member(0).InDM()
+		user.Say("psst").Expect("in a guild: false")
+		user.Command("me", nil).Expect("no member")
+		tb.Edit(tb.Say("old").Expect("in a guild: true"), "new").Expect("now new")
+		if got := tb.Command("later", nil).Expect("done").Callback(); got.Type != sim.CallbackDeferred {
+			t.Errorf("the first answer has type %d", got.Type)
+		}
+	})
 }
 
 // The simulator isn't discord.com, so the bot learns of its global limit from a 429.
 func TestAGlobalLimitIsKeptAfterItsFirst429(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, courier, patient, botnodetest.Nodes(3), botnodetest.Discord(func(o *sim.Options) {
-		o.GlobalLimit, o.Channels = 80, 120 // above 50, since a node that stalls counts for itself
-	}))
-	if err := tb.Discord().Inject(sim.Fault{Kind: "rest_429", Scope: "global", MS: 1000, Count: 1}); err != nil {
-		t.Fatal(err)
-	}
-	tb.Say("first").Expect("in a guild: true")
-	var sent []*botnodetest.Sent
-	for _, channel := range tb.Channels(tb.Guilds()[0]) {
-		sent = append(sent, tb.SayIn(channel, "x"))
-	}
-	for _, s := range sent {
-		s.Expect("in a guild: true")
-	}
-	if n := tb.Discord().Ledger().Summary().Statuses[429]; n != 1 {
-		t.Errorf("%d 429s, want only the first", n)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, courier, botnodetest.Nodes(3), botnodetest.Discord(func(o *sim.Options) {
+			o.GlobalLimit, o.Channels = 80, 120 // above 50, since a node that stalls counts for itself
+		}))
+		if err := tb.Discord().Inject(sim.Fault{Kind: "rest_429", Scope: "global", MS: 1000, Count: 1}); err != nil {
+			t.Fatal(err)
+		}
+		tb.Say("first").Expect("in a guild: true")
+		var sent []*botnodetest.Sent
+		for _, channel := range tb.Channels(tb.Guilds()[0]) {
+			sent = append(sent, tb.SayIn(channel, "x"))
+		}
+		for _, s := range sent {
+			s.Expect("in a guild: true")
+		}
+		if n := tb.Discord().Ledger().Summary().Statuses[429]; n != 1 {
+			t.Errorf("%d 429s, want only the first", n)
+		}
+	})
 }

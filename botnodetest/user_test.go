@@ -13,6 +13,8 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/internal/testkit/simbot"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 func slash(name string, options ...dgo.ApplicationCommandOption) dgo.SlashCommandCreate {
@@ -73,63 +75,66 @@ func mirror() *botnode.Bot {
 }
 
 func TestInteractionsCarryRightsAndLocale(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, mirror, patient)
-	mod, member := tb.Member(dgo.PermissionBanMembers), tb.Member(0)
-	mod.Command("me", nil).Expect(mod.Name + " en-US guild=true bans=true bot-bans=true app-owner=false")
-	member.WithLocale(dgo.LocaleGerman).Command("me", nil).ExpectContains(member.Name+" de ", " bans=false")
-	member.InDM().Command("me", nil).ExpectContains("en-US guild=false")
-	mod.In(tb.Guilds()[1]).Command("me", nil).ExpectContains(mod.Name, "guild=true bans=false")
-	tb.GuildOwner().Command("me", nil).ExpectContains(" bans=true", "app-owner=false")
-	tb.Command("me", nil).ExpectContains(" bans=false")
-	tb.AppOwner().Command("me", nil).ExpectContains("owner ", " bans=false", "app-owner=true")
-	tb.Deny(mod.Guild, dgo.PermissionBanMembers)
-	mod.Command("me", nil).ExpectContains(" bans=true bot-bans=false")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, mirror)
+		mod, member := tb.Member(dgo.PermissionBanMembers), tb.Member(0)
+		mod.Command("me", nil).Expect(mod.Name + " en-US guild=true bans=true bot-bans=true app-owner=false")
+		member.WithLocale(dgo.LocaleGerman).Command("me", nil).ExpectContains(member.Name+" de ", " bans=false")
+		member.InDM().Command("me", nil).ExpectContains("en-US guild=false")
+		mod.In(tb.Guilds()[1]).Command("me", nil).ExpectContains(mod.Name, "guild=true bans=false")
+		tb.GuildOwner().Command("me", nil).ExpectContains(" bans=true", "app-owner=false")
+		tb.Command("me", nil).ExpectContains(" bans=false")
+		tb.AppOwner().Command("me", nil).ExpectContains("owner ", " bans=false", "app-owner=true")
+		tb.Deny(mod.Guild, dgo.PermissionBanMembers)
+		mod.Command("me", nil).ExpectContains(" bans=true bot-bans=false")
+	})
 }
 
 func TestOptionsAndTargetsAreResolved(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, mirror, patient)
-	mod, log := tb.Member(dgo.PermissionBanMembers), tb.Channel("log")
-	options := map[string]any{"user": mod, "channel": log, "role": mod.Guild, "file": "cat.png"}
-	mod.Command("show all", options).Expect(mod.Name + " log @everyone cat.png 0")
-	options["file"] = dgo.Attachment{Filename: "dog.png", Size: 7}
-	tb.Command("show/all", options).ExpectContains("dog.png 7")
-	mod.Autocomplete("show all", "tag", "te", nil).ExpectChoices("tea")
-	tb.Member(0).UserCommand("Who is it", mod).Expect(mod.Name + " 1")
-	mod.MessageCommand("Quote", mod.In(log).Say("hello")).In(log).Expect("> hello")
-	tb.Delete(mod.Say("a")).Expect("one is gone")
-	tb.Delete(mod.Say("b"), mod.Say("c")).Expect("2 are gone")
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, mirror)
+		mod, log := tb.Member(dgo.PermissionBanMembers), tb.Channel("log")
+		options := map[string]any{"user": mod, "channel": log, "role": mod.Guild, "file": "cat.png"}
+		mod.Command("show all", options).Expect(mod.Name + " log @everyone cat.png 0")
+		options["file"] = dgo.Attachment{Filename: "dog.png", Size: 7}
+		tb.Command("show/all", options).ExpectContains("dog.png 7")
+		mod.Autocomplete("show all", "tag", "te", nil).ExpectChoices("tea")
+		tb.Member(0).UserCommand("Who is it", mod).Expect(mod.Name + " 1")
+		mod.MessageCommand("Quote", mod.In(log).Say("hello")).In(log).Expect("> hello")
+		tb.Delete(mod.Say("a")).Expect("one is gone")
+		tb.Delete(mod.Say("b"), mod.Say("c")).Expect("2 are gone")
+	})
 }
 
 func TestMembersHaveRanks(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, courier, patient)
-	low, high := tb.Member(dgo.PermissionKickMembers), tb.Member(dgo.PermissionKickMembers)
-	top := func(u *botnodetest.User) (position int) {
-		truth, _ := tb.Discord().Truth(tb.Guilds()[0])
-		for _, object := range truth.Roles {
-			var role dgo.Role
-			if err := json.Unmarshal(object, &role); err != nil {
-				t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, courier)
+		low, high := tb.Member(dgo.PermissionKickMembers), tb.Member(dgo.PermissionKickMembers)
+		top := func(u *botnodetest.User) (position int) {
+			truth, _ := tb.Discord().Truth(tb.Guilds()[0])
+			for _, object := range truth.Roles {
+				var role dgo.Role
+				if err := json.Unmarshal(object, &role); err != nil {
+					t.Fatal(err)
+				}
+				if slices.Contains(u.Member().RoleIDs, role.ID) {
+					position = max(position, role.Position)
+				}
 			}
-			if slices.Contains(u.Member().RoleIDs, role.ID) {
-				position = max(position, role.Position)
-			}
+			return position
 		}
-		return position
-	}
-	if top(low) >= top(high) || top(high) >= top(tb.Bot()) {
-		t.Errorf("positions %d, %d and the bot's %d don't rise", top(low), top(high), top(tb.Bot()))
-	}
-	if low.Above(high); top(low) <= top(high) {
-		t.Errorf("position %d isn't above %d", top(low), top(high))
-	}
-	tb.Command("ban", about(tb.GuildOwner().ID)).Expect("50013")
-	tb.Command("ban", about(low.ID)).Expect("0")
-	if low.Member() != nil {
-		t.Error("a banned user is a member")
-	}
+		if top(low) >= top(high) || top(high) >= top(tb.Bot()) {
+			t.Errorf("positions %d, %d and the bot's %d don't rise", top(low), top(high), top(tb.Bot()))
+		}
+		if low.Above(high); top(low) <= top(high) {
+			t.Errorf("position %d isn't above %d", top(low), top(high))
+		}
+		tb.Command("ban", about(tb.GuildOwner().ID)).Expect("50013")
+		tb.Command("ban", about(low.ID)).Expect("0")
+		if low.Member() != nil {
+			t.Error("a banned user is a member")
+		}
+	})
 }
 
 // desk answers with all that a message can have.
@@ -189,28 +194,29 @@ func openTicket(i *botnode.Interaction) error {
 }
 
 func TestExpectationsHold(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, desk, patient)
-	ada, bob := tb.Member(0), tb.Member(0)
-	card := ada.Command("card", nil).ExpectContains("for <@", "Rank", "Next").Ephemeral().Embed("Rank", "xp: 7").
-		Components("Next", "rename").File("rank.txt", "seven").Pings(ada.Mention()).Message()
-	if page := ada.Click("Next").Expect("page 2").Edited().Pings().Message(); page.ID != card.ID {
-		t.Errorf("message %d was updated, not %d", page.ID, card.ID)
-	}
-	ada.Click("rename").ExpectModal("New name").Components("Name")
-	ada.Submit("name", map[string]string{"text": "Ada"}).Public().Components()
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, desk)
+		ada, bob := tb.Member(0), tb.Member(0)
+		card := ada.Command("card", nil).ExpectContains("for <@", "Rank", "Next").Ephemeral().Embed("Rank", "xp: 7").
+			Components("Next", "rename").File("rank.txt", "seven").Pings(ada.Mention()).Message()
+		if page := ada.Click("Next").Expect("page 2").Edited().Pings().Message(); page.ID != card.ID {
+			t.Errorf("message %d was updated, not %d", page.ID, card.ID)
+		}
+		ada.Click("rename").ExpectModal("New name").Components("Name")
+		ada.Submit("name", map[string]string{"text": "Ada"}).Public().Components()
 
-	tb.Channel("log")
-	opened := ada.Command("open", nil).Expect("opening").Expect("opened").Edited().Expect("one more thing")
-	opened.To(ada).Expect("psst")
-	opened.To(bob).ExpectNone()
-	created := tb.CreatedChannels()
-	if len(created) != 1 || created[0].Name() != "ticket" || created[0].GuildID() != ada.Guild {
-		t.Fatalf("created: %v", created)
-	}
-	ticket := created[0].ID()
-	opened.In(ticket).Expect("welcome")
-	if !ada.In(ticket).Can(dgo.PermissionViewChannel) || bob.In(ticket).Can(dgo.PermissionViewChannel) {
-		t.Error("the ticket isn't for its user alone")
-	}
+		tb.Channel("log")
+		opened := ada.Command("open", nil).Expect("opening").Expect("opened").Edited().Expect("one more thing")
+		opened.To(ada).Expect("psst")
+		opened.To(bob).ExpectNone()
+		created := tb.CreatedChannels()
+		if len(created) != 1 || created[0].Name() != "ticket" || created[0].GuildID() != ada.Guild {
+			t.Fatalf("created: %v", created)
+		}
+		ticket := created[0].ID()
+		opened.In(ticket).Expect("welcome")
+		if !ada.In(ticket).Can(dgo.PermissionViewChannel) || bob.In(ticket).Can(dgo.PermissionViewChannel) {
+			t.Error("the ticket isn't for its user alone")
+		}
+	})
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/internal/testkit/simbot"
+	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
 // recorder is an author's transport. It answers each request itself, and reports its user agent and body.
@@ -28,28 +29,60 @@ func (r recorder) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func TestRESTOptionsAreKept(t *testing.T) {
-	t.Parallel()
-	const agent = "DiscordBot (mine, 1)"
-	roles := dgo.AllowedMentions{Parse: []dgo.AllowedMentionType{dgo.AllowedMentionTypeRoles}}
-	for want, mentions := range map[string][]rest.ConfigOpt{
-		`"parse":["roles"],`:                    {rest.WithDefaultAllowedMentions(roles)},
-		`"parse":["users"],"replied_user":true`: nil,
-	} {
-		requests := make(recorder, 10)
-		tb := botnodetest.Start(t, func() *botnode.Bot {
-			b := botnode.New()
-			var kept *bot.Client
-			kept, err := New(b, "",
-				bot.WithGatewayConfigOpts(gateway.WithIntents(gateway.IntentGuilds, gateway.IntentGuildMessages)),
-				bot.WithRestConfigOpts(mentions...),
-				bot.WithRestClientConfigOpts(rest.WithUserAgent(agent),
-					rest.WithHTTPClient(&http.Client{Transport: requests})),
-				bot.WithEventListenerFunc(func(e *events.MessageCreate) {
-					for _, client := range []*bot.Client{e.Client(), kept} {
-						if _, err := client.Rest.CreateMessage(e.ChannelID,
-							dgo.MessageCreate{Content: "@everyone"}); err != nil {
-							t.Error(err)
+	simtest.Run(t, func(t *testing.T) {
+		const agent = "DiscordBot (mine, 1)"
+		roles := dgo.AllowedMentions{Parse: []dgo.AllowedMentionType{dgo.AllowedMentionTypeRoles}}
+		for want, mentions := range map[string][]rest.ConfigOpt{
+			`"parse":["roles"],`:                    {rest.WithDefaultAllowedMentions(roles)},
+			`"parse":["users"],"replied_user":true`: nil,
+		} {
+			requests := make(recorder, 10)
+			tb := simbot.Start(t, func() *botnode.Bot {
+				b := botnode.New()
+				var kept *bot.Client
+				kept, err := New(b, "", noLimiter,
+					bot.WithGatewayConfigOpts(gateway.WithIntents(gateway.IntentGuilds, gateway.IntentGuildMessages)),
+					bot.WithRestConfigOpts(mentions...),
+					bot.WithRestClientConfigOpts(rest.WithUserAgent(agent),
+						rest.WithHTTPClient(&http.Client{Transport: requests})),
+					bot.WithEventListenerFunc(func(e *events.MessageCreate) {
+						for _, client := range []*bot.Client{e.Client(), kept} {
+							if _, err := client.Rest.CreateMessage(e.ChannelID,
+								dgo.MessageCreate{Content: "@everyone"}); err != nil {
+								t.Error(err)
+							}
 						}
+					}),
+				)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return b
+			})
+			tb.Say("hello")
+			tb.Wait("the author's HTTP client has sent two requests", func() bool { return len(requests) == 2 })
+			for range 2 {
+				if got := <-requests; !strings.HasPrefix(got, agent) || !strings.Contains(got, want) {
+					t.Errorf("sent %s, want %s and %s", got, agent, want)
+				}
+			}
+			tb.Settle()
+		}
+	})
+}
+
+// The simulated Discord is on a network in memory, which only the node's connections reach.
+func TestHTTPClientWithoutTransportUsesTheNodes(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		tb := simbot.Start(t, func() *botnode.Bot {
+			b := botnode.New()
+			_, err := New(b, "", noLimiter,
+				bot.WithGatewayConfigOpts(gateway.WithIntents(gateway.IntentGuilds, gateway.IntentGuildMessages)),
+				bot.WithRestClientConfigOpts(rest.WithHTTPClient(&http.Client{Timeout: time.Minute})),
+				bot.WithEventListenerFunc(func(e *events.MessageCreate) {
+					if !e.Message.Author.Bot {
+						// Expect sees a failure
+						_, _ = e.Client().Rest.CreateMessage(e.ChannelID, dgo.MessageCreate{Content: "hi"})
 					}
 				}),
 			)
@@ -58,40 +91,6 @@ func TestRESTOptionsAreKept(t *testing.T) {
 			}
 			return b
 		})
-		tb.Say("hello")
-		for range 2 {
-			select {
-			case got := <-requests:
-				if !strings.HasPrefix(got, agent) || !strings.Contains(got, want) {
-					t.Errorf("sent %s, want %s and %s", got, agent, want)
-				}
-			case <-time.After(time.Minute):
-				t.Fatal("the author's HTTP client has sent nothing")
-			}
-		}
-		tb.Settle()
-	}
-}
-
-// The simulated Discord is on a network in memory, which only the node's connections reach.
-func TestHTTPClientWithoutTransportUsesTheNodes(t *testing.T) {
-	t.Parallel()
-	tb := botnodetest.Start(t, func() *botnode.Bot {
-		b := botnode.New()
-		_, err := New(b, "",
-			bot.WithGatewayConfigOpts(gateway.WithIntents(gateway.IntentGuilds, gateway.IntentGuildMessages)),
-			bot.WithRestClientConfigOpts(rest.WithHTTPClient(&http.Client{Timeout: time.Minute})),
-			bot.WithEventListenerFunc(func(e *events.MessageCreate) {
-				if !e.Message.Author.Bot {
-					// Expect sees a failure
-					_, _ = e.Client().Rest.CreateMessage(e.ChannelID, dgo.MessageCreate{Content: "hi"})
-				}
-			}),
-		)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
+		tb.Say("hello").Expect("hi")
 	})
-	tb.Say("hello").Expect("hi")
 }
