@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // journal is a node whose one shard commits events at once.
@@ -65,7 +65,7 @@ func (j *journal) Changed() <-chan struct{} { return nil }
 func TestOwnChunksAreCollected(t *testing.T) {
 	t.Parallel()
 	j, asked := newJournal(t, "{}"), 0
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	members, err := Collect(ctx, j, "b", func(nonce string) error {
 		if asked++; asked == 1 {
@@ -105,7 +105,7 @@ func TestHalfAnAnswerIsAnError(t *testing.T) {
 func TestChunksThatLeftTheJournalAreAnError(t *testing.T) {
 	t.Parallel()
 	j := newJournal(t, `{"retain_bytes":1000}`)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	_, err := Collect(ctx, j, "b", func(nonce string) error {
 		for user := range 100 {

@@ -56,14 +56,15 @@ func TestSummerTimeInBerlin(t *testing.T) {
 	}
 }
 
-// goZones returns the zones that come with Go, which are those of time/tzdata.
+// goZones returns the zones that come with Go, which are those of time/tzdata. Of aliases it returns one.
 func goZones(t *testing.T) (zones []*time.Location) {
 	t.Helper()
 	archive, err := zip.OpenReader(filepath.Join(build.Default.GOROOT, "lib", "time", "zoneinfo.zip"))
 	if err != nil {
-		t.Skipf("this installation of Go has no list of zones: %v", err)
+		t.Skipf("this installation of Go has no list of zones; that of go.dev/dl has: %v", err)
 	}
 	defer func() { _ = archive.Close() }()
+	seen := make(map[string]bool)
 	for _, f := range archive.File {
 		r, err := f.Open()
 		if err != nil {
@@ -74,7 +75,9 @@ func goZones(t *testing.T) (zones []*time.Location) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		zones = append(zones, zone)
+		if !seen[string(data)] {
+			seen[string(data)], zones = true, append(zones, zone)
+		}
 	}
 	return zones
 }
@@ -82,12 +85,21 @@ func goZones(t *testing.T) (zones []*time.Location) {
 // quarter divides all offsets of the years that are tested.
 const quarter = 15 * time.Minute
 
-// watch reads a zone's clock each quarter of an hour, and returns when times that match are due.
-func watch(zone *time.Location, from, to time.Time, once bool, matches func(time.Time) bool) (out []time.Time) {
-	read := func(at time.Time) time.Time {
-		l := at.In(zone)
-		return time.Date(l.Year(), l.Month(), l.Day(), l.Hour(), l.Minute(), 0, 0, time.UTC)
+// clockOf returns what a zone's clock reads at a moment. It remembers that, since Go parses the zone's rule each time.
+func clockOf(zone *time.Location) func(time.Time) time.Time {
+	known := make(map[int64]time.Time)
+	return func(at time.Time) time.Time {
+		if _, ok := known[at.Unix()]; !ok {
+			_, offset := at.In(zone).Zone()
+			known[at.Unix()] = at.UTC().Add(time.Duration(offset) * time.Second)
+		}
+		return known[at.Unix()]
 	}
+}
+
+// watch reads a clock each quarter of an hour, and returns when times that match are due.
+func watch(read func(time.Time) time.Time, from, to time.Time, once bool, matches func(time.Time) bool) []time.Time {
+	var out []time.Time
 	highest := read(from)
 	for at := from.Add(quarter); !at.After(to); at = at.Add(quarter) {
 		if !once && matches(read(at)) {
@@ -128,6 +140,7 @@ func TestOnceInEveryZone(t *testing.T) {
 	for _, zone := range goZones(t) {
 		for _, day := range slices.Concat(changes(zone, 2011), changes(zone, 2028)) {
 			from, to := day.Add(-24*time.Hour), day.Add(48*time.Hour)
+			read := clockOf(zone)
 			for _, hour := range []int{-1, 23, 0, 1, 2, 3, random.IntN(24)} {
 				minute, hours := 15*random.IntN(4), fmt.Sprint(hour)
 				if hour < 0 {
@@ -135,7 +148,7 @@ func TestOnceInEveryZone(t *testing.T) {
 				}
 				times := parse(t, fmt.Sprintf("%d %s * * *", minute, hours))
 				times.zone = zone
-				want := watch(zone, from, to, hour >= 0, func(clock time.Time) bool {
+				want := watch(read, from, to, hour >= 0, func(clock time.Time) bool {
 					return clock.Minute() == minute && (hour < 0 || clock.Hour() == hour)
 				})
 				var got []time.Time

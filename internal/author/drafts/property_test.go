@@ -229,6 +229,9 @@ func sortedText(s []string) string {
 // changes it.
 func seeds(t *testing.T) uint64 {
 	s := os.Getenv("BOTNODE_STORE_SEEDS")
+	if s == "" && testing.Short() {
+		return 15
+	}
 	if s == "" {
 		return 40
 	}
