@@ -8,17 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // asBot is the environment variable that makes the test's program processBot.
@@ -46,124 +45,52 @@ func processBot() *botnode.Bot {
 	return bot
 }
 
-// machine runs processBot as a single node.
-type machine struct {
-	t       *testing.T
-	discord *sim.Server
-	o       testproc.Options
-	proc    *testproc.Proc
-}
-
-func newMachine(t *testing.T, driver, dsn string) *machine {
+// launch starts processBot as the only node, joe.
+func launch(t *testing.T, driver, dsn string) *testcluster.Cluster {
 	t.Helper()
-	discord := sim.New(sim.Options{
+	c := testcluster.New(t, testcluster.Real{Dir: t.TempDir()}, sim.Options{
 		Guilds: 1, Members: 3, GlobalLimit: -1, NoRouteLimits: true, ReplayBuffer: -1, Latency: -1, AllRights: true,
 	})
-	if err := discord.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { discord.Close() })
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	m := &machine{t: t, discord: discord, o: testproc.Options{
-		Path: self, Dir: dir, Log: filepath.Join(dir, "log"),
-		Args: []string{
-			"start", "--bootstrap", "--id", "joe", "--data-dir", "data", "--discord-api", discord.APIURL(),
-			"--cluster-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0",
-		},
-		Env: []string{asBot + "=1", "BOTNODE_TOKEN=" + discord.Token(), "APP_DRIVER=" + driver, "APP_DATABASE=" + dsn},
-	}}
-	m.start()
-	t.Cleanup(func() {
-		m.proc.Close()
-		if t.Failed() {
-			t.Log(m.proc.Log())
-		}
-	})
-	return m
-}
-
-func (m *machine) start() {
-	m.t.Helper()
-	proc, err := testproc.Start(m.o)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	m.proc = proc
-}
-
-// exitCode waits for the end of the process. A signal gives -1.
-func (m *machine) exitCode() int {
-	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
-	defer cancel()
-	code, err := m.proc.Wait(ctx)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return code
-}
-
-func (m *machine) until(what string, cond func() bool) {
-	m.t.Helper()
-	testproc.Poll(m.t, what, patience, 10*time.Millisecond, func() error {
-		if !cond() {
-			return errors.New("not yet")
-		}
-		return nil
-	})
-}
-
-func (m *machine) messages() (all []string) {
-	for _, p := range m.discord.Ledger().Posted() {
-		if !p.Deduped {
-			all = append(all, p.Content)
-		}
-	}
-	return all
+	c.Must(err)
+	c.Program.Path, c.Env = self, []string{asBot + "=1", "APP_DRIVER=" + driver, "APP_DATABASE=" + dsn}
+	c.Launch(c.New("joe", "--bootstrap"))
+	return c
 }
 
 func TestProcessDiesAtEachPoint(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, d *database) {
-		m := newMachine(t, d.driver, d.dsn)
-		m.until("the bot's session is committed", func() bool { return m.proc.Logged("shard is live") })
+		c := launch(t, d.driver, d.dsn)
+		joe := c.Nodes["joe"]
+		wait.Until(t, "the bot's session is committed", func() bool { return joe.Proc.Logged("shard is live") })
 		var want []string
+		toldAndStored := func(row string) {
+			want = append(want, row)
+			wait.Until(t, row+" is told and stored", func() bool {
+				return len(c.Visible(row)) > 0 && strings.Contains(d.tickets(), row)
+			})
+		}
 		for _, way := range [][]string{pointsOfOnce, pointsOfAfterCommit} {
 			for i, point := range way {
-				if _, err := m.discord.Say(sim.Say{Content: point}); err != nil {
-					t.Fatal(err)
-				}
-				if code := m.exitCode(); code != -1 {
+				c.Say(0, point)
+				if code := c.WaitExit("joe"); code != -1 {
 					t.Fatalf("%s: the process ended with %d, want SIGKILL", point, code)
 				}
-				m.start()
-				row := fmt.Sprintf("%d:%s", i+1, point)
-				want = append(want, row)
-				m.until(row+" is told and stored", func() bool {
-					return slices.Contains(m.messages(), row) && strings.Contains(d.tickets(), row)
-				})
+				c.Launch(joe)
+				toldAndStored(fmt.Sprintf("%d:%s", i+1, point))
 			}
 		}
 		// A guild's transactions keep their order, so the last one's repeat is done when this one is stored.
-		if _, err := m.discord.Say(sim.Say{Content: "last"}); err != nil {
-			t.Fatal(err)
-		}
-		want = append(want, "4:last")
-		m.until("the last ticket is told and stored", func() bool {
-			return slices.Contains(m.messages(), "4:last") && strings.Contains(d.tickets(), "4:last")
-		})
+		c.Say(0, "last")
+		toldAndStored("4:last")
 		d.wantTickets(afterDeaths + " 4:last")
-		if got := m.messages(); !slices.Equal(got, want) {
-			t.Errorf("the bot said %q, want %q", got, want)
+		says := func(p sim.Posted, content string) bool { return p.Content == content }
+		if got := c.Visible(""); !slices.EqualFunc(got, want, says) {
+			t.Errorf("the bot said %+v, want %q", got, want)
 		}
-		if err := m.proc.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
-		if code := m.exitCode(); code != 0 || strings.Count(m.proc.Log(), "OnClose has run") != 1 {
-			t.Errorf("after SIGTERM: exit code %d, and OnClose must have run once", code)
+		c.Term("joe")
+		if n := strings.Count(joe.Proc.Log(), "OnClose has run"); n != 1 {
+			t.Errorf("OnClose has run %d times", n)
 		}
 	})
 }
@@ -171,12 +98,13 @@ func TestProcessDiesAtEachPoint(t *testing.T) {
 func TestProcessEndsIfItCantOpen(t *testing.T) {
 	t.Parallel()
 	const address = "postgres://bot:swordfish@db/bot"
-	m := newMachine(t, address, address) // in the driver's place, so that the error quotes it
+	c := launch(t, address, address) // in the driver's place, so that the error quotes it
 	const want = `OnOpen failed: botnodesql: opening the database: sql: unknown driver "postgres://bot:[hidden]@db/bot"`
-	if code := m.exitCode(); code != 1 || !m.proc.Logged(want) || m.proc.Logged("swordfish") {
+	joe := c.Nodes["joe"].Proc
+	if code := c.WaitExit("joe"); code != 1 || !joe.Logged(want) || joe.Logged("swordfish") {
 		t.Errorf("exit code %d, want 1 and %q, and never the password", code, want)
 	}
-	if sessions := m.discord.LiveSessions(); len(sessions) > 0 || m.proc.Logged("OnClose has run") {
+	if sessions := c.Sim.LiveSessions(); len(sessions) > 0 || joe.Logged("OnClose has run") {
 		t.Errorf("the bot has begun %d sessions, or has run OnClose", len(sessions))
 	}
 }
