@@ -45,6 +45,7 @@ type node struct {
 	disk         *disklab.Disk // nil if it is the machine's
 	client       *api.Client
 	life         atomic.Pointer[life] // the last one
+	sound        time.Time            // when its watcher last saw no uncommitted state
 
 	// hold is locked by the fault that has the node's process in its hands.
 	hold hold
@@ -138,18 +139,18 @@ func (n *node) votes() error {
 	return cmp.Or(err, wait.That(voter && st.Leader != nil && !st.Stale, "it is %s: %v", st.State, st.Problems))
 }
 
-// stop ends all processes.
+// stop ends all processes, and with them the judging.
 func (c *cluster) stop() {
 	c.closed.Store(true)
 	for _, n := range c.nodes {
 		c.kill(n)
 	}
-	c.wg.Wait()
 }
 
 // close ends all processes, and takes their disks away.
 func (c *cluster) close() {
 	c.stop()
+	c.wg.Wait()
 	for _, n := range c.nodes {
 		if n.disk != nil {
 			c.Must(n.disk.Close())

@@ -85,8 +85,10 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 		})
 		x.restored.from = time.Now()
 		n.restoring.Store(true)
+		r.generation.Add(1)
 		if answer = r.upload(x, n, rng, interrupt); answer != nil && !errors.Is(answer, errs.ErrUnknownOutcome) {
 			n.restoring.Store(false)
+			r.generation.Add(-1)
 			return answer
 		}
 		return nil
@@ -101,6 +103,9 @@ func (r *run) restore(x *restoration, rng *rand.Rand, interrupt bool) {
 		x.happened = !there
 		return err
 	})
+	if !x.happened {
+		r.generation.Add(-1)
+	}
 	r.o.logf("%7.1fs  %s was to restore, with sessions: %v; it says %v; it has happened: %v",
 		r.since(x.restored.from), n.ID, x.keep, answer, x.happened)
 	if answer != nil {
@@ -128,7 +133,7 @@ func (r *run) upload(x *restoration, n *node, rng *rand.Rand, interrupt bool) er
 		_, err = n.client.RestoreSnapshot(context.Background(), file, file.Size(), o)
 	}()
 	// A restore takes a few round trips, so a fault at a time by chance would hardly ever meet one.
-	for interrupt && sleep(done, time.Duration(rng.IntN(1000))*time.Microsecond) {
+	for interrupt && sleep(done, time.Duration(rng.IntN(800))*time.Microsecond) {
 		if _, missing := os.Stat(filepath.Join(n.Dir, "restoring.json")); missing == nil {
 			rest := r.others(n)
 			rng.Shuffle(len(rest), func(i, k int) { rest[i], rest[k] = rest[k], rest[i] })

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,6 +73,8 @@ type run struct {
 	clocks  hold // held while a clock is wrong
 	members hold // held while a node is replaced, or may have to be
 	backups hold // held from a backup to its restore
+	// generation counts the restores that have happened, and one that still may.
+	generation atomic.Int64
 
 	mu         sync.Mutex // guards what follows
 	violations []string
@@ -88,6 +91,9 @@ const maxViolations = 50
 
 // violate notes that something happened that must not.
 func (r *run) violate(format string, args ...any) {
+	if r.cluster != nil && r.cluster.closed.Load() {
+		return // it follows from what has ended the run
+	}
 	text := fmt.Sprintf(format, args...)
 	r.mu.Lock()
 	r.violations = append(r.violations, text)

@@ -15,6 +15,8 @@ import (
 const (
 	digestEvery = 20 * time.Millisecond
 	statusEvery = 100 * time.Millisecond
+	// uncommittedLimit is how long a node that has a leader may keep a restored state that the others went on without.
+	uncommittedLimit = 2 * time.Second
 )
 
 // seen is what the nodes said at all times: digests by index and owners by epoch,
@@ -94,9 +96,16 @@ func (s *seen) askStatus(ctx context.Context, n *node) {
 	}
 	s.mu.Unlock()
 	if err != nil || len(st.Bots) == 0 {
+		n.sound = time.Now()
 		return
 	}
 	generation := st.Bots[0].LastPos >> 32 // each restore skips so many positions
+	if st.Leader == nil || int64(generation) <= s.r.generation.Load() {
+		n.sound = time.Now()
+	} else if time.Since(n.sound) > uncommittedLimit {
+		s.r.violate("%s follows %s, but keeps the state of a restore that has not happened", n.ID, st.Leader.ID)
+		s.r.cluster.stop() // its leader retries without a pause, so the rest of the run would take an hour of CPU
+	}
 	for _, sh := range st.Shards {
 		if err := s.owned(n.ID, generation, sh); err != nil {
 			s.r.violate("%v", err)
