@@ -11,9 +11,6 @@ import (
 // TestTreesAreCompiledOnce holds what fsm's tree and membership's gossip are interfaces for: a program that imports
 // them doesn't compile their B-trees again.
 func TestTreesAreCompiledOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it compiles the whole program")
-	}
 	for pkg, want := range map[string]bool{"fsm": true, "cmd/botnode": false} {
 		path, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-f", "{{.Export}}", module+"/"+pkg).Output()
 		if err != nil {

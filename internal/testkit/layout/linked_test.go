@@ -3,21 +3,17 @@ package layout
 import (
 	"bytes"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestBotsDontLinkTheDemo: only the stock binary has the commands demo and new.
 func TestBotsDontLinkTheDemo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it links two programs")
-	}
 	for pkg, want := range map[string]bool{"cmd/botnode": true, "examples/poster": false} {
-		path := filepath.Join(t.TempDir(), "program")
-		build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-w", "-o", path, module+"/"+pkg)
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
+		path, err := testproc.Build(t.Context(), ".", module+"/"+pkg, t.TempDir())
+		if err != nil {
+			t.Fatal(err)
 		}
 		program, err := os.ReadFile(path)
 		if err != nil {
