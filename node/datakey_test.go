@@ -135,7 +135,7 @@ func TestOutsideKey(t *testing.T) {
 		refused := func(keys datakey.Outside, want error) {
 			t.Helper()
 			before := datadir.Raw(t, joe)
-			_, start := node.New(node.Options{ID: "joe", DataDir: joe, ClusterAddr: "127.0.0.1:0", OutsideKeys: keys})
+			start := tryStart(node.Options{ID: "joe", DataDir: joe, OutsideKeys: keys})
 			_, recovery := backup.OpenRecovery(joe, keys, zap.NewNop())
 			if !errors.Is(start, want) || !errors.Is(recovery, want) || !bytes.Equal(datadir.Raw(t, joe), before) {
 				t.Errorf("start: %v, recover: %v; want %v, and no change", start, recovery, want)

@@ -114,6 +114,16 @@ func restart(ctx context.Context, t *testing.T, l *lab.Lab, id string) {
 	must(t, l.Restart(ctx, id))
 }
 
+// tryStart returns why a node can't be made. One that can is killed at once.
+func tryStart(o node.Options) error {
+	o.ClusterAddr, o.Network = "127.0.0.1:0", memnet.New().Host()
+	n, err := node.New(o)
+	if err != nil {
+		return err
+	}
+	return n.Kill()
+}
+
 // restore has a node restore a backup.
 func restore(ctx context.Context, n *node.Node, file []byte, o api.RestoreOptions) (api.RestoreResult, error) {
 	return n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), o)

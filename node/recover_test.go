@@ -62,9 +62,9 @@ func cutOffAnywhere(t *testing.T, tls bool) {
 
 		what := fmt.Sprintf("cut off after %d steps", cut)
 		if cut > 0 && more {
-			o := node.Options{ID: "joe", DataDir: at, ClusterAddr: "127.0.0.1:0", ClusterTLS: tls}
-			if n, err := node.New(o); n != nil || !errors.Is(err, backup.ErrRecovering) {
-				t.Errorf("%s: a node starts: %v", what, err)
+			o := node.Options{ID: "joe", DataDir: at, ClusterTLS: tls}
+			if err := tryStart(o); !errors.Is(err, backup.ErrRecovering) {
+				t.Fatalf("%s: a node starts: %v", what, err)
 			}
 		}
 		if more {
