@@ -36,7 +36,7 @@ func buildTests(t *testing.T, guards []guard) (*built, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A binary is named after its package's last element, so node/cluster and test/cluster need a build each.
+	// A binary is named after its package's last element, so packages of the same name need a build each.
 	parent, sameName, builds := t.TempDir(), map[string]int{}, map[string][]string{}
 	for i := range guards {
 		pkg := guards[i].testPkg()

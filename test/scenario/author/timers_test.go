@@ -1,6 +1,7 @@
 package author
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -51,13 +52,14 @@ func reminders() *botnode.Bot {
 // doesn't count, and who took it back is told that it was there.
 func TestTakenBackWhileItRuns(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		begun, goOn := make(chan struct{}), make(chan struct{})
+		begun := make(chan struct{})
+		held, goOn := context.WithCancel(t.Context())
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
 			botnode.OnTimer(b, "refund", func(c *botnode.Context, coins int64) error {
 				if coins == 7 {
 					close(begun)
-					<-goOn
+					<-held.Done()
 				}
 				return c.KV().Add("refunded", coins)
 			})
@@ -77,7 +79,7 @@ func TestTakenBackWhileItRuns(t *testing.T) {
 		<-begun
 		tb.Say("won")
 		tb.Wait("the bet is won", func() bool { return tb.KV("won") == "7" })
-		close(goOn)
+		goOn()
 		tb.Settle()
 		tb.Say("won")
 		tb.Settle()
