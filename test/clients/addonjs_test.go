@@ -11,7 +11,7 @@ import (
 // The add-on for discord.js has tests of its own, which run the real library against a fake node.
 func TestDiscordjsAddon(t *testing.T) {
 	t.Parallel()
-	npm(t, "discordjs")
+	modules(t, "discordjs")
 	files, err := filepath.Glob("discordjs/addon/*.test.js")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no tests were found: %v", err)

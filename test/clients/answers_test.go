@@ -7,49 +7,36 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestAnswersAtTheSimulator lets discord.py judge the simulator's callbacks, refusals and mentions. Its newer
 // versions ask for each callback's response, and read it strictly.
 func TestAnswersAtTheSimulator(t *testing.T) {
 	t.Parallel()
-	interpreter := python(t)
-	srv := sim.New(sim.Options{Guilds: 1, Latency: -1, AckWindow: time.Minute})
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	check(srv.Start())
-	defer srv.Close()
+	interpreter := testproc.DiscordPy(t)
+	srv := testcluster.New(t, testcluster.Real{}, sim.Options{Guilds: 1, Latency: -1, AckWindow: wait.Patience}).Sim
 	bot, err := testproc.Start(testproc.Options{
 		Path: interpreter, Args: []string{"-B", "discordpy/answers.py"}, Log: filepath.Join(t.TempDir(), "answers.log"),
 		Env: []string{"API=" + srv.URL() + "/api", "GATEWAY=" + srv.GatewayURL(), "TOKEN=" + srv.Token()},
 	})
-	check(err)
+	must(t, err)
 	defer bot.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*wait.Patience)
 	defer cancel()
 	prints := func(line string) {
 		t.Helper()
-		for !strings.Contains(bot.Log(), line+"\n") {
-			select {
-			case <-time.After(20 * time.Millisecond):
-			case <-ctx.Done():
-				t.Fatalf("the bot didn't print %q:\n%s", line, bot.Log())
-			}
-		}
+		wait.For(t, "the bot prints "+line, func() error { return wait.That(bot.Logged(line+"\n"), "%s", bot.Log()) })
 	}
 	type object = map[string]any
 	run := func(in sim.Interact, callback int) {
 		t.Helper()
 		x, err := srv.Interact(in)
-		check(err)
+		must(t, err)
 		if got, err := x.Callback(ctx); err != nil || got.Type != callback {
 			t.Fatalf("%+v has the callback %d, want %d: %v\n%s", in, got.Type, callback, err, bot.Log())
 		}
@@ -72,12 +59,12 @@ func TestAnswersAtTheSimulator(t *testing.T) {
 	run(sim.Interact{Type: 5, Data: object{"custom_id": "form", "components": inputs}}, sim.CallbackUpdate)
 	prints("submitted Ada")
 
-	check(srv.Deny(sim.BotID, channel, sim.SendMessages))
+	must(t, srv.Deny(sim.BotID, channel, sim.SendMessages))
 	run(sim.Interact{Name: "post"}, sim.CallbackDeferred)
 	prints("refused 50013 False True")
 	for dm, line := range map[bool]string{false: "mentioned True", true: "mentioned False"} {
 		_, err := srv.Say(sim.Say{DM: dm, Content: "<@" + sim.BotID.String() + ">"})
-		check(err)
+		must(t, err)
 		prints(line)
 	}
 	if strings.Contains(bot.Log(), "Traceback") {

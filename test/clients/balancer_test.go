@@ -27,9 +27,7 @@ type balancer struct {
 func newBalancer(t *testing.T) *balancer {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	b := &balancer{l: l, conns: map[net.Conn]bool{}}
 	b.wg.Go(b.accept)
 	t.Cleanup(b.close)

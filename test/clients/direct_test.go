@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestWithoutPublicURL connects the clients to one node, which names itself as
@@ -15,16 +16,15 @@ import (
 func TestWithoutPublicURL(t *testing.T) {
 	t.Parallel() // most of its time is a library's patience
 	c := trio(t, false)
-	joe := c.nodes[0]
-	crew, b := c.crew(joe.proxy), newBook(c.sim)
+	crew, b := c.crew(t, c.Nodes["joe"].Proxy), newBook(c.Sim)
 	forgets := func(cl *client) bool { return cl.forgets }
 	before := map[string]tally{}
 	for _, cl := range crew {
 		before[cl.name] = cl.tally()
 	}
 	c.round(b, slices.DeleteFunc(slices.Clone(crew), forgets), "without a public address: kill -9 of the node of the clients",
-		size(400, 150), func() { c.kill(joe) })
-	c.poll("all sessions go on, or begin anew", 30*time.Second, func() error {
+		size(400, 150), func() { c.kill("joe") })
+	wait.For(c.T, "all sessions go on, or begin anew", func() error {
 		for _, cl := range crew {
 			was, is := before[cl.name], cl.tally()
 			began := is.identified - was.identified

@@ -5,13 +5,15 @@ package clients
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // TestDiscordPyAddon runs the tests of the add-on for discord.py, which have a fake node of their own.
 func TestDiscordPyAddon(t *testing.T) {
 	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), python(t), "discordpy/addon/test_addon.py").CombinedOutput()
-	if err != nil {
+	cmd := exec.CommandContext(t.Context(), testproc.DiscordPy(t), "discordpy/addon/test_addon.py")
+	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }

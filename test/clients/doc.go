@@ -2,7 +2,7 @@
 // unmodified, and two trials for them.
 //
 // In the first they judge the simulator (judge_test.go): a discord.js and a
-// discordgo bot each connect to a discordsim process, answer pings, and resume
+// discordgo bot each connect to it, answer pings, and resume
 // after cut connections with nothing lost. A discord.py bot answers in each way that Discord has
 // (answers_test.go).
 //

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // module is the path that the modules of the Go libraries have in common.
@@ -28,37 +28,30 @@ type library struct {
 	// forgets: it begins a new session when an address refuses its connection, and
 	// resumes only where one is accepted.
 	forgets bool
-	// program returns how its bot is run, and skips the test where it can't be.
-	program func(t *testing.T) (path string, args []string)
 }
 
 // libraries are all of them. At the proxy a client's shards are its own: one
 // bot takes the number that it is told, the others have two and one.
 var libraries = []library{
-	{"discordjs", "auto", true, script},
-	{"discordgo", "2", false, binary},
-	{"disgo", "1", false, binary},
-	{"oceanicjs", "auto", false, script},
-	{"discordpy", "1", false, snake},
+	{"discordjs", "auto", true},
+	{"discordgo", "2", false},
+	{"disgo", "1", false},
+	{"oceanicjs", "auto", false},
+	{"discordpy", "1", false},
 }
 
-func script(t *testing.T) (string, []string) {
-	dir := folder(t)
-	npm(t, dir)
-	return "node", []string{filepath.Join(dir, "bot.js")}
+// program returns how a library's bot is run, and skips the test where it can't be.
+func (l library) program(t *testing.T) (path string, args []string) {
+	t.Helper()
+	switch {
+	case strings.HasSuffix(l.name, "js"):
+		modules(t, l.name)
+		return "node", []string{filepath.Join(l.name, "bot.js")}
+	case strings.HasSuffix(l.name, "py"):
+		return testproc.DiscordPy(t), []string{"-B", filepath.Join(l.name, "bot.py")}
+	}
+	return build(t, l.name, l.name), nil
 }
-
-func binary(t *testing.T) (string, []string) {
-	dir := folder(t)
-	return build(t, dir, module+dir), nil
-}
-
-func snake(t *testing.T) (string, []string) {
-	return python(t), []string{"-B", filepath.Join(folder(t), "bot.py")}
-}
-
-// folder is that of the library that a subtest is named for.
-func folder(t *testing.T) string { return filepath.Base(t.Name()) }
 
 // client is a bot's process.
 type client struct {
@@ -73,16 +66,14 @@ func launch(t *testing.T, l library, dir string, env ...string) *client {
 	p, err := testproc.Start(testproc.Options{
 		Path: path, Args: args, Env: append(env, "SHARD_TOTAL="+l.shards), Log: filepath.Join(dir, l.name+".log"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return &client{library: l, proc: p}
 }
 
 // end lets a bot end by itself, and wants it to do that well.
-func (c *client) end(t *testing.T) {
+func (c *client) end(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	defer c.proc.Close()
 	if err := c.proc.Signal(syscall.SIGTERM); err != nil {
@@ -92,6 +83,12 @@ func (c *client) end(t *testing.T) {
 	if code, err := c.proc.Wait(ctx); code != 0 || err != nil {
 		t.Errorf("%s ends with code %d: %v", c.name, code, err)
 	}
+}
+
+// hasGuilds returns nil if a bot is ready, and has so many guilds.
+func (c *client) hasGuilds(n int) error {
+	t := c.tally()
+	return wait.That(t.ready && t.guilds == n, "%s: %v", c.name, &t)
 }
 
 // tally is what a bot has told.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // asked is a "!ping X" of one of the crew, and what Discord has of its answer.
@@ -86,14 +87,14 @@ func (b *book) open() (xs []string) {
 // load sends n pings to each client at a rate of its own, does something when a
 // third of them are sent, and waits until all are answered.
 func (c *cluster) load(b *book, crew []*client, n, rate int, during func()) {
-	c.t.Helper()
+	c.T.Helper()
 	var channels []sim.ID
-	for _, g := range c.sim.GuildIDs() {
-		channels = append(channels, c.sim.TextChannels(g)...)
+	for _, g := range c.Sim.GuildIDs() {
+		channels = append(channels, c.Sim.TextChannels(g)...)
 	}
 	third, done := make(chan struct{}), make(chan error, 1)
 	// A slow machine mustn't see the load end before the scenario does.
-	scenario, over := context.WithCancel(c.t.Context())
+	scenario, over := context.WithCancel(c.T.Context())
 	defer over()
 	go func() {
 		tick := time.NewTicker(time.Second / time.Duration(rate))
@@ -115,16 +116,16 @@ func (c *cluster) load(b *book, crew []*client, n, rate int, during func()) {
 	select {
 	case <-third:
 	case err := <-done:
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	during()
 	over()
 	if err := <-done; err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	c.poll("every ping is answered", time.Minute, func() error {
+	wait.For(c.T, "every ping is answered", func() error {
 		if err := b.read(); err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		if open := b.open(); len(open) > 0 {
 			return fmt.Errorf("%d of %d are not: %q%s", len(open), len(b.asks), open[:min(8, len(open))], lost(crew, open))
@@ -155,12 +156,10 @@ func lost(crew []*client, open []string) string {
 func (c *cluster) upload(t *testing.T, cl *client) {
 	t.Helper()
 	x := cl.name + "-file"
-	said, err := c.sim.Say(sim.Say{Content: "!file " + x})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.poll("a file of "+cl.name, 20*time.Second, func() error {
-		for _, raw := range c.sim.History(said.Channel) {
+	said, err := c.Sim.Say(sim.Say{Content: "!file " + x})
+	must(t, err)
+	wait.For(c.T, "a file of "+cl.name, func() error {
+		for _, raw := range c.Sim.History(said.Channel) {
 			var m struct {
 				Content     string `json:"content"`
 				Attachments []struct {
@@ -179,6 +178,6 @@ func (c *cluster) upload(t *testing.T, cl *client) {
 			}
 			return nil
 		}
-		return errNotYet
+		return wait.ErrNotYet
 	})
 }

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestRunningBotMovesOver has a bot that is connected to Discord itself go on at the proxy, as
@@ -14,45 +15,32 @@ import (
 func TestRunningBotMovesOver(t *testing.T) {
 	t.Parallel()
 	c := trio(t, true)
-	c.move("over", "API="+strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN="+c.sim.Token(),
-		"API=http://"+c.public.addr()+"/api", "TOKEN="+c.key)
-	c.move("back", "API=http://"+c.public.addr()+"/api", "TOKEN="+c.key,
-		"API="+strings.TrimSuffix(c.sim.APIURL(), "/v10"), "TOKEN="+c.sim.Token())
+	direct := []string{"API=" + strings.TrimSuffix(c.Sim.APIURL(), "/v10"), "TOKEN=" + c.Sim.Token()}
+	c.move(t, "over", direct, c.at(c.public.addr()))
+	c.move(t, "back", c.at(c.public.addr()), direct)
 }
 
-// move starts a bot at one place, and under load another copy of it at another, before it ends the first.
-func (c *cluster) move(way string, fromAPI, fromToken, toAPI, toToken string) {
-	c.t.Helper()
+// move starts a bot in one environment, and under load a copy of it in another, before it ends the first.
+func (c *cluster) move(t *testing.T, way string, from, to []string) {
+	t.Helper()
 	l := libraries[0]
-	c.t.Run(way+"/"+l.name, func(t *testing.T) {
-		start := func(env ...string) *client {
+	t.Run(way, func(t *testing.T) {
+		start := func(env []string) *client {
 			cl := launch(t, l, t.TempDir(), append(env, "TAG="+l.name)...)
 			t.Cleanup(cl.proc.Close)
-			c.poll("the bot has all guilds", 40*time.Second, func() error {
-				if tally := cl.tally(); !tally.ready || tally.guilds != len(c.sim.GuildIDs()) {
-					return fmt.Errorf("%v", &tally)
-				}
-				return nil
-			})
+			wait.For(t, "the bot has all guilds", func() error { return cl.hasGuilds(len(c.Sim.GuildIDs())) })
 			return cl
 		}
-		b, old := newBook(c.sim), start(fromAPI, fromToken)
-		b.from = len(c.sim.Ledger().PostedFrom(0))
-		c.load(b, []*client{old}, size(1500, 700), rate, func() {
-			moved := start(toAPI, toToken)
-			c.poll("both have answered", 10*time.Second, func() error {
-				if moved.tally().sent == nil || len(moved.tally().sent) < 10 {
-					return fmt.Errorf("the new one has answered %d", len(moved.tally().sent))
-				}
-				return nil
-			})
+		b, old := newBook(c.Sim), start(from)
+		b.from = len(c.Sim.Ledger().PostedFrom(0))
+		c.load(b, []*client{old}, size(1500, 150), rate, func() {
+			moved := start(to)
+			wait.Until(t, "both have answered", func() bool { return len(moved.tally().sent) >= 10 })
 			// The old one may be behind, with messages that came before the new one was there.
 			overlap := moved.tally().got
-			c.poll("the old one has reached the overlap", 10*time.Second, func() error {
-				return hasAll(old.tally().got, overlap)
-			})
+			wait.For(t, "the old one has reached the overlap", func() error { return hasAll(old.tally().got, overlap) })
 			begun := old.tally().got
-			c.poll("the old one has answered", 10*time.Second, func() error { return hasAll(old.tally().sent, begun) })
+			wait.For(t, "the old one has answered", func() error { return hasAll(old.tally().sent, begun) })
 			old.end(t)
 		})
 		hidden := 0

@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // recipe is a program that documentation shows, under a heading.
@@ -38,9 +39,7 @@ var fence = regexp.MustCompile("(?s)```(js|go|python)\n(.*?)```")
 func code(t *testing.T, doc, heading string) (lang, text string) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(root, doc))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	_, under, found := strings.Cut(string(b), "# "+heading+"\n")
 	m := fence.FindStringSubmatch(under)
 	if !found || m == nil {
@@ -55,40 +54,23 @@ func cook(t *testing.T, library, lang, text string) (path string, args []string)
 	dir := t.TempDir()
 	write := func(name string) string {
 		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(file, []byte(text), 0o600))
 		return file
 	}
 	switch lang {
 	case "js":
-		npm(t, library)
-		modules, err := filepath.Abs(filepath.Join(library, "node_modules"))
-		if err == nil {
-			err = os.Symlink(modules, filepath.Join(dir, "node_modules"))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Symlink(modules(t, library), filepath.Join(dir, "node_modules")))
 		return "node", []string{write("bot.mjs")}
 	case "python":
-		return python(t), []string{"-B", write("bot.py")}
+		return testproc.DiscordPy(t), []string{"-B", write("bot.py")}
 	}
 	write("main.go")
 	for _, name := range []string{"go.mod", "go.sum"} {
 		b, err := os.ReadFile(filepath.Join(library, name))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), b, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 	}
-	path, err := testproc.Build(t.Context(), dir, module+library, filepath.Join(dir, "bin"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path, nil
+	return build(t, dir, library), nil
 }
 
 // serve runs the code of a heading until the test's end.
@@ -100,9 +82,7 @@ func (c *cluster) serve(t *testing.T, doc, heading, library string) *testproc.Pr
 		Path: path, Args: args, Env: []string{"PROXY=http://" + c.public.addr(), "KEY=" + c.key},
 		Log: filepath.Join(t.TempDir(), "log"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(p.Close)
 	return p
 }
@@ -119,11 +99,8 @@ func TestRecipes(t *testing.T) {
 	}
 	t.Run("Voice", func(t *testing.T) {
 		p := c.serve(t, "docs/proxy-libraries.md", "Voice", "discordjs")
-		c.poll("both events of voice", 20*time.Second, func() error {
-			if !p.Logged("VOICE_STATE_UPDATE") || !p.Logged("VOICE_SERVER_UPDATE") {
-				return errNotYet
-			}
-			return nil
+		wait.Until(t, "both events of voice", func() bool {
+			return p.Logged("VOICE_STATE_UPDATE") && p.Logged("VOICE_SERVER_UPDATE")
 		})
 	})
 }
@@ -131,23 +108,16 @@ func TestRecipes(t *testing.T) {
 // pong says "!ping" until somebody answers: when the bot is ready it alone knows.
 func (c *cluster) pong(t *testing.T, p *testproc.Proc) {
 	t.Helper()
-	for range 40 {
-		said, err := c.sim.Say(sim.Say{Content: "!ping"})
-		if err != nil {
-			t.Fatal(err)
-		}
+	var answer sim.Posted
+	wait.For(t, "an answer", func() error {
+		said, err := c.Sim.Say(sim.Say{Content: "!ping"})
+		must(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		a, err := said.Answer(ctx)
-		cancel()
-		if err == nil {
-			if a.Content != "pong" || a.Nonce == "" {
-				t.Errorf("it answers %+v", a)
-			}
-			return
-		}
-		if !p.Alive() {
-			break
-		}
+		defer cancel()
+		answer, err = said.Answer(ctx)
+		return wait.That(err == nil, "%s", p.Log())
+	})
+	if answer.Content != "pong" || answer.Nonce == "" {
+		t.Errorf("it answers %+v", answer)
 	}
-	t.Fatalf("no answer: %s", p.Log())
 }

@@ -16,14 +16,22 @@ const client = new Client({
   rest: { baseURL: `${API}/v10` },
 });
 
-// persist sends until Discord has answered. The promise of a request whose
-// connection broke is never settled by oceanic.js 1.15, so time ends the wait; the
-// nonce makes a repeat harmless.
+// nextError is fulfilled at the library's next error, such as a broken connection.
+let nextError;
+function awaitError() {
+  nextError = new Promise((resolve) => client.once('error', resolve)).then(awaitError);
+}
+awaitError();
+
+// persist sends until Discord has answered. The promise of a request whose connection broke is never settled by
+// oceanic.js 1.15, so the wait ends two seconds after an error; the nonce makes a repeat harmless. Time alone must not
+// end it: repeats of what is only queued would keep a bot that is behind from ever catching up.
 async function persist(what, send) {
   for (let i = 0; ; i++) {
     const late = new AbortController();
+    const broken = nextError.then(() => sleep(2000, undefined, { signal: late.signal }));
     try {
-      return await Promise.race([send(), sleep(2000, undefined, { signal: late.signal }).then(() => Promise.reject(new Error('no answer')))]);
+      return await Promise.race([send(), broken.then(() => Promise.reject(new Error('no answer')))]);
     } catch (e) {
       if (e.status < 500 || i === 30) throw e;
       say(`repeat ${what} ${e.message}`);
