@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -31,7 +32,8 @@ var ranks = map[string]int{
 	"replica":   4,
 	"shard":     5, "worker": 5, "consensus/forward": 5, "internal/testkit/memlog": 5, "proxy/clients": 5,
 	"worker/controller": 6,
-	"proxy": 7, "admin": 7, "internal/author/drafts": 7, "internal/author/refusal": 7, "internal/author/restclient": 7,
+	"proxy":             7, "admin": 7,
+	"internal/author/drafts": 7, "internal/author/refusal": 7, "internal/author/restclient": 7,
 	"internal/author/interactions": 7, "internal/author/chunks": 7, "internal/author/jobs": 7,
 	"node": 8, "internal/author/commands": 8,
 	"internal/process": 9,
@@ -247,14 +249,21 @@ type source struct {
 	doc       bool // the file has a package comment
 }
 
-// sources reads every Go file of the module that isn't a test.
+// sources returns every Go file of the module that isn't a test.
 func sources(t *testing.T) []source {
 	t.Helper()
+	files, err := readSources()
+	if err != nil || len(files) < 5 {
+		t.Fatalf("%d files found: %v", len(files), err)
+	}
+	return files
+}
+
+var readSources = sync.OnceValues(func() (files []source, err error) {
 	root, err := filepath.Abs("../../..")
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	var files []source
 	err = filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -271,14 +280,8 @@ func sources(t *testing.T) []source {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(files) < 5 {
-		t.Fatalf("only %d files found", len(files))
-	}
-	return files
-}
+	return files, err
+})
 
 // skipDir leaves out what the go tool leaves out, and other modules.
 func skipDir(root, p string, d fs.DirEntry) error {
