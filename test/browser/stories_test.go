@@ -49,7 +49,8 @@ func TestFromANameToItsCause(t *testing.T) {
 	b := open(t)
 	c := newCluster(t, sim.Options{})
 	c.Program.Bot = testbot.Talk
-	c.Env = []string{"BOTNODE_CLUSTER_NAME=staging", "BOTNODE_BACKUP_DIR=" + c.Dir + "/backups", "BOTNODE_BACKUP_EVERY=5s"}
+	backups := "BOTNODE_BACKUP_DIR=" + c.Dir + "/backups"
+	c.Env = []string{"BOTNODE_CLUSTER_NAME=staging", backups, "BOTNODE_BACKUP_EVERY=5s"}
 	b.visit(c.alone())
 	b.says(`title`, "staging")
 	b.says(`.cluster`, "staging")

@@ -167,7 +167,8 @@ func (c *cluster) report(b *book, cl *client, what string, from int, was, is tal
 	for _, at := range firsts {
 		silence, last = max(silence, at-last), at
 	}
-	c.T.Logf("FIGURE %s: %s: %d pings, %d received, %d answered; answers sent again by the client %d, hidden by their nonce %d; "+
+	c.T.Logf("FIGURE %s: %s: %d pings, %d received, %d answered; "+
+		"answers sent again by the client %d, hidden by their nonce %d; "+
 		"RESUMEs %d, IDENTIFYs anew %d; ping to answer p50 %v, p99 %v; longest silence %v",
 		what, cl.name, len(firsts), got, len(firsts), len(is.repeats)-len(was.repeats), hidden,
 		is.resumed-was.resumed, is.identified-was.identified, round(waits[len(waits)/2]), round(waits[len(waits)*99/100]), round(silence))

@@ -194,7 +194,8 @@ func (m *machine) write(name, text string) {
 // status is what the node says of its cluster to the holder of a token.
 func (m *machine) status(token string) (api.Status, error) {
 	t := &http.Transport{DialContext: m.host.DialContext, DisableKeepAlives: true}
-	c := &api.Client{BaseURL: "http://" + m.http, HTTP: &http.Client{Transport: t, Timeout: wait.Patience}, Token: token}
+	c := &api.Client{BaseURL: "http://" + m.http, Token: token}
+	c.HTTP = &http.Client{Transport: t, Timeout: wait.Patience}
 	return c.Status(m.t.Context(), true)
 }
 
