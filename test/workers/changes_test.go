@@ -36,7 +36,7 @@ type change struct {
 
 // changes starts 20 changes a second, some of them to the messages of a load.
 func (s *site) changes(messages *load) (stop func()) {
-	guilds := s.sim.GuildIDs()
+	guilds := s.Sim.GuildIDs()
 	steps := slices.Concat(s.guildChanges(), s.memberChanges(), s.messageChanges(messages))
 	var rounds []*round
 	return s.repeat(20, func(i int) error {
@@ -60,7 +60,7 @@ func keep(id *sim.ID) func(sim.ID, error) error {
 }
 
 func (s *site) guildChanges() []change {
-	d := s.sim
+	d := s.Sim
 	return []change{
 		{0, func(r *round) error { return keep(&r.channel)(d.CreateChannel(r.guild, r.name)) }},
 		{0, func(r *round) error {
@@ -78,7 +78,7 @@ func (s *site) guildChanges() []change {
 }
 
 func (s *site) memberChanges() []change {
-	d := s.sim
+	d := s.Sim
 	return []change{
 		{0, func(r *round) error { return keep(&r.member)(d.Join(r.guild)) }},
 		{3, func(r *round) error { return d.GiveRole(r.guild, r.member, s.lastingRole(r.guild)) }},
@@ -89,7 +89,7 @@ func (s *site) memberChanges() []change {
 
 // lastingRole returns a role that a guild has from its beginning.
 func (s *site) lastingRole(guild sim.ID) sim.ID {
-	truth, _ := s.sim.Truth(guild)
+	truth, _ := s.Sim.Truth(guild)
 	return slices.Sorted(maps.Keys(truth.Roles))[1] // the first is @everyone
 }
 
@@ -99,13 +99,13 @@ func (s *site) messageChanges(messages *load) []change {
 		if q.id == 0 {
 			return nil
 		}
-		_, err := s.sim.React(sim.Reaction{Channel: q.channel, Message: q.id, Emoji: "👍", Remove: remove})
+		_, err := s.Sim.React(sim.Reaction{Channel: q.channel, Message: q.id, Emoji: "👍", Remove: remove})
 		return err
 	}
 	return []change{
 		{0, func(r *round) (err error) {
 			if r.edited = messages.take(120); r.edited.id != 0 {
-				_, err = s.sim.Edit(sim.Edit{Channel: r.edited.channel, Message: r.edited.id, Content: "edited"})
+				_, err = s.Sim.Edit(sim.Edit{Channel: r.edited.channel, Message: r.edited.id, Content: "edited"})
 			}
 			return err
 		}},
@@ -113,7 +113,7 @@ func (s *site) messageChanges(messages *load) []change {
 			if r.edited.id == 0 {
 				return nil
 			}
-			return s.sim.DeleteMessage(r.edited.channel, r.edited.id)
+			return s.Sim.DeleteMessage(r.edited.channel, r.edited.id)
 		}},
 		{0, func(r *round) error {
 			r.liked = messages.take(20)

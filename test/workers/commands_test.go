@@ -49,6 +49,9 @@ func scoreOf(questions []question, records []sim.InteractionRecord, outages []ou
 
 // Discord allows three seconds for a deferral, so no other test runs beside this one.
 func TestCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: Discord's three seconds for a deferral need a quiet machine")
+	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Run("standby", func(t *testing.T) { testCommands(t, setup{command: command, standby: true}) })
 		t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command}) })
@@ -66,7 +69,7 @@ func testCommands(t *testing.T, o setup) {
 	l.served(2 * time.Second)
 	l.stop()
 
-	questions, records := l.read()[:asked], c.sim.Ledger().Interactions()
+	questions, records := l.read()[:asked], c.Sim.Ledger().Interactions()
 	var deferrals []time.Time
 	for _, r := range records {
 		if r.Acked {

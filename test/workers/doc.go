@@ -9,7 +9,7 @@
 // stops. Answers are judged by the simulator's ledger.
 //
 // Everything runs in network namespaces, so no bot can reach the real Discord. That takes Linux and root. The tests
-// need npm's registry, so they are behind a build tag. BOTNODE_LOGS names a folder that keeps their files.
+// need npm's registry, so they are behind a build tag. BOTNODE_LOGS names a folder for the logs of failed tests.
 //
-//	test/workers/run [-v] [-times N] [-run TEST]
+//	test/workers/run [-v] [-short | -times N] [-run TEST]
 package workers

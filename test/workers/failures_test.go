@@ -3,8 +3,6 @@
 package workers
 
 import (
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,35 +11,25 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
-
-// mentions returns nil if a text has all the parts.
-func mentions(text string, parts ...string) error {
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			return fmt.Errorf("no %q in:\n%s", part, text)
-		}
-	}
-	return nil
-}
 
 // finish stops a load of messages, and waits until each has its one answer.
 func (l *load) finish() {
-	l.t.Helper()
+	l.T.Helper()
 	l.stop()
-	l.until("each message has one answer", func() error { return shown(l.read(), 1) })
+	wait.For(l.T, "each message has one answer", func() error { return shown(l.read(), 1) })
 }
 
 func TestBrokenVersionLeavesTheOldOneRunning(t *testing.T) {
 	t.Parallel()
-	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t)})
+	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), oneHost: true})
 	c.serving()
 	l, old := c.messages(), c.active()
 
-	must(t, os.WriteFile(c.path("bot.js"), []byte("process.exit(7);\n"), 0o600))
-	output, code := c.run("worker", "restart")
-	if err := mentions(output, "exit status 7"); err != nil || code == 0 {
-		t.Errorf("the command ends with code %d: %v", code, err)
+	c.File("bot.js", "process.exit(7);\n")
+	if res := c.CLI("joe", "worker", "restart"); res.Code == 0 || !strings.Contains(res.Stderr, "exit status 7") {
+		t.Errorf("the command ends with %+v", res)
 	}
 	l.served(time.Second)
 	l.finish()
@@ -52,13 +40,13 @@ func TestBrokenVersionLeavesTheOldOneRunning(t *testing.T) {
 
 func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {
 	t.Parallel()
-	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t)})
+	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), oneHost: true})
 	c.serving()
 	l := c.messages()
 	l.served(0)
 
 	_, err := c.say(sim.Say{Content: "!crash"})
-	must(t, err)
+	c.Must(err)
 	l.served(time.Second)
 	l.finish()
 	killed := slices.DeleteFunc(slices.Clone(c.calls.read()), func(c call) bool {
@@ -67,7 +55,7 @@ func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {
 	if len(killed) != 3 {
 		t.Errorf("the event has killed %d processes", len(killed))
 	}
-	if letters := c.ok("dead-letter", "list"); strings.Count(letters, "MESSAGE_CREATE") != 1 {
+	if letters := c.OK("joe", "dead-letter", "list"); strings.Count(letters, "MESSAGE_CREATE") != 1 {
 		t.Errorf("want one dead letter, and none of the messages around it:\n%s", letters)
 	}
 }
@@ -78,13 +66,10 @@ func TestProgramThatNeverComesIsStopped(t *testing.T) {
 		command: []string{"sh", "-c", "echo $$ 0 started 0 [] >>$CALLS; exec sleep 600"},
 		flags:   []string{"--worker-start-timeout", "2s"},
 	})
-	c.until("the program has started", func() error { return c.calls.has("started", 0) })
-	c.until("the program is stopped", func() error { return ended(c.calls.read()[0].pid) })
-	c.until("the status has cause and cure", func() error {
-		output, _ := c.run("worker", "status")
-		return mentions(output, "NODE_OPTIONS")
-	})
-	if st, err := c.status(c.nodes[0]); err != nil || st.Health == "ok" {
+	wait.For(c.T, "the program has started", func() error { return c.calls.has("started", 0) })
+	wait.For(c.T, "the program is stopped", func() error { return ended(c.calls.read()[0].pid) })
+	wait.For(c.T, "the status has cause and cure", func() error { return c.says("NODE_OPTIONS", "worker", "status") })
+	if st, err := c.status("joe"); err != nil || st.Health == "ok" {
 		t.Errorf("without a worker the cluster is %q: %v", st.Health, err)
 	}
 }
@@ -94,11 +79,11 @@ func TestRunLeavesASilentNode(t *testing.T) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
 	c := newCluster(s, setup{oneHost: true})
-	c.ok("client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
-	proxies := strings.Join([]string{c.nodes[0].proxy, c.nodes[1].proxy, c.nodes[2].proxy}, ",")
-	c.supervisor = s.spawn("run", 0, testproc.Options{
-		Path: c.bin, Args: append([]string{"run", "--proxy", proxies, "--client-key-file", "key", "--"}, command...),
-		Env: []string{"CALLS=" + c.calls.path},
+	c.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
+	proxies := strings.Join([]string{c.Nodes["joe"].Proxy, c.Nodes["mike"].Proxy, c.Nodes["robert"].Proxy}, ",")
+	c.supervisor = s.spawn("run", c.Nodes["joe"].Machine, testproc.Options{
+		Args: append([]string{"run", "--proxy", proxies, "--client-key-file", "key", "--"}, command...),
+		Env:  []string{"CALLS=" + c.calls.path},
 	})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
@@ -109,13 +94,13 @@ func TestRunLeavesASilentNode(t *testing.T) {
 // silentNode pauses the node of a copy that `botnode run` has started.
 var silentNode = stop{"silent-node", false, func(c *cluster, w worker, l *load) {
 	began := time.Now()
-	must(c.t, w.node.proc.Signal(syscall.SIGSTOP))
-	c.until("the copy has ended", func() error { return ended(w.pid) })
+	c.Signal(w.node, syscall.SIGSTOP)
+	wait.For(c.T, "the copy has ended", func() error { return ended(w.pid) })
 	noticed := time.Since(began)
-	c.t.Logf("FIGURE the silent node was noticed after %v", noticed.Round(100*time.Millisecond))
+	c.T.Logf("FIGURE the silent node was noticed after %v", noticed.Round(100*time.Millisecond))
 	if long() && noticed > 2*time.Second {
-		c.t.Errorf("the silent node was noticed after %v", noticed)
+		c.T.Errorf("the silent node was noticed after %v", noticed)
 	}
 	l.served(0)
-	must(c.t, w.node.proc.Signal(syscall.SIGCONT))
+	c.Signal(w.node, syscall.SIGCONT)
 }}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var (
@@ -44,14 +45,14 @@ func (s *site) triggers(perSecond int, trigger string) *load {
 // counted if no process ran within Discord's three seconds, or if their follow-up was in flight at a node's death.
 func TestForeignBot(t *testing.T) {
 	if *foreignCommand == "" {
-		t.Skip("no -bot")
+		t.Skip("it needs a bot of your own: -bot COMMAND")
 	}
 	s := newSite(t, 100)
 	c := newCluster(s, setup{
 		command: strings.Fields(*foreignCommand), dir: *foreignDir, env: strings.Fields(*foreignEnv),
 		flags: strings.Fields(*foreignFlags),
 	})
-	c.until("the cluster is well", c.well)
+	wait.For(c.T, "the cluster is well", c.well)
 	l := s.triggers(*foreignRate, *foreignTrigger)
 	l.served(0)
 	l.served(10 * time.Second) // by then the cluster has the bot's intents on all shards
@@ -83,7 +84,7 @@ func TestForeignBot(t *testing.T) {
 	}
 	t.Logf("FIGURE %d stops, %d questions with %d answers each; %d commands came too late, %d have two follow-ups",
 		len(outages), asked-first, want, late, doubled)
-	must(t, shown(questions, want))
+	s.Must(shown(questions, want))
 }
 
 // pauses reports whether the old process ends before the new one is ready.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var standby = flag.Bool("standby", false, "run the nodes of TestListeners with --standby")
@@ -26,18 +27,18 @@ type trial struct {
 
 // begin starts the load, and returns when each kind of change has been made.
 func (s *site) begin(undisturbed *recording) *trial {
-	s.t.Helper()
+	s.T.Helper()
 	l := s.messages()
 	tr := &trial{load: l, undisturbed: undisturbed, stopChanges: s.changes(l)}
 	for _, kind := range kinds {
-		s.until("the undisturbed copy has seen each kind", func() error { return undisturbed.has(kind, 0) })
+		wait.For(s.T, "the undisturbed copy has seen each kind", func() error { return undisturbed.has(kind, 0) })
 	}
 	return tr
 }
 
 // end stops the load, and judges the calls when the bot and the undisturbed copy have seen everything.
 func (tr *trial) end(calls *recording) verdict {
-	tr.t.Helper()
+	tr.T.Helper()
 	tr.stopChanges()
 	tr.stop()
 	// A bot's requests may overtake each other, so the first pass may come before other answers.
@@ -45,31 +46,31 @@ func (tr *trial) end(calls *recording) verdict {
 		tr.flush(calls)
 	}
 	if tr.undisturbed.has("error", 0) == nil {
-		tr.t.Errorf("a listener of the undisturbed copy has failed: see %s", tr.undisturbed.path)
+		tr.T.Errorf("a listener of the undisturbed copy has failed: see %s", tr.undisturbed.path)
 	}
 	return compare(tr.undisturbed.read(), calls.read())
 }
 
 // flush has each channel answered once more, and waits until both bots have seen those answers.
 func (tr *trial) flush(calls *recording) {
-	tr.t.Helper()
+	tr.T.Helper()
 	var words []string
 	for _, channel := range tr.channels {
 		word := fmt.Sprintf("last-%d-%d", time.Now().UnixNano(), channel)
-		_, err := tr.sim.Say(sim.Say{Channel: channel, Content: "!echo " + word})
-		must(tr.t, err)
+		_, err := tr.Sim.Say(sim.Say{Channel: channel, Content: "!echo " + word})
+		tr.Must(err)
 		words = append(words, `"echo `+word)
 	}
 	for _, r := range []*recording{calls, tr.undisturbed} {
 		for _, word := range words {
-			tr.until("the last answers are seen", func() error { return r.mentions(word) })
+			wait.For(tr.T, "the last answers are seen", func() error { return r.mentions(word) })
 		}
 	}
 }
 
 // judge ends the trial, and checks the promise.
 func (tr *trial) judge(calls *recording, outages []outage) {
-	t := tr.t
+	t := tr.T
 	t.Helper()
 	v := tr.end(calls)
 	unexpected := len(v.wrong)
@@ -80,7 +81,7 @@ func (tr *trial) judge(calls *recording, outages []outage) {
 	t.Logf("FIGURE %d messages, %d calls; %d errors in crashed copies",
 		len(tr.read()), len(tr.undisturbed.read()), unexpected-len(v.wrong))
 	var answers []time.Time
-	for _, p := range tr.sim.Ledger().Posted() {
+	for _, p := range tr.Sim.Ledger().Posted() {
 		answers = append(answers, p.At)
 	}
 	for _, group := range byStop(outages) {
@@ -116,6 +117,12 @@ func during(o outage, calls []call) []call {
 	return slices.DeleteFunc(slices.Clone(calls), func(c call) bool { return !o.covers(c.at) })
 }
 
+// shortStops deals the stops out between the bots.
+var shortStops = map[string][]stop{
+	discordJS.file: {killWorker, cutNode, killAll, rolling},
+	discordPy.file: {termWorker, deploy, killNode, termAll},
+}
+
 func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
@@ -125,7 +132,11 @@ func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 		c.serving()
 		tr := s.begin(undisturbed)
-		tr.judge(c.calls, c.disturb(tr.load, allStops...))
+		stops := allStops
+		if testing.Short() {
+			stops = shortStops[command[1]]
+		}
+		tr.judge(c.calls, c.disturb(tr.load, stops...))
 	})
 }
 
@@ -133,7 +144,7 @@ func TestShardingManager(t *testing.T) {
 	t.Parallel()
 	command := discordJS.command(t)
 	s := newSite(t, 4)
-	c := newCluster(s, setup{command: []string{"node", "manager.js"}})
+	c := newCluster(s, setup{command: []string{"node", "manager.js"}, oneHost: true})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
@@ -143,7 +154,7 @@ func TestShardingManager(t *testing.T) {
 // No copy can start while 20,000 events come. Then all nodes are restarted.
 func TestLongAbsence(t *testing.T) {
 	if !long() {
-		t.Skip("it is part of the long form: -times 10")
+		t.Skip("long form: 20,000 events; `make workers` runs it")
 	}
 	command := discordJS.command(t)
 	s := newSite(t, 4)
@@ -151,24 +162,20 @@ func TestLongAbsence(t *testing.T) {
 	c := newCluster(s, setup{command: command})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
-	must(t, os.Rename(s.path("bot.js"), s.path("away.js")))
-	must(t, syscall.Kill(c.active().pid, syscall.SIGKILL))
+	s.Must(os.Rename(s.path("bot.js"), s.path("away.js")))
+	s.Must(syscall.Kill(c.active().pid, syscall.SIGKILL))
 
 	tr := s.begin(undisturbed)
-	s.until("the events have come", func() error {
-		if n := len(undisturbed.read()); n < 20_000 {
-			return fmt.Errorf("%d so far", n)
-		}
-		return nil
+	wait.For(s.T, "the events have come", func() error {
+		n := len(undisturbed.read())
+		return wait.That(n >= 20_000, "%d so far", n)
 	})
 	tr.stopChanges()
 	tr.stop()
-	c.end(syscall.SIGTERM, c.nodes...)
-	must(t, os.Rename(s.path("away.js"), s.path("bot.js")))
+	c.end(syscall.SIGTERM, nodes...)
+	s.Must(os.Rename(s.path("away.js"), s.path("bot.js")))
 	began := time.Now()
-	for _, n := range c.nodes {
-		c.start(n)
-	}
+	c.launch(nodes...)
 	tr.finish()
 	t.Logf("FIGURE all is answered %v after the nodes' start", time.Since(began).Round(time.Second))
 	tr.judge(c.calls, nil)
@@ -176,6 +183,9 @@ func TestLongAbsence(t *testing.T) {
 
 // Without botnode, two copies agree until one of them is killed and started again.
 func TestJudgeFindsWhatARestartLoses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: six starts of a bot, in which botnode has no part")
+	}
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
@@ -187,9 +197,9 @@ func TestJudgeFindsWhatARestartLoses(t *testing.T) {
 			t.Fatalf("two undisturbed copies differ: %v\n%v\n%v", v.err(), v.repeats, shown(tr.read(), 1))
 		}
 
-		must(t, bot.Kill())
-		_, err := s.sim.Join(s.sim.GuildIDs()[0])
-		must(t, err)
+		s.Must(bot.Kill())
+		_, err := s.Sim.Join(s.Sim.GuildIDs()[0])
+		s.Must(err)
 		s.direct("bot", command)
 		if v := tr.end(calls); len(v.missing) != 1 || v.missing[0].kind != "member_join" {
 			t.Errorf("a member has joined while the bot was down, and the judge finds: %v", v.err())

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // repeat calls step at a rate until the function that it returns is called. Steps that are late are made up for.
 func (s *site) repeat(perSecond int, step func(i int) error) (stop func()) {
-	ctx, cancel := context.WithCancel(s.t.Context())
+	ctx, cancel := context.WithCancel(s.T.Context())
 	var wg sync.WaitGroup
 	began := time.Now()
 	wg.Go(func() {
@@ -28,7 +28,7 @@ func (s *site) repeat(perSecond int, step func(i int) error) (stop func()) {
 			case <-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(perSecond*s.speed)))):
 			}
 			if err := step(i); err != nil {
-				s.t.Errorf("the load has ended at step %d: %v", i, err)
+				s.T.Errorf("the load has ended at step %d: %v", i, err)
 				return
 			}
 		}
@@ -37,7 +37,7 @@ func (s *site) repeat(perSecond int, step func(i int) error) (stop func()) {
 		cancel()
 		wg.Wait()
 	}
-	s.t.Cleanup(stop)
+	s.T.Cleanup(stop)
 	return stop
 }
 
@@ -76,7 +76,7 @@ func (l *load) ask(perSecond int, ask func(i int, channel sim.ID) (sim.ID, error
 
 // say writes a message, and returns its id.
 func (s *site) say(m sim.Say) (sim.ID, error) {
-	said, err := s.sim.Say(m)
+	said, err := s.Sim.Say(m)
 	if err != nil {
 		return 0, err
 	}
@@ -107,7 +107,7 @@ func (s *site) commands(perSecond int, name string) *load {
 		return -1
 	}}
 	return l.ask(perSecond, func(i int, channel sim.ID) (sim.ID, error) {
-		used, err := s.sim.Interact(sim.Interact{Channel: channel, User: s.user(i, channel), Name: name})
+		used, err := s.Sim.Interact(sim.Interact{Channel: channel, User: s.user(i, channel), Name: name})
 		if err != nil {
 			return 0, err
 		}
@@ -118,8 +118,8 @@ func (s *site) commands(perSecond int, name string) *load {
 
 // user has the members of a channel's guild take turns, since bots limit how often one may ask.
 func (s *site) user(i int, channel sim.ID) sim.ID {
-	guild, _ := s.sim.ChannelGuild(channel)
-	members := s.sim.Members(guild)
+	guild, _ := s.Sim.ChannelGuild(channel)
+	members := s.Sim.Members(guild)
 	return members[i%len(members)]
 }
 
@@ -127,7 +127,7 @@ func (s *site) user(i int, channel sim.ID) sim.ID {
 func (l *load) read() []question {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.sim.Ledger().PostedFrom(l.posted) {
+	for _, p := range l.Sim.Ledger().PostedFrom(l.posted) {
 		l.posted++
 		if i := l.answered(l.questions, p); i >= 0 && !p.Deduped {
 			l.questions[i].answers = append(l.questions[i].answers, p)
@@ -151,9 +151,9 @@ func (l *load) take(followed int) question {
 
 // served waits for the answer to a question that is asked after a time from now.
 func (l *load) served(after time.Duration) {
-	l.t.Helper()
+	l.T.Helper()
 	from := time.Now().Add(after)
-	testproc.Poll(l.t, "the bot answers", patience+after, 100*time.Millisecond, func() error {
+	wait.Within(l.T, "the bot answers", wait.Patience+after, func() error {
 		for _, q := range slices.Backward(l.read()) {
 			if q.at.After(from) && len(q.answers) > 0 {
 				return nil

@@ -3,14 +3,12 @@
 package workers
 
 import (
-	"context"
 	"flag"
 	"os"
 	"os/exec"
-	"sync"
 	"testing"
 
-	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
 var times = flag.Int("times", 1, "how often each stop is made; above 1, bounds of time are asserted too")
@@ -18,17 +16,7 @@ var times = flag.Int("times", 1, "how often each stop is made; above 1, bounds o
 // long reports whether this is the long form, which has the machine to itself.
 func long() bool { return *times > 1 }
 
-// botnode builds the stock binary at its first use.
-var botnode func() (string, error)
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(testproc.Main(m, "botnode-workers", func(dir string) {
-		botnode = sync.OnceValues(func() (string, error) {
-			return testproc.Build(context.Background(), "../..", "./cmd/botnode", dir)
-		})
-	}))
-}
+func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
 
 // library is a Discord library and its bot in testdata.
 type library struct {
@@ -45,7 +33,7 @@ var (
 func (l library) command(t *testing.T) []string {
 	t.Helper()
 	if err := exec.CommandContext(t.Context(), l.runtime, l.probe...).Run(); err != nil {
-		t.Skipf("no %s here: %v", l.name, err)
+		t.Skipf("it needs %s (Node.js and test/workers/run, or python3-discord): %v", l.name, err)
 	}
 	return []string{l.runtime, l.file}
 }
@@ -54,12 +42,5 @@ func (l library) command(t *testing.T) []string {
 func inEachLibrary(t *testing.T, test func(t *testing.T, command []string)) {
 	for _, l := range []library{discordJS, discordPy} {
 		t.Run(l.name, func(t *testing.T) { test(t, l.command(t)) })
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

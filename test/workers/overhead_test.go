@@ -37,12 +37,12 @@ func latencyOf(questions []question, calls *recording) latency {
 // cluster's log, and through the proxy, but no wait for other events: `make bench` measures that.
 func TestOverhead(t *testing.T) {
 	if !long() {
-		t.Skip("it needs a quiet machine: -times 10")
+		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
 		bot, calls := alone.direct("bot", command)
-		c.ok("config", "set", "event_delay=off")
+		c.OK("joe", "config", "set", "event_delay=off")
 		c.serving()
 
 		behind := c.messages()
@@ -63,8 +63,8 @@ func TestOverhead(t *testing.T) {
 		behind.served(time.Second)
 
 		with, without := behind.read()[first:last], direct.read()[first:last]
-		must(t, shown(with, 1))
-		must(t, shown(without, 1))
+		c.Must(shown(with, 1))
+		c.Must(shown(without, 1))
 		slow, fast := latencyOf(with, c.calls), latencyOf(without, calls)
 		t.Logf("FIGURE to the listener %v, directly %v; to the answer %v, directly %v; CPU %.2f times as much, of %.2f",
 			slow.listener, fast.listener, slow.answer, fast.answer, median(ratios), ratios)

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // stat returns the fields of /proc/PID/stat from the state on, or nil for a process that is gone.
@@ -55,23 +57,23 @@ func descendants(pid int) (all []int) {
 // worker is a process of the active copy.
 type worker struct {
 	pid  int
-	node *node
+	node string
 }
 
 // active finds the process that made the last call. Of a bot that records no calls it takes the innermost process.
 // It finds nothing but descendants of the test's processes, so no other process is ever signalled.
 func (c *cluster) active() (w worker) {
-	c.t.Helper()
-	c.until("a copy is active", func() error {
+	c.T.Helper()
+	wait.For(c.T, "a copy is active", func() error {
 		status, err := c.worker()
-		i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == status.Node })
-		if i < 0 {
+		n := c.Nodes[status.Node]
+		if n == nil {
 			return errors.Join(err, fmt.Errorf("the worker is %s", status.State))
 		}
-		calls, parent := c.calls.read(), cmp.Or(c.supervisor, c.nodes[i].proc)
+		calls, parent := c.calls.read(), cmp.Or(c.supervisor, n.Proc)
 		for _, pid := range slices.Backward(descendants(parent.PID())) {
 			if len(calls) == 0 || calls[len(calls)-1].pid == pid {
-				w = worker{pid, c.nodes[i]}
+				w = worker{pid, n.ID}
 				return nil
 			}
 		}

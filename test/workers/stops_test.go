@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/testkit/netlab"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var only = flag.String("stops", "", "the kinds of stop that are made, with commas between them; default all")
@@ -25,33 +26,33 @@ type stop struct {
 
 var (
 	killWorker = stop{"kill-worker", false, func(c *cluster, w worker, _ *load) {
-		must(c.t, syscall.Kill(w.pid, syscall.SIGKILL))
+		c.Must(syscall.Kill(w.pid, syscall.SIGKILL))
 	}}
 	termWorker = stop{"term-worker", false, func(c *cluster, w worker, _ *load) {
-		must(c.t, syscall.Kill(w.pid, syscall.SIGTERM))
+		c.Must(syscall.Kill(w.pid, syscall.SIGTERM))
 	}}
 	deploy = stop{"restart", true, func(c *cluster, _ worker, _ *load) {
-		c.ok("worker", "restart")
+		c.OK("joe", "worker", "restart")
 	}}
 	killNode = stop{"kill-node", false, func(c *cluster, w worker, l *load) {
 		c.end(syscall.SIGKILL, w.node)
-		c.until("the worker has ended with its node", func() error { return ended(w.pid) })
+		wait.For(c.T, "the worker has ended with its node", func() error { return ended(w.pid) })
 		l.served(0)
-		c.start(w.node)
+		c.launch(w.node)
 	}}
 	// The node still reaches Discord, so that only botnode keeps its worker from answering.
 	cutNode = stop{"cut-node", false, func(c *cluster, w worker, l *load) {
-		one, nodes := []int{w.node.host}, []int{0, 1, 2}
-		defer c.net.Break(netlab.Fault{From: one, To: nodes, Link: netlab.Link{Cut: true}})()
-		defer c.net.Break(netlab.Fault{From: nodes, To: one, Link: netlab.Link{Cut: true}})()
+		one, all := []int{c.Nodes[w.node].Machine}, []int{1, 2, 3}
+		defer c.System.Break(netlab.Fault{From: one, To: all, Link: netlab.Link{Cut: true}})()
+		defer c.System.Break(netlab.Fault{From: all, To: one, Link: netlab.Link{Cut: true}})()
 		l.served(time.Second)
 	}}
-	termAll = stop{"term-all", true, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGTERM, c.nodes...) }}
-	killAll = stop{"kill-all", false, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGKILL, c.nodes...) }}
+	termAll = stop{"term-all", true, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGTERM, nodes...) }}
+	killAll = stop{"kill-all", false, func(c *cluster, _ worker, _ *load) { c.restart(syscall.SIGKILL, nodes...) }}
 	rolling = stop{"rolling", true, func(c *cluster, _ worker, _ *load) {
-		for _, n := range c.nodes {
-			c.restart(syscall.SIGTERM, n)
-			c.until("the cluster is well", c.well)
+		for _, id := range nodes {
+			c.restart(syscall.SIGTERM, id)
+			wait.For(c.T, "the cluster is well", c.well)
 		}
 	}}
 
@@ -63,12 +64,10 @@ func (s stop) losesNode() bool {
 	return s.name == killNode.name || s.name == cutNode.name || s.name == killAll.name
 }
 
-func (c *cluster) restart(signal syscall.Signal, nodes ...*node) {
-	c.t.Helper()
-	c.end(signal, nodes...)
-	for _, n := range nodes {
-		c.start(n)
-	}
+func (c *cluster) restart(signal syscall.Signal, ids ...string) {
+	c.T.Helper()
+	c.end(signal, ids...)
+	c.launch(ids...)
 }
 
 // outage is a stop that was made, up to the time at which everything was well again.
@@ -91,7 +90,7 @@ func (q question) meets(kind func(stop) bool) func(outage) bool {
 
 // disturb makes each stop as often as -times says.
 func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
-	c.t.Helper()
+	c.T.Helper()
 	settled := l.settle()
 	for range *times {
 		for _, s := range stops {
@@ -107,12 +106,12 @@ func (c *cluster) disturb(l *load, stops ...stop) (outages []outage) {
 
 // interrupt makes a stop, and waits until another process answers and the cluster is well.
 func (c *cluster) interrupt(l *load, s stop) outage {
-	c.t.Helper()
+	c.T.Helper()
 	w, from := c.active(), time.Now()
-	c.t.Logf("%s %s: process %d on %s", from.Format(time.StampMilli), s.name, w.pid, w.node.id)
+	c.T.Logf("%s %s: process %d on %s", from.Format(time.StampMilli), s.name, w.pid, w.node)
 	s.do(c, w, l)
-	c.until("the old process has ended", func() error { return ended(w.pid) })
-	c.until("the cluster is well", c.well)
+	wait.For(c.T, "the old process has ended", func() error { return ended(w.pid) })
+	wait.For(c.T, "the cluster is well", c.well)
 	l.served(0)
 	c.awaitStandby()
 	settled := l.settle()
@@ -121,7 +120,7 @@ func (c *cluster) interrupt(l *load, s stop) outage {
 
 // settle returns the time of its call, once the bot has worked off what was asked until then.
 func (l *load) settle() time.Time {
-	l.t.Helper()
+	l.T.Helper()
 	now := time.Now()
 	l.served(time.Second)
 	return now

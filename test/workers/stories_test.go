@@ -10,19 +10,22 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/tracingtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestStoriesAndSpans: `botnode why` and a collector learn what a listener has done with each event.
 func TestStoriesAndSpans(t *testing.T) {
+	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
 		s := newSite(t, 1)
-		ln, err := s.net.Host(0).Listen("tcp", "127.0.0.1:4318")
-		must(t, err)
+		ln, err := s.System.Listen(1) // the machine of the nodes
+		s.Must(err)
 		collector := tracingtest.Serve(t, ln)
 		env := []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.URL, "OTEL_BSP_SCHEDULE_DELAY=100"}
 		c := newCluster(s, setup{command: command, oneHost: true, env: env})
 		c.serving()
-		channel := fmt.Sprintf("https://discord.com/channels/%d/%d/", s.sim.GuildIDs()[0], s.channels[0])
+		channel := fmt.Sprintf("https://discord.com/channels/%d/%d/", s.Sim.GuildIDs()[0], s.channels[0])
 		const send = "POST /channels/{id}/messages"
 		for _, tc := range []struct{ content, span, why string }{
 			{"!echo 1", send, "answered"},
@@ -31,16 +34,10 @@ func TestStoriesAndSpans(t *testing.T) {
 			{"!crash", "the worker's process ended", "dead letter"},
 		} {
 			said, err := c.say(sim.Say{Channel: s.channels[0], Content: tc.content})
-			must(t, err)
-			c.until(tc.content+" has its spans", func() error { return traceHas(collector, said, tc.span) })
-			c.until(tc.content+" has its story", func() error {
-				out, _ := c.run("why", fmt.Sprint(channel, said))
-				if !strings.Contains(out, tc.why) {
-					return fmt.Errorf("want %q in:\n%s", tc.why, out)
-				}
-				t.Log(out)
-				return nil
-			})
+			s.Must(err)
+			wait.For(c.T, tc.content+" has its spans", func() error { return traceHas(collector, said, tc.span) })
+			link := fmt.Sprint(channel, said)
+			wait.For(c.T, tc.content+" has its story", func() error { return c.says(tc.why, "why", link) })
 		}
 	})
 }
