@@ -96,7 +96,7 @@ func (r *Raft) coversTail(index, applied uint64) bool {
 // verifyTimeout bounds one round. Raft itself answers at the latest when the leader's lease ends.
 const verifyTimeout = 3 * time.Second
 
-// verifyPause is the time between two tries of a round.
+// verifyPause is the time between the tries of a round, from the second on: a sleep may take a millisecond.
 const verifyPause = 100 * time.Microsecond
 
 // verifier batches calls of VerifyLeader. Callers that arrive while a round is in flight share the next round, since a
@@ -172,7 +172,7 @@ func (v *verifier) launch() {
 func (v *verifier) confirmQuorum() error {
 	begun, limit := v.r.wire.acks.beginCheck(), time.NewTimer(verifyTimeout)
 	defer limit.Stop()
-	for {
+	for retry := false; ; retry = true {
 		term := v.r.raft.CurrentTerm()
 		v.r.wire.support.note(term)
 		answer := make(chan error, 1)
@@ -189,6 +189,8 @@ func (v *verifier) confirmQuorum() error {
 			return Unknown(context.DeadlineExceeded)
 		}
 		// Raft also counts a non-voter, whose heartbeat may take no time. Without a pause this loop would spin then.
-		time.Sleep(verifyPause)
+		if retry {
+			time.Sleep(verifyPause)
+		}
 	}
 }
