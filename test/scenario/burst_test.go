@@ -33,6 +33,10 @@ func burst(t *testing.T, fixed, kill bool) {
 	b := &busyGuild{cluster: c, guild: c.Sim.GuildIDs()[0]}
 	b.pongsWithin(t, time.Minute, 1, 1) // the route's bucket is known from then on
 
+	late := 400 * time.Millisecond
+	if kill {
+		late += o.Latency // the next leader has to learn the bucket from an answer
+	}
 	began := time.Now()
 	for range 10 {
 		b.said++
@@ -68,7 +72,7 @@ func burst(t *testing.T, fixed, kill bool) {
 	}
 	// What a death has sent again takes a place, too.
 	for _, n := range []int{6, 10} {
-		c.AtMost(fmt.Sprint("answer ", n), at[n-1], placeAt(n+sent-10, fixed)+400*time.Millisecond)
+		c.AtMost(fmt.Sprint("answer ", n), at[n-1], placeAt(n+sent-10, fixed)+late)
 	}
 }
 

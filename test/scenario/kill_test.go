@@ -19,11 +19,11 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// The longest silences of a shard. They include the time between two of its pings, 30 ms of batching, and the 50 ms
-// that Discord takes for a request.
+// The longest silences of a shard. An unharmed one is silent for up to 30 ms between two pings, and 30 ms of batching;
+// a request takes 50 ms. A kill can also cost the batch that was under way.
 const (
-	killMost = 100 * time.Millisecond
-	moveMost = 100 * time.Millisecond
+	moveMost = 120 * time.Millisecond
+	killMost = moveMost + 30*time.Millisecond
 )
 
 // kill runs rounds in each of which a victim is killed under load and started again. before, unless it is nil, runs
@@ -86,7 +86,7 @@ func TestLeaderIsKilledFarFromDiscord(t *testing.T) {
 		c := newCluster(t, o)
 		c.Env = []string{"SSL_CERT_FILE=" + roots}
 		what := fmt.Sprintf("kill -9 of the leader, owner of the shard, Discord %v away", o.RoundTrip)
-		c.kill(what, killMost+5*o.RoundTrip, func() string {
+		c.kill(what, killMost+3*o.RoundTrip, func() string {
 			c.Lead(c.OwnerOf(0))
 			return c.OwnerOf(0)
 		}, nil)
@@ -99,7 +99,7 @@ func TestOwnerIsKilledWhileItsShardResumes(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, testcluster.Options(3))
 		const what = "kill -9 of an owner while its shard resumes, Discord holding frames back for 100 ms"
-		c.kill(what, killMost+200*time.Millisecond, c.Leader, func(id string) {
+		c.kill(what, killMost+150*time.Millisecond, c.Leader, func(id string) {
 			shard, ledger := c.ShardOf(id), c.Sim.Ledger()
 			seen := len(ledger.Resumes())
 			c.Inject(sim.Fault{Kind: "delay", MS: 100})

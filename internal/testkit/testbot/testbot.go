@@ -25,7 +25,7 @@ type Process struct {
 	context.Context
 	PID    int
 	Getenv func(name string) string
-	// Exit ends the process. On a virtual clock it returns, and what the caller still does has no effect.
+	// Exit ends the process. On a virtual clock it returns once the node is gone.
 	Exit   func(code int)
 	Stderr io.Writer
 }

@@ -51,11 +51,19 @@ func newVirtualProcess(host *memnet.Host, log *os.File) *virtualProcess {
 
 // run is the program's main.
 func (p *virtualProcess) run(bot testbot.Bot, o cli.Options) {
+	// A handler that hangs or exits must not return while its node could still write its success to the log.
+	cleaning, cleaned := context.WithCancel(context.Background())
+	defer cleaned()
 	defer close(p.released)
-	self := &testbot.Process{Context: p.life, PID: p.pid, Exit: p.exit, Stderr: p, Getenv: func(name string) string {
+	self := &testbot.Process{Context: cleaning, PID: p.pid, Stderr: p}
+	self.Exit = func(code int) {
+		p.exit(code)
+		<-cleaning.Done()
+	}
+	self.Getenv = func(name string) string {
 		value, _ := o.LookupEnv(name)
 		return value
-	}}
+	}
 	o.Stdout, o.Stderr, o.Host = p, p, p
 	if bot.New != nil {
 		o.Programs = []cli.Program{botnode.Program(bot.New(self))}
