@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // Errors of a restore.
@@ -58,7 +59,9 @@ func (r *Raft) RestoreSnapshot(ctx context.Context, to Restoration) error {
 	}
 	b := &restoreBody{from: to.Body}
 	err := r.await(ctx, func() error {
-		r.tenure.Lock()
+		if err := pause.Until(ctx, r.tenure.TryLock); err != nil { // not Lock: see pause.Mutex
+			return err
+		}
 		defer r.tenure.Unlock()
 		r.snapshots.one.Lock()
 		defer r.snapshots.one.Unlock()

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/pause"
 )
 
 // snapshotter takes a snapshot when the log above the last one has grown large, or would take long to apply.
@@ -20,7 +21,7 @@ type snapshotter struct {
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
 	// one serializes snapshots and restores, so that a restore can tell whether it wrote the newest snapshot.
-	one sync.Mutex
+	one pause.Mutex
 }
 
 func newSnapshotter(r *Raft) *snapshotter {

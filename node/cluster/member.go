@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/node/peers"
 )
 
@@ -22,7 +23,7 @@ type Member struct {
 	joinMu sync.Mutex
 	// rulesMu keeps the rules in force from rising between the check of a joiner and its admission. It is held across
 	// both, and while the rules are raised. Lock it after joinMu.
-	rulesMu sync.Mutex
+	rulesMu pause.Mutex
 	// handOverMu makes one step of changing handOvers and telling the shard manager. It is never held together with
 	// another lock of this package.
 	handOverMu sync.Mutex
