@@ -75,11 +75,12 @@ test-browser:
 guards:
 	go test ./test/guards -run TestGuards -v -timeout 60m
 
-# Faults by seed, in a simulation and then on real processes for 20 minutes
+# Faults by seed, in the model, on a virtual clock, and then on real processes for 20 minutes
 # (docs/testing.md); a short form is in `make test`. Namespaces, for faults of the network,
 # need root.
 chaos:
 	go test ./test/model -run 'TestModel$$|TestScenarios' -v -model.seeds 16000
+	go test ./test/chaos -run TestSearch -timeout 6h -chaos.seeds 2000
 	go test ./test/chaos -run TestChaos -v -timeout 60m -chaos.time 20m -chaos.seeds 10
 
 # 5,000 messages a second for ten minutes, and a kill every ten seconds.

@@ -75,7 +75,8 @@ func TestHandlersTellTheirStories(t *testing.T) {
 
 		ann.Command("old", nil).Components("gone")
 		ann.Click("gone").Answer()
-		find("gone", "an unknown button", skipped(story.Skip{Handler: botnode.InteractionsHandler, Reason: story.NoCommand}))
+		find("gone", "an unknown button",
+			skipped(story.Skip{Handler: botnode.InteractionsHandler, Reason: story.NoCommand}))
 		findRun("old", "an answer", func(r story.Run) bool {
 			return slices.ContainsFunc(r.Requests, func(q story.Request) bool { return q.Answer && q.Status/100 == 2 })
 		})

@@ -145,7 +145,8 @@ func TestWhatTheClientKnows(t *testing.T) {
 		host := memnet.New().Host()
 		at := func(addr string) *api.Client { return &api.Client{BaseURL: addr, HTTP: simtest.Client(t, host)} }
 		dead := at("127.0.0.1:1")
-		if _, err := dead.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) || errs.ExitCode(err) != errs.ExitUnknown || errs.Hint(err) == "" {
+		if _, err := dead.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) ||
+			errs.ExitCode(err) != errs.ExitUnknown || errs.Hint(err) == "" {
 			t.Errorf("nobody listens, read: %v", err)
 		}
 		if err := dead.Leave(t.Context()); !errors.Is(err, errs.ErrUnreachable) {
@@ -153,7 +154,8 @@ func TestWhatTheClientKnows(t *testing.T) {
 		}
 		cut := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 		broken := at(simtest.Serve(t, host, http.HandlerFunc(cut)))
-		if err := broken.Leave(t.Context()); !errors.Is(err, errs.ErrUnknownOutcome) || errs.ExitCode(err) != errs.ExitUnknown {
+		if err := broken.Leave(t.Context()); !errors.Is(err, errs.ErrUnknownOutcome) ||
+			errs.ExitCode(err) != errs.ExitUnknown {
 			t.Errorf("cut off, command: %v", err)
 		}
 		if _, err := broken.Status(t.Context(), false); !errors.Is(err, errs.ErrUnreachable) {

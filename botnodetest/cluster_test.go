@@ -267,7 +267,8 @@ func TestCommandsAndEvents(t *testing.T) {
 			`{"name":"text","type":3,"value":"spam"}],"type":1}]`)
 		guild := tb.Guilds()[1]
 		tb.Emit(discord.EventGuildMemberAdd, map[string]any{
-			"guild_id": guild, "user": map[string]any{"id": "5", "username": "ada"}, "roles": []string{}, "joined_at": "2026-01-02T03:04:05Z",
+			"guild_id": guild, "user": map[string]any{"id": "5",
+				"username": "ada"}, "roles": []string{}, "joined_at": "2026-01-02T03:04:05Z",
 		}).ExpectNone()
 		if got := tb.KV("joined"); got != guild.String() {
 			t.Errorf("joined %q, want %v", got, guild)
@@ -354,7 +355,9 @@ func TestDeadLettersAreShown(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			botnode.OnRaw(b, "broken", discord.EventMessageCreate, func(*botnode.Context) error { return errors.New("out of paper") })
+			botnode.OnRaw(b, "broken", discord.EventMessageCreate, func(*botnode.Context) error {
+				return errors.New("out of paper")
+			})
 			return b
 		})
 		tb.Say("print")

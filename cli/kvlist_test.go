@@ -63,7 +63,8 @@ func TestStoresAreCarried(t *testing.T) {
 	if !maps.Equal(to.items, want) {
 		t.Errorf("the copy has %q, want %q", to.items, want)
 	}
-	if _, out, _ := runAgainst(t, from, "", "kv", "list"); !strings.Contains(out, "\na\\nb ") || !strings.Contains(out, "\n\" lead\" ") || strings.Count(out, "\n") != 5 {
+	if _, out, _ := runAgainst(t, from, "", "kv", "list"); !strings.Contains(out, "\na\\nb ") ||
+		!strings.Contains(out, "\n\" lead\" ") || strings.Count(out, "\n") != 5 {
 		t.Errorf("as a table:\n%s", out)
 	}
 }

@@ -59,7 +59,8 @@ func TestScripts(t *testing.T) {
 
 // TestWaitGivesUp: at its timeout it says what is missing.
 func TestWaitGivesUp(t *testing.T) {
-	for what, want := range map[string]string{"nodes=3": "2 voters alive", "ready": "1 shard of bot default: resuming"} {
+	for what, want := range map[string]string{"nodes=3": "2 voters alive",
+		"ready": "1 shard of bot default: resuming"} {
 		code, _, errOut := runAgainst(t, stub(), "", "wait", "--for", what, "--timeout", "10s")
 		if code != errs.ExitFailed || !strings.Contains(errOut, want) {
 			t.Errorf("%s: exit code %d: %s", what, code, errOut)

@@ -117,7 +117,8 @@ func stubClientKeys(mux *http.ServeMux) {
 		_ = json.NewDecoder(r.Body).Decode(&b)
 		switch {
 		case b.Name == "web":
-			refuse(w, &errs.APIError{Status: 412, Code: "conflict", Message: "conflict: there is a client key of that name", Hint: "`botnode client-key revoke web` first"})
+			refuse(w, &errs.APIError{Status: 412, Code: "conflict",
+				Message: "conflict: there is a client key of that name", Hint: "`botnode client-key revoke web` first"})
 		case slices.Contains(b.Rights, "write"):
 			refuse(w, &errs.APIError{Status: 400, Code: "bad_request", Message: "bad request: rights write",
 				Hint: "valid rights: events, rest, read, catchup"})

@@ -115,7 +115,7 @@ func (c *cluster) resolve(id string) (string, bool) {
 // onDisk gives the nodes directories. Their log's files are small: production's are allocated with 64 MiB.
 func onDisk(dir string, fatal chan<- error) func(*Options) {
 	return func(o *Options) {
-		o.Memory, o.Dir, o.segment = nil, dir, 256<<10
+		o.Memory, o.Dir, o.SegmentBytes = nil, dir, 256<<10
 		if fatal != nil {
 			o.Fatal = func(err error) { fatal <- err }
 		}

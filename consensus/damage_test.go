@@ -24,7 +24,7 @@ func usedDir(t *testing.T, kind store.Kind) (dir string, applied []string) {
 	at := simtest.Dir(t)
 	c := newCluster(t, 1, func(o *Options) {
 		onDisk(at, nil)(o)
-		o.LogStore, o.segment, o.TrailingBytes = kind, 8<<10, 1
+		o.LogStore, o.SegmentBytes, o.TrailingBytes = kind, 8<<10, 1
 	})
 	l := c.Leader()
 	for i := range 60 {

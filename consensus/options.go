@@ -174,8 +174,8 @@ type Options struct {
 	wrapLog func(raft.LogStore) raft.LogStore
 	// leastLog is the minimum of new log that triggers a snapshot, however small the state is.
 	leastLog int64
-	// segment is the size of a log file, or 0 for the store's default.
-	segment int
+	// SegmentBytes is the size of a log file, or 0 for the store's default.
+	SegmentBytes int
 }
 
 var errOptions = errors.New("invalid options")
@@ -185,7 +185,7 @@ func (o *Options) openStore(libraries hclog.Logger) (*store.Store, error) {
 		return o.Memory.Store(), nil
 	}
 	return store.Open(store.Options{
-		Dir: o.Dir, Log: o.LogStore, SegmentBytes: o.segment, Key: o.Key, Encrypt: o.Encrypt,
+		Dir: o.Dir, Log: o.LogStore, SegmentBytes: o.SegmentBytes, Key: o.Key, Encrypt: o.Encrypt,
 		Logger: o.Logger, Libraries: libraries,
 	})
 }

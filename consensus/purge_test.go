@@ -20,7 +20,7 @@ func encrypted(t *testing.T) func(*Options) {
 	t.Helper()
 	dir, keys := simtest.Dir(t), map[string]*datakey.Key{"n1": datakey.New(), "n2": datakey.New(), "n3": datakey.New()}
 	return func(o *Options) {
-		o.Memory, o.Dir, o.segment, o.Key, o.Encrypt = nil, dir, 64<<10, keys[o.ID], true
+		o.Memory, o.Dir, o.SegmentBytes, o.Key, o.Encrypt = nil, dir, 64<<10, keys[o.ID], true
 	}
 }
 

@@ -96,7 +96,7 @@ func TestLogOfANodeThatStartsOften(t *testing.T) {
 		dir := simtest.Dir(t)
 		c := newCluster(t, 1, func(o *Options) {
 			onDisk(dir, nil)(o)
-			o.segment, o.TrailingBytes = segment, 2*segment
+			o.SegmentBytes, o.TrailingBytes = segment, 2*segment
 		})
 		most := 0
 		for run := range runs {

@@ -77,7 +77,7 @@ func newStress(t *testing.T, seed uint64) *stress {
 	s.ids = []string{"n1", "n2", "n3", "n4", "n5"}[:3+2*(seed%2)]
 	dir, key := simtest.Dir(t), datakey.New()
 	s.cluster = newCluster(t, len(s.ids), func(o *Options) {
-		o.Memory, o.Dir, o.segment, o.Key, o.Encrypt = nil, dir, 64<<10, key, true
+		o.Memory, o.Dir, o.SegmentBytes, o.Key, o.Encrypt = nil, dir, 64<<10, key, true
 		o.LogStore = store.Kinds[s.rand.IntN(len(store.Kinds))]
 		o.Machine = comparedMachine{o.Machine.(*toyMachine), s}
 	})

@@ -50,7 +50,9 @@ func TestImpossibleTransfers(t *testing.T) {
 			if err := l.TransferLeadership(t.Context(), ""); err != nil {
 				t.Fatalf("transfer to any: %v", err)
 			}
-			wait.Until(t, "the healthy follower to lead", func() bool { return c.Leader() != l && c.Leader() != victim })
+			wait.Until(t, "the healthy follower to lead", func() bool {
+				return c.Leader() != l && c.Leader() != victim
+			})
 		})
 	}
 }

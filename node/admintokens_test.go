@@ -35,7 +35,8 @@ func TestAdminTokensHoldOnEveryNode(t *testing.T) {
 			if err := errors.Join(shows(ops.Token), shows(ci.Token)); err != nil {
 				t.Errorf("tokens that hold: %v", err)
 			}
-			for _, wrong := range []string{"ops", short.Token, "bnadmin.ops.", "bnadmin.none." + ops.Token[len("bnadmin.ops."):], "bnadmin.ci." + ops.Token[len("bnadmin.ops."):]} {
+			for _, wrong := range []string{"ops", short.Token, "bnadmin.ops.",
+				"bnadmin.none." + ops.Token[len("bnadmin.ops."):], "bnadmin.ci." + ops.Token[len("bnadmin.ops."):]} {
 				if err := shows(wrong); !errors.Is(err, errs.ErrUnauthorized) {
 					t.Errorf("%.12s...: %v", wrong, err)
 				}

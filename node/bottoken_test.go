@@ -69,10 +69,12 @@ func TestSealedBotToken(t *testing.T) {
 		sessions := len(l.Discord().Ledger().Sessions())
 		l.Discord().ReplaceToken(second)
 		wait.Until(t, "Discord refuses the bot", func() bool { return refusals() >= 2 })
-		if err := two.Admin().Tokens.SetBotToken(ctx, "default", "abc 123"); !errors.Is(err, errs.ErrBadRequest) || strings.Contains(err.Error(), "123") {
+		if err := two.Admin().Tokens.SetBotToken(ctx, "default", "abc 123"); !errors.Is(err, errs.ErrBadRequest) ||
+			strings.Contains(err.Error(), "123") {
 			t.Errorf("no token: %v", err)
 		}
-		if err := two.Admin().Tokens.SetBotToken(ctx, "default", "MTIz.token.of-another-bot"); !errors.Is(err, errs.ErrRefused) {
+		if err := two.Admin().Tokens.SetBotToken(ctx, "default", "MTIz.token.of-another-bot"); !errors.Is(err,
+			errs.ErrRefused) {
 			t.Errorf("the token of another account: %v", err)
 		}
 		setToken(ctx, t, two, second)
@@ -86,7 +88,8 @@ func TestSealedBotToken(t *testing.T) {
 		refused := refusals()
 		setToken(ctx, t, two, third)
 		wait.Until(t, "every node has it", func() bool {
-			return l.Node(name(1)).Admin().Tokens.BotToken("default").Revision == 3 && l.Node(name(2)).Admin().Tokens.BotToken("default").Revision == 3
+			return l.Node(name(1)).Admin().Tokens.BotToken("default").Revision == 3 &&
+				l.Node(name(2)).Admin().Tokens.BotToken("default").Revision == 3
 		})
 		resumes := len(l.Discord().Ledger().Resumes())
 		l.Discord().ReplaceToken(third)
@@ -101,7 +104,8 @@ func TestSealedBotToken(t *testing.T) {
 		must(t, l.Restart(ctx, name(0)))
 		one = l.Node(name(0))
 		wait.Until(t, "the first says that its own token is another", func() bool {
-			return one.Admin().Tokens.BotToken("default").Differs && logs.FilterField(zap.String("code", "bot_token_differs")).Len() > 0
+			return one.Admin().Tokens.BotToken("default").Differs &&
+				logs.FilterField(zap.String("code", "bot_token_differs")).Len() > 0
 		})
 		must(t, two.Keys().RotateTLS(ctx))
 		for _, id := range l.Living() {
@@ -125,7 +129,8 @@ func TestSealedBotToken(t *testing.T) {
 		}
 		must(t, two.Admin().Tokens.DropBotToken(ctx, "default"))
 		wait.Until(t, "it is dropped everywhere", func() bool {
-			return one.Admin().Tokens.BotToken("default").Uses == "own" && two.Admin().Tokens.BotToken("default").Uses == "none"
+			return one.Admin().Tokens.BotToken("default").Uses == "own" &&
+				two.Admin().Tokens.BotToken("default").Uses == "none"
 		})
 	})
 }

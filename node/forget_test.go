@@ -223,7 +223,9 @@ func TestForgetAUser(t *testing.T) {
 		}
 		wait.Until(t, "all eight sources have the text", func() bool {
 			before := a.served("node3")
-			maps.DeleteFunc(before, func(_ string, data []byte) bool { return !bytes.Contains(data, []byte("ann-wrote")) })
+			maps.DeleteFunc(before, func(_ string, data []byte) bool {
+				return !bytes.Contains(data, []byte("ann-wrote"))
+			})
 			return len(before) == 8
 		})
 		must(t, a.Stop(a.ctx, "node3"))

@@ -57,7 +57,8 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		log := logtest.New(t)
 		const content = discord.IntentMessageContent
-		l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault, discord.IntentsDefault|content, discord.IntentGuildMessages)
+		l, ctx := greeter(t, log, sim.Options{}, discord.EventMessageCreate, discord.IntentsDefault,
+			discord.IntentsDefault|content, discord.IntentGuildMessages)
 		must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
 		restart(ctx, t, l, "joe")
 		problem(ctx, t, l.Node("joe"), "intents_differ", "message_content", "Message Content Intent",
@@ -81,10 +82,12 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const content, members = discord.IntentMessageContent, discord.IntentGuildMembers
 		log := logtest.New(t)
-		l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2, NewApplication: true}, discord.EventMessageCreate, discord.IntentsDefault|content)
+		l, ctx := greeter(t, log, sim.Options{Shards: 2, MaxConcurrency: 2, NewApplication: true},
+			discord.EventMessageCreate, discord.IntentsDefault|content)
 		renew := func(shard int) {
 			t.Helper()
-			if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", shard); err != nil || sh.State != "ready" {
+			if sh, err := l.Node("joe").Admin().Sessions.RenewShard(ctx, "default", shard); err != nil ||
+				sh.State != "ready" {
 				t.Fatalf("%+v, %v", sh, err)
 			}
 		}
@@ -115,7 +118,8 @@ func TestIntentsAreSwitchedOn(t *testing.T) {
 		l.Discord().DisallowIntents(0)
 		refused := slices.IndexFunc(shards(ctx, t, l), func(sh api.Shard) bool { return sh.Succeeding })
 		renew(refused)
-		if s := l.Discord().LiveSessions(); !slices.ContainsFunc(s, func(s sim.SessionState) bool { return s.Intents&int64(members) != 0 }) {
+		if s := l.Discord().LiveSessions(); !slices.ContainsFunc(s,
+			func(s sim.SessionState) bool { return s.Intents&int64(members) != 0 }) {
 			t.Errorf("sessions %+v", s)
 		}
 	})

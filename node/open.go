@@ -183,7 +183,8 @@ func (n *Node) openRaft() error {
 	}
 	r, err := consensus.Open(consensus.Options{
 		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore,
-		Layer: n.transport.RaftLayer(), Peer: peerOf,
+		SegmentBytes: n.o.SegmentBytes,
+		Layer:        n.transport.RaftLayer(), Peer: peerOf,
 		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain},
 		Caller:  caller(methodElection), Resolve: n.peers.Reach,
 		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",

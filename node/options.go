@@ -191,6 +191,8 @@ type Options struct {
 	// HashEvery is how many entries lie between two comparisons of the nodes'
 	// states, equal on all nodes; 0 for fsm.DefaultHashEvery. For tests.
 	HashEvery uint64
+	// SegmentBytes is the size of a file of the log; 0 for the default. For tests, which start many nodes.
+	SegmentBytes int
 	// Metrics may be nil.
 	Metrics Metrics
 	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.

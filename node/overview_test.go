@@ -51,7 +51,8 @@ func TestTimelineOutlivesAllNodes(t *testing.T) {
 			must(t, l.View(func(b *fsm.Bot) {
 				for _, item := range b.KVScan("botnode/timeline/", "") {
 					var h api.Happening
-					found = found || json.Unmarshal(item.Value, &h) == nil && h.Kind == api.HappenedDeath && h.Node == dead
+					found = found || json.Unmarshal(item.Value, &h) == nil && h.Kind == api.HappenedDeath &&
+						h.Node == dead
 				}
 			}))
 			return found
@@ -64,7 +65,10 @@ func TestTimelineOutlivesAllNodes(t *testing.T) {
 		}
 		v, err := l.Node(dead).Overview(ctx)
 		must(t, err)
-		if !slices.ContainsFunc(v.Timeline, func(h api.Happening) bool { return h.Kind == api.HappenedDeath && h.Node == dead }) {
+		if !slices.ContainsFunc(v.Timeline, func(h api.Happening) bool {
+			return h.Kind == api.HappenedDeath &&
+				h.Node == dead
+		}) {
 			t.Errorf("the timeline: %+v", v.Timeline)
 		}
 	})

@@ -116,7 +116,8 @@ func TestRestore(t *testing.T) {
 			wg.Go(func() {
 				for i := 0; flood.Err() == nil; i++ {
 					key := fmt.Sprintf("flood/%d", from)
-					cmd := fsm.Encode(before.generation, &fsm.KVWrite{Bot: "default", ID: uint64(from)<<32 + uint64(i) + 1, Change: fsm.KVChange{Key: key, Value: []byte("x")}})
+					cmd := fsm.Encode(before.generation, &fsm.KVWrite{Bot: "default",
+						ID: uint64(from)<<32 + uint64(i) + 1, Change: fsm.KVChange{Key: key, Value: []byte("x")}})
 					once, cancel := context.WithTimeout(flood, time.Second)
 					_, _ = l.Node(id).ProposeRaw(once, cmd) // some are refused, some are lost
 					cancel()
@@ -132,7 +133,8 @@ func TestRestore(t *testing.T) {
 			t.Error(bad)
 		}
 
-		if got := look(n); res.Generation != before.generation+1 || got.generation != res.Generation || got.cluster != before.cluster || got.nodes != 3 {
+		if got := look(n); res.Generation != before.generation+1 || got.generation != res.Generation ||
+			got.cluster != before.cluster || got.nodes != 3 {
 			t.Errorf("%+v, result %+v, want generation %d", got, res, before.generation+1)
 		}
 		if a, b := stored(t, l, "a").Value, stored(t, l, "b").Value; string(a) != "1" || b != nil {
@@ -143,7 +145,8 @@ func TestRestore(t *testing.T) {
 				t.Errorf("%s was written by a proposal of the old generation", key)
 			}
 		}))
-		late, err := n.ProposeRaw(ctx, fsm.Encode(before.generation, &fsm.KVWrite{Bot: "default", ID: 1, Change: fsm.KVChange{Key: "late", Value: []byte("x")}}))
+		late, err := n.ProposeRaw(ctx, fsm.Encode(before.generation,
+			&fsm.KVWrite{Bot: "default", ID: 1, Change: fsm.KVChange{Key: "late", Value: []byte("x")}}))
 		if err != nil || late.Code != fsm.StaleGeneration || stored(t, l, "late").Value != nil {
 			t.Errorf("a late proposal of the old generation: %+v, %v", late, err)
 		}
@@ -204,7 +207,8 @@ func TestRestoreOntoAnotherCluster(t *testing.T) {
 		res, err := restore(ctx, l.Node("anna"), file, api.RestoreOptions{})
 		must(t, err)
 		must(t, l.WaitSettled(ctx))
-		if got := look(l.Node("bert")); got.cluster != fresh.cluster || got.nodes != 3 || got.generation != 4 || res.Generation != 4 {
+		if got := look(l.Node("bert")); got.cluster != fresh.cluster || got.nodes != 3 || got.generation != 4 ||
+			res.Generation != 4 {
 			t.Errorf("%+v, want cluster %s, 3 nodes, generation 4; %+v", got, fresh.cluster, res)
 		}
 		if a := stored(t, l, "a").Value; string(a) != "1" {
@@ -279,8 +283,10 @@ func TestBackupsBySchedule(t *testing.T) {
 		wait.Until(t, "a backup", func() bool { return len(own(leader)) > 0 })
 		first := own(leader)[0]
 		cluster := l.Node(leader).ClusterID()
-		foreign := []string{"notes.backup", "botnode-other-1-20200101T000000Z.backup", "botnode-" + cluster + "-before-the-upgrade.backup"}
-		for _, name := range append(foreign, "botnode-"+cluster+"-1-20200101T000000Z.backup", "botnode-"+cluster+"-2-20200102T000000Z.backup") {
+		foreign := []string{"notes.backup", "botnode-other-1-20200101T000000Z.backup",
+			"botnode-" + cluster + "-before-the-upgrade.backup"}
+		for _, name := range append(foreign, "botnode-"+cluster+"-1-20200101T000000Z.backup",
+			"botnode-"+cluster+"-2-20200102T000000Z.backup") {
 			must(t, os.WriteFile(filepath.Join(dir, leader, name), []byte("x"), 0o600))
 		}
 		wait.Until(t, "the first is too much", func() bool {
@@ -352,7 +358,8 @@ func TestEncryptedBackups(t *testing.T) {
 			if got := stored(t, c.l, "looked-for").Value; string(got) != "1" {
 				t.Errorf("%s has %q", c.id, got)
 			}
-			if now := c.l.Node(c.id).Keys().TLS(); len(now.Members) != 1 || now.Members[0].ID != c.id || now.Authorities[0].Fingerprint != epoch {
+			if now := c.l.Node(c.id).Keys().TLS(); len(now.Members) != 1 || now.Members[0].ID != c.id ||
+				now.Authorities[0].Fingerprint != epoch {
 				t.Errorf("%s: its certificates are of the backup: %+v", c.id, now)
 			}
 		}

@@ -59,14 +59,16 @@ func bomb(t *testing.T, file []byte, key string, times int) []byte {
 func TestBombIsRefused(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		l, ctx := cluster(t, "joe")
-		must(t, l.PutKV(ctx, "bomb", bytes.Repeat([]byte("thirty-two bytes that come again"), 8<<10))) // a single byte unpacks more slowly
+		// a single byte unpacks more slowly
+		must(t, l.PutKV(ctx, "bomb", bytes.Repeat([]byte("thirty-two bytes that come again"), 8<<10)))
 		file := save(t, ctx, l.Node("joe"))
 		bad := bomb(t, file, "bomb", 64<<10)
 		t.Logf("%d KiB that unpack to 16 GiB", len(bad)>>10)
 
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20)) // as GOMEMLIMIT does
 		_, err := restore(ctx, l.Node("joe"), bad, api.RestoreOptions{})
-		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") || errs.Hint(err) == "" {
+		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "256 MiB of memory") ||
+			errs.Hint(err) == "" {
 			t.Errorf("%v (%s)", err, errs.Hint(err))
 		}
 		if _, err := backup.Read(bytes.NewReader(bad), nil); !errors.Is(err, errs.ErrRefused) {

@@ -84,7 +84,8 @@ func TestARotationWithComersAndGoers(t *testing.T) {
 		labtest.Put(ctx, t, l, "a")
 		wait.Until(t, "the removal", func() bool { return n.Admin().Nodes.RemoveNode(ctx, "node3", true) == nil })
 		awaitEpoch(t, l, 2)
-		if err := l.TryJoin(ctx, "node5", old); err == nil || !strings.Contains(err.Error(), "created before `botnode tls rotate`") {
+		if err := l.TryJoin(ctx, "node5", old); err == nil ||
+			!strings.Contains(err.Error(), "created before `botnode tls rotate`") {
 			t.Errorf("a token of before the rotation: %v", err)
 		}
 		made := labtest.JoinToken(ctx, t, l.Node("node1"), time.Hour)

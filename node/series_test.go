@@ -35,7 +35,8 @@ func TestWhatTheConsoleShowsOfACluster(t *testing.T) {
 			Discord: sim.Options{Latency: -1}, Dir: simtest.Dir(t),
 			Program: func(string) node.Program {
 				return node.Program{
-					Handlers: succeeding{}, Interests: []fsm.Interest{{Type: fsm.EventTick, Handlers: []string{"leap"}}},
+					Handlers: succeeding{}, Interests: []fsm.Interest{{Type: fsm.EventTick,
+						Handlers: []string{"leap"}}},
 					Schedules: []protocol.Schedule{{Name: "leap", Spec: "0 8 29 2 *", Due: leapDay.Latest}},
 				}
 			},
@@ -51,7 +52,8 @@ func TestWhatTheConsoleShowsOfACluster(t *testing.T) {
 		})
 		s := l.Node("joe").Admin().History.Schedules("default")[0]
 		next := time.UnixMilli(s.NextMS).UTC()
-		if s.LastMS != 0 || next.Format("01-02 15:04:05.000") != "02-29 08:00:00.000" || next.Year() > time.Now().Year()+4 {
+		if s.LastMS != 0 || next.Format("01-02 15:04:05.000") != "02-29 08:00:00.000" ||
+			next.Year() > time.Now().Year()+4 {
 			t.Errorf("%+v: next at %s", s, next)
 		}
 

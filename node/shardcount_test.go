@@ -30,7 +30,8 @@ func layout(ctx context.Context, t *testing.T, l *lab.Lab, want int) {
 // that the status names helps, be it beside the sessions that the bot has, or in their place.
 func TestTooManyGuilds(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
+		l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3,
+			MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
 		must(t, l.WaitSettled(ctx))
 		invite := func(guilds int) {
 			for range guilds {
@@ -66,7 +67,8 @@ func TestTooManyGuilds(t *testing.T) {
 // TestRestoredNumberOfShards: a backup is older than the number of shards that Discord takes.
 func TestRestoredNumberOfShards(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3, MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
+		l, ctx := greeter(t, logtest.New(t), sim.Options{Guilds: 2, Members: 3, MaxGuildsPerShard: 3,
+			MaxConcurrency: 16}, discord.EventMessageCreate, discord.IntentsDefault)
 		must(t, l.WaitSettled(ctx))
 		file := save(t, ctx, l.Node("joe"))
 		for range 2 {

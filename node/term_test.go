@@ -17,7 +17,8 @@ func TestDecisionsStayInTheirTerm(t *testing.T) {
 		l, ctx := cluster(t, "joe")
 		n := l.Node("joe")
 		term := n.Term()
-		for decided, want := range map[uint64]error{term - 1: consensus.ErrNotLeader, term: nil, term + 1: consensus.ErrNotLeader} {
+		for decided, want := range map[uint64]error{term - 1: consensus.ErrNotLeader, term: nil,
+			term + 1: consensus.ErrNotLeader} {
 			if err := n.Decide(ctx, decided, &fsm.Drain{ID: "joe"}); !errors.Is(err, want) {
 				t.Errorf("decided in term %d, proposed in term %d: %v, want %v", decided, term, err, want)
 			}

@@ -60,7 +60,8 @@ func TestTooLargeForTheLog(t *testing.T) {
 		var generation uint64
 		l.Node("joe").View(func(s *fsm.State) { generation = s.Generation })
 		write := func(value []byte) []byte {
-			return fsm.Encode(generation, &fsm.KVWrite{Bot: "default", ID: 1, Change: fsm.KVChange{Key: "k", Value: value}})
+			return fsm.Encode(generation,
+				&fsm.KVWrite{Bot: "default", ID: 1, Change: fsm.KVChange{Key: "k", Value: value}})
 		}
 		for what, c := range map[string]struct {
 			cmd   []byte
@@ -86,7 +87,8 @@ func TestTooLargeForTheLog(t *testing.T) {
 		}
 
 		for i := range 8 { // on shards of both nodes
-			_, err := l.Discord().Say(sim.Say{Content: fmt.Sprint("message ", i), Guild: l.Discord().Info().Guilds[i%len(l.Discord().Info().Guilds)]})
+			_, err := l.Discord().Say(sim.Say{Content: fmt.Sprint("message ", i),
+				Guild: l.Discord().Info().Guilds[i%len(l.Discord().Info().Guilds)]})
 			must(t, err)
 		}
 		runners := map[string]bool{}

@@ -163,7 +163,8 @@ func TestALiveNodeIsRemovedByForceAlone(t *testing.T) {
 		l, ctx := secureLab(t, 3, nil)
 		_, n := labtest.Leader(ctx, t, l)
 		victim, _ := labtest.Follower(ctx, t, l)
-		if err := n.Admin().Nodes.RemoveNode(ctx, victim, false); !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "is still up") {
+		if err := n.Admin().Nodes.RemoveNode(ctx, victim, false); !errors.Is(err, errs.ErrRefused) ||
+			!strings.Contains(err.Error(), "is still up") {
 			t.Errorf("without force: %v", err)
 		}
 		must(t, n.Admin().Nodes.RemoveNode(ctx, victim, true))

@@ -86,7 +86,8 @@ func TestReadyDoesNotWaitForAnOutage(t *testing.T) {
 			t.Errorf("it waited %v", d)
 		}
 		c.event(discord.EventGuildCreate)
-		if m := c.event(discord.EventGuildDelete); string(m.D) != fmt.Sprintf(`{"id":"%d","unavailable":true}`, guildID(1)) {
+		if m := c.event(discord.EventGuildDelete); string(m.D) != fmt.Sprintf(`{"id":"%d","unavailable":true}`,
+			guildID(1)) {
 			t.Errorf("%s", m.D)
 		}
 		b.guild(guildID(1), 0)
@@ -175,7 +176,8 @@ func TestPanicInABatchClosesInOrder(t *testing.T) {
 		defer s.leave(f)
 		f.cancel() // what comes into the feed is not in the journal: it would be taken for another generation's
 		f.mu.Lock()
-		good := &fsm.Entry{Pos: f.next, Type: discord.EventMessageCreate, Guild: guildID(0), Raw: []byte(`{"content":"good"}`)}
+		good := &fsm.Entry{Pos: f.next, Type: discord.EventMessageCreate, Guild: guildID(0),
+			Raw: []byte(`{"content":"good"}`)}
 		f.items = append(f.items, &item{Entry: good}, &item{}) // a mistake: an item of nothing
 		f.next += 2
 		f.broadcast()

@@ -19,7 +19,8 @@ func TestNoChunkIsOlderThanAnEventBefore(t *testing.T) {
 			c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","query":"","limit":0}`, guildID(0)))
 		}
 		synctest.Wait() // the server is in the middle of the answers, and waits for the client to read
-		b.emit(discord.EventGuildMemberRemove, guildID(0), fmt.Appendf(nil, `{"guild_id":"%d","user":{"id":"1000"}}`, guildID(0)))
+		b.emit(discord.EventGuildMemberRemove, guildID(0),
+			fmt.Appendf(nil, `{"guild_id":"%d","user":{"id":"1000"}}`, guildID(0)))
 		gone, stale := false, 0
 		for n := 0; n < 3*asked; {
 			m := c.next()

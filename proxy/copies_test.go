@@ -123,7 +123,8 @@ func TestCopyCatchesUp(t *testing.T) {
 		if !strings.Contains(next.guilds[0], `"name":"c"`) {
 			t.Errorf("the guild lacks a channel that is deleted later: %s", next.guilds[0])
 		}
-		if again := next.gets("mute old", "active", "run open"); again.Botnode != open.Botnode || open.Botnode.Key == "" {
+		if again := next.gets("mute old", "active", "run open"); again.Botnode != open.Botnode ||
+			open.Botnode.Key == "" {
 			t.Errorf("%+v runs again as %+v", open.Botnode, again.Botnode)
 		}
 		next.gets("mute finished", "run CHANNEL_DELETE")

@@ -132,7 +132,8 @@ func TestFeedKnowsGenerations(t *testing.T) {
 			n    int
 			lost bool
 		}{0: {0, true}, 1: {1, false}, 2: {0, false}} {
-			if items, wake, lost := f.after(&follower{generation: generation}, first); len(items) != want.n || lost != want.lost || wake == nil {
+			if items, wake, lost := f.after(&follower{generation: generation}, first); len(items) != want.n ||
+				lost != want.lost || wake == nil {
 				t.Errorf("generation %d: %d items, lost: %t", generation, len(items), lost)
 			}
 		}

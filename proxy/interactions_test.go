@@ -56,10 +56,11 @@ func TestAnyNodeTakesAnAnswer(t *testing.T) {
 		b.interact(2, "aW50ZXJhY3Rpb246old", time.Now().Add(-fsm.InteractionLife*time.Millisecond))
 		b.interact(3, "strange token/with%slash", time.Now())
 		for path, want := range map[string]bool{
-			"/interactions/1/" + token + "/callback":                     true,
-			"/webhooks/99/" + token:                                      true,
-			"/webhooks/99/" + token + "/messages/@original":              true,
-			"/interactions/3/strange%20token%2Fwith%25slash/callback":    false, // a slash in a segment is no path of the API
+			"/interactions/1/" + token + "/callback":        true,
+			"/webhooks/99/" + token:                         true,
+			"/webhooks/99/" + token + "/messages/@original": true,
+			// a slash in a segment is no path of the API
+			"/interactions/3/strange%20token%2Fwith%25slash/callback":    false,
 			"/interactions/2/" + token + "/callback":                     false,
 			"/interactions/1/" + token + "x/callback":                    false,
 			"/interactions/x/" + token + "/callback":                     false,

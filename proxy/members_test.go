@@ -44,7 +44,8 @@ func TestMembersFromTheCache(t *testing.T) {
 		c.begun(memberIntents, "")
 		seq := c.seq
 		ask := func(format string, a ...any) {
-			c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d",`, guildID(0))+fmt.Sprintf(format, a...)+"}")
+			c.send(discord.OpRequestGuildMembers,
+				fmt.Sprintf(`{"guild_id":"%d",`, guildID(0))+fmt.Sprintf(format, a...)+"}")
 		}
 		ask(`"query":"","limit":0,"nonce":"abc"`)
 		seen := make(map[string]bool)
@@ -71,7 +72,8 @@ func TestMembersFromTheCache(t *testing.T) {
 			t.Errorf("%d by a prefix", len(got.Members))
 		}
 		ask(`"user_ids":["1005","5"],"nonce":"%s"`, strings.Repeat("x", 33))
-		if got = c.event(discord.EventGuildMembersChunk).chunk(t); len(got.Members) != 1 || fmt.Sprint(got.NotFound) != "[5]" || got.Nonce != nil {
+		if got = c.event(discord.EventGuildMembersChunk).chunk(t); len(got.Members) != 1 ||
+			fmt.Sprint(got.NotFound) != "[5]" || got.Nonce != nil {
 			t.Errorf("by ids: %+v", got)
 		}
 		if len(b.spoke) > 0 {
@@ -88,7 +90,8 @@ func TestMembersFromDiscord(t *testing.T) {
 		c, other := b.nodes[0].dial(""), b.nodes[0].dial("")
 		c.begun(memberIntents, "")
 		other.begun(memberIntents, "")
-		c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","query":"","limit":0,"nonce":"mine"}`, guildID(0)))
+		c.send(discord.OpRequestGuildMembers,
+			fmt.Sprintf(`{"guild_id":"%d","query":"","limit":0,"nonce":"mine"}`, guildID(0)))
 		asked := b.spokenNext(0)
 		nonce := jsonscan.String(jsonscan.Get([]byte(asked.d), "nonce"))
 		if asked.op != discord.OpRequestGuildMembers || !strings.HasPrefix(nonce, fsm.ClientNonce) || len(nonce) > 32 {
@@ -96,7 +99,8 @@ func TestMembersFromDiscord(t *testing.T) {
 		}
 		reply := func(nonce string, i, n int) {
 			b.emit(discord.EventGuildMembersChunk, guildID(0), fmt.Appendf(nil,
-				`{"guild_id":"%d","members":[{"user":{"id":"%d"}}],"chunk_index":%d,"chunk_count":%d,"nonce":%q}`, guildID(0), 500+i, i, n, nonce))
+				`{"guild_id":"%d","members":[{"user":{"id":"%d"}}],"chunk_index":%d,"chunk_count":%d,"nonce":%q}`,
+				guildID(0), 500+i, i, n, nonce))
 		}
 		reply("botnode-verify-1", 0, 1) // the cluster's own
 		reply(nonce, 0, 2)
@@ -104,7 +108,8 @@ func TestMembersFromDiscord(t *testing.T) {
 		reply(nonce, 1, 2) // it is over by now
 		b.say(guildID(0), "end")
 		for i := range 2 {
-			if got := c.event(discord.EventGuildMembersChunk).chunk(t); got.Index != i || *got.Nonce != "mine" || got.Members[0].User.ID != fmt.Sprint(500+i) {
+			if got := c.event(discord.EventGuildMembersChunk).chunk(t); got.Index != i || *got.Nonce != "mine" ||
+				got.Members[0].User.ID != fmt.Sprint(500+i) {
 				t.Errorf("chunk %d: %+v", i, got)
 			}
 		}
@@ -113,7 +118,8 @@ func TestMembersFromDiscord(t *testing.T) {
 
 		c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":["%d"],"query":"","limit":0}`, guildID(0)))
 		nonce = jsonscan.String(jsonscan.Get([]byte(b.spokenNext(1).d), "nonce"))
-		b.emit(discord.EventRateLimited, 0, fmt.Appendf(nil, `{"opcode":8,"retry_after":2.5,"meta":{"guild_id":"%d","nonce":%q}}`, guildID(0), nonce))
+		b.emit(discord.EventRateLimited, 0,
+			fmt.Appendf(nil, `{"opcode":8,"retry_after":2.5,"meta":{"guild_id":"%d","nonce":%q}}`, guildID(0), nonce))
 		if m := c.event(discord.EventRateLimited); string(m.D) != fmt.Sprintf(`{"opcode":8,"retry_after":2.5,"meta":{"guild_id":"%d"}}`, guildID(0)) {
 			t.Errorf("%s", m.D)
 		}
@@ -147,7 +153,8 @@ func TestMembersThatMayHaveChanged(t *testing.T) {
 	onBed(t, bedOptions{guilds: 1, members: 1, intents: bedIntents}, func(t *testing.T, b *bed) {
 		c := b.nodes[0].identified()
 		c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","user_ids":["1000"]}`, guildID(0)))
-		if asked := b.spokenNext(0); asked.op != discord.OpRequestGuildMembers || !strings.Contains(asked.d, `"user_ids":["1000"]`) {
+		if asked := b.spokenNext(0); asked.op != discord.OpRequestGuildMembers ||
+			!strings.Contains(asked.d, `"user_ids":["1000"]`) {
 			t.Errorf("%+v", asked)
 		}
 	})
@@ -160,7 +167,8 @@ func TestRequestsOfMembersArePassedOnClean(t *testing.T) {
 		b.emit(discord.EventGuildUpdate, guildID(0), fmt.Appendf(nil, `{"id":"%d","member_count":5}`, guildID(0)))
 		c := b.nodes[0].dial("")
 		c.begun(memberIntents, "")
-		c.send(discord.OpRequestGuildMembers, fmt.Sprintf(`{"guild_id":"%d","query":"","limit":"x","presences":true,"other":{}}`, guildID(0)))
+		c.send(discord.OpRequestGuildMembers,
+			fmt.Sprintf(`{"guild_id":"%d","query":"","limit":"x","presences":true,"other":{}}`, guildID(0)))
 		d := []byte(b.spokenNext(0).d)
 		if yes, _ := jsonscan.Bool(jsonscan.Get(d, "presences")); yes {
 			t.Errorf("presences without the intent: %s", d)

@@ -216,7 +216,8 @@ func TestOlderSessionsKeepTheirNumbers(t *testing.T) {
 				equal(t, "replayed", c.replayed(), []string{"message 1"})
 				continue
 			}
-			if m := c.event(discord.EventMessageCreate); m.content() != fmt.Sprint("message ", i) || c.seq != last+2*int64(i+1) {
+			if m := c.event(discord.EventMessageCreate); m.content() != fmt.Sprint("message ", i) ||
+				c.seq != last+2*int64(i+1) {
 				t.Errorf("%s has number %d, and the begin's last one was %d", m.content(), c.seq, last)
 			}
 		}

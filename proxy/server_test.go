@@ -73,7 +73,8 @@ func TestUnreadBody(t *testing.T) {
 			{"nobody", 1000, 401}, {"nobody", 1 << 20, 401}, {key, 2 << 20, 418},
 		} {
 			begun := time.Now()
-			c := n.open(fmt.Sprintf("POST /api/v10/webhooks/1/abc HTTP/1.1\r\nHost: x\r\nAuthorization: Bot %s\r\nContent-Length: %d\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", x.key, x.length))
+			c := n.open(fmt.Sprintf("POST /api/v10/webhooks/1/abc HTTP/1.1\r\nHost: x\r\nAuthorization: Bot "+
+				"%s\r\nContent-Length: %d\r\n\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", x.key, x.length))
 			status, text := testproc.Response(t, c)
 			if took := time.Since(begun); status != x.want || took > unreadTimeout {
 				t.Errorf("%.6s, %d bytes: %d %s after %v", x.key, x.length, status, text, took)
@@ -93,7 +94,8 @@ func TestUnreadBody(t *testing.T) {
 func TestLongHeader(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		n := newBed(t, bedOptions{}).nodes[0]
-		c := n.open("GET /api/v10/users/@me HTTP/1.1\r\nHost: x\r\nX-Long: " + strings.Repeat("x", 2*maxHeaderBytes) + "\r\n\r\n")
+		c := n.open("GET /api/v10/users/@me HTTP/1.1\r\nHost: x\r\nX-Long: " + strings.Repeat("x",
+			2*maxHeaderBytes) + "\r\n\r\n")
 		if status, text := testproc.Response(t, c); status != 431 || strings.Contains(text, "<") {
 			t.Errorf("%d %s", status, text)
 		}

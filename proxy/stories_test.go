@@ -134,7 +134,8 @@ func TestRequestsFindTheirEvents(t *testing.T) {
 		c.wantAnswer(first, "POST", sendPath, `{}`, "200")
 		c.wantAnswer(tagged{}, "PUT", sendPath+"/1/reactions/x/@me", "", "200")
 		c.wantAnswer(tagged{}, "POST", sendPath, `{}`, "200") // for no event
-		b.wantStory(1, "1 done", "0 late | "+sent, "0 late | PUT /channels/{id}/messages/{id}/reactions/{emoji}/@me 200 0")
+		b.wantStory(1, "1 done", "0 late | "+sent,
+			"0 late | PUT /channels/{id}/messages/{id}/reactions/{emoji}/@me 200 0")
 	})
 }
 

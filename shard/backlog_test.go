@@ -78,7 +78,8 @@ func (one) Policy(string) HandlerPolicy { return HandlerPolicy{} }
 func TestFullBacklogIsLogged(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		handlers := make(one)
-		m, p, d := connectedTo(t, sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
+		m, p, d := connectedTo(t,
+			sim.Options{Latency: -1, Guilds: 4, PadMessages: 1100, IdentifyWindow: time.Millisecond}, handlers, 1<<20)
 		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
 		full := func() bool { return m.Status()[testRef].Full }
 		d.StartLoad(sim.Load{Kind: "message", Rate: 1e6, N: 5000})
@@ -87,7 +88,8 @@ func TestFullBacklogIsLogged(t *testing.T) {
 			m.o.Machine.View(func(_ uint64, s *fsm.State) { bytes = s.Bot("default").BacklogBytes() })
 			return bytes
 		}
-		// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be read.
+		// Each acknowledgement is awaited: hundreds that are still on their way would make room for the shard to be
+		// read.
 		for before := load(); before > 9<<20/10; before = load() {
 			handlers <- struct{}{}
 			wait.Until(t, "the run is acknowledged", func() bool { return load() != before })

@@ -14,7 +14,8 @@ import (
 func TestManyLargeGuildsTakeTurnsInMemory(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const guilds, members, bound = 12, 4000, 4 << 20
-		m, _, _ := connectedTo(t, sim.Options{Latency: -1, Guilds: guilds, Members: members, Presences: members, GlobalLimit: -1}, nil, bound)
+		m, _, _ := connectedTo(t,
+			sim.Options{Latency: -1, Guilds: guilds, Members: members, Presences: members, GlobalLimit: -1}, nil, bound)
 		most, seen := int64(0), new(backlogSeen)
 		wait.Until(t, "all guilds are cached", func() (all bool) {
 			m.o.Machine.View(func(_ uint64, s *fsm.State) {

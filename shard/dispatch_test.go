@@ -324,7 +324,8 @@ func TestKnownWaitIsNoFailure(t *testing.T) {
 		})
 		awaitDone(t, p)
 		if _, dead := pending(m.o.Machine); dead > 0 || fails(p) > 0 || runs.Load() != 6 || repeats.Load() != 5 {
-			t.Errorf("%d runs, %d told that they are repeats, %d failures, %d dead letters; want 6, 5, 0, 0", runs.Load(), repeats.Load(), fails(p), dead)
+			t.Errorf("%d runs, %d told that they are repeats, %d failures, %d dead letters; want 6, 5, 0, 0",
+				runs.Load(), repeats.Load(), fails(p), dead)
 		}
 	})
 }

@@ -185,7 +185,8 @@ func TestFailuresDontFloodTheLog(t *testing.T) {
 				}
 			}
 			if lines != wantLines || times != wantTimes {
-				t.Errorf("%s, %s (last: %t): %d lines about %d, want %d about %d", when, code, last, lines, times, wantLines, wantTimes)
+				t.Errorf("%s, %s (last: %t): %d lines about %d, want %d about %d", when, code, last, lines, times,
+					wantLines, wantTimes)
 			}
 		}
 		check("at first", "handler_failed", false, 1, 1)

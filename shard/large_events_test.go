@@ -18,7 +18,8 @@ func TestLargeEventGoesInParts(t *testing.T) {
 		const members = 8000
 		handled := &recorder{seen: make(map[discord.Snowflake][]string)}
 		m, p, d := connectedTo(t, sim.Options{Latency: -1, Presences: members}, handled, 0)
-		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
+		p.do(&fsm.Interests{Bot: "default",
+			List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
 		var sent atomic.Int32
 		p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindPart && sent.Add(1) == 2 })
 		p.answering(func(c fsm.Command) {

@@ -69,17 +69,20 @@ func readBy(t *testing.T, own error, say map[string]func() ([]byte, error)) (inf
 func TestInfoOfAnotherNodeIsChecked(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		cut := errors.New("no route")
-		for _, bad := range []string{``, `null`, `{}`, `[`, `{"URL":"wss://x"}`, `{"URL":"","Shards":3,"Limit":5}`, `{"Shards":7,"Limit":9,"URL":5}`, `{"URL":"x","Shards":-1}`} {
+		for _, bad := range []string{``, `null`, `{}`, `[`, `{"URL":"wss://x"}`, `{"URL":"","Shards":3,"Limit":5}`,
+			`{"Shards":7,"Limit":9,"URL":5}`, `{"URL":"x","Shards":-1}`} {
 			info, _, err := readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad)})
 			if !errors.Is(err, cut) || info != (GatewayInfo{}) {
 				t.Errorf("%s: %+v, %v", bad, info, err)
 			}
-			info, _, err = readBy(t, cut, map[string]func() ([]byte, error){"b": answering(bad), "c": answering(`{"URL":"y","Shards":1}`)})
+			info, _, err = readBy(t, cut,
+				map[string]func() ([]byte, error){"b": answering(bad), "c": answering(`{"URL":"y","Shards":1}`)})
 			if err != nil || info != (GatewayInfo{URL: "y", Shards: 1}) {
 				t.Errorf("%s, then a good one: %+v, %v", bad, info, err)
 			}
 		}
-		if _, asked, err := readBy(t, answeredErr{}, map[string]func() ([]byte, error){"b": answering(goodInfo)}); err == nil || len(asked) > 0 {
+		if _, asked, err := readBy(t, answeredErr{},
+			map[string]func() ([]byte, error){"b": answering(goodInfo)}); err == nil || len(asked) > 0 {
 			t.Errorf("Discord has answered, and %v are asked: %v", asked, err)
 		}
 	})

@@ -171,7 +171,8 @@ func TestLockWithTooLongAName(t *testing.T) {
 		lockWithin(t, m, strings.Repeat("x", fsm.MaxKey))
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if _, err := m.Lock(ctx, "default", strings.Repeat("x", fsm.MaxKey+1)); err == nil || !strings.Contains(err.Error(), "at most 512 bytes") {
+		if _, err := m.Lock(ctx, "default", strings.Repeat("x", fsm.MaxKey+1)); err == nil ||
+			!strings.Contains(err.Error(), "at most 512 bytes") {
 			t.Errorf("got %v", err)
 		}
 	})

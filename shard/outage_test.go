@@ -87,7 +87,8 @@ func TestRefusedIdentifiesGetRare(t *testing.T) {
 func TestReserveIsLeft(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		reserve := fsm.DefaultConfig().IdentifyReserve
-		m, _, d := many(t, 3, 50*time.Millisecond, sim.Options{SessionStarts: reserve + 4}, sim.Fault{Kind: "refuse_identify", Count: 1000})
+		m, _, d := many(t, 3, 50*time.Millisecond, sim.Options{SessionStarts: reserve + 4},
+			sim.Fault{Kind: "refuse_identify", Count: 1000})
 		ref := fsm.ShardRef{Bot: "default", Shard: fsm.ShardKey{Layout: 3}}
 		wait.Until(t, "the next day", func() bool { return time.Until(m.Status()[ref].NextTry) > 50*time.Minute })
 		if n := len(d.Ledger().Identifies()); n != 4 {

@@ -34,7 +34,8 @@ func TestPresenceIsNotChangedTooOften(t *testing.T) {
 		status := []string{"idle", "dnd"}
 		rev := uint64(0)
 		set := func(status string) {
-			p.do(&fsm.Presence{Bot: "default", Rev: rev, Shard: fsm.AllShards, Raw: fmt.Appendf(nil, `{"since":%d,"activities":[],"status":%q,"afk":false}`, rev, status)})
+			p.do(&fsm.Presence{Bot: "default", Rev: rev, Shard: fsm.AllShards,
+				Raw: fmt.Appendf(nil, `{"since":%d,"activities":[],"status":%q,"afk":false}`, rev, status)})
 			rev++
 		}
 		for i := range presenceChanges {
@@ -64,7 +65,8 @@ func TestOldPresenceEndsNoSession(t *testing.T) {
 			t.Error("the session is over")
 		}
 		m.o.Machine.View(func(_ uint64, s *fsm.State) {
-			if got := string(identifyOf(s.Bot("default"), testShard).Presence); got != `{"since":null,"activities":[],"status":"idle","afk":false}` {
+			if got := string(identifyOf(s.Bot("default"),
+				testShard).Presence); got != `{"since":null,"activities":[],"status":"idle","afk":false}` {
 				t.Errorf("IDENTIFY has %s", got)
 			}
 		})

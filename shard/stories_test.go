@@ -206,7 +206,9 @@ func TestRunsSayHowTheyEnded(t *testing.T) {
 		}{
 			"fails": {func(Delivery) Outcome { return Outcome{Err: errors.New("a secret")} },
 				[]string{"1 failed false a ***", "2 done false"}},
-			"quotes": {func(Delivery) Outcome { return Outcome{Err: errors.New(`Post "/api/webhooks/9/aW50ZXI": EOF`)} },
+			"quotes": {func(Delivery) Outcome {
+				return Outcome{Err: errors.New(`Post "/api/webhooks/9/aW50ZXI": EOF`)}
+			},
 				[]string{`1 failed false Post "/api/webhooks/9/[hidden]": EOF`, "2 done false"}},
 			"final": {func(Delivery) Outcome { return Outcome{Err: fmt.Errorf("%w: %sy", ErrFinal, long)} },
 				[]string{"1 dead_letter true " + long + "..."}},
@@ -287,7 +289,8 @@ func TestATimerIsFollowedFromItsRun(t *testing.T) {
 			return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("v")}, timer}}
 		})
 		p.do(&fsm.RegisterHandlers{Node: refJoe, Bots: []fsm.BotHandlers{{Bot: "default", Handlers: []fsm.Interest{
-			{Type: fsm.EventTimer, Handlers: []string{"later"}}, {Type: discord.EventMessageCreate, Handlers: []string{"a"}},
+			{Type: fsm.EventTimer, Handlers: []string{"later"}}, {Type: discord.EventMessageCreate,
+				Handlers: []string{"a"}},
 		}}}})
 		startLeading(t, m)
 		commitEvents(p, said(2, "hi"))

@@ -130,7 +130,8 @@ func TestCallErrorsTellWhatWasSent(t *testing.T) {
 		if _, err := a.Call(testContext(t), gone.Addr().String(), mStuck, nil); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("nobody listens: %v", err)
 		}
-		if _, err := a.Call(testContext(t), b.Addr(), mStuck, make([]byte, MaxMessage+1)); !errors.Is(err, ErrTooLarge) {
+		if _, err := a.Call(testContext(t), b.Addr(), mStuck, make([]byte, MaxMessage+1)); !errors.Is(err,
+			ErrTooLarge) {
 			t.Errorf("oversize: %v", err)
 		}
 

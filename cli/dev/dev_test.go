@@ -148,7 +148,8 @@ func TestPromptAndInterrupt(t *testing.T) {
 // TestNewApplication: what Discord would refuse is told before anything is typed.
 func TestNewApplication(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: wait.Patience, NewApplication: true})
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard,
+		Stderr: io.Discard, Timeout: wait.Patience, NewApplication: true})
 	if err == nil || !strings.Contains(err.Error(), "message_content for handler counter") || !strings.Contains(errs.Hint(err), "Message Content Intent") {
 		t.Errorf("%v (%s)", err, errs.Hint(err))
 	}

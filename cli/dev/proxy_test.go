@@ -149,7 +149,8 @@ func TestForeignBot(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Timeout: wait.Patience, Proxy: "127.0.0.1:0"})
+		ended <- Run(ctx, Options{Program: program, Stdin: in, Stdout: &out, Stderr: &out, Timeout: wait.Patience,
+			Proxy: "127.0.0.1:0"})
 	}()
 	channel := ""
 	f := &foreign{t: t, url: out.shows(t, `PROXY=(\S+)`)[1], key: out.shows(t, `KEY=(\S+)`)[1]}
@@ -186,7 +187,8 @@ func TestForeignBot(t *testing.T) {
 // TestForeignBotsAreOfThisMachine: everybody knows the key.
 func TestForeignBotsAreOfThisMachine(t *testing.T) {
 	t.Parallel()
-	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard, Timeout: wait.Patience, Proxy: "0.0.0.0:0"})
+	err := Run(t.Context(), Options{Program: program, Stdin: strings.NewReader(""), Stdout: io.Discard,
+		Stderr: io.Discard, Timeout: wait.Patience, Proxy: "0.0.0.0:0"})
 	if err == nil || !strings.Contains(err.Error(), proxy.ErrInsecureBind.Error()) {
 		t.Errorf("%v", err)
 	}

@@ -164,7 +164,8 @@ func TestTheSimulatorsVerdicts(t *testing.T) {
 		wrong, end := connect(t, srv, srv.GatewayURL(), "wrong", gateway.None)
 		defer end()
 		wrong.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: 1})
-		if c := <-wrong.stream.closed; c.Code != discord.CloseAuthenticationFailed || c.Verdict != discord.VerdictFatal {
+		if c := <-wrong.stream.closed; c.Code != discord.CloseAuthenticationFailed ||
+			c.Verdict != discord.VerdictFatal {
 			t.Errorf("closure %+v", c)
 		}
 	})

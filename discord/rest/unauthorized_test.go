@@ -44,7 +44,8 @@ func TestOneRouteRefusesAGoodToken(t *testing.T) {
 			if rt.TokenRefused() != tt.refused {
 				t.Errorf("the token counts as refused: %t", rt.TokenRefused())
 			}
-			if _, err := send(t.Context(), rt, "GET", "/channels/1", ""); errors.Is(err, ErrUnauthorized) != tt.refused {
+			if _, err := send(t.Context(), rt, "GET", "/channels/1", ""); errors.Is(err,
+				ErrUnauthorized) != tt.refused {
 				t.Errorf("the next request: %v", err)
 			}
 		})

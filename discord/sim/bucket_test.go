@@ -116,7 +116,8 @@ func TestRetryAfterIsEnough(t *testing.T) {
 	for _, fixed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			lim := sim.Limit{Requests: 7, Window: time.Second, Fixed: fixed}
-			srv := offline(t, sim.Options{Latency: -1, GlobalLimit: -1, Limits: map[string]sim.Limit{"messages.create": lim}})
+			srv := offline(t,
+				sim.Options{Latency: -1, GlobalLimit: -1, Limits: map[string]sim.Limit{"messages.create": lim}})
 			began, sent := time.Now(), 0
 			for range 100 {
 				got := post(t, srv, began)

@@ -112,7 +112,8 @@ func TestADeferralFixesOnlyWhetherItIsEphemeral(t *testing.T) {
 			x := p.interact(sim.Interact{Name: "x"})
 			a := p.expect(x.callback(fmt.Sprintf(`{"type":5,"data":{"flags":%d}}`, c.deferred)), "ok")
 			want(t, "loading", a.body["interaction"].(m)["response_message_loading"], true)
-			want(t, "flags while loading", p.expect(x.original("GET", ""), "ok").body["flags"], any(float64(c.flags|128)))
+			want(t, "flags while loading", p.expect(x.original("GET", ""), "ok").body["flags"],
+				any(float64(c.flags|128)))
 			p.expect(x.original("PATCH", `{"components":[`+display+`]}`), invalid)
 			p.expect(x.followUp(fmt.Sprintf(`{"content":"done","flags":%d}`, c.edited)), "ok")
 			answer, err := x.Answer(within(t))

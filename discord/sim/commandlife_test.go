@@ -16,9 +16,11 @@ func TestEntryPointStays(t *testing.T) {
 		a := call(t, srv, "PUT", path, []m{named("ping", nil)})
 		want(t, "without it", a.status, 400)
 		want(t, "the error", code(a), 50240)
-		want(t, "with it", call(t, srv, "PUT", path, []m{named("ping", nil), {"name": "launch", "type": 4, "handler": 2}}).status, 200)
+		want(t, "with it",
+			call(t, srv, "PUT", path, []m{named("ping", nil), {"name": "launch", "type": 4, "handler": 2}}).status, 200)
 		want(t, "both", slices.Equal(srv.Commands(0), []string{"launch", "ping"}), true)
-		want(t, "a guild's own don't need it", call(t, srv, "PUT", "/applications/"+sim.BotID.String()+"/guilds/"+srv.GuildIDs()[0].String()+"/commands", []m{}).status, 200)
+		want(t, "a guild's own don't need it", call(t, srv, "PUT",
+			"/applications/"+sim.BotID.String()+"/guilds/"+srv.GuildIDs()[0].String()+"/commands", []m{}).status, 200)
 	})
 }
 

@@ -66,7 +66,8 @@ func TestClicksAsLoad(t *testing.T) {
 func TestImpossibleInteractionLoad(t *testing.T) {
 	onServer(t, sim.Options{}, func(t *testing.T, srv *server) {
 		for _, in := range []sim.Interact{{}, {Name: "x", Guild: 7}, {Name: "x", Channel: 7}, {Name: "x", User: 7}} {
-			if err := srv.RunLoad(within(t), sim.Load{Kind: "interaction", Rate: 1, N: 1, Interact: &in}); !errors.Is(err, sim.ErrLoad) {
+			if err := srv.RunLoad(within(t),
+				sim.Load{Kind: "interaction", Rate: 1, N: 1, Interact: &in}); !errors.Is(err, sim.ErrLoad) {
 				t.Errorf("%+v: %v", in, err)
 			}
 		}

@@ -99,7 +99,8 @@ func TestBrokenOffRequestStillCounts(t *testing.T) {
 			t.Fatal(err)
 		}
 		want(t, "posted so far", len(srv.Ledger().Posted()), 0)
-		if _, err := srv.Ledger().WaitPosted(within(t), 0, func(p sim.Posted) bool { return p.Content == "hi" }); err != nil {
+		if _, err := srv.Ledger().WaitPosted(within(t), 0,
+			func(p sim.Posted) bool { return p.Content == "hi" }); err != nil {
 			t.Error(err)
 		}
 	})

@@ -81,7 +81,8 @@ func TestUsersMentionEditReactAndWriteDMs(t *testing.T) {
 		_, err = p.Edit(sim.Edit{Channel: p.channel, Message: said.ID, Content: "nobody"})
 		p.must(err)
 		e = object(t, c.event("MESSAGE_UPDATE").D)
-		want(t, "edited", fmt.Sprintf("%q %v %v", e["content"], e["mentions"], e["edited_timestamp"] != nil), `"" [] true`)
+		want(t, "edited", fmt.Sprintf("%q %v %v", e["content"], e["mentions"], e["edited_timestamp"] != nil),
+			`"" [] true`)
 
 		for _, r := range []sim.Reaction{
 			{User: p.member}, {User: p.member}, {User: p.owner}, {User: p.owner, Remove: true},
@@ -95,7 +96,8 @@ func TestUsersMentionEditReactAndWriteDMs(t *testing.T) {
 		p.expect("PUT /channels/$channel/messages/$theirs/reactions/x/@me", "ok")
 		mustHave(t, string(p.expect("GET /channels/$channel/messages/$theirs", "ok").raw), `"count":2`)
 		users := string(p.expect("GET /channels/$channel/messages/$theirs/reactions/x", "ok").raw)
-		want(t, "users", fmt.Sprint(strings.Count(users, "username"), strings.Contains(users, p.member.String())), "2 true")
+		want(t, "users", fmt.Sprint(strings.Count(users, "username"), strings.Contains(users, p.member.String())),
+			"2 true")
 
 		said, err = p.Say(sim.Say{User: p.member, DM: true, Content: "private"})
 		p.must(err)

@@ -42,7 +42,8 @@ func TestSessionIDs(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		ids := map[string]bool{}
 		for _, same := range []bool{false, false, true} {
-			srv := start(t, sim.Options{Guilds: 1, IdentifyWindow: time.Nanosecond, Switches: sim.Switches{SameSessionID: same}})
+			srv := start(t,
+				sim.Options{Guilds: 1, IdentifyWindow: time.Nanosecond, Switches: sim.Switches{SameSessionID: same}})
 			a, b := login(t, srv, all), login(t, srv, all)
 			want(t, "the second session has the first one's id", a.sid == b.sid, same)
 			if ids[a.sid] {

@@ -24,7 +24,8 @@ func TestNewApplication(t *testing.T) {
 		try(guilds).ready()
 		portal := func(body string, status int) {
 			t.Helper()
-			want(t, "answer to "+body, srv.do("POST", srv.URL()+"/_sim/intents", strings.NewReader(body)).status, status)
+			want(t, "answer to "+body, srv.do("POST", srv.URL()+"/_sim/intents", strings.NewReader(body)).status,
+				status)
 		}
 		portal(`{}`, http.StatusBadRequest)
 		want(t, "close code", try(guilds|content).closed(), 4014)
@@ -60,7 +61,8 @@ func TestChannelsThatNobodyKnows(t *testing.T) {
 	o := sim.Options{Guilds: 1, Threads: 3, Switches: sim.Switches{ChannelType: 99, ThreadChannels: true}}
 	onServer(t, o, func(t *testing.T, srv *server) {
 		c := login(t, srv, all).guilds(1)
-		for kind, sent := range map[string][2]string{"channel": {"CHANNEL_CREATE", `"type":99`}, "thread": {"CHANNEL_UPDATE", `"type":11`}} {
+		for kind, sent := range map[string][2]string{"channel": {"CHANNEL_CREATE", `"type":99`},
+			"thread": {"CHANNEL_UPDATE", `"type":11`}} {
 			srv.must(srv.Mutate(kind, 40))
 			for !strings.Contains(string(c.event(sent[0]).D), sent[1]) { // it fails when nothing comes any more
 				continue

@@ -96,7 +96,8 @@ func TestRoutes(t *testing.T) {
 			{"POST", "/applications/" + bot + "/commands", m{"name": "ping", "description": "q"}, 200},
 			{"GET", "/applications/" + bot + "/commands/#", nil, 200},
 			{"PATCH", "/applications/" + bot + "/commands/#", m{"description": "z"}, 200},
-			{"PUT", "/applications/" + bot + g + "/commands", []m{{"name": "a", "description": "a"}, {"name": "b", "type": 3}}, 200},
+			{"PUT", "/applications/" + bot + g + "/commands",
+				[]m{{"name": "a", "description": "a"}, {"name": "b", "type": 3}}, 200},
 			{"DELETE", "/applications/" + bot + "/commands/#", nil, 204},
 			{"DELETE", "/applications/" + bot + "/commands/#", nil, 404},
 			{"GET", g + "/auto-moderation/rules", nil, 200},
@@ -169,7 +170,8 @@ func TestGlobalLimit(t *testing.T) {
 		want(t, "header", a.header.Get("X-RateLimit-Global"), "true")
 		want(t, "body", a.body["global"].(bool), true)
 		// Interaction endpoints are exempt.
-		want(t, "callback", call(t, srv, "POST", "/interactions/1/x/callback", m{"type": 4, "data": m{"content": "x"}}).status, 404)
+		want(t, "callback",
+			call(t, srv, "POST", "/interactions/1/x/callback", m{"type": 4, "data": m{"content": "x"}}).status, 404)
 	})
 }
 
@@ -287,11 +289,13 @@ func TestInteractions(t *testing.T) {
 		want(t, "error", err, nil)
 		a = call(t, srv, "POST", hook(i), m{"content": "more"})
 		want(t, "follow-up", a.status, 200)
-		want(t, "edit", call(t, srv, "PATCH", hook(i)+"/messages/@original", m{"content": "edited"}).body["content"], "edited")
+		want(t, "edit", call(t, srv, "PATCH", hook(i)+"/messages/@original", m{"content": "edited"}).body["content"],
+			"edited")
 		want(t, "delete", call(t, srv, "DELETE", hook(i)+"/messages/"+a.body["id"].(string), nil).status, 204)
 		i, path = run()
 		want(t, "deferred", call(t, srv, "POST", path+"?with_response=true", m{"type": 5}).status, 200)
-		want(t, "filled", call(t, srv, "PATCH", hook(i)+"/messages/@original", m{"content": "late"}).body["content"], "late")
+		want(t, "filled", call(t, srv, "PATCH", hook(i)+"/messages/@original", m{"content": "late"}).body["content"],
+			"late")
 		_, path = run()
 		time.Sleep(3 * time.Second)
 		a = call(t, srv, "POST", path, say)

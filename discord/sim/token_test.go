@@ -50,7 +50,8 @@ func TestATokenSaysWhoItIs(t *testing.T) {
 	onServer(t, sim.Options{}, func(t *testing.T, srv *server) {
 		token := "Bot " + base64.StdEncoding.EncodeToString([]byte("1234567890")) + ".x.y"
 		for app, status := range map[string]int{"1234567890": 200, sim.BotID.String(): 200, "5": 404} {
-			want(t, "the commands of "+app, callAs(t, srv, token, "GET", "/applications/"+app+"/commands", nil).status, status)
+			want(t, "the commands of "+app, callAs(t, srv, token, "GET", "/applications/"+app+"/commands", nil).status,
+				status)
 		}
 	})
 }

@@ -32,7 +32,8 @@ func TestOlderJoinerIsRefused(t *testing.T) {
 			for _, prepare := range []bool{true, false} {
 				for _, rules := range []uint64{0, 1, fsm.KnownRules - 1} {
 					err := memberOf(l.Node("mike")).AskToJoin(ctx, l.Node(asked).Addr(), "robert", rules, prepare)
-					if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "runs an older version") || !strings.Contains(errs.Hint(err), "a newer one") {
+					if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "runs an older version") ||
+						!strings.Contains(errs.Hint(err), "a newer one") {
 						t.Errorf("%s of a joiner that knows rules %d: %v (%s)", asked, rules, err, errs.Hint(err))
 					}
 				}
@@ -40,7 +41,8 @@ func TestOlderJoinerIsRefused(t *testing.T) {
 					continue
 				}
 				for _, rules := range []uint64{fsm.KnownRules, fsm.KnownRules + 1} {
-					if err := memberOf(l.Node("mike")).AskToJoin(ctx, l.Node(asked).Addr(), "robert", rules, true); err != nil {
+					if err := memberOf(l.Node("mike")).AskToJoin(ctx, l.Node(asked).Addr(), "robert", rules,
+						true); err != nil {
 						t.Errorf("%s of a joiner that knows rules %d: %v", asked, rules, err)
 					}
 				}
@@ -65,7 +67,8 @@ func TestStoppingNodeAdmitsNobody(t *testing.T) {
 		memberOf(joe).StopAdmitting(ctx)
 		for _, prepare := range []bool{true, false} {
 			err := memberOf(outside).AskToJoin(ctx, joe.Addr(), "mike", fsm.KnownRules, prepare)
-			if !errors.Is(err, errs.ErrNotReady) || !strings.Contains(err.Error(), "is stopping") || errs.Hint(err) == "" {
+			if !errors.Is(err, errs.ErrNotReady) || !strings.Contains(err.Error(), "is stopping") ||
+				errs.Hint(err) == "" {
 				t.Errorf("%v (%s)", err, errs.Hint(err))
 			}
 		}

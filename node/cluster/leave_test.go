@@ -124,8 +124,10 @@ func TestWhoIsNeededStays(t *testing.T) {
 		_, err := l.WaitLeader(ctx)
 		must(t, err)
 		mike, robert := l.Node("mike"), l.Node("robert")
-		for what, err := range map[string]error{"leave": mike.Leave(ctx), "demote": robert.Admin().Nodes.SetVoter(ctx, "mike", false), "remove": robert.Admin().Nodes.RemoveNode(ctx, "mike", true)} {
-			if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "(unavailable voters: joe)") || errs.Hint(err) == "" {
+		for what, err := range map[string]error{"leave": mike.Leave(ctx), "demote": robert.Admin().Nodes.SetVoter(ctx,
+			"mike", false), "remove": robert.Admin().Nodes.RemoveNode(ctx, "mike", true)} {
+			if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "(unavailable voters: joe)") ||
+				errs.Hint(err) == "" {
 				t.Errorf("%s: %v", what, err)
 			}
 		}

@@ -23,7 +23,9 @@ func TestARemovedNodeIsTold(t *testing.T) {
 		anna := startAlone(ctx, l, "anna")
 		wait.Until(t, "anna knows", func() bool {
 			st := labtest.Status(ctx, t, anna)
-			return slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "removed" && strings.Contains(p.Hint, "join") })
+			return slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
+				return p.Code == "removed" && strings.Contains(p.Hint, "join")
+			})
 		})
 		l.Kill("mike") // a leader less, and members are not told that they were removed
 		must(t, l.WaitServing(ctx))

@@ -179,7 +179,8 @@ func TestWhatIsMissingIsNamed(t *testing.T) {
 func TestKilledProcessIsSilent(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		core, logs := observer.New(zapcore.DebugLevel)
-		l, ctx := start(t, Options{Logger: func(id string) *zap.Logger { return zap.New(core).With(zap.String("process", id)) }}, 1)
+		l, ctx := start(t,
+			Options{Logger: func(id string) *zap.Logger { return zap.New(core).With(zap.String("process", id)) }}, 1)
 		synctest.Wait()
 		before := logs.Len()
 		l.Kill("node1")

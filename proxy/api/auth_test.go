@@ -43,7 +43,8 @@ func TestRights(t *testing.T) {
 					want = k.get
 				}
 				g := st.do(method, "/api/v10/guilds/1", nil)
-				if g.status != want || want == 403 && method != "HEAD" && (g.own() != "client_rights" || g.body["code"] != float64(50001)) {
+				if g.status != want || want == 403 && method != "HEAD" &&
+					(g.own() != "client_rights" || g.body["code"] != float64(50001)) {
 					t.Errorf("%s %s: %d %s, want %d", k.name, method, g.status, g.text, want)
 				}
 			}
@@ -58,7 +59,8 @@ func TestRights(t *testing.T) {
 			}
 		}
 		other := st.restNode.key("elsewhere", "web", fsm.RightREST)
-		if g := st.do("GET", "/api/v10/guilds/1", nil, "Authorization", "Bot "+other); g.status != 503 || g.own() != "no_bot" {
+		if g := st.do("GET", "/api/v10/guilds/1", nil, "Authorization", "Bot "+other); g.status != 503 ||
+			g.own() != "no_bot" {
 			t.Errorf("a bot that this node doesn't run: %d %s", g.status, g.text)
 		}
 	})
@@ -74,7 +76,8 @@ func TestNoKeyNoService(t *testing.T) {
 			"-", "Bot ", "Bot " + testToken, testToken, "Basic YTpi", "Bearer x", "Bot " + st.key[:len(st.key)-1], "Bot " + st.key + "x",
 			strings.Repeat("x", 5000), "Digest " + st.key,
 		} {
-			for _, path := range []string{"/api/v10/users/@me", "/api/v10/interactions/1/token/callback", "/api/v10/webhooks/1/token", "/api/gateway/bot", "/api/v10/../../x"} {
+			for _, path := range []string{"/api/v10/users/@me", "/api/v10/interactions/1/token/callback",
+				"/api/v10/webhooks/1/token", "/api/gateway/bot", "/api/v10/../../x"} {
 				st.addresses = newAddresses()
 				g := st.do("GET", path, nil, "Authorization", auth)
 				if g.status != 401 || g.body["message"] != "401: Unauthorized" || g.body["code"] != float64(0) {
@@ -109,12 +112,14 @@ func TestAwayNodeRefusesNoKey(t *testing.T) {
 		err := errors.New("it has only just started")
 		st.away.Store(&err)
 		for _, auth := range []string{"Bot " + st.key + "x", "-"} {
-			if g := st.do("GET", "/api/v10/users/@me", nil, "Authorization", auth); g.status != http.StatusServiceUnavailable || g.own() != "not_fresh" {
+			if g := st.do("GET", "/api/v10/users/@me", nil, "Authorization",
+				auth); g.status != http.StatusServiceUnavailable || g.own() != "not_fresh" {
 				t.Errorf("%.5s: %d %s", auth, g.status, g.text)
 			}
 		}
 		st.away.Store(nil)
-		if g := st.do("GET", "/api/v10/users/@me", nil, "Authorization", "Bot "+st.key+"x"); g.status != http.StatusUnauthorized {
+		if g := st.do("GET", "/api/v10/users/@me", nil, "Authorization",
+			"Bot "+st.key+"x"); g.status != http.StatusUnauthorized {
 			t.Errorf("a wrong key: %d %s", g.status, g.text)
 		}
 	})
@@ -148,13 +153,15 @@ func TestInteraction(t *testing.T) {
 			method, path string
 			status       int
 		}{
-			{"PATCH", hook + "/messages/@original", 200}, {"POST", hook, 200}, {"GET", hook + "/messages/@original", 200}, {"DELETE", hook + "/messages/@original", 204},
+			{"PATCH", hook + "/messages/@original", 200}, {"POST", hook, 200}, {"GET", hook + "/messages/@original",
+				200}, {"DELETE", hook + "/messages/@original", 204},
 		} {
 			for _, auth := range []string{"-", "Bot " + st.key} {
 				if x.method == "DELETE" && auth != "-" {
 					continue
 				}
-				if g := st.do(x.method, x.path, map[string]any{"content": "more"}, "Authorization", auth); g.status != x.status {
+				if g := st.do(x.method, x.path, map[string]any{"content": "more"}, "Authorization",
+					auth); g.status != x.status {
 					t.Errorf("%s %s: %d %s", x.method, x.path, g.status, g.text)
 				}
 			}
@@ -184,7 +191,8 @@ func TestWrongTokensAtSpeed(t *testing.T) {
 		})
 		st.do("GET", "/api/v10/users/@me", nil)
 		for _, header := range []string{"Origin", "Sec-Fetch-Site"} {
-			if g := st.do("POST", "/api/v10/webhooks/1/abc", "{}", "Authorization", "-", header, "cross-site"); g.status != 401 || g.own() != "client_key" {
+			if g := st.do("POST", "/api/v10/webhooks/1/abc", "{}", "Authorization", "-", header,
+				"cross-site"); g.status != 401 || g.own() != "client_key" {
 				t.Errorf("a web page: %d %s", g.status, g.text)
 			}
 		}

@@ -87,7 +87,8 @@ func Test429(t *testing.T) {
 // is refused at once, with the time that it would have taken.
 func TestPatience(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		st, srv := onSim(t, sim.Options{Limits: map[string]sim.Limit{"messages.create": {Requests: 1, Window: 3 * time.Second}}})
+		st, srv := onSim(t,
+			sim.Options{Limits: map[string]sim.Limit{"messages.create": {Requests: 1, Window: 3 * time.Second}}})
 		say := func(header ...string) got {
 			return st.do("POST", "/api/v10"+channelPath(srv)+"/messages", map[string]any{"content": "hi"}, header...)
 		}
@@ -96,7 +97,8 @@ func TestPatience(t *testing.T) {
 		}
 		begun := time.Now()
 		g := say("Botnode-Max-Wait", "100ms")
-		if took := time.Since(begun); g.status != 429 || took > 0 || g.own() != "rate_limited" || g.header.Get("X-RateLimit-Scope") != "user" {
+		if took := time.Since(begun); g.status != 429 || took > 0 || g.own() != "rate_limited" ||
+			g.header.Get("X-RateLimit-Scope") != "user" {
 			t.Errorf("%v: %d %s %v", took, g.status, g.text, g.header)
 		}
 		if after, _ := g.body["retry_after"].(float64); after < 3 || after > 3.2 {
@@ -195,10 +197,14 @@ func TestRepeats(t *testing.T) {
 			body         any
 			status       int
 		}{
-			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_error", Status: 502, After: true}, map[string]any{"content": "a"}, 200},
-			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_cut", After: true}, map[string]any{"content": "b"}, 200},
-			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_error", After: true}, map[string]any{"content": "c", "nonce": 5}, 502},
-			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_429", MS: 60}, map[string]any{"content": "d"}, 200},
+			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_error", Status: 502, After: true},
+				map[string]any{"content": "a"}, 200},
+			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_cut", After: true},
+				map[string]any{"content": "b"}, 200},
+			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_error", After: true},
+				map[string]any{"content": "c", "nonce": 5}, 502},
+			{"POST", channelPath(srv) + "/messages", sim.Fault{Kind: "rest_429", MS: 60},
+				map[string]any{"content": "d"}, 200},
 			{"GET", channelPath(srv), sim.Fault{Kind: "rest_cut"}, nil, 200},
 			{"POST", channelPath(srv) + "/typing", sim.Fault{Kind: "rest_cut", After: true}, nil, 502},
 		} {
@@ -232,7 +238,8 @@ func TestIdempotencyKey(t *testing.T) {
 		rooms := srv.TextChannels(srv.GuildIDs()[0])
 		say := func(st *restStand, channel int, key, content string) {
 			t.Helper()
-			g := st.do("POST", "/api/v10/channels/"+rooms[channel].String()+"/messages", map[string]any{"content": content}, "Botnode-Idempotency-Key", key)
+			g := st.do("POST", "/api/v10/channels/"+rooms[channel].String()+"/messages",
+				map[string]any{"content": content}, "Botnode-Idempotency-Key", key)
 			if g.status != 200 {
 				t.Fatalf("%d %s", g.status, g.text)
 			}
@@ -241,12 +248,15 @@ func TestIdempotencyKey(t *testing.T) {
 		say(st, 0, "k", "one, again")
 		say(second, 0, "k", "one, elsewhere")
 		say(st, 0, "l", "two")
-		if g := st.do("POST", "/api/v9/channels/"+rooms[0].String()+"/messages/", map[string]any{"content": "in another version"}, "Botnode-Idempotency-Key", "k"); g.body["content"] != "one" {
+		if g := st.do("POST", "/api/v9/channels/"+rooms[0].String()+"/messages/",
+			map[string]any{"content": "in another version"}, "Botnode-Idempotency-Key",
+			"k"); g.body["content"] != "one" {
 			t.Errorf("the path in other words: %d %s", g.status, g.text)
 		}
 		say(st, 1, "k", "three")
 		body, kind := form(t, `{"content":"one, with a file"}`, bytes.Repeat([]byte{'x'}, maxMessage))
-		if g := st.do("POST", "/api/v10/channels/"+rooms[0].String()+"/messages", body, "Content-Type", kind, "Botnode-Idempotency-Key", "k"); g.status != 200 || g.body["content"] != "one" {
+		if g := st.do("POST", "/api/v10/channels/"+rooms[0].String()+"/messages", body, "Content-Type", kind,
+			"Botnode-Idempotency-Key", "k"); g.status != 200 || g.body["content"] != "one" {
 			t.Errorf("a streamed repeat: %d %s", g.status, g.text)
 		}
 		made := 0
@@ -259,7 +269,8 @@ func TestIdempotencyKey(t *testing.T) {
 			t.Errorf("%d messages were made, want 3", made)
 		}
 		for _, bad := range []string{"", strings.Repeat("x", maxIdempotency+1)} {
-			if g := st.do("POST", "/api/v10/channels/1/messages", "{}", "Botnode-Idempotency-Key", bad); g.status != 400 || g.own() != "idempotency_key" {
+			if g := st.do("POST", "/api/v10/channels/1/messages", "{}", "Botnode-Idempotency-Key",
+				bad); g.status != 400 || g.own() != "idempotency_key" {
 				t.Errorf("%.5q: %d %s", bad, g.status, g.text)
 			}
 		}

@@ -27,7 +27,8 @@ func TestForward(t *testing.T) {
 				t.Errorf("%s: %d %s", prefix, g.status, g.text)
 			}
 		}
-		g := st.do("POST", "/api/v10"+channelPath(srv)+"/messages", map[string]any{"content": "hi"}, "X-Audit-Log-Reason", "because")
+		g := st.do("POST", "/api/v10"+channelPath(srv)+"/messages", map[string]any{"content": "hi"},
+			"X-Audit-Log-Reason", "because")
 		if g.status != 200 || g.body["content"] != "hi" || g.header.Get("X-RateLimit-Bucket") == "" {
 			t.Fatalf("create message: %d %s %v", g.status, g.text, g.header)
 		}
@@ -118,7 +119,8 @@ func TestUploadWithoutKey(t *testing.T) {
 			size          int
 			status        int
 		}{
-			{"/api/v10/interactions/" + in.ID.String() + "/" + in.Token + "/callback", `{"type":4,"data":{"content":"a file"}}`, 1000, 204},
+			{"/api/v10/interactions/" + in.ID.String() + "/" + in.Token + "/callback",
+				`{"type":4,"data":{"content":"a file"}}`, 1000, 204},
 			{hook, `{"content":"a small one"}`, 1000, 200},
 			{hook, `{"content":"a large one"}`, 3 * maxHeld, 200},
 		} {
@@ -148,7 +150,8 @@ func TestLimitedUpload(t *testing.T) {
 		}
 		body, kind := form(t, `{"content":"a file"}`, bytes.Repeat([]byte{'x'}, 2*maxMessage))
 		g := st.do("POST", "/api/v10"+channelPath(srv)+"/messages", body, "Content-Type", kind)
-		if after, _ := g.body["retry_after"].(float64); g.status != 429 || after < 1 || g.header.Get("X-RateLimit-Scope") != "user" || g.own() != "" {
+		if after, _ := g.body["retry_after"].(float64); g.status != 429 || after < 1 ||
+			g.header.Get("X-RateLimit-Scope") != "user" || g.own() != "" {
 			t.Errorf("%d %s %v", g.status, g.text, g.header)
 		}
 	})
@@ -170,7 +173,8 @@ func TestWhatGoesOn(t *testing.T) {
 			}
 			_, _ = io.WriteString(w, `{"ok":true}`)
 		})
-		g := st.do("PUT", "/api/v9/guilds/1/bans/2?x=%2F&y=a+b", `{"a":1}`, "Authorization", "Bearer "+st.key, "Cookie", "c=d",
+		g := st.do("PUT", "/api/v9/guilds/1/bans/2?x=%2F&y=a+b", `{"a":1}`, "Authorization", "Bearer "+st.key, "Cookie",
+			"c=d",
 			"X-Audit-Log-Reason", "spam%20bot", "Connection", "X-Mine", "X-Mine", "1", "X-Forwarded-For", "1.2.3.4", "Accept", "application/json", "Botnode-Max-Wait", "2s")
 		if g.status != 200 || g.text != `{"ok":true}` {
 			t.Fatalf("%d %s", g.status, g.text)

@@ -92,7 +92,8 @@ func TestSlowUpload(t *testing.T) {
 		for _, path := range []string{"/channels/1/messages", "/webhooks/1/abc"} {
 			body, kind := form(t, `{"content":"a file"}`, bytes.Repeat([]byte{'x'}, 2*maxMessage))
 			c := st.dial(t)
-			_, _ = fmt.Fprintf(c, "POST /api/v10%s HTTP/1.1\r\nHost: x\r\nAuthorization: Bot %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n", path, st.key, kind, body.Len())
+			_, _ = fmt.Fprintf(c, "POST /api/v10%s HTTP/1.1\r\nHost: x\r\nAuthorization: Bot %s\r\nContent-Type: "+
+				"%s\r\nContent-Length: %d\r\n\r\n", path, st.key, kind, body.Len())
 			if _, err := c.Write(body.Bytes()[:maxMessage]); err != nil {
 				t.Fatal(err)
 			}
@@ -116,7 +117,8 @@ func TestTooLarge(t *testing.T) {
 		asked := 0
 		st := onHandler(t, func(http.ResponseWriter, *http.Request) { asked++ })
 		c := st.dial(t)
-		_, _ = fmt.Fprintf(c, "POST /api/v10/webhooks/1/abc HTTP/1.1\r\nHost: x\r\nAuthorization: Bot %s\r\nContent-Length: %d\r\n\r\n", st.key, maxBody+1)
+		_, _ = fmt.Fprintf(c, "POST /api/v10/webhooks/1/abc HTTP/1.1\r\nHost: x\r\nAuthorization: Bot "+
+			"%s\r\nContent-Length: %d\r\n\r\n", st.key, maxBody+1)
 		if status, text := testproc.Response(t, c); status != 413 || !strings.Contains(text, `"code":40005`) {
 			t.Errorf("a body beyond the bound: %d %s", status, text)
 		}
@@ -124,7 +126,8 @@ func TestTooLarge(t *testing.T) {
 		if g := st.do("POST", "/api/v10/channels/1/messages", big); g.status != 413 {
 			t.Errorf("a message beyond the bound: %d %s", g.status, g.text)
 		}
-		if g := st.do("POST", "/api/v10/channels/1/messages", io.MultiReader(strings.NewReader(big))); g.status != 413 { // of unknown length
+		// of unknown length
+		if g := st.do("POST", "/api/v10/channels/1/messages", io.MultiReader(strings.NewReader(big))); g.status != 413 {
 			t.Errorf("a message beyond the bound, in pieces: %d %s", g.status, g.text)
 		}
 		if asked != 0 {
@@ -138,13 +141,16 @@ func TestBadForm(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		st := onHandler(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
 		junk := strings.Repeat("x", maxMessage+100)
-		if g := st.do("POST", "/api/v10/channels/1/messages", junk, "Content-Type", "multipart/form-data; boundary=b"); g.status != 400 || g.own() != "bad_form" {
+		if g := st.do("POST", "/api/v10/channels/1/messages", junk, "Content-Type",
+			"multipart/form-data; boundary=b"); g.status != 400 || g.own() != "bad_form" {
 			t.Errorf("%d %s", g.status, g.text)
 		}
-		if g := st.do("POST", "/api/v10/channels/1/messages", junk, "Content-Type", "multipart/form-data"); g.status != 400 || g.own() != "bad_form" {
+		if g := st.do("POST", "/api/v10/channels/1/messages", junk, "Content-Type",
+			"multipart/form-data"); g.status != 400 || g.own() != "bad_form" {
 			t.Errorf("without a boundary: %d %s", g.status, g.text)
 		}
-		if g := st.do("POST", "/api/v10/channels/1/messages", "--b junk", "Content-Type", "multipart/form-data; boundary=b"); g.status != 200 {
+		if g := st.do("POST", "/api/v10/channels/1/messages", "--b junk", "Content-Type",
+			"multipart/form-data; boundary=b"); g.status != 200 {
 			t.Errorf("a small one is Discord's to judge: %d %s", g.status, g.text)
 		}
 	})
@@ -187,7 +193,8 @@ func TestUnderWay(t *testing.T) {
 			}
 		}
 		st.buffered.left = 50
-		if g := st.do("POST", "/api/v10/guilds/1/channels", strings.Repeat(" ", 100)); g.status != 503 || g.own() != "busy" {
+		if g := st.do("POST", "/api/v10/guilds/1/channels", strings.Repeat(" ", 100)); g.status != 503 ||
+			g.own() != "busy" {
 			t.Errorf("bodies: %d %s", g.status, g.text)
 		}
 		if st.buffered.left != 50 || st.underWay() != 0 || len(st.requests.of) != 0 {
@@ -223,7 +230,8 @@ func TestSilentDiscord(t *testing.T) {
 		defer close(let)
 		st := onHandler(t, func(http.ResponseWriter, *http.Request) { <-let })
 		for method, retry := range map[string]string{"GET": `"retryable":true`, "POST": `"retryable":false`} {
-			if g := st.do(method, "/api/v10/guilds/1/channels", nil, "Botnode-Max-Wait", "50ms"); g.status != 502 || g.own() != "discord_timeout" || !strings.Contains(g.text, retry) {
+			if g := st.do(method, "/api/v10/guilds/1/channels", nil, "Botnode-Max-Wait", "50ms"); g.status != 502 ||
+				g.own() != "discord_timeout" || !strings.Contains(g.text, retry) {
 				t.Errorf("%s: %d %s", method, g.status, g.text)
 			}
 		}

@@ -34,12 +34,17 @@ var (
 	floodFlag = flag.Int("chaos.flood", 0, "messages a second of TestLoad's flood (0: 5,000, and 500 of a short run)")
 	nodesFlag = flag.Int("chaos.nodes", 0, "3 or 5 nodes; 0 is 3, and 5 for every fourth seed")
 	rateFlag  = flag.Int("chaos.rate", 0, "messages a second (0: 60, and 6 on the virtual clock)")
-	kindsFlag = flag.String("chaos.kinds", "", "beginnings of the names of the kinds of fault that are wanted, as in kill,net-slow")
-	netFlag   = flag.String("chaos.net", "auto", "lab: nodes in namespaces, with a network that breaks; loopback: without; auto: lab where it can be had")
-	diskFlag  = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: the lab's where it can be had, and in long runs")
-	listFlag  = flag.Bool("chaos.list", false, "print the schedules and run nothing")
-	logsFlag  = flag.String("chaos.logs", "", "folder for the logs of runs that fail (default: one in the system's temporary folder)")
-	overFlag  = flag.Int("chaos.overlap", 4, "how many of ten faults begin while another lasts; with 0 silences are those of one fault")
+	kindsFlag = flag.String("chaos.kinds", "",
+		"beginnings of the names of the kinds of fault that are wanted, as in kill,net-slow")
+	netFlag = flag.String("chaos.net", "auto",
+		"lab: nodes in namespaces, with a network that breaks; loopback: without; auto: lab where it can be had")
+	diskFlag = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: "+
+		"the lab's where it can be had, and in long runs")
+	listFlag = flag.Bool("chaos.list", false, "print the schedules and run nothing")
+	logsFlag = flag.String("chaos.logs", "",
+		"folder for the logs of runs that fail (default: one in the system's temporary folder)")
+	overFlag = flag.Int("chaos.overlap", 4,
+		"how many of ten faults begin while another lasts; with 0 silences are those of one fault")
 	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
 	againFlag = flag.String("chaos.again", "", "a schedule of pairs of kinds, as in net-leader+net-owner")
 	gapFlag   = flag.Duration("chaos.gap", 3*time.Second, "the longest time between the two faults of a pair")

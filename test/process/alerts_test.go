@@ -58,7 +58,8 @@ scrape_configs: [{job_name: botnode, static_configs: [{targets: [`+strings.Join(
 	w.addr, err = freeport.Addr()
 	c.Must(err)
 	p, err := testproc.Start(testproc.Options{Path: path, Log: filepath.Join(c.Dir, "prometheus.log"), Args: []string{
-		"--config.file=" + config, "--storage.tsdb.path=" + filepath.Join(c.Dir, "prometheus"), "--web.listen-address=" + w.addr,
+		"--config.file=" + config, "--storage.tsdb.path=" + filepath.Join(c.Dir,
+			"prometheus"), "--web.listen-address=" + w.addr,
 	}})
 	c.Must(err)
 	c.T.Cleanup(func() { p.Close() })
@@ -126,7 +127,8 @@ func (w *watcher) AskAll() {
 				Error string
 				Data  struct{ Result []any }
 			}
-			w.c.Must(w.get("/api/v1/query?query="+url.QueryEscape(strings.ReplaceAll(target.Expr, "$job", "botnode")), &answer))
+			w.c.Must(w.get("/api/v1/query?query="+url.QueryEscape(strings.ReplaceAll(target.Expr, "$job", "botnode")),
+				&answer))
 			if asked++; len(answer.Data.Result) > 0 {
 				answered++
 			}
@@ -194,7 +196,8 @@ func TestAlerts(t *testing.T) {
 	nowhere, err := freeport.Addr()
 	must(t, err)
 	c.Env = []string{"AWS_ACCESS_KEY_ID=key", "AWS_SECRET_ACCESS_KEY=secret"}
-	c.Trio("--backup-dir", filepath.Join(c.Dir, "backups"), "--backup-every", "2s", "--backup-s3", "http://"+nowhere+"/backups")
+	c.Trio("--backup-dir", filepath.Join(c.Dir, "backups"), "--backup-every", "2s", "--backup-s3",
+		"http://"+nowhere+"/backups")
 	proxy, err := freeport.Addr()
 	must(t, err)
 	cert, key := c.shortLived()

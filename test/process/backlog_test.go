@@ -38,7 +38,9 @@ func TestBacklogHasABound(t *testing.T) {
 	c := newCluster(t, testcluster.BacklogOptions())
 	open := c.Stuck(form.bound, fmt.Sprintf("GOMEMLIMIT=%dMiB", form.memory*9/10))
 	load := c.Sim.StartLoad(sim.Load{Kind: "message", Rate: form.rate, N: form.messages})
-	wait.Within(t, "the status says that the backlog is full", 5*time.Minute, func() error { return testcluster.BacklogFull(c.Status()) })
+	wait.Within(t, "the status says that the backlog is full", 5*time.Minute, func() error {
+		return testcluster.BacklogFull(c.Status())
+	})
 	must(t, load.Wait())
 	c.within(form, "all messages were offered")
 

@@ -23,7 +23,8 @@ func TestDev(t *testing.T) {
 		bot, input string
 		want       []string
 	}{
-		{"", "!ping\n!ping a b\nnothing\n:restart\n!ping again", []string{"bot: pong", "bot: pong a b", "bot: pong again"}},
+		{"", "!ping\n!ping a b\nnothing\n:restart\n!ping again",
+			[]string{"bot: pong", "bot: pong a b", "bot: pong again"}},
 		{"talk", "!ping 1\n!ping 2\n:restart\n!ping 3\n:kv\n:quit\n!ping 4\n",
 			[]string{"bot: pong 1", "bot: pong 2", "bot: pong 3", "pings = 3"}},
 	} {

@@ -77,7 +77,8 @@ func TestDiskIsFull(t *testing.T) {
 		c.Must(d.Fill())
 		wait.For(t, "the status says so before the node ends", func() error {
 			st := c.Status()
-			return wait.That(slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "disk_low" }), "%+v", st.Problems)
+			return wait.That(slices.ContainsFunc(st.Problems, func(p api.Problem) bool { return p.Code == "disk_low" }),
+				"%+v", st.Problems)
 		})
 		c.outgrow("joe", "mike")
 		code = c.WaitExit("joe")

@@ -118,7 +118,8 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.Join("mike", "joe")
 	c.Join("robert", "joe")
 	c.WaitReady()
-	c.Refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade", "finalize")
+	c.Refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade",
+		"finalize")
 	c.replace("robert", present)
 	c.rulesAreHeld()
 	if st := c.Status(); st.Health != "ok" {
@@ -129,7 +130,8 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.While(func() { c.OK(c.Follower(), "upgrade", "finalize") })
 	c.Unharmed()
 	wait.For(t, "the setting is reported as outdated", func() error {
-		return wait.That(strings.Contains(c.Problem("mike", "rules_not_held").Message, "joe"), "%+v", c.Status().Problems)
+		return wait.That(strings.Contains(c.Problem("mike", "rules_not_held").Message, "joe"), "%+v",
+			c.Status().Problems)
 	})
 	if st, _ := c.StatusAt("mike"); st.Rules != fsm.KnownRules || st.RulesHeld {
 		t.Errorf("rules %d, held: %v", st.Rules, st.RulesHeld)

@@ -73,7 +73,8 @@ func (c *cluster) waitMirror(file string, n int) {
 			return wait.That(len(lines) >= n, "%d lines of %d", len(lines), n)
 		}
 		last := c.Bot().LastPos
-		return wait.That(len(lines) > 0 && lines[len(lines)-1].pos == last, "%d lines, the journal is at %d", len(lines), last)
+		return wait.That(len(lines) > 0 &&
+			lines[len(lines)-1].pos == last, "%d lines, the journal is at %d", len(lines), last)
 	})
 }
 

@@ -49,7 +49,8 @@ func TestWaitingOutlivesPauses(t *testing.T) {
 	o.Guilds = 3 // a death counts against the first event of each
 	c := newCluster(t, o)
 	c.Program.Bot = testbot.Crowd
-	c.Config = c.File("botnode.yaml", fmt.Sprintf("bots: {default: {discord_api: %q, rest_per_second: 50}}\n", c.Sim.APIURL()))
+	c.Config = c.File("botnode.yaml",
+		fmt.Sprintf("bots: {default: {discord_api: %q, rest_per_second: 50}}\n", c.Sim.APIURL()))
 	c.Three()
 	c.Inject(sim.Fault{Kind: "rest_429", Bucket: "messages.create", Count: 1000, MS: 4000})
 	guilds := c.Sim.GuildIDs()

@@ -37,8 +37,10 @@ func (c *cluster) storage(bucket string) (addr string, client *minio.Client) {
 	if err != nil {
 		c.T.Skip("there is no SeaweedFS here (`weed`); `make test-deploy` gets it from conda-forge")
 	}
-	config := c.File("s3.json", fmt.Sprintf(`{"identities":[{"name":"botnode","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`, s3Key, s3Secret))
-	args := []string{"server", "-dir=" + c.Dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3", "-s3.config=" + config, "-s3.iam=false", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64"}
+	config := c.File("s3.json",
+		fmt.Sprintf(`{"identities":[{"name":"botnode","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`, s3Key, s3Secret))
+	args := []string{"server", "-dir=" + c.Dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+		"-s3.config=" + config, "-s3.iam=false", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64"}
 	for _, part := range []string{"master", "volume", "filer", "s3"} {
 		for _, port := range []string{".port", ".port.grpc"} {
 			a, err := freeport.Addr()
@@ -55,10 +57,12 @@ func (c *cluster) storage(bucket string) (addr string, client *minio.Client) {
 	client, err = minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4(s3Key, s3Secret, ""), MaxRetries: 1})
 	c.Must(err)
 	wait.For(c.T, "the storage has a bucket", func() error {
-		if err := client.MakeBucket(c.T.Context(), bucket, minio.MakeBucketOptions{}); err != nil && minio.ToErrorResponse(err).Code != "BucketAlreadyOwnedByYou" {
+		if err := client.MakeBucket(c.T.Context(), bucket, minio.MakeBucketOptions{}); err != nil &&
+			minio.ToErrorResponse(err).Code != "BucketAlreadyOwnedByYou" {
 			return err
 		}
-		_, err := client.PutObject(c.T.Context(), bucket, "bots/notes.txt", strings.NewReader("mine"), 4, minio.PutObjectOptions{})
+		_, err := client.PutObject(c.T.Context(), bucket, "bots/notes.txt", strings.NewReader("mine"), 4,
+			minio.PutObjectOptions{})
 		return err
 	})
 	return addr, client
@@ -71,7 +75,8 @@ func TestBackupsToS3(t *testing.T) {
 	c := newCluster(t, testcluster.Options(3))
 	addr, client := c.storage("backups")
 	c.Env = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
-	c.Trio("--backup-dir", filepath.Join(c.Dir, "saved"), "--backup-every", "1s", "--backup-keep", "2", "--backup-s3", "http://"+addr+"/backups/bots")
+	c.Trio("--backup-dir", filepath.Join(c.Dir, "saved"), "--backup-every", "1s", "--backup-keep", "2", "--backup-s3",
+		"http://"+addr+"/backups/bots")
 	list := func() (names []string) {
 		for o := range client.ListObjects(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "bots/"}) {
 			if o.Err != nil {
@@ -107,7 +112,8 @@ func TestBackupsToS3(t *testing.T) {
 	must(t, err)
 	file := filepath.Join(c.Dir, "from-s3.backup")
 	must(t, os.WriteFile(file, whole, 0o600))
-	if said := c.OK(c.Alive()[0], "snapshot", "inspect", file); !strings.Contains(said, "default") && !strings.Contains(said, "guilds") {
+	if said := c.OK(c.Alive()[0], "snapshot", "inspect", file); !strings.Contains(said, "default") &&
+		!strings.Contains(said, "guilds") {
 		t.Errorf("the backup has %s", said)
 	}
 	for id, n := range c.Nodes {

@@ -75,7 +75,8 @@ func TestTracesAreFound(t *testing.T) {
 func TestNoSecretShows(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, testcluster.Options(3))
-	secrets := map[string][]byte{"the bot's token": []byte(c.Token), "the end of the bot's token": []byte(c.Token[strings.LastIndexByte(c.Token, '.')+1:])}
+	secrets := map[string][]byte{"the bot's token": []byte(c.Token),
+		"the end of the bot's token": []byte(c.Token[strings.LastIndexByte(c.Token, '.')+1:])}
 	c.Proxies = true
 	join := c.Secure("--log-level", "debug")
 	secret := func(name, text string) string {
@@ -243,7 +244,8 @@ func auditRoutes(t *testing.T, c *cluster, id string, look func(where string, te
 	guild := c.Sim.GuildIDs()[0].String()
 	fill := strings.NewReplacer("/nodes/{id}", "/nodes/joe", "/shards/{id}", "/shards/0", "/guilds/{id}", "/guilds/"+guild,
 		"{kind}", "members", "/users/{id}", "/users/1", "{key...}", "canary", "{profile}", "goroutine", "/bundle", "/bundle?seconds=0")
-	seen := map[string]string{"/kv": canary, "/kv/{key...}": canary, "/nodes": c.Nodes["joe"].Addr, "/admin-tokens": "canary-token", "/events": "event"}
+	seen := map[string]string{"/kv": canary, "/kv/{key...}": canary, "/nodes": c.Nodes["joe"].Addr,
+		"/admin-tokens": "canary-token", "/events": "event"}
 	read := 0
 	for _, r := range admin.Routes() {
 		path, reads := strings.CutPrefix(r.Pattern, "GET ")

@@ -63,7 +63,8 @@ func TestRestoreUnderLoad(t *testing.T) {
 		at, file := c.Follower(), filepath.Join(c.Dir, "state.backup")
 		c.OK(at, "snapshot", "save", file)
 		shown := c.OK(at, "snapshot", "inspect", file)
-		for _, words := range []string{"generation", "encryption", "none", "3 shards, 12 guilds, 1 key", "all checksums are valid"} {
+		for _, words := range []string{"generation", "encryption", "none", "3 shards, 12 guilds, 1 key",
+			"all checksums are valid"} {
 			if !strings.Contains(shown, words) {
 				t.Errorf("no %q in:\n%s", words, shown)
 			}
@@ -157,7 +158,9 @@ func TestBackupsAreSaved(t *testing.T) {
 		wait.For(t, "three backups", func() error { return wait.That(len(saved()) == 3, "%v", saved()) })
 		c.Kill9(c.Leader())
 		before := slices.Max(saved())
-		wait.For(t, "a backup by the next leader", func() error { return wait.That(!slices.Contains(saved(), before), "%v", saved()) })
+		wait.For(t, "a backup by the next leader", func() error {
+			return wait.That(!slices.Contains(saved(), before), "%v", saved())
+		})
 		files := saved()
 		newest := files[len(files)-1]
 		at := c.Alive()[0]

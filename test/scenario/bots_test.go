@@ -74,7 +74,8 @@ func TestTwoBots(t *testing.T) {
 			if sum.Identifies != shards {
 				t.Errorf("%s: %d IDENTIFYs for %d shards", name, sum.Identifies, shards)
 			}
-			t.Logf("FIGURE two bots, kill -9 of the leader: bot %s: %d pings, %d lost, %d doubled, %d IDENTIFYs, %d RESUMEs, longest silence %.0f ms",
+			t.Logf("FIGURE two bots, kill -9 of the leader: bot %s: %d pings, %d lost, %d doubled, %d IDENTIFYs, %d "+
+				"RESUMEs, longest silence %.0f ms",
 				name, sum.Sent, len(sum.Unanswered), len(sum.Duplicated), sum.Identifies, sum.Resumes, sum.LongestSilenceMS)
 		}
 		c.Emptied()
@@ -93,7 +94,8 @@ func (c *cluster) apart(id string) {
 		c.Refused(id, 2, []string{"one, two", "--bot"}, args...)
 		c.Refused(id, 1, []string{"no such bot: three", "one, two"}, append(slices.Clone(args), "--bot", "three")...)
 	}
-	if err := c.Request(http.MethodGet, id, "/v1/kv", nil, nil); err == nil || !strings.Contains(err.Error(), "bot_required") {
+	if err := c.Request(http.MethodGet, id, "/v1/kv", nil, nil); err == nil ||
+		!strings.Contains(err.Error(), "bot_required") {
 		c.T.Errorf("no bot is named: %v", err)
 	}
 	c.OK(id, "--bot", "one", "kv", "put", "greeting", "of one")
@@ -161,7 +163,8 @@ func TestWrongTokenOfOneBot(t *testing.T) {
 				t.Errorf("%s: a token is in the log", id)
 			}
 		}
-		t.Logf("FIGURE wrong token of one of two bots: the other: %d pings, %d lost, %d doubled, longest silence %.0f ms over a kill -9 of the leader",
+		t.Logf("FIGURE wrong token of one of two bots: the other: %d pings, %d lost, %d doubled, longest silence "+
+			"%.0f ms over a kill -9 of the leader",
 			sum.Sent, len(sum.Unanswered), len(sum.Duplicated), sum.LongestSilenceMS)
 	})
 }
@@ -191,6 +194,7 @@ func TestTokenOfOneBotIsRevoked(t *testing.T) {
 		c.Kill9("joe")
 		c.Restart("joe")
 		c.WaitReady()
-		t.Logf("FIGURE revoked token of one of two bots: the other: %d pings, %d lost, %d doubled", sum.Sent, len(sum.Unanswered), len(sum.Duplicated))
+		t.Logf("FIGURE revoked token of one of two bots: the other: %d pings, %d lost, %d doubled", sum.Sent,
+			len(sum.Unanswered), len(sum.Duplicated))
 	})
 }

@@ -135,7 +135,8 @@ func (b *busyGuild) pongsWithin(t *testing.T, most time.Duration, n int, channel
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for text := range said {
-		if _, err := b.Sim.Ledger().WaitPosted(ctx, 0, func(p sim.Posted) bool { return p.Content == text }); err != nil {
+		if _, err := b.Sim.Ledger().WaitPosted(ctx, 0,
+			func(p sim.Posted) bool { return p.Content == text }); err != nil {
 			t.Fatalf("no %q: %v", text, err)
 		}
 	}

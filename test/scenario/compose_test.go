@@ -67,7 +67,8 @@ func TestComposeFile(t *testing.T) {
 		c.WaitExit("robert")
 		c.Restart("robert")
 		wait.For(t, "robert waits for a command", func() error {
-			return wait.That(c.Nodes["robert"].Proc.Logged("waiting to join a cluster, or for another node to join this one"), "it doesn't")
+			return wait.That(c.Nodes["robert"].Proc.Logged("waiting to join a cluster, or for another node to join "+
+				"this one"), "it doesn't")
 		})
 		c.Join("robert", "joe")
 		c.Term("robert")

@@ -44,9 +44,12 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 
 		// What can't change is refused as a whole.
 		bad := c.File("shards.yaml", "bots: {default: {shards: 4, max_attempts: 9}}\n")
-		c.Refused(id, 1, []string{"shards: can't change this setting from 0-2/3", "botnode reshard --to N"}, "config", "apply", bad)
-		c.Refused(id, 2, []string{`did you mean "max_attempts"`}, "config", "apply", c.File("typo.yaml", "bots: {default: {max_atempts: 9}}\n"))
-		if out := c.OK(id, "config", "show"); strings.Contains(out, "max_attempts: 9") || !strings.Contains(out, "# revision 1") {
+		c.Refused(id, 1, []string{"shards: can't change this setting from 0-2/3", "botnode reshard --to N"}, "config",
+			"apply", bad)
+		c.Refused(id, 2, []string{`did you mean "max_attempts"`}, "config", "apply",
+			c.File("typo.yaml", "bots: {default: {max_atempts: 9}}\n"))
+		if out := c.OK(id, "config", "show"); strings.Contains(out, "max_attempts: 9") ||
+			!strings.Contains(out, "# revision 1") {
 			t.Errorf("a refused file has changed something: %s", out)
 		}
 
@@ -60,7 +63,8 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
     caches: {members: {max: 7, filter: "user.bot == false"}, emojis: off}
 `)
 		c.Load(3*time.Second, func() {
-			if out := c.OK(id, "config", "apply", live); !strings.Contains(out, "revision 2") || !strings.Contains(out, "+ max_attempts: 9") {
+			if out := c.OK(id, "config", "apply", live); !strings.Contains(out, "revision 2") ||
+				!strings.Contains(out, "+ max_attempts: 9") {
 				t.Errorf("config apply: %s", out)
 			}
 		})
@@ -71,7 +75,8 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 			})
 		}
 		after := c.cacheOf(id, "members")
-		if after.Bytes >= before.Bytes || before.Count <= 7 || after.Policy != "bounded 7 objects if user.bot == false" {
+		if after.Bytes >= before.Bytes || before.Count <= 7 ||
+			after.Policy != "bounded 7 objects if user.bot == false" {
 			t.Errorf("members: %+v, before %+v", after, before)
 		}
 		c.WaitPresence("dnd", 3)
@@ -107,7 +112,8 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 		bot := c.Bot()
 		s := c.Sim.Ledger().Summary()
 		if bot.Gaps != 0 || s.Identifies != 6 || most > 0 {
-			t.Errorf("%d gap records, %d IDENTIFYs; at most %d shards without a session at a time", bot.Gaps, s.Identifies, most)
+			t.Errorf("%d gap records, %d IDENTIFYs; at most %d shards without a session at a time", bot.Gaps,
+				s.Identifies, most)
 		}
 		c.Load(3*time.Second, func() {})
 		c.SameDigests()
@@ -115,13 +121,15 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 		c.Kill9(id)
 		c.Restart(id)
 		c.WaitReady()
-		if out := c.OK(id, "config", "show"); !strings.Contains(out, "# revision 3") || !strings.Contains(out, "max_attempts: 9") {
+		if out := c.OK(id, "config", "show"); !strings.Contains(out, "# revision 3") ||
+			!strings.Contains(out, "max_attempts: 9") {
 			t.Errorf("after a restart: %s", out)
 		}
 		if s := c.Sim.Ledger().Summary(); s.Identifies != 6 || len(s.Unanswered) > 0 || len(s.Duplicated) > 0 {
 			t.Errorf("at the end: %+v", c.Summary())
 		}
-		t.Logf("FIGURE configuration: members %d -> %d, %d -> %d bytes; three shards got new sessions one by one in %v, at most %d at a time; %d IDENTIFYs, %d gaps; %d pings: 0 lost 0 doubled",
+		t.Logf("FIGURE configuration: members %d -> %d, %d -> %d bytes; three shards got new sessions one by one in "+
+			"%v, at most %d at a time; %d IDENTIFYs, %d gaps; %d pings: 0 lost 0 doubled",
 			before.Count, after.Count, before.Bytes, after.Bytes, took.Round(time.Millisecond), most, s.Identifies, bot.Gaps, c.Sim.Ledger().Summary().Sent)
 	})
 }
@@ -155,12 +163,14 @@ func TestIntentsThatDiscordRefusesCostNothing(t *testing.T) {
 		c.Three("--intents", "guilds,guild_messages,message_content")
 		id := c.Leader()
 		c.While(func() {
-			c.OK(id, "config", "apply", c.File("wrong.yaml", "bots: {default: {intents: [guilds, guild_messages, message_content, guild_presences]}}\n"))
+			c.OK(id, "config", "apply", c.File("wrong.yaml",
+				"bots: {default: {intents: [guilds, guild_messages, message_content, guild_presences]}}\n"))
 			wait.For(t, "the status says so", func() error {
 				why := c.Bot().RefusedSession
 				return wait.That(strings.Contains(why, "4014"), "%q", why)
 			})
-			c.OK(id, "config", "apply", c.File("right.yaml", "bots: {default: {intents: [guilds, guild_messages, message_content]}}\n"))
+			c.OK(id, "config", "apply",
+				c.File("right.yaml", "bots: {default: {intents: [guilds, guild_messages, message_content]}}\n"))
 		})
 		c.WaitReady()
 		s := c.Sim.Ledger().Summary()
@@ -201,16 +211,18 @@ func TestConfigIsComparedAndSet(t *testing.T) {
 		}{
 			"the second of two": {put(`{"max_attempts":8}`, first.Revision), "412"},
 			"an unknown key":    {put(`{"max_atempts":8}`, first.Revision+1), `unknown field`},
-			"a wrong filter":    {put(`{"caches":{"members":{"mode":"on","filter":"bot = 1"}}}`, first.Revision+1), "cache policy of members"},
-			"other shards":      {put(`{"shards":"9"}`, first.Revision+1), "409"},
-			"no address":        {put(`{"api":"discord.com"}`, first.Revision+1), "not an http or https address"},
+			"a wrong filter": {put(`{"caches":{"members":{"mode":"on","filter":"bot = 1"}}}`, first.Revision+1),
+				"cache policy of members"},
+			"other shards": {put(`{"shards":"9"}`, first.Revision+1), "409"},
+			"no address":   {put(`{"api":"discord.com"}`, first.Revision+1), "not an http or https address"},
 		} {
 			if tt.err == nil || !strings.Contains(tt.err.Error(), tt.want) {
 				t.Errorf("%s: %v", what, tt.err)
 			}
 		}
 		var now api.BotConfig
-		if err := c.Request(http.MethodGet, "joe", "/v1/config", nil, &now); err != nil || now.Revision != first.Revision+1 || !strings.Contains(string(now.Config), `"max_attempts":7`) {
+		if err := c.Request(http.MethodGet, "joe", "/v1/config", nil, &now); err != nil ||
+			now.Revision != first.Revision+1 || !strings.Contains(string(now.Config), `"max_attempts":7`) {
 			t.Errorf("%+v, %v", now, err)
 		}
 	})
@@ -236,9 +248,14 @@ func TestJournalFollowsTheConfiguration(t *testing.T) {
 		for _, tt := range []struct {
 			journal string
 			want    bool
-		}{{"[typing_start]", false}, {"[channel_create, channel_update, channel_delete]", true}, {"[guild_update]", false}} {
+		}{
+			{"[typing_start]", false}, {"[channel_create, channel_update, channel_delete]", true},
+			{"[guild_update]", false},
+		} {
 			c.OK("joe", "config", "apply", c.File("journal.yaml", "bots: {default: {journal: "+tt.journal+"}}\n"))
-			wait.For(t, "the journal takes "+tt.journal, func() error { return wait.That(taken() == tt.want, "%v", !tt.want) })
+			wait.For(t, "the journal takes "+tt.journal, func() error {
+				return wait.That(taken() == tt.want, "%v", !tt.want)
+			})
 		}
 		c.Load(time.Second/2, func() {})
 		c.Unharmed()

@@ -87,7 +87,8 @@ func TestPeopleGoBeforeACrowd(t *testing.T) {
 		took, sum := reminders[len(reminders)-1].At.Sub(due), c.Summary()
 		pace, replayed := float64(sum.Posted-len(waits)/3)/took.Seconds(), len(c.Visible("reminder, replayed true"))
 		slices.Sort(waits)
-		t.Logf("FIGURE %d timers at once: %d shown in %d channels within %v, %.1f messages a second with the people's; "+
+		t.Logf("FIGURE %d timers at once: %d shown in %d channels within %v, %.1f messages a second with the "+
+			"people's; "+
 			"%d dead letters, %d replayed, %d 429s; %d people waited %v (p50), %v at most",
 			timers, len(reminders), len(channels), took.Round(time.Second), pace, c.Bot().DeadLetters, replayed,
 			sum.Statuses[429], len(waits), waits[len(waits)/2].Round(time.Millisecond),

@@ -86,7 +86,8 @@ func TestGuildsAreServedWhileABotGrows(t *testing.T) {
 		c.Must(changes.Stop())
 		around, others := c.slowestAnswers(begun)
 		c.wholeWith(4)
-		t.Logf("FIGURE growth: the slowest answer in a window of %v: %s in the %d in which a shard has taken over its guilds; %s in the %d others",
+		t.Logf("FIGURE growth: the slowest answer in a window of %v: %s in the %d in which a shard has taken over "+
+			"its guilds; %s in the %d others",
 			window, spread(around), len(around), spread(others), len(others))
 		c.AtMost("the answer to a guild that changes shards", median(around), median(others)+100*time.Millisecond)
 	})
@@ -152,7 +153,8 @@ func TestBotGrowsByItself(t *testing.T) {
 			t.Errorf("%d shards, the fullest with %d guilds", b.Layout, b.Fullest)
 		}
 		s := c.Sim.Ledger().Summary()
-		t.Logf("FIGURE growth by itself: two shards with %d guilds; %d pings, %d lost, %d doubled, the slowest answered after %v; %d IDENTIFYs",
+		t.Logf("FIGURE growth by itself: two shards with %d guilds; %d pings, %d lost, %d doubled, the slowest "+
+			"answered after %v; %d IDENTIFYs",
 			with[2], s.Sent, len(s.Unanswered), len(s.Duplicated), r.Slowest, s.Identifies)
 	})
 }

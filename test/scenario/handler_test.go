@@ -99,7 +99,8 @@ func TestDeadLettersFillTheBacklog(t *testing.T) {
 		wait.Until(t, "the log says so, too", func() bool { return c.Logged("backlog_full") > 0 })
 		wait.For(t, "dead letters fill the backlog", func() error {
 			st := c.Status()
-			return errors.Join(testcluster.BacklogFull(st), wait.That(st.Bots[0].Unacked == 0, "%d events are not given up yet", st.Bots[0].Unacked))
+			return errors.Join(testcluster.BacklogFull(st),
+				wait.That(st.Bots[0].Unacked == 0, "%d events are not given up yet", st.Bots[0].Unacked))
 		})
 		if n := c.Logged("handler_failed"); n == 0 || n > 20 {
 			t.Errorf("%d lines of the log about a handler that fails at everything", n)

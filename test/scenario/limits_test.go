@@ -62,7 +62,8 @@ func limited(t *testing.T) (*cluster, []sim.ID) {
 func (c *cluster) offer(channels []sim.ID, midway func()) map[string]outcome {
 	c.T.Helper()
 	path := filepath.Join(c.Dir, "load")
-	c.Must(writeJSON(path, load{Channels: channels, Rate: loadOffered / 3, Seconds: loadSeconds(), Patience: loadPatience}))
+	c.Must(writeJSON(path,
+		load{Channels: channels, Rate: loadOffered / 3, Seconds: loadSeconds(), Patience: loadPatience}))
 	time.Sleep(time.Duration(loadSeconds()) * time.Second / 2)
 	midway()
 	out := map[string]outcome{}
@@ -139,7 +140,8 @@ func (c *cluster) kept(out map[string]outcome, j judged) (sent, quiet, lost int)
 	}
 	for id, o := range out {
 		if len(o.Errors) > 0 {
-			c.T.Errorf("%s: %d messages failed: %v", id, len(o.Errors), slices.Compact(slices.Sorted(slices.Values(o.Errors))))
+			c.T.Errorf("%s: %d messages failed: %v", id, len(o.Errors),
+				slices.Compact(slices.Sorted(slices.Values(o.Errors))))
 		}
 		if o.Sent+o.Refused+o.Quiet+len(o.Errors) != o.Offered {
 			c.T.Errorf("%s: %+v doesn't add up", id, o)
@@ -159,7 +161,8 @@ func TestClusterKeepsDiscordsLimits(t *testing.T) {
 		j := c.judge(channels)
 		sent, quiet, lost := c.kept(out, j)
 		least, most, sum := j.spread(channels)
-		t.Logf("FIGURE limiter of three nodes, %d channels of %d per %d s, 50 a second in all, %d a second offered for %d s: %d requests, %d 429s (%.2f %%); "+
+		t.Logf("FIGURE limiter of three nodes, %d channels of %d per %d s, 50 a second in all, %d a second offered "+
+			"for %d s: %d requests, %d 429s (%.2f %%); "+
 			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; %d sent in all, %d lost",
 			loadChannels, loadLimit, loadWindow, loadOffered, loadSeconds(), j.requests, j.limited, 100*float64(j.limited)/float64(j.requests),
 			sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, lost)
@@ -184,7 +187,8 @@ func TestLimiterOutlivesANode(t *testing.T) {
 		sent, quiet, lost := c.kept(out, j)
 		least, most, sum := j.spread(channels)
 		t.Logf("FIGURE limiter, kill -9 of the leader amid %d s of that load: %d requests, %d 429s (%d global); "+
-			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; the living sent %d, %d not sent without a leader, %d lost",
+			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; the living sent %d, %d not "+
+			"sent without a leader, %d lost",
 			loadSeconds(), j.requests, j.limited, j.global, sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, quiet, lost)
 		if j.limited > loadChannels || lost > 0 {
 			t.Errorf("%d 429s, more than one a channel, or %d lost", j.limited, lost)

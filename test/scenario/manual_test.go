@@ -219,7 +219,8 @@ func TestClustersShareABot(t *testing.T) {
 		for c, want := range map[*cluster][]int{a: {0, 1}, b: {2, 3}} {
 			c.WaitReady()
 			st := c.Status()
-			if len(st.Shards) != 2 || st.Shards[0].ID != want[0] || st.Shards[1].ID != want[1] || st.Bots[0].Layout != 4 || st.Shards[0].Total != 4 {
+			if len(st.Shards) != 2 || st.Shards[0].ID != want[0] || st.Shards[1].ID != want[1] ||
+				st.Bots[0].Layout != 4 || st.Shards[0].Total != 4 {
 				t.Errorf("shards %+v of %d", st.Shards, st.Bots[0].Layout)
 			}
 			if n := st.Bots[0].ShardsByState["ready"]; n != 2 || st.Health != "ok" {
@@ -312,7 +313,8 @@ func TestManualCommandsOfTheDocs(t *testing.T) {
 		a.members([3]string{"joe", "mike", "robert"}, "--shards", "manual", "--intents", "all")
 		b := a.Beside()
 		b.members([3]string{"anna", "berta", "carla"}, "--shards", "manual", "--intents", "all")
-		here := strings.NewReplacer("127.0.0.1:7204", b.Nodes["anna"].HTTP, "shard0.json", filepath.Join(a.Dir, "0.json"))
+		here := strings.NewReplacer("127.0.0.1:7204", b.Nodes["anna"].HTTP, "shard0.json",
+			filepath.Join(a.Dir, "0.json"))
 		run := func(line string) {
 			t.Helper()
 			var res testproc.Result

@@ -26,7 +26,8 @@ func TestPreferredNodeDiesAndGetsTheBotBack(t *testing.T) {
 		for range min(few(), 5) { // the damping time doubles with each
 			kills = append(kills, c.killed("joe"))
 			c.WaitServed()
-			if got := testcluster.Placement(c.Status()); got["mike"]+got["robert"] != 3 || got["mike"] == 0 || got["robert"] == 0 {
+			if got := testcluster.Placement(c.Status()); got["mike"]+got["robert"] != 3 || got["mike"] == 0 ||
+				got["robert"] == 0 {
 				t.Errorf("joe is dead, and the shards are placed as %v", got)
 			}
 			c.CameBy("failover", "joe")

@@ -46,7 +46,8 @@ func TestMessagesOutliveANode(t *testing.T) {
 				for n := w; n < messages; n += workers {
 					for try := 0; ; try++ {
 						id := ids[(n+try)%len(ids)]
-						status, err := c.AskProxy(id, key, http.MethodPost, "/channels/"+room+"/messages", fmt.Sprintf(`{"content":"message %d, try %d"}`, n, try),
+						status, err := c.AskProxy(id, key, http.MethodPost, "/channels/"+room+"/messages",
+							fmt.Sprintf(`{"content":"message %d, try %d"}`, n, try),
 							"Botnode-Idempotency-Key", fmt.Sprint("message ", n))
 						if err == nil && status == http.StatusOK {
 							break
@@ -61,9 +62,13 @@ func TestMessagesOutliveANode(t *testing.T) {
 				}
 			})
 		}
-		wait.For(t, "a quarter of the messages", func() error { return wait.That(done.Load() >= messages/4, "%d", done.Load()) })
+		wait.For(t, "a quarter of the messages", func() error {
+			return wait.That(done.Load() >= messages/4, "%d", done.Load())
+		})
 		c.Kill9(victim)
-		wait.For(t, "half of the messages", func() error { return wait.That(done.Load() >= messages/2, "%d", done.Load()) })
+		wait.For(t, "half of the messages", func() error {
+			return wait.That(done.Load() >= messages/2, "%d", done.Load())
+		})
 		c.Restart(victim)
 		wg.Wait()
 		made := make(map[string]int)
@@ -86,7 +91,8 @@ func TestMessagesOutliveANode(t *testing.T) {
 		if repeats.Load() == 0 {
 			t.Error("nobody noticed the death: the test shows nothing")
 		}
-		t.Logf("%d messages, %d repeated by their clients, %d reached Discord more than once", messages, repeats.Load(), tries-messages)
+		t.Logf("%d messages, %d repeated by their clients, %d reached Discord more than once", messages, repeats.Load(),
+			tries-messages)
 		if status, err := c.AskProxy(victim, key, http.MethodGet, "/users/@me", ""); status != http.StatusOK {
 			t.Errorf("the node that came back: %d, %v", status, err)
 		}

@@ -50,7 +50,8 @@ func TestRecoverFromALostMajority(t *testing.T) {
 		c.Nodes["robert"].Dir = damaged
 
 		code, said = c.recover("mike", "--dry-run")
-		c.Wants("dry run", code, 0, said, "cluster", old+" of joe, mike, robert", "last entry", "term", "20 keys", "3 shards", "are lost")
+		c.Wants("dry run", code, 0, said, "cluster", old+" of joe, mike, robert", "last entry", "term", "20 keys",
+			"3 shards", "are lost")
 		code, said = c.recover("mike")
 		c.Wants("without a confirmation", code, 2, said, "confirmation")
 		code, said = c.recover("mike", "--yes")
@@ -77,7 +78,8 @@ func TestRecoverFromALostMajority(t *testing.T) {
 		c.Restart("robert")
 		wait.For(t, "robert is told what to do", func() error {
 			log := c.Nodes["robert"].Proc.Log()
-			return wait.That(strings.Contains(log, `"other_cluster"`) && strings.Contains(log, "start the node with an empty --data-dir"), "nothing yet")
+			return wait.That(strings.Contains(log, `"other_cluster"`) &&
+				strings.Contains(log, "start the node with an empty --data-dir"), "nothing yet")
 		})
 		if st, err := c.StatusAt("robert"); err != nil || st.Leader != nil {
 			t.Errorf("robert alone: %+v, %v", st.Leader, err)

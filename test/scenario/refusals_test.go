@@ -74,7 +74,9 @@ func TestGuildsRefuse(t *testing.T) {
 				r.served = append(r.served, g)
 			}
 		}
-		r.WaitAll("all are healthy", func(st api.Status) error { return wait.That(st.Health == "ok", "%+v", st.Problems) })
+		r.WaitAll("all are healthy", func(st api.Status) error {
+			return wait.That(st.Health == "ok", "%+v", st.Problems)
+		})
 		stopWatching := r.watchHealth()
 		defer stopWatching()
 

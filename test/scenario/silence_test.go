@@ -62,7 +62,8 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 		from, to := time.UnixMilli(down.SinceMS), time.UnixMilli(down.AtMS)
 		if from.Sub(killed).Abs() > silenceWithin || to.Sub(killed) < 3*time.Second ||
 			to.Sub(killed) > had.Worst+silenceWithin {
-			t.Errorf("down from %v to %v; all were killed at %v, and nobody answered for %v", from, to, killed, had.Worst)
+			t.Errorf("down from %v to %v; all were killed at %v, and nobody answered for %v", from, to, killed,
+				had.Worst)
 		}
 	})
 }

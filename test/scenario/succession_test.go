@@ -60,7 +60,8 @@ func TestSessionsSucceedEachOther(t *testing.T) {
 		c.Must(changes.Stop())
 		c.wholeWith(3)
 		s := c.Sim.Ledger().Summary()
-		t.Logf("FIGURE succession: %d pings, 0 lost, 0 doubled; three new sessions took over within %v; %d IDENTIFYs", s.Sent, took.Round(time.Second), s.Identifies)
+		t.Logf("FIGURE succession: %d pings, 0 lost, 0 doubled; three new sessions took over within %v; %d IDENTIFYs",
+			s.Sent, took.Round(time.Second), s.Identifies)
 	})
 }
 

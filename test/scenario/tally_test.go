@@ -151,8 +151,10 @@ func TestCountersAreExactUnderKills(t *testing.T) {
 			t.Error(err)
 		}
 		s := c.Summary()
-		t.Logf("FIGURE counters under kill -9 of a random node every %v: %d messages in %d guilds at %d/s: %d Adds, %d Updates of one value, "+
-			"%d Increments, %d races of %d for a key, %d events with a handler that failed %d times beside one that did not; "+
+		t.Logf("FIGURE counters under kill -9 of a random node every %v: %d messages in %d guilds at %d/s: %d Adds, "+
+			"%d Updates of one value, "+
+			"%d Increments, %d races of %d for a key, %d events with a handler that failed %d times beside one that "+
+			"did not; "+
 			"%d kills, %d processes ended by a handler between effect and Done; exact on %d nodes; "+
 			"%d answers, 0 lost, 0 doubled, %d made invisible by the nonce; IDENTIFYs %d, RESUMEs %d",
 			killEvery, messages, len(w.Guilds), tallyRate, 2*messages, tally.Sum(w.Updates),

@@ -133,7 +133,8 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 
 		// Rules 6 can't hold bots, so such a restore is refused, unless they are to run.
 		c.OK("anna", "config", "set", "discord_api="+production.Sim.APIURL())
-		c.Refused("anna", 1, []string{"(rules version 6) doesn't support that", "--hold=false"}, "snapshot", "restore", "--yes", file)
+		c.Refused("anna", 1, []string{"(rules version 6) doesn't support that", "--hold=false"}, "snapshot", "restore",
+			"--yes", file)
 		c.OK("anna", "snapshot", "restore", "--yes", "--hold=false", "--keep-sessions", file)
 		c.WaitServed()
 	})
@@ -179,7 +180,8 @@ func TestTwoClustersWithOneSession(t *testing.T) {
 		time.Sleep(watched)
 		wait.For(t, "both name the cause", func() error {
 			here, there := c.Problem("joe", "session_contested"), other.Problem("anna", "session_contested")
-			return wait.That(strings.Contains(here.Message, "another cluster") && there.Code != "", "%+v and %+v", here, there)
+			return wait.That(strings.Contains(here.Message, "another cluster") &&
+				there.Code != "", "%+v and %+v", here, there)
 		})
 		resumes := c.Summary().Resumes
 		if resumes > most {

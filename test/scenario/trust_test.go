@@ -28,7 +28,8 @@ func TestBotTokenFromTheCluster(t *testing.T) {
 		c.Load(3*time.Second, func() {
 			c.Sim.ReplaceToken(second)
 			wait.For(t, "discord refuses the bot", func() error {
-				return wait.That(c.Nodes["mike"].Proc.Logged("bot_refused") || c.Nodes["robert"].Proc.Logged("bot_refused"), "not yet")
+				return wait.That(c.Nodes["mike"].Proc.Logged("bot_refused") ||
+					c.Nodes["robert"].Proc.Logged("bot_refused"), "not yet")
 			})
 			begun = time.Now()
 			c.OK("mike", "bot-token", "set", "--file", file)

@@ -41,6 +41,7 @@ func Main(more ...Bot) {
 	if i < 0 {
 		panic(fmt.Sprintf("unknown %s=%q", Variable, name))
 	}
-	self := &Process{Context: context.Background(), PID: os.Getpid(), Getenv: os.Getenv, Exit: os.Exit, Stderr: os.Stderr}
+	self := &Process{Context: context.Background(), PID: os.Getpid(), Getenv: os.Getenv, Exit: os.Exit,
+		Stderr: os.Stderr}
 	all[i].New(self).Main()
 }

@@ -43,7 +43,8 @@ func (c *Cluster) OK(id string, args ...string) string {
 	c.T.Helper()
 	res := c.CLI(id, args...)
 	if res.Code != 0 {
-		c.T.Fatalf("botnode %s at %s: exit code %d\n%s%s", strings.Join(args, " "), id, res.Code, res.Stdout, res.Stderr)
+		c.T.Fatalf("botnode %s at %s: exit code %d\n%s%s", strings.Join(args, " "), id, res.Code, res.Stdout,
+			res.Stderr)
 	}
 	return res.Stdout
 }

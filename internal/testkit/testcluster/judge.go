@@ -119,7 +119,9 @@ func (c *Cluster) Say(shard int, content string) *sim.Said {
 // Answered waits for a message's answer.
 func (c *Cluster) Answered(m *sim.Said, want string) {
 	c.T.Helper()
-	c.waitMessage(want, 0, func(p sim.Posted) bool { return p.Channel == m.Channel && p.Content == want && p.ID > m.ID })
+	c.waitMessage(want, 0, func(p sim.Posted) bool {
+		return p.Channel == m.Channel && p.Content == want && p.ID > m.ID
+	})
 }
 
 // Visible returns the bot's messages that begin with a prefix, as users see them.
@@ -165,7 +167,8 @@ func (c *Cluster) Unharmed() {
 func (c *Cluster) AnsweredOnce() {
 	c.T.Helper()
 	if s := c.Summary(); len(s.Unanswered)+len(s.Duplicated)+s.Strays+s.Undeliverable > 0 {
-		c.T.Errorf("lost %v, doubled %v, strays %d, undeliverable %d", s.Unanswered, s.Duplicated, s.Strays, s.Undeliverable)
+		c.T.Errorf("lost %v, doubled %v, strays %d, undeliverable %d", s.Unanswered, s.Duplicated, s.Strays,
+			s.Undeliverable)
 	}
 }
 
@@ -213,7 +216,8 @@ func (c *Cluster) SameDigests() {
 				return err
 			}
 			if other, known := byIndex[d.AppliedIndex]; known && other != d.Digest {
-				c.T.Fatalf("digests differ at index %d: %s has %s, another node %s", d.AppliedIndex, id, d.Digest, other)
+				c.T.Fatalf("digests differ at index %d: %s has %s, another node %s", d.AppliedIndex, id, d.Digest,
+					other)
 			}
 			byIndex[d.AppliedIndex] = d.Digest
 		}

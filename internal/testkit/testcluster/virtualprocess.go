@@ -99,6 +99,7 @@ func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err 
 	p.fatal = o.Node.Fatal
 	p.mu.Unlock()
 	o.Node.Network = p.host
+	o.Node.SegmentBytes = 2 << 20 // allocating the usual 64 MiB would take a third of a short test
 	for _, e := range []*process.Endpoint{&o.Admin, &o.Proxy} {
 		if e.Addr == "" {
 			continue

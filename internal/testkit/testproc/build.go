@@ -3,15 +3,19 @@ package testproc
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 )
 
-// Build puts the program of a package into a folder that exists, and returns its path. root is the module's folder,
+// Build puts the program of a package into a folder, and returns its path. root is the module's folder,
 // and flags are those of go build. It copies what `go run` would run: only that command keeps linked programs in the
 // build cache, and it leaves out what only debuggers read.
 func Build(ctx context.Context, root, pkg, dir string, flags ...string) (string, error) {
 	path := filepath.Join(dir, filepath.Base(pkg))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
 	args := append([]string{"run", "-exec", "cp -f"}, flags...)
 	cmd := exec.CommandContext(ctx, "go", append(args, pkg, path)...)
 	cmd.Dir = root

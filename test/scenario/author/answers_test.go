@@ -94,7 +94,8 @@ func TestSecondAnswerOfATurnFails(t *testing.T) {
 			return nil
 		})
 		var refused *disgorest.Error
-		if !errors.As(second, &refused) || refused.Response.StatusCode != http.StatusBadRequest || int(refused.Code) != 40060 {
+		if !errors.As(second, &refused) || refused.Response.StatusCode != http.StatusBadRequest ||
+			int(refused.Code) != 40060 {
 			t.Errorf("the second answer: %v", second)
 		}
 		if sum.Acked != 1 || sum.Again != 1 {

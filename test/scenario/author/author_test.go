@@ -281,7 +281,8 @@ func TestOnUpdateHasTheOldObject(t *testing.T) {
 		tb := simbot.Start(t, f.new)
 		guild := tb.Guilds()[0]
 		role := func(name string) map[string]any {
-			return map[string]any{"guild_id": guild.String(), "role": map[string]any{"id": "77", "name": name, "permissions": "0"}}
+			return map[string]any{"guild_id": guild.String(),
+				"role": map[string]any{"id": "77", "name": name, "permissions": "0"}}
 		}
 		tb.Emit("GUILD_ROLE_CREATE", role("red"))
 		tb.Emit("GUILD_ROLE_UPDATE", role("green"))
@@ -313,7 +314,10 @@ func TestGatewayFromAnyNode(t *testing.T) {
 			tb.Wait("both sessions show "+string(status), func() bool {
 				shown := 0
 				for _, s := range tb.Discord().Ledger().Sessions() {
-					if slices.ContainsFunc(s.Notes, func(n sim.Note) bool { return n.What == "presence" && n.More == string(status) }) {
+					if slices.ContainsFunc(s.Notes, func(n sim.Note) bool {
+						return n.What == "presence" &&
+							n.More == string(status)
+					}) {
 						shown++
 					}
 				}
@@ -363,7 +367,8 @@ func TestStoreWatch(t *testing.T) {
 		if _, err := f.bots[1].Store(t.Context()).CompareAndSwap("w/a", []byte("4"), []byte("x")); err != nil {
 			t.Error(err)
 		}
-		if n, err := botnode.Update(f.bots[1].Store(t.Context()), "score", func(n *int) error { *n += 2; return nil }); err != nil || n != 2 {
+		if n, err := botnode.Update(f.bots[1].Store(t.Context()), "score",
+			func(n *int) error { *n += 2; return nil }); err != nil || n != 2 {
 			t.Errorf("update: %d, %v", n, err)
 		}
 	})

@@ -20,7 +20,9 @@ import (
 // greeter is a bot with one command.
 func greeter(guilds ...sim.ID) *botnode.Bot {
 	b := botnode.New()
-	b.Command(dgo.SlashCommandCreate{Name: "greet", Description: "Greets"}, func(i *botnode.Interaction) error { return i.Reply("hello") })
+	b.Command(dgo.SlashCommandCreate{Name: "greet", Description: "Greets"}, func(i *botnode.Interaction) error {
+		return i.Reply("hello")
+	})
 	var in []snowflake.ID
 	for _, g := range guilds {
 		in = append(in, snowflake.ID(g))

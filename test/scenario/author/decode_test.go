@@ -40,7 +40,8 @@ func TestWhatDisgoCannotRead(t *testing.T) {
 		send("INTERACTION_CREATE", `{`+command+`,"data":{"id":"3","name":"x","type":9},"channel":{"id":"72","type":0}}`)
 		send("INTERACTION_CREATE",
 			`{`+command+`,"data":{"id":"3","name":"x","type":1},"channel":{"id":"73","type":15}}`)
-		send("INTERACTION_CREATE", `{`+command+`,"member":{"user":{"id":"5"},"roles":[{"id":"8"}]},"data":{"id":"3","name":"x","type":1},"channel":{"id":"74","type":0}}`)
+		send("INTERACTION_CREATE",
+			`{`+command+`,"member":{"user":{"id":"5"},"roles":[{"id":"8"}]},"data":{"id":"3","name":"x","type":1},"channel":{"id":"74","type":0}}`)
 		if name := <-names; name != "next" {
 			t.Errorf("the next channel: %q", name)
 		}
@@ -50,7 +51,8 @@ func TestWhatDisgoCannotRead(t *testing.T) {
 		}
 		c.settle()
 		dead := c.deadLetters()
-		if len(dead) != 1 || !strings.Contains(dead[0].Err, `CHANNEL_CREATE as gateway.EventChannelCreate: unsupported value in field "type"`) {
+		if len(dead) != 1 || !strings.Contains(dead[0].Err,
+			`CHANNEL_CREATE as gateway.EventChannelCreate: unsupported value in field "type"`) {
 			t.Errorf("dead letters: %+v", dead)
 		}
 		for code, want := range map[string]int{"handler_failed": 1, "interaction_unreadable": 1} {

@@ -96,7 +96,8 @@ func TestTheWinnerIsTheStoredOne(t *testing.T) {
 			name, round := i%names, i/names+1
 			winner := tb.KV(fmt.Sprintf("winner/%d/%d", name, round))
 			if n := said[fmt.Sprintf("round %d of %d: %s", round, name, winner)]; n != 1 {
-				t.Errorf("round %d of %d has the winner %q in the store, who was announced %d times", round, name, winner, n)
+				t.Errorf("round %d of %d has the winner %q in the store, who was announced %d times", round, name,
+					winner, n)
 			}
 		}
 		if len(said) != draws {

@@ -60,7 +60,8 @@ func TestHandlersReadTheCache(t *testing.T) {
 		x := <-got
 		truth, _ := c.sim.Truth(guild)
 		if x.err != nil || len(x.channels) != len(truth.Channels) || len(x.roles) != len(truth.Roles) {
-			t.Errorf("seen %d channels, %d roles, %v; true are %d, %d", len(x.channels), len(x.roles), x.err, len(truth.Channels), len(truth.Roles))
+			t.Errorf("seen %d channels, %d roles, %v; true are %d, %d", len(x.channels), len(x.roles), x.err,
+				len(truth.Channels), len(truth.Roles))
 		}
 		// GUILD_CREATE names the members who are online; the author shows in the event.
 		if !slices.Contains(x.members, x.author.User.ID) {

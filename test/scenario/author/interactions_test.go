@@ -62,18 +62,22 @@ func TestInteractionsAreRouted(t *testing.T) {
 			in   sim.Interact
 			want string // of the answer; "" for none that is a message
 		}{
-			{"command", sim.Interact{Name: "greet", Options: []map[string]any{opt("who", 3, "ann"), opt("times", 4, 2)}}, "hello ann hello ann"},
-			{"subcommand", sim.Interact{Name: "config", Options: []map[string]any{{"name": "set", "type": 1, "options": []any{}}}}, "set"},
+			{"command", sim.Interact{Name: "greet",
+				Options: []map[string]any{opt("who", 3, "ann"), opt("times", 4, 2)}}, "hello ann hello ann"},
+			{"subcommand", sim.Interact{Name: "config",
+				Options: []map[string]any{{"name": "set", "type": 1, "options": []any{}}}}, "set"},
 			{"component", sim.Interact{Type: 3, Data: d{"custom_id": "vote/17", "component_type": 2}}, "vote 17"},
 			{"modal", sim.Interact{Type: 5, Data: d{"custom_id": "form/3", "components": []any{
 				d{"type": 18, "id": 1, "component": d{"type": 4, "id": 2, "custom_id": "name", "value": "ann"}},
 			}}}, "form 3 ann"},
 			{"unknown command", sim.Interact{Name: "gone"}, "This command isn't available"},
-			{"unknown component", sim.Interact{Type: 3, Data: d{"custom_id": "old/1", "component_type": 2}}, "This is no longer available"},
+			{"unknown component", sim.Interact{Type: 3, Data: d{"custom_id": "old/1", "component_type": 2}},
+				"This is no longer available"},
 			{"autocomplete", sim.Interact{Type: 4, Data: d{"id": "1", "name": "greet", "type": 1, "options": []any{
 				d{"name": "who", "type": 3, "value": "an", "focused": true},
 			}}}, ""},
-			{"unknown autocomplete", sim.Interact{Type: 4, Data: d{"id": "1", "name": "gone", "type": 1, "options": []any{}}}, ""},
+			{"unknown autocomplete",
+				sim.Interact{Type: 4, Data: d{"id": "1", "name": "gone", "type": 1, "options": []any{}}}, ""},
 		} {
 			acked := score().Acked
 			x := c.interact(tt.in)

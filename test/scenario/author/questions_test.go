@@ -150,11 +150,15 @@ func TestMiddlewareIsAroundAnswers(t *testing.T) {
 					return next(c)
 				}
 			})
-			botnode.OnAnswer(b, "sure", func(_ *botnode.Context, _ int, a botnode.Answer) error { return a.Click.Reply("Fine.") }, botnode.Clicks())
+			botnode.OnAnswer(b, "sure", func(_ *botnode.Context, _ int,
+				a botnode.Answer) error {
+				return a.Click.Reply("Fine.")
+			}, botnode.Clicks())
 			b.Command(dgo.SlashCommandCreate{Name: "ask", Description: "Asks"}, func(i *botnode.Interaction) error {
-				return i.Ask("sure", botnode.Question{Message: dgo.MessageCreate{Content: "Sure?", Components: []dgo.LayoutComponent{
-					dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "yes")),
-				}}}, 0)
+				return i.Ask("sure",
+					botnode.Question{Message: dgo.MessageCreate{Content: "Sure?", Components: []dgo.LayoutComponent{
+						dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "yes")),
+					}}}, 0)
 			})
 			return b
 		})
@@ -176,7 +180,8 @@ func TestClicksOnQuestionsOfOthers(t *testing.T) {
 			tb.SayAs(user, 0, "2").Expect("2 tea?")
 		}
 		tb.Settle()
-		tb.ClickAs(users[0], "sure/yes").Expect("This is no longer available. Run the command again.") // the newest message asks the other one
+		// the newest message asks the other one
+		tb.ClickAs(users[0], "sure/yes").Expect("This is no longer available. Run the command again.")
 		tb.ClickAs(users[1], "sure/yes").Expect("Here is 2 tea.")
 		if n := tb.KV("orders"); n != "1" {
 			t.Errorf("%s orders, want 1", n)

@@ -114,12 +114,13 @@ func TestWhyNamesTheCause(t *testing.T) {
 				b.answered(a)
 				must(b.t, b.sim.RemoveGuild(a.guild))
 			})},
-			staging{"a gap", "gap", "shard 1 may have lost events during an interruption (gap)", in(b.guildsOf(1)[0], func(a asker) {
-				b.answered(a)
-				b.inject(sim.Fault{Kind: "expire", Shard: new(1)})
-				b.tell(a, "!ping")
-				b.inject(sim.Fault{Kind: "cut", Shard: new(1)})
-			})},
+			staging{"a gap", "gap", "shard 1 may have lost events during an interruption (gap)",
+				in(b.guildsOf(1)[0], func(a asker) {
+					b.answered(a)
+					b.inject(sim.Fault{Kind: "expire", Shard: new(1)})
+					b.tell(a, "!ping")
+					b.inject(sim.Fault{Kind: "cut", Shard: new(1)})
+				})},
 		)
 		wait.Until(t, "a hidden channel is named for a user who isn't cached", func() bool {
 			why := b.ask("joe", api.WhyQuery{User: 12345, Guild: guilds[1]})
