@@ -17,14 +17,16 @@ test test-long test-race: export GOGC ?= 400
 TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
 
 # The slowest packages start first, so that none of them runs alone at the end.
-PACKAGES = ./test/scenario ./test/process ./test/manual ./test/chaos ./node ./...
+PACKAGES = ./test/scenario ./test/process ./test/manual ./test/chaos ./test/model ./node ./...
 
 # The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
 # minutes to compile.
 SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
 
+# Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
+# time. The long form and the race detector run goroutines truly in parallel.
 test:
-	$(TEST) $(SQLITE) -short -timeout 20m -p 3 $(PACKAGES)
+	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4 $(PACKAGES)
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
 
 # The same tests in their long forms: more seeds, longer loads, older versions.
@@ -59,7 +61,7 @@ test-clients:
 
 # Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
 test-workers:
-	test/workers/run -parallel 3
+	test/workers/run -short -parallel 3
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
 
 # The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.
@@ -79,7 +81,7 @@ guards:
 # (docs/testing.md); a short form is in `make test`. Namespaces, for faults of the network,
 # need root.
 chaos:
-	go test ./test/model -run 'TestModel$$|TestScenarios' -v -model.seeds 16000
+	go test ./test/model -run 'TestModel$$|TestScenarios' -v -timeout 60m -model.seeds 16000
 	go test ./test/chaos -run TestSearch -timeout 6h -chaos.seeds 2000
 	go test ./test/chaos -run TestChaos -v -timeout 60m -chaos.time 20m -chaos.seeds 10
 

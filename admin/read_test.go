@@ -147,6 +147,7 @@ func manyChannels(n int) string {
 func TestSnapshotThatFails(t *testing.T) {
 	t.Parallel()
 	f, client := serveFake(t)
+	f.cut = true // a node that can't catch up still saves what it has
 	f.fail(errs.ErrNotReady)
 	var b strings.Builder
 	if _, err := client.SaveSnapshot(t.Context(), &b); !errors.Is(err, errs.ErrNotReady) || b.Len() > 0 {

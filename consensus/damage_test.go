@@ -44,7 +44,7 @@ func tryDir(t *testing.T, dir string) (applied []string, err error) {
 	toy, fatal := newToy(), make(chan error, 1)
 	r, err := Open(Options{
 		ID: "n1", Addr: port.Addr(), Layer: port.RaftLayer(), Machine: toy, Timeouts: Fast(),
-		Dir: dir, segment: 8 << 10, Fatal: func(err error) { fatal <- err },
+		Dir: dir, SegmentBytes: 8 << 10, Fatal: func(err error) { fatal <- err },
 	})
 	if err != nil {
 		return nil, err

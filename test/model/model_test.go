@@ -33,7 +33,7 @@ func TestModel(t *testing.T) {
 	switch {
 	case n > 0:
 	case testing.Short() || raceEnabled:
-		n = 1300
+		n = 500
 	default:
 		n = 3000
 	}
@@ -42,17 +42,11 @@ func TestModel(t *testing.T) {
 	if v != nil {
 		replay(t, Options{Seed: v.Seed})
 	}
-	if v == nil && stats.Histories < n {
-		t.Logf("this machine is too busy for %d seeds in %v", n, searchTime)
-	}
 	if v == nil && stats.Histories >= 300 && stats.KillsWhileWaiting == 0 {
 		t.Error("no node has died while events waited")
 	}
 	t.Logf("%d seeds in %v: %+v", stats.Histories, time.Since(began).Round(time.Millisecond), stats)
 }
-
-// searchTime bounds a search where several test binaries share the cores.
-const searchTime = 6 * time.Minute
 
 // search makes n histories on all cores and returns the violation of the
 // lowest seed that has one among those that were made.
@@ -65,10 +59,9 @@ func search(start uint64, n int, o Options) (*Violation, Stats) {
 		next  atomic.Int64
 		stop  atomic.Bool
 	)
-	end := time.Now().Add(searchTime)
 	for range max(2, runtime.GOMAXPROCS(0)) {
 		wg.Go(func() {
-			for !stop.Load() && time.Now().Before(end) {
+			for !stop.Load() {
 				i := next.Add(1) - 1
 				if i >= int64(n) {
 					return

@@ -31,6 +31,9 @@ type backlogForm struct {
 // started again meanwhile; and when the handlers work again each message is handled once.
 func TestBacklogHasABound(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: 30,000 large messages through three processes")
+	}
 	form := backlogForm{messages: 30_000, rate: 20_000, bound: 16, memory: 200}
 	if *backlogFlag {
 		form = backlogForm{messages: 1_000_000, rate: 20_000, bound: 256, memory: 600}

@@ -200,6 +200,7 @@ func audit(t *testing.T, c *cluster, secrets map[string][]byte, canary string) {
 			if err == nil && !d.IsDir() && d.Name() != trust.FileName {
 				var b []byte
 				b, err = os.ReadFile(path)
+				b = bytes.TrimRight(b, "\x00") // most of a file of the log
 				look(path, b, "")
 				all = append(all, b...)
 				files++

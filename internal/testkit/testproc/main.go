@@ -1,11 +1,9 @@
 package testproc
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 )
@@ -27,25 +25,4 @@ func Main(m *testing.M, name string, use func(dir string)) int {
 		return 1
 	}
 	return code
-}
-
-// Poll tries a condition at once and every so often until it returns nil, and
-// ends the test if that takes longer than limit.
-func Poll(t testing.TB, what string, limit, every time.Duration, cond func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		err := cond()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("%s: not within %v: %v", what, limit, err)
-		}
-	}
 }

@@ -22,7 +22,7 @@ type Options struct {
 	// Path of the program, and its arguments without its name.
 	Path string
 	Args []string
-	// Env is added to a small environment: PATH, HOME and TMPDIR.
+	// Env is added to a small environment: PATH, HOME, TMPDIR and GOMAXPROCS.
 	Env []string
 	// Dir is the working directory.
 	Dir string
@@ -94,7 +94,7 @@ func (p *Proc) run(log *os.File, started chan<- error) {
 
 func baseEnv() []string {
 	var env []string
-	for _, name := range []string{"PATH", "HOME", "TMPDIR"} {
+	for _, name := range []string{"PATH", "HOME", "TMPDIR", "GOMAXPROCS"} {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
 		}
