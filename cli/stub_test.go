@@ -137,14 +137,17 @@ func stubClientKeys(mux *http.ServeMux) {
 func stubManual(mux *http.ServeMux) {
 	mux.HandleFunc("POST /v1/shards/{id}/disconnect", func(w http.ResponseWriter, r *http.Request) {
 		out := api.Resume{
-			Schema: 1, ClusterID: "c1", Bot: "default", UserID: "9", Total: 2, SessionID: "abc", ResumeURL: "wss://resume", Seq: 41, Guilds: 1, Intents: 513,
+			Schema: 1, ClusterID: "c1", Bot: "default", UserID: "9", Total: 2, SessionID: "abc",
+			ResumeURL: "wss://resume", Seq: 41, Guilds: 1, Intents: 513,
 		}
 		switch r.PathValue("id") {
 		case "0":
 		case "1":
-			out.Shard, out.Undone, out.UndoneEvents = 1, 2, []api.UndoneEvent{{Pos: 7, Seq: 40, Type: "MESSAGE_CREATE", Handlers: []string{"ping"}}}
+			out.Shard, out.Undone, out.UndoneEvents = 1, 2, []api.UndoneEvent{{Pos: 7, Seq: 40, Type: "MESSAGE_CREATE",
+				Handlers: []string{"ping"}}}
 		default:
-			refuse(w, &errs.APIError{Status: 404, Code: "unknown_shard", Message: "no such shard: 9", Hint: "`botnode shard list` shows the shards"})
+			refuse(w, &errs.APIError{Status: 404, Code: "unknown_shard", Message: "no such shard: 9",
+				Hint: "`botnode shard list` shows the shards"})
 			return
 		}
 		reply(w, out)
@@ -164,7 +167,8 @@ func stubManual(mux *http.ServeMux) {
 		case r.PathValue("id") == "1":
 			refused("shard 1 is connected", "`botnode shard move 1 --to ID` moves it")
 		case r.PathValue("id") != "0":
-			refuse(w, &errs.APIError{Status: 404, Code: "unknown_shard", Message: "no such shard: 9 (the shard count is 2)"})
+			refuse(w, &errs.APIError{Status: 404, Code: "unknown_shard",
+				Message: "no such shard: 9 (the shard count is 2)"})
 		case req.Resume != nil && req.Resume.Bot != "default":
 			refused(fmt.Sprintf("the resume data is for bot %q, not %q", req.Resume.Bot, "default"), "")
 		case req.Resume != nil && req.Of != 0 && req.Of != req.Resume.Total:

@@ -81,7 +81,8 @@ func TestAFullKeyRefusesTheNewClient(t *testing.T) {
 		c := b.nodes[0].identified()
 		for i := range fsm.MaxKeySessions - 1 {
 			b.must(&fsm.OpenClient{Bot: bedBot, Session: fsm.ClientSession{
-				SID: fmt.Sprint(i), Key: "web", Shards: 1, Node: b.nodes[0].self, Conn: 1, Until: time.Now().Add(sessionLife).UnixMilli(),
+				SID: fmt.Sprint(i), Key: "web", Shards: 1, Node: b.nodes[0].self, Conn: 1,
+				Until: time.Now().Add(sessionLife).UnixMilli(),
 			}})
 		}
 		late := b.nodes[0].dial("")

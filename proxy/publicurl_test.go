@@ -30,7 +30,8 @@ func TestGatewayURL(t *testing.T) {
 		s := b.nodes[0].server
 		for host, want := range map[string]string{
 			"bots.example.org:7301": "ws://bots.example.org:7301", "[::1]:7301": "ws://[::1]:7301", "bots": "ws://bots",
-			"": "ws://" + s.Addr().String(), "a/b": "ws://" + s.Addr().String(), "u@h": "ws://" + s.Addr().String(), "a?b": "ws://" + s.Addr().String(),
+			"": "ws://" + s.Addr().String(), "a/b": "ws://" + s.Addr().String(), "u@h": "ws://" + s.Addr().String(),
+			"a?b": "ws://" + s.Addr().String(),
 			`a"b`: "ws://" + s.Addr().String(), "a b": "ws://" + s.Addr().String(),
 		} {
 			if got := s.gatewayURL(&http.Request{Host: host}); got != want {

@@ -19,8 +19,9 @@ func TestFullBacklogKeepsItsSession(t *testing.T) {
 		open := make(one)
 		m, p, d := connectedTo(t, sim.Options{
 			Latency: -1,
-			Guilds:  4, PadMessages: 1100, ReplayBuffer: -1, HeartbeatInterval: time.Second, HeartbeatTolerance: time.Minute,
-			IdentifyWindow: time.Millisecond,
+			Guilds:  4, PadMessages: 1100, ReplayBuffer: -1, HeartbeatInterval: time.Second,
+			HeartbeatTolerance: time.Minute,
+			IdentifyWindow:     time.Millisecond,
 		}, open, 1<<20)
 		p.do(&fsm.Interests{Bot: "default", List: []fsm.Interest{{Type: "MESSAGE_CREATE", Handlers: []string{"save"}}}})
 		left := func() int {

@@ -13,7 +13,8 @@ import (
 func TestAnyTokenWillDo(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		serve := func(o sim.Options) *server { o.IdentifyWindow = time.Nanosecond; return start(t, o) }
-		anyOne, one, named, replaced := serve(sim.Options{}), serve(sim.Options{OneToken: true}), serve(sim.Options{Token: "mine"}), serve(sim.Options{})
+		anyOne, one, named, replaced := serve(sim.Options{}), serve(sim.Options{OneToken: true}),
+			serve(sim.Options{Token: "mine"}), serve(sim.Options{})
 		replaced.ReplaceToken("new")
 		for _, x := range []struct {
 			what  string

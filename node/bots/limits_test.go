@@ -108,7 +108,8 @@ func TestNoWritesWithoutALeader(t *testing.T) {
 			t.Fatal(err)
 		}
 		for method, refused := range map[string]bool{
-			http.MethodGet: false, http.MethodPost: true, http.MethodPut: true, http.MethodPatch: true, http.MethodDelete: true,
+			http.MethodGet: false, http.MethodPost: true, http.MethodPut: true, http.MethodPatch: true,
+			http.MethodDelete: true,
 		} {
 			req, err := http.NewRequestWithContext(t.Context(), method, api+"/channels/1", nil)
 			if err != nil {

@@ -73,7 +73,8 @@ func TestNoKeyNoService(t *testing.T) {
 		asked := 0
 		st := onHandler(t, func(http.ResponseWriter, *http.Request) { asked++ })
 		for _, auth := range []string{
-			"-", "Bot ", "Bot " + testToken, testToken, "Basic YTpi", "Bearer x", "Bot " + st.key[:len(st.key)-1], "Bot " + st.key + "x",
+			"-", "Bot ", "Bot " + testToken, testToken, "Basic YTpi", "Bearer x", "Bot " + st.key[:len(st.key)-1],
+			"Bot " + st.key + "x",
 			strings.Repeat("x", 5000), "Digest " + st.key,
 		} {
 			for _, path := range []string{"/api/v10/users/@me", "/api/v10/interactions/1/token/callback",

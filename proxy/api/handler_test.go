@@ -167,7 +167,8 @@ func TestWhatGoesOn(t *testing.T) {
 			seen = r.Clone(r.Context())
 			body, _ = io.ReadAll(r.Body)
 			for name, v := range map[string]string{
-				"X-RateLimit-Limit": "5", "Set-Cookie": "a=b", "Alt-Svc": "h3", "Strict-Transport-Security": "max-age=1", "Connection": "X-Hop", "X-Hop": "1", "Via": "1.1 google",
+				"X-RateLimit-Limit": "5", "Set-Cookie": "a=b", "Alt-Svc": "h3",
+				"Strict-Transport-Security": "max-age=1", "Connection": "X-Hop", "X-Hop": "1", "Via": "1.1 google",
 			} {
 				w.Header().Set(name, v)
 			}
@@ -175,7 +176,8 @@ func TestWhatGoesOn(t *testing.T) {
 		})
 		g := st.do("PUT", "/api/v9/guilds/1/bans/2?x=%2F&y=a+b", `{"a":1}`, "Authorization", "Bearer "+st.key, "Cookie",
 			"c=d",
-			"X-Audit-Log-Reason", "spam%20bot", "Connection", "X-Mine", "X-Mine", "1", "X-Forwarded-For", "1.2.3.4", "Accept", "application/json", "Botnode-Max-Wait", "2s")
+			"X-Audit-Log-Reason", "spam%20bot", "Connection", "X-Mine", "X-Mine", "1", "X-Forwarded-For", "1.2.3.4",
+			"Accept", "application/json", "Botnode-Max-Wait", "2s")
 		if g.status != 200 || g.text != `{"ok":true}` {
 			t.Fatalf("%d %s", g.status, g.text)
 		}
@@ -183,8 +185,9 @@ func TestWhatGoesOn(t *testing.T) {
 			t.Errorf("it goes to %s", got)
 		}
 		for name, want := range map[string]string{
-			"Authorization": "Bot " + testToken, "X-Audit-Log-Reason": "spam%20bot", "Accept": "application/json", "Content-Type": "application/json",
-			"Cookie": "", "X-Mine": "", "X-Forwarded-For": "", "Botnode-Max-Wait": "", "Accept-Encoding": "gzip",
+			"Authorization": "Bot " + testToken, "X-Audit-Log-Reason": "spam%20bot", "Accept": "application/json",
+			"Content-Type": "application/json",
+			"Cookie":       "", "X-Mine": "", "X-Forwarded-For": "", "Botnode-Max-Wait": "", "Accept-Encoding": "gzip",
 		} {
 			if got := seen.Header.Get(name); got != want {
 				t.Errorf("%s arrives as %q, want %q", name, got, want)
@@ -194,7 +197,8 @@ func TestWhatGoesOn(t *testing.T) {
 			t.Errorf("the body arrives as %s", body)
 		}
 		for name, want := range map[string]string{
-			"X-RateLimit-Limit": "5", "Via": "1.1 google", "Set-Cookie": "", "Alt-Svc": "", "Strict-Transport-Security": "", "X-Hop": "",
+			"X-RateLimit-Limit": "5", "Via": "1.1 google", "Set-Cookie": "", "Alt-Svc": "",
+			"Strict-Transport-Security": "", "X-Hop": "",
 		} {
 			if got := g.header.Get(name); got != want {
 				t.Errorf("%s comes back as %q, want %q", name, got, want)

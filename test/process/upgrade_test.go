@@ -111,7 +111,8 @@ func TestUpgradeFromTheFirstBuild(t *testing.T) {
 
 	c.startAs(old, "paul")
 	r2 := c.CLI("paul", "join", c.Nodes["robert"].Addr)
-	if said := r2.Stdout + r2.Stderr; r2.Code != 1 || !strings.Contains(said, "runs an older version than the cluster") || !strings.Contains(said, "a newer one") {
+	if said := r2.Stdout + r2.Stderr; r2.Code != 1 ||
+		!strings.Contains(said, "runs an older version than the cluster") || !strings.Contains(said, "a newer one") {
 		t.Errorf("an older node that joins: exit code %d: %s", r2.Code, said)
 	}
 	if st := c.Status(); len(st.Nodes) != 4 {

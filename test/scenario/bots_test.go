@@ -76,7 +76,8 @@ func TestTwoBots(t *testing.T) {
 			}
 			t.Logf("FIGURE two bots, kill -9 of the leader: bot %s: %d pings, %d lost, %d doubled, %d IDENTIFYs, %d "+
 				"RESUMEs, longest silence %.0f ms",
-				name, sum.Sent, len(sum.Unanswered), len(sum.Duplicated), sum.Identifies, sum.Resumes, sum.LongestSilenceMS)
+				name, sum.Sent, len(sum.Unanswered), len(sum.Duplicated), sum.Identifies, sum.Resumes,
+				sum.LongestSilenceMS)
 		}
 		c.Emptied()
 		c.SameDigests()
@@ -88,7 +89,8 @@ func TestTwoBots(t *testing.T) {
 func (c *cluster) apart(id string) {
 	c.T.Helper()
 	for _, args := range [][]string{
-		{"config", "show"}, {"kv", "list"}, {"kv", "put", "k", "v"}, {"events"}, {"cache", "stats"}, {"dead-letter", "list"},
+		{"config", "show"}, {"kv", "list"}, {"kv", "put", "k", "v"}, {"events"}, {"cache", "stats"},
+		{"dead-letter", "list"},
 		{"shard", "show", "0"}, {"shard", "move", "0", "--to", id}, {"takeover", "--to", id}, {"cache", "guild", "1"},
 	} {
 		c.Refused(id, 2, []string{"one, two", "--bot"}, args...)
@@ -114,10 +116,12 @@ func (c *cluster) apart(id string) {
 	}
 	// Configuration: one bot's file section, with its name or with --bot.
 	c.OK(id, "config", "apply", c.File("just-two.yaml", "bots: {two: {max_attempts: 7}}\n"))
-	if out := c.OK(id, "--bot", "two", "config", "show"); !strings.Contains(out, "max_attempts: 7") || !strings.Contains(out, "# revision 2") {
+	if out := c.OK(id, "--bot", "two", "config", "show"); !strings.Contains(out, "max_attempts: 7") ||
+		!strings.Contains(out, "# revision 2") {
 		c.T.Errorf("two: %s", out)
 	}
-	if out := c.OK(id, "--bot", "one", "config", "show"); !strings.Contains(out, "max_attempts: 5") || !strings.Contains(out, "# revision 1") {
+	if out := c.OK(id, "--bot", "one", "config", "show"); !strings.Contains(out, "max_attempts: 5") ||
+		!strings.Contains(out, "# revision 1") {
 		c.T.Errorf("one: %s", out)
 	}
 	if out := c.OK(id, "--bot", "two", "shard", "list"); strings.Contains(out, "one") {

@@ -62,7 +62,8 @@ func TestDeferredAnswerOutlivesItsNode(t *testing.T) {
 // edits counts the answers that were filled in after they had been deferred.
 func (b *busyGuild) edits() (n int) {
 	for _, r := range b.Sim.Ledger().Requests() {
-		if r.Method == http.MethodPatch && r.Status == http.StatusOK && strings.HasSuffix(r.Path, "/messages/@original") {
+		if r.Method == http.MethodPatch && r.Status == http.StatusOK &&
+			strings.HasSuffix(r.Path, "/messages/@original") {
 			n++
 		}
 	}

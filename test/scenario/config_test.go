@@ -130,7 +130,8 @@ func TestConfigurationChangesWhileTheBotRuns(t *testing.T) {
 		}
 		t.Logf("FIGURE configuration: members %d -> %d, %d -> %d bytes; three shards got new sessions one by one in "+
 			"%v, at most %d at a time; %d IDENTIFYs, %d gaps; %d pings: 0 lost 0 doubled",
-			before.Count, after.Count, before.Bytes, after.Bytes, took.Round(time.Millisecond), most, s.Identifies, bot.Gaps, c.Sim.Ledger().Summary().Sent)
+			before.Count, after.Count, before.Bytes, after.Bytes, took.Round(time.Millisecond), most, s.Identifies,
+			bot.Gaps, c.Sim.Ledger().Summary().Sent)
 	})
 }
 

@@ -44,8 +44,10 @@ func growUnderLoad(t *testing.T, seed int64) {
 	c.Must(changes.Stop())
 	c.wholeWith(most)
 	s := c.Sim.Ledger().Summary()
-	t.Logf("FIGURE growth: %d pings, %d lost, %d doubled; 2 to 4 shards in %v, 4 to %d in %v with two kills; %d IDENTIFYs",
-		s.Sent, len(s.Unanswered), len(s.Duplicated), took[0].Round(time.Second), most, took[1].Round(time.Second), s.Identifies)
+	t.Logf("FIGURE growth: %d pings, %d lost, %d doubled; 2 to 4 shards in %v, 4 to %d in %v with two kills; %d "+
+		"IDENTIFYs",
+		s.Sent, len(s.Unanswered), len(s.Duplicated), took[0].Round(time.Second), most, took[1].Round(time.Second),
+		s.Identifies)
 }
 
 // grow gives the bot more shards. Each victim is killed when another shard has its guilds, and

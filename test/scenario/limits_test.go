@@ -164,7 +164,8 @@ func TestClusterKeepsDiscordsLimits(t *testing.T) {
 		t.Logf("FIGURE limiter of three nodes, %d channels of %d per %d s, 50 a second in all, %d a second offered "+
 			"for %d s: %d requests, %d 429s (%.2f %%); "+
 			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; %d sent in all, %d lost",
-			loadChannels, loadLimit, loadWindow, loadOffered, loadSeconds(), j.requests, j.limited, 100*float64(j.limited)/float64(j.requests),
+			loadChannels, loadLimit, loadWindow, loadOffered, loadSeconds(), j.requests, j.limited,
+			100*float64(j.limited)/float64(j.requests),
 			sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, lost)
 		if 1000*j.limited > j.requests || lost+quiet > 0 {
 			t.Errorf("%d 429s in %d requests, %d lost, %d not sent", j.limited, j.requests, lost, quiet)
@@ -189,7 +190,8 @@ func TestLimiterOutlivesANode(t *testing.T) {
 		t.Logf("FIGURE limiter, kill -9 of the leader amid %d s of that load: %d requests, %d 429s (%d global); "+
 			"%d messages in that time, %.1f %% of the %d allowed; %d to %d a channel; the living sent %d, %d not "+
 			"sent without a leader, %d lost",
-			loadSeconds(), j.requests, j.limited, j.global, sum, 100*float64(sum)/float64(j.allowed), j.allowed, least, most, sent, quiet, lost)
+			loadSeconds(), j.requests, j.limited, j.global, sum, 100*float64(sum)/float64(j.allowed), j.allowed, least,
+			most, sent, quiet, lost)
 		if j.limited > loadChannels || lost > 0 {
 			t.Errorf("%d 429s, more than one a channel, or %d lost", j.limited, lost)
 		}

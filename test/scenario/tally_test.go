@@ -45,7 +45,8 @@ func sayTally(ctx context.Context, w *tally.Want, s *sim.Server, rng *rand.Rand,
 		}
 		g := guilds[rng.IntN(len(guilds))]
 		channels := s.TextChannels(g)
-		m, err := s.Say(sim.Say{Guild: g, Channel: channels[rng.IntN(len(channels))], Content: w.Add(i, g.String(), true)})
+		m, err := s.Say(sim.Say{Guild: g, Channel: channels[rng.IntN(len(channels))],
+			Content: w.Add(i, g.String(), true)})
 		if err != nil {
 			return err
 		}

@@ -42,7 +42,9 @@ var ranks = map[string]int{
 	".":                12,
 	"botnodetest":      13, "disgobot": 13, "botnodesql": 13,
 	"internal/testkit/labtest": 11,
-	"cmd":                      14, "internal/testkit/simbot": 14, "internal/testkit/testbot": 13, "internal/testkit/testcluster": 14,
+	"cmd":                      14,
+
+	"internal/testkit/testbot": 13, "internal/testkit/simbot": 14, "internal/testkit/testcluster": 14,
 }
 
 // unranked may import anything: tests over the whole, and tools beside it.

@@ -174,12 +174,15 @@ func judgeBot(t *testing.T, b *fsm.Bot, timers int) (back, replaced int) {
 			want = []string{"", "1"}
 			replaced++
 		}
-		if got := []string{has("%s", rung(alarm{id, 1})), has("%s", rung(alarm{id, 2}))}; got[0] != want[0] || got[1] != want[1] {
+		if got := []string{has("%s", rung(alarm{id, 1})), has("%s", rung(alarm{id, 2}))}; got[0] != want[0] ||
+			got[1] != want[1] {
 			t.Errorf("timer %d has rung %q times, want %q", id, got, want)
 		}
 	}
-	if sum := has("rung"); sum != strconv.Itoa(timers-back) || has("early") != "" || b.TimerCount() > 0 || b.DeadCount() > 0 {
-		t.Errorf("%s timers have rung, want %d; %q early, %d are left, %d given up", sum, timers-back, has("early"), b.TimerCount(), b.DeadCount())
+	if sum := has("rung"); sum != strconv.Itoa(timers-back) || has("early") != "" || b.TimerCount() > 0 ||
+		b.DeadCount() > 0 {
+		t.Errorf("%s timers have rung, want %d; %q early, %d are left, %d given up", sum, timers-back, has("early"),
+			b.TimerCount(), b.DeadCount())
 	}
 	return back, replaced
 }

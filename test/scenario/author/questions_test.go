@@ -19,9 +19,11 @@ type order struct{ What string }
 // waiter takes orders by asking: /order, then how many, then whether they are sure.
 func waiter() *botnode.Bot {
 	b := botnode.New()
-	sure := []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "sure/yes"), dgo.NewDangerButton("No", "sure/no"))}
-	b.Command(dgo.SlashCommandCreate{Name: "order", Description: "Orders something"}, func(i *botnode.Interaction) error {
-		return i.Ask("how many", botnode.Question{Message: dgo.MessageCreate{Content: "How many?"}, Within: time.Hour}, order{"tea"})
+	sure := []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "sure/yes"),
+		dgo.NewDangerButton("No", "sure/no"))}
+	b.Command(dgo.SlashCommandCreate{Name: "order", Description: "An order"}, func(i *botnode.Interaction) error {
+		question := botnode.Question{Message: dgo.MessageCreate{Content: "How many?"}, Within: time.Hour}
+		return i.Ask("how many", question, order{"tea"})
 	})
 	botnode.OnAnswer(b, "how many", func(c *botnode.Context, o order, a botnode.Answer) error {
 		if a.TimedOut() {

@@ -162,7 +162,8 @@ func (b *whyBed) checkRefs(guild sim.ID) {
 	reader := letter.Steps[0].Node
 	b.Kill(reader)
 	why := wants(b.Living()[0], letter.Ref, "failed")
-	if !slices.ContainsFunc(why.Missing, func(s string) bool { return strings.HasPrefix(s, "the records of "+reader+" are") }) {
+	if !slices.ContainsFunc(why.Missing,
+		func(s string) bool { return strings.HasPrefix(s, "the records of "+reader+" are") }) {
 		b.t.Errorf("%s is dead, but missing is %q", reader, why.Missing)
 	}
 }
