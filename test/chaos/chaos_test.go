@@ -142,7 +142,7 @@ func verdict(t *testing.T, r *run) *result {
 	t.Helper()
 	r.cluster.stop()
 	r.result.violations = r.failures()
-	t.Logf("FIGURE %s", &r.result)
+	t.Logf("FIGURE seed %d, %s", r.result.seed, &r.result)
 	if n := len(r.result.violations); n > 0 {
 		t.Errorf("seed %d: %d violations; again: %s", r.o.seed, n, again(t, r.o))
 	}

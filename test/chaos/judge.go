@@ -323,12 +323,12 @@ func (r *run) alone(x record) bool {
 
 // String is the line of figures.
 func (res *result) String() string {
-	return fmt.Sprintf("seed %d, %v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
+	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
 		"%d requests to the store, %d of unknown outcome; "+
 		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
-		res.seed, res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
+		res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
 		res.undone, res.hidden, res.blamed,
 		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))

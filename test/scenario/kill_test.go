@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -133,4 +134,33 @@ func (c *cluster) silence(id string) (end func()) {
 	}
 	c.Signal(id, syscall.SIGSTOP)
 	return func() { c.Signal(id, syscall.SIGCONT) }
+}
+
+// TestLinkBetweenTwoSitesFails has the link to a site of two nodes, with the leader, become slow and then lose one
+// direction.
+func TestLinkBetweenTwoSitesFails(t *testing.T) {
+	run(t, func(t *testing.T) {
+		if *processesFlag {
+			t.Skip("processes on loopback have no links that fail")
+		}
+		c := newCluster(t, testcluster.Options(5))
+		large, small := []string{"a1", "a2", "a3"}, []string{"b1", "b2"}
+		c.StartAll(append(large, small...))
+		for _, id := range c.IDs()[1:] {
+			c.Join(id, "a1")
+		}
+		c.WaitReady()
+		c.Lead("b1")
+		r := c.While(func() {
+			slow := memnet.Link{Delay: 40 * time.Millisecond, Jitter: 10 * time.Millisecond}
+			defer c.Break(large, small, slow)()
+			defer c.Break(small, large, slow)()
+			time.Sleep(2 * time.Second)
+			defer c.Break(large, small, memnet.Link{Cut: true})()
+			time.Sleep(4 * time.Second)
+		})
+		c.WaitReady()
+		c.Intact()
+		c.report("a one-way cut between two sites", 3*time.Second, r)
+	})
 }

@@ -5,6 +5,7 @@ package testcluster
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -18,7 +19,6 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"
@@ -134,12 +134,14 @@ func (c *Cluster) Must(err error) {
 	}
 }
 
-// close ends every process. If the test has failed it shows the end of each log, and keeps the whole where
-// BOTNODE_LOGS says.
+// close ends every process.
 func (c *Cluster) close() {
-	for _, id := range c.IDs() {
-		if p := c.Nodes[id].Proc; p != nil {
-			p.Close()
+	if c.T.Failed() {
+		c.showLogs() // before the nodes complain of each other's end
+	}
+	for _, n := range c.Nodes {
+		if n.Proc != nil {
+			n.Proc.Close()
 		}
 	}
 	for _, n := range c.Nodes {
@@ -147,14 +149,16 @@ func (c *Cluster) close() {
 			_, _ = n.Proc.Wait(context.Background()) // until then it may write to its directory
 		}
 	}
-	if !c.T.Failed() {
-		return
-	}
+}
+
+// showLogs shows the end of each log, and keeps the whole where BOTNODE_LOGS says.
+func (c *Cluster) showLogs() {
+	defer c.T.Log("the failure is above the logs; BOTNODE_LOGS=FOLDER keeps them whole")
 	c.T.Logf("ledger: %+v", c.Summary())
 	for _, id := range c.IDs() {
 		log, _ := os.ReadFile(c.Nodes[id].LogFile)
 		lines := strings.Split(strings.TrimSpace(string(log)), "\n")
-		c.T.Logf("the end of %s's log:\n%s", id, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+		c.T.Logf("the end of %s's log:\n%s", id, strings.Join(lines[max(0, len(lines)-20):], "\n"))
 		if dir := os.Getenv("BOTNODE_LOGS"); dir != "" {
 			dir = filepath.Join(dir, c.T.Name())
 			_ = os.MkdirAll(dir, 0o700)
@@ -215,6 +219,7 @@ func (c *Cluster) Spawn(n *Node) (Process, error) {
 // Launch starts a node's process and returns at once.
 func (c *Cluster) Launch(n *Node) {
 	c.T.Helper()
+	c.step("start %s", n.ID)
 	var err error
 	n.Proc, err = c.Spawn(n)
 	c.Must(err)
@@ -257,13 +262,13 @@ func (c *Cluster) Three(args ...string) {
 	c.WaitReady()
 }
 
-// Join runs `botnode join` on a node.
+// Join runs `botnode join` on a node. peer is the id of a member.
 func (c *Cluster) Join(id, peer string) {
 	c.T.Helper()
 	c.OK(id, "join", c.Nodes[peer].Addr)
 }
 
-// Restart starts a node again, and waits until it serves.
+// Restart starts a node whose process has ended, and waits until it serves.
 func (c *Cluster) Restart(id string) {
 	c.T.Helper()
 	c.Launch(c.Nodes[id])
@@ -288,12 +293,14 @@ func (c *Cluster) RestartAll(down time.Duration) {
 // Kill9 kills a node's process as kill -9 does.
 func (c *Cluster) Kill9(id string) {
 	c.T.Helper()
+	c.step("kill -9 %s", id)
 	c.Must(c.Nodes[id].Proc.Kill())
 }
 
 // Signal sends a signal to a node's process.
 func (c *Cluster) Signal(id string, sig syscall.Signal) {
 	c.T.Helper()
+	c.step("signal %q to %s", sig, id)
 	c.Must(c.Nodes[id].Proc.Signal(sig))
 }
 
@@ -318,18 +325,13 @@ func (c *Cluster) WaitExit(id string) int {
 	return code
 }
 
-// Unplug cuts a node's machine off from all others and from Discord, and returns a function that plugs it in again.
-func (c *Cluster) Unplug(id string) (heal func()) {
-	self, all := []int{c.Nodes[id].Machine}, []int{Discord}
-	for _, n := range c.Nodes {
-		all = append(all, n.Machine)
-	}
-	out := c.System.Break(memnet.Fault{From: self, To: all, Link: memnet.Link{Cut: true}})
-	in := c.System.Break(memnet.Fault{From: all, To: self, Link: memnet.Link{Cut: true}})
-	return func() {
-		out()
-		in()
-	}
+// clock is how steps and silences show their time, which the nodes' logs have too.
+const clock = "15:04:05.000"
+
+// step logs what the test does to the cluster.
+func (c *Cluster) step(format string, args ...any) {
+	c.T.Helper()
+	c.T.Logf("%s %s", time.Now().UTC().Format(clock), fmt.Sprintf(format, args...))
 }
 
 // IDs returns all nodes, sorted.

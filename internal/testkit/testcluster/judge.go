@@ -79,6 +79,7 @@ func (c *Cluster) WaitAnswered() {
 
 // Measure finds the silences between the first answers since a time.
 func (c *Cluster) Measure(start time.Time) (r Round) {
+	c.T.Helper()
 	shardOf := map[sim.ID]int{}
 	for _, g := range c.Sim.GuildIDs() {
 		shard := c.GuildShard(g)
@@ -86,6 +87,7 @@ func (c *Cluster) Measure(start time.Time) (r Round) {
 			shardOf[channel] = shard
 		}
 	}
+	worstShard, worstFrom := 0, start
 	last, lastOf := start, slices.Repeat([]time.Time{start}, c.Sim.Info().Shards)
 	for _, p := range c.Sim.Ledger().Posted() {
 		switch shard := shardOf[p.Channel]; {
@@ -93,10 +95,14 @@ func (c *Cluster) Measure(start time.Time) (r Round) {
 		case p.Deduped:
 			r.Repeats++
 		default:
-			r.Whole, r.Worst = max(r.Whole, p.At.Sub(last)), max(r.Worst, p.At.Sub(lastOf[shard]))
+			if silence := p.At.Sub(lastOf[shard]); silence > r.Worst {
+				r.Worst, worstShard, worstFrom = silence, shard, lastOf[shard]
+			}
+			r.Whole = max(r.Whole, p.At.Sub(last))
 			last, lastOf[shard] = p.At, p.At
 		}
 	}
+	c.T.Logf("the longest silence: shard %d, for %v from %s", worstShard, r.Worst, worstFrom.UTC().Format(clock))
 	r.Slowest = time.Duration(c.Sim.Ledger().SummarySince(start).MaxMS * float64(time.Millisecond))
 	return r
 }
