@@ -33,11 +33,13 @@ test:
 test-long:
 	$(TEST) $(SQLITE) -timeout 60m -p 2 $(PACKAGES)
 
-# The packages whose concurrency matters most. The race detector needs a C compiler.
+# The packages whose concurrency matters most, without those that start no goroutine and take long.
+RACED = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... \
+	./shard/... ./proxy/... ./worker/controller
+SERIAL = /(shard/protocol|internal/kvjson|internal/testkit/layout|internal/author/crontab)$$
+
 test-race:
-	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m \
-		./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... \
-		./shard/... ./proxy/...
+	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $$(go list $(RACED) | grep -Ev '$(SERIAL)')
 
 # From older versions to this one and back, node by node under load. It builds them from git's history.
 test-upgrade:

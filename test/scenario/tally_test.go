@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -111,7 +112,7 @@ func (c *cluster) acknowledged() (deaths int) {
 		for id := range c.Nodes {
 			st, err := c.StatusAt(id)
 			if err != nil || len(st.Bots) != 1 || st.Stale || st.Bots[0].Unacked > 0 {
-				return fmt.Errorf("%s: %v, stale %v, %+v", id, err, st.Stale, st.Bots)
+				return fmt.Errorf("%s: %w, stale %v, %+v", id, cmp.Or(err, wait.ErrNotYet), st.Stale, st.Bots)
 			}
 		}
 		return nil

@@ -8,11 +8,11 @@ import (
 	"github.com/botnode/botnode/internal/memnet"
 )
 
-// The faults are those of the network in memory. A host here is a machine there.
-type (
-	Link  = memnet.Link
-	Fault = memnet.Fault
-)
+// Link is what happens to the packets of one direction.
+type Link = memnet.Link
+
+// Fault applies a Link between hosts, which memnet calls machines.
+type Fault = memnet.Fault
 
 // queued bounds the delayed packets of one direction; further ones are dropped, as by a router's
 // queue.
