@@ -38,10 +38,12 @@ func TestHandlerHangs(t *testing.T) {
 		c := threeOf(t, testbot.Talk, testcluster.Options(3))
 		owner, m := c.OwnerOf(0), c.Say(0, "!hang once")
 		wait.Until(t, "it runs", func() bool { return c.Bot().Unacked > 0 })
+		begun := time.Now()
 		for range 3 * len(c.Sim.GuildIDs()) {
 			c.Sim.Ping()
 		}
 		c.WaitAnswered()
+		c.AtMost("the answers behind it", time.Since(begun), 2*time.Second) // its channel waits for a second
 		wait.Until(t, "nothing else is left", func() bool { return c.Bot().Unacked == 1 })
 		c.Kill9(owner)
 		c.Answered(m, "done")
