@@ -77,6 +77,19 @@ func (c *Pin) apply(s *State) Result {
 	return Result{Version: b.PinRev}
 }
 
+// PinsSeen returns Grant.PinsSeen for a move that was decided at a bot's PinRev; 0 while a node may not know the field.
+func (s *State) PinsSeen(rev uint64) uint64 {
+	if !s.hasRules(rulesNewerPin) {
+		return 0
+	}
+	return rev + 1
+}
+
+// PinnedSince reports whether the pins have changed since rev, and want a shard elsewhere than on a node.
+func (b *Bot) PinnedSince(rev uint64, sh *Shard, node string) bool {
+	return b.PinRev != rev && sh.Pin != "" && sh.Pin != node
+}
+
 // unpin removes the pins to a node.
 func (s *State) unpin(id string) {
 	for _, b := range s.bots {

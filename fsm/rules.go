@@ -4,7 +4,7 @@ import "fmt"
 
 // KnownRules is the newest version of the rules that this code implements. A node that meets a
 // newer one in a log or a snapshot stops: see NewerRulesError.
-const KnownRules = 7
+const KnownRules = 8
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at
 // a kind that it doesn't know. So such a command has no effect, and must not be proposed, until
@@ -76,6 +76,8 @@ const (
 	rulesBulkBefore  = 7 // the entry of a MESSAGE_DELETE_BULK has the cached messages
 	rulesErasure     = 7 // erasures, and the bound in time on events
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
+
+	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

@@ -13,7 +13,7 @@ import "github.com/botnode/botnode/discord"
 // until the shard is connected.
 //
 // A shard that moves to a node other than its pin's loses the pin: the pinned node can't have it,
-// and must not pull it back later.
+// and must not pull it back later. But a planned move yields to a pin that its leader hadn't seen.
 type Grant struct {
 	Bot   string
 	Shard ShardKey
@@ -23,6 +23,8 @@ type Grant struct {
 	Why   Why
 	// From is the previous owner as the leader saw it, or the runner that is out of time to drain.
 	From NodeRef
+	// PinsSeen is for a planned move: see State.PinsSeen. It is encoded only if it is set.
+	PinsSeen uint64
 }
 
 // Kind implements Command.
@@ -36,11 +38,17 @@ func (c *Grant) encode(w *writer) {
 	w.bool(c.Adopt)
 	w.byte(byte(c.Why))
 	w.ref(c.From)
+	if c.PinsSeen > 0 {
+		w.uint(c.PinsSeen)
+	}
 }
 
 func (c *Grant) decode(r *reader) {
 	c.Bot, c.Shard, c.Epoch, c.To = r.string(), r.shard(), r.uint(), r.ref()
 	c.Adopt, c.Why, c.From = r.bool(), Why(r.byte()), r.ref()
+	if len(r.b) > 0 {
+		c.PinsSeen = r.uint()
+	}
 }
 
 func (c *Grant) apply(s *State) Result {
@@ -59,6 +67,9 @@ func (c *Grant) apply(s *State) Result {
 	}
 	if s.node(c.To) == nil {
 		return noNode
+	}
+	if c.PinsSeen > 0 && b.PinnedSince(c.PinsSeen-1, sh, c.To.ID) {
+		return Result{Code: Conflict, C: sh.C, Epoch: sh.Epoch, Msg: "the shard was pinned to another node meanwhile"}
 	}
 	adopt, before := c.Adopt, sh.Owner
 	sh.Epoch++

@@ -100,14 +100,11 @@ func (o *Ops) pin(ctx context.Context, p pinRequest) error {
 	if err := o.State.AwaitLeader(ctx); err != nil {
 		return err
 	}
-	for repeat := false; ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		pinned, moved := false, false
 		o.State.View(func(s *fsm.State) { pinned, moved = p.done(s) })
 		switch {
-		case !pinned || moved && repeat:
-			// A Grant that the leader decided before it saw the pin may follow it in the log, and removes it. So
-			// the pin is proposed once more before the operator is told that it holds.
-			repeat = !pinned && p.to != ""
+		case !pinned:
 			if err := o.proposePin(ctx, &p); err != nil {
 				return err
 			}

@@ -23,6 +23,7 @@ type move struct {
 	to          fsm.NodeRef
 	from        fsm.NodeRef
 	epoch       uint64 // the epoch after the Grant
+	pinRev      uint64 // the bot's when the move was decided
 	why         fsm.Why
 	phase       movePhase
 	since       Time
@@ -36,6 +37,7 @@ type move struct {
 func (l *Leader) startMove(now Time, b *fsm.Bot, sh fsm.Shard, to fsm.NodeRef, why fsm.Why, rescue bool) {
 	l.moves[shardID{b.Name, sh.Key}] = &move{
 		to: to, from: sh.Owner, epoch: sh.Epoch + 1, why: why, since: now, announcedAt: now, rescue: rescue,
+		pinRev: b.PinRev,
 	}
 	l.out = append(l.out, Announce{Bot: b.Name, Shard: sh.Key, Epoch: sh.Epoch + 1, To: to})
 }
@@ -89,6 +91,8 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 		}
 	case !alive || target.ref != m.to:
 		delete(l.moves, id)
+	case b.PinnedSince(m.pinRev, &sh, m.to.ID):
+		delete(l.moves, id)
 	case m.rescue && !l.reportedStranded(b, sh):
 		delete(l.moves, id) // the owner has connected after all
 	case now >= m.since+l.Timing.Prepare:
@@ -102,6 +106,7 @@ func (l *Leader) planMove(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Shard, m *m
 	case m.phase == granting:
 		l.propose(now, s, proposalKey("move", b, sh), &fsm.Grant{
 			Bot: b.Name, Shard: sh.Key, Epoch: m.epoch - 1, To: m.to, Why: m.why, From: m.from,
+			PinsSeen: s.PinsSeen(m.pinRev),
 		})
 	case now >= m.announcedAt+l.Timing.Ask:
 		m.announcedAt = now

@@ -220,6 +220,35 @@ func (b *leaderBench) pin(k uint32, to string) {
 	b.apply(&fsm.Pin{Bot: testBot, Rev: rev, To: to, Why: fsm.WhyTakeover, Layout: b.shard(k).Key.Layout, Shards: []uint32{k}})
 }
 
+// An operator who pins a shard where it is gets "done" at once. A move that is under way must not undo that.
+func TestMoveYieldsToANewerPin(t *testing.T) {
+	for name, proposed := range map[string]bool{"announced": false, "its Grant is proposed": true} {
+		t.Run(name, func(t *testing.T) {
+			b := newLeaderBench(t, 1, "a", "b")
+			b.apply(&fsm.Rules{N: fsm.KnownRules})
+			b.settle()
+			b.session(0)
+			before := b.shard(0)
+			b.pin(0, other(b, before.Owner).ID)
+			b.settle()
+			b.l.Prepared(testBot, before.Key, before.Epoch+1)
+			var late []*fsm.Grant
+			if proposed {
+				b.m.View(func(_ uint64, s *fsm.State) { late = proposals[*fsm.Grant](b.l.Plan(b.now, s)) })
+			}
+			b.pin(0, before.Owner.ID)
+			if proposed {
+				b.index++
+				b.m.Apply(b.index, fsm.EncodeBatch([][]byte{fsm.Encode(b.generation(), late[0])}))
+			}
+			b.settle()
+			if sh := b.shard(0); sh.Epoch != before.Epoch || sh.Pin != before.Owner.ID || b.l.Moving(testBot, sh.Key) {
+				t.Errorf("the shard is at %v in epoch %d, pinned to %q", sh.Owner, sh.Epoch, sh.Pin)
+			}
+		})
+	}
+}
+
 func TestLeaderForgetsTheMovesOfARemovedBot(t *testing.T) {
 	b := newLeaderBench(t, 1, "a", "b")
 	b.settle()

@@ -31,14 +31,14 @@ func (c *cluster) replace(id, bin string) {
 
 // rulesAreHeld asserts that every node says so. A new leader raises the rules before it does anything else,
 // so a transfer shows that none does.
-func (c *cluster) rulesAreHeld() {
+func (c *cluster) rulesAreHeld(rules uint64) {
 	c.T.Helper()
 	c.OK("joe", "leader", "transfer", "--to", c.Follower())
 	c.WaitReady()
 	for _, id := range c.Alive() {
 		st, err := c.StatusAt(id)
 		c.Must(err)
-		if st.Rules != heldRules || !st.RulesHeld || !strings.Contains(c.Problem(id, "rules_held").Hint, "finalize") {
+		if st.Rules != rules || !st.RulesHeld || !strings.Contains(c.Problem(id, "rules_held").Hint, "finalize") {
 			c.T.Errorf("%s: rules %d, held: %v, problems %+v", id, st.Rules, st.RulesHeld, st.Problems)
 		}
 	}
@@ -78,9 +78,7 @@ func goBack(t *testing.T, old string, rules uint64) {
 		for _, id := range c.Alive() {
 			c.replace(id, present)
 		}
-		if rules < fsm.KnownRules {
-			c.rulesAreHeld()
-		}
+		c.rulesAreHeld(rules)
 		c.OK("joe", "kv", "put", "a", "1")
 		c.OK("joe", "config", "set", "max_attempts=7")
 		c.OK("joe", "client-key", "create", "web")
@@ -121,7 +119,7 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.Refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade",
 		"finalize")
 	c.replace("robert", present)
-	c.rulesAreHeld()
+	c.rulesAreHeld(heldRules)
 	if st := c.Status(); st.Health != "ok" {
 		t.Errorf("health %s: %+v", st.Health, st.Problems)
 	}
