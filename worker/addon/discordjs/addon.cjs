@@ -1,7 +1,7 @@
 // The add-on for discord.js 14, loaded by NODE_OPTIONS=--require. docs/design/workers.md says what it does.
 //
-// Every Node.js process and thread of a worker loads this file, npm too. So it only waits for the library: the
-// program decides which copy of it is loaded, and whether any is.
+// Every Node.js process and thread of a worker loads this file, npm too. So it only watches for hazards, and waits
+// for the library: the program decides which copy of it is loaded, and whether any is.
 'use strict';
 
 const { url } = require('./environment.cjs');
@@ -22,6 +22,9 @@ function hook(file, exported) {
 }
 
 if (url) {
+  require('./hazards.cjs').watchPorts();
+  require('./files.cjs').watchFiles();
+  require('./jobs.cjs').watchJobs();
   // The CommonJS modules that an ES module imports pass here too, before it sees their exports.
   const modules = /** @type {any} */ (require('node:module')).prototype;
   const load = modules.load;

@@ -20,11 +20,13 @@ const context = new AsyncLocalStorage();
 let candidates = [];
 let counts = { failed: 0, late: 0, timed_out: 0 };
 let scheduled = false;
+/** @type {Set<number>} the positions of the events that have begun, and aren't reported */
+const unreported = new Set();
 
 function report() {
   const events = [];
   for (const event of candidates) {
-    if (event.finish() && event.position) events.push(event.position);
+    if (event.finish() && event.position && unreported.delete(event.position)) events.push(event.position);
   }
   if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
   candidates = [];
@@ -58,6 +60,7 @@ class RunningEvent {
   #expired = false;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
+  #final = false;
 
   /**
    * @param {number} [position]
@@ -74,6 +77,7 @@ class RunningEvent {
    * @param {number} [timeoutMs] how long its listeners may take
    */
   run(dispatch, timeoutMs) {
+    if (this.position) unreported.add(this.position);
     try {
       context.run(this, dispatch);
     } catch (error) {
@@ -93,6 +97,12 @@ class RunningEvent {
     if (!this.position) return;
     const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
     link.send({ op: 'error', event: this.position, why: why.slice(0, ERROR_LENGTH) });
+  }
+
+  /** Tells the node that this run is the event's last, however it ends. */
+  makeFinal() {
+    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position });
+    this.#final = true;
   }
 
   /**
@@ -162,4 +172,10 @@ function track(promise) {
   );
 }
 
-module.exports = { RunningEvent, count, current, track };
+/** Tells the node that the program logs out or exits on purpose, which finishes the events that it has begun. */
+function quit() {
+  link.send({ op: 'quit', event: current()?.position, events: [...unreported] });
+  unreported.clear();
+}
+
+module.exports = { RunningEvent, count, current, quit, track };

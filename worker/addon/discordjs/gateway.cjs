@@ -2,18 +2,25 @@
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
-const { RunningEvent } = require('./events.cjs');
+const { RunningEvent, current, quit } = require('./events.cjs');
+const { checkPackages } = require('./hazards.cjs');
 const { keep } = require('./held.cjs');
+const { checkTimeouts, ignoreTimeoutsIf } = require('./jobs.cjs');
 const link = require('./link.cjs');
 const { withhold } = require('./listeners.cjs');
+const { watchExits, watchWaits } = require('./reruns.cjs');
 
 /** @typedef {{ mode: 'run' | 'hold' | 'mute', pos: number, key: string }} Mark the field that the node adds */
-/** @typedef {{ active?: boolean, run?: number[], drop?: number[] }} Order */
+/** @typedef {{ active?: boolean, run?: number[], drop?: number[], confirm?: number[] }} Order */
 
 /** The events in whose listeners programs start their own work. */
 const START = new Set(['shardReady', 'ready', 'clientReady']);
 /** How long a deploy waits for the program's ready listeners. Some never return. */
 const BUSY_MS = 10_000;
+/** What a client may listen to without handling any of Discord's events. */
+const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated|newListener)$/;
+/** How often a client without listeners is checked for one. */
+const POLL_MS = 50;
 
 /** The events of one client, of all its shards. */
 class Feed {
@@ -25,6 +32,10 @@ class Feed {
    */
   #start;
   #timeoutMs;
+  /** @type {Set<number>} the events whose beginning the node wants to know */
+  #confirm = new Set();
+  /** The program has destroyed the client. What still arrives is left to the next one. */
+  loggedOut = false;
 
   /**
    * @param {any} client
@@ -41,13 +52,15 @@ class Feed {
    * @param {() => void} dispatch gives it to the library
    */
   receive({ t: type, d: data }, dispatch) {
+    if (type === 'READY') this.loggedOut = false;
+    if (this.loggedOut) return;
     if (type === 'BOTNODE') return this.#obey(data);
     /** @type {Mark | undefined} */
     const mark = data?.botnode;
     if (!mark) return dispatch();
     delete data.botnode;
     if (mark.mode === 'run') {
-      new RunningEvent(mark.pos, mark.key).run(dispatch, this.#timeoutMs);
+      this.#run(mark.pos, mark.key, dispatch);
     } else if (mark.mode === 'mute') {
       withhold(dispatch);
     } else {
@@ -57,14 +70,25 @@ class Feed {
     }
   }
 
+  /**
+   * @param {number} position
+   * @param {string} key
+   * @param {() => void} dispatch
+   */
+  #run(position, key, dispatch) {
+    if (this.#confirm.delete(position)) link.send({ op: 'began', event: position });
+    new RunningEvent(position, key).run(dispatch, this.#timeoutMs);
+  }
+
   /** @param {Order} order */
-  #obey({ active, run, drop }) {
+  #obey({ active, run, drop, confirm }) {
+    for (const position of confirm ?? []) this.#confirm.add(position);
     if (active) this.#activate();
     for (const position of drop ?? []) this.#held.delete(position);
     for (const position of run ?? []) {
       const held = this.#held.get(position);
       this.#held.delete(position);
-      if (held) new RunningEvent(position, held.key).run(held.dispatch, this.#timeoutMs);
+      if (held) this.#run(position, held.key, held.dispatch);
     }
   }
 
@@ -103,15 +127,49 @@ class Feed {
  * @param {number[]} shards
  */
 function reportReady(start, shards) {
+  checkPackages();
+  if (!start.open) checkTimeouts();
   link.send({ op: 'ready', shards, busy: start.open });
   if (!start.open) return;
   const settled = () => {
     clearTimeout(timer);
     start.onFinish = () => {};
+    checkTimeouts();
     link.send({ op: 'ready', shards });
   };
   const timer = setTimeout(settled, BUSY_MS).unref();
   start.onFinish = settled;
+}
+
+/**
+ * Calls ready when the client has a listener for events, or after BUSY_MS. A script that only logs in and out would
+ * otherwise use up the events that wait for the bot.
+ * @param {any} client
+ * @param {() => void} ready
+ */
+function whenListening(client, ready, waited = 0) {
+  if (client.ws.destroyed) return;
+  const names = [...client.eventNames(), ...client.ws.eventNames()];
+  if (waited >= BUSY_MS || names.some((name) => !NO_EVENT.test(String(name)))) ready();
+  else setTimeout(whenListening, POLL_MS, client, ready, waited + POLL_MS).unref();
+}
+
+/**
+ * Tells the node when the program destroys its client.
+ * @param {any} manager the client's WebSocketManager
+ * @param {Feed} feed
+ */
+function watchLogout(manager, feed) {
+  const destroy = manager.destroy;
+  manager.destroy = (/** @type {unknown[]} */ ...args) => {
+    if (!manager.destroyed) {
+      feed.loggedOut = true;
+      quit();
+      // The library reports only its first login as ready.
+      manager.client.on('shardReady', (/** @type {number} */ id) => link.send({ op: 'ready', shards: [id] }));
+    }
+    return destroy.apply(manager, args);
+  };
 }
 
 /**
@@ -121,6 +179,8 @@ function reportReady(start, shards) {
  */
 function hookGateway({ WebSocketManager: { prototype } }, welcome) {
   const { attachEvents, triggerClientReady } = prototype;
+  ignoreTimeoutsIf(() => Boolean(current()?.position));
+  watchExits();
 
   prototype.attachEvents = function () {
     attachEvents.call(this);
@@ -129,6 +189,8 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
     connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
     connections.options.readyTimeout = null;
     const feed = new Feed(this.client, welcome());
+    watchLogout(this, feed);
+    watchWaits(this.client);
     const emit = connections.emit;
     connections.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
       if (name !== 'dispatch') return emit.call(connections, name, ...args);
@@ -140,7 +202,8 @@ function hookGateway({ WebSocketManager: { prototype } }, welcome) {
   prototype.triggerClientReady = function () {
     const start = new RunningEvent();
     start.run(() => triggerClientReady.call(this));
-    setImmediate(reportReady, start, [...this.shards.keys()]); // by then it is closed, if its listeners have ended
+    // By then it is closed, if its listeners have ended.
+    setImmediate(whenListening, this.client, () => reportReady(start, [...this.shards.keys()]));
   };
 }
 

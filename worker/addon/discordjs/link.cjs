@@ -20,6 +20,8 @@ const GRACE_MS = 10_000;
 let socket;
 /** @type {Promise<Welcome> | undefined} */
 let welcome;
+/** @type {object | undefined} the last hazard from before the link was open */
+let hazard;
 
 /**
  * Writes a line to standard error at once, so that it isn't lost if the process ends.
@@ -46,6 +48,20 @@ function end(why) {
 /** @param {object} message */
 function send(message) {
   socket?.write(`${JSON.stringify(message)}\n`);
+}
+
+/**
+ * Reports a hazard now, or when the link opens.
+ * @param {object} message
+ * @param {boolean} urgent it is reported even if this process never has a link, like a dashboard beside the bot
+ */
+function sendHazard(message, urgent) {
+  hazard = message;
+  if (socket || !urgent) return send(message);
+  const options = { method: 'POST', headers: { Authorization: `Bot ${key}` }, agent: new http.Agent() };
+  const request = http.request(`${url}/botnode/addon`, options, (response) => response.resume());
+  request.on('error', () => {}); // without its node the process is about to be killed
+  request.end(JSON.stringify(message));
 }
 
 /**
@@ -110,9 +126,10 @@ function open(hello) {
       socket = upgraded.setNoDelay();
       serve(socket, resolve);
       send({ op: 'hello', ...hello });
+      if (hazard) send(hazard);
     });
   });
   return welcome;
 }
 
-module.exports = { open, say, send };
+module.exports = { open, say, send, sendHazard };

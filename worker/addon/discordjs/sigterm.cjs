@@ -3,11 +3,12 @@
 
 const { constants } = require('node:os');
 const { isMainThread } = require('node:worker_threads');
+const { handled } = require('./jobs.cjs');
 
 /**
  * Calls received at the first SIGTERM, and hides the signal from the program.
  * @param {() => void} received
- * @returns {() => void} gives the program the signal
+ * @returns {() => void} gives the program the signal, or SIGINT if it handles only that
  */
 function delaySigterm(received) {
   if (!isMainThread) return () => {}; // signals go to the main thread, which has a link of its own
@@ -31,6 +32,8 @@ function delaySigterm(received) {
   return () => {
     state = 'released';
     emitter.off('SIGTERM', placeholder);
+    const interrupt = (handled.has('SIGINT') && !handled.has('SIGTERM')) || emitter.listenerCount('SIGTERM') === 0;
+    if (interrupt && emitter.emit('SIGINT', 'SIGINT', constants.signals.SIGINT)) return;
     if (!emitter.emit('SIGTERM', 'SIGTERM', constants.signals.SIGTERM)) process.kill(process.pid, 'SIGTERM');
   };
 }

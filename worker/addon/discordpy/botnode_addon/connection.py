@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import math
 from functools import partial
 from typing import Any, Callable
 
@@ -23,6 +24,8 @@ class Connection:
         ws.received_message = self._receive_frame
         ws._dispatch = self._dispatch_frame
         ws._max_heartbeat_timeout = None  # a timer for each frame, to notice what the link's end tells sooner
+        if getattr(ws, "_keep_alive", None):  # it would close the connection of a program that blocks for a minute
+            ws._keep_alive.heartbeat_timeout = math.inf
 
     def __getitem__(self, name: str) -> Callable[[Any], None]:
         return partial(self._receive, name)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import traceback
 from collections import Counter
 from contextvars import ContextVar
@@ -46,6 +47,9 @@ class Event:
 
     def exit(self, task: object = None) -> None:
         """Is also a task's callback. A task may have been cancelled by a stop, so its report waits for Tracker.stop."""
+        error = getattr(task, "_exception", None)  # exception() would keep asyncio from logging it
+        if isinstance(error, SystemExit):
+            self.tracker.exit(self, error.code)
         self._pending -= 1
         if self._pending == 0 and self.mode == RUN:
             self.tracker.finish(self, may_wait=task is not None)
@@ -63,7 +67,7 @@ class Tracker:
         self._reported_at = 0.0
         self._report_due = False
         self._expiry_due = False
-        self._stopped = False
+        self.stopped = False  # the client is closed, until it logs in again
 
     def start(self, event: Event) -> None:
         """Lets an event run."""
@@ -99,15 +103,30 @@ class Tracker:
             why = "".join(traceback.format_exception_only(type(error), error)).strip()
             self._link.send("error", event=event.pos, why=why[:ERROR_LENGTH])
 
-    def stop(self) -> None:
-        """Ends the reports when the client closes: a listener that is cancelled then hasn't done its work.
+    def make_final(self, event: Event) -> None:
+        """Tells the node that this run is the event's last, however it ends."""
+        if event.mode == RUN:
+            self._link.send("final", event=event.pos)
 
-        The event that closes the client is finished, or a command to shut down would stop the next copy too.
-        """
-        event = current.get()
-        self._finished = [event.pos] if event is not None and event.mode in (RUN, DONE) else []
-        self._report()
-        self._stopped = True
+    def exit(self, event: Event, status: object) -> None:
+        """Is called when an event ends the process. It would end the next one too."""
+        if status:
+            self.make_final(event)
+        else:
+            self.quit(event)
+
+    def quit(self, cause: Event | None) -> None:
+        """Tells the node that the program logs out on purpose, which finishes the events that it has begun."""
+        if not self.stopped:
+            self._link.send("quit", event=cause.pos if cause else 0, events=[*self._finished, *self._running])
+        self.stopped = True
+
+    def stop(self) -> None:
+        """Ends the reports when the client closes. A listener that a crash cancels hasn't done its work."""
+        event, error = current.get(), sys.exc_info()[1]
+        if event is not None or error is None:
+            self.quit(event)
+        self.stopped = True
 
     def _report_soon(self) -> None:
         if not self._report_due:
@@ -115,7 +134,7 @@ class Tracker:
             self.loop.call_later(REPORT_INTERVAL, self._report)
 
     def _report(self) -> None:
-        if not self._stopped and (self._finished or self._counts):
+        if not self.stopped and (self._finished or self._counts):
             self._link.send("done", events=self._finished, **self._counts)
         self._finished = []
         self._counts.clear()

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import traceback
+import weakref
 from functools import partial
 from typing import Any, Callable
 
+from . import jobs
 from .events import HOLD, MUTE, RUN, Event, Tracker, current
 from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
+from .patch import find
 from .snapshot import Snapshot
 from .standby import Standby
 
@@ -25,12 +28,19 @@ START = frozenset(("ready", "shard_ready", "guild_available", "guild_join"))
 # and open their databases there, but some never return.
 ON_READY_TIMEOUT = 2.0
 
+# How long they wait for a client that has no listener for them, and how often that is checked. A script that only logs
+# in and out would otherwise use up the events that wait for the bot.
+LISTENER_TIMEOUT = 10.0
+LISTENER_POLL = 0.05
+
 
 class Gateway:
     """The events of one client, from all its shards."""
 
     def __init__(self, client: Any, link: Link, standby: Standby) -> None:
         self.tracker = Tracker(link)
+        self._client = weakref.ref(client)
+        self._confirm: set[int] = set()  # the events whose beginning the node wants to know
         self._link = link
         self._standby = standby
         self._state = state = client._connection
@@ -46,6 +56,10 @@ class Gateway:
     def receive(self, name: str, data: Any, parse: Callable[[], None]) -> None:
         """Takes a dispatch of the gateway. parse hands it to the library."""
         mark = data.pop("botnode", None) if isinstance(data, dict) else None
+        if name == "READY":
+            self.tracker.stopped = self._link.stopping = False
+        if self.tracker.stopped:
+            return  # the event is left to the next client
         follow_tasks(self.tracker.loop)
         if name == "GUILD_DELETE" and not data.get("unavailable"):
             self._joins.leave(int(data["id"]))
@@ -82,7 +96,12 @@ class Gateway:
     async def _report_ready(self, listeners: set[asyncio.Task[Any]]) -> None:
         if listeners:
             await asyncio.wait(listeners, timeout=ON_READY_TIMEOUT)
-        self._link.send("ready", shards=sorted(self._shards))
+        jobs.check(self._client())
+        deadline = self.tracker.loop.time() + LISTENER_TIMEOUT
+        while not _listens(self._client()) and self.tracker.loop.time() < deadline:
+            await asyncio.sleep(LISTENER_POLL)
+        if not self.tracker.stopped:
+            self._link.send("ready", shards=sorted(self._shards))
 
     def _follow_start(self, name: str, data: Any) -> None:
         if name == "READY":
@@ -105,13 +124,19 @@ class Gateway:
                     call.keep_arguments()
 
     def _run(self, event: Event, calls: list[Callable[[], None]]) -> None:
+        if event.pos in self._confirm:
+            self._confirm.remove(event.pos)
+            self._link.send("began", event=event.pos)
         self.tracker.start(event)
         event.enter()
         _within(event, calls)
         event.exit()
 
     def _obey(self, order: dict[str, Any]) -> None:
+        self._confirm.update(order.get("confirm") or ())
         if order.get("active"):
+            if self._link.standby:  # its on_ready is still to come
+                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, self._client())
             self._standby.promote()
         for pos in order.get("drop") or ():
             if event := self._held.pop(pos, None):
@@ -136,6 +161,19 @@ class _Call:
 
     def __call__(self) -> None:
         self._call(*(arg.restore() if isinstance(arg, Snapshot) else arg for arg in self._args))
+
+
+def _listens(client: Any) -> bool:
+    """Is false only for a client that is known to have no listener, command or view."""
+    tree = "_connection._command_tree."
+    stores = ("extra_events", "cogs", "persistent_views", "_listeners", tree + "_global_commands",
+              tree + "_guild_commands", tree + "_context_menus")
+    if not hasattr(client._connection, "_command_tree"):  # a fork, which keeps its commands elsewhere
+        return True
+    if any(find(client, path) for path in stores) or set(getattr(client, "all_commands", ())) - {"help"}:
+        return True
+    names = {name for name in dir(client) if name.startswith("on_")} - {"on_ready", "on_connect", "on_error"}
+    return any(not str(find(client, name + ".__module__")).startswith("discord.") for name in names)
 
 
 def _within(event: Event, calls: list[Callable[[], None]]) -> None:

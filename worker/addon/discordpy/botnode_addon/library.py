@@ -9,6 +9,7 @@ import os
 import weakref
 from typing import Any
 
+from . import hazards, reruns
 from .connection import Connection
 from .events import current
 from .follow import count_failure, follow_listener, follow_request
@@ -71,6 +72,7 @@ def hook(package: Any) -> None:
         )
         return
     Sigterm(link)
+    reruns.watch(package)
     _follow_events(package, link)
     _count_failures(package)
     package.Client.before_identify_hook = _identify_at_once
@@ -114,6 +116,7 @@ def _follow_events(package: Any, link: Link) -> None:
     @functools.wraps(run_loop)
     async def run_loop_when_active(*args: Any, **kwargs: Any) -> None:
         await standby.wait()
+        hazards.report(hazards.EXCLUSIVE, "runs a tasks.loop")
         await run_loop(*args, **kwargs)
 
     async def close(original: Any, client: Any) -> None:

@@ -7,6 +7,7 @@ import os
 import socket
 import threading
 import time
+from os import _exit  # before reruns.py replaces it
 from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
 
@@ -28,7 +29,7 @@ def warn(text: str) -> None:
 def fail(text: str) -> NoReturn:
     """Ends the process at once, from any thread."""
     warn(text)
-    os._exit(1)
+    _exit(1)
 
 
 class Link:

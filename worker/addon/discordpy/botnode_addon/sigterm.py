@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import atexit
 import contextlib
 import importlib
 import os
 import signal
+import threading
+import time
 from typing import Any
 
 from .imports import after_import
 from .link import Link
 from .patch import around
+
+# How long other threads may keep an interrupted program alive after its main thread has ended, in seconds.
+THREADS_TIMEOUT = 1.0
 
 
 class Sigterm:
@@ -26,6 +32,7 @@ class Sigterm:
         self._handler = native.getsignal(signal.SIGTERM)  # the program's
         self._default = native.SIG_DFL
         self._left = False
+        self._interrupted = False
         self._passed = 0  # signals that were let through, and that an event loop's handler hasn't had yet
         link.on_left = self._on_left
         around(native, "signal")(self._signal)
@@ -43,9 +50,21 @@ class Sigterm:
         elif callable(self._handler):
             self._passed += 1
             self._handler(number, frame)
+        elif self._left:
+            self._interrupt()
         elif self._handler != signal.SIG_IGN:
             self._set_handler(number, self._default)
             os.kill(os.getpid(), number)
+
+    def _interrupt(self) -> None:
+        """Stops a program without a handler as Ctrl-C would, so that it closes its client and unloads its cogs."""
+        if self._interrupted:
+            return
+        self._interrupted = True
+        _thread.start_new_thread(_end_with_main_thread, ())
+        if not callable(signal.getsignal(signal.SIGINT)):  # a shell makes its background jobs ignore it
+            raise KeyboardInterrupt
+        os.kill(os.getpid(), signal.SIGINT)
 
     def _on_left(self) -> None:
         if not self._left:
@@ -72,3 +91,12 @@ class Sigterm:
                 callback(*args)
 
         return add(loop, sig, if_passed)
+
+
+def _end_with_main_thread() -> None:
+    """Python would wait for ever for a thread that is no daemon, such as a web server's. SIGTERM doesn't."""
+    threading.main_thread().join()
+    time.sleep(THREADS_TIMEOUT)
+    if any(thread.is_alive() and not thread.daemon for thread in threading.enumerate()):
+        atexit._run_exitfuncs()
+        os._exit(0)

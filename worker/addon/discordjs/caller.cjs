@@ -1,0 +1,35 @@
+// Tells the program's own code from that of packages.
+'use strict';
+
+const { realpathSync } = require('node:fs');
+
+/** What lies between a caller and its hook on the stack. */
+const BETWEEN = ['', 'node:events', 'node:domain', __filename, `${__dirname}/jobs.cjs`, `${__dirname}/sigterm.cjs`];
+
+/** Returns the file that has called a hook of jobs.cjs, or '' if that was Node.js or the add-on. */
+function caller() {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  Error.prepareStackTrace = (_, sites) => sites;
+  Error.stackTraceLimit = 10;
+  const sites = /** @type {NodeJS.CallSite[]} */ (/** @type {unknown} */ (new Error().stack));
+  Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  const files = sites.map((site) => site.getFileName() ?? '');
+  const found = files.find((file) => !BETWEEN.includes(file)) ?? '';
+  return found.startsWith('node:') || found.startsWith(__dirname) ? '' : found;
+}
+
+/**
+ * Reports whether a file belongs to no installed package.
+ * @param {string} file
+ */
+function isProgram(file) {
+  const packaged = /\/node_modules\/|\/\.pnp\.|\/(?:yarn|pnpm|corepack)[^/]*\//;
+  if (!file || packaged.test(file)) return false;
+  try {
+    return !packaged.test(realpathSync(file)); // a tool's command is a link into its package
+  } catch {
+    return true; // a URL, or a script that was named without its extension
+  }
+}
+
+module.exports = { caller, isProgram };

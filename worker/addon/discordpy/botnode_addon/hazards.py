@@ -1,0 +1,155 @@
+"""Tells the node why two processes of this program must not run at once: state files, ports and locks.
+
+A state file is one that the program has read or looked for, and later writes. jobs.py finds more reasons.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+from .imports import after_import
+
+TYPE_CHECKING = False  # importing typing would slow the start of every Python process
+if TYPE_CHECKING:
+    from typing import Any, Callable
+
+# The levels of a hazard, as in fsm.HazardLevel.
+READS, EXCLUSIVE = 1, 2
+
+# Past this many files, every file counts as read.
+MAX_FILES = 10_000
+# How long the node may take to accept a report, in seconds.
+REPORT_TIMEOUT = 5.0
+
+_STDLIB = os.path.dirname(os.__file__) + "/"
+_SYSTEM = (_STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
+_TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc")
+_NO_STATE = (".py", ".pyc", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
+_URL, _KEY = os.environ.get("BOTNODE_WORKER_URL", ""), os.environ.get("BOTNODE_WORKER_KEY", "")
+
+_seen: dict[str, str] = {}  # by path: "read", "checked" or "listed"
+_highest = 0
+
+
+def report(level: int, why: str) -> None:
+    """Reports the first hazard of its level; why continues "the program ...".
+
+    It needs no link, which a dashboard beside the bot doesn't have, and no lock, since a signal handler may save.
+    """
+    global _highest
+    if level <= _highest:
+        return
+    _highest = level
+    import json
+    import socket
+
+    body = json.dumps({"op": "hazard", "level": level, "why": why})
+    host, _, port = _URL.rstrip("/").rpartition("/")[2].rpartition(":")
+    head = f"POST /botnode/addon HTTP/1.0\r\nHost: {host}:{port}\r\nAuthorization: Bot {_KEY}\r\n"
+    try:
+        with socket.create_connection((host, int(port)), REPORT_TIMEOUT) as conn:
+            conn.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+            conn.recv(1024)
+    except OSError:
+        pass  # without its node the process is about to be killed
+
+
+def is_program(file: str) -> bool:
+    """Reports whether a file of code belongs to no installed package, and not to the add-on."""
+    foreign = file.startswith((_STDLIB, os.path.dirname(__file__), "<frozen"))
+    return not foreign and "-packages/" not in file
+
+
+def watch() -> None:
+    """Watches this process from now on."""
+    sys.addaudithook(_audit)
+    _watch_checks(os.path, "exists", "isfile")
+    after_import("pathlib", lambda pathlib: _watch_checks(pathlib.Path, "exists", "is_file"))
+
+
+def _watch_checks(owner: Any, *names: str) -> None:
+    """Covers the checks for a file, which raise no audit event."""
+
+    def watching(check: Callable[..., bool]) -> Callable[..., bool]:
+        def watched(path: Any, *args: Any, **kwargs: Any) -> bool:
+            _audit("botnode.check", (path,))
+            return check(path, *args, **kwargs)
+
+        for name in ("__module__", "__name__", "__qualname__"):  # pickle finds a function by these
+            setattr(watched, name, getattr(check, name))
+        watched.__module__ = getattr(owner, "__module__", owner.__name__)
+        return watched
+
+    for name in names:
+        setattr(owner, name, watching(getattr(owner, name)))
+
+
+def _audit(event: str, args: tuple[Any, ...]) -> None:
+    if event in _EVENTS and _highest < EXCLUSIVE:
+        try:
+            _EVENTS[event](*args)
+        except Exception:
+            pass  # raised, it would fail the program's call, which reports a bad argument itself
+
+
+def _resolve(path: Any) -> str:
+    """Returns an absolute path, or nothing for what can't be a state file."""
+    if isinstance(path, int):
+        return ""
+    file = os.path.abspath(os.fsdecode(path))
+    ignored = file.endswith(_NO_STATE) or file.startswith(_SYSTEM) or any(part in file for part in _TOOLS)
+    return "" if ignored else file
+
+
+def _read(path: Any, how: str) -> None:
+    file = _resolve(path)
+    if file and len(_seen) < MAX_FILES and (how != "checked" or file not in _seen):
+        _seen[file] = how
+    if file and (how == "read" or os.path.splitext(file)[1]):
+        report(READS, f"has read {file}, and may write it")
+
+
+def _write(path: Any, appends: bool = False) -> None:
+    file = _resolve(path)
+    known = file in _seen or _seen.get(os.path.dirname(file)) == "listed" or len(_seen) >= MAX_FILES
+    if file.endswith((".lock", ".pid")):
+        report(EXCLUSIVE, f"holds the lock file {file}")
+    elif file and (_seen.get(file) == "read" if appends else known):
+        report(EXCLUSIVE, f"keeps state in {file}")
+
+
+def _open(path: Any, mode: object, flags: int) -> None:
+    if not flags & (os.O_WRONLY | os.O_TRUNC | os.O_EXCL) and not os.path.isdir(path):
+        _read(path, "read")
+    if flags & (os.O_WRONLY | os.O_RDWR):
+        _write(path, bool(flags & os.O_APPEND))
+
+
+def _list(path: Any) -> None:
+    if "importlib" not in sys._getframe(2).f_code.co_filename:
+        _read(path or ".", "listed")
+
+
+def _bind(sock: object, address: Any) -> None:
+    if not isinstance(address, tuple):
+        report(EXCLUSIVE, f"listens on {os.fsdecode(address)!r}")
+    elif address[1]:
+        report(EXCLUSIVE, f"listens on port {address[1]}")
+
+
+def _lock(fd: object, operation: int, *_: object) -> None:
+    if operation & sys.modules["fcntl"].LOCK_EX:
+        report(EXCLUSIVE, "locks a file")
+
+
+_EVENTS: dict[str, Callable[..., None]] = {
+    "open": _open,
+    "botnode.check": lambda path: _read(path, "checked"),
+    "os.listdir": _list,
+    "os.scandir": _list,
+    "os.rename": lambda source, target, *_: _write(target),
+    "socket.bind": _bind,
+    "fcntl.flock": _lock,
+    "fcntl.lockf": _lock,
+}

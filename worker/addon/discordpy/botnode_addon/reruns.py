@@ -1,0 +1,49 @@
+"""Finds the events that must not run again in the next process."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+from .events import current, own_event
+from .patch import around, find
+
+# What a listener calls in order to wait for a user. Each library has some of these.
+WAITS = (
+    "Client.wait_for",
+    "ui.View.wait",
+    "ui.Modal.wait",
+    "state.ConnectionState.store_view",
+    "state.ConnectionState.store_modal",
+)
+
+
+def watch(package: Any) -> None:
+    """Hooks the ways to wait for a user, and those to end the process without an exception."""
+    for path in WAITS:
+        if find(package, path):
+            owner, _, name = path.rpartition(".")
+            around(find(package, owner), name)(_wait)
+    around(os, "_exit")(_exit)
+    around(os, "execv")(_exec)
+    around(os, "execve")(_exec)
+    os.register_at_fork(after_in_child=lambda: current.set(None))  # a child's exit ends no event
+
+
+def _wait(original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    if event := own_event():
+        event.tracker.make_final(event)
+    return original(*args, **kwargs)
+
+
+def _exit(original: Any, status: int) -> None:
+    if event := own_event():
+        event.tracker.exit(event, status)
+    original(status)
+
+
+def _exec(original: Any, path: Any, *args: Any, **kwargs: Any) -> None:
+    event = own_event()
+    if event and os.access(path, os.X_OK):
+        event.tracker.quit(event)
+    original(path, *args, **kwargs)
