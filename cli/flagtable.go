@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // flagGroups is the only list of the flags that are also environment variables, in the order of the help.
@@ -178,8 +179,15 @@ var workerFlags = []flagDef{
 		usage: "keep a second worker process ready on another node or host, for immediate failover; " +
 			"its listeners don't run until it takes over"},
 	{scope: scopeStart | scopeRun, name: "worker-exclusive", def: false,
-		usage: "never run two worker processes at once, for a program that holds a port or a file lock; " +
+		usage: "never run two worker processes at once, even if botnode sees no state file, port or timer; " +
 			"deploys then pause the bot briefly"},
+	{scope: scopeStart | scopeRun, name: "worker-overlap", def: false,
+		usage: "let the old and the new worker process overlap, even if the program has a state file, port or timer"},
+	{scope: scopeStart | scopeRun, name: "worker-reruns", value: "WHEN", def: link.RerunsCrash,
+		usage: "when an interrupted listener runs again: crash (unless it waited for a user), never, " +
+			"or always (also then, and after the drain timeout)"},
+	{scope: scopeStart | scopeRun, name: "worker-match-by-order", def: false,
+		usage: "treat the requests of a listener that runs again as repeats by their order, even if they differ"},
 	{scope: scopeStart | scopeRun, name: "worker-start-timeout", value: "DURATION", def: worker.DefaultStartTimeout,
 		usage: "how long a worker process may take to become ready"},
 	{scope: scopeStart | scopeRun, name: "worker-event-timeout", value: "DURATION", def: worker.DefaultEventTimeout,

@@ -42,7 +42,17 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 
 // workerSettings reads the flags that say how a worker is run. It returns only usage errors.
 func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
-	s := link.Settings{Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive")}
+	s := link.Settings{
+		Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive"),
+		Overlap: boolFlag(fs, "worker-overlap"), Reruns: text(fs, "worker-reruns"),
+		MatchByOrder: boolFlag(fs, "worker-match-by-order"),
+	}
+	if !slices.Contains([]string{link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
+		return s, usagef("--worker-reruns: invalid value %q: must be crash, never or always", s.Reruns)
+	}
+	if s.Overlap && s.Exclusive {
+		return s, usagef("--worker-overlap and --worker-exclusive are opposites: remove one")
+	}
 	if s.Standby && s.Exclusive {
 		return s, usagef("--standby and --worker-exclusive are mutually exclusive: " +
 			"a standby is a second worker process")

@@ -48,7 +48,7 @@ func (a workerCommands) restart() *cobra.Command {
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
 			"The old process keeps serving until the new one is ready. " +
-			"If the two can't run at the same time, the old one stops first.\n\n" +
+			"If the program has a state file, a port or a timer, the old one stops first.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
@@ -57,11 +57,21 @@ func (a workerCommands) restart() *cobra.Command {
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		defer cancel()
 		begun := time.Now()
+		var told string
+		explain := func(w *api.Worker) {
+			if w.Overlap != told && told != api.OverlapNone && w.Overlap != "" {
+				told = w.Overlap
+				a.printf("%s\n", overlapText(w))
+			}
+		}
+		if w, err := client.Worker().Status(ctx); err == nil { // else the restart reports the error
+			explain(&w)
+		}
 		asked, err := client.Worker().Restart(ctx)
 		if err != nil {
 			return err
 		}
-		w, err := a.awaitRestart(ctx, client, asked.Version)
+		w, err := a.awaitRestart(ctx, client, asked.Version, explain)
 		switch {
 		case err != nil && ctx.Err() != nil:
 			err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
@@ -77,8 +87,11 @@ func (a workerCommands) restart() *cobra.Command {
 	})
 }
 
-// awaitRestart returns the worker once the restart of a version has succeeded or failed.
-func (a workerCommands) awaitRestart(ctx context.Context, c *api.Client, version uint64) (w api.Worker, err error) {
+// awaitRestart returns the worker once the restart of a version has succeeded or failed. Until then it calls
+// progress with each status.
+func (a workerCommands) awaitRestart(
+	ctx context.Context, c *api.Client, version uint64, progress func(*api.Worker),
+) (w api.Worker, err error) {
 	f := follower{printer: a.printer, reached: true}
 	seen := time.Now() // when there was a copy or an offer last
 	for {
@@ -97,6 +110,7 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *api.Client, version
 		if w.Started >= version || w.Failed >= version && !ending {
 			return w, nil
 		}
+		progress(&w)
 		if len(w.Copies) > 0 {
 			seen = time.Now()
 		} else if time.Since(seen) > offerWait {
@@ -107,6 +121,18 @@ func (a workerCommands) awaitRestart(ctx context.Context, c *api.Client, version
 			return w, err
 		}
 	}
+}
+
+// overlapText says how the worker's process is replaced, and why.
+func overlapText(w *api.Worker) string {
+	how := "the old and the new process overlap"
+	switch w.Overlap {
+	case api.OverlapNone:
+		how = "the old process exits before the new one starts, and events wait"
+	case api.OverlapStart:
+		how = "the new process starts at once, and takes over when the old one has exited"
+	}
+	return fmt.Sprintf("%s: %s", how, visible(w.OverlapWhy))
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
@@ -135,6 +161,9 @@ func (a workerCommands) show(w api.Worker) {
 	}
 	slices.Sort(offers)
 	a.printf("\na new worker process can start on: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
+	if w.Overlap != "" {
+		a.printf("at a deploy, %s\n", overlapText(&w))
+	}
 	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
 	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	if w.Why != "" {

@@ -80,6 +80,7 @@ const (
 	KindAck             Kind = 94
 	KindRestartConsumer Kind = 95
 	KindDropConsumer    Kind = 96
+	KindReportHazard    Kind = 97
 
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
@@ -177,6 +178,7 @@ var table = map[Kind]func() Command{
 	KindAck:             func() Command { return new(Ack) },
 	KindRestartConsumer: func() Command { return new(RestartConsumer) },
 	KindDropConsumer:    func() Command { return new(DropConsumer) },
+	KindReportHazard:    func() Command { return new(ReportHazard) },
 
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },

@@ -155,7 +155,8 @@ type Copy struct {
 	Pinned  bool
 	From    uint64
 	// Cut is the last position that a draining copy may run.
-	Cut uint64
+	Cut    uint64
+	Hazard Hazard
 	Counters
 }
 

@@ -130,7 +130,7 @@ func (c *BeginCopy) apply(s *State) Result {
 		if cs := &b.consumers; len(cs.checkpoints) == 0 {
 			cs.checkpoints = []checkpoint{b.checkpoint(c.Now)}
 		}
-		if cp.From == 0 && !cp.Pinned {
+		if !cp.Pinned && (cp.From == 0 || s.hasRules(rulesNewLogin)) {
 			cp.Pinned, cp.From = true, consumer.Watermark()
 		}
 		cp.Intents |= c.Intents

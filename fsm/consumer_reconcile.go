@@ -77,6 +77,7 @@ func (x reconciler) stopNeedless() {
 		switch {
 		case !x.waits(cp):
 		case x.leaves(cp),
+			!settled && x.hindered(cp, HazardExclusive),
 			!cp.Standby && (old || settled),
 			cp.Standby && settled && (old || !active.WantsStandby || cp.Supervisor == active.Supervisor):
 			cp.State = CopyStopping
@@ -89,12 +90,15 @@ func (x reconciler) replace(active *Copy) {
 	urgent := active == nil || x.leaves(active)
 	// A standby has run for a while, so it isn't the new version, and its node was chosen by other rules.
 	fits := func(cp *Copy) bool { return x.waits(cp) && (urgent || !cp.Standby) }
-	if next := x.find(func(cp *Copy) bool { return fits(cp) && cp.State == CopyReady }); next != nil {
+	switch next := x.nextReady(fits); {
+	case next != nil && x.hindered(next, HazardReads):
+		x.endFirst(active)
+		return
+	case next != nil:
 		x.drain(active)
 		x.promote(next)
 		return
-	}
-	if x.find(fits) != nil {
+	case x.find(fits) != nil:
 		return
 	}
 	offer := x.bestOffer(active, false)
@@ -103,10 +107,35 @@ func (x reconciler) replace(active *Copy) {
 		if active != nil && active.Leaving {
 			x.drain(active)
 		}
-	case nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
-		x.drain(active)
+	case x.hindered(offer, HazardExclusive),
+		nil != x.find(func(cp *Copy) bool { return cp.State >= CopyActive && (cp.Exclusive || offer.Exclusive) }):
+		x.endFirst(active)
 	default:
 		x.start(offer, false)
+	}
+}
+
+// nextReady returns the ready copy to promote, or nil. A new version that has waited for its predecessor's end goes
+// before a standby.
+func (x reconciler) nextReady(fits func(*Copy) bool) *Copy {
+	ready := func(cp *Copy) bool { return fits(cp) && cp.State == CopyReady }
+	newer := x.find(func(cp *Copy) bool { return ready(cp) && !cp.Standby && x.s.hasRules(rulesHazards) })
+	return cmp.Or(newer, x.find(ready))
+}
+
+// hindered reports whether a copy that serves or stops has a hazard of at least a level. After a crash a standby takes
+// over in any case: that is what it was asked for.
+func (x reconciler) hindered(next *Copy, level HazardLevel) bool {
+	return nil != x.find(func(cp *Copy) bool {
+		return cp.State >= CopyActive && cp.Hazard.Level >= level && (!cp.Crashed || !next.Standby)
+	})
+}
+
+// endFirst has the active copy, if there is one, end before its successor serves.
+func (x reconciler) endFirst(active *Copy) {
+	x.drain(active)
+	if active != nil && x.s.hasRules(rulesHazards) {
+		active.Cut = NoCut
 	}
 }
 
@@ -119,6 +148,11 @@ func (x reconciler) drain(active *Copy) {
 
 // promote makes a copy the active one, and moves it to the end of the list, where Owner expects it.
 func (x reconciler) promote(cp *Copy) {
+	for i := range x.Copies {
+		if old := &x.Copies[i]; old.Cut == NoCut {
+			old.Cut = x.b.LastPos
+		}
+	}
 	next := *cp
 	next.State = CopyActive
 	x.Started, x.Supervisor = max(x.Started, next.Version), next.Supervisor

@@ -85,6 +85,11 @@ func TestWhichCopyRuns(t *testing.T) {
 	running := []Command{offer(1, joe), offer(2, mike), offer(3, joe), raise(1, CopyReady)}
 	paired := []Command{standbyOffer(1, joe), standbyOffer(2, mike), standbyOffer(3, joe), raise(1, CopyReady)}
 	alone := []Command{exclusiveOffer(1, joe), exclusiveOffer(3, joe), raise(1, CopyReady)}
+	reads := &ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: Hazard{HazardReads, "a file"}}
+	saves := &ReportHazard{ConsumerRef: theWorker, ID: 1, Hazard: Hazard{HazardExclusive, "a file"}}
+	waiting := slices.Concat(running, then{reads, restart, raise(3, CopyReady), raise(1, CopyStopping)})
+	unsafe := slices.Concat(paired, then{saves, raise(2, CopyReady)})
+	third := slices.Concat(paired, then{reads, raise(2, CopyReady), restart, raise(3, CopyReady)})
 	for name, c := range map[string]struct {
 		first, next []Command
 		want        string
@@ -104,6 +109,15 @@ func TestWhichCopyRuns(t *testing.T) {
 		"and is no new version":      {paired, then{raise(2, CopyReady), restart}, "1 active, 2 ready, 3 starting"},
 		"exclusive drains first":     {alone, then{restart, raise(1, CopyStopping)}, "1 stopping, 3 offered"},
 		"and starts afterwards":      {alone, then{restart, raise(1, CopyGone)}, "3 starting"},
+
+		"a hazard is exclusive":  {running, then{saves, reads, restart}, "1 draining, 2 offered, 3 offered"},
+		"also if it comes late":  {running, then{restart, saves}, "1 draining, 2 offered, 3 stopping"},
+		"a reader ends first":    {waiting, nil, "1 stopping, 2 offered, 3 ready"},
+		"and is then replaced":   {waiting, then{raise(1, CopyGone)}, "2 offered, 3 active"},
+		"unless it saves":        {waiting, then{saves, raise(1, CopyGone)}, "2 starting, 3 stopping"},
+		"nor by its standby":     {third, then{raise(1, CopyGone)}, "2 stopping, 3 active"},
+		"an unsafe standby runs": {unsafe, then{crash(1, false)}, "2 active, 3 starting"},
+		"but ends at a deploy":   {unsafe, then{restart}, "1 draining, 2 stopping, 3 offered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := workerBench(t, "")

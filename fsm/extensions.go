@@ -19,6 +19,7 @@ const (
 	extensionDeletions   uint64 = 11
 	extensionInvitations uint64 = 12
 	extensionErasures    uint64 = 13
+	extensionHazards     uint64 = 14
 )
 
 // extensions lists the state's extensions by number.
@@ -37,6 +38,7 @@ func (s *State) extensions() []extension {
 		{extensionDeletions, len(s.botsWithDeletions()) > 0, s.encodeDeletions, s.decodeDeletions},
 		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
 		{extensionErasures, s.anyErasure(), s.encodeErasures, s.decodeErasures},
+		{extensionHazards, s.anyHazard(), s.encodeHazards, s.decodeHazards},
 	}
 }
 

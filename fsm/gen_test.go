@@ -431,7 +431,9 @@ func (g *gen) consumer(b *Bot) Command {
 		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
 	}
 	cp := rapid.SampledFrom(c.Copies).Draw(g.t, "copy")
-	switch what := g.n("step", 0, 12); {
+	switch what := g.n("step", 0, 13); {
+	case what == 13:
+		return &ReportHazard{ConsumerRef: ref, ID: cp.ID, Hazard: Hazard{HazardLevel(g.n("level", 0, 2)), "a file"}}
 	case what == 12:
 		return &DropConsumer{ref}
 	case what == 11:

@@ -106,6 +106,7 @@ func samples() map[Kind]Command {
 			Counters: Counters{Stale: 1, Thrown: 2, Late: 3, TimedOut: 4}, CaughtUp: true, Last: true,
 		},
 		KindRestartConsumer: &RestartConsumer{ConsumerRef: theWorker, Version: 2},
+		KindReportHazard:    &ReportHazard{ConsumerRef: theWorker, ID: 7, Hazard: Hazard{HazardExclusive, "a port"}},
 		KindDropConsumer:    &DropConsumer{ConsumerRef: theWorker},
 
 		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},

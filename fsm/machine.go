@@ -223,7 +223,8 @@ func retainsBytes(cmd Command) bool {
 	case *Events, *Part, *Fail, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
 		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
-	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer:
+	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
+		*ReportHazard:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

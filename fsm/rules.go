@@ -30,6 +30,7 @@ var rulesOf = map[Kind]uint64{
 	KindAck:             rulesConsumers,
 	KindRestartConsumer: rulesConsumers,
 	KindDropConsumer:    rulesConsumers,
+	KindReportHazard:    rulesHazards,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -78,6 +79,8 @@ const (
 	rulesShardZero   = 7 // what Discord sends to shard 0 whatever its guild moves with that shard when a bot grows
 
 	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
+	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoCut
+	rulesNewLogin = 8 // a copy that has caught up may begin again
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

@@ -25,6 +25,8 @@ const (
 	beatDeadline  = heartbeatInterval * 3 / 2
 	// writeTimeout bounds a write: a client that doesn't read for this long is dropped.
 	writeTimeout = 30 * time.Second
+	// workerTimeout replaces both for a worker, which can't resume. worker/protocol decides how long it may block.
+	workerTimeout = 25 * time.Hour
 	// closeTimeout is how long a client may take to answer a close frame.
 	closeTimeout = time.Second
 	// actTimeout bounds an operation that waits for the cluster.

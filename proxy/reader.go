@@ -57,7 +57,7 @@ func (c *conn) read() {
 			in.frame = f
 		}
 		if in.end == nil && in.frame.op == discord.OpHeartbeat {
-			_ = c.ws.SetReadDeadline(time.Now().Add(beatDeadline))
+			c.awaitHeartbeat()
 		}
 		select {
 		case c.inbox <- in:
@@ -71,6 +71,14 @@ func (c *conn) read() {
 			c.drain(err)
 			return
 		}
+	}
+}
+
+// awaitHeartbeat sets the deadline for the next heartbeat.
+func (c *conn) awaitHeartbeat() {
+	_ = c.ws.SetReadDeadline(time.Now().Add(beatDeadline))
+	if c.supervised.Load() { // checked afterwards, since the loop may set it at any moment
+		_ = c.ws.SetReadDeadline(time.Now().Add(workerTimeout))
 	}
 }
 

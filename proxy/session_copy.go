@@ -78,6 +78,8 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 func (s *copySession) start(c *conn) {
 	if s.client.Copy != 0 {
 		c.self = c.direct
+		c.cork.setTimeout(workerTimeout)
+		c.awaitHeartbeat()
 	}
 }
 

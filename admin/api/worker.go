@@ -13,6 +13,13 @@ const (
 	WorkerDown      = "down"      // no copy runs
 )
 
+// How far the processes of a worker overlap at a deploy.
+const (
+	OverlapFull  = "full"  // the new one serves while the old one finishes its events
+	OverlapStart = "start" // the new one starts beside the old one, and serves when that has exited
+	OverlapNone  = "none"  // the old one exits before the new one starts
+)
+
 // Worker is the program that the cluster runs for a bot, and the answer to GET /v1/worker.
 type Worker struct {
 	Bot   string `json:"bot"`
@@ -24,6 +31,9 @@ type Worker struct {
 	Copies []WorkerCopy `json:"copies"`
 	// Intents is the bit set that the program asks for.
 	Intents uint64 `json:"intents"`
+	// Overlap says how the copy that serves or stops is replaced, and OverlapWhy says why. Both are "" without one.
+	Overlap    string `json:"overlap,omitempty"` // full, start, none
+	OverlapWhy string `json:"overlap_why,omitempty"`
 
 	// Version counts the restarts that were asked for. One has succeeded when Started reaches its version, and else
 	// has failed when Failed does.

@@ -311,7 +311,7 @@ func Health(st *api.Status) string {
 		switch p.Code {
 		case "few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
 			"shards_growing", "intents_differ", "config_differs":
-		case "rules_held", "rules_not_held", "caches_differ":
+		case "rules_held", "rules_not_held", "caches_differ", "worker_standby_unsafe":
 		case "bot_removed":
 			if len(st.Bots) == 0 {
 				return "degraded"

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"sync"
@@ -106,11 +107,34 @@ func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
 			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
 		})
 	}
+	w.Overlap, w.OverlapWhy = overlap(c)
 	if c.Begun {
 		w.Unfinished = uint64(len(c.Open)) + b.LastPos - c.Read
 		w.OldestMS, w.WaitingMS = ageAfter(b, c.Watermark(), now), ageAfter(b, c.Read, now)
 	}
 	return w
+}
+
+// overlap says how the active copy, or else one that is ending, is replaced.
+func overlap(c *fsm.Consumer) (how, why string) {
+	cp, found := c.Active()
+	for _, other := range c.Copies {
+		stricter := cp.State != fsm.CopyActive && other.Hazard.Level >= cp.Hazard.Level
+		if other.State > fsm.CopyActive && stricter {
+			cp, found = other, true
+		}
+	}
+	switch {
+	case !found:
+		return "", ""
+	case cp.Exclusive:
+		return api.OverlapNone, "--worker-exclusive is set"
+	case cp.Hazard.Level == fsm.HazardExclusive:
+		return api.OverlapNone, cp.Hazard.Why
+	case cp.Hazard.Level == fsm.HazardReads:
+		return api.OverlapStart, cp.Hazard.Why
+	}
+	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "no state file, port or timer is known")
 }
 
 // ageAfter returns the age in milliseconds of the journal's first event after a position, or 0 if there is none.

@@ -22,6 +22,7 @@ type setup struct {
 	dir     string   // the working directory, if it isn't the site's
 	env     []string
 	standby bool
+	oneNode bool
 	oneHost bool // all nodes share the first host, and talk over loopback
 }
 
@@ -47,6 +48,9 @@ func newCluster(s *site, o setup) *cluster {
 		c.System = testcluster.Real{Net: c.System.(testcluster.Real).Net, Dir: o.dir}
 	}
 	c.add("joe", "--bootstrap")
+	if o.oneNode {
+		return c
+	}
 	wait.For(c.T, "there is a join token", func() error {
 		res := c.CLI("joe", "join-token", "create", "--ttl", "24h", "--out", c.path("join-token"))
 		return wait.That(res.Code == 0, "%s", res.Stderr)

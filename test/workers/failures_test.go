@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -27,6 +28,8 @@ func TestBrokenVersionLeavesTheOldOneRunning(t *testing.T) {
 	c.serving()
 	l, old := c.messages(), c.active()
 
+	good, err := os.ReadFile(c.path("bot.js"))
+	c.Must(err)
 	c.File("bot.js", "process.exit(7);\n")
 	if res := c.CLI("joe", "worker", "restart"); res.Code == 0 || !strings.Contains(res.Stderr, "exit status 7") {
 		t.Errorf("the command ends with %+v", res)
@@ -36,6 +39,12 @@ func TestBrokenVersionLeavesTheOldOneRunning(t *testing.T) {
 	if now := c.active(); now != old {
 		t.Errorf("process %d has taken over from %d", now.pid, old.pid)
 	}
+	if res := c.CLI("joe", "doctor"); res.Code == 0 || !strings.Contains(res.Stdout, "failed to start") {
+		t.Errorf("one crash from an outage, doctor ends with %+v", res)
+	}
+	c.File("bot.js", string(good))
+	c.OK("joe", "worker", "restart")
+	wait.For(c.T, "the cluster is well", c.well)
 }
 
 func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {

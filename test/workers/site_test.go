@@ -69,10 +69,15 @@ func (s *site) spawn(name string, machine int, o testproc.Options) testcluster.P
 func (s *site) direct(name string, command []string, env ...string) (testcluster.Process, *recording) {
 	s.T.Helper()
 	calls := &recording{path: s.path(name + ".calls")}
-	env = append(env, "CALLS="+calls.path, "DISCORD_API="+s.Sim.URL()+"/api", "DISCORD_TOKEN="+s.Sim.Token())
+	env = append(env, s.directEnv(calls)...)
 	p := s.spawn(name, testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
 	wait.For(s.T, name+" is ready", func() error { return calls.has("ready", p.PID()) })
 	return p, calls
+}
+
+// directEnv points a bot at Discord itself.
+func (s *site) directEnv(calls *recording) []string {
+	return []string{"CALLS=" + calls.path, "DISCORD_API=" + s.Sim.URL() + "/api", "DISCORD_TOKEN=" + s.Sim.Token()}
 }
 
 // listChannels lists the text channels. Neighbours are in different guilds.

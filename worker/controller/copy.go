@@ -73,6 +73,12 @@ func (c *Copy) finished(a protocol.Finished) {
 	c.runs.done(a.Pos, a.Timeout)
 }
 
+func (c *Copy) blocked(d time.Duration) {
+	c.host.o.Logger.Warn("the worker's program is blocked, and events wait for it: "+
+		"move slow synchronous calls off its event loop", zap.String("code", "worker_blocked"),
+		zap.String("bot", c.rules.Ref.Bot), zap.Duration("for", d))
+}
+
 func (c *Copy) halted() {
 	c.haltedAt = time.Now()
 	c.stopServing()

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"crypto/subtle"
+	"encoding/json"
 	"net/http"
 	"strings"
 	"sync"
@@ -20,6 +21,8 @@ const (
 	silentAfter = 3 * time.Second
 	// maxUnsent bounds the messages that wait for a link. Beats don't reach it before a write times out.
 	maxUnsent = 1024
+	// maxHazard bounds the bytes of a hazard, which may name a path.
+	maxHazard = 32 << 10
 )
 
 // ServeSupervisor serves a supervisor's link until it ends. wrongKey delays the answer to a key that is unknown.
@@ -91,6 +94,10 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the key doesn't belong to a worker running on this node", http.StatusUnauthorized)
 		return
 	}
+	if r.Method == http.MethodPost {
+		c.serveHazard(w, r)
+		return
+	}
 	p, hello, ok := h.accept(w, r)
 	if !ok {
 		return
@@ -103,11 +110,21 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	p.serve(0, func(m link.Message) {
 		if m.Op == link.OpError {
 			c.runs.fail(m.Event, m.Why)
-			return
 		}
 		h.input(func() { c.rules.Handle(p, m) })
 	})
 	h.input(func() { c.rules.DropLink(p) })
+}
+
+// serveHazard takes a link.OpHazard from a process that may have no link.
+func (c *Copy) serveHazard(w http.ResponseWriter, r *http.Request) {
+	var m link.Message
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxHazard)).Decode(&m) != nil || m.Op != link.OpHazard {
+		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusBadRequest)
+		return
+	}
+	c.host.input(func() { c.rules.Handle(nil, m) })
+	w.WriteHeader(http.StatusNoContent)
 }
 
 // enter gives the rules a link. If they take it, which they don't once the host is closed, it counts in wg.

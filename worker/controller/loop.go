@@ -103,6 +103,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		if c := h.copies[a.Copy]; c != nil { // a connection may outlast its copy
 			c.finished(a)
 		}
+	case protocol.Blocked:
+		h.copies[a.Copy].blocked(a.For)
 	case protocol.Halted:
 		h.copies[a.Copy].halted()
 	case protocol.Exited:

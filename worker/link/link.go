@@ -7,7 +7,7 @@ package link
 const (
 	// PathSupervisor takes a supervisor. It shows a client key, or the node's own secret.
 	PathSupervisor = "/botnode/supervisor"
-	// PathAddon takes the add-on of one process. It shows its copy's key.
+	// PathAddon takes the add-on of one process. It shows its copy's key. A POST there is one OpHazard.
 	PathAddon = "/botnode/addon"
 )
 
@@ -46,9 +46,13 @@ const (
 
 // The messages that an add-on sends.
 const (
-	OpReady = "ready" // the library has all guilds of Shards
-	OpDone  = "done"  // Events are finished
-	OpError = "error" // a listener of Event has failed, and Why is its error
+	OpReady  = "ready"  // the library has all guilds of Shards
+	OpDone   = "done"   // Events are finished
+	OpError  = "error"  // a listener of Event has failed, and Why is its error
+	OpBegan  = "began"  // the listeners of Event are about to be called; only if the node has asked
+	OpFinal  = "final"  // Event must not run again: it waits for a user, or ends the process
+	OpQuit   = "quit"   // the program logs out on purpose, because of Event unless that is 0. Events are finished
+	OpHazard = "hazard" // the program does Why, which has the fsm.HazardLevel Level
 )
 
 // BeatMS is the interval of OpBeat, in milliseconds.
@@ -72,6 +76,8 @@ type Message struct {
 	// Library is in an add-on's hello: "discord.js 14.28.1". If Lacks names a hook, the add-on only redirects.
 	Library string `json:"library,omitempty"`
 	Lacks   string `json:"lacks,omitempty"`
+	// Confirms, in the same hello, means that it knows OpBegan and OpQuit. An older `botnode run` doesn't.
+	Confirms bool `json:"confirms,omitempty"`
 	// Standby, in start and in the welcome of an add-on, holds the program's start back until the copy is active.
 	Standby bool `json:"standby,omitempty"`
 	// TimeoutMS, in the welcome of an add-on, is how long an event may stay open.
@@ -81,14 +87,23 @@ type Message struct {
 	// Busy, in ready, means that the program's own start is still running. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
-	Event  uint64   `json:"event,omitempty"`  // error
-	Events []uint64 `json:"events,omitempty"` // done
+	Level uint8 `json:"level,omitempty"` // hazard
+
+	Event  uint64   `json:"event,omitempty"`  // error, began, final, quit
+	Events []uint64 `json:"events,omitempty"` // done, quit
 	// Failed, Late and TimedOut are in done. They count, since the last one, listeners that have thrown, requests for
 	// an event that was done already, and events that were closed after TimeoutMS.
 	Failed   uint64 `json:"failed,omitempty"`
 	Late     uint64 `json:"late,omitempty"`
 	TimedOut uint64 `json:"timed_out,omitempty"`
 }
+
+// The values of Settings.Reruns.
+const (
+	RerunsCrash  = "crash"  // those that a crash has interrupted, unless they are final
+	RerunsNever  = "never"  // none that has begun
+	RerunsAlways = "always" // also final ones, and those that outlast a drain
+)
 
 // Settings say how a supervisor's copies are run.
 type Settings struct {
@@ -101,6 +116,12 @@ type Settings struct {
 	Standby bool `json:"standby,omitempty"`
 	// Exclusive means that no two copies may run at once.
 	Exclusive bool `json:"exclusive,omitempty"`
+	// Overlap means that two copies may run at once, whatever their hazards.
+	Overlap bool `json:"overlap,omitempty"`
+	// Reruns says which unfinished events run again. Empty stands for RerunsCrash.
+	Reruns string `json:"reruns,omitempty"`
+	// MatchByOrder gives a repeated run the remembered answers in their order, whatever its requests contain.
+	MatchByOrder bool `json:"match_by_order,omitempty"`
 	// StartTimeoutMS is how long a copy may take to get ready.
 	StartTimeoutMS int64 `json:"start_timeout_ms"`
 	// EventTimeoutMS is how long an event may stay open.

@@ -80,6 +80,11 @@ type (
 		Copy, Pos uint64
 		Timeout   time.Duration
 	}
+	// Blocked tells that the program hasn't read its connection for a time.
+	Blocked struct {
+		Copy uint64
+		For  time.Duration
+	}
 	// Halted tells that the copy begins to stop.
 	Halted struct{ Copy uint64 }
 	// Exited tells that its processes have ended. Why is empty if that was planned. A crash counts against Suspects.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -11,6 +12,7 @@ import (
 type addonLink struct {
 	conn  Conn
 	waits bool // for the answer to its leave
+	quit  bool // its program has logged out
 }
 
 // AddLink takes an add-on's link after its hello. It reports false if the copy or the host is ending.
@@ -20,6 +22,7 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 	}
 	c.links = append(c.links, &addonLink{conn: conn})
 	c.contacted, c.hooked = true, hello.Lacks == ""
+	c.confirms = hello.Confirms
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,
 	}})
@@ -28,10 +31,19 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 
 // DropLink records that an add-on's link has ended.
 func (c *Copy) DropLink(conn Conn) {
+	quit := c.link(conn).quit
 	c.links = slices.DeleteFunc(c.links, func(l *addonLink) bool { return l.conn == conn })
-	if c.following {
+	if c.following && !quit && !c.loggedOut {
 		c.halt(end{why: "one of the worker's processes exited", vague: true})
 	}
+}
+
+// link returns the link of a connection, or one that belongs to no copy.
+func (c *Copy) link(conn Conn) *addonLink {
+	if i := slices.IndexFunc(c.links, func(l *addonLink) bool { return l.conn == conn }); i >= 0 {
+		return c.links[i]
+	}
+	return &addonLink{}
 }
 
 // Handle takes a message of an add-on.
@@ -39,8 +51,9 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 	switch m.Op {
 	case link.OpReady:
 		for _, shard := range m.Shards {
-			if s := c.stream(shard); s != nil {
-				s.ready, s.busy = true, m.Busy
+			if s := c.stream(shard); s != nil && !s.over {
+				s.ready, s.busy, s.link = true, m.Busy, c.link(conn)
+				s.link.quit = false
 			}
 		}
 	case link.OpDone:
@@ -55,11 +68,15 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 			c.done(pos, timeout)
 		}
 		c.dirty = true
+	case link.OpBegan, link.OpFinal, link.OpError:
+		c.noteRun(m.Event, m.Op != link.OpBegan)
+	case link.OpQuit:
+		c.quit(c.link(conn), m)
+	case link.OpHazard:
+		c.AddHazard(fsm.HazardLevel(m.Level), m.Why)
 	case link.OpLeave:
 		c.signaled = true
-		for _, l := range c.links {
-			l.waits = l.waits || l.conn == conn
-		}
+		c.link(conn).waits = true
 		if c.phase >= exiting {
 			c.answerLeaves()
 		}

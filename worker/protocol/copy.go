@@ -13,6 +13,8 @@ type Copy struct {
 	ID  uint64
 	// Standby means that it was started as one.
 	Standby bool
+	// MatchByOrder is that of link.Settings.
+	MatchByOrder bool
 
 	host       *Host
 	settings   link.Settings
@@ -24,6 +26,7 @@ type Copy struct {
 	shards    int
 	contacted bool // the program has come to this node
 	hooked    bool // its add-on has all hooks
+	confirms  bool // and sends link.OpBegan when asked
 	signaled  bool // a process has had a SIGTERM
 	draining  bool // it is to drain without waiting for a successor
 	state     fsm.CopyState
@@ -33,11 +36,14 @@ type Copy struct {
 	counters  fsm.Counters
 	cursor
 	reports
+	hazards
+	logout
 
-	phase phase
-	end   end
-	call  *Call  // what the phase waits for
-	exit  string // how its processes have ended
+	phase  phase
+	end    end
+	call   *Call  // what the phase waits for
+	exit   string // how its processes have ended
+	exitAt Time
 }
 
 // keyDrainTimeout is how long a replaced client has to confirm its events. Its machine may be dead.
@@ -54,6 +60,10 @@ func (h *Host) start(c *Copy) {
 		return
 	}
 	c.host, c.started, c.state = h, h.at.Now, fsm.CopyStarting
+	c.MatchByOrder = c.settings.MatchByOrder
+	if c.settings.Overlap {
+		c.hazard.Why = "--worker-overlap is set"
+	}
 	h.copies = append(h.copies, c)
 	start := Start{Copy: c}
 	if s := c.supervisor; s != nil {
@@ -68,6 +78,7 @@ func (c *Copy) step(state *fsm.State) {
 		c.serve(state)
 	}
 	if c.phase == serving {
+		c.reportHazard(state)
 		c.reportUrgent()
 		c.reportProgress()
 		return
@@ -94,9 +105,12 @@ func (c *Copy) serve(state *fsm.State) {
 	if me.Serves() && !c.served {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
 	}
-	more := c.follow(&v, &me)
+	c.beside = c.beside || !c.served && v.hasActive()
+	more := c.brokenAt == 0 && c.follow(&v, &me)
+	c.checkBroken()
+	c.checkBlocked()
 	c.checkStart(&v)
-	c.checkStop(more)
+	c.checkStop(&v, more)
 	if more {
 		c.host.again()
 	}

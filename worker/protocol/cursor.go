@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/worker/link"
 )
 
 const (
@@ -43,6 +44,10 @@ type cursor struct {
 	pings    uint64
 	last     bool // it is draining, and reads no further
 
+	probe    uint64 // the last ping that checks whether the program is blocked
+	probedAt Time
+	blocked  bool
+
 	young []*Event // the running events that began last, the oldest first
 }
 
@@ -54,6 +59,7 @@ type Event struct {
 	begun   Time
 	suspect bool // it runs alone while it is young
 	ping    uint64
+	rerun
 	requests
 }
 
@@ -149,7 +155,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 			s.order(orders{Active: true})
 		}
 	}
-	blocked := c.settleHeld(v)
+	blocked := c.settleHeld(v) || me.Cut == fsm.NoCut && !c.servesOn()
 	for _, e := range v.entries {
 		blocked = blocked || !c.take(v, me, e)
 		if blocked {
@@ -162,7 +168,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	if c.read == v.last && !c.caughtUp {
 		c.caughtUp, c.dirty = true, true
 	}
-	if me.State == fsm.CopyDraining && !c.last {
+	if me.State == fsm.CopyDraining && me.Cut != fsm.NoCut && !c.last {
 		c.last, c.urgent = true, true
 	}
 	c.askReceipts()
@@ -205,7 +211,7 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 	}
 	given := map[*Stream]orders{}
 	c.open = slices.DeleteFunc(c.open, func(e *Event) (drop bool) {
-		if e.running {
+		if e.running || e.stream.over {
 			return false
 		}
 		o := given[e.stream]
@@ -312,6 +318,10 @@ func (c *Copy) begin(v *view, e *Event) bool {
 	}
 	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
 	e.answered, e.Again = was.Answered, again
+	e.confirm = c.confirms && (was.Deaths > 0 || c.settings.Reruns == link.RerunsNever)
+	if e.confirm {
+		e.stream.order(orders{Confirm: []uint64{e.Pos}})
+	}
 	c.running++
 	c.host.emit(Began{Copy: c.ID, Entry: e.Entry, Deaths: was.Deaths})
 	if again || suspect {
@@ -353,13 +363,18 @@ func (c *Copy) askReceipts() {
 	if !barrier && !unasked {
 		return
 	}
-	c.pings++
-	if barrier {
-		c.barrier = c.pings
+	if ping := c.sendPing(); barrier {
+		c.barrier = ping
 	}
+}
+
+// sendPing queues a ping for each connection, and returns its number.
+func (c *Copy) sendPing() uint64 {
+	c.pings++
 	for _, s := range c.streams {
 		s.push(Item{Ping: c.pings})
 	}
+	return c.pings
 }
 
 // hasCaughtUp reports whether the program has started, and its library has read what came before the barrier.

@@ -19,6 +19,8 @@ func (c *Copy) checkStart(v *view) {
 	case c.following && c.state == fsm.CopyStarting && (!v.hasActive() || c.hasCaughtUp()):
 		c.propose(fsm.CopyReady)
 	case c.following && c.state > fsm.CopyStarting, limit == 0, c.host.at.Now-c.started < limit:
+	case c.loggedOut:
+		c.halt(end{why: fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit)})
 	case !c.contacted:
 		c.halt(end{why: fmt.Sprintf("the worker didn't connect to the node within %v. "+
 			"It was stopped, in case it was bypassing botnode and connecting to Discord directly. "+
@@ -31,16 +33,30 @@ func (c *Copy) checkStart(v *view) {
 }
 
 // checkStop drains a copy that is to end, and stops it when it has.
-func (c *Copy) checkStop(more bool) {
+func (c *Copy) checkStop(v *view, more bool) {
 	limit := millis(c.settings.DrainTimeoutMS)
 	switch asked := c.signaled || c.draining; {
-	case c.state == fsm.CopyDraining && (c.running == 0 && !more || c.host.at.Now-c.since >= limit):
+	case c.state == fsm.CopyDraining && c.running == 0 && !more:
 		c.halt(end{})
+	case c.state == fsm.CopyDraining && (c.host.at.Now-c.since >= limit || !v.hasActive() && c.waitsInVain()):
+		c.halt(end{givesUp: true})
 	case asked && c.state == fsm.CopyActive:
 		c.propose(fsm.CopyDraining)
 	case asked && c.state < fsm.CopyActive:
 		c.halt(end{})
 	}
+}
+
+// waitsInVain reports whether all that a draining copy still runs waits for users, whose answers it won't get.
+func (c *Copy) waitsInVain() bool {
+	return c.last && c.host.at.Now-c.since >= youngFor &&
+		!slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && !e.final })
+}
+
+// servesOn reports whether a copy that drains with fsm.NoCut takes new events. It does while it has to wait for a slow
+// one anyway, so that the bot is silent only for the restart itself.
+func (c *Copy) servesOn() bool {
+	return c.hasSlow() && c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS)-youngFor
 }
 
 // leaveScope says what a supervisor leaves.
@@ -65,7 +81,7 @@ func (s *Supervisor) leave(consumer *fsm.Consumer) {
 		return
 	}
 	for _, c := range s.copies {
-		c.draining = s.leaves > 1
+		c.draining = c.draining || s.leaves > 1
 	}
 	// If all nodes stop at once, the one with the active copy needs the others' votes until it has drained.
 	needed := !s.remote() && s.leaves < 2 && slices.ContainsFunc(consumer.Copies, func(cp fsm.Copy) bool {

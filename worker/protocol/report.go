@@ -60,7 +60,9 @@ func (c *Copy) ack() *fsm.Ack {
 	ack := &fsm.Ack{ConsumerRef: c.Ref, ID: c.ID, Counters: c.counters, CaughtUp: c.caughtUp, Last: c.last}
 	ack.Read = c.read
 	for _, e := range c.open {
-		ack.Open = append(ack.Open, fsm.OpenEvent{Pos: e.Pos, Answered: e.answered})
+		if !c.isLastRun(e) {
+			ack.Open = append(ack.Open, fsm.OpenEvent{Pos: e.Pos, Answered: e.answered})
+		}
 	}
 	return ack
 }

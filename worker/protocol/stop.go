@@ -32,12 +32,15 @@ type end struct {
 	removed bool   // the state has dropped the copy
 	// blameless means that neither the program nor an event is the cause.
 	blameless bool
+	givesUp   bool     // the events that have begun don't run again
 	suspects  []uint64 // the events that a crash counts against
 	failed    bool     // it had not run for long
 	ordered   bool     // the supervisor has been told to stop it
 }
 
 const whyRemoved = "the cluster no longer lists this worker process, usually because its node stopped responding"
+
+const whyDisconnected = "the worker's gateway connection closed"
 
 const (
 	// healthyAfter is how long a copy must have served for its crash not to count against its supervisor.
@@ -71,10 +74,11 @@ func (c *Copy) ended(how string, own bool) {
 		return
 	}
 	if !c.contacted && own {
-		how += " (before the program connected to the node)"
+		how += " (before the program connected to the node; if that is a failed login, botnode's add-on " +
+			"didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
 	}
 	c.halt(end{why: how, blameless: !own})
-	c.exit = how
+	c.exit, c.exitAt = how, c.host.at.Now
 }
 
 // waits reports whether a copy that stops has to stay in its phase.
@@ -83,11 +87,12 @@ func (c *Copy) waits(state *fsm.State) bool {
 	case closingLinks: // other processes of the copy may live on
 		return c.end.why != "" && len(c.links) > 0 && !c.host.due(c.since+linksWait)
 	case remembering:
-		return c.call.pending()
+		return !c.reportHazard(state) || c.call.pending()
 	case acking, stopping, removing:
 		return !c.host.committed(c.call)
 	case exiting:
-		return c.endProcesses()
+		// A program may first write its state file as it ends, and the state has to know that before it promotes.
+		return c.endProcesses() || len(c.links) > 0 && !c.host.due(c.exitAt+quitWait) || !c.reportHazard(state)
 	case idling:
 		// A replaced client stays connected, without events, while another one is active. If it were disconnected, it
 		// would identify again and replace the other.
@@ -104,8 +109,11 @@ func (c *Copy) nextPhase() {
 	c.since, c.call = h.at.Now, nil
 	switch c.phase {
 	case closingLinks:
-		c.judgeEnd()
+		if e.removed && c.supervisor != nil {
+			c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: e.why})
+		}
 	case remembering:
+		c.judgeEnd()
 		c.call = &Call{}
 		h.emit(Remember{c.call, c.ID})
 	case acking:
@@ -138,17 +146,17 @@ func (c *Copy) nextPhase() {
 	}
 }
 
-// judgeEnd decides whether the copy has failed, and kills one that the cluster has replaced.
+// judgeEnd decides whether the copy has failed.
 func (c *Copy) judgeEnd() {
 	e, s := &c.end, c.supervisor
 	if s == nil {
 		return
 	}
+	if c.exitedOnPurpose() {
+		e.why, e.vague = "", false
+	}
 	e.failed = e.why != "" && !e.blameless && (!c.served || c.host.at.Now-c.activeAt < healthyAfter)
 	s.recovered = s.recovered || c.served && !e.failed
-	if e.removed {
-		s.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: e.why})
-	}
 }
 
 // why returns the best reason for the copy's end; "" if it was planned.
@@ -164,11 +172,9 @@ func (c *Copy) suspects() (positions []uint64) {
 	if c.end.why == "" || c.end.blameless || c.plain {
 		return nil
 	}
-	if c.runsAlone() {
-		return []uint64{c.young[0].Pos}
-	}
+	alone := c.runsAlone()
 	for _, e := range c.open {
-		if e.running {
+		if e.running && (e.began || !e.confirm) && !c.isLastRun(e) && (!alone || e == c.young[0]) {
 			positions = append(positions, e.Pos)
 		}
 	}
@@ -180,10 +186,10 @@ func (c *Copy) endProcesses() (left bool) {
 	if c.supervisor == nil || c.exit != "" {
 		return false
 	}
-	ending := c.signaled || c.end.vague
+	ending := c.signaled || c.end.vague || c.loggedOut
 	if !c.end.ordered && (!ending || c.host.due(c.since+ownExitWait)) {
 		c.end.ordered = true
-		c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.end.why})
+		c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.end.why, Kill: c.mustNotSave()})
 	}
 	return true
 }

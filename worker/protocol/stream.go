@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -31,14 +32,19 @@ func (c *Copy) Identify() (first, plain bool, err error) {
 		return true, true, ErrStopped
 	}
 	if c.plain {
+		c.AddHazard(fsm.HazardExclusive, "runs without botnode's add-on, so its files and ports are unknown")
 		c.propose(fsm.CopyReady)
 	}
 	return true, c.plain, nil
 }
 
-// MayBegin is false for a plain copy while another one runs events: it can't follow with its listeners muted.
+// MayBegin is false for a plain copy while another one runs events: it can't follow with its listeners muted. After a
+// logout it is false until that has been dealt with.
 func (c *Copy) MayBegin(state *fsm.State) bool {
 	consumer := consumerOf(state, c.Ref)
+	if c.loggedOut && (c.following || !c.isAcknowledged(consumer)) {
+		return false
+	}
 	me, _ := consumer.Copy(c.ID)
 	other := func(cp fsm.Copy) bool { return cp.ID != c.ID && cp.State == fsm.CopyDraining }
 	return !c.plain || c.keyPrefix != "" || me.Serves() && !slices.ContainsFunc(consumer.Copies, other)
@@ -56,6 +62,9 @@ type Origin struct {
 
 // Begin sets the copy's cursor.
 func (c *Copy) Begin(o Origin) {
+	if c.loggedOut {
+		c.logout, c.cursor = logout{}, cursor{plain: c.plain, takeover: c.takeover}
+	}
 	c.read, c.answers, c.keyPrefix, c.history = o.From, o.Last, o.KeyPrefix, o.History
 }
 
@@ -110,6 +119,7 @@ type Stream struct {
 	passes func(*fsm.Entry) bool
 	since  Time
 
+	link  *addonLink // of its process, once that is ready
 	queue []Item
 	ready bool
 	busy  bool // its program may still fail in its start
@@ -153,12 +163,16 @@ func (s *Stream) Pong(ping uint64) {
 // Close records that the connection has ended. Until a worker follows the journal, its library may try again.
 func (s *Stream) Close() {
 	c := s.copy
-	if c.stream(s.shard) != s {
+	if c.stream(s.shard) != s || c.loggedOut {
+		return
+	}
+	if c.following && c.confirms && !c.plain {
+		c.brokenAt = cmp.Or(c.brokenAt, c.host.at.Now, 1)
 		return
 	}
 	c.streams = slices.DeleteFunc(c.streams, func(other *Stream) bool { return other == s })
 	if c.following || c.supervisor == nil {
-		c.halt(end{why: "the worker's gateway connection closed", vague: true})
+		c.halt(end{why: whyDisconnected, vague: true})
 	}
 }
 
@@ -185,6 +199,8 @@ type orders struct {
 	Active bool     `json:"active,omitempty"`
 	Run    []uint64 `json:"run,omitempty"`
 	Drop   []uint64 `json:"drop,omitempty"`
+	// Confirm asks for link.OpBegan.
+	Confirm []uint64 `json:"confirm,omitempty"`
 }
 
 // order queues orders for the add-on, if there is one.

@@ -28,6 +28,7 @@ export function worker(w) {
       others.map(copy),
       row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none',
         w.waiting_ms > 60000),
+      w.overlap && row('Overlap at a deploy', `${w.overlap}: ${w.overlap_why}`),
       row('Restarts', number(w.version)),
       row('Crashes', number(w.crashes), w.recent_crashes > 0),
       count('Lost events', w.lost), count('Interactions too old to answer', w.stale),

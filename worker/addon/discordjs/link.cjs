@@ -125,7 +125,7 @@ function open(hello) {
     connect((upgraded) => {
       socket = upgraded.setNoDelay();
       serve(socket, resolve);
-      send({ op: 'hello', ...hello });
+      send({ op: 'hello', confirms: true, ...hello });
       if (hazard) send(hazard);
     });
   });

@@ -24,6 +24,7 @@ const MODULES = process.env.ADDON_MODULES ?? fileURLToPath(new URL('../node_modu
 export const CLIENT = `
   const { Client, REST, WebhookClient } = require('discord.js');
   const client = new Client({ intents: 33283 });
+  client.on('typingStart', () => {}); // a client without listeners is taken for a set-up script
   client.login('a token from a file');
 `;
 
@@ -175,6 +176,11 @@ export class FakeNode {
     if (url === '/api/v10/gateway/bot' && headers.authorization === `Bot ${KEY}`) {
       const limit = { total: 1000, remaining: 1000, reset_after: 60_000, max_concurrency: 1 };
       answer(200, { url: this.url.replace('http', 'ws'), shards: 2, session_start_limit: limit });
+      return;
+    }
+    if (url === '/botnode/addon') {
+      this.#add(this.messages, JSON.parse(await text(request)));
+      answer();
       return;
     }
     const { authorization, 'botnode-event': event } = headers;

@@ -50,6 +50,8 @@ def guild(id):
 class Node:
     def __init__(self, welcome):
         self.messages = asyncio.Queue()  # of the link, after the hello
+        self.hazards = []
+        self.final = set()  # the events that must not run again
         self.requests = asyncio.Queue()  # those that write
         self.member_requests = asyncio.Queue()
         self.answering = asyncio.Event()  # they wait while it is clear
@@ -97,13 +99,20 @@ class Node:
         self.hello = json.loads(await reader.readline())
         self.send("welcome", **self._welcome)
         async for line in reader:
-            self.messages.put_nowait(json.loads(line))
+            report = json.loads(line)
+            if report["op"] == "final":
+                self.final.add(report["event"])
+            else:
+                self.messages.put_nowait(report)
 
     async def _serve_http(self, request):
         if request.path == "/":
             return await self._serve_gateway(request)
         if request.headers.get("Authorization") != "Bot " + KEY:
             return _json({"message": "401: Unauthorized", "code": 0}, 401)
+        if request.path == "/botnode/addon":
+            self.hazards.append(await request.json())
+            return web.Response(status=204)
         route = request.path[len("/api/v10"):]
         if request.method != "POST":
             return _json(_READS.get(route, []))

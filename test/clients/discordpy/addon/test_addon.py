@@ -37,15 +37,16 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(self.errors.close)
         self.bot = await asyncio.create_subprocess_exec(
             sys.executable, *arguments, env=environment(self.node.url), stdout=subprocess.PIPE, stderr=self.errors)
-        self.addAsyncCleanup(self.end_bot)
+        self.addAsyncCleanup(self.end_bot, self.bot, self.errors)
         self.exit = asyncio.create_task(self.bot.wait())
         self.exit.add_done_callback(lambda _: self.node.messages.put_nowait({"op": "the process has ended"}))
 
-    async def end_bot(self):
-        if self.bot.returncode is None:
-            self.bot.kill()
-        await self.bot.communicate()
-        print(self.stderr(), end="")  # shown if the test has failed
+    async def end_bot(self, bot, errors):
+        if bot.returncode is None:
+            bot.kill()
+        await bot.communicate()
+        errors.seek(0)
+        print(errors.read(), end="")  # shown if the test has failed
 
     def stderr(self):
         self.errors.seek(0)
@@ -122,6 +123,7 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         await self.say(9, "!ping")  # discord.py queues its answer behind the first
         await self.say(1, "!ask")
         await self.reports(events=[1], timed_out=1)
+        self.assertEqual(self.node.final, {1})
         self.node.answering.set()
         await self.requests(SEND, "8")
         await self.requests(SEND, "9")
@@ -195,6 +197,26 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         await self.reports(op="ready", shards=[0])
         self.assertGreater(time.monotonic() - self.node.identified_at, 1.9)
 
+    async def test_hazards(self):
+        for code, level in {
+            "open('out.txt', 'w'); open('out.txt', 'a'); socket.socket().bind(('127.0.0.1', 0))": 0,
+            "import sqlite3; sqlite3.connect('a.db').execute('create table t (a)')": 0,
+            f"import {LIBRARY}": 0,
+            "open('a.json')": 1,
+            "open('a.json'); open('a.json', 'w')": 2,
+            "open('a.json', 'r+')": 2,
+            "open('a.json'); open('tmp', 'w'); os.replace('tmp', 'a.json')": 2,
+            "p = pathlib.Path('new.json'); p.exists() or p.write_text('{}')": 2,
+            "os.listdir(); open('guild', 'w')": 2,
+            "fcntl.flock(open('b', 'w'), fcntl.LOCK_EX)": 2,
+            "socket.socket(socket.AF_UNIX).bind('api')": 2,
+        }.items():
+            with self.subTest(code), tempfile.TemporaryDirectory() as folder:
+                pathlib.Path(folder, "a.json").write_text("{}")
+                await self.launch("-c", f"import fcntl, os, pathlib, socket; os.chdir({folder!r}); {code}")
+                self.assertEqual(await soon(self.exit), 0)
+                self.assertEqual(max([0] + [h["level"] for h in self.node.hazards]), level, self.node.hazards)
+
     async def leave(self, *ways):
         await self.start(*ways)
         self.bot.terminate()
@@ -204,7 +226,7 @@ class Worker(unittest.IsolatedAsyncioTestCase):
 
     async def test_sigterm_ends_a_program_after_left(self):
         await self.leave()
-        self.assertIn(await soon(self.exit), (-signal.SIGTERM, 0))  # the forks have a handler
+        self.assertIn(await soon(self.exit), (-signal.SIGINT, 0))
 
     async def test_sigterm_reaches_a_handler_after_left(self):
         await self.leave("handler")
@@ -223,13 +245,13 @@ class Worker(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await soon(self.exit), 1)
         self.assertIn("connection to the node closed", self.stderr())
 
-    async def test_closing_finishes_only_the_event_that_closes(self):
+    async def test_closing_finishes_the_events_that_have_begun(self):
         await self.start()
         self.node.answering.clear()
         await self.say(1, "!ping")
         await self.requests(SEND, "1")
         await self.say(2, "!close")
-        await self.reports(events=[2])
+        await self.reports(op="quit", event=2, events=[1, 2])
         await self.reports(op="the process has ended")
 
     async def test_a_library_that_lacks_a_hook_is_only_redirected(self):
@@ -254,7 +276,7 @@ class Start(unittest.TestCase):
         modules = "import sys; print(*sys.modules)"
         off, on = (set(self.python(modules, environment(url))) for url in ("", "http://127.0.0.1:1"))
         self.assertNotIn("botnode_addon", off)
-        self.assertEqual(on - off - {"__future__"}, {"botnode_addon", "botnode_addon.imports"})
+        self.assertEqual(on - off - {"__future__"}, {"botnode_addon", "botnode_addon.imports", "botnode_addon.hazards"})
 
     def test_the_programs_sitecustomize_runs(self):
         with tempfile.TemporaryDirectory() as folder:

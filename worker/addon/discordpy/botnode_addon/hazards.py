@@ -25,7 +25,7 @@ REPORT_TIMEOUT = 5.0
 _STDLIB = os.path.dirname(os.__file__) + "/"
 _SYSTEM = (_STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
 _TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc")
-_NO_STATE = (".py", ".pyc", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
+_NO_STATE = (".py", ".pyc", ".pkg", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
 _URL, _KEY = os.environ.get("BOTNODE_WORKER_URL", ""), os.environ.get("BOTNODE_WORKER_KEY", "")
 
 _seen: dict[str, str] = {}  # by path: "read", "checked" or "listed"

@@ -39,7 +39,7 @@ class Link:
         self.url = url.rstrip("/")
         self.key = key
         self.on_left: Callable[[], None] = lambda: None
-        self._hello = {"library": library, "lacks": lacks}
+        self._hello = {"library": library, "lacks": lacks, "confirms": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
 

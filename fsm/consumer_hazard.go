@@ -1,0 +1,97 @@
+package fsm
+
+import (
+	"math"
+	"slices"
+)
+
+// HazardLevel says how far a copy may overlap with its successor.
+type HazardLevel uint8
+
+// The levels of a hazard. The add-ons send these numbers.
+const (
+	HazardNone      HazardLevel = iota // the successor serves while the copy drains
+	HazardReads                        // the successor starts beside the copy, and serves when that is gone
+	HazardExclusive                    // the successor starts when the copy is gone
+)
+
+// Hazard is what keeps a copy from running beside another one, such as a port or a state file.
+type Hazard struct {
+	Level HazardLevel
+	Why   string // for people
+}
+
+// NoCut is the cut of a draining copy that has no successor yet. It may run new events until it stops.
+const NoCut = math.MaxUint64
+
+func (h *Hazard) encode(w *writer) {
+	w.byte(byte(h.Level))
+	w.string(h.Why)
+}
+
+func (h *Hazard) decode(r *reader) { h.Level, h.Why = HazardLevel(r.byte()), r.string() }
+
+// ReportHazard records a copy's hazard.
+//
+// Guard: it is the copy's first, or has a higher level.
+type ReportHazard struct {
+	ConsumerRef
+	ID     uint64
+	Hazard Hazard
+}
+
+// Kind implements Command.
+func (*ReportHazard) Kind() Kind { return KindReportHazard }
+
+func (c *ReportHazard) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	c.Hazard.encode(w)
+}
+
+func (c *ReportHazard) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.Hazard.decode(r)
+}
+
+func (c *ReportHazard) apply(s *State) Result {
+	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
+		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID })
+		if cp == nil {
+			return noCopy
+		}
+		if h := c.Hazard; cp.Hazard == (Hazard{}) || h.Level > cp.Hazard.Level {
+			cp.Hazard = Hazard{min(h.Level, HazardExclusive), h.Why[:min(len(h.Why), MaxKey)]}
+		}
+		return Result{}
+	})
+}
+
+// hazards returns those of all copies, in the order of a snapshot.
+func (s *State) hazards() (all []*Hazard) {
+	for _, b := range s.botsWithConsumers() {
+		for _, c := range sortedValues(b.consumers.byName) {
+			for i := range c.Copies {
+				all = append(all, &c.Copies[i].Hazard)
+			}
+		}
+	}
+	return all
+}
+
+func (s *State) anyHazard() bool {
+	return slices.ContainsFunc(s.hazards(), func(h *Hazard) bool { return *h != Hazard{} })
+}
+
+func (s *State) encodeHazards(w *writer) {
+	for _, h := range s.hazards() {
+		h.encode(w)
+	}
+}
+
+func (s *State) decodeHazards(r *reader) {
+	for _, h := range s.hazards() {
+		h.decode(r)
+	}
+}

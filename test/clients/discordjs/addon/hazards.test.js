@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CLIENT, FakeNode } from './node.js';
+
+const HARMLESS = `
+  fs.writeFileSync('out.txt', '');
+  fs.appendFileSync('out.txt', '');
+  fs.readdirSync('.');
+  clearTimeout(setTimeout(() => {}, 60_000));
+  require('node:http').createServer().listen(0, '127.0.0.1');
+  client.once('ready', () => require('node:util').promisify(setTimeout)(1));
+`;
+
+for (const [code, why] of [
+  [HARMLESS, /^none$/],
+  [`require('./a.json')`, /^has read .*a\.json/],
+  [`fs.promises.readFile('a.json'); fs.writeFileSync('b', ''); fs.renameSync('b', 'a.json')`, /^keeps state/],
+  [`fs.existsSync('new.json') || fs.createWriteStream('new.json')`, /^keeps state in .*new\.json/],
+  [`require('./module.cjs')`, /^keeps state/],
+  [`require('node:http').createServer().listen('./api')`, /^listens on/],
+  [`client.once('ready', () => setTimeout(() => {}, 60_000))`, /^runs a timer in bot\.js/],
+  [`process.once('SIGINT', () => {})`, /^handles SIGINT/],
+]) {
+  test(`the hazard of ${code}`, async (t) => {
+    const node = await FakeNode.run(t, {
+      'bot.js': `const fs = require('node:fs'); ${CLIENT} ${code}`,
+      'a.json': '{}',
+      'module.cjs': `import('node:fs').then(({ openSync }) => openSync('a.json', 'r+'));`,
+    });
+    await node.until(() => node.messages.some((m) => m.op === 'ready' && !m.busy));
+    assert.match(node.messages.findLast((m) => m.op === 'hazard')?.why ?? 'none', why);
+  });
+}
+
+test('a process that never logs in reports its port', async (t) => {
+  const node = await FakeNode.run(t, { 'web.js': `
+    const { port } = new URL(process.env.BOTNODE_WORKER_URL);
+    require('node:http').createServer().on('error', () => {}).listen(port, '127.0.0.1');
+  ` });
+  assert.match((await node.received('hazard')).why, /^listens on port \d+$/);
+});

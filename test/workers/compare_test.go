@@ -1,0 +1,169 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// The ways in which a trial ends the bot's process. Any other is a message that has the bot end itself.
+const (
+	byDeploy = "deploy"
+	byKill   = "kill"
+	byStop   = "stop"
+)
+
+// TestNoWorseThanAPlainSupervisor runs each kind of bot under both. The short form makes only a kind's first stop.
+func TestNoWorseThanAPlainSupervisor(t *testing.T) {
+	t.Parallel()
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		line := strings.Replace(strings.Join(command, " "), "bot.", "kinds.", 1)
+		for _, k := range kinds {
+			for i, how := range k.stops {
+				if !testing.Short() || i == 0 && !k.long {
+					t.Run(k.name+"/"+how, func(t *testing.T) { compare(t, k, line, how) })
+				}
+			}
+		}
+	})
+}
+
+func compare(t *testing.T, k kind, line, how string) {
+	t.Parallel()
+	command := strings.Fields(line)
+	if strings.HasPrefix(k.name, "setup") {
+		command = []string{"sh", "-c", line + " setup && exec " + line}
+	}
+	plain := k.harm(newTrial(t, k, command, how, false))
+	botnode := k.harm(newTrial(t, k, command, how, true))
+	t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", k.counts, plain, botnode)
+	if k.repeats && how == byKill {
+		plain++
+	}
+	if botnode > plain {
+		t.Errorf("%s: %d, and at most %d are allowed", k.counts, botnode, plain)
+	}
+}
+
+// trial is a bot under one node, or under a plain supervisor: that sends SIGINT, as pm2 does, and starts the bot again
+// when it has ended.
+type trial struct {
+	*site
+	node  *cluster // nil under the plain supervisor
+	calls *recording
+	how   string
+	start func() // of the plain supervisor
+	pid   int    // of the first process
+}
+
+func newTrial(t *testing.T, k kind, command []string, how string, botnode bool) *trial {
+	s := newSite(t, 1)
+	x := &trial{site: s, how: how, calls: &recording{path: s.path("worker.calls")}}
+	s.File("settings.json", "[]")
+	s.Env = append(s.Env, "KIND="+k.name)
+	if botnode {
+		flags := append([]string{"--worker-drain-timeout", "3s"}, k.flags...)
+		x.node = newCluster(s, setup{command: command, flags: flags, oneNode: true})
+	} else {
+		env := s.directEnv(x.calls)
+		x.start = func() {
+			s.spawn("plain", testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
+		}
+		x.start()
+	}
+	x.await("ready", 1)
+	x.pid = x.records("ready")[0].pid
+	x.ping("first")
+	return x
+}
+
+// restart ends the bot's process, and returns when the next one answers.
+func (x *trial) restart() {
+	x.T.Helper()
+	x.beginRestart()
+	x.awaitRestart()
+}
+
+func (x *trial) beginRestart() {
+	x.T.Helper()
+	switch {
+	case x.how == byKill:
+		x.Must(syscall.Kill(x.pid, syscall.SIGKILL))
+	case x.how != byDeploy && x.how != byStop:
+		x.write(x.how)
+	case x.node == nil:
+		x.Must(syscall.Kill(x.pid, syscall.SIGINT))
+	case x.how == byStop:
+		x.node.restart(syscall.SIGINT, "joe")
+	default:
+		_, err := x.Client("joe").Worker().Restart(x.T.Context())
+		x.Must(err)
+	}
+	if x.node == nil {
+		wait.For(x.T, "the process has ended", func() error { return ended(x.pid) })
+		x.start()
+	}
+}
+
+func (x *trial) awaitRestart() {
+	x.T.Helper()
+	wait.For(x.T, "the process has ended", func() error { return ended(x.pid) })
+	x.await("ready", 2)
+	x.ping("second")
+	if x.node == nil {
+		return
+	}
+	if letters := x.OK("joe", "dead-letter", "list"); strings.Contains(letters, "MESSAGE_CREATE") {
+		x.T.Errorf("dead letters:\n%s", letters)
+	}
+	w, err := x.node.worker()
+	x.Must(err)
+	if crashed := x.how == byKill || x.how == "!fail"; crashed != (w.Crashes > 0) {
+		x.T.Errorf("%d crashes: %s", w.Crashes, w.Why)
+	}
+}
+
+func (x *trial) write(text string) {
+	x.T.Helper()
+	_, err := x.say(sim.Say{Channel: x.channels[0], Content: text})
+	x.Must(err)
+}
+
+// ping returns when the bot has begun all earlier messages.
+func (x *trial) ping(id string) {
+	x.T.Helper()
+	x.write("!ping " + id)
+	x.awaitMessage("pong " + id)
+}
+
+func (x *trial) awaitMessage(prefix string) {
+	x.T.Helper()
+	wait.Until(x.T, "the bot says "+prefix, func() bool { return len(x.Visible(prefix)) > 0 })
+}
+
+// records returns what the bot has stored of a kind.
+func (x *trial) records(kind string) []call {
+	return slices.DeleteFunc(slices.Clone(x.calls.read()), func(c call) bool { return c.kind != kind })
+}
+
+func (x *trial) await(kind string, n int) {
+	x.T.Helper()
+	wait.Until(x.T, fmt.Sprint(n, " records of ", kind), func() bool { return len(x.records(kind)) >= n })
+}
+
+// hold keeps the slow commands of a process, or with "start" every login, from going on.
+func (x *trial) hold(who any) (release func()) {
+	file := x.File(fmt.Sprint("hold-", who, ".log"), "")
+	return func() { x.Must(os.Remove(file)) }
+}

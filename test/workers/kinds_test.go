@@ -1,0 +1,221 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// kind is a bot of testdata/kinds.js and kinds.py, and the harm that a restart can do to it.
+type kind struct {
+	name   string
+	stops  []string
+	harm   func(*trial) int
+	counts string // what harm returns
+	flags  []string
+	long   bool // the short form leaves it out
+	// repeats marks the one exception: a listener that a crash interrupts repeats its write.
+	repeats bool
+}
+
+var (
+	deployFirst = []string{byDeploy, byKill, byStop}
+	killFirst   = []string{byKill, byDeploy, byStop}
+)
+
+var kinds = []kind{
+	{name: "settings", stops: deployFirst, harm: setAllTheTime, counts: "lost settings", long: true},
+	{name: "quiet-settings", stops: deployFirst, harm: setDuringTheStart, counts: "lost settings"},
+	{name: "saves-in-handler", stops: deployFirst, harm: setInMemory, counts: "lost settings", long: true},
+	{name: "saves-at-exit", stops: deployFirst, harm: setInMemory, counts: "lost settings"},
+	{name: "port", stops: deployFirst, harm: usePort, counts: "failures of the port"},
+	{name: "timer", stops: deployFirst, harm: tick, counts: "double ticks"},
+	{name: "bet", stops: killFirst, harm: bet, counts: "charges"},
+	{name: "form", stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
+	{name: "rows", stops: killFirst, harm: sendRows, counts: "rows that are marked, and not sent once"},
+	{name: "nonce", stops: deployFirst, harm: greetTwice, counts: "messages", long: true},
+	{name: "exit", stops: []string{"!restart", "!logout"}, harm: interrupt, counts: "charges"},
+	{name: "error", stops: []string{"!fail"}, harm: restartAndCount, counts: "charges", long: true},
+	{name: "slow", stops: deployFirst, harm: interrupt, counts: "charges", repeats: true, long: true},
+	{name: "no-reruns", stops: killFirst, harm: interrupt, counts: "charges", flags: []string{"--worker-reruns=never"}},
+	{name: "setup", stops: killFirst, harm: runSetup, counts: "runs of the script", long: true},
+	{name: "setup-with-listeners", stops: killFirst, harm: runSetup, counts: "runs of the script"},
+	{name: "blocked", stops: []string{"none"}, harm: block, counts: "charges", long: true},
+}
+
+// lostSettings counts those that the bot has confirmed, and that its file lacks.
+func (x *trial) lostSettings() (lost int) {
+	confirmed := x.Visible("set ")
+	text, err := os.ReadFile(x.path("settings.json"))
+	x.Must(err)
+	var stored []string
+	x.Must(json.Unmarshal(text, &stored))
+	for _, p := range confirmed {
+		if !slices.Contains(stored, strings.TrimPrefix(p.Content, "set ")) {
+			lost++
+		}
+	}
+	return lost
+}
+
+func (x *trial) set(key string) {
+	x.write("!set " + key)
+	x.awaitMessage("set " + key)
+}
+
+func setAllTheTime(x *trial) int {
+	stop := x.repeat(20, func(i int) error {
+		_, err := x.say(sim.Say{Channel: x.channels[1], Content: fmt.Sprint("!set ", i)})
+		return err
+	})
+	x.awaitMessage("set ")
+	x.restart()
+	stop()
+	x.set("last")
+	return x.lostSettings()
+}
+
+// setDuringTheStart asks for the bot's first write when the next process has read the file.
+func setDuringTheStart(x *trial) int {
+	release := x.hold("start")
+	x.beginRestart()
+	x.await("started", 2)
+	x.write("!set early")
+	wait.Until(x.T, "the old process answers or is gone", func() bool {
+		return len(x.Visible("set early")) > 0 || ended(x.pid) == nil
+	})
+	release()
+	x.awaitRestart()
+	x.set("last")
+	return x.lostSettings()
+}
+
+// setInMemory has the second process save too, which shows whether it has read what the first one saved.
+func setInMemory(x *trial) int {
+	x.set("first")
+	x.restart()
+	x.set("second")
+	started := x.records("started")
+	x.pid, x.how = started[len(started)-1].pid, byStop
+	x.beginRestart()
+	return x.lostSettings()
+}
+
+func usePort(x *trial) int {
+	x.restart()
+	machine := testcluster.Discord
+	if x.node != nil {
+		machine = x.Nodes["joe"].Machine
+		x.Must(x.node.says("the program listens on port 8080", "worker", "status"))
+	}
+	conn, err := x.System.Dial(x.T.Context(), machine, "127.0.0.1:8080")
+	x.Must(err)
+	x.Must(conn.Close())
+	return len(x.records("no-port"))
+}
+
+// tick counts the old process's ticks after the new one's first, while a slow command keeps it draining.
+func tick(x *trial) (double int) {
+	interrupt(x)
+	replaced := false
+	for _, c := range x.records("tick") {
+		replaced = replaced || c.pid != x.pid
+		if replaced && c.pid == x.pid {
+			double++
+		}
+	}
+	return double
+}
+
+func bet(x *trial) int {
+	x.write("!bet")
+	x.await("waits", 1)
+	return restartAndCount(x)
+}
+
+func interrupt(x *trial) int {
+	x.hold(x.pid)
+	x.write("!slow")
+	x.await("charge", 1)
+	return restartAndCount(x)
+}
+
+func restartAndCount(x *trial) int {
+	x.restart()
+	return len(x.records("charge"))
+}
+
+func fillForm(x *trial) int {
+	x.write("!form")
+	x.await("waits", 1)
+	x.write("Ann")
+	x.await("waits", 2)
+	x.restart()
+	x.write("25")
+	x.ping("last")
+	return len(x.records("name=25"))
+}
+
+func sendRows(x *trial) (wrong int) {
+	x.hold(x.pid)
+	x.write("!rows")
+	x.await("marked2", 1)
+	x.restart()
+	if x.node == nil || x.how != byKill { // else the listener runs again by itself
+		x.write("!rows")
+	}
+	x.await("marked4", 1)
+	for row := 1; row <= 4; row++ {
+		if len(x.Visible(fmt.Sprint("row ", row))) != 1 {
+			wrong++
+		}
+	}
+	return wrong
+}
+
+func greetTwice(x *trial) int {
+	x.write("!greet")
+	x.await("greeted", 1)
+	x.restart()
+	before := len(x.records("greeted"))
+	x.write("!greet")
+	x.await("greeted", before+1)
+	return len(x.Visible("welcome"))
+}
+
+func runSetup(x *trial) int {
+	release := x.hold("start")
+	x.beginRestart()
+	x.await("setup", 2)
+	x.write("!ping meanwhile")
+	release()
+	x.awaitRestart()
+	if x.node != nil {
+		x.awaitMessage("pong meanwhile")
+	}
+	return len(x.records("setup"))
+}
+
+func block(x *trial) int {
+	x.write("!block")
+	x.await("charge", 1)
+	x.write("!ping meanwhile")
+	wait.Within(x.T, "the command is answered", 3*wait.Patience, func() error {
+		return wait.That(len(x.Visible("done")) > 0, "not yet")
+	})
+	if x.node != nil {
+		x.awaitMessage("pong meanwhile")
+		if n := x.Logged("worker_blocked"); n != 1 || ended(x.pid) == nil {
+			x.T.Errorf("%d warnings; the process: %v", n, ended(x.pid))
+		}
+	}
+	return len(x.records("charge"))
+}

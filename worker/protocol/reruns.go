@@ -1,0 +1,74 @@
+package protocol
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/worker/link"
+)
+
+const (
+	// blockedAfter is how long a program may leave a ping unanswered before the log says so.
+	blockedAfter = 10 * time.Second
+	// hungAfter is when it is restarted, unless an event may take longer.
+	hungAfter = 5 * time.Minute
+)
+
+// rerun is what decides whether an unfinished event runs again in the next copy.
+type rerun struct {
+	// confirm means that the add-on tells when the event begins. That costs a message, so it is asked for only where
+	// a crash must tell an event that ran from one that waited.
+	confirm bool
+	began   bool // its listeners are known to have been called
+	final   bool // it has begun to wait for a user, has thrown, or ends the process
+}
+
+// noteRun takes an add-on's word about a running event.
+func (c *Copy) noteRun(pos uint64, final bool) {
+	i, ok := c.find(pos)
+	if !ok {
+		return
+	}
+	e := c.open[i]
+	c.urgent = c.urgent || final && !e.final
+	e.began, e.final, c.dirty = true, e.final || final, true
+}
+
+// isLastRun reports whether the cluster is told that an event is finished, though it may still be running.
+func (c *Copy) isLastRun(e *Event) bool {
+	if c.settings.Reruns == link.RerunsAlways || c.plain || !c.confirms {
+		return false
+	}
+	began := e.began || e.running && e.ping <= e.stream.pong && !e.confirm
+	return e.final || began && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
+}
+
+// hasSlow reports whether an event has been running for youngFor.
+func (c *Copy) hasSlow() bool {
+	return slices.ContainsFunc(c.open, func(e *Event) bool {
+		return e.running && c.host.at.Now-e.begun >= youngFor
+	})
+}
+
+// checkBlocked pings a program that has a slow event, and notices when its event loop doesn't answer.
+func (c *Copy) checkBlocked() {
+	now, limit := c.host.at.Now, millis(c.settings.EventTimeoutMS)
+	if c.supervisor == nil || !c.following {
+		return
+	}
+	unanswered := slices.ContainsFunc(c.streams, func(s *Stream) bool { return s.pong < c.probe })
+	switch silent := now - c.probedAt; {
+	case !c.supervisor.fresh(c.host.at): // the program is paused
+		c.probedAt = now
+	case !unanswered && silent >= beatEvery && c.hasSlow():
+		c.probe, c.probedAt, c.blocked = c.sendPing(), now, false
+	case !unanswered, silent < blockedAfter:
+	case !c.blocked:
+		c.blocked = true
+		c.host.emit(Blocked{Copy: c.ID, For: silent})
+	case silent >= max(limit, hungAfter):
+		c.halt(end{givesUp: true, why: fmt.Sprintf("the program was blocked for %v, and read no event; "+
+			"if it needs that long, raise --worker-event-timeout", silent.Round(time.Second))})
+	}
+}
