@@ -14,6 +14,8 @@ type Attempt struct {
 	waits             Waits
 	held              held
 	replaceNonces     bool
+	byContent         bool
+	data              []byte
 
 	mu       sync.Mutex        // guards all below
 	ordinals map[string]uint64 // calls so far, by method and path
@@ -37,6 +39,11 @@ type AttemptOptions struct {
 	Waits Waits
 	// ReplaceNonces names also the messages that have a nonce. Some libraries give each message a random one.
 	ReplaceNonces bool
+	// ByContent names requests by what they contain, so that an answer serves no other request. A nonce that the
+	// program itself enforces then keeps its effect, and any other is replaced.
+	ByContent bool
+	// Data is the event's JSON. A nonce that occurs in it isn't random.
+	Data []byte
 }
 
 // NewAttempt returns the attempt of one run. A second run of the same handler
@@ -44,7 +51,7 @@ type AttemptOptions struct {
 func NewAttempt(o AttemptOptions) *Attempt {
 	return &Attempt{
 		bot: o.Bot, sid: o.SID, seq: o.Seq, event: o.Event, handler: o.Handler, gate: o.Gate, waits: o.Waits,
-		replaceNonces: o.ReplaceNonces,
+		replaceNonces: o.ReplaceNonces, byContent: o.ByContent, data: o.Data,
 	}
 }
 
@@ -147,6 +154,7 @@ const (
 	safeKey
 	waitKey
 	observerKey
+	applicationKey
 )
 
 // WithAttempt returns a context whose requests belong to the attempt.

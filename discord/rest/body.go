@@ -37,15 +37,8 @@ func addNonce(req *http.Request, nonce nonces) (safe bool, err error) {
 	if req.Body == nil || req.Body == http.NoBody {
 		return false, nil
 	}
-	raw, err := io.ReadAll(io.LimitReader(req.Body, maxBody+1))
-	if err != nil {
-		return false, errors.Join(err, req.Body.Close())
-	}
-	if len(raw) > maxBody {
-		req.Body = prefixed{io.MultiReader(bytes.NewReader(raw), req.Body), req.Body}
-		return false, nil
-	}
-	if err := req.Body.Close(); err != nil {
+	raw, whole, err := bufferBody(req)
+	if !whole {
 		return false, err
 	}
 	done := enforced{body: raw}
@@ -61,6 +54,26 @@ func addNonce(req *http.Request, nonce nonces) (safe bool, err error) {
 	}
 	setBody(req, done.body)
 	return done.safe, nil
+}
+
+// bufferBody reads a request's body and makes it repeatable, unless it is longer than maxBody.
+func bufferBody(req *http.Request) (raw []byte, whole bool, err error) {
+	if req.Body == nil || req.Body == http.NoBody {
+		return nil, true, nil
+	}
+	raw, err = io.ReadAll(io.LimitReader(req.Body, maxBody+1))
+	if err != nil {
+		return nil, false, errors.Join(err, req.Body.Close())
+	}
+	if len(raw) > maxBody {
+		req.Body = prefixed{io.MultiReader(bytes.NewReader(raw), req.Body), req.Body}
+		return nil, false, nil
+	}
+	if err := req.Body.Close(); err != nil {
+		return nil, false, err
+	}
+	setBody(req, raw)
+	return raw, true, nil
 }
 
 // prefixed is a body with its already read start put back in front.

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -36,3 +37,9 @@ func Nonce(p NonceParts) string {
 	h.Write(buf)
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
+
+// randomPrefix tells a result of RandomNonce from a nonce that a program has chosen.
+const randomPrefix = "bn-_"
+
+// RandomNonce returns a nonce of 24 characters for a message that has none.
+func RandomNonce() string { return randomPrefix + rand.Text()[:20] }

@@ -33,7 +33,7 @@ const (
 type once struct {
 	name  string // "" if the call is sent each time
 	first string // the name before any deletion
-	sum   uint64 // see bodyHash
+	sum   uint64 // see bodyHash and content.hash
 	// covered means that Discord itself recognizes a repeat for a while.
 	covered bool
 	// series is what the attempt has counted the call in; "" if it hasn't.
@@ -48,6 +48,9 @@ func (c *call) identify() (err error) {
 	given, _ := c.original.Context().Value(nameKey).(string)
 	if !c.route.creates() || c.attempt == nil && given == "" {
 		return nil
+	}
+	if c.attempt != nil && c.attempt.byContent {
+		return c.identifyByContent()
 	}
 	remembers := c.t.opts.Memory != nil && (c.attempt == nil || c.attempt.event != 0)
 	if remembers {

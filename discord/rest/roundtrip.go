@@ -35,6 +35,8 @@ type RoundTripper struct {
 	limited   logthrottle.Log[Scope]  // 429s, for the log
 	differing logthrottle.Log[string] // repeats with another body, by route
 	underway  inProgress
+	sentAs    recent[string]  // the nonce that Discord got, by the one that a worker has enforced
+	reruns    recent[rerun]   // by the Major of the interaction's webhook
 	open      context.Context //nolint:containedctx // it ends with Close
 	cancel    context.CancelFunc
 }
@@ -140,6 +142,9 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 		return nil, err
 	}
 	c.observed = observed
+	if c.route.OwnToken() && attempt != nil && attempt.byContent {
+		return c.runAnswer()
+	}
 	return c.runOnce()
 }
 

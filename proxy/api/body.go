@@ -2,8 +2,6 @@ package api
 
 import (
 	"bytes"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"io"
 	"mime"
@@ -169,7 +167,7 @@ func (p *payload) load(r *http.Request) *apiError {
 	}
 	set, nonce := rest.SetNonce, p.name
 	if nonce == "" {
-		set, nonce = rest.AddNonce, randomNonce()
+		set, nonce = rest.AddNonce, rest.RandomNonce()
 	}
 	var err error
 	if p.safe, err = set(p.out, nonce); err != nil {
@@ -260,7 +258,7 @@ type formPipe struct {
 func newFormPipe(body io.Reader, src *source, boundary, name string) *formPipe {
 	set, nonce := rest.SetNonceForm, name
 	if nonce == "" {
-		set, nonce = rest.AddNonceForm, randomNonce()
+		set, nonce = rest.AddNonceForm, rest.RandomNonce()
 	}
 	pr, pw := io.Pipe()
 	f := &formPipe{PipeReader: pr, src: src, done: make(chan struct{})}
@@ -278,11 +276,4 @@ func (f *formPipe) end() {
 	_ = f.Close() // never fails
 	f.src.interrupt()
 	<-f.done
-}
-
-// randomNonce returns a nonce of 24 characters.
-func randomNonce() string {
-	var b [18]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return base64.RawURLEncoding.EncodeToString(b[:])
 }

@@ -35,6 +35,9 @@ func (x *request) callback() (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(rest.Safe(context.WithoutCancel(x.Context())), callbackTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.host.ctx, cancel)()
+	if first && (e.Again || answered) {
+		ctx = rest.WithRepeatedAnswer(ctx, jsonscan.String(jsonscan.Get(e.Raw, "application_id")))
+	}
 	x.Header.Set("Accept-Encoding", "identity") // the answer is read here
 	res, err := x.send(ctx)
 	var body []byte

@@ -74,17 +74,25 @@ func (x *request) admit(pos uint64) (err error) {
 	x.event, err = c.rules.Admit(pos)
 	e := x.event
 	if e == nil {
-		x.attempt = rest.NewAttempt(rest.AttemptOptions{Bot: ref.Bot, Gate: x.gate})
+		x.attempt = rest.NewAttempt(rest.AttemptOptions{Bot: ref.Bot, Gate: x.gate, ByContent: c.matchesByContent()})
 		return err
 	}
 	if c.attempts[pos] == nil {
 		c.attempts[pos] = rest.NewAttempt(rest.AttemptOptions{
 			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.ConsumerHandler + ref.Consumer,
-			Event: e.Pos, Gate: x.gate, ReplaceNonces: true,
+			Event: e.Pos, Gate: x.gate, ReplaceNonces: true, ByContent: c.matchesByContent(), Data: e.Raw,
 		})
 	}
 	x.attempt = c.attempts[pos]
 	return nil
+}
+
+// matchesByContent reports how the copy's requests are named. Under older rules the next run may be at a node that
+// knows only their order.
+func (c *Copy) matchesByContent() bool {
+	var rules uint64
+	c.host.o.Backend.View(func(s *fsm.State) { rules = s.Rules })
+	return c.supervised && !c.rules.MatchByOrder && rules >= fsm.RulesMatchByContent
 }
 
 // gate returns why the request must not write now, or nil.
