@@ -16,11 +16,11 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// The ways in which a trial ends the bot's process. Any other is a message that has the bot end itself.
+// The ways in which a test ends the bot's process. Any other is a message that has the bot end itself.
 const (
 	byDeploy = "deploy"
 	byKill   = "kill"
-	byStop   = "stop"
+	byCtrlC  = "stop"
 )
 
 // TestNoWorseThanAPlainSupervisor runs each kind of bot under both. The short form makes only a kind's first stop.
@@ -29,24 +29,24 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		line := strings.Replace(strings.Join(command, " "), "bot.", "kinds.", 1)
-		for _, k := range kinds {
+		for _, k := range botKinds {
 			for i, how := range k.stops {
 				if !testing.Short() || i == 0 && !k.long {
-					t.Run(k.name+"/"+how, func(t *testing.T) { compare(t, k, line, how) })
+					t.Run(k.name+"/"+how, func(t *testing.T) { compareHarm(t, k, line, how) })
 				}
 			}
 		}
 	})
 }
 
-func compare(t *testing.T, k kind, line, how string) {
+func compareHarm(t *testing.T, k kind, line, how string) {
 	t.Parallel()
 	command := strings.Fields(line)
 	if strings.HasPrefix(k.name, "setup") {
 		command = []string{"sh", "-c", line + " setup && exec " + line}
 	}
-	plain := k.harm(newTrial(t, k, command, how, false))
-	botnode := k.harm(newTrial(t, k, command, how, true))
+	plain := k.harm(newBotRun(t, k, command, how, false))
+	botnode := k.harm(newBotRun(t, k, command, how, true))
 	t.Logf("FIGURE %s: %d under a plain supervisor, %d under botnode", k.counts, plain, botnode)
 	if k.repeats && how == byKill {
 		plain++
@@ -56,9 +56,9 @@ func compare(t *testing.T, k kind, line, how string) {
 	}
 }
 
-// trial is a bot under one node, or under a plain supervisor: that sends SIGINT, as pm2 does, and starts the bot again
+// botRun is a bot under one node, or under a plain supervisor: that sends SIGINT, as pm2 does, and starts the bot again
 // when it has ended.
-type trial struct {
+type botRun struct {
 	*site
 	node  *cluster // nil under the plain supervisor
 	calls *recording
@@ -67,9 +67,9 @@ type trial struct {
 	pid   int    // of the first process
 }
 
-func newTrial(t *testing.T, k kind, command []string, how string, botnode bool) *trial {
+func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool) *botRun {
 	s := newSite(t, 1)
-	x := &trial{site: s, how: how, calls: &recording{path: s.path("worker.calls")}}
+	x := &botRun{site: s, how: how, calls: &recording{path: s.path("worker.calls")}}
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
@@ -89,22 +89,22 @@ func newTrial(t *testing.T, k kind, command []string, how string, botnode bool) 
 }
 
 // restart ends the bot's process, and returns when the next one answers.
-func (x *trial) restart() {
+func (x *botRun) restart() {
 	x.T.Helper()
 	x.beginRestart()
 	x.awaitRestart()
 }
 
-func (x *trial) beginRestart() {
+func (x *botRun) beginRestart() {
 	x.T.Helper()
 	switch {
 	case x.how == byKill:
 		x.Must(syscall.Kill(x.pid, syscall.SIGKILL))
-	case x.how != byDeploy && x.how != byStop:
+	case x.how != byDeploy && x.how != byCtrlC:
 		x.write(x.how)
 	case x.node == nil:
 		x.Must(syscall.Kill(x.pid, syscall.SIGINT))
-	case x.how == byStop:
+	case x.how == byCtrlC:
 		x.node.restart(syscall.SIGINT, "joe")
 	default:
 		_, err := x.Client("joe").Worker().Restart(x.T.Context())
@@ -116,7 +116,7 @@ func (x *trial) beginRestart() {
 	}
 }
 
-func (x *trial) awaitRestart() {
+func (x *botRun) awaitRestart() {
 	x.T.Helper()
 	wait.For(x.T, "the process has ended", func() error { return ended(x.pid) })
 	x.await("ready", 2)
@@ -134,36 +134,36 @@ func (x *trial) awaitRestart() {
 	}
 }
 
-func (x *trial) write(text string) {
+func (x *botRun) write(text string) {
 	x.T.Helper()
 	_, err := x.say(sim.Say{Channel: x.channels[0], Content: text})
 	x.Must(err)
 }
 
 // ping returns when the bot has begun all earlier messages.
-func (x *trial) ping(id string) {
+func (x *botRun) ping(id string) {
 	x.T.Helper()
 	x.write("!ping " + id)
 	x.awaitMessage("pong " + id)
 }
 
-func (x *trial) awaitMessage(prefix string) {
+func (x *botRun) awaitMessage(prefix string) {
 	x.T.Helper()
 	wait.Until(x.T, "the bot says "+prefix, func() bool { return len(x.Visible(prefix)) > 0 })
 }
 
 // records returns what the bot has stored of a kind.
-func (x *trial) records(kind string) []call {
+func (x *botRun) records(kind string) []call {
 	return slices.DeleteFunc(slices.Clone(x.calls.read()), func(c call) bool { return c.kind != kind })
 }
 
-func (x *trial) await(kind string, n int) {
+func (x *botRun) await(kind string, n int) {
 	x.T.Helper()
 	wait.Until(x.T, fmt.Sprint(n, " records of ", kind), func() bool { return len(x.records(kind)) >= n })
 }
 
 // hold keeps the slow commands of a process, or with "start" every login, from going on.
-func (x *trial) hold(who any) (release func()) {
+func (x *botRun) hold(who any) (release func()) {
 	file := x.File(fmt.Sprint("hold-", who, ".log"), "")
 	return func() { x.Must(os.Remove(file)) }
 }

@@ -18,7 +18,7 @@ import (
 type kind struct {
 	name   string
 	stops  []string
-	harm   func(*trial) int
+	harm   func(*botRun) int
 	counts string // what harm returns
 	flags  []string
 	long   bool // the short form leaves it out
@@ -27,11 +27,11 @@ type kind struct {
 }
 
 var (
-	deployFirst = []string{byDeploy, byKill, byStop}
-	killFirst   = []string{byKill, byDeploy, byStop}
+	deployFirst = []string{byDeploy, byKill, byCtrlC}
+	killFirst   = []string{byKill, byDeploy, byCtrlC}
 )
 
-var kinds = []kind{
+var botKinds = []kind{
 	{name: "settings", stops: deployFirst, harm: setAllTheTime, counts: "lost settings", long: true},
 	{name: "quiet-settings", stops: deployFirst, harm: setDuringTheStart, counts: "lost settings"},
 	{name: "saves-in-handler", stops: deployFirst, harm: setInMemory, counts: "lost settings", long: true},
@@ -52,7 +52,7 @@ var kinds = []kind{
 }
 
 // lostSettings counts those that the bot has confirmed, and that its file lacks.
-func (x *trial) lostSettings() (lost int) {
+func (x *botRun) lostSettings() (lost int) {
 	confirmed := x.Visible("set ")
 	text, err := os.ReadFile(x.path("settings.json"))
 	x.Must(err)
@@ -66,12 +66,12 @@ func (x *trial) lostSettings() (lost int) {
 	return lost
 }
 
-func (x *trial) set(key string) {
+func (x *botRun) set(key string) {
 	x.write("!set " + key)
 	x.awaitMessage("set " + key)
 }
 
-func setAllTheTime(x *trial) int {
+func setAllTheTime(x *botRun) int {
 	stop := x.repeat(20, func(i int) error {
 		_, err := x.say(sim.Say{Channel: x.channels[1], Content: fmt.Sprint("!set ", i)})
 		return err
@@ -84,7 +84,7 @@ func setAllTheTime(x *trial) int {
 }
 
 // setDuringTheStart asks for the bot's first write when the next process has read the file.
-func setDuringTheStart(x *trial) int {
+func setDuringTheStart(x *botRun) int {
 	release := x.hold("start")
 	x.beginRestart()
 	x.await("started", 2)
@@ -99,17 +99,17 @@ func setDuringTheStart(x *trial) int {
 }
 
 // setInMemory has the second process save too, which shows whether it has read what the first one saved.
-func setInMemory(x *trial) int {
+func setInMemory(x *botRun) int {
 	x.set("first")
 	x.restart()
 	x.set("second")
 	started := x.records("started")
-	x.pid, x.how = started[len(started)-1].pid, byStop
+	x.pid, x.how = started[len(started)-1].pid, byCtrlC
 	x.beginRestart()
 	return x.lostSettings()
 }
 
-func usePort(x *trial) int {
+func usePort(x *botRun) int {
 	x.restart()
 	machine := testcluster.Discord
 	if x.node != nil {
@@ -123,7 +123,7 @@ func usePort(x *trial) int {
 }
 
 // tick counts the old process's ticks after the new one's first, while a slow command keeps it draining.
-func tick(x *trial) (double int) {
+func tick(x *botRun) (double int) {
 	interrupt(x)
 	replaced := false
 	for _, c := range x.records("tick") {
@@ -135,25 +135,25 @@ func tick(x *trial) (double int) {
 	return double
 }
 
-func bet(x *trial) int {
+func bet(x *botRun) int {
 	x.write("!bet")
 	x.await("waits", 1)
 	return restartAndCount(x)
 }
 
-func interrupt(x *trial) int {
+func interrupt(x *botRun) int {
 	x.hold(x.pid)
 	x.write("!slow")
 	x.await("charge", 1)
 	return restartAndCount(x)
 }
 
-func restartAndCount(x *trial) int {
+func restartAndCount(x *botRun) int {
 	x.restart()
 	return len(x.records("charge"))
 }
 
-func fillForm(x *trial) int {
+func fillForm(x *botRun) int {
 	x.write("!form")
 	x.await("waits", 1)
 	x.write("Ann")
@@ -164,7 +164,7 @@ func fillForm(x *trial) int {
 	return len(x.records("name=25"))
 }
 
-func sendRows(x *trial) (wrong int) {
+func sendRows(x *botRun) (wrong int) {
 	x.hold(x.pid)
 	x.write("!rows")
 	x.await("marked2", 1)
@@ -181,7 +181,7 @@ func sendRows(x *trial) (wrong int) {
 	return wrong
 }
 
-func greetTwice(x *trial) int {
+func greetTwice(x *botRun) int {
 	x.write("!greet")
 	x.await("greeted", 1)
 	x.restart()
@@ -191,7 +191,7 @@ func greetTwice(x *trial) int {
 	return len(x.Visible("welcome"))
 }
 
-func runSetup(x *trial) int {
+func runSetup(x *botRun) int {
 	release := x.hold("start")
 	x.beginRestart()
 	x.await("setup", 2)
@@ -204,7 +204,7 @@ func runSetup(x *trial) int {
 	return len(x.records("setup"))
 }
 
-func block(x *trial) int {
+func block(x *botRun) int {
 	x.write("!block")
 	x.await("charge", 1)
 	x.write("!ping meanwhile")
