@@ -3,7 +3,6 @@ package shard
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -11,8 +10,6 @@ import (
 const (
 	// maxUrgentWaits is how many urgent requests of one run may wait at a time. More are a crowd of their own.
 	maxUrgentWaits = 20
-	// unmarkAfter is how long a suspect waits for a limit before the log is told that it doesn't run alone.
-	unmarkAfter = 10 * time.Millisecond
 	// maxExcusedDeaths is how many runners may die while a suspect waits. Another of its goroutines may be the cause.
 	maxExcusedDeaths = 10
 )
@@ -27,10 +24,12 @@ type limitWaits struct {
 	waiting []*func() // for each request, the function that makes it urgent
 }
 
+// BeginRequest implements rest.Waits.
+func (w *limitWaits) BeginRequest() (end func()) { return w.aloneMark.wait() }
+
 // BeginWait implements rest.Waits.
 func (w *limitWaits) BeginWait(hurry func()) (urgent bool, end func()) {
 	w.ctx.pause()
-	waited := w.aloneMark.wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.waiting = append(w.waiting, &hurry)
@@ -38,7 +37,6 @@ func (w *limitWaits) BeginWait(hurry func()) (urgent bool, end func()) {
 		w.mu.Lock()
 		w.waiting = slices.DeleteFunc(w.waiting, func(f *func()) bool { return f == &hurry })
 		w.mu.Unlock()
-		waited()
 		w.ctx.resume()
 	}
 }
@@ -62,7 +60,7 @@ func (x *execution) promote() {
 	}
 }
 
-// aloneMark keeps the mark of an entry that runs alone off while its run waits for a limit. A marked entry is given up
+// aloneMark keeps the mark of an entry that runs alone off while its run waits for Discord. A marked entry is given up
 // if its runner dies, and a run that waits can't be the cause of that.
 type aloneMark struct {
 	x *execution
@@ -77,17 +75,8 @@ func (s *aloneMark) wait() (end func()) {
 	if s == nil || s.x.run.Entry.Deaths > maxExcusedDeaths {
 		return func() {}
 	}
-	unmarked := make(chan struct{})
-	timer := time.AfterFunc(unmarkAfter, func() {
-		defer close(unmarked)
-		s.set(false)
-	})
-	return func() {
-		if !timer.Stop() {
-			<-unmarked
-		}
-		s.set(true)
-	}
+	s.set(false)
+	return func() { s.set(true) }
 }
 
 // set records in the log whether the entry runs alone. If that fails, the entry is found after one more death, or

@@ -66,7 +66,7 @@ func moveAway(p *fakeProposer, times uint64) {
 	}
 }
 
-// A suspect isn't marked as running alone while it waits for a limit, and is marked again before its request is sent.
+// A suspect isn't marked as running alone while it waits for Discord, and is marked again before its handler goes on.
 // Neither that nor the moves before cost one of its three attempts.
 func TestWaitingSuspectIsNotBlamed(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
@@ -78,7 +78,7 @@ func TestWaitingSuspectIsNotBlamed(t *testing.T) {
 				return Outcome{Err: ErrNotFresh} // it began before the last move
 			}
 			if failures.Add(1) == 1 {
-				_, end := d.Waits.BeginWait(func() {})
+				end := d.Waits.BeginRequest()
 				<-granted
 				end()
 				marked <- alone()

@@ -20,6 +20,8 @@ type unhurried struct {
 	first func() // hurries the first request
 }
 
+func (*unhurried) BeginRequest() func() { return func() {} }
+
 func (u *unhurried) BeginWait(hurry func()) (bool, func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -135,6 +135,9 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 	attempt := AttemptFrom(req.Context())
 	attempt.begin()
 	defer attempt.end()
+	if attempt != nil && attempt.waits != nil {
+		defer attempt.waits.BeginRequest()()
+	}
 	t.stats.requests.Add(1)
 	c, err := t.prepare(req, attempt)
 	if err != nil {

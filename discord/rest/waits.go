@@ -9,6 +9,8 @@ import (
 
 // Waits is told when the requests of an [Attempt] wait for limits.
 type Waits interface {
+	// BeginRequest is called before a request, and end after all its waits and retries.
+	BeginRequest() (end func())
 	// BeginWait is called before a request waits, and end after that. The time in between must not count against the
 	// attempt's deadline.
 	//

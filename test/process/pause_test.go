@@ -59,13 +59,15 @@ func TestWaitingOutlivesPauses(t *testing.T) {
 		_, err := c.Sim.Say(sim.Say{Guild: guilds[i], Content: text})
 		must(t, err)
 	}
-	wait.Until(t, "all three wait", func() bool { return c.Summary().Statuses[429] >= 3 })
+	refused := 0
 	for range 4 {
+		wait.Until(t, "all three wait", func() bool { return c.Summary().Statuses[429] >= refused+3 })
 		runner := c.OwnerOf(0)
 		c.Signal(runner, syscall.SIGSTOP)
 		time.Sleep(2500 * time.Millisecond)
 		c.Signal(runner, syscall.SIGCONT)
 		c.WaitServed()
+		refused = c.Summary().Statuses[429]
 	}
 	c.Inject(sim.Fault{Kind: "clear"})
 	wait.Until(t, "nothing waits", func() bool { return c.Bot().Unacked == 0 })
