@@ -2,9 +2,6 @@ package fsm
 
 import "slices"
 
-// RulesMatchByContent are the first rules whose nodes all can name a worker's requests by what they contain.
-const RulesMatchByContent = 8
-
 // Answer is Discord's answer to a request that created something. A repeat of the request gets it, and isn't sent.
 type Answer struct {
 	// Name identifies the request, and is the same for each repeat. A message's name is its nonce.

@@ -52,6 +52,9 @@ const RulesFiredVersion = 7
 // RulesFewHeartbeats are the first rules whose nodes all wait long enough for a leader that leaves heartbeats out.
 const RulesFewHeartbeats = 7
 
+// RulesMatchByContent are the first rules whose nodes all can name a worker's requests by what they contain.
+const RulesMatchByContent = 8
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions

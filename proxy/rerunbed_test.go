@@ -29,6 +29,10 @@ type rerunBed struct {
 }
 
 func onRerunBed(t *testing.T, rules uint64, test func(*rerunBed)) {
+	onRerunBedWith(t, rules, link.Settings{}, test)
+}
+
+func onRerunBedWith(t *testing.T, rules uint64, settings link.Settings, test func(*rerunBed)) {
 	onBed(t, bedOptions{nodes: 2, guilds: 1, rules: rules}, func(t *testing.T, b *bed) {
 		r := &rerunBed{bed: b}
 		b.at = time.Now().UnixMilli()
@@ -42,7 +46,7 @@ func onRerunBed(t *testing.T, rules uint64, test func(*rerunBed)) {
 			t.Cleanup(trip.Close)
 			n.trip = trip
 		}
-		r.program = b.nodes[0].supervise(bedSecret, link.Settings{}).launch()
+		r.program = b.nodes[0].supervise(bedSecret, settings).launch()
 		r.program.gets("active")
 		b.command(5)
 		r.running = r.program.gets("run INTERACTION_CREATE")

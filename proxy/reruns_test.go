@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
 )
 
 const (
@@ -63,6 +64,12 @@ func TestMatchingByOrder(t *testing.T) {
 	onRerunBed(t, fsm.RulesMatchByContent-1, func(r *rerunBed) {
 		r.sendRows(toChannel, "1 2")
 		r.killNode()
+		r.sendRows(toChannel, "3 4 5")
+		r.wantShown("1 2 5")
+	})
+	onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
+		r.sendRows(toChannel, "1 2")
+		r.crash()
 		r.sendRows(toChannel, "3 4 5")
 		r.wantShown("1 2 5")
 	})

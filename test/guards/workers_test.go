@@ -19,6 +19,13 @@ func workerGuards() []guard {
 			test: "TestEventsHaveOneOwner",
 		},
 		{
+			name: "workers/state-file", protects: "A copy that has read a file is gone before the next one serves.",
+			file: "fsm/consumer_reconcile.go",
+			cut:  "x.hindered(next, HazardReads)",
+			with: "x.hindered(next, HazardExclusive)",
+			test: "TestWhichCopyRuns",
+		},
+		{
 			name: "workers/muted-ack", protects: "What a muted copy has read isn't finished.",
 			file: "fsm/consumer_ack.go",
 			cut:  "if cp.Serves() {",

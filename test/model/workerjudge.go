@@ -2,12 +2,13 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
 )
 
-// workerJudge judges the worker's copies, by the invariants W1 to W6.
+// workerJudge judges the worker's copies, by the invariants W1 to W7.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -64,6 +65,23 @@ func (w *workerJudge) judgeRun(id, pos uint64) {
 		w.s.fail("W2", "copy %d runs event %d, which %d is running or has finished", id, pos, old.copy.ID)
 	}
 	w.runner[key] = p
+}
+
+// noteLogout frees the events that a program was given and hasn't begun.
+func (w *workerJudge) noteLogout(p *program) {
+	maps.DeleteFunc(w.runner, func(key eventKey, runner *program) bool { return runner == p && !w.handled[key] })
+}
+
+// judgeSave: no program overwrites what another one has saved under its supervisor, except for a standby (W7).
+func (w *workerJudge) judgeSave(p *program) {
+	if old := p.outdatedBy; old != nil && !p.copy.Standby && !w.fenced(p) && !w.fenced(old) {
+		w.s.fail("W7", "copy %d overwrites the state that %d has saved", p.copy.ID, old.copy.ID)
+	}
+	for _, other := range w.programs {
+		if other != p && other.supervisor == p.supervisor {
+			other.outdatedBy = p
+		}
+	}
 }
 
 // judgeRequest: no request leaves a node that isn't fresh (W3).

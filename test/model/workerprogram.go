@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	slowEvents  script = "takes longer than a drain"
 	stubborn    script = "ignores SIGTERM"
 	noAddon     script = "has no add-on"
+	savesState  script = "has a state file"
+	logsOut     script = "logs out, and in again"
 )
 
 // program stands for the processes of a copy, with their library and add-on.
@@ -34,10 +37,12 @@ type program struct {
 	stream     *protocol.Stream
 	script     script
 	exited     bool
+	running    []uint64
 
 	// For the judge.
 	generation uint64
-	replaces   uint64 // the copy that was active at its start
+	replaces   uint64   // the copy that was active at its start
+	outdatedBy *program // has written the state file since this one read it
 	ready      bool
 	halted     bool
 	finished   map[uint64]bool // the events that it has reported before it was halted
@@ -50,7 +55,10 @@ func (h *workerHost) launch(a protocol.Start) {
 		finished: map[uint64]bool{},
 	}
 	if s.fault(0.7) {
-		p.script = []script{slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon}[s.rng.IntN(7)]
+		scripts := []script{
+			slowStart, neverReady, failsToInit, crashes, slowEvents, stubborn, noAddon, logsOut, savesState, savesState,
+		}
+		p.script = scripts[s.rng.IntN(len(scripts))]
 	}
 	s.tracef("%s starts copy %d, which %s", h.ref, p.copy.ID, p.script)
 	p.exited = p.supervisor.closed
@@ -59,7 +67,7 @@ func (h *workerHost) launch(a protocol.Start) {
 		p.after(s.between(0, 2*time.Second), func() { p.exit("exit status 1") })
 	}
 	p.after(s.between(0, 50*time.Millisecond), func() {
-		if p.script == noAddon || p.copy.AddLink(p, link.Message{}) {
+		if p.script == noAddon || p.copy.AddLink(p, link.Message{Confirms: p.script == logsOut}) {
 			p.identify()
 		}
 	})
@@ -120,6 +128,9 @@ func (p *program) getReady() {
 	if p.script == neverReady {
 		return
 	}
+	if p.script == savesState {
+		p.send(link.Message{Op: link.OpHazard, Level: uint8(fsm.HazardReads)})
+	}
 	took := p.h.s.between(0, 50*time.Millisecond)
 	if p.script == slowStart || p.script == failsToInit {
 		took = p.h.s.between(0, startTimeout)
@@ -132,10 +143,36 @@ func (p *program) getReady() {
 		}
 		p.ready = true
 		p.send(link.Message{Op: link.OpReady, Shards: []int{0}})
+		if p.script == logsOut && p.h.s.fault(0.7) {
+			p.after(p.h.s.between(0, time.Second), p.logOut)
+		}
 	})
 }
 
+// logOut gives the running events up, as a plain restart would.
+func (p *program) logOut() {
+	for _, pos := range p.running {
+		p.h.s.workers.handled[eventKey{p.generation, pos}] = true
+	}
+	p.send(link.Message{Op: link.OpQuit, Events: p.running})
+	p.h.s.workers.noteLogout(p)
+	p.h.input(p.stream.Close)
+	p.running, p.stream = nil, nil
+	p.after(p.h.s.between(0, 50*time.Millisecond), p.identify)
+}
+
+// save writes the state file from memory, if the program has one.
+func (p *program) save() {
+	if p.script == savesState && p.ready {
+		p.send(link.Message{Op: link.OpHazard, Level: uint8(fsm.HazardExclusive)})
+		p.h.s.workers.judgeSave(p)
+	}
+}
+
 func (p *program) read() {
+	if p.stream == nil {
+		return
+	}
 	items, _ := p.stream.Take()
 	p.h.stepIn(0)
 	for _, it := range items {
@@ -158,6 +195,7 @@ func (p *program) read() {
 
 // run calls an event's listener, which makes one request.
 func (p *program) run(pos uint64) {
+	p.running = append(p.running, pos)
 	most := p.h.s.knobs.Run
 	if p.script == slowEvents {
 		most = 2 * drainTimeout
@@ -166,6 +204,9 @@ func (p *program) run(pos uint64) {
 }
 
 func (p *program) request(pos uint64) {
+	if !slices.Contains(p.running, pos) {
+		return
+	}
 	h := p.h
 	e, err := p.copy.Admit(pos)
 	if at := h.moment(); err == nil {
@@ -180,6 +221,10 @@ func (p *program) request(pos uint64) {
 	case e != nil && p.halted:
 		_ = e.Refuse() // its error ends the listener
 	}
+	p.running = slices.DeleteFunc(p.running, func(other uint64) bool { return other == pos })
+	if pos%64 == 0 {
+		p.save()
+	}
 	p.send(link.Message{Op: link.OpDone, Events: []uint64{pos}})
 }
 
@@ -191,7 +236,12 @@ func (p *program) stop(kill bool) {
 	}
 	s.on(p.h.node, grace, func() { p.exit("signal: killed") })
 	if p.script != stubborn {
-		p.after(s.between(0, 50*time.Millisecond), func() { p.exit("signal: terminated") })
+		p.after(s.between(0, 50*time.Millisecond), func() {
+			if !kill {
+				p.save()
+			}
+			p.exit("signal: terminated")
+		})
 	}
 }
 
