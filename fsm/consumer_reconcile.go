@@ -57,7 +57,9 @@ func (x reconciler) outdated(active *Copy) bool {
 	if active.Version < x.Version {
 		return true
 	}
-	if !x.b.Config.Failback && active.Placement == x.b.Config.Placement {
+	// A fail-back that ends the copy first would do so again and again if the preferred node can't start the program.
+	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive
+	if !failback && active.Placement == x.b.Config.Placement {
 		return false
 	}
 	return nil != x.find(func(cp *Copy) bool {

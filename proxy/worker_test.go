@@ -15,11 +15,12 @@ import (
 
 // fakeSupervisor does on a link what the test tells it.
 type fakeSupervisor struct {
-	n     *bedNode
-	conn  *link.Conn
-	heard chan link.Message // all but beats
-	busy  bool              // its programs don't finish their start
-	fresh atomic.Bool       // as the last beat said
+	n        *bedNode
+	conn     *link.Conn
+	heard    chan link.Message // all but beats
+	busy     bool              // its programs don't finish their start
+	confirms bool              // their add-on is of this version
+	fresh    atomic.Bool       // as the last beat said
 }
 
 func (n *bedNode) openLink(path, key string) (*link.Conn, error) {
@@ -119,8 +120,8 @@ type tagged struct {
 		Pos       uint64
 		Key, Mode string
 	}
-	Active    bool
-	Run, Drop []uint64
+	Active             bool
+	Run, Drop, Confirm []uint64
 }
 
 // String is what tests compare.
@@ -128,6 +129,8 @@ func (e tagged) String() string {
 	switch {
 	case e.Active:
 		return "active"
+	case e.Confirm != nil:
+		return "confirm"
 	case e.T == "BOTNODE":
 		return fmt.Sprint("run ", len(e.Run), ", drop ", len(e.Drop))
 	case e.content() != "":
@@ -141,7 +144,7 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 	s.n.t.Helper()
 	start := s.expect(link.OpStart)
 	c := &fakeCopy{s: s, id: start.Copy, key: start.Key, events: make(chan tagged, 10_000)}
-	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none"})
+	c.addon, _ = s.n.greet(link.PathAddon, c.key, link.Message{Library: "none", Confirms: s.confirms})
 	c.client = s.n.dial("v=10")
 	c.catchesUp = true
 	c.send(discord.OpIdentify, fmt.Sprintf(`{"token":%q,"intents":%d}`, c.key, discord.IntentsAll))

@@ -144,9 +144,10 @@ func mapStrings(field string, value any, f func(field, text string) string) any 
 }
 
 var (
-	// generated finds UUIDs, times in ISO 8601, and Discord's markup for times.
-	generated = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}` +
-		`|\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?|<t:\d{1,13}(:[a-zA-Z])?>`)
+	// generated finds times in ISO 8601, and Discord's markup for times.
+	generated = regexp.MustCompile(
+		`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?|<t:\d{1,13}(:[a-zA-Z])?>`)
+	uuid = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
 	// generatedWord is 16 random bytes as discord.py writes them, or Unix milliseconds. A snowflake is neither.
 	generatedWord = regexp.MustCompile(`^([0-9a-f]{32}|[12]\d{12})$`)
 	word          = regexp.MustCompile(`[[:alnum:]]+`)
@@ -160,9 +161,9 @@ func stable(field, text string) string {
 	}
 	text = generated.ReplaceAllLiteralString(text, mask)
 	if field != "custom_id" && field != "filename" && !strings.HasPrefix(text, "attachment://") {
-		return text // here such a word may be an amount, or an avatar's hash
+		return text // here such a word may be an amount, a licence key, or an avatar's hash
 	}
-	return word.ReplaceAllStringFunc(text, func(w string) string {
+	return word.ReplaceAllStringFunc(uuid.ReplaceAllLiteralString(text, mask), func(w string) string {
 		return generatedWord.ReplaceAllLiteralString(w, mask)
 	})
 }

@@ -134,7 +134,7 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	case cp.Hazard.Level == fsm.HazardReads:
 		return api.OverlapStart, cp.Hazard.Why
 	}
-	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "no state file, port or timer is known")
+	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "judging that needs rules version 8, and a current add-on")
 }
 
 // ageAfter returns the age in milliseconds of the journal's first event after a position, or 0 if there is none.

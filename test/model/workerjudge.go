@@ -69,7 +69,7 @@ func (w *workerJudge) judgeRun(id, pos uint64) {
 
 // noteLogout frees the events that a program was given and hasn't begun.
 func (w *workerJudge) noteLogout(p *program) {
-	maps.DeleteFunc(w.runner, func(key eventKey, runner *program) bool { return runner == p && !w.handled[key] })
+	maps.DeleteFunc(w.runner, func(key eventKey, by *program) bool { return by == p && !p.finished[key.pos] })
 }
 
 // judgeSave: no program overwrites what another one has saved under its supervisor, except for a standby (W7).

@@ -48,6 +48,7 @@ var botKinds = []kind{
 	{name: "no-reruns", stops: killFirst, harm: interrupt, counts: "charges", flags: []string{"--worker-reruns=never"}},
 	{name: "setup", stops: killFirst, harm: runSetup, counts: "runs of the script", long: true},
 	{name: "setup-with-listeners", stops: killFirst, harm: runSetup, counts: "runs of the script"},
+	{name: "blocked-deploy", stops: []string{byDeploy}, harm: interruptBlock, counts: "charges", long: true},
 	{name: "blocked", stops: []string{"none"}, harm: block, counts: "charges", long: true},
 }
 
@@ -202,6 +203,15 @@ func runSetup(x *botRun) int {
 		x.awaitMessage("pong meanwhile")
 	}
 	return len(x.records("setup"))
+}
+
+func interruptBlock(x *botRun) int {
+	x.write("!block")
+	x.await("charge", 1)
+	if x.node == nil {
+		x.how = byKill // what a supervisor does when its signal has no effect
+	}
+	return restartAndCount(x)
 }
 
 func block(x *botRun) int {

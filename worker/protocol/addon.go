@@ -23,6 +23,9 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 	c.links = append(c.links, &addonLink{conn: conn})
 	c.contacted, c.hooked = true, hello.Lacks == ""
 	c.confirms = hello.Confirms
+	if c.confirms && c.hazard.Why == "" {
+		c.hazard.Why = "the program has no state file, port or timer"
+	}
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,
 	}})
@@ -86,7 +89,7 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 // answerLeaves lets the processes that have had a SIGTERM act on it.
 func (c *Copy) answerLeaves() {
 	for _, l := range c.links {
-		if l.waits {
+		if l.waits && !c.mustNotSave() {
 			l.waits = false
 			c.host.emit(Send{l.conn, link.Message{Op: link.OpLeft}})
 		}

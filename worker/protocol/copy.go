@@ -74,6 +74,7 @@ func (h *Host) start(c *Copy) {
 }
 
 func (c *Copy) step(state *fsm.State) {
+	c.noteOthers(state)
 	if c.phase == serving {
 		c.serve(state)
 	}
@@ -105,7 +106,6 @@ func (c *Copy) serve(state *fsm.State) {
 	if me.Serves() && !c.served {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
 	}
-	c.beside = c.beside || !c.served && v.hasActive()
 	more := c.brokenAt == 0 && c.follow(&v, &me)
 	c.checkBroken()
 	c.checkBlocked()

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
@@ -11,6 +12,9 @@ import (
 // A deploy replaces a running copy: an operator has asked for a restart (fsm.RestartConsumer), or the copy's
 // supervisor or node is stopping. The successor starts as in restart.go. Once it is ready, the replicated state
 // promotes it, and the old copy drains and stops.
+
+// longestPause is how long new events wait for one listener of a copy that has to end before its successor serves.
+const longestPause = 5 * time.Second
 
 // checkStart proposes that the copy is ready, or stops one that takes too long.
 func (c *Copy) checkStart(v *view) {
@@ -38,8 +42,9 @@ func (c *Copy) checkStop(v *view, more bool) {
 	switch asked := c.signaled || c.draining; {
 	case c.state == fsm.CopyDraining && c.running == 0 && !more:
 		c.halt(end{})
-	case c.state == fsm.CopyDraining && (c.host.at.Now-c.since >= limit || !v.hasActive() && c.waitsInVain()):
-		c.halt(end{givesUp: true})
+	case c.state == fsm.CopyDraining && !v.hasActive() && c.waitsInVain(),
+		c.state == fsm.CopyDraining && c.host.at.Now-c.since >= limit && (c.last || !c.expectsAnEnd()):
+		c.giveUp("")
 	case asked && c.state == fsm.CopyActive:
 		c.propose(fsm.CopyDraining)
 	case asked && c.state < fsm.CopyActive:
@@ -56,7 +61,20 @@ func (c *Copy) waitsInVain() bool {
 // servesOn reports whether a copy that drains with fsm.NoCut takes new events. It does while it has to wait for a slow
 // one anyway, so that the bot is silent only for the restart itself.
 func (c *Copy) servesOn() bool {
-	return c.hasSlow() && c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS)-youngFor
+	return c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS) &&
+		slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && !c.endsSoon(e) })
+}
+
+// expectsAnEnd reports whether such a copy still waits for an event that it took shortly before its timeout.
+func (c *Copy) expectsAnEnd() bool {
+	return slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && c.endsSoon(e) })
+}
+
+// endsSoon reports whether new events wait for a running one. One that began during the drain gets longer, or a bot
+// that always has a slow command running would never be idle.
+func (c *Copy) endsSoon(e *Event) bool {
+	age := c.host.at.Now - e.begun
+	return age < youngFor || age < longestPause && e.begun > c.since && !e.final
 }
 
 // leaveScope says what a supervisor leaves.

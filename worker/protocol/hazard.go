@@ -1,6 +1,10 @@
 package protocol
 
-import "github.com/botnode/botnode/fsm"
+import (
+	"slices"
+
+	"github.com/botnode/botnode/fsm"
+)
 
 // hazards is what a copy knows against running beside another one. The replicated state acts on it.
 type hazards struct {
@@ -29,5 +33,14 @@ func (c *Copy) reportHazard(state *fsm.State) bool {
 	return false
 }
 
+// noteOthers records whether another copy serves or stops while this one waits.
+func (c *Copy) noteOthers(state *fsm.State) {
+	if !c.served && !c.beside {
+		c.beside = slices.ContainsFunc(consumerOf(state, c.Ref).Copies, func(cp fsm.Copy) bool {
+			return cp.ID != c.ID && cp.State >= fsm.CopyActive
+		})
+	}
+}
+
 // mustNotSave reports whether the copy would overwrite another one's state with older data if it ended in order.
-func (c *Copy) mustNotSave() bool { return c.beside && !c.served && c.hazard.Level > fsm.HazardNone }
+func (c *Copy) mustNotSave() bool { return c.beside && !c.served && !c.settings.Overlap }

@@ -31,6 +31,7 @@ func (c *Copy) quit(l *addonLink, m link.Message) {
 		return
 	}
 	l.quit, c.urgent = true, true
+	before := c.logout
 	c.logout = logout{loggedOut: true, byEvent: m.Event != 0}
 	switch others := slices.ContainsFunc(c.links, func(o *addonLink) bool { return !o.quit }); {
 	case c.phase != serving:
@@ -42,7 +43,7 @@ func (c *Copy) quit(l *addonLink, m link.Message) {
 		c.release(slices.DeleteFunc(slices.Clone(c.streams), func(s *Stream) bool { return s.link != l }))
 		c.draining, c.last = true, true
 	default:
-		l.quit, c.logout = false, logout{}
+		l.quit, c.logout = false, before
 	}
 }
 

@@ -27,7 +27,7 @@ type rerun struct {
 // noteRun takes an add-on's word about a running event.
 func (c *Copy) noteRun(pos uint64, final bool) {
 	i, ok := c.find(pos)
-	if !ok {
+	if !ok || c.open[i].refused { // then its error is botnode's doing
 		return
 	}
 	e := c.open[i]
@@ -40,8 +40,19 @@ func (c *Copy) isLastRun(e *Event) bool {
 	if c.settings.Reruns == link.RerunsAlways || c.plain || !c.confirms {
 		return false
 	}
-	began := e.began || e.running && e.ping <= e.stream.pong && !e.confirm
-	return e.final || began && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
+	return e.final || e.hasBegun() && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
+}
+
+func (e *Event) hasBegun() bool { return e.began || e.running && e.ping <= e.stream.pong && !e.confirm }
+
+// giveUp stops the copy, and ends the events that have begun. In a blocked program, the first event without a pong
+// after it is taken for the one that blocks.
+func (c *Copy) giveUp(why string) {
+	i := slices.IndexFunc(c.open, func(e *Event) bool { return e.running && !e.hasBegun() })
+	if i >= 0 && !c.open[i].confirm && c.host.at.Now-c.open[i].begun >= 2*youngFor {
+		c.open[i].began = true
+	}
+	c.halt(end{why: why, givesUp: true})
 }
 
 // hasSlow reports whether an event has been running for youngFor.
@@ -68,7 +79,7 @@ func (c *Copy) checkBlocked() {
 		c.blocked = true
 		c.host.emit(Blocked{Copy: c.ID, For: silent})
 	case silent >= max(limit, hungAfter):
-		c.halt(end{givesUp: true, why: fmt.Sprintf("the program was blocked for %v, and read no event; "+
-			"if it needs that long, raise --worker-event-timeout", silent.Round(time.Second))})
+		c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
+			"if it needs that long, raise --worker-event-timeout", silent.Round(time.Second)))
 	}
 }

@@ -186,7 +186,7 @@ func (c *Copy) endProcesses() (left bool) {
 	if c.supervisor == nil || c.exit != "" {
 		return false
 	}
-	ending := c.signaled || c.end.vague || c.loggedOut
+	ending := c.signaled && !c.mustNotSave() || c.end.vague || c.loggedOut
 	if !c.end.ordered && (!ending || c.host.due(c.since+ownExitWait)) {
 		c.end.ordered = true
 		c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.end.why, Kill: c.mustNotSave()})

@@ -52,6 +52,8 @@ function count(what) {
 class RunningEvent {
   /** It is open until it is reported. */
   open = true;
+  /** It has caused an exception. */
+  failed = false;
   /** Is called when it is closed. */
   onFinish = () => {};
   /** What hasn't settled. */
@@ -93,6 +95,7 @@ class RunningEvent {
    * @param {unknown} error
    */
   fail(error) {
+    this.failed = true;
     count('failed');
     if (!this.position) return;
     const why = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error, { depth: 0 });
@@ -174,6 +177,7 @@ function track(promise) {
 
 /** Tells the node that the program logs out or exits on purpose, which finishes the events that it has begun. */
 function quit() {
+  if (current()?.failed) return current()?.makeFinal(); // a crash, however orderly
   link.send({ op: 'quit', event: current()?.position, events: [...unreported] });
   unreported.clear();
 }

@@ -47,9 +47,10 @@ function read(given, how) {
 function write(given, appends) {
   const file = resolve(given);
   if (!file) return;
-  const known = seen.has(file) || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
+  // require and import read JSON by its real path, and look for it without fs.
+  const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
   if (LOCK.test(file)) report(EXCLUSIVE, `holds the lock file ${file}`);
-  else if (appends ? seen.get(file) === 'read' : known) report(EXCLUSIVE, `keeps state in ${file}`);
+  else if (seen.has(file) || (mayBeRead && !appends)) report(EXCLUSIVE, `keeps state in ${file}`);
 }
 
 /**
@@ -78,6 +79,8 @@ const CALLS = {
   writeFile: (file, _, options) => open(file, options?.flag ?? 'w'),
   appendFile: (file) => write(file, true),
   rename: (_, to) => write(to),
+  unlink: (file) => write(file),
+  rm: (file) => write(file),
   copyFile: (_, to) => write(to),
 };
 

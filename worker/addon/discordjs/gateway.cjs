@@ -18,7 +18,7 @@ const START = new Set(['shardReady', 'ready', 'clientReady']);
 /** How long a deploy waits for the program's ready listeners. Some never return. */
 const BUSY_MS = 10_000;
 /** What a client may listen to without handling any of Discord's events. */
-const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated|newListener)$/;
+const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated)$/;
 /** How often a client without listeners is checked for one. */
 const POLL_MS = 50;
 

@@ -8,9 +8,14 @@ const ANSWERS = /^(?:interactionCreate|messageCreate|messageReaction|messagePoll
 
 /** @param {import('node:events').EventEmitter} client */
 function watchWaits(client) {
-  client.on('newListener', (name) => {
-    if (ANSWERS.test(String(name))) current()?.makeFinal();
-  });
+  // Not by the event newListener, since programs remove all listeners to reload them. `once` calls `on`.
+  for (const method of /** @type {const} */ (['on', 'addListener', 'prependListener'])) {
+    const add = client[method];
+    client[method] = (name, listener) => {
+      if (ANSWERS.test(String(name))) current()?.makeFinal();
+      return add.call(client, name, listener);
+    };
+  }
 }
 
 /** Reports an exit on purpose, and an event that ends the process: it would end the next one too. */
@@ -19,6 +24,15 @@ function watchExits() {
     if (Number(code) === 0) quit();
     else current()?.makeFinal();
   });
+  process.on('uncaughtExceptionMonitor', () => {
+    const event = current();
+    if (event) event.failed = true;
+  });
+  const kill = process.kill;
+  process.kill = (pid, signal) => {
+    if (pid === process.pid && signal === 'SIGINT') current()?.makeFinal();
+    return kill.call(process, pid, signal);
+  };
 }
 
 module.exports = { watchExits, watchWaits };

@@ -16,6 +16,8 @@ for (const [code, why] of [
   [`require('./a.json')`, /^has read .*a\.json/],
   [`fs.promises.readFile('a.json'); fs.writeFileSync('b', ''); fs.renameSync('b', 'a.json')`, /^keeps state/],
   [`fs.existsSync('new.json') || fs.createWriteStream('new.json')`, /^keeps state in .*new\.json/],
+  [`try { require('./b.json'); } catch { fs.writeFileSync('b.json', '{}'); }`, /^keeps state/],
+  [`fs.existsSync('bans.txt'); fs.appendFileSync('bans.txt', '1')`, /^keeps state/],
   [`require('./module.cjs')`, /^keeps state/],
   [`require('node:http').createServer().listen('./api')`, /^listens on/],
   [`client.once('ready', () => setTimeout(() => {}, 60_000))`, /^runs a timer in bot\.js/],

@@ -49,6 +49,8 @@ async def _call_listener(event: Event, listener: Any, /, *args: Any, **kwargs: A
     except BaseException as error:
         if isinstance(error, Exception):
             event.tracker.fail(event, error)
+        if isinstance(error, SystemExit):
+            event.tracker.exit(event, error.code)
         if task := asyncio.current_task():
             task.add_done_callback(event.exit)  # on_error is still to come
         raise

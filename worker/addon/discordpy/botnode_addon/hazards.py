@@ -40,7 +40,7 @@ def report(level: int, why: str) -> None:
     global _highest
     if level <= _highest:
         return
-    _highest = level
+    before, _highest = _highest, level
     import json
     import socket
 
@@ -52,7 +52,7 @@ def report(level: int, why: str) -> None:
             conn.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
             conn.recv(1024)
     except OSError:
-        pass  # without its node the process is about to be killed
+        _highest = before  # the next occasion tries again
 
 
 def is_program(file: str) -> bool:
@@ -112,10 +112,10 @@ def _read(path: Any, how: str) -> None:
 
 def _write(path: Any, appends: bool = False) -> None:
     file = _resolve(path)
-    known = file in _seen or _seen.get(os.path.dirname(file)) == "listed" or len(_seen) >= MAX_FILES
+    may_be_read = _seen.get(os.path.dirname(file)) == "listed" or len(_seen) >= MAX_FILES
     if file.endswith((".lock", ".pid")):
         report(EXCLUSIVE, f"holds the lock file {file}")
-    elif file and (_seen.get(file) == "read" if appends else known):
+    elif file and (file in _seen or may_be_read and not appends):
         report(EXCLUSIVE, f"keeps state in {file}")
 
 
@@ -149,6 +149,7 @@ _EVENTS: dict[str, Callable[..., None]] = {
     "os.listdir": _list,
     "os.scandir": _list,
     "os.rename": lambda source, target, *_: _write(target),
+    "os.remove": lambda path, *_: _write(path),
     "socket.bind": _bind,
     "fcntl.flock": _lock,
     "fcntl.lockf": _lock,

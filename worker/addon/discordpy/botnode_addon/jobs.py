@@ -6,6 +6,7 @@ import asyncio
 import signal
 import sys
 import threading
+import traceback
 from typing import Any, Iterator
 
 from .hazards import EXCLUSIVE, is_program, report
@@ -37,6 +38,11 @@ def _reasons(client: Any) -> Iterator[str]:
     for thread in threading.enumerate():
         if any(_is_own(getattr(thread, name, None)) for name in ("run", "_target", "function")):
             yield f"runs the thread {thread.name}"
+    for ident, top in sys._current_frames().items():  # such as an executor's
+        frames = () if ident == threading.get_ident() else traceback.walk_stack(top)
+        for frame, _ in frames:
+            if is_program(frame.f_code.co_filename):
+                yield f"runs {frame.f_code.co_name} in a thread"
     for name in _stop_handlers(client):
         yield f"handles {name}, and may save its state then"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 from typing import Any
 
 from .events import current, own_event
@@ -25,6 +26,7 @@ def watch(package: Any) -> None:
             owner, _, name = path.rpartition(".")
             around(find(package, owner), name)(_wait)
     around(os, "_exit")(_exit)
+    around(os, "kill")(_kill)
     around(os, "execv")(_exec)
     around(os, "execve")(_exec)
     os.register_at_fork(after_in_child=lambda: current.set(None))  # a child's exit ends no event
@@ -40,6 +42,13 @@ def _exit(original: Any, status: int) -> None:
     if event := own_event():
         event.tracker.exit(event, status)
     original(status)
+
+
+def _kill(original: Any, pid: int, number: int) -> None:
+    event = own_event()
+    if event and pid == os.getpid() and number == signal.SIGINT:
+        event.tracker.make_final(event)
+    original(pid, number)
 
 
 def _exec(original: Any, path: Any, *args: Any, **kwargs: Any) -> None:
