@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/proctable"
 	"github.com/botnode/botnode/node"
 )
 
@@ -89,6 +90,8 @@ type app struct {
 
 // Run runs the command line and returns the exit code: errs.ExitDone and so on.
 func Run(ctx context.Context, o Options) int {
+	stopCollecting := proctable.CollectOrphans()
+	defer stopCollecting()
 	a := newApp(o)
 	cmd, err := a.root.ExecuteContextC(ctx)
 	return a.exit(cmd, err)
@@ -141,6 +144,7 @@ func newApp(o Options) *app {
 
 // exit reports an error and returns the exit code.
 func (a *app) exit(cmd *cobra.Command, err error) int {
+	defer a.start.flushLog()
 	if err == nil {
 		return errs.ExitDone
 	}

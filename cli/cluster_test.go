@@ -85,7 +85,7 @@ func TestNodesThroughTheCommandLine(t *testing.T) {
 		c.run("mike", "join "+joe.Addr, 0, "caught up", "joined in")
 		c.run("joe", "wait --for nodes=2", 0)
 		for _, name := range c.listing(mike.Dir) {
-			if name != "node.lock" && !slices.Contains(cli.StateFiles, name) {
+			if name != "node.lock" && name != ".gitignore" && !slices.Contains(cli.StateFiles, name) {
 				t.Errorf("the node keeps %s, which wipe doesn't know", name)
 			}
 		}
@@ -99,7 +99,7 @@ func TestNodesThroughTheCommandLine(t *testing.T) {
 			shown += c.run("joe", line, 0)
 		}
 		c.leave("mike")
-		if left := c.listing(mike.Dir); !slices.Equal(left, []string{"node.lock"}) {
+		if left := c.listing(mike.Dir); !slices.Equal(left, []string{".gitignore", "node.lock"}) {
 			t.Errorf("after leaving, the directory holds %v", left)
 		}
 		c.Term("joe")

@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"bytes"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/botnode/botnode/internal/logqueue"
 )
 
 // logConfig is what the flags say of the log.
@@ -38,8 +42,46 @@ func logLevel(text string) (zapcore.Level, error) {
 	return level, nil
 }
 
-// newLogger makes a log that goes to standard error and to tail, without what hide removes.
-func (c logConfig) newLogger(p *printer, tail io.Writer, hide func(string) string) *zap.Logger {
+// newLogger makes a log that goes to standard error and to tail, without what hide removes. From then on nothing that
+// is written to standard error waits for its reader.
+func (a *starter) newLogger(c logConfig, tail io.Writer, hide func(string) string) *zap.Logger {
+	out := a.errOut
+	a.queue = &logqueue.Queue{Out: out, Notice: c.droppedLine, Direct: a.o.Host != nil || isFile(out)}
+	a.errOut = a.queue
+	shown := a.errOut
+	if isTerminal(out) {
+		shown = visibleJSON{shown} // handlers log what users have written
+	}
+	return c.loggerTo(hidingWriter{io.MultiWriter(tail, renamingWriter{a.printer, shown}), hide})
+}
+
+// flushLog lets the last lines out before the process ends.
+func (a *starter) flushLog() {
+	if a.queue != nil {
+		a.queue.Flush()
+	}
+}
+
+func isFile(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// droppedLine returns the line that marks a gap in the log.
+func (c logConfig) droppedLine(lines int) []byte {
+	var line bytes.Buffer
+	c.logLevel = zapcore.WarnLevel // the gap may have held errors
+	log := c.loggerTo(&line)
+	log.Warn("log lines were dropped here, because standard error didn't take them",
+		zap.String("code", "log_dropped"), zap.Int("lines", lines))
+	return line.Bytes()
+}
+
+func (c logConfig) loggerTo(out io.Writer) *zap.Logger {
 	enc := zap.NewProductionEncoderConfig()
 	enc.EncodeTime = zapcore.RFC3339NanoTimeEncoder
 	enc.EncodeDuration = zapcore.StringDurationEncoder
@@ -50,11 +92,6 @@ func (c logConfig) newLogger(p *printer, tail io.Writer, hide func(string) strin
 		enc.EncodeName = nil
 		encoder = zapcore.NewConsoleEncoder(enc)
 	}
-	shown := p.errOut
-	if isTerminal(shown) {
-		shown = visibleJSON{shown} // handlers log what users have written
-	}
-	out := hidingWriter{io.MultiWriter(tail, renamingWriter{p, shown}), hide}
 	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(out)), c.logLevel))
 }
 

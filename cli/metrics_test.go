@@ -48,6 +48,7 @@ func TestMetricsOfANode(t *testing.T) {
 	for _, line := range []string{
 		`botnode_certificate_expiry_timestamp_seconds{listener="cluster"} 1.`, `botnode_certificate_expiry_timestamp_seconds{listener="admin_api"} 1.`,
 		`botnode_certificate_expiry_timestamp_seconds{listener="proxy"} 1.`, `botnode_log_files_bytes 6.`, `botnode_snapshot_files_bytes 0`,
+		`botnode_log_lines_dropped_total 0`,
 		`botnode_rest_requests_total{bot="default",code="2xx"} `, `botnode_rest_request_seconds_count{bot="default"} `,
 	} {
 		if !strings.Contains(text, "\n"+line) {

@@ -55,6 +55,7 @@ func TestOwnName(t *testing.T) {
 	a.errOut = &out
 	a.start.logger(&startConfig{logConfig: logConfig{logFormat: "json"},
 		node: node.Options{Hide: strings.Clone}}).Error("`botnode join PEER`")
+	a.start.flushLog()
 	if !strings.Contains(out.String(), "`mybot join PEER`") {
 		t.Errorf("log: %s", out.String())
 	}

@@ -82,7 +82,8 @@ func (a *starter) runOptions(fs *pflag.FlagSet, command []string) (o worker.Opti
 	admins, _ := a.env("BOTNODE_ADMIN_TOKEN")
 	o.Environment = worker.Environment{Variables: a.o.Environ(), Secrets: []string{o.Key, admins}}
 	o.Hide = redact.New(o.Environment.Secrets)
-	o.Logger = log.newLogger(a.printer, io.Discard, o.Hide).Named("worker")
+	o.Logger = a.newLogger(log, io.Discard, o.Hide).Named("worker")
+	warnOfReadable(o.Logger, text(fs, "client-key-file"))
 	return o, nil
 }
 

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/datakey"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/gctune"
+	"github.com/botnode/botnode/internal/logqueue"
 	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
@@ -31,6 +30,7 @@ import (
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
+	"github.com/botnode/botnode/worker"
 )
 
 // stopTimeout bounds a graceful shutdown. The node's own timeout for its hand-over is shorter.
@@ -60,6 +60,7 @@ type starter struct {
 	o       Options
 	env     environ
 	signals func() (<-chan os.Signal, func()) // a seam for tests
+	queue   *logqueue.Queue                   // before standard error; nil until there is a log
 }
 
 func (a *starter) command() *cobra.Command {
@@ -78,10 +79,12 @@ func (a *starter) command() *cobra.Command {
 			if a.o.Host == nil {
 				dumps = crash.Abort() // before any secret is read
 			}
+			workDir := worker.WorkingDir()
 			cfg, err := a.config(cmd.Flags())
 			if err != nil {
 				return err
 			}
+			cfg.anchorPaths(workDir)
 			if err := a.addWorker(cfg, cmd.Flags(), command); err != nil {
 				return err
 			}
@@ -99,13 +102,6 @@ func (a *starter) command() *cobra.Command {
 		}
 	}
 	return c
-}
-
-// notify delivers the signals that end a node.
-func notify() (<-chan os.Signal, func()) {
-	c := make(chan os.Signal, 2)
-	signal.Notify(c, syscall.SIGTERM, os.Interrupt)
-	return c, func() { signal.Stop(c) }
 }
 
 // running is a node with its servers.
@@ -146,6 +142,9 @@ func (r *running) begin(c *startConfig) (err error) {
 	if r.process, err = newProcess(r.processOptions(c)); err != nil {
 		return err
 	}
+	if err := hideFromGit(c.node.DataDir); err != nil {
+		r.log.Info("can't write a .gitignore into the data directory", zap.Error(err))
+	}
 	c.self.metrics = r.process.Metrics()
 	if c.offsite != nil {
 		r.log.Info("new backups will be copied to S3 "+
@@ -170,6 +169,7 @@ func (r *running) processOptions(c *startConfig) process.Options {
 		AdminToken:  c.adminToken,
 		Metrics:     true,
 		MetricsAddr: c.metricsAddr,
+		LogDropped:  c.logDropped,
 		Proxy:       process.Endpoint{Addr: c.proxy.addr, CertFile: c.proxy.cert, KeyFile: c.proxy.key},
 		ProxyURL:    c.proxy.publicURL,
 		Worker:      c.worker,
@@ -197,7 +197,6 @@ func (r *running) unlessFatal(f func() error) error {
 // may hold the state's lock.
 func (r *running) logFatal(err error) error {
 	r.log.Error("fatal error; the node is exiting", zap.String("code", "node_fatal"), zap.Error(err))
-	_ = r.log.Sync() // standard error may not support Sync
 	return err
 }
 

@@ -35,6 +35,10 @@ type startConfig struct {
 	offsite     *offsite.Target // nil for none
 	credentials offsite.Source  // for offsite
 	self        inspector
+	keyFiles    []string
+	workDir     string     // with its links; "" if it is unknown
+	release     string     // where workDir led at the start; "" unless a deploy may repoint it
+	logDropped  func() int // set by logger
 }
 
 // config puts together what start runs. It returns only usage errors.
@@ -68,6 +72,7 @@ func (a *starter) config(fs *pflag.FlagSet) (*startConfig, error) {
 	if err := a.loadTokens(c, fs, f); err != nil {
 		return nil, err
 	}
+	c.keyFiles = a.keyFiles(fs, f, c.node.DataDir)
 	c.noteEnvironment(fs, a.o.Environ())
 	own, err := appValues(f, c.node.Bots)
 	if err != nil {
@@ -161,6 +166,8 @@ func (c *startConfig) logNotes(log *zap.Logger) {
 		log.Info(note)
 	}
 	warnOfBackups(&c.node, log)
+	c.warnOfRelease(log)
+	warnOfReadable(log, c.keyFiles...)
 	for _, u := range c.unknown {
 		log.Warn(u.String(), zap.String("code", "unknown_variable"))
 	}
@@ -169,7 +176,9 @@ func (c *startConfig) logNotes(log *zap.Logger) {
 // logger makes the node's log. Its tail is kept in memory.
 func (a *starter) logger(c *startConfig) *zap.Logger {
 	c.self.log = logtail.New(maxLogTail)
-	return c.newLogger(a.printer, c.self.log, c.node.Hide)
+	log := a.newLogger(c.logConfig, c.self.log, c.node.Hide)
+	c.logDropped = a.queue.Dropped
+	return log
 }
 
 // classify marks configuration errors, which a restart can't cure, as usage errors.

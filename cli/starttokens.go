@@ -19,7 +19,7 @@ import (
 
 // errNoToken means that no token is configured for the bot.
 var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file; " +
-	"botnode doesn't read .env files")
+	"./.env is read only for a bot's command after --")
 
 // noTokenError matches errNoToken but has its own message.
 type noTokenError struct{ words string }
@@ -68,6 +68,9 @@ func (c *startConfig) joinToken(path string) error {
 func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) error {
 	for _, b := range c.node.Bots {
 		token, err := a.tokenOf(b.Name, flags, f, len(c.node.Bots))
+		if errors.Is(err, errNoToken) && flags.NArg() > 0 && len(c.node.Bots) == 1 && !c.node.HoldBots {
+			token, err = a.tokenOfWorker(c)
+		}
 		switch {
 		case err == nil:
 			b.Token = token
@@ -79,6 +82,19 @@ func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 		}
 	}
 	return nil
+}
+
+// tokenOfWorker takes the token that the worker's program would use.
+func (a *starter) tokenOfWorker(c *startConfig) (string, error) {
+	token, from, err := a.env.workerToken()
+	switch {
+	case err == nil:
+		c.notes = append(c.notes, "found the bot token: "+from)
+	case !errors.Is(err, errNoToken) && mayHaveKeys(&c.node): // the cluster may have it, so the file mustn't matter
+		c.notes = append(c.notes, "no local bot token: "+err.Error())
+		err = errNoToken
+	}
+	return token, err
 }
 
 // mayHaveKeys reports whether a node may use TLS with its peers, and so may get the bots' tokens

@@ -91,8 +91,11 @@ func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string)
 	}
 	hide := redact.New(env.Secrets) // a program may read its token from a file, and print it
 	c.worker = &worker.Options{
-		Command: command, Settings: c.settings, Environment: env, AddonDir: filepath.Join(c.node.DataDir, addonDir),
+		Command: command, Settings: c.settings, Environment: env, Dir: c.workDir,
 		Hide: func(line string) string { return c.node.Hide(hide(line)) },
+	}
+	if !c.inRelease(c.node.DataDir) { // or no worker could start once the release is deleted
+		c.worker.AddonDir = filepath.Join(c.node.DataDir, addonDir)
 	}
 	return nil
 }

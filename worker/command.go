@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -41,4 +42,33 @@ func lookPathHint(name string, err error) string {
 		return "pass the command and its arguments separately, without quotes around the whole line"
 	}
 	return "install it, or use its full path"
+}
+
+// WorkingDir returns the working directory with the links through which it was entered. Only PWD tells those, and only
+// until one of them changes. It returns "" if this user can't enter the directory by its path, as after sudo.
+func WorkingDir() string {
+	dir, err := os.Getwd()
+	if err != nil {
+		return ""
+	}
+	if _, err := os.Stat(dir + "/."); err != nil {
+		return ""
+	}
+	return dir
+}
+
+// command returns the command of a copy, in the directory to which Options.Dir leads now. PWD has no links, so that a
+// copy stays in its release when the next one is deployed.
+func (s *Supervisor) command(url, key string) (*exec.Cmd, error) {
+	cmd := exec.Command(s.o.Command[0], s.o.Command[1:]...)
+	cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
+	if s.o.Dir == "" {
+		return cmd, nil
+	}
+	var err error
+	if cmd.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
+		return nil, fmt.Errorf("working directory: %w; if deploys repoint a link, set botnode's PWD to it", err)
+	}
+	cmd.Env = append(cmd.Env, "PWD="+cmd.Dir)
+	return cmd, nil
 }

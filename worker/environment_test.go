@@ -36,6 +36,8 @@ func TestEnvironment(t *testing.T) {
 		name, value, _ := strings.Cut(b.line(), "=")
 		got[name] = value
 	}
+	delete(got, markVariable) // random
+	delete(got, "PWD")
 	const key = "[hidden]" // only the copy's key is
 	want := map[string]string{
 		"DATABASE_URL": "postgres://db", "PYTHONUNBUFFERED": "1", "PYTHONPATH": dir + "/addon/discordpy:/lib",

@@ -1,15 +1,12 @@
 package worker
 
 import (
-	"bytes"
 	"errors"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/botnode/botnode/internal/proctable"
 )
 
 // processAttributes has the first process killed if this one ends before killAtExit is in force.
@@ -47,14 +44,11 @@ func killAtExit(group int) (disarm func(), err error) {
 // onlyZombies reports whether all processes of a group have ended. They stay in it until an init collects them, which
 // in some containers is never.
 func onlyZombies(group int) bool {
-	const state, pgrp, threads = 0, 2, 17 // among the fields after the name: proc_pid_stat(5)
-	files, _ := filepath.Glob("/proc/[0-9]*/stat")
-	for _, file := range files {
-		stat, _ := os.ReadFile(file) // the process may be gone
-		f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		if len(f) > threads && f[pgrp] == strconv.Itoa(group) && (f[state] != "Z" || f[threads] != "1") {
+	table := proctable.Read()
+	for _, p := range table {
+		if p.Group == group && !p.Ended {
 			return false
 		}
 	}
-	return len(files) > 0
+	return len(table) > 0
 }

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"os"
 	"os/exec"
 	"runtime"
 	"time"
@@ -20,6 +21,7 @@ type process struct {
 	pid    int // of the first process
 	tree   *tree
 	output *output
+	temp   string        // a folder that is removed at the end, or ""
 	exited chan struct{} // closed when the first process has ended
 
 	stopping, killed context.Context // end with stop and kill
@@ -31,11 +33,16 @@ func (s *Supervisor) startProcess(url, key string) (*process, error) {
 	if err := s.addons.write(); err != nil {
 		return nil, err
 	}
-	p := &process{s: s, cmd: exec.Command(s.o.Command[0], s.o.Command[1:]...), exited: make(chan struct{})}
-	p.cmd.Env = s.o.Environment.of(s.addons.dir, url, key)
-	var err error
+	cmd, err := s.command(url, key)
+	if err != nil {
+		return nil, err
+	}
+	p := &process{s: s, cmd: cmd, exited: make(chan struct{})}
 	if p.output, err = newOutput(p.cmd, key, s.o.Hide); err != nil {
 		return nil, err
+	}
+	if p.temp, err = isolatePM2(cmd); err != nil {
+		return nil, errors.Join(err, p.output.discard())
 	}
 	started := make(chan error)
 	go func() {
@@ -50,7 +57,7 @@ func (s *Supervisor) startProcess(url, key string) (*process, error) {
 		}
 	}()
 	if err := <-started; err != nil {
-		return nil, errors.Join(err, p.output.discard())
+		return nil, errors.Join(err, p.output.discard(), os.RemoveAll(p.temp))
 	}
 	p.pid = p.cmd.Process.Pid
 	p.stopping, p.stop = context.WithCancel(context.Background())
@@ -70,9 +77,10 @@ func (p *process) wait() string {
 	p.tree.kill()
 	dying, cancel := context.WithTimeout(context.Background(), p.s.o.times.grace)
 	defer cancel()
-	err := p.awaitExit(dying)
+	err := p.awaitExit(dying, p.tree.waitKilled)
 	p.output.finish(outputTimeout)
 	p.tree.release()
+	_ = os.RemoveAll(p.temp) // at worst it stays
 	if err != nil {
 		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
@@ -89,18 +97,18 @@ func (p *process) terminate() {
 	p.tree.terminate()
 	grace, cancel := context.WithTimeout(p.killed, p.s.o.times.grace)
 	defer cancel()
-	if errors.Is(p.awaitExit(grace), context.DeadlineExceeded) {
+	if errors.Is(p.awaitExit(grace, p.tree.waitTerminated), context.DeadlineExceeded) {
 		p.s.log.Warn(
 			"killing the worker, which didn't exit after SIGTERM: make sure that its signal handler exits the process",
 			zap.String("code", "worker_killed"), zap.Int("pid", p.pid), zap.Duration("after", p.s.o.times.grace))
 	}
 }
 
-// awaitExit waits until no process of the copy runs.
-func (p *process) awaitExit(ctx context.Context) error {
+// awaitExit waits for the copy's first process, and then for the others.
+func (p *process) awaitExit(ctx context.Context, others func(context.Context) error) error {
 	select {
 	case <-p.exited:
-		return p.tree.wait(ctx)
+		return others(ctx)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -150,7 +150,7 @@ func (x *session) start(m link.Message) error {
 	}
 	x.copies[m.Copy] = p
 	log := x.log.With(zap.Int("pid", p.pid))
-	log.Info("worker started", zap.Bool("standby", m.Standby))
+	log.Info("worker started", zap.Bool("standby", m.Standby), zap.String("dir", p.cmd.Dir))
 	if !x.paused.IsZero() {
 		p.tree.pause()
 	}

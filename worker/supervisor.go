@@ -25,6 +25,8 @@ const (
 type Options struct {
 	// Command is the program and its arguments.
 	Command []string
+	// Dir is where copies start; "" for WorkingDir. Its links are followed anew at each start.
+	Dir string
 	// Settings are sent to each node. New sets their Supervisor, and the timeouts that are 0.
 	Settings link.Settings
 	Nodes    []Node
@@ -115,6 +117,7 @@ func (o *Options) fill() {
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())
 	set.EventTimeoutMS = cmp.Or(set.EventTimeoutMS, DefaultEventTimeout.Milliseconds())
 	set.DrainTimeoutMS = cmp.Or(set.DrainTimeoutMS, DefaultDrainTimeout.Milliseconds())
+	o.Dir = cmp.Or(o.Dir, WorkingDir())
 	o.times = cmp.Or(o.times, usualTimes)
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()

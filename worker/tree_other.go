@@ -26,7 +26,8 @@ func (*tree) pause()     {}
 func (*tree) resume()    {}
 func (*tree) release()   {}
 
-func (*tree) wait(context.Context) error { return nil }
+func (*tree) waitTerminated(context.Context) error { return nil }
+func (*tree) waitKilled(context.Context) error     { return nil }
 
 func endedItself(*os.ProcessState) bool { return true }
 func owned(fs.FileInfo) bool            { return false }

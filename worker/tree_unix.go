@@ -4,6 +4,7 @@ package worker
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"os"
@@ -23,15 +24,19 @@ func supported() error { return nil }
 type tree struct {
 	group  int
 	disarm func()
+	strays *strays
 }
 
 // startTree starts cmd in a session of its own, where a terminal's signals don't reach it.
 func startTree(cmd *exec.Cmd) (*tree, error) {
 	cmd.SysProcAttr = processAttributes()
+	mark := markVariable + "=" + rand.Text()
+	cmd.Env = append(cmd.Env, mark)
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
 	t := &tree{group: cmd.Process.Pid}
+	t.strays = &strays{first: t.group, mark: mark, armed: make(map[int]func())}
 	var err error
 	if t.disarm, err = killAtExit(t.group); err != nil {
 		t.kill()
@@ -41,15 +46,48 @@ func startTree(cmd *exec.Cmd) (*tree, error) {
 	return t, nil
 }
 
-func (t *tree) terminate() { t.signal(syscall.SIGTERM) }
-func (t *tree) kill()      { t.signal(syscall.SIGKILL) }
-func (t *tree) pause()     { t.signal(syscall.SIGSTOP) }
-func (t *tree) resume()    { t.signal(syscall.SIGCONT) }
+// terminate signals only the group. A launcher such as pm2 stops its programs in its own way, which they rely on.
+func (t *tree) terminate() {
+	t.strays.find() // while their parents still tell whose they are
+	t.signalGroup(syscall.SIGTERM)
+}
 
-func (t *tree) signal(s syscall.Signal) { _ = syscall.Kill(-t.group, s) } // fails if no process is left
+func (t *tree) kill() {
+	t.signalGroup(syscall.SIGSTOP) // it does no more, but still tells whose the strays are
+	t.strays.signal(syscall.SIGKILL)
+	t.signalGroup(syscall.SIGKILL)
+}
 
-// wait waits until no process runs, once the first one was waited for. It returns an error if ctx ends before.
-func (t *tree) wait(ctx context.Context) error {
+func (t *tree) pause() {
+	t.signalGroup(syscall.SIGSTOP)
+	t.strays.signal(syscall.SIGSTOP)
+}
+
+func (t *tree) resume() {
+	t.signalGroup(syscall.SIGCONT)
+	t.strays.signal(syscall.SIGCONT)
+}
+
+func (t *tree) signalGroup(s syscall.Signal) { _ = syscall.Kill(-t.group, s) } // fails if no process is left
+
+// waitTerminated waits for the group. Then it terminates the strays that are left, and waits for them.
+func (t *tree) waitTerminated(ctx context.Context) error {
+	if err := t.waitGroup(ctx); err != nil || !t.strays.signal(syscall.SIGTERM) {
+		return err
+	}
+	return pause.Poll(ctx, pollEvery, func() bool { return !t.strays.signal(0) })
+}
+
+// waitKilled waits until no process runs. It keeps killing strays, since one may have just started another.
+func (t *tree) waitKilled(ctx context.Context) error {
+	if err := t.waitGroup(ctx); err != nil {
+		return err
+	}
+	return pause.Poll(ctx, pollEvery, func() bool { return !t.strays.signal(syscall.SIGKILL) })
+}
+
+// waitGroup waits until none of the group runs, once its first process was waited for. It fails if ctx ends before.
+func (t *tree) waitGroup(ctx context.Context) error {
 	return pause.Poll(ctx, pollEvery, func() bool {
 		t.reap()
 		return syscall.Kill(-t.group, 0) != nil || onlyZombies(t.group)
@@ -67,10 +105,14 @@ func (t *tree) reap() {
 func (t *tree) release() {
 	t.reap()
 	t.disarm()
+	t.strays.release()
 }
 
 // endedItself reports whether a process's last words may explain its end.
 func endedItself(state *os.ProcessState) bool {
+	if state == nil { // it was collected as an orphan
+		return true
+	}
 	status, _ := state.Sys().(syscall.WaitStatus)
 	return !status.Signaled() || status.Signal() != syscall.SIGKILL && status.Signal() != syscall.SIGTERM
 }

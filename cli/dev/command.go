@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/worker"
 )
 
 // Command is `botnode dev` for the bot that program makes. Unless beside is nil, the node runs that instead with
@@ -51,7 +51,7 @@ application that hasn't enabled them.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, command []string) error {
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := signal.NotifyContext(cmd.Context(), cli.StopSignals()...)
 			defer stop()
 			switch {
 			case beside == nil:
@@ -60,8 +60,9 @@ application that hasn't enabled them.`,
 			case len(command) > 0:
 				program = noHandlers
 			}
+			out := stoppingWriter{cmd.OutOrStdout(), stop}
 			return Run(ctx, Options{
-				Program: program, Stdin: cmd.InOrStdin(), Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(),
+				Program: program, Stdin: cmd.InOrStdin(), Stdout: out, Stderr: cmd.ErrOrStderr(),
 				Prompt: isTerminal(cmd.InOrStdin()), Timeout: 30 * time.Second, Proxy: addr, NewApplication: fresh,
 				Command: command,
 			})
@@ -72,6 +73,21 @@ application that hasn't enabled them.`,
 	cmd.Flags().BoolVar(&fresh, "new-application", false,
 		"reject privileged intents, as Discord does until they are enabled")
 	return cmd
+}
+
+// stoppingWriter calls stop when its reader has gone, as in `botnode dev | head`.
+type stoppingWriter struct {
+	w    io.Writer
+	stop func()
+}
+
+// Write implements io.Writer.
+func (s stoppingWriter) Write(b []byte) (int, error) {
+	n, err := s.w.Write(b)
+	if err != nil {
+		s.stop()
+	}
+	return n, err
 }
 
 // noHandlers is the program of a node whose worker is the bot. The worker adds the intents that it needs.
@@ -105,10 +121,13 @@ type Options struct {
 	NewApplication bool
 	// Command is run as the bot's worker; nil for none.
 	Command []string
+
+	dir string // the worker's. It is taken once, so that :restart follows a link that has changed
 }
 
 // Run runs the bot until the input ends, a line says so, or ctx ends.
 func Run(ctx context.Context, o Options) error {
+	o.dir = worker.WorkingDir()
 	s, err := start(ctx, o)
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)

@@ -11,6 +11,8 @@ COPY --from=botnode --chown=65532:65532 /data /data
 WORKDIR /app
 COPY package.json package-lock.json ./
 RUN npm ci --omit=dev
+# Copy worker.Dockerfile.dockerignore too, or this puts .env and botnode-data, with their secrets, into the image.
+# Pass the variables with `docker run --env-file .env`.
 COPY . .
 
 USER 65532:65532

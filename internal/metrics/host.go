@@ -14,6 +14,8 @@ type Host struct {
 	Disk *Disk
 	// Certificates are the expiry times of the certificates in use, by listener: cluster, admin_api or proxy.
 	Certificates map[string]time.Time
+	// LogDropped counts the log lines that didn't reach standard error.
+	LogDropped int
 }
 
 // Storage is what a node keeps in its data directory.
@@ -41,6 +43,8 @@ var hostMetrics = []metric[*Host]{
 				out(timestamp(h.Storage.NewestSnapshot))
 			}
 		}},
+	{"log_lines_dropped_total", "Log lines that were dropped because standard error was full or closed.", counter, nil,
+		func(h *Host, out sample) { out(float64(h.LogDropped)) }},
 	{"certificate_expiry_timestamp_seconds",
 		"When this node's TLS certificate expires, by listener: cluster, admin_api, proxy.",
 		gauge, []string{"listener"}, func(h *Host, out sample) {

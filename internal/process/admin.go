@@ -28,6 +28,7 @@ func (p *Process) openAdmin() error {
 	n := p.node
 	if p.meter != nil {
 		h := host{node: n, dir: p.o.Node.DataDir, http: p.adminPort.cert, https: https, proxy: p.proxyPort.cert}
+		h.logDropped = p.o.LogDropped
 		if p.metrics, err = metricsHandler(h, p.meter); err != nil {
 			return err
 		}

@@ -24,6 +24,8 @@ type host struct {
 	http  *certfile.Certificate // from --http-tls-cert, or nil
 	https bool                  // the admin API has TLS
 	proxy *certfile.Certificate // from --proxy-tls-cert, or nil
+
+	logDropped func() int // or nil
 }
 
 // metricsHandler gives the node a registry of its own.
@@ -46,6 +48,9 @@ func metricsHandler(h host, m *metrics.Meter) (http.Handler, error) {
 
 func (h host) read() metrics.Host {
 	out := metrics.Host{Certificates: make(map[string]time.Time)}
+	if h.logDropped != nil {
+		out.LogDropped = h.logDropped()
+	}
 	if usage, err := store.UsageOf(h.dir); err == nil {
 		out.Storage = (*metrics.Storage)(&usage)
 	}

@@ -47,6 +47,8 @@ type Options struct {
 	Metrics bool
 	// MetricsAddr is a further address that serves only the metrics; "" for none. It needs Admin.
 	MetricsAddr string
+	// LogDropped counts the lines that the log has lost, for the metrics. May be nil.
+	LogDropped func() int
 
 	// Proxy serves the proxy's clients. The caller has checked that its address may be exposed.
 	Proxy Endpoint

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/trust"
+)
+
+const gitIgnoreFile = ".gitignore"
+
+// hideFromGit keeps `git add` from staging a data directory, which by default is in the bot's repository. If the user
+// has files there too, it hides only the node's. A .gitignore that is there already stays as it is.
+func hideFromGit(dir string) error {
+	if _, err := os.Lstat(filepath.Join(dir, gitIgnoreFile)); err == nil {
+		return nil
+	}
+	text := "*"
+	if holdsOtherFiles(dir) {
+		text = "/" + strings.Join(ownFiles(), "\n/")
+	}
+	const head = "# botnode's keys and its users' messages belong in no repository and in no image.\n"
+	return durable.WriteFile(dir, gitIgnoreFile, []byte(head+text+"\n"))
+}
+
+func ownFiles() []string {
+	return append([]string{gitIgnoreFile, "node.lock", addonDir}, stateFiles...)
+}
+
+func holdsOtherFiles(dir string) bool {
+	entries, _ := os.ReadDir(dir) // the node has opened it
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !slices.Contains(ownFiles(), e.Name()) })
+}
+
+// keyFiles returns the files from which a node reads secrets. Some may be "", or missing.
+func (a *starter) keyFiles(fs *pflag.FlagSet, f *file, dataDir string) []string {
+	admins, _ := a.env("BOTNODE_ADMIN_TOKEN_FILE")
+	paths := []string{admins, filepath.Join(dataDir, datakey.FileName), filepath.Join(dataDir, trust.FileName)}
+	for _, flag := range []string{"data-key-file", "token-file", "join-token-file", "http-tls-key", "proxy-tls-key"} {
+		paths = append(paths, text(fs, flag))
+	}
+	for _, bot := range f.bots {
+		if e, ok := bot["token_file"]; ok {
+			path, _ := f.words(e) // tokenOf has checked it
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// warnOfReadable warns of secrets that every user may read. A group's access is taken as meant: that is how systemd
+// and Kubernetes hand secrets over.
+func warnOfReadable(log *zap.Logger, paths ...string) {
+	if runtime.GOOS == "windows" { // where the mode doesn't tell
+		return
+	}
+	for _, path := range paths {
+		path, _ = userinput.Home(path) // "" after an error
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Mode()&0o004 != 0 {
+			log.Warn("a file with a key or a token is readable by all users: run chmod o-r on it",
+				zap.String("code", "key_file_readable"), zap.String("file", path))
+		}
+	}
+}

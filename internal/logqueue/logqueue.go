@@ -1,0 +1,132 @@
+// Package logqueue stands between a log and its reader, so that a reader that is slow or gone holds nobody up.
+package logqueue
+
+import (
+	"bytes"
+	"io"
+	"sync"
+	"time"
+)
+
+const (
+	// maxWaiting bounds the lines that wait, in bytes. The oldest are dropped: the last ones say why a process ends.
+	maxWaiting = 4 << 20
+	// maxWrite is what Linux writes to a pipe in one piece, so that the lines of several processes don't mix.
+	maxWrite = 4096
+	// Flush waits for flushTime, and then as long again for the last lastBytes.
+	flushTime, lastBytes = 2 * time.Second, 32 << 10
+)
+
+// Queue is a writer of whole lines. It has a goroutine only while lines wait.
+type Queue struct {
+	// Out receives the lines.
+	Out io.Writer
+	// Notice returns the line that stands for lines that were dropped.
+	Notice func(lines int) []byte
+	// Direct is for an Out that waits for no reader, such as a file. Write then writes to it, so that the lines
+	// before a crash aren't lost.
+	Direct bool
+
+	mu            sync.Mutex // guards what follows
+	waiting       bytes.Buffer
+	drained       chan struct{} // closed when drain ends; nil while it doesn't run
+	dropped, told int           // lines; told <= dropped
+}
+
+// Write implements io.Writer. It never fails.
+func (q *Queue) Write(lines []byte) (int, error) {
+	q.mu.Lock()
+	q.trim(max(0, maxWaiting-len(lines)))
+	q.waiting.Write(lines)
+	idle := q.drained == nil
+	if idle {
+		q.drained = make(chan struct{})
+	}
+	q.mu.Unlock()
+	switch {
+	case idle && q.Direct:
+		q.drain()
+	case idle:
+		go q.drain()
+	}
+	return len(lines), nil
+}
+
+// Dropped counts the lines that found no room, or that Out has refused.
+func (q *Queue) Dropped() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.dropped
+}
+
+// Flush waits a short time for the lines to be written. If the reader is too slow for all, it skips to the last ones.
+func (q *Queue) Flush() {
+	q.mu.Lock()
+	drained := q.drained
+	q.mu.Unlock()
+	if drained == nil {
+		return
+	}
+	for range 2 {
+		select {
+		case <-drained:
+			return
+		case <-time.After(flushTime):
+		}
+		q.mu.Lock()
+		q.trim(lastBytes)
+		q.mu.Unlock()
+	}
+}
+
+// trim drops the oldest lines until at most size bytes wait. The caller holds mu.
+func (q *Queue) trim(size int) {
+	for q.waiting.Len() > size {
+		q.waiting.Next(q.firstLine())
+		q.dropped++
+	}
+}
+
+// firstLine returns the length of the oldest line. The caller holds mu.
+func (q *Queue) firstLine() int {
+	if end := bytes.IndexByte(q.waiting.Bytes(), '\n'); end >= 0 {
+		return end + 1
+	}
+	return q.waiting.Len()
+}
+
+// drain writes until no line waits.
+func (q *Queue) drain() {
+	for {
+		text, lines, missing := q.take()
+		if lines == 0 {
+			return
+		}
+		if missing > 0 {
+			text = append(q.Notice(missing), text...)
+		}
+		_, err := q.Out.Write(text)
+		q.mu.Lock()
+		if err != nil {
+			q.dropped += lines
+		} else {
+			q.told += missing
+		}
+		q.mu.Unlock()
+	}
+}
+
+// take returns the next lines, and how many are missing before them. If it returns none, drain has to end.
+func (q *Queue) take() (text []byte, lines, missing int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for q.waiting.Len() > 0 && (lines == 0 || len(text)+q.firstLine() <= maxWrite) {
+		text = append(text, q.waiting.Next(q.firstLine())...)
+		lines++
+	}
+	if lines == 0 {
+		close(q.drained)
+		q.drained = nil
+	}
+	return text, lines, q.dropped - q.told
+}

@@ -1,0 +1,61 @@
+// Package proctable reads Linux's table of processes, and collects orphans when this process is a container's first.
+// On other systems the table is empty.
+package proctable
+
+import (
+	"bytes"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Process is a row of the table.
+type Process struct {
+	PID, Parent, Group, Session int
+	// Started is in clock ticks since the boot. It tells apart two processes that have had the same PID.
+	Started uint64
+	// Ended says that it is a zombie: it only waits for its parent to collect it.
+	Ended bool
+}
+
+// Read returns the processes by PID.
+func Read() map[int]Process {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil // there is no /proc, or its numbers are those of another namespace
+	}
+	table := make(map[int]Process)
+	entries, _ := os.ReadDir("/proc")
+	for _, entry := range entries {
+		if p, ok := read(entry.Name()); ok {
+			table[p.PID] = p
+		}
+	}
+	return table
+}
+
+func read(name string) (Process, bool) {
+	// The places among the fields that follow the program's name: proc_pid_stat(5).
+	const state, parent, group, session, threads, started = 0, 1, 2, 3, 17, 19
+	pid, err := strconv.Atoi(name)
+	if err != nil {
+		return Process{}, false
+	}
+	stat, _ := os.ReadFile("/proc/" + name + "/stat") // the process may be gone
+	f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if len(f) <= started {
+		return Process{}, false
+	}
+	p := Process{PID: pid, Ended: f[state] == "Z" && f[threads] == "1"}
+	p.Parent, _ = strconv.Atoi(f[parent])
+	p.Group, _ = strconv.Atoi(f[group])
+	p.Session, _ = strconv.Atoi(f[session])
+	p.Started, _ = strconv.ParseUint(f[started], 10, 64)
+	return p, true
+}
+
+// HasVariable reports whether the process was started with a variable, given as NAME=value.
+func (p Process) HasVariable(pair string) bool {
+	all, _ := os.ReadFile("/proc/" + strconv.Itoa(p.PID) + "/environ") // another user's can't be read
+	return slices.Contains(strings.Split(string(all), "\x00"), pair)
+}

@@ -1,0 +1,51 @@
+package worker
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// maxScript bounds the files in which pm2 is looked for, in bytes.
+const maxScript = 64 << 10
+
+// foregroundPM2 matches the commands that run pm2 in the foreground.
+var foregroundPM2 = regexp.MustCompile(`\bpm2(-runtime|-docker|-dev| .*--no-daemon)\b`)
+
+// isolatePM2 gives a copy that runs pm2 sockets of its own, and returns their temporary folder, or "". Otherwise its
+// pm2 would have the previous copy's start the program, and each would stop the other's. Other copies keep the user's
+// pm2, which they may use to control something else.
+func isolatePM2(cmd *exec.Cmd) (string, error) {
+	if !runsPM2(cmd) {
+		return "", nil
+	}
+	dir, err := os.MkdirTemp("", "botnode-pm2-") // a path in the data directory may be too long for a socket
+	if err != nil {
+		return "", fmt.Errorf("can't create a directory for pm2's sockets (TMPDIR sets its location): %w", err)
+	}
+	cmd.Env = append(cmd.Env,
+		"PM2_DAEMON_RPC_PORT="+filepath.Join(dir, "rpc.sock"),
+		"PM2_DAEMON_PUB_PORT="+filepath.Join(dir, "pub.sock"),
+		"PM2_PID_FILE_PATH="+filepath.Join(dir, "pm2.pid"),
+	)
+	return dir, nil
+}
+
+// runsPM2 looks at the command, at the scripts that it names, and at those of package.json.
+func runsPM2(cmd *exec.Cmd) bool {
+	for _, path := range append([]string{"package.json", cmd.Path}, cmd.Args[1:]...) {
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(cmd.Dir, path)
+		}
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxScript {
+			continue
+		}
+		if script, _ := os.ReadFile(path); foregroundPM2.Match(script) {
+			return true
+		}
+	}
+	return foregroundPM2.MatchString(strings.Join(cmd.Args, " "))
+}
