@@ -1,6 +1,6 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
-.PHONY: test-browser guards chaos load soak tickets refusals fuzz
+.PHONY: build-race test-browser guards chaos load soak tickets refusals fuzz
 .PHONY: release release-check image test-deploy test-kubernetes test-install test-live clean
 
 build:
@@ -37,6 +37,9 @@ test-long:
 RACED = ./internal/... ./discord/... ./cache/... ./fsm/... ./transport/... ./membership/... ./consensus/... \
 	./shard/... ./proxy/... ./worker/controller
 SERIAL = /(shard/protocol|internal/kvjson|internal/testkit/layout|internal/author/crontab)$$
+
+build-race:
+	CGO_ENABLED=1 go test -vet=off -race -exec true $$(go list $(RACED) | grep -Ev '$(SERIAL)')
 
 test-race:
 	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $$(go list $(RACED) | grep -Ev '$(SERIAL)')
