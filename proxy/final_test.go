@@ -13,6 +13,7 @@ import (
 // onRunningEvent runs a test with a copy that runs the event "a".
 func onRunningEvent(t *testing.T, settings link.Settings, test func(b *bed, c *fakeCopy, a tagged)) {
 	onBed(t, bedOptions{nodes: 1, guilds: 1}, func(_ *testing.T, b *bed) {
+		b.api = newFakeAPI(b)
 		s := b.nodes[0].supervise(bedSecret, settings)
 		s.confirms = true
 		c := s.launch()

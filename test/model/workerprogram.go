@@ -155,7 +155,7 @@ func (p *program) logOut() {
 		p.h.s.workers.handled[eventKey{p.generation, pos}] = true
 	}
 	p.send(link.Message{Op: link.OpQuit, Events: p.running})
-	p.h.s.workers.noteLogout(p)
+	p.h.input(func() { p.h.s.workers.noteLogout(p) })
 	p.h.input(p.stream.Close)
 	p.running, p.stream = nil, nil
 	p.after(p.h.s.between(0, 50*time.Millisecond), p.identify)
