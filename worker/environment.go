@@ -17,7 +17,13 @@ type Environment struct {
 	Token string
 	// Secrets are values, and Withheld are names, of variables that a copy doesn't get.
 	Secrets, Withheld []string
+	// Simulated says that the node's Discord isn't the real one. The program's own token then stands for the node's
+	// bot, whoever it belongs to, and the add-ons send no bot's token to Discord.
+	Simulated bool
 }
+
+// envSimulated is set for the add-ons if [Environment.Simulated] is.
+const envSimulated = "BOTNODE_WORKER_SIMULATED"
 
 // serviceVariables are what systemd tells the node's own process.
 var serviceVariables = []string{
@@ -27,9 +33,15 @@ var serviceVariables = []string{
 
 // of returns the environment of a copy. Of two values of a variable, package exec takes the last.
 func (e *Environment) of(addons, url, key string) []string {
-	return append(e.inherited(key),
+	variables := e.inherited(key)
+	if e.Simulated {
+		variables = append(variables, envSimulated+"=1")
+	}
+	return append(variables,
 		link.EnvURL+"="+url, link.EnvKey+"="+key, link.EnvToken+"="+key,
 		e.prepend("NODE_OPTIONS", "--require "+quoteOption(filepath.Join(addons, nodeEntry)), " "),
+		// As one word: Bun would take a second for its subcommand.
+		e.prepend("BUN_OPTIONS", quoteOption("--preload="+filepath.Join(addons, nodeEntry)), " "),
 		e.prepend("PYTHONPATH", filepath.Join(addons, pythonPath), string(filepath.ListSeparator)),
 		"PYTHONUNBUFFERED=1",
 	)
@@ -71,7 +83,7 @@ func (e *Environment) prepend(name, entry, separator string) string {
 	return name + "=" + entry
 }
 
-// quoteOption quotes a word of NODE_OPTIONS.
+// quoteOption quotes a word of NODE_OPTIONS or BUN_OPTIONS.
 func quoteOption(word string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(word) + `"`
 }

@@ -21,6 +21,7 @@ func TestEnvironment(t *testing.T) {
 		o.Command, o.AddonDir = []string{"env"}, dir
 		o.Environment = Environment{
 			Token: "token-of-a-file", Secrets: []string{"token-of-an-admin", ""}, Withheld: []string{"AWS_PROFILE"},
+			Simulated: true,
 			Variables: []string{
 				"DATABASE_URL=postgres://db", "NODE_OPTIONS=--enable-source-maps", "PYTHONPATH=/lib",
 				"DISCORD_TOKEN=token-of-discord", "TOKEN=token-of-discord", "AUTH=Bot token-of-a-file",
@@ -42,8 +43,9 @@ func TestEnvironment(t *testing.T) {
 	want := map[string]string{
 		"DATABASE_URL": "postgres://db", "PYTHONUNBUFFERED": "1", "PYTHONPATH": dir + "/addon/discordpy:/lib",
 		"NODE_OPTIONS":  `--require "` + dir + `/addon/discordjs/addon.cjs" --enable-source-maps`,
+		"BUN_OPTIONS":   `"--preload=` + dir + `/addon/discordjs/addon.cjs"`,
 		"DISCORD_TOKEN": key, "TOKEN": key, "AUTH": "Bot " + key,
-		link.EnvKey: key, link.EnvURL: "http://" + b.node.addr,
+		link.EnvKey: key, link.EnvURL: "http://" + b.node.addr, envSimulated: "1",
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)
@@ -54,6 +56,7 @@ func TestEnvironment(t *testing.T) {
 func TestRuntimesLoadTheirAddons(t *testing.T) {
 	for runtime, args := range map[string][]string{
 		"node":    {"-p", `Object.keys(require.cache).some(file => file.endsWith("addon.cjs"))`},
+		"bun":     {"-p", `Object.keys(require.cache).some(file => file.endsWith("addon.cjs"))`},
 		"python3": {"-c", `import sys; print(str("botnode_addon" in sys.modules).lower())`},
 	} {
 		t.Run(runtime, func(t *testing.T) {

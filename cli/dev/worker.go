@@ -23,7 +23,7 @@ func (s *session) workerOptions() *worker.Options {
 		return nil
 	}
 	return &worker.Options{
-		Command: s.o.Command, Dir: s.o.dir, Environment: worker.Environment{Variables: os.Environ()},
+		Command: s.o.Command, Dir: s.o.dir, Environment: worker.Environment{Variables: os.Environ(), Simulated: true},
 		Settings: link.Settings{Name: nodeID, DrainTimeoutMS: listenerTime.Milliseconds()},
 		Output:   func(l worker.Line) { _, _ = fmt.Fprintln(s.o.Stderr, l.Text) },
 	}

@@ -1,10 +1,15 @@
-// The add-on for discord.js 14, loaded by NODE_OPTIONS=--require. docs/design/workers.md says what it does.
+// The add-on for discord.js 14, loaded by NODE_OPTIONS or BUN_OPTIONS. docs/design/workers.md says what it does.
 //
-// Every Node.js process and thread of a worker loads this file, npm too. So it only watches for hazards, and waits
-// for the library: the program decides which copy of it is loaded, and whether any is.
+// Every process and thread of a worker loads this file, npm too. So it only watches for hazards and for requests to
+// Discord, and waits for the library: the program decides which copy of it is loaded, and whether any is.
 'use strict';
 
 const { url } = require('./environment.cjs');
+
+const modules = /** @type {any} */ (require('node:module')).prototype;
+
+const LIBRARY = '/discord.js/src/index.js';
+const HYBRID = /\/discord-hybrid-sharding\/(?:(?!node_modules)\w+\/)?index\.c?js$/;
 
 /**
  * Hooks a module that has just run, if it is a part of the library.
@@ -13,23 +18,48 @@ const { url } = require('./environment.cjs');
  */
 function hook(file, exported) {
   if (file.endsWith('/undici/index.js')) {
-    require('./redirect.cjs').hookUndici(exported);
+    require('./fetch.cjs').hookUndici(exported);
   } else if (file.endsWith('/@discordjs/rest/dist/index.js')) {
     require('./rest.cjs').hookRest(exported, file);
-  } else if (file.endsWith('/discord.js/src/index.js')) {
-    require('./library.cjs').hookLibrary(exported);
+  } else if (file.endsWith(LIBRARY)) {
+    require('./library.cjs').hookLibrary(exported, file);
+  } else if (HYBRID.test(file)) {
+    require('./hybrid.cjs').hookHybrid(exported);
   }
+}
+
+/** The CommonJS modules that an ES module imports pass here too, before it sees their exports. */
+function watchModules() {
+  const load = modules.load;
+  modules.load = function (/** @type {string} */ file) {
+    load.call(this, file);
+    hook(file.replaceAll('\\', '/'), this.exports);
+  };
+}
+
+/** Bun doesn't tell when an imported module has run. A package is hooked at a require that follows its classes. */
+function watchModulesOfBun() {
+  const load = modules.require;
+  const { hookNodeFetch, hookUndici } = require('./fetch.cjs');
+  hookUndici(load.call(module, 'undici')); // both are built in
+  const nodeFetch = hookNodeFetch(load.call(module, 'node-fetch'));
+  modules.require = function (/** @type {string} */ name, /** @type {unknown[]} */ ...more) {
+    if (name === 'node-fetch') return nodeFetch;
+    const exported = load.call(this, name, ...more);
+    const file = String(this?.filename);
+    if (name === '@discordjs/ws' && file.endsWith(LIBRARY)) hook(file, { ...exported, ...this.exports });
+    if (name.includes('/ClusterManager') && HYBRID.test(file)) hook(file, exported);
+    return exported;
+  };
 }
 
 if (url) {
   require('./hazards.cjs').watchPorts();
   require('./files.cjs').watchFiles();
   require('./jobs.cjs').watchJobs();
-  // The CommonJS modules that an ES module imports pass here too, before it sees their exports.
-  const modules = /** @type {any} */ (require('node:module')).prototype;
-  const load = modules.load;
-  modules.load = function (/** @type {string} */ file) {
-    load.call(this, file);
-    hook(file.replaceAll('\\', '/'), this.exports);
-  };
+  require('./launchers.cjs').hookLaunchers();
+  require('./https.cjs').hookHttps();
+  require('./fetch.cjs').hookFetch();
+  if (process.versions.bun) watchModulesOfBun();
+  else watchModules();
 }

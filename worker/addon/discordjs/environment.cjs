@@ -6,4 +6,6 @@ module.exports = {
   url: process.env.BOTNODE_WORKER_URL ?? '',
   /** The copy's key, which stands for the bot's token. */
   key: process.env.BOTNODE_WORKER_KEY ?? '',
+  /** The node's Discord isn't the real one. */
+  simulated: Boolean(process.env.BOTNODE_WORKER_SIMULATED),
 };

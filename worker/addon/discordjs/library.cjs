@@ -6,46 +6,43 @@ const { current } = require('./events.cjs');
 const { hookGateway } = require('./gateway.cjs');
 const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
+const { findLacking, findLimits } = require('./names.cjs');
 const { addClient } = require('./redirect.cjs');
+const { hookRest } = require('./rest.cjs');
+const { checkLogin } = require('./tokens.cjs');
 
-/** The methods that are replaced, most of them private. Version 14.10 is the first that has them all. */
-const HOOKS = [
-  'WebSocketManager.attachEvents',
-  'WebSocketManager.triggerClientReady',
-  'Client.emit',
-  'Collector.emit',
-  'REST.request',
-];
+/** The major version that the add-on is tested with. */
+const MAJOR = 14;
 
 /**
- * Returns the first hook that the library lacks.
- * @param {any} library
- */
-function findLacking(library) {
-  return HOOKS.find((hook) => {
-    const [type, method] = hook.split('.');
-    return typeof library[type]?.prototype?.[method] !== 'function';
-  });
-}
-
-/**
- * Makes login and ShardingManager wait for the link, and use the key.
+ * Makes login wait for the link, and use the key.
  * @param {any} library
  * @param {() => Promise<void>} open opens the link
  */
-function hookStart({ Client, ShardingManager }, open) {
-  const login = Client.prototype.login;
-  Client.prototype.login = async function () {
+function hookLogin({ Client }, open) {
+  const login = Client?.prototype.login;
+  if (!login) return;
+  Client.prototype.login = async function (token = this.token) {
+    this.rest?.setToken?.(token); // a client that is refused mustn't send as the worker's bot
+    checkLogin(token);
     this.token = key;
-    this.rest.setToken?.(key); // a program may send requests without waiting for login
+    this.rest?.setToken?.(key); // a program may send requests without waiting for login
     addClient(this);
     await open();
     return login.call(this, key);
   };
+}
 
-  // The manager has a link too: it must end with the node, and keep SIGTERM until its shards have finished.
-  const spawn = ShardingManager.prototype.spawn;
+/**
+ * Gives the manager a link too: it must end with the node, and keep SIGTERM until its shards have finished.
+ * @param {any} library
+ * @param {() => Promise<void>} open
+ */
+function hookManager({ ShardingManager }, open) {
+  const spawn = ShardingManager?.prototype.spawn;
+  if (!spawn) return;
   ShardingManager.prototype.spawn = async function (/** @type {object | undefined} */ options) {
+    checkLogin(this.token);
     this.token = key;
     await open();
     return spawn.call(this, { ...options, delay: 0 });
@@ -55,21 +52,28 @@ function hookStart({ Client, ShardingManager }, open) {
 /**
  * Hooks a copy of discord.js that has just been loaded.
  * @param {any} library its exports
+ * @param {string} file
  */
-function hookLibrary(library) {
+function hookLibrary(library, file) {
   const name = `discord.js ${library.version}`;
+  const major = parseInt(library.version, 10);
+  if (major > MAJOR) link.say(`${name} is untested: if the bot misbehaves, install ${MAJOR}.x or upgrade botnode`);
   const lacks = findLacking(library);
   /** @type {import('./link.cjs').Welcome} */
   let welcome = {};
-  hookStart(library, async () => {
-    if (parseInt(library.version, 10) < 14) throw new Error(`botnode can't run ${name}: install discord.js 14`);
+  const open = async () => {
+    if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
     welcome = await link.open({ library: name, lacks });
-  });
+  };
+  hookRest(library, file); // in case its own file wasn't seen
+  hookLogin(library, open);
+  hookManager(library, open);
   Object.assign(globalThis, { botnode: { eventKey: () => current()?.key } });
   if (lacks) {
     link.say(`${name} lacks ${lacks}, so events in progress are lost when the worker stops: install the latest 14.x`);
     return;
   }
+  for (const limit of findLimits(library)) link.say(`${name} lacks ${limit}: install the latest 14.x`);
   hookListeners(library);
   hookGateway(library, () => welcome);
 }

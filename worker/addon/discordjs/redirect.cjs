@@ -1,12 +1,14 @@
-// Which requests go to the node, and with what headers. undici and fetch are hooked for those that rest.cjs can't
-// reach: of the ES module of @discordjs/rest, for the automatic shard count, and a program's own.
+// Which requests go to the node, and with what headers.
 'use strict';
 
 const { url: nodeUrl, key } = require('./environment.cjs');
-const { count, current, track } = require('./events.cjs');
+const { count, current } = require('./events.cjs');
+const { say } = require('./link.cjs');
+const { isOwn } = require('./tokens.cjs');
 
-const DISCORD = /^https:\/\/(?:\w+\.)?discord(?:app)?\.com(?=\/api\/)/;
-const VERSION = /^\/api(?:\/v\d+)?/;
+const DISCORD = /^https?:\/\/(?:[\w-]+\.)?discord(?:app)?\.(?:com|net|gg)(?::443)?(?:[/?]|$)/i;
+const API_HOST = /^(?:(?:canary|ptb|www)\.)?discord(?:app)?\.com$/;
+const VERSION = /^\/api(?:\/v\d+)?(?=\/)/;
 const CALLBACK = /^\/interactions\/\d+\/[^/]+\/callback/;
 const WEBHOOK = /^\/webhooks\/(\d+)\//;
 
@@ -22,14 +24,24 @@ function addClient(client) {
 }
 
 /**
- * Reports whether a request is the bot's own, and not one of OAuth2 or to a foreign webhook.
+ * Reports whether a request is the bot's own, and not one of OAuth2, of another bot or to a foreign webhook.
  * @param {string} route the path after the API's version
  * @param {string | undefined} authorization
  */
 function isForNode(route, authorization) {
-  if (authorization) return authorization.startsWith('Bot ');
+  if (authorization) return isOwn(authorization);
   const webhook = WEBHOOK.exec(route)?.[1];
   return webhook ? [...clients].some((client) => client.application?.id === webhook) : CALLBACK.test(route);
+}
+
+/**
+ * @param {any} headers an object, pairs, or names and values in turn
+ * @returns {Iterable<any[]>}
+ */
+function pairsOf(headers) {
+  if (!headers[Symbol.iterator]) return Object.entries(headers);
+  if (!Array.isArray(headers) || typeof headers[0] !== 'string') return headers;
+  return headers.flatMap((name, i) => (i % 2 ? [] : [[name, headers[i + 1]]]));
 }
 
 /**
@@ -40,7 +52,7 @@ function readHeaders(given) {
   /** @type {Record<string, string>} */
   const headers = {};
   let authorization;
-  for (const [name, value] of given?.[Symbol.iterator] ? given : Object.entries(given ?? {})) {
+  for (const [name, value] of pairsOf(given ?? {})) {
     if (name.toLowerCase() === 'authorization') authorization = String(value);
     else headers[name] = value;
   }
@@ -69,49 +81,34 @@ function nodeAgent(undici) {
 }
 
 /**
- * Returns the path of a request to Discord's API or to the node, and undefined for any other.
+ * Returns an address at one of Discord's hosts or of the node's API, and undefined for any other.
  * @param {unknown} target
  */
-function apiPath(target) {
-  if (typeof target !== 'string' && !(target instanceof URL)) return undefined;
-  const address = String(target);
-  const origin = address.startsWith(`${nodeUrl}/api/`) ? nodeUrl : DISCORD.exec(address)?.[0];
-  return origin && address.slice(origin.length);
+function discordUrl(target) {
+  const address = typeof target === 'string' || target instanceof URL ? String(target) : '';
+  return DISCORD.test(address) || address.startsWith(`${nodeUrl}/api/`) ? new URL(address) : undefined;
 }
 
 /**
- * Wraps a function with the arguments of fetch.
- * @param {(target: any, options?: any) => Promise<any>} send
- * @param {() => unknown} dispatcher replaces the program's own, which may lead to an HTTP proxy
+ * Returns the path and query of a request that is for the node, and undefined for any other.
+ * @param {URL} url
+ * @param {string | undefined} authorization
  */
-function redirecting(send, dispatcher) {
-  return (/** @type {any[]} */ ...args) => {
-    const [target, options] = args;
-    const path = args.length <= 2 && apiPath(target);
-    if (!path) return Reflect.apply(send, undefined, args);
-    const { headers, authorization } = readHeaders(options?.headers);
-    if (!isForNode(path.replace(VERSION, ''), authorization)) return send(target, options);
-    // rest.cjs can't reach the ES module of @discordjs/rest, whose timeout would send a held request again.
-    const timed = headers['User-Agent']?.includes('discord.js.org') && DISCORD.test(String(target));
-    const signal = timed ? undefined : options?.signal;
-    return track(send(nodeUrl + path, { ...options, headers: forNode(headers), signal, dispatcher: dispatcher() }));
-  };
+function pathAtNode({ origin, hostname, pathname, search }, authorization) {
+  const isApi = VERSION.test(pathname) && (origin === nodeUrl || API_HOST.test(hostname));
+  return isApi && isForNode(pathname.replace(VERSION, ''), authorization) ? pathname + search : undefined;
 }
-
-let fetchIsHooked = false;
 
 /**
- * Hooks a copy of undici, the library's HTTP client, and with the first the global fetch.
- * @param {any} undici its exports
+ * Warns if a request is the login of a discord.js that the add-on hasn't found, and reports whether it is.
+ * @param {string} path
+ * @param {string} [userAgent]
  */
-function hookUndici(undici) {
-  /** @type {unknown} */
-  let agent;
-  const dispatcher = () => (agent ??= nodeAgent(undici));
-  undici.request = redirecting(undici.request, dispatcher);
-  if (undici.fetch) undici.fetch = redirecting(undici.fetch, dispatcher);
-  if (!fetchIsHooked && globalThis.fetch) globalThis.fetch = redirecting(globalThis.fetch, () => undefined);
-  fetchIsHooked = true;
+function warnIfUnhooked(path, userAgent = '') {
+  if ('botnode' in globalThis || !path.endsWith('/gateway/bot') || !/ discord\.js\/\d/.test(userAgent)) return false;
+  say("the add-on can't hook a discord.js that is in a bundle or has moved its files: " +
+    'use version 14, and bundle with --packages=external');
+  return true;
 }
 
-module.exports = { addClient, forNode, hookUndici, isForNode, nodeAgent, readHeaders };
+module.exports = { addClient, discordUrl, forNode, isForNode, nodeAgent, pathAtNode, readHeaders, warnIfUnhooked };

@@ -14,41 +14,87 @@ const OPTIONS = { api: `${url}/api`, timeout: 2 ** 31 - 1, retries: 0, globalReq
 
 /**
  * For each REST object that talks to the node, one with its former options. That sends what isn't for the node.
- * @type {WeakMap<object, object>}
+ * @type {WeakMap<object, any>}
  */
 const originals = new WeakMap();
+/** @type {WeakMap<object, string>} the last token that the program has given to each REST object */
+const tokens = new WeakMap();
+/** @type {WeakSet<object>} the classes that are hooked */
+const hooked = new WeakSet();
+
+/** @typedef {{ REST: any, setToken: Function, makeRequest: Function }} Library */
+
+/** @param {any} rest version 1 has two objects, and sends through undici alone */
+function managerOf(rest) {
+  return rest.requestManager ?? rest;
+}
+
+/**
+ * Returns the Authorization that a request would have without the add-on.
+ * @param {any} rest
+ * @param {any} request its auth may be an object from discord.js 15 on
+ */
+function authorizationOf(rest, { auth, authPrefix, headers }) {
+  const { options } = managerOf(rest);
+  if (auth === false) return readHeaders(headers).authorization ?? readHeaders(options.headers).authorization;
+  return `${auth?.prefix ?? authPrefix ?? options.authPrefix} ${auth?.token ?? tokens.get(rest) ?? ''}`;
+}
+
+/**
+ * Points a REST object at the node.
+ * @param {any} rest
+ * @param {Library} library
+ */
+function convert(rest, { REST, makeRequest }) {
+  const { options } = managerOf(rest);
+  const original = new REST(options);
+  for (const name of ['emit', 'listenerCount']) original[name] = rest[name].bind(rest);
+  originals.set(rest, original);
+  const former = options.makeRequest;
+  Object.assign(options, OPTIONS);
+  // A request for Discord may be in the queue already.
+  options.makeRequest = (/** @type {string} */ target, /** @type {any} */ init) =>
+    (target.startsWith(OPTIONS.api) || init.headers.Authorization?.includes(key) ? makeRequest : former)(target, init);
+}
 
 /**
  * Returns the REST object that is to send a request.
  * @param {any} rest the one that the program has asked
  * @param {any} request
- * @param {{ REST: any, makeRequest: Function }} library
+ * @param {Library} library
  */
-function sender(rest, request, { REST, makeRequest }) {
-  const manager = rest.requestManager ?? rest; // version 1 has two objects, and sends through undici alone
-  const authorization = request.auth === false
-    ? readHeaders(request.headers).authorization
-    : `${request.authPrefix ?? manager.options.authPrefix} `;
-  if (!isForNode(request.fullRoute, authorization)) return originals.get(rest) ?? rest;
-  if (!originals.has(rest)) {
-    originals.set(rest, new REST({ ...manager.options, agent: manager.agent }));
-    Object.assign(manager.options, OPTIONS, { makeRequest });
+function sender(rest, request, library) {
+  const original = originals.get(rest);
+  if (isForNode(request.fullRoute, authorizationOf(rest, request))) {
+    if (!original) convert(rest, library);
+    return library.setToken.call(rest, key); // the program may have found none
   }
-  rest.setToken(key); // the program may have found none
-  return rest;
+  if (!original) return rest;
+  managerOf(original).options.authPrefix = managerOf(rest).options.authPrefix;
+  managerOf(original).agent = managerOf(rest).agent;
+  return original.setToken(tokens.get(rest));
 }
 
 /**
- * Hooks a copy of @discordjs/rest that has just been loaded.
+ * Hooks a copy of @discordjs/rest that has just been loaded, unless it is hooked.
  * @param {any} exported
  * @param {string} file
  */
 function hookRest({ REST }, file) {
-  const send = REST?.prototype.request;
-  if (!send) return;
-  const library = { REST, makeRequest: transport(file) };
+  const { request: send, setToken } = REST?.prototype ?? {};
+  if (!send || !setToken || hooked.has(REST)) return;
+  hooked.add(REST);
+  const library = { REST, setToken, makeRequest: transport(file) };
+  REST.prototype.setToken = function (/** @type {string | null} */ token) {
+    if (token) tokens.set(this, token); // the library drops a token at a 401, which mustn't make it the worker's bot
+    return setToken.call(this, token);
+  };
   REST.prototype.request = function (/** @type {object} */ request) {
-    return track(send.call(sender(this, request, library), request));
+    try {
+      return track(send.call(sender(this, request, library), request));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   };
 }
 

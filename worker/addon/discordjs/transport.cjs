@@ -5,7 +5,7 @@
 const { STATUS_CODES } = require('node:http');
 const { createRequire } = require('node:module');
 const { url: origin } = require('./environment.cjs');
-const { forNode, nodeAgent, readHeaders } = require('./redirect.cjs');
+const { forNode, nodeAgent, readHeaders, warnIfUnhooked } = require('./redirect.cjs');
 
 /** @extends {Map<string, string | null>} */
 class AnswerHeaders extends Map {
@@ -75,12 +75,15 @@ function collector(resolve, reject) {
  * @returns {(url: string, init: any) => Promise<object>}
  */
 function transport(file) {
+  // Bun's undici has no dispatch. Its fetch is hooked, and would give up after five minutes.
+  if (process.versions.bun) return (url, init) => fetch(url, { ...init, timeout: false });
   /** @type {any} */
   let agent;
   return (url, { method, headers, body, signal }) => new Promise((resolve, reject) => {
     signal.throwIfAborted();
     signal.onabort = () => reject(signal.reason); // the connection is kept: the node finishes a request anyway
     const { pathname, search } = new URL(url);
+    warnIfUnhooked(pathname, headers['User-Agent']);
     const request = { origin, path: pathname + search, method, headers: forNode(readHeaders(headers).headers), body };
     agent ??= nodeAgent(createRequire(file)('undici'));
     agent.dispatch(request, collector(resolve, reject));

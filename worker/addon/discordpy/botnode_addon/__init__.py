@@ -1,18 +1,22 @@
 """botnode's add-on for discord.py 2 and its forks. docs/design/workers.md says what it owes the node.
 
-Until a library is imported, nothing is loaded but this file, imports.py and hazards.py.
+Until a library or an HTTP client is imported, nothing is loaded but this file and those that it imports.
 """
 
-from . import hazards
+from . import environment, hazards
 from .imports import after_import
 
 # py-cord's package is called discord, too.
 LIBRARIES = ("discord", "nextcord", "disnake")
+HTTP_CLIENTS = ("aiohttp", "http.client", "httpx", "urllib3")
 
 
 def install() -> None:
     """Arranges for a library to be hooked when the program imports it."""
     hazards.watch()
+    environment.hook_launchers()
+    for name in HTTP_CLIENTS:
+        after_import(name, _hook_http_client)
     for name in LIBRARIES:
         after_import(name, _hook)
 
@@ -21,3 +25,9 @@ def _hook(package: object) -> None:
     from .library import hook
 
     hook(package)
+
+
+def _hook_http_client(module: object) -> None:
+    from .transports import hook
+
+    hook(module)

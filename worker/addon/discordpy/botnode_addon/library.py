@@ -2,40 +2,28 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib
-import os
 import weakref
 from typing import Any
 
-from . import hazards, reruns
+from . import hazards, names, redirect, reruns
 from .connection import Connection
+from .environment import KEY, URL
 from .events import current
 from .follow import count_failure, follow_listener, follow_request
 from .gateway import Gateway
 from .imports import after_import
 from .link import Link, fail, warn
 from .patch import around, find
-from .redirect import Redirect
 from .sigterm import Sigterm
 from .standby import Standby
 
-# The functions that the add-on needs, each with the attributes of instances that it has to use.
-HOOKS = {
-    "Client.login": (),
-    "Client.close": (),
-    "Client._run_event": (),
-    "AutoShardedClient.close": (),
-    "gateway.DiscordWebSocket.from_client": ("_connection", "_discord_parsers", "_dispatch"),
-    "gateway.DiscordWebSocket.poll_event": ("received_message",),
-    "gateway.DiscordWebSocket.received_message": ("_discord_parsers",),
-    "state.ConnectionState.__init__": ("dispatch", "handlers", "_chunk_requests"),
-    "state.ConnectionState.parse_guild_create": ("_chunk_and_dispatch",),
-    "http.HTTPClient.request": (),
-    "webhook.async_.AsyncWebhookAdapter.request": (),
-    "ext.tasks.Loop._loop": (),
-}
+# The newest major version that the add-on is known to fit. nextcord's 3 is as its 2.
+MAJOR = 2
+MAJOR_OF = {"nextcord": 3}
+
+_CURE = "use another version of the library, or upgrade botnode"
 
 # What the libraries call when a command, a view or a modal has raised an exception. Each has some of these.
 FAILURES = (
@@ -60,17 +48,21 @@ def hook(package: Any) -> None:
     aiohttp = importlib.import_module("aiohttp")
     if find(aiohttp, "ClientSession._request") is None:
         fail(f"aiohttp {aiohttp.__version__} is not supported: use aiohttp 3, or upgrade botnode")
-    lacks = _lacking(package)
-    link = Link(os.environ["BOTNODE_WORKER_URL"], os.environ.get("BOTNODE_WORKER_KEY", ""), name, lacks)
-    redirect = Redirect(link, aiohttp)
+    major = str(find(package, "__version__")).partition(".")[0]
+    if major.isdigit() and int(major) > MAJOR_OF.get(package.__name__, MAJOR):
+        warn(f"{name} is untested: if the bot misbehaves, {_CURE}")
+    lacks = names.lacking(package)
+    link = Link(URL, KEY, name, lacks)
+    redirect.open_link = link.open
     if find(package, "Client.login"):
         around(package.Client, "login")(redirect.login)
     if lacks:
         warn(
             f"{name} lacks {lacks}, so events are acknowledged on receipt, and those in progress may be lost "
-            "when the worker stops: use another version of the library, or upgrade botnode"
+            f"when the worker stops: {_CURE}"
         )
         return
+    _warn_of_limits(package, name)
     Sigterm(link)
     reruns.watch(package)
     _follow_events(package, link)
@@ -83,18 +75,15 @@ def _title(package: Any) -> str:
     return "discord.py" if title == "discord" else title
 
 
-def _lacking(package: Any) -> str:
-    """Returns the name of the first hook that the library lacks, or nothing."""
-    with contextlib.suppress(ImportError):
-        importlib.import_module(package.__name__ + ".ext.tasks")
-    for path, attributes in HOOKS.items():
-        function = find(package, path)
-        if function is None:
-            return path
-        for attribute in attributes:
-            if attribute not in (find(function, "__code__.co_names") or ()):
-                return f"{attribute} in {path}"
-    return ""
+def _warn_of_limits(package: Any, name: str) -> None:
+    def check(module: Any, wanted: dict[str, tuple[str, ...]]) -> None:
+        for limit in names.limits(module, wanted):
+            warn(f"{name} lacks {limit}: {_CURE}")
+
+    check(package, names.WANTED)
+    if _title(package) == "discord.py":
+        check(package, names.WANTED_OF_ORIGINAL)
+    after_import(package.__name__ + ".ext.commands", lambda module: check(module, names.WANTED_OF_COMMANDS))
 
 
 def _follow_events(package: Any, link: Link) -> None:
