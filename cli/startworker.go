@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -83,6 +84,7 @@ func (a *starter) addWorker(c *startConfig, fs *pflag.FlagSet, command []string)
 	bot.HasWorker = true
 	c.settings.Bot, c.settings.Name = bot.Name, c.node.ID
 	env := worker.Environment{Variables: a.o.Environ(), Token: bot.Token, Secrets: []string{c.adminToken}}
+	env.Simulated = bot.Seed.API != "" && !strings.Contains(bot.Seed.API, "discord.com/")
 	for _, b := range c.node.Bots {
 		env.Secrets = append(env.Secrets, b.Token)
 	}

@@ -12,7 +12,8 @@ import (
 // TestDiscordPyAddon runs the tests of the add-on for discord.py, which have a fake node of their own.
 func TestDiscordPyAddon(t *testing.T) {
 	t.Parallel()
-	cmd := exec.CommandContext(t.Context(), testproc.DiscordPy(t), "discordpy/addon/test_addon.py")
+	python := testproc.DiscordPy(t)
+	cmd := exec.CommandContext(t.Context(), python, "-m", "unittest", "discover", "-bs", "discordpy/addon")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

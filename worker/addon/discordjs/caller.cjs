@@ -4,7 +4,9 @@
 const { realpathSync } = require('node:fs');
 
 /** What lies between a caller and its hook on the stack. */
-const BETWEEN = ['', 'node:events', 'node:domain', __filename, `${__dirname}/jobs.cjs`, `${__dirname}/sigterm.cjs`];
+const BETWEEN = [
+  '', '[native code]', 'node:events', 'node:domain', __filename, `${__dirname}/jobs.cjs`, `${__dirname}/sigterm.cjs`,
+];
 
 /** Returns the file that has called a hook of jobs.cjs, or '' if that was Node.js or the add-on. */
 function caller() {

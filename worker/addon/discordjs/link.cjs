@@ -124,9 +124,9 @@ function open(hello) {
   welcome ??= new Promise((resolve) => {
     connect((upgraded) => {
       socket = upgraded.setNoDelay();
-      serve(socket, resolve);
       send({ op: 'hello', confirms: true, ...hello });
       if (hazard) send(hazard);
+      serve(socket, resolve);
     });
   });
   return welcome;

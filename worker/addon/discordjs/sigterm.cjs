@@ -24,7 +24,11 @@ function delaySigterm(received) {
   };
 
   // Node.js catches a signal while it has a listener, and keeps the emit that it found when the first was added.
-  const placeholder = () => {};
+  const placeholder = () => {
+    // Only Bun comes here, which calls listeners without emit. So the program's own can't be put off.
+    if (emitter.listenerCount('SIGTERM') > 1) emitter.off('SIGTERM', placeholder);
+    else emitter.emit('SIGTERM');
+  };
   const listeners = /** @type {(() => void)[]} */ (emitter.rawListeners('SIGTERM'));
   emitter.removeAllListeners('SIGTERM');
   for (const listener of [placeholder, ...listeners]) emitter.on('SIGTERM', listener);

@@ -10,8 +10,8 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { WebSocketServer } from 'ws';
 
-export const KEY = 'the-key';
 export const APPLICATION = '100000000000000001';
+export const KEY = `${btoa(APPLICATION)}.client.${'k'.repeat(43)}`;
 export const GUILD = '100000000000000002';
 export const CHANNEL = '100000000000000003';
 export const USER = { id: '100000000000000004', username: 'ann' };

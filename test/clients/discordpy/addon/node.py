@@ -6,7 +6,7 @@ import time
 
 from aiohttp import web
 
-KEY = "the-key"
+KEY = "MTAwMDAwMDAwMDAwMDAwMDAx.client." + "k" * 43
 APPLICATION, CHANNEL, GUILD, OTHER_GUILD = "7", "20", str(2 << 22), str(3 << 22)
 TIME = "2024-01-01T00:00:00+00:00"
 

@@ -277,7 +277,8 @@ class Start(unittest.TestCase):
         modules = "import sys; print(*sys.modules)"
         off, on = (set(self.python(modules, environment(url))) for url in ("", "http://127.0.0.1:1"))
         self.assertNotIn("botnode_addon", off)
-        self.assertEqual(on - off - {"__future__"}, {"botnode_addon", "botnode_addon.imports", "botnode_addon.hazards"})
+        parts = {f"botnode_addon.{name}" for name in ("environment", "hazards", "imports")}
+        self.assertEqual(on - off - {"__future__"}, {"botnode_addon", *parts})
 
     def test_the_programs_sitecustomize_runs(self):
         with tempfile.TemporaryDirectory() as folder:
