@@ -25,6 +25,7 @@ function hookHybrid({ ClusterManager, Manager }) {
   const prototype = (ClusterManager ?? Manager)?.prototype; // version 1 has the second name
   const spawn = prototype?.spawn;
   if (!spawn) return link.say(`${NAME} lacks ClusterManager.spawn, so a stop may interrupt events: upgrade botnode`);
+  /** @this {any} */
   prototype.spawn = async function (/** @type {unknown[]} */ ...args) {
     checkLogin(this.token);
     this.token = key;

@@ -3,7 +3,8 @@
 
 const children = /** @type {any} */ (require('node:child_process'));
 
-const PRELOAD = `--require ${JSON.stringify(`${__dirname}/addon.cjs`)}`;
+const ADDON = `${__dirname}/addon.cjs`;
+const PRELOAD = `--require ${JSON.stringify(ADDON)}`;
 /** An assignment before a command of a shell. No quote precedes it, so it is no part of a text. */
 const ASSIGNMENT = /(?<=^(?:[^'"`\\<]*[&;])?\s*(?:export +|env +)?(?:\w+=[\w./:-]* +)*)NODE_OPTIONS=/g;
 
@@ -26,7 +27,17 @@ function restoreInScript(args) {
   args[2] = args[2].replace(ASSIGNMENT, (name) => `${name}'${PRELOAD.replaceAll("'", "'\\''")} '`);
 }
 
+/** Bun gives its threads no preload by itself. */
+function hookThreadsOfBun() {
+  const threads = /** @type {any} */ (require('node:worker_threads'));
+  threads.Worker = new Proxy(threads.Worker, {
+    construct: (Worker, [file, options], type) =>
+      Reflect.construct(Worker, [file, { ...options, preload: [ADDON].concat(options?.preload ?? []) }], type),
+  });
+}
+
 function hookLaunchers() {
+  if (process.versions.bun) hookThreadsOfBun();
   // All of spawn, fork and exec come here.
   const { prototype } = children.ChildProcess;
   const spawn = prototype.spawn;

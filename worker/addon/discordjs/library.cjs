@@ -22,7 +22,9 @@ const MAJOR = 14;
 function hookLogin({ Client }, open) {
   const login = Client?.prototype.login;
   if (!login) return;
-  Client.prototype.login = async function (token = this.token) {
+  /** @this {any} */
+  Client.prototype.login = async function (/** @type {unknown} */ given) {
+    const token = given ?? this.token;
     this.rest?.setToken?.(token); // a client that is refused mustn't send as the worker's bot
     checkLogin(token);
     this.token = key;
