@@ -40,7 +40,7 @@ function isOwn(authorization) {
   const user = userOf(authorization);
   if (!user || user === own || user === played) return true;
   if (!simulated) return false;
-  if (!played || played === own) return true; // it may be the real token of the bot that is played
+  if (!played) return true; // it may be the real token of the bot that is played
   throw new Error(`botnode simulates Discord for bot ${played}, and sends no request with a token of bot ${user}`);
 }
 

@@ -51,7 +51,7 @@ def is_own(authorization: str) -> bool:
         return True
     if not SIMULATED:
         return False
-    if _played in ("", _OWN):  # it may be the real token of the bot that is played
+    if not _played:  # it may be the real token of the bot that is played
         return True
     raise RuntimeError(f"botnode simulates Discord for bot {_played}, and sends no request with a token of bot {user}")
 
