@@ -53,7 +53,7 @@ func parseContent(raw []byte, boundary string) content {
 	form := multipart.NewReader(bytes.NewReader(raw), boundary)
 	for {
 		part, err := form.NextRawPart()
-		if err == io.EOF {
+		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a form that is cut short
 			return c
 		}
 		if err != nil {

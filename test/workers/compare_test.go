@@ -73,7 +73,7 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
 	if botnode {
-		flags := append([]string{"--worker-drain-timeout", "3s"}, k.flags...)
+		flags := slices.Concat([]string{"--worker-drain-timeout", "3s"}, k.flags, strings.Fields(*foreignFlags))
 		x.node = newCluster(s, setup{command: command, flags: flags, oneNode: true})
 	} else {
 		env := s.directEnv(x.calls)

@@ -69,6 +69,23 @@ func TestEventThatKillsThreeProcessesIsADeadLetter(t *testing.T) {
 	}
 }
 
+func TestShardThatExitsOnPurposeIsNoCrash(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	c := newCluster(s, setup{command: []string{discordJS.command(t)[0], "manager.js"}, oneNode: true})
+	x := &botRun{site: s, calls: c.calls}
+	x.await("ready", 1)
+	x.write("!echo before")
+	x.awaitMessage("echo before")
+	x.write("!exit")
+	x.write("!echo after")
+	x.awaitMessage("echo after")
+	exits := slices.DeleteFunc(x.records("message"), func(c call) bool { return !strings.Contains(c.text, "!exit") })
+	if w, err := c.worker(); err != nil || w.Crashes != 0 || len(exits) != 1 {
+		t.Errorf("%d exits; %+v, %v", len(exits), w, err)
+	}
+}
+
 func TestProgramThatNeverComesIsStopped(t *testing.T) {
 	t.Parallel()
 	c := newCluster(newSite(t, 4), setup{

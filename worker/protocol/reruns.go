@@ -45,12 +45,12 @@ func (c *Copy) isLastRun(e *Event) bool {
 
 func (e *Event) hasBegun() bool { return e.began || e.running && e.ping <= e.stream.pong && !e.confirm }
 
-// giveUp stops the copy, and ends the events that have begun. In a blocked program, the first event without a pong
-// after it is taken for the one that blocks.
+// giveUp stops the copy, and ends the events that have begun. Any of those before a blocked program's unanswered ping
+// may be the one that blocks, so they all count as begun.
 func (c *Copy) giveUp(why string) {
-	i := slices.IndexFunc(c.open, func(e *Event) bool { return e.running && !e.hasBegun() })
-	if i >= 0 && !c.open[i].confirm && c.host.at.Now-c.open[i].begun >= 2*youngFor {
-		c.open[i].began = true
+	blocked := c.host.at.Now-c.probedAt >= youngFor
+	for _, e := range c.open {
+		e.began = e.began || blocked && e.running && !e.confirm && e.ping <= c.probe
 	}
 	c.halt(end{why: why, givesUp: true})
 }
