@@ -144,6 +144,7 @@ func TestWorkerSettings(t *testing.T) {
 		"BOTNODE_CONFIG": write(t, "standby: true\nworker_drain_timeout: 2s"),
 	})
 	want := link.Settings{Standby: true, StartTimeoutMS: 60_000, EventTimeoutMS: 3_600_000, DrainTimeoutMS: 2000}
+	want.Reruns = link.RerunsCrash
 	if err != nil || c.settings != want {
 		t.Errorf("%+v, %v", c, err)
 	}

@@ -20,6 +20,8 @@ const (
 	restartEvery = 100 * time.Millisecond
 	// offerWait is how long a restart waits for any supervisor. One that pauses after a crash offers a copy at once.
 	offerWait = 5 * time.Second
+	// catchUpWait is how long it waits for the new process to be given the events that have waited.
+	catchUpWait = 3 * time.Second
 )
 
 // workerCommands manage the program that the cluster runs for a bot.
@@ -64,9 +66,8 @@ func (a workerCommands) restart() *cobra.Command {
 				a.printf("%s\n", overlapText(w))
 			}
 		}
-		if w, err := client.Worker().Status(ctx); err == nil { // else the restart reports the error
-			explain(&w)
-		}
+		before, _ := client.Worker().Status(ctx) // the restart reports the error
+		explain(&before)
 		asked, err := client.Worker().Restart(ctx)
 		if err != nil {
 			return err
@@ -83,6 +84,9 @@ func (a workerCommands) restart() *cobra.Command {
 		}
 		a.printf("the new worker process is active on %s after "+
 			"%s\n", visible(orDash(w.Where)), durationText(time.Since(begun)))
+		if told == api.OverlapNone {
+			a.warnOfStale(ctx, client, before.Stale)
+		}
 		return nil
 	})
 }
@@ -123,6 +127,23 @@ func (a workerCommands) awaitRestart(
 	}
 }
 
+// warnOfStale tells of the interactions that have expired during a restart. The new process counts them as it
+// catches up.
+func (a workerCommands) warnOfStale(ctx context.Context, c *api.Client, before uint64) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	stale := before
+	_ = pause.Poll(ctx, restartEvery, func() bool { // after a timeout, the count so far will do
+		w, err := c.Worker().Status(ctx)
+		stale = max(stale, w.Stale)
+		return err != nil || w.WaitingMS < time.Second.Milliseconds()
+	})
+	if stale > before {
+		a.warnf("interactions that failed while no process ran: %d; "+
+			"to shorten the start, build before you restart\n", stale-before)
+	}
+}
+
 // overlapText says how the worker's process is replaced, and why.
 func overlapText(w *api.Worker) string {
 	how := "the old and the new process overlap"
@@ -132,7 +153,7 @@ func overlapText(w *api.Worker) string {
 	case api.OverlapStart:
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}
-	return fmt.Sprintf("%s: %s", how, visible(w.OverlapWhy))
+	return fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
@@ -220,6 +241,8 @@ func noActiveWorker(st *api.Status) string {
 	for _, b := range st.Bots {
 		switch {
 		case b.Worker == nil:
+		case b.Worker.State != api.WorkerActive && b.Worker.RecentCrashes > 0:
+			return fmt.Sprintf("the worker of bot %s is %s; last crash: %s", b.Name, b.Worker.State, b.Worker.Why)
 		case b.Worker.State != api.WorkerActive:
 			return "the worker of bot " + b.Name + " is " + b.Worker.State
 		default:

@@ -114,7 +114,11 @@ func endedItself(state *os.ProcessState) bool {
 		return true
 	}
 	status, _ := state.Sys().(syscall.WaitStatus)
-	return !status.Signaled() || status.Signal() != syscall.SIGKILL && status.Signal() != syscall.SIGTERM
+	signal := syscall.Signal(status.ExitStatus() - 128) // how a shell or npm reports the signal of its child
+	if status.Signaled() {
+		signal = status.Signal()
+	}
+	return signal != syscall.SIGKILL && signal != syscall.SIGTERM
 }
 
 // owned reports whether a file is this user's.

@@ -122,6 +122,8 @@ type Settings struct {
 	Reruns string `json:"reruns,omitempty"`
 	// MatchByOrder gives a repeated run the remembered answers in their order, whatever its requests contain.
 	MatchByOrder bool `json:"match_by_order,omitempty"`
+	// KeepFinal reports a final event only when it ends, or its copy does. A prompt waits for that.
+	KeepFinal bool `json:"keep_final,omitempty"`
 	// StartTimeoutMS is how long a copy may take to get ready.
 	StartTimeoutMS int64 `json:"start_timeout_ms"`
 	// EventTimeoutMS is how long an event may stay open.

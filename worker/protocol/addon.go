@@ -72,7 +72,7 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 		}
 		c.dirty = true
 	case link.OpBegan, link.OpFinal, link.OpError:
-		c.noteRun(m.Event, m.Op != link.OpBegan)
+		c.noteRun(m.Event, m.Op)
 	case link.OpQuit:
 		c.quit(c.link(conn), m)
 	case link.OpHazard:

@@ -110,6 +110,9 @@ func TestEnds(t *testing.T) {
 		"not ready":      {func(r *rig) { r.identify() }, "the worker wasn't", true, []Time{time.Minute + linksWait}},
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
 		"an early crash": {func(r *rig) { r.exit(r.serve()) }, "exit status 1", true, nil},
+		"no add-on": {
+			func(r *rig) { r.started[0].ended("Improper token", true) }, "Improper token (botnode's add-on", true, nil,
+		},
 		"a late crash": {func(r *rig) {
 			c := r.serve()
 			r.run(healthyAfter)

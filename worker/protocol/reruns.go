@@ -22,17 +22,20 @@ type rerun struct {
 	confirm bool
 	began   bool // its listeners are known to have been called
 	final   bool // it has begun to wait for a user, has thrown, or ends the process
+	early   bool // it may go on for long, so the cluster is told at once, in case the node dies
 }
 
 // noteRun takes an add-on's word about a running event.
-func (c *Copy) noteRun(pos uint64, final bool) {
+func (c *Copy) noteRun(pos uint64, op string) {
 	i, ok := c.find(pos)
 	if !ok || c.open[i].refused { // then its error is botnode's doing
 		return
 	}
 	e := c.open[i]
-	c.urgent = c.urgent || final && !e.final
-	e.began, e.final, c.dirty = true, e.final || final, true
+	e.began, e.final, c.dirty = true, e.final || op != link.OpBegan, true
+	if op == link.OpFinal && !e.early && !c.settings.KeepFinal {
+		e.early, c.urgent = true, true
+	}
 }
 
 // isLastRun reports whether the cluster is told that an event is finished, though it may still be running.
@@ -40,7 +43,8 @@ func (c *Copy) isLastRun(e *Event) bool {
 	if c.settings.Reruns == link.RerunsAlways || c.plain || !c.confirms {
 		return false
 	}
-	return e.final || e.hasBegun() && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
+	return e.early || e.final && c.phase != serving ||
+		e.hasBegun() && (c.end.givesUp || c.settings.Reruns == link.RerunsNever)
 }
 
 func (e *Event) hasBegun() bool { return e.began || e.running && e.ping <= e.stream.pong && !e.confirm }

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"time"
 
@@ -74,11 +75,21 @@ func (c *Copy) ended(how string, own bool) {
 		return
 	}
 	if !c.contacted && own {
-		how += " (before the program connected to the node; if that is a failed login, botnode's add-on " +
-			"didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
+		how += explainNoContact(how)
 	}
 	c.halt(end{why: how, blameless: !own})
 	c.exit, c.exitAt = how, c.host.at.Now
+}
+
+// failedLogin matches the last words of a program that has taken its key to Discord itself.
+var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b401\b|discord\.com`)
+
+// explainNoContact returns what to add to the end of a program that never came to the node.
+func explainNoContact(how string) string {
+	if failedLogin.MatchString(how) {
+		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
+	}
+	return " (before the program connected to the node)"
 }
 
 // waits reports whether a copy that stops has to stay in its phase.
