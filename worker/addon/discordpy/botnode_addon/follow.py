@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import weakref
 from functools import partial
 from typing import Any, Awaitable, Callable
 
@@ -11,6 +12,9 @@ from .events import Event, current, own_event
 # How the names of the library's coroutines end that a listener starts but that are no part of its work: the timeouts
 # of views and modals, tasks.loop, and a voice connection.
 BACKGROUND = ("timeout_task_impl", "ModalStore.handle_timeout", "Loop._loop", "poll_voice_ws", "._poll_ws")
+
+# The tasks that no event has caused, since the first connection.
+uncaused: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 def follow_tasks(loop: asyncio.AbstractEventLoop) -> None:
@@ -74,8 +78,12 @@ class _TaskFactory:
         context = options.get("context")
         event = current.get() if context is None else context.get(current)
         name = getattr(coro, "__qualname__", "")
+        if event is None:
+            task = self._create(loop, coro, options)
+            uncaused.add(task)
+            return task
         # follow_listener spares the commonest task its callback, which costs a turn of the event loop.
-        if event is None or name == "Client._run_event":
+        if name == "Client._run_event":
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
             token = current.set(None)

@@ -10,7 +10,7 @@ from typing import Any, Callable
 
 from . import jobs
 from .events import HOLD, MUTE, RUN, Event, Tracker, current
-from .follow import count_failure, follow_tasks
+from .follow import count_failure, follow_tasks, uncaused
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
@@ -96,7 +96,7 @@ class Gateway:
     async def _report_ready(self, listeners: set[asyncio.Task[Any]]) -> None:
         if listeners:
             await asyncio.wait(listeners, timeout=ON_READY_TIMEOUT)
-        jobs.check(self._client())
+        jobs.check(self._client(), asyncio.all_tasks())
         deadline = self.tracker.loop.time() + LISTENER_TIMEOUT
         while not _listens(self._client()) and self.tracker.loop.time() < deadline:
             await asyncio.sleep(LISTENER_POLL)
@@ -136,7 +136,7 @@ class Gateway:
         self._confirm.update(order.get("confirm") or ())
         if order.get("active"):
             if self._link.standby:  # its on_ready is still to come
-                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, self._client())
+                self.tracker.loop.call_later(ON_READY_TIMEOUT, jobs.check, self._client(), uncaused)
             self._standby.promote()
         for pos in order.get("drop") or ():
             if event := self._held.pop(pos, None):

@@ -7,7 +7,7 @@ import signal
 import sys
 import threading
 import traceback
-from typing import Any, Iterator
+from typing import Any, Iterable, Iterator
 
 from .hazards import EXCLUSIVE, is_program, report
 from .patch import find
@@ -16,17 +16,17 @@ from .patch import find
 PACKAGES = ("apscheduler", "aiocron", "schedule", "shelve", "dbm.gnu", "duckdb", "plyvel")
 
 
-def check(client: Any) -> None:
-    """Is called when the program's start is over."""
-    for why in _reasons(client):
+def check(client: Any, tasks: Iterable[Any]) -> None:
+    """Is called when the program's start is over. tasks are those that no event has caused."""
+    for why in _reasons(client, tasks):
         report(EXCLUSIVE, why)
 
 
-def _reasons(client: Any) -> Iterator[str]:
+def _reasons(client: Any, tasks: Iterable[Any]) -> Iterator[str]:
     for name in PACKAGES:
         if name in sys.modules:
             yield f"uses {name}, which is made for one process"
-    for task in asyncio.all_tasks():
+    for task in [task for task in tasks if not task.done()]:
         codes = list(_awaited(task.get_coro()))
         own = [code for code in codes if is_program(code.co_filename)]
         connects = any(code.co_name == "connect" and code not in own for code in codes)
