@@ -43,7 +43,7 @@ func (c *Copy) checkStop(v *view, more bool) {
 	case c.state == fsm.CopyDraining && c.running == 0 && !more:
 		c.halt(end{})
 	case c.state == fsm.CopyDraining && !v.hasActive() && c.waitsInVain(),
-		c.state == fsm.CopyDraining && c.host.at.Now-c.since >= limit && (c.last || !c.expectsAnEnd()):
+		c.state == fsm.CopyDraining && c.host.at.Now-c.since >= limit && (c.last || !c.anyRunning(c.endsSoon)):
 		c.giveUp("")
 	case asked && c.state == fsm.CopyActive:
 		c.propose(fsm.CopyDraining)
@@ -55,19 +55,14 @@ func (c *Copy) checkStop(v *view, more bool) {
 // waitsInVain reports whether all that a draining copy still runs waits for users, whose answers it won't get.
 func (c *Copy) waitsInVain() bool {
 	return c.last && c.host.at.Now-c.since >= youngFor &&
-		!slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && !e.final })
+		!c.anyRunning(func(e *Event) bool { return !e.final })
 }
 
 // servesOn reports whether a copy that drains with fsm.NoCut takes new events. It does while it has to wait for a slow
 // one anyway, so that the bot is silent only for the restart itself.
 func (c *Copy) servesOn() bool {
 	return c.host.at.Now-c.since < millis(c.settings.DrainTimeoutMS) &&
-		slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && !c.endsSoon(e) })
-}
-
-// expectsAnEnd reports whether such a copy still waits for an event that it took shortly before its timeout.
-func (c *Copy) expectsAnEnd() bool {
-	return slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && c.endsSoon(e) })
+		c.anyRunning(func(e *Event) bool { return !c.endsSoon(e) })
 }
 
 // endsSoon reports whether new events wait for a running one. One that began during the drain gets longer, or a bot

@@ -59,12 +59,12 @@ func (c *Copy) giveUp(why string) {
 	c.halt(end{why: why, givesUp: true})
 }
 
-// hasSlow reports whether an event has been running for youngFor.
-func (c *Copy) hasSlow() bool {
-	return slices.ContainsFunc(c.open, func(e *Event) bool {
-		return e.running && c.host.at.Now-e.begun >= youngFor
-	})
+// anyRunning reports whether a running event matches.
+func (c *Copy) anyRunning(match func(*Event) bool) bool {
+	return slices.ContainsFunc(c.open, func(e *Event) bool { return e.running && match(e) })
 }
+
+func (c *Copy) isSlow(e *Event) bool { return c.host.at.Now-e.begun >= youngFor }
 
 // checkBlocked pings a program that has a slow event, and notices when its event loop doesn't answer.
 func (c *Copy) checkBlocked() {
@@ -76,7 +76,7 @@ func (c *Copy) checkBlocked() {
 	switch silent := now - c.probedAt; {
 	case !c.supervisor.fresh(c.host.at): // the program is paused
 		c.probedAt = now
-	case !unanswered && silent >= beatEvery && c.hasSlow():
+	case !unanswered && silent >= beatEvery && c.anyRunning(c.isSlow):
 		c.probe, c.probedAt, c.blocked = c.sendPing(), now, false
 	case !unanswered, silent < blockedAfter:
 	case !c.blocked:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import sys
 
+from .environment import KEY, URL
 from .imports import after_import
 
 TYPE_CHECKING = False  # importing typing would slow the start of every Python process
@@ -26,7 +27,6 @@ _STDLIB = os.path.dirname(os.__file__) + "/"
 _SYSTEM = (_STDLIB, "/proc/", "/sys/", "/dev/null", "/dev/urandom", "/usr/bin/", "/usr/lib/", "/usr/share/")
 _TOOLS = ("/site-packages/", "/dist-packages/", "/__pycache__/", "/.env", ".egg-info", "/.netrc")
 _NO_STATE = (".py", ".pyc", ".pkg", ".so", ".zip", ".log", ".pem", ".crt", "mime.types", ">")
-_URL, _KEY = os.environ.get("BOTNODE_WORKER_URL", ""), os.environ.get("BOTNODE_WORKER_KEY", "")
 
 _seen: dict[str, str] = {}  # by path: "read", "checked" or "listed"
 _highest = 0
@@ -45,8 +45,8 @@ def report(level: int, why: str) -> None:
     import socket
 
     body = json.dumps({"op": "hazard", "level": level, "why": why})
-    host, _, port = _URL.rstrip("/").rpartition("/")[2].rpartition(":")
-    head = f"POST /botnode/addon HTTP/1.0\r\nHost: {host}:{port}\r\nAuthorization: Bot {_KEY}\r\n"
+    host, _, port = URL.rpartition("/")[2].rpartition(":")
+    head = f"POST /botnode/addon HTTP/1.0\r\nHost: {host}:{port}\r\nAuthorization: Bot {KEY}\r\n"
     try:
         with socket.create_connection((host, int(port)), REPORT_TIMEOUT) as conn:
             conn.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
