@@ -55,6 +55,15 @@ const (
 	OpHazard = "hazard" // the program does Why, which has the fsm.HazardLevel Level
 )
 
+// The messages of a deploy, on the link of an add-on whose hello has a Process.
+const (
+	OpPause  = "pause"  // from the node: a successor is about to start, so hold the periodic jobs and close the ports
+	OpPaused = "paused" // its answer, one for each
+	OpResume = "resume" // from the node: the successor has failed and ended, so undo the pause
+	OpLinger = "linger" // from the node: the successor serves, so the pause is for good
+	OpOpen   = "open"   // its answer, with Waits and Timers. It is repeated when they change, before any OpDone
+)
+
 // BeatMS is the interval of OpBeat, in milliseconds.
 const BeatMS = 200
 
@@ -87,7 +96,13 @@ type Message struct {
 	// Busy, in ready, means that the program's own start is still running. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
-	Level uint8 `json:"level,omitempty"` // hazard
+	// Level is in hazard. 0 stands for a job or a port that OpPause ends.
+	Level uint8 `json:"level,omitempty"`
+	// Process tells a copy's processes and threads apart, in an add-on's hello and in a hazard of level 0.
+	Process string `json:"process,omitempty"`
+	// Waits and Timers are in open. They count the waits for users, and the timers, that events have begun.
+	Waits  int `json:"waits,omitempty"`
+	Timers int `json:"timers,omitempty"`
 
 	Event  uint64   `json:"event,omitempty"`  // error, began, final, quit
 	Events []uint64 `json:"events,omitempty"` // done, quit
@@ -124,6 +139,12 @@ type Settings struct {
 	MatchByOrder bool `json:"match_by_order,omitempty"`
 	// KeepFinal reports a final event only when it ends, or its copy does. A prompt waits for that.
 	KeepFinal bool `json:"keep_final,omitempty"`
+	// Defer has the nodes defer the interactions that the program doesn't answer in time.
+	Defer bool `json:"defer,omitempty"`
+	// LingerMS is how long a replaced copy may stay for its conversations, and VoiceLingerMS for its voice connections.
+	// If LingerMS is 0, it stays for neither.
+	LingerMS      int64 `json:"linger_ms,omitempty"`
+	VoiceLingerMS int64 `json:"voice_linger_ms,omitempty"`
 	// StartTimeoutMS is how long a copy may take to get ready.
 	StartTimeoutMS int64 `json:"start_timeout_ms"`
 	// EventTimeoutMS is how long an event may stay open.

@@ -1,0 +1,60 @@
+// Package deferral decides how an interaction is deferred, and how a message then reaches its user. Workers, the
+// proxy's clients and Go handlers share it. The facts are from interactions/receiving-and-responding.mdx.
+package deferral
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/tidwall/gjson"
+)
+
+// The types of an interaction's first answer.
+const (
+	Message        = 4
+	Deferred       = 5
+	DeferredUpdate = 6
+	Update         = 7
+	Modal          = 9
+)
+
+// Flags of messages.
+const (
+	FlagPrivate = 1 << 6
+	FlagLoading = 1 << 7
+	// EditFlags are those that an edit may have: SUPPRESS_EMBEDS and IS_COMPONENTS_V2.
+	EditFlags = 1<<2 | 1<<15
+
+	flagSilent = 1 << 12
+	flagVoice  = 1 << 13
+)
+
+// After is the age at which an interaction is deferred unasked. It is late, since no modal can follow a deferral.
+const After = 2 * time.Second
+
+// Stub is the text that ends a deferral which the answer can't fill. A follow-up would fill it too, and has failed
+// after its deletion (api-docs#3087). So the order is: stub, follow-up, deletion of the stub.
+const Stub = "…"
+
+// Private reports whether only the interaction's user sees a message, which is JSON.
+func Private(message []byte) bool { return gjson.GetBytes(message, "flags").Int()&FlagPrivate != 0 }
+
+// Fills reports whether a message has its full effect as an edit of a deferral. No edit changes who sees a message,
+// is spoken, silent or a voice message, or notifies anybody (api-docs#5497).
+func Fills(message []byte, privateDeferral bool) bool {
+	m := gjson.ParseBytes(message)
+	special := m.Get("tts").Bool() || m.Get("flags").Int()&(flagSilent|flagVoice) != 0
+	return Private(message) == privateDeferral && !special && (privateDeferral || !mayNotify(m))
+}
+
+// mention also matches in JSON that escapes "<".
+var mention = regexp.MustCompile(`(<|\\u003[cC])@|@everyone|@here`)
+
+func mayNotify(message gjson.Result) bool {
+	allowed := message.Get("allowed_mentions")
+	listed := allowed.Get("parse.#").Int() + allowed.Get("users.#").Int() + allowed.Get("roles.#").Int()
+	if allowed.IsObject() && listed == 0 {
+		return false
+	}
+	return mention.MatchString(message.Get("content").Raw) || mention.MatchString(message.Get("components").Raw)
+}
