@@ -61,6 +61,8 @@ type announcement struct {
 	function, key string
 	direct        bool // it is an answer that the handler sends itself
 	followedUp    bool // it was sent as a follow-up
+	// needsNewMessage: it was meant as a first answer, and an edit would lose its ping, its speech or its silence.
+	needsNewMessage bool
 
 	options []disgorest.RequestOpt // for that follow-up
 }

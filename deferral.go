@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -19,8 +20,6 @@ import (
 const (
 	// deferAfter is the age at which an interaction is deferred for AutoDefer, or for its announcement.
 	deferAfter = time.Second
-	// fallbackDeferAfter is that age for all others. It is as late as is safe, since no modal can follow a deferral.
-	fallbackDeferAfter = 2 * time.Second
 	// minRunBeforeDefer is how long a handler that starts late has for an answer of its own.
 	minRunBeforeDefer = 200 * time.Millisecond
 	// deferTimeout bounds the request of a deferral.
@@ -51,7 +50,7 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	}
 	// The answer isn't known yet, and a public deferral would show the channel who has run which command. After
 	// a deferred update, a handler that edits its private answer through REST would change the clicked message.
-	after, private, update := fallbackDeferAfter, true, false
+	after, private, update := deferral.After, true, false
 	if h.autoDefer {
 		after, private, update = deferAfter, h.ephemeral, c.source() != 0
 	}

@@ -75,6 +75,7 @@ func (c *Context) respond(client disgorest.Rest, a *announcement) (*dgo.Message,
 		return nil, err
 	case c.answeredBefore(): // by an earlier attempt, or it has been deferred
 		a.Public = a.Public || c.reply.preempted.Load() && !a.private()
+		a.needsNewMessage = !c.rt.bot.fills(a.Message.MessageCreate)
 		return a.fillIn(client, true)
 	case a.Question != "":
 		return client.GetInteractionResponse(a.Application, a.Token)
@@ -99,13 +100,15 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 	if !unknown && !a.private() && a.Message.Poll == nil {
 		return a.edit(client)
 	}
-	first, err := a.replaceable(client)
+	first, obsolete, err := a.replaceable(client)
 	switch {
 	case err != nil:
 		return nil, err
 	case first == nil:
 		return a.followUp(client)
-	case first.Flags.Has(dgo.MessageFlagLoading):
+	case obsolete:
+		return a.replace(client, first)
+	case isLoading(first):
 		return a.edit(client)
 	case a.Notice && (first.Content != a.Message.Content || first.Content == ""): // the handler's answer stays
 		return a.followUp(client)
@@ -115,54 +118,6 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 		return first, nil
 	}
 	return a.edit(client)
-}
-
-// replaceable returns the interaction's first answer, or nil if the announcement can't take its place. No edit changes
-// who sees a message, so a deferral that the wrong people see is deleted.
-func (a *announcement) replaceable(client disgorest.Rest) (*dgo.Message, error) {
-	first, err := a.original(client)
-	if first == nil || first.ID == a.Source { // the latter after a deferred update
-		return nil, err
-	}
-	private, loading := first.Flags.Has(dgo.MessageFlagEphemeral), first.Flags.Has(dgo.MessageFlagLoading)
-	exposes, hides := a.private() && !private, a.Public && private && loading
-	switch {
-	case !exposes && !hides:
-		return first, nil
-	case loading, a.Edit && !a.Notice:
-		return nil, a.deleteOriginal(client)
-	}
-	return nil, nil
-}
-
-// original returns the interaction's first answer, or nil if that is deleted or no message.
-func (a *announcement) original(client disgorest.Rest) (*dgo.Message, error) {
-	first, err := client.GetInteractionResponse(a.Application, a.Token)
-	if err != nil {
-		return nil, unlessGone(err)
-	}
-	return first, nil
-}
-
-func (a *announcement) deleteOriginal(client disgorest.Rest) error {
-	return unlessGone(client.DeleteInteractionResponse(a.Application, a.Token))
-}
-
-// unlessGone drops the error for a message that doesn't exist. An earlier attempt may have deleted it.
-func unlessGone(err error) error {
-	if disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage) {
-		return nil
-	}
-	return err
-}
-
-// dropDeferral deletes the interaction's first answer if it shows that the bot is thinking, and else returns it.
-func (a *announcement) dropDeferral(client disgorest.Rest) (*dgo.Message, error) {
-	first, err := a.original(client)
-	if first != nil && first.ID != a.Source && first.Flags.Has(dgo.MessageFlagLoading) {
-		return nil, a.deleteOriginal(client)
-	}
-	return first, err
 }
 
 // errNoSource is the error of an update that has nothing to change.

@@ -139,6 +139,7 @@ func (i *Interaction) RespondEphemeral(content string) error {
 
 // Defer acknowledges the interaction, so that it can be answered later. With ephemeral, only the user sees the answer.
 // Any answer but a modal can follow within 15 minutes. The handler has nearly that long, unless it has a Timeout.
+// That answer is an edit, so it pings nobody.
 func (i *Interaction) Defer(ephemeral bool) error {
 	hides := ephemeral && !i.reply.private.Swap(true)
 	deferral := dgo.MessageCreate{}.WithEphemeral(i.reply.private.Load())
@@ -161,7 +162,10 @@ func (i *Interaction) Defer(ephemeral bool) error {
 	}
 	a := i.toUser(deferral)
 	a.Public = i.reply.preempted.Load() && !a.private()
-	first, err := a.replaceable(client)
+	first, obsolete, err := a.replaceable(client)
+	if obsolete { // the follow-up may never come, so the stub doesn't wait for it
+		first, err = nil, a.discard(client, first)
+	}
 	if first == nil && (err == nil || Refused(err)) {
 		i.displace()
 	}
@@ -260,7 +264,7 @@ func (i *Interaction) Modal(m dgo.ModalCreate) error {
 	}
 	// If the earlier answer was this modal, there is no message to get.
 	first, err := client.GetInteractionResponse(i.ApplicationID(), i.Token())
-	if i.reply.preempted.Load() || err == nil && first.Flags.Has(dgo.MessageFlagLoading) {
+	if i.reply.preempted.Load() || err == nil && isLoading(first) {
 		return errDeferred
 	}
 	return nil

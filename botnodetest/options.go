@@ -6,6 +6,7 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/author/interactions"
 )
 
 // Option configures Start.
@@ -80,6 +81,6 @@ func (o *options) world() sim.Options {
 	for _, f := range o.discord {
 		f(&w)
 	}
-	w.KeepShown = true
+	w.KeepShown, w.IsStub = true, interactions.IsStub
 	return w
 }

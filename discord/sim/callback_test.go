@@ -125,6 +125,37 @@ func TestADeferralFixesOnlyWhetherItIsEphemeral(t *testing.T) {
 	})
 }
 
+func TestFillingADeferralPingsNobody(t *testing.T) {
+	onPlace(t, func(t *testing.T, p *place) {
+		mention := fmt.Sprintf("<@%v>", p.Members(p.GuildIDs()[0])[2])
+		body := `{"content":"` + mention + `"}`
+		edited, followed := p.interact(sim.Interact{Name: "x"}), p.interact(sim.Interact{Name: "x"})
+		p.expect(edited.callback(`{"type":5}`), "ok")
+		p.expect(followed.callback(`{"type":5}`), "ok")
+		p.expect(edited.original("PATCH", body), "ok")
+		p.expect(followed.followUp(body), "ok")
+		p.expect(followed.followUp(body), "ok")
+		for i, pinged := range []string{"", "", mention} {
+			want(t, "pinged", p.Ledger().Posted()[i].Pinged, pinged)
+		}
+	})
+}
+
+func TestNoFollowUpAfterALoadingMessageWasDeleted(t *testing.T) {
+	onPlace(t, func(t *testing.T, p *place) {
+		loading, filled := p.interact(sim.Interact{Name: "x"}), p.interact(sim.Interact{Name: "x"})
+		p.expect(loading.callback(`{"type":5}`), "ok")
+		p.expect(loading.original("DELETE", ""), "ok")
+		want(t, "the code", p.serve("/api/v10", loading.followUp(`{"content":"a"}`)).body["code"], any(10008.0))
+
+		p.expect(filled.callback(`{"type":5}`), "ok")
+		p.expect(filled.original("PATCH", `{"content":"stub"}`), "ok")
+		p.expect(filled.original("DELETE", ""), "ok")
+		p.expect(filled.followUp(`{"content":"b"}`), "ok")
+		want(t, "shown", p.shown(), "[b]")
+	})
+}
+
 func TestModalsAndChoicesAreCheckedAndKept(t *testing.T) {
 	onPlace(t, func(t *testing.T, p *place) {
 		choices := func(n int) string { return `{"choices":[` + times(n, `{"name":"#","value":#}`) + `]}` }

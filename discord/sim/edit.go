@@ -18,9 +18,8 @@ type edit struct {
 
 // edited is a message after an edit.
 type edited struct {
-	message  raw
-	body     messageBody
-	mentions mentions
+	message raw
+	body    messageBody
 }
 
 // edit changes a message. It checks the message as it would be afterwards, so no edit gets around a rule for new
@@ -58,8 +57,8 @@ func (s *Server) edit(e edit) (*edited, *reply) {
 		fields["edited_timestamp"] = ts(time.Now())
 	}
 	if _, rewritten := given["content"]; rewritten || patch.Components != nil && b.Flags&flagComponentsV2 != 0 {
-		out.mentions = b.mentions(s.world, e.channel, e.byDefault)
-		maps.Copy(fields, out.mentions.fields(s.world, e.channel))
+		mentioned := b.mentions(s.world, e.channel, e.byDefault)
+		maps.Copy(fields, mentioned.fields(s.world, e.channel))
 	}
 	out.message = with(old, fields)
 	h.put(e.id, out.message)

@@ -19,9 +19,14 @@ type history struct {
 	table
 	gone      map[ID]bool
 	reactions map[ID][]reacted // by message
+	// deletedLoading has the deferrals that were deleted before they were filled.
+	deletedLoading map[ID]bool
 }
 
 func (h *history) remove(id ID) {
+	if flagsOf(h.rows[id])&flagLoading != 0 {
+		h.deletedLoading[id] = true
+	}
 	h.del(id)
 	delete(h.reactions, id)
 	h.gone[id] = true
@@ -30,7 +35,9 @@ func (h *history) remove(id ID) {
 func (w *world) history(channel ID) *history {
 	h := w.msgs[channel]
 	if h == nil {
-		h = &history{table: newTable(0), gone: map[ID]bool{}, reactions: map[ID][]reacted{}}
+		h = &history{
+			table: newTable(0), gone: map[ID]bool{}, reactions: map[ID][]reacted{}, deletedLoading: map[ID]bool{},
+		}
 		w.msgs[channel] = h
 	}
 	return h

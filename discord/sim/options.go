@@ -145,6 +145,9 @@ type Options struct {
 	KeepHappened bool
 	// KeepShown records messages, edits, modals and choices in full, for Ledger.ShownFrom.
 	KeepShown bool
+	// IsStub, if set, recognizes an edit that ends a deferral only so that it can be deleted. The ledger lists it
+	// neither as posted nor as shown.
+	IsStub func(content string, flags int) bool
 
 	// Switches are the behaviours that Discord doesn't document.
 	Switches

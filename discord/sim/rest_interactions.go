@@ -56,17 +56,16 @@ func (c *call) recordFor(x *interaction, p Posted, b *messageBody, m mentions) {
 }
 
 // editFor edits a message with an interaction's token. The edit that ends a deferral is the interaction's
-// answer, so the ledger gets it.
+// answer, so the ledger gets it. Even that edit notifies nobody (api-docs#5497).
 func (c *call) editFor(x *interaction, id ID) reply {
-	loading := c.loading(x)
+	loading, isStub := c.loading(x), c.srv.opts.IsStub
 	e, no := c.srv.edit(edit{x.channel, id, c.body, c.files, interactionMentions})
 	switch {
 	case no != nil:
 		return *no
-	case id == x.original && loading:
-		c.recordFor(x, Posted{ID: id}, &e.body, e.mentions)
-	case id == x.original && !x.posted:
-		c.recordFor(x, Posted{ID: id, Edited: true}, &e.body, mentions{}) // an edit notifies nobody
+	case id == x.original && loading && isStub != nil && isStub(e.body.Content, e.body.Flags):
+	case id == x.original && (loading || !x.posted):
+		c.recordFor(x, Posted{ID: id, Edited: !loading}, &e.body, mentions{})
 	default:
 		c.show(Shown{Kind: ShownEdit, Channel: x.channel, Message: id, Interaction: x.id})
 	}
@@ -102,10 +101,11 @@ func (c *call) withToken(f func(*interaction) reply) reply {
 	return f(x)
 }
 
-// followUp posts a follow-up message. Right after a deferred answer it edits that answer instead.
+// followUp posts a follow-up message. Right after a deferred answer it edits that answer instead, and fails
+// if that has been deleted (api-docs#2739, #3087).
 func followUp(c *call) reply {
 	return c.withToken(func(x *interaction) reply {
-		if c.loading(x) {
+		if c.loading(x) || c.srv.world.history(x.channel).deletedLoading[x.original] {
 			return c.editFor(x, x.original)
 		}
 		return c.postBody(x)

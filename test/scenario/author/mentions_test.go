@@ -25,7 +25,7 @@ func TestUsersTextPingsOnlyUsers(t *testing.T) {
 			return errors.Join(i.Reply("ok"), i.Context.AnnounceMessage(m))
 		},
 		"deferred": func(i *botnode.Interaction, m message) error {
-			return errors.Join(i.Defer(false), i.AnnounceMessage(m))
+			return errors.Join(i.Defer(false), i.Announce("ok"), i.AnnounceMessage(m))
 		},
 		"follow": func(i *botnode.Interaction, m message) error {
 			return errors.Join(i.Reply("ok"), errorOf(i.FollowUp(m)))
