@@ -41,6 +41,7 @@ func newSite(t *testing.T, channels int) *site {
 	s := &site{speed: 1, Cluster: testcluster.New(t, machines, sim.Options{
 		Guilds: 9, Channels: channels, Shards: shards, MaxConcurrency: shards, OneToken: true,
 		AllRights: true, IdentifyWindow: time.Nanosecond, ReplayBuffer: -1, GlobalLimit: -1, NoRouteLimits: true,
+		KeepShown: true,
 	})}
 	s.Dir, s.channels = machines.Dir, s.listChannels()
 	s.Env = []string{"NODE_PATH=" + os.Getenv("NODE_PATH"), "PYTHONPATH=" + os.Getenv("PYTHONPATH")}

@@ -1,0 +1,154 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+func TestSlowStartFailsNoInteraction(t *testing.T) {
+	start, stops := 10*time.Second, []stop{deploy, killWorker, killNode, cutNode}
+	if testing.Short() {
+		t.Parallel()
+		start, stops = 4*time.Second, []stop{killWorker}
+	}
+	inEachLibrary(t, func(t *testing.T, command []string) {
+		t.Parallel()
+		s := newSite(t, 8) // enough channels that none forgets a message
+		s.File("starts.json", "0")
+		env := []string{fmt.Sprint("START_SECONDS=", start.Seconds())}
+		c := newCluster(s, setup{command: withProgram(command, "slow"), env: env})
+		c.serving()
+		wait.For(t, "processes don't overlap", func() error {
+			w, err := c.worker()
+			return errors.Join(err, wait.That(w.Overlap == "none", "the overlap is %q", w.Overlap))
+		})
+		g := s.commandsAndClicks()
+		outages := g.disturb(c, start, stops)
+		g.stop()
+		defer g.judge(outages, start) // also if the wait fails
+		wait.For(t, "no message waits for its answer", func() error {
+			left := slices.DeleteFunc(s.postings(s.channels...), func(p posting) bool { return !p.provisional() })
+			return wait.That(len(left) == 0, "%d are left: %+v", len(left), left[:min(5, len(left))])
+		})
+		wait.For(t, "the worker is idle", func() error {
+			w, err := c.worker()
+			return errors.Join(err, wait.That(w.Unfinished == 0, "%d events are unfinished", w.Unfinished))
+		})
+	})
+}
+
+// disturb is cluster.disturb, and after each stop tries the collectors of the late answers.
+func (g *usage) disturb(c *cluster, start time.Duration, stops []stop) (outages []outage) {
+	settled := g.settle()
+	for _, s := range slices.Repeat(stops, *times) {
+		if *only != "" && !slices.Contains(strings.Split(*only, ","), s.name) {
+			continue
+		}
+		o := c.interrupt(g.load, s)
+		if g.clickCollected(g.between(o.from, o.to), o.from.Add(start)) == 0 {
+			g.T.Errorf("%s: no command was answered late", s.name)
+		}
+		o.firstAsked, o.lastAsked = settled, g.settle()
+		settled = o.lastAsked
+		outages = append(outages, o)
+	}
+	return outages
+}
+
+// tally is what became of the uses during one kind of stop.
+type tally struct {
+	asked, late, shardless, doubled int
+	slowest                         time.Duration // to the first answer or the deferral
+	faults                          []error
+}
+
+// evidence is what Discord knows at the end.
+type evidence struct {
+	records map[sim.ID]sim.InteractionRecord
+	exists  map[sim.ID]bool // by message
+	resumes []sim.Resume
+	start   time.Duration // of the bot
+}
+
+func (g *usage) judge(outages []outage, start time.Duration) {
+	e := evidence{map[sim.ID]sim.InteractionRecord{}, map[sim.ID]bool{}, g.Sim.Ledger().Resumes(), start}
+	for _, r := range g.Sim.Ledger().Interactions() {
+		e.records[r.ID] = r
+	}
+	for _, p := range g.postings(g.channels...) {
+		e.exists[p.ID] = true
+	}
+	for _, group := range byStop(outages) {
+		var n tally
+		for _, o := range group {
+			for _, u := range g.between(o.firstAsked, o.lastAsked) {
+				if err := n.add(u, o, e); err != nil {
+					n.faults = append(n.faults, g.withRequests(err, u))
+				}
+			}
+		}
+		g.T.Logf("FIGURE %-11s %d times: of %d interactions %d were answered late, %d failed while no node had their "+
+			"shard, %d were in flight and are shown twice, %d went wrong otherwise; slowest acknowledgement %v",
+			group[0].name, len(group), n.asked, n.late, n.shardless, n.doubled, len(n.faults), n.slowest)
+		if err := errors.Join(n.faults[:min(8, len(n.faults))]...); err != nil {
+			g.T.Errorf("%s:\n%v", group[0].name, err)
+		}
+	}
+}
+
+// withRequests adds to an error what Discord was asked about a use.
+func (g *usage) withRequests(err error, u use) error {
+	id := u.id.String() // the token has it too
+	for _, r := range g.Sim.Ledger().Requests() {
+		if strings.Contains(r.Path, id) {
+			age := r.At.Sub(u.at).Round(time.Millisecond)
+			err = fmt.Errorf("%w\n\tafter %v from %s: %s, %d %s", err, age, r.Remote, r.Bucket, r.Status, r.Message)
+		}
+	}
+	return err
+}
+
+// add counts a use, and returns an error if its user has seen what the outage doesn't excuse.
+func (n *tally) add(u use, o outage, e evidence) (err error) {
+	r := e.records[u.id]
+	n.asked++
+	switch {
+	case !r.Acked && e.shardless(r, o):
+		n.shardless++
+		return nil
+	case !r.Acked:
+		return fmt.Errorf("%v has failed", u)
+	case !slices.ContainsFunc(u.answers, func(a sim.Shown) bool { return e.exists[a.Message] }):
+		return fmt.Errorf("%v is left without an answer", u)
+	case len(u.answers) == 2 && o.losesNode() && u.answers[0].At.Sub(o.from).Abs() < time.Second:
+		n.doubled++
+	case len(u.answers) > 1:
+		return fmt.Errorf("%v is answered %d times", u, len(u.answers))
+	case u.late():
+		n.late++
+	}
+	n.slowest = max(n.slowest, r.Answered.Sub(r.At).Round(time.Millisecond))
+	for _, a := range u.answers {
+		err = errors.Join(err, u.check(postingOf(a.Data)))
+	}
+	return err
+}
+
+// shardless reports whether the interaction's shard was taken over too late for a deferral. The lost node stays away
+// while the bot starts, so no shard moves for another reason in that time.
+func (e evidence) shardless(r sim.InteractionRecord, o outage) bool {
+	const lastChance = 2700 * time.Millisecond // leaves time for a commit and a request
+	i := slices.IndexFunc(e.resumes, func(s sim.Resume) bool {
+		return s.Shard[0] == int64(r.Guild>>22)%shards && s.At.After(o.from) && s.At.Sub(o.from) < e.start
+	})
+	return o.losesNode() && i >= 0 && e.resumes[i].At.Sub(r.At) > lastChance
+}

@@ -1,0 +1,48 @@
+// An ordinary discord.js bot that needs START_SECONDS to start. It counts its starts in a file, so two of its
+// processes can't overlap. The words in the name of a command or a button say how it answers.
+'use strict';
+
+const fs = require('node:fs');
+const { ButtonStyle, Client, ComponentType, Events, MessageFlags } = require('discord.js');
+
+const { CALLS, DISCORD_TOKEN, START_SECONDS } = process.env;
+const BUTTONS = ['update', 'public-file', 'private', 'private-later', 'collected'];
+
+fs.writeFileSync('starts.json', String(Number(fs.readFileSync('starts.json', 'utf8')) + 1));
+
+const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
+
+/** @param {string} id */
+const button = (id) => ({ type: ComponentType.Button, style: ButtonStyle.Primary, customId: id, label: id });
+
+/**
+ * @param {import('discord.js').RepliableInteraction} interaction
+ * @param {string} how
+ */
+async function answer(interaction, how) {
+  const content = `answer ${interaction.id}`;
+  if (how === 'update') return interaction.update({ content });
+  const flags = how.includes('private') ? MessageFlags.Ephemeral : undefined;
+  const message = {
+    content,
+    components: [{ type: ComponentType.ActionRow, components: BUTTONS.map(button) }],
+    files: how.includes('file') ? [{ name: 'answer.txt', attachment: Buffer.from(content) }] : [],
+  };
+  if (!how.includes('later')) return interaction.reply({ ...message, flags });
+  await interaction.deferReply({ flags });
+  return interaction.editReply(message);
+}
+
+client.once(Events.ClientReady, () => fs.appendFileSync(CALLS, `${process.pid} ${Date.now()}000 ready 0 []\n`));
+client.on(Events.Error, console.error);
+client.on(Events.InteractionCreate, async (interaction) => {
+  if (interaction.isButton()) {
+    if (interaction.customId !== 'collected') await answer(interaction, interaction.customId);
+    return;
+  }
+  const response = await answer(interaction, interaction.options.getString('how') ?? interaction.commandName);
+  response.createMessageComponentCollector({ filter: (click) => click.customId === 'collected', time: 60_000 })
+    .on('collect', (click) => answer(click, 'public').catch(console.error));
+});
+
+setTimeout(() => client.login(DISCORD_TOKEN), Math.max(0, Number(START_SECONDS) - process.uptime()) * 1000);
