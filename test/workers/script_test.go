@@ -26,6 +26,7 @@ type script struct {
 
 // scripts returns all conversations. The first is the one with voice.
 func scripts(reminder time.Time) []script {
+	due := fmt.Sprint(reminder.UnixMilli())
 	panel := []move{{presses("role"), "role given"}, {presses("outdated"), "expired"}}
 	return []script{
 		{"songs", [3][]move{
@@ -51,7 +52,7 @@ func scripts(reminder time.Time) []script {
 			{{reacts("🍐"), "votes 2"}},
 			{{reacts("🍋"), "votes 3"}},
 		}},
-		{"reminder", [3][]move{{{runs("remind", fmt.Sprint(reminder.UnixMilli())), "noted"}}, nil, {{nil, "reminder"}}}},
+		{"reminder", [3][]move{{{runs("remind", due), "noted"}}, nil, {{nil, "reminder"}}}},
 		{"persistent view", [3][]move{{{runs("panel", ""), "panel"}}, panel, panel}},
 	}
 }
