@@ -63,11 +63,16 @@ func (a accountRoutes) createClientKey(q *request) error {
 		var ok bool
 		if rights, ok = fsm.ParseRights(strings.Join(b.Rights, ",")); !ok {
 			return errs.WithHint(fmt.Errorf("%w: invalid rights %q", errs.ErrBadRequest, strings.Join(b.Rights, ",")),
-				"valid rights: events, rest, read, catchup")
+				"valid rights: events, rest, read, catchup, defer")
 		}
 	}
 	if rights.Has(fsm.RightCatchUp) {
-		if err := q.needsConsumers("keys with the catchup right"); err != nil {
+		if err := q.needsRules(fsm.KindOffer, "keys with the catchup right"); err != nil {
+			return err
+		}
+	}
+	if rights.Has(fsm.RightDefer) {
+		if err := q.needsRules(fsm.KindPutDeferral, "keys with the defer right"); err != nil {
 			return err
 		}
 	}

@@ -98,12 +98,12 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			"`botnode config show` prints a valid configuration")
 	}
 	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil { // older rules would ignore them
-		if err := q.needsConsumers("catch_up_bytes, catch_up_time and event_delay"); err != nil {
+		if err := q.needsRules(fsm.KindOffer, "catch_up_bytes, catch_up_time and event_delay"); err != nil {
 			return 0, err
 		}
 	}
 	if c.RetainMS != 0 {
-		if err := q.needsConsumers("non-default values of retain_time"); err != nil {
+		if err := q.needsRules(fsm.KindOffer, "non-default values of retain_time"); err != nil {
 			return 0, err
 		}
 	}

@@ -64,7 +64,7 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 	if err := q.state.Sync(ctx); err != nil {
 		return 0, err
 	}
-	if err := q.needsConsumers("erasures"); err != nil {
+	if err := q.needsRules(fsm.KindOffer, "erasures"); err != nil {
 		return 0, err
 	}
 	if subject.User != 0 && q.isGuild(subject.User) {

@@ -96,6 +96,7 @@ func (s *Server) routes() []route {
 		{"DELETE /timers/{function}/{key}", fsm.AdminOperate, cancelTimer},
 		{"GET /worker", fsm.AdminRead, reports.worker},
 		{"POST /worker/restart", fsm.AdminOperate, unlessHeld(workerRoutes{s.log}.restart)},
+		{"DELETE /worker/lingering", fsm.AdminOperate, workerRoutes{s.log}.endLingering},
 		{"DELETE /worker", fsm.AdminOperate, workerRoutes{s.log}.remove},
 		{"GET /client-keys", fsm.AdminRead, listClientKeys},
 		{"POST /client-keys", fsm.AdminAll, accounts.createClientKey},

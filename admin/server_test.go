@@ -177,7 +177,7 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/client-keys", `{"name":"web"}`, 200, `"rights":["events","rest"],"created_ms":0,"sessions":0,"key":"MTIz.client.`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"r","rights":["events"," read"]}`, 200, `"rights":["events","read"]`, "PutClientKey"},
 		{"POST /v1/client-keys", `{"name":"w","rights":["write"]}`, 400,
-			`valid rights: events, rest, read, catchup`, ""},
+			`valid rights: events, rest, read, catchup, defer`, ""},
 		{"POST /v1/client-keys", `{"name":"a b"}`, 400, `invalid name`, ""},
 		{"POST /v1/client-keys", `{"name":".."}`, 400, `invalid name`, ""},
 		{"POST /v1/client-keys", `{}`, 400, `invalid name`, ""},

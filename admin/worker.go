@@ -20,16 +20,16 @@ func (q *request) noWorker(bot string) error {
 	if !q.state.CaughtUp() {
 		return errBehind()
 	}
-	if err := q.needsConsumers("workers"); err != nil {
+	if err := q.needsRules(fsm.KindOffer, "workers"); err != nil {
 		return err
 	}
 	return errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, bot), hintNoWorker)
 }
 
-// needsConsumers refuses what needs consumers while the rules in force have none. what is a plural.
-func (q *request) needsConsumers(what string) (err error) {
+// needsRules refuses what needs a kind of command that the rules in force lack. what is a plural.
+func (q *request) needsRules(kind fsm.Kind, what string) (err error) {
 	q.state.View(func(s *fsm.State) {
-		if !s.Allows(fsm.KindOffer) {
+		if !s.Allows(kind) {
 			err = errs.WithHint(
 				fmt.Errorf("%w: %s can't be used yet: the cluster still uses an older data format (rules version %d)",
 					errs.ErrRefused, what, s.Rules),
@@ -92,6 +92,22 @@ func (r workerRoutes) restart(q *request) error {
 	}
 	r.log.Info("worker restart requested by an operator", zap.String("bot", ref.Bot))
 	return q.json(api.WorkerRestart{Version: res.Version})
+}
+
+func (r workerRoutes) endLingering(q *request) error {
+	ctx, cancel := q.command()
+	defer cancel()
+	ref, c, err := q.currentWorker(ctx)
+	if err == nil {
+		err = q.needsRules(fsm.KindEndLingering, "lingering processes")
+	}
+	for _, cp := range c.Copies {
+		if cp.State == fsm.CopyDraining && err == nil {
+			r.log.Info("an operator ends a lingering worker process", zap.String("bot", ref.Bot))
+			_, err = q.state.Command(ctx, &fsm.EndLingering{ConsumerRef: ref, ID: cp.ID})
+		}
+	}
+	return q.done(err)
 }
 
 func (r workerRoutes) remove(q *request) error {

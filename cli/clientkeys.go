@@ -44,12 +44,13 @@ func (a secretCommands) createClientKey() *cobra.Command {
 			"  events   open gateway sessions\n" +
 			"  rest     send any REST request\n" +
 			"  read     send only GET and HEAD requests\n" +
-			"  catchup  in a new session, receive the events that the previous session missed\n\n" +
+			"  catchup  in a new session, receive the events that the previous session missed\n" +
+			"  defer    the nodes defer the bot's interactions that no client answers in time\n\n" +
 			"`botnode run` requires events,rest,catchup.",
 		Example: "  botnode client-key create web --out web.key\n  botnode client-key create dashboard --rights read",
 	}
 	rights := c.Flags().String("rights", admin.DefaultClientRights.String(),
-		"comma-separated `RIGHTS` of the key: events, rest, read, catchup")
+		"comma-separated `RIGHTS` of the key: events, rest, read, catchup, defer")
 	flagAlias(c, "right", "rights")
 	usual := []string{"events,rest", "events,rest,catchup", "events,read", "rest", "read", "events"}
 	completeFlag(c, "rights", usual)

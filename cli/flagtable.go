@@ -179,10 +179,10 @@ var workerFlags = []flagDef{
 		usage: "keep a second worker process ready on another node or host, for immediate failover; " +
 			"its listeners don't run until it takes over"},
 	{scope: scopeStart | scopeRun, name: "worker-exclusive", def: false,
-		usage: "never run two worker processes at once, even if botnode sees no state file, port or timer; " +
+		usage: "never run two worker processes at once, even if botnode sees no state file; " +
 			"deploys then pause the bot briefly"},
 	{scope: scopeStart | scopeRun, name: "worker-overlap", def: false,
-		usage: "let the old and the new worker process overlap, even if the program has a state file, port or timer"},
+		usage: "let the old and the new worker process overlap, even if the program has a state file"},
 	{scope: scopeStart | scopeRun, name: "worker-reruns", value: "WHEN", def: link.RerunsCrash,
 		usage: "when an interrupted listener runs again: crash (unless it waited for a user), never, " +
 			"or always (also then, and after the drain timeout)"},
@@ -194,6 +194,13 @@ var workerFlags = []flagDef{
 		usage: "how long the worker's listeners may take for one event; after this time the event counts as handled"},
 	{scope: scopeStart | scopeRun, name: "worker-drain-timeout", value: "DURATION", def: worker.DefaultDrainTimeout,
 		usage: "how long the old worker process may take to finish its events when it is replaced"},
+	{scope: scopeStart | scopeRun, name: "worker-defer", def: true,
+		usage: "defer the interactions that the worker doesn't answer in time, and deliver its answers later"},
+	{scope: scopeStart | scopeRun, name: "worker-linger", value: "DURATION", def: worker.DefaultLinger,
+		usage: "how long the old worker process may stay after a deploy for its open menus, questions and timers; " +
+			"0 turns lingering off, also for voice"},
+	{scope: scopeStart | scopeRun, name: "worker-linger-voice", value: "DURATION", def: worker.DefaultVoiceLinger,
+		usage: "how long the old worker process may stay after a deploy while it is in a voice channel"},
 }
 
 var logFlags = []flagDef{

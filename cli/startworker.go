@@ -46,7 +46,7 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 	s := link.Settings{
 		Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive"),
 		Overlap: boolFlag(fs, "worker-overlap"), Reruns: text(fs, "worker-reruns"),
-		MatchByOrder: boolFlag(fs, "worker-match-by-order"),
+		MatchByOrder: boolFlag(fs, "worker-match-by-order"), Defer: boolFlag(fs, "worker-defer"),
 	}
 	if !slices.Contains([]string{link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
 		return s, usagef("--worker-reruns: invalid value %q: must be crash, never or always", s.Reruns)
@@ -62,10 +62,16 @@ func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
 		"worker-start-timeout": &s.StartTimeoutMS,
 		"worker-event-timeout": &s.EventTimeoutMS,
 		"worker-drain-timeout": &s.DrainTimeoutMS,
+		"worker-linger":        &s.LingerMS,
+		"worker-linger-voice":  &s.VoiceLingerMS,
 	} {
+		least := time.Millisecond
+		if strings.HasPrefix(name, "worker-linger") {
+			least = 0
+		}
 		d, err := time.ParseDuration(text(fs, name))
-		if err != nil || d < time.Millisecond || d > 24*time.Hour {
-			return s, usagef("--%s: invalid duration %q: must be between 1ms and 24h", name, text(fs, name))
+		if err != nil || d < least || d > 24*time.Hour {
+			return s, usagef("--%s: invalid duration %q: must be between %v and 24h", name, text(fs, name), least)
 		}
 		*to = d.Milliseconds()
 	}

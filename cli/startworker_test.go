@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/testkit/certtest"
@@ -143,7 +144,10 @@ func TestWorkerSettings(t *testing.T) {
 		"BOTNODE_TOKEN": secret, "BOTNODE_WORKER_EVENT_TIMEOUT": "1h",
 		"BOTNODE_CONFIG": write(t, "standby: true\nworker_drain_timeout: 2s"),
 	})
-	want := link.Settings{Standby: true, StartTimeoutMS: 60_000, EventTimeoutMS: 3_600_000, DrainTimeoutMS: 2000}
+	want := link.Settings{
+		Standby: true, StartTimeoutMS: 60_000, EventTimeoutMS: 3_600_000, DrainTimeoutMS: 2000,
+		Defer: true, LingerMS: 900_000, VoiceLingerMS: 21_600_000,
+	}
 	want.Reruns = link.RerunsCrash
 	if err != nil || c.settings != want {
 		t.Errorf("%+v, %v", c, err)

@@ -41,16 +41,23 @@ func (a workerCommands) command() *cobra.Command {
 	}, "the worker is removed", func(ctx context.Context, c *api.Client, _ []string) error {
 		return c.Worker().Remove(ctx)
 	})
+	end := a.act(&cobra.Command{
+		Use: "end-lingering", Short: "End the old worker processes that stay after a deploy", Args: exactly(),
+		Long: "After a deploy, the old process lingers for its open menus, questions, timers and voice connections. " +
+			"This ends them. Listeners that are at work get --worker-drain-timeout to finish.",
+	}, "any old worker process is ending now", func(ctx context.Context, c *api.Client, _ []string) error {
+		return c.Worker().EndLingering(ctx)
+	})
 	return group("worker", "Manage the bot's worker (its discord.js or discord.py process)", []string{"workers"},
-		status, a.restart(), remove)
+		status, a.restart(), end, remove)
 }
 
 func (a workerCommands) restart() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
-			"The old process keeps serving until the new one is ready. " +
-			"If the program has a state file, a port or a timer, the old one stops first.\n\n" +
+			"The old process keeps serving until the new one is ready, and then finishes its conversations. " +
+			"If the program has a state file, the old one stops first.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
@@ -153,7 +160,15 @@ func overlapText(w *api.Worker) string {
 	case api.OverlapStart:
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}
-	return fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
+	text := fmt.Sprintf("%s (overlap: %s): %s", how, w.Overlap, visible(w.OverlapWhy))
+	switch {
+	case w.Overlap != api.OverlapFull:
+		text += "\nopen menus, questions and music end with the old process; to keep them, remove that cause " +
+			"(keep data in a database), or use --worker-overlap if two processes do no harm"
+	case w.Handover != "":
+		text += "\nits periodic jobs and ports stop when the new process starts: " + string(visible(w.Handover))
+	}
+	return text
 }
 
 // restartFailed says why the new copy has ended, and what runs now.
@@ -180,6 +195,11 @@ func (a workerCommands) show(w api.Worker) {
 	if len(offers) < len(w.Copies) {
 		a.printf("\n%s", copies)
 	}
+	for _, c := range w.Copies {
+		if c.Lingers != "" {
+			a.printf("%s lingers for %s; `botnode worker end-lingering` ends it\n", visible(c.ID), visible(c.Lingers))
+		}
+	}
 	slices.Sort(offers)
 	a.printf("\na new worker process can start on: %s\n", visible(orDash(strings.Join(slices.Compact(offers), ", "))))
 	if w.Overlap != "" {
@@ -187,6 +207,7 @@ func (a workerCommands) show(w api.Worker) {
 	}
 	a.printf("\nlisteners that ended with an error: %d\nevents that timed out:              %d\n", w.Thrown, w.TimedOut)
 	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
+	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
 	if w.Why != "" {
 		a.printf("last crash: %s\n", visible(w.Why))
 	}
@@ -196,6 +217,8 @@ func copyState(s style, c api.WorkerCopy) painted {
 	switch {
 	case c.Crashed:
 		return s.red("crashed")
+	case c.Lingers != "":
+		return s.grade(c.State) + " (lingering)"
 	case c.Standby:
 		return s.grade(c.State) + " (standby)"
 	}

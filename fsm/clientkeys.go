@@ -15,15 +15,17 @@ const (
 	RightRead
 	// RightCatchUp gives a client's new session what its last one missed, and lets `botnode run` use the key.
 	RightCatchUp
+	// RightDefer has the nodes defer the bot's interactions that no client answers in time.
+	RightDefer
 
-	allRights = RightEvents | RightREST | RightRead | RightCatchUp
+	allRights = RightEvents | RightREST | RightRead | RightCatchUp | RightDefer
 )
 
 // rightNames are the names of the rights, as operators write them.
 var rightNames = []struct {
 	name  string
 	right Rights
-}{{"events", RightEvents}, {"rest", RightREST}, {"read", RightRead}, {"catchup", RightCatchUp}}
+}{{"events", RightEvents}, {"rest", RightREST}, {"read", RightRead}, {"catchup", RightCatchUp}, {"defer", RightDefer}}
 
 // Has reports whether all of want are among the rights.
 func (r Rights) Has(want Rights) bool { return r&want == want }
@@ -108,7 +110,8 @@ func (c *PutClientKey) apply(s *State) Result {
 	switch had, ok := b.clients.keys[k.Name]; {
 	case len(k.Name) == 0 || len(k.Name) > MaxClientKeyName:
 		return refused("client key name must be 1 to 64 bytes long")
-	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.hasRules(rulesConsumers):
+	case k.Rights == 0 || k.Rights&^allRights != 0 || k.Rights.Has(RightCatchUp) && !s.hasRules(rulesConsumers),
+		k.Rights.Has(RightDefer) && !s.hasRules(rulesDefer):
 		return refused("a client key needs one or more of these rights: events, rest, read, catchup")
 	case ok && had.Hash != k.Hash:
 		return Result{Code: Conflict, Msg: "a client key with that name already exists; revoke it first"}

@@ -81,6 +81,12 @@ const (
 	KindRestartConsumer Kind = 95
 	KindDropConsumer    Kind = 96
 	KindReportHazard    Kind = 97
+	KindDescribeCopy    Kind = 98
+	KindEndLingering    Kind = 99
+
+	// Interactions that the nodes defer.
+	KindPutDeferral Kind = 110
+	KindAddHistory  Kind = 111
 
 	// Erasing what is old, or a user's or a guild's.
 	KindErase        Kind = 100
@@ -179,6 +185,10 @@ var table = map[Kind]func() Command{
 	KindRestartConsumer: func() Command { return new(RestartConsumer) },
 	KindDropConsumer:    func() Command { return new(DropConsumer) },
 	KindReportHazard:    func() Command { return new(ReportHazard) },
+	KindDescribeCopy:    func() Command { return new(DescribeCopy) },
+	KindEndLingering:    func() Command { return new(EndLingering) },
+	KindPutDeferral:     func() Command { return new(PutDeferral) },
+	KindAddHistory:      func() Command { return new(AddHistory) },
 
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },

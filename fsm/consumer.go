@@ -45,6 +45,8 @@ type Consumer struct {
 	Supervisor uint64
 	// Why says where and how the last copy has ended that wasn't meant to.
 	Why string
+	// Defers means that the nodes defer the interactions which it doesn't answer in time.
+	Defers bool
 
 	Crashes uint64 // copies that have ended unplanned
 	Lost    uint64 // events that were dropped unfinished, because they had waited too long
@@ -157,6 +159,7 @@ type Copy struct {
 	// Cut is the last position that a draining copy may run.
 	Cut    uint64
 	Hazard Hazard
+	Lingering
 	Counters
 }
 
@@ -232,8 +235,8 @@ func (cs *consumers) wants(event string) bool {
 	return len(cs.checkpoints) > 0 && event != discord.EventResumed
 }
 
-// unfinished reports whether any consumer has yet to finish the event at a position.
-func (cs *consumers) unfinished(pos uint64) bool {
+// Awaited reports whether any consumer has yet to finish the event at a position.
+func (cs *consumers) Awaited(pos uint64) bool {
 	for _, c := range cs.byName {
 		if c.Begun && !c.Finished(pos) {
 			return true

@@ -70,11 +70,9 @@ func (c *ReportHazard) apply(s *State) Result {
 
 // hazards returns those of all copies, in the order of a snapshot.
 func (s *State) hazards() (all []*Hazard) {
-	for _, b := range s.botsWithConsumers() {
-		for _, c := range sortedValues(b.consumers.byName) {
-			for i := range c.Copies {
-				all = append(all, &c.Copies[i].Hazard)
-			}
+	for _, c := range s.allConsumers() {
+		for i := range c.Copies {
+			all = append(all, &c.Copies[i].Hazard)
 		}
 	}
 	return all

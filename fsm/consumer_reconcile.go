@@ -58,7 +58,7 @@ func (x reconciler) outdated(active *Copy) bool {
 		return true
 	}
 	// A fail-back that ends the copy first would do so again and again if the preferred node can't start the program.
-	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive
+	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == ""
 	if !failback && active.Placement == x.b.Config.Placement {
 		return false
 	}
@@ -129,7 +129,8 @@ func (x reconciler) nextReady(fits func(*Copy) bool) *Copy {
 // over in any case: that is what it was asked for.
 func (x reconciler) hindered(next *Copy, level HazardLevel) bool {
 	return nil != x.find(func(cp *Copy) bool {
-		return cp.State >= CopyActive && cp.Hazard.Level >= level && (!cp.Crashed || !next.Standby)
+		noHandover := cp.Handover != "" && (next.Node != cp.Node || next.Standby)
+		return cp.State >= CopyActive && (cp.Hazard.Level >= level || noHandover) && (!cp.Crashed || !next.Standby)
 	})
 }
 
@@ -151,8 +152,12 @@ func (x reconciler) drain(active *Copy) {
 // promote makes a copy the active one, and moves it to the end of the list, where Owner expects it.
 func (x reconciler) promote(cp *Copy) {
 	for i := range x.Copies {
-		if old := &x.Copies[i]; old.Cut == NoCut {
+		old := &x.Copies[i]
+		if old.Cut == NoCut {
 			old.Cut = x.b.LastPos
+		}
+		if old.State == CopyDraining {
+			old.Handover = ""
 		}
 	}
 	next := *cp

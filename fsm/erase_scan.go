@@ -129,7 +129,7 @@ func (cs *consumers) replays(pos uint64) bool {
 // needs reports whether a consumer has yet to finish an entry, or needs it for the guilds that a new copy is shown.
 func (cs *consumers) needs(e *Entry) bool {
 	chatter := strings.HasPrefix(e.Type, "MESSAGE_") || e.Type == discord.EventInteractionCreate
-	return cs.replays(e.Pos) && (!chatter || cs.unfinished(e.Pos))
+	return cs.replays(e.Pos) && (!chatter || cs.Awaited(e.Pos))
 }
 
 // letters drops the subject's dead letters, since a blanked one couldn't be retried.

@@ -20,6 +20,8 @@ const (
 	extensionInvitations uint64 = 12
 	extensionErasures    uint64 = 13
 	extensionHazards     uint64 = 14
+	extensionLingering   uint64 = 15
+	extensionDeferrals   uint64 = 16
 )
 
 // extensions lists the state's extensions by number.
@@ -39,6 +41,8 @@ func (s *State) extensions() []extension {
 		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
 		{extensionErasures, s.anyErasure(), s.encodeErasures, s.decodeErasures},
 		{extensionHazards, s.anyHazard(), s.encodeHazards, s.decodeHazards},
+		{extensionLingering, s.anyLingering(), s.encodeLingering, s.decodeLingering},
+		{extensionDeferrals, len(s.botsWithDeferrals()) > 0, s.encodeDeferrals, s.decodeDeferrals},
 	}
 }
 

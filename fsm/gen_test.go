@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 // gen draws commands that a cluster might propose in the state s, some of them
@@ -431,7 +432,16 @@ func (g *gen) consumer(b *Bot) Command {
 		return &Offer{ConsumerRef: ref, Copy: cp, Running: g.n("running", 0, 3) == 3}
 	}
 	cp := rapid.SampledFrom(c.Copies).Draw(g.t, "copy")
-	switch what := g.n("step", 0, 13); {
+	switch what := g.n("step", 0, 14); {
+	case what == 14:
+		return rapid.SampledFrom([]Command{
+			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
+			&EndLingering{ConsumerRef: ref, ID: cp.ID},
+			&AddHistory{Bot: ref.Bot, Command: cp.ID, History: deferral.OpenedModal},
+			&PutDeferral{Bot: ref.Bot, Name: DeferralName("t"), Record: deferral.Record{
+				Type: deferral.Deferred, Outcome: deferral.Accepted, Stub: 7,
+			}},
+		}).Draw(g.t, "conversation")
 	case what == 13:
 		return &ReportHazard{ConsumerRef: ref, ID: cp.ID, Hazard: Hazard{HazardLevel(g.n("level", 0, 2)), "a file"}}
 	case what == 12:

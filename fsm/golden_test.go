@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/internal/deferral"
 	formats "github.com/botnode/botnode/internal/testkit/golden"
 )
 
@@ -107,7 +108,14 @@ func samples() map[Kind]Command {
 		},
 		KindRestartConsumer: &RestartConsumer{ConsumerRef: theWorker, Version: 2},
 		KindReportHazard:    &ReportHazard{ConsumerRef: theWorker, ID: 7, Hazard: Hazard{HazardExclusive, "a port"}},
-		KindDropConsumer:    &DropConsumer{ConsumerRef: theWorker},
+		KindDescribeCopy:    &DescribeCopy{ConsumerRef: theWorker, ID: 7, Handover: "a", Lingers: "b", Defers: true},
+		KindEndLingering:    &EndLingering{ConsumerRef: theWorker, ID: 7},
+		KindAddHistory:      &AddHistory{Bot: "b", Command: 7, History: deferral.OpenedModal},
+		KindPutDeferral: &PutDeferral{Bot: "b", Name: DeferralName("t"), Now: 9, Record: deferral.Record{
+			Rev: 1, Type: 5, Private: true, Outcome: deferral.Accepted, ClaimedAt: 8, Sum: 2, FillSum: 3, Original: 6,
+			Stub: 7, Unfilled: true, Withdrawn: true,
+		}},
+		KindDropConsumer: &DropConsumer{ConsumerRef: theWorker},
 
 		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},
 		KindSettle:    &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},

@@ -224,7 +224,7 @@ func retainsBytes(cmd Command) bool {
 		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
-		*ReportHazard:
+		*ReportHazard, *DescribeCopy, *EndLingering, *PutDeferral, *AddHistory:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

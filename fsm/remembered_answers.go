@@ -161,7 +161,7 @@ func (b *Bot) Unfinished(pos uint64) bool {
 		}
 	}
 	_, dead := b.journal.dead.Get(pos)
-	return dead || b.consumers.unfinished(pos)
+	return dead || b.Awaited(pos)
 }
 
 // Answer returns the answer to the request of that name, unless it has expired by now, in Unix milliseconds. Its

@@ -31,6 +31,10 @@ var rulesOf = map[Kind]uint64{
 	KindRestartConsumer: rulesConsumers,
 	KindDropConsumer:    rulesConsumers,
 	KindReportHazard:    rulesHazards,
+	KindDescribeCopy:    rulesLinger,
+	KindEndLingering:    rulesLinger,
+	KindPutDeferral:     rulesDefer,
+	KindAddHistory:      rulesDefer,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -84,6 +88,8 @@ const (
 	rulesNewerPin = 8 // a planned move yields to a pin that was set after it was decided
 	rulesHazards  = 8 // hazards keep copies apart, and a copy that must end first drains with NoCut
 	rulesNewLogin = 8 // a copy that has caught up may begin again
+	rulesLinger   = 8 // copies hand over their jobs and ports, and linger
+	rulesDefer    = 8 // nodes defer interactions, and RightDefer
 )
 
 // OldestHeldRules are the oldest rules under which this code writes nothing that their version

@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/deferral"
 )
 
 // NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
@@ -198,6 +199,9 @@ type Bot struct {
 	interactions interactions
 	answers      answerStore
 	consumers    consumers
+	histories    map[uint64]deferral.History
+	// Deferred counts the interactions that the nodes have deferred for workers and clients.
+	Deferred uint64
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
 	Application []byte
@@ -275,6 +279,7 @@ func newBot(name string) *Bot {
 
 		interactions: newInteractions(),
 		answers:      newAnswerStore(),
+		histories:    make(map[uint64]deferral.History),
 		consumers:    consumers{byName: make(map[string]*Consumer)},
 	}
 	b.botReaders = botReaders{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}

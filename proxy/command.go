@@ -82,7 +82,7 @@ func (c *conn) command(f frame) {
 		f.d = d
 		guilds := guildsOf(f.d)
 		guilds = slices.DeleteFunc(guilds, func(g discord.Snowflake) bool { return g == 0 || !c.sess.owns(g) })
-		if len(guilds) > 0 && (f.op != discord.OpVoiceStateUpdate || !c.isStandby()) {
+		if len(guilds) > 0 && (f.op != discord.OpVoiceStateUpdate || c.mayUpdateVoice(guilds[0], d)) {
 			c.enqueue(func(ctx context.Context) { c.sendByGuild(ctx, bot, f, guilds) })
 		}
 	}

@@ -138,12 +138,10 @@ func (c *conn) updatePresence(set command) {
 	c.enqueue(set)
 }
 
-// isStandby reports whether the client is a copy that may change nothing yet.
-func (c *conn) isStandby() (standby bool) {
-	if stream := c.stream.Load(); stream != nil {
-		_, standby = stream.Serves()
-	}
-	return standby
+// mayUpdateVoice is false for a standby, and for a copy while another one is in a voice channel of the guild.
+func (c *conn) mayUpdateVoice(guild discord.Snowflake, d []byte) bool {
+	stream := c.stream.Load()
+	return stream == nil || stream.UpdateVoice(guild, d)
 }
 
 // pong passes the answer to a ping on to the copy. It runs in the reader.

@@ -19,6 +19,8 @@ const (
 	DefaultStartTimeout = time.Minute
 	DefaultEventTimeout = 5 * time.Minute
 	DefaultDrainTimeout = 30 * time.Second
+	DefaultLinger       = 15 * time.Minute
+	DefaultVoiceLinger  = 6 * time.Hour
 )
 
 // Options configure a Supervisor. Command, Nodes and Key are required.

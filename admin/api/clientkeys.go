@@ -11,7 +11,7 @@ import (
 type ClientKey struct {
 	Bot       string   `json:"bot"`
 	Name      string   `json:"name"`
-	Rights    []string `json:"rights"` // events, rest, read, catchup
+	Rights    []string `json:"rights"` // events, rest, read, catchup, defer
 	CreatedMS int64    `json:"created_ms"`
 	// Sessions counts the key's gateway sessions that can still be continued.
 	Sessions int `json:"sessions"`

@@ -34,6 +34,8 @@ type Worker struct {
 	// Overlap says how the copy that serves or stops is replaced, and OverlapWhy says why. Both are "" without one.
 	Overlap    string `json:"overlap,omitempty"` // full, start, none
 	OverlapWhy string `json:"overlap_why,omitempty"`
+	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
+	Handover string `json:"handover,omitempty"`
 
 	// Version counts the restarts that were asked for. One has succeeded when Started reaches its version, and else
 	// has failed when Failed does.
@@ -57,6 +59,7 @@ type Worker struct {
 	Thrown   uint64 `json:"thrown"`    // listeners that ended with an error
 	Late     uint64 `json:"late"`      // requests for an event that was finished already
 	TimedOut uint64 `json:"timed_out"` // events that were closed after their timeout
+	Deferred uint64 `json:"deferred"`  // interactions that a node has deferred
 }
 
 // WorkerCopy is one run of a worker's program.
@@ -69,6 +72,8 @@ type WorkerCopy struct {
 	Standby bool `json:"standby,omitempty"`
 	// Crashed is set while a copy is stopping that wasn't meant to.
 	Crashed bool `json:"crashed,omitempty"`
+	// Lingers says what a draining copy stays for, or is "".
+	Lingers string `json:"lingers,omitempty"`
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart.
@@ -90,6 +95,11 @@ func (w WorkerClient) Status(ctx context.Context) (out Worker, err error) {
 // Restart asks for a new copy of the worker. It returns at once; Status shows the outcome.
 func (w WorkerClient) Restart(ctx context.Context) (out WorkerRestart, err error) {
 	return out, w.c.post(ctx, "/worker/restart", struct{}{}, &out)
+}
+
+// EndLingering ends the replaced copies that stay for their conversations. It doesn't wait for that.
+func (w WorkerClient) EndLingering(ctx context.Context) error {
+	return w.c.command(ctx, http.MethodDelete, "/worker/lingering", nil)
 }
 
 // Remove forgets a worker that nothing runs any more, and the events that wait for it.

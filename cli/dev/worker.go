@@ -24,8 +24,10 @@ func (s *session) workerOptions() *worker.Options {
 	}
 	return &worker.Options{
 		Command: s.o.Command, Dir: s.o.dir, Environment: worker.Environment{Variables: os.Environ(), Simulated: true},
-		Settings: link.Settings{Name: nodeID, DrainTimeoutMS: listenerTime.Milliseconds(), KeepFinal: true},
-		Output:   func(l worker.Line) { _, _ = fmt.Fprintln(s.o.Stderr, l.Text) },
+		Settings: link.Settings{
+			Name: nodeID, DrainTimeoutMS: listenerTime.Milliseconds(), KeepFinal: true, Defer: true,
+		},
+		Output: func(l worker.Line) { _, _ = fmt.Fprintln(s.o.Stderr, l.Text) },
 	}
 }
 

@@ -154,7 +154,7 @@ const (
 	safeKey
 	waitKey
 	observerKey
-	applicationKey
+	unchangedKey // the content that names a request, if Late has changed it
 )
 
 // WithAttempt returns a context whose requests belong to the attempt.

@@ -7,14 +7,14 @@ import (
 	"sync"
 )
 
-// inProgress lets one request of a name be in progress at a time, so that a repeat waits for the first one's answer.
-type inProgress struct {
+// InProgress lets one request of a name be in progress at a time, so that a repeat waits for the first one's answer.
+type InProgress struct {
 	mu    sync.Mutex               // guards ended
 	ended map[string]chan struct{} // closed when the request of that name has ended
 }
 
-// enter waits until no request of that name is in progress. The caller's is, until it calls release.
-func (u *inProgress) enter(ctx context.Context, name string) (release func(), err error) {
+// Enter waits until no request of that name is in progress. The caller's is, until it calls release.
+func (u *InProgress) Enter(ctx context.Context, name string) (release func(), err error) {
 	own := make(chan struct{})
 	for {
 		other := u.claim(name, own)
@@ -30,9 +30,12 @@ func (u *inProgress) enter(ctx context.Context, name string) (release func(), er
 }
 
 // claim takes a free name and returns nil, or returns the channel of the request that has it.
-func (u *inProgress) claim(name string, own chan struct{}) (other chan struct{}) {
+func (u *InProgress) claim(name string, own chan struct{}) (other chan struct{}) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.ended == nil {
+		u.ended = map[string]chan struct{}{}
+	}
 	other = u.ended[name]
 	if other == nil {
 		u.ended[name] = own
@@ -54,7 +57,7 @@ func (t *RoundTripper) Finish(ctx context.Context) {
 	}
 }
 
-func (u *inProgress) release(name string) {
+func (u *InProgress) release(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	close(u.ended[name])

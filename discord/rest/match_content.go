@@ -51,6 +51,9 @@ func (c *call) nameByContent(body content) {
 	if c.answeredByOrder(series, body) {
 		return
 	}
+	if unchanged, ok := c.original.Context().Value(unchangedKey).(content); ok {
+		body = unchanged
+	}
 	c.sum = body.hash()
 	c.count(series + "#" + strconv.FormatUint(c.sum, 16))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/story"
 )
 
@@ -110,12 +111,6 @@ func (r Route) userVisible() bool {
 	return false
 }
 
-// The types of an interaction's response that only announce one (interactions/receiving-and-responding.mdx).
-const (
-	deferredMessage = 5
-	deferredUpdate  = 6
-)
-
 // maxDeferral is more than the body of a deferral has.
 const maxDeferral = 512
 
@@ -131,5 +126,5 @@ func defers(req *http.Request) bool {
 	defer func() { _ = body.Close() }()
 	raw, _ := io.ReadAll(io.LimitReader(body, maxDeferral)) // a body that breaks off fails the request, too
 	kind := gjson.GetBytes(raw, "type").Int()
-	return kind == deferredMessage || kind == deferredUpdate
+	return kind == deferral.Deferred || kind == deferral.DeferredUpdate
 }

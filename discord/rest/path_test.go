@@ -18,7 +18,7 @@ func TestValuesStayInTheirPlace(t *testing.T) {
 		"a/b": false, `a\b`: false, "%2e%2E": false, "a%2Fb": false, "a%252Fb": false, secret + "\n": false, "?": false, "/": false,
 	}
 	for path := range documented(t) {
-		holes := placeholder.FindAllStringIndex(path, -1)
+		holes := pathParameter.FindAllStringIndex(path, -1)
 		for at, hole := range holes {
 			for value, good := range values {
 				url := fill(path[:hole[0]], "1") + value + fill(path[hole[1]:], "1")

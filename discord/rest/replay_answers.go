@@ -163,7 +163,7 @@ func (c *call) runCovered() (*http.Response, error) {
 // runDetached sends a request that would act twice, and stores its answer. Once on the wire it outlasts its caller.
 func (c *call) runDetached() (*http.Response, error) {
 	ctx := c.original.Context()
-	release, err := c.t.underway.enter(ctx, c.name)
+	release, err := c.t.underway.Enter(ctx, c.name)
 	if err != nil {
 		closeBody(c.out)
 		return nil, err

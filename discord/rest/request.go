@@ -27,10 +27,6 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 	if slices.ContainsFunc(segments(path), func(seg string) bool { return !PlainSegment(seg) }) {
 		return nil, fmt.Errorf("%w: %s", ErrPath, c.route.Key)
 	}
-	if c.redirectOriginal() {
-		path = t.apiPath(c.out.URL)
-		c.route = ParseRoute(c.out.Method, path)
-	}
 	if !strings.HasPrefix(c.out.Header.Get("User-Agent"), "DiscordBot") {
 		c.out.Header.Set("User-Agent", t.opts.UserAgent)
 	}

@@ -100,7 +100,7 @@ func drain(res *http.Response) []byte {
 // unknown (topics/opcodes-and-status-codes.mdx, "JSON"). The answer can still be read.
 func unknownWebhook(res *http.Response) bool {
 	code, _ := errorCode(res)
-	return code == 10015
+	return code == codeUnknownWebhook
 }
 
 // errorCode returns Discord's code of an error, 0 if it has none, and the body. The answer can still be read.

@@ -34,9 +34,8 @@ type RoundTripper struct {
 	stats     counters
 	limited   logthrottle.Log[Scope]  // 429s, for the log
 	differing logthrottle.Log[string] // repeats with another body, by route
-	underway  inProgress
+	underway  InProgress
 	sentAs    recent[string]  // the nonce that Discord got, by the one that a worker has enforced
-	reruns    recent[rerun]   // by the Major of the interaction's webhook
 	open      context.Context //nolint:containedctx // it ends with Close
 	cancel    context.CancelFunc
 }
@@ -53,8 +52,7 @@ func New(o Options) (*RoundTripper, error) {
 	t := &RoundTripper{
 		opts: o, base: base, transport: o.Transport, limiter: o.Limiter,
 		refusals: newRefusals(o.InvalidLimit), start: time.Now(),
-		denials:  denials{permissions: o.Permissions, of: map[string]denial{}},
-		underway: inProgress{ended: map[string]chan struct{}{}},
+		denials: denials{permissions: o.Permissions, of: map[string]denial{}},
 	}
 	t.open, t.cancel = context.WithCancel(context.Background())
 	if t.transport == nil {
@@ -145,9 +143,6 @@ func (t *RoundTripper) roundTrip(req *http.Request, observed *observation) (*htt
 		return nil, err
 	}
 	c.observed = observed
-	if c.route.OwnToken() && attempt != nil && attempt.byContent {
-		return c.runAnswer()
-	}
 	return c.runOnce()
 }
 

@@ -51,11 +51,11 @@ func TestParseRoute(t *testing.T) {
 	}
 }
 
-var placeholder = regexp.MustCompile(`\{[^}]*\}`)
+var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
 // fill puts values into a path of the API's document: what each placeholder takes, by its name.
 func fill(path, id string) string {
-	return placeholder.ReplaceAllStringFunc(path, func(p string) string {
+	return pathParameter.ReplaceAllStringFunc(path, func(p string) string {
 		switch {
 		case strings.HasSuffix(p, "token}"):
 			return "tok-" + id
@@ -79,7 +79,7 @@ func TestDocumentedRoutes(t *testing.T) {
 			if a.Key != b.Key {
 				t.Errorf("%s %s: keys %q and %q", method, path, a.Key, b.Key)
 			}
-			if want := placeholder.ReplaceAllString(path, "{}"); placeholder.ReplaceAllString(a.Template, "{}") != want {
+			if want := pathParameter.ReplaceAllString(path, "{}"); placeholder.ReplaceAllString(a.Template, "{}") != want {
 				t.Errorf("%s %s: template %q", method, path, a.Template)
 			}
 			for _, top := range []string{"/channels/{", "/guilds/{", "/webhooks/{"} {
@@ -100,7 +100,7 @@ func TestDocumentedRoutes(t *testing.T) {
 
 // sameShape is true if two documented paths differ in the names of their placeholders alone.
 func sameShape(a, b string) bool {
-	return placeholder.ReplaceAllString(a, "{}") == placeholder.ReplaceAllString(b, "{}")
+	return pathParameter.ReplaceAllString(a, "{}") == placeholder.ReplaceAllString(b, "{}")
 }
 
 // documented reads testdata/routes.txt.

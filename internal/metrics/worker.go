@@ -31,6 +31,8 @@ var workerMetrics = []metric[*api.Worker]{
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Lost)) }},
 	{"worker_stale_interactions_total", "Interactions not sent to the worker because they were too old to answer.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Stale)) }},
+	{"worker_deferred_interactions_total", "Interactions that a node deferred because the worker hadn't answered yet.",
+		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Deferred)) }},
 	{"worker_listener_errors_total", "Errors thrown by the worker's event listeners.", counter, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.Thrown)) }},
 	{"worker_late_requests_total",

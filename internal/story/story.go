@@ -114,6 +114,7 @@ const (
 	Stopped    End = "stopped"     // its node or worker stopped, or lost the shard
 	DeadLetter End = "dead_letter" // it failed for the last time
 	Late       End = "late"        // no run, but a request that a worker made for the event after its run had ended
+	Deferred   End = "deferred"    // no run, but a node's deferral for a worker or a client
 	Queued     End = "queued"      // no run yet: it couldn't begin for a while. Any later run replaces it
 	Postponed  End = "postponed"   // it has given up waiting for a rate limit, and runs again when that is over
 )

@@ -117,7 +117,7 @@ func (t *Tracer) emitRun(ctx context.Context, e *story.Event, run *story.Run) {
 	switch {
 	case run.End == story.Running, run.End == story.Queued:
 		return
-	case run.End == story.Late:
+	case run.End == story.Late, run.End == story.Deferred:
 		t.emitRequests(ctx, run.Requests)
 		return
 	case !begun:

@@ -96,15 +96,18 @@ func describeWorker(b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
 	w := &api.Worker{
 		Bot: b.Name, Copies: []api.WorkerCopy{}, Intents: c.Intents,
 		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
-		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut,
+		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
 	}
 	if active, ok := c.Active(); ok {
-		w.Node, w.Where = active.Node.ID, active.Where
+		w.Node, w.Where, w.Handover = active.Node.ID, active.Where, active.Handover
 	}
 	for _, cp := range c.Copies {
+		if cp.State != fsm.CopyDraining {
+			cp.Lingers = ""
+		}
 		w.Copies = append(w.Copies, api.WorkerCopy{
 			ID: strconv.FormatUint(cp.ID, 16), Node: cp.Node.ID, Where: cp.Where, State: cp.State.String(),
-			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed,
+			Standby: cp.Standby && cp.State < fsm.CopyActive, Crashed: cp.Crashed, Lingers: cp.Lingers,
 		})
 	}
 	w.Overlap, w.OverlapWhy = overlap(c)

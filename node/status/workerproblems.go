@@ -44,10 +44,14 @@ func (f *finder) worker(b *api.Bot) {
 			"the new version of bot %s's worker failed to start, so the old process can't be replaced if it ends; "+
 				"last crash: %s", b.Name, w.Why)
 	}
-	if w.Overlap == api.OverlapNone && slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Standby }) {
+	unsafe := w.Handover
+	if w.Overlap == api.OverlapNone {
+		unsafe = w.OverlapWhy
+	}
+	if unsafe != "" && slices.ContainsFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Standby }) {
 		f.add("worker_standby_unsafe", "remove --standby, or add --worker-overlap if two processes do no harm",
 			"bot %s has a standby, but %s: the standby may repeat work, or take over with outdated data",
-			b.Name, w.OverlapWhy)
+			b.Name, unsafe)
 	}
 	if lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll; lacks != 0 && w.Node != "" {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",

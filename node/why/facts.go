@@ -127,7 +127,7 @@ func (f *facts) lastRuns() (last []*run) {
 	for _, r := range f.runs {
 		i := slices.IndexFunc(last, func(o *run) bool { return o.Handler == r.Handler })
 		switch {
-		case r.End == story.Late:
+		case r.End == story.Late, r.End == story.Deferred:
 		case i < 0:
 			last = append(last, r)
 		case r.End != story.Queued:

@@ -153,6 +153,8 @@ func (f *facts) runStep(r *run) api.Step {
 		s.Message += " " + waitWords[r.WaitsFor]
 	case story.Late:
 		s.Message += " made a request after it had returned"
+	case story.Deferred:
+		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
 	default:
 		s.Message += fmt.Sprintf(" %s after %s", cmp.Or(endWords[r.End], string(r.End)), formatDuration(r.Took))
 	}

@@ -78,6 +78,9 @@ func (env *environment) answer(f *facts) (api.Verdict, bool) {
 	if r.waited >= noticeableWait {
 		v.Message += fmt.Sprintf(", including %s waiting for a rate limit", formatDuration(r.waited))
 	}
+	if slices.ContainsFunc(f.runs, func(r *run) bool { return r.End == story.Deferred }) {
+		v.Message += "; botnode deferred it, since the bot was slow or restarting"
+	}
 	return v, true
 }
 
@@ -276,7 +279,7 @@ func (t *timer) lostAnnouncement() bool {
 func (f *facts) unansweredInteraction(ran string) api.Verdict {
 	for _, r := range f.runs {
 		for i := range r.Requests {
-			if q := &r.Requests[i]; q.Deferral && succeeded(q) {
+			if q := &r.Requests[i]; q.Deferral && succeeded(q) && r.End != story.Deferred {
 				return noAnswer.say("make the handler send its answer after deferring",
 					"%s deferred its answer, but never sent it", ran)
 			}

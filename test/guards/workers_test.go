@@ -66,9 +66,9 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/private", protects: "A rerun never shows a private answer publicly.",
-			file: "discord/rest/repeated_answer.go",
-			cut:  "private: a.deferred}",
-			with: "private: false}",
+			file: "discord/rest/late_answer.go",
+			cut:  "r.Placeholder = d.Private,",
+			with: "r.Placeholder = false,",
 			pkg:  "proxy",
 			test: "TestRerunAnswersDifferently",
 		},

@@ -62,9 +62,7 @@ func (s *subjects) find(name string) (pos uint64) {
 // subjectOf returns the token of the interaction that a request answers, or the id of the message that it replies or
 // reacts to; "" for neither.
 func subjectOf(r Request) string {
-	segments := strings.Split(r.URL.Path, "/")
-	template := strings.Split(r.Route.Template, "/")
-	segments = segments[max(len(segments)-len(template), 0):] // without the API's own path
+	_, segments := splitPath(r)
 	switch {
 	case r.Route.OwnToken() && len(segments) > 3:
 		return segments[3]
@@ -130,22 +128,22 @@ func (o *observer) finish(method string, res *http.Response) {
 	o.mu.Unlock()
 	for _, r := range ended {
 		if r.Method == method && r.Status >= http.StatusBadRequest && res != nil && res.StatusCode/100 == 2 {
-			r.Status, r.Code, r.Remembered = res.StatusCode, 0, true // see success
+			r.Status, r.Code, r.Remembered = res.StatusCode, 0, true // a repeat, for which the copy gets a success
 		}
 		if o.copy.runs.observe(o.pos, r, "") {
 			continue
 		}
-		if e := o.copy.recent(o.pos); e != nil {
+		if e := o.copy.host.recent(o.copy.rules.Ref.Bot, o.pos); e != nil {
 			o.copy.runs.late(e, r)
 		}
 	}
 }
 
 // recent returns an event that the journal still has, unless it is older than lateFor.
-func (c *Copy) recent(pos uint64) (entry *fsm.Entry) {
-	oldest := c.host.o.Backend.Wall().Add(-lateFor).UnixMilli()
-	c.host.o.Backend.View(func(s *fsm.State) {
-		b := s.Bot(c.rules.Ref.Bot)
+func (h *Host) recent(bot string, pos uint64) (entry *fsm.Entry) {
+	oldest := h.o.Backend.Wall().Add(-lateFor).UnixMilli()
+	h.o.Backend.View(func(s *fsm.State) {
+		b := s.Bot(bot)
 		if b == nil {
 			return
 		}

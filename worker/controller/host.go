@@ -13,6 +13,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/internal/story"
@@ -29,6 +31,7 @@ type Backend interface {
 	Self() fsm.NodeRef
 	Wall() time.Time
 	REST(bot string) (http.RoundTripper, string, error)
+	Speak(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) error
 }
 
 // Options configure a Host.
@@ -54,6 +57,8 @@ type Host struct {
 	wg     sync.WaitGroup
 	wake   signal    // for the loop
 	epoch  time.Time // the zero of the rules' time
+	// answering has the tokens of the interactions whose record a request may change. Other requests wait for that.
+	answering rest.InProgress
 
 	mu     sync.Mutex // guards what follows. It is taken before a view of the state, and never held across I/O
 	rules  *protocol.Host
@@ -135,13 +140,20 @@ func (h *Host) apply(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
 
 // commit proposes a command until it has a result, or ctx ends. All commands of consumers may be repeated.
 func (h *Host) commit(ctx context.Context, cmd fsm.Command) (res fsm.Result, err error) {
-	err = pause.Try(ctx, protocol.RetryAfter, func() (err error) {
-		ctx, cancel := context.WithTimeout(ctx, applyTimeout)
-		defer cancel()
+	err = retry(ctx, func(ctx context.Context) (err error) {
 		res, err = h.apply(ctx, cmd)
 		return err
 	})
 	return res, err
+}
+
+// retry asks the cluster until that succeeds, or ctx ends.
+func retry(ctx context.Context, ask func(context.Context) error) error {
+	return pause.Try(ctx, protocol.RetryAfter, func() error {
+		ctx, cancel := context.WithTimeout(ctx, applyTimeout)
+		defer cancel()
+		return ask(ctx)
+	})
 }
 
 // signal wakes one goroutine. Several raises may count as one.

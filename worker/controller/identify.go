@@ -69,7 +69,7 @@ func (c *Copy) awaitTurn(ctx context.Context) error {
 	backend := c.host.o.Backend
 	for {
 		changed, may := backend.Changed(), false // first, so that no change is missed
-		c.host.locked(func() { backend.View(func(s *fsm.State) { may = c.rules.MayBegin(s) }) })
+		c.host.viewLocked(func(s *fsm.State) { may = c.rules.MayBegin(s) })
 		if may {
 			return nil
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/protocol"
 )
@@ -60,6 +61,9 @@ func (h *Host) locked(f func()) {
 	}
 }
 
+// viewLocked is locked for an input that needs the applied state.
+func (h *Host) viewLocked(f func(*fsm.State)) { h.locked(func() { h.o.Backend.View(f) }) }
+
 // carryOut never waits. The lock is held.
 func (h *Host) carryOut(action protocol.Action) {
 	switch a := action.(type) {
@@ -85,6 +89,12 @@ func (h *Host) carryOut(action protocol.Action) {
 			rememberAnswers(ctx, attempts)
 			return fsm.Result{}, nil
 		})
+	case protocol.Defer:
+		h.sendDeferral(a)
+	case protocol.Withdraw:
+		h.callLate(a.Call, a.Interaction, func(ctx context.Context, l *rest.Late) error { return l.Withdraw(ctx) })
+	case protocol.UpdateVoice:
+		h.updateVoice(a)
 	case protocol.Cancel:
 		h.calls[a.Call]()
 	case protocol.Send:

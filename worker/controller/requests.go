@@ -1,8 +1,10 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,7 +17,7 @@ import (
 	"github.com/botnode/botnode/worker/protocol"
 )
 
-// Request is a request that a copy has made with its key.
+// Request is a request of a copy, or of another client.
 type Request struct {
 	*http.Request // for Discord
 	Client        clients.Client
@@ -28,8 +30,17 @@ type Request struct {
 	Next http.RoundTripper
 }
 
-// Send sends a copy's request, or refuses it with protocol.ErrStopped or protocol.ErrStandby.
+// sender sends a request to Discord.
+type sender = func(*http.Request) (*http.Response, error)
+
+// Send sends any client's request. It may refuse that of a copy with protocol.ErrStopped or protocol.ErrStandby.
 func (h *Host) Send(r Request) (*http.Response, error) {
+	if r.Client.Copy == 0 && r.Route.OwnToken() {
+		return h.sendWithToken(r, nil, r.Next.RoundTrip)
+	}
+	if r.Client.Copy == 0 {
+		return r.Next.RoundTrip(r.Request)
+	}
 	c := h.Copy(r.Client)
 	if c == nil {
 		return nil, protocol.ErrStopped
@@ -37,27 +48,50 @@ func (h *Host) Send(r Request) (*http.Response, error) {
 	return c.sendRecorded(r)
 }
 
-func (c *Copy) sendRequest(r Request) (*http.Response, error) {
+func (c *Copy) sendRequest(r Request) (res *http.Response, err error) {
 	pos, _ := strconv.ParseUint(r.Event, 10, 64) // a late request, or one without a number, belongs to no event
 	x := &request{Request: r, copy: c}
-	var err error
 	c.host.locked(func() { err = x.admit(pos) })
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case x.event == nil:
-		return x.send(r.Context())
-	case r.Route.Callback():
-		return x.callback()
 	}
-	// The next copy needn't wait for a request that waits for a limit. The caller's context releases this one.
-	ctx, cancel := context.WithCancel(r.Context())
-	defer context.AfterFunc(c.serving, cancel)()
-	res, err := x.send(ctx)
-	if err == nil && r.Method == http.MethodDelete && res.StatusCode == http.StatusNotFound && x.event.Again {
-		return success(res, nil), nil
+	if x.event != nil {
+		// The next copy needn't wait for a request that waits for a limit. The caller's context releases this one.
+		ctx, cancel := context.WithCancel(r.Context())
+		defer context.AfterFunc(c.serving, cancel)()
+		r.Request = r.WithContext(ctx)
+	}
+	if r.Route.OwnToken() {
+		res, err = c.host.sendWithToken(r, c, x.sendNotingMenus)
+	} else {
+		res, err = x.sendNotingMenus(r.Request)
+	}
+	switch {
+	case x.event == nil:
+	case err != nil && c.serving.Err() != nil:
+		c.host.locked(func() { err = x.event.Refuse() })
+	case err == nil && r.Method == http.MethodDelete && res.StatusCode == http.StatusNotFound && x.event.Again:
+		_ = res.Body.Close()
+		header := http.Header{rest.HeaderReplayed: {"true"}}
+		return &http.Response{StatusCode: http.StatusNoContent, Header: header, Body: http.NoBody}, nil
 	}
 	return res, err
+}
+
+// sendAndRead also returns the response's body, which can still be read, from memory.
+func sendAndRead(send sender, req *http.Request) (*http.Response, []byte, error) {
+	req.Header.Set("Accept-Encoding", "identity")
+	res, err := send(req)
+	if err != nil {
+		return nil, nil, err
+	}
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxObject))
+	_ = res.Body.Close()
+	if err != nil {
+		return nil, nil, err
+	}
+	res.Body = io.NopCloser(bytes.NewReader(body))
+	return res, body, nil
 }
 
 // request is a request of a copy.
@@ -113,17 +147,13 @@ func registersCommands(r rest.Route) bool {
 	return strings.HasPrefix(r.Template, "/applications/") && strings.Contains(r.Template, "/commands")
 }
 
-// send sends the request. While the node isn't fresh it waits: an error would end the listener, and with it the event.
-func (x *request) send(ctx context.Context) (res *http.Response, err error) {
-	defer func() {
-		if err != nil && x.event != nil && x.copy.serving.Err() != nil {
-			x.copy.host.locked(func() { err = x.event.Refuse() })
-		}
-	}()
+// send sends a request. While the node isn't fresh it waits: an error would end the listener, and with it the event.
+func (x *request) send(req *http.Request) (res *http.Response, err error) {
+	ctx := req.Context()
 	if !x.Named { // a key of the program's own takes the place of the event's
 		ctx = rest.WithAttempt(ctx, x.attempt)
 	}
-	for req := x.WithContext(ctx); ; {
+	for req = req.WithContext(ctx); ; {
 		if err := x.awaitGate(ctx); err != nil {
 			return nil, err
 		}
@@ -134,7 +164,7 @@ func (x *request) send(ctx context.Context) (res *http.Response, err error) {
 		if err := pause.For(ctx, protocol.RetryAfter); err != nil {
 			return nil, err
 		}
-		req = x.WithContext(ctx)
+		req = req.WithContext(ctx)
 		if req.GetBody != nil {
 			req.Body, _ = req.GetBody() // it is in memory
 		}

@@ -98,7 +98,7 @@ type Message struct {
 
 	// Level is in hazard. 0 stands for a job or a port that OpPause ends.
 	Level uint8 `json:"level,omitempty"`
-	// Process tells a copy's processes and threads apart, in an add-on's hello and in a hazard of level 0.
+	// Process tells a copy's processes and threads apart, in an add-on's hello, its welcome, and a hazard of level 0.
 	Process string `json:"process,omitempty"`
 	// Waits and Timers are in open. They count the waits for users, and the timers, that events have begun.
 	Waits  int `json:"waits,omitempty"`

@@ -38,6 +38,25 @@ type (
 		*Call
 		Copy uint64
 	}
+	// Defer sends the deferral that an interaction's record names, and saves its outcome. First means that no node
+	// has sent it before.
+	Defer struct {
+		*Call
+		Interaction *Interaction
+		First       bool
+	}
+	// Withdraw deletes the deferral or the stub of an interaction whose record is Withdrawn, and saves that.
+	Withdraw struct {
+		*Call
+		Interaction *Interaction
+	}
+	// UpdateVoice sends D as an op 4 on the shard of Guild.
+	UpdateVoice struct {
+		*Call
+		Bot   string
+		Guild discord.Snowflake
+		D     []byte
+	}
 	// Cancel gives an earlier action up. It may still take effect.
 	Cancel struct{ *Call }
 )

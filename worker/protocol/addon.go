@@ -13,6 +13,11 @@ type addonLink struct {
 	conn  Conn
 	waits bool // for the answer to its leave
 	quit  bool // its program has logged out
+
+	process     string       // "" if the add-on can't pause or linger
+	paused      bool         // as it was last told
+	unconfirmed int          // pauses without an answer
+	open        link.Message // its last link.OpOpen
 }
 
 // AddLink takes an add-on's link after its hello. It reports false if the copy or the host is ending.
@@ -20,14 +25,15 @@ func (c *Copy) AddLink(conn Conn, hello link.Message) bool {
 	if c.phase != serving || c.host.closed {
 		return false
 	}
-	c.links = append(c.links, &addonLink{conn: conn})
+	c.links = append(c.links, &addonLink{conn: conn, process: hello.Process})
 	c.contacted, c.hooked = true, hello.Lacks == ""
 	c.confirms = hello.Confirms
 	if c.confirms && c.hazard.Why == "" {
-		c.hazard.Why = "the program has no state file, port or timer"
+		c.hazard.Why = "the program has no state file"
 	}
 	c.host.emit(Send{conn, link.Message{
 		Op: link.OpWelcome, Standby: c.Standby && !c.served, TimeoutMS: c.settings.EventTimeoutMS,
+		Process: hello.Process,
 	}})
 	return true
 }
@@ -76,7 +82,14 @@ func (c *Copy) Handle(conn Conn, m link.Message) {
 	case link.OpQuit:
 		c.quit(c.link(conn), m)
 	case link.OpHazard:
+		if m.Level == 0 {
+			c.addHandover(m)
+		}
 		c.AddHazard(fsm.HazardLevel(m.Level), m.Why)
+	case link.OpPaused:
+		c.link(conn).unconfirmed--
+	case link.OpOpen:
+		c.link(conn).open = m
 	case link.OpLeave:
 		c.signaled = true
 		c.link(conn).waits = true

@@ -1,8 +1,10 @@
 package protocol
 
 import (
+	"slices"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -38,6 +40,10 @@ type Copy struct {
 	reports
 	hazards
 	logout
+	handover
+	lingering
+	menus
+	voice map[discord.Snowflake]voiceState
 
 	phase  phase
 	end    end
@@ -60,7 +66,7 @@ func (h *Host) start(c *Copy) {
 		return
 	}
 	c.host, c.started, c.state = h, h.at.Now, fsm.CopyStarting
-	c.MatchByOrder = c.settings.MatchByOrder
+	c.MatchByOrder, c.voice = c.settings.MatchByOrder, map[discord.Snowflake]voiceState{}
 	if c.settings.Overlap {
 		c.hazard.Why = "--worker-overlap is set"
 	}
@@ -106,14 +112,22 @@ func (c *Copy) serve(state *fsm.State) {
 	if me.Serves() && !c.served {
 		c.served, c.activeAt, c.takeover = true, c.host.at.Now, v.last
 	}
+	c.checkHandover(&v)
 	more := c.brokenAt == 0 && c.follow(&v, &me)
 	c.checkBroken()
 	c.checkBlocked()
+	c.checkLingering(&v, &me)
+	c.reportDescription(state, &v, &me)
 	c.checkStart(&v)
 	c.checkStop(&v, more)
 	if more {
 		c.host.again()
 	}
+}
+
+// anyOther reports whether another copy of the consumer at this node matches.
+func (c *Copy) anyOther(match func(*Copy) bool) bool {
+	return slices.ContainsFunc(c.host.copies, func(o *Copy) bool { return o != c && o.Ref == c.Ref && match(o) })
 }
 
 // Contacted records that the program has come to this node.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
 	"github.com/botnode/botnode/internal/jsonscan"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -54,38 +55,48 @@ type cursor struct {
 // Event is an open event of a copy.
 type Event struct {
 	*fsm.Entry
-	stream  *Stream
-	running bool // else it is held
-	begun   Time
-	suspect bool // it runs alone while it is young
-	ping    uint64
+	stream   *Stream
+	running  bool // else it is held
+	begun    Time
+	suspect  bool // it runs alone while it is young
+	ping     uint64
+	finished bool
 	rerun
 	requests
+	delegation
 }
 
 // requests is what a running event's requests have in common.
 type requests struct {
 	// Again means that another copy may have run the event.
-	Again     bool
-	answered  bool // an interaction whose first answer may have reached Discord, from any copy
-	callbacks int  // first answers of this run that are on their way or have succeeded
-	refused   bool // a request was refused since the copy stops, so the event is left to the next one
+	Again    bool
+	answered bool // an interaction whose first answer may have reached Discord, from any copy
+	refused  bool // a request was refused since the copy stops, so the event is left to the next one
 }
 
 // view is what one step sees of the state.
 type view struct {
-	consumer *fsm.Consumer
-	last     uint64
-	from     uint64 // the cursor's read when the view was taken
-	entries  []*fsm.Entry
-	lost     bool // the journal has dropped what follows from
-	answers  []*fsm.Entry
-	answered uint64 // the position up to which answers were looked for; 0 if they weren't
+	bot       *fsm.Bot
+	mayLinger bool // the rules in force allow it
+	consumer  *fsm.Consumer
+	last      uint64
+	from      uint64 // the cursor's read when the view was taken
+	entries   []*fsm.Entry
+	lost      bool // the journal has dropped what follows from
+	answers   []*fsm.Entry
+	answered  uint64 // the position up to which answers were looked for; 0 if they weren't
 }
 
 func (v *view) hasActive() bool {
 	_, ok := v.consumer.Active()
 	return ok
+}
+
+// deletesStub reports whether an event is the deletion of a deferral's stub. discord.js would end the collectors of
+// the answer that has taken its place.
+func (v *view) deletesStub(e *fsm.Entry) bool {
+	return e.Type == discord.EventMessageDelete &&
+		v.bot.IsStub(discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))))
 }
 
 func (c *Copy) readState(state *fsm.State) (v view) {
@@ -94,7 +105,7 @@ func (c *Copy) readState(state *fsm.State) (v view) {
 	if b == nil {
 		return v
 	}
-	v.last = b.LastPos
+	v.bot, v.last, v.mayLinger = b, b.LastPos, state.Allows(fsm.KindDescribeCopy)
 	if c.keyPrefix == "" {
 		return v
 	}
@@ -104,7 +115,7 @@ func (c *Copy) readState(state *fsm.State) (v view) {
 			v.answers = append(v.answers, e)
 		}
 	}
-	if !c.following || c.last || c.full() {
+	if !c.following || c.last && (!c.lingers || v.lost) || c.full() {
 		return v
 	}
 	for e := range b.RetainedFrom(v.from + 1) {
@@ -161,8 +172,10 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 		if blocked {
 			break
 		}
+		c.read = e.Pos
+		c.noteVoice(e)
 	}
-	if c.read > v.from && me.Serves() {
+	if c.read > v.from && me.Serves() && !c.lingered {
 		c.dirty = true
 	}
 	if c.read == v.last && !c.caughtUp {
@@ -170,6 +183,7 @@ func (c *Copy) follow(v *view, me *fsm.Copy) (more bool) {
 	}
 	if me.State == fsm.CopyDraining && me.Cut != fsm.NoCut && !c.last {
 		c.last, c.urgent = true, true
+		c.beginLingering(v, me)
 	}
 	c.askReceipts()
 	return !blocked && len(v.entries) == PageSize
@@ -215,12 +229,13 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 			return false
 		}
 		o := given[e.stream]
-		mine := !blocked && v.consumer.Owner(e.Pos) == c.ID
-		drop = v.consumer.Finished(e.Pos) || mine && c.skipStale(v, e.Entry)
+		finished := v.consumer.Finished(e.Pos) || c.settleDelegated(e)
+		mine := !blocked && e.delegate == nil && v.consumer.Owner(e.Pos) == c.ID
+		drop = finished || mine && c.skipStale(v, e.Entry)
 		switch {
 		case drop:
 			o.Drop = append(o.Drop, e.Pos)
-		case !mine:
+		case !mine, c.delegates(e):
 			return false
 		case c.begin(v, e):
 			o.Run = append(o.Run, e.Pos)
@@ -241,6 +256,9 @@ func (c *Copy) settleHeld(v *view) (blocked bool) {
 
 // take passes the next entry on. It reports false if the entry has to wait.
 func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
+	if c.lingers {
+		return c.takeLingering(v, entry)
+	}
 	if len(c.open) >= maxOpen || me.State == fsm.CopyDraining && entry.Pos > me.Cut || c.overtakes(v, entry.Pos) {
 		return false
 	}
@@ -248,21 +266,20 @@ func (c *Copy) take(v *view, me *fsm.Copy, entry *fsm.Entry) bool {
 	mine := v.consumer.Owner(e.Pos) == c.ID
 	switch {
 	case e.stream == nil:
-	case v.consumer.Finished(e.Pos):
+	case v.consumer.Finished(e.Pos), v.deletesStub(entry):
 		if !c.plain && e.Type != discord.EventInteractionCreate && !e.Blanked() {
 			c.send(e, muted)
 		}
 	case mine && c.skipStale(v, entry):
-	case mine && c.begin(v, e):
+	case mine && (c.plain || !c.delegates(e)) && c.begin(v, e):
 		c.send(e, c.tag(e.Pos, "run"))
 		c.open = append(c.open, e)
-	case mine, c.plain:
+	case mine && e.delegate == nil, c.plain:
 		return false
 	default:
 		c.send(e, c.tag(e.Pos, "hold"))
 		c.open = append(c.open, e)
 	}
-	c.read = e.Pos
 	return true
 }
 
@@ -297,8 +314,15 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 	}
 	was, _ := v.consumer.Opened(e.Pos)
 	limit := staleAfter.Milliseconds()
-	if was.Answered {
+	var r deferral.Record
+	if in := c.interaction(e); in != nil {
+		r, was.Answered = v.bot.Deferral(in.name), was.Answered || in.answered && c.supervisor != nil
+	}
+	switch {
+	case was.Answered || r.Outcome == deferral.Preceded && c.supervisor != nil:
 		limit = fsm.InteractionLife
+	case r.MayBeDeferred():
+		limit = deferredLife.Milliseconds()
 	}
 	if c.host.at.Wall-e.At < limit {
 		return false
@@ -312,12 +336,13 @@ func (c *Copy) skipStale(v *view, e *fsm.Entry) bool {
 // begin marks an event as running. It reports false if the event has to wait for young ones.
 func (c *Copy) begin(v *view, e *Event) bool {
 	was, _ := v.consumer.Opened(e.Pos)
-	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Pos <= c.takeover
+	suspect, again := was.Deaths >= fsm.AloneAfter && !c.plain, e.Again || e.Pos <= c.takeover
 	if c.runsAlone() || suspect && len(c.young) > 0 || again && len(c.young) >= maxYoung {
 		return false
 	}
 	e.running, e.begun, e.suspect, e.ping = true, c.host.at.Now, suspect, c.pings+1
-	e.answered, e.Again = was.Answered, again
+	e.answered, e.Again = e.answered || was.Answered, again
+	c.beginInteraction(e)
 	e.confirm = c.confirms && (was.Deaths > 0 || c.settings.Reruns == link.RerunsNever)
 	if e.confirm {
 		e.stream.order(orders{Confirm: []uint64{e.Pos}})
@@ -343,13 +368,22 @@ func (c *Copy) find(pos uint64) (i int, ok bool) {
 	return i, ok && c.open[i].running
 }
 
+// opened returns an event that is running or held, or nil.
+func (c *Copy) opened(pos uint64) *Event {
+	if i, _ := c.find(pos); i < len(c.open) && c.open[i].Pos == pos {
+		return c.open[i]
+	}
+	return nil
+}
+
 // done finishes a running event. If timeout isn't 0, the add-on may have closed it after that time.
 func (c *Copy) done(pos uint64, timeout time.Duration) {
 	i, ok := c.find(pos)
 	if !ok || c.open[i].refused {
 		return
 	}
-	c.open[i].running = false
+	c.open[i].running, c.open[i].finished = false, true
+	c.endInteraction(c.open[i])
 	c.running--
 	c.host.emit(Finished{Copy: c.ID, Pos: pos, Timeout: timeout})
 	c.open = slices.Delete(c.open, i, i+1)

@@ -40,9 +40,10 @@ func (c *Copy) checkStart(v *view) {
 func (c *Copy) checkStop(v *view, more bool) {
 	limit := millis(c.settings.DrainTimeoutMS)
 	switch asked := c.signaled || c.draining; {
-	case c.state == fsm.CopyDraining && c.running == 0 && !more:
+	case c.stays():
+	case c.state == fsm.CopyDraining && c.running == 0 && !more && !c.hasDelegated():
 		c.halt(end{})
-	case c.state == fsm.CopyDraining && !v.hasActive() && c.waitsInVain(),
+	case c.state == fsm.CopyDraining && !c.lingers && (c.lingered || !v.hasActive()) && c.waitsInVain(),
 		c.state == fsm.CopyDraining && c.host.at.Now-c.since >= limit && (c.last || !c.anyRunning(c.endsSoon)):
 		c.giveUp("")
 	case asked && c.state == fsm.CopyActive:
@@ -54,7 +55,7 @@ func (c *Copy) checkStop(v *view, more bool) {
 
 // waitsInVain reports whether all that a draining copy still runs waits for users, whose answers it won't get.
 func (c *Copy) waitsInVain() bool {
-	return c.last && c.host.at.Now-c.since >= youngFor &&
+	return c.last && c.host.at.Now-c.since >= youngFor && !c.hasDelegated() &&
 		!c.anyRunning(func(e *Event) bool { return !e.final })
 }
 

@@ -53,17 +53,26 @@ type Host struct {
 	known       []uint64 // the ids of the copies and offers that the state may have
 	sweepAt     Time
 	sweeping    *Call
+	bots        []*interactions
+	writes      uint64 // counts the menus that the copies have written
 }
 
 // Step decides. It is due after each input, after each change of the state unless the host is Idle, and at next.
 func (h *Host) Step(at Moment, state *fsm.State) (next Time) {
 	h.at, h.next = at, nextPeriod(at.Now, sweepEvery)
+	h.readInteractions(state)
 	for _, s := range h.supervisors {
 		s.step(state)
 	}
 	for _, c := range h.copies {
 		c.step(state)
 	}
+	for _, c := range h.copies {
+		if c.lingers { // it follows what newer copies have just decided
+			c.step(state)
+		}
+	}
+	h.watchInteractions(state)
 	h.supervisors = slices.DeleteFunc(h.supervisors, func(s *Supervisor) bool { return s.over })
 	h.copies = slices.DeleteFunc(h.copies, func(c *Copy) bool { return c.phase == over })
 	h.sweep(state)
@@ -79,8 +88,8 @@ func (h *Host) Actions() (actions []Action) {
 	return actions
 }
 
-// Idle reports whether the host has neither a supervisor nor a copy.
-func (h *Host) Idle() bool { return len(h.supervisors) == 0 && len(h.copies) == 0 }
+// Idle reports whether the host has no supervisor, no copy, and no bot whose interactions it may defer.
+func (h *Host) Idle() bool { return len(h.supervisors) == 0 && len(h.copies) == 0 && len(h.bots) == 0 }
 
 // Vacant reports whether all copies and offers have been reported as gone.
 func (h *Host) Vacant() bool { return len(h.known) == 0 }

@@ -58,9 +58,9 @@ func (c *Copy) reportUrgent() {
 // ack returns the copy's progress.
 func (c *Copy) ack() *fsm.Ack {
 	ack := &fsm.Ack{ConsumerRef: c.Ref, ID: c.ID, Counters: c.counters, CaughtUp: c.caughtUp, Last: c.last}
-	ack.Read = c.read
+	ack.Read = c.ownRead()
 	for _, e := range c.open {
-		if !c.isLastRun(e) {
+		if e.Pos <= ack.Read && !c.isLastRun(e) && !c.leavesToDelegate(e) {
 			ack.Open = append(ack.Open, fsm.OpenEvent{Pos: e.Pos, Answered: e.answered})
 		}
 	}

@@ -15,7 +15,7 @@ var (
 
 // Admit returns the running event that a request names, or nil.
 func (c *Copy) Admit(pos uint64) (*Event, error) {
-	c.contacted = true
+	c.contacted, c.busyAt = true, c.host.at.Now
 	i, ok := c.find(pos)
 	switch {
 	case !ok:
@@ -47,15 +47,3 @@ func (e *Event) Refuse() error {
 	e.refused = true
 	return ErrStopped
 }
-
-// BeginAnswer records that an interaction's first answer is on its way. It reports whether it is the only one of this
-// run, and whether an earlier one may have reached Discord.
-func (e *Event) BeginAnswer() (only, answered bool) {
-	only, answered = e.callbacks == 0, e.answered
-	e.callbacks++
-	e.answered, e.stream.copy.dirty = true, true
-	return only, answered
-}
-
-// AnswerFailed records that Discord hasn't taken the answer.
-func (e *Event) AnswerFailed() { e.callbacks-- }

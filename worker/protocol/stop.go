@@ -139,6 +139,7 @@ func (c *Copy) nextPhase() {
 	case exiting:
 		c.answerLeaves()
 	case removing:
+		c.releaseVoice()
 		h.emit(Exited{Copy: c.ID, Why: c.why(), Suspects: e.suspects})
 		gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
 		if e.vague {

@@ -102,7 +102,7 @@ func (s *Supervisor) step(state *fsm.State) {
 	s.takeResult()
 	consumer := consumerOf(state, s.ref)
 	if s.offered {
-		s.followOffer(consumer)
+		s.followOffer(state, consumer)
 	}
 	if consumer.Version != s.version { // whoever asks for a restart has changed something
 		s.version, s.backoff, s.notBefore = consumer.Version, 0, 0

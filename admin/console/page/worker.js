@@ -5,15 +5,24 @@ import { may, path, request } from './api.js'
 import { row } from './parts.js'
 import { ms, number } from './text.js'
 
-async function restart(w) {
-  const detail = 'A new worker process starts, and takes over when it is ready. No event is lost.'
-  if (!await ask('Restart the worker?', detail, 'Restart')) return
+async function act(method, route, done) {
   try {
-    await request('POST', path`/worker/restart?bot=${w.bot}`)
-    say('Restart requested')
+    await request(method, route)
+    say(done)
   } catch (e) {
     say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
   }
+}
+
+async function restart(w) {
+  const detail = 'A new worker process starts, and takes over when it is ready. No event is lost.'
+  if (!await ask('Restart the worker?', detail, 'Restart')) return
+  await act('POST', path`/worker/restart?bot=${w.bot}`, 'Restart requested')
+}
+
+async function endLingering(w) {
+  if (!await ask('End the old processes?', 'Their open menus, timers and voice connections end too.', 'End')) return
+  await act('DELETE', path`/worker/lingering?bot=${w.bot}`, 'The old processes are ending')
 }
 
 const count = (name, n) => n > 0 && row(name, number(n), true)
@@ -25,16 +34,17 @@ export function worker(w) {
     h('h2', {}, 'Worker'),
     h('dl', { class: 'limits', 'data-worker': w.state },
       row('State', w.where ? `${w.state} at ${w.where}` : w.state, w.state === 'down'),
-      others.map(copy),
+      others.map((c) => c.lingers ? row('Old process', `lingers at ${c.where} for ${c.lingers}`) : copy(c)),
       row('Unfinished events', w.unfinished ? `${number(w.unfinished)}, the oldest for ${ms(w.oldest_ms)}` : 'none',
         w.waiting_ms > 60000),
       w.overlap && row('Overlap at a deploy', `${w.overlap}: ${w.overlap_why}`),
       row('Restarts', number(w.version)),
       row('Crashes', number(w.crashes), w.recent_crashes > 0),
       count('Lost events', w.lost), count('Interactions too old to answer', w.stale),
-      count('Errors in listeners', w.thrown),
+      count('Interactions that botnode deferred', w.deferred), count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),
     w.why && h('p', { class: 'empty' }, `Last crash: ${w.why}`),
-    may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart')),
+    may('operator') && h('p', { class: 'buttons' }, h('button', { onclick: () => restart(w) }, 'Restart'),
+      others.some((c) => c.lingers) && h('button', { onclick: () => endLingering(w) }, 'End old processes')),
   ]
 }

@@ -1,0 +1,101 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+
+	"github.com/botnode/botnode/internal/deferral"
+)
+
+var errNoMessage = errors.New("rest: can't fill a deferral: the request's body has no JSON object")
+
+// Forward sends a program's request to the interaction's webhook, with the effect that it would have had after the
+// program's own first answer. It needs only the interaction's Application and Token.
+func (l *Late) Forward(req *http.Request) (*http.Response, error) {
+	r, name := l.Record, path.Base(req.URL.Path)
+	if r.Outcome == deferral.Accepted && !r.Answered { // it could fill a deferral that the wrong people see
+		closeBody(req)
+		return respond(nil, notFound(codeUnknownWebhook, "Unknown Webhook"))
+	}
+	original := name == "@original" || r.Original != 0 && name == r.Original.String()
+	if original && r.Original != 0 {
+		req = req.Clone(req.Context())
+		req.URL = req.URL.JoinPath("..", r.Original.String())
+	}
+	if !r.Unfilled || req.Method == http.MethodGet || req.Method != http.MethodPost && !original {
+		return l.Send(req)
+	}
+	body, err := readContent(req)
+	if err != nil {
+		return nil, err
+	}
+	if req.Method != http.MethodDelete && decodeObject(body.payload) == nil {
+		return nil, errNoMessage
+	}
+	return respond(l.fill(req, body))
+}
+
+// fill sends the request that ends the program's own deferral.
+func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
+	ctx, method := context.WithValue(req.Context(), unchangedKey, body), req.Method
+	r, sum := l.Record, body.hash()
+	original := r.Original
+	switch {
+	case method == http.MethodDelete:
+		_, err = l.webhook(ctx, method, messagePath(original), content{})
+	case r.Placeholder && body.get("poll").IsObject(): // only a real deferral can gain one
+		if sent, err = l.webhook(ctx, http.MethodPost, "?wait=true", body.withPrivacy(r.UnfilledPrivate)); err == nil {
+			_, _ = l.webhook(ctx, http.MethodDelete, messagePath(original), content{}) // the user has the answer
+			original = shown{raw: sent}.id()
+		}
+	case method == http.MethodPatch, r.Placeholder, original != 0 && sum == r.FillSum:
+		sent, err = l.webhook(ctx, http.MethodPatch, messagePath(original), body.asEdit(r.Placeholder))
+	default: // an earlier run may have used the deferral up
+		sent, err = l.webhook(ctx, http.MethodPost, "?"+req.URL.RawQuery, body.withPrivacy(r.UnfilledPrivate))
+		sum = r.FillSum
+	}
+	if err != nil {
+		return nil, err
+	}
+	return sent, l.save(ctx, func(r *deferral.Record) {
+		r.Unfilled, r.Placeholder, r.FillSum, r.Original = false, false, sum, original
+	})
+}
+
+// editFields are what an edit takes of a message (resources/webhook.mdx, "Edit Webhook Message").
+var editFields = []string{"content", "embeds", "flags", "allowed_mentions", "components", "attachments", "poll"}
+
+// asEdit returns a message as an edit. With clearText, the text that is there goes in any case.
+func (c content) asEdit(clearText bool) content {
+	return c.changed(func(message map[string]any) {
+		maps.DeleteFunc(message, func(field string, _ any) bool { return !slices.Contains(editFields, field) })
+		if message["flags"] != nil {
+			message["flags"] = c.get("flags").Int() & deferral.EditFlags
+		}
+		if _, has := message["content"]; clearText && !has {
+			message["content"] = nil
+		}
+	})
+}
+
+// withPrivacy returns a message that is private if that is asked for, and else as it is.
+func (c content) withPrivacy(private bool) content {
+	if !private {
+		return c
+	}
+	return c.changed(func(message map[string]any) { message["flags"] = c.get("flags").Int() | deferral.FlagPrivate })
+}
+
+// changed leaves a payload that is no object for Discord to refuse.
+func (c content) changed(change func(message map[string]any)) content {
+	if message := decodeObject(c.payload); message != nil {
+		change(message)
+		c.payload, _ = json.Marshal(message) // it was JSON
+	}
+	return c
+}

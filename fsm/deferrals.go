@@ -1,0 +1,195 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/hex"
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/deferral"
+)
+
+// The records of deferrals are stored among the remembered answers, which expire and are bounded.
+
+const (
+	// deferralLife is longer than AnswerLife, so that the bound drops all other answers first.
+	deferralLife = 2 * InteractionLife
+	// answeredLife is for a record which only says that no deferral is needed.
+	answeredLife = 60 * 1000
+	// maxHistories bounds the commands of a bot whose history is known.
+	maxHistories = 4096
+)
+
+// DeferralName names the record of the interaction that has a token.
+func DeferralName(token string) string {
+	hash := hashToken(token)
+	return "deferral " + hex.EncodeToString(hash[:])
+}
+
+func stubName(message discord.Snowflake) string { return "stub " + message.String() }
+
+// Deferral returns a record by its name; an empty one if there is none.
+func (b *Bot) Deferral(name string) deferral.Record {
+	if a, ok := b.answers.byName.Get(name); ok {
+		return decodeDeferral(&reader{b: a.Body})
+	}
+	return deferral.Record{}
+}
+
+// IsStub reports whether a message is the Stub of a record.
+func (b *Bot) IsStub(message discord.Snowflake) bool {
+	_, ok := b.answers.byName.Get(stubName(message))
+	return ok
+}
+
+// History returns how a deferral.Interaction's Command has answered.
+func (b *Bot) History(command uint64) deferral.History { return b.histories[command] }
+
+func deferralFields(d *deferral.Record) ([]*uint64, []*bool) {
+	return []*uint64{&d.Rev, &d.Sum, &d.FillSum, (*uint64)(&d.Original), (*uint64)(&d.Stub)},
+		[]*bool{&d.Private, &d.Answered, &d.Unfilled, &d.UnfilledPrivate, &d.Placeholder, &d.Withdrawn, &d.Deleted}
+}
+
+func encodeDeferral(w *writer, d *deferral.Record) {
+	w.byte(d.Type)
+	w.byte(byte(d.Outcome))
+	w.int(d.ClaimedAt)
+	numbers, flags := deferralFields(d)
+	for _, n := range numbers {
+		w.uint(*n)
+	}
+	for _, flag := range flags {
+		w.bool(*flag)
+	}
+}
+
+func decodeDeferral(r *reader) deferral.Record {
+	d := deferral.Record{Type: r.byte(), Outcome: deferral.Outcome(r.byte()), ClaimedAt: r.int()}
+	numbers, flags := deferralFields(&d)
+	for _, n := range numbers {
+		*n = r.uint()
+	}
+	for _, flag := range flags {
+		*flag = r.bool()
+	}
+	return d
+}
+
+// PutDeferral replaces the record of an interaction, and raises its Rev.
+//
+// Guard: the record's Rev is the stored one.
+type PutDeferral struct {
+	Bot    string
+	Name   string // a result of DeferralName
+	Now    int64  // Unix milliseconds
+	Record deferral.Record
+}
+
+// Kind implements Command.
+func (*PutDeferral) Kind() Kind { return KindPutDeferral }
+
+func (c *PutDeferral) encode(w *writer) {
+	w.string(c.Bot)
+	w.string(c.Name)
+	w.int(c.Now)
+	encodeDeferral(w, &c.Record)
+}
+
+func (c *PutDeferral) decode(r *reader) {
+	c.Bot, c.Name, c.Now, c.Record = r.string(), r.string(), r.int(), decodeDeferral(r)
+}
+
+func (c *PutDeferral) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	had, next := b.Deferral(c.Name), c.Record
+	if had.Rev != next.Rev {
+		return Result{Code: Old}
+	}
+	expires := c.Now + deferralLife
+	if next == (deferral.Record{Answered: true}) {
+		expires = c.Now + answeredLife
+	}
+	next.Rev++
+	var w writer
+	encodeDeferral(&w, &next)
+	b.answers.put(storedAnswer{Answer: Answer{Name: c.Name, Body: w.b}, expires: expires})
+	if next.Stub != had.Stub {
+		b.answers.put(storedAnswer{Answer: Answer{Name: stubName(next.Stub)}, expires: expires})
+	}
+	if next.Outcome == deferral.Accepted && had.Outcome != deferral.Accepted {
+		b.Deferred++
+	}
+	return Result{}
+}
+
+// AddHistory records how a command has answered.
+//
+// Guard: none, since a history only grows.
+type AddHistory struct {
+	Bot     string
+	Command uint64
+	History deferral.History
+}
+
+// Kind implements Command.
+func (*AddHistory) Kind() Kind { return KindAddHistory }
+
+func (c *AddHistory) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.Command)
+	w.byte(byte(c.History))
+}
+
+func (c *AddHistory) decode(r *reader) {
+	c.Bot, c.Command, c.History = r.string(), r.uint(), deferral.History(r.byte())
+}
+
+func (c *AddHistory) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	if _, known := b.histories[c.Command]; !known && len(b.histories) >= maxHistories {
+		// The keys are hashes, so this forgets an arbitrary half.
+		maps.DeleteFunc(b.histories, func(command uint64, _ deferral.History) bool { return command%2 == c.Command%2 })
+	}
+	b.histories[c.Command] |= c.History
+	return Result{}
+}
+
+func (s *State) botsWithDeferrals() []*Bot {
+	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool {
+		return len(b.histories) == 0 && b.Deferred == 0
+	})
+}
+
+func (s *State) encodeDeferrals(w *writer) {
+	for _, b := range s.botsWithDeferrals() {
+		w.string(b.Name)
+		w.uint(b.Deferred)
+		w.uint(uint64(len(b.histories)))
+		for _, command := range sortedKeys(b.histories, cmp.Compare) {
+			w.uint(command)
+			w.byte(byte(b.histories[command]))
+		}
+	}
+}
+
+func (s *State) decodeDeferrals(r *reader) {
+	for len(r.b) > 0 && r.err == nil {
+		b := s.bots[r.string()]
+		if b == nil {
+			r.fail("the saved history of commands refers to an unknown bot")
+			return
+		}
+		b.Deferred = r.uint()
+		for range r.count(2) {
+			command := r.uint()
+			b.histories[command] = deferral.History(r.byte())
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package protocol
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+)
+
+// Any host may defer an interaction, or withdraw the deferral. The one whose change of the record commits does the
+// work. The others repeat it if the record stays as it is, which does no harm.
+
+const (
+	// answerWindow is the time that Discord allows for a first answer.
+	answerWindow = 3 * time.Second
+	// deferRunningAfter takes the place of deferral.After while a program may be about to answer, even with a modal.
+	deferRunningAfter = 2600 * time.Millisecond
+	// resendAfter and withdrawAgainAfter are how long a host leaves the work to another one.
+	resendAfter        = 400 * time.Millisecond
+	withdrawAgainAfter = 5 * time.Second
+	// withdrawAfter is how long a deferral outlasts its event. Nothing tells when a client is done, so it gets longer.
+	withdrawAfter       = 5 * time.Second
+	withdrawClientAfter = time.Minute
+	// deferredLife leaves time for the withdrawal, before the token expires.
+	deferredLife = fsm.InteractionLife*time.Millisecond - 2*time.Minute
+)
+
+// watch is a host's work on an interaction's record.
+type watch struct {
+	watched   bool
+	call      *Call
+	nextAt    Time   // nothing is to be done before
+	rev       uint64 // of the record
+	changedAt Time   // when that was seen, or the host has last worked on it
+	openAt    Time   // when its event was last seen unfinished
+}
+
+func (x *interactions) startWatching(in *Interaction) {
+	in.nextAt = 0
+	if !in.watched {
+		in.watched, x.watched = true, append(x.watched, in)
+	}
+}
+
+// deferrer decides about one bot's interactions in one step.
+type deferrer struct {
+	*Host
+	bot     *fsm.Bot
+	worker  *fsm.Consumer
+	forKeys bool
+}
+
+func (h *Host) watchInteractions(state *fsm.State) {
+	for _, x := range h.bots {
+		if len(x.watched) == 0 {
+			continue
+		}
+		worker := consumerOf(state, fsm.ConsumerRef{Bot: x.bot, Consumer: fsm.WorkerConsumer})
+		d := deferrer{h, state.Bot(x.bot), worker, x.forKeys}
+		x.watched = slices.DeleteFunc(x.watched, func(in *Interaction) bool {
+			in.watched = !h.closed && (in.call.pending() || h.at.Now < in.nextAt || d.step(in))
+			return !in.watched
+		})
+	}
+}
+
+// step reports whether the interaction has to be watched further.
+func (d deferrer) step(in *Interaction) bool {
+	r, age, last := d.bot.Deferral(in.name), millis(d.at.Wall-in.at), in.call
+	in.call = nil
+	if r.Rev != in.rev {
+		in.rev, in.changedAt = r.Rev, d.at.Now
+	}
+	won := last.succeeded() && last.cmd != nil
+	switch {
+	case age > millis(fsm.InteractionLife), r.Deleted:
+		return false
+	case last.failed(), !d.at.Contact && !won:
+		in.nextAt = d.at.Now + RetryAfter
+		d.due(in.nextAt)
+	case r.Withdrawn:
+		if won || d.due(in.changedAt+withdrawAgainAfter) {
+			d.emit(Withdraw{d.work(in), in})
+		}
+	case r.Stub != 0:
+		r.Withdrawn = true
+		d.put(in, r)
+	case r.Answered, r.Type != 0 && !r.MayBeDeferred():
+		return false
+	case in.answered && (r.Type != 0 || d.forKeys):
+		r.Answered = true
+		d.put(in, r)
+	case r.Type == 0:
+		d.consider(in, r, age)
+		return age < 2*answerWindow // another host's record may come late
+	case r.Outcome == deferral.Unsent:
+		if won || d.due(in.changedAt+resendAfter) {
+			d.emit(Defer{Call: d.work(in), Interaction: in, First: won})
+		}
+	case r.Type == deferral.DeferredUpdate: // users see nothing of it
+		return false
+	case d.isAbandoned(in, &r, age):
+		r.Withdrawn = true
+		d.put(in, r)
+	default:
+		in.nextAt = nextPeriod(d.at.Now, sweepEvery)
+	}
+	return true
+}
+
+func (d deferrer) put(in *Interaction, r deferral.Record) {
+	in.call = d.propose(&fsm.PutDeferral{Bot: in.Bot, Name: in.name, Now: d.at.Wall, Record: r})
+}
+
+func (d deferrer) work(in *Interaction) *Call {
+	in.call, in.changedAt = &Call{}, d.at.Now
+	return in.call
+}
+
+// consider proposes a deferral when it is due.
+func (d deferrer) consider(in *Interaction, r deferral.Record, age time.Duration) {
+	if in.answered || age >= answerWindow {
+		in.nextAt = d.at.Now + answerWindow
+		return
+	}
+	after, needed := d.deferAfter(in)
+	if !needed || in.answers > 0 || !d.due(d.at.Now+after-age) {
+		return
+	}
+	if _, handled := d.bot.Entry(in.shard, in.Pos); handled { // handlers in Go defer by themselves
+		return
+	}
+	if r.Type, r.Private = in.Guess(d.bot.History(in.Command)); r.Type != 0 {
+		d.put(in, r)
+	}
+}
+
+// deferAfter returns when an interaction is deferred, counted from its reading.
+func (d deferrer) deferAfter(in *Interaction) (after time.Duration, needed bool) {
+	w := d.worker
+	if !w.Defers {
+		return deferRunningAfter, d.forKeys
+	}
+	// After a take-over of its shard it is read late. Its id tells, but only as well as this node's clock is set.
+	delay := max(millis(in.at-in.ID.Time().UnixMilli()), 0)
+	if delay > 2*answerWindow {
+		delay = 0
+	}
+	owner, owned := w.Copy(w.Owner(in.Pos))
+	was, _ := w.Opened(in.Pos)
+	switch {
+	case in.runner != nil && in.runner.phase == serving && (in.running || in.mayLag):
+		return deferRunningAfter, true
+	case w.Finished(in.Pos):
+		return deferRunningAfter, d.forKeys
+	case owned && owner.Node != d.Self && in.Pos <= w.Read: // in case that node is cut off
+		return deferRunningAfter, !was.Answered
+	case owned: // it is about to begin, unless that takes too long
+		return max(deferral.After-delay, beatEvery), true
+	}
+	return deferral.After - delay, true
+}
+
+// isAbandoned reports whether no answer is to be expected for a deferral.
+func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Duration) bool {
+	if d.bot.Awaited(in.Pos) && age < deferredLife {
+		in.openAt = d.at.Now
+	}
+	wait := withdrawAfter
+	if d.forKeys {
+		wait = withdrawClientAfter
+	}
+	return d.at.Now-max(in.openAt, in.changedAt) >= wait && millis(d.at.Wall-r.ClaimedAt) > deferral.DeliverWithin
+}

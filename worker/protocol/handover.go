@@ -1,0 +1,107 @@
+package protocol
+
+import (
+	"slices"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A copy pauses its periodic jobs and closes its ports before a successor starts, as they would end under a plain
+// supervisor. So the successor needs no restraint, and the copy can serve on.
+
+// pauseWait is how long a successor waits for that. Then the copy has to end first.
+const pauseWait = 2 * time.Second
+
+// handover is a copy's jobs and ports.
+type handover struct {
+	held     []link.Message // the first hazard of level 0 of each process
+	paused   bool
+	pausedAt Time
+	describe *Call
+}
+
+// addHandover takes a hazard of level 0.
+func (c *Copy) addHandover(m link.Message) {
+	switch {
+	case c.settings.LingerMS == 0:
+		c.AddHazard(fsm.HazardExclusive, m.Why)
+	case len(c.held) <= len(c.links)+fsm.MaxCopies &&
+		!slices.ContainsFunc(c.held, func(o link.Message) bool { return o.Process == m.Process }):
+		c.held = append(c.held, m)
+	}
+}
+
+// checkHandover pauses the copy while it has a successor.
+func (c *Copy) checkHandover(v *view) {
+	if !c.served || c.settings.LingerMS == 0 {
+		return
+	}
+	if pause := c.hasSuccessor(v); pause != c.paused {
+		c.paused, c.pausedAt = pause, c.host.at.Now
+	}
+	for _, l := range c.links {
+		switch {
+		case l.process == "" || l.paused == c.paused:
+		case c.paused:
+			l.unconfirmed++
+			c.host.emit(Send{l.conn, link.Message{Op: link.OpPause}})
+		default:
+			c.host.emit(Send{l.conn, link.Message{Op: link.OpResume}})
+		}
+		l.paused = c.paused
+	}
+	for _, m := range c.held {
+		if !slices.ContainsFunc(c.links, func(l *addonLink) bool { return l.process == m.Process }) {
+			c.AddHazard(fsm.HazardExclusive, m.Why+", in a process that has no Discord client")
+		} else if c.pauseIsOverdue() {
+			c.AddHazard(fsm.HazardExclusive, m.Why+", and was too busy to hand that over")
+		}
+	}
+}
+
+// hasSuccessor reports whether a newer copy is to start, runs, or has yet to end after its failure.
+func (c *Copy) hasSuccessor(v *view) bool {
+	if c.state == fsm.CopyDraining && (c.paused || v.hasActive()) {
+		return true
+	}
+	return slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
+		return !cp.Standby && (cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady)
+	}) || c.anyOther(func(o *Copy) bool { return !o.served && !o.Standby && o.exit == "" })
+}
+
+func (c *Copy) hasPaused() bool {
+	return c.paused && !slices.ContainsFunc(c.links, func(l *addonLink) bool { return !l.paused || l.unconfirmed > 0 })
+}
+
+func (c *Copy) pauseIsOverdue() bool {
+	return c.paused && !c.hasPaused() && c.host.at.Now-c.pausedAt >= pauseWait
+}
+
+// mayStart reports whether no copy of a consumer holds jobs or ports at this node.
+func (h *Host) mayStart(state *fsm.State, ref fsm.ConsumerRef) bool {
+	return !slices.ContainsFunc(h.copies, func(c *Copy) bool {
+		if c.Ref != ref || len(c.held) == 0 || c.exit != "" || c.Standby && !c.served && c.phase == serving {
+			return false
+		}
+		if c.settings.Overlap || !state.Allows(fsm.KindReportHazard) { // nothing will have it end first
+			return !c.hasPaused() && !c.pauseIsOverdue()
+		}
+		return !c.hasPaused() || c.hazard.Level == fsm.HazardExclusive
+	})
+}
+
+// reportDescription keeps what the state says of the copy up to date.
+func (c *Copy) reportDescription(state *fsm.State, v *view, me *fsm.Copy) {
+	if !state.Allows(fsm.KindDescribeCopy) || !c.host.committed(c.describe) {
+		return
+	}
+	cmd := fsm.DescribeCopy{ConsumerRef: c.Ref, ID: c.ID, Lingers: c.staysFor, Defers: c.settings.Defer && !c.plain}
+	if len(c.held) > 0 && !c.settings.Overlap {
+		cmd.Handover = "the program " + c.held[0].Why
+	}
+	if cmd.Changes(v.consumer, me) {
+		c.describe = c.host.propose(new(cmd))
+	}
+}

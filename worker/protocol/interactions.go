@@ -1,0 +1,165 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/origin"
+)
+
+// Interaction is one whose token is valid. Its exported fields never change.
+type Interaction struct {
+	deferral.Interaction
+	Bot string
+	Pos uint64
+
+	shard fsm.ShardKey
+	at    int64  // its entry's
+	name  string // of its record
+
+	runner   *Copy // the last copy at this node that has begun it
+	running  bool
+	again    bool // another copy may have run it before
+	mayLag   bool // its run has ended, and the program may still answer
+	reached  bool // a first answer may have reached Discord, from any copy
+	answers  int  // the runner's first answers that are on their way or have succeeded
+	answered bool // one has succeeded at this node
+	watch
+}
+
+// interactions are those of a bot that has a worker, or a key with fsm.RightDefer.
+type interactions struct {
+	bot        string
+	generation uint64
+	read       uint64
+	all        []*Interaction // by position
+	byToken    map[string]*Interaction
+	watched    []*Interaction // those that may need a deferral, or its withdrawal
+	forKeys    bool           // a key has fsm.RightDefer
+}
+
+// readInteractions follows the journals. Every host does, since the worker's node may be the one that has died.
+func (h *Host) readInteractions(state *fsm.State) {
+	var bots []*interactions
+	for _, name := range state.BotNames() {
+		b := state.Bot(name)
+		_, hasWorker := b.Consumer(fsm.WorkerConsumer)
+		forKeys := b.AnyClientKey(fsm.RightDefer)
+		if !hasWorker && !forKeys {
+			continue
+		}
+		x := h.interactionsOf(name)
+		if x == nil || x.generation != state.Generation {
+			x = &interactions{bot: name, generation: state.Generation, byToken: map[string]*Interaction{}}
+		}
+		x.forKeys = forKeys
+		x.follow(b, h.at.Wall-fsm.InteractionLife)
+		bots = append(bots, x)
+	}
+	h.bots = bots
+}
+
+func (x *interactions) follow(b *fsm.Bot, oldest int64) {
+	for e := range b.RetainedFrom(x.read + 1) {
+		if e.Type == discord.EventInteractionCreate && e.At >= oldest && !e.Blanked() {
+			in := &Interaction{Interaction: deferral.Parse(e.Raw), Bot: x.bot, Pos: e.Pos, shard: e.Shard, at: e.At}
+			in.name = fsm.DeferralName(in.Token)
+			x.all, x.byToken[in.Token] = append(x.all, in), in
+			x.startWatching(in)
+		}
+	}
+	x.read = b.LastPos
+	for len(x.all) > 0 && (x.all[0].at < oldest || len(x.all) > fsm.MaxInteractions) {
+		delete(x.byToken, x.all[0].Token)
+		x.all[0], x.all = nil, x.all[1:]
+	}
+}
+
+// interactionsOf returns nil if the host doesn't follow the bot.
+func (h *Host) interactionsOf(bot string) *interactions {
+	if i := slices.IndexFunc(h.bots, func(x *interactions) bool { return x.bot == bot }); i >= 0 {
+		return h.bots[i]
+	}
+	return nil
+}
+
+// Interaction returns the one that has a token, or nil.
+func (h *Host) Interaction(state *fsm.State, bot, token string) *Interaction {
+	h.readInteractions(state) // a client may be quicker than the next step
+	if x := h.interactionsOf(bot); x != nil {
+		return x.byToken[token]
+	}
+	return nil
+}
+
+// interaction returns the interaction of an event, or nil.
+func (c *Copy) interaction(e *fsm.Entry) *Interaction {
+	if e.Type != discord.EventInteractionCreate {
+		return nil
+	}
+	if x := c.host.interactionsOf(c.Ref.Bot); x != nil {
+		return x.byToken[jsonscan.String(jsonscan.Get(e.Raw, "token"))]
+	}
+	return nil
+}
+
+// beginInteraction notes that the copy runs an event, if that is an interaction.
+func (c *Copy) beginInteraction(e *Event) {
+	if in := c.interaction(e.Entry); in != nil && c.supervisor != nil {
+		in.runner, in.running, in.again, in.answers = c, true, e.Again, 0
+		in.reached = in.reached || e.answered
+		if c.lastWrite(in) > 0 {
+			c.menusUntil = c.host.at.Now + menusLive
+		}
+	}
+}
+
+// endInteraction notes the end of such a run. A listener may have left the work to a promise that it doesn't await.
+// But a click that nothing waits for is on a dead menu, and its user should see that it has failed.
+func (c *Copy) endInteraction(e *Event) {
+	if in := c.interaction(e.Entry); in != nil && in.runner == c {
+		awaited := in.Kind != origin.Component || c.anyRunning(func(e *Event) bool { return e.final })
+		in.running, in.mayLag = false, awaited && (!e.final || e.early)
+	}
+}
+
+// Answer is what is known of a first answer before it is sent.
+type Answer struct {
+	// Only means that its run has given no other.
+	Only bool
+	// Repeated means that an earlier run may have answered, and Reached that one has tried to.
+	Repeated, Reached bool
+
+	runner *Copy
+}
+
+// BeginAnswer records that a first answer of a type is on its way. EndAnswer follows.
+func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
+	a := Answer{Only: in.answers == 0, Repeated: in.again || in.reached, Reached: in.reached, runner: in.runner}
+	in.answers++
+	in.reached = true
+	for _, c := range h.copies {
+		if e := c.opened(in.Pos); e != nil && c.Ref.Bot == in.Bot && c.supervisor != nil {
+			e.answered, c.dirty = true, true
+		}
+	}
+	b, learned := state.Bot(in.Bot), in.Learn(kind, private)
+	if b != nil && state.Allows(fsm.KindAddHistory) && learned&^b.History(in.Command) != 0 {
+		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: learned}) // the next use tries again
+	}
+	return a
+}
+
+// EndAnswer records whether the program is told that Discord has taken the answer.
+func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
+	in.answered = in.answered || taken
+	if !taken && in.runner == a.runner {
+		in.answers--
+	}
+	if x := h.interactionsOf(in.Bot); x != nil {
+		x.startWatching(in) // it may have left a stub
+	}
+}
